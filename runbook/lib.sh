@@ -1,6 +1,9 @@
 # Shared by all pages. Copy this folder to ~/runbook on the host where you type.
 # The shell is bash. `vault` is the command line of HashiCorp Vault or of OpenBao.
 # A page reads it with its own name, and has the folder ~/runbook/NAME for its files.
+# shellcheck disable=SC2086,SC2046,SC2013,SC2207 # Lists of nodes, keys and IDs are split into words on purpose.
+# shellcheck disable=SC2034,SC2154 # Pages read variables of this file, and set some for it.
+# shellcheck disable=SC2016,SC2012 # Backticks are JMESPath; the output of ls is only shown.
 
 # Your site: change these lines.
 nodes=${VAULT_NODES:-vault-1 vault-2 vault-3}
@@ -188,8 +191,8 @@ replace_machines() {
   local node each plan others targets=()
   [ $# != 0 ] || { echo 'no machine has to be replaced'; return 1; }
   for node; do
-    for each in $replaced; do targets+=("-replace=$each[\"$node\"]"); done
-    for each in $replaced $follows; do targets+=("-target=$each[\"$node\"]"); done
+    for each in $replaced; do targets+=("-replace=${each}[\"$node\"]"); done
+    for each in $replaced $follows; do targets+=("-target=${each}[\"$node\"]"); done
   done
   plan=$(terraform -chdir="$machines" plan -no-color -input=false -out=replace.plan "${targets[@]}") || { echo "$plan"; return 1; }
   # Each change has a line, such as `# aws_instance.vault["vault-1"] will be replaced, as requested`.
@@ -322,7 +325,8 @@ ago() { TZ=UTC printf '%(%Y%m%d-%H%M%S)T' $((EPOCHSECONDS - $1 * 86400)); }
 # Deletes old scheduled backups. All of them stay for 7 days, the first one of each day for 90 days, and
 # the first one of each month for a year.
 delete_old_backups() {
-  local copy old week=$(ago 7)
+  local copy old week
+  week=$(ago 7) || return
   for copy in "$copies"/*.snap; do
     [[ $copy > $copies/$week.snap ]] && break
     rm "$copy"

@@ -1,7 +1,9 @@
 #!/bin/bash
 # The control plane of Kubernetes as ordinary processes: etcd, API server, controller manager, scheduler,
 # name server. It runs no pods. $own is its address, $machines are those of the machines.
+# shellcheck disable=SC2154,SC2086 # These variables come from the environment, and are single words or lists.
 set -eu
+# shellcheck source=common.sh
 . /opt/drill/common.sh
 pki=/etc/kubernetes/pki config=/run/kubeadm.yaml
 mkdir -p /run/log
@@ -86,6 +88,7 @@ number=0
 for machine in $machines; do ip route replace 10.88.$((++number)).0/24 via "$machine"; done
 until_ok kubectl get node machine-1
 run_proxy machine-1
+# shellcheck disable=SC2016 # The inner shell expands it at each try.
 until_ok sh -c '[ "$(kubectl get nodes --no-headers | grep -cw Ready)" = '$number' ]'
 until_ok kubectl -n default get serviceaccount default
 kubectl create serviceaccount drill > /dev/null

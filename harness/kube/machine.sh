@@ -1,7 +1,9 @@
 #!/bin/bash
 # One machine of the cluster: containerd, kubelet, kube-proxy. It can lose its power and start again. $own is
 # its address, $control that of the control plane, $machines are those of all machines, $number says which it is.
+# shellcheck disable=SC2154,SC2086 # These variables come from the environment, and are single words or lists.
 set -eu
+# shellcheck source=common.sh
 . /opt/drill/common.sh
 name=machine-$number disk=/var/lib/machine
 
@@ -16,6 +18,7 @@ if [ -e /sys/fs/cgroup/cgroup.controllers ]; then
   xargs -rn1 < /sys/fs/cgroup/cgroup.procs > /sys/fs/cgroup/machine/cgroup.procs || true
   sed 's/ / +/g; s/^/+/' < /sys/fs/cgroup/cgroup.controllers > /sys/fs/cgroup/cgroup.subtree_control
 else
+  # shellcheck disable=SC2013 # /proc/mounts escapes spaces.
   for place in $(awk '$3 == "cgroup" || $2 == "/sys/fs/cgroup" { print $2 }' /proc/mounts); do
     mount -o remount,bind,rw "$place"
   done
