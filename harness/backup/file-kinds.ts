@@ -9,25 +9,32 @@ export type Kind = {
   readonly is: string
   /** A program that unpacks or decrypts it, from its input to its output. */
   readonly command?: string | undefined
+  /** It may be a good backup, and only the user can open it: with a key, or with another program. */
+  readonly isLocked: boolean
 }
 
-const GPG = 'gpg --batch --quiet --decrypt'
+const GPG = { command: 'gpg --batch --quiet --decrypt' }
+const LOCKED = { isLocked: true }
 
-type Row = readonly [begins: RegExp, is: string, command?: string]
+type Row = readonly [begins: RegExp, is: string, more?: Partial<Omit<Kind, 'is'>>]
 
 /** Files that backup jobs leave behind and that are no snapshot: their first bytes in hex. */
 const BINARIES: readonly Row[] = [
   [/^(0[9ad]|20)*$/, 'empty: the backup job failed. Read its log'],
   [/^(00)+$/, 'nothing but zeros: the disk or a copy lost its content. Take another backup'],
-  [/^28b52ffd/, 'compressed with zstd', 'zstd -dc'],
-  [/^fd377a585a00/, 'compressed with xz', 'xz -dc'],
-  [/^425a68/, 'compressed with bzip2', 'bzip2 -dc'],
-  [/^04224d18/, 'compressed with lz4', 'lz4 -dc'],
-  [/^377abcaf/, 'a 7z archive: 7z x -so FILE MEMBER | ./drill rehearse -'],
-  [/^(84..|85....|c1..|c1....)03|^(8c|c3)..04/, 'encrypted with GPG', GPG],
+  [/^28b52ffd/, 'compressed with zstd', { command: 'zstd -dc' }],
+  [/^fd377a585a00/, 'compressed with xz', { command: 'xz -dc' }],
+  [/^425a68/, 'compressed with bzip2', { command: 'bzip2 -dc' }],
+  [/^04224d18/, 'compressed with lz4', { command: 'lz4 -dc' }],
+  [/^377abcaf/, 'a 7z archive: 7z x -so FILE MEMBER | ./drill rehearse -', LOCKED],
+  [/^(84..|85....|c1..|c1....)03|^(8c|c3)..04/, 'encrypted with GPG', { ...GPG, ...LOCKED }],
   [/^a30[0-3]/, 'signed with GPG', GPG],
   [/^(88..|89....)04/, 'the signature of another file'],
-  [/^30(80|8[1-4](..){1,4}?)06092a864886f70d0107/, 'encrypted with OpenSSL: openssl cms -decrypt'],
+  [
+    /^30(80|8[1-4](..){1,4}?)06092a864886f70d0107/,
+    'encrypted with OpenSSL: openssl cms -decrypt',
+    LOCKED,
+  ],
   [
     /^.{32}edda0ced/,
     'a database of a server (vault.db, raft.db), not a snapshot: a copy from a running server is damaged',
@@ -47,22 +54,29 @@ const BINARIES: readonly Row[] = [
 ]
 
 const TEXTS: readonly Row[] = [
-  [/^-----BEGIN PGP MESSAGE/, 'encrypted with GPG', GPG],
+  [/^-----BEGIN PGP MESSAGE/, 'encrypted with GPG', { ...GPG, ...LOCKED }],
   [
     /^age-encryption\.org|^-----BEGIN AGE/,
     'encrypted with age: age --decrypt -i KEY FILE | ./drill rehearse -',
+    LOCKED,
   ],
   [
     /^-----BEGIN (CMS|PKCS7)|^MIME-Version.*pkcs7-mime/s,
     'encrypted with OpenSSL: openssl cms -decrypt',
+    LOCKED,
   ],
-  [/^\{.*"ENC\[AES256_GCM/s, 'encrypted with SOPS: sops --decrypt FILE | ./drill rehearse -'],
+  [
+    /^\{.*"ENC\[AES256_GCM/s,
+    'encrypted with SOPS: sops --decrypt FILE | ./drill rehearse -',
+    LOCKED,
+  ],
   [
     /^(Salted__|U2FsdGVkX1)/,
     'encrypted with "openssl enc": decrypt it with the options of the backup job',
+    LOCKED,
   ],
-  [/^\$ANSIBLE_VAULT/, 'encrypted with Ansible: ansible-vault decrypt FILE'],
-  [/^H4sI/, 'encoded with base64', 'base64 -d'],
+  [/^\$ANSIBLE_VAULT/, 'encrypted with Ansible: ansible-vault decrypt FILE', LOCKED],
+  [/^H4sI/, 'encoded with base64', { command: 'base64 -d' }],
   [
     /^\{\s*"errors":.*(permission denied|token)/s,
     "an error answer of Vault: the job's token was refused",
@@ -91,12 +105,18 @@ export function kindOf(head: Buffer): Kind {
   const text = head.toString().trim()
   const kind =
     BINARIES.find(([begins]) => begins.test(hex)) ?? TEXTS.find(([begins]) => begins.test(text))
-  if (kind !== undefined) return { is: kind[1], command: kind[2] }
+  if (kind !== undefined) return { is: kind[1], isLocked: false, ...kind[2] }
   if (!isUtf8(head) || !/^(0[9ad]|1b|[2-9a-f].)+$/.test(hex)) {
-    return { is: `encrypted, only a part of a backup, or none at all (${hex.slice(0, 16)}…)` }
+    return {
+      is: `encrypted, only a part of a backup, or none at all (${hex.slice(0, 16)}…)`,
+      isLocked: true,
+    }
   }
   // Only a message is quoted: an export of secrets is JSON too.
   const [, message] = /^[[{].*?"message": ?"(.*?[^\\])"/s.exec(text) ?? []
   const quote = /^[[{]/.test(text) ? message : text.split('\n')[0]
-  return { is: `a text, not a backup: ${quote ? `"${maskSecrets(quote).slice(0, 100)}"` : 'JSON'}` }
+  return {
+    is: `a text, not a backup: ${quote ? `"${maskSecrets(quote).slice(0, 100)}"` : 'JSON'}`,
+    isLocked: false,
+  }
 }

@@ -1,24 +1,11 @@
 import { createHash } from 'node:crypto'
 import { createReadStream, globSync, statSync } from 'node:fs'
 import { basename, join } from 'node:path'
-import type { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { PACK_AGAIN } from './file-kinds.ts'
 import { noSnapshot, readSnapshot, type Snapshot } from './snapshot.ts'
-import { type Item, isOfSystem, peek, save, savedAtOf, unpack } from './unpack.ts'
-
-/** A file that may be a backup. */
-export type Source = {
-  readonly name: string
-  /** When it was written, in milliseconds since 1970. */
-  readonly at: number
-  readonly open: () => Promise<Readable>
-  /** Path of a file on this machine. It needs no copy. */
-  readonly path?: string
-  /** When its snapshot was saved. Missing when the file is packed or has no snapshot. */
-  readonly savedAt?: number | undefined
-}
+import { type Item, isOfSystem, peek, type Source, save, savedAtOf, unpack } from './unpack.ts'
 
 export type Backup = {
   /** A path, `s3://bucket/key`, or `backup.zip: vault.db` for a file in an archive. */
@@ -32,7 +19,7 @@ export type Backup = {
 }
 
 type Other = { readonly name: string; readonly is: string }
-type OtherFile = Other & { readonly source: Source }
+type OtherFile = Other & { readonly source: Source; readonly isLocked: boolean }
 
 /** Folders whose files are a backup together: one of them, and the command that gives the backup. */
 const FOLDERS: readonly (readonly [file: RegExp, is: string, command: string])[] = [
@@ -68,7 +55,7 @@ export async function findBackup(place: string, folder: string): Promise<Backup>
         const read = isPlain
           ? await readFile(source.path)
           : await save(item.content, folder).then(readFile).catch(cutShort(source))
-        if (read.snapshot.problem?.includes('Consul')) ofConsul ??= item.name
+        if (read.snapshot.isOfConsul) ofConsul ??= item.name
         else found.push({ name: item.name, ...read, skipped })
       }
     }
@@ -90,7 +77,7 @@ export async function findBackup(place: string, folder: string): Promise<Backup>
       `none of the ${MOST_FILES} newest files in ${place} is a backup: name the file, or a folder that has only backups`,
     )
   }
-  return noBackup(skipped.find(isLocked) ?? first, skipped)
+  return noBackup(skipped.find(({ isLocked }) => isLocked) ?? first, skipped)
 }
 
 /** A packed file begins like a backup, and then ends too early or is damaged. */
@@ -140,13 +127,10 @@ export function isNamedLike(
   return source !== backup && (one === other || (name === source.name && isSameJob))
 }
 
-/** It may be a good backup, and its message says how to open it. */
-const isLocked = ({ is }: Other): boolean => /^encrypted|: install \S+$|rehearse -$/.test(is)
-
 /** @param like an older backup of the same job */
 function noBackup(other: OtherFile, skipped: readonly OtherFile[], like?: Backup): Backup {
-  const { name, is, source } = other
-  if (isLocked(other)) throw new Error(`${name} is ${is}`)
+  const { name, is, source, isLocked } = other
+  if (isLocked) throw new Error(`${name} is ${is}`)
   const inside = skipped.filter((each) => each.source === source)
   const problem =
     inside.find((each) => each.name === source.name)?.is ??

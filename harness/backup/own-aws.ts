@@ -9,8 +9,8 @@ import {
 } from '@aws-sdk/client-s3'
 import { Secret } from '../lib/secret.ts'
 import { messageOf } from '../lib/until.ts'
-import type { Source } from './find-backup.ts'
 import type { KmsAccess } from './isolated-server.ts'
+import type { Source } from './unpack.ts'
 
 /** The user's own AWS: what works for the `aws` command works here. */
 function settings() {

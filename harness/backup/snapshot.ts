@@ -11,6 +11,8 @@ import { type Content, peek, run, through } from './unpack.ts'
 export type Snapshot = {
   /** What the file is instead, or what is wrong with it. Missing: it is whole. */
   readonly problem?: string | undefined
+  /** Its problem is that Consul or Nomad wrote it. They use the same format. */
+  readonly isOfConsul?: true
   /** It can be restored, but somebody should know this. */
   readonly warning?: string | undefined
   /** ISO 8601. */
@@ -68,6 +70,7 @@ export async function readSnapshot(content: Content): Promise<Snapshot> {
   try {
     problem = await readArchive(all, files, state)
   } catch (error) {
+    if (error instanceof OfConsul) return { ...noSnapshot(error.message), isOfConsul: true }
     const hasMore = messageOf(error).includes('trailing garbage')
     if (hasMore) warning = 'messages of the job behind it: let the job leave out "2>&1"'
     else problem = describeDamage(error as Error, head)
@@ -86,7 +89,11 @@ export async function readSnapshot(content: Content): Promise<Snapshot> {
   }
 }
 
-/** Returns what the file is when it is no snapshot. @throws what gzip and tar say. */
+class OfConsul extends Error {
+  override readonly name = 'OfConsul'
+}
+
+/** Returns what the file is when it is no snapshot. @throws {OfConsul}, or what gzip and tar say */
 async function readArchive(
   content: Content,
   files: Files,
@@ -115,7 +122,7 @@ async function readArchive(
       else text += chunk.toString('latin1')
     }
     if (name === 'meta.json' && !text.includes('"ID":"bolt-snapshot"')) {
-      return 'a snapshot of Consul or Nomad, not of Vault'
+      throw new OfConsul('a snapshot of Consul or Nomad, not of Vault')
     }
     files.set(name, { sha256: hash.digest('hex'), text, at })
   }

@@ -11,9 +11,21 @@ import { constants, createGzip, createZstdDecompress, gunzipSync } from 'node:zl
 import tar from 'tar-stream'
 import { openPromise as openZip } from 'yauzl'
 import { messageOf } from '../lib/until.ts'
-import { kindOf } from './file-kinds.ts'
+import { type Kind, kindOf } from './file-kinds.ts'
 
 export type Content = AsyncIterable<Buffer>
+
+/** A file that may be a backup. */
+export type Source = {
+  readonly name: string
+  /** When it was written, in milliseconds since 1970. */
+  readonly at: number
+  readonly open: () => Promise<Readable>
+  /** Path of a file on this machine. It needs no copy. */
+  readonly path?: string
+  /** When its snapshot was saved. Missing when the file is packed or has no snapshot. */
+  readonly savedAt?: number | undefined
+}
 
 /** A file, or one that lies in an archive: a snapshot with its content, or what else it is. */
 export type Item = {
@@ -21,7 +33,7 @@ export type Item = {
   readonly name: string
 } & (
   | { readonly content: Content; readonly isPacked: boolean; readonly is?: never }
-  | { readonly is: string; readonly content?: never }
+  | (Pick<Kind, 'is' | 'isLocked'> & { readonly content?: never })
 )
 
 /**
@@ -49,21 +61,28 @@ export async function* unpack(
       yield* isTar(head) ? unpackTar(all, inside) : unpackZip(name, await save(all, folder), inside)
     } catch (error) {
       if (isOfSystem(error)) throw error
-      yield { name, is: `an archive that is cut short or damaged: ${messageOf(error)}` }
+      yield {
+        name,
+        is: `an archive that is cut short or damaged: ${messageOf(error)}`,
+        isLocked: false,
+      }
     }
   } else {
-    const { is, command } = unpacked ? { is: 'compressed', command: 'gzip -dc' } : kindOf(head)
-    if (command === undefined) return yield { name, is }
+    const { is, command, isLocked } = unpacked ? GZIP : kindOf(head)
+    if (command === undefined) return yield { name, is, isLocked }
     const output = run(command, all)
     try {
       yield* inside(output)
     } catch (error) {
-      yield { name, is: `${is}, and cannot be read: ${messageOf(error)}` }
+      const why = `${is}, and cannot be read: ${messageOf(error)}`
+      yield { name, is: why, isLocked: isLocked || error instanceof ProgramMissing }
     } finally {
       await output.return(undefined) // not all of it may be wanted
     }
   }
 }
+
+const GZIP: Kind = { is: 'compressed', command: 'gzip -dc', isLocked: false }
 
 type Inside = (content: Content, member: string) => AsyncGenerator<Item>
 
@@ -84,7 +103,7 @@ async function* unpackZip(name: string, path: string, inside: Inside): AsyncGene
     } else {
       const how = entry.isEncrypted() ? 'encrypted with a password' : 'compressed in a rare way'
       const command = `unzip -p FILE ${fileName} | ./drill rehearse -`
-      yield { name: `${name}: ${fileName}`, is: `${how}: ${command}` }
+      yield { name: `${name}: ${fileName}`, is: `${how}: ${command}`, isLocked: true }
     }
   }
 }
@@ -176,7 +195,7 @@ export async function* run(command: string, content: Content): AsyncGenerator<Bu
   const [program = '', ...args] = command.split(' ')
   const child = spawn(program, args)
   await once(child, 'spawn').catch(() => {
-    throw new Error(`install ${program}`)
+    throw new ProgramMissing(`install ${program}`)
   })
   const printed = text(child.stderr)
   const ended = once(child, 'close')
@@ -188,4 +207,8 @@ export async function* run(command: string, content: Content): AsyncGenerator<Bu
   } finally {
     child.kill()
   }
+}
+
+class ProgramMissing extends Error {
+  override readonly name = 'ProgramMissing'
 }

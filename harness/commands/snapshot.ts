@@ -1,8 +1,8 @@
 import chalk from 'chalk'
 import { Command } from 'commander'
-import { isNamedLike, lookInto, type Source, sourcesOf } from '../backup/find-backup.ts'
+import { isNamedLike, lookInto, sourcesOf } from '../backup/find-backup.ts'
 import { describeKeys, noSnapshot, readSnapshot, type Snapshot } from '../backup/snapshot.ts'
-import { inNewFolder } from '../backup/unpack.ts'
+import { inNewFolder, type Source } from '../backup/unpack.ts'
 import { formatMs } from '../lib/time.ts'
 import { products } from '../vault/products.ts'
 

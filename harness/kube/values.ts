@@ -1,7 +1,7 @@
 import { Document, parseAllDocuments, parseDocument, stringify } from 'yaml'
 import { WrongInput } from '../lib/wrong-input.ts'
 import type { KubernetesOptions } from '../record/plan.ts'
-import { type AdaptedConfig, adaptConfig } from '../vault/own-config.ts'
+import { type AdaptedConfig, BadConfig, sortSettings } from '../vault/own-config.ts'
 
 /**
  * What decides how Vault behaves in Kubernetes. The plan of each run keeps these values, so none of
@@ -231,16 +231,18 @@ function readText(text: string): Yaml {
  * error names lines of the setting, not of the file.
  */
 function adaptRaftConfig(text: string): AdaptedConfig {
-  const inFull = (says: string) => says.replace(/\bline \d+/, `$& of ${CONFIG}`)
   const plain = text
     .replace(/^[ \t]*\{\{-? *(range|end)\b.*\}\}[ \t]*$/gm, '')
     .replace(/\{\{.*?\}\}/g, '{{}}')
   try {
-    const config = adaptConfig(plain)
-    const leftOut = config.leftOut.filter((each) => !each.startsWith(REGISTRATION))
-    if (leftOut.length < config.leftOut.length) return { ...config, leftOut: leftOut.map(inFull) }
+    const config = sortSettings(plain)
+    const leftOut = config.leftOut
+      .filter(({ title }) => title !== REGISTRATION)
+      .map(({ title, line }) => `${title} (line ${line} of ${CONFIG})`)
+    if (leftOut.length < config.leftOut.length) return { ...config, leftOut }
   } catch (error) {
-    throw error instanceof WrongInput ? new WrongInput(inFull(error.message)) : error
+    if (!(error instanceof BadConfig)) throw error
+    throw new WrongInput(`line ${error.line} of ${CONFIG}: ${error.problem}`)
   }
   throw new WrongInput(
     `${CONFIG} has no ${REGISTRATION} {}, so no Service can find the leader; add it`,

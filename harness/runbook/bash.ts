@@ -9,8 +9,8 @@ import {
 
 /** What a block would do, found out without running it. */
 export type Script = {
-  /** Why bash cannot read it, as `line 2: unterminated single quote`. */
-  readonly problem?: string | undefined
+  /** Why bash cannot read it, such as `unterminated single quote`. Lines count from 1. */
+  readonly problem?: { readonly line: number; readonly why: string } | undefined
   /** It has comments at most. */
   readonly isEmpty: boolean
   readonly commands: readonly TypedCommand[]
@@ -104,7 +104,7 @@ export function readBash(text: string): Script {
   visit(script, undefined)
   const [first] = problems
   return {
-    problem: first && `line ${lineAt(first[0])}: ${first[1]}`,
+    problem: first && { line: lineAt(first[0]), why: first[1] },
     isEmpty: script.commands.length === 0,
     commands,
     functions,

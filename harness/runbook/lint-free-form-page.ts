@@ -101,11 +101,11 @@ function needsOf(step: Step, script: Script, known: Known): readonly Need[] {
   ].toSorted((a, b) => a.line - b.line)
 }
 
-function needsOfBash(problem: string | undefined): readonly Need[] {
+function needsOfBash(problem: Script['problem']): readonly Need[] {
   if (problem === undefined) return []
-  const [, line = '1', why = ''] = /^line (\d+): (.*)/.exec(problem) ?? []
+  const { line, why } = problem
   const advice = 'If a program printed it, begin the block with ```output'
-  return [{ line: Number(line), says: `bash cannot read it: ${why}. ${advice}` }]
+  return [{ line, says: `bash cannot read it: ${why}. ${advice}` }]
 }
 
 /** Placeholders such as `<node>`, and variables that nobody sets. */

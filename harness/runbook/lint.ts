@@ -39,7 +39,8 @@ function lintBlock(block: string): readonly string[] {
     const [, advice] = WAITING.find(([waits]) => waits(command)) ?? []
     return advice === undefined ? [] : [`"${command.text}" waits for input: ${advice}`]
   })
-  return problem === undefined ? waiting : [`bash cannot read it: ${problem}`, ...waiting]
+  if (problem === undefined) return waiting
+  return [`bash cannot read it: line ${problem.line}: ${problem.why}`, ...waiting]
 }
 
 function lintStep({ blocks, expected, minutes }: Step): readonly string[] {

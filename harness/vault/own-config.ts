@@ -56,9 +56,23 @@ const NAMES_A_MACHINE = /^\/|:\/\/|^[\w.[\]:-]+:\d{2,5}$/
  * @throws {WrongInput} for anything else, and for what no drill can run
  */
 export function adaptConfig(text: string): AdaptedConfig {
+  const sorted = sortSettings(text)
+  return { ...sorted, leftOut: sorted.leftOut.map(({ title, line }) => `${title} (line ${line})`) }
+}
+
+/** `title` is written as in HCL: `listener "tcp"`, `telemetry.statsd_address`. */
+type LeftOut = { readonly title: string; readonly line: number }
+
+/**
+ * As `adaptConfig`, for a caller that names the lines itself.
+ * @throws {BadConfig} for a mistake in a line, else {WrongInput}
+ */
+export function sortSettings(
+  text: string,
+): Omit<AdaptedConfig, 'leftOut'> & { readonly leftOut: readonly LeftOut[] } {
   const settings = read(text)
   const replaced: string[] = []
-  const leftOut: string[] = []
+  const leftOut: LeftOut[] = []
   const allKept: Setting[] = []
   const keep = (place: Place, all: readonly Setting[]): string => {
     const fates = Map.groupBy(all, (each) => fateOf(place, each))
@@ -66,7 +80,7 @@ export function adaptConfig(text: string): AdaptedConfig {
       place === 'top' ? titleOf(name, value) : `${place}.${name}`
     replaced.push(...(fates.get('replaced') ?? []).map(titleIn))
     leftOut.push(
-      ...(fates.get('left out') ?? []).map((each) => `${titleIn(each)} (line ${each.line})`),
+      ...(fates.get('left out') ?? []).map((each) => ({ title: titleIn(each), line: each.line })),
     )
     const kept = fates.get('kept') ?? []
     refuseTemplates(kept)
@@ -78,7 +92,7 @@ export function adaptConfig(text: string): AdaptedConfig {
   const listeners = blocksOf(settings, 'listener')
   const port = portOf(settings.find(({ name }) => name === 'api_addr')?.value)
   const [listener, ...others] = listeners.toSorted((a, b) => rankOf(a, port) - rankOf(b, port))
-  leftOut.push(...others.map(({ type, line }) => `listener "${type}" (line ${line})`))
+  leftOut.push(...others.map(({ type, line }) => ({ title: `listener "${type}"`, line })))
   const multiplier = storage.settings.find(({ name }) => name === 'performance_multiplier')
   const telemetry = settings
     .filter(({ name }) => name === 'telemetry')
@@ -215,8 +229,13 @@ function refuseTemplates(settings: readonly Setting[]): void {
 }
 
 /** Why a line of a configuration cannot be used, with the way out. */
-class BadConfig extends WrongInput {
+export class BadConfig extends WrongInput {
+  readonly line: number
+  readonly problem: string
+
   constructor(line: number, problem: string) {
     super(`line ${line}: ${problem}`)
+    this.line = line
+    this.problem = problem
   }
 }
