@@ -60,7 +60,7 @@ export async function clusterServes(
   )
 }
 
-export async function unseal(
+async function unseal(
   api: VaultApi,
   keys: readonly Secret[],
   signal?: AbortSignal | undefined,

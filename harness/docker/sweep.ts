@@ -15,7 +15,7 @@ const KEPT_BY = 'vault-drill.kept-by'
 const EXPIRES = 'vault-drill.expires'
 
 /** A run on another host or in another container cannot be seen. It is removed after this time. */
-export const LIFETIME_MS = 12 * 3_600_000
+const LIFETIME_MS = 12 * 3_600_000
 
 /** The cluster of `./drill up`. It lives as long as this file names it. */
 export const SANDBOX = join(STATE, 'sandbox/cluster.json')

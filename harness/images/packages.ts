@@ -274,8 +274,11 @@ function checkHost({ arch }: Build): void {
   throw new Error(`${arch} images can be assembled only on ${arch} Linux`)
 }
 
-/** Installs the packages of a tool that does not run, where that is possible. */
-async function ensureTool(
+/**
+ * Installs Debian's `packages` unless `program args` succeeds.
+ * @throws with the command to type, unless this is root on Debian or Ubuntu
+ */
+export async function ensureTool(
   program: string,
   args: readonly string[],
   packages: readonly string[],

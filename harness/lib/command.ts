@@ -62,7 +62,7 @@ export async function runProgram(
 }
 
 /** The message has the last lines that the program printed. */
-export class CommandFailed extends Error {
+class CommandFailed extends Error {
   override readonly name = 'CommandFailed'
   constructor(program: string, args: readonly string[], why: string, printed: string) {
     const lastLines = printed.trim().split('\n').slice(-5).join('\n    ')

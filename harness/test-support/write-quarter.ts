@@ -5,8 +5,8 @@ import type { RunRecord } from '../record/read-record.ts'
 import { readKeptRun } from './kept-run.ts'
 import { writeRun } from './write-run.ts'
 
-export const ADA = 'Ada Lovelace <ada@example.com>'
-export const GRACE = 'Grace Hopper <grace@example.com>'
+const ADA = 'Ada Lovelace <ada@example.com>'
+const GRACE = 'Grace Hopper <grace@example.com>'
 
 /** A kept run as if it had been made on this day. */
 function kept(name: string, day: string): RunRecord {
