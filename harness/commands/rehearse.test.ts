@@ -1,8 +1,9 @@
 import { spawn, spawnSync } from 'node:child_process'
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { closeSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir, userInfo } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
+import { callDrill } from '../test-support/call-drill.ts'
 
 const cli = join(import.meta.dirname, '../cli.ts')
 const snapshot = (name: string) =>
@@ -43,24 +44,31 @@ test.runIf(process.platform === 'linux').each([
 
 /** Nobody's settings and credentials. */
 const NO_AWS = {
+  ...Object.fromEntries(
+    Object.keys(process.env)
+      .filter((name) => name.startsWith('AWS_'))
+      .map((name) => [name, undefined]),
+  ),
   HOME: '/nowhere',
   AWS_EC2_METADATA_DISABLED: 'true',
   AWS_ENDPOINT_URL: 'http://127.0.0.1:1',
 }
 
+/** `keys` are given through a file descriptor. */
 function rehearse(
   file: string,
   options: readonly string[] = [],
-  more: { readonly env?: NodeJS.ProcessEnv; readonly keys?: string } = {},
+  { env, keys }: { readonly env?: NodeJS.ProcessEnv; readonly keys?: string } = {},
 ) {
-  const env = { PATH: process.env.PATH, NO_COLOR: '1', ...NO_AWS, ...more.env }
-  const stdio = ['ignore', 'pipe', 'pipe', 'pipe'] as const
-  const keys = join(newFolder(), 'keys')
-  writeFileSync(keys, more.keys ?? '')
-  const command = `exec "$0" "$@" 3< '${keys}'`
-  const out = ['--out', newFolder()]
-  const args = ['-c', command, process.execPath, cli, 'rehearse', file, ...out, ...options]
-  return spawnSync('bash', args, { encoding: 'utf8', env, stdio: [...stdio] })
+  const shares = keys === undefined ? [] : ['--shares-fd', String(descriptorOf(keys))]
+  const args = ['rehearse', file, '--out', newFolder(), ...shares, ...options]
+  return callDrill(args, { ...NO_AWS, ...env })
+}
+
+function descriptorOf(content: string): number {
+  const descriptor = openSync(fileWith(content), 'r')
+  onTestFinished(() => closeSync(descriptor))
+  return descriptor
 }
 
 function newFolder(): string {
@@ -86,31 +94,29 @@ test.each<[string, () => string | Buffer, RegExp]>([
     () => readFileSync(backup).subarray(0, 15_000),
     /: It cannot be restored: it is a snapshot that is cut short\./,
   ],
-])('%s is a failed backup', (_, content, sentence) => {
-  const { stdout, status } = rehearse(fileWith(content()))
+])('%s is a failed backup', async (_, content, sentence) => {
+  const { stdout, status } = await rehearse(fileWith(content()))
   expect(stdout).toMatch(sentence)
   expect(status).toBe(1)
 })
 
-const KEYS = ['--shares-fd', '3']
-
 describe('it is not rehearsed, and nobody says that it does not open,', () => {
   test.each<[string, () => Parameters<typeof rehearse>, RegExp]>([
     ['without its keys', () => [backup], /it needs 3 keys, and got 0: --shares-fd 0 < FILE/],
-    ['with too few keys', () => [backup, KEYS, { keys: 'one two' }], /it needs 3 keys, and got 2/],
+    ['with too few keys', () => [backup, [], { keys: 'one two' }], /it needs 3 keys, and got 2/],
     [
       'with keys that are still encrypted',
-      () => [backup, KEYS, { keys: '["wcFMA1", "wcFMA2", "wcBMA3"]' }],
+      () => [backup, [], { keys: '["wcFMA1", "wcFMA2", "wcBMA3"]' }],
       /its keys are still encrypted: decrypt each with "base64 -d \| gpg --decrypt"/,
     ],
     [
       'when the keys cannot be read',
-      () => [backup, ['--shares-fd', '99']],
-      /file descriptor 99 cannot be read; open it, as with 99< FILE. npx and Docker pass on only 0/,
+      () => [backup, ['--shares-fd', '999']],
+      /file descriptor 999 cannot be read; open it, as with 999< FILE. npx and Docker pass on only 0/,
     ],
     [
       'without Docker',
-      () => [backup, KEYS, { keys: 'a b c', env: { DOCKER_HOST: 'unix:///nowhere' } }],
+      () => [backup, [], { keys: 'a b c', env: { DOCKER_HOST: 'unix:///nowhere' } }],
       /Docker is not installed or not started/,
     ],
     [
@@ -139,8 +145,8 @@ describe('it is not rehearsed, and nobody says that it does not open,', () => {
       () => [fileWith('age-encryption.org/v1\n')],
       /\S+a\.snap is encrypted with age: age --decrypt -i KEY FILE \| \.\/drill rehearse -/,
     ],
-  ])('%s', (_, call, why) => {
-    const { stdout, stderr, status } = rehearse(...call())
+  ])('%s', async (_, call, why) => {
+    const { stdout, stderr, status } = await rehearse(...call())
     expect(stdout + stderr).toMatch(new RegExp(`[Nn]ot rehearsed, because ${why.source}`))
     expect(stdout + stderr).not.toContain('does not open')
     expect(status).toBe(2)
@@ -157,35 +163,32 @@ test.each<[string, readonly string[], RegExp]>([
     [backup, '--runbook', import.meta.dirname],
     /^there is no check-backup\.md in .*commands$/,
   ],
-])('%s is a wrong call', (_, [file = '', ...options], sentence) => {
-  const { stderr, status } = rehearse(file, options)
+])('%s is a wrong call', async (_, [file = '', ...options], sentence) => {
+  const { stderr, status } = await rehearse(file, options)
   expect(stderr.trim()).toMatch(sentence)
   expect(status).toBe(64)
 })
 
-test('a rehearsal leaves a record that can be signed, verified, and found again', () => {
+test('a rehearsal leaves a record that can be signed, verified, and found again', async () => {
   const folder = newFolder()
   const cut = fileWith(readFileSync(backup).subarray(0, 15_000))
-  const call = (...args: readonly string[]) => {
-    const env = { ...process.env, NO_COLOR: '1' }
-    return spawnSync(process.execPath, [cli, ...args], { encoding: 'utf8', env })
-  }
+  const call = (...args: readonly string[]) => callDrill(args)
   const key = join(folder, 'key')
   spawnSync('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', key])
   writeFileSync(join(folder, 'signers'), `ada@example.com ${readFileSync(`${key}.pub`, 'utf8')}`)
-  expect(call('rehearse', cut, '--out', join(folder, 'reports')).status).toBe(1)
+  expect((await call('rehearse', cut, '--out', join(folder, 'reports'))).status).toBe(1)
 
   const run = join(folder, 'reports/latest')
   const report = readFileSync(join(run, 'report.html'), 'utf8')
   expect(report).toContain('it is a snapshot that is cut short')
   expect(report).toContain(cut)
   expect(report).toContain(userInfo().username)
-  const signed = call('sign', run, '--key', key, '--name', 'Ada Lovelace <ada@example.com>')
+  const signed = await call('sign', run, '--key', key, '--name', 'Ada Lovelace <ada@example.com>')
   expect(signed.stderr).toBe('')
-  const verified = call('verify', run, '--signers', join(folder, 'signers'))
+  const verified = await call('verify', run, '--signers', join(folder, 'signers'))
   expect(verified.stdout).toContain('Ada Lovelace <ada@example.com> has signed as operator')
   expect(verified.status).toBe(0)
   expect(readFileSync(join(run, 'evidence.html'), 'utf8')).toContain('DORA, art. 12(2)')
-  const { stdout } = call('history', 'rehearse', '--from', join(folder, 'reports'))
+  const { stdout } = await call('history', 'rehearse', '--from', join(folder, 'reports'))
   expect(stdout).toMatch(/^rehearse +\S+ +0\/1 passed/)
 })

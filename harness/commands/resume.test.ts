@@ -1,9 +1,9 @@
-import { spawnSync } from 'node:child_process'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { fingerprint } from '../lib/code-version.ts'
+import { callDrill } from '../test-support/call-drill.ts'
 import { readKeptRun } from '../test-support/kept-run.ts'
 import { writeRun } from '../test-support/write-run.ts'
 
@@ -17,11 +17,7 @@ const newRun = (inputs = {}) => writeRun(newFolder(), [readKeptRun('leader-crash
 
 /** Docker is looked for only when nothing else speaks against the run. */
 const resume = (run: string, ...more: readonly string[]) =>
-  spawnSync(
-    process.execPath,
-    [join(import.meta.dirname, '../cli.ts'), 'run', '--resume', run, ...more],
-    { encoding: 'utf8', env: { ...process.env, DOCKER_HOST: 'unix:///nowhere' } },
-  )
+  callDrill(['run', '--resume', run, ...more], { DOCKER_HOST: 'unix:///nowhere' })
 
 test.each([
   [['leader-crash']],
@@ -29,33 +25,35 @@ test.each([
   [['--limit', 'recovery=1h']],
   [['--seed', 'b']],
   [['--dry']],
-])('a run that is resumed takes no other %s', (more) => {
+])('a run that is resumed takes no other %s', async (more) => {
   const run = newRun()
-  const { stderr, status } = resume(run, ...more)
+  const { stderr, status } = await resume(run, ...more)
   expect(stderr).toContain(`leave out ${more[0]}: ./drill run --resume ${run}`)
   expect(status).toBe(64)
 })
 
-test('a run that is resumed may have another speed and another operator', () => {
+test('a run that is resumed may have another speed and another operator', async () => {
   const operator = ['--operator', 'Ada Lovelace <ada@example.com>']
-  const { stderr, status } = resume(newRun(), '--parallel', '1', '--fail-fast', ...operator)
+  const { stderr, status } = await resume(newRun(), '--parallel', '1', '--fail-fast', ...operator)
   expect(stderr).toContain('Docker is not installed')
   expect(status).toBe(10)
 })
 
-test('a run is not resumed with another scenario or runbook', () => {
+test('a run is not resumed with another scenario or runbook', async () => {
   const file = join(newFolder(), 'mine.scenario.ts')
   writeFileSync(file, 'export default {}')
-  const run = newRun({ [file]: fingerprint(file) })
-  expect(resume(run).stderr).toContain('Docker is not installed')
+  // A run stays locked until the process that resumed it ends, so each call has its own.
+  const inputs = { [file]: fingerprint(file) }
+  expect((await resume(newRun(inputs))).stderr).toContain('Docker is not installed')
   writeFileSync(file, 'export default { }')
-  expect(resume(run).stderr).toContain(`${file} has changed since ${run} was started`)
+  const run = newRun(inputs)
+  expect((await resume(run)).stderr).toContain(`${file} has changed since ${run} was started`)
   rmSync(file)
-  expect(resume(run).stderr).toContain(`there is no ${file}`)
+  expect((await resume(newRun(inputs))).stderr).toContain(`there is no ${file}`)
 })
 
-test('a run without an address for its operator does not start', () => {
-  const { stderr, status } = resume(newRun(), '--operator', 'Ada Lovelace')
+test('a run without an address for its operator does not start', async () => {
+  const { stderr, status } = await resume(newRun(), '--operator', 'Ada Lovelace')
   expect(stderr).toContain('"Ada Lovelace" has no address')
   expect(status).toBe(64)
 })

@@ -13,6 +13,7 @@ import {
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
+import { callDrill } from '../test-support/call-drill.ts'
 import { writeExampleRun } from '../test-support/example-run.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
@@ -25,7 +26,7 @@ function call(program: string, args: readonly string[], stdout: 'pipe' | number 
   })
 }
 
-const drill = (...args: readonly string[]) => call(join(ROOT, 'drill'), args)
+const drill = (...args: readonly string[]) => callDrill(args)
 
 function newFolder(): string {
   const folder = mkdtempSync(join(tmpdir(), 'input-'))
@@ -110,24 +111,24 @@ test.each<[string, () => readonly string[], RegExp]>([
     /^more parts than scenarios: use at most --shard N\/2$/,
   ],
   ['a name that is like no other', () => ['database'], /"database"; \.\/drill list shows all$/],
-])('run refuses %s in one sentence', (_, args, sentence) => {
-  const { stdout, stderr, status } = drill('run', '--dry', ...args())
+])('run refuses %s in one sentence', async (_, args, sentence) => {
+  const { stdout, stderr, status } = await drill('run', '--dry', ...args())
   expect(stderr.trim()).toMatch(sentence)
   expect(stderr.trim().split('\n')).toHaveLength(1)
   expect(stdout).toBe('')
   expect(status).toBe(64)
 })
 
-test('run takes a suite and names together', () => {
-  const { stdout } = drill('run', '--dry', 'node-sealed', '--suite', 'quarterly')
+test('run takes a suite and names together', async () => {
+  const { stdout } = await drill('run', '--dry', 'node-sealed', '--suite', 'quarterly')
   expect(stdout.match(/^\S+/gm)).toEqual(['region:failback', 'node-sealed'])
 })
 
 test.each([
   ['node-sealed.scenario.ts', 'node-sealed'],
   ['seal.scenario.ts:to-kms', 'seal:to-kms'],
-])('run takes the path %s, as the shell completes it', (path, name) => {
-  const { stdout } = drill('run', '--dry', join(ROOT, 'scenarios', path))
+])('run takes the path %s, as the shell completes it', async (path, name) => {
+  const { stdout } = await drill('run', '--dry', join(ROOT, 'scenarios', path))
   expect(stdout.match(/^\S+/gm)).toEqual([name])
 })
 
@@ -148,9 +149,9 @@ test('a broken file in scenarios/ is named, and all others can be listed and run
   expect(run.status).toBe(0)
 })
 
-test('--version is ours, and after "run" that of the servers', () => {
-  expect(drill('--version').stdout).toMatch(/^\d+\.\d+\.\d+\n$/)
-  const { stdout } = drill('run', '--dry', 'node-sealed', '--version', '1.19.0')
+test('--version is ours, and after "run" that of the servers', async () => {
+  expect((await drill('--version')).stdout).toMatch(/^\d+\.\d+\.\d+\n$/)
+  const { stdout } = await drill('run', '--dry', 'node-sealed', '--version', '1.19.0')
   expect(stdout).toMatch(/^node-sealed /)
 })
 
@@ -179,7 +180,7 @@ test.runIf(process.platform === 'linux')('list fails when the disk is full', () 
   expect(call(join(ROOT, 'drill'), ['list'], full).status).toBe(74)
 })
 
-test('report of a record that nobody may change says where else it can go', () => {
+test('report of a record that nobody may change says where else it can go', async () => {
   const record = writeExampleRun(newFolder(), [{ name: 'leader-crash' }])
   chmodSync(record, 0o555)
   onTestFinished(() => chmodSync(record, 0o755))
@@ -189,5 +190,5 @@ test('report of a record that nobody may change says where else it can go', () =
   const { stderr, status } = call(program, args)
   expect(stderr).toBe(`${record} cannot be written; name another folder: --to FOLDER\n`)
   expect(status).toBe(64)
-  expect(drill('report', record, '--to', newFolder()).status).toBe(0)
+  expect((await drill('report', record, '--to', newFolder())).status).toBe(0)
 })
