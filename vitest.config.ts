@@ -1,16 +1,14 @@
 import { defineConfig } from 'vitest/config'
 
-/** Builds of images, browsers, whole restores, every fault: CONTRIBUTING says when to run them. */
+/** Builds of images, browsers, all kinds of rehearsals: CONTRIBUTING says when to run them. */
 const SLOW = [
   'backup/upgrade',
   'cluster/compose',
   'cluster/monitoring',
   'commands/old-disk',
   'commands/gameday',
-  'commands/own-runbook',
   'commands/rehearse',
   'commands/sandbox',
-  'run/faults',
   'images/*',
   'package',
   'report/html',
@@ -19,6 +17,13 @@ const SLOW = [
 
 /** Old bugs: ./drill run has to notice each. */
 const MUSEUM = 'harness/run/museum.contract.test.ts'
+
+/** Every kind of fault, on one cluster for each target. */
+const FAULTS = 'harness/run/faults.contract.test.ts'
+const KUBERNETES = 'harness/run/kubernetes-faults.contract.test.ts'
+
+/** The limits only end a test that hangs. The first test of a bare machine builds images. */
+const WITH_CLUSTERS = { fileParallelism: false, testTimeout: 900_000, hookTimeout: 1_800_000 }
 
 // A test that fails now and then is a finding: nothing is tried twice.
 export default defineConfig({
@@ -32,6 +37,8 @@ export default defineConfig({
           exclude: ['**/*.contract.test.ts'],
           // Node strips the types itself, as in a run.
           experimental: { viteModuleRunner: false, nodeLoader: false },
+          // Files share their workers, so the libraries are loaded once.
+          isolate: false,
           testTimeout: 300_000, // for a busy machine; no test waits on purpose
           hookTimeout: 300_000,
         },
@@ -40,21 +47,13 @@ export default defineConfig({
         test: {
           name: 'contract',
           include: ['harness/**/*.contract.test.ts'],
-          exclude: [...SLOW, MUSEUM],
-          fileParallelism: false,
-          testTimeout: 300_000,
-          hookTimeout: 300_000,
+          exclude: [...SLOW, MUSEUM, FAULTS, KUBERNETES],
+          ...WITH_CLUSTERS,
         },
       },
-      {
-        test: {
-          name: 'slow',
-          include: SLOW,
-          fileParallelism: false,
-          testTimeout: 900_000,
-          hookTimeout: 900_000,
-        },
-      },
+      { test: { name: 'faults', include: [FAULTS], ...WITH_CLUSTERS } },
+      { test: { name: 'kubernetes', include: [KUBERNETES], ...WITH_CLUSTERS } },
+      { test: { name: 'slow', include: SLOW, ...WITH_CLUSTERS } },
       { test: { name: 'museum', include: [MUSEUM], testTimeout: 900_000 } },
     ],
   },

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { readRun } from '../report/read-run.ts'
+import { isForgiven } from './test.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
 
@@ -12,7 +13,7 @@ function runWith(runbook: string, scenario: string) {
   const out = mkdtempSync(join(tmpdir(), 'own-runbook-'))
   onTestFinished(() => rmSync(out, { recursive: true }))
   const folder = join('fixtures/runbooks', runbook)
-  const options = ['--product', 'openbao', '--offline', '--runbook', folder, '--out', out]
+  const options = ['--product', 'openbao', '--runbook', folder, '--out', out]
   const { stdout, stderr } = spawnSync(
     process.execPath,
     [join(ROOT, 'harness/cli.ts'), 'run', scenario, ...options],
@@ -45,7 +46,7 @@ test.each([
 ])("a team's own runbook %s, typed as it stands", (_, runbook, scenario, page, steps) => {
   const verdict = runWith(runbook, scenario)
   // A busy machine may leave the recovery time open; the runbook has worked all the same.
-  expect(['passed', 'inconclusive'], verdict?.because).toContain(verdict?.result)
+  expect(verdict && isForgiven(verdict), verdict?.because).toBe(true)
   expect(verdict?.typed).toBe(page)
   expect(verdict?.timeline.steps.filter(({ number }) => number > 0)).toMatchObject(steps)
 })

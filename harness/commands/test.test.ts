@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import type { Verdict } from '../judge/verdict.ts'
-import { isForgiven } from './test.ts'
+import { isForgiven, shellScripts } from './test.ts'
 
 test.each<[string, Pick<Verdict, 'result' | 'alarms'>, boolean]>([
   ['passes', { result: 'passed', alarms: [] }, true],
@@ -14,4 +14,12 @@ test.each<[string, Pick<Verdict, 'result' | 'alarms'>, boolean]>([
   ['failed on a busy machine', { result: 'failed', alarms: ['busy-host'] }, false],
 ])('a run that %s: forgiven or not', (_, verdict, isGood) => {
   expect(isForgiven(verdict)).toBe(isGood)
+})
+
+test('ShellCheck gets scripts with and without a #! line, and no Python', () => {
+  const scripts = shellScripts()
+  expect(scripts).toEqual(
+    expect.arrayContaining(['drill', '.ci/run', 'runbook/lib.sh', 'harness/runbook/bin/sudo']),
+  )
+  expect(scripts).not.toContain('harness/runbook/bin/relay')
 })

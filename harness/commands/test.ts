@@ -1,28 +1,53 @@
 import { spawnSync } from 'node:child_process'
-import { existsSync } from 'node:fs'
-import { join } from 'node:path'
+import { existsSync, globSync, readFileSync } from 'node:fs'
+import { join, relative, resolve } from 'node:path'
 import { Command, Option } from 'commander'
+import { ensureTool } from '../images/packages.ts'
 import type { Alarm, Verdict } from '../judge/verdict.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { missingIn, type Run, readRun } from '../report/read-run.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
-const tool = (path: string) => join(ROOT, 'node_modules', path)
-const vitest = (project: string) => [tool('vitest/vitest.mjs'), 'run', '--project', project]
-
 const CLI = join(ROOT, 'harness/cli.ts')
 
+/** Runs one program, and resolves to its result. */
+type Check = () => Promise<'passed' | 'the machine was too busy' | 'FAILED'>
+
+const tool =
+  (path: string, ...args: readonly string[]): Check =>
+  async () =>
+    resultOf(exitCodeOf(process.execPath, [join(ROOT, 'node_modules', path), ...args]))
+
+const vitest = (project: string): Check => tool('vitest/vitest.mjs', 'run', '--project', project)
+
+/** One scenario at a time: this tests the harness, and must not depend on the machine's speed. */
+const scenario =
+  (...args: readonly string[]): Check =>
+  async () => {
+    const exitCode = exitCodeOf(process.execPath, [CLI, 'run', ...args, '--parallel', '1'])
+    const isBusy = exitCode === 2 && onlyMachine(readRun(LATEST))
+    return isBusy ? 'the machine was too busy' : resultOf(exitCode)
+  }
+
+const shellcheck: Check = async () => {
+  await ensureTool('shellcheck', ['--version'], ['shellcheck'])
+  return resultOf(exitCodeOf('shellcheck', shellScripts()))
+}
+
 /** What CI runs, in this order: what fails soonest comes first. */
-const PARTS: Readonly<Record<string, readonly (readonly string[])[]>> = {
+const PARTS: Readonly<Record<string, readonly Check[]>> = {
   check: [
-    [tool('@biomejs/biome/bin/biome'), 'ci', '.'],
-    [tool('typescript/bin/tsc'), '--noEmit'],
-    [tool('typescript/bin/tsc'), '-p', 'load', '--noEmit'],
+    tool('@biomejs/biome/bin/biome', 'ci', '.'),
+    tool('typescript/bin/tsc', '--noEmit'),
+    tool('typescript/bin/tsc', '-p', 'load', '--noEmit'),
+    tool('knip/bin/knip.js'),
+    shellcheck,
   ],
   unit: [vitest('unit')],
   contract: [vitest('contract')],
-  // One at a time: this is about the harness, and must not depend on how fast the machine is.
-  runs: [[CLI, 'run', 'leader-crash', '--product', 'both', '--parallel', '1']],
+  runs: [scenario('leader-crash', '--product', 'both'), scenario('full-restore')],
+  faults: [vitest('faults')],
+  kubernetes: [vitest('kubernetes'), scenario('leader-cut-off', '--on', 'kubernetes')],
 }
 
 /** Only when they are asked for: CONTRIBUTING says when. */
@@ -32,28 +57,42 @@ export const testCommand = (): Command =>
   new Command('test')
     .description("the project's own tests, all that CI runs")
     .addOption(new Option('--only <part>').choices(Object.keys({ ...PARTS, ...SLOW })))
-    .action(({ only }: { only?: string }) => {
+    .action(async ({ only }: { only?: string }) => {
       if (!existsSync(join(ROOT, 'vitest.config.ts'))) {
         throw new WrongInput('the tests are in the repository of vault-drill, not in its package')
       }
       const parts = only === undefined ? PARTS : { ...PARTS, ...SLOW }
       const wanted = Object.entries(parts).filter(([name]) => only === undefined || only === name)
-      const areGood = wanted.every(([name, all]) => all.every((command) => isGood(name, command)))
-      process.exitCode = areGood ? 0 : 1
+      process.exitCode = (await runParts(wanted)) ? 0 : 1
     })
 
-/** Runs a command of a part, and prints its result. */
-function isGood(part: string, [program = '', ...args]: readonly string[]): boolean {
-  const from = performance.now()
-  const { status } = spawnSync(process.execPath, [program, ...args], {
-    cwd: ROOT,
-    stdio: 'inherit',
-  })
-  const isBusy = program === CLI && status === 2 && onlyMachine(readRun(LATEST))
-  const result = status === 0 ? 'passed' : isBusy ? 'the machine was too busy' : 'FAILED'
-  const seconds = Math.round((performance.now() - from) / 1000)
-  process.stdout.write(`${part}: ${result} in ${seconds} s\n`)
-  return status === 0 || isBusy
+/** Prints the result of each check, and stops at the first that fails. */
+async function runParts(parts: readonly [string, readonly Check[]][]): Promise<boolean> {
+  for (const [name, checks] of parts) {
+    for (const check of checks) {
+      const from = performance.now()
+      const result = await check()
+      const seconds = Math.round((performance.now() - from) / 1000)
+      process.stdout.write(`${name}: ${result} in ${seconds} s\n`)
+      if (result === 'FAILED') return false
+    }
+  }
+  return true
+}
+
+const exitCodeOf = (program: string, args: readonly string[]): number | null =>
+  spawnSync(program, args, { cwd: ROOT, stdio: 'inherit' }).status
+
+const resultOf = (exitCode: number | null) => (exitCode === 0 ? 'passed' : 'FAILED')
+
+/** Paths, relative to the repository, of all `*.sh` and all files whose `#!` line names a shell. */
+export function shellScripts(): readonly string[] {
+  const patterns = ['*', '{.ci,compose,docs,fixtures,harness,load,runbook,scenarios}/**']
+  return globSync(patterns, { cwd: ROOT, withFileTypes: true, exclude: ['compose/files'] })
+    .filter((entry) => entry.isFile())
+    .map(({ parentPath, name }) => resolve(ROOT, parentPath, name))
+    .filter((path) => path.endsWith('.sh') || /^#!.*\b(ba)?sh\b/.test(readFileSync(path, 'latin1')))
+    .map((path) => relative(ROOT, path))
 }
 
 const LATEST = join(ROOT, 'reports/latest')

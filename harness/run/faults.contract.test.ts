@@ -8,16 +8,17 @@ import { startCluster } from '../cluster/start.ts'
 import { connectEngine } from '../docker/engine.ts'
 import { removeRun } from '../docker/sweep.ts'
 import { kmsKeyPendingDeletion } from '../faults/aws.ts'
-import { FAULTS } from '../faults/catalogue.ts'
+import { faultKind } from '../faults/catalogue.ts'
 import { certificateExpired, secretsDeleted } from '../faults/data.ts'
 import { aim, type FaultKind } from '../faults/fault.ts'
+import { podDeleted } from '../faults/kubernetes.ts'
 import { isolated } from '../faults/network.ts'
 import { kill } from '../faults/processes.ts'
 import { resolveImages } from '../images/images.ts'
-import { KubernetesCluster } from '../kube/kubernetes-cluster.ts'
 import { writeJson } from '../lib/replace-file.ts'
 import { Clock } from '../lib/time.ts'
 import { type Event, EventLog } from '../record/record.ts'
+import { TESTED_FAULTS } from '../test-support/tested-faults.ts'
 import { Drill } from './drill.ts'
 import { resolvePlan } from './resolve-plan.ts'
 import { runScenario } from './run-scenario.ts'
@@ -91,25 +92,26 @@ const PAGES: Readonly<Record<string, string>> = {
 
 const OWN: FaultKind = { ...kill().kind, name: 'a kind that a scenario brings itself' }
 
-const ours = FAULTS.filter(({ needs }) => needs !== KubernetesCluster)
-
-test.for([...ours, OWN])('$name is seen, ends, and leaves nothing', async (kind) => {
-  if (kind.name === 'secrets-deleted') {
-    await cluster.vault('balancer').call('POST', 'secret/data/tenants/1', { body: { data: {} } })
-  }
-  const before = await traces()
-  await drill.inject(aim(kind))
-  expect(events.map(({ type }) => type)).toEqual(['note', 'fault', 'witnessed'])
-  const page = PAGES[kind.name]
-  if (page !== undefined) await drill.perform(page)
-  await drill.checkRepairs(signal)
-  expect(await drill.heal()).toEqual([])
-  expect(events.filter(({ type }) => type === 'doubt' || type === 'repair')).toEqual(
-    page === undefined ? [] : [expect.not.objectContaining({ left: expect.anything() })],
-  )
-  await cluster.healthy()
-  expect(await traces()).toEqual(before)
-})
+test.for([...TESTED_FAULTS.docker.map(faultKind), OWN])(
+  '$name is seen, ends, and leaves nothing',
+  async (kind) => {
+    if (kind.name === 'secrets-deleted') {
+      await cluster.vault('balancer').call('POST', 'secret/data/tenants/1', { body: { data: {} } })
+    }
+    const before = await traces()
+    await drill.inject(aim(kind))
+    expect(events.map(({ type }) => type)).toEqual(['note', 'fault', 'witnessed'])
+    const page = PAGES[kind.name]
+    if (page !== undefined) await drill.perform(page)
+    await drill.checkRepairs(signal)
+    expect(await drill.heal()).toEqual([])
+    expect(events.filter(({ type }) => type === 'doubt' || type === 'repair')).toEqual(
+      page === undefined ? [] : [expect.not.objectContaining({ left: expect.anything() })],
+    )
+    await cluster.healthy()
+    expect(await traces()).toEqual(before)
+  },
+)
 
 /** What a fault may leave: changed links, rules of a firewall, containers. */
 async function traces(): Promise<readonly string[]> {
@@ -122,6 +124,10 @@ async function traces(): Promise<readonly string[]> {
   const containers = await engine.docker.listContainers({ all: true, filters })
   return [...changes, ...containers.map(({ Names }) => Names[0] ?? '').sort()]
 }
+
+test('a fault of Kubernetes is refused', async () => {
+  await expect(drill.inject(podDeleted())).rejects.toThrow('works only on a cluster in Kubernetes')
+})
 
 test('a page that changes nothing gets no credit', async () => {
   await drill.inject(kill('standby'))

@@ -1,0 +1,67 @@
+import { closeSync, mkdtempSync, openSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect, onTestFinished, test } from 'vitest'
+import { BACKUP_BUCKET, CREDENTIALS, REGION } from '../aws/aws.ts'
+import { startCluster } from '../cluster/start.ts'
+import { connectEngine } from '../docker/engine.ts'
+import { removeRun } from '../docker/sweep.ts'
+import { releaseOf } from '../images/images.ts'
+import { Clock } from '../lib/time.ts'
+import { EventLog } from '../record/record.ts'
+import { imagesOf, resolveClusterImages } from '../run/clusters.ts'
+import { Drill } from '../run/drill.ts'
+import { resolvePlan } from '../run/resolve-plan.ts'
+import { scenario } from '../run/scenario.ts'
+import { callDrill } from '../test-support/call-drill.ts'
+
+/** The one rehearsal of CI. `rehearse.contract.test.ts` has each product, seal and option. */
+
+test('the snapshot that the backup procedure stores in S3 is restored and read', async () => {
+  const engine = await connectEngine()
+  const run = `rehearsed-${process.pid}`
+  const folder = mkdtempSync(join(tmpdir(), 'rehearse-'))
+  onTestFinished(async () => {
+    await removeRun(engine.docker, run)
+    rmSync(folder, { recursive: true })
+  })
+  const about = { name: '', product: 'vault', version: releaseOf('vault'), seed: '' } as const
+  const plan = resolvePlan(scenario('', { source: '', promises: [] }), { ...about, limits: {} })
+  const images = imagesOf(plan, await resolveClusterImages(engine, [plan], {}))
+  const cluster = await startCluster(engine, { ...plan, run, images })
+  onTestFinished(() => cluster.close())
+  for (const name of ['a', 'b', 'c']) {
+    await cluster
+      .vault('balancer')
+      .call('POST', `secret/data/${name}`, { body: { data: { name } } })
+  }
+  const drill = new Drill({
+    plan,
+    cluster,
+    events: new EventLog(folder, new Clock(), () => {}),
+    clients: undefined,
+    alerts: [],
+    signal: new AbortController().signal,
+  })
+  onTestFinished(() => drill.close())
+  await drill.perform('backup')
+
+  const token = join(folder, 'token')
+  writeFileSync(token, cluster.data.rootToken.reveal(), { mode: 0o600 })
+  const descriptor = openSync(token, 'r')
+  onTestFinished(() => closeSync(descriptor))
+  const { stdout, stderr, status } = await callDrill(
+    ['rehearse', `s3://${BACKUP_BUCKET}/`, '--token-fd', String(descriptor), '--out', folder],
+    {
+      AWS_PROFILE: undefined,
+      AWS_ENDPOINT_URL: cluster.data.awsUrl,
+      AWS_REGION: REGION,
+      AWS_ACCESS_KEY_ID: CREDENTIALS.accessKeyId,
+      AWS_SECRET_ACCESS_KEY: CREDENTIALS.secretAccessKey,
+    },
+  )
+  expect(stdout + stderr).toMatch(/^PASSED s3:.*\.snap/m)
+  // a, b, c and one that the start of the cluster wrote
+  expect(stdout).toMatch(/✓ its secrets can be read: .*secret\/ \(4 secrets\)/)
+  expect(status).toBe(0)
+})

@@ -1,0 +1,108 @@
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
+import { connectEngine } from '../docker/engine.ts'
+import { removeRun } from '../docker/sweep.ts'
+import { faultKind } from '../faults/catalogue.ts'
+import { dataDiskFull } from '../faults/data.ts'
+import { aim, look, planFault } from '../faults/fault.ts'
+import { drained, podAndDiskDeleted, podDeleted } from '../faults/kubernetes.ts'
+import { freeze, kill, stop } from '../faults/processes.ts'
+import { releaseOf } from '../images/images.ts'
+import type { KubernetesCluster } from '../kube/kubernetes-cluster.ts'
+import { startKubernetesCluster } from '../kube/start.ts'
+import { Clock, minutes } from '../lib/time.ts'
+import { NotYet, until } from '../lib/until.ts'
+import { type Event, EventLog } from '../record/record.ts'
+import { TESTED_FAULTS } from '../test-support/tested-faults.ts'
+import { imagesOf, resolveClusterImages } from './clusters.ts'
+import { Drill } from './drill.ts'
+import { readOwnParts } from './own-parts.ts'
+import { resolvePlan } from './resolve-plan.ts'
+import { scenario } from './scenario.ts'
+
+/** Every fault of Kubernetes, one after the other, on one throw-away Kubernetes. */
+
+const run = `kube-faults-${process.pid}`
+const folder = mkdtempSync(join(tmpdir(), 'drill-faults-'))
+const engine = await connectEngine()
+const { signal } = new AbortController()
+const events: Event[] = []
+let cluster: KubernetesCluster
+let drill: Drill
+
+beforeAll(async () => {
+  const plan = resolvePlan(scenario('', { source: '', on: 'kubernetes', promises: [] }), {
+    ...{ name: '', product: 'openbao', version: releaseOf('openbao'), seed: '', limits: {} },
+    ...readOwnParts({ on: 'kubernetes' }),
+  })
+  const images = imagesOf(plan, await resolveClusterImages(engine, [plan], {}))
+  cluster = await startKubernetesCluster(engine, { ...plan, run, images })
+  drill = new Drill({
+    plan,
+    cluster,
+    events: new EventLog(folder, new Clock(), (event) => events.push(event)),
+    clients: undefined,
+    alerts: [],
+    signal,
+  })
+})
+
+afterAll(async () => {
+  await drill?.close()
+  cluster?.close()
+  await removeRun(engine.docker, run)
+  rmSync(folder, { recursive: true })
+})
+
+beforeEach(async () => {
+  await waitForRecovery()
+  events.length = 0
+})
+
+/** Kubernetes reports a running server some time after the server has joined. */
+async function waitForRecovery(): Promise<void> {
+  const allRun = async () => {
+    for (const node of cluster.nodes) {
+      if (!(await cluster.server(node).state())?.running) throw new NotYet(`${node} does not run`)
+    }
+  }
+  await until('Kubernetes reports all servers as running', allRun, { withinMs: minutes(5) })
+  await cluster.healthy({ withinMs: minutes(5) })
+}
+
+test.for(TESTED_FAULTS.kubernetes)('%s is seen, ends, and leaves nothing', async (name) => {
+  await drill.inject(aim(faultKind(name)))
+  expect(events).toMatchObject([{ type: 'note' }, { type: 'fault' }, { type: 'witnessed' }])
+  expect(await drill.heal()).toEqual([])
+  expect(events.filter(({ type }) => type === 'doubt')).toEqual([])
+  await waitForRecovery()
+  for (const node of cluster.nodes) {
+    expect(await cluster.isCordoned(await cluster.machineOf(node))).toBe(false)
+  }
+})
+
+test('a witness of a lost disk names the disk first, and the node joins again', async () => {
+  const [node = ''] = await cluster.standbys()
+  await drill.inject(podAndDiskDeleted(node))
+  const saw = new RegExp(`^Kubernetes has (no|another) disk data-${node}; 1 more`)
+  expect(events.at(-1)).toMatchObject({ type: 'witnessed', saw: expect.stringMatching(saw) })
+  await waitForRecovery()
+})
+
+test('a node that is back on its machine does not count as drained', async () => {
+  const [node = ''] = await cluster.standbys()
+  const drain = await planFault(cluster, drained(node), 0)
+  // The other machines have a server each, so the new pod can only come back.
+  await drill.inject(podDeleted(node))
+  await waitForRecovery()
+  expect(await look(cluster, drain)).toEqual({
+    seen: [],
+    missing: [`${node} is back on ${drain.found[node]}, because server.tolerations allow it`],
+  })
+})
+
+test.for([kill(), stop(), freeze(), dataDiskFull()])('$kind.name is refused', async (fault) => {
+  await expect(drill.inject(fault)).rejects.toThrow('works only on a cluster in Docker')
+})
