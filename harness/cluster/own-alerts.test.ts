@@ -86,3 +86,14 @@ test.each([
 ])('%j is refused', (text, reason) => {
   expect(() => readAlerts(text)).toThrow(reason)
 })
+
+test.each([
+  ['(?P<a>vault)', { job: 'vault' }],
+  ['(?<a>openbao)', { job: 'openbao' }],
+  ['(?i:postgres|vault)', { job: 'vault' }],
+  ['(?is)vault.*', { job: 'vault' }],
+  ['vault(', {}],
+])('the RE2 pattern %s gives a server its labels', (pattern, labels) => {
+  const expr = `up{job=~"${pattern}"} == 0`
+  expect(readAlerts(`[{ alert: Down, expr: '${expr}' }]`).labels).toEqual(labels)
+})

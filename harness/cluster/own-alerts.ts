@@ -1,24 +1,22 @@
 import { parseAllDocuments, stringify } from 'yaml'
+import { z } from 'zod'
+import { checkShape, Scalar } from '../lib/check-shape.ts'
 import { minutes, parseMs } from '../lib/time.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
+import { plainValueOf } from '../lib/yaml.ts'
 import type { OwnAlerts } from '../record/plan.ts'
 
-type Rule = {
-  readonly alert?: string
-  readonly record?: string
-  readonly for?: string | number
-  readonly expr?: string
-}
-type Group = {
-  readonly name: string
-  readonly interval?: string
-  readonly rules?: readonly Rule[]
-}
+/** Only what the drill reads. Prometheus checks the rest. */
+const Rule = z.object({ alert: Scalar, record: Scalar, for: Scalar, expr: Scalar })
+type Rule = z.input<typeof Rule>
+const Group = z.object({ name: Scalar, interval: Scalar, rules: z.array(Rule).nullish() })
+type Group = z.input<typeof Group>
 
 /**
  * Reads rules from a file of Prometheus, or from whatever has such rules inside: a PrometheusRule
  * of Kubernetes, a ConfigMap, values for Helm. Alerts about other programs are left out.
- * @throws {WrongInput} for text that is not YAML, or has no alert about Vault.
+ * @throws {WrongInput} for text that is not YAML, a group or rule of another shape, or when there
+ *   is no alert about Vault.
  */
 export function readAlerts(text: string): OwnAlerts {
   // Several files may have a group of the same name. One file may not.
@@ -94,23 +92,36 @@ function groupsIn(text: string): readonly Group[] {
           : error.message.split(' at line')[0]
       throw new WrongInput(`line ${line}: ${problem}`)
     }
-    return groupsBelow(document.toJS())
+    return groupsBelow(plainValueOf(document, text), [])
   })
 }
 
-function groupsBelow(value: unknown): readonly Group[] {
-  if (typeof value === 'string') return /^groups:/m.test(value) ? groupsIn(value) : []
+function groupsBelow(value: unknown, field: readonly PropertyKey[]): readonly Group[] {
+  if (typeof value === 'string') return /^groups:/m.test(value) ? groupsInside(value, field) : []
   if (typeof value !== 'object' || value === null) return []
   // Values of the official charts, and variables of Ansible, have a list without groups.
   if (Array.isArray(value) && value.some((each) => each?.alert)) {
-    return [{ name: 'rules', rules: value }]
+    return [{ name: 'rules', rules: checkShape(z.array(Rule), value, field) }]
   }
   const { groups } = value as { groups?: unknown }
-  return Array.isArray(groups) ? groups : Object.values(value).flatMap(groupsBelow)
+  if (Array.isArray(groups)) return checkShape(z.array(Group), groups, [...field, 'groups'])
+  return Object.entries(value).flatMap(([key, each]) =>
+    groupsBelow(each, [...field, Array.isArray(value) ? Number(key) : key]),
+  )
+}
+
+/** A file that is a string of another one, as in a ConfigMap. Its lines have their own numbers. */
+function groupsInside(text: string, field: readonly PropertyKey[]): readonly Group[] {
+  try {
+    return groupsIn(text)
+  } catch (error) {
+    if (!(error instanceof WrongInput)) throw error
+    throw new WrongInput(`in ${z.core.toDotPath(field)}, ${error.message}`)
+  }
 }
 
 /** A duration of Prometheus, such as `1h30m`, in ms. */
-const durationOf = (text: string | number = 0): number =>
+const durationOf = (text: Rule['for']): number =>
   [...String(text).matchAll(/[1-9]\d*(ms|[smhd])/g)].reduce((sum, [part]) => sum + parseMs(part), 0)
 
 /** Labels of metrics themselves. Servers cannot have them. */
@@ -136,10 +147,21 @@ function labelsIn(expressions: string): Readonly<Record<string, string>> {
   return labels
 }
 
-/** A text that a simple pattern matches: `vault` for `postgres|.*vault.*`. */
+/**
+ * A text that a simple RE2 pattern matches: `vault` for `postgres|.*vault.*`. `undefined` for a
+ * pattern that is not simple; Prometheus says whether it is valid.
+ */
 function exampleOf(pattern: string): string | undefined {
-  const simple = pattern.replace('(?i)', '')
+  // JavaScript writes flags and named groups differently, and an example needs neither.
+  const simple = pattern
+    .replaceAll(/\(\?[imsU-]+\)/g, '')
+    .replaceAll(/\(\?(P?<\w+>|[imsU-]*:)/g, '(')
   const texts = simple.split('|').map((part) => part.replaceAll(/\.[*+]|[\\^$()]/g, ''))
-  const fitting = texts.filter((text) => new RegExp(`^(?:${simple})$`).test(text))
-  return fitting.find(isOfVault) ?? fitting[0]
+  try {
+    const whole = new RegExp(`^(?:${simple})$`)
+    const fitting = texts.filter((text) => whole.test(text))
+    return fitting.find(isOfVault) ?? fitting[0]
+  } catch {
+    return undefined
+  }
 }

@@ -294,3 +294,16 @@ describe('the values of a chart', () => {
     expect(() => adaptValues(inPods)).toThrow('server.dataStorage.enabled is not true')
   })
 })
+
+test('a budget for five nodes is replaced when it was left out already', () => {
+  const ha = 'enabled: true, raft: { enabled: true }, replicas: 5'
+  const budget = 'disruptionBudget: { maxUnavailable: 2, note: /tls }'
+  const text = `server: { volumeMounts: [{ mountPath: /tls }], ha: { ${ha}, ${budget} } }`
+  expect(adaptValues(text).kubernetes.values).not.toContain('maxUnavailable')
+})
+
+test('empty values of another kind count as missing, as in the charts', () => {
+  const empty = 'extraEnvironmentVars: [], volumeMounts: "", extraVolumes: {}'
+  const text = `server: { ${empty}, ha: { enabled: true, raft: { enabled: true } } }`
+  expect(adaptValues(text).config.leftOut).toEqual([])
+})

@@ -1,5 +1,8 @@
 import { Document, parseAllDocuments, parseDocument, stringify } from 'yaml'
+import { z } from 'zod'
+import { checkShape, Scalar } from '../lib/check-shape.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
+import { plainValueOf } from '../lib/yaml.ts'
 import type { KubernetesOptions } from '../record/plan.ts'
 import { type AdaptedConfig, BadConfig, sortSettings } from '../vault/own-config.ts'
 
@@ -77,6 +80,38 @@ const FOREIGN = {
     /topologyKey: +["']?((?!kubernetes\.io\/hostname|topology\.kubernetes\.io\/zone)[\w./-]+)/,
 }
 
+/** Charts skip `""`, `false` and `[]` as they skip a missing value. */
+const unlessEmpty = (schema: z.ZodType) =>
+  z.preprocess(
+    (value) => (!value || (Array.isArray(value) && value.length === 0) ? undefined : value),
+    schema.optional(),
+  )
+
+const mapOf = (fields: z.ZodRawShape) => unlessEmpty(z.object(fields))
+
+/** Charts go through a list and through a map in the same way. */
+const itemsOf = (fields: z.ZodRawShape) =>
+  unlessEmpty(
+    z.preprocess(
+      (items) => (items instanceof Object ? Object.values(items) : items),
+      z.array(z.object(fields)),
+    ),
+  )
+
+/** Only what the drill reads. Helm checks the rest. */
+const Values = z.object({
+  server: mapOf({
+    image: mapOf({ tag: Scalar }),
+    volumeMounts: itemsOf({ mountPath: Scalar }),
+    extraVolumes: itemsOf({ name: Scalar, path: Scalar }),
+    extraEnvironmentVars: mapOf({ VAULT_SEAL_TYPE: Scalar, BAO_SEAL_TYPE: Scalar }),
+    readinessProbe: mapOf({ port: Scalar }),
+    livenessProbe: mapOf({ port: Scalar }),
+    dataStorage: mapOf({ enabled: Scalar }),
+    ha: mapOf({ enabled: Scalar, raft: mapOf({ enabled: Scalar }) }),
+  }),
+})
+
 /** Whether a chart comes from a repository, and not from a folder. */
 export const isAddress = (chart = ''): boolean => /^https?:\/\//.test(chart)
 
@@ -97,9 +132,10 @@ export function adaptValues(text = DEFAULT_VALUES): {
     const [says] = error.message.split(':\n')
     throw new WrongInput(`${says}. Is it a template? Name the file that was rendered from it`)
   }
-  const documents: readonly Yaml[] = written.map((each) => each.toJS() ?? {})
+  const documents: readonly Yaml[] = written.map((each) => plainValueOf(each, text) ?? {})
   const plain = documents.filter(({ kind }) => kind === undefined)
   const own = findValues([plain.reduce(merge, {}), ...documents]) ?? {}
+  checkShape(Values, own)
   const get = (path: string) => path.split('.').reduce<Yaml>((value, name) => value?.[name], own)
   for (const [path, usual] of Object.entries(NEEDED)) {
     if (String(get(path) ?? usual) === 'true') continue
@@ -133,7 +169,7 @@ export function adaptValues(text = DEFAULT_VALUES): {
   const isSwitchedOn = (path: string) => OWN[path] === true && String(get(path)) === 'false'
   const replaced = [...others.filter(isReplaced), ...Object.keys(OWN).filter(isSwitchedOn)]
   const replace = (path: string) => {
-    values.deleteIn(path.split('.'))
+    if (values.hasIn(path.split('.'))) values.deleteIn(path.split('.'))
     replaced.push(path)
   }
   const leftOut = [...KEPT.filter(needsVolume), ...others.filter((path) => !isReplaced(path))]
@@ -220,7 +256,7 @@ function merge(a: Yaml, b: Yaml): Yaml {
 /** A text with a line `server:` may also be the configuration of another program. */
 function readText(text: string): Yaml {
   try {
-    return parseDocument(text, { ...AS_HELM, logLevel: 'error' }).toJS()
+    return plainValueOf(parseDocument(text, { ...AS_HELM, logLevel: 'error' }), text)
   } catch {
     return undefined
   }

@@ -1,6 +1,6 @@
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs'
 import { basename, join, relative } from 'node:path'
-import { parse } from 'yaml'
+import { parseDocument } from 'yaml'
 import { checkRules, checkServerInput, type Refusal } from '../cluster/check-input.ts'
 import { readAlerts } from '../cluster/own-alerts.ts'
 import type { Engine } from '../docker/engine.ts'
@@ -82,8 +82,10 @@ export function readOwnParts(paths: OwnPaths): OwnParts {
  */
 function checkChart(folder: string, product: string | undefined): void {
   const file = `${folder}/Chart.yaml`
-  const name = existsSync(file) ? readFile(file, (text) => parse(text)?.name) : undefined
-  if (!(name in products)) {
+  const name = existsSync(file)
+    ? readFile(file, (text) => parseDocument(text).get('name'))
+    : undefined
+  if (!Object.keys(products).some((each) => each === name)) {
     throw new WrongInput(
       `${folder} is no folder with the official chart of Vault or OpenBao. This makes one: helm pull hashicorp/vault --untar`,
     )
@@ -112,6 +114,7 @@ export async function checkRepository(
 }
 
 function readFile<T>(path: string, read: (text: string) => T): T {
+  if (!existsSync(path)) throw new WrongInput(`there is no ${path}`)
   if (statSync(path).isDirectory()) throw new WrongInput(`${path} is a folder; name a file`)
   try {
     return read(readFileSync(path, 'utf8'))
@@ -130,7 +133,7 @@ function readPolicies(path: string): Readonly<Record<string, string>> {
     .filter((file) => file.endsWith('.hcl') && !/(^|\/)\./.test(relative(path, file)))
     .map((file) => {
       const name = (relative(path, file) || basename(file)).slice(0, -'.hcl'.length)
-      return [name.replaceAll('/', '-'), readFileSync(file, 'utf8')] as const
+      return [name.replaceAll('/', '-'), readFile(file, String)] as const
     })
   if (policies.length === 0) throw new WrongInput(`${path} has no policy: a file NAME.hcl for each`)
   return Object.fromEntries(policies)

@@ -1,6 +1,8 @@
-import { existsSync, readFileSync } from 'node:fs'
+import { existsSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { parseMs } from '../lib/time.ts'
+import { messageOf } from '../lib/until.ts'
+import { WrongInput } from '../lib/wrong-input.ts'
 import type { Site } from '../record/plan.ts'
 
 /**
@@ -18,27 +20,48 @@ export type Values = Readonly<Record<string, string>>
 const SETTING =
   /^(host|page-.+|host-of-step-\d+|commands-of-step-\d+|backup-every|machines-take|keys-rotated|runbook-reviewed|role-(commander|operator|next))$/
 
-/** Reads lines such as `key1=abc`; `#` begins a comment. */
+/**
+ * Reads lines such as `key1=abc`; `#` begins a comment.
+ * @throws {WrongInput} with the line that has another form, or a setting with a wrong value
+ */
 export function readValues(text: string): Values {
-  const lines = text.split('\n').map((line) => /^\s*([^#=\s][^=]*)=(.*)$/.exec(line))
-  return Object.fromEntries(
-    lines
-      .filter((line) => line !== null)
-      .map(([, name = '', value = '']) => [
-        name.trim(),
-        unquoted(value.replace(/\s+#\s.*$/, '').trim()),
-      ]),
-  )
+  const entries = text.split(/\r?\n/).flatMap((line, i) => {
+    try {
+      return /^\s*(#|$)/.test(line) ? [] : [readLine(line)]
+    } catch (error) {
+      throw new WrongInput(`line ${i + 1}: ${messageOf(error)}`)
+    }
+  })
+  return Object.fromEntries(entries)
+}
+
+function readLine(line: string): readonly [name: string, value: string] {
+  const [, name, rest = ''] = /^\s*([^=\s][^=]*?)\s*=(.*)$/.exec(line) ?? []
+  // The line is not quoted, because it may be a key.
+  if (name === undefined) throw new WrongInput('write NAME=VALUE, or begin a comment with #')
+  const value = unquoted(rest.replace(/\s+#\s.*$/, '').trim())
+  if (name.startsWith('page-') && value === '') {
+    throw new WrongInput(`${name} names no file; write it like ${name}=runbook.md#Restore`)
+  }
+  if (['backup-every', 'machines-take'].includes(name) && value !== '') parseMs(value)
+  return [name, value]
 }
 
 const unquoted = (value: string): string => value.replace(/^(["'])(.*)\1$/, '$2')
 
+/** The `values.env` of a folder; empty without one. @throws {WrongInput} with file and line */
 export function valuesOf(folder: string): Values {
   const file = join(folder, 'values.env')
-  return existsSync(file) ? readValues(readFileSync(file, 'utf8')) : {}
+  if (!existsSync(file)) return {}
+  if (statSync(file).isDirectory()) throw new WrongInput(`${file} is a folder; it must be a file`)
+  try {
+    return readValues(readFileSync(file, 'utf8'))
+  } catch (error) {
+    throw new WrongInput(`${file}: ${messageOf(error)}`)
+  }
 }
 
-/** @throws {WrongInput} for a time that cannot be read */
+/** The settings of a folder's `values.env`. @throws {WrongInput} as `valuesOf` */
 export function siteOf(folder: string): Site {
   const values = valuesOf(folder)
   const { 'role-commander': commander, 'role-operator': operator, 'role-next': next } = values

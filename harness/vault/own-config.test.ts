@@ -168,3 +168,8 @@ test.each([
   const text = `${RAFT}\ndefault_lease_ttl = "24x"\nlistener "tcp" { max_request_duration = "soon" }`
   expect(settingIn(adaptConfig(text), message)?.line).toBe(line)
 })
+
+test('a refused setting is found beside one whose name is no regular expression', () => {
+  const config = adaptConfig('storage "raft" {}\nui = 3\n"a(" = 1')
+  expect(settingIn(config, 'cannot parse ui')).toMatchObject({ name: 'ui', line: 2 })
+})

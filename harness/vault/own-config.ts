@@ -155,7 +155,8 @@ function multiplierOf(setting: Setting | undefined): number {
 export function settingIn({ kept }: AdaptedConfig, message: string): Setting | undefined {
   return scalarsIn(kept).findLast(
     ({ name, value }) =>
-      new RegExp(`\\b${name}\\b`).test(message) || message.includes(`"${textOf(String(value))}"`),
+      new RegExp(`\\b${RegExp.escape(name)}\\b`).test(message) ||
+      message.includes(`"${textOf(String(value))}"`),
   )
 }
 

@@ -1,0 +1,99 @@
+import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { dirname, join } from 'node:path'
+import { expect, onTestFinished, test } from 'vitest'
+import { callDrill } from '../test-support/call-drill.ts'
+
+/** Each file that a user brings is refused in one line that names the file, and its line or field. */
+
+/** A path in a new folder. */
+function newPath(name: string): string {
+  const folder = mkdtempSync(join(tmpdir(), 'malformed-'))
+  onTestFinished(() => rmSync(folder, { recursive: true }))
+  return join(folder, name)
+}
+
+function fileWith(name: string, content: string): string {
+  const path = newPath(name)
+  writeFileSync(path, content)
+  return path
+}
+
+async function refusalOf(...args: readonly string[]): Promise<string> {
+  const { stderr, status } = await callDrill(['run', '--dry', ...args])
+  expect(status, stderr).toBe(64)
+  return stderr.trimEnd()
+}
+
+const RULE = '{ alert: Sealed, expr: vault_core_unsealed == 0 }'
+
+test.each([
+  [`groups:\n- rules:\n  - ${RULE}\n  -`, 'groups[0].rules[1] is empty; it must be a map'],
+  ['groups:\n-', 'groups[0] is empty; it must be a map'],
+  [`spec: { groups: [{ rules: ${RULE} }] }`, 'spec.groups[0].rules must be a list'],
+  [`alerts: [${RULE}, text]`, 'alerts[1] must be a map'],
+  [
+    'groups: [{ rules: [{ alert: A, expr: {} }] }]',
+    'groups[0].rules[0].expr must be a single value',
+  ],
+  ['data:\n  rules: |\n    groups:\n    -', 'in data.rules, groups[0] is empty; it must be a map'],
+  ['groups:\n- *common', 'line 2: *common has no anchor &common above it'],
+  ['a: &a\n  b: *a', 'line 2: *a stands inside of its own anchor'],
+])('the alerts %j', async (text, problem) => {
+  const file = fileWith('alerts.yml', text)
+  expect(await refusalOf('monitoring:sealed', '--alerts', file)).toBe(`${file}: ${problem}`)
+})
+
+const SERVER = 'server:\n  ha: { enabled: true, raft: { enabled: true } }\n  '
+
+test.each([
+  [`${SERVER}volumeMounts:\n  -`, 'server.volumeMounts[0] is empty; it must be a map'],
+  [`${SERVER}extraVolumes: tls`, 'server.extraVolumes must be a list'],
+  [`${SERVER}readinessProbe: true`, 'server.readinessProbe must be a map'],
+  [`${SERVER}image: { tag: [1] }`, 'server.image.tag must be a single value'],
+  [`${SERVER}affinity: *rules`, 'line 3: *rules has no anchor &rules above it'],
+  [`${SERVER}affinity: &a [*a]`, 'line 3: *a stands inside of its own anchor'],
+  [
+    'a: 1\n---\n<<: 1',
+    'line 2: in the document that begins here: Merge sources must be maps or map aliases',
+  ],
+])('the Helm values %j', async (text, problem) => {
+  const file = fileWith('values.yaml', text)
+  expect(await refusalOf('--on', 'kubernetes', '--values', file)).toBe(`${file}: ${problem}`)
+})
+
+test.each(['name: [', 'name: { toString: 1 }', 'name: *a'])('the Chart.yaml %j', async (text) => {
+  const chart = dirname(fileWith('Chart.yaml', text))
+  expect(await refusalOf('--on', 'kubernetes', '--chart', chart)).toContain(
+    `${chart} is no folder with the official chart`,
+  )
+})
+
+test.each([
+  ['# ours\nbackup-every 24h', 'line 2: write NAME=VALUE, or begin a comment with #'],
+  ['a=b\r\nbackup-every=daily\r\n', 'line 2: "daily" is not a time such as 500ms, 5s, 10min or 1h'],
+  [
+    'page-backup=',
+    'line 1: page-backup names no file; write it like page-backup=runbook.md#Restore',
+  ],
+])('the values.env %j', async (text, problem) => {
+  const file = fileWith('values.env', text)
+  expect(await refusalOf('leader-crash', '--runbook', dirname(file))).toBe(`${file}: ${problem}`)
+})
+
+test.each([
+  ['values.env', '--runbook', 'it must be a file'],
+  ['admin.hcl', '--policies', 'name a file'],
+])('a folder with the name %s', async (name, option, wayOut) => {
+  const path = newPath(name)
+  mkdirSync(path)
+  expect(await refusalOf('leader-crash', option, dirname(path))).toBe(
+    `${path} is a folder; ${wayOut}`,
+  )
+})
+
+test('a policy that is a broken link', async () => {
+  const path = newPath('admin.hcl')
+  symlinkSync('nowhere', path)
+  expect(await refusalOf('leader-crash', '--policies', dirname(path))).toBe(`there is no ${path}`)
+})

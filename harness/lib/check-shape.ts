@@ -1,0 +1,46 @@
+import { z } from 'zod'
+import { WrongInput } from './wrong-input.ts'
+
+const KINDS: Readonly<Record<string, string>> = {
+  array: 'a list',
+  boolean: 'true or false',
+  number: 'a number',
+  object: 'a map',
+  record: 'a map',
+  string: 'a string',
+}
+
+/**
+ * Checks a value from a user's file, and returns it as it is.
+ * @param field where the value stands, such as `['groups']`
+ * @throws {WrongInput} for the first mistake: `groups[0].rules[1] is empty; it must be a map`
+ */
+export function checkShape<Schema extends z.ZodType>(
+  schema: Schema,
+  value: unknown,
+  field: readonly PropertyKey[] = [],
+): z.input<Schema> {
+  const [issue] = schema.safeParse(value, { error: describe }).error?.issues ?? []
+  if (issue === undefined) return value as z.input<Schema>
+  throw new WrongInput(`${z.core.toDotPath([...field, ...issue.path]) || 'it'} ${issue.message}`)
+}
+
+/** The end of a sentence that begins with the field. A schema's own `error` goes first. */
+function describe(issue: z.core.$ZodRawIssue): string | undefined {
+  if (issue.code === 'unrecognized_keys') return `has the unknown field "${issue.keys[0]}"`
+  if (issue.code === 'invalid_value') return `must be one of: ${issue.values.join(', ')}`
+  if (issue.code === 'too_small')
+    return `must be ${issue.inclusive ? 'at least' : 'above'} ${issue.minimum}`
+  if (issue.code === 'invalid_union' && Array.isArray(issue.options)) {
+    return `must be one of: ${issue.options.join(', ')}`
+  }
+  if (issue.code !== 'invalid_type') return 'is not valid'
+  const wanted = `must be ${KINDS[issue.expected] ?? `a ${issue.expected}`}`
+  if (issue.input === undefined) return `is missing; it ${wanted}`
+  return issue.input === null ? `is empty; it ${wanted}` : wanted
+}
+
+/** A YAML value that its readers convert to a string. It may be missing or empty. */
+export const Scalar = z
+  .union([z.string(), z.number(), z.boolean(), z.date()], { error: 'must be a single value' })
+  .nullish()

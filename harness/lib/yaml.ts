@@ -1,0 +1,30 @@
+import { type Document, visit } from 'yaml'
+import { messageOf } from './until.ts'
+import { WrongInput } from './wrong-input.ts'
+
+/**
+ * The plain value of a parsed YAML document. It has no cycle.
+ * @param text from which the document was parsed
+ * @throws {WrongInput} with the line of an alias or a merge that the parser let through
+ */
+export function plainValueOf(document: Document, text: string): ReturnType<Document['toJS']> {
+  const refuse = (at: number, problem: string) =>
+    new WrongInput(`line ${text.slice(0, at).split('\n').length}: ${problem}`)
+  visit(document, {
+    Alias(_, alias, ancestors) {
+      const { source, range } = alias
+      const target = alias.resolve(document)
+      if (target === undefined) {
+        throw refuse(range?.[0] ?? 0, `*${source} has no anchor &${source} above it`)
+      }
+      if (ancestors.includes(target)) {
+        throw refuse(range?.[0] ?? 0, `*${source} stands inside of its own anchor`)
+      }
+    },
+  })
+  try {
+    return document.toJS()
+  } catch (error) {
+    throw refuse(document.range?.[0] ?? 0, `in the document that begins here: ${messageOf(error)}`)
+  }
+}
