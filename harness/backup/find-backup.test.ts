@@ -45,11 +45,14 @@ cat '${snapshot('vault-awskms')}' > "$5"
 sleep 0.02 # Files get their time from a clock that ticks every few ms.
 `
   writeFileSync(join(tools, 'vault'), save, { mode: 0o755 })
-  const key = ['--batch', '--passphrase', '', '--quick-generate-key', 'backup@example.com']
-  spawnSync('gpg', key, { env })
+  // By default, GPG takes a second to make an RSA key, and calibrates its password hash to be slow.
+  writeFileSync(join(tools, 'gpg-agent.conf'), 's2k-count 65536\n')
+  const key = ['--quick-generate-key', 'backup@example.com', 'future-default']
+  spawnSync('gpg', ['--batch', '--passphrase', '', ...key], { env })
   vi.stubEnv('GNUPGHOME', tools)
 })
 afterAll(() => {
+  vi.unstubAllEnvs()
   spawnSync('gpgconf', ['--kill', 'all'], { env })
   rmSync(tools, { recursive: true })
 })

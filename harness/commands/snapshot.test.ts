@@ -3,28 +3,21 @@ import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSy
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
+import { callDrill } from '../test-support/call-drill.ts'
 
 const fixtures = join(import.meta.dirname, '../../fixtures/snapshots')
 const fixture = join(fixtures, 'openbao-shamir.snap')
-const LIMIT_MS = 60_000
 
-function drill(args: readonly string[], input?: Buffer) {
-  const cli = join(import.meta.dirname, '../cli.ts')
-  const options = { input, encoding: 'utf8', env: { ...process.env, NO_COLOR: '1' } } as const
-  const { stdout, status } = spawnSync(process.execPath, [cli, 'snapshot', ...args], options)
-  return { stdout, status }
-}
+const drill = (args: readonly string[]) => callDrill(['snapshot', ...args])
 
-test('a folder gives one line for each backup, and fails when one is not whole', {
-  timeout: LIMIT_MS,
-}, () => {
+test('a folder gives one line for each backup, and fails when one is not whole', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'snapshots-'))
   onTestFinished(() => rmSync(folder, { recursive: true }))
   mkdirSync(join(folder, '2026'))
   copyFileSync(fixture, join(folder, '2026/a.snap'))
   writeFileSync(join(folder, 'a.snap.sha256'), 'its checksum')
   writeFileSync(join(folder, 'b.snap'), '')
-  const { stdout, status } = drill(['verify', folder])
+  const { stdout, status } = await drill(['verify', folder])
   expect(stdout.trim().split('\n')).toEqual([
     expect.stringMatching(/2026\/a\.snap: whole, saved .* ago, opens with 3 of 5 unseal keys$/),
     expect.stringMatching(/b\.snap: empty: the backup job failed/),
@@ -32,8 +25,8 @@ test('a folder gives one line for each backup, and fails when one is not whole',
   expect(status).toBe(1)
 })
 
-test('a whole backup says what opens it', { timeout: LIMIT_MS }, () => {
-  const { stdout, status } = drill(['verify', fixtures])
+test('a whole backup says what opens it', async () => {
+  const { stdout, status } = await drill(['verify', fixtures])
   expect([...stdout.matchAll(/opens with (.*)/g)].map(([, keys]) => keys)).toEqual([
     '3 of 5 unseal keys',
     'version 1 of a transit key, whose name and server are in the old configuration',
@@ -42,8 +35,10 @@ test('a whole backup says what opens it', { timeout: LIMIT_MS }, () => {
   expect(status).toBe(0)
 })
 
-test('a backup comes through a pipe, and programs get JSON', { timeout: LIMIT_MS }, () => {
-  const { stdout, status } = drill(['inspect', '-', '--json'], readFileSync(fixture))
+test('a backup comes through a pipe, and programs get JSON', () => {
+  const args = [join(import.meta.dirname, '../cli.ts'), 'snapshot', 'inspect', '-', '--json']
+  const input = readFileSync(fixture)
+  const { stdout, status } = spawnSync(process.execPath, args, { input, encoding: 'utf8' })
   expect(JSON.parse(stdout)).toMatchObject({
     seal: { type: 'shamir', keyIds: [] },
     version: '2.6.2',
@@ -51,6 +46,6 @@ test('a backup comes through a pipe, and programs get JSON', { timeout: LIMIT_MS
   expect(status).toBe(0)
 })
 
-test('a file that is not there is a wrong call', { timeout: LIMIT_MS }, () => {
-  expect(drill(['verify', '/nowhere.snap']).status).toBe(64)
+test('a file that is not there is a wrong call', async () => {
+  expect((await drill(['verify', '/nowhere.snap'])).status).toBe(64)
 })

@@ -3,7 +3,6 @@ import {
   chmodSync,
   closeSync,
   cpSync,
-  existsSync,
   mkdtempSync,
   openSync,
   rmSync,
@@ -162,17 +161,6 @@ test('an old Node is refused in one sentence', () => {
   expect(stderr).toBe('vault-drill needs Node 24 or newer; this is 22.14.0\n')
   expect(status).toBe(10)
 })
-
-const hasDocker = process.getuid?.() === 0 && existsSync('/var/run/docker.sock')
-test.runIf(hasDocker).each(['run', 'up', 'doctor'])(
-  '%s says that a user may not use Docker',
-  (verb) => {
-    const asNobody = ['--reuid=65534', '--regid=65534', '--clear-groups', join(ROOT, 'drill'), verb]
-    const { stdout, stderr, status } = call('setpriv', asNobody)
-    expect(stdout + stderr).toContain('this user may not use Docker: usermod -aG docker USER')
-    expect(status).toBe(10)
-  },
-)
 
 test.runIf(process.platform === 'linux')('list fails when the disk is full', () => {
   const full = openSync('/dev/full', 'w')

@@ -1,6 +1,6 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { describe, expect, onTestFinished, test } from 'vitest'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { publicReference } from './images.ts'
 import { baseOf, composeFolder, type ImageName, imageNames, tagOf, versionOf } from './recipe.ts'
 
@@ -59,12 +59,9 @@ describe('the public image is pulled from', () => {
     ],
     ['nowhere when nobody publishes it', { [mirror]: 'r.example' }, 'operator', undefined],
   ])('%s', ([, settings, name, repository]) => {
-    const before = { ...process.env }
-    onTestFinished(() => {
-      process.env = before
-    })
-    for (const key of [mirror, hubMirror]) delete process.env[key]
-    Object.assign(process.env, settings)
+    onTestFinished(() => void vi.unstubAllEnvs())
+    const env = { [mirror]: undefined, [hubMirror]: undefined, ...settings }
+    for (const [key, value] of Object.entries(env)) vi.stubEnv(key, value)
     expect(publicReference(name)).toBe(repository && `${repository}:${versionOf(name)}`)
   })
 })

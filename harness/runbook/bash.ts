@@ -45,7 +45,17 @@ export type TypedCommand = {
   readonly host?: string | undefined
 }
 
+/** Most pages include `lib.sh`, and a suite reads each page once for each of its scenarios. */
+const known = new Map<string, Script>()
+
+/** Reads a block of Bash. It never throws: see `problem`. */
 export function readBash(text: string): Script {
+  const script = known.get(text) ?? parseBash(text)
+  known.set(text, script)
+  return script
+}
+
+function parseBash(text: string): Script {
   const commands: TypedCommand[] = []
   const functions = new Set<string>()
   const used = new Set<string>()
