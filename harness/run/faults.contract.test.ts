@@ -10,7 +10,7 @@ import { removeRun } from '../docker/sweep.ts'
 import { kmsKeyPendingDeletion } from '../faults/aws.ts'
 import { faultKind } from '../faults/catalogue.ts'
 import { certificateExpired, secretsDeleted } from '../faults/data.ts'
-import { aim, type FaultKind } from '../faults/fault.ts'
+import { aim, type FaultKind, type PlannedFault, untilGone } from '../faults/fault.ts'
 import { podDeleted } from '../faults/kubernetes.ts'
 import { isolated } from '../faults/network.ts'
 import { kill } from '../faults/processes.ts'
@@ -174,18 +174,16 @@ on ${node} systemctl reload vault`,
 
 test('a fault that ends too soon is a doubt', async () => {
   const short = isolated('standby')
-  const heal = short.kind.heal
-  await drill.inject({
-    ...short,
-    kind: {
-      ...short.kind,
-      async inject(cluster, fault) {
-        await short.kind.inject(cluster, fault)
-        setTimeout(() => void heal?.(cluster, fault), 4000)
-      },
-    },
-  })
-  await drill.wait('it ends by itself', 8000)
+  const { promise, resolve } = Promise.withResolvers<PlannedFault>()
+  const inject: FaultKind['inject'] = (on, fault) => {
+    resolve(fault)
+    return short.kind.inject(on, fault)
+  }
+  await drill.inject({ ...short, kind: { ...short.kind, inject } })
+  expect(events.at(-1)?.type).toBe('witnessed')
+  const planned = await promise
+  await short.kind.heal?.(cluster, planned)
+  await untilGone(cluster, planned, { withinMs: 60_000 })
   expect(await drill.heal()).toEqual([])
   expect(events).toContainEqual(expect.objectContaining({ type: 'doubt' }))
 })
