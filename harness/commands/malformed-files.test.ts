@@ -97,3 +97,26 @@ test('a policy that is a broken link', async () => {
   symlinkSync('nowhere', path)
   expect(await refusalOf('leader-crash', '--policies', dirname(path))).toBe(`there is no ${path}`)
 })
+
+test.each([
+  ['promises: undefined', 'promises is missing; it must be a list'],
+  ['promises: [null]', 'promises[0] is empty; it must be a map'],
+  ["promises: [recovery('5s', { source: '' })]", 'promises[0].withinMs must be a number'],
+  ['promises: [recovery(5000)]', undefined],
+  ['fault: kill', "fault must be a fault, such as kill('leader'), or a list of faults"],
+  ["repair: 'start-nodes'", "repair must be a function, such as runbook('start-nodes')"],
+  ["repiar: runbook('start-nodes')", 'it has the unknown field "repiar"'],
+  ["lastsMs: '5s'", 'lastsMs must be a number'],
+  ["pages: ['backup']", 'pages must be a map'],
+  ["product: 'bao'", 'product must be one of: vault, openbao'],
+  ["suites: 'smoke'", 'suites must be a list'],
+  ['load: {}', 'load.perSecond is missing; it must be a number'],
+])('a scenario with %s', async (field, problem) => {
+  const file = fileWith(
+    'mine.scenario.ts',
+    `import { kill, recovery, runbook, scenario } from 'vault-drill'
+    export default scenario('Mine', { source: 'ours', promises: [], ${field} })`,
+  )
+  const says = problem ? `in the scenario "mine", ${problem}` : 'line 2: '
+  expect(await refusalOf(file)).toContain(`not readable ${file}: ${says}`)
+})

@@ -5,6 +5,7 @@ import { pathToFileURL } from 'node:url'
 import closestMatch from 'fastest-levenshtein'
 import { messageOf } from '../lib/until.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
+import { checkScenario } from './check-scenario.ts'
 import type { Scenario, Suite } from './scenario.ts'
 
 const FOLDER = join(import.meta.dirname, '../../scenarios')
@@ -46,22 +47,28 @@ export async function readCatalogue(more: readonly string[] = []): Promise<Catal
         throw new Error('it exports no scenario as its default')
       }
       for (const [name, each] of named) {
+        checkScenario(name, each)
         if (scenarios.has(name)) {
           throw new Error(`there is another scenario "${name}"; give this file another name`)
         }
         scenarios.set(name, each as Scenario)
       }
     } catch (error) {
-      broken.push({ file, why: messageOf(error) })
+      broken.push({ file, why: `${lineIn(file, error)}${messageOf(error)}` })
     }
   }
   return { scenarios, broken }
 }
 
-function isScenario(value: unknown): value is Scenario {
-  const { title, promises } = (value ?? {}) as Partial<Scenario>
-  return typeof title === 'string' && Array.isArray(promises) && promises.every((each) => each.kind)
+/** `line 3: `, where the stack of an error leads through the file. */
+function lineIn(file: string, error: unknown): string {
+  const place = new RegExp(`${RegExp.escape(pathToFileURL(file).href)}:(\\d+)`)
+  const [, line] = place.exec((error as Error | undefined)?.stack ?? '') ?? []
+  return line === undefined ? '' : `line ${line}: `
 }
+
+const isScenario = (value: unknown): boolean =>
+  typeof (value as Partial<Scenario> | undefined)?.title === 'string'
 
 /**
  * Names of scenarios: `leader-crash`, `kms-outage` for all of its file, or those of a suite.

@@ -1,0 +1,59 @@
+import { z } from 'zod'
+import { checkShape } from '../lib/check-shape.ts'
+import { messageOf } from '../lib/until.ts'
+import { WrongInput } from '../lib/wrong-input.ts'
+import { type Scenario, suites } from './scenario.ts'
+
+const Action = z.custom((value) => typeof value === 'function', {
+  error: "must be a function, such as runbook('start-nodes')",
+})
+const isFault = (value: unknown): boolean =>
+  z.object({ kind: z.object({ inject: Action }), target: z.string() }).safeParse(value).success
+const Faults = z.custom((value) => [value].flat().every(isFault), {
+  error: "must be a fault, such as kill('leader'), or a list of faults",
+})
+const Ms = z.number().nonnegative()
+
+const Objective = z.object({
+  kind: z.string(),
+  id: z.string(),
+  source: z.string(),
+  withinMs: Ms.optional(),
+})
+
+const Shape = z.strictObject({
+  title: z.string(),
+  source: z.string(),
+  suites: z.array(z.enum(Object.keys(suites))).optional(),
+  before: Action.optional(),
+  fault: Faults.optional(),
+  lastsMs: Ms.optional(),
+  aloneMs: Ms.optional(),
+  repair: Action.optional(),
+  body: Action.optional(),
+  byHand: z.boolean().optional(),
+  isSequence: z.boolean().optional(),
+  pages: z.record(z.string(), z.record(z.string(), z.string())).optional(),
+  promises: z.array(Objective),
+  cluster: z.object({}).optional(),
+  load: z.object({ perSecond: z.number(), lengthMs: Ms, writes: z.number() }).optional(),
+  holdMs: Ms.optional(),
+  deadlineMs: Ms.optional(),
+  product: z.enum(['vault', 'openbao']).optional(),
+  on: z.literal('kubernetes').optional(),
+  version: z.string().optional(),
+  upgradeTo: z.string().optional(),
+} satisfies Record<keyof Scenario, z.ZodType>)
+
+/**
+ * Checks what a scenario file exports. Node strips types without checking them.
+ * @param name of the scenario, for the error
+ * @throws {WrongInput} with the field that is wrong, missing or unknown
+ */
+export function checkScenario(name: string, value: unknown): void {
+  try {
+    checkShape(Shape, value)
+  } catch (error) {
+    throw new WrongInput(`in the scenario "${name}", ${messageOf(error)}`)
+  }
+}
