@@ -46,7 +46,7 @@ test.each<[string, () => readonly string[], RegExp]>([
   [
     'a broken file',
     () => ['leader-crash', fileWith('bad.scenario.ts', 'export default {')],
-    /^not readable \/.*\/bad\.scenario\.ts: Unexpected/,
+    /^not readable \/.*\/bad\.scenario\.ts: line 1: Unexpected/,
   ],
   [
     'a file with the name of another scenario',

@@ -62,7 +62,8 @@ export async function readCatalogue(more: readonly string[] = []): Promise<Catal
 
 /** `line 3: `, where the stack of an error leads through the file. */
 function lineIn(file: string, error: unknown): string {
-  const place = new RegExp(`${RegExp.escape(pathToFileURL(file).href)}:(\\d+)`)
+  const names = [file, pathToFileURL(file).href].map((name) => RegExp.escape(name))
+  const place = new RegExp(`(?:${names.join('|')}):(\\d+)`)
   const [, line] = place.exec((error as Error | undefined)?.stack ?? '') ?? []
   return line === undefined ? '' : `line ${line}: `
 }
