@@ -7,15 +7,16 @@ import { leaveNetwork, ownContainer } from '../docker/own-container.ts'
 import { labelsOf, removeRun, sweep } from '../docker/sweep.ts'
 import { type Image, ImageMissing, resolveImages } from '../images/images.ts'
 import { judgeRun } from '../judge/judge.ts'
-import type { Verdict } from '../judge/verdict.ts'
 import { codeVersion, fingerprint } from '../lib/code-version.ts'
 import type { Secret } from '../lib/secret.ts'
 import type { Clock } from '../lib/time.ts'
 import { isBug, messageOf, NotYet, until } from '../lib/until.ts'
+import { FORMAT } from '../record/files.ts'
 import type { Plan, Product } from '../record/plan.ts'
 import { NO_CLIENTS } from '../record/rates.ts'
 import { readRecord } from '../record/read-record.ts'
 import type { Event, EventLog } from '../record/record.ts'
+import type { Verdict } from '../record/verdict.ts'
 import { hostOf } from '../run/run.ts'
 import { RunFolder } from '../run/run-folder.ts'
 import { PhaseLog } from '../run/run-scenario.ts'
@@ -94,7 +95,11 @@ export async function rehearse(
     } catch (error) {
       const isFound = error instanceof DoesNotOpen || error instanceof StepFailed
       if (isFound || signal.aborted || isBug(error)) throw error
-      events.add({ type: 'doubt', text: `not rehearsed, because ${messageOf(error)}` })
+      events.add({
+        type: 'doubt',
+        kind: 'not-tested',
+        text: `not rehearsed, because ${messageOf(error)}`,
+      })
     }
   })
   log.close()
@@ -109,6 +114,7 @@ function planOf({ backup, product = backup.snapshot.product ?? 'vault' }: Rehear
   const { savedAt, problem, warning, version = '', seal, peers, policies } = snapshot
   const { GITHUB_ACTOR, GITLAB_USER_LOGIN } = process.env
   return {
+    format: FORMAT,
     name: NAME,
     title: 'The newest backup is restored in an isolated server',
     source: 'rehearse',
@@ -142,7 +148,14 @@ function planOf({ backup, product = backup.snapshot.product ?? 'vault' }: Rehear
 function stepsIn(events: EventLog) {
   let number = 0
   return async <T>(title: string, act: () => Promise<T>, from = events.clock.now()): Promise<T> => {
-    const step = { type: 'step', page: NAME, number: ++number, title, from } as const
+    const step = {
+      type: 'step',
+      page: NAME,
+      origin: 'built-in',
+      number: ++number,
+      title,
+      from,
+    } as const
     try {
       const result = await act()
       events.add({ ...step, to: events.clock.now(), outcome: 'done' })
@@ -202,7 +215,7 @@ async function open(
     const { api, version } = isolated
     events.add({ type: 'server', node: 'rehearsal', version, image: images.server.id })
     const title = `the server can reach ${kms ? 'the KMS and ' : ''}nothing else`
-    events.check(title, 'Connection refused', await isolated.callOutside())
+    events.check({ id: 'isolated', title }, 'Connection refused', await isolated.callOutside())
 
     const from = events.clock.now()
     await step('Restore the backup', () =>
@@ -229,7 +242,7 @@ async function open(
       if (token === undefined) return
       const { hidden, check } = compareSecrets(await readSecrets(api.withToken(token), snapshot))
       if (hidden.length > 0) note(`not read: ${hidden.join(', ')}`)
-      if (check) events.add({ type: 'check', title, ...check })
+      if (check) events.add({ type: 'check', id: 'secrets-read', title, ...check })
     }
     if (token) await step('Look for its secrets', () => read('its secrets can be read'))
     const old = {
@@ -250,7 +263,7 @@ async function open(
     } else if (newer) {
       for (const failure of await isolated.failures()) {
         const text = `${titleOf(newer)} lacks this, and your servers may have it: ${failure}`
-        events.add({ type: 'doubt', text })
+        events.add({ type: 'doubt', kind: 'not-tested', text })
       }
     }
     if (page === undefined || token === undefined) return
@@ -280,7 +293,7 @@ async function findToken(
   }
   if (await knows(api.withToken(token))) return token
   const text = 'it opens, but your token is younger than the backup, or has expired'
-  events.add({ type: 'doubt', text })
+  events.add({ type: 'doubt', kind: 'not-tested', text })
   return undefined
 }
 

@@ -126,7 +126,7 @@ export async function checkNeeds(
   const found = withWayOut(refusal)
   if (old.image === undefined) {
     const text = `nobody knows whether your servers can use the seal "${type}": ${found}. --config vault.hcl shows it`
-    events.add({ type: 'doubt', text })
+    events.add({ type: 'doubt', kind: 'not-tested', text })
   } else events.check(`${titleOf(newer)} has the seal "${type}"`, 'yes', found)
 }
 

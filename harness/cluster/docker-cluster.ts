@@ -473,7 +473,12 @@ export class DockerCluster extends Cluster {
   override async findLeftovers(): Promise<readonly EventBody[]> {
     const changes = this.data.pods.map(async ({ name }) =>
       (await this.links(name).changes()).map(
-        (change) => ({ type: 'doubt', text: `in the pod of ${name}, ${change}` }) as const,
+        (change) =>
+          ({
+            type: 'doubt',
+            kind: 'interference',
+            text: `in the pod of ${name}, ${change}`,
+          }) as const,
       ),
     )
     return [...(await Promise.all(changes)).flat(), ...(await super.findLeftovers())]

@@ -9,8 +9,8 @@ import { readKeptRun } from '../test-support/kept-run.ts'
 import { writeRun } from '../test-support/write-run.ts'
 import { readRounds } from './explore.ts'
 
-const HANDOVER = 'a planned handover takes less than 5 s'
-const WELL = 'all nodes are well within 60 s'
+const HANDOVER = 'step-down-time'
+const WELL = 'healthy'
 const LINE = 'node is not the leader'
 
 /** Its leader was killed at 17:25:00. */
@@ -23,8 +23,8 @@ const withEvents = (...events: readonly Event[]): RunRecord => ({
 })
 
 const at = crash.events.at(-1)?.at ?? 0
-const missed = (title: string): Event => {
-  return { at, type: 'check', title, expected: 'yes', found: 'no', holds: false }
+const missed = (id: string): Event => {
+  return { at, type: 'check', id, title: 'any', expected: 'yes', found: 'no', holds: false }
 }
 
 /** Writes rounds, the first one with this line in a log, and reads what was seen in them. */
@@ -49,7 +49,7 @@ test.each([
   ['is new when only an earlier round has the line', [HANDOVER], '17:20:00', LINE],
   ['of another promise is new', [WELL], '17:25:10', LINE],
   ['that came with another one is new', [HANDOVER, WELL], '17:25:10', LINE],
-])('a failure %s', async (_, titles, time, error, known = `not kept: ${titles[0]} (check)`) => {
+])('a failure %s', async (_, ids, time, error, key = `check ${ids[0]}`) => {
   const line = {
     '@level': 'error',
     '@message': 'failed to acquire lock',
@@ -57,8 +57,8 @@ test.each([
     '@timestamp': `2026-12-18T${time}.103994Z`,
     error,
   }
-  const [round] = await seenIn([withEvents(...titles.map(missed))], JSON.stringify(line))
-  expect(round).toMatchObject({ result: 'failed', troubles: [known] })
+  const [round] = await seenIn([withEvents(...ids.map(missed))], JSON.stringify(line))
+  expect(round).toMatchObject({ result: 'failed', troubles: [{ key }] })
 })
 
 test('two rounds that lost other writes have the same failure', async () => {
@@ -71,12 +71,20 @@ test('two rounds that lost other writes have the same failure', async () => {
     }),
   })
   const rounds = await seenIn([lose(written.slice(50, 51)), lose(written.slice(100, 103))])
-  const troubles = ['not kept: no acknowledged write is lost (lost-write)']
+  const troubles = [
+    { key: 'lost-write lost-writes', title: 'not kept: no acknowledged write is lost' },
+  ]
   expect(rounds).toMatchObject([{ troubles }, { troubles }])
 })
 
 test('a failure counts although the round before it was stopped', async () => {
-  const stopped = withEvents({ at, type: 'error', blame: 'stopped', message: 'stopped by you' })
+  const stopped = withEvents({
+    at,
+    type: 'error',
+    blame: 'stopped',
+    kind: 'other',
+    message: 'stopped by you',
+  })
   const rounds = await seenIn([stopped, withEvents(missed(WELL))])
   expect(rounds).toMatchObject([{ number: 2, result: 'failed' }])
 })
@@ -86,7 +94,7 @@ test('a page that stopped is named, whatever the result', async () => {
     event.type === 'step' && event.number === 1 ? { ...event, outcome: 'failed' as const } : event,
   )
   const [round] = await seenIn([{ ...crash, events }])
-  expect(round?.troubles).toContain(
+  expect(round?.troubles.map(({ title }) => title)).toContain(
     'the page start-nodes stops at step 1: See that the key of the seal is enabled',
   )
 })

@@ -1,15 +1,16 @@
-import { existsSync, mkdirSync, readFileSync, rmSync, statfsSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, rmSync, statfsSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { Command, Option } from 'commander'
+import { z } from 'zod'
 import { connectEngine, type Engine } from '../docker/engine.ts'
-import type { Verdict } from '../judge/verdict.ts'
 import { lockFile } from '../lib/lock.ts'
 import { replaceFile, writeJson } from '../lib/replace-file.ts'
 import { minutes, parseMs } from '../lib/time.ts'
 import { isBug, messageOf, pause } from '../lib/until.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
+import { list, readJson } from '../record/files.ts'
 import type { Product } from '../record/plan.ts'
-import { readJson } from '../record/run-file.ts'
+import type { Verdict } from '../record/verdict.ts'
 import { logLinesNear } from '../report/log-lines.ts'
 import { readEvents, readRun, type ScenarioRun } from '../report/read-run.ts'
 import { writeReport } from '../report/report.ts'
@@ -55,37 +56,40 @@ export const exploreCommand = (): Command =>
     .option('--parallel <n>', 'rounds at the same time (default: by cores and memory)', count(32))
     .action(explore)
 
-/** What was seen so far. It lies beside the rounds, so that the next call goes on from there. */
-type Summary = {
-  /** The last round that was drawn. */
-  drawn: number
-  /** How many came to their end. */
-  rounds: number
-  passed: number
-  /** Numbers the files in which a failure is tried again. */
-  tries: number
-  /** Failures, doubts, and pages that stopped, in the same words each time. */
-  readonly troubles: Record<string, Trouble>
-}
-
-type Trouble = {
-  readonly about: keyof typeof HEADINGS
-  readonly times: number
-  readonly firstRound: number
+const Trouble = z.object({
+  title: z.string(),
+  about: z.enum(['failed', 'known', 'unclear']),
+  times: z.number(),
+  firstRound: z.number(),
   /** The folder of the run with the first one. */
-  readonly run: string
+  run: z.string(),
   /**
    * Steps that led to a new failure, as long as some of them may be needless; with fewer and fewer
    * steps, the shortest first.
    */
-  forms?: (readonly string[])[] | undefined
+  forms: z.array(list(z.string())).optional(),
   /** Fewer steps that did not lead to it. The next call does not try them again. */
-  tooFew?: string[] | undefined
+  tooFew: z.array(z.string()).optional(),
   /** The command that shows the failure again. */
-  command?: string
+  command: z.string().optional(),
   /** Whether it came back when it was tried again. */
-  again?: string
-}
+  again: z.string().optional(),
+})
+type Trouble = z.infer<typeof Trouble>
+
+/** What was seen so far. It lies beside the rounds, so that the next call goes on from there. */
+const Summary = z.object({
+  /** The last round that was drawn. */
+  drawn: z.number(),
+  /** How many came to their end. */
+  rounds: z.number(),
+  passed: z.number(),
+  /** Numbers the files in which a failure is tried again. */
+  tries: z.number(),
+  /** Failures, doubts, and pages that stopped, by the `key` of their finding. */
+  troubles: z.record(z.string(), Trouble),
+})
+type Summary = z.infer<typeof Summary>
 
 const HEADINGS = {
   failed: 'Failures',
@@ -141,7 +145,7 @@ function openSearch(
     throw new WrongInput(`another search writes to ${folder}: choose another --seed`)
   }
   const none: Summary = { drawn: 0, rounds: 0, passed: 0, tries: 0, troubles: {} }
-  const summary = existsSync(json) ? { ...none, ...readJson<Summary>(json) } : none
+  const summary = existsSync(json) ? readJson(json, Summary) : none
   /** Of this call. A failure that is known does not count. */
   const results = new Set<Verdict['result']>()
   let end = 0
@@ -195,9 +199,10 @@ function openSearch(
     summary.drawn += parallel
     let isKept = false
     for (const { number, result, because, troubles, skipped } of batch.rounds) {
-      const [first = ''] = troubles
-      const isKnown = first.startsWith('museum:')
-      const why = result === 'passed' || isKnown ? troubles.join('; ') : because
+      const { key: first = '', about: firstIs } = troubles[0] ?? {}
+      const isKnown = firstIs === 'known'
+      const why =
+        result === 'passed' || isKnown ? troubles.map(({ title }) => title).join('; ') : because
       say(`round ${number}  ${result}  ${why}`)
       summary.rounds++
       if (result === 'passed') summary.passed++
@@ -205,13 +210,17 @@ function openSearch(
       const { command, times: met = 0 } = summary.troubles[first] ?? {}
       // Another failure may break the same promise.
       isKept ||= result === 'failed' && !isKnown && (command === undefined || met < KEPT)
-      for (const trouble of troubles) {
-        const before = summary.troubles[trouble]
+      for (const { key, ...finding } of troubles) {
+        const before = summary.troubles[key]
         isKept ||= before === undefined
-        const failed = isKnown ? 'known' : 'failed'
-        const about = result === 'failed' && trouble === first ? failed : 'unclear'
         const times = (before?.times ?? 0) + 1
-        summary.troubles[trouble] = { about, firstRound: number, run: batch.path, ...before, times }
+        summary.troubles[key] = {
+          ...finding,
+          firstRound: number,
+          run: batch.path,
+          ...before,
+          times,
+        }
       }
       const failure = result === 'failed' && !isKnown ? summary.troubles[first] : undefined
       if (failure !== undefined && (failure.command ?? failure.forms) === undefined) {
@@ -231,13 +240,15 @@ function openSearch(
     const { firstRound, forms = [], tooFew = [] } = failure
     failure.tooFew = tooFew
     const [steps = []] = forms
-    const title = `Found in round ${firstRound}: ${name.replace(/ \(.*\)$/, '')}`
+    const title = `Found in round ${firstRound}: ${failure.title}`
     // Tries at the same time take no longer than one.
     const atOnce = Math.min(parallel, TRIES)
     // Node reads a file of the same name only once.
     const tryIt = async (form: readonly string[], file: string, repeat: number) => {
       const shown = await play(file, inCode(title, form), repeat)
-      const times = shown.rounds.filter(({ troubles }) => troubles.includes(name)).length
+      const times = shown.rounds.filter(({ troubles }) =>
+        troubles.some(({ key }) => key === name),
+      ).length
       if (times > 0) results.add('failed')
       const isNew = countOthers(shown, name, firstRound, form)
       return { ...shown, times, isNew }
@@ -258,7 +269,7 @@ function openSearch(
       say(`  reproduced with: ${form.join(', ') || 'no fault at all'}`)
       return true
     }
-    say(`trying to reproduce: ${name}`)
+    say(`trying to reproduce: ${failure.title}`)
     if (await comesBack(steps, 1)) {
       await shorten(steps, async (fewer) => {
         if (tooFew.includes(fewer.join())) return false
@@ -306,13 +317,13 @@ function openSearch(
     form: readonly string[],
   ): boolean {
     let isNew = false
-    for (const { result, troubles } of rounds) {
-      const [other = ''] = troubles
-      if (result !== 'failed' || other === name || other.startsWith('museum:')) continue
+    for (const { troubles } of rounds) {
+      const { key: other = '', title = '', about } = troubles[0] ?? {}
+      if (about !== 'failed' || other === name) continue
       results.add('failed')
-      say(`  another failure: ${other}`)
+      say(`  another failure: ${title}`)
       isNew ||= summary.troubles[other] === undefined
-      const first: Trouble = { about: 'failed', run: path, times: 0, firstRound, forms: [form] }
+      const first: Trouble = { title, about, run: path, times: 0, firstRound, forms: [form] }
       const seen = summary.troubles[other] ?? first
       summary.troubles[other] = { ...seen, times: seen.times + 1 }
     }
@@ -343,10 +354,13 @@ function openSearch(
   }
 }
 
+/** Two findings are the same when they have the same key. */
+type Finding = Pick<Trouble, 'title' | 'about'> & { readonly key: string }
+
 type Round = Pick<Verdict, 'result' | 'because'> & {
   readonly number: number
-  /** Why it did not pass, and which pages stopped, in the same words each time. */
-  readonly troubles: readonly string[]
+  /** Why it did not pass, and which pages stopped. */
+  readonly troubles: readonly Finding[]
   /** Steps that could not be done, such as to stop a leader while nobody led. */
   readonly skipped: readonly string[]
 }
@@ -358,14 +372,21 @@ export async function readRounds(folder: string): Promise<readonly Round[]> {
     if (verdict === undefined || verdict.wasInterrupted) return []
     const { result, because, timeline } = verdict
     const skipped = (await readEvents(round)).flatMap((event) =>
-      event.type === 'note' ? (/^skipped "(.+?)": /.exec(event.text)?.[1] ?? []) : [],
+      event.type === 'skipped' ? event.step : [],
     )
-    const pages = timeline.steps
+    const stops = timeline.steps
       .filter(({ outcome }) => outcome === 'failed')
-      .map(({ page, number, title }) => `the page ${page} stops at step ${number}: ${title}`)
-    const own = result === 'passed' ? [] : [(await findKnown(round, verdict)) ?? nameOf(verdict)]
+      .map(
+        ({ page, number, title }): Finding => ({
+          key: `${page} ${number}`,
+          title: `the page ${page} stops at step ${number}: ${title}`,
+          about: 'unclear',
+        }),
+      )
+    const pages = new Map(stops.map((stop) => [stop.key, stop])).values()
+    const own = result === 'passed' ? [] : [(await findKnown(round)) ?? findingOf(verdict)]
     const number = Number(entry.name.split(':').at(-1))
-    return [{ number, result, because, skipped, troubles: [...own, ...new Set(pages)] }]
+    return [{ number, result, because, skipped, troubles: [...own, ...pages] }]
   })
   return (await Promise.all(rounds)).flat()
 }
@@ -392,34 +413,42 @@ function hasSpace(folder: string): boolean {
   return isEnough
 }
 
-/**
- * A failure that docs/bugs.md has, by its name there. It has to break the same promise as the known
- * one, and no other, and a log has to have the same line.
- */
-async function findKnown(round: ScenarioRun, verdict: Verdict): Promise<string | undefined> {
-  const { because, promises, timeline } = verdict
+/** Bugs of docs/bugs.md that every release has: the id of the check that fails, and a line of a log. */
+const KNOWN_BUGS = [
+  {
+    scenario: 'museum:gives-up-lead',
+    check: 'step-down-time',
+    logs: 'failed to acquire lock error=node is not the leader',
+  },
+]
+
+/** A known bug fails its check and no other, and a log has its line. */
+async function findKnown(round: ScenarioRun): Promise<Finding | undefined> {
+  const { alarms, promises, timeline } = round.verdict
   const missed = promises.filter(({ result, isClaim }) => result === 'missed' && !isClaim)
-  const page = readFileSync(join(import.meta.dirname, '../../docs/bugs.md'), 'utf8')
-  const known = [...page.matchAll(/^- (museum:[\w-]+) breaks "(.+)": `(.+)`$/gm)].filter(
-    ([, , promise = '']) =>
-      because.toLowerCase().startsWith(promise) && missed.every(({ says }) => says === promise),
-  )
-  if (known.length === 0) return undefined
+  const bugs = KNOWN_BUGS.filter(({ check }) => {
+    return alarms[0] === 'check' && missed.length > 0 && missed.every(({ id }) => id === check)
+  })
+  if (bugs.length === 0) return undefined
   const lines = logLinesNear([0], round.folder, await readEvents(round), Number.POSITIVE_INFINITY)
   // Lost elections print the same line, and so do earlier rounds. Only the handover that failed counts.
   const since = timeline.faults.at(-1)?.issued ?? 0
-  const isThere = (line: string) => lines.some(({ at, text }) => at > since && text.includes(line))
-  return known.find(([, , , line = '']) => isThere(line))?.[1]
+  const bug = bugs.find(({ logs }) =>
+    lines.some(({ at, text }) => at > since && text.includes(logs)),
+  )
+  return bug && { key: bug.scenario, title: bug.scenario, about: 'known' }
 }
 
-/** Two failures are the same when the same promise is broken, whatever the names and numbers. */
-function nameOf({ alarms: [alarm], because, promises }: Verdict): string {
+/** Two failures are the same when the same objective or check raises the same alarm. */
+function findingOf({ result, alarms: [alarm], because, promises, timeline }: Verdict): Finding {
   const broken = promises.find((each) => {
     return !each.isClaim && each.result === 'missed' && each.alarm === alarm
   })
-  const says = broken?.says.replaceAll(/vault-\d/g, 'vault-N')
-  if (says !== undefined) return `not kept: ${says} (${alarm})`
-  return `${alarm}: ${because.split(': ')[0]?.replaceAll(/\d+(\.\d+)?/g, 'N')}`
+  const about = result === 'failed' ? 'failed' : 'unclear'
+  if (broken) return { key: `${alarm} ${broken.id}`, title: `not kept: ${broken.says}`, about }
+  // Of all errors, those that ended a run after the same phases are taken for the same.
+  const phases = timeline.phases.map(({ name }) => name)
+  return { key: `${alarm} ${phases.join()}`, title: because, about }
 }
 
 const quote = (text: string) => `'${text.replaceAll(/['\\]/g, '\\$&')}'`
@@ -438,11 +467,11 @@ const describeAll = ({ rounds, passed, troubles }: Summary): string =>
     }),
   ].join('\n')
 
-const describeTrouble = ([name, trouble]: readonly [string, Trouble]): readonly string[] => {
-  const { times, firstRound, run, command, forms, again } = trouble
+const describeTrouble = ([, trouble]: readonly [string, Trouble]): readonly string[] => {
+  const { title, times, firstRound, run, command, forms, again } = trouble
   const shortest = forms?.[0]?.join(', ') || 'no fault at all'
   return [
-    `  ${times} × ${name.replace(/ \(.*\)$/, '')}`,
+    `  ${times} × ${title}`,
     `      see it: ${command ?? `./drill report ${run}   # round ${firstRound}`}`,
     ...(again ? [`      ${again}`] : []),
     ...(forms ? [`      shortest steps so far: ${shortest}`] : []),

@@ -3,7 +3,7 @@ import { globSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import type { Verdict } from '../judge/verdict.ts'
+import type { Verdict } from '../record/verdict.ts'
 import { findPage } from '../runbook/find-page.ts'
 
 /** Finds the fault as a person does: by the first command of the table of pages. */

@@ -160,8 +160,8 @@ export async function reopenRun(
     )
   }
   const folder = await RunFolder.resume(path)
-  const { options: typed = [], inputs = {} } = folder.plans[0]?.run ?? {}
-  if (typed.includes('--attended')) checkTerminal()
+  const { inputs = {} } = folder.plans[0]?.run ?? {}
+  if (folder.plans.some(({ attended }) => attended)) checkTerminal()
   const changed = findChanged(inputs)
   if (changed !== undefined && hashInput(changed) === undefined) {
     throw new WrongInput(`there is no ${changed}; go to the folder in which the run was started`)
@@ -222,6 +222,7 @@ function planAll(
       upgradeTo: options.upgradeTo,
       limits: options.limit,
       absent: options.absent,
+      attended: options.attended,
       nodes: options.nodes,
       ownOptions: OWN_OPTIONS.flatMap((name) =>
         options[name] === undefined ? [] : [`--${name} ${options[name]}`],

@@ -1,9 +1,10 @@
 import chalk from 'chalk'
 import { describeFault } from '../faults/fault.ts'
 import { describeObjective } from '../judge/judge.ts'
+import { describeMeasurement } from '../judge/judgement.ts'
 import { describeOwnParts } from '../judge/own-parts.ts'
-import type { Verdict } from '../judge/verdict.ts'
-import { BY_HAND, type Event } from '../record/record.ts'
+import type { Event } from '../record/record.ts'
+import type { Verdict } from '../record/verdict.ts'
 import { adviceFor } from '../report/advice.ts'
 import { momentOf } from '../report/moments.ts'
 import { readPages } from '../run/pages.ts'
@@ -28,7 +29,7 @@ export class RunScreen {
   event = (job: Job, event: Event): void => {
     this.#status.follow(job, event)
     if (job.plan.byHand && !isTold(event)) return
-    if (event.type === 'note' || event.type === 'reason') return
+    if (['note', 'reason', 'skipped'].includes(event.type)) return
     if (event.type === 'alert' && this.#isRepeated(`${job.label} ${event.name}`, event)) return
     const text = describeEvent(event)
     if (text === undefined) return
@@ -69,7 +70,7 @@ export function printOwnParts(jobs: readonly Job[]): void {
 
 /** Whether somebody may see it who is to find out what is broken. */
 const isTold = (event: Event): boolean =>
-  ['alert', 'cluster'].includes(event.type) || (event.type === 'step' && event.page !== BY_HAND)
+  ['alert', 'cluster'].includes(event.type) || (event.type === 'step' && event.origin !== 'shell')
 
 /** Describes the plan and the promises of a job, for `--dry`. */
 export const describeJob = ({ plan, scenario }: Job): string =>
@@ -129,13 +130,14 @@ export function printVerdict(name: string, verdict: Verdict, isFinal = true): vo
   const again = isFinal ? '' : ' The machine was busy, so it is run again alone.'
   const server = verdict.version && ` on ${verdict.product} ${verdict.version}`
   const lines = [`${word} ${chalk.bold(name)}${server}: ${verdict.because}${again}`]
-  const advice = isFinal && verdict.result === 'inconclusive' && adviceFor(verdict.because)
+  const advice = isFinal && adviceFor(verdict)
   if (advice) lines.push(`  what now? ${advice}`)
   if (verdict.typed !== undefined) lines.push(`  typed: ${verdict.typed || 'no page'}`)
-  for (const { says, result, measured, isClaim, source } of verdict.promises) {
+  for (const objective of verdict.promises) {
+    const { says, result, isClaim, source } = objective
     const mark = isClaim && result === 'missed' ? '·' : MARKS[result]
     lines.push(
-      `  ${mark} ${says}: ${measured}${isClaim ? ` (a number from ${source}; it cannot fail the run)` : ''}`,
+      `  ${mark} ${says}: ${describeMeasurement(objective)}${isClaim ? ` (a number from ${source}; it cannot fail the run)` : ''}`,
     )
   }
   process.stdout.write(`${lines.join('\n')}\n`)

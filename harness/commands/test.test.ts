@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import type { Verdict } from '../judge/verdict.ts'
+import type { Verdict } from '../record/verdict.ts'
 import { isForgiven, shellScripts } from './test.ts'
 
 test.each<[string, Pick<Verdict, 'result' | 'alarms'>, boolean]>([

@@ -3,8 +3,8 @@ import { existsSync, globSync, readFileSync } from 'node:fs'
 import { join, relative, resolve } from 'node:path'
 import { Command, Option } from 'commander'
 import { ensureTool } from '../images/packages.ts'
-import type { Alarm, Verdict } from '../judge/verdict.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
+import type { Alarm, Verdict } from '../record/verdict.ts'
 import { missingIn, type Run, readRun } from '../report/read-run.ts'
 
 const ROOT = join(import.meta.dirname, '../..')

@@ -58,6 +58,7 @@ function writeQuarterly(out: string, seed: string, shard?: string): string {
     const options = { name, product: 'openbao', version: '2.6.2', seed, limits: {} } as const
     const step = {
       type: 'step',
+      origin: 'built-in',
       page: 'rotate-kms-key',
       from: 0,
       to: 0,
@@ -411,8 +412,8 @@ describe('finds what was forged before the signature:', () => {
       'key-rotated/verdict.json is wrong: its files give "failed: The state of the key: expected true, found false."',
     ],
     [
-      'a record without the hash of its plan',
-      (folder) => edit(folder, 'key-rotated/events.jsonl', '"sha256"', '"other"'),
+      'a record with the hash of another plan',
+      (folder) => edit(folder, 'key-rotated/events.jsonl', '"sha256":"', '"sha256":"0'),
       'key-rotated/plan.json is not the plan with which the scenario began',
     ],
     [
@@ -487,11 +488,7 @@ describe('does not sign when one field was changed in', () => {
     JSON.parse(readFileSync(join(home, 'unsigned', file), 'utf8')) as Record<string, unknown>
   test.for<[file: string, fields: () => object, problem: (name: string) => string]>([
     ['run.json', () => read('run.json'), (name) => `run.json says ${name}: `],
-    [
-      plan,
-      () => ({ ...read(plan), upgradeTo: '2.7.0', byHand: true, backup: {} }),
-      () => `${plan} is not the plan with which the scenario began`,
-    ],
+    [plan, () => ({ ...read(plan), upgradeTo: '2.7.0', byHand: true, attended: true }), () => plan],
   ])('%s', async ([file, fields, problem]) => {
     for (const [name, value] of Object.entries(fields())) {
       const folder = copyOf(join(home, 'unsigned'))
@@ -507,7 +504,7 @@ describe('does not sign when one field was changed in', () => {
 test('accepts a verdict that another version has worded, and says so', async () => {
   const folder = copyOf(join(home, 'unsigned'))
   edit(folder, 'review.md', '- Approver:', `- Approver: ${GRACE}`)
-  edit(folder, 'key-rotated/verdict.json', '"title"', '"old": 1, "title"')
+  edit(folder, 'key-rotated/verdict.json', '"title": "', '"title": "Reworded: ')
   await signRun(folder, { key: keyOf('ada'), role: 'operator', name: ADA })
   await signRun(folder, { key: keyOf('grace'), role: 'approver' })
   expect(await verifyRun(folder, signers)).toEqual({

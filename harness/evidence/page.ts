@@ -1,6 +1,8 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { marked } from 'marked'
+import { describeMeasurement } from '../judge/judgement.ts'
+import { formatMs } from '../lib/time.ts'
 import type { RunFile } from '../record/run-file.ts'
 import { stepsOfPeople } from '../report/overview.ts'
 import type { ScenarioRun } from '../report/read-run.ts'
@@ -73,10 +75,9 @@ export function answersOf(
   const scenarios = drills.flatMap(({ run }) => run.scenarios)
   const undone = stepsOfPeople(scenarios).filter(({ by }) => by === undefined).length
   const backups = new Set(scenarios.flatMap(({ plan }) => plan.backup?.name ?? []))
-  // The page of a team has the path of its file as its name.
   const pages = scenarios
     .flatMap(({ verdict }) => verdict.timeline.steps)
-    .flatMap(({ page }) => (page.includes('.') ? page : []))
+    .flatMap(({ page, origin }) => (origin === 'user' ? page : []))
   return [
     ['What was lost?', lossOf(scenarios)],
     ['How long were people without service?', outageOf(scenarios)],
@@ -114,9 +115,9 @@ function lossOf(scenarios: readonly ScenarioRun[]): string {
   if (bad.length === 0) return `Nothing: 0 of ${written} writes.`
   return [...Map.groupBy(bad, ({ lostWrites }) => lostWrites?.result).values()]
     .flatMap(([worst]) => worst ?? [])
-    .map(({ entry, lostWrites: { measured = '' } = {} }) => {
-      const isTime = /^[\d.]+ (ms|s|min|h|days)\b/.test(measured)
-      return `${isTime ? 'What was written in the last ' : ''}${measured}, in ${entry.name}.`
+    .map(({ entry, lostWrites }) => {
+      const lost = lostWrites === undefined ? 'Writes' : describeMeasurement(lostWrites)
+      return `${lostWrites?.unit === 'ms' ? 'What was written in the last ' : ''}${lost}, in ${entry.name}.`
     })
     .join(' ')
 }
@@ -125,11 +126,13 @@ function lossOf(scenarios: readonly ScenarioRun[]): string {
 function outageOf(scenarios: readonly ScenarioRun[]): string {
   const [worst] = scenarios
     .flatMap(({ entry, plan, recovery, noOutage }) => {
-      const { measured = '', value } = recovery ?? noOutage ?? {}
-      if (value === undefined || entry.result === 'error' || plan.backup !== undefined) return []
-      return { name: entry.name, measured, value, hasEnded: !measured.startsWith('not within') }
+      const outage = recovery ?? noOutage
+      if (outage?.value === undefined || entry.result === 'error' || plan.backup) return []
+      const { value, hasEnded = true } = outage
+      const measured = hasEnded ? describeMeasurement(outage) : `Longer than ${formatMs(value)}`
+      return { name: entry.name, measured, value, hasEnded }
     })
     .toSorted((a, b) => Number(a.hasEnded) - Number(b.hasEnded) || b.value - a.value)
   if (worst === undefined) return 'No drill has measured it.'
-  return `${worst.measured.replace('not within', 'Longer than')}, in ${worst.name}.`
+  return `${worst.measured}, in ${worst.name}.`
 }

@@ -61,7 +61,7 @@ test('the page of a quarter answers who did not take part', () => {
   for (const [question, answer] of [
     [
       'What was lost?',
-      'What was written in the last 15.3 s (at least 14.1 s), 180 of 397 writes, in full-restore.',
+      'What was written in the last 14.1–15.3 s (180 of 397 writes), in full-restore.',
     ],
     ['How long were people without service?', '4 min 39 s (38.6 s measured + 4 min people)'],
     ['Which pages of our own runbook were typed?', 'None.'],
@@ -122,7 +122,7 @@ describe('an auditor reads', () => {
       'of writes that nobody may lose, beside those that a restore may',
       [restored, readKeptRun('made-inconsistent-cut')],
       lost,
-      'What was written in the last 15.3 s (at least 14.1 s), 180 of 397 writes, in full-restore. 5 of 97 writes, in leader-crash.',
+      'What was written in the last 14.1–15.3 s (180 of 397 writes), in full-restore. 5 of 97 writes, in leader-crash.',
     ],
     [
       'of an outage that did not end before a longer one that did',
@@ -134,7 +134,7 @@ describe('an auditor reads', () => {
       'of no drill that never began',
       [readKeptRun('never-steady'), crash],
       length,
-      '3.61 s (at least 3.26 s), in leader-crash.',
+      '3.26–3.61 s, in leader-crash.',
     ],
   ])('%s', (_, records, question, answer) => {
     expect(answersOf([drillOf(...records)], [])).toContainEqual([question, answer])
@@ -214,8 +214,22 @@ const review = { ...said, reportedTo: 'f', corrections: [] }
 /** When a field goes, or gets another name, correct `requirements.md`. */
 test('each requirement is answered by some drill', () => {
   const { plan, events, ...restored } = readKeptRun('full-restore')
-  const step = { at: 0, type: 'step', number: 1, title: 'Decide', from: 0, to: 0 } as const
-  const done = { ...step, page: 'team/failover.md', outcome: 'by-people', by: 'Grace' } as const
+  const step = {
+    at: 0,
+    type: 'step',
+    origin: 'built-in',
+    number: 1,
+    title: 'Decide',
+    from: 0,
+    to: 0,
+  } as const
+  const done = {
+    ...step,
+    page: 'team/failover.md',
+    origin: 'user',
+    outcome: 'by-people',
+    by: 'Grace',
+  } as const
   const played = { name: 'region:failback', byHand: true, site: { absent: 'commander' } } as const
   const own = drillOf({ ...restored, plan: { ...plan, ...played }, events: [done, ...events] })
   const drills = [...readDrills(reports), { ...own, review }]

@@ -1,3 +1,4 @@
+import { describeMeasurement } from '../judge/judgement.ts'
 import { formatMs } from '../lib/time.ts'
 import type { RunFile } from '../record/run-file.ts'
 import { backupFacts } from '../report/backup-facts.ts'
@@ -81,12 +82,12 @@ const resultsOf = ({ scenarios }: Run): readonly (readonly string[])[] =>
     const name = `**${text(entry.name)}** ${text(verdict.title)}`
     const promises = verdict.promises.filter(({ isClaim }) => !isClaim)
     if (promises.length === 0) return [[name, 'none', entry.result, '', '']]
-    return promises.map(({ says, result, measured, source }, i) => [
+    return promises.map((objective, i) => [
       i === 0 ? name : '',
-      text(says),
-      `<span class="${result}">${result}</span>`,
-      text(measured),
-      text(source),
+      text(objective.says),
+      `<span class="${objective.result}">${objective.result}</span>`,
+      text(describeMeasurement(objective)),
+      text(objective.source),
     ])
   })
 

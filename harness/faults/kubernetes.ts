@@ -4,6 +4,9 @@ import { NotYet } from '../lib/until.ts'
 import { aim, type Fault, type FaultKind, type PlannedFault } from './fault.ts'
 import { each, isSilent } from './processes.ts'
 
+const BUDGET_ADVICE =
+  'Kubernetes drains no host while a pod is not ready. Standbys are never ready unless readinessProbe.path has ?standbyok=true'
+
 /** What only Kubernetes can do to a node. It also repairs most of it, so there is little to heal. */
 
 const MACHINE_LOST: FaultKind<KubernetesCluster> = {
@@ -133,10 +136,13 @@ const DRAINED: FaultKind<KubernetesCluster> = {
       const machine = pod?.spec.nodeName
       if (machine === left) {
         if (pod?.metadata.uid !== found.pod) {
-          throw new NotYet(`${node} is back on ${left}, because server.tolerations allow it`)
+          throw new NotYet(
+            `${node} is back on ${left}, because server.tolerations allow it. Remove the toleration for the taint node.kubernetes.io/unschedulable, or the one for all taints`,
+          )
         }
         const log = await cluster.kubernetes.control.script('tail -n 1 /run/log/drain.log || true')
-        throw new NotYet(`${node} is on ${left}. ${log.trim()}`.trim())
+        const advice = log.includes('disruption budget') ? BUDGET_ADVICE : ''
+        throw new NotYet(`${node} is on ${left}. ${log.trim()} ${advice}`.trim())
       }
       // With some values, Kubernetes finds another machine for the node at once.
       if (machine !== undefined && !(await cluster.isCordoned(left))) {

@@ -1,7 +1,7 @@
 import type { ObjectiveOf } from '../record/objectives.ts'
 import type { Facts } from './facts.ts'
+import type { Judgement } from './judgement.ts'
 import { ofType } from './timeline.ts'
-import type { Judgement } from './verdict.ts'
 
 /** Nodes that applied the same writes have the same data, so no doubt can excuse a difference. */
 export function judgeCopies(_: ObjectiveOf<'same-data'>, { events }: Facts): Judgement {
@@ -11,7 +11,7 @@ export function judgeCopies(_: ObjectiveOf<'same-data'>, { events }: Facts): Jud
     return { result: 'inconclusive', alarm: 'not-read-back', measured: 'not compared', because }
   }
   const value = Math.max(0, ...different.map((node) => node.entries))
-  const about = { measured: `${value} of ${entries} entries differ`, value }
+  const about = { measured: `${value} of ${entries} entries differ`, unit: 'count', value } as const
   if (value === 0) return { result: 'met', ...about }
   const nodes = different.map((node) => `${node.entries} on ${node.node}`).join(' and ')
   const because = `the nodes have different data on disk: of ${entries} entries, ${nodes} differ`

@@ -1,24 +1,32 @@
 import type { RunRecord } from '../record/read-record.ts'
+import type { Timeline } from '../record/verdict.ts'
 import { type Recovery, recoveriesOf } from './recoveries.ts'
-import { type DataLoss, dataLossesOf, timelineOf } from './timeline.ts'
-import type { Timeline } from './verdict.ts'
+import {
+  type BlindSpot,
+  blindSpotsOf,
+  type DataLoss,
+  dataLossesOf,
+  timelineOf,
+} from './timeline.ts'
 import { findWrites, type WritesFound } from './writes.ts'
 
 /** The record of a run, and what follows from it. It is derived once; all judges read it. */
 export type Facts = RunRecord & {
   readonly timeline: Timeline
   readonly recoveries: readonly Recovery[]
+  readonly blindSpots: readonly BlindSpot[]
   readonly writes: WritesFound
   readonly dataLosses: readonly DataLoss[]
 }
 
 export function factsOf(record: RunRecord): Facts {
   const timeline = timelineOf(record)
-  const recoveries = recoveriesOf(timeline, record.plan.holdMs)
+  const recoveries = recoveriesOf(record, timeline)
   return {
     ...record,
     timeline,
     recoveries,
+    blindSpots: blindSpotsOf(record, timeline),
     writes: findWrites(record),
     dataLosses: dataLossesOf(record, timeline, recoveries),
   }

@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest'
-import type { EventBody } from '../record/record.ts'
+import type { RunRecord } from '../record/read-record.ts'
+import type { Blame, EventBody, EventOf } from '../record/record.ts'
+import { Verdict } from '../record/verdict.ts'
 import { keptRuns, readKeptRun } from '../test-support/kept-run.ts'
-import { HEADER } from '../test-support/write-run.ts'
 import { judgeRun } from './judge.ts'
 import { ofType } from './timeline.ts'
-import type { Verdict } from './verdict.ts'
 
 /**
  * Runs of real clusters, and made ones with a defect (`made-`). Each has the verdict that it once
@@ -19,9 +19,38 @@ const DIFFERENT: Readonly<Record<string, readonly [Verdict['result'], why: strin
 
 test.each(keptRuns())('%s gets the verdict that it once got, or there is a reason', (name) => {
   const run = readKeptRun(name)
-  const { result, because } = judgeRun(run)
+  const { result, because } = Verdict.parse(JSON.parse(JSON.stringify(judgeRun(run))))
   const [expected = run.verdict.result] = DIFFERENT[name] ?? []
   expect(result, `${because}\nIt was: ${run.verdict.because}`).toBe(expected)
+})
+
+/** Fields of a record and of a verdict that hold text for people. */
+const WORDING = new Set([
+  ...['message', 'text', 'title', 'source', 'saw', 'why', 'output', 'error', 'expected', 'found'],
+  ...['page', 'witness', 'because', 'says', 'measured', 'detail', 'doubts', 'typed'],
+])
+
+/** Words that once changed a verdict, and their absence. */
+const REWORDINGS = [
+  'waited within timeout "it is firing" team.md skipped somebody',
+  'permission denied',
+  '',
+]
+
+test.each(keptRuns())('no wording in the record of %s changes its verdict', (name) => {
+  const run = readKeptRun(name)
+  const factsOf = (record: RunRecord) =>
+    JSON.stringify(judgeRun(record), (key, value) => (WORDING.has(key) ? undefined : value))
+  const facts = factsOf(run)
+  for (const text of REWORDINGS) {
+    const reword = <Item extends object>(item: Item): Item => {
+      const fields = Object.keys(item).filter((key) => WORDING.has(key))
+      return { ...item, ...Object.fromEntries(fields.map((key) => [key, text])) }
+    }
+    const plan = reword({ ...run.plan, promises: run.plan.promises.map(reword) })
+    const history = run.history.map((each) => (each.error === undefined ? each : reword(each)))
+    expect(factsOf({ ...run, plan, history, events: run.events.map(reword) })).toBe(facts)
+  }
 })
 
 test('every reason is still needed', () => {
@@ -35,12 +64,20 @@ test('every reason is still needed', () => {
 const overloaded = readKeptRun('vault-leader-crash-overloaded')
 
 describe('a run on a busy machine', () => {
-  const step = (message: string) => ({ type: 'error', blame: 'cluster', message }) as const
+  const error = (blame: Blame, kind: EventOf<'error'>['kind']) =>
+    ({ type: 'error', blame, kind, message: '' }) as const
   test.each<[string, EventBody | undefined, Verdict['result'], boolean]>([
     ['is run again alone', undefined, 'inconclusive', true],
-    ['is not when somebody interfered', { type: 'doubt', text: 'x' }, 'inconclusive', false],
-    ['is when a page waited too long', step('waited 60 s for: a leader'), 'inconclusive', true],
-    ['is not when a page is wrong', step('permission denied'), 'failed', false],
+    [
+      'is not when somebody interfered',
+      { type: 'doubt', kind: 'interference', text: '' },
+      'inconclusive',
+      false,
+    ],
+    ['is when a command of the harness timed out', error('harness', 'timeout'), 'error', true],
+    ['is not when the harness failed otherwise', error('harness', 'other'), 'error', false],
+    ['is not when the cluster made no progress', error('cluster', 'timeout'), 'failed', false],
+    ['is not when a step failed', error('cluster', 'step-failed'), 'failed', false],
   ])('%s', (_, body, result, isAgain) => {
     const events = body === undefined ? [] : [{ at: 150_000, ...body }]
     const verdict = judgeRun({ ...overloaded, events: [...overloaded.events, ...events] })
@@ -49,8 +86,7 @@ describe('a run on a busy machine', () => {
 })
 
 test('a run in which people took part is not run again', () => {
-  const run = { ...HEADER, id: 'a', number: 1, of: 1, options: ['run', '--attended'] }
-  const plan = { ...overloaded.plan, run }
+  const plan = { ...overloaded.plan, attended: true } as const
   expect(judgeRun({ ...overloaded, plan }).runAgainAlone).toBe(false)
 })
 
@@ -109,7 +145,8 @@ test.each([
   const { at = 0, fault = 0 } = ofType(run.events, 'witnessed')[0] ?? {}
   const typed = pages.map((page, i) => {
     const time = { at: at + i + 1, from: at + i, to: at + i + 1 }
-    return { ...time, type: 'step', page, number: 1, title: '', outcome: 'done' } as const
+    const origin = page === 'somebody' ? 'shell' : 'built-in'
+    return { ...time, type: 'step', origin, page, number: 1, title: '', outcome: 'done' } as const
   })
   const repair = { at: at + 10, type: 'repair', fault } as const
   const events = run.events.filter(({ type }) => type !== 'step' && type !== 'repair')

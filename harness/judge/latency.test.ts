@@ -30,20 +30,17 @@ const judge = (
 
 describe('a page that is typed from 10 to 20 s', () => {
   const steps = [{ page: 'backup', from: 10_000, to: 20_000 }]
-  test.each<[string, (second: number) => number, string, string]>([
-    ['slows nobody down', () => 4, 'met', 'before 4 ms (1400 requests), during backup 4 ms'],
-    [
-      'slows requests down while it is typed',
-      (at) => (at === 15 ? 60 : 4),
-      'missed',
-      'backup 60 ms',
-    ],
-    ['blocks everybody as it ends', (at) => (at === 19 ? 1500 : 4), 'missed', 'backup 1.5 s'],
-    ['leaves slow requests', (at) => (at === 25 ? 60 : 4), 'missed', 'after 60 ms (2000 requests)'],
-    ['is typed on a slow machine', () => 60, 'inconclusive', '60 ms'],
-  ])('%s', (_, msAt, result, measured) => {
-    const judged = judge(30, msAt, steps)
-    expect(judged).toMatchObject({ result, measured: expect.stringContaining(measured) })
+  test.each<[string, (second: number) => number, string, number[]]>([
+    ['slows nobody down', () => 4, 'met', [4, 4, 4]],
+    ['slows requests down while it is typed', (at) => (at === 15 ? 60 : 4), 'missed', [4, 60, 4]],
+    ['blocks everybody as it ends', (at) => (at === 19 ? 1500 : 4), 'missed', [4, 1500, 4]],
+    ['leaves slow requests', (at) => (at === 25 ? 60 : 4), 'missed', [4, 4, 60]],
+    ['follows slow requests', (at) => (at === 5 ? 60 : 4), 'missed', [60, 4, 4]],
+  ])('%s', (_, msAt, result, values) => {
+    const { phases, ...judged } = judge(30, msAt, steps)
+    expect(judged.result).toBe(result)
+    expect(phases?.map(({ name }) => name)).toEqual(['before', 'procedure', 'after'])
+    expect(phases?.map(({ value }) => value)).toEqual(values)
   })
 
   test('counts by itself when it takes 3 s, although hardly any of all requests are slow', () => {
@@ -65,7 +62,7 @@ describe('a load that doubles every 10 s', () => {
   test.each<[string, (second: number) => number, string, string]>([
     ['holds to the end', () => 4, 'met', 'at 200 requests a second; holds at 800 too'],
     ['breaks', (at) => (at >= 20 ? 60 : 4), 'met', 'breaks at 800: 60 ms'],
-    ['breaks at once', () => 60, 'missed', 'requests) at 200 requests a second'],
+    ['breaks at once', () => 60, 'missed', 'requests at 200 requests a second'],
   ])('%s', (_, msAt, result, measured) => {
     const judged = judge(30, msAt, [], load)
     expect(judged).toMatchObject({ result, measured: expect.stringContaining(measured) })

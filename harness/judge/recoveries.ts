@@ -1,5 +1,8 @@
+import type { RunRecord } from '../record/read-record.ts'
+import type { FaultOnTimeline, Outage, Timeline } from '../record/verdict.ts'
+import { outageDelay } from './busy-host.ts'
+import { faultName } from './judgement.ts'
 import { firstAct } from './timeline.ts'
-import type { FaultOnTimeline, Outage, Timeline } from './verdict.ts'
 
 /** A loss of service, from its cause until clients were served again without a break. */
 export type Recovery = {
@@ -14,6 +17,8 @@ export type Recovery = {
   readonly low: number
   /** Clients were certainly served again after this long. */
   readonly high: number
+  /** Clients may have been served between them. */
+  readonly outages: readonly Outage[]
 }
 
 type Cause = { readonly what: string; readonly issued: number; readonly effective: number }
@@ -31,59 +36,83 @@ export const HELD = 0.9
 /**
  * An outage counts from the fault that broke the service: the latest one before the first bad
  * answer. It counts from the first request without an answer, if that was sent earlier. Further
- * faults during an outage do not start the clock again. An outage after more than `RELAPSE_MS` of
- * good service, which a later step of a repair may cause, counts from its own beginning. So does
- * one before the first fault, which an earlier page or a planned restart may cause.
+ * faults during an outage do not start the clock again.
+ *
+ * The recovery ends with the last outage that the fault or the procedure causes, however long clients
+ * were served in between. Any other outage after `RELAPSE_MS` of good service counts from its own
+ * beginning. So does one where the fault itself caused none, such as that of a planned step-down.
  */
-export function recoveriesOf(timeline: Timeline, holdMs: number): readonly Recovery[] {
+export function recoveriesOf(record: RunRecord, timeline: Timeline): readonly Recovery[] {
   const causes = causesOf(timeline.faults)
-  const found: {
-    readonly latest: Cause | undefined
-    readonly cause: Cause | undefined
-    readonly outages: Outage[]
-  }[] = []
+  const incidents: Incident[] = []
   for (const outage of causes.length === 0 ? [] : timeline.outages) {
     const latest =
       causes.findLast(({ issued }) => issued <= outage.noticed) ??
       causes.find(({ issued }) => issued < outage.to)
     if (latest === undefined && outage.noticed < firstAct(timeline)) continue
-    const last = found.at(-1)
+    const last = incidents.at(-1)
     const goodMs = last === undefined ? 0 : outage.from - endOf(last.outages)
     // Good answers for a shorter time are no recovery.
     if (last !== undefined && goodMs < (latest === last.latest ? RELAPSE_MS : TOGETHER_MS)) {
       last.outages.push(outage)
+    } else if (last?.cause !== undefined && last.cause === latest && isRelapse(outage, timeline)) {
+      last.outages.push(outage)
     } else {
       const isCause = latest !== undefined && outage.from - latest.effective < RELAPSE_MS
-      found.push({ latest, cause: isCause ? latest : undefined, outages: [outage] })
+      incidents.push({ latest, cause: isCause ? latest : undefined, outages: [outage] })
     }
   }
-  return found.map(({ cause, outages }) => {
-    const { issued = Number.POSITIVE_INFINITY, effective = issued } = cause ?? {}
-    // Nobody knows whether clients would have been served in a hole from before the fault.
-    const counted = outages.filter(({ isHole }) => cause === undefined || !isHole)
-    const from = Math.min(issued, ...counted.map((outage) => outage.from))
-    const isSureFrom = counted.find(({ noticed }) => noticed < issued)?.from ?? effective
-    const to = endOf(outages)
-    const lastBad = Math.max(0, ...outages.map((outage) => outage.lastBad ?? 0))
-    // As in the run, from the last bad request: the first good answer may come late.
-    const calm = Math.max(...outages.map(({ to, lastBad = to, isOpen }) => (isOpen ? to : lastBad)))
-    return {
-      cause: cause?.what,
-      from,
-      to,
-      isOver: timeline.watched.to - calm > HELD * holdMs,
-      low: Math.max(0, lastBad - isSureFrom),
-      high: to - from,
-    }
+  return incidents.map((incident) => measure(incident, record, timeline))
+}
+
+type Incident = {
+  /** The last fault or healing before it. It is the `cause` when the outage began soon after. */
+  readonly latest: Cause | undefined
+  readonly cause: Cause | undefined
+  readonly outages: Outage[]
+}
+
+/** Whether an outage began while a fault was in force, or during or just after a step. */
+const isRelapse = ({ from, noticed }: Outage, { faults, steps }: Timeline): boolean =>
+  steps.some((step) => step.from <= noticed && from < step.to + RELAPSE_MS) ||
+  faults.some((fault) => isInForce(fault, from))
+
+/** Whether a fault that can be healed was injected and not yet healed at an instant. */
+export const isInForce = ({ isFinal, issued, healed }: FaultOnTimeline, at: number): boolean =>
+  !isFinal && issued <= at && (healed === undefined || healed >= at)
+
+function measure({ cause, outages }: Incident, record: RunRecord, timeline: Timeline): Recovery {
+  const { issued = Number.POSITIVE_INFINITY, effective = issued } = cause ?? {}
+  // Nobody knows whether clients would have been served in a hole from before the fault.
+  const counted = outages.filter(({ isHole }) => cause === undefined || !isHole)
+  const from = Math.min(issued, ...counted.map((outage) => outage.from))
+  const isSureFrom = counted.find(({ noticed }) => noticed < issued)?.from ?? effective
+  const to = endOf(outages)
+  // A later outage that the host alone explains may not have happened on an idle one.
+  const certain = outages.filter((outage) => {
+    const isLater = outage.from > (outages[0]?.to ?? 0)
+    return !isLater || outageDelay(record, outage) < outage.to - outage.from
   })
+  const lastBad = Math.max(0, ...certain.map((outage) => outage.lastBad ?? 0))
+  // As in the run, from the last bad request: the first good answer may come late.
+  const calm = Math.max(...outages.map(({ to, lastBad = to, isOpen }) => (isOpen ? to : lastBad)))
+  return {
+    cause: cause?.what,
+    from,
+    to,
+    isOver: timeline.watched.to - calm > HELD * record.plan.holdMs,
+    low: Math.max(0, lastBad - isSureFrom),
+    high: to - from,
+    outages,
+  }
 }
 
 const endOf = (outages: readonly Outage[]): number => Math.max(...outages.map(({ to }) => to))
 
 /** The moments that can break the service: each fault, and the healing of each fault. */
 function causesOf(faults: readonly FaultOnTimeline[]): readonly Cause[] {
-  const all = faults.flatMap(({ kind, target, issued, effective, healed }) => {
-    const what = `"${kind} ${target}"`
+  const all = faults.flatMap(({ issued, effective, healed, ...fault }) => {
+    const what = `"${faultName(fault)}"`
     const injection = { what, issued, effective }
     if (healed === undefined) return [injection]
     return [injection, { what: `the healing of ${what}`, issued: healed, effective: healed }]

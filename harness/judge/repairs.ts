@@ -1,11 +1,12 @@
 import { formatMs } from '../lib/time.ts'
 import type { ObjectiveOf } from '../record/objectives.ts'
 import { BY_HAND, type Operation } from '../record/record.ts'
-import { delayOf, doubtIfBusy } from './busy-host.ts'
+import type { ObjectiveResult } from '../record/verdict.ts'
+import { excuseSlowness, hostDelay } from './busy-host.ts'
 import type { Facts } from './facts.ts'
+import { duration, faultName, type Judgement, NOTHING_BROKEN } from './judgement.ts'
 import { describeSum, statedTimes, sumOf } from './recovery.ts'
 import { ofType, startOf } from './timeline.ts'
-import { type Judgement, NOTHING_BROKEN, type ObjectiveResult } from './verdict.ts'
 
 /** An answer that was on its way when the healing began may be bad because of it. */
 const ON_ITS_WAY_MS = 1000
@@ -18,29 +19,36 @@ const ON_ITS_WAY_MS = 1000
 export function judgeRepairs(facts: Facts): readonly ObjectiveResult[] {
   const { plan, events, timeline } = facts
   const { faults, steps, outages } = timeline
-  const common = { id: 'repair', source: 'every run', isClaim: false }
+  const common = {
+    id: 'repair',
+    kind: 'fault-repaired',
+    source: 'every run',
+    isClaim: false,
+  } as const
   const pageBefore = (at: number) => steps.findLast(({ to }) => to <= at)
   const undone = ofType(events, 'repair').map(({ at, fault, left }): ObjectiveResult => {
-    const { kind, target, issued = at } = faults.find((each) => each.fault === fault) ?? {}
-    const typed = steps.filter(({ from, to }) => to > issued && from < at).map(({ page }) => page)
+    const { kind = '', nodes = [], issued = at } = faults.find((each) => each.fault === fault) ?? {}
+    const what = `"${faultName({ kind, nodes })}"`
+    const typed = steps.filter(({ from, to }) => to > issued && from < at)
     // Who repairs it by hand may let single pages be typed.
-    const isByHand = typed.length === 0 || typed.includes(BY_HAND)
-    const who = isByHand ? [BY_HAND] : [...new Set(typed)]
+    const isByHand = typed.length === 0 || typed.some(({ origin }) => origin === 'shell')
+    const who = isByHand ? [BY_HAND] : [...new Set(typed.map(({ page }) => page))]
     const pages = who.join(' and ')
     const verb = who.length === 1 ? 'repairs' : 'repair'
-    const about = { ...common, says: `${pages} ${verb} "${kind} ${target}"` }
+    const about = { ...common, says: `${pages} ${verb} ${what}` }
     if (left === undefined) {
       const measured = `repaired within ${formatMs(at - issued)}`
-      return { ...about, result: 'met', measured }
+      return { ...about, result: 'met', ...duration(at - issued), measured }
     }
-    const because = `${pages} did not repair "${kind} ${target}": ${left}`
+    const because = `${pages} did not repair ${what}: ${left}`
     return { ...about, result: 'missed', alarm: 'not-repaired', measured: 'not repaired', because }
   })
   // A scenario that broke off says nothing of what would have come.
   const isWhole = ofType(events, 'error').length === 0
   const cleanUp = (isWhole ? startOf(timeline, 'heal') : undefined) ?? Number.POSITIVE_INFINITY
   const late = faults.flatMap(
-    ({ fault, kind, target, issued, healed = 0 }): readonly ObjectiveResult[] => {
+    ({ fault, kind, nodes, issued, healed = 0 }): readonly ObjectiveResult[] => {
+      const what = `"${faultName({ kind, nodes })}"`
       const step = pageBefore(healed)
       const isTyped = step !== undefined && step.from >= issued
       // A page that stopped claims nothing. Some have to: they refuse to destroy what still lives.
@@ -52,8 +60,8 @@ export function judgeRepairs(facts: Facts): readonly ObjectiveResult[] {
       if (outage === undefined) return []
       const measured = `${formatMs(outage.to - healed)} after the healing began`
       if (!isTyped) {
-        const says = `somebody ends "${kind} ${target}"`
-        const because = `vault-drill ended "${kind} ${target}" before clients were served again, so nobody knows what would have repaired it`
+        const says = `somebody ends ${what}`
+        const because = `vault-drill ended ${what} before clients were served again, so nobody knows what would have repaired it`
         const open = { result: 'inconclusive', alarm: 'not-repaired', because } as const
         return [{ ...common, says, measured, ...open }]
       }
@@ -62,7 +70,7 @@ export function judgeRepairs(facts: Facts): readonly ObjectiveResult[] {
       const isGone = ofType(events, 'repair').some((each) => each.fault === fault && !each.left)
       if (isGone && onlyElected(facts, healed, outage.to)) return []
       const says = `${step.page} brings clients back`
-      const because = `${step.page} did not bring clients back: they were served again only when vault-drill had ended "${kind} ${target}"`
+      const because = `${step.page} did not bring clients back: they were served again only when vault-drill had ended ${what}`
       return [{ ...common, says, result: 'missed', alarm: 'not-repaired', measured, because }]
     },
   )
@@ -93,13 +101,13 @@ function onlyElected({ history, timeline }: Facts, healed: number, served: numbe
  * something else may have repaired it, such as Kubernetes.
  */
 export function judgeRepairTime({ withinMs }: ObjectiveOf<'repair'>, facts: Facts): Judgement {
-  const { host, timeline, events } = facts
+  const { timeline, events } = facts
   const from = timeline.faults[0]?.issued
   const last = timeline.steps.findLast((step) => from !== undefined && step.from >= from)
   if (from === undefined || last === undefined) return NOTHING_BROKEN
   const stated = statedTimes(facts, { from, to: last.to })
   const value = last.to - from + sumOf(stated)
-  const about = { measured: describeSum(last.to - from, stated), value }
+  const about = { ...duration(value), detail: describeSum(last.to - from, stated) }
   if (value <= withinMs && ofType(events, 'repair').length === 0) {
     const because = `nobody saw that ${last.page} repaired what was broken`
     return { result: 'inconclusive', alarm: 'no-witness', ...about, because }
@@ -107,5 +115,5 @@ export function judgeRepairTime({ withinMs }: ObjectiveOf<'repair'>, facts: Fact
   if (value <= withinMs) return { result: 'met', ...about }
   const because = `${last.page} was typed to its end only ${formatMs(value)} after the fault; the limit is ${formatMs(withinMs)}`
   const missed: Judgement = { result: 'missed', alarm: 'slow-recovery', ...about, because }
-  return doubtIfBusy(missed, value - withinMs, delayOf(host, from, last.to))
+  return excuseSlowness(missed, value - withinMs, hostDelay(facts, { from, to: last.to }))
 }

@@ -5,6 +5,7 @@ import type { EventBody } from '../record/record.ts'
 import { judgeRun } from './judge.ts'
 
 const plan: Plan = {
+  format: 1,
   name: 'rehearse',
   title: '',
   source: '',
@@ -34,6 +35,7 @@ const restored = (sha256 = 'of the backup') =>
   ({ type: 'restore', from: 1000, to: 3500, sha256 }) as const
 const step = {
   type: 'step',
+  origin: 'built-in',
   page: 'rehearse',
   number: 1,
   title: 'Restore',
@@ -70,13 +72,19 @@ describe('a rehearsal', () => {
     ['shows nothing when no file was restored', [], 'inconclusive', 'The backup was not restored.'],
     [
       'fails when the backup does not open',
-      [failed, { type: 'error', blame: 'cluster', message: 'the server refuses it' }],
+      [
+        failed,
+        { type: 'error', blame: 'cluster', kind: 'other', message: 'the server refuses it' },
+      ],
       'failed',
       'The server refuses it.',
     ],
     [
       'shows nothing when something was missing',
-      [failed, { type: 'doubt', text: 'not rehearsed, because there is no Docker' }],
+      [
+        failed,
+        { type: 'doubt', kind: 'not-tested', text: 'not rehearsed, because there is no Docker' },
+      ],
       'inconclusive',
       'Not rehearsed, because there is no Docker.',
     ],

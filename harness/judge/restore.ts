@@ -1,8 +1,8 @@
 import { formatMs } from '../lib/time.ts'
 import type { ObjectiveOf } from '../record/objectives.ts'
 import type { Facts } from './facts.ts'
+import { duration, type Judgement } from './judgement.ts'
 import { ofType } from './timeline.ts'
-import type { Judgement } from './verdict.ts'
 
 /** A backup opens when a server has restored this very file, and leads with its data. */
 export function judgeRestore(_: ObjectiveOf<'restore'>, { plan, events }: Facts): Judgement {
@@ -10,12 +10,14 @@ export function judgeRestore(_: ObjectiveOf<'restore'>, { plan, events }: Facts)
   const restore = ofType(events, 'restore').find((event) => event.sha256 === sha256)
   if (restore === undefined) {
     const error = ofType(events, 'error').find(({ blame }) => blame === 'cluster')
-    const result = error === undefined ? 'inconclusive' : 'missed'
-    const because = error?.message ?? 'the backup was not restored'
-    return { result, alarm: 'no-recovery', measured: error ? 'no' : 'not tried', because }
+    if (error !== undefined) {
+      return { result: 'missed', alarm: 'no-recovery', measured: 'no', because: error.message }
+    }
+    const because = 'the backup was not restored'
+    return { result: 'inconclusive', alarm: 'not-tested', measured: 'not tried', because }
   }
   const value = restore.to - restore.from
   const ageMs = Date.parse(ofType(events, 'clock')[0]?.utc ?? '') - Date.parse(savedAt)
-  const measured = `in ${formatMs(value)} (with ${opensWith}; it is ${formatMs(ageMs)} old)`
-  return { result: 'met', measured, value }
+  const detail = `with ${opensWith}; it is ${formatMs(ageMs)} old`
+  return { result: 'met', ...duration(value), measured: `in ${formatMs(value)}`, detail }
 }

@@ -1,13 +1,15 @@
 import { formatMs } from '../lib/time.ts'
-import type { Lane } from '../record/record.ts'
-import { mayHoldBack } from './busy-host.ts'
+import type { Lane, Span } from '../record/record.ts'
+import { wasBusy } from './busy-host.ts'
 import type { Facts } from './facts.ts'
 
 /**
  * Compares the requests of all clients and of k6 with their plan, second by second, also while
  * nobody is served. Where clearly fewer were sent, nobody can say what clients would have seen.
  */
-export function findUnsent({ plan, history, load, events, host, timeline: { watched } }: Facts) {
+export function findUnsent(facts: Facts) {
+  const { plan, history, load, events } = facts
+  const { watched } = facts.timeline
   const { write, read, fresh, register, health } = plan.clients
   const nodes = events.find((event) => event.type === 'cluster')?.nodes ?? []
   const callsOf = (lane: Lane, node?: string) =>
@@ -34,12 +36,10 @@ export function findUnsent({ plan, history, load, events, host, timeline: { watc
     ...compare('requests for shared secrets', register, shared, watched, 0.5),
     ...compare('requests of k6', perSecond, k6, { from: start, to: start + lengthMs }),
   ].map(({ because, from, to }) => {
-    const alarm = mayHoldBack(host, from, to) ? 'busy-host' : 'hole'
+    const alarm = wasBusy(facts, { from, to }) ? 'busy-host' : 'hole'
     return { alarm, because, about: 'met' } as const
   })
 }
-
-type Span = { readonly from: number; readonly to: number }
 
 /**
  * @param requests from when to when each one was under way

@@ -297,7 +297,7 @@ export class KubernetesCluster extends Cluster {
     const doubts = [
       ...ended.map((node) => `${node} was killed because ${why}`),
       ...actsOfOthers(seen).map((act) => `somebody else ${act}`),
-    ].map((text) => ({ type: 'doubt', text }) as const)
+    ].map((text) => ({ type: 'doubt', kind: 'interference', text }) as const)
     return [...doubts, ...(await super.findLeftovers())]
   }
 }

@@ -2,6 +2,7 @@ import { Agent as HttpAgent, request as httpRequest, type IncomingHttpHeaders } 
 import { Agent as HttpsAgent, request as httpsRequest } from 'node:https'
 import type { LookupFunction } from 'node:net'
 import type { Readable } from 'node:stream'
+import { TimedOut } from './until.ts'
 
 /** Where a server is reached, and how its certificate is checked. Without `ca`: plain HTTP. */
 export type Endpoint = {
@@ -105,7 +106,10 @@ export class HttpClient {
           })
         },
       )
-      const timer = setTimeout(() => fail(new Error(`no answer within ${withinMs} ms`)), withinMs)
+      const timer = setTimeout(
+        () => fail(new TimedOut(`no answer within ${withinMs} ms`)),
+        withinMs,
+      )
       // A request can have reached the server only when its connection was ready.
       request.on('socket', (socket) => {
         if (!socket.connecting) {
@@ -145,5 +149,9 @@ export class RequestFailed extends Error {
   constructor(host: string, cause: Error, isSent: boolean) {
     super(`${host}: ${cause.message}`, { cause })
     this.isSent = isSent
+  }
+
+  get isTimeout(): boolean {
+    return this.cause instanceof TimedOut
   }
 }

@@ -19,6 +19,15 @@ export function formatMs(ms: number): string {
   return small === 0 ? `${big} ${names[0]}` : `${big} ${names[0]} ${small} ${names[1]}`
 }
 
+/** `2.64–2.93 s`, `58 s – 1 min 2 s`. */
+export function formatInterval(lowMs: number, highMs: number): string {
+  const [low, high] = [formatMs(lowMs), formatMs(highMs)]
+  if (low === high) return high
+  if (highMs < 1000) return `${Math.round(lowMs)}–${high}`
+  if (highMs >= 60_000) return `${low} – ${high}`
+  return `${Number((lowMs / 1000).toFixed(highMs < 10_000 ? 2 : 1))}–${high}`
+}
+
 const UNITS: Readonly<Record<string, number>> = {
   ms: 1,
   s: 1000,

@@ -49,7 +49,12 @@ export class NotYet extends Error {
   override readonly name = 'NotYet'
 }
 
-export class NeverHappened extends Error {
+/** A time limit has passed. */
+export class TimedOut extends Error {
+  override readonly name: string = 'TimedOut'
+}
+
+export class NeverHappened extends TimedOut {
   override readonly name = 'NeverHappened'
   constructor(what: string, waitedMs: number, cause: unknown) {
     const seen = cause instanceof Error ? cause.message : String(cause)

@@ -1,65 +1,74 @@
+import { z } from 'zod'
+import { list } from './files.ts'
+
+/** A duration in milliseconds. */
+const Limit = z.number().nonnegative()
+
+const kind = <const Kind extends string, Shape extends z.ZodRawShape>(name: Kind, shape: Shape) =>
+  z.strictObject({
+    kind: z.literal(name),
+    id: z.string(),
+    source: z.string(),
+    /** A number of the documents that is reported as held or not held, and fails no run. */
+    isClaim: z.boolean().optional(),
+    ...shape,
+  })
+
 /**
  * One thing that a scenario promises, as data. `judge/` compares it with the record of the run.
  * Each has an `id`, which is what `--limit id=value` names, and a `source`: the section of the
  * runbook (RB) or of the design document (HLD) that has the number.
  */
-export type Objective = {
-  readonly id: string
-  readonly source: string
-  /** A number of the documents that is reported as held or not held, and fails no run. */
-  readonly isClaim?: boolean
-} & (
-  | {
-      /** From the fault until clients are served again without a break. */
-      readonly kind: 'recovery'
-      readonly withinMs: number
-      /** Whether the time that people are assumed to take is added. */
-      readonly withPeople: boolean
-      /** Counts from the alert, where one was delivered, instead of from the fault. */
-      readonly from?: 'alert'
-    }
+export const Objective = z.discriminatedUnion('kind', [
+  /** From the fault until clients are served again without a break. */
+  kind('recovery', {
+    withinMs: Limit,
+    /** Whether the time that people are assumed to take is added. */
+    withPeople: z.boolean(),
+    /** Counts from the alert, where one was delivered, instead of from the fault. */
+    from: z.literal('alert').optional(),
+  }),
   /** From the first fault until a page was typed to its end. Clients may be served all the time. */
-  | { readonly kind: 'repair'; readonly withinMs: number }
+  kind('repair', { withinMs: Limit }),
   /** No acknowledged write is missing or damaged. */
-  | { readonly kind: 'no-lost-writes' }
+  kind('no-lost-writes', {}),
   /** All answers agree with a single copy of the data. Judged in every run, promised or not. */
-  | { readonly kind: 'consistency' }
+  kind('consistency', {}),
   /** Old answers are accepted, but no write to a shared secret is lost. */
-  | { readonly kind: 'shared-writes' }
+  kind('shared-writes', {}),
   /** In the end all nodes have the same data on disk. */
-  | { readonly kind: 'same-data' }
+  kind('same-data', {}),
   /**
    * After a restore: how far back the lost writes reach. With `backupEveryMs` a disaster just before
    * the next scheduled backup has to keep the limit too. Without a restore, no write may be lost,
    * unless most nodes have lost their disks.
    */
-  | { readonly kind: 'loss-window'; readonly withinMs: number; readonly backupEveryMs?: number }
+  kind('loss-window', { withinMs: Limit, backupEveryMs: Limit.optional() }),
   /** From the change of a DNS record until no client that obeys its TTL goes to the old region. */
-  | { readonly kind: 'dns'; readonly withinMs: number }
-  /** Clients notice nothing. Outages shorter than `ignoreBelowMs` do not count. */
-  | { readonly kind: 'no-outage'; readonly ignoreBelowMs: number }
+  kind('dns', { withinMs: Limit }),
+  /** No client request fails. Outages shorter than `ignoreBelowMs` do not count. */
+  kind('no-outage', { ignoreBelowMs: Limit }),
   /** Latency of k6's requests; without `operation`: of all. */
-  | {
-      readonly kind: 'latency'
-      readonly percentile: number
-      readonly withinMs: number
-      readonly operation?: 'read' | 'write' | 'list'
-    }
+  kind('latency', {
+    percentile: z.number().gt(0).max(100),
+    withinMs: Limit,
+    operation: z.enum(['read', 'write', 'list']).optional(),
+  }),
   /** Share of k6's requests that failed. */
-  | { readonly kind: 'errors'; readonly atMost: number }
+  kind('errors', { atMost: z.number().min(0).max(1) }),
   /** From the fault until the alert of this name is delivered, or the first one of several. */
-  | {
-      readonly kind: 'alert'
-      readonly alert: string | readonly string[]
-      readonly withinMs: number
-      /** The part of it until a metric shows the fault. It is the same at each pace. */
-      readonly lateMs?: number
-    }
+  kind('alert', {
+    alert: z.union([z.string(), list(z.string())]),
+    withinMs: Limit,
+    /** The part of it until a metric shows the fault. It is the same at each pace. */
+    lateMs: Limit.optional(),
+  }),
   /** No alert is delivered. */
-  | { readonly kind: 'no-alert' }
+  kind('no-alert', {}),
   /** The backup of a rehearsal opens with its keys. */
-  | { readonly kind: 'restore' }
-)
+  kind('restore', {}),
+])
+export type Objective = z.infer<typeof Objective>
 
 export type ObjectiveOf<Kind extends Objective['kind']> = Extract<
   Objective,

@@ -1,14 +1,19 @@
+import { z } from 'zod'
+
+const Rate = z.number().nonnegative()
+
 /** Requests per second of the clients that watch a run; see `Lane`. */
-export type ClientsPlan = {
-  readonly write: number
-  readonly read: number
-  readonly fresh: number
-  readonly register: number
+export const ClientsPlan = z.strictObject({
+  write: Rate,
+  read: Rate,
+  fresh: Rate,
+  register: Rate,
   /** For each node. */
-  readonly health: number
+  health: Rate,
   /** Writes per second, at most, from 1 s before to 0.5 s after a fault that can lose some. */
-  readonly burst: number
-}
+  burst: Rate,
+})
+export type ClientsPlan = z.infer<typeof ClientsPlan>
 
 export const USUAL_CLIENTS: ClientsPlan = {
   write: 10,

@@ -1,9 +1,9 @@
 import { hash } from 'node:crypto'
-import { closeSync, createReadStream, existsSync, openSync, readFileSync, writeSync } from 'node:fs'
+import { closeSync, openSync, readFileSync, writeSync } from 'node:fs'
 import { join } from 'node:path'
-import { createInterface } from 'node:readline'
-import { createGunzip } from 'node:zlib'
+import { z } from 'zod'
 import type { Clock } from '../lib/time.ts'
+import { Format, list, Ms } from './files.ts'
 
 /**
  * A run of one scenario is a folder:
@@ -14,195 +14,185 @@ import type { Clock } from '../lib/time.ts'
  * - `host.jsonl`: once a second, how busy the machine was; written by the clients' process
  * - `load.jsonl.gz`: the samples of k6, where the scenario has a load
  * - `verdict.json`: derived from the files above, at any time again
- * - `logs/`: what servers and clients printed
+ * - `logs/`: what servers and clients printed, and the goroutine dumps of unresponsive servers
  *
- * All times are milliseconds since the run's start, on one monotonic clock.
+ * All times are milliseconds since the run's start, on one monotonic clock. Fields with
+ * sentences (`message`, `text`, `title`, `saw`) are for people: no code may read their wording.
  */
 
-export type Phase =
-  | 'start'
-  | 'steady'
-  | 'body'
-  | 'heal'
-  | 'hold'
-  | 'return'
-  | 'read-back'
-  | 'collect'
-  | 'end'
+export const Phase = z.enum([
+  'start',
+  'steady',
+  'body',
+  'heal',
+  'hold',
+  'return',
+  'read-back',
+  'collect',
+  'end',
+])
+export type Phase = z.infer<typeof Phase>
 
-export type Event = { readonly at: number } & EventBody
-export type EventOf<Type extends EventBody['type']> = Event & { readonly type: Type }
+const event = <const Type extends string, Shape extends z.ZodRawShape>(type: Type, shape: Shape) =>
+  z.strictObject({ type: z.literal(type), at: Ms, ...shape })
 
-export type EventBody =
-  | { readonly type: 'phase'; readonly name: Phase }
-  /** SHA-256 of `plan.json` when the scenario began, so that nobody can change the plan later. */
-  | { readonly type: 'plan'; readonly sha256: string }
-  /** Wall-clock time of this instant, ISO 8601; places logs and k6 samples. */
-  | { readonly type: 'clock'; readonly utc: string }
-  | {
-      readonly type: 'cluster'
-      readonly nodes: readonly string[]
-      readonly leader: string
-      /** How long the start took; 0 for a cluster that an earlier scenario left healthy. */
-      readonly bootMs: number
-      /** Name and version of the user's chart, such as `vault-0.31.0`. */
-      readonly chart?: string | undefined
-    }
+/** An interval on the clock of the run. */
+export const Span = z.strictObject({ from: Ms, to: Ms })
+export type Span = z.infer<typeof Span>
+
+/**
+ * A fault took effect between `issued` (just before the command was given) and `effective`
+ * (the first proof that it is in force).
+ */
+export const InjectedFault = z.strictObject({
+  fault: z.number(),
+  kind: z.string(),
+  /** The nodes or other hosts that it hit. */
+  nodes: list(z.string()),
+  issued: Ms,
+  effective: Ms,
+  /** It destroyed something; only a repair brings that back. */
+  isFinal: z.boolean(),
+  /** It can lose no acknowledged write. */
+  keepsWrites: z.boolean().optional(),
+})
+
+/** One step of a procedure, or one command that a person ran. */
+export const PerformedStep = z.strictObject({
+  page: z.string(),
+  /** Whose procedure it is. `shell`: a person ran the command at the operator's shell. */
+  origin: z.enum(['built-in', 'user', 'shell']),
+  number: z.number(),
+  title: z.string(),
+  ...Span.shape,
+  outcome: z.enum(['done', 'failed', 'skipped', 'by-people', 'interrupted']),
+  /** Time that people are assumed to take; it did not pass in the run. */
+  peopleMs: Ms.optional(),
+  /** Who has to do it, where people do it and `values.env` names them. */
+  asked: z.string().optional(),
+  /** Who did it. Missing: nobody. */
+  by: z.string().optional(),
+})
+
+/** An alert was delivered to the receiver. `pending`: its rule is true while all is well. */
+export const DeliveredAlert = z.strictObject({
+  name: z.string(),
+  status: z.enum(['pending', 'firing', 'resolved']),
+  receiver: z.string(),
+})
+
+/** Whose fault an error was. */
+const Blame = z.enum(['cluster', 'harness', 'machine', 'stopped'])
+export type Blame = z.infer<typeof Blame>
+
+/** Why a run may not show what it seems to show. */
+export const DOUBTS = [
+  /** Somebody else changed the cluster. No result can be believed, not even a failure. */
+  'interference',
+  /** A fault was over before the scenario healed it. The same holds. */
+  'fault-ended',
+  'input-changed',
+  'step-skipped',
+  /** A snapshot test lacked something, such as a key. */
+  'not-tested',
+  /** The scenario itself says so. */
+  'doubt',
+] as const
+
+/** One line of `events.jsonl`. */
+export const Event = z.discriminatedUnion('type', [
+  /** The first line. It has the SHA-256 of `plan.json`, so that nobody can change the plan later. */
+  event('plan', { format: Format, sha256: z.string() }),
+  event('phase', { name: Phase }),
+  /** Wall-clock time of this instant; places logs and k6 samples. */
+  event('clock', { utc: z.iso.datetime() }),
+  event('cluster', {
+    nodes: list(z.string()),
+    leader: z.string(),
+    /** How long the start took; 0 for a cluster that an earlier scenario left healthy. */
+    bootMs: Ms,
+    /** Name and version of the user's chart, such as `vault-0.31.0`. */
+    chart: z.string().optional(),
+  }),
   /** What runs on a node: the version that the server itself names, and the id of its image. */
-  | {
-      readonly type: 'server'
-      readonly node: string
-      readonly version: string
-      readonly image: string
-    }
+  event('server', { node: z.string(), version: z.string(), image: z.string() }),
   /** A node was restarted on purpose, and not by a page. `to`: when it served again. */
-  | { readonly type: 'restart'; readonly node: string; readonly from: number; readonly to: number }
-  /**
-   * A fault took effect between `issued` (just before the command was given) and `effective`
-   * (the first proof that it is in force).
-   */
-  | {
-      readonly type: 'fault'
-      readonly fault: number
-      readonly kind: string
-      readonly target: string
-      readonly issued: number
-      readonly effective: number
-      /** It destroyed something; only a repair brings that back. */
-      readonly isFinal: boolean
-      /** It can lose no acknowledged write. */
-      readonly keepsWrites?: boolean
-    }
+  event('restart', { node: z.string(), ...Span.shape }),
+  event('fault', InjectedFault.shape),
   /** Somebody other than the injector saw the fault. */
-  | { readonly type: 'witnessed'; readonly fault: number; readonly saw: string }
-  | { readonly type: 'not-witnessed'; readonly fault: number; readonly saw: string }
+  event('witnessed', { fault: z.number(), saw: z.string() }),
+  event('not-witnessed', { fault: z.number(), saw: z.string() }),
   /** A page was typed after the fault, and is to undo it. `left`: what was seen of it afterwards. */
-  | { readonly type: 'repair'; readonly fault: number; readonly left?: string }
+  event('repair', { fault: z.number(), left: z.string().optional() }),
   /** `from`: when healing began; `left`: what it did not undo, in words. */
-  | {
-      readonly type: 'healed'
-      readonly fault: number
-      readonly from: number
-      readonly left: readonly string[]
-    }
-  | {
-      readonly type: 'step'
-      readonly page: string
-      readonly number: number
-      readonly title: string
-      readonly from: number
-      readonly to: number
-      readonly outcome: 'done' | 'failed' | 'skipped' | 'by-people' | 'interrupted'
-      /** Time that people are assumed to take; it did not pass in the run. */
-      readonly peopleMs?: number
-      /** Who has to do it, where people do it and `values.env` names them. */
-      readonly asked?: string
-      /** Who did it. Missing: nobody. */
-      readonly by?: string
-      readonly why?: string
-      /** What the terminal showed, without secrets. */
-      readonly output?: string
-    }
-  /** A Raft snapshot was saved or restored; `sha256` ties a restore to the snapshot it used. */
-  | {
-      readonly type: 'snapshot' | 'restore'
-      readonly from: number
-      readonly to: number
-      readonly sha256: string
-    }
-  /** New machines were made. Here they are containers and take seconds. */
-  | { readonly type: 'machines'; readonly nodes: readonly string[] }
-  /** DNS leads clients to this region from now on. */
-  | { readonly type: 'dns'; readonly region: string; readonly nodes: readonly string[] }
-  /** After the repair, the disks of all nodes were compared, entry by entry. */
-  | {
-      readonly type: 'copies'
-      readonly entries: number
-      /** Nodes whose data is not that of most nodes: how many entries, and one of them. */
-      readonly different: readonly {
-        readonly node: string
-        readonly entries: number
-        readonly example: string
-      }[]
-    }
-  /** A fact that the scenario compared. */
-  | {
-      readonly type: 'check'
-      readonly title: string
-      readonly expected: string
-      readonly found: string
-      readonly holds: boolean
-    }
-  /** A restore has undone or broken something that had changed since the backup. */
-  | {
-      readonly type: 'came-back'
-      readonly what: string
-      /** What was done after the backup. */
-      readonly planted: string
-      /** What was wrong after the restore; missing: nothing. */
-      readonly found?: string | undefined
-      /** What a person does about it. */
-      readonly advice: string
-    }
-  /** An alert was delivered to the receiver. `pending`: its rule is true while all is well. */
-  | {
-      readonly type: 'alert'
-      readonly name: string
-      readonly status: 'pending' | 'firing' | 'resolved'
-      readonly receiver: string
-      /** The page of the runbook that it names. */
-      readonly page: string
-    }
-  | { readonly type: 'note'; readonly text: string }
-  /** Why clients were not served at this moment, and what to change, as the cluster knows it. */
-  | { readonly type: 'reason'; readonly text: string }
+  event('healed', { fault: z.number(), from: Ms, left: list(z.string()) }),
+  event('step', {
+    ...PerformedStep.shape,
+    why: z.string().optional(),
+    /** What the terminal showed, without secrets. */
+    output: z.string().optional(),
+  }),
+  /** The scenario or a procedure waited for a fixed time. A busy host has no part in that. */
+  event('wait', Span.shape),
+  /** A step of a sequence could not be done. `step`: as the sequence lists it. */
+  event('skipped', { step: z.string(), why: z.string() }),
   /**
-   * Something that makes the measurement itself doubtful, such as somebody else's change. `met`: only
-   * what was kept is doubtful, and what was not kept stays a failure.
+   * A running server has not responded since `from`, and no fault explains that. `dump`: the file
+   * with its goroutine dump, below the scenario's folder. Missing: the server wrote none.
    */
-  | { readonly type: 'doubt'; readonly text: string; readonly about?: 'met' }
-  /** What ended the scenario early, and whose fault that was. */
-  | { readonly type: 'error'; readonly blame: Blame; readonly message: string }
+  event('unresponsive', { node: z.string(), from: Ms, dump: z.string().optional() }),
+  /** A Raft snapshot was saved or restored; `sha256` ties a restore to the snapshot it used. */
+  event('snapshot', { ...Span.shape, sha256: z.string() }),
+  event('restore', { ...Span.shape, sha256: z.string() }),
+  /** New machines were made. Here they are containers and take seconds. */
+  event('machines', { nodes: list(z.string()) }),
+  /** DNS leads clients to this region from now on. */
+  event('dns', { region: z.string(), nodes: list(z.string()) }),
+  /** After the repair, the disks of all nodes were compared, entry by entry. */
+  event('copies', {
+    entries: z.number(),
+    /** Nodes whose data is not that of most nodes: how many entries, and one of them. */
+    different: list(z.strictObject({ node: z.string(), entries: z.number(), example: z.string() })),
+  }),
+  /** A fact that the scenario compared. */
+  event('check', {
+    /** For code that has to find this check. Its title may be reworded. */
+    id: z.string().optional(),
+    title: z.string(),
+    expected: z.string(),
+    found: z.string(),
+    holds: z.boolean(),
+  }),
+  /** A restore has undone or broken something that had changed since the backup. */
+  event('came-back', {
+    what: z.string(),
+    /** What was done after the backup. */
+    planted: z.string(),
+    /** What was wrong after the restore; missing: nothing. */
+    found: z.string().optional(),
+    /** What a person does about it. */
+    advice: z.string(),
+  }),
+  /** `page`: the page of the runbook that it names. */
+  event('alert', { ...DeliveredAlert.shape, page: z.string() }),
+  event('note', { text: z.string() }),
+  /** Why clients were not served at this moment, and what to change, as the cluster knows it. */
+  event('reason', { text: z.string() }),
+  event('doubt', { kind: z.enum(DOUBTS), text: z.string() }),
+  /** What ended a phase early. `assertion`: an `assert` in the code of the scenario failed. */
+  event('error', {
+    blame: Blame,
+    kind: z.enum(['timeout', 'step-failed', 'assertion', 'other']),
+    message: z.string(),
+  }),
+])
+export type Event = z.infer<typeof Event>
+export type EventOf<Type extends Event['type']> = Extract<Event, { type: Type }>
+/** An event before the log gives it its time. */
+export type EventBody = { [Type in Event['type']]: Omit<EventOf<Type>, 'at'> }[Event['type']]
 
 /** The `page` of a step that a person typed without one. */
 export const BY_HAND = 'somebody'
-
-export type Blame = 'cluster' | 'harness' | 'machine' | 'stopped'
-
-/** One request of a client. */
-export type Operation = {
-  readonly id: number
-  /** Sequential: a client has at most one operation at a time. */
-  readonly client: string
-  /** The task of the client; see `traffic/clients.ts`. */
-  readonly lane: Lane
-  readonly f: 'write' | 'read' | 'delete' | 'health'
-  /** Path below `secret/data/`, or the node's name for `health`. */
-  readonly key: string
-  /** Who was asked: `balancer` or a node. */
-  readonly via: string
-  /** To which region DNS had led the client, where there are two. */
-  readonly region?: string
-  /** What was written, or what was read; `null`: there is no such secret or it is deleted. */
-  readonly value?: string | null
-  /** KV version that the answer named. */
-  readonly version?: number
-  /** Only write when this is the current version; 0: only create. */
-  readonly cas?: number
-  /** When it was due by the schedule; `call - due` is the delay of the client's own machine. */
-  readonly due: number
-  readonly call: number
-  /** Missing: the run ended before an answer. */
-  readonly end?: number
-  /**
-   * `ok`: done, and the answer proves it. `conflict`: refused because of `cas`. `refused`:
-   * certainly not done. `unknown`: may have been done. For reads `refused` and `unknown` are both
-   * "no answer". What an answer proves: `traffic/answer.ts`.
-   */
-  readonly outcome: 'ok' | 'conflict' | 'refused' | 'unknown'
-  readonly status?: number
-  readonly error?: string
-}
 
 /**
  * - `write`: creates one new secret after the other through the balancer; each must survive
@@ -212,30 +202,73 @@ export type Operation = {
  * - `health`: asks each node's `sys/health`
  * - `read-back`: after recovery another process reads every secret through the balancer
  */
-export type Lane = 'write' | 'read' | 'fresh' | 'register' | 'health' | 'read-back'
+const Lane = z.enum(['write', 'read', 'fresh', 'register', 'health', 'read-back'])
+export type Lane = z.infer<typeof Lane>
 
-/** One second of the machine that the clients ran on. */
-export type HostSample = {
-  readonly at: number
+/** One request of a client. */
+export const Operation = z.strictObject({
+  id: z.number(),
+  /** Sequential: a client has at most one operation at a time. */
+  client: z.string(),
+  /** The task of the client; see `traffic/clients.ts`. */
+  lane: Lane,
+  f: z.enum(['write', 'read', 'delete', 'health']),
+  /** Path below `secret/data/`, or the node's name for `health`. */
+  key: z.string(),
+  /** Who was asked: `balancer` or a node. */
+  via: z.string(),
+  /** To which region DNS had led the client, where there are two. */
+  region: z.string().optional(),
+  /** What was written, or what was read; `null`: there is no such secret or it is deleted. */
+  value: z.string().nullish(),
+  /** KV version that the answer named. */
+  version: z.number().optional(),
+  /** Only write when this is the current version; 0: only create. */
+  cas: z.number().optional(),
+  /** When it was due by the schedule; `call - due` is the delay of the client's own machine. */
+  due: Ms,
+  call: Ms,
+  /** Missing: the run ended before an answer. */
+  end: Ms.optional(),
+  /**
+   * `ok`: done, and the answer proves it. `conflict`: refused because of `cas`. `refused`:
+   * certainly not done. `unknown`: may have been done. For reads `refused` and `unknown` are both
+   * "no answer". What an answer proves: `traffic/answer.ts`.
+   */
+  outcome: z.enum(['ok', 'conflict', 'refused', 'unknown']),
+  status: z.number().optional(),
+  error: z.string().optional(),
+})
+export type Operation = z.infer<typeof Operation>
+
+/** The second before `at`, on the host that the clients ran on. */
+export const HostSample = z.strictObject({
+  at: Ms,
   /** How late a request was sent at worst, because the clients' own process had to wait. */
-  readonly delayMs: number
+  delayMs: Ms,
   /** Idle share of all CPUs, from 0 to 1. */
-  readonly idle: number
+  idle: z.number(),
   /** How long it took to get a few bytes onto the disk. 1 ms is usual. */
-  readonly diskMs: number
-}
+  diskMs: Ms,
+})
+export type HostSample = z.infer<typeof HostSample>
 
-/** One request of k6. */
-export type LoadSample = {
-  /** When it was sent. */
-  readonly at: number
-  readonly ms: number
-  readonly operation: 'read' | 'write' | 'list'
-  readonly ok: boolean
-}
+/** One request of k6. `at`: when it was sent. */
+const LoadSample = z.strictObject({
+  at: Ms,
+  ms: Ms,
+  operation: z.enum(['read', 'write', 'list']),
+  ok: z.boolean(),
+})
+export type LoadSample = z.infer<typeof LoadSample>
 
 /** Iterations that k6 could not start in time: all its users were still waiting for answers. */
-export type LoadDropped = { readonly at: number; readonly dropped: number }
+const LoadDropped = z.strictObject({ at: Ms, dropped: z.number() })
+export type LoadDropped = z.infer<typeof LoadDropped>
+
+/** One line of `load.jsonl.gz`. */
+export const LoadLine = z.union([LoadSample, LoadDropped])
+export type LoadLine = z.infer<typeof LoadLine>
 
 /**
  * Appends to a `.jsonl` file. A line is handed to the operating system before `append` returns,
@@ -262,6 +295,12 @@ export class JsonLines<Line extends object> {
 export const hashPlan = (folder: string): string =>
   hash('sha256', readFileSync(join(folder, 'plan.json')))
 
+/** The title of a check, with an id where code has to find the check. */
+export type CheckTitle = string | { readonly id: string; readonly title: string }
+
+export const checkOf = (about: CheckTitle): Pick<EventOf<'check'>, 'id' | 'title'> =>
+  typeof about === 'string' ? { title: about } : about
+
 /** The events of a run: kept on disk, and told to `listen` as they happen. */
 export class EventLog {
   readonly clock: Clock
@@ -281,29 +320,11 @@ export class EventLog {
   }
 
   /** Records whether something is as expected. `found` is missing when it is. */
-  check(title: string, expected: string, found = expected): void {
-    this.add({ type: 'check', title, expected, found, holds: found === expected })
+  check(about: CheckTitle, expected: string, found = expected): void {
+    this.add({ type: 'check', ...checkOf(about), expected, found, holds: found === expected })
   }
 
   close(): void {
     this.#lines.close()
-  }
-}
-
-/** @throws {Error} for a line that is not JSON, unless it is the last one. */
-export async function* readLines<Line>(path: string): AsyncGenerator<Line> {
-  if (!existsSync(path)) return
-  let number = 0
-  let broken: string | undefined
-  const file = createReadStream(path)
-  const input = path.endsWith('.gz') ? file.pipe(createGunzip()) : file
-  for await (const line of createInterface({ input, crlfDelay: Infinity })) {
-    if (broken !== undefined) throw new Error(broken)
-    number++
-    try {
-      yield JSON.parse(line) as Line
-    } catch {
-      broken = `${path}:${number} is not JSON: ${line.slice(0, 80)}`
-    }
   }
 }

@@ -4,15 +4,17 @@ import {
   lstatSync,
   mkdirSync,
   readdirSync,
-  readFileSync,
   renameSync,
   rmSync,
   symlinkSync,
 } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
+import { z } from 'zod'
 import { writeJson } from '../lib/replace-file.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
-import type { Plan, Product, RunHeader } from './plan.ts'
+import { readJson } from './files.ts'
+import { Plan, type Product, type RunHeader } from './plan.ts'
+import { Verdict } from './verdict.ts'
 
 /**
  * One call of `./drill run` is a folder `reports/<UTC time>-<name>/`. It has a folder for each
@@ -89,20 +91,10 @@ export const readTries = (runFolder: string): readonly Try[] =>
   readdirSync(runFolder)
     .filter((folder) => existsSync(join(runFolder, folder, 'plan.json')))
     .map((folder) => {
-      const plan = readJson<Try['plan']>(join(runFolder, folder, 'plan.json'))
+      const plan = readJson(join(runFolder, folder, 'plan.json'), Plan.required({ run: true }))
       const path = join(runFolder, folder, 'verdict.json')
-      return { folder, plan, outcome: existsSync(path) ? readJson<Outcome>(path) : undefined }
+      return { folder, plan, outcome: existsSync(path) ? readJson(path, Verdict) : undefined }
     })
-
-/** @throws {WrongInput} when it is damaged */
-export function readJson<Value>(path: string): Value {
-  const text = readFileSync(path, 'utf8')
-  try {
-    return JSON.parse(text) as Value
-  } catch (cause) {
-    throw new WrongInput(`${path} is damaged: it is no JSON`, { cause })
-  }
-}
 
 /** The same for all scenarios of one call of `./drill run`, and for no other. */
 const callOf = ({ plan }: Try): string => {
@@ -274,7 +266,8 @@ export const runId = (name: string, started: Date): string =>
 const timeOf = (id: string): string =>
   id.replace(/^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z.*/s, '$1-$2-$3T$4:$5:$6.000Z')
 
-export const readRunFile = (folder: string): RunFile => readJson(join(folder, 'run.json'))
+export const readRunFile = (folder: string): RunFile =>
+  readJson(join(folder, 'run.json'), z.custom<RunFile>())
 
 /**
  * Puts the runs of several machines into one new folder, as if one machine had run them all. When a

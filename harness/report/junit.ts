@@ -1,3 +1,4 @@
+import { describeMeasurement } from '../judge/judgement.ts'
 import { type OverviewRow, overviewOf } from './overview.ts'
 import { missingIn, type Run } from './read-run.ts'
 
@@ -37,7 +38,9 @@ function testCase(row: OverviewRow): string {
   const element = result === 'failed' ? 'failure' : 'error'
   const details = promises
     .filter((promise) => promise.result !== 'met')
-    .map((promise) => `${promise.result}: ${promise.says}; measured: ${promise.measured}`)
+    .map(
+      (promise) => `${promise.result}: ${promise.says}; measured: ${describeMeasurement(promise)}`,
+    )
   const text = [...details, `See it again: ${command}`].join('\n')
   return `${open}>
       <${element} ${attributes({ message: because, type: result })}>${escaped(text)}</${element}>

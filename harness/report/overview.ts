@@ -1,6 +1,6 @@
-import type { ObjectiveResult } from '../judge/verdict.ts'
 import { formatMs } from '../lib/time.ts'
 import type { RunFile } from '../record/run-file.ts'
+import type { ObjectiveResult } from '../record/verdict.ts'
 import { products } from '../vault/products.ts'
 import { adviceFor } from './advice.ts'
 import { type News, newsOf } from './news.ts'
@@ -112,13 +112,15 @@ function headlineOf(
 
 /** The times of a person and of vault-drill for the same disaster. */
 function compareGameDay(rows: readonly OverviewRow[]): string | false {
-  const times = ['level-.', 'level-.-typed'].map((name) => {
-    const row = rows.find((each) => new RegExp(`^gameday:${name}$`).test(each.name))
-    const repairs = row?.scenario.verdict.promises.filter(({ id }) => id === 'repair') ?? []
-    return repairs.every(({ result }) => result === 'met') ? repairs.at(-1)?.measured : undefined
-  })
-  const [hand, machine] = times.map((time) => time?.replace('repaired ', ''))
-  return hand && machine ? `Repaired by hand ${hand}, by vault-drill ${machine}.` : false
+  const timeOf = (row: OverviewRow | undefined) => {
+    const repairs = row?.scenario.verdict.promises.filter(({ kind }) => kind === 'fault-repaired')
+    return repairs?.every(({ result }) => result === 'met') ? repairs.at(-1)?.value : undefined
+  }
+  const game = rows.find(({ scenario }) => scenario.plan.byHand)
+  const manualMs = timeOf(game)
+  const automatedMs = timeOf(rows.find(({ name }) => name === `${game?.name}-typed`))
+  if (manualMs === undefined || automatedMs === undefined) return false
+  return `Repaired by hand within ${formatMs(manualMs)}, by vault-drill within ${formatMs(automatedMs)}.`
 }
 
 function sentenceOf(rows: readonly OverviewRow[], all: number): string {
@@ -182,10 +184,9 @@ function rowOf(scenario: ScenarioRun, { file: { options, inputs }, before }: Run
   const hasFigures = recovery !== undefined || noOutage !== undefined || lostWrites !== undefined
   // The figures beside it say what was shown.
   const because = result === 'passed' && hasFigures ? verdict.title : entry.because
-  const more = [
-    result === 'inconclusive' ? adviceFor(entry.because) : undefined,
-    verdict.typed ? `Typed: ${verdict.typed}.` : undefined,
-  ].filter((text) => text !== undefined)
+  const more = [adviceFor(verdict), verdict.typed ? `Typed: ${verdict.typed}.` : undefined].filter(
+    (text) => text !== undefined,
+  )
   return {
     scenario,
     result,
@@ -210,7 +211,7 @@ function figureOf(promise: ObjectiveResult | undefined, of: Result): Figure | un
   // Where the harness failed, "no outage" says nothing about the cluster.
   const isMeasured = of !== 'error'
   return {
-    measured: isMeasured ? measured.replace(/ \([^)]*\)/, '') : 'not measured',
+    measured: isMeasured ? measured : 'not measured',
     limit: limit === undefined ? undefined : formatMs(limit),
     result: isMeasured ? result : 'inconclusive',
   }

@@ -41,7 +41,14 @@ export async function repairByHand(session: Session): Promise<void> {
   const note = (text: string) => events.add({ type: 'note', text })
   const type = (title: string, ms = 0, why?: string) => {
     const to = events.clock.now()
-    const step = { type: 'step', page: BY_HAND, number: ++number, title, outcome: 'done' } as const
+    const step = {
+      type: 'step',
+      page: BY_HAND,
+      origin: 'shell',
+      number: ++number,
+      title,
+      outcome: 'done',
+    } as const
     events.add({ ...step, from: to - ms, to, ...(why && { why }) })
   }
   Object.assign(tools, {

@@ -33,5 +33,5 @@ test.for(pairs)('$scenario on $release: $result', ({ scenario, release, result }
   expect(run?.entry, stderr).toMatchObject({ result })
   // Another reason to fail would prove nothing.
   const missed = run?.verdict?.promises.filter((promise) => promise.result === 'missed') ?? []
-  for (const { id } of missed) expect(['check', 'recovery']).toContain(id)
+  for (const { kind } of missed) expect(['check', 'recovery']).toContain(kind)
 })

@@ -21,7 +21,10 @@ const lostAndDied: RunRecord = {
 }
 const stopped: RunRecord = {
   ...crash,
-  events: [...half.events, { at: 9e9, type: 'error', blame: 'stopped', message: 'stopped by you' }],
+  events: [
+    ...half.events,
+    { at: 9e9, type: 'error', blame: 'stopped', kind: 'other', message: 'stopped by you' },
+  ],
 }
 
 function newRun(plans = [crash.plan]): RunFolder {

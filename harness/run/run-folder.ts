@@ -1,7 +1,6 @@
 import { mkdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { judgeRun } from '../judge/judge.ts'
-import type { Verdict } from '../judge/verdict.ts'
 import { lockFile } from '../lib/lock.ts'
 import { writeJson } from '../lib/replace-file.ts'
 import type { Secret } from '../lib/secret.ts'
@@ -23,6 +22,7 @@ import {
 } from '../record/run-file.ts'
 import { findSecrets } from '../record/secrets.ts'
 import { isSigned } from '../record/signature.ts'
+import type { Verdict } from '../record/verdict.ts'
 
 /**
  * The folder of a run while a process works on it. The plans of all scenarios are written before

@@ -1,9 +1,12 @@
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { pathToFileURL } from 'node:url'
 import { expect, onTestFinished, test } from 'vitest'
 import { fingerprint } from '../lib/code-version.ts'
 import { NeverHappened } from '../lib/until.ts'
+import { readKeptRun } from '../test-support/kept-run.ts'
+import { HEADER } from '../test-support/write-run.ts'
 import { PhaseLog } from './run-scenario.ts'
 
 const ofDocker = (statusCode: number) =>
@@ -16,7 +19,9 @@ function newFolder(): string {
 }
 
 /** Gives the events of a run in which this phase takes place. */
-async function eventsOf(act: () => Promise<unknown>, folder = newFolder(), plan = {}) {
+async function eventsOf(act: () => Promise<unknown>, folder = newFolder(), inputs = {}) {
+  const run = { ...HEADER, id: 'a', number: 1, of: 1, inputs }
+  const plan = { ...readKeptRun('bring-up').plan, run }
   writeFileSync(join(folder, 'plan.json'), JSON.stringify(plan))
   const log = new PhaseLog({ folder, signal: new AbortController().signal })
   await log.phase('body', 'cluster', act)
@@ -34,6 +39,28 @@ test.each([
 })
 
 test.each([
+  ['a failed assertion fails the run', 'assert.equal(2, 3)', 'cluster', 'assertion', '2 !== 3'],
+  ['a programming error is no failure of the cluster', 'undefined.x', 'harness', 'other', "'x'"],
+])('in a scenario, %s, with its file and line', async (_, code, blame, kind, says) => {
+  const file = join(newFolder(), 'my drill.scenario.mjs')
+  const lines = [
+    "import assert from 'node:assert/strict'",
+    `export const body = async () => ${code}`,
+  ]
+  writeFileSync(file, lines.join('\n'))
+  const { body } = await import(pathToFileURL(file).href)
+  const events = (await eventsOf(body))
+    .trim()
+    .split('\n')
+    .map((line) => JSON.parse(line))
+  expect(events.find(({ type }) => type === 'error')).toMatchObject({
+    blame,
+    kind,
+    message: expect.stringMatching(`/my drill.scenario.mjs:2: .*${says}`),
+  })
+})
+
+test.each([
   ['a page that was edited during the run', 'start-nodes.md', true],
   ['no record that the run itself has written', 'reports/20260118T020000Z-a/run.json', false],
 ])('the record names %s', async (_, file, isNamed) => {
@@ -42,6 +69,6 @@ test.each([
   mkdirSync(run, { recursive: true })
   symlinkSync(run, join(team, 'reports/latest'))
   const edit = async () => writeFileSync(join(team, file), 'new')
-  const events = await eventsOf(edit, run, { run: { inputs: { [team]: fingerprint(team) } } })
+  const events = await eventsOf(edit, run, { [team]: fingerprint(team) })
   expect(events.includes(`${team} has changed since the run began`)).toBe(isNamed)
 })

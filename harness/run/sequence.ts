@@ -45,15 +45,14 @@ export const sequence = (
       if (pages.length > 0) await drill.operator()
       let handedOver = 0
       for (const step of steps) {
-        const failure = await tryStep(drill, step)
-        if (failure !== undefined && maySkip) drill.note(failure)
-        else if (failure !== undefined) drill.doubt(failure, 'met')
+        await tryStep(drill, step, maySkip)
         // Also when only a part of the step could be done.
         if (/step-down|^type/.test(step)) handedOver = performance.now()
       }
       drill.note('everything that was broken is healed; from now on nobody helps the cluster')
       await drill.heal()
-      let isWell = await drill.check('all nodes are well within 60 s', 'yes', () =>
+      const healthy = { id: 'healthy', title: 'all nodes are well within 60 s' }
+      let isWell = await drill.check(healthy, 'yes', () =>
         yesAfter(drill.cluster.healthy({ withinMs: seconds(60), signal: drill.signal })),
       )
       drill.note('the leader hands over twice, as before planned work; each time may take 5 s')
@@ -68,7 +67,8 @@ export const sequence = (
       }
       // Most times, the lead has gone to one node and back.
       for (const node of isWell ? others : []) {
-        await drill.check(`${node} can lead, too`, 'yes', () => yesAfter(drill.letLead(node)))
+        const canLead = { id: 'can-lead', title: `${node} can lead, too` }
+        await drill.check(canLead, 'yes', () => yesAfter(drill.letLead(node)))
       }
     },
   })
@@ -80,20 +80,20 @@ function checkStep(step: string): void {
   else if (verb !== 'heal' && verb !== 'type') parseFaults(step)
 }
 
-/** Returns why a step was skipped. */
-async function tryStep(drill: Drill, step: string): Promise<string | undefined> {
+async function tryStep(drill: Drill, step: string, maySkip: boolean): Promise<void> {
   const [verb, value = ''] = step.split(' ')
   try {
     if (verb === 'wait') await drill.wait(step, parseMs(value))
     else if (verb === 'heal') await drill.heal()
     else if (verb === 'type') await drill.perform(value)
     else await drill.inject(...(await readFaults(drill, step)))
-    return undefined
   } catch (error) {
     if (drill.signal.aborted || isBug(error)) throw error
-    // A page that stops half-way has done something. So a failure may need it.
-    const what = verb === 'type' ? `the page ${value} stopped` : `skipped "${step}"`
-    return `${what}: ${messageOf(error).split('\n')[0]}`
+    const [why = ''] = messageOf(error).split('\n')
+    // A page that stops half-way has done something. So it was not skipped: a failure may need it.
+    if (verb !== 'type') drill.skipped(step, why, maySkip)
+    else if (maySkip) drill.note(`the page ${value} stopped: ${why}`)
+    else drill.inconclusive(`the page ${value} stopped: ${why}`)
   }
 }
 
@@ -130,9 +130,10 @@ async function handOver(drill: Drill): Promise<boolean> {
   const measure = async () => {
     tookMs = await measureHandover(drill)
   }
-  const title = 'a node leads within 60 s after a planned handover'
-  if (!(await drill.check(title, 'yes', () => yesAfter(measure())))) return false
-  return drill.check('a planned handover takes less than 5 s', 'yes', async () =>
+  const ends = { id: 'step-down-ends', title: 'a node leads within 60 s after a planned handover' }
+  if (!(await drill.check(ends, 'yes', () => yesAfter(measure())))) return false
+  const isFast = { id: 'step-down-time', title: 'a planned handover takes less than 5 s' }
+  return drill.check(isFast, 'yes', async () =>
     tookMs < 5000 ? 'yes' : `it took ${formatMs(tookMs)}`,
   )
 }

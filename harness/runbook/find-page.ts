@@ -40,7 +40,8 @@ export function findPage(name: string, given: Values = {}, on?: 'kubernetes'): P
     lintFreeFormPage(page, values, on)
     return page
   }
-  const page = { ...readPage(path, markdown), ...(isFile && { name: pathFromHere(path) }) }
+  const ofUser = isFile && ({ name: pathFromHere(path), origin: 'user' } as const)
+  const page = { ...readPage(path, markdown), ...ofUser }
   const problems = lintPage(page, on)
   if (problems.length > 0) throw new WrongInput(problems.join('\n'))
   const isSet = ([name]: readonly string[]) => page.before.some((each) => lineOf(name).test(each))

@@ -46,6 +46,7 @@ export function readFreeFormPage(
   return {
     path,
     name: pathFromHere(path),
+    origin: 'user',
     title: title ?? basename(path),
     isFreeForm: true,
     before: [preamble(values, usesToken)],

@@ -12,6 +12,7 @@ export type Page = {
   readonly path: string
   /** `restore-cluster`; the path of a page that is not ours. */
   readonly name: string
+  readonly origin: 'built-in' | 'user'
   readonly title: string
   /** A team wrote it without our format. */
   readonly isFreeForm?: boolean
@@ -80,6 +81,7 @@ export function readPage(path: string, markdown = readMarkdown(path)): Page {
   return {
     path,
     name: basename(path, extname(path)),
+    origin: 'built-in',
     title,
     before: shellBlocks(before),
     goOn: findGoOn(prose(before)),

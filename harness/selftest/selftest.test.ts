@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
 import { judgeRun } from '../judge/judge.ts'
-import { ALARMS, type Alarm, type Verdict } from '../judge/verdict.ts'
 import * as objectives from '../record/objectives.ts'
-import type { Blame, Operation } from '../record/record.ts'
+import type { Blame, EventOf, Operation } from '../record/record.ts'
+import { Alarm, type Verdict } from '../record/verdict.ts'
 import { adviceFor } from '../report/advice.ts'
 
 import {
@@ -89,6 +89,12 @@ const slowAnswers = (from: number, to: number) =>
   operations((operation, after) =>
     isService(operation) && after >= from && after < to ? { end: operation.call + 900 } : undefined,
   )
+const timeOut = (from: number, to: number) =>
+  operations((operation, after) =>
+    isService(operation) && after >= from && after < to
+      ? { outcome: 'unknown', status: undefined, end: operation.call + 1000 }
+      : undefined,
+  )
 const wasWell = operations(({ lane }) => (lane === 'health' ? { outcome: 'ok' } : undefined))
 /** Every second request of k6 is a write, and fast. */
 const writes: Spoil = (run) => ({
@@ -138,14 +144,22 @@ const untilHealed = (value: string) =>
 /** The only page is typed from 2 to 3 s after the fault. */
 const earlyPage: Spoil = (run) => {
   const [from, to] = [faultOf(run) + 2000, faultOf(run) + 3000]
-  const step = { type: 'step', page: 'backup', number: 1, title: '', outcome: 'done' } as const
+  const step = {
+    type: 'step',
+    origin: 'built-in',
+    page: 'backup',
+    number: 1,
+    title: '',
+    outcome: 'done',
+  } as const
   return event(3000, { ...step, from, to })(without('step')(run))
 }
 const error = (blame: Blame, after = 5000) =>
-  event(after, { type: 'error', blame, message: 'stopped by SIGTERM' })
+  event(after, { type: 'error', blame, kind: 'other', message: 'stopped by SIGTERM' })
 const tooSlow = event(5000, {
   type: 'error',
   blame: 'harness',
+  kind: 'timeout',
   message: '"df" in vault-1-tools did not end within 15 s',
 })
 const toRegion = (after: number): Spoil =>
@@ -191,8 +205,19 @@ const later = operations(({ key, due, call, end = 0 }) =>
 const killedLater: Spoil = (run) =>
   bad(9000, 10_000)(fault(9000, 'kill', 'vault-3')(clients({ burst: 10 })(run)))
 const onlyClaimed = promising(objectives.consistency({ source, isClaim: true }))
-const paused = event(0, { type: 'doubt', text: 'somebody else paused vault-2' })
-const edited = event(0, { type: 'doubt', text: 'team/ has changed', about: 'met' })
+const paused = event(0, {
+  type: 'doubt',
+  kind: 'interference',
+  text: 'somebody else paused vault-2',
+})
+const edited = event(0, { type: 'doubt', kind: 'input-changed', text: 'team/ has changed' })
+const doubt = (kind: EventOf<'doubt'>['kind']) => event(0, { type: 'doubt', kind, text: '' })
+const failure = (kind: EventOf<'error'>['kind'], after = 5000) =>
+  event(after, { type: 'error', blame: 'cluster', kind, message: '' })
+/** The clients' process stands still for a quarter of each second. */
+const blinking = operations((operation, after) =>
+  isService(operation) && after > 0 && after % 1000 > 800 ? 'drop' : undefined,
+)
 
 /** The scenario expects that. */
 const stepsThatFailed: Spoil = (run) => ({
@@ -416,6 +441,7 @@ const DEFECTS: readonly Defect[] = [
     const defect = `all requests fail for 50 ms, ${3000 + ms} ms after the fault`
     return ['outage', defect, inUsualCalm, bad(3000 + ms, 3050 + ms)]
   }),
+  ['hole', 'nobody asked for a fifth of each second', inUsualCalm, blinking],
   ['hole', 'nobody asked for half a second', inCalm, silent(3000, 3500)],
   ['hole', 'nobody wrote for a second in the outage', silent(1000, 2000, 'write')],
   ['hole', 'nobody looked at the nodes for some seconds', silent(6000, 9000, 'health')],
@@ -454,7 +480,8 @@ const DEFECTS: readonly Defect[] = [
   ['slow-requests', 'all are slow on a busy machine', latency, load({ after: 60, idle: 0.1 })],
   ['few-samples', 'there are too few to see one failure of 1,000', errors, load({ perSecond: 40 })],
   ['slow-requests', 'one of 50 requests takes 60 ms', latency, load({ slowest: 60 })],
-  ['slow-machine', 'they took 60 ms before it too', latency, load({ before: 60, after: 60 })],
+  ['slow-requests', 'they took 60 ms only before the fault', latency, load({ before: 60 })],
+  ['slow-requests', 'a busy host cannot explain 2 s', latency, load({ slowest: 2000, idle: 0.1 })],
   ['dropped-requests', 'k6 could not send many requests', latency, load({ dropped: 50 })],
   ['nothing', 'k6 could not send too few to matter', latency, load({ dropped: 5 })],
   [
@@ -469,8 +496,8 @@ const DEFECTS: readonly Defect[] = [
   ['failed-requests', 'requests are refused fast after the fault', latency, load({ isOk: false })],
   ['late-alert', 'an alert is late', promptAlert, alert],
   ['false-alert', 'an alert is delivered for nothing', noAlert, alert],
-  ['short-watch', 'no alert can be delivered', promising(objectives.noAlert({ source }))],
-  ['busy-host', 'a busy machine may have a reason for the alert', noAlert, alert, busy],
+  ['nothing-promised', 'no alert can be delivered', promising(objectives.noAlert({ source }))],
+  ['false-alert', 'it is so on a busy host too', noAlert, alert, busy],
   ['check', 'a check does not hold', event(9000, check)],
   ['slow-recovery', 'the page needed too long', inRestored, repairWithin(60_000)],
   ['no-witness', 'nobody saw that the page repaired it', inRestored, repairWithin(600_000)],
@@ -563,7 +590,12 @@ const DEFECTS: readonly Defect[] = [
     fault(3000, 'latency', 'vault-2', false),
     slower('read', 14_700, 30),
   ],
-  ['doubt', 'somebody else changed the cluster', paused],
+  ['interference', 'somebody else changed the cluster', paused],
+  ['input-changed', 'somebody edited a procedure', edited],
+  ['fault-ended', 'a fault was over before it was healed', doubt('fault-ended')],
+  ['step-skipped', 'a step of a sequence was impossible', doubt('step-skipped')],
+  ['not-tested', 'a key was missing', doubt('not-tested')],
+  ['doubt', 'the scenario says that it shows nothing', doubt('doubt')],
   ['trouble-before', 'clients had bad answers before the fault', bad(-1900, -1500)],
   ['trouble-before', 'clients had bad answers just before the fault', bad(-500, 0)],
   ['nothing', 'a busy machine kept some answers back before the fault', busy, bad(-600, -200)],
@@ -618,6 +650,7 @@ const DEFECTS: readonly Defect[] = [
     bad(17_000, 17_500),
     event(17_600, {
       type: 'step',
+      origin: 'built-in',
       page: 'rolling-restart',
       number: 1,
       title: 'Restart the leader',
@@ -637,7 +670,7 @@ const DEFECTS: readonly Defect[] = [
 
   ['cluster-error', 'a step of a page failed', error('cluster')],
   ['harness-error', 'LocalStack died', error('machine')],
-  ['busy-host', 'a command of ours was too slow on a busy machine', busy, tooSlow],
+  ['harness-error', 'a command of ours was too slow on a busy machine', busy, tooSlow],
   ['stopped', 'somebody stopped the run', error('stopped')],
   ['bad-start', 'the cluster was never well', error('cluster', -20_000)],
   ['token-refused', "the clients' token was revoked", promising(), bad(15_000, 60_000, 403)],
@@ -651,9 +684,9 @@ test.each(DEFECTS.map(([alarm, defect, ...spoils]) => ({ alarm, defect, spoils }
   '$alarm rings when $defect',
   ({ alarm, spoils }) => {
     const spoiled = spoils.reduce((run, spoil) => spoil(run), crash)
-    const { alarms, result, because } = judgeRun(spoiled)
-    expect(alarms).toEqual(alarm === 'nothing' ? [] : [alarm])
-    if (result === 'inconclusive') expect(adviceFor(because), because).toBeDefined()
+    const verdict = judgeRun(spoiled)
+    expect(verdict.alarms).toEqual(alarm === 'nothing' ? [] : [alarm])
+    if (verdict.result === 'inconclusive') expect(adviceFor(verdict)).toBeDefined()
   },
 )
 
@@ -667,7 +700,7 @@ const lateOutage: readonly Spoil[] = [
 
 test('when no alert comes, the verdict has the reason of the promise', () => {
   const message = 'waited 3 min for "an alert is firing"; last seen: none'
-  const waited = event(9000, { type: 'error', blame: 'cluster', message })
+  const waited = event(9000, { type: 'error', blame: 'cluster', kind: 'timeout', message })
   expect(judgeRun(waited(promptAlert(crash)))).toMatchObject({
     result: 'failed',
     because: expect.stringContaining('The alert Sealed was not delivered'),
@@ -676,7 +709,31 @@ test('when no alert comes, the verdict has the reason of the promise', () => {
 
 /** It is no failure of the cluster when somebody else or a busy machine disturbs it. */
 test.each<[Verdict['result'], string, readonly Spoil[]]>([
-  ['inconclusive', 'Docker was too slow for a check', [busy, tooSlow, event(5100, check)]],
+  ['error', 'Docker was too slow for a check', [busy, tooSlow, event(5100, check)]],
+  ['failed', 'a step fails on a busy host', [busy, failure('step-failed')]],
+  ['failed', 'a wait times out on a busy host', [busy, failure('timeout')]],
+  [
+    'failed',
+    'a step fails, and then a command of ours hangs',
+    [failure('step-failed', 4000), tooSlow],
+  ],
+  ['failed', 'an assertion fails before the fault', [failure('assertion', -1000)]],
+  [
+    'failed',
+    'a step fails, and a busy host disturbed the clients before the fault',
+    [busy, bad(-1900, 0), failure('step-failed')],
+  ],
+  ['failed', 'clients get errors for 2 s on a busy host', [inCalm, busy, bad(3000, 5000)]],
+  ['inconclusive', 'requests time out for 2 s on a busy host', [inCalm, busy, timeOut(3000, 4000)]],
+  ['failed', 'requests time out for 9 s on a busy host', [inCalm, busy, timeOut(3000, 11_000)]],
+  [
+    'failed',
+    'clients lose service after the page, when a server hangs',
+    [
+      ...lateOutage,
+      event(18_000, { type: 'unresponsive', node: 'vault-2', from: faultOf(crash) + 8000 }),
+    ],
+  ],
   ['inconclusive', 'somebody pauses a node, and a step fails', [paused, error('cluster')]],
   ['inconclusive', 'somebody pauses a node, and the limit is missed', [paused, recovery(1000)]],
   ['inconclusive', 'a page is edited', [edited]],
@@ -711,7 +768,30 @@ test.each<[Verdict['result'], string, readonly Spoil[]]>([
   expect(judgeRun(spoils.reduce((run, spoil) => spoil(run), crash)).result).toBe(result)
 })
 
+test('"no outage" is not said about a time in which no client asked', () => {
+  const [objective] = judgeRun(silent(3000, 3150)(inUsualCalm(crash))).promises
+  expect(objective).toMatchObject({ result: 'met', value: expect.toSatisfy((ms) => ms >= 190) })
+  expect(objective?.measured).toMatch(/^no outage longer than \d+ ms$/)
+})
+
+test('the SLO is reported for the outage, and enforced before and after it', () => {
+  const run = errors(load({})(crash))
+  const [outage] = judgeRun(run).timeline.outages
+  const lost = run.load.map((each) => {
+    return 'ms' in each && outage && each.at > outage.from && each.at < outage.to
+      ? { ...each, ok: false }
+      : each
+  })
+  const { result, promises } = judgeRun({ ...run, load: lost })
+  expect(result).toBe('passed')
+  expect(promises[0]?.phases).toMatchObject([
+    { name: 'before', isEnforced: true, value: 0 },
+    { name: 'outage', isEnforced: false, value: expect.toSatisfy((share) => share > 0.5) },
+    { name: 'after', isEnforced: true, value: 0 },
+  ])
+})
+
 test('every alarm has a defect that rings it', () => {
   const alarms = new Set(DEFECTS.map(([alarm]) => alarm).filter((alarm) => alarm !== 'nothing'))
-  expect([...alarms].sort()).toEqual([...ALARMS].sort())
+  expect([...alarms].sort()).toEqual([...Alarm.options].sort())
 })

@@ -111,7 +111,7 @@ export const disksLost: Spoil = (run) => ({
   ...run,
   events: run.events.map((each) =>
     each.type === 'fault'
-      ? { ...each, kind: 'host-destroyed', target: 'vault-1, vault-2', isFinal: true }
+      ? { ...each, kind: 'host-destroyed', nodes: ['vault-1', 'vault-2'], isFinal: true }
       : each,
   ),
 })
@@ -203,7 +203,14 @@ export const fault =
   (after: number, kind: string, target: string, isFinal = true): Spoil =>
   (run) => {
     const issued = faultOf(run) + after
-    const about = { fault: after, kind, target, issued, effective: issued + 50, isFinal }
+    const about = {
+      fault: after,
+      kind,
+      nodes: target.split(', '),
+      issued,
+      effective: issued + 50,
+      isFinal,
+    }
     const seen = event(after + 60, { type: 'witnessed', fault: after, saw: 'it' })
     return seen(event(after + 50, { type: 'fault', ...about })(run))
   }

@@ -1,10 +1,10 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { judgeRun } from '../judge/judge.ts'
-import type { Verdict } from '../judge/verdict.ts'
 import { writeJson } from '../lib/replace-file.ts'
 import { formatMs } from '../lib/time.ts'
 import { type RunFile, runId, type ScenarioEntry } from '../record/run-file.ts'
+import type { Verdict } from '../record/verdict.ts'
 import { readKeptRun } from './kept-run.ts'
 import { writeRecord } from './write-run.ts'
 

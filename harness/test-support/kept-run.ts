@@ -1,8 +1,8 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { gunzipSync } from 'node:zlib'
-import type { Verdict } from '../judge/verdict.ts'
 import type { RunRecord } from '../record/read-record.ts'
+import type { Verdict } from '../record/verdict.ts'
 
 const FOLDER = join(import.meta.dirname, '../../fixtures/runs')
 

@@ -2,6 +2,7 @@ import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { judgeRun } from '../judge/judge.ts'
+import { FORMAT } from '../record/files.ts'
 import type { RunHeader } from '../record/plan.ts'
 import type { RunRecord } from '../record/read-record.ts'
 import { hashPlan } from '../record/record.ts'
@@ -41,7 +42,7 @@ export function writeRun(
 export function writeRecord(folder: string, record: Omit<RunRecord, 'plan' | 'folder'>): void {
   const lines = (all: readonly object[]) => all.map((each) => `${JSON.stringify(each)}\n`).join('')
   mkdirSync(join(folder, 'logs'), { recursive: true })
-  const plan = { at: 0, type: 'plan', sha256: hashPlan(folder) } as const
+  const plan = { at: 0, type: 'plan', format: FORMAT, sha256: hashPlan(folder) } as const
   writeFileSync(join(folder, 'events.jsonl'), lines([plan, ...record.events]))
   writeFileSync(join(folder, 'history.jsonl'), lines(record.history))
   writeFileSync(join(folder, 'host.jsonl'), lines(record.host))

@@ -1,0 +1,218 @@
+import { z } from 'zod'
+import { Format, list, Ms } from './files.ts'
+import { Objective } from './objectives.ts'
+import { Product } from './plan.ts'
+import { DeliveredAlert, DOUBTS, InjectedFault, PerformedStep, Phase, Span } from './record.ts'
+
+/** No doubt can hide these: the data itself shows them. */
+const DATA_ALARMS = [
+  'damaged-write',
+  'deleted-is-back',
+  'different-copies',
+  'lost-write',
+  'mixed-data',
+  'refused-write',
+  'stale-read',
+  'stale-write',
+  'two-writers',
+  'unknown-version',
+  'wrong-condition',
+  'wrong-value',
+] as const
+
+/** Every reason why a run does not pass. `harness/selftest/` has a spoiled record for each. */
+export const Alarm = z.enum([
+  ...DATA_ALARMS,
+  ...DOUBTS,
+  'bad-start',
+  'busy-host',
+  'check',
+  'clients-silent',
+  'clock-set',
+  'cluster-error',
+  'dropped-requests',
+  'failed-requests',
+  'false-alert',
+  'few-answers',
+  'few-samples',
+  'few-writes',
+  'foreign-leader',
+  'foreign-silence',
+  'foreign-snapshot',
+  'harness-error',
+  'hole',
+  'late-alert',
+  'limit-inside',
+  'no-end',
+  'no-recovery',
+  'no-witness',
+  'not-healed',
+  'not-read-back',
+  'not-repaired',
+  'nothing-broken',
+  'nothing-promised',
+  'old-loss',
+  'outage',
+  'short-watch',
+  'slow-dns',
+  'slow-machine',
+  'slow-network',
+  'slow-recovery',
+  'slow-requests',
+  'stopped',
+  'token-refused',
+  'too-few-requests',
+  'trouble-before',
+  'unexplained-outage',
+])
+export type Alarm = z.infer<typeof Alarm>
+
+/** Whether an alarm says that data is lost or contradicts itself. */
+export const isAboutData = (alarm: Alarm): boolean =>
+  (DATA_ALARMS as readonly Alarm[]).includes(alarm)
+
+/** The SLO in one phase of a run. */
+const SloPhase = z.strictObject({
+  /** `procedure`: clients are served, and the procedure still runs. */
+  name: z.enum(['before', 'outage', 'procedure', 'after']),
+  /** `false`: the number is informational. */
+  isEnforced: z.boolean(),
+  requests: z.number(),
+  /** In the unit of the objective. Missing: too many requests failed for this percentile. */
+  value: z.number().optional(),
+})
+export type SloPhase = z.infer<typeof SloPhase>
+
+/** One objective or check, and what was measured. Code reads the numbers; the texts are for people. */
+const ObjectiveResult = z.strictObject({
+  id: z.string(),
+  /** That of the objective; `check`; or `fault-repaired`: a procedure has undone a fault. */
+  kind: z.enum([
+    ...Objective.options.map(({ shape }) => shape.kind.value),
+    'check',
+    'fault-repaired',
+  ]),
+  /** `clients are served again within 5 s`. */
+  says: z.string(),
+  source: z.string(),
+  isClaim: z.boolean(),
+  result: z.enum(['met', 'missed', 'inconclusive']),
+  /** `2.1–2.24 s`, `0 of 916 writes`. */
+  measured: z.string(),
+  /** How the measurement came about: `33 s measured + 2 min people`. */
+  detail: z.string().optional(),
+  /** Of `value` and `low`. `share` is from 0 to 1. */
+  unit: z.enum(['ms', 'count', 'share']).optional(),
+  /** The upper end, where the measurement is an interval; `low` is the lower one. */
+  value: z.number().optional(),
+  low: z.number().optional(),
+  /** `false`: what was timed had not ended, so `value` is only a lower bound. */
+  hasEnded: z.boolean().optional(),
+  /** In milliseconds, or a share for the error rate. */
+  limit: z.number().optional(),
+  phases: list(SloPhase).optional(),
+  /** Why it is missed or inconclusive. */
+  because: z.string().optional(),
+  alarm: Alarm.optional(),
+})
+export type ObjectiveResult = z.infer<typeof ObjectiveResult>
+
+const FaultOnTimeline = InjectedFault.extend({
+  healed: Ms.optional(),
+  witness: z.string().optional(),
+})
+export type FaultOnTimeline = z.infer<typeof FaultOnTimeline>
+
+/**
+ * From the first bad answer to the next good one; a hole in the record counts as bad. `from` is
+ * when the first bad request was sent, `to` when the good answer came.
+ */
+const Outage = Span.extend({
+  lane: z.enum(['write', 'read', 'fresh']),
+  /** When the first bad answer came, or the first request after a hole was sent. */
+  noticed: Ms,
+  /** When the last request with a bad answer was sent. A hole proves nothing, so it has none. */
+  lastBad: Ms.optional(),
+  /** It was still going on when the clients stopped. */
+  isOpen: z.boolean(),
+  /** Nobody asked for a while, and no answer was bad. */
+  isHole: z.boolean(),
+  /** A request got an error or a wrong value. Otherwise the requests only timed out. */
+  hasErrors: z.boolean(),
+})
+export type Outage = z.infer<typeof Outage>
+
+/**
+ * What happened, derived once; every promise and check reads it. Times are milliseconds since the
+ * start of the run.
+ */
+const Timeline = z.strictObject({
+  phases: list(Span.extend({ name: Phase })),
+  /** From the steady phase to the last request of a client. */
+  watched: Span,
+  faults: list(FaultOnTimeline),
+  /** When each node led, by its own `sys/health`. */
+  leaders: list(Span.extend({ node: z.string() })),
+  /** When clients at the balancer were not served, by lane. */
+  outages: list(Outage),
+  steps: list(PerformedStep.required({ peopleMs: true })),
+  /** Nodes that were restarted on purpose, and not by a step. */
+  restarts: list(Span.extend({ node: z.string() })),
+  alerts: list(DeliveredAlert.extend({ at: Ms })),
+  /** Where clients went, where there are two regions: `us-east-1 40 %, us-west-2 60 %`. */
+  regions: list(Span.extend({ text: z.string() })),
+  /** Answers per second at the balancer: good and bad, for the chart. */
+  service: list(z.strictObject({ at: Ms, good: z.number(), bad: z.number() })),
+})
+export type Timeline = z.infer<typeof Timeline>
+
+/** ISO 8601, UTC. Empty when the process died before it had written the time. */
+const Time = z.union([z.iso.datetime(), z.literal('')])
+
+/** What `verdict.json` holds: derived from the files of a run and from nothing else. */
+export const Verdict = z.strictObject({
+  format: Format,
+  name: z.string(),
+  title: z.string(),
+  source: z.string(),
+  product: Product,
+  /** What the servers said; several, with commas, when they differed or changed. */
+  version: z.string(),
+  /** Ids of the servers' images. */
+  images: list(z.string()),
+  seed: z.string(),
+  started: Time,
+  ended: Time,
+  /**
+   * Whose pages were typed, where a team brought its own: `team/RECOVERY.md; backup of
+   * vault-drill`.
+   */
+  typed: z.string().optional(),
+  /**
+   * `inconclusive`: nobody can say, and that is never success. `error`: the harness or the host
+   * failed, which says nothing about the cluster.
+   */
+  result: z.enum(['passed', 'failed', 'inconclusive', 'error']),
+  /** One sentence for the first line of a report: why it is not `passed`, or what was shown. */
+  because: z.string(),
+  /** All reasons why the run did not pass. The first one is that of `because`. */
+  alarms: list(Alarm),
+  promises: list(ObjectiveResult),
+  timeline: Timeline,
+  numbers: z.strictObject({
+    writesAcknowledged: z.number(),
+    writesLost: z.number(),
+    /** Acknowledged, and not read back: nobody knows whether they are lost. */
+    writesUnread: z.number(),
+    requests: z.number(),
+  }),
+  /** What makes the measurement doubtful, in sentences. */
+  doubts: list(z.string()),
+  /** Parts of the user's own files that were not tested. */
+  own: list(z.string()),
+  /** Somebody stopped the try, or its process died. It says nothing, so the scenario runs again. */
+  wasInterrupted: z.boolean(),
+  /** A busy host is the only reason why nobody can say. So the scenario runs again, alone. */
+  runAgainAlone: z.boolean(),
+})
+export type Verdict = z.infer<typeof Verdict>

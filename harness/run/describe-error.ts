@@ -1,0 +1,46 @@
+import { join, relative } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import { ExecTooSlow, isOfDocker } from '../docker/containers.ts'
+import { RequestFailed } from '../lib/http.ts'
+import { isBug, messageOf, TimedOut } from '../lib/until.ts'
+import type { Blame, EventBody } from '../record/record.ts'
+import { StepFailed } from '../runbook/operator.ts'
+import { ProcessFailed } from '../traffic/child-process.ts'
+
+/**
+ * Turns what a phase threw into its event. The judge reads only `blame` and `kind`.
+ * @param blame whose fault it is, unless the harness itself has failed
+ */
+export function errorEvent(blame: Blame, error: unknown): EventBody {
+  const place = isBug(error) ? placeInScenario(error as Error) : undefined
+  if (place !== undefined && (error as Error).name === 'AssertionError') {
+    const message = `${place}: ${messageOf(error).replaceAll(/\s+/g, ' ').trim()}`
+    return { type: 'error', blame: 'cluster', kind: 'assertion', message }
+  }
+  const isOurs = error instanceof ProcessFailed || isBug(error) || isOfDocker(error)
+  return {
+    type: 'error',
+    blame: isOurs ? 'harness' : blame,
+    kind: error instanceof StepFailed ? 'step-failed' : isTimeout(error) ? 'timeout' : 'other',
+    message: `${place === undefined ? '' : `${place}: `}${messageOf(error)}`,
+  }
+}
+
+const isTimeout = (error: unknown): boolean =>
+  error instanceof TimedOut ||
+  error instanceof ExecTooSlow ||
+  (error instanceof RequestFailed && error.isTimeout)
+
+const HARNESS = join(import.meta.dirname, '..')
+
+/** `my.scenario.ts:12`: the innermost frame of the stack that is outside of the harness and libraries. */
+function placeInScenario({ stack = '' }: Error): string | undefined {
+  for (const [, file = '', line] of stack.matchAll(
+    /^\s+at (?:.* \(?)??((?:file:\/\/)?\/.+):(\d+):\d+\)?$/gm,
+  )) {
+    const path = file.startsWith('file:') ? fileURLToPath(file) : file
+    if (path.startsWith(HARNESS) || path.includes('/node_modules/')) continue
+    return `${relative('.', path)}:${line}`
+  }
+  return undefined
+}
