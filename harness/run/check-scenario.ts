@@ -2,6 +2,8 @@ import { z } from 'zod'
 import { checkShape } from '../lib/check-shape.ts'
 import { messageOf } from '../lib/until.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
+import { Objective } from '../record/objectives.ts'
+import { ClusterOptions, LoadPlan, Product } from '../record/plan.ts'
 import { type Scenario, suites } from './scenario.ts'
 
 const Action = z.custom((value) => typeof value === 'function', {
@@ -13,13 +15,6 @@ const Faults = z.custom((value) => [value].flat().every(isFault), {
   error: "must be a fault, such as kill('leader'), or a list of faults",
 })
 const Ms = z.number().nonnegative()
-
-const Objective = z.object({
-  kind: z.string(),
-  id: z.string(),
-  source: z.string(),
-  withinMs: Ms.optional(),
-})
 
 const Shape = z.strictObject({
   title: z.string(),
@@ -35,11 +30,11 @@ const Shape = z.strictObject({
   isSequence: z.boolean().optional(),
   pages: z.record(z.string(), z.record(z.string(), z.string())).optional(),
   promises: z.array(Objective),
-  cluster: z.object({}).optional(),
-  load: z.object({ perSecond: z.number(), lengthMs: Ms, writes: z.number() }).optional(),
+  cluster: ClusterOptions.optional(),
+  load: LoadPlan.optional(),
   holdMs: Ms.optional(),
   deadlineMs: Ms.optional(),
-  product: z.enum(['vault', 'openbao']).optional(),
+  product: Product.optional(),
   on: z.literal('kubernetes').optional(),
   version: z.string().optional(),
   upgradeTo: z.string().optional(),
