@@ -37,6 +37,12 @@ runs:
         # 0, 1 and 2 are verdicts. After any other status images may be missing, and GitHub never changes a saved set.
         [ ${status:-0} -gt 2 ] || echo has-all-images=yes >> "$GITHUB_OUTPUT"
         exit ${status:-0}
+    - name: Check that the whole suite ran
+      if: inputs.shard == '1/1'
+      shell: bash
+      env:
+        SUITE: ${{ inputs.suite }}
+      run: ${{ github.action_path }}/drill report parts/latest --expect $SUITE
     - name: Show the result
       if: always() && inputs.shard == '1/1'
       shell: bash
@@ -47,6 +53,7 @@ runs:
         # A job may have several such steps.
         name: part-${{ github.job }}-${{ strategy.job-index }}-${{ inputs.suite }}-${{ inputs.product }}${{ inputs.version }}
         path: parts/*-${{ inputs.suite }}
+        if-no-files-found: error
     # After a failed drill too: otherwise the next run makes them again.
     - name: Save the images
       if: always() && steps.drill.outputs.has-all-images && steps.images.outputs.cache-hit != 'true'

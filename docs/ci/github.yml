@@ -14,7 +14,7 @@ jobs:
       - uses: OWNER/vault-drill@v0.1.0
         continue-on-error: true # the job below has the result of all parts
         with: { suite: nightly, shard: '${{ matrix.shard }}' }
-  # Your Vault does not run in Kubernetes? Delete this job, and its name below.
+  # Your Vault does not run in Kubernetes? Delete this job, and its name below (twice).
   kubernetes:
     runs-on: ubuntu-latest
     timeout-minutes: 60
@@ -28,4 +28,6 @@ jobs:
     runs-on: ubuntu-latest
     steps:
       - uses: OWNER/vault-drill/docs/ci/report@v0.1.0
-        # with: { notify: '${{ secrets.DRILL_NOTIFY }}' } # a message to Slack
+        with:
+          suites: nightly kubernetes # it fails unless all shards of these ran
+          # notify: ${{ secrets.DRILL_NOTIFY }} # a message to Slack

@@ -16,6 +16,7 @@ import type { Plan, Product } from '../record/plan.ts'
 import { NO_CLIENTS } from '../record/rates.ts'
 import { readRecord } from '../record/read-record.ts'
 import type { Event, EventLog } from '../record/record.ts'
+import { settingsOf } from '../record/run-header.ts'
 import type { Verdict } from '../record/verdict.ts'
 import { hostOf } from '../run/run.ts'
 import { RunFolder } from '../run/run-folder.ts'
@@ -33,6 +34,8 @@ import { checkConfig, checkNeeds, checkPolicies, titleOf, tryUpgrade } from './u
 
 type Rehearsal = {
   readonly backup: Backup
+  /** The file, folder or bucket that the user named. */
+  readonly location: string
   /** Started before the search for the backup. */
   readonly clock: Clock
   /** Missing: the product that wrote the backup. */
@@ -72,8 +75,20 @@ export async function rehearse(
   const host = hostOf(engine instanceof Error ? { os: platform(), version: 'missing' } : engine)
   const own = [page, config].filter((path) => path !== undefined)
   const inputs = Object.fromEntries(own.map((path) => [path, fingerprint(path)]))
-  const header = { options, seed: '', code: codeVersion(), inputs, host }
-  const run = RunFolder.create(rehearsal.out, NAME, header, [planOf(rehearsal)])
+  const planned = planOf(rehearsal)
+  const { product, version } = planned
+  const { location, image, upgradeTo } = rehearsal
+  const header = {
+    selection: { scenarios: [NAME], servers: [{ product, version }] },
+    userScenarios: [],
+    options,
+    settings: settingsOf({ location, image, upgradeTo, config, runbook: page }),
+    seed: '',
+    code: codeVersion(),
+    inputs,
+    host,
+  }
+  const run = RunFolder.create(rehearsal.out, NAME, header, [planned])
   const [plan] = run.plans as [Plan]
   const folder = run.begin(plan, host)
   const log = new PhaseLog({ folder, signal, onEvent }, clock)

@@ -12,7 +12,9 @@ export type Wanted = {
   readonly catalogue: Catalogue
   /** The default one where nothing is named. */
   readonly suite: Suite | undefined
-  /** Names of the scenarios that are to run on this machine. */
+  /** Names of the scenarios of all shards. */
+  readonly all: readonly string[]
+  /** Those that are to run on this machine. */
   readonly chosen: readonly string[]
   readonly own: OwnParts
 }
@@ -34,17 +36,17 @@ export async function readWanted(names: readonly string[], options: Options): Pr
   if (isWanted || (suite !== undefined && lines.length > 0)) throw new WrongInput(lines.join('\n'))
   for (const line of lines) process.stderr.write(`${line}\n`)
   const [part, parts] = options.shard
-  const all = select(catalogue, { names: names.map(withoutPath), suite })
-  const here = onThisTarget(all, catalogue, options.on)
-  const chosen = here.filter((_, i) => i % parts === part - 1)
+  const selected = select(catalogue, { names: names.map(withoutPath), suite })
+  const here = onThisTarget(selected, catalogue, options.on)
+  const all = own.alerts ? withAlerts(here, catalogue, own.alerts) : here
+  const chosen = all.filter((_, i) => i % parts === part - 1)
   if (chosen.length === 0) {
-    throw new WrongInput(`more parts than scenarios: use at most --shard N/${here.length}`)
+    throw new WrongInput(`more parts than scenarios: use at most --shard N/${all.length}`)
   }
-  const tested = own.alerts ? withAlerts(chosen, catalogue, own.alerts) : chosen
-  const scenarios = tested.flatMap((name) => catalogue.scenarios.get(name) ?? [])
+  const scenarios = chosen.flatMap((name) => catalogue.scenarios.get(name) ?? [])
   if (own.runbook !== undefined) checkFolder(own.runbook, scenarios)
   for (const scenario of scenarios) readPages(scenario, own.runbook)
-  return { catalogue, suite, chosen: tested, own }
+  return { catalogue, suite, all, chosen, own }
 }
 
 /** Names those that need another kind of cluster, and leaves them out. */

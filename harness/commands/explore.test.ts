@@ -4,10 +4,11 @@ import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import type { RunRecord } from '../record/read-record.ts'
 import type { Event } from '../record/record.ts'
+import type { Verdict } from '../record/verdict.ts'
 import { readRun } from '../report/read-run.ts'
 import { readKeptRun } from '../test-support/kept-run.ts'
 import { writeRun } from '../test-support/write-run.ts'
-import { readRounds } from './explore.ts'
+import { exitCodeOfSearch, readRounds } from './explore.ts'
 
 const HANDOVER = 'step-down-time'
 const WELL = 'healthy'
@@ -59,6 +60,17 @@ test.each([
   }
   const [round] = await seenIn([withEvents(...ids.map(missed))], JSON.stringify(line))
   expect(round).toMatchObject({ result: 'failed', troubles: [{ key }] })
+})
+
+test.each<[code: number, results: readonly Verdict['result'][], hasUsedItsTime: boolean]>([
+  [0, ['passed'], true],
+  [1, ['passed', 'inconclusive', 'failed'], false],
+  [2, ['passed', 'inconclusive'], true],
+  [2, ['passed', 'error'], true],
+  [2, ['passed'], false],
+  [2, [], true],
+])('a search ends with %i after %j', (code, results, hasUsedItsTime) => {
+  expect(exitCodeOfSearch(new Set(results), hasUsedItsTime)).toBe(code)
 })
 
 test('two rounds that lost other writes have the same failure', async () => {

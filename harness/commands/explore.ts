@@ -128,6 +128,18 @@ async function explore(options: Options): Promise<void> {
   process.exitCode = signal.aborted ? signal.reason.exitCode : code
 }
 
+/**
+ * 1: a new failure was found. 0: there were rounds, and all of them passed. 2: nobody knows, because
+ * a round has no clear result, or the search ended early, for example with a full disk.
+ */
+export function exitCodeOfSearch(
+  results: ReadonlySet<Verdict['result']>,
+  hasUsedItsTime: boolean,
+): number {
+  if (results.has('failed')) return 1
+  return hasUsedItsTime && results.size === 1 && results.has('passed') ? 0 : 2
+}
+
 /** The search on one release of a product, with what earlier calls have seen. */
 function openSearch(
   engine: Engine,
@@ -184,9 +196,7 @@ function openSearch(
     say(describe())
     if (Object.values(summary.troubles).some(({ about }) => about === 'failed'))
       say('What to do with a failure: docs/bugs.md')
-    if (results.has('failed')) return 1
-    // Without a round that passed, or with a full disk, nobody knows whether there is a failure.
-    return results.has('passed') && performance.now() >= end ? 0 : 2
+    return exitCodeOfSearch(results, performance.now() >= end)
   }
 
   async function playRounds(): Promise<void> {
@@ -300,7 +310,7 @@ function openSearch(
     if (best !== undefined) {
       const release = options.version === undefined ? '' : ` --version ${version}`
       failure.command = `./drill run ${best.file} --product ${product}${release}`
-      failure.again = `it came back in ${best.times} of ${TRIES} tries: ${await writeReport(best.path)}`
+      failure.again = `it came back in ${best.times} of ${TRIES} tries: ${await writeReport(readRun(best.path))}`
     }
     save()
     say(`  ${failure.again}`)

@@ -53,7 +53,8 @@ test('level 1 is played through the shell', async () => {
 
   const read = (path: string) => readFileSync(globSync(join(out, '2*', path))[0] ?? '', 'utf8')
   expect(read('gameday-level-1/events.jsonl')).toContain(': password=[secret]')
-  const { promises } = JSON.parse(read('gameday-level-1/verdict.json')) as Verdict
+  const { promises, gameDay } = JSON.parse(read('gameday-level-1/verdict.json')) as Verdict
+  expect(gameDay).toMatchObject({ isTerminal: false, hints: 0, performed: 0 })
   expect(promises.map(({ says }) => says)).toContain(
     'somebody repairs "kill vault-1, vault-2, vault-3"',
   )

@@ -2,19 +2,23 @@ import { writeFileSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
 import chalk from 'chalk'
 import { Command, InvalidArgumentError, Option } from 'commander'
+import { readDrills, standingOf } from '../evidence/drills.ts'
 import { isIn, type Period, periodPage } from '../evidence/period-page.ts'
-import { lastGoodDrill, readDrills } from '../evidence/review.ts'
+import type { Drill } from '../evidence/verify.ts'
 import { formatMs, parseMs } from '../lib/time.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import {
   COMPARED,
   histogram,
+  inOrder,
   medianOf,
   type PastResult,
   readPastResults,
+  runFoldersIn,
   type Trend,
   trendsOf,
 } from '../report/history.ts'
+import { overviewOf } from '../report/overview.ts'
 
 export const historyCommand = (): Command =>
   new Command('history')
@@ -31,21 +35,39 @@ export const historyCommand = (): Command =>
         .argParser(day)
         .default(new Date().toISOString().slice(0, 10), 'today'),
     )
-    .option('--page <file>', 'write one page about the signed drills of this time, for auditors')
     .option(
-      '--max-age <time>',
-      'exit with 1 when the last signed drill that passed is older, such as 90d',
-      parseMs,
+      '--page <file>',
+      'write one page about the signed drills of this time, for auditors; exit with 1 unless it is green',
+    )
+    .addOption(
+      new Option(
+        '--max-age <time>',
+        'exit with 1 when the last signed drill that passed is older, such as 90d, or a later one did not pass',
+      )
+        .argParser(parseMs)
+        .conflicts(['page', 'since', 'until']),
     )
     .option(
       '--signers <file>',
       'with --page or --max-age: only drills count that these people have signed',
     )
-    .action((scenario: string | undefined, options: Options) => {
+    .action(async (scenario: string | undefined, options: Options) => {
       const { from, page, maxAge, signers, ...period } = options
-      if (page !== undefined) return writePage(from, period, page, signers)
-      if (maxAge !== undefined) return checkAge(from, scenario, maxAge, signers)
-      const past = readPastResults(from, scenario).filter(({ started }) => isIn(period, started))
+      if (page !== undefined && scenario !== undefined) {
+        throw new WrongInput(`--page shows all scenarios; leave out ${scenario}`)
+      }
+      if (period.since > period.until) {
+        throw new WrongInput(`--since ${period.since} is after --until ${period.until}`)
+      }
+      if (page !== undefined || maxAge !== undefined) {
+        const { text, isGood } = await summarize(scenario, options)
+        process.stdout.write(`${text}\n`)
+        process.exitCode = isGood ? 0 : 1
+        return
+      }
+      const past = inOrder(runFoldersIn(from).flatMap(readPastResults)).filter(
+        (each) => (scenario ?? each.scenario) === each.scenario && isIn(period, each.started),
+      )
       const trends = trendsOf(past)
       if (trends.length === 0) {
         throw new WrongInput(
@@ -73,26 +95,41 @@ function day(text: string): string {
   throw new InvalidArgumentError('Write it like 2026-10-01.')
 }
 
-function writePage(from: string, period: Period, page: string, signers?: string): void {
-  if (period.since.startsWith('0')) throw new WrongInput('--page needs --since, such as 2026-10-01')
+type Summary = { readonly text: string; readonly isGood: boolean }
+
+async function summarize(scenario: string | undefined, options: Options): Promise<Summary> {
+  const { from, page, maxAge = 0, signers, since, until } = options
+  if (page !== undefined && since.startsWith('0')) {
+    throw new WrongInput('--page needs --since, such as 2026-10-01')
+  }
+  const drills = await readDrills(from, { signers })
+  if (page === undefined) return checkAge(drills, scenario, maxAge)
   const place = { folder: dirname(resolve(page)), signers }
-  writeFileSync(page, periodPage(readDrills(from), period, place))
-  process.stdout.write(`page ${page}\n`)
+  const { html, isGood, summary } = periodPage(drills, { since, until }, place)
+  writeFileSync(page, html)
+  return { text: `${summary}\npage ${page}`, isGood }
 }
 
-/** A good drill is signed, and passed. */
+/** A good drill counts, and passed. */
 function checkAge(
-  from: string,
+  drills: readonly Drill[],
   scenario: string | undefined,
   maxAgeMs: number,
-  signers: string | undefined,
-): void {
+): Summary {
   const what = `good drill${scenario === undefined ? '' : ` with ${scenario}`}`
-  const last = lastGoodDrill(readDrills(from), scenario, signers)
-  const ageMs = last && Date.now() - Date.parse(last.run.file.started)
-  if (ageMs === undefined) process.stdout.write(`there is no signed and ${what} in ${from}\n`)
-  else process.stdout.write(`the last ${what} is ${formatMs(ageMs)} old: ${last?.run.folder}\n`)
-  process.exitCode = ageMs !== undefined && ageMs <= maxAgeMs ? 0 : 1
+  const { lastGood, bad, open } = standingOf(drills, scenario)
+  const ageMs = lastGood ? Date.now() - Date.parse(lastGood.run.file.started) : Infinity
+  const lines = [
+    lastGood === undefined
+      ? `there is no signed and ${what}`
+      : `the last ${what} is ${formatMs(ageMs)} old: ${lastGood.run.folder}`,
+    ...bad.map(({ run }) => {
+      const { title, sentence, counts } = overviewOf(run)
+      return `${chalk.red('✗')} ${run.folder}: ${title}. ${sentence} ${counts}`.trimEnd()
+    }),
+    ...open.map(({ failure }) => `${chalk.red('✗')} not corrected: ${failure}`),
+  ]
+  return { text: lines.join('\n'), isGood: ageMs <= maxAgeMs && bad.length + open.length === 0 }
 }
 
 const MARKS: Readonly<Record<PastResult['result'], string>> = {

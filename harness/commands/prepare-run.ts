@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto'
-import { readFileSync } from 'node:fs'
+import { existsSync, readFileSync } from 'node:fs'
 import type { Command } from 'commander'
 import { explainRefusal, titleOf } from '../backup/upgrade.ts'
 import { connectEngine, type Engine, EngineMissing } from '../docker/engine.ts'
@@ -11,6 +11,7 @@ import { say } from '../lib/say.ts'
 import { isBug, messageOf } from '../lib/until.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import type { Plan, Product } from '../record/plan.ts'
+import { settingsOf } from '../record/run-header.ts'
 import { type Catalogue, readCatalogue } from '../run/catalogue.ts'
 import {
   chooseProduct,
@@ -41,7 +42,7 @@ export async function prepareRun(
   options: Options,
   signal: AbortSignal,
 ): Promise<Work> {
-  const { attended, shard, runbook, chart } = options
+  const { attended, shard, chart } = options
   if (attended) checkTerminal()
   const asked = await readWanted(names, options)
   const engine = await openEngine()
@@ -55,27 +56,55 @@ export async function prepareRun(
   const images = await resolveClusterImages(engine, plans, { ...options, signal })
   await checkOwnParts(engine, images, wanted.own, options, signal)
   await checkUpgrades(engine, images, plans, options.config)
-  const inputs = [
-    OURS,
-    PAGES,
-    IMAGES,
-    ...filesIn(names),
-    ...[runbook, chart].flatMap((path) => (path === undefined || isAddress(path) ? [] : [path])),
-  ]
   const header = {
-    ...(suite !== undefined && { suite }),
-    ...(shard[1] > 1 && { shard: shard.join('/') }),
+    ...describeWhole(wanted, products, names, options),
+    ...(shard[1] > 1 && { shard: { index: shard[0], count: shard[1] } }),
     ...(leftOut.length > 0 && { leftOut }),
     options: process.argv.slice(2),
     seed,
-    code: codeVersion(),
-    inputs: Object.fromEntries(inputs.map((name) => [name, hashInput(name) ?? ''])),
     host: hostOf(engine),
   }
   const about = new Set(plans.map(({ name }) => (plans.length > 1 ? name.split(':')[0] : name)))
   const [name = 'run'] = about.size === 1 ? about : []
   const folder = RunFolder.create(options.out, suite ?? name, header, plans)
   return { engine, images, folder, jobs: jobsOf(folder.plans, catalogue) }
+}
+
+/** The part of a header that is the same in all shards of a run. */
+export function describeWhole(
+  { catalogue, suite, all }: Wanted,
+  servers: readonly Pick<Plan, 'product' | 'version'>[],
+  names: readonly string[],
+  options: Options,
+) {
+  const { config, policies, runbook, alerts, values, chart } = options
+  const { version, upgradeTo, nodes, absent, on, repeat, attended } = options
+  const files = { config, policies, runbook, alerts, values, chart }
+  const paths = Object.values(files).flatMap((path) => (path && existsSync(path) ? path : []))
+  const inputs = [OURS, PAGES, IMAGES, ...filesIn(names), ...paths]
+  const limit = Object.entries(options.limit).sort().join(' ')
+  const scenarios = all.filter((name) => {
+    const only = catalogue.scenarios.get(name)?.product
+    return only === undefined || servers.some(({ product }) => product === only)
+  })
+  return {
+    ...(suite !== undefined && { suite }),
+    selection: { scenarios, servers },
+    userScenarios: catalogue.userScenarios,
+    settings: settingsOf({
+      ...files,
+      version,
+      upgradeTo,
+      nodes,
+      absent,
+      on,
+      repeat,
+      attended,
+      limit,
+    }),
+    code: codeVersion(),
+    inputs: Object.fromEntries(inputs.map((name) => [name, hashInput(name) ?? ''])),
+  }
 }
 
 /** Names the scenarios that this engine cannot run, and leaves them out. */

@@ -1,8 +1,9 @@
 import chalk from 'chalk'
-import { lastGoodDrill, readDrills } from '../evidence/review.ts'
+import { readDrills, standingOf } from '../evidence/drills.ts'
+import { type Drill, isInvalid } from '../evidence/verify.ts'
 import { formatMs, hours } from '../lib/time.ts'
 import { type Covered, readCoverage } from '../report/coverage.ts'
-import { type PastResult, readPastResults } from '../report/history.ts'
+import { isBuiltIn } from '../report/read-run.ts'
 import { RUNBOOK } from '../runbook/find-page.ts'
 import { type Values, valuesOf } from '../runbook/values.ts'
 
@@ -14,12 +15,13 @@ const BUDGET_MS = 30 * DAY_MS * 0.001
  * Each promise with its last results in a folder of runs, and what is due.
  * @param runbook the folder whose `values.env` says when the team did it
  */
-export function describeCoverage(
+export async function describeCoverage(
   reports: string,
   runbook = RUNBOOK,
   now = Date.now(),
-): readonly string[] {
-  const past = readPastResults(reports)
+): Promise<readonly string[]> {
+  const drills = await readDrills(reports)
+  const past = drills.flatMap(resultsOf)
   const last = new Map(past.map((each) => [`${each.product} ${each.scenario}`, each]))
   const products = [...new Set(past.map(({ product }) => product))].sort()
   const promises = readCoverage().flatMap((covered) => [
@@ -30,16 +32,34 @@ export function describeCoverage(
     ...promises,
     '',
     'Every 90 days',
-    ...dueOf(reports, valuesOf(runbook), now),
+    ...dueOf(drills, valuesOf(runbook), now),
     '',
     ...budgetOf([...last.values()]),
+    ...drills
+      .filter(isInvalid)
+      .map(({ run }) => chalk.red(`${run.folder} is invalid: ${run.problems[0]?.text}`)),
   ]
 }
+
+type Result = ReturnType<typeof resultsOf>[number]
+
+/** Of the built-in scenarios. Of one that was repeated, a result that did not pass comes last. */
+const resultsOf = (drill: Drill) =>
+  drill.run.scenarios
+    .filter(isBuiltIn)
+    .map(({ entry, plan, recovery }) => ({
+      scenario: entry.name,
+      product: plan.product,
+      started: drill.run.file.started,
+      result: isInvalid(drill) ? 'invalid' : entry.result,
+      recoveryMs: recovery?.value,
+    }))
+    .sort((a, b) => Number(b.result === 'passed') - Number(a.result === 'passed'))
 
 function describeResults(
   { testedBy }: Covered,
   products: readonly string[],
-  last: ReadonlyMap<string, PastResult>,
+  last: ReadonlyMap<string, Result>,
   now: number,
 ): string {
   if (testedBy.length === 0) return chalk.yellow('nothing tests it')
@@ -53,7 +73,7 @@ function describeResults(
     const missing = scenarios.length - found.length
     const says = [
       bad.length === 0
-        ? chalk.green('passed')
+        ? (missing > 0 ? chalk.yellow : chalk.green)('passed')
         : chalk.red(bad.map(({ scenario, result }) => `${scenario} ${result}`).join(', ')),
       ...(missing > 0 ? [`${missing} of ${scenarios.length} scenarios never`] : []),
       `${formatMs(now - oldest)} ago`,
@@ -64,8 +84,8 @@ function describeResults(
 }
 
 /** What the runbook wants every 90 days. */
-function dueOf(reports: string, values: Values, now: number): readonly string[] {
-  const drill = lastGoodDrill(readDrills(reports), 'region:failback')?.run.file.started
+function dueOf(drills: readonly Drill[], values: Values, now: number): readonly string[] {
+  const drill = standingOf(drills, 'region:failback').lastGood?.run.file.started
   return Object.entries({
     'a signed region failover and the way back (RB 8.2): ./drill run region:failback': drill,
     'new recovery keys (RB 5.3): keys-rotated= in values.env': values['keys-rotated'],
@@ -82,7 +102,7 @@ function dueOf(reports: string, values: Values, now: number): readonly string[] 
 }
 
 /** How much of a month's error budget one disaster takes. */
-function budgetOf(last: readonly PastResult[]): readonly string[] {
+function budgetOf(last: readonly Result[]): readonly string[] {
   const slowest = last
     .filter(({ scenario, recoveryMs = 0 }) => scenario !== 'rehearse' && recoveryMs > 0)
     .sort((a, b) => (b.recoveryMs ?? 0) - (a.recoveryMs ?? 0))

@@ -13,7 +13,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { callDrill } from '../test-support/call-drill.ts'
-import { writeExampleRun } from '../test-support/example-run.ts'
+import { checkRecord } from '../test-support/check-record.ts'
+import { writeRun } from '../test-support/write-run.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
 
@@ -169,7 +170,7 @@ test.runIf(process.platform === 'linux')('list fails when the disk is full', () 
 })
 
 test('report of a record that nobody may change says where else it can go', async () => {
-  const record = writeExampleRun(newFolder(), [{ name: 'leader-crash' }])
+  const record = writeRun(newFolder(), [checkRecord('one')])
   chmodSync(record, 0o555)
   onTestFinished(() => chmodSync(record, 0o755))
   // Root may write everywhere, unless this right is taken away.

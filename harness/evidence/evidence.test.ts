@@ -19,6 +19,7 @@ import { mergeRuns, type RunFile, readRunFile } from '../record/run-file.ts'
 import { findChanges, signList } from '../record/signature.ts'
 import { resolvePlan } from '../run/resolve-plan.ts'
 import { scenario } from '../run/scenario.ts'
+import { callDrill } from '../test-support/call-drill.ts'
 import { writeRun } from '../test-support/write-run.ts'
 import { prepareEvidence, signRun } from './sign.ts'
 import { verifyRun } from './verify.ts'
@@ -51,7 +52,7 @@ beforeAll(async () => {
 afterAll(() => rmSync(home, { recursive: true, force: true }))
 
 /** A run of two scenarios without clients: one fact is as expected, and one is not. */
-function writeQuarterly(out: string, seed: string, shard?: string): string {
+function writeQuarterly(out: string, seed: string, index?: number): string {
   const facts = { 'key-enabled': true, 'key-rotated': false }
   const records = Object.entries(facts).map(([name, holds], i): RunRecord => {
     const parts = scenario('The KMS key is as it should be', { source: 'RB 5.1', promises: [] })
@@ -89,11 +90,20 @@ function writeQuarterly(out: string, seed: string, shard?: string): string {
       ...{ history: [], host: [], load: [] },
     }
   })
-  const folder = writeRun(out, records, { suite: 'quarterly', seed, ...(shard && { shard }) })
+  const folder = writeRun(out, records, {
+    suite: 'quarterly',
+    seed,
+    ...(index && { shard: { index, count: 2 } }),
+  })
   for (const name of Object.keys(facts)) {
     writeFileSync(join(folder, name, 'logs/vault-1.log'), `[INFO] core: unsealed, ${seed}\n`)
   }
   return folder
+}
+
+async function verify(folder: string, list: string) {
+  const { run, notCompared } = await verifyRun(folder, { signers: list })
+  return { problems: run.problems.map(({ text }) => text), notCompared }
 }
 
 let copies = 0
@@ -116,7 +126,7 @@ const editRun = (folder: string, change: (run: RunFile) => Partial<RunFile>): vo
 }
 
 test('accepts a run as it was signed', async () => {
-  expect(await verifyRun(original, signers)).toEqual({ problems: [], notCompared: [] })
+  expect(await verify(original, signers)).toEqual({ problems: [], notCompared: [] })
 })
 
 test('accepts a run that somebody has opened and copied on macOS', async () => {
@@ -124,20 +134,20 @@ test('accepts a run that somebody has opened and copied on macOS', async () => {
   for (const file of ['.DS_Store', 'key-rotated/.DS_Store', 'key-rotated/._plan.json']) {
     writeFileSync(join(copy, file), 'sizes of windows')
   }
-  expect(await verifyRun(copy, signers)).toEqual({ problems: [], notCompared: [] })
+  expect(await verify(copy, signers)).toEqual({ problems: [], notCompared: [] })
 })
 
 test('accepts a run that several machines have done together', async () => {
-  const parts = ['1/2', '2/2'].map((shard) => writeQuarterly(mkdtempSync(`${home}/`), 'a', shard))
+  const parts = [1, 2].map((shard) => writeQuarterly(mkdtempSync(`${home}/`), 'a', shard))
   const joined = join(home, 'joined')
   mergeRuns(parts, joined)
   await prepareEvidence(joined)
   edit(joined, 'review.md', '- Approver:', `- Approver: ${GRACE}`)
   await signRun(joined, { key: keyOf('ada'), role: 'operator', name: ADA })
   await signRun(joined, { key: keyOf('grace'), role: 'approver' })
-  expect(await verifyRun(joined, signers)).toEqual({ problems: [], notCompared: [] })
+  expect(await verify(joined, signers)).toEqual({ problems: [], notCompared: [] })
   edit(joined, '2-key-rotated/events.jsonl', 'the state of the key', 'the state of a key')
-  const { problems } = await verifyRun(joined, signers)
+  const { problems } = await verify(joined, signers)
   expect(problems.join()).toContain('2-key-rotated/events.jsonl')
 })
 
@@ -217,7 +227,7 @@ describe('names what was changed after the signature:', () => {
   ])('%s', async ([, act, problems]) => {
     const folder = copyOf(original)
     act(folder)
-    expect((await verifyRun(folder, signers)).problems).toEqual(problems)
+    expect((await verify(folder, signers)).problems).toEqual(problems)
   })
 })
 
@@ -248,18 +258,22 @@ describe('says of a signature', () => {
   ])('%s', async ([, sign, problems]) => {
     const folder = copyOf(original)
     sign(folder)
-    expect((await verifyRun(folder, signers)).problems).toEqual(problems)
+    expect((await verify(folder, signers)).problems).toEqual(problems)
   })
 })
 
 describe('does not verify', () => {
   test.for<[what: string, folder: () => string, list: string, message: string]>([
     ['a folder that is no run', () => home, signers, `${home} is no run`],
-    ['a run that nobody has signed', () => join(home, 'unsigned'), signers, 'nobody has signed'],
     ['without a list of signers', () => original, '/none', 'there is no list of signers /none'],
   ])('%s', async ([, folder, list, message]) => {
-    await expect(verifyRun(folder(), list)).rejects.toThrow(message)
+    await expect(verify(folder(), list)).rejects.toThrow(message)
   })
+})
+
+test('verify refuses a run that nobody has signed', async () => {
+  const called = await callDrill(['verify', join(home, 'unsigned'), '--signers', signers])
+  expect(called).toMatchObject({ status: 64, stderr: expect.stringContaining('nobody has signed') })
 })
 
 test('says how to install ssh-keygen', () => {
@@ -286,7 +300,7 @@ describe('does not sign', () => {
   >([
     [
       'a run that goes on',
-      (folder) => edit(folder, 'run.json', '"ended"', '"not ended"'),
+      (folder) => editRun(folder, () => ({ ended: undefined, exitCode: undefined })),
       asAda,
       'has not ended',
     ],
@@ -294,10 +308,10 @@ describe('does not sign', () => {
       'a part of a run',
       (folder) => {
         rmSync(folder, { recursive: true })
-        cpSync(writeQuarterly(mkdtempSync(`${home}/`), 'a', '1/2'), folder, { recursive: true })
+        cpSync(writeQuarterly(mkdtempSync(`${home}/`), 'a', 1), folder, { recursive: true })
       },
       asAda,
-      'is only part 1/2 of a run; join all parts',
+      'shard 2/2 is missing\n  merge all shards',
     ],
     [
       'a run that is signed',
@@ -380,9 +394,7 @@ test('does not sign as approver with the key of the operator', async () => {
   await expect(signRun(folder, { key: keyOf('ada'), role: 'approver' })).rejects.toThrow(
     'has signed as operator; the approver needs a key of their own',
   )
-  expect((await verifyRun(folder, signers)).problems).toEqual([
-    `${GRACE} has not signed as approver`,
-  ])
+  expect((await verify(folder, signers)).problems).toEqual([`${GRACE} has not signed as approver`])
 })
 
 test('the first page says what was drilled, by whom, and who mends what until when', async () => {
@@ -462,7 +474,7 @@ describe('finds what was forged before the signature:', () => {
     await act(folder)
     signList(folder, 'operator', keyOf('ada'))
     signList(folder, 'approver', keyOf('grace'))
-    const { problems } = await verifyRun(folder, signers)
+    const { problems } = await verify(folder, signers)
     expect(problems).toContainEqual(expect.stringContaining(problem))
   })
 })
@@ -486,8 +498,8 @@ describe('does not sign when one field was changed in', () => {
   const plan = 'key-rotated/plan.json'
   const read = (file: string) =>
     JSON.parse(readFileSync(join(home, 'unsigned', file), 'utf8')) as Record<string, unknown>
-  test.for<[file: string, fields: () => object, problem: (name: string) => string]>([
-    ['run.json', () => read('run.json'), (name) => `run.json says ${name}: `],
+  test.for<[file: string, fields: () => object, problem: (name: string) => string | RegExp]>([
+    ['run.json', () => read('run.json'), (name) => new RegExp(`run.json( says|:) ${name}`)],
     [plan, () => ({ ...read(plan), upgradeTo: '2.7.0', byHand: true, attended: true }), () => plan],
   ])('%s', async ([file, fields, problem]) => {
     for (const [name, value] of Object.entries(fields())) {
@@ -507,7 +519,7 @@ test('accepts a verdict that another version has worded, and says so', async () 
   edit(folder, 'key-rotated/verdict.json', '"title": "', '"title": "Reworded: ')
   await signRun(folder, { key: keyOf('ada'), role: 'operator', name: ADA })
   await signRun(folder, { key: keyOf('grace'), role: 'approver' })
-  expect(await verifyRun(folder, signers)).toEqual({
+  expect(await verify(folder, signers)).toEqual({
     problems: [],
     notCompared: ['the wording of key-rotated/verdict.json'],
   })
@@ -516,14 +528,9 @@ test('accepts a verdict that another version has worded, and says so', async () 
 test('does not call pages good that it cannot compare', async () => {
   const folder = copyOf(original)
   const { commit } = codeVersion()
-  edit(
-    folder,
-    'evidence.html',
-    `This page: vault-drill at commit ${commit}`,
-    'This page: vault-drill at commit 0ddba11',
-  )
+  for (const file of ['evidence.html', 'pages.json']) edit(folder, file, commit, '0ddba11')
   edit(folder, 'report.html', 'Failed', 'Passed')
   signList(folder, 'operator', keyOf('ada'))
   signList(folder, 'approver', keyOf('grace'))
-  expect(await verifyRun(folder, signers)).toEqual({ problems: [], notCompared: ['report.html'] })
+  expect(await verify(folder, signers)).toEqual({ problems: [], notCompared: ['report.html'] })
 })

@@ -5,8 +5,12 @@ import { describeMeasurement } from '../judge/judgement.ts'
 import { formatMs } from '../lib/time.ts'
 import type { RunFile } from '../record/run-file.ts'
 import { stepsOfPeople } from '../report/overview.ts'
-import type { ScenarioRun } from '../report/read-run.ts'
-import type { Correction, Drill } from './review.ts'
+import type { Run, ScenarioRun } from '../report/read-run.ts'
+import type { Correction } from './corrections.ts'
+import type { Review } from './review.ts'
+
+/** A run with what people say about it. */
+export type Reviewed = { readonly run: Run; readonly review: Review }
 
 /** A page for auditors, from Markdown. It needs no network. */
 export const htmlPage = (title: string, markdown: string): string => `<!doctype html>
@@ -57,7 +61,7 @@ export const describeCode = ({ commit, isChanged }: RunFile['code']): string =>
   `vault-drill at commit ${text(commit)}${isChanged ? ', with changes' : ''}`
 
 /** What the reviews say, and in how many drills where not in all. */
-export function saidIn(drills: readonly Drill[], name: 'approver' | 'standsFor'): string {
+export function saidIn(drills: readonly Reviewed[], name: 'approver' | 'standsFor'): string {
   const said = Map.groupBy(drills, ({ review }) => review[name])
   said.delete('')
   return [...said]
@@ -69,7 +73,7 @@ export function saidIn(drills: readonly Drill[], name: 'approver' | 'standsFor')
 
 /** What people ask who did not take part, and what the records answer. */
 export function answersOf(
-  drills: readonly Drill[],
+  drills: readonly Reviewed[],
   open: readonly unknown[],
 ): readonly (readonly [question: string, answer: string])[] {
   const scenarios = drills.flatMap(({ run }) => run.scenarios)

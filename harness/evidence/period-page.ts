@@ -3,7 +3,9 @@ import { codeVersion } from '../lib/code-version.ts'
 import { hashOfList } from '../record/signature.ts'
 import { readCoverage } from '../report/coverage.ts'
 import { overviewOf, serversOf, stepsOfPeople } from '../report/overview.ts'
-import type { Run } from '../report/read-run.ts'
+import { isBuiltIn, type Run } from '../report/read-run.ts'
+import { openCorrections } from './corrections.ts'
+import { counts, hasPassed } from './drills.ts'
 import {
   answersOf,
   correctionTable,
@@ -14,8 +16,8 @@ import {
   table,
   text,
 } from './page.ts'
-import { ABOUT_REQUIREMENTS, isAnswered, REQUIREMENTS } from './requirements.ts'
-import { type Drill, findProblem, openActions, shownIn } from './review.ts'
+import { ABOUT_REQUIREMENTS, isAnswered, REQUIREMENTS, shownIn } from './requirements.ts'
+import { type Drill, isInvalid } from './verify.ts'
 
 export type Period = {
   /** The first day and the last one, such as `2026-10-01`, UTC. */
@@ -30,52 +32,58 @@ export const isIn = ({ since, until }: Period, started: string): boolean =>
  * One page about all signed drills and rehearsals of some months: results, gaps, and what is open.
  * @param all every drill on disk, the oldest one first; earlier ones may have left open actions
  * @param folder where the page will lie, for its links
- * @param signers path of a list of allowed signers; without it, any key counts
+ * @param signers path of the list of allowed signers with which the drills were verified
+ * @returns `isGood`: its headline is green; `summary`: the text of the headline
  */
 export function periodPage(
   all: readonly Drill[],
   period: Period,
   { folder, signers }: { readonly folder: string; readonly signers?: string | undefined },
-): string {
-  const inPeriod = all.filter(({ run }) => isIn(period, run.file.started))
-  const signed = inPeriod.filter(({ isSigned }) => isSigned)
-  const problems = new Map(signed.map((drill) => [drill, findProblem(drill, signers)]))
-  const drills = signed.filter((drill) => problems.get(drill) === undefined)
+): { readonly html: string; readonly isGood: boolean; readonly summary: string } {
+  // The date of an invalid run may be forged too.
+  const inPeriod = all.filter((drill) => isInvalid(drill) || isIn(period, drill.run.file.started))
+  const drills = inPeriod.filter(counts)
+  const rejected = inPeriod.filter(({ run }) => run.problems.length > 0)
   const unsigned = inPeriod.filter(({ isSigned }) => !isSigned)
-  const unsignedBad = unsigned.filter(({ run }) => overviewOf(run).result !== 'passed')
-  const before = all.filter((drill) => drill.isSigned && drill.run.file.started < period.since)
-  const open = openActions([...before, ...drills])
+  const unsignedBad = unsigned.filter((drill) => !hasPassed(drill))
+  const before = all.filter((drill) => counts(drill) && drill.run.file.started < period.since)
+  const open = openCorrections([...before, ...drills])
   const withResult = drills.filter((drill) => shownIn(drill).length > 0)
   const months = emptyMonths(period, withResult)
-  const passed = drills.filter(({ run }) => overviewOf(run).result === 'passed')
+  const passed = drills.filter(hasPassed)
   const isGood =
-    passed.length === signed.length && months.length + open.length + unsignedBad.length === 0
+    passed.length > 0 &&
+    passed.length === drills.length &&
+    [months, open, unsignedBad, rejected].every(({ length }) => length === 0)
+  const title = `${passed.length} of ${drills.length} drills passed`
+  const findings = [
+    months.length > 0
+      ? `There was no drill with a result in ${months.join(', ')}.`
+      : 'No month is missing.',
+    open.length > 0 ? `${open.length} corrections are open.` : 'No correction is open.',
+    ...(unsignedBad.length > 0
+      ? [`Runs that did not pass, and that nobody has signed: ${unsignedBad.length}.`]
+      : []),
+    ...rejected.map(({ run }) => `${run.file.id} does not count: ${run.problems[0]?.text}.`),
+  ].join(' ')
   const when = `${dayOf(period.since)} to ${dayOf(period.until)}`
-  const names = new Set(drills.flatMap(shownIn).map(({ entry }) => entry.name))
+  const names = new Set(
+    drills
+      .flatMap(shownIn)
+      .filter(isBuiltIn)
+      .map(({ entry }) => entry.name),
+  )
   const notDrilled = readCoverage().filter(
     ({ testedBy }) => !testedBy.some((name) => names.has(name) || name.endsWith('.test.ts')),
   )
   const untested = notDrilled.filter(({ testedBy }) => testedBy.length === 0)
   const link = ({ run }: Drill) =>
     `[${titleOf(run)}](${encodeURI(relative(folder, run.folder))}/evidence.html)`
-  return htmlPage(
+  const html = htmlPage(
     `Drills from ${when}`,
     `<small>Signed drills and rehearsals of backups, ${when}</small>
 
-# <span class="result ${isGood ? 'passed' : ''}">${passed.length} of ${drills.length} drills passed</span> <span>${text(
-      [
-        months.length > 0
-          ? `There was no drill with a result in ${months.join(', ')}.`
-          : 'No month is missing.',
-        open.length > 0 ? `${open.length} corrections are open.` : 'No correction is open.',
-        ...(unsignedBad.length > 0
-          ? [`Runs that did not pass, and that nobody has signed: ${unsignedBad.length}.`]
-          : []),
-        ...[...problems].flatMap(([{ run }, problem]) =>
-          problem === undefined ? [] : [`${run.file.id} does not count: ${problem}.`],
-        ),
-      ].join(' '),
-    )}</span>
+# <span class="result ${isGood ? 'passed' : ''}">${title}</span> <span>${text(findings)}</span>
 
 ${table(
   ['Question', 'Answer'],
@@ -148,6 +156,7 @@ ${own('drill.md')}
 ${signers === undefined ? 'Nobody has compared their keys with a list of signers.' : `Their keys are in ${text(signers)}.`}</small>
 `,
   )
+  return { html, isGood, summary: `${title}. ${findings}` }
 }
 
 const titleOf = ({ file }: Run): string => text(file.suite ?? file.asked.join(', '))

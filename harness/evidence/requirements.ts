@@ -1,8 +1,9 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { tableRows } from '../lib/markdown-table.ts'
-import type { ScenarioRun } from '../report/read-run.ts'
-import { type Drill, shownIn } from './review.ts'
+import { WrongInput } from '../lib/wrong-input.ts'
+import { isBuiltIn, type ScenarioRun } from '../report/read-run.ts'
+import type { Reviewed } from './page.ts'
 
 const FILE = readFileSync(join(import.meta.dirname, 'requirements.md'), 'utf8')
 
@@ -15,35 +16,102 @@ export type Requirement = {
   readonly name: string
   readonly asksFor: string
   readonly shown: string
-  /** `plan.backup.name`; `verdict.promises.says=nothing else` asks for this text in the field. */
-  readonly fields: readonly string[]
+  /** One scenario must show all of these. */
+  readonly needs: readonly Fact[]
+}
+
+/** Something that the record of a scenario shows. `where` tells an auditor which field to read. */
+type Fact = {
+  readonly where: string
+  readonly holds: (scenario: ScenarioRun, drill: Reviewed) => boolean
+}
+
+const isMet = ({ verdict }: ScenarioRun, wanted: string): boolean =>
+  verdict.promises.some(({ id, result }) => id === wanted && result === 'met')
+
+const builtIn = (name: string): Fact => ({
+  where: `plan.name (built-in ${name})`,
+  holds: (scenario) => isBuiltIn(scenario) && scenario.plan.name === name,
+})
+
+const reviewSays = (field: 'operator' | 'approver' | 'reason' | 'reportedTo'): Fact => ({
+  where: `review.${field}`,
+  holds: (_, { review }) => review[field] !== '',
+})
+
+/** By the names that `requirements.md` uses. */
+const FACTS: Readonly<Record<string, Fact>> = {
+  result: { where: 'verdict.result', holds: () => true },
+  passed: { where: 'verdict.result', holds: ({ verdict }) => verdict.result === 'passed' },
+  version: { where: 'verdict.version', holds: ({ verdict }) => verdict.version !== '' },
+  objectives: { where: 'plan.promises', holds: ({ plan }) => plan.promises.length > 0 },
+  limits: {
+    where: 'verdict.promises.limit',
+    holds: ({ verdict }) =>
+      verdict.promises.some((each) => !each.isClaim && each.limit !== undefined),
+  },
+  writes: {
+    where: 'verdict.numbers',
+    holds: ({ verdict }) => verdict.numbers.writesAcknowledged > 0,
+  },
+  backup: { where: 'plan.backup', holds: ({ plan }) => plan.backup?.sha256 !== undefined },
+  isolated: { where: 'verdict.promises (isolated)', holds: (each) => isMet(each, 'isolated') },
+  'secrets-read': {
+    where: 'verdict.promises (secrets-read)',
+    holds: (each) => isMet(each, 'secrets-read'),
+  },
+  'own-procedure': {
+    where: 'verdict.timeline.steps.origin',
+    holds: ({ verdict }) =>
+      verdict.timeline.steps.some(
+        ({ origin, outcome }) => origin === 'user' && (outcome === 'done' || outcome === 'failed'),
+      ),
+  },
+  'stand-in': {
+    where: 'plan.site.absent, verdict.timeline.steps.by',
+    holds: ({ plan, verdict }) =>
+      plan.site?.absent !== undefined && verdict.timeline.steps.some(({ by }) => Boolean(by)),
+  },
+  // A hint names the fault or its procedure, and `perform` lets the harness repair it.
+  unaided: {
+    where: 'verdict.gameDay',
+    holds: ({ verdict: { gameDay } }) =>
+      gameDay?.isTerminal === true &&
+      gameDay.commands > 0 &&
+      gameDay.hints + gameDay.performed === 0,
+  },
+  'full-restore': builtIn('full-restore'),
+  failback: builtIn('region:failback'),
+  operator: reviewSays('operator'),
+  approver: reviewSays('approver'),
+  reason: reviewSays('reason'),
+  reported: reviewSays('reportedTo'),
+  corrections: {
+    where: 'review.corrections',
+    holds: (_, { review }) => review.corrections.every(({ action }) => action !== ''),
+  },
 }
 
 export const REQUIREMENTS: readonly Requirement[] = tableRows(FILE).map(
-  ([name = '', asksFor = '', shown = '', fields = '']) => ({
+  ([name = '', asksFor = '', shown = '', needs = '']) => ({
     name,
     asksFor,
     shown,
-    fields: [...fields.matchAll(/`([^`]+)`/g)].map(([, field = '']) => field),
+    needs: needs.split(/, */).map((fact) => factNamed(fact, name)),
   }),
 )
 
-/** Whether one scenario has all fields. That another one has passed shows nothing about it. */
-export const isAnswered = ({ fields }: Requirement, drill: Drill): boolean =>
-  shownIn(drill).some((scenario) => fields.every((field) => hasField(drill, scenario, field)))
-
-/** An empty text counts as missing. */
-function hasField({ run, review }: Drill, { plan, verdict }: ScenarioRun, field: string): boolean {
-  const [path = '', wanted = ''] = field.split('=')
-  const record = { run: run.file, plan, verdict, review }
-  return valuesAt(record, path.split('.')).some(
-    (value) => value !== undefined && value !== '' && String(value).includes(wanted),
-  )
+function factNamed(name: string, requirement: string): Fact {
+  const fact = FACTS[name]
+  if (fact !== undefined) return fact
+  const known = Object.keys(FACTS).join(', ')
+  throw new WrongInput(`requirements.md, ${requirement}: "${name}" is not one of ${known}`)
 }
 
-/** All values at a path; a list on the way stands for each of its entries. */
-function valuesAt(value: unknown, [name, ...rest]: readonly string[]): readonly unknown[] {
-  if (name === undefined) return [value]
-  if (Array.isArray(value)) return value.flatMap((each) => valuesAt(each, [name, ...rest]))
-  return valuesAt((value as Readonly<Record<string, unknown>> | undefined)?.[name], rest)
-}
+/** The scenarios that have shown something, good or bad. An error or a doubt shows nothing. */
+export const shownIn = ({ run }: Reviewed): readonly ScenarioRun[] =>
+  run.scenarios.filter(({ entry: { result } }) => result === 'passed' || result === 'failed')
+
+/** Whether one scenario shows all facts. That another one has passed shows nothing about it. */
+export const isAnswered = ({ needs }: Requirement, drill: Reviewed): boolean =>
+  shownIn(drill).some((scenario) => needs.every(({ holds }) => holds(scenario, drill)))

@@ -4,16 +4,25 @@ import type { RunFile } from '../record/run-file.ts'
 import { backupFacts } from '../report/backup-facts.ts'
 import { overviewOf, stepsOfPeople } from '../report/overview.ts'
 import type { Run } from '../report/read-run.ts'
-import { answersOf, correctionTable, describeCode, htmlPage, own, table, text } from './page.ts'
+import { openCorrections } from './corrections.ts'
+import {
+  answersOf,
+  correctionTable,
+  describeCode,
+  htmlPage,
+  own,
+  type Reviewed,
+  table,
+  text,
+} from './page.ts'
 import { ABOUT_REQUIREMENTS, isAnswered, REQUIREMENTS } from './requirements.ts'
-import { type Drill, openActions } from './review.ts'
 
 /**
  * The page about one drill that an auditor reads first. What it does not show is the same for all
  * drills (`drill.md`) or rehearsals (`rehearsal.md`).
  * @param writer the harness that writes the page
  */
-export function runPage(drill: Drill, writer: RunFile['code']): string {
+export function runPage(drill: Reviewed, writer: RunFile['code']): string {
   const { run, review } = drill
   const { result, title, sentence, counts, about } = overviewOf(run)
   const { host, code } = run.file
@@ -33,7 +42,10 @@ They have signed this page if \`./drill verify\` says so. [Details of the run](r
 
 ${table(
   ['Question', 'Answer'],
-  answersOf([drill], openActions([drill])).map(([question, answer]) => [question, text(answer)]),
+  answersOf([drill], openCorrections([drill])).map(([question, answer]) => [
+    question,
+    text(answer),
+  ]),
 )}
 
 ## Targets and results
@@ -54,11 +66,11 @@ ${ABOUT_REQUIREMENTS}
 
 ${table(
   ['Requirement', 'It asks for', 'This record shows', 'Where'],
-  answered.map(({ name, asksFor, shown, fields }) => [
+  answered.map(({ name, asksFor, shown, needs }) => [
     text(name),
     text(asksFor),
     text(shown),
-    fields.map((field) => `<code>${text(field)}</code>`).join(' '),
+    needs.map(({ where }) => `<code>${text(where)}</code>`).join(' '),
   ]),
 )}
 
@@ -68,13 +80,6 @@ It is no evidence for ${text(others.map(({ name }) => name).join('; '))}.
 This page: ${describeCode(writer)}.</small>
 `,
   )
-}
-
-/** The harness that wrote such a page, as the page says. */
-export function writerOf(page: string): RunFile['code'] | undefined {
-  const [, commit, changes] =
-    /This page: vault-drill at commit (\w+)(, with changes)?/.exec(page) ?? []
-  return commit === undefined ? undefined : { commit, isChanged: changes !== undefined }
 }
 
 const resultsOf = ({ scenarios }: Run): readonly (readonly string[])[] =>

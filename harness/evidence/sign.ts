@@ -1,38 +1,57 @@
-import { writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { existsSync, writeFileSync } from 'node:fs'
+import { dirname, join, resolve } from 'node:path'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { findTokens } from '../record/secrets.ts'
 import { identityOf, isSigned, type Role, signList } from '../record/signature.ts'
 import { type Run, readRun } from '../report/read-run.ts'
-import { prepareReview, REVIEW, readReview } from './review.ts'
-import { findContradictions, findForgery, pagesOf } from './verify.ts'
+import { openCorrections } from './corrections.ts'
+import { counts, readDrills } from './drills.ts'
+import { REVIEW, readReview, writeReview } from './review.ts'
+import { findWrongPeople, pagesOf, verifyRun } from './verify.ts'
+
+/**
+ * Writes a `review.md` to fill in, unless the run has one. It has the corrections that the signed
+ * drills beside this one have left open.
+ * @param operator takes the place of the operator whom the review names
+ * @throws {WrongInput} when the operator has no address
+ */
+export async function prepareReview(run: Run, operator?: string): Promise<void> {
+  if (operator !== undefined) identityOf(operator)
+  const signed = existsSync(join(run.folder, REVIEW))
+    ? []
+    : await readDrills(dirname(resolve(run.folder)), { onlySigned: true })
+  const earlier = signed.filter((each) => counts(each) && each.run.file.started < run.file.started)
+  writeReview(run, openCorrections([...earlier, { run, review: { corrections: [] } }]), operator)
+}
 
 /**
  * Writes the review of a run, where there is none, and its pages.
  * @param operator takes the place of the one in the review
- * @throws {WrongInput} when it is signed already, has not ended, or is only a part of a run
+ * @throws {WrongInput} when it is signed already, or does not count
  */
 export async function prepareEvidence(folder: string, operator?: string): Promise<void> {
-  await writePages(openReview(folder, operator))
+  await writePages(await openReview(folder, operator))
 }
 
-function openReview(folder: string, operator: string | undefined): Run {
-  const run = readRun(folder)
+async function openReview(folder: string, operator: string | undefined): Promise<Run> {
   if (isSigned(folder)) {
     throw new WrongInput(
       `${folder} is signed; remove its files SHA256SUMS* if you want to sign it anew`,
     )
   }
-  if (run.file.ended === undefined) {
-    throw new WrongInput(`${folder} has not ended; go on: ./drill run --resume ${folder}`)
-  }
-  if (run.file.shard !== undefined) {
-    throw new WrongInput(
-      `${folder} is only part ${run.file.shard} of a run; join all parts, and sign that: ./drill report PART… --to FOLDER`,
-    )
-  }
-  prepareReview(run, operator)
-  return run
+  const { run } = await verifyRun(folder)
+  const merge = run.file.missing ? ['merge all shards: ./drill report SHARD… --to FOLDER'] : []
+  refuse(folder, [...run.problems.map(({ text }) => text), ...merge])
+  await prepareReview(run, operator)
+  // The pages show the stored wording, as the report of the run did.
+  return readRun(folder)
+}
+
+function refuse(folder: string, reasons: readonly string[]): void {
+  if (reasons.length === 0) return
+  throw new WrongInput(
+    `${folder} cannot be signed:\n${reasons.map((line) => `  ${line}`).join('\n')}`,
+  )
 }
 
 async function writePages(run: Run): Promise<void> {
@@ -53,12 +72,13 @@ type Signer = {
  * @throws {WrongInput} with all reasons why it cannot be signed
  */
 export async function signRun(folder: string, { key, role, name }: Signer): Promise<string> {
-  const run = role === 'operator' ? openReview(folder, name) : readRun(folder)
+  const run = role === 'operator' ? await openReview(folder, name) : readRun(folder)
+  const review = readReview(run)
   const problems =
     role === 'operator'
-      ? [...findLeaks(run), ...(await findContradictions(run)).problems]
-      : [...(await findForgery(folder)).problems]
-  const person = readReview(run)[role]
+      ? [...findLeaks(run), ...findWrongPeople(run, review)]
+      : await findForgery(folder)
+  const person = review[role]
   if (person === '' && role === 'operator') {
     problems.push('who operated it? Add --name "Ada Lovelace <ada@example.com>"')
   } else if (person === '' || identityOf(name ?? person) !== identityOf(person)) {
@@ -66,13 +86,16 @@ export async function signRun(folder: string, { key, role, name }: Signer): Prom
       `${REVIEW} names ${person || 'nobody'} as ${role}. Write the right name there, remove ${folder}/SHA256SUMS*, and let the operator sign again`,
     )
   }
-  if (problems.length > 0) {
-    throw new WrongInput(
-      `${folder} was not signed:\n${problems.map((line) => `  ${line}`).join('\n')}`,
-    )
-  }
+  refuse(folder, problems)
   if (role === 'operator') await writePages(run)
   return signList(folder, role, key)
+}
+
+/** What an approver must not sign. The run is incomplete until they have signed. */
+async function findForgery(folder: string): Promise<string[]> {
+  if (!isSigned(folder)) throw new WrongInput(`nobody has signed ${folder}`)
+  const { run } = await verifyRun(folder)
+  return run.problems.flatMap(({ kind, text }) => (kind === 'invalid' ? text : []))
 }
 
 /** At its end a run looks for its own secrets. Other ones are found by their form. */

@@ -1,110 +1,233 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
+import { z } from 'zod'
 import { judgeRun } from '../judge/judge.ts'
 import { ofType } from '../judge/timeline.ts'
 import { codeVersion } from '../lib/code-version.ts'
+import { hours } from '../lib/time.ts'
 import { messageOf } from '../lib/until.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
+import { FORMAT, Format, readJson } from '../record/files.ts'
 import { readRecord } from '../record/read-record.ts'
 import { hashPlan } from '../record/record.ts'
-import { describeRun, findGaps, type RunFile, readTries, type Try } from '../record/run-file.ts'
+import {
+  callOf,
+  describeRun,
+  findGaps,
+  partsOf,
+  type RunFile,
+  readTries,
+  type Try,
+} from '../record/run-file.ts'
+import { Code } from '../record/run-header.ts'
 import { unpackedText } from '../record/secrets.ts'
-import { checkSigner, findChanges, identityOf, isSigned } from '../record/signature.ts'
+import { findDisagreements } from '../record/shards.ts'
+import {
+  addressOf,
+  checkSigner,
+  findChanges,
+  isSigned,
+  roles,
+  signatureFile,
+} from '../record/signature.ts'
 import type { Verdict } from '../record/verdict.ts'
 import { htmlReport } from '../report/html.ts'
 import { junitXml } from '../report/junit.ts'
 import { markdownReport } from '../report/markdown.ts'
-import { type Run, readRun } from '../report/read-run.ts'
-import { REVIEW, readReview } from './review.ts'
-import { runPage, writerOf } from './run-page.ts'
+import {
+  admittedProblems,
+  type Problem,
+  type Run,
+  readRun,
+  scenarioOf,
+} from '../report/read-run.ts'
+import { REVIEW, type Review, readReview } from './review.ts'
+import { runPage } from './run-page.ts'
 
-/** What is wrong with a run, one sentence each. */
-type Findings = {
-  readonly problems: readonly string[]
+/** A run, or the rehearsal of a backup, after `verifyRun`. */
+export type Drill = {
+  /** With the verdicts that its raw files give, and with all its problems. */
+  readonly run: Run
+  readonly review: Review
+  readonly isSigned: boolean
   /** Texts that differ from the files, maybe only because another version wrote them. */
   readonly notCompared: readonly string[]
+  /** Identifies its parts and their results. Copies have the same, and a merged run has more. */
+  readonly contents: ReadonlySet<string>
+}
+
+type Demands = {
+  /** Path of a list of allowed signers. Without it, any key counts. */
+  readonly signers?: string | undefined
+  /** Suites that must be in the run. */
+  readonly suites?: readonly string[] | undefined
 }
 
 /**
- * Checks a signed run: its signatures, its files, and whether `run.json` and the pages agree with
- * the records.
- * @param signers path of a list of allowed signers
- * @throws {WrongInput} when the folder is no signed run, or there is no such list
+ * Decides whether a run counts: it does when `run.problems` is empty. Every summary relies on this
+ * function, and on no stored result.
+ *
+ * - Each verdict is derived again from the raw files, and `run.json` from the verdicts.
+ * - The run has ended, and has all its shards and scenarios. Its parts fit together.
+ * - Where it is signed: no file was changed, the people in the review have signed, and the pages
+ *   say what the files say.
+ *
+ * @throws {WrongInput} when the folder is no run, a file is malformed, or there is no such list of
+ *   signers. The exit code is 1 when a signed file was changed.
  */
-export async function verifyRun(folder: string, signers: string): Promise<Findings> {
-  const findings = await findForgery(folder)
-  if (findings.problems.length > 0) return findings
-  const { operator, approver } = readReview(readRun(folder))
-  const problems = [
-    checkSigner(folder, 'operator', operator, signers),
-    checkSigner(folder, 'approver', approver, signers),
-  ].filter((problem) => problem !== undefined)
-  return { ...findings, problems }
+export async function verifyRun(folder: string, demands: Demands = {}): Promise<Drill> {
+  const { signers, suites = [] } = demands
+  if (signers !== undefined && !existsSync(signers)) {
+    throw new WrongInput(`there is no list of signers ${signers}`)
+  }
+  const changes = isSigned(folder) ? findChanges(folder) : []
+  const { stored, tries } = readStored(folder, changes)
+  const judged: Judged[] = []
+  for (const each of tries) judged.push(await judgeAgain(folder, each))
+  const run = deriveRun(stored, judged)
+  const review = readReview(run)
+  // Each step relies on the one before, and would only repeat its findings.
+  let problems = changes.map(invalid)
+  if (problems.length === 0) problems = findContradictions(stored, tries, judged).map(invalid)
+  if (problems.length === 0) problems = findHoles(run.file, tries, suites)
+  const notCompared = judged.flatMap((each) => each.notCompared ?? [])
+  if (problems.length === 0 && isSigned(folder)) {
+    const pages = await comparePages(stored)
+    notCompared.push(...pages.notCompared)
+    problems = [...pages.problems.map(invalid), ...checkSignatures(run, review, signers)]
+  }
+  const contents = new Set(
+    judged.flatMap((each) => {
+      const { started, result } = each.outcome ?? {}
+      const scenario = `${callOf(each)} ${each.plan.run.number}`
+      return result === undefined ? scenario : [scenario, `${scenario} ${started} ${result}`]
+    }),
+  )
+  return { run: { ...run, problems }, review, isSigned: isSigned(folder), notCompared, contents }
 }
 
-/** Checks all but who has signed. Stops at the first kind of problem: later checks rely on it. */
-export async function findForgery(folder: string): Promise<Findings> {
-  if (!isSigned(folder)) {
-    readRun(folder)
-    throw new WrongInput(`nobody has signed ${folder}`)
-  }
-  const changes = findChanges(folder)
-  if (changes.length > 0) return { problems: changes, notCompared: [] }
-  const run = readRun(folder)
-  const verdicts = await findContradictions(run)
-  if (verdicts.problems.length > 0) return verdicts
-  const pages = await comparePages(run)
-  return { ...pages, notCompared: [...verdicts.notCompared, ...pages.notCompared] }
+/** Whether its files or signatures are wrong. Nothing that it says can be trusted then. */
+export const isInvalid = ({ run }: Drill): boolean =>
+  run.problems.some(({ kind }) => kind === 'invalid')
+
+const invalid = (text: string): Problem => ({ kind: 'invalid', text })
+const incomplete = (text: string): Problem => ({ kind: 'incomplete', text })
+
+let cachedVersion: RunFile['code'] | undefined
+
+/** Asking Git takes longer than judging a scenario. */
+function ourVersion(): RunFile['code'] {
+  cachedVersion ??= codeVersion()
+  return cachedVersion
 }
 
-/** Finds what the records contradict in `run.json`, in the verdicts and in the review. */
-export async function findContradictions(run: Run): Promise<Findings> {
-  const tries = readTries(run.folder)
-  const judged: Findings[] = []
-  for (const each of tries) judged.push(await judgeAgain(run.folder, each))
-  const problems = [...findGaps(tries), ...judged.flatMap((each) => each.problems)]
-  if (problems.length > 0 && run.file.code.commit !== codeVersion().commit) {
-    problems.push(`another version may judge differently: ${run.file.code.commit} made this run`)
+function readStored(folder: string, changes: readonly string[]) {
+  try {
+    return { stored: readRun(folder), tries: readTries(folder) }
+  } catch (error) {
+    if (!(error instanceof WrongInput) || changes.length === 0) throw error
+    const message = [...changes.map((change) => `${folder}: ${change}`), error.message].join('\n')
+    throw Object.assign(new WrongInput(message, { cause: error }), { exitCode: 1 })
   }
-  const { leaks: _, ...stored } = run.file
-  const derived = describeRun(tries, stored.ended !== undefined)
-  return {
-    problems: [...problems, ...differences(stored, derived), ...findWrongPeople(run)],
-    notCompared: judged.flatMap((each) => each.notCompared),
-  }
+}
+
+/** A try whose `outcome` is the verdict of its raw files. */
+type Judged = Try & {
+  readonly problem?: string
+  readonly notCompared?: string
 }
 
 /** Derives the verdict of a try again, and compares it with the one that is stored. */
-async function judgeAgain(runFolder: string, { folder, plan, outcome }: Try): Promise<Findings> {
-  const findings = (...problems: readonly string[]) => ({ problems, notCompared: [] })
-  if (outcome === undefined) return findings()
+async function judgeAgain(
+  runFolder: string,
+  { folder, plan, outcome: stored }: Try,
+): Promise<Judged> {
+  if (stored === undefined) return { folder, plan }
   try {
     const path = join(runFolder, folder)
-    const stored = JSON.parse(readFileSync(join(path, 'verdict.json'), 'utf8')) as Verdict
     const record = await readRecord(path)
     const [began] = ofType(record.events, 'plan')
     if (began?.sha256 !== hashPlan(path)) {
-      return findings(`${folder}/plan.json is not the plan with which the scenario began`)
+      const problem = `${folder}/plan.json is not the plan with which the scenario began`
+      return { folder, plan, problem }
     }
     const verdict = judgeRun(record)
-    if (JSON.stringify(verdict) === JSON.stringify(stored)) return findings()
-    const isOurs = plan.run.code.commit === codeVersion().commit
+    const judged = { folder, plan, outcome: verdict }
+    if (isDeepStrictEqual(JSON.parse(JSON.stringify(verdict)), stored)) return judged
+    const { commit } = plan.run.code
+    const isOurs = commit === ourVersion().commit
     if (!isOurs && new Set(factsOf(stored)).isSubsetOf(new Set(factsOf(verdict)))) {
-      return { problems: [], notCompared: [`the wording of ${folder}/verdict.json`] }
+      return { ...judged, notCompared: `the wording of ${folder}/verdict.json` }
     }
-    const gives = `${verdict.result}: ${verdict.because}`
-    return findings(`${folder}/verdict.json is wrong: its files give "${gives}"`)
+    const gives = `its files give "${verdict.result}: ${verdict.because}"`
+    const hint = isOurs ? '' : ` (commit ${commit} made this run, and may judge differently)`
+    return { ...judged, problem: `${folder}/verdict.json is wrong: ${gives}${hint}` }
   } catch (error) {
-    return findings(`${folder} cannot be judged: ${messageOf(error)}`)
+    return { folder, plan, problem: `${folder} cannot be judged: ${messageOf(error)}` }
   }
+}
+
+/** The run as its raw files give it. */
+function deriveRun(stored: Run, judged: readonly Judged[]): Run {
+  if (judged.length === 0) return { ...stored, scenarios: [] }
+  const { ended, leaks } = stored.file
+  const file = { ...describeRun(judged, ended !== undefined), ...(leaks && { leaks }) }
+  const scenarios = file.scenarios.flatMap((entry) => {
+    const { plan, outcome } = judged.find(({ folder }) => folder === entry.folder) ?? {}
+    return plan && outcome ? scenarioOf(stored.folder, entry, plan, outcome) : []
+  })
+  return { ...stored, file, scenarios }
+}
+
+/** The clocks of two machines may differ by this much. */
+const CLOCK_SKEW_MS = hours(1)
+
+/** Finds what the records contradict in the verdicts and in `run.json`. */
+function findContradictions(
+  { file }: Run,
+  tries: readonly Try[],
+  judged: readonly Judged[],
+): readonly string[] {
+  if (tries.length === 0) return ['the folders of all scenarios are missing']
+  const { leaks: _, ...stored } = file
+  const derived = describeRun(tries, stored.ended !== undefined)
+  const { started, ended = started } = derived
+  const isInFuture = [started, ended].some((time) => Date.parse(time) > Date.now() + CLOCK_SKEW_MS)
+  return [
+    ...findGaps(tries),
+    ...judged.flatMap(({ problem }) => problem ?? []),
+    ...differences(stored, derived),
+    ...(isInFuture ? [`the run is dated in the future: ${started} to ${ended}`] : []),
+  ]
+}
+
+/** Finds what keeps true records from being one whole run. */
+function findHoles(file: RunFile, tries: readonly Try[], suites: readonly string[]): Problem[] {
+  const parts = partsOf(tries)
+  const absent = suites.filter((suite) => !parts.some(({ header }) => header.suite === suite))
+  const holes = [
+    ...absent.map((suite) => `the suite ${suite} did not run`),
+    ...findDisagreements(parts),
+    ...(file.leftOut ? [`no machine could run ${file.leftOut.join(', ')}`] : []),
+  ]
+  return [...holes.map(incomplete), ...admittedProblems(file)]
 }
 
 /** What every version derives from the same files. It may have more, and other words. */
 const factsOf = ({ numbers, promises, ...verdict }: Verdict): readonly string[] => {
-  const { result, product, version, images, started, ended } = verdict
+  const { result, product, version, images, started, ended, wasInterrupted } = verdict
   return [
-    ...Object.entries({ result, product, version, images, started, ended, ...numbers }),
+    ...Object.entries({
+      result,
+      product,
+      version,
+      images,
+      started,
+      ended,
+      wasInterrupted,
+      ...numbers,
+    }),
     ...promises.map(({ id, result, value, limit }) => [id, result, value, limit]),
   ].map((fact) => JSON.stringify(fact))
 }
@@ -124,36 +247,63 @@ function differences(file: Readonly<Record<string, unknown>>, derived: RunFile):
 }
 
 /** Operator and approver must be two people, each with an address. */
-function findWrongPeople(run: Run): readonly string[] {
-  const { operator, approver } = readReview(run)
+export function findWrongPeople({ scenarios }: Run, review: Review): readonly string[] {
+  const { operator, approver } = review
+  const unknown = roles.filter((role) => review[role] !== '' && !addressOf(review[role]))
+  if (unknown.length > 0) {
+    return unknown.map(
+      (role) =>
+        `${REVIEW}: the ${role} "${review[role]}" has no address. Write it as in the list of signers: "Ada Lovelace <ada@example.com>"`,
+    )
+  }
   if (approver === '') {
-    const isQuarterly = run.file.suite?.includes('quarterly')
+    const isQuarterly = scenarios.some(({ plan }) => plan.run?.suite === 'quarterly')
     return isQuarterly ? [`${REVIEW} names nobody who approves this quarterly drill`] : []
   }
-  const isOne = operator !== '' && identityOf(operator) === identityOf(approver)
+  const isOne = addressOf(operator) === addressOf(approver)
   return isOne ? [`${REVIEW} names ${operator} as operator and as approver`] : []
+}
+
+/** Those whom the review names must have signed, and nobody else. */
+function checkSignatures(run: Run, review: Review, signers?: string): readonly Problem[] {
+  const wrong = findWrongPeople(run, review)
+  if (wrong.length > 0) return wrong.map(invalid)
+  return roles.flatMap((role) => {
+    const person = review[role]
+    if (!isSigned(run.folder, role)) {
+      return person === '' ? [] : incomplete(`${person} has not signed as ${role}`)
+    }
+    if (person === '') {
+      return invalid(`there is a ${signatureFile(role)}, but ${REVIEW} names nobody as ${role}`)
+    }
+    const problem = signers && checkSigner(run.folder, role, person, signers)
+    return problem ? invalid(problem) : []
+  })
 }
 
 /** The page that an auditor reads first. */
 export const FIRST_PAGE = 'evidence.html'
 
+/** Says which version wrote the pages. Only the same version writes the same text again. */
+const WRITER = 'pages.json'
+const Writer = z.strictObject({ format: Format, code: Code })
+
 /** All pages about a run, by the names of their files. */
 export const pagesOf = async (
   run: Run,
-  writer: RunFile['code'] = codeVersion(),
+  writer: RunFile['code'] = ourVersion(),
 ): Promise<Readonly<Record<string, string>>> => ({
-  [FIRST_PAGE]: runPage({ run, review: readReview(run), isSigned: true }, writer),
+  [FIRST_PAGE]: runPage({ run, review: readReview(run) }, writer),
+  [WRITER]: `${JSON.stringify({ format: FORMAT, code: writer })}\n`,
   'report.html': await htmlReport(run),
   'report.md': await markdownReport(run),
   'junit.xml': junitXml(run),
 })
 
 /** Writes all pages again, and compares them. Another version may word them differently. */
-async function comparePages(run: Run): Promise<Findings> {
+async function comparePages(run: Run) {
   const path = (name: string) => join(run.folder, name)
-  const writer = existsSync(path(FIRST_PAGE))
-    ? writerOf(readFileSync(path(FIRST_PAGE), 'utf8'))
-    : undefined
+  const writer = existsSync(path(WRITER)) ? readJson(path(WRITER), Writer).code : undefined
   const pages = Object.entries(await pagesOf(run, writer))
   const missing = pages.filter(([name]) => !existsSync(path(name)))
   if (missing.length > 0) {
@@ -165,7 +315,7 @@ async function comparePages(run: Run): Promise<Findings> {
       return unpackedText(name, stored) !== unpackedText(name, Buffer.from(page))
     })
     .map(([name]) => name)
-  const isOurs = writer !== undefined && writer.commit === codeVersion().commit
+  const isOurs = writer !== undefined && writer.commit === ourVersion().commit
   if (!isOurs || writer.commit === 'unknown') return { problems: [], notCompared: different }
   const problems = different.map((name) => `${name} does not say what the files say`)
   return { problems, notCompared: [] }

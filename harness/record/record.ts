@@ -74,6 +74,16 @@ export const PerformedStep = z.strictObject({
   by: z.string().optional(),
 })
 
+/** How a person has played a game day. */
+export const GameDay = z.strictObject({
+  /** The input came from a terminal, and not from a pipe or a file. */
+  isTerminal: z.boolean(),
+  /** How many commands were typed, hints taken, and procedures left to the harness. */
+  commands: z.int(),
+  hints: z.int(),
+  performed: z.int(),
+})
+
 /** An alert was delivered to the receiver. `pending`: its rule is true while all is well. */
 export const DeliveredAlert = z.strictObject({
   name: z.string(),
@@ -134,6 +144,8 @@ export const Event = z.discriminatedUnion('type', [
   }),
   /** The scenario or a procedure waited for a fixed time. A busy host has no part in that. */
   event('wait', Span.shape),
+  /** The person has left the operator's shell. */
+  event('game-day', GameDay.shape),
   /** A step of a sequence could not be done. `step`: as the sequence lists it. */
   event('skipped', { step: z.string(), why: z.string() }),
   /**

@@ -26,15 +26,6 @@ test("somebody's own folder of that name stays", () => {
   expect(statSync(join(folder, 'latest')).isDirectory()).toBe(true)
 })
 
-test('runs with different pages name both when they are put together', () => {
-  const folder = reports()
-  const parts = ['1/2', '2/2'].map((shard, i) =>
-    writeRun(folder, [readKeptRun('leader-crash')], { shard, inputs: { team: `hash ${i}` } }),
-  )
-  mergeRuns(parts, join(folder, 'all'))
-  expect(readRunFile(join(folder, 'all')).inputs).toEqual({ team: 'hash 0, hash 1' })
-})
-
 test('what one machine could not run, and another one did, is not missing in the whole', () => {
   const folder = reports()
   const leftOut = ['leader-crash', 'region:failover']

@@ -12,78 +12,73 @@ import { basename, dirname, join } from 'node:path'
 import { z } from 'zod'
 import { writeJson } from '../lib/replace-file.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
-import { readJson } from './files.ts'
-import { Plan, type Product, type RunHeader } from './plan.ts'
+import { FORMAT, Format, list, readJson } from './files.ts'
+import { Plan, Product } from './plan.ts'
+import { RunHeader, Shard } from './run-header.ts'
+import { findMissing, type Part } from './shards.ts'
 import { Verdict } from './verdict.ts'
+
+const Attempt = z.strictObject({
+  /** Name of the scenario's folder, below that of the run. */
+  folder: z.string(),
+  ...Verdict.pick({ result: true, because: true }).shape,
+})
+
+const ScenarioEntry = z.strictObject({
+  name: z.string(),
+  ...Attempt.shape,
+  /**
+   * All tries, the first one first, where a scenario was run again: it was stopped, or the host had
+   * been too busy. The entry itself has the last one.
+   */
+  attempts: list(Attempt).optional(),
+})
+
+const Names = list(z.string())
 
 /**
  * One call of `./drill run` is a folder `reports/<UTC time>-<name>/`. It has a folder for each
  * scenario (see `record.ts`), the reports, and this file, `run.json`. The file sums up the plans
  * and verdicts of the scenarios, and says nothing else (`describeRun`).
  */
-export type RunFile = Omit<RunHeader, 'number' | 'of'> & {
-  /** When the first scenario started; ISO 8601, UTC. */
-  readonly started: string
+const RunFile = z.strictObject({
+  format: Format,
+  ...RunHeader.pick({
+    id: true,
+    suite: true,
+    leftOut: true,
+    seed: true,
+    code: true,
+    inputs: true,
+    host: true,
+  }).shape,
+  /** Set when shards of the run are not in this folder, with the scenarios that they had to run. */
+  missing: z.strictObject({ shards: list(Shard), scenarios: Names }).optional(),
+  /** When the first scenario started. */
+  started: z.iso.datetime(),
   /** When the last scenario ended. Missing while the run goes on, and when it was killed. */
-  readonly ended?: string
-  /** Missing when `ended` is missing. */
-  readonly exitCode?: number
+  ended: z.iso.datetime().optional(),
+  /** Of the scenarios in this folder. Missing when `ended` is missing. */
+  exitCode: z.int().optional(),
   /** What the servers said of themselves, and the ids of their images. */
-  readonly products: readonly {
-    readonly product: Product
-    readonly version: string
-    readonly images: readonly string[]
-  }[]
-  /** Names of all scenarios that were to run, in this order; for both products where both run. */
-  readonly asked: readonly string[]
+  products: list(z.strictObject({ product: Product, version: z.string(), images: Names })),
+  /** Names of all scenarios in this folder, in their order; for both products where both run. */
+  asked: Names,
   /** Files in which a secret of a cluster was found. Such a run cannot be signed. */
-  readonly leaks?: readonly string[]
+  leaks: Names.optional(),
   /** Those that have a result, in the order asked for. */
-  readonly scenarios: readonly ScenarioEntry[]
-}
+  scenarios: list(ScenarioEntry),
+})
 
-export type ScenarioEntry = Attempt & {
-  readonly name: string
-  /**
-   * All tries, the first one first, where a scenario was run again: it was stopped, or the host had
-   * been too busy. The entry itself has the last one.
-   */
-  readonly attempts?: readonly Attempt[]
-}
-
-export type Attempt = {
-  /** Name of the scenario's folder, below that of the run. */
-  readonly folder: string
-  /**
-   * `inconclusive`: nobody can say, and that is never success. `error`: the harness or the machine
-   * failed, which says nothing about the cluster.
-   */
-  readonly result: 'passed' | 'failed' | 'inconclusive' | 'error'
-  /** One sentence for the first line of a report: why it is not `passed`, or what was shown. */
-  readonly because: string
-}
-
-/** What `verdict.json` says of one try of a scenario, as far as `run.json` needs it. */
-export type Outcome = Omit<Attempt, 'folder'> & {
-  /** ISO 8601, UTC. */
-  readonly started: string
-  readonly ended: string
-  readonly product: Product
-  /** What the servers said; several, with commas, when they differed or changed. */
-  readonly version: string
-  /** Ids of the servers' images. */
-  readonly images: readonly string[]
-  /** Somebody stopped the try, or its process died. It says nothing, so the scenario runs again. */
-  readonly wasInterrupted: boolean
-  /** A busy machine is the only reason why nobody can say. So the scenario runs again, alone. */
-  readonly runAgainAlone: boolean
-}
+export type RunFile = z.infer<typeof RunFile>
+export type ScenarioEntry = z.infer<typeof ScenarioEntry>
+type Attempt = z.infer<typeof Attempt>
 
 export type Try = {
   readonly folder: string
   readonly plan: Plan & { readonly run: RunHeader }
   /** Missing until the try has ended, and for ever when it was killed. */
-  readonly outcome?: Outcome | undefined
+  readonly outcome?: Verdict | undefined
 }
 
 /** All tries in the folder of a run. @throws {WrongInput} for a file that is not as we write it. */
@@ -97,7 +92,7 @@ export const readTries = (runFolder: string): readonly Try[] =>
     })
 
 /** The same for all scenarios of one call of `./drill run`, and for no other. */
-const callOf = ({ plan }: Try): string => {
+export const callOf = ({ plan }: Try): string => {
   const { id, options, seed, shard } = plan.run
   return JSON.stringify([id, options, seed, shard])
 }
@@ -131,33 +126,44 @@ export function stateOf(tries: readonly Try[]): State {
  */
 export function describeRun(tries: readonly Try[], isOver: boolean): RunFile {
   const scenarios = byScenario(tries)
-  const calls = [...Map.groupBy(tries, callOf).values()].map(([each]) => (each as Try).plan.run)
   const [first] = scenarios
   if (first === undefined) throw new WrongInput('the run has no scenario')
-  const { number: _, of: __, shard: ___, ...header } = first[0].plan.run
-  const shard = partsOf(calls)
-  const outcomes = tries.flatMap(({ outcome }) => outcome ?? [])
-  const started = outcomes.map((each) => each.started).sort()[0] ?? timeOf(header.id)
+  const { id, suite, seed, code, inputs, host } = first[0].plan.run
+  const parts = partsOf(tries)
+  const { leftOut, ...missing } = findMissing(parts)
+  const started = parts.map((part) => part.started).sort()[0] as string
+  const ends = tries.flatMap(({ outcome }) => outcome?.ended || [])
   const entries = scenarios.flatMap(entryOf)
-  const asked = scenarios.map(([{ plan }]) => plan.name)
   return {
-    ...header,
-    ...(calls.length > 1 && joined(calls, started, asked)),
-    ...(shard !== '' && { shard }),
+    format: FORMAT,
+    id,
+    ...(suite !== undefined && { suite }),
+    ...(leftOut.length > 0 && { leftOut }),
+    seed,
+    code,
+    inputs,
+    host,
+    ...(parts.length > 1 && joined(parts, started)),
+    ...(missing.shards.length + missing.scenarios.length > 0 && { missing }),
     started,
     ...(isOver && {
-      ended:
-        outcomes
-          .map((each) => each.ended)
-          .sort()
-          .at(-1) ?? started,
+      ended: ends.sort().at(-1) ?? started,
       exitCode: exitCodeOf(entries, scenarios.length),
     }),
     products: productsOf(tries),
-    asked,
+    asked: scenarios.map(([{ plan }]) => plan.name),
     scenarios: entries,
   }
 }
+
+/** The calls of `./drill run` that made these tries. */
+export const partsOf = (tries: readonly Try[]): readonly Part[] =>
+  [...Map.groupBy(byScenario(tries).flat(), callOf).values()].map((same) => {
+    const header = (same[0] as Try).plan.run
+    const starts = same.flatMap(({ outcome }) => outcome?.started || [])
+    const planned = same.map(({ plan }) => plan.name)
+    return { header, planned, started: starts.sort()[0] ?? timeOf(header.id) }
+  })
 
 function entryOf(tries: readonly Try[]): readonly ScenarioEntry[] {
   const attempts = tries.flatMap(({ folder, outcome }): readonly Attempt[] =>
@@ -169,47 +175,20 @@ function entryOf(tries: readonly Try[]): readonly ScenarioEntry[] {
 }
 
 /** Set when the runs of several machines were put together. */
-function joined(calls: readonly RunHeader[], started: string, asked: readonly string[]) {
+function joined(parts: readonly Part[], started: string) {
+  const calls = parts.map(({ header }) => header)
   const suite = [...new Set(calls.flatMap(({ suite }) => suite ?? []))].sort().join(', ')
-  const leftOut = new Set(calls.flatMap((call) => call.leftOut ?? []))
   return {
     id: runId(suite || 'run', new Date(started)),
     ...(suite && { suite }),
-    // What one machine cannot run, another one may have run.
-    ...(leftOut.size > 0 && { leftOut: [...leftOut.difference(new Set(asked))].sort() }),
-    options: withoutPart(calls[0]?.options ?? []),
     seed: [...new Set(calls.map(({ seed }) => seed))].join(', '),
     code: {
       commit: [...new Set(calls.map(({ code }) => code.commit))].join(', '),
       isChanged: calls.some(({ code }) => code.isChanged),
     },
-    inputs: Object.fromEntries(
-      [...new Set(calls.flatMap(({ inputs }) => Object.keys(inputs)))].map((name) => [
-        name,
-        [...new Set(calls.flatMap(({ inputs }) => inputs[name] ?? []))].join(', '),
-      ]),
-    ),
+    inputs: Object.fromEntries(calls.flatMap(({ inputs }) => Object.entries(inputs))),
   }
 }
-
-/** The parts that are there, such as `1/3, 2/3`. Empty when none is missing. */
-function partsOf(calls: readonly RunHeader[]): string {
-  const countOf = (shard = '1/1') => Number(shard.split('/')[1])
-  const runs = Map.groupBy(calls, ({ options, shard }) => {
-    return `${withoutPart(options).join(' ')} ${countOf(shard)}`
-  })
-  return [...runs.values()]
-    .map((same) => [...new Set(same.flatMap(({ shard }) => shard ?? []))])
-    .filter((parts) => parts.length > 0 && parts.length < countOf(parts[0]))
-    .flat()
-    .join(', ')
-}
-
-/** The options that are the same for all parts of a run. Each part may have a folder of its own. */
-const withoutPart = (options: readonly string[]): readonly string[] =>
-  options.filter((option, i) => {
-    return !/^--(shard|out)\b/.test(option) && !/^--(shard|out)$/.test(options[i - 1] ?? '')
-  })
 
 /** A product that no server has named yet has the version that was planned. */
 function productsOf(tries: readonly Try[]): RunFile['products'] {
@@ -219,8 +198,8 @@ function productsOf(tries: readonly Try[]): RunFile['products'] {
     .filter(({ product }) => !seen.some((each) => each.product === product))
   const all = Map.groupBy([...seen, ...planned], ({ product, version }) => `${product} ${version}`)
   return [...all.values()].map((same) => ({
-    product: (same[0] as Outcome).product,
-    version: (same[0] as Outcome).version,
+    product: (same[0] as Verdict).product,
+    version: (same[0] as Verdict).version,
     images: [...new Set(same.flatMap(({ images }) => images))],
   }))
 }
@@ -239,6 +218,8 @@ export function exitCodeOf(
 /** Says what is missing or too much in a run. Each plan knows its place in the run. */
 export function findGaps(tries: readonly Try[]): readonly string[] {
   const planOf = ({ plan: { run: _, ...plan } }: Try) => JSON.stringify(plan)
+  // A run may be resumed on another host.
+  const headerOf = ({ plan }: Try) => JSON.stringify({ ...plan.run, number: 0, host: 0 })
   const gaps = byScenario(tries).flatMap((all) =>
     all.slice(1).flatMap((each, i) => {
       const { folder } = each
@@ -249,7 +230,11 @@ export function findGaps(tries: readonly Try[]): readonly string[] {
   )
   const calls = [...Map.groupBy(tries, callOf).values()]
   for (const same of calls) {
-    const { id, of } = (same[0] as Try).plan.run
+    const [first] = same as [Try, ...Try[]]
+    const { id, of } = first.plan.run
+    for (const each of same.filter((other) => headerOf(other) !== headerOf(first))) {
+      gaps.push(`${each.folder} and ${first.folder} disagree about the run ${id}`)
+    }
     const there = new Set(same.map(({ plan }) => plan.run.number))
     for (let number = 1; number <= of; number++) {
       if (!there.has(number)) gaps.push(`scenario ${number} of ${of} is missing in the run ${id}`)
@@ -266,12 +251,16 @@ export const runId = (name: string, started: Date): string =>
 const timeOf = (id: string): string =>
   id.replace(/^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z.*/s, '$1-$2-$3T$4:$5:$6.000Z')
 
-export const readRunFile = (folder: string): RunFile =>
-  readJson(join(folder, 'run.json'), z.custom<RunFile>())
+/** @throws {WrongInput} when there is no `run.json`, or with the field in which it is not ours */
+export function readRunFile(folder: string): RunFile {
+  const path = join(folder, 'run.json')
+  if (!existsSync(path)) throw new WrongInput(`${folder} is no run: it has no run.json`)
+  return readJson(path, RunFile)
+}
 
 /**
- * Puts the runs of several machines into one new folder, as if one machine had run them all. When a
- * part is missing, `shard` names those that are there.
+ * Puts the runs of several machines into one new folder, as if one machine had run them all. It does
+ * not check the result: `verifyRun` says whether the parts are complete and fit together.
  * @throws {WrongInput} when the folder exists, or a part has lost a scenario
  */
 export function mergeRuns(folders: readonly string[], to: string): void {

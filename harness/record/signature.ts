@@ -11,10 +11,10 @@ import { WrongInput } from '../lib/wrong-input.ts'
  */
 const LIST = 'SHA256SUMS'
 
-const roles = ['operator', 'approver'] as const
+export const roles = ['operator', 'approver'] as const
 export type Role = (typeof roles)[number]
 
-const signatureFile = (role: Role): string => `${LIST}.${role}.sig`
+export const signatureFile = (role: Role): string => `${LIST}.${role}.sig`
 const namespaceOf = (role: Role): string => `vault-drill-${role}`
 
 /** Whether somebody has signed this run. Nothing may be written to its folder then. */
@@ -53,6 +53,7 @@ export const hashOfList = (folder: string): string =>
  * signers. Stops at the first kind of problem: broken signatures say nothing about files.
  */
 export function findChanges(folder: string): readonly string[] {
+  if (!existsSync(join(folder, LIST))) return [`${LIST} is missing`]
   const broken = findBrokenSignatures(folder)
   if (broken.length > 0) return broken
   if (hasOneKey(folder)) return ['one key has signed as operator and as approver']
@@ -110,11 +111,10 @@ const ARMOR =
   /^-----BEGIN SSH SIGNATURE-----\n([\w+/]{70}\n)*[\w+/=]{1,70}\n-----END SSH SIGNATURE-----\n$/
 
 /**
- * Says what is wrong with a signature; `undefined` when nothing is.
- * @param person who had to sign: `Ada Lovelace <ada@example.com>`, or empty for nobody. The address
- *   is the principal in the list of allowed signers.
+ * Says why a signature is not that of this person; `undefined` when it is.
+ * @param person `Ada Lovelace <ada@example.com>`. The address is the principal in the list of
+ *   allowed signers.
  * @param signers path of this list, in the format of `ssh-keygen`
- * @throws {WrongInput} when there is no such list
  */
 export function checkSigner(
   folder: string,
@@ -122,10 +122,6 @@ export function checkSigner(
   person: string,
   signers: string,
 ): string | undefined {
-  if (!existsSync(signers)) throw new WrongInput(`there is no list of signers ${signers}`)
-  if (!isSigned(folder, role)) {
-    return person === '' ? undefined : `${person} has not signed as ${role}`
-  }
   const identity = identityOf(person)
   const signature = signatureOf(folder, role)
   const verified = sshKeygen(['verify', '-f', signers, '-I', identity, ...signature], folder)
@@ -134,7 +130,7 @@ export function checkSigner(
   const signer = known.stdout.trim()
   if (known.status !== 0) return `the key that signed as ${role} is not in ${signers}`
   if (signer === identity) return `${signers} does not allow ${person} to sign as ${role}`
-  return `${signer} has signed as ${role}, but the review names ${person || 'nobody'}`
+  return `${signer} has signed as ${role}, but the review names ${person}`
 }
 
 /**
@@ -142,12 +138,16 @@ export function checkSigner(
  * @throws {WrongInput} for a name without an address: no list of signers could have it
  */
 export function identityOf(person: string): string {
-  const [, address] = /^(?:[^<>]*<)?([^\s<>]+@[^\s<>]+)>?$/.exec(person) ?? []
+  const address = addressOf(person)
   if (address !== undefined) return address
   throw new WrongInput(
     `"${person}" has no address. Write it as in the list of signers: "Ada Lovelace <ada@example.com>"`,
   )
 }
+
+/** Like `identityOf`, but `undefined` for a name without an address. */
+export const addressOf = (person: string): string | undefined =>
+  /^(?:[^<>]*<)?([^\s<>]+@[^\s<>]+)>?$/.exec(person)?.[1]
 
 const signatureOf = (folder: string, role: Role): readonly string[] => [
   '-n',

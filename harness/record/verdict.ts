@@ -2,7 +2,15 @@ import { z } from 'zod'
 import { Format, list, Ms } from './files.ts'
 import { Objective } from './objectives.ts'
 import { Product } from './plan.ts'
-import { DeliveredAlert, DOUBTS, InjectedFault, PerformedStep, Phase, Span } from './record.ts'
+import {
+  DeliveredAlert,
+  DOUBTS,
+  GameDay,
+  InjectedFault,
+  PerformedStep,
+  Phase,
+  Span,
+} from './record.ts'
 
 /** No doubt can hide these: the data itself shows them. */
 const DATA_ALARMS = [
@@ -206,6 +214,7 @@ export const Verdict = z.strictObject({
     writesUnread: z.number(),
     requests: z.number(),
   }),
+  gameDay: GameDay.optional(),
   /** What makes the measurement doubtful, in sentences. */
   doubts: list(z.string()),
   /** Parts of the user's own files that were not tested. */

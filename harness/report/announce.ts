@@ -2,7 +2,7 @@ import http from 'node:http'
 import { messageOf } from '../lib/until.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { overviewOf } from './overview.ts'
-import { readRun } from './read-run.ts'
+import type { Run } from './read-run.ts'
 
 /**
  * Where `--notify` sends its message: the web hook of Slack or of a program like it. The address is
@@ -16,15 +16,18 @@ export function notifyAddress(): string {
 }
 
 /**
- * Tells people the result of a whole run: by a message, and on GitHub by a mark for each scenario
- * that did not pass.
+ * Tells people the result of a whole run: by a message, and on GitHub by a mark for each problem
+ * of the run and each scenario that did not pass.
  */
-export async function announce(folder: string, address: string | undefined): Promise<void> {
-  const { title, sentence, counts, about, rows } = overviewOf(readRun(folder))
+export async function announce(run: Run, address: string | undefined): Promise<void> {
+  const { title, sentence, counts, about, rows } = overviewOf(run)
   const { env } = process
   if (env.GITHUB_ACTIONS === 'true') {
-    for (const { name, result, because } of rows) {
-      if (result === 'passed') continue
+    const marks = [
+      ...run.problems.map(({ kind, text }) => ({ name: `${kind} run`, because: text })),
+      ...rows.filter(({ result }) => result !== 'passed'),
+    ]
+    for (const { name, because } of marks) {
       const text = because.replaceAll('%', '%25').replaceAll('\n', '%0A')
       process.stdout.write(`::error title=${name.replaceAll(':', '%3A')}::${text}\n`)
     }

@@ -7,6 +7,7 @@ import type { AxeResults } from 'axe-core'
 import { type Browser, chromium, type Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, onTestFinished, type TestContext, test } from 'vitest'
 import { writeExampleRun } from '../test-support/example-run.ts'
+import { readRun } from './read-run.ts'
 import { writeReport } from './report.ts'
 
 const BROWSERS = ['/usr/bin/chromium', '/usr/bin/google-chrome', '/usr/bin/chromium-browser']
@@ -25,7 +26,7 @@ beforeAll(async () => {
     { name: 'full-restore', story: 'restore', recoveryMs: 24_800 },
     { name: 'load', story: 'load', result: 'inconclusive' },
   ])
-  report = pathToFileURL(await writeReport(run)).href
+  report = pathToFileURL(await writeReport(readRun(run))).href
 })
 
 afterAll(async () => {
@@ -99,7 +100,9 @@ test('a filter above more than ten rows leaves those with all its words', async 
     recoveryMs: i * 1000,
   }))
   const run = writeExampleRun(join(folder, 'many'), scenarios)
-  const page = await openReport(context, { url: pathToFileURL(await writeReport(run)).href })
+  const page = await openReport(context, {
+    url: pathToFileURL(await writeReport(readRun(run))).href,
+  })
   await page.locator('.filter').fill('FAILED crash-1')
   expect(await page.locator('.overview tbody tr:visible a').allTextContents()).toEqual(['crash-10'])
   expect(await page.locator('.scenario:visible').count()).toBe(1)

@@ -1,6 +1,6 @@
 import { describeMeasurement } from '../judge/judgement.ts'
 import { type OverviewRow, overviewOf } from './overview.ts'
-import { missingIn, type Run } from './read-run.ts'
+import { missingIn, type Problem, type Run } from './read-run.ts'
 
 /**
  * JUnit XML: a test case for each scenario, with its time. What is inconclusive is an `error`: a CI
@@ -10,20 +10,27 @@ export function junitXml(run: Run): string {
   const { rows } = overviewOf(run)
   const missing = missingIn(run)
   const { leftOut = [] } = run.file
+  const { problems } = run
   const count = (...results: readonly string[]) =>
     rows.filter(({ result }) => results.includes(result)).length
   const numbers = attributes({
     name: run.file.id,
-    tests: rows.length + missing.length + leftOut.length,
+    tests: rows.length + missing.length + leftOut.length + problems.length,
     failures: count('failed'),
-    errors: count('inconclusive', 'error') + missing.length,
+    errors: count('inconclusive', 'error') + missing.length + problems.length,
     skipped: leftOut.length,
     time: rows.map(secondsOf).reduce((total, seconds) => total + seconds, 0),
   })
+  const cases = [
+    ...problems.map(problemCase),
+    ...rows.map(testCase),
+    ...missing.map(missingCase),
+    ...leftOut.map(skippedCase),
+  ]
   return `<?xml version="1.0" encoding="UTF-8"?>
 <testsuites ${numbers}>
   <testsuite ${numbers} timestamp="${run.file.started.slice(0, 19)}">
-${[...rows.map(testCase), ...missing.map(missingCase), ...leftOut.map(skippedCase)].join('\n')}
+${cases.join('\n')}
   </testsuite>
 </testsuites>
 `
@@ -47,9 +54,14 @@ function testCase(row: OverviewRow): string {
     </testcase>`
 }
 
+const problemCase = ({ kind, text }: Problem): string =>
+  `    <testcase ${attributes({ name: text, classname: 'run', time: 0 })}>
+      <error ${attributes({ message: text, type: kind })}/>
+    </testcase>`
+
 const missingCase = (name: string): string =>
   `    <testcase ${attributes({ name, classname: 'scenario', time: 0 })}>
-      <error message="There is no result: the run was ended before." type="unfinished"/>
+      <error message="There is no result: it was not run, or not to its end." type="unfinished"/>
     </testcase>`
 
 const skippedCase = (name: string): string =>

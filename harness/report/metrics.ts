@@ -1,4 +1,4 @@
-import type { Run, ScenarioRun } from './read-run.ts'
+import { missingIn, type Run, type ScenarioRun } from './read-run.ts'
 
 type Metric = {
   readonly name: string
@@ -45,32 +45,51 @@ const METRICS: readonly Metric[] = [
 
 const inSeconds = (ms: number | undefined) => (ms === undefined ? undefined : ms / 1000)
 
-/** Prometheus text format, as the `textfile` collector of node_exporter reads it. */
-export function prometheusText({ file, scenarios }: Run): string {
-  // A scenario that ran several times is there once, with its last result.
-  const last = [...new Map(scenarios.map((each) => [seriesOf('', labelsOf(each)), each])).values()]
+/**
+ * Prometheus text format, as the `textfile` collector of node_exporter reads it. In a run with a
+ * problem no scenario is `passed`, so an alert on the other results fires.
+ */
+export function prometheusText(run: Run): string {
+  const { file, scenarios, problems } = run
+  // A scenario that ran several times is there once, with its worst result.
+  const byResult = scenarios.toSorted(
+    (a, b) => RESULTS.indexOf(a.entry.result) - RESULTS.indexOf(b.entry.result),
+  )
+  const worst = [...new Map(byResult.map((each) => [seriesOf('', labelsOf(each)), each])).values()]
+  const results = [
+    ...worst.map((each) => {
+      const isUnverified = each.entry.result === 'passed' && problems.length > 0
+      return { labels: labelsOf(each), actual: isUnverified ? 'unverified' : each.entry.result }
+    }),
+    ...[...new Set([...missingIn(run), ...(file.leftOut ?? [])])].map((scenario) => ({
+      labels: { scenario, product: '' },
+      actual: 'missing',
+    })),
+  ]
   const lines = [
     ...header('result', 'How the scenario ended: 1 for its result, 0 for the others.'),
-    ...last.flatMap((each) =>
+    ...results.flatMap(({ labels, actual }) =>
       RESULTS.map((result) => {
-        const value = each.entry.result === result ? 1 : 0
-        return `${seriesOf('result', { ...labelsOf(each), result })} ${value}`
+        return `${seriesOf('result', { ...labels, result })} ${Number(result === actual)}`
       }),
     ),
     ...METRICS.flatMap(({ name, help, read }) => [
       ...header(name, help),
-      ...last.flatMap((each) => {
+      ...worst.flatMap((each) => {
         const value = read(each)
         return value === undefined ? [] : [`${seriesOf(name, labelsOf(each))} ${value}`]
       }),
     ]),
+    ...header('run_problems', 'Reasons why the run does not count, such as a missing shard.'),
+    `${seriesOf('run_problems', {})} ${problems.length}`,
     ...header('run_started_timestamp_seconds', 'When the run started.'),
     `${seriesOf('run_started_timestamp_seconds', {})} ${Date.parse(file.started) / 1000}`,
   ]
   return `${lines.join('\n')}\n`
 }
 
-const RESULTS = ['passed', 'failed', 'inconclusive', 'error'] as const
+/** The worst one last. */
+const RESULTS = ['passed', 'unverified', 'missing', 'inconclusive', 'error', 'failed'] as const
 
 /** Not the version: after an upgrade, alarms and curves have to go on. */
 const labelsOf = ({ entry, plan }: ScenarioRun) => ({

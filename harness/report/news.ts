@@ -1,19 +1,37 @@
 import { dirname, join, resolve } from 'node:path'
 import { writeJson } from '../lib/replace-file.ts'
 import { formatMs, hours } from '../lib/time.ts'
-import { readRunFile } from '../record/run-file.ts'
-import { COMPARED, type PastResult, readPastResults, trendsOf } from './history.ts'
-import { BEFORE, type ScenarioRun } from './read-run.ts'
+import { WrongInput } from '../lib/wrong-input.ts'
+import {
+  COMPARED,
+  inOrder,
+  type PastResult,
+  readPastResults,
+  runFoldersIn,
+  trendsOf,
+} from './history.ts'
+import { BEFORE, type Run, type ScenarioRun } from './read-run.ts'
 
-/** Keeps what the other runs beside this one say about its scenarios. */
-export function keepResultsBefore(runFolder: string): void {
-  const { started, asked } = readRunFile(runFolder)
-  const all = readPastResults(dirname(resolve(runFolder))).filter((past) => {
-    return past.started < started && asked.includes(past.scenario)
-  })
+/** Stores and returns what the other runs beside this one say about its scenarios. */
+export function keepResultsBefore({ folder, file }: Run): readonly PastResult[] {
+  const all = inOrder(runFoldersIn(dirname(resolve(folder))).flatMap(readOrSkip)).filter(
+    (past) => past.started < file.started && file.asked.includes(past.scenario),
+  )
   const runs = [...new Set(all.map(({ run }) => run))].slice(-COMPARED)
   const last = all.filter(({ run }) => runs.includes(run))
-  writeJson(join(runFolder, BEFORE), last)
+  writeJson(join(folder, BEFORE), last)
+  return last
+}
+
+/** A foreign folder beside a run must not cost that run its report. */
+function readOrSkip(folder: string): readonly PastResult[] {
+  try {
+    return readPastResults(folder)
+  } catch (error) {
+    if (!(error instanceof WrongInput)) throw error
+    process.stderr.write(`not compared with ${folder}: ${error.message.split('\n')[0]}\n`)
+    return []
+  }
 }
 
 /** What is different from the runs before. */

@@ -46,7 +46,7 @@ export type Figure = {
   readonly result: ObjectiveResult['result']
 }
 
-/** `unfinished`: the run goes on or was killed. */
+/** `unfinished`: the run goes on, was killed, or has a problem. */
 export type Result = 'failed' | 'error' | 'inconclusive' | 'unfinished' | 'passed'
 
 export const resultNames: Readonly<Record<Result, string>> = {
@@ -69,7 +69,7 @@ export function overviewOf(run: Run): Overview {
 }
 
 function headlineOf(
-  { file }: Run,
+  { file, problems }: Run,
   rows: readonly OverviewRow[],
 ): Pick<Overview, 'result' | 'title' | 'sentence' | 'counts'> {
   const all = file.asked.length
@@ -101,13 +101,17 @@ function headlineOf(
     open > 0 &&
       `${open} of ${steps.length} steps of people were not done; --attended asks for them.`,
   ]
-  const part = file.shard === undefined ? '' : ` (only part ${file.shard})`
-  return {
+  const headline = {
     result,
-    title: `${resultNames[result]}${result === 'passed' && without ? `, without ${without}` : ''}${part}`,
+    title: `${resultNames[result]}${result === 'passed' && without ? `, without ${without}` : ''}`,
     sentence: sentenceOf(rows, all),
     counts: counts.filter((count) => count !== false).join(' '),
   }
+  if (problems.length === 0) return headline
+  const why = `The run does not count: ${problems.map(({ text }) => text).join('; ')}.`
+  if (result !== 'passed') return { ...headline, counts: `${headline.counts} ${why}`.trim() }
+  const title = problems.some(({ kind }) => kind === 'invalid') ? 'Invalid' : 'Incomplete'
+  return { ...headline, result: 'unfinished', title, sentence: why }
 }
 
 /** The times of a person and of vault-drill for the same disaster. */
@@ -178,7 +182,7 @@ function typedName(name: string, inputs: RunFile['inputs']): string {
   return [Object.keys(inputs).find(isOfFile) ?? file, ...more].join(':')
 }
 
-function rowOf(scenario: ScenarioRun, { file: { options, inputs }, before }: Run): OverviewRow {
+function rowOf(scenario: ScenarioRun, { file: { inputs }, before }: Run): OverviewRow {
   const { entry, plan, verdict, recovery, noOutage, lostWrites } = scenario
   const { name, result } = entry
   const hasFigures = recovery !== undefined || noOutage !== undefined || lostWrites !== undefined
@@ -197,7 +201,7 @@ function rowOf(scenario: ScenarioRun, { file: { options, inputs }, before }: Run
     recovery: figureOf(recovery ?? noOutage, result),
     lostWrites: figureOf(lostWrites, result),
     command: plan.backup
-      ? `./drill ${options.join(' ')}`
+      ? `./drill ${plan.run?.options.join(' ')}`
       : [
           `./drill run ${typedName(name, inputs)} --product ${plan.product} --seed ${plan.seed}`,
           ...plan.changes,

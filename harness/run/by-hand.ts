@@ -38,6 +38,7 @@ export async function repairByHand(session: Session): Promise<void> {
   const { cluster, events, tools, hints, pathOf, perform, signal } = session
   let number = 0
   let hinted = 0
+  let performed = 0
   const note = (text: string) => events.add({ type: 'note', text })
   const type = (title: string, ms = 0, why?: string) => {
     const to = events.clock.now()
@@ -68,6 +69,7 @@ export async function repairByHand(session: Session): Promise<void> {
       )
     },
     async perform([name = '']) {
+      performed++
       await perform(name)
       return 'done\n'
     },
@@ -80,6 +82,8 @@ export async function repairByHand(session: Session): Promise<void> {
   } satisfies Record<string, Tool>)
   process.stdout.write(greeting(cluster))
   await openShell(await cluster.operator(), { setup: SETUP, signal })
+  const isTerminal = process.stdin.isTTY === true
+  events.add({ type: 'game-day', isTerminal, commands: number, hints: hinted, performed })
   const end = signal.aborted ? 'All is repaired' : 'You have left'
   process.stdout.write(`\n${end}. Now the data is read back.\n`)
   if (!signal.aborted) type('exit')

@@ -48,6 +48,7 @@ test.each([
 })
 
 const catalogue = (all: Readonly<Record<string, readonly Suite[]>>): Catalogue => ({
+  userScenarios: [],
   broken: [],
   scenarios: new Map(
     Object.entries(all).map(([name, suites]) => [

@@ -19,6 +19,8 @@ registerHooks({
 
 export type Catalogue = {
   readonly scenarios: ReadonlyMap<string, Scenario>
+  /** Names of those that are not from this repository. */
+  readonly userScenarios: readonly string[]
   /** Files that could not be read. */
   readonly broken: readonly { readonly file: string; readonly why: string }[]
 }
@@ -29,8 +31,10 @@ export type Catalogue = {
  */
 export async function readCatalogue(more: readonly string[] = []): Promise<Catalogue> {
   const own = readdirSync(FOLDER).filter((file) => /\.scenario\.[jt]s$/.test(file))
-  const paths = [...own.map((file) => join(FOLDER, file)), ...more.map((file) => resolve(file))]
+  const builtIn = own.map((file) => join(FOLDER, file))
+  const paths = [...builtIn, ...more.map((file) => resolve(file))]
   const scenarios = new Map<string, Scenario>()
+  const userScenarios: string[] = []
   const broken: { file: string; why: string }[] = []
   for (const file of new Set(paths)) {
     const base = basename(file).replace(/(\.scenario)?\.[jt]s$/, '')
@@ -52,12 +56,13 @@ export async function readCatalogue(more: readonly string[] = []): Promise<Catal
           throw new Error(`there is another scenario "${name}"; give this file another name`)
         }
         scenarios.set(name, each as Scenario)
+        if (!builtIn.includes(file)) userScenarios.push(name)
       }
     } catch (error) {
       broken.push({ file, why: `${lineIn(file, error)}${messageOf(error)}` })
     }
   }
-  return { scenarios, broken }
+  return { scenarios, userScenarios, broken }
 }
 
 /** `line 3: `, where the stack of an error leads through the file. */

@@ -5,7 +5,7 @@ import { lockFile } from '../lib/lock.ts'
 import { writeJson } from '../lib/replace-file.ts'
 import type { Secret } from '../lib/secret.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
-import type { Plan, RunHeader } from '../record/plan.ts'
+import type { Plan } from '../record/plan.ts'
 import { readRecord } from '../record/read-record.ts'
 import {
   byScenario,
@@ -20,6 +20,7 @@ import {
   stateOf,
   type Try,
 } from '../record/run-file.ts'
+import type { RunHeader } from '../record/run-header.ts'
 import { findSecrets } from '../record/secrets.ts'
 import { isSigned } from '../record/signature.ts'
 import type { Verdict } from '../record/verdict.ts'

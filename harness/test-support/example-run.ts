@@ -38,6 +38,7 @@ export function writeExampleRun(
   })
   mkdirSync(folder, { recursive: true })
   writeJson(join(folder, 'run.json'), {
+    format: 1,
     id,
     started,
     ended: new Date(Date.parse(started) + 95_000).toISOString(),
@@ -46,7 +47,6 @@ export function writeExampleRun(
     host: { cores: 2, memoryGiB: 23.5, os: 'Debian 12, Linux 6.1', engine: 'Docker 29.1.2' },
     suite,
     asked: scenarios.map(({ name }) => name),
-    options: ['run', '--suite', suite, '--product', 'openbao'],
     seed: '3f2a91',
     inputs: {},
     exitCode: entries.every(({ result }) => result === 'passed') ? 0 : 1,

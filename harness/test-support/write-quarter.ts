@@ -3,25 +3,17 @@ import { join } from 'node:path'
 import { prepareEvidence, signRun } from '../evidence/sign.ts'
 import type { RunRecord } from '../record/read-record.ts'
 import { readKeptRun } from './kept-run.ts'
-import { writeRun } from './write-run.ts'
+import { startedAt, writeRun } from './write-run.ts'
 
 const ADA = 'Ada Lovelace <ada@example.com>'
 const GRACE = 'Grace Hopper <grace@example.com>'
 
 /** A kept run as if it had been made on this day. */
-function kept(name: string, day: string): RunRecord {
-  const record = readKeptRun(name)
-  const events = record.events.filter(({ type }) => type !== 'clock')
-  const clock = (at: number) => {
-    const utc = new Date(Date.parse(`${day}T02:00Z`) + at).toISOString()
-    return { at, type: 'clock', utc } as const
-  }
-  return { ...record, events: [clock(0), ...events, clock(events.at(-1)?.at ?? 0)] }
-}
+const kept = (name: string, day: string): RunRecord => startedAt(`${day}T02:00Z`, readKeptRun(name))
 
 /**
  * Eleven signed drills from October to December 2026. That of November ended in an error. One
- * failure was mended, and three corrections are open. Another run is not signed, and of one more
+ * failure came twice, and three corrections are open. Another run is not signed, and of one more
  * there is only a part.
  * @param keys of the operator and of the approver
  */
@@ -56,5 +48,5 @@ export async function writeQuarter(out: string, keys: readonly [string, string])
     await signRun(folder, { key: keys[1], role: 'approver' })
   }
   writeRun(out, [kept('leader-crash', '2026-12-22')])
-  writeRun(out, [kept('leader-crash', '2026-12-23')], { shard: '1/2' })
+  writeRun(out, [kept('leader-crash', '2026-12-23')], { shard: { index: 1, count: 2 } })
 }

@@ -3,14 +3,17 @@ import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { judgeRun } from '../judge/judge.ts'
 import { FORMAT } from '../record/files.ts'
-import type { RunHeader } from '../record/plan.ts'
 import type { RunRecord } from '../record/read-record.ts'
 import { hashPlan } from '../record/record.ts'
+import type { RunHeader } from '../record/run-header.ts'
 import { RunFolder } from '../run/run-folder.ts'
 
 export const HOST = { cores: 2, memoryGiB: 24, os: 'Debian 12', engine: 'Docker 29.1.2' }
 export const HEADER = {
+  selection: { scenarios: [], servers: [] },
+  userScenarios: [],
   options: ['run'],
+  settings: {},
   seed: 'a',
   code: { commit: 'cc43d69a1f', isChanged: false },
   inputs: {},
@@ -26,7 +29,11 @@ export function writeRun(
   const run = RunFolder.create(
     out,
     header.suite ?? 'run',
-    { ...HEADER, ...header },
+    {
+      ...HEADER,
+      selection: { scenarios: records.map(({ plan }) => plan.name), servers: [] },
+      ...header,
+    },
     records.map(({ plan }) => plan),
   )
   run.plans.forEach((plan, i) => {
@@ -36,6 +43,15 @@ export function writeRun(
   })
   run.close([])
   return run.path
+}
+
+/** The same record, as if it had started at this time (ISO 8601). */
+export function startedAt(started: string, record: RunRecord): RunRecord {
+  const events = record.events.filter(({ type }) => type !== 'clock')
+  const clock = (at: number) => {
+    return { at, type: 'clock', utc: new Date(Date.parse(started) + at).toISOString() } as const
+  }
+  return { ...record, events: [clock(0), ...events, clock(events.at(-1)?.at ?? 0)] }
 }
 
 /** Writes all but the plan. */

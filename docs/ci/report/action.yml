@@ -1,6 +1,7 @@
 name: vault-drill report
 description: Makes one report of all machines of a night, and ends with the result of the whole
 inputs:
+  suites: { description: 'the suites that must have run, separated by spaces', default: nightly }
   notify: { description: 'the address of a web hook, such as that of a Slack channel', default: '' }
 runs:
   using: composite
@@ -13,6 +14,9 @@ runs:
           reports/*/*/verdict.json
         key: results-${{ github.run_id }}-${{ github.run_attempt }}
         restore-keys: results-
+    - name: Remove the parts of an earlier night
+      shell: bash
+      run: rm -rf parts
     - uses: actions/download-artifact@v4
       with: { path: parts, pattern: part-* }
     - name: Forget an earlier try of this night
@@ -20,8 +24,8 @@ runs:
       run: rm -rf reports/night-${{ github.run_id }}
     - name: Make one report, and end with the result of all parts
       shell: bash
-      env: { DRILL_NOTIFY: '${{ inputs.notify }}' }
-      run: ${{ github.action_path }}/../../../drill report parts/part-*/* --to reports/night-${{ github.run_id }} ${DRILL_NOTIFY:+--notify}
+      env: { DRILL_NOTIFY: '${{ inputs.notify }}', SUITES: '${{ inputs.suites }}' }
+      run: ${{ github.action_path }}/../../../drill report parts/part-*/* --to reports/night-${{ github.run_id }} --expect $SUITES ${DRILL_NOTIFY:+--notify}
     - name: Show the result
       if: always()
       shell: bash

@@ -1,0 +1,46 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterAll, expect, test } from 'vitest'
+import { readWanted } from './choose-scenarios.ts'
+import { describeWhole } from './prepare-run.ts'
+import type { Options } from './run-options.ts'
+
+const home = mkdtempSync(join(tmpdir(), 'prepare-run-'))
+afterAll(() => rmSync(home, { recursive: true }))
+
+async function headerOf(change: Partial<Options>, names = ['leader-crash', 'node-sealed']) {
+  const options: Options = {
+    product: 'vault',
+    limit: {},
+    repeat: 1,
+    out: home,
+    shard: [1, 2],
+    ...change,
+  }
+  const wanted = await readWanted(names, options)
+  return describeWhole(wanted, [{ product: 'vault', version: '2.0.1' }], names, options)
+}
+
+test('each shard records the whole list of scenarios, wherever it writes', async () => {
+  const first = await headerOf({})
+  expect(first.selection.scenarios).toEqual(['leader-crash', 'node-sealed'])
+  expect(await headerOf({ shard: [2, 2], out: 'elsewhere', parallel: 3 })).toEqual(first)
+})
+
+test('a shard records its limits, and the content of its configuration', async () => {
+  const config = join(home, 'vault.hcl')
+  const withUi = (ui: boolean) => {
+    writeFileSync(config, `ui = ${ui}\nstorage "raft" {}\nlistener "tcp" {}\n`)
+    return headerOf({ config, limit: { recovery: '9s' } })
+  }
+  const [first, second] = [await withUi(true), await withUi(false)]
+  expect(first.settings).toMatchObject({ config, limit: 'recovery,9s' })
+  expect(first.inputs[config]).not.toBe(second.inputs[config])
+})
+
+test("a user's scenario is recorded as theirs, also under a name of ours", async () => {
+  const file = join(home, 'rehearse.scenario.ts')
+  writeFileSync(file, "export default { title: 'Mine', source: 'me', promises: [] }\n")
+  expect((await headerOf({}, [file, 'leader-crash'])).userScenarios).toEqual(['rehearse'])
+})

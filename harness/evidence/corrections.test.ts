@@ -1,0 +1,255 @@
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterAll, describe, expect, test } from 'vitest'
+import type { Plan } from '../record/plan.ts'
+import type { RunRecord } from '../record/read-record.ts'
+import type { EventBody } from '../record/record.ts'
+import type { RunHeader } from '../record/run-header.ts'
+import { readRun } from '../report/read-run.ts'
+import { checkRecord } from '../test-support/check-record.ts'
+import { readKeptRun } from '../test-support/kept-run.ts'
+import { writeRun } from '../test-support/write-run.ts'
+import { type Correction, openCorrections } from './corrections.ts'
+import type { Reviewed } from './page.ts'
+import { isAnswered, REQUIREMENTS } from './requirements.ts'
+import { readReview } from './review.ts'
+
+const home = mkdtempSync(join(tmpdir(), 'corrections-'))
+afterAll(() => rmSync(home, { recursive: true }))
+
+function drillOf(record: RunRecord, header: Partial<RunHeader> = {}): Reviewed {
+  const run = readRun(writeRun(home, [record], header))
+  return { run, review: readReview(run) }
+}
+
+const withRows = (drill: Reviewed, corrections: readonly Correction[]): Reviewed => ({
+  ...drill,
+  review: { ...drill.review, corrections },
+})
+
+const BACKUP = {
+  name: 's3://a/2.snap',
+  sha256: 'ab',
+  savedAt: '2026-01-17T00:00:00Z',
+  peers: ['a'],
+  policies: [],
+  skipped: [],
+  by: 'ada',
+}
+const check = (id: string): EventBody => ({
+  type: 'check',
+  id,
+  title: 'any words',
+  expected: '',
+  found: '',
+  holds: true,
+})
+
+describe('the correction of a failed rehearsal with --upgrade-to', () => {
+  const settings = { location: 's3://a/', upgradeTo: '2.7.0' }
+  type Change = { plan?: Partial<Plan>; header?: Partial<RunHeader>; events?: readonly EventBody[] }
+  const rehearsal = (holds: boolean, { plan, header, events = [check('secrets-read')] }: Change) =>
+    drillOf(checkRecord('rehearse', { holds, events, plan: { backup: BACKUP, ...plan } }), {
+      settings,
+      ...header,
+    })
+
+  test.each<[string, Change, open: number]>([
+    ['ends when the same passes', {}, 0],
+    [
+      'ends with a newer backup',
+      { plan: { backup: { ...BACKUP, savedAt: '2026-01-18T00:00:00Z' } } },
+      0,
+    ],
+    ['ends on a newer release', { plan: { version: '2.6.10' } }, 0],
+    ['stays open on an older release', { plan: { version: '2.5.0' } }, 1],
+    ['stays open on another product', { plan: { product: 'vault' } }, 1],
+    ['stays open after a plain rehearsal', { header: { settings: { location: 's3://a/' } } }, 1],
+    [
+      'stays open after another upgrade',
+      { header: { settings: { ...settings, upgradeTo: '2.6.2' } } },
+      1,
+    ],
+    [
+      'stays open with another bucket',
+      { header: { settings: { ...settings, location: 's3://b/' } } },
+      1,
+    ],
+    [
+      'stays open with a backup of other nodes',
+      { plan: { backup: { ...BACKUP, peers: ['b'] } } },
+      1,
+    ],
+    [
+      'stays open with an older backup',
+      { plan: { backup: { ...BACKUP, savedAt: '2025-01-01T00:00:00Z' } } },
+      1,
+    ],
+    ['stays open when the secrets are not read again', { events: [] }, 1],
+    [
+      "stays open after a user's scenario of that name",
+      { header: { userScenarios: ['rehearse'] } },
+      1,
+    ],
+  ])('%s', (_, change, open) => {
+    expect(openCorrections([rehearsal(false, {}), rehearsal(true, change)])).toHaveLength(open)
+  })
+})
+
+describe('a correction', () => {
+  const failed = drillOf(checkRecord('one', { holds: false }))
+  const rows = (change: Partial<Correction>) =>
+    failed.review.corrections.map((row) => ({ ...row, ...change }))
+  const [passed, other] = ['one', 'two'].map((name) => drillOf(checkRecord(name))) as [
+    Reviewed,
+    Reviewed,
+  ]
+
+  test.each<[string, readonly Reviewed[], open: number]>([
+    [
+      'ends when its scenario passes, however its row is worded',
+      [withRows(failed, rows({ failure: 'the key' })), passed],
+      0,
+    ],
+    [
+      'stays open when its row names a scenario that passes',
+      [withRows(failed, rows({ failure: 'two: x' })), other],
+      1,
+    ],
+    [
+      'that people have added stays open when a scenario passes',
+      [withRows(other, rows({ id: '' })), passed],
+      1,
+    ],
+    [
+      'stays open when the drill that failed says "done"',
+      [withRows(failed, rows({ until: 'done' }))],
+      1,
+    ],
+    [
+      'stays open when a later review says "done by 1 March"',
+      [failed, withRows(other, rows({ until: 'done by 1 March' }))],
+      1,
+    ],
+    ['ends when a later review says "done"', [failed, withRows(other, rows({ until: 'done' }))], 0],
+  ])('%s', (_, drills, open) => {
+    expect(openCorrections(drills)).toHaveLength(open)
+  })
+
+  test.each([
+    ['ends when its scenario passes with the same limit', 1, 0],
+    ['stays open when it passes with a looser limit', 2, 1],
+  ])('%s', (_, factor, open) => {
+    const { plan, events, ...record } = readKeptRun('made-leader-crash-passed')
+    const promises = plan.promises.map((each) =>
+      each.kind === 'recovery' ? { ...each, withinMs: factor * each.withinMs } : each,
+    )
+    const withCheck = (holds: boolean) => [
+      ...events,
+      { at: 0, type: 'check', title: 'a', expected: '', found: '', holds } as const,
+    ]
+    const drills = [
+      drillOf({ ...record, plan, events: withCheck(false) }),
+      drillOf({ ...record, plan: { ...plan, promises }, events: withCheck(true) }),
+    ]
+    expect(openCorrections(drills)).toHaveLength(open)
+  })
+})
+
+describe('a drill', () => {
+  const said = {
+    operator: 'a',
+    approver: 'b',
+    others: '',
+    reason: 'c',
+    standsFor: '',
+    reportedTo: 'd',
+  }
+  const answeredBy = (record: RunRecord, header?: Partial<RunHeader>) => {
+    const { run, review } = drillOf(record, header)
+    const drill = { run, review: { ...review, ...said } }
+    return REQUIREMENTS.filter((each) => isAnswered(each, drill)).map(({ name }) => name)
+  }
+  const game = (change: object = {}, holds = true) =>
+    checkRecord('gameday:level-1', {
+      holds,
+      events: [
+        { type: 'game-day', isTerminal: true, commands: 3, hints: 0, performed: 0, ...change },
+      ],
+    })
+  const step = (change: object = {}) =>
+    checkRecord('one', {
+      plan: { site: { absent: 'commander' } },
+      events: [
+        {
+          type: 'step',
+          page: 'team/a.md',
+          origin: 'user',
+          number: 1,
+          title: 'A',
+          from: 0,
+          to: 0,
+          outcome: 'done',
+          by: 'Grace',
+          ...change,
+        },
+      ],
+    })
+  const rehearsal = (...events: readonly EventBody[]) =>
+    checkRecord('rehearse', { plan: { backup: BACKUP }, events })
+  const worded = {
+    type: 'check',
+    title: 'nothing else; secrets can be read',
+    expected: '',
+    found: '',
+    holds: true,
+  } as const
+  const FULL = 'NIST SP 800-53 Rev. 5, CP-4(3), (4)'
+  const TRAINING = 'NIST SP 800-53 Rev. 5, CP-3(1)'
+
+  test.each<[what: string, requirement: string, record: RunRecord, header?: Partial<RunHeader>]>([
+    ['with a similar name', FULL, checkRecord('instead-of-full-restore')],
+    [
+      "of the user's with the same name",
+      FULL,
+      checkRecord('full-restore'),
+      { userScenarios: ['full-restore'] },
+    ],
+    ['that failed', FULL, checkRecord('full-restore', { holds: false })],
+    [
+      'with a similar name',
+      'Regulation 2024/1774, art. 25(2)(c)',
+      checkRecord('region:failback-2'),
+    ],
+    ['played by a pipe', TRAINING, game({ isTerminal: false })],
+    ['played with hints', TRAINING, game({ hints: 1 })],
+    ['repaired by "perform"', TRAINING, game({ performed: 1 })],
+    ['in which nobody typed', TRAINING, game({ commands: 0 })],
+    ['that failed', TRAINING, game({}, false)],
+    ['with a built-in procedure', 'SOC 2, A1.3', step({ origin: 'built-in' })],
+    ['whose own steps were all skipped', 'SOC 2, A1.3', step({ outcome: 'skipped' })],
+    ['whose check only has the words', 'DORA, art. 12(3)', rehearsal(worded)],
+    ['whose check only has the words', 'SOC 2, A1.3, backups', rehearsal(worded)],
+    ['that wrote nothing', 'DORA, art. 12(6), (7)', checkRecord('one')],
+    [
+      'whose failure has no planned action',
+      'NIST SP 800-53 Rev. 5, CP-4',
+      checkRecord('one', { holds: false }),
+    ],
+  ])('%s is no evidence for %s', (_, requirement, record, header) => {
+    expect(REQUIREMENTS.map(({ name }) => name)).toContain(requirement)
+    expect(answeredBy(record, header)).not.toContain(requirement)
+  })
+
+  test('that shows the facts is evidence, for each requirement', () => {
+    const answered = [
+      ...['full-restore', 'region:failback'].map((name) => checkRecord(name)),
+      game(),
+      step(),
+      rehearsal(check('isolated'), check('secrets-read')),
+      readKeptRun('made-leader-crash-passed'),
+    ].flatMap((record) => answeredBy(record))
+    expect(new Set(answered)).toEqual(new Set(REQUIREMENTS.map(({ name }) => name)))
+  })
+})

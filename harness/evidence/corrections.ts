@@ -1,0 +1,110 @@
+import { hash } from 'node:crypto'
+import { isDeepStrictEqual } from 'node:util'
+import { isBuiltIn, missingIn, type Run, type ScenarioRun } from '../report/read-run.ts'
+import { compareVersions } from '../vault/products.ts'
+
+/** One row of the table in a review. */
+export type Correction = {
+  readonly failure: string
+  readonly action: string
+  readonly who: string
+  /** A date, or `done`. */
+  readonly until: string
+  /** Ties the row to a failure, however it is worded. Empty in a row that people have added. */
+  readonly id: string
+}
+
+/** An open correction, with the results behind it that no later drill has made good. */
+export type OpenCorrection = Correction & { readonly failed: readonly ScenarioRun[] }
+
+/** An undecided correction for each scenario of a run that did not pass, or has no result. */
+export function failuresOf(run: Run): readonly Correction[] {
+  const byId = Map.groupBy(notPassedIn(run), idOf)
+  const failures = [
+    ...[...byId].map(([id, same]) => ({ id, failure: same.map(describeFailure).join('; ') })),
+    ...[...new Set(missingIn(run))].map((name) => ({
+      id: shortHash(name),
+      failure: `${name} was not run`,
+    })),
+  ]
+  return failures.map(({ id, failure }) => {
+    return { failure: failure.replaceAll(/\s+/g, ' ').trim(), action: '', who: '', until: '', id }
+  })
+}
+
+const notPassedIn = ({ scenarios }: Run) =>
+  scenarios.filter(({ entry }) => entry.result !== 'passed')
+
+const missedIn = ({ verdict }: ScenarioRun) =>
+  verdict.promises.filter(({ isClaim, result }) => !isClaim && result === 'missed')
+
+function describeFailure(scenario: ScenarioRun): string {
+  const { name, because } = scenario.entry
+  const missed = missedIn(scenario).map(({ says, measured }) => `${says}; it was ${measured}`)
+  return `${name}: ${missed.join('; ') || because}`
+}
+
+const idOf = (scenario: ScenarioRun): string =>
+  shortHash([setupOf(scenario), missedIn(scenario).map(({ id }) => id)])
+
+const shortHash = (value: unknown): string => hash('sha256', JSON.stringify(value)).slice(0, 8)
+
+/** What a later drill has to repeat. The content of the user's files may be the correction. */
+function setupOf(scenario: ScenarioRun) {
+  const { name, product, run } = scenario.plan
+  const { limit: _, version: __, repeat: ___, attended: ____, ...settings } = run?.settings ?? {}
+  return { name, product, isBuiltIn: isBuiltIn(scenario), settings }
+}
+
+/**
+ * Whether a scenario that passed shows that an earlier failure is corrected. It must have the same
+ * setup, no older release, no looser limit, and it must have met all that was tested then.
+ */
+function corrects(passed: ScenarioRun, failed: ScenarioRun): boolean {
+  const met = passed.verdict.promises.filter(({ isClaim, result }) => !isClaim && result === 'met')
+  const isMet = ({ id, limit = Infinity }: (typeof met)[number]) =>
+    met.some((each) => each.id === id && (each.limit ?? Infinity) <= limit)
+  return (
+    isDeepStrictEqual(setupOf(passed), setupOf(failed)) &&
+    compareVersions(passed.plan.version, failed.plan.version) >= 0 &&
+    failed.verdict.promises.every((each) => each.isClaim || isMet(each)) &&
+    isOfSameCluster(passed.plan.backup, failed.plan.backup)
+  )
+}
+
+type Backup = ScenarioRun['plan']['backup']
+
+/** An older backup, or one of other nodes, says nothing. A damaged one may name no node or time. */
+const isOfSameCluster = (later: Backup, earlier: Backup): boolean =>
+  (later?.savedAt ?? '') >= (earlier?.savedAt ?? '') &&
+  (!earlier?.peers.length || earlier.peers.some((peer) => later?.peers.includes(peer)))
+
+/**
+ * Corrections that are still open. One ends when a later drill corrects its failure, or when a
+ * later review says `done`, and in no other way.
+ * @param drills those that count, the oldest one first
+ */
+export function openCorrections(
+  drills: readonly {
+    readonly run: Run
+    readonly review: { readonly corrections: readonly Correction[] }
+  }[],
+): readonly OpenCorrection[] {
+  const open = new Map<string, OpenCorrection>()
+  for (const { run, review } of drills) {
+    const passed = run.scenarios.filter(({ entry }) => entry.result === 'passed')
+    for (const [key, correction] of open) {
+      const failed = correction.failed.filter((old) => !passed.some((each) => corrects(each, old)))
+      if (failed.length === 0 && correction.failed.length > 0) open.delete(key)
+      else open.set(key, { ...correction, failed })
+    }
+    const ownIds = failuresOf(run).map(({ id }) => id)
+    for (const correction of review.corrections) {
+      const key = correction.id || correction.failure
+      const now = notPassedIn(run).filter((scenario) => idOf(scenario) === key)
+      if (/^done\.?$/i.test(correction.until) && !ownIds.includes(key)) open.delete(key)
+      else open.set(key, { ...correction, failed: [...(open.get(key)?.failed ?? []), ...now] })
+    }
+  }
+  return [...open.values()]
+}

@@ -1,0 +1,82 @@
+import { isSigned } from '../record/signature.ts'
+import { runFoldersIn } from '../report/history.ts'
+import { overviewOf } from '../report/overview.ts'
+import type { ScenarioRun } from '../report/read-run.ts'
+import { type OpenCorrection, openCorrections } from './corrections.ts'
+import { type Drill, isInvalid, verifyRun } from './verify.ts'
+
+/**
+ * Verifies all runs in a folder, and returns them, the oldest one first. A copy of a run is no
+ * second drill, and neither is a shard whose merged run is there too.
+ * @param options `signers`: path of a list of allowed signers; without it, any key counts
+ * @throws {WrongInput} for a malformed or foreign file
+ */
+export async function readDrills(
+  reports: string,
+  { signers, onlySigned }: { signers?: string | undefined; onlySigned?: boolean } = {},
+): Promise<readonly Drill[]> {
+  const all: Drill[] = []
+  for (const folder of runFoldersIn(reports)) {
+    if (!onlySigned || isSigned(folder)) all.push(await verifyRun(folder, { signers }))
+  }
+  const bestFirst = all.toSorted(
+    (a, b) => Number(counts(b)) - Number(counts(a)) || b.contents.size - a.contents.size,
+  )
+  const isRepeated = (drill: Drill, i: number) =>
+    !isInvalid(drill) &&
+    bestFirst.slice(0, i).some((other) => !isInvalid(other) && contains(other, drill))
+  return bestFirst
+    .filter((drill, i) => !isRepeated(drill, i))
+    .sort((a, b) => a.run.file.started.localeCompare(b.run.file.started))
+}
+
+/** A signed part has a review of its own, so only an exact copy takes its place. */
+const contains = (whole: Drill, part: Drill): boolean =>
+  part.contents.isSubsetOf(whole.contents) &&
+  (!counts(part) || part.contents.size === whole.contents.size)
+
+/** Whether it is evidence: it is signed, and `verifyRun` has found no problem. */
+export const counts = ({ run, isSigned }: Drill): boolean => isSigned && run.problems.length === 0
+
+/** Whether all its scenarios passed, and it has no problem. It need not be signed. */
+export const hasPassed = ({ run }: Drill): boolean => overviewOf(run).result === 'passed'
+
+/** The newest good drill, and all that speaks against relying on it. */
+type Standing = {
+  readonly lastGood: Drill | undefined
+  /** Later runs that did not pass or have a problem, and invalid ones: their date is not known. */
+  readonly bad: readonly Drill[]
+  /** Failures of earlier drills that are not corrected. */
+  readonly open: readonly OpenCorrection[]
+}
+
+/**
+ * Finds the newest drill that counts and passed.
+ * @param drills the oldest one first
+ * @param name only this scenario matters
+ */
+export function standingOf(drills: readonly Drill[], name?: string): Standing {
+  const isWanted = ({ entry }: ScenarioRun) => name === undefined || entry.name === name
+  const isAbout = ({ run: { file } }: Drill) =>
+    name === undefined ||
+    [...file.asked, ...(file.leftOut ?? []), ...(file.missing?.scenarios ?? [])].includes(name)
+  const isGood = (drill: Drill) => {
+    if (name === undefined) return hasPassed(drill)
+    const { scenarios, file, problems } = drill.run
+    const passed = scenarios.filter((each) => isWanted(each) && each.entry.result === 'passed')
+    const asked = file.asked.filter((each) => each === name)
+    return problems.length === 0 && passed.length === asked.length
+  }
+  const relevant = drills.filter(isAbout)
+  const last = relevant.findLastIndex((drill) => counts(drill) && isGood(drill))
+  const later = relevant.slice(last + 1).filter((drill) => !isGood(drill))
+  const isEarlier = (failed: ScenarioRun) =>
+    !later.some(({ run }) => run.scenarios.includes(failed))
+  return {
+    lastGood: relevant[last],
+    bad: drills.filter((drill) => isInvalid(drill) || later.includes(drill)),
+    open: openCorrections(drills.filter(counts)).filter(({ failed }) =>
+      failed.some((each) => isWanted(each) && isEarlier(each)),
+    ),
+  }
+}

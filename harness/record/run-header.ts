@@ -1,0 +1,61 @@
+import { z } from 'zod'
+import { list } from './files.ts'
+
+const Names = list(z.string())
+const Count = z.int().positive()
+
+/** `isChanged`: the work tree had uncommitted changes. */
+export const Code = z.strictObject({ commit: z.string(), isChanged: z.boolean() })
+
+const Server = z.strictObject({ product: z.string(), version: z.string() })
+
+/** `--shard 1/3` is index 1 and count 3. */
+export const Shard = z.strictObject({ index: Count, count: Count })
+
+/**
+ * The run that a scenario belongs to. It is part of each plan, so that nobody can change
+ * `run.json`, add a scenario or remove one without a trace.
+ */
+export const RunHeader = z.strictObject({
+  /** Name of the run's folder: `20260118T020000Z-nightly`. */
+  id: z.string(),
+  suite: z.string().optional(),
+  /** Set when other machines run the other shards. */
+  shard: Shard.optional(),
+  /** What all shards together have to run. */
+  selection: z.strictObject({ scenarios: Names, servers: list(Server) }),
+  /** Scenarios of this shard that the engine of this machine cannot run. */
+  leftOut: Names.optional(),
+  /** Scenarios that come from the user's files. All others are built in. */
+  userScenarios: Names,
+  /** The command line, as typed. It is shown to people; code reads `settings`. */
+  options: Names,
+  /** The options that decide a result, by name: `{ nodes: '5', config: 'vault.hcl' }`. */
+  settings: z.record(z.string(), z.string()),
+  /** The scenarios have it as their seed, with a number where they are repeated. */
+  seed: z.string(),
+  /** Version of the harness. */
+  code: Code,
+  /** SHA-256 of our own files and, by their paths, of the user's. */
+  inputs: z.record(z.string(), z.string()),
+  host: z.strictObject({
+    cores: z.number(),
+    memoryGiB: z.number(),
+    os: z.string(),
+    /** `Docker 29.1.2`. */
+    engine: z.string(),
+  }),
+  /** Place of the scenario in its shard, from 1, and how many scenarios the shard has. */
+  number: Count,
+  of: Count,
+})
+
+export type RunHeader = z.infer<typeof RunHeader>
+
+/** Makes the `settings` of a header from options. Those that are not set are dropped. */
+export const settingsOf = (
+  options: Readonly<Record<string, string | number | boolean | undefined>>,
+): RunHeader['settings'] =>
+  Object.fromEntries(
+    Object.entries(options).flatMap(([name, value]) => (value ? [[name, String(value)]] : [])),
+  )
