@@ -43,8 +43,7 @@ async function openReview(folder: string, operator: string | undefined): Promise
   const merge = run.file.missing ? ['merge all shards: ./drill report SHARD… --to FOLDER'] : []
   refuse(folder, [...run.problems.map(({ text }) => text), ...merge])
   await prepareReview(run, operator)
-  // The pages show the stored wording, as the report of the run did.
-  return readRun(folder)
+  return run
 }
 
 function refuse(folder: string, reasons: readonly string[]): void {

@@ -309,6 +309,18 @@ test('shards that do not fit are not signed, and not verified when somebody sign
   expect((await callDrill(['judge', all])).status).toBe(2)
 })
 
+test('the signed page shows no fact that was added to the verdict of another version', async () => {
+  const gameDay = '"gameDay": { "isTerminal": true, "commands": 1, "hints": 0, "performed": 0 },'
+  const folder = edit(
+    write(newFolder(), 'one'),
+    'one/verdict.json',
+    '"numbers"',
+    `${gameDay} "numbers"`,
+  )
+  const page = readFileSync(join(await sign(folder), 'evidence.html'), 'utf8')
+  expect(page).toMatch(/It is no evidence for .*CP-3\(1\)/)
+})
+
 describe('beside a good drill, the page of a period and --max-age', () => {
   const good = join(home, 'good')
   beforeAll(async () => {

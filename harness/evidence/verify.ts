@@ -93,7 +93,7 @@ export async function verifyRun(folder: string, demands: Demands = {}): Promise<
   if (problems.length === 0) problems = findHoles(run.file, tries, suites)
   const notCompared = judged.flatMap((each) => each.notCompared ?? [])
   if (problems.length === 0 && isSigned(folder)) {
-    const pages = await comparePages(stored)
+    const pages = await comparePages(run)
     notCompared.push(...pages.notCompared)
     problems = [...pages.problems.map(invalid), ...checkSignatures(run, review, signers)]
   }
