@@ -33,16 +33,24 @@ export default scenario(
       const written = await secretsBelow(cluster, 'journal')
       await run(drill, COLLECT_LOGS)
       await drill.wait('the nodes send what the log host has missed', seconds(15))
-      const logs = await run(drill, `grep -oh '"secret/data/journal/[^"]*"' $audit/* | sort -u`)
-      const logged = new Set(logs.split('\n'))
-      await drill.check('secrets whose write is in no audit log', [], async () =>
-        written.filter((path) => !logged.has(`"secret/data/${path}"`)),
+      // Clients also read these secrets. The entry of a read must not count.
+      const logs = await run(
+        drill,
+        `cat $audit/* | sed -n '/"operation":"create"/ s/.*\\("secret.data.journal[^"]*"\\).*/\\1/p' | sort -u`,
       )
-      await drill.check('what is wrong with the access of tenants', undefined, () =>
-        find(drill, tenantAccess),
+      const logged = new Set(logs.split('\n'))
+      await drill.check(
+        { id: 'writes-logged', title: 'secrets whose write is in no audit log' },
+        [],
+        async () => written.filter((path) => !logged.has(`"secret/data/${path}"`)),
       )
       await drill.check(
-        'what is readable on each disk and in the backup',
+        { id: 'tenant-access', title: 'what is wrong with the access of tenants' },
+        undefined,
+        () => find(drill, tenantAccess),
+      )
+      await drill.check(
+        { id: 'nothing-readable', title: 'what is readable on each disk and in the backup' },
         Array(cluster.nodes.length + 1).fill('names'),
         () => findReadable(drill),
       )

@@ -3,6 +3,7 @@ import {
   awsUnreachable,
   type Drill,
   HOME,
+  hours,
   latencyAdded,
   minutes,
   NotYet,
@@ -13,6 +14,7 @@ import { stepOf } from './upgrade.scenario.ts'
 
 const source = 'RB 3.1'
 const JOB = `${HOME}/runbook/job.sh backup`
+const COPIES = '/var/vault/backups'
 
 /** Runs a command on the operator's host as cron does, and gives all that it prints. */
 async function run({ cluster }: Drill, command: string): Promise<string> {
@@ -22,27 +24,80 @@ async function run({ cluster }: Drill, command: string): Promise<string> {
 
 const backups = (drill: Drill) => run(drill, `bash -c '. ~/runbook/lib.sh check; list_backups'`)
 
-/** Lets a real cron type the page, which has to delete one of two old backups. */
-async function typeByCron(drill: Drill): Promise<void> {
-  const kept = 'manual/vault-manual-20200101-020000.snap'
-  const old = 'vault-snapshot-20200101-020000.snap'
-  const bucket = 's3://alphapulse-vault-backups'
-  await run(drill, `for name in ${kept} ${old}; do echo | aws s3 cp - ${bucket}/$name; done`)
-  // The line of the page, but every minute. Cron knows neither the PATH nor the AWS of the drill.
-  const line = "grep -o '0,30 .*job.sh backup' ~/runbook/backup.md | sed 's/0,30/*/'"
+/** Lets a real cron run the line of the procedure once. Returns the exit status of the job. */
+async function runByCron(drill: Drill): Promise<string> {
+  // Every minute instead of every half hour. Cron knows neither the PATH nor the AWS of the drill.
+  const line = `grep -o '0,30 .*job.sh backup' ~/runbook/backup.md | sed 's/0,30/*/; s/$/; echo $? >> status/'`
   await run(
     drill,
     `ln -s /opt/drill/bin/* /usr/local/bin; cron; (env | grep ^AWS; ${line}) | crontab -`,
   )
-  const isDone = async () => {
-    const left = await backups(drill)
-    if (!left.includes(kept) || left.includes(old)) throw new NotYet(left)
+  const readStatus = async () => {
+    const status = (await run(drill, 'head -n 1 ~/status 2> /dev/null')).trim()
+    if (status === '') throw new NotYet('no job has ended')
+    return status
   }
-  await drill.until('cron has typed the page to its end', isDone, minutes(3))
+  const status = await drill.until('cron has run the job', readStatus, minutes(3))
   await run(drill, 'crontab -r; while pgrep -x job.sh; do sleep 0.2; done')
+  return status
 }
 
-export default scenario('The backup job fails in seven ways, and no bad file becomes a backup', {
+/** `20260102-020000`, so many days ago. */
+const timeOf = (days: number) =>
+  new Date(Date.now() - days * hours(24))
+    .toISOString()
+    .replaceAll(/[-:]|\..*/g, '')
+    .replace('T', '-')
+
+/** Stores old backups and local copies on both sides of each limit, and runs the job. */
+async function checkRetention(drill: Drill): Promise<void> {
+  const stored = (days: number) => `vault-snapshot-${timeOf(days)}.snap`
+  // Of three days in a row, one is not the first backup of its month.
+  const [recent, older] = [[88, 87, 86].map(stored), [94, 93, 92].map(stored)]
+  const month = (name = '') => /\d{6}/.exec(name)?.[0]
+  const firsts = older.filter((name, i) => month(name) !== month(older[i - 1]))
+  const [manual, expired, ofYear] = [
+    `manual/vault-manual-${timeOf(900)}.snap`,
+    stored(368),
+    stored(330),
+  ]
+  const [oldCopy, newCopy] = [`${timeOf(8)}.snap`, `${timeOf(6)}.snap`]
+  const names = [manual, expired, ofYear, ...older, ...recent]
+  await run(
+    drill,
+    `mkdir -p /tmp/old/manual ${COPIES} && cd /tmp/old && touch ${names.join(' ')} &&
+     aws s3 sync . s3://alphapulse-vault-backups && cd ${COPIES} && touch ${oldCopy} ${newCopy}`,
+  )
+  await drill.check('a job that succeeds prints', '', () => run(drill, JOB))
+  const findLeft = async () => {
+    const left = `${await backups(drill)}${await run(drill, `ls ${COPIES}`)}`.split('\n')
+    return [...names, oldCopy, newCopy].filter((name) => left.includes(name))
+  }
+  const kept = [manual, ofYear, ...firsts, ...recent, newCopy]
+  await drill.check(
+    { id: 'retention', title: 'old backups and copies that are kept' },
+    kept,
+    findLeft,
+  )
+}
+
+/** The job, with a Bash function in the place of a program. */
+const jobWith = (program: string, body: string) =>
+  `bash -c '${program}() { ${body}; }; export -f ${program}; ${JOB}'`
+
+/** `vault` leaves a part of the snapshot, and reports a success. */
+const SNAPSHOT_IS_CUT = jobWith(
+  'vault',
+  `command vault "$@" && if [ "$4" = save ]; then truncate -s 2000 "$5"; fi`,
+)
+
+/** `aws` uploads a part of the file, and reports a success. */
+const UPLOAD_IS_CUT = jobWith(
+  'aws',
+  '[[ $* != *--sse* ]] || truncate -s 2000 backup.snap; command aws "$@"',
+)
+
+export default scenario('The backup job fails in eight ways, and no bad file becomes a backup', {
   source,
   suites: ['weekly', 'runbook'],
   promises: [noLostWrites({ source })],
@@ -51,16 +106,34 @@ export default scenario('The backup job fails in seven ways, and no bad file bec
   async body(drill) {
     await drill.operator()
     /** The job has to end with this line, and may not report a success. */
-    const fails = (why: string, line: string, command = JOB) =>
-      drill.check(`${why}: the job says`, line, async () => {
+    const fails = (why: string, line: string, command = JOB, id = 'failure-named') => {
+      const findLine = async () => {
         const printed = await run(drill, command)
         return printed.includes(line) && !printed.includes('an alert may come') ? line : printed
-      })
+      }
+      return drill.check({ id, title: `${why}: the job says` }, line, findLine)
+    }
 
-    await typeByCron(drill)
-    await drill.check('a job that succeeds prints', '', () => run(drill, JOB))
+    const byCron = async () => {
+      const status = await runByCron(drill)
+      return { status, hasBackup: /^vault-snapshot-/m.test(await backups(drill)) }
+    }
+    await drill.check(
+      { id: 'cron', title: 'cron runs the job' },
+      { status: '0', hasBackup: true },
+      byCron,
+    )
+    await checkRetention(drill)
     await fails('two jobs at once', 'another window types the page backup', `${JOB} & ${JOB}; wait`)
     const good = await backups(drill)
+
+    await fails(
+      'the snapshot is damaged',
+      'backup.snap is damaged',
+      SNAPSHOT_IS_CUT,
+      'damaged-snapshot',
+    )
+    await fails('the upload is damaged', 'damaged in the upload', UPLOAD_IS_CUT, 'damaged-upload')
 
     const token = '/etc/vault.d/backup-token'
     await run(drill, `cp ${token} token && echo hvs.expired > ${token}`)
@@ -87,7 +160,11 @@ export default scenario('The backup job fails in seven ways, and no bad file bec
       return stepOf(drill.perform('backup', { onStep }))
     })
     await drill.heal()
-    await drill.check('backups that the failed jobs have left', good, () => backups(drill))
+    await drill.check(
+      { id: 'no-bad-backup', title: 'backups that the failed jobs have left' },
+      good,
+      () => backups(drill),
+    )
 
     await drill.inject(latencyAdded('operator', { to: 'aws', ms: 500 }))
     await drill.check('a slow AWS only takes longer', '', () => run(drill, JOB))
@@ -101,5 +178,15 @@ export default scenario('The backup job fails in seven ways, and no bad file bec
       const fetch = `. ~/runbook/lib.sh check; newest=$(list_backups | tail -n 1); echo "$newest"; fetch_backup "$newest"`
       return /\.gpg\n.*backup\.snap is good/s.test(await run(drill, `bash -c '${fetch}'`))
     })
+    const withoutKey = async () => {
+      const decrypt =
+        'GNUPGHOME=$(mktemp -d) gpg --batch --status-fd 1 -o /dev/null -d ~/runbook/check/stored'
+      return /\b(NO_SECKEY|PLAINTEXT)\b/.exec(await run(drill, decrypt))?.[0]
+    }
+    await drill.check(
+      { id: 'encrypted', title: 'without the key, GPG reports' },
+      'NO_SECKEY',
+      withoutKey,
+    )
   },
 })

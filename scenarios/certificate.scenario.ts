@@ -7,7 +7,6 @@ import {
   noOutage,
   recovery,
   scenario,
-  seconds,
 } from 'vault-drill'
 
 const source = 'ours: the documents name no certificate'
@@ -40,6 +39,32 @@ async function askWithCertificate(drill: Drill): Promise<readonly string[]> {
   return answers.trim().split(' ')
 }
 
+/** No setting covers it: on Vault 2.0.1, that of the leader agrees to TLS 1.2. */
+const CLUSTER_PORT = '8201'
+
+/** `vault-1:8200 tls1_3`: each other port that a node listens on, with the TLS versions it accepts. */
+async function findTlsVersions({ docker: cluster }: Drill): Promise<readonly string[]> {
+  const host = await cluster.operator()
+  const found: string[] = []
+  for (const node of cluster.nodes) {
+    // Without the loopback addresses: there the links of the pod listen.
+    const sockets = await (await cluster.tools(node)).script(`ss -Hltn src ${cluster.ip(node)}`)
+    const ports = sockets.match(/(?<=\d:)\d+/g) ?? []
+    for (const port of ports.filter((each) => each !== CLUSTER_PORT)) {
+      // At its usual security level, OpenSSL itself refuses TLS 1.1.
+      const connect = `openssl s_client -connect ${node}:${port} -cipher DEFAULT@SECLEVEL=0`
+      const versions = await host.script(
+        `for version in tls1 tls1_1 tls1_2 tls1_3; do
+           if ${connect} -$version < /dev/null > /dev/null 2>&1; then printf ' %s' $version; fi
+         done`,
+        minutes(1),
+      )
+      found.push(`${node}:${port} ${versions.trim()}`)
+    }
+  }
+  return found
+}
+
 export default {
   renewed: scenario('The certificate of a node is renewed in time, and clients notice nothing', {
     source,
@@ -50,18 +75,15 @@ export default {
       await drill.operator()
       await bringCertificate(drill, 'vault-3')
       await drill.perform('renew-certificate')
-      const versions = ['tls1_1', 'tls1_2', 'tls1_3']
-      await drill.check('versions of TLS that a node speaks', ['tls1_3'], async () => {
-        const host = await drill.cluster.operator()
-        const codes = versions.map(async (version) => {
-          const command = ['openssl', 's_client', '-connect', 'vault-3:8200', `-${version}`]
-          return (await host.exec(command, { withinMs: seconds(20), input: '' })).exitCode
-        })
-        const found = await Promise.all(codes)
-        return versions.filter((_, i) => found[i] === 0)
-      })
-      await drill.check('answers without and with a client certificate', ['000', '429'], () =>
-        askWithCertificate(drill),
+      await drill.check(
+        { id: 'tls-versions', title: 'ports of the nodes, and their TLS versions' },
+        drill.cluster.nodes.map((node) => `${node}:8200 tls1_3`),
+        () => findTlsVersions(drill),
+      )
+      await drill.check(
+        { id: 'client-certificate', title: 'answers without and with a client certificate' },
+        ['000', '429'],
+        () => askWithCertificate(drill),
       )
     },
   }),

@@ -21,7 +21,9 @@ export default {
       await vault.call('POST', `secret/data/${SECRET}`, { body: { data } })
       await vault.call('DELETE', `secret/data/${SECRET}`)
       await drill.perform('undelete-secret')
-      await drill.check('the secret is back', data, () => readSecret(drill.cluster, SECRET))
+      await drill.check({ id: 'secret-is-back', title: 'the secret is back' }, data, () =>
+        readSecret(drill.cluster, SECRET),
+      )
     },
   }),
   tenant: scenario('All secrets of a tenant are deleted for good, and come back from the backup', {

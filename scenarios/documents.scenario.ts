@@ -65,8 +65,10 @@ async function useApplication(drill: Drill): Promise<void> {
   await drill.check('what the cache gives after 5 min', ['old-key', 'an error'], () =>
     lastGotBy('cache'),
   )
-  await drill.check('what a cache gives that is 30 s old by then', ['old-key'], () =>
-    lastGotBy('cache-later'),
+  await drill.check(
+    { id: 'cache-lasts', title: 'what a cache gives that is 30 s old by then' },
+    ['old-key'],
+    () => lastGotBy('cache-later'),
   )
   await drill.perform('start-nodes')
 }

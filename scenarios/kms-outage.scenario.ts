@@ -43,12 +43,12 @@ export default {
     },
   ),
 
-  // A new leader asks the KMS before it serves.
+  // A new leader asks the KMS before it serves. It goes on after a refusal, but waits for a silent KMS.
   failover: scenario('The leader is killed while the KMS refuses connections', {
     source,
     suites: ['nightly'],
     fault: [awsUnreachable('all'), kill('leader')],
-    lastsMs: seconds(10),
+    lastsMs: seconds(30), // longer than the limit, or the return of the KMS could keep it
     promises: [recovery(seconds(15), { source: 'ours' }), noLostWrites({ source })],
   }),
 

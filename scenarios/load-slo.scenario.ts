@@ -15,7 +15,7 @@ import {
 const source = 'HLD, load testing'
 const promises = [latency(99, 50, { source }), errors(0.001, { source })]
 
-/** The service level has to hold before, during and after something that a cluster lives through. */
+/** The SLO is enforced before and after a change. During an outage it is informational. */
 const during = (title: string, parts: Pick<Scenario, 'promises'> & Partial<Scenario>) =>
   scenario(title, {
     source,
@@ -39,7 +39,7 @@ export default {
   // Little enough for two cores, so that the answer is the same every time.
   small: scenario('90 requests a second for 15 s are answered within 50 ms', {
     source,
-    suites: ['smoke'],
+    suites: ['smoke', 'weekly'],
     load: { perSecond: 90, lengthMs: seconds(15), writes: 0.1 },
     promises,
   }),

@@ -52,6 +52,6 @@ export default {
     suites: ['nightly'],
     fault: dataFileDamaged('standby'),
     repair,
-    promises: [noOutage({ source: 'RB 6.2' }), noLostWrites({ source: 'RB 6.2' })],
+    promises: [noOutage({ source: 'RB 6.2' }), inTime, noLostWrites({ source: 'RB 6.2' })],
   }),
 }

@@ -90,7 +90,11 @@ export default {
         if (!taking.includes(false)) both.push(title)
       }
       await drill.perform('region-failback', { onStep })
-      await drill.check('steps at which both regions took writes', [], async () => both)
+      await drill.check(
+        { id: 'one-region-writes', title: 'steps at which both regions took writes' },
+        [],
+        async () => both,
+      )
     },
   }),
 
@@ -125,11 +129,16 @@ export default {
       await refuses('the newest backup is damaged', 'is not the file that was saved')
       await inWest('aws s3 rm --recursive $bucket')
       await refuses('no backup was copied', 'alphapulse-vault-backups-dr has no backup')
-      await drill.check('machines that were made in us-west-2', [], async () => {
+      const findMachines = async () => {
         const { nodes } = cluster.secondRegion
         const there = await Promise.all(nodes.map(cluster.isThere))
         return nodes.filter((_, i) => there[i])
-      })
+      }
+      await drill.check(
+        { id: 'no-new-machines', title: 'machines that were made in us-west-2' },
+        [],
+        findMachines,
+      )
     },
   }),
 }

@@ -6,7 +6,6 @@ import {
   noLostWrites,
   noOutage,
   recovery,
-  runbook,
   scenario,
   seconds,
   secretsBelow,
@@ -27,6 +26,9 @@ const ROUTINE = [
 
 const source = 'RB 3 and 5.3'
 const suites = ['runbook', 'weekly'] as const
+
+/** A file on the data disk of a node. It is gone only when the disk is. */
+const DISK_MARK = '/opt/vault/data/old-disk'
 
 type Look = (cluster: Drill['cluster']) => Promise<readonly string[]>
 
@@ -70,10 +72,15 @@ const routine = ROUTINE.map((page) => [
       const before = await look(cluster)
       await drill.perform(page)
       if (before.length > 0) {
-        await drill.check(`what is still as it was before ${page}`, [], async () => {
+        const findUnchanged = async () => {
           const now = await look(cluster)
           return before.filter((each) => now.includes(each))
-        })
+        }
+        await drill.check(
+          { id: 'changed', title: `what is still as it was before ${page}` },
+          [],
+          findUnchanged,
+        )
       }
       await drill.check('all nodes vote', cluster.nodes.length, async () => {
         return (await cluster.voters()).length
@@ -111,6 +118,22 @@ export default {
     // The page itself destroys the cluster, and compares the time with 30 min.
     promises: [lossWindow(hours(1), { source: 'RB 1' })],
     deadlineMs: minutes(10),
-    body: runbook('monthly-drill'),
+    pages: { 'monthly-drill': {} },
+    async body(drill) {
+      const { cluster } = drill
+      const onEachNode = (script: string) =>
+        Promise.all(cluster.nodes.map(async (node) => (await cluster.tools(node)).script(script)))
+      await onEachNode(`touch ${DISK_MARK}`)
+      await drill.perform('monthly-drill')
+      const findOldDisks = async () => {
+        const marks = await onEachNode(`[ ! -e ${DISK_MARK} ] || echo marked`)
+        return cluster.nodes.filter((_, i) => marks[i]?.includes('marked'))
+      }
+      await drill.check(
+        { id: 'new-disks', title: 'nodes that still have their old disk' },
+        [],
+        findOldDisks,
+      )
+    },
   }),
 }

@@ -93,6 +93,28 @@ export default {
     body: upgrade,
   }),
 
+  // The procedure stops before it installs anything, so this release need not exist.
+  'needs-backup': scenario('The upgrade does not begin without a recent backup', {
+    source: 'RB 3.2',
+    suites: common.suites,
+    promises: unnoticed,
+    pages: { backup, upgrade: { version: '99.0.0' } },
+    async body(drill) {
+      const failedStep = () => stepOf(drill.perform('upgrade', { until: 2 }))
+      await drill.operator()
+      await drill.check('without a backup, the upgrade stops in step', 2, failedStep)
+      const old = 's3://alphapulse-vault-backups/manual/vault-manual-20200101-020000.snap'
+      await (await drill.cluster.operator()).script(`echo | aws s3 cp - ${old}`, minutes(1))
+      await drill.check(
+        { id: 'old-backup-refused', title: 'with an old backup, the upgrade stops in step' },
+        2,
+        failedStep,
+      )
+      await drill.perform('backup')
+      await drill.perform('upgrade', { until: 2 })
+    },
+  }),
+
   'by-people': scenario('All nodes get a newer version, and people unseal each with key shares', {
     ...common,
     cluster: { seal: 'shamir' },
