@@ -18,6 +18,9 @@ const SLOW = [
 /** Old bugs: ./drill run has to notice each. */
 const MUSEUM = 'harness/run/museum.contract.test.ts'
 
+/** Sabotage that each tested objective has to notice. */
+const CONTROLS = 'harness/selftest/controls.contract.test.ts'
+
 /** Every kind of fault, on one cluster for each target. */
 const FAULTS = 'harness/run/faults.contract.test.ts'
 const KUBERNETES = 'harness/run/kubernetes-faults.contract.test.ts'
@@ -47,7 +50,7 @@ export default defineConfig({
         test: {
           name: 'contract',
           include: ['harness/**/*.contract.test.ts'],
-          exclude: [...SLOW, MUSEUM, FAULTS, KUBERNETES],
+          exclude: [...SLOW, MUSEUM, CONTROLS, FAULTS, KUBERNETES],
           ...WITH_CLUSTERS,
         },
       },
@@ -55,6 +58,7 @@ export default defineConfig({
       { test: { name: 'kubernetes', include: [KUBERNETES], ...WITH_CLUSTERS } },
       { test: { name: 'slow', include: SLOW, ...WITH_CLUSTERS } },
       { test: { name: 'museum', include: [MUSEUM], testTimeout: 900_000 } },
+      { test: { name: 'controls', include: [CONTROLS], testTimeout: 1_800_000 } },
     ],
   },
 })

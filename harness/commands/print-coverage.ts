@@ -2,7 +2,7 @@ import chalk from 'chalk'
 import { readDrills, standingOf } from '../evidence/drills.ts'
 import { type Drill, isInvalid } from '../evidence/verify.ts'
 import { formatMs, hours } from '../lib/time.ts'
-import { type Covered, readCoverage } from '../report/coverage.ts'
+import { describeLimit, TESTED, type Tested, UNTESTED } from '../report/coverage.ts'
 import { isBuiltIn } from '../report/read-run.ts'
 import { RUNBOOK } from '../runbook/find-page.ts'
 import { type Values, valuesOf } from '../runbook/values.ts'
@@ -24,12 +24,17 @@ export async function describeCoverage(
   const past = drills.flatMap(resultsOf)
   const last = new Map(past.map((each) => [`${each.product} ${each.scenario}`, each]))
   const products = [...new Set(past.map(({ product }) => product))].sort()
-  const promises = readCoverage().flatMap((covered) => [
-    `${covered.promise}${covered.limit && ` (${covered.limit})`} ${chalk.dim(covered.from)}`,
-    `  ${describeResults(covered, products, last, now)}`,
+  const tested = TESTED.flatMap((row) => [
+    `${row.promise}${row.limit ? ` (${describeLimit(row.limit)})` : ''} ${chalk.dim(row.from)}`,
+    `  ${describeResults(row, products, last, now)}`,
+  ])
+  const untested = UNTESTED.flatMap(({ promise, from }) => [
+    `${promise} ${chalk.dim(from)}`,
+    `  ${chalk.yellow('nothing tests it')}`,
   ])
   return [
-    ...promises,
+    ...tested,
+    ...untested,
     '',
     'Every 90 days',
     ...dueOf(drills, valuesOf(runbook), now),
@@ -57,14 +62,11 @@ const resultsOf = (drill: Drill) =>
     .sort((a, b) => Number(b.result === 'passed') - Number(a.result === 'passed'))
 
 function describeResults(
-  { testedBy }: Covered,
+  { testedBy: scenarios }: Tested,
   products: readonly string[],
   last: ReadonlyMap<string, Result>,
   now: number,
 ): string {
-  if (testedBy.length === 0) return chalk.yellow('nothing tests it')
-  const scenarios = testedBy.filter((name) => !name.endsWith('.test.ts'))
-  if (scenarios.length === 0) return `tested by ${testedBy.join(', ')}`
   const results = products.map((product) => {
     const found = scenarios.flatMap((name) => last.get(`${product} ${name}`) ?? [])
     if (found.length === 0) return `${product}: never`

@@ -51,16 +51,21 @@ const PARTS: Readonly<Record<string, readonly Check[]>> = {
 }
 
 /** Only when they are asked for: CONTRIBUTING says when. */
-const SLOW = { slow: [vitest('slow')], museum: [vitest('museum')] }
+const SLOW = { slow: [vitest('slow')], museum: [vitest('museum')], controls: [vitest('controls')] }
 
 export const testCommand = (): Command =>
   new Command('test')
     .description("the project's own tests, all that CI runs")
     .addOption(new Option('--only <part>').choices(Object.keys({ ...PARTS, ...SLOW })))
-    .action(async ({ only }: { only?: string }) => {
+    .argument('[control...]', 'with --only controls: the negative controls to run (default: all)')
+    .action(async (controls: readonly string[], { only }: { only?: string }) => {
       if (!existsSync(join(ROOT, 'vitest.config.ts'))) {
         throw new WrongInput('the tests are in the repository of vault-drill, not in its package')
       }
+      if (controls.length > 0 && only !== 'controls') {
+        throw new WrongInput(`to run "${controls[0]}" as a negative control, add --only controls`)
+      }
+      process.env.DRILL_CONTROLS = controls.join(' ') // read by controls.contract.test.ts
       const parts = only === undefined ? PARTS : { ...PARTS, ...SLOW }
       const wanted = Object.entries(parts).filter(([name]) => only === undefined || only === name)
       process.exitCode = (await runParts(wanted)) ? 0 : 1

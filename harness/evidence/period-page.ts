@@ -1,7 +1,7 @@
 import { relative } from 'node:path'
 import { codeVersion } from '../lib/code-version.ts'
 import { hashOfList } from '../record/signature.ts'
-import { readCoverage } from '../report/coverage.ts'
+import { TESTED, UNTESTED } from '../report/coverage.ts'
 import { overviewOf, serversOf, stepsOfPeople } from '../report/overview.ts'
 import { isBuiltIn, type Run } from '../report/read-run.ts'
 import { openCorrections } from './corrections.ts'
@@ -73,10 +73,7 @@ export function periodPage(
       .filter(isBuiltIn)
       .map(({ entry }) => entry.name),
   )
-  const notDrilled = readCoverage().filter(
-    ({ testedBy }) => !testedBy.some((name) => names.has(name) || name.endsWith('.test.ts')),
-  )
-  const untested = notDrilled.filter(({ testedBy }) => testedBy.length === 0)
+  const notDrilled = TESTED.filter(({ testedBy }) => !testedBy.some((name) => names.has(name)))
   const link = ({ run }: Drill) =>
     `[${titleOf(run)}](${encodeURI(relative(folder, run.folder))}/evidence.html)`
   const html = htmlPage(
@@ -126,16 +123,16 @@ ${open.length === 0 ? 'None.' : correctionTable(open)}
 
 ${table(
   ['Promise', 'From', 'How to drill it'],
-  notDrilled.flatMap(({ promise, from, testedBy: [first] }) =>
-    first === undefined
-      ? []
-      : [[text(promise), text(from), `<code>./drill run ${text(first)}</code>`]],
-  ),
+  notDrilled.map(({ promise, from, testedBy: [first] }) => [
+    text(promise),
+    text(from),
+    `<code>./drill run ${text(first)}</code>`,
+  ]),
 )}
 
 No drill of this program can show these promises:
 
-${untested.map(({ promise, from }) => `- ${text(`${promise} (${from})`)}`).join('\n')}
+${UNTESTED.map(({ promise, from }) => `- ${text(`${promise} (${from})`)}`).join('\n')}
 
 ## Which requirements these drills are evidence for
 

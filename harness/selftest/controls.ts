@@ -1,0 +1,357 @@
+import type { Alarm } from '../record/verdict.ts'
+
+/**
+ * A negative control: a sabotage with which a scenario has to fail, and the reasons for it. Each
+ * tested row of `docs/coverage.md` names one. `./drill test --only controls [NAME…]` runs them.
+ */
+export type Control = {
+  readonly scenario: string
+  /** They are applied to a copy of the checkout. */
+  readonly edits: readonly Edit[]
+  /** The verdict has to have all of them. */
+  readonly reasons: readonly [Reason, ...Reason[]]
+}
+
+/** `file` is relative to the checkout, and contains `from` exactly once. */
+export type Edit = readonly [file: string, from: string, to: string]
+
+/** A missed objective, a check that does not hold, or a failed step of a procedure. */
+export type Reason =
+  | { readonly objective: string; readonly alarm: Alarm }
+  | { readonly check: string }
+  | { readonly procedure: string; readonly step: number }
+
+const VAULT_SETUP = 'harness/cluster/prepare-vault.ts'
+const CHART_VALUES = 'harness/kube/chart/values.yaml'
+const ALERTS = 'runbook/alerts.yml'
+
+/** Only k6 uses this path. The limit leaves room to write its secrets first. */
+const RATE_LIMIT = { path: 'secret/data/tenants/*', rate: 300, interval: '1m' }
+
+const lateAlert = (name: string): Reason => ({ objective: `alert-${name}`, alarm: 'late-alert' })
+
+// No reason depends on a close time limit: a busy host would make the run inconclusive.
+export const CONTROLS: Readonly<Record<string, Control>> = {
+  'slow-key-holders': {
+    scenario: 'manual-unseal',
+    edits: [['runbook/unseal-nodes.md', 'one watches, 20 min', 'one watches, 45 min']],
+    reasons: [{ objective: 'recovery', alarm: 'slow-recovery' }],
+  },
+  'two-key-shares': {
+    scenario: 'manual-unseal',
+    edits: [['runbook/lib.sh', '.shares[:3][]', '.shares[:2][]']],
+    reasons: [{ procedure: 'unseal-nodes', step: 3 }],
+  },
+  'slow-restore-of-daily-backup': {
+    scenario: 'full-restore',
+    edits: [
+      ['runbook/restore-cluster.md', 'commander decides, 2 min', 'commander decides, 20 min'],
+      ['runbook/values.env', 'backup-every=30min', 'backup-every=24h'],
+    ],
+    reasons: [
+      { objective: 'recovery', alarm: 'slow-recovery' },
+      { objective: 'loss-window', alarm: 'old-loss' },
+    ],
+  },
+  'slow-election': {
+    scenario: 'leader-crash',
+    edits: [['harness/run/resolve-plan.ts', 'wanted.raftMultiplier ?? 1', '10']],
+    reasons: [{ objective: 'recovery', alarm: 'slow-recovery' }],
+  },
+  'three-voters': {
+    scenario: 'node-replacement:two-of-five',
+    edits: [['scenarios/node-replacement.scenario.ts', 'nodes: 5', 'nodes: 3']],
+    reasons: [{ objective: 'recovery', alarm: 'no-recovery' }],
+  },
+  'all-nodes-stopped': {
+    scenario: 'follower-loss',
+    edits: [
+      [
+        'runbook/start-nodes.md',
+        '   for node in $nodes; do\n',
+        '   for node in $nodes; do on $node sudo systemctl stop $unit; done; sleep 5\n   for node in $nodes; do\n',
+      ],
+    ],
+    reasons: [{ objective: 'no-outage', alarm: 'outage' }],
+  },
+  'damaged-disk-kept': {
+    scenario: 'node-replacement:damaged-disk',
+    edits: [
+      ['runbook/replace-node.md', 'replace_machines $node && ', ''],
+      ['runbook/replace-node.md', 'Expected: `Plan: … to add`.', ''],
+      ['runbook/replace-node.md', 'do wait_for 60 join_node $new; done', 'do :; done'],
+      ['runbook/replace-node.md', 'wait_for 120 healthy && ', ''],
+    ],
+    reasons: [{ objective: 'repair', alarm: 'not-repaired' }],
+  },
+  'writes-expire': {
+    scenario: 'disk-full:data-of-leader',
+    edits: [[VAULT_SETUP, 'max_versions: 500', "max_versions: 500, delete_version_after: '20s'"]],
+    reasons: [{ objective: 'lost-writes', alarm: 'lost-write' }],
+  },
+  'hanging-leader-kept': {
+    scenario: 'leader-hangs:disk',
+    edits: [['runbook/writes-fail.md', 'on $slow sudo systemctl stop $unit || ', '']],
+    reasons: [
+      { procedure: 'writes-fail', step: 3 },
+      { objective: 'recovery', alarm: 'no-recovery' },
+    ],
+  },
+  'dns-not-changed': {
+    scenario: 'region:failover',
+    edits: [['runbook/region-failover.md', ' && lead_clients_here $ttl', '']],
+    reasons: [{ procedure: 'region-failover', step: 6 }],
+  },
+  'both-regions-open': {
+    scenario: 'region:failback',
+    edits: [
+      ['runbook/region-failover.md', 'stops trading, 3 min', 'stops trading, 30 min'],
+      [
+        'runbook/region-failback.md',
+        'use_region us-east-1 && address_of $balancer && close_balancer',
+        'use_region us-east-1 && open_balancer && echo is closed',
+      ],
+    ],
+    reasons: [{ objective: 'recovery', alarm: 'slow-recovery' }, { check: 'one-region-writes' }],
+  },
+  'machines-without-backup': {
+    scenario: 'region:not-ready',
+    edits: [
+      [
+        'runbook/region-failover.md',
+        '   fetch_backup "$backup"\n',
+        '   [ -n "$backup" ] || replace_machines $nodes\n   fetch_backup "$backup"\n',
+      ],
+    ],
+    reasons: [{ check: 'no-new-machines' }],
+  },
+  'no-kms-seal': {
+    scenario: 'quorum-loss:disks-kept',
+    edits: [
+      [
+        'scenarios/quorum-loss.scenario.ts',
+        "fault: kill('all'),",
+        "fault: kill('all'), cluster: { seal: 'shamir' },",
+      ],
+    ],
+    reasons: [{ procedure: 'start-nodes', step: 3 }],
+  },
+  // No setting makes a running server depend on its KMS. So this one ends with it.
+  'servers-end-without-kms': {
+    scenario: 'kms-outage:refused',
+    edits: [
+      [
+        'scenarios/kms-outage.scenario.ts',
+        "fault: awsUnreachable('all'),",
+        "fault: [awsUnreachable('all'), kill('all')],",
+      ],
+    ],
+    reasons: [{ objective: 'no-outage', alarm: 'outage' }],
+  },
+  // A new leader waits for a KMS that accepts the connection and never answers.
+  'election-waits-for-kms': {
+    scenario: 'kms-outage:failover',
+    edits: [
+      [
+        'scenarios/kms-outage.scenario.ts',
+        "[awsUnreachable('all'), kill('leader')]",
+        "[awsUnreachable('all', 'silent'), kill('leader')]",
+      ],
+    ],
+    reasons: [{ objective: 'recovery', alarm: 'slow-recovery' }],
+  },
+  'barrier-key-kept': {
+    scenario: 'runbook:rotate-barrier-key',
+    edits: [
+      ['runbook/rotate-barrier-key.md', '   vault operator rotate\n', ''],
+      ['runbook/rotate-barrier-key.md', '-gt $before', '-ge $before'],
+    ],
+    reasons: [{ check: 'changed' }],
+  },
+  'old-leader-not-restarted': {
+    scenario: 'runbook:rolling-restart',
+    edits: [['runbook/rolling-restart.md', 'restart_node $old && sleep 10 && ', '']],
+    reasons: [{ check: 'changed' }],
+  },
+  'secret-stays-deleted': {
+    scenario: 'deleted-secrets:soft-delete',
+    edits: [
+      [
+        'runbook/undelete-secret.md',
+        'vault kv undelete -mount=secret -versions=$version $path',
+        '',
+      ],
+      ['runbook/undelete-secret.md', "jq -e '.data.data != null'", 'jq .data.data'],
+    ],
+    reasons: [{ check: 'secret-is-back' }],
+  },
+  'balancer-takes-standbys': {
+    scenario: 'balancer-lost',
+    edits: [['harness/cluster/balancer.ts', 'expect status 200', 'expect status 200,429']],
+    reasons: [{ procedure: 'restart-balancer', step: 2 }],
+  },
+  'balancer-not-restarted': {
+    scenario: 'balancer-lost',
+    edits: [
+      ['runbook/restart-balancer.md', '   on $lb sudo systemctl restart haproxy\n', ''],
+      [
+        'runbook/restart-balancer.md',
+        'wait_for 30 eight_times is $balancer leader && state $balancer',
+        'states',
+      ],
+    ],
+    reasons: [{ objective: 'repair', alarm: 'not-repaired' }],
+  },
+  'careless-backup-job': {
+    scenario: 'backup-job',
+    edits: [
+      ['runbook/backup.md', '* * * * ~/runbook/job.sh', '* * * * ~/job.sh'],
+      ['runbook/lib.sh', 'quarter=$(ago 90)', 'quarter=$(ago 30)'],
+      ['runbook/backup.md', ' && check_snapshot backup.snap', ' && echo backup.snap is good'],
+      ['runbook/backup.md', '$(aws s3 cp "s3://$bucket/$stored" - | sha256sum', '$(echo $sum'],
+      ['runbook/backup.md', '-r "$restorers" -e backup.snap', '--store backup.snap'],
+    ],
+    reasons: [
+      { check: 'cron' },
+      { check: 'retention' },
+      { check: 'damaged-snapshot' },
+      { check: 'damaged-upload' },
+      { check: 'no-bad-backup' },
+      { check: 'encrypted' },
+    ],
+  },
+  'upgrade-takes-any-backup': {
+    scenario: 'upgrade:needs-backup',
+    edits: [['runbook/upgrade.md', "-d '-2 hours'", "-d '-20 years'"]],
+    reasons: [{ check: 'old-backup-refused' }],
+  },
+  'late-sealed-alert': {
+    scenario: 'monitoring:sealed',
+    edits: [[ALERTS, 'unsealed == 1\n        for: 1m', 'unsealed == 1\n        for: 5m']],
+    reasons: [lateAlert('VaultSealedOrDown')],
+  },
+  'no-leader-alert-without-default': {
+    scenario: 'monitoring:no-leader',
+    edits: [[ALERTS, '(sum(vault_core_active) or vector(0))', 'sum(vault_core_active)']],
+    reasons: [lateAlert('VaultNoLeader')],
+  },
+  'late-latency-alert': {
+    scenario: 'monitoring:slow',
+    edits: [[ALERTS, '> 100\n        for: 5m', '> 100\n        for: 10m']],
+    reasons: [lateAlert('VaultSlowRequests')],
+  },
+  'late-verification-alert': {
+    scenario: 'monitoring:backup-not-verified',
+    edits: [
+      [
+        ALERTS,
+        'absent(vault_verify_success_timestamp)\n        for: 5m',
+        'absent(vault_verify_success_timestamp)\n        for: 10m',
+      ],
+    ],
+    reasons: [lateAlert('VaultBackupNotVerified')],
+  },
+  'open-policy-and-raw-audit-log': {
+    scenario: 'audit-log',
+    edits: [
+      [
+        VAULT_SETUP,
+        'secret/data/tenants/{{identity.entity.metadata.tenant_id}}/*',
+        'secret/data/tenants/*',
+      ],
+      [VAULT_SETUP, "mode: '0600'", "mode: '0600', log_raw: 'true'"],
+      [
+        'runbook/audit-sender.conf',
+        '  action(type="omrelp"',
+        '  if $msg contains \'"operation":"create"\' then stop\n  action(type="omrelp"',
+      ],
+    ],
+    reasons: [
+      { check: 'tenant-access' },
+      { check: 'nothing-readable' },
+      { check: 'writes-logged' },
+    ],
+  },
+  'weak-listeners': {
+    scenario: 'certificate:renewed',
+    edits: [
+      ['harness/vault/config.ts', '"tls13"', `"\${node === 'vault-1' ? 'tls12' : 'tls13'}"`],
+      ['scenarios/certificate.scenario.ts', 'client_cert = true', 'client_cert = false'],
+    ],
+    reasons: [{ check: 'tls-versions' }, { check: 'client-certificate' }],
+  },
+  'rate-limit': {
+    scenario: 'load-slo:small',
+    edits: [
+      [
+        VAULT_SETUP,
+        '  const { auth } =',
+        `  await verbs.write('sys/quotas/rate-limit/low', ${JSON.stringify(RATE_LIMIT)})\n  const { auth } =`,
+      ],
+    ],
+    reasons: [
+      { objective: 'p99', alarm: 'failed-requests' },
+      { objective: 'errors', alarm: 'failed-requests' },
+    ],
+  },
+  'rate-limit-after-failover': {
+    scenario: 'load-slo:leader-killed',
+    edits: [
+      ['runbook/oncall-policy.hcl', 'sys/step-down', 'sys/quotas/*'],
+      [
+        'runbook/start-nodes.md',
+        'healthy; states',
+        `healthy; states\n   vault write sys/quotas/rate-limit/low - <<< '${JSON.stringify(RATE_LIMIT)}'`,
+      ],
+    ],
+    reasons: [{ objective: 'errors', alarm: 'failed-requests' }],
+  },
+  'short-cache': {
+    scenario: 'documents:application',
+    edits: [['docs/deficiencies/application.py', 'FIVE_MINUTES = 300', 'FIVE_MINUTES = 200']],
+    reasons: [{ check: 'cache-lasts' }],
+  },
+  'monthly-drill-destroys-nothing': {
+    scenario: 'runbook:monthly-drill',
+    edits: [
+      ['runbook/monthly-drill.md', 'replace_machines $nodes; states', 'echo empty'],
+      ['runbook/monthly-drill.md', '~/runbook/job.sh restore-cluster; ', ''],
+    ],
+    reasons: [{ check: 'new-disks' }],
+  },
+  // The chart's default is the sabotage: publishNotReadyAddresses is true (HLD-23).
+  'service-keeps-lost-pod': {
+    scenario: 'machine-lost',
+    edits: [],
+    reasons: [{ objective: 'recovery', alarm: 'slow-recovery' }],
+  },
+  'cut-off-pod-kept': {
+    scenario: 'leader-cut-off',
+    edits: [
+      ['runbook/machine-lost.md', '--grace-period=0', '--grace-period=0 --dry-run=client'],
+      ['runbook/machine-lost.md', '{1..200}', '{1..30}'],
+    ],
+    reasons: [{ procedure: 'machine-lost', step: 4 }],
+  },
+  'pod-starts-late': {
+    scenario: 'leader-killed',
+    edits: [
+      [
+        'harness/kube/chart/templates/vault.tpl',
+        'args: [/usr/local/bin/',
+        'args: [test ! -e /vault/data/vault.db || sleep 30; /usr/local/bin/',
+      ],
+    ],
+    reasons: [{ objective: 'recovery', alarm: 'slow-recovery' }],
+  },
+  'no-disruption-budget': {
+    scenario: 'drain:your-values',
+    edits: [[CHART_VALUES, 'enabled: true, maxUnavailable', 'enabled: false, maxUnavailable']],
+    reasons: [{ objective: 'recovery', alarm: 'slow-recovery' }],
+  },
+  'all-pods-deleted': {
+    scenario: 'disk-damaged',
+    edits: [['runbook/replace-disk.md', 'delete pod $node', 'delete pod -l component=server']],
+    reasons: [{ objective: 'no-outage', alarm: 'outage' }],
+  },
+}
