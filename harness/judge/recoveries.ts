@@ -24,7 +24,7 @@ export type Recovery = {
 type Cause = { readonly what: string; readonly issued: number; readonly effective: number }
 
 /** Two faults that are closer together count as one. The same for outages. */
-const TOGETHER_MS = 1000
+export const TOGETHER_MS = 1000
 /** Service is back only after this long without a bad answer. */
 export const RELAPSE_MS = 5000
 /**
