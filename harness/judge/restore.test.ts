@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest'
 import type { Plan } from '../record/plan.ts'
 import { NO_CLIENTS } from '../record/rates.ts'
 import type { EventBody } from '../record/record.ts'
+import { readKeptRun } from '../test-support/kept-run.ts'
 import { judgeRun } from './judge.ts'
 
 const plan: Plan = {
@@ -106,4 +107,11 @@ describe('a rehearsal', () => {
   ])('%s', (_, events, result, because) => {
     expect(judge(...events)).toMatchObject({ result, because })
   })
+})
+
+test('a backup without a date has no age', () => {
+  const run = readKeptRun('made-rehearsal')
+  const backup = run.plan.backup && { ...run.plan.backup, savedAt: undefined }
+  const { promises } = judgeRun({ ...run, plan: { ...run.plan, backup } })
+  expect(promises[0]?.detail).toBe('with 3 of 5 unseal keys')
 })

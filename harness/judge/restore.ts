@@ -18,6 +18,7 @@ export function judgeRestore(_: ObjectiveOf<'restore'>, { plan, events }: Facts)
   }
   const value = restore.to - restore.from
   const ageMs = Date.parse(ofType(events, 'clock')[0]?.utc ?? '') - Date.parse(savedAt)
-  const detail = `with ${opensWith}; it is ${formatMs(ageMs)} old`
+  const age = Number.isNaN(ageMs) ? '' : `; it is ${formatMs(ageMs)} old`
+  const detail = `with ${opensWith ?? 'its keys'}${age}`
   return { result: 'met', ...duration(value), measured: `in ${formatMs(value)}`, detail }
 }
