@@ -24,7 +24,7 @@ import { ABOUT_REQUIREMENTS, isAnswered, REQUIREMENTS } from './requirements.ts'
  */
 export function runPage(drill: Reviewed, writer: RunFile['code']): string {
   const { run, review } = drill
-  const { result, title, sentence, counts, about } = overviewOf(run)
+  const { result, isPartial, title, sentence, counts, about } = overviewOf(run)
   const { host, code } = run.file
   const facts = run.scenarios.flatMap(backupFacts).map((fact) => fact.map(text))
   const answered = REQUIREMENTS.filter((requirement) => isAnswered(requirement, drill))
@@ -33,7 +33,7 @@ export function runPage(drill: Reviewed, writer: RunFile['code']): string {
     `${title}: ${run.file.id}`,
     `<small>${text(about)}</small>
 
-# <span class="result ${title.includes(' ') ? '' : result}">${title}</span> <span>${text(`${counts} ${sentence}`)}</span>
+# <span class="result ${isPartial ? '' : result}">${title}</span> <span>${text(`${counts} ${sentence}`)}</span>
 
 Operator: **${text(review.operator || 'nobody')}** · Approver: **${text(review.approver || 'nobody')}**
 

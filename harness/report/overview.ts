@@ -9,6 +9,8 @@ import type { Run, ScenarioRun } from './read-run.ts'
 /** What the first screen of every report says. */
 type Overview = {
   readonly result: Result
+  /** It passed, but scenarios or manual steps were left out. */
+  readonly isPartial: boolean
   /**
    * `Passed`; `Passed, without the steps of people` when they did not do all of them; `Passed,
    * without 3 scenarios` when the machine cannot run these.
@@ -71,7 +73,7 @@ export function overviewOf(run: Run): Overview {
 function headlineOf(
   { file, problems }: Run,
   rows: readonly OverviewRow[],
-): Pick<Overview, 'result' | 'title' | 'sentence' | 'counts'> {
+): Pick<Overview, 'result' | 'isPartial' | 'title' | 'sentence' | 'counts'> {
   const all = file.asked.length
   const missing = all - rows.length
   const [worst] = rows
@@ -101,9 +103,11 @@ function headlineOf(
     open > 0 &&
       `${open} of ${steps.length} steps of people were not done; --attended asks for them.`,
   ]
+  const isPartial = result === 'passed' && without !== ''
   const headline = {
     result,
-    title: `${resultNames[result]}${result === 'passed' && without ? `, without ${without}` : ''}`,
+    isPartial,
+    title: `${resultNames[result]}${isPartial ? `, without ${without}` : ''}`,
     sentence: sentenceOf(rows, all),
     counts: counts.filter((count) => count !== false).join(' '),
   }
@@ -111,7 +115,7 @@ function headlineOf(
   const why = `The run does not count: ${problems.map(({ text }) => text).join('; ')}.`
   if (result !== 'passed') return { ...headline, counts: `${headline.counts} ${why}`.trim() }
   const title = problems.some(({ kind }) => kind === 'invalid') ? 'Invalid' : 'Incomplete'
-  return { ...headline, result: 'unfinished', title, sentence: why }
+  return { ...headline, result: 'unfinished', isPartial: false, title, sentence: why }
 }
 
 /** The times of a person and of vault-drill for the same disaster. */
