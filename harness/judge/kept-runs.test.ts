@@ -15,6 +15,7 @@ const DIFFERENT: Readonly<Record<string, readonly [Verdict['result'], why: strin
   'bring-up': ['inconclusive', 'nobody read data back'],
   'made-flapping': ['passed', 'clients were served for 1.9 s at the end, which is nearly the 2 s'],
   'made-harness-died': ['error', 'what the harness broke is no verdict on the cluster'],
+  'made-load-slow-before': ['failed', 'the host was idle, and the SLO is enforced before a fault'],
 }
 
 test.each(keptRuns())('%s gets the verdict that it once got, or there is a reason', (name) => {
