@@ -216,7 +216,8 @@ function findHoles(file: RunFile, tries: readonly Try[], suites: readonly string
 
 /** What every version derives from the same files. It may have more, and other words. */
 const factsOf = ({ numbers, promises, ...verdict }: Verdict): readonly string[] => {
-  const { result, product, version, images, started, ended, wasInterrupted } = verdict
+  const { result, product, version, images, started, ended, wasInterrupted, runAgainAlone } =
+    verdict
   return [
     ...Object.entries({
       result,
@@ -226,6 +227,7 @@ const factsOf = ({ numbers, promises, ...verdict }: Verdict): readonly string[] 
       started,
       ended,
       wasInterrupted,
+      runAgainAlone,
       ...numbers,
     }),
     ...promises.map(({ id, result, value, limit }) => [id, result, value, limit]),

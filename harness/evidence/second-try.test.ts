@@ -1,0 +1,28 @@
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterAll, expect, test } from 'vitest'
+import { judgeRun } from '../judge/judge.ts'
+import { RunFolder } from '../run/run-folder.ts'
+import { checkRecord } from '../test-support/check-record.ts'
+import { HEADER, HOST, writeRecord } from '../test-support/write-run.ts'
+import { isInvalid, verifyRun } from './verify.ts'
+
+const out = mkdtempSync(join(tmpdir(), 'second-try-'))
+afterAll(() => rmSync(out, { recursive: true }))
+
+test('a failure gets no second try by a forged verdict, also in a run of another commit', async () => {
+  const failed = checkRecord('one', { holds: false, started: '2026-01-18T02:00:00.000Z' })
+  const passed = checkRecord('one', { holds: true, started: '2026-01-18T02:10:00.000Z' })
+  const run = RunFolder.create(out, 'run', HEADER, [failed.plan])
+  for (const plan of run.plans) {
+    writeRecord(run.begin(plan, HOST), failed)
+    run.end(plan, { ...judgeRun({ ...failed, plan }), runAgainAlone: true })
+    writeRecord(run.begin(plan, HOST), passed)
+    run.end(plan, judgeRun({ ...passed, plan }))
+  }
+  run.close([])
+  const drill = await verifyRun(run.path)
+  expect(isInvalid(drill)).toBe(true)
+  expect(drill.run.problems[0]?.text).toContain('verdict.json is wrong')
+})
