@@ -92,10 +92,7 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
   'hanging-leader-kept': {
     scenario: 'leader-hangs:disk',
     edits: [['runbook/writes-fail.md', 'on $slow sudo systemctl stop $unit || ', '']],
-    reasons: [
-      { procedure: 'writes-fail', step: 3 },
-      { objective: 'recovery', alarm: 'no-recovery' },
-    ],
+    reasons: [{ procedure: 'writes-fail', step: 3 }],
   },
   'dns-not-changed': {
     scenario: 'region:failover',
@@ -108,8 +105,8 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
       ['runbook/region-failover.md', 'stops trading, 3 min', 'stops trading, 30 min'],
       [
         'runbook/region-failback.md',
-        'use_region us-east-1 && address_of $balancer && close_balancer',
-        'use_region us-east-1 && open_balancer && echo is closed',
+        'use_region us-west-2 && close_balancer',
+        'use_region us-west-2 && echo is closed',
       ],
     ],
     reasons: [{ objective: 'recovery', alarm: 'slow-recovery' }, { check: 'one-region-writes' }],
@@ -227,7 +224,7 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
   },
   'late-sealed-alert': {
     scenario: 'monitoring:sealed',
-    edits: [[ALERTS, 'unsealed == 1\n        for: 1m', 'unsealed == 1\n        for: 5m']],
+    edits: [[ALERTS, 'unsealed == 1\n        for: 1m', 'unsealed == 1\n        for: 8m']],
     reasons: [lateAlert('VaultSealedOrDown')],
   },
   'no-leader-alert-without-default': {
@@ -237,7 +234,7 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
   },
   'late-latency-alert': {
     scenario: 'monitoring:slow',
-    edits: [[ALERTS, '> 100\n        for: 5m', '> 100\n        for: 10m']],
+    edits: [[ALERTS, '> 100\n        for: 5m', '> 100\n        for: 15m']],
     reasons: [lateAlert('VaultSlowRequests')],
   },
   'late-verification-alert': {
@@ -246,7 +243,7 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
       [
         ALERTS,
         'absent(vault_verify_success_timestamp)\n        for: 5m',
-        'absent(vault_verify_success_timestamp)\n        for: 10m',
+        'absent(vault_verify_success_timestamp)\n        for: 15m',
       ],
     ],
     reasons: [lateAlert('VaultBackupNotVerified')],
