@@ -43,7 +43,7 @@ export default {
     },
   ),
 
-  // A new leader asks the KMS before it serves. It goes on after a refusal, but waits for a silent KMS.
+  // A new leader asks the KMS before it serves. One that never answers costs about 10 s more.
   failover: scenario('The leader is killed while the KMS refuses connections', {
     source,
     suites: ['nightly'],

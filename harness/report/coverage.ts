@@ -228,7 +228,7 @@ export const TESTED: readonly Tested[] = [
     limit: { ms: seconds(15), isOurs: true },
     from: 'HLD, KMS unavailable',
     testedBy: ['kms-outage:failover'],
-    controls: ['election-waits-for-kms'],
+    controls: ['no-quorum-without-kms'],
   },
   {
     promise: 'People unseal nodes with 3 of 5 key shares',

@@ -145,14 +145,14 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
     ],
     reasons: [{ objective: 'no-outage', alarm: 'outage' }],
   },
-  // A new leader waits for a KMS that accepts the connection and never answers.
-  'election-waits-for-kms': {
+  // Here too: a standby ends with the KMS, so no quorum exists until the KMS is back.
+  'no-quorum-without-kms': {
     scenario: 'kms-outage:failover',
     edits: [
       [
         'scenarios/kms-outage.scenario.ts',
         "[awsUnreachable('all'), kill('leader')]",
-        "[awsUnreachable('all', 'silent'), kill('leader')]",
+        "[awsUnreachable('all'), kill('leader,standby')]",
       ],
     ],
     reasons: [{ objective: 'recovery', alarm: 'slow-recovery' }],
