@@ -22,7 +22,7 @@ test.each([
     'a restore loses at most 1 h, with a backup every 30 min',
   ],
   [lossWindow(Number.POSITIVE_INFINITY, { source }), 'only the newest writes are lost'],
-  [noOutage({ source }), 'clients notice nothing'],
+  [noOutage({ source }), 'no client request fails'],
   [noOutage({ source, ignoreBelowMs: 200 }), 'no outage lasts 200 ms'],
   [latency(99, 50, { source }), '99 % of requests are answered within 50 ms'],
   [latency(99, 50, { source, operation: 'write' }), '99 % of writes are answered within 50 ms'],
