@@ -16,7 +16,7 @@ const SLOW = [
 ].map((file) => `harness/${file}.contract.test.ts`)
 
 /** Old bugs: ./drill run has to notice each. */
-const MUSEUM = 'harness/run/museum.contract.test.ts'
+const KNOWN_BUGS = 'harness/run/known-bugs.contract.test.ts'
 
 /** Sabotage that each tested objective has to notice. */
 const CONTROLS = 'harness/selftest/controls.contract.test.ts'
@@ -50,14 +50,14 @@ export default defineConfig({
         test: {
           name: 'contract',
           include: ['harness/**/*.contract.test.ts'],
-          exclude: [...SLOW, MUSEUM, CONTROLS, FAULTS, KUBERNETES],
+          exclude: [...SLOW, KNOWN_BUGS, CONTROLS, FAULTS, KUBERNETES],
           ...WITH_CLUSTERS,
         },
       },
       { test: { name: 'faults', include: [FAULTS], ...WITH_CLUSTERS } },
       { test: { name: 'kubernetes', include: [KUBERNETES], ...WITH_CLUSTERS } },
       { test: { name: 'slow', include: SLOW, ...WITH_CLUSTERS } },
-      { test: { name: 'museum', include: [MUSEUM], testTimeout: 900_000 } },
+      { test: { name: 'known-bugs', include: [KNOWN_BUGS], testTimeout: 900_000 } },
       { test: { name: 'controls', include: [CONTROLS], testTimeout: 1_800_000 } },
     ],
   },

@@ -32,7 +32,7 @@ export default scenario('Both standbys are killed', {
   source: 'ours',
   fault: kill('standbys'),
   repair: runbook('start-nodes'),
-  promises: [recovery(${limit}, { source: 'ours' })],
+  objectives: [recovery(${limit}, { source: 'ours' })],
 })
 `
 

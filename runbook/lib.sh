@@ -1,8 +1,8 @@
-# Shared by all pages. Copy this folder to ~/runbook on the host where you type.
+# Shared by all procedures. Copy this folder to ~/runbook on the host where you type.
 # The shell is bash. `vault` is the command line of HashiCorp Vault or of OpenBao.
-# A page reads it with its own name, and has the folder ~/runbook/NAME for its files.
+# A procedure reads it with its own name, and has the folder ~/runbook/NAME for its files.
 # shellcheck disable=SC2086,SC2046,SC2013,SC2207 # Lists of nodes, keys and IDs are split into words on purpose.
-# shellcheck disable=SC2034,SC2154 # Pages read variables of this file, and set some for it.
+# shellcheck disable=SC2034,SC2154 # Procedures read variables of this file, and set some for it.
 # shellcheck disable=SC2016,SC2012 # Backticks are JMESPath; the output of ls is only shown.
 
 # Your site: change these lines.
@@ -29,9 +29,9 @@ export VAULT_CACERT=/etc/vault.d/tls/ca.pem
 public_name=vault.alphapulse.io        # clients ask DNS for it
 zone=alphapulse.io                     # of Route 53
 zone_id=                               # its ID, if another zone has the same name
-slow=1                                 # 10 where backups have gigabytes: pages wait that many times longer
+slow=1                                 # 10 where backups have gigabytes: procedures wait that many times longer
 
-# An earlier page may have been about another region. AWS prefers the first of these names.
+# An earlier procedure may have been about another region. AWS prefers the first of these names.
 export AWS_REGION=$region AWS_DEFAULT_REGION=$region VAULT_CLIENT_TIMEOUT=$((60 * slow))s
 
 # With two regions: from now on, all functions are about this one.
@@ -43,7 +43,7 @@ use_region() {
     us-west-2) nodes='west-1 west-2 west-3' bucket=alphapulse-vault-backups-dr machines=~/vault-dr ;;
   esac
 }
-# After a failover, pages and jobs are about the region that serves.
+# After a failover, procedures and jobs are about the region that serves.
 [ ! -s $copies/serving ] || use_region "$(cat $copies/serving)"
 
 set -o pipefail
@@ -85,13 +85,13 @@ healthy() {
   [ "$(vault operator raft autopilot state 2>&1 | grep -cE "^(Healthy: +true|Failure Tolerance: +$most)\$")" = 2 ]
 }
 
-# One window at a time changes the cluster, or types the page $1. Prints the files of an earlier try: a
-# page may go on from there.
+# One window at a time changes the cluster, or types the procedure $1. Prints the files of an earlier try: a
+# procedure may go on from there.
 lock() {
-  [ -z "$window" ] || exec {window}>&-   # this window may have typed another page before
+  [ -z "$window" ] || exec {window}>&-   # this window may have typed another procedure before
   exec {window}>> ~/runbook/.lock$1
   flock -n $window ||
-    { echo "STOP: another window ${1:+types the page }${1:-changes the cluster}: $(cat ~/runbook/.lock$1)"; return 1; }
+    { echo "STOP: another window ${1:+types the procedure }${1:-changes the cluster}: $(cat ~/runbook/.lock$1)"; return 1; }
   echo "${PWD##*/} since $(date +%R), process $$, $(tty)" > ~/runbook/.lock$1
   local files; files=$(ls | paste -sd' '); echo "left from an earlier try: ${files:-nothing}"
 }

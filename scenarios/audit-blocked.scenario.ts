@@ -8,5 +8,5 @@ export default scenario('A log host does not answer, and every request waits for
   suites: ['nightly', 'runbook'],
   fault: auditBlocked(),
   repair: runbook('audit-blocked'),
-  promises: [recovery(minutes(1), { source }), noLostWrites({ source })],
+  objectives: [recovery(minutes(1), { source }), noLostWrites({ source })],
 })

@@ -17,18 +17,18 @@ export default scenario(
   {
     source,
     suites: ['weekly'],
-    pages: { backup: {}, 'start-nodes': {} },
-    promises: [recovery(minutes(1), { source }), noLostWrites({ source })],
+    procedures: { backup: {}, 'start-nodes': {} },
+    objectives: [recovery(minutes(1), { source }), noLostWrites({ source })],
     async body(drill) {
       const { cluster } = drill
       await drill.operator()
       await shipAuditLogs(drill)
       await run(drill, tenantAccess.plant)
-      await drill.perform('backup')
+      await drill.runProcedure('backup')
       await run(drill, 'kill -9 $(cat /run/rsyslogd.pid) && rm /run/rsyslogd.pid')
       await drill.served()
       await drill.inject(kill('leader'))
-      await drill.perform('start-nodes')
+      await drill.runProcedure('start-nodes')
       await drill.served()
       const written = await secretsBelow(cluster, 'journal')
       await run(drill, COLLECT_LOGS)

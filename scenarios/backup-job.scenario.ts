@@ -100,9 +100,9 @@ const UPLOAD_IS_CUT = jobWith(
 export default scenario('The backup job fails in eight ways, and no bad file becomes a backup', {
   source,
   suites: ['weekly', 'runbook'],
-  promises: [noLostWrites({ source })],
+  objectives: [noLostWrites({ source })],
   deadlineMs: minutes(10),
-  pages: { backup: {} },
+  procedures: { backup: {} },
   async body(drill) {
     await drill.operator()
     /** The job has to end with this line, and may not report a success. */
@@ -124,7 +124,11 @@ export default scenario('The backup job fails in eight ways, and no bad file bec
       byCron,
     )
     await checkRetention(drill)
-    await fails('two jobs at once', 'another window types the page backup', `${JOB} & ${JOB}; wait`)
+    await fails(
+      'two jobs at once',
+      'another window types the procedure backup',
+      `${JOB} & ${JOB}; wait`,
+    )
     const good = await backups(drill)
 
     await fails(
@@ -157,7 +161,7 @@ export default scenario('The backup job fails in eight ways, and no bad file bec
       const onStep = async ({ number }: { readonly number: number }) => {
         if (number === 3) await drill.inject(awsUnreachable('operator', 'reset'))
       }
-      return stepOf(drill.perform('backup', { onStep }))
+      return stepOf(drill.runProcedure('backup', { onStep }))
     })
     await drill.heal()
     await drill.check(

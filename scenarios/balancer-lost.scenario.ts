@@ -6,7 +6,7 @@ export default scenario('The balancer is lost, while the cluster is well', {
   suites: ['nightly', 'runbook'],
   fault: balancerKilled(),
   repair: runbook('restart-balancer'),
-  promises: [
+  objectives: [
     recovery(seconds(30), { source: 'ours' }),
     noLostWrites({ source: 'HLD, single node failure' }),
   ],

@@ -11,7 +11,7 @@ import {
 
 const source = 'ours: the documents name no certificate'
 
-/** What people do in the first step of the page. */
+/** What people do in the first step of the procedure. */
 export async function bringCertificate({ docker: cluster }: Drill, node: string): Promise<void> {
   const files = await cluster.certificateFor(node, `${HOME}/runbook/renew-certificate`)
   await (await cluster.operator()).put(files)
@@ -69,12 +69,12 @@ export default {
   renewed: scenario('The certificate of a node is renewed in time, and clients notice nothing', {
     source,
     suites: ['weekly', 'runbook'],
-    promises: [noOutage({ source }), noLostWrites({ source })],
-    pages: { 'renew-certificate': { node: 'vault-3' } },
+    objectives: [noOutage({ source }), noLostWrites({ source })],
+    procedures: { 'renew-certificate': { node: 'vault-3' } },
     async body(drill) {
       await drill.operator()
       await bringCertificate(drill, 'vault-3')
-      await drill.perform('renew-certificate')
+      await drill.runProcedure('renew-certificate')
       await drill.check(
         { id: 'tls-versions', title: 'ports of the nodes, and their TLS versions' },
         drill.cluster.nodes.map((node) => `${node}:8200 tls1_3`),
@@ -92,17 +92,17 @@ export default {
   expired: scenario('The certificate of the leader has expired, and new clients are refused', {
     source,
     suites: ['nightly', 'runbook'],
-    promises: [
-      recovery(minutes(30), { source: 'RB 1', withPeople: true }),
+    objectives: [
+      recovery(minutes(30), { source: 'RB 1', includesManualSteps: true }),
       noLostWrites({ source }),
     ],
-    pages: { 'renew-certificate': {} },
+    procedures: { 'renew-certificate': {} },
     async body(drill) {
       const leader = await drill.cluster.leader()
       await drill.operator()
       await bringCertificate(drill, leader)
       await drill.inject(certificateExpired(leader))
-      await drill.perform('renew-certificate')
+      await drill.runProcedure('renew-certificate')
     },
   }),
 }

@@ -17,11 +17,11 @@ export type Kind = {
   readonly look: string
   /** What a person does about it. */
   readonly advice: string
-  /** Prints what the page `after-restore` has to name. It must not name the same of `$other`. */
+  /** Prints what the procedure `after-restore` has to name. It must not name the same of `$other`. */
   readonly named?: string
   /** A restore must not break it. */
   readonly livesOn?: true
-  /** The page `after-restore` itself puts it right. */
+  /** The procedure `after-restore` itself puts it right. */
   readonly isMended?: true
 }
 

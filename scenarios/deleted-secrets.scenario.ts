@@ -14,13 +14,13 @@ export default {
   'soft-delete': scenario('A secret is deleted, and comes back without a restore', {
     source: 'RB 6.3',
     suites: ['nightly', 'runbook'],
-    promises: [noOutage({ source: 'RB 6.3' }), noLostWrites({ source: 'RB 6.3' })],
-    pages: { 'undelete-secret': { path: SECRET } },
+    objectives: [noOutage({ source: 'RB 6.3' }), noLostWrites({ source: 'RB 6.3' })],
+    procedures: { 'undelete-secret': { path: SECRET } },
     async body(drill) {
       const vault = drill.cluster.vault('balancer')
       await vault.call('POST', `secret/data/${SECRET}`, { body: { data } })
       await vault.call('DELETE', `secret/data/${SECRET}`)
-      await drill.perform('undelete-secret')
+      await drill.runProcedure('undelete-secret')
       await drill.check({ id: 'secret-is-back', title: 'the secret is back' }, data, () =>
         readSecret(drill.cluster, SECRET),
       )
@@ -29,17 +29,17 @@ export default {
   tenant: scenario('All secrets of a tenant are deleted for good, and come back from the backup', {
     source: 'RB 6.3',
     suites: ['nightly', 'runbook'],
-    promises: [noOutage({ source: 'RB 6.3' }), noLostWrites({ source: 'RB 6.3' })],
+    objectives: [noOutage({ source: 'RB 6.3' }), noLostWrites({ source: 'RB 6.3' })],
     deadlineMs: minutes(8),
-    pages: { backup: {}, 'recover-secrets': { under: 'tenants/drill/' } },
+    procedures: { backup: {}, 'recover-secrets': { under: 'tenants/drill/' } },
     async body(drill) {
       const vault = drill.cluster.vault('balancer')
       await vault.call('POST', `secret/data/${SECRET}`, { body: { data } })
       await vault.call('POST', 'secret/data/tenants/other/key', { body: { data: { a: 'before' } } })
-      await drill.perform('backup')
+      await drill.runProcedure('backup')
       await vault.call('POST', 'secret/data/tenants/other/key', { body: { data: { a: 'after' } } })
       await drill.inject(secretsDeleted('tenants/drill'))
-      await drill.perform('recover-secrets')
+      await drill.runProcedure('recover-secrets')
       await drill.check('all of the tenant is back', [SECRET], () =>
         secretsBelow(drill.cluster, 'tenants/drill'),
       )

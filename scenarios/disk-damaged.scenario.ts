@@ -2,16 +2,16 @@ import { dataFileDamaged, noLostWrites, noOutage, scenario } from 'vault-drill'
 
 const source = 'HLD, production environment'
 
-export default scenario('The disk of a standby is damaged, and a page replaces it', {
+export default scenario('The disk of a standby is damaged, and a procedure replaces it', {
   source,
   suites: ['kubernetes'],
   on: 'kubernetes',
-  promises: [noOutage({ source }), noLostWrites({ source })],
-  pages: { 'replace-disk': {} },
+  objectives: [noOutage({ source }), noLostWrites({ source })],
+  procedures: { 'replace-disk': {} },
   async body(drill) {
     const [node = ''] = await drill.cluster.standbys()
     await drill.operator()
     await drill.inject(dataFileDamaged(node))
-    await drill.perform('replace-disk', { values: { node } })
+    await drill.runProcedure('replace-disk', { values: { node } })
   },
 })

@@ -17,7 +17,7 @@ export default {
     cluster: { dataMiB: 256 },
     fault: dataDiskFull('leader'),
     lastsMs: seconds(10),
-    promises: [
+    objectives: [
       recovery(seconds(20), { source: 'ours: as long as it is full, and 10 s' }),
       noLostWrites({ source: 'HLD, storage' }),
     ],
@@ -29,7 +29,7 @@ export default {
     cluster: { auditMiB: 64 },
     fault: auditDiskFull('leader'),
     lastsMs: seconds(10),
-    promises: [
+    objectives: [
       recovery(seconds(20), { source: 'ours: as long as it is full, and 10 s' }),
       noLostWrites({ source }),
     ],
@@ -40,6 +40,6 @@ export default {
     cluster: { auditMiB: 64, secondAudit: true },
     fault: auditDiskFull('leader'),
     lastsMs: seconds(10),
-    promises: [noOutage({ source }), noLostWrites({ source })],
+    objectives: [noOutage({ source }), noLostWrites({ source })],
   }),
 }

@@ -7,5 +7,5 @@ export default scenario('A standby loses its disk and its pod, and comes back wi
   suites: ['kubernetes'],
   on: 'kubernetes',
   fault: podAndDiskDeleted('standby'),
-  promises: [noOutage({ source }), noLostWrites({ source })],
+  objectives: [noOutage({ source }), noLostWrites({ source })],
 })

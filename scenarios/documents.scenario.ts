@@ -12,14 +12,14 @@ import {
 import { run } from './changes-after-backup.ts'
 
 const suites = ['weekly'] as const
-/** The pages name them. */
+/** The procedures name them. */
 const cluster = { nodes: 3 } as const
 
-/** Each step of these pages shows a finding. A step fails when its finding is no longer there. */
-async function showFindings(drill: Drill, page: string): Promise<void> {
-  const path = join(import.meta.dirname, `../docs/deficiencies/${page}.md`)
-  await drill.check(`every finding of ${page}.md is still there`, 'yes', async () => {
-    await drill.perform(path)
+/** Each step of these procedures shows a finding. A step fails when its finding is no longer there. */
+async function showFindings(drill: Drill, procedure: string): Promise<void> {
+  const path = join(import.meta.dirname, `../docs/deficiencies/${procedure}.md`)
+  await drill.check(`every finding of ${procedure}.md is still there`, 'yes', async () => {
+    await drill.runProcedure(path)
     return 'yes'
   })
 }
@@ -70,7 +70,7 @@ async function useApplication(drill: Drill): Promise<void> {
     ['old-key'],
     () => lastGotBy('cache-later'),
   )
-  await drill.perform('start-nodes')
+  await drill.runProcedure('start-nodes')
 }
 
 /** Returns the policies of the token that an application gets. */
@@ -97,10 +97,10 @@ export default {
     source: 'RB 3, 4.2, 5, 6; HLD',
     suites,
     cluster,
-    promises: [],
+    objectives: [],
     async body(drill) {
-      for (const page of ['backup', 'running-cluster', 'new-server'])
-        await showFindings(drill, page)
+      for (const procedure of ['backup', 'running-cluster', 'new-server'])
+        await showFindings(drill, procedure)
     },
   }),
 
@@ -108,8 +108,8 @@ export default {
     source: 'HLD, Vault client configuration; testing strategy; caching strategy',
     suites,
     cluster,
-    promises: [],
-    pages: { 'start-nodes': {} },
+    objectives: [],
+    procedures: { 'start-nodes': {} },
     deadlineMs: minutes(9),
     body: useApplication,
   }),
@@ -118,7 +118,7 @@ export default {
     source: 'RB 4.1',
     suites,
     cluster,
-    promises: [],
+    objectives: [],
     before: runbook('backup'),
     fault: hostDestroyed('all'),
     repair: (drill) => showFindings(drill, 'lost-cluster'),
@@ -129,8 +129,8 @@ export default {
     source: 'HLD, production environment and authentication methods',
     suites: ['kubernetes'],
     on: 'kubernetes',
-    product: 'vault', // the page names its pods
-    promises: [],
+    product: 'vault', // the procedure names its pods
+    objectives: [],
     async body(drill) {
       await showFindings(drill, 'kubernetes')
       // Runbooks of teams type commands there.
@@ -150,9 +150,9 @@ export default {
     cluster: { raftMultiplier: 5 },
     fault: kill('leader'),
     repair: runbook('start-nodes'),
-    promises: [
+    objectives: [
       recovery(seconds(30), { source: 'ours' }),
-      recovery(seconds(5), { id: 'design', source: 'HLD, leader failure', isClaim: true }),
+      recovery(seconds(5), { id: 'design', source: 'HLD, leader failure', isInformational: true }),
     ],
   }),
 }

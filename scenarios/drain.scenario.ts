@@ -16,7 +16,7 @@ export default {
       await upgradeTwoMachines(drill)
       await drill.leaveAlone(seconds(8))
     },
-    promises: [recovery(seconds(15), { source: 'ours' }), noLostWrites({ source })],
+    objectives: [recovery(seconds(15), { source: 'ours' }), noLostWrites({ source })],
   }),
 
   // This is what the setting is for. With values that switch it off, the scenario above fails.
@@ -41,7 +41,7 @@ export default {
       })
       await drill.heal()
     },
-    promises: [
+    objectives: [
       recovery(seconds(60), { source: 'ours: as long as the machines are away, and 40 s' }),
       noLostWrites({ source }),
     ],

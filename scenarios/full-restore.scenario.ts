@@ -15,8 +15,8 @@ export default scenario('All nodes are lost with their disks, and come back from
   before: runbook('backup'),
   fault: hostDestroyed('all'),
   repair: runbook('restore-cluster'),
-  promises: [
-    recovery(minutes(15), { source: 'HLD, complete cluster loss', withPeople: true }),
+  objectives: [
+    recovery(minutes(15), { source: 'HLD, complete cluster loss', includesManualSteps: true }),
     // Three times what it takes on two cores, so that a slow restore is seen.
     recovery(seconds(90), { id: 'machines', source: 'ours' }),
     lossWindow(hours(1), { source: 'RB 1' }),
@@ -24,7 +24,7 @@ export default scenario('All nodes are lost with their disks, and come back from
     lossWindow(hours(1), {
       id: 'daily-job',
       source: 'RB 3.1',
-      isClaim: true,
+      isInformational: true,
       backupEveryMs: hours(24),
     }),
   ],

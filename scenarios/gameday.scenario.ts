@@ -18,8 +18,8 @@ import { bringCertificate } from './certificate.scenario.ts'
 
 const source = 'RB 1: recovery within 30 min'
 
-/** What is broken, and the pages that repair it, in their order. */
-type Disaster = readonly [faults: readonly Fault[], ...pages: readonly string[]]
+/** What is broken, and the procedures that repair it, in their order. */
+type Disaster = readonly [faults: readonly Fault[], ...procedures: readonly string[]]
 
 const oneFault: readonly [Disaster, ...Disaster[]] = [
   [[balancerKilled()], 'restart-balancer'],
@@ -45,48 +45,50 @@ const misleading: typeof oneFault = [
 const level = (
   title: string,
   disasters: typeof oneFault,
-  repair: (drill: Drill, pages: readonly string[]) => Promise<void>,
+  repair: (drill: Drill, procedures: readonly string[]) => Promise<void>,
   parts: Partial<Scenario>,
 ): Scenario =>
   scenario(title, {
     source,
     cluster: { monitoring: 'quick', auditMiB: 64 },
-    promises: [recovery(minutes(30), { source }), noLostWrites({ source })],
-    pages: Object.fromEntries(disasters.flatMap(([, ...pages]) => pages.map((page) => [page, {}]))),
+    objectives: [recovery(minutes(30), { source }), noLostWrites({ source })],
+    procedures: Object.fromEntries(
+      disasters.flatMap(([, ...procedures]) => procedures.map((procedure) => [procedure, {}])),
+    ),
     async body(drill) {
-      const [faults, ...pages] = drill.choose('disaster', disasters)
+      const [faults, ...procedures] = drill.choose('disaster', disasters)
       await drill.operator()
       // Always, so that the file tells nobody what is broken.
       await bringCertificate(drill, await drill.cluster.leader())
       await drill.inject(...faults)
-      await repair(drill, pages)
+      await repair(drill, procedures)
     },
     ...parts,
   })
 
 const typed = (title: string, disasters: typeof oneFault) =>
   level(
-    `${title}, and vault-drill types the pages`,
+    `${title}, and vault-drill types the procedures`,
     disasters,
-    async (drill, pages) => {
-      for (const page of pages) await drill.perform(page)
+    async (drill, procedures) => {
+      for (const procedure of procedures) await drill.runProcedure(procedure)
     },
     { suites: ['weekly'] },
   )
 
-const byHand = (title: string, disasters: typeof oneFault) =>
+const isGameDay = (title: string, disasters: typeof oneFault) =>
   level(
     `${title}, and somebody finds and repairs it`,
     disasters,
-    (drill, pages) => drill.repairByHand(pages),
-    { byHand: true, deadlineMs: minutes(60) },
+    (drill, procedures) => drill.playGameDay(procedures),
+    { isGameDay: true, deadlineMs: minutes(60) },
   )
 
 export default {
-  'level-1': byHand('One fault', oneFault),
+  'level-1': isGameDay('One fault', oneFault),
   'level-1-typed': typed('One fault', oneFault),
-  'level-2': byHand('Two faults', twoFaults),
+  'level-2': isGameDay('Two faults', twoFaults),
   'level-2-typed': typed('Two faults', twoFaults),
-  'level-3': byHand('A fault that looks like another', misleading),
+  'level-3': isGameDay('A fault that looks like another', misleading),
   'level-3-typed': typed('A fault that looks like another', misleading),
 }

@@ -14,33 +14,35 @@ import {
 const source = 'ours: people are called away, and servers crash'
 
 /**
- * Types a page and interrupts it: the window closes, or the leader crashes. The seed chooses which,
- * and in which step. Then it types the page again from the top, unless the page did its work in
+ * Types a procedure and interrupts it: the window closes, or the leader crashes. The seed chooses which,
+ * and in which step. Then it types the procedure again from the top, unless the procedure did its work in
  * spite of the crash.
  */
-async function performInterrupted(drill: Drill, page: string): Promise<void> {
-  const [first, ...more] = drill.findPage(page).steps.filter(({ blocks }) => blocks.length > 0)
-  if (first === undefined) throw new Error(`${page} has no step that is typed`)
-  // Not in the last one: nobody types a page again that is done.
+async function performInterrupted(drill: Drill, procedure: string): Promise<void> {
+  const [first, ...more] = drill
+    .findProcedure(procedure)
+    .steps.filter(({ blocks }) => blocks.length > 0)
+  if (first === undefined) throw new Error(`${procedure} has no step that is typed`)
+  // Not in the last one: nobody types a procedure again that is done.
   const step = drill.choose('step', [first, ...more.slice(0, -1)]).number
   const last = more.at(-1)?.number
   const afterMs = drill.choose('moment', [100, 1000, 4000])
   if (drill.choose('interruption', ['window', 'leader']) === 'window') {
-    await drill.perform(page, { interrupt: { step, afterMs } })
-    return drill.perform(page)
+    await drill.runProcedure(procedure, { interrupt: { step, afterMs } })
+    return drill.runProcedure(procedure)
   }
   let crash = Promise.resolve()
   const onStep = async ({ number }: { readonly number: number }) => {
     if (number === step) {
       crash = pause(afterMs, drill.signal).then(() => crashLeader(drill))
-      crash.catch(() => {}) // thrown below, when the page has ended
+      crash.catch(() => {}) // thrown below, when the procedure has ended
     }
-    // A crash after the page would interrupt nothing.
+    // A crash after the procedure would interrupt nothing.
     if (number === last) await crash
   }
-  const failure = await drill.perform(page, { onStep }).catch((error) => error)
+  const failure = await drill.runProcedure(procedure, { onStep }).catch((error) => error)
   await crash
-  if (failure instanceof StepFailed) await drill.perform(page)
+  if (failure instanceof StepFailed) await drill.runProcedure(procedure)
   else if (failure !== undefined) throw failure
 }
 
@@ -53,9 +55,9 @@ async function crashLeader(drill: Drill): Promise<void> {
   await cluster.server(leader).start()
 }
 
-/** Each seed interrupts the page at another moment. */
+/** Each seed interrupts the procedure at another moment. */
 const interrupted = (
-  page: string,
+  procedure: string,
   options: {
     fault?: Fault
     suite?: 'nightly' | 'weekly'
@@ -64,17 +66,17 @@ const interrupted = (
   } = {},
 ) => {
   const { fault, suite = 'weekly', isRestore = false, values = {} } = options
-  return scenario(`The page ${page} is interrupted, and typed again`, {
+  return scenario(`The procedure ${procedure} is interrupted, and typed again`, {
     source,
     suites: [suite],
-    promises: [isRestore ? lossWindow(hours(1), { source }) : noLostWrites({ source })],
+    objectives: [isRestore ? lossWindow(hours(1), { source }) : noLostWrites({ source })],
     deadlineMs: minutes(10),
-    pages: { backup: {}, [page]: values },
+    procedures: { backup: {}, [procedure]: values },
     async body(drill) {
-      if (isRestore) await drill.perform('backup')
+      if (isRestore) await drill.runProcedure('backup')
       await drill.operator()
       if (fault !== undefined) await drill.inject(fault)
-      await performInterrupted(drill, page)
+      await performInterrupted(drill, procedure)
       await drill.served()
       const { cluster } = drill
       await drill.check('all nodes vote', cluster.nodes.length, async () => {

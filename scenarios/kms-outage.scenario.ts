@@ -20,7 +20,7 @@ export default {
     suites: ['smoke', 'nightly'],
     fault: awsUnreachable('all'),
     lastsMs: seconds(5),
-    promises: [noOutage({ source }), noLostWrites({ source })],
+    objectives: [noOutage({ source }), noLostWrites({ source })],
   }),
 
   restart: scenario(
@@ -28,7 +28,7 @@ export default {
     {
       source: 'RB 5.1',
       suites: ['nightly'],
-      promises: [noOutage({ source }), noLostWrites({ source })],
+      objectives: [noOutage({ source }), noLostWrites({ source })],
       async body(drill) {
         const [node = ''] = await drill.cluster.standbys()
         await drill.inject(awsUnreachable('all'))
@@ -49,17 +49,17 @@ export default {
     suites: ['nightly'],
     fault: [awsUnreachable('all'), kill('leader')],
     lastsMs: seconds(30), // longer than the limit, or the return of the KMS could keep it
-    promises: [recovery(seconds(15), { source: 'ours' }), noLostWrites({ source })],
+    objectives: [recovery(seconds(15), { source: 'ours' }), noLostWrites({ source })],
   }),
 
   'key-disabled-restart': scenario('All servers restart while the KMS key is pending deletion', {
     source: 'RB 5.1',
     suites: ['nightly', 'runbook'],
-    promises: [
-      recovery(minutes(30), { source: 'RB 1', withPeople: true }),
+    objectives: [
+      recovery(minutes(30), { source: 'RB 1', includesManualSteps: true }),
       noLostWrites({ source }),
     ],
-    pages: { 'restore-key': {} },
+    procedures: { 'restore-key': {} },
     async body(drill) {
       await drill.operator()
       await drill.inject(kmsKeyPendingDeletion(), kill('all'))
@@ -68,7 +68,7 @@ export default {
         const says = [...(await drill.cluster.healths()).values()]
         if (says.some((each) => each !== 'sealed')) throw new NotYet(says.join(', '))
       })
-      await drill.perform('restore-key')
+      await drill.runProcedure('restore-key')
       await drill.served()
     },
   }),

@@ -5,9 +5,13 @@ export default scenario('The leader is killed while clients write', {
   suites: ['smoke', 'nightly', 'runbook'],
   fault: kill('leader'),
   repair: runbook('start-nodes'),
-  promises: [
+  objectives: [
     recovery(seconds(5), { source: 'HLD, leader failure' }),
-    recovery(seconds(1), { id: 'latency-spike', source: 'HLD, leader failure', isClaim: true }),
+    recovery(seconds(1), {
+      id: 'latency-spike',
+      source: 'HLD, leader failure',
+      isInformational: true,
+    }),
     noLostWrites({ source: 'HLD, leader failure' }),
   ],
 })

@@ -16,22 +16,22 @@ export default {
     suites: ['nightly'],
     fault: freeze('leader'),
     lastsMs: seconds(20),
-    promises: [
+    objectives: [
       recovery(seconds(5), { source }),
       noLostWrites({ source }),
       // Reads are local to the leader: when it wakes up, it answers some from its old data.
-      consistency({ source: 'no document says it', isClaim: true }),
+      consistency({ source: 'no document says it', isInformational: true }),
     ],
   }),
   // Health checks, autopilot and the balancer see nothing wrong: no other node takes over.
   disk: scenario('The disk of the leader hangs: writes fail, and no other node takes over', {
     source: 'RB 4.2',
     suites: ['nightly', 'runbook'],
-    promises: [
+    objectives: [
       recovery(seconds(60), { source: 'ours: no document knows this failure' }),
       noLostWrites({ source }),
     ],
-    pages: { 'writes-fail': {}, 'start-nodes': {} },
+    procedures: { 'writes-fail': {}, 'start-nodes': {} },
     async body(drill) {
       const leader = await drill.cluster.leader()
       await drill.operator()
@@ -42,10 +42,10 @@ export default {
         const healths = [...(await drill.cluster.healths())]
         return healths.every(([node, health]) => node === leader || health !== 'leader')
       })
-      await drill.perform('writes-fail')
+      await drill.runProcedure('writes-fail')
       await drill.served()
       await drill.heal()
-      await drill.perform('start-nodes')
+      await drill.runProcedure('start-nodes')
     },
   }),
 }

@@ -7,5 +7,5 @@ export default scenario('The leader crashes, and Kubernetes starts it again', {
   suites: ['kubernetes'],
   on: 'kubernetes',
   fault: serverCrashed('leader'),
-  promises: [recovery(seconds(10), { source: 'ours' }), noLostWrites({ source })],
+  objectives: [recovery(seconds(10), { source: 'ours' }), noLostWrites({ source })],
 })

@@ -6,8 +6,8 @@ export default scenario('All servers restart sealed, and people unseal them with
   cluster: { seal: 'shamir' },
   fault: kill('all'),
   repair: runbook('unseal-nodes'),
-  promises: [
-    recovery(minutes(30), { source: 'RB 1', withPeople: true }),
+  objectives: [
+    recovery(minutes(30), { source: 'RB 1', includesManualSteps: true }),
     noLostWrites({ source: 'RB 5.2' }),
   ],
 })

@@ -12,8 +12,8 @@ import {
   noAlert,
   noLostWrites,
   noOutage,
-  pageOfAlert,
   partition,
+  procedureOfAlert,
   readAlerts,
   recovery,
   runbook,
@@ -45,17 +45,17 @@ const only = (title: string, fault: Fault, alert: string, forMs: number, lateMs 
     cluster,
     fault,
     repair: (drill) => drill.alert(alert),
-    promises: [fires(alert, forMs, lateMs), noLostWrites({ source })],
+    objectives: [fires(alert, forMs, lateMs), noLostWrites({ source })],
   })
 
 export default {
-  sealed: scenario('The leader is sealed, and the alert names the page that opens it', {
+  sealed: scenario('The leader is sealed, and the alert names the procedure that opens it', {
     source: 'RB 7.3',
     suites: ['monitoring', 'nightly'],
     cluster,
     fault: seal(),
-    repair: pageOfAlert('VaultSealedOrDown'),
-    promises: [fires('VaultSealedOrDown', minutes(1)), noLostWrites({ source })],
+    repair: procedureOfAlert('VaultSealedOrDown'),
+    objectives: [fires('VaultSealedOrDown', minutes(1)), noLostWrites({ source })],
   }),
 
   // In real time, so that the limit covers both: the time until the alert, and the repair.
@@ -64,10 +64,10 @@ export default {
     suites,
     cluster: { monitoring: 'real-time' },
     fault: kill('all'),
-    repair: pageOfAlert('VaultNoLeader'),
-    promises: [
+    repair: procedureOfAlert('VaultNoLeader'),
+    objectives: [
       alertWithin('VaultNoLeader', minutes(1) + seconds(15 + 15 + 10), { source }),
-      recovery(minutes(30), { source: 'RB 1', withPeople: true }),
+      recovery(minutes(30), { source: 'RB 1', includesManualSteps: true }),
       recovery(minutes(1), { id: 'after-alert', from: 'alert', source: 'ours' }),
       noLostWrites({ source }),
     ],
@@ -94,8 +94,8 @@ export default {
     suites,
     cluster,
     fault: jobFails('backup', 26),
-    repair: pageOfAlert('VaultBackupTooOld'),
-    promises: [fires('VaultBackupTooOld', minutes(5)), noOutage({ source })],
+    repair: procedureOfAlert('VaultBackupTooOld'),
+    objectives: [fires('VaultBackupTooOld', minutes(5)), noOutage({ source })],
   }),
 
   'backup-never': only(
@@ -118,18 +118,18 @@ export default {
     source: 'ours: no document knows this failure',
     suites,
     cluster,
-    promises: [
+    objectives: [
       fires('VaultWritesFail', minutes(1), seconds(15)),
       recovery(minutes(1), { id: 'after-alert', from: 'alert', source: 'ours' }),
       noLostWrites({ source }),
     ],
-    pages: { 'start-nodes': {} },
+    procedures: { 'start-nodes': {} },
     async body(drill) {
       await drill.operator()
       await drill.inject(diskHangs())
-      await pageOfAlert('VaultWritesFail')(drill)
+      await procedureOfAlert('VaultWritesFail')(drill)
       await drill.heal()
-      await drill.perform('start-nodes')
+      await drill.runProcedure('start-nodes')
     },
   }),
 
@@ -137,13 +137,13 @@ export default {
     source,
     suites,
     cluster,
-    promises: [fires('VaultSealedOrDown', minutes(1)), noLostWrites({ source })],
+    objectives: [fires('VaultSealedOrDown', minutes(1)), noLostWrites({ source })],
     async body(drill) {
       await drill.operator()
       await drill.inject(seal())
-      const { name, page } = await drill.alert('VaultSealedOrDown')
+      const { name, procedure } = await drill.alert('VaultSealedOrDown')
       await drill.docker.container('alertmanager').restart()
-      await drill.perform(page)
+      await drill.runProcedure(procedure)
       await drill.alert(name, 'resolved')
     },
   }),
@@ -162,7 +162,7 @@ export default {
         telemetry: 'prometheus_retention_time = "30s"\n',
       },
     },
-    promises: [
+    objectives: [
       alertWithin('VaultSealedOrDown', minutes(1) + seconds(40), { source }),
       alertWithin('VaultSlowRequests', minutes(5) + seconds(42), { source }),
       alertWithin('VaultBackupTooOld', minutes(5) + seconds(40), { source }),
@@ -191,7 +191,7 @@ export default {
   'quiet-10-minutes': quiet('real-time', minutes(10), ['weekly']),
 }
 
-/** The backup page reports its success as the daily job does. */
+/** The backup procedure reports its success as the daily job does. */
 function quiet(
   monitoring: 'quick' | 'real-time',
   ms: number,
@@ -201,7 +201,7 @@ function quiet(
     source,
     suites,
     cluster: { monitoring },
-    promises: [noAlert({ source }), noOutage({ source })],
+    objectives: [noAlert({ source }), noOutage({ source })],
     deadlineMs: ms + minutes(2),
     async body(drill: Drill) {
       await runbook('backup')(drill)

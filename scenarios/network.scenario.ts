@@ -19,14 +19,14 @@ import {
 const source = 'HLD, leader failure'
 const failover = recovery(seconds(5), { source })
 
-const lasting = (title: string, fault: Fault, ...promises: readonly Objective[]) =>
+const lasting = (title: string, fault: Fault, ...objectives: readonly Objective[]) =>
   scenario(title, {
     source,
     suites: ['nightly'],
     fault,
     lastsMs: seconds(15),
     holdMs: seconds(5), // connections that a cut has spoiled can break later
-    promises: [...promises, noLostWrites({ source })],
+    objectives: [...objectives, noLostWrites({ source })],
   })
 
 export default {
@@ -66,7 +66,7 @@ export default {
     noOutage({ source }),
   ),
   'packet-loss': lasting('The leader loses 30 % of its packets', packetLoss('leader', 30)),
-  'slow-line': lasting(
+  'bandwidth-limit': lasting(
     'The links between the nodes carry 32 KB a second',
     bandwidthLimited('all', { kbPerSecond: 32 }),
   ),

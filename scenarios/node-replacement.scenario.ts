@@ -21,14 +21,14 @@ export default {
     suites: ['nightly', 'runbook'],
     fault: hostDestroyed('standby'),
     repair,
-    promises: [noOutage({ source }), inTime, noLostWrites({ source })],
+    objectives: [noOutage({ source }), inTime, noLostWrites({ source })],
   }),
   leader: scenario('The leader is lost with its disk, and replaced by an empty machine', {
     source,
     suites: ['nightly', 'runbook'],
     fault: hostDestroyed('leader'),
     repair,
-    promises: [
+    objectives: [
       recovery(seconds(5), { source: 'HLD, leader failure' }),
       inTime,
       noLostWrites({ source }),
@@ -41,7 +41,7 @@ export default {
     cluster: { nodes: 5 },
     fault: hostDestroyed('leader,standby'),
     repair,
-    promises: [
+    objectives: [
       recovery(seconds(5), { source: 'HLD, leader failure' }),
       inTime,
       noLostWrites({ source }),
@@ -52,6 +52,6 @@ export default {
     suites: ['nightly'],
     fault: dataFileDamaged('standby'),
     repair,
-    promises: [noOutage({ source: 'RB 6.2' }), inTime, noLostWrites({ source: 'RB 6.2' })],
+    objectives: [noOutage({ source: 'RB 6.2' }), inTime, noLostWrites({ source: 'RB 6.2' })],
   }),
 }

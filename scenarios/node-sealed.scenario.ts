@@ -5,7 +5,7 @@ export default scenario('Somebody seals the leader', {
   suites: ['nightly'],
   fault: seal(),
   repair: runbook('start-nodes'),
-  promises: [
+  objectives: [
     recovery(seconds(5), { source: 'HLD, leader failure' }),
     noLostWrites({ source: 'HLD, leader failure' }),
   ],

@@ -26,7 +26,7 @@ import {
 /** Changes things after the backup, restores it, and puts right what came back wrong. */
 async function restoreOldBackup(
   drill: Drill,
-  page: string,
+  procedure: string,
   fault: Fault,
   kinds: readonly Kind[],
 ): Promise<void> {
@@ -37,7 +37,7 @@ async function restoreOldBackup(
   await drill.operator()
   await shipAuditLogs(drill)
   for (const { plant } of kinds) await run(drill, plant)
-  await drill.perform('backup')
+  await drill.runProcedure('backup')
   const savedMs = Date.now()
   for (const { change } of kinds) await run(drill, change)
   const untilExpired = Math.max(0, savedMs + LEASE_MS + seconds(2) - Date.now())
@@ -45,7 +45,7 @@ async function restoreOldBackup(
   await drill.check('what is wrong before the disaster', [], () => problemsOf(kinds))
 
   await drill.inject(fault)
-  await drill.perform(page)
+  await drill.runProcedure(procedure)
   await drill.checkRepairs()
   const restoredMs = Date.now()
   await drill.served()
@@ -56,7 +56,7 @@ async function restoreOldBackup(
   const lasting = kinds.filter(({ livesOn }) => livesOn)
   await drill.check('what must survive a restore, and did not', [], () => problemsOf(lasting))
 
-  await drill.perform('after-restore')
+  await drill.runProcedure('after-restore')
   const printed = await run(drill, 'cat ../after-restore/{changes,differences}')
   const [unnamed, invented]: [string[], string[]] = [[], []]
   for (const { what, named } of kinds) {
@@ -68,7 +68,7 @@ async function restoreOldBackup(
   await drill.check('changes that after-restore does not name', [], async () => unnamed)
   await drill.check('changes that it names, and that nobody made', [], async () => invented)
   const mended = kinds.filter(({ isMended }) => isMended)
-  await drill.check('what is wrong after the page after-restore', [], () => problemsOf(mended))
+  await drill.check('what is wrong after the procedure after-restore', [], () => problemsOf(mended))
 
   // A region that comes back has old leases, too.
   await drill.heal()
@@ -79,18 +79,18 @@ async function restoreOldBackup(
       const login = cluster.vault('balancer').call<object>('GET', 'database/creds/app')
       return 'lease_id' in (await login)
     })
-  if (page === 'region-failover') {
+  if (procedure === 'region-failover') {
     await makesLogins(drill.docker.secondRegion)
-    await drill.perform('region-failback')
+    await drill.runProcedure('region-failback')
     await drill.check('what is broken in the first region', [], () => problemsOf(lasting))
   }
   await makesLogins(drill.docker)
-  await drill.perform('drop-forgotten-logins')
+  await drill.runProcedure('revoke-orphaned-credentials')
 }
 
 const restored = (
   title: string,
-  page: string,
+  procedure: string,
   fault: Fault,
   kinds: readonly Kind[],
   rest: Partial<Scenario> = {},
@@ -99,16 +99,16 @@ const restored = (
     source: 'ours',
     suites: ['weekly'],
     cluster: { database: true },
-    pages: {
-      ...{ backup: {}, [page]: {}, 'after-restore': {}, 'drop-forgotten-logins': {} },
-      ...(page === 'region-failover' && { 'region-failback': {} }),
+    procedures: {
+      ...{ backup: {}, [procedure]: {}, 'after-restore': {}, 'revoke-orphaned-credentials': {} },
+      ...(procedure === 'region-failover' && { 'region-failback': {} }),
     },
-    promises: [
-      recovery(minutes(15), { source: 'HLD, complete cluster loss', withPeople: true }),
+    objectives: [
+      recovery(minutes(15), { source: 'HLD, complete cluster loss', includesManualSteps: true }),
       lossWindow(hours(1), { source: 'RB 1' }),
     ],
     deadlineMs: minutes(9),
-    body: (drill) => restoreOldBackup(drill, page, fault, kinds),
+    body: (drill) => restoreOldBackup(drill, procedure, fault, kinds),
     ...rest,
   })
 

@@ -7,5 +7,5 @@ export default scenario('The pod of the leader is deleted by force', {
   suites: ['kubernetes'],
   on: 'kubernetes',
   fault: podDeleted('leader'),
-  promises: [recovery(seconds(10), { source: 'ours' }), noLostWrites({ source })],
+  objectives: [recovery(seconds(10), { source: 'ours' }), noLostWrites({ source })],
 })

@@ -13,17 +13,17 @@ import {
 } from 'vault-drill'
 
 const source = 'RB 6.1, 8.2'
-const promises = [
-  recovery(minutes(25), { source, withPeople: true }),
+const objectives = [
+  recovery(minutes(25), { source, includesManualSteps: true }),
   recovery(minutes(4), { id: 'machines', source: 'ours' }),
   dnsWithin(minutes(5), { source }),
   lossWindow(hours(1), { source: 'RB 1' }),
 ]
 const common = {
   source,
-  promises,
+  objectives,
   cluster: { secondRegion: true },
-  pages: { backup: {}, 'region-failover': {} },
+  procedures: { backup: {}, 'region-failover': {} },
   deadlineMs: minutes(12),
 }
 
@@ -41,7 +41,7 @@ export default {
     before: runbook('backup'),
     fault: regionLost(),
     async repair(drill) {
-      await drill.perform('region-failover')
+      await drill.runProcedure('region-failover')
       await drill.served() // as long as the region is lost
     },
   }),
@@ -50,12 +50,12 @@ export default {
     ...common,
     suites: ['weekly'],
     async body(drill) {
-      await drill.perform('backup')
+      await drill.runProcedure('backup')
       await drill.wait('clients write what only the second backup has', seconds(5))
       const copied = Date.now()
-      await drill.perform('backup')
+      await drill.runProcedure('backup')
       await drill.inject(regionLost({ lagMs: Date.now() - copied }))
-      await drill.perform('region-failover')
+      await drill.runProcedure('region-failover')
       await drill.served()
     },
   }),
@@ -63,21 +63,21 @@ export default {
   failback: scenario('The quarterly drill: fail over to the second region, and go back', {
     ...common,
     suites: ['nightly', 'quarterly', 'runbook'],
-    pages: { ...common.pages, 'region-failback': {} },
+    procedures: { ...common.procedures, 'region-failback': {} },
     async body(drill) {
       const first = drill.docker
       const second = first.secondRegion
-      await drill.perform('backup')
+      await drill.runProcedure('backup')
       await drill.inject(regionLost())
       // The short TTL is for the way back. Until then clients keep the answer with 60 s.
-      await drill.perform('region-failover', { values: { ttl: '10' } })
+      await drill.runProcedure('region-failover', { values: { ttl: '10' } })
       await drill.served()
       await drill.until('ten smoke calls in a row are answered in us-west-2', async () => {
         for (let call = 1; call <= 10; call++) {
           if (!(await takesWrites(second))) throw new NotYet(`number ${call} was not`)
         }
       })
-      await drill.perform('backup') // the job goes on, with the region that serves now
+      await drill.runProcedure('backup') // the job goes on, with the region that serves now
       await drill.heal()
       const isClosed = async () => {
         await first.healthy({ withinMs: 0 })
@@ -89,7 +89,7 @@ export default {
         const taking = await Promise.all([takesWrites(first), takesWrites(second)])
         if (!taking.includes(false)) both.push(title)
       }
-      await drill.perform('region-failback', { onStep })
+      await drill.runProcedure('region-failback', { onStep })
       await drill.check(
         { id: 'one-region-writes', title: 'steps at which both regions took writes' },
         [],
@@ -98,15 +98,17 @@ export default {
     },
   }),
 
-  'not-ready': scenario('The page destroys nothing when the second region cannot take over', {
+  'not-ready': scenario('The procedure destroys nothing when the second region cannot take over', {
     ...common,
     suites: ['nightly'],
-    promises: [],
+    objectives: [],
     async body(drill) {
       const { docker: cluster } = drill
       const refuses = (reason: string, sentence: string) =>
         drill.check(reason, sentence, async () => {
-          const refusal = await drill.perform('region-failover').then(() => 'it went on', String)
+          const refusal = await drill
+            .runProcedure('region-failover')
+            .then(() => 'it went on', String)
           return refusal.includes(sentence) ? sentence : refusal
         })
       const host = await drill.operator().then(() => cluster.operator())
@@ -116,7 +118,7 @@ export default {
            bucket=s3://alphapulse-vault-backups-dr; ${command}`,
           60_000,
         )
-      await drill.perform('backup')
+      await drill.runProcedure('backup')
       await refuses('the first region lives', 'STOP: us-east-1 is alive')
       await cluster.container('dns').pause()
       await refuses('the DNS server is away', 'STOP: DNS has no address')

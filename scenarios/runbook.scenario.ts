@@ -12,7 +12,7 @@ import {
   secretsDeleted,
 } from 'vault-drill'
 
-/** Pages for a cluster that is well. The others repair something, and their scenarios type them. */
+/** Procedures for a cluster that is well. The others repair something, and their scenarios type them. */
 const ROUTINE = [
   'backup',
   'verify-backup',
@@ -33,8 +33,8 @@ const DISK_MARK = '/opt/vault/data/old-disk'
 type Look = (cluster: Drill['cluster']) => Promise<readonly string[]>
 
 /**
- * Changes that each page has to make, also a team's own: none of these sentences may be true
- * afterwards. Other pages only look, or leave nothing in the cluster.
+ * Changes that each procedure has to make, also a team's own: none of these sentences may be true
+ * afterwards. Other procedures only look, or leave nothing in the cluster.
  */
 const CHANGES: Readonly<Record<string, Look>> = {
   // With any program: the leader notes each request in its audit log.
@@ -57,27 +57,28 @@ const CHANGES: Readonly<Record<string, Look>> = {
     ),
 }
 
-const routine = ROUTINE.map((page) => [
-  page,
-  scenario(`The page ${page} is typed while clients write`, {
+const routine = ROUTINE.map((procedure) => [
+  procedure,
+  scenario(`The procedure ${procedure} is typed while clients write`, {
     source,
     suites,
-    promises: [noOutage({ source, ignoreBelowMs: seconds(5) }), noLostWrites({ source })],
+    objectives: [noOutage({ source, ignoreBelowMs: seconds(5) }), noLostWrites({ source })],
     deadlineMs: minutes(8),
-    pages: { [page]: {} },
+    procedures: { [procedure]: {} },
     async body(drill) {
-      if (page === 'verify-backup' || page === 'audit-key-custody') await drill.perform('backup')
+      if (procedure === 'verify-backup' || procedure === 'audit-key-custody')
+        await drill.runProcedure('backup')
       const { cluster } = drill
-      const look = CHANGES[page] ?? (async () => [])
+      const look = CHANGES[procedure] ?? (async () => [])
       const before = await look(cluster)
-      await drill.perform(page)
+      await drill.runProcedure(procedure)
       if (before.length > 0) {
         const findUnchanged = async () => {
           const now = await look(cluster)
           return before.filter((each) => now.includes(each))
         }
         await drill.check(
-          { id: 'changed', title: `what is still as it was before ${page}` },
+          { id: 'changed', title: `what is still as it was before ${procedure}` },
           [],
           findUnchanged,
         )
@@ -94,19 +95,19 @@ export default {
   'restore-in-place': scenario('A deployment deletes all tenants, and a backup is restored', {
     source: 'RB 6.2',
     suites,
-    promises: [
-      recovery(minutes(30), { source: 'RB 1', withPeople: true }),
+    objectives: [
+      recovery(minutes(30), { source: 'RB 1', includesManualSteps: true }),
       lossWindow(hours(1), { source: 'RB 1' }),
     ],
     deadlineMs: minutes(8),
-    pages: { backup: {}, 'restore-in-place': {} },
+    procedures: { backup: {}, 'restore-in-place': {} },
     async body(drill) {
       const vault = drill.cluster.vault('balancer')
       await vault.call('POST', 'secret/data/tenants/drill/key', { body: { data: { a: 'b' } } })
       const before = await secretsBelow(drill.cluster, 'tenants')
-      await drill.perform('backup')
+      await drill.runProcedure('backup')
       await drill.inject(secretsDeleted('tenants'))
-      await drill.perform('restore-in-place')
+      await drill.runProcedure('restore-in-place')
       await drill.check('the secrets are back', before, () =>
         secretsBelow(drill.cluster, 'tenants'),
       )
@@ -115,16 +116,16 @@ export default {
   'monthly-drill': scenario('The monthly drill destroys the staging cluster and restores it', {
     source: 'RB 8.1',
     suites,
-    // The page itself destroys the cluster, and compares the time with 30 min.
-    promises: [lossWindow(hours(1), { source: 'RB 1' })],
+    // The procedure itself destroys the cluster, and compares the time with 30 min.
+    objectives: [lossWindow(hours(1), { source: 'RB 1' })],
     deadlineMs: minutes(10),
-    pages: { 'monthly-drill': {} },
+    procedures: { 'monthly-drill': {} },
     async body(drill) {
       const { cluster } = drill
       const onEachNode = (script: string) =>
         Promise.all(cluster.nodes.map(async (node) => (await cluster.tools(node)).script(script)))
       await onEachNode(`touch ${DISK_MARK}`)
-      await drill.perform('monthly-drill')
+      await drill.runProcedure('monthly-drill')
       const findOldDisks = async () => {
         const marks = await onEachNode(`[ ! -e ${DISK_MARK} ] || echo marked`)
         return cluster.nodes.filter((_, i) => marks[i]?.includes('marked'))

@@ -17,14 +17,14 @@ const common = {
   deadlineMs: minutes(8),
 } as const
 const repaired = [
-  recovery(minutes(30), { source: 'RB 1', withPeople: true }),
+  recovery(minutes(30), { source: 'RB 1', includesManualSteps: true }),
   noLostWrites({ source }),
 ]
 
-/** One standby waits for the new seal, as in step 3 of the page. */
+/** One standby waits for the new seal, as in step 3 of the procedure. */
 const prepareOne = async (drill: Drill) => {
   const { cluster } = drill
-  await drill.perform('migrate-seal', { until: 1 })
+  await drill.runProcedure('migrate-seal', { until: 1 })
   const [node = ''] = await cluster.standbys()
   const open = async () => {
     for (const share of cluster.data.keys.slice(0, 3)) {
@@ -39,21 +39,21 @@ export default {
   'to-kms': scenario('The seal is migrated from key shares to KMS auto-unseal', {
     ...common,
     cluster: { seal: 'shamir' },
-    promises: [noOutage({ source, ignoreBelowMs: seconds(5) }), noLostWrites({ source })],
-    pages: { 'migrate-seal': {} },
+    objectives: [noOutage({ source, ignoreBelowMs: seconds(5) }), noLostWrites({ source })],
+    procedures: { 'migrate-seal': {} },
     async body(drill) {
-      await drill.perform('migrate-seal')
+      await drill.runProcedure('migrate-seal')
       // They open themselves, or this fails.
       for (const node of await drill.cluster.standbys()) await drill.restart(node)
     },
   }),
 
-  'to-people': scenario('The seal is migrated to key shares, and all nodes crash', {
+  'to-shamir': scenario('The seal is migrated to key shares, and all nodes crash', {
     ...common,
     before: runbook('migrate-seal', { seal: 'shamir' }),
     fault: kill('all'),
     repair: runbook('unseal-nodes'),
-    promises: repaired,
+    objectives: repaired,
   }),
 
   'half-way': scenario('One standby is prepared for another seal, and the leader crashes', {
@@ -62,6 +62,6 @@ export default {
     before: prepareOne,
     fault: kill('leader'),
     repair: runbook('migrate-seal'),
-    promises: repaired,
+    objectives: repaired,
   }),
 }

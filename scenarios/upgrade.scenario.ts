@@ -22,38 +22,38 @@ const common = {
   deadlineMs: minutes(10),
 } as const
 const unnoticed = [noOutage({ source, ignoreBelowMs: seconds(5) }), noLostWrites({ source })]
-const repaired = recovery(minutes(30), { source: 'RB 1', withPeople: true })
+const repaired = recovery(minutes(30), { source: 'RB 1', includesManualSteps: true })
 const restored = [repaired, lossWindow(hours(1), { source: 'RB 1' })]
 
 /** The daily job never deletes it. */
 const backup = { name: 'manual/vault-manual' }
 
 const typeUpgrade = async (drill: Drill) => {
-  await drill.perform('upgrade', { values: drill.upgrade })
+  await drill.runProcedure('upgrade', { values: drill.upgrade })
   await checkVersions(drill, drill.upgrade.version)
 }
 
 const upgrade = async (drill: Drill) => {
-  await drill.perform('backup')
+  await drill.runProcedure('backup')
   await typeUpgrade(drill)
 }
 
 const undo = (drill: Drill) => {
   const { product, version } = drill.cluster.data
-  return drill.perform('undo-upgrade', { values: { package: product, version } })
+  return drill.runProcedure('undo-upgrade', { values: { package: product, version } })
 }
 
-/** The new version fails in this step of the page, and the nodes get the old one back. */
+/** The new version fails in this step of the procedure, and the nodes get the old one back. */
 const upgradeInVain = async (drill: Drill, step: number) => {
-  await drill.perform('backup')
-  await drill.check('the step at which the page upgrade stops', step, () =>
-    stepOf(drill.perform('upgrade', { values: drill.upgrade })),
+  await drill.runProcedure('backup')
+  await drill.check('the step at which the procedure upgrade stops', step, () =>
+    stepOf(drill.runProcedure('upgrade', { values: drill.upgrade })),
   )
   await undo(drill)
   await checkVersions(drill, drill.cluster.data.version)
 }
 
-/** The step at which a page stops. */
+/** The step at which a procedure stops. */
 export const stepOf = (typing: Promise<void>) =>
   typing.then(() => 'none').catch(({ number }) => number)
 
@@ -88,8 +88,8 @@ export const letNewNodeLead = async (drill: Drill) => {
 export default {
   rolling: scenario('All nodes get a newer version, one after the other', {
     ...common,
-    promises: unnoticed,
-    pages: { backup, upgrade: {} },
+    objectives: unnoticed,
+    procedures: { backup, upgrade: {} },
     body: upgrade,
   }),
 
@@ -97,10 +97,10 @@ export default {
   'needs-backup': scenario('The upgrade does not begin without a recent backup', {
     source: 'RB 3.2',
     suites: common.suites,
-    promises: unnoticed,
-    pages: { backup, upgrade: { version: '99.0.0' } },
+    objectives: unnoticed,
+    procedures: { backup, upgrade: { version: '99.0.0' } },
     async body(drill) {
-      const failedStep = () => stepOf(drill.perform('upgrade', { until: 2 }))
+      const failedStep = () => stepOf(drill.runProcedure('upgrade', { until: 2 }))
       await drill.operator()
       await drill.check('without a backup, the upgrade stops in step', 2, failedStep)
       const old = 's3://alphapulse-vault-backups/manual/vault-manual-20200101-020000.snap'
@@ -110,16 +110,16 @@ export default {
         2,
         failedStep,
       )
-      await drill.perform('backup')
-      await drill.perform('upgrade', { until: 2 })
+      await drill.runProcedure('backup')
+      await drill.runProcedure('upgrade', { until: 2 })
     },
   }),
 
-  'by-people': scenario('All nodes get a newer version, and people unseal each with key shares', {
+  shamir: scenario('All nodes get a newer version, and people unseal each with key shares', {
     ...common,
     cluster: { seal: 'shamir' },
-    promises: unnoticed,
-    pages: { backup, upgrade: {} },
+    objectives: unnoticed,
+    procedures: { backup, upgrade: {} },
     body: upgrade,
   }),
 
@@ -127,18 +127,18 @@ export default {
   'half-way': scenario('Only one node is new. It leads, and its machine is lost', {
     ...common,
     deadlineMs: minutes(15),
-    promises: [repaired, noLostWrites({ source })],
-    pages: { backup, upgrade: {}, 'replace-node': {} },
+    objectives: [repaired, noLostWrites({ source })],
+    procedures: { backup, upgrade: {}, 'replace-node': {} },
     async before(drill) {
-      await drill.perform('backup')
+      await drill.runProcedure('backup')
       await letNewNodeLead(drill)
     },
     fault: hostDestroyed('leader'),
     async repair(drill) {
-      await drill.check('the step at which the page upgrade stops', 1, () =>
+      await drill.check('the step at which the procedure upgrade stops', 1, () =>
         stepOf(typeUpgrade(drill)),
       )
-      await drill.perform('replace-node')
+      await drill.runProcedure('replace-node')
       await typeUpgrade(drill)
     },
   }),
@@ -147,8 +147,8 @@ export default {
   'cannot-start': scenario('The new version does not start, and the node gets the old one back', {
     ...common,
     product: 'openbao',
-    promises: unnoticed,
-    pages: { backup, upgrade: {}, 'undo-upgrade': {} },
+    objectives: unnoticed,
+    procedures: { backup, upgrade: {}, 'undo-upgrade': {} },
     async body(drill) {
       for (const node of drill.cluster.nodes) {
         const machine = await drill.cluster.tools(node)
@@ -165,8 +165,8 @@ export default {
     version: '1.19.0',
     upgradeTo: '1.21.4',
     // After a step-down, the old leader waits for 10 s before it leads again.
-    promises: [noOutage({ source, ignoreBelowMs: seconds(15) }), noLostWrites({ source })],
-    pages: { backup, upgrade: {}, 'undo-upgrade': {} },
+    objectives: [noOutage({ source, ignoreBelowMs: seconds(15) }), noLostWrites({ source })],
+    procedures: { backup, upgrade: {}, 'undo-upgrade': {} },
     async body(drill) {
       const vault = drill.cluster.vault('balancer')
       const options = { file_path: '/var/log/vault/shipped.log', mode: '0755' }
@@ -178,23 +178,23 @@ export default {
 
   'rolled-back': scenario('The new version has led, and the old one comes back with a backup', {
     ...common,
-    promises: restored,
-    pages: { backup, upgrade: {}, 'undo-upgrade': {}, 'restore-cluster': {} },
+    objectives: restored,
+    procedures: { backup, upgrade: {}, 'undo-upgrade': {}, 'restore-cluster': {} },
     async body(drill) {
       await upgrade(drill)
-      await drill.check('the step at which the page undo-upgrade stops', 1, () =>
+      await drill.check('the step at which the procedure undo-upgrade stops', 1, () =>
         stepOf(undo(drill)),
       )
       await drill.inject(hostDestroyed('all'))
-      await drill.perform('restore-cluster')
+      await drill.runProcedure('restore-cluster')
       await checkVersions(drill, drill.cluster.data.version)
     },
   }),
 
   'old-backup': scenario('A backup of the old version is restored into the new one', {
     ...common,
-    promises: restored,
-    pages: { backup, upgrade: {} },
+    objectives: restored,
+    procedures: { backup, upgrade: {} },
     async before(drill) {
       const body = { data: { a: 'b' } }
       await drill.cluster.vault('balancer').call('POST', 'secret/data/tenants/drill/key', { body })

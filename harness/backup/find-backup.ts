@@ -148,7 +148,7 @@ function noBackup(other: OtherFile, skipped: readonly OtherFile[], like?: Backup
  */
 export async function sourcesOf(place: string): Promise<readonly Source[]> {
   const sources = place.startsWith('s3://')
-    ? await (await import('./own-aws.ts')).filesInBucket(place)
+    ? await (await import('./user-aws.ts')).filesInBucket(place)
     : await filesOnDisk(place)
   return sources
     .filter(({ name }) => sources.length === 1 || !isCompanion(name))

@@ -219,7 +219,7 @@ export async function startShell(
     volumes: { [home]: HOME, [temporary]: '/tmp', ...PROGRAMS },
   })
   await shell.start()
-  // Pages may call it by both names.
+  // Procedures may call it by both names.
   const { path } = await provideProgram(engine.docker, run, images, shell)
   for (const name of ['vault', 'bao']) await shell.link(`/usr/bin/${name}`, path)
   await shell.put([

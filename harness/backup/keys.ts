@@ -23,7 +23,7 @@ const howToGive = (option: string): string =>
 
 /**
  * Reads the keys that open a backup, or asks people for them.
- * @param isTokenNeeded a page of the user is going to read its secrets
+ * @param isTokenNeeded a procedure of the user is going to read its secrets
  * @throws when something is missing or cannot be read, with the way out.
  */
 export async function askForKeys(
@@ -52,7 +52,7 @@ export async function askForKeys(
     throw new Error('its keys are still encrypted: decrypt each with "base64 -d | gpg --decrypt"')
   }
   if (isTokenNeeded && shares.length === 0 && token === undefined) {
-    const need = 'your page needs a token that is older than the backup'
+    const need = 'your procedure needs a token that is older than the backup'
     throw new Error(`${need}: ${howToGive('--token-fd')}`)
   }
   return { shares: shares.slice(0, threshold), token }

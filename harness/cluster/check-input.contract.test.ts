@@ -1,7 +1,7 @@
 import { beforeAll, expect, test } from 'vitest'
 import { connectEngine, type Engine } from '../docker/engine.ts'
 import { type Image, resolveImages } from '../images/images.ts'
-import { adaptConfig } from '../vault/own-config.ts'
+import { adaptConfig } from '../vault/user-config.ts'
 import { checkServerInput } from './check-input.ts'
 
 let engine: Engine

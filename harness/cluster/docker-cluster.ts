@@ -266,7 +266,7 @@ export class DockerCluster extends Cluster {
     return this.#installed.size > 0
   }
 
-  /** Whether all servers have the configuration with which they began. Pages can change it. */
+  /** Whether all servers have the configuration with which they began. Procedures can change it. */
   async hasOwnConfig(): Promise<boolean> {
     const { product, version } = this.data
     const plugin = await kmsPluginOf(product, version)
@@ -384,7 +384,7 @@ export class DockerCluster extends Cluster {
     return layout
   }
 
-  /** The container in which runbook pages are typed. It is made when it is first wanted. */
+  /** The container in which runbook procedures are typed. It is made when it is first wanted. */
   async operator(): Promise<Container> {
     const container = this.container('operator')
     if ((await container.state())?.running) return container

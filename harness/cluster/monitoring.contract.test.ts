@@ -43,9 +43,9 @@ test.for([
   expect(await tools.script(`cd /rules && ${command}`, 120_000)).toContain('SUCCESS')
 })
 
-test('each alert names a page that exists', () => {
+test('each alert names a procedure that exists', () => {
   const rules = readFileSync(join(root, 'runbook/alerts.yml'), 'utf8')
-  const pages = [...rules.matchAll(/runbook: (\S+)/g)].map(([, page]) => page)
-  expect(pages).toHaveLength(rules.match(/- alert:/g)?.length ?? 0)
-  expect(readdirSync(join(root, 'runbook'))).toEqual(expect.arrayContaining(pages))
+  const procedures = [...rules.matchAll(/runbook: (\S+)/g)].map(([, procedure]) => procedure)
+  expect(procedures).toHaveLength(rules.match(/- alert:/g)?.length ?? 0)
+  expect(readdirSync(join(root, 'runbook'))).toEqual(expect.arrayContaining(procedures))
 })

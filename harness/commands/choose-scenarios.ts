@@ -1,11 +1,11 @@
 import { basename, resolve } from 'node:path'
 import chalk from 'chalk'
 import { WrongInput } from '../lib/wrong-input.ts'
-import type { OwnAlerts } from '../record/plan.ts'
+import type { UserAlerts } from '../record/plan.ts'
 import { type Catalogue, readCatalogue, select } from '../run/catalogue.ts'
-import { isAboutOtherAlerts, type OwnParts, readOwnParts } from '../run/own-parts.ts'
-import { checkFolder, readPages } from '../run/pages.ts'
+import { checkFolder, readProcedures } from '../run/procedures.ts'
 import type { Suite } from '../run/scenario.ts'
+import { isAboutOtherAlerts, readUserInputs, type UserInputs } from '../run/user-inputs.ts'
 import type { Options } from './run-options.ts'
 
 export type Wanted = {
@@ -16,7 +16,7 @@ export type Wanted = {
   readonly all: readonly string[]
   /** Those that are to run on this machine. */
   readonly chosen: readonly string[]
-  readonly own: OwnParts
+  readonly own: UserInputs
 }
 
 /**
@@ -25,7 +25,7 @@ export type Wanted = {
  *   read. For a suite that is any scenario: without one of them it would look complete.
  */
 export async function readWanted(names: readonly string[], options: Options): Promise<Wanted> {
-  const own = readOwnParts(options)
+  const own = readUserInputs(options)
   const suite = options.suite ?? (names.length === 0 ? 'smoke' : undefined)
   const files = filesIn(names)
   const catalogue = await readCatalogue(files)
@@ -45,7 +45,7 @@ export async function readWanted(names: readonly string[], options: Options): Pr
   }
   const scenarios = chosen.flatMap((name) => catalogue.scenarios.get(name) ?? [])
   if (own.runbook !== undefined) checkFolder(own.runbook, scenarios)
-  for (const scenario of scenarios) readPages(scenario, own.runbook)
+  for (const scenario of scenarios) readProcedures(scenario, own.runbook)
   return { catalogue, suite, all, chosen, own }
 }
 
@@ -74,7 +74,7 @@ function onThisTarget(
 function withAlerts(
   chosen: readonly string[],
   { scenarios }: Catalogue,
-  alerts: OwnAlerts,
+  alerts: UserAlerts,
 ): readonly string[] {
   const leftOut = chosen.filter((name) => isAboutOtherAlerts(scenarios.get(name), alerts))
   const tested = chosen.filter((name) => !leftOut.includes(name))

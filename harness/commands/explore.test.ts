@@ -44,7 +44,7 @@ function seenIn(records: readonly RunRecord[], line = '') {
 }
 
 test.each([
-  ['is known by its promise and its line', [HANDOVER], '17:25:10', LINE, 'museum:gives-up-lead'],
+  ['is known by its promise and its line', [HANDOVER], '17:25:10', LINE, 'known-bug:gives-up-lead'],
   ['with another line is new', [HANDOVER], '17:25:10', 'context canceled'],
   ['is new when only an election before the handover has the line', [HANDOVER], '17:24:50', LINE],
   ['is new when only an earlier round has the line', [HANDOVER], '17:20:00', LINE],
@@ -101,12 +101,12 @@ test('a failure counts although the round before it was stopped', async () => {
   expect(rounds).toMatchObject([{ number: 2, result: 'failed' }])
 })
 
-test('a page that stopped is named, whatever the result', async () => {
+test('a procedure that stopped is named, whatever the result', async () => {
   const events = crash.events.map((event) =>
     event.type === 'step' && event.number === 1 ? { ...event, outcome: 'failed' as const } : event,
   )
   const [round] = await seenIn([{ ...crash, events }])
   expect(round?.troubles.map(({ title }) => title)).toContain(
-    'the page start-nodes stops at step 1: See that the key of the seal is enabled',
+    'the procedure start-nodes stops at step 1: See that the key of the seal is enabled',
   )
 })

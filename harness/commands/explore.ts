@@ -27,7 +27,7 @@ type Options = {
   readonly seed: string
   readonly steps: number
   readonly kinds: readonly Kind[]
-  readonly pages?: true
+  readonly procedures?: true
   readonly product: Product | 'auto' | 'both'
   readonly version?: string
   readonly parallel?: number
@@ -46,7 +46,7 @@ export const exploreCommand = (): Command =>
     .addOption(
       new Option('--kinds <kinds...>', 'kinds of faults').choices(KINDS).default(KINDS, 'all'),
     )
-    .option('--pages', 'type pages of the runbook too')
+    .option('--procedures', 'type procedures of the runbook too')
     .addOption(
       new Option('--product <product>', '"both" gives each half of the time')
         .choices(['openbao', 'vault', 'both', 'auto'])
@@ -86,7 +86,7 @@ const Summary = z.object({
   passed: z.number(),
   /** Numbers the files in which a failure is tried again. */
   tries: z.number(),
-  /** Failures, doubts, and pages that stopped, by the `key` of their finding. */
+  /** Failures, doubts, and procedures that stopped, by the `key` of their finding. */
   troubles: z.record(z.string(), Trouble),
 })
 type Summary = z.infer<typeof Summary>
@@ -94,7 +94,7 @@ type Summary = z.infer<typeof Summary>
 const HEADINGS = {
   failed: 'Failures',
   known: 'Bugs that docs/bugs.md describes',
-  unclear: 'Not clear, or pages that stopped',
+  unclear: 'Not clear, or procedures that stopped',
 }
 
 /** So often a failure is tried again: timing decides too whether it comes back. */
@@ -147,7 +147,7 @@ function openSearch(
   version: string,
   signal: AbortSignal,
 ) {
-  const { seed, steps, kinds, pages = false, product } = options
+  const { seed, steps, kinds, procedures = false, product } = options
   const parallel = options.parallel ?? parallelByMachine(engine)
   const folder = join('reports', `explore-${seed}-${product}-${version}`)
   const [json, text] = [join(folder, 'summary.json'), join(folder, 'summary.txt')]
@@ -202,7 +202,7 @@ function openSearch(
   async function playRounds(): Promise<void> {
     const from = summary.drawn + 1
     const drawn = Array.from({ length: parallel }, (_, i) =>
-      drawSteps(`${seed} ${from + i}`, { steps, kinds, pages }),
+      drawSteps(`${seed} ${from + i}`, { steps, kinds, procedures }),
     )
     const code = drawn.map((its, i) => `'${from + i}': ${inCode('Random faults', its, true)}`)
     const batch = await play(`rounds-${from}`, `{ ${code.join(', ')} }`)
@@ -369,7 +369,7 @@ type Finding = Pick<Trouble, 'title' | 'about'> & { readonly key: string }
 
 type Round = Pick<Verdict, 'result' | 'because'> & {
   readonly number: number
-  /** Why it did not pass, and which pages stopped. */
+  /** Why it did not pass, and which procedures stopped. */
   readonly troubles: readonly Finding[]
   /** Steps that could not be done, such as to stop a leader while nobody led. */
   readonly skipped: readonly string[]
@@ -387,16 +387,16 @@ export async function readRounds(folder: string): Promise<readonly Round[]> {
     const stops = timeline.steps
       .filter(({ outcome }) => outcome === 'failed')
       .map(
-        ({ page, number, title }): Finding => ({
-          key: `${page} ${number}`,
-          title: `the page ${page} stops at step ${number}: ${title}`,
+        ({ procedure, number, title }): Finding => ({
+          key: `${procedure} ${number}`,
+          title: `the procedure ${procedure} stops at step ${number}: ${title}`,
           about: 'unclear',
         }),
       )
-    const pages = new Map(stops.map((stop) => [stop.key, stop])).values()
+    const procedures = new Map(stops.map((stop) => [stop.key, stop])).values()
     const own = result === 'passed' ? [] : [(await findKnown(round)) ?? findingOf(verdict)]
     const number = Number(entry.name.split(':').at(-1))
-    return [{ number, result, because, skipped, troubles: [...own, ...pages] }]
+    return [{ number, result, because, skipped, troubles: [...own, ...procedures] }]
   })
   return (await Promise.all(rounds)).flat()
 }
@@ -426,7 +426,7 @@ function hasSpace(folder: string): boolean {
 /** Bugs of docs/bugs.md that every release has: the id of the check that fails, and a line of a log. */
 const KNOWN_BUGS = [
   {
-    scenario: 'museum:gives-up-lead',
+    scenario: 'known-bug:gives-up-lead',
     check: 'step-down-time',
     logs: 'failed to acquire lock error=node is not the leader',
   },
@@ -434,10 +434,12 @@ const KNOWN_BUGS = [
 
 /** A known bug fails its check and no other, and a log has its line. */
 async function findKnown(round: ScenarioRun): Promise<Finding | undefined> {
-  const { alarms, promises, timeline } = round.verdict
-  const missed = promises.filter(({ result, isClaim }) => result === 'missed' && !isClaim)
+  const { reasons, objectives, timeline } = round.verdict
+  const missed = objectives.filter(
+    ({ result, isInformational }) => result === 'missed' && !isInformational,
+  )
   const bugs = KNOWN_BUGS.filter(({ check }) => {
-    return alarms[0] === 'check' && missed.length > 0 && missed.every(({ id }) => id === check)
+    return reasons[0] === 'check' && missed.length > 0 && missed.every(({ id }) => id === check)
   })
   if (bugs.length === 0) return undefined
   const lines = logLinesNear([0], round.folder, await readEvents(round), Number.POSITIVE_INFINITY)
@@ -449,16 +451,16 @@ async function findKnown(round: ScenarioRun): Promise<Finding | undefined> {
   return bug && { key: bug.scenario, title: bug.scenario, about: 'known' }
 }
 
-/** Two failures are the same when the same objective or check raises the same alarm. */
-function findingOf({ result, alarms: [alarm], because, promises, timeline }: Verdict): Finding {
-  const broken = promises.find((each) => {
-    return !each.isClaim && each.result === 'missed' && each.alarm === alarm
+/** Two failures are the same when the same objective or check raises the same reason. */
+function findingOf({ result, reasons: [reason], because, objectives, timeline }: Verdict): Finding {
+  const broken = objectives.find((each) => {
+    return !each.isInformational && each.result === 'missed' && each.reason === reason
   })
   const about = result === 'failed' ? 'failed' : 'unclear'
-  if (broken) return { key: `${alarm} ${broken.id}`, title: `not kept: ${broken.says}`, about }
+  if (broken) return { key: `${reason} ${broken.id}`, title: `not kept: ${broken.says}`, about }
   // Of all errors, those that ended a run after the same phases are taken for the same.
   const phases = timeline.phases.map(({ name }) => name)
-  return { key: `${alarm} ${phases.join()}`, title: because, about }
+  return { key: `${reason} ${phases.join()}`, title: because, about }
 }
 
 const quote = (text: string) => `'${text.replaceAll(/['\\]/g, '\\$&')}'`

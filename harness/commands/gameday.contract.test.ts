@@ -4,9 +4,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import type { Verdict } from '../record/verdict.ts'
-import { findPage } from '../runbook/find-page.ts'
+import { findProcedure } from '../runbook/find-procedure.ts'
 
-/** Finds the fault as a person does: by the first command of the table of pages. */
+/** Finds the fault as a person does: by the first command of the table of procedures. */
 test('level 1 is played through the shell', async () => {
   const out = mkdtempSync(join(tmpdir(), 'gameday-'))
   onTestFinished(() => rmSync(out, { recursive: true }))
@@ -38,14 +38,14 @@ test('level 1 is played through the shell', async () => {
   }
 
   await type('', /# $/)
-  expect(await type('page\n', /Nodes are `silent`.*# $/s)).not.toContain('.md)')
+  expect(await type('procedure\n', /Nodes are `silent`.*# $/s)).not.toContain('.md)')
   const seen = await type(
     '. ~/runbook/lib.sh; states; echo "balancer $(state $balancer)"\n',
     /vault-3 \w+\s+balancer \w+.*# $/s,
   )
   expect(seen).toMatch(/vault-1 silent\s+vault-2 silent\s+vault-3 silent/)
   await type(': password=hunter2\n', /# $/)
-  const { before, steps } = findPage('start-nodes')
+  const { before, steps } = findProcedure('start-nodes')
   for (const block of [...before, ...steps.flatMap(({ blocks }) => blocks)]) {
     await type(`${block}\n`, /# $/)
   }
@@ -53,9 +53,9 @@ test('level 1 is played through the shell', async () => {
 
   const read = (path: string) => readFileSync(globSync(join(out, '2*', path))[0] ?? '', 'utf8')
   expect(read('gameday-level-1/events.jsonl')).toContain(': password=[secret]')
-  const { promises, gameDay } = JSON.parse(read('gameday-level-1/verdict.json')) as Verdict
+  const { objectives, gameDay } = JSON.parse(read('gameday-level-1/verdict.json')) as Verdict
   expect(gameDay).toMatchObject({ isTerminal: false, hints: 0, performed: 0 })
-  expect(promises.map(({ says }) => says)).toContain(
+  expect(objectives.map(({ says }) => says)).toContain(
     'somebody repairs "kill vault-1, vault-2, vault-3"',
   )
   expect(read('report.html')).toMatch(/Repaired by hand within .*, by vault-drill within/)

@@ -18,7 +18,7 @@ import { stopSignal } from './stop-signal.ts'
 
 const faultFile = (id: number): string => join(FAULTS, `${id}.json`)
 
-/** Faults that nobody has healed. A page may have repaired them since. */
+/** Faults that nobody has healed. A procedure may have repaired them since. */
 export const readFaults = (): readonly PlannedFault[] =>
   readdirSync(FAULTS)
     .map((file) => JSON.parse(readFileSync(join(FAULTS, file), 'utf8')))
@@ -62,7 +62,7 @@ export const injectCommand = (): Command =>
     )
 
 const ONLY_REPAIR =
-  'only a repair brings it back: ./drill perform PAGE (which page? see runbook/README.md)'
+  'only a repair brings it back: ./drill perform PROCEDURE (which procedure? see runbook/README.md)'
 
 export const healCommand = (): Command =>
   new Command('heal').description('undo all active faults').action(async () => {

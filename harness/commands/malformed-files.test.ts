@@ -73,8 +73,8 @@ test.each([
   ['# ours\nbackup-every 24h', 'line 2: write NAME=VALUE, or begin a comment with #'],
   ['a=b\r\nbackup-every=daily\r\n', 'line 2: "daily" is not a time such as 500ms, 5s, 10min or 1h'],
   [
-    'page-backup=',
-    'line 1: page-backup names no file; write it like page-backup=runbook.md#Restore',
+    'procedure-backup=',
+    'line 1: procedure-backup names no file; write it like procedure-backup=runbook.md#Restore',
   ],
 ])('the values.env %j', async (text, problem) => {
   const file = fileWith('values.env', text)
@@ -99,18 +99,18 @@ test('a policy that is a broken link', async () => {
 })
 
 test.each([
-  ['promises: undefined', 'promises is missing; it must be a list'],
-  ['promises: [null]', 'promises[0] is empty; it must be a map'],
-  ["promises: [recovery('5s', { source: '' })]", 'promises[0].withinMs must be a number'],
-  ['promises: [recovery(5000)]', undefined],
-  ["promises: [{ kind: 'rto' }]", 'promises[0].kind must be one of: recovery, '],
+  ['objectives: undefined', 'objectives is missing; it must be a list'],
+  ['objectives: [null]', 'objectives[0] is empty; it must be a map'],
+  ["objectives: [recovery('5s', { source: '' })]", 'objectives[0].withinMs must be a number'],
+  ['objectives: [recovery(5000)]', undefined],
+  ["objectives: [{ kind: 'rto' }]", 'objectives[0].kind must be one of: recovery, '],
   ['cluster: { nodes: 4 }', 'cluster.nodes must be one of: 3, 5'],
   ['cluster: { sael: 1 }', 'cluster has the unknown field "sael"'],
   ['fault: kill', "fault must be a fault, such as kill('leader'), or a list of faults"],
   ["repair: 'start-nodes'", "repair must be a function, such as runbook('start-nodes')"],
   ["repiar: runbook('start-nodes')", 'it has the unknown field "repiar"'],
   ["lastsMs: '5s'", 'lastsMs must be a number'],
-  ["pages: ['backup']", 'pages must be a map'],
+  ["procedures: ['backup']", 'procedures must be a map'],
   ["product: 'bao'", 'product must be one of: vault, openbao'],
   ["suites: 'smoke'", 'suites must be a list'],
   ['load: {}', 'load.perSecond is missing; it must be a number'],
@@ -118,7 +118,7 @@ test.each([
   const file = fileWith(
     'mine.scenario.ts',
     `import { kill, recovery, runbook, scenario } from 'vault-drill'
-    export default scenario('Mine', { source: 'ours', promises: [], ${field} })`,
+    export default scenario('Mine', { source: 'ours', objectives: [], ${field} })`,
   )
   const says = problem ? `in the scenario "mine", ${problem}` : 'line 2: '
   expect(await refusalOf(file)).toContain(`not readable ${file}: ${says}`)

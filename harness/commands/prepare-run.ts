@@ -6,7 +6,14 @@ import { connectEngine, type Engine, EngineMissing } from '../docker/engine.ts'
 import { sweep } from '../docker/sweep.ts'
 import { type ImageName, localImage, releaseOf } from '../images/images.ts'
 import { isAddress } from '../kube/values.ts'
-import { codeVersion, findChanged, hashInput, IMAGES, OURS, PAGES } from '../lib/code-version.ts'
+import {
+  codeVersion,
+  findChanged,
+  hashInput,
+  IMAGES,
+  OURS,
+  PROCEDURES,
+} from '../lib/code-version.ts'
 import { say } from '../lib/say.ts'
 import { isBug, messageOf } from '../lib/until.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
@@ -20,11 +27,11 @@ import {
   type RunImages,
   resolveClusterImages,
 } from '../run/clusters.ts'
-import { checkOwnParts, checkRepository, type OwnParts } from '../run/own-parts.ts'
 import { planScenarios } from '../run/resolve-plan.ts'
 import { hostOf, type Job } from '../run/run.ts'
 import { RunFolder } from '../run/run-folder.ts'
 import type { Scenario } from '../run/scenario.ts'
+import { checkRepository, checkUserInputs, type UserInputs } from '../run/user-inputs.ts'
 import { filesIn, readWanted, type Wanted } from './choose-scenarios.ts'
 import type { Options } from './run-options.ts'
 
@@ -54,7 +61,7 @@ export async function prepareRun(
   const seed = options.seed ?? randomBytes(4).toString('hex')
   const plans = planAll(wanted, products, seed, options)
   const images = await resolveClusterImages(engine, plans, { ...options, signal })
-  await checkOwnParts(engine, images, wanted.own, options, signal)
+  await checkUserInputs(engine, images, wanted.own, options, signal)
   await checkUpgrades(engine, images, plans, options.config)
   const header = {
     ...describeWhole(wanted, products, names, options),
@@ -81,7 +88,7 @@ export function describeWhole(
   const { version, upgradeTo, nodes, absent, on, repeat, attended } = options
   const files = { config, policies, runbook, alerts, values, chart }
   const paths = Object.values(files).flatMap((path) => (path && existsSync(path) ? path : []))
-  const inputs = [OURS, PAGES, IMAGES, ...filesIn(names), ...paths]
+  const inputs = [OURS, PROCEDURES, IMAGES, ...filesIn(names), ...paths]
   const limit = Object.entries(options.limit).sort().join(' ')
   const scenarios = all.filter((name) => {
     const only = catalogue.scenarios.get(name)?.product
@@ -279,7 +286,7 @@ function jobsOf(plans: readonly Plan[], { scenarios }: Catalogue): readonly Job[
 }
 
 /** For `--dry`: checks with the images that are on this machine. */
-async function checkWithoutRun(own: OwnParts, options: Options): Promise<void> {
+async function checkWithoutRun(own: UserInputs, options: Options): Promise<void> {
   if (!own.config && !own.policies && !own.alerts) return
   const engine = await connectEngine().catch(() => undefined)
   const find = (name: ImageName, version?: string) =>
@@ -289,7 +296,7 @@ async function checkWithoutRun(own: OwnParts, options: Options): Promise<void> {
   const server = vault ?? (await find('openbao', version))
   const monitoring = own.alerts && (await find('monitoring'))
   const servers = server ? [server] : []
-  if (engine) await checkOwnParts(engine, { servers, monitoring }, own, options)
+  if (engine) await checkUserInputs(engine, { servers, monitoring }, own, options)
   const missing = [
     ...(server ? [] : [product === 'openbao' ? product : 'vault']),
     ...(own.alerts && !monitoring ? ['monitoring'] : []),

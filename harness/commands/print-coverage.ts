@@ -4,7 +4,7 @@ import { type Drill, isInvalid } from '../evidence/verify.ts'
 import { formatMs, hours } from '../lib/time.ts'
 import { describeLimit, TESTED, type Tested, UNTESTED } from '../report/coverage.ts'
 import { isBuiltIn } from '../report/read-run.ts'
-import { RUNBOOK } from '../runbook/find-page.ts'
+import { RUNBOOK } from '../runbook/find-procedure.ts'
 import { type Values, valuesOf } from '../runbook/values.ts'
 
 const DAY_MS = hours(24)

@@ -2,14 +2,14 @@ import chalk from 'chalk'
 import { describeFault } from '../faults/fault.ts'
 import { describeObjective } from '../judge/judge.ts'
 import { describeMeasurement } from '../judge/judgement.ts'
-import { describeOwnParts } from '../judge/own-parts.ts'
+import { describeUserInputs } from '../judge/user-inputs.ts'
 import type { Event } from '../record/record.ts'
 import type { Verdict } from '../record/verdict.ts'
 import { adviceFor } from '../report/advice.ts'
 import { momentOf } from '../report/moments.ts'
-import { readPages } from '../run/pages.ts'
+import { readProcedures } from '../run/procedures.ts'
 import type { Job } from '../run/run.ts'
-import type { Page } from '../runbook/page.ts'
+import type { Procedure } from '../runbook/procedure.ts'
 import { StatusLine } from './status-line.ts'
 
 /** Prints what happens in a run: a line for each event, and each verdict. */
@@ -21,21 +21,21 @@ export class RunScreen {
 
   /** `hasStatus`: the last line says what each scenario does now. */
   constructor(jobs: readonly Job[], hasStatus: boolean) {
-    printOwnParts(jobs)
+    printUserInputs(jobs)
     this.#status = new StatusLine(jobs.length, hasStatus)
     this.#nameWidth = jobs.length > 1 ? Math.max(...jobs.map(({ label }) => label.length)) : 0
   }
 
   event = (job: Job, event: Event): void => {
     this.#status.follow(job, event)
-    if (job.plan.byHand && !isTold(event)) return
-    if (['note', 'reason', 'skipped'].includes(event.type)) return
+    if (job.plan.isGameDay && !isTold(event)) return
+    if (['note', 'diagnosis', 'skipped'].includes(event.type)) return
     if (event.type === 'alert' && this.#isRepeated(`${job.label} ${event.name}`, event)) return
     const text = describeEvent(event)
     if (text === undefined) return
     const time = timeOf(performance.now() - this.#from)
     const name = this.#nameWidth > 0 ? `${chalk.cyan(job.label.padEnd(this.#nameWidth))} ` : ''
-    const line = job.plan.byHand ? '\n' : '' // below what the person types
+    const line = job.plan.isGameDay ? '\n' : '' // below what the person types
     this.above(() => process.stdout.write(`${line}${time}  ${name}${text}\n`))
   }
 
@@ -62,8 +62,8 @@ export class RunScreen {
 }
 
 /** Prints what is not tested of a user's files, once for all scenarios. */
-export function printOwnParts(jobs: readonly Job[]): void {
-  for (const line of new Set(jobs.flatMap(({ plan }) => describeOwnParts(plan)))) {
+export function printUserInputs(jobs: readonly Job[]): void {
+  for (const line of new Set(jobs.flatMap(({ plan }) => describeUserInputs(plan)))) {
     process.stdout.write(`${line}\n`)
   }
 }
@@ -72,21 +72,21 @@ export function printOwnParts(jobs: readonly Job[]): void {
 const isTold = (event: Event): boolean =>
   ['alert', 'cluster'].includes(event.type) || (event.type === 'step' && event.origin !== 'shell')
 
-/** Describes the plan and the promises of a job, for `--dry`. */
+/** Describes the plan and the objectives of a job, for `--dry`. */
 export const describeJob = ({ plan, scenario }: Job): string =>
   [
     `${chalk.bold(plan.name)}  ${plan.title} (${plan.source})`,
     ...[scenario.fault ?? []].flat().map((fault) => `  breaks: ${describeFault(fault)}`),
-    ...readPages(scenario, plan.runbook).map(describePage),
+    ...readProcedures(scenario, plan.runbook).map(describeProcedure),
     ...(plan.upgradeTo ? [`  upgrades: ${plan.version} → ${plan.upgradeTo}`] : []),
     ...(plan.cluster.seal === 'shamir' ? ['  seal: people unseal each node with key shares'] : []),
-    ...plan.promises.map((each) => `  ${each.id}: ${describeObjective(each)}`),
+    ...plan.objectives.map((each) => `  ${each.id}: ${describeObjective(each)}`),
     ...plan.changes.map((line) => `  ${line}`),
     '',
   ].join('\n')
 
-/** A page of a team with its steps, so that they can see what is typed and what people do. */
-function describePage({ name, isFreeForm, steps }: Page): string {
+/** A procedure of a team with its steps, so that they can see what is typed and what people do. */
+function describeProcedure({ name, isFreeForm, steps }: Procedure): string {
   const title = `  types: ${name}`
   if (!isFreeForm) return title
   const lines = steps.flatMap(({ number, title, line, blocks, host, minutes }) => {
@@ -122,7 +122,7 @@ const COLORS = {
 }
 
 /**
- * The result of a scenario, and of each thing that it promises.
+ * The result of a scenario, and of each thing that it objectives.
  * @param name of what was tried
  */
 export function printVerdict(name: string, verdict: Verdict, isFinal = true): void {
@@ -132,12 +132,12 @@ export function printVerdict(name: string, verdict: Verdict, isFinal = true): vo
   const lines = [`${word} ${chalk.bold(name)}${server}: ${verdict.because}${again}`]
   const advice = isFinal && adviceFor(verdict)
   if (advice) lines.push(`  what now? ${advice}`)
-  if (verdict.typed !== undefined) lines.push(`  typed: ${verdict.typed || 'no page'}`)
-  for (const objective of verdict.promises) {
-    const { says, result, isClaim, source } = objective
-    const mark = isClaim && result === 'missed' ? '·' : MARKS[result]
+  if (verdict.typed !== undefined) lines.push(`  typed: ${verdict.typed || 'no procedure'}`)
+  for (const objective of verdict.objectives) {
+    const { says, result, isInformational, source } = objective
+    const mark = isInformational && result === 'missed' ? '·' : MARKS[result]
     lines.push(
-      `  ${mark} ${says}: ${describeMeasurement(objective)}${isClaim ? ` (a number from ${source}; it cannot fail the run)` : ''}`,
+      `  ${mark} ${says}: ${describeMeasurement(objective)}${isInformational ? ` (a number from ${source}; it cannot fail the run)` : ''}`,
     )
   }
   process.stdout.write(`${lines.join('\n')}\n`)

@@ -26,7 +26,7 @@ test('the snapshot that the backup procedure stores in S3 is restored and read',
     rmSync(folder, { recursive: true })
   })
   const about = { name: '', product: 'vault', version: releaseOf('vault'), seed: '' } as const
-  const plan = resolvePlan(scenario('', { source: '', promises: [] }), { ...about, limits: {} })
+  const plan = resolvePlan(scenario('', { source: '', objectives: [] }), { ...about, limits: {} })
   const images = imagesOf(plan, await resolveClusterImages(engine, [plan], {}))
   const cluster = await startCluster(engine, { ...plan, run, images })
   onTestFinished(() => cluster.close())
@@ -44,7 +44,7 @@ test('the snapshot that the backup procedure stores in S3 is restored and read',
     signal: new AbortController().signal,
   })
   onTestFinished(() => drill.close())
-  await drill.perform('backup')
+  await drill.runProcedure('backup')
 
   const token = join(folder, 'token')
   writeFileSync(token, cluster.data.rootToken.reveal(), { mode: 0o600 })

@@ -159,7 +159,7 @@ test.each<[string, readonly string[], RegExp]>([
   ['a place that is not there', ['/nowhere'], /^there is no file or folder \/nowhere$/],
   ['an address of another kind', ['gs://backups'], /pipe it: COMMAND \| \.\/drill rehearse -$/],
   [
-    'a folder without a page for it',
+    'a folder without a procedure for it',
     [backup, '--runbook', import.meta.dirname],
     /^there is no check-backup\.md in .*commands$/,
   ],

@@ -35,7 +35,7 @@ export type Options = {
 }
 
 /**
- * Reads `v2.0.1+ent`, as servers print it, as 2.0.1. Refuses `2.0` and `latest`: pages compare the
+ * Reads `v2.0.1+ent`, as servers print it, as 2.0.1. Refuses `2.0` and `latest`: procedures compare the
  * version with what servers print.
  */
 export function release(text: string): string {
@@ -123,7 +123,7 @@ export const commandWithOptions = (): Command =>
     )
     .option('--config <file>', 'run the servers with your own configuration')
     .option('--policies <folder>', 'add your own policies, one *.hcl file each')
-    .option('--runbook <folder>', 'type the pages of your own runbook where it has them')
+    .option('--runbook <folder>', 'type the procedures of your own runbook where it has them')
     .option('--alerts <file>', 'test your own alert rules, in scenarios with monitoring')
     .addOption(
       new Option('--on <target>', 'where the clusters run, if not in Docker containers').choices([

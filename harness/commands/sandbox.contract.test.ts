@@ -12,8 +12,11 @@ for (const part of ['harness', 'runbook', 'compose', 'package.json']) {
   cpSync(join(ROOT, part), join(checkout, part), { recursive: true })
 }
 symlinkSync(join(ROOT, 'node_modules'), join(checkout, 'node_modules'))
-const badPage = join(checkout, 'bad.md')
-writeFileSync(badPage, '\n## Before you start\n## Procedure\n\n1. Fail\n   ```sh\n   false\n   ```')
+const badProcedure = join(checkout, 'bad.md')
+writeFileSync(
+  badProcedure,
+  '\n## Before you start\n## Procedure\n\n1. Fail\n   ```sh\n   false\n   ```',
+)
 
 function drill(line: string) {
   const { stdout, stderr, status } = spawnSync(
@@ -49,7 +52,7 @@ test.each<[line: string, status: number, prints: RegExp]>([
   ['perform replace-node', 0, /^done$/m],
   ['status', 0, /^3 voters, healthy$(?!.*active fault)/ms],
   [
-    `perform ${badPage}`,
+    `perform ${badProcedure}`,
     1,
     /bad\.md, step 1 "Fail" \(line 5\): a command ended with exit status 1$/m,
   ],

@@ -2,16 +2,16 @@ import { expect, test } from 'vitest'
 import type { Verdict } from '../record/verdict.ts'
 import { isForgiven, shellScripts } from './test.ts'
 
-test.each<[string, Pick<Verdict, 'result' | 'alarms'>, boolean]>([
-  ['passes', { result: 'passed', alarms: [] }, true],
-  ['met a busy machine', { result: 'inconclusive', alarms: ['busy-host', 'limit-inside'] }, true],
-  ['saw no fault', { result: 'inconclusive', alarms: ['no-witness'] }, false],
+test.each<[string, Pick<Verdict, 'result' | 'reasons'>, boolean]>([
+  ['passes', { result: 'passed', reasons: [] }, true],
+  ['met a busy machine', { result: 'inconclusive', reasons: ['busy-host', 'limit-inside'] }, true],
+  ['saw no fault', { result: 'inconclusive', reasons: ['no-witness'] }, false],
   [
     'saw no fault on a busy machine',
-    { result: 'inconclusive', alarms: ['busy-host', 'no-witness'] },
+    { result: 'inconclusive', reasons: ['busy-host', 'no-witness'] },
     false,
   ],
-  ['failed on a busy machine', { result: 'failed', alarms: ['busy-host'] }, false],
+  ['failed on a busy machine', { result: 'failed', reasons: ['busy-host'] }, false],
 ])('a run that %s: forgiven or not', (_, verdict, isGood) => {
   expect(isForgiven(verdict)).toBe(isGood)
 })

@@ -4,7 +4,7 @@ import { join, relative, resolve } from 'node:path'
 import { Command, Option } from 'commander'
 import { ensureTool } from '../images/packages.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
-import type { Alarm, Verdict } from '../record/verdict.ts'
+import type { Reason, Verdict } from '../record/verdict.ts'
 import { missingIn, type Run, readRun } from '../report/read-run.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
@@ -47,11 +47,15 @@ const PARTS: Readonly<Record<string, readonly Check[]>> = {
   contract: [vitest('contract')],
   runs: [scenario('leader-crash', '--product', 'both'), scenario('full-restore')],
   faults: [vitest('faults')],
-  kubernetes: [vitest('kubernetes'), scenario('leader-cut-off', '--on', 'kubernetes')],
+  kubernetes: [vitest('kubernetes'), scenario('leader-partitioned', '--on', 'kubernetes')],
 }
 
 /** Only when they are asked for: CONTRIBUTING says when. */
-const SLOW = { slow: [vitest('slow')], museum: [vitest('museum')], controls: [vitest('controls')] }
+const SLOW = {
+  slow: [vitest('slow')],
+  'known-bugs': [vitest('known-bugs')],
+  controls: [vitest('controls')],
+}
 
 export const testCommand = (): Command =>
   new Command('test')
@@ -103,12 +107,12 @@ export function shellScripts(): readonly string[] {
 const LATEST = join(ROOT, 'reports/latest')
 
 /** Alarms that a busy machine gives, whatever the harness does. */
-const OF_MACHINE: readonly Alarm[] = ['busy-host', 'slow-machine', 'limit-inside']
+const OF_MACHINE: readonly Reason[] = ['busy-host', 'slow-host', 'limit-inside']
 
 /** Whether each scenario has passed, or would have on a machine that is fast enough. */
 const onlyMachine = (run: Run): boolean =>
   missingIn(run).length === 0 && run.scenarios.every(({ verdict }) => isForgiven(verdict))
 
-export const isForgiven = ({ result, alarms }: Pick<Verdict, 'result' | 'alarms'>): boolean =>
+export const isForgiven = ({ result, reasons }: Pick<Verdict, 'result' | 'reasons'>): boolean =>
   result === 'passed' ||
-  (result === 'inconclusive' && alarms.every((each) => OF_MACHINE.includes(each)))
+  (result === 'inconclusive' && reasons.every((each) => OF_MACHINE.includes(each)))

@@ -6,7 +6,7 @@ import { DockerCluster } from '../cluster/docker-cluster.ts'
 import { connectEngine, type Engine, EngineMissing } from '../docker/engine.ts'
 import { releaseOf } from '../images/images.ts'
 import { composeFolder } from '../images/recipe.ts'
-import { describeOwnParts } from '../judge/own-parts.ts'
+import { describeUserInputs } from '../judge/user-inputs.ts'
 import { Clock } from '../lib/time.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import type { ClusterOptions, Product } from '../record/plan.ts'
@@ -18,7 +18,7 @@ import {
   resolveClusterImages,
   startAnyCluster,
 } from '../run/clusters.ts'
-import { readOwnParts } from '../run/own-parts.ts'
+import { readUserInputs } from '../run/user-inputs.ts'
 import { openOperator } from '../runbook/operator.ts'
 import { CHART, VALUES, VERSION } from './run-options.ts'
 import { CA, FOLDER, findCluster, keepCluster, print, SAVED } from './sandbox.ts'
@@ -49,7 +49,7 @@ export const upCommand = (): Command =>
     .action(up)
 
 async function up(options: UpOptions): Promise<void> {
-  const { kubernetes, config } = readOwnParts({ product: 'auto', ...options })
+  const { kubernetes, config } = readUserInputs({ product: 'auto', ...options })
   const { monitoring, compose } = options
   if (kubernetes && (monitoring || compose !== undefined)) {
     throw new WrongInput('--monitoring and --compose do not work with --on kubernetes')
@@ -57,7 +57,7 @@ async function up(options: UpOptions): Promise<void> {
   const cluster: ClusterOptions = kubernetes
     ? { kubernetes, config: config?.config, raftMultiplier: config?.raftMultiplier ?? 1 }
     : { dataMiB: 256, auditMiB: 64, ...(monitoring && { monitoring: 'quick' }) }
-  for (const line of describeOwnParts({ ...config, cluster })) print(line)
+  for (const line of describeUserInputs({ ...config, cluster })) print(line)
   const signal = stopSignal()
   const engine = await connectEngine()
   const obstacle = obstacleFor(engine, cluster)
@@ -102,7 +102,7 @@ async function chooseParts(
 async function storeBackup(cluster: DockerCluster): Promise<void> {
   print('storing a backup')
   const operator = await openOperator(cluster, new EventLog(FOLDER, new Clock()))
-  await operator.perform('backup')
+  await operator.run('backup')
   await operator.close()
 }
 
@@ -123,9 +123,9 @@ From this machine:
 }
 
 const DOCKER_WAYS = `Break it       ./drill inject host-destroyed standby      (./drill list --faults)
-Repair it      ./drill perform replace-node               (pages are in runbook/)
+Repair it      ./drill perform replace-node               (procedures are in runbook/)
 Operator       ./drill shell                              (vault, aws, ssh vault-1, …)`
 
-const KUBERNETES_WAYS = `Break it       ./drill inject machine-lost leader         (./drill list --faults)
-Repair it      ./drill perform machine-lost               (pages are in runbook/)
+const KUBERNETES_WAYS = `Break it       ./drill inject host-lost leader         (./drill list --faults)
+Repair it      ./drill perform host-lost               (procedures are in runbook/)
 Operator       ./drill shell                              (vault, kubectl, helm)`

@@ -41,7 +41,7 @@ function fileWith(name: string, content: string): string {
 }
 
 const SCENARIO = `import { scenario } from 'vault-drill'
-export default scenario('Mine', { source: 'RB', promises: [] })`
+export default scenario('Mine', { source: 'RB', objectives: [] })`
 
 test.each<[string, () => readonly string[], RegExp]>([
   [
@@ -87,8 +87,8 @@ test.each<[string, () => readonly string[], RegExp]>([
   ],
   [
     'a scenario of Kubernetes in Docker',
-    () => ['machine-lost'],
-    /^these run only in Kubernetes: machine-lost\. Add --on kubernetes$/,
+    () => ['host-lost'],
+    /^these run only in Kubernetes: host-lost\. Add --on kubernetes$/,
   ],
   [
     'an option that is given twice',

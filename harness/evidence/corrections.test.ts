@@ -142,7 +142,7 @@ describe('a correction', () => {
     ['stays open when it passes with a looser limit', 2, 1],
   ])('%s', (_, factor, open) => {
     const { plan, events, ...record } = readKeptRun('made-leader-crash-passed')
-    const promises = plan.promises.map((each) =>
+    const objectives = plan.objectives.map((each) =>
       each.kind === 'recovery' ? { ...each, withinMs: factor * each.withinMs } : each,
     )
     const withCheck = (holds: boolean) => [
@@ -151,7 +151,7 @@ describe('a correction', () => {
     ]
     const drills = [
       drillOf({ ...record, plan, events: withCheck(false) }),
-      drillOf({ ...record, plan: { ...plan, promises }, events: withCheck(true) }),
+      drillOf({ ...record, plan: { ...plan, objectives }, events: withCheck(true) }),
     ]
     expect(openCorrections(drills)).toHaveLength(open)
   })
@@ -184,7 +184,7 @@ describe('a drill', () => {
       events: [
         {
           type: 'step',
-          page: 'team/a.md',
+          procedure: 'team/a.md',
           origin: 'user',
           number: 1,
           title: 'A',

@@ -36,7 +36,9 @@ const notPassedIn = ({ scenarios }: Run) =>
   scenarios.filter(({ entry }) => entry.result !== 'passed')
 
 const missedIn = ({ verdict }: ScenarioRun) =>
-  verdict.promises.filter(({ isClaim, result }) => !isClaim && result === 'missed')
+  verdict.objectives.filter(
+    ({ isInformational, result }) => !isInformational && result === 'missed',
+  )
 
 function describeFailure(scenario: ScenarioRun): string {
   const { name, because } = scenario.entry
@@ -61,13 +63,15 @@ function setupOf(scenario: ScenarioRun) {
  * setup, no older release, no looser limit, and it must have met all that was tested then.
  */
 function corrects(passed: ScenarioRun, failed: ScenarioRun): boolean {
-  const met = passed.verdict.promises.filter(({ isClaim, result }) => !isClaim && result === 'met')
+  const met = passed.verdict.objectives.filter(
+    ({ isInformational, result }) => !isInformational && result === 'met',
+  )
   const isMet = ({ id, limit = Infinity }: (typeof met)[number]) =>
     met.some((each) => each.id === id && (each.limit ?? Infinity) <= limit)
   return (
     isDeepStrictEqual(setupOf(passed), setupOf(failed)) &&
     compareVersions(passed.plan.version, failed.plan.version) >= 0 &&
-    failed.verdict.promises.every((each) => each.isClaim || isMet(each)) &&
+    failed.verdict.objectives.every((each) => each.isInformational || isMet(each)) &&
     isOfSameCluster(passed.plan.backup, failed.plan.backup)
   )
 }

@@ -55,15 +55,15 @@ afterAll(() => rmSync(home, { recursive: true, force: true }))
 function writeQuarterly(out: string, seed: string, index?: number): string {
   const facts = { 'key-enabled': true, 'key-rotated': false }
   const records = Object.entries(facts).map(([name, holds], i): RunRecord => {
-    const parts = scenario('The KMS key is as it should be', { source: 'RB 5.1', promises: [] })
+    const parts = scenario('The KMS key is as it should be', { source: 'RB 5.1', objectives: [] })
     const options = { name, product: 'openbao', version: '2.6.2', seed, limits: {} } as const
     const step = {
       type: 'step',
       origin: 'built-in',
-      page: 'rotate-kms-key',
+      procedure: 'rotate-kms-key',
       from: 0,
       to: 0,
-      outcome: 'by-people',
+      outcome: 'manual',
     } as const
     const events: readonly EventBody[] = [
       { type: 'clock', utc: `2026-01-18T02:0${i}:00.000Z` },
@@ -71,8 +71,8 @@ function writeQuarterly(out: string, seed: string, index?: number): string {
       { type: 'server', node: 'vault-1', version: '2.6.2', image: 'sha256:7f3a' },
       { type: 'phase', name: 'steady' },
       { type: 'phase', name: 'body' },
-      { ...step, number: 1, title: 'Tell the others', peopleMs: 0, by: 'Ada' },
-      { ...step, number: 2, title: 'Decide', peopleMs: 600_000 },
+      { ...step, number: 1, title: 'Tell the others', manualMs: 0, by: 'Ada' },
+      { ...step, number: 2, title: 'Decide', manualMs: 600_000 },
       {
         type: 'check',
         title: 'the state of the key',
@@ -500,7 +500,11 @@ describe('does not sign when one field was changed in', () => {
     JSON.parse(readFileSync(join(home, 'unsigned', file), 'utf8')) as Record<string, unknown>
   test.for<[file: string, fields: () => object, problem: (name: string) => string | RegExp]>([
     ['run.json', () => read('run.json'), (name) => new RegExp(`run.json( says|:) ${name}`)],
-    [plan, () => ({ ...read(plan), upgradeTo: '2.7.0', byHand: true, attended: true }), () => plan],
+    [
+      plan,
+      () => ({ ...read(plan), upgradeTo: '2.7.0', isGameDay: true, attended: true }),
+      () => plan,
+    ],
   ])('%s', async ([file, fields, problem]) => {
     for (const [name, value] of Object.entries(fields())) {
       const folder = copyOf(join(home, 'unsigned'))

@@ -4,7 +4,7 @@ import { marked } from 'marked'
 import { describeMeasurement } from '../judge/judgement.ts'
 import { formatMs } from '../lib/time.ts'
 import type { RunFile } from '../record/run-file.ts'
-import { stepsOfPeople } from '../report/overview.ts'
+import { manualStepsOf } from '../report/overview.ts'
 import type { Run, ScenarioRun } from '../report/read-run.ts'
 import type { Correction } from './corrections.ts'
 import type { Review } from './review.ts'
@@ -77,11 +77,11 @@ export function answersOf(
   open: readonly unknown[],
 ): readonly (readonly [question: string, answer: string])[] {
   const scenarios = drills.flatMap(({ run }) => run.scenarios)
-  const undone = stepsOfPeople(scenarios).filter(({ by }) => by === undefined).length
+  const undone = manualStepsOf(scenarios).filter(({ by }) => by === undefined).length
   const backups = new Set(scenarios.flatMap(({ plan }) => plan.backup?.name ?? []))
   const pages = scenarios
     .flatMap(({ verdict }) => verdict.timeline.steps)
-    .flatMap(({ page, origin }) => (origin === 'user' ? page : []))
+    .flatMap(({ procedure, origin }) => (origin === 'user' ? procedure : []))
   return [
     ['What was lost?', lossOf(scenarios)],
     ['How long were people without service?', outageOf(scenarios)],

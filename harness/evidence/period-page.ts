@@ -2,7 +2,7 @@ import { relative } from 'node:path'
 import { codeVersion } from '../lib/code-version.ts'
 import { hashOfList } from '../record/signature.ts'
 import { TESTED, UNTESTED } from '../report/coverage.ts'
-import { overviewOf, serversOf, stepsOfPeople } from '../report/overview.ts'
+import { manualStepsOf, overviewOf, serversOf } from '../report/overview.ts'
 import { isBuiltIn, type Run } from '../report/read-run.ts'
 import { openCorrections } from './corrections.ts'
 import { counts, hasPassed } from './drills.ts'
@@ -96,7 +96,7 @@ ${table(
   ['Day', 'Drill', 'On', 'Result', 'Steps of people', 'Operator', 'Approver', 'SHA-256'],
   drills.map((drill) => {
     const { result, title } = overviewOf(drill.run)
-    const steps = stepsOfPeople(drill.run.scenarios)
+    const steps = manualStepsOf(drill.run.scenarios)
     const done = steps.filter(({ by }) => by !== undefined).length
     return [
       dayOf(drill.run.file.started),
@@ -130,7 +130,7 @@ ${table(
   ]),
 )}
 
-No drill of this program can show these promises:
+No drill of this program can show these objectives:
 
 ${UNTESTED.map(({ promise, from }) => `- ${text(`${promise} (${from})`)}`).join('\n')}
 

@@ -27,7 +27,7 @@ type Fact = {
 }
 
 const isMet = ({ verdict }: ScenarioRun, wanted: string): boolean =>
-  verdict.promises.some(({ id, result }) => id === wanted && result === 'met')
+  verdict.objectives.some(({ id, result }) => id === wanted && result === 'met')
 
 const builtIn = (name: string): Fact => ({
   where: `plan.name (built-in ${name})`,
@@ -44,20 +44,20 @@ const FACTS: Readonly<Record<string, Fact>> = {
   result: { where: 'verdict.result', holds: () => true },
   passed: { where: 'verdict.result', holds: ({ verdict }) => verdict.result === 'passed' },
   version: { where: 'verdict.version', holds: ({ verdict }) => verdict.version !== '' },
-  objectives: { where: 'plan.promises', holds: ({ plan }) => plan.promises.length > 0 },
+  objectives: { where: 'plan.objectives', holds: ({ plan }) => plan.objectives.length > 0 },
   limits: {
-    where: 'verdict.promises.limit',
+    where: 'verdict.objectives.limit',
     holds: ({ verdict }) =>
-      verdict.promises.some((each) => !each.isClaim && each.limit !== undefined),
+      verdict.objectives.some((each) => !each.isInformational && each.limit !== undefined),
   },
   writes: {
     where: 'verdict.numbers',
     holds: ({ verdict }) => verdict.numbers.writesAcknowledged > 0,
   },
   backup: { where: 'plan.backup', holds: ({ plan }) => plan.backup?.sha256 !== undefined },
-  isolated: { where: 'verdict.promises (isolated)', holds: (each) => isMet(each, 'isolated') },
+  isolated: { where: 'verdict.objectives (isolated)', holds: (each) => isMet(each, 'isolated') },
   'secrets-read': {
-    where: 'verdict.promises (secrets-read)',
+    where: 'verdict.objectives (secrets-read)',
     holds: (each) => isMet(each, 'secrets-read'),
   },
   'own-procedure': {

@@ -2,7 +2,7 @@ import { describeMeasurement } from '../judge/judgement.ts'
 import { formatMs } from '../lib/time.ts'
 import type { RunFile } from '../record/run-file.ts'
 import { backupFacts } from '../report/backup-facts.ts'
-import { overviewOf, stepsOfPeople } from '../report/overview.ts'
+import { manualStepsOf, overviewOf } from '../report/overview.ts'
 import type { Run } from '../report/read-run.ts'
 import { openCorrections } from './corrections.ts'
 import {
@@ -85,9 +85,9 @@ This page: ${describeCode(writer)}.</small>
 const resultsOf = ({ scenarios }: Run): readonly (readonly string[])[] =>
   scenarios.flatMap(({ entry, verdict }) => {
     const name = `**${text(entry.name)}** ${text(verdict.title)}`
-    const promises = verdict.promises.filter(({ isClaim }) => !isClaim)
-    if (promises.length === 0) return [[name, 'none', entry.result, '', '']]
-    return promises.map((objective, i) => [
+    const objectives = verdict.objectives.filter(({ isInformational }) => !isInformational)
+    if (objectives.length === 0) return [[name, 'none', entry.result, '', '']]
+    return objectives.map((objective, i) => [
       i === 0 ? name : '',
       text(objective.says),
       `<span class="${objective.result}">${objective.result}</span>`,
@@ -98,11 +98,16 @@ const resultsOf = ({ scenarios }: Run): readonly (readonly string[])[] =>
 
 /** Who did them, or that nobody did. */
 function describeSteps({ scenarios }: Run): string {
-  const rows = stepsOfPeople(scenarios).map(
-    ({ scenario, page, number, title, asked = '', by, peopleMs }): readonly string[] => {
-      const assumed = peopleMs === 0 ? '' : `; ${formatMs(peopleMs)} are assumed for it`
+  const rows = manualStepsOf(scenarios).map(
+    ({ scenario, procedure, number, title, asked = '', by, manualMs }): readonly string[] => {
+      const assumed = manualMs === 0 ? '' : `; ${formatMs(manualMs)} are assumed for it`
       const done = by === undefined ? `not done${assumed}` : `done by ${by}`
-      return [text(scenario), text(`${page}, step ${number}: ${title}`), text(asked), text(done)]
+      return [
+        text(scenario),
+        text(`${procedure}, step ${number}: ${title}`),
+        text(asked),
+        text(done),
+      ]
     },
   )
   return rows.length === 0

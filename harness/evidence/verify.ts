@@ -215,7 +215,7 @@ function findHoles(file: RunFile, tries: readonly Try[], suites: readonly string
 }
 
 /** What every version derives from the same files. It may have more, and other words. */
-const factsOf = ({ numbers, promises, ...verdict }: Verdict): readonly string[] => {
+const factsOf = ({ numbers, objectives, ...verdict }: Verdict): readonly string[] => {
   const { result, product, version, images, started, ended, wasInterrupted, runAgainAlone } =
     verdict
   return [
@@ -230,7 +230,7 @@ const factsOf = ({ numbers, promises, ...verdict }: Verdict): readonly string[] 
       runAgainAlone,
       ...numbers,
     }),
-    ...promises.map(({ id, result, value, limit }) => [id, result, value, limit]),
+    ...objectives.map(({ id, result, value, limit }) => [id, result, value, limit]),
   ].map((fact) => JSON.stringify(fact))
 }
 

@@ -59,7 +59,7 @@ const AUDIT_BLOCKED: FaultKind<DockerCluster> = {
   ],
   async heal(cluster, fault) {
     await LOG_HOST.heal?.(cluster, fault)
-    // A page may have added rules for the same host.
+    // A procedure may have added rules for the same host.
     await deleteRules(cluster, fault.on, `dport ${LOG_PORT}`)
     if (products[cluster.product].auditBy === 'api') {
       await cluster.vault('balancer').call('DELETE', `sys/audit/${PATH}`, { withinMs: 30_000 })

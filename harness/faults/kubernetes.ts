@@ -11,7 +11,7 @@ const BUDGET_ADVICE =
 
 const MACHINE_LOST: FaultKind<KubernetesCluster> = {
   needs: KubernetesCluster,
-  name: 'machine-lost',
+  name: 'host-lost',
   does: 'cuts the power of the machine of a node; Kubernetes still lists its pod',
   targets: ['leader', 'standby'],
   prepare: (cluster, { on }) => ofEach(on, (node) => cluster.machineOf(node)),
@@ -77,7 +77,7 @@ const deletedBy = ({ on, settings }: PlannedFault): readonly string[] => [
 
 const POD_CUT_OFF: FaultKind<KubernetesCluster> = {
   needs: KubernetesCluster,
-  name: 'pod-cut-off',
+  name: 'pod-partitioned',
   does: 'drops all packets of a node; its server runs, and Kubernetes keeps its pod',
   targets: ['leader', 'standby'],
   isRepairable: true,
@@ -175,10 +175,10 @@ const machinesUnder = ({ on, found }: PlannedFault): readonly string[] => [
 
 export const KUBERNETES_FAULTS = [MACHINE_LOST, SERVER_CRASHED, POD_DELETED, POD_CUT_OFF, DRAINED]
 
-export const machineLost = (target?: string): Fault => aim(MACHINE_LOST, target)
+export const hostLost = (target?: string): Fault => aim(MACHINE_LOST, target)
 export const serverCrashed = (target?: string): Fault => aim(SERVER_CRASHED, target)
 export const podDeleted = (target?: string): Fault => aim(POD_DELETED, target)
 export const podAndDiskDeleted = (target: string): Fault =>
   aim(POD_DELETED, target, { disk: 'lost' })
-export const podCutOff = (target?: string): Fault => aim(POD_CUT_OFF, target)
+export const podPartitioned = (target?: string): Fault => aim(POD_CUT_OFF, target)
 export const drained = (target?: string): Fault => aim(DRAINED, target)

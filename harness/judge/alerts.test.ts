@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import type { OwnConfig } from '../record/plan.ts'
+import type { UserConfig } from '../record/plan.ts'
 import { judgeAlert } from './alerts.ts'
 import type { Facts } from './facts.ts'
 import { describeMeasurement } from './judgement.ts'
@@ -26,7 +26,7 @@ test.each([
   expect([judged.result, describeMeasurement(judged)]).toEqual([result, measured])
 })
 
-test.each<[string, Partial<OwnConfig>, string]>([
+test.each<[string, Partial<UserConfig>, string]>([
   ['no metrics', { hidesMetrics: true }, 'telemetry { unauthenticated_metrics_access = true }'],
   ['old ones', { telemetry: '"prometheus_retention_time" = "30s"' }, 'for only 30s after'],
 ])('an alert that stays silent, because a sealed server shows %s, says so', (_, config, says) => {

@@ -71,7 +71,7 @@ export function outageDelay(record: RunRecord, outage: Outage): number {
 export function excuseSlowness(judged: Judgement, overMs: number, delayMs: number): Judgement {
   if (delayMs === 0 || overMs > delayMs) return judged
   const because = `${judged.because}, and a busy host may have caused up to ${formatMs(delayMs)} of that`
-  return { ...judged, result: 'inconclusive', alarm: 'busy-host', because }
+  return { ...judged, result: 'inconclusive', reason: 'busy-host', because }
 }
 
 /** Whether the host was busy for at least a quarter of the run. It never decides a result. */

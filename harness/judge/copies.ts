@@ -8,12 +8,12 @@ export function judgeCopies(_: ObjectiveOf<'same-data'>, { events }: Facts): Jud
   const { entries = 0, different = [] } = ofType(events, 'copies').at(-1) ?? {}
   if (entries === 0) {
     const because = 'what the nodes have on disk was not compared'
-    return { result: 'inconclusive', alarm: 'not-read-back', measured: 'not compared', because }
+    return { result: 'inconclusive', reason: 'not-read-back', measured: 'not compared', because }
   }
   const value = Math.max(0, ...different.map((node) => node.entries))
   const about = { measured: `${value} of ${entries} entries differ`, unit: 'count', value } as const
   if (value === 0) return { result: 'met', ...about }
   const nodes = different.map((node) => `${node.entries} on ${node.node}`).join(' and ')
   const because = `the nodes have different data on disk: of ${entries} entries, ${nodes} differ`
-  return { result: 'missed', alarm: 'different-copies', ...about, because }
+  return { result: 'missed', reason: 'different-copies', ...about, because }
 }

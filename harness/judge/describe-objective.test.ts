@@ -13,7 +13,7 @@ test.each([
     'clients are served again within 5 s of the alert',
   ],
   [
-    recovery(minutes(5), { source, withPeople: true }),
+    recovery(minutes(5), { source, includesManualSteps: true }),
     'clients are served again within 5 min, with the time of people',
   ],
   [lossWindow(minutes(60), { source }), 'a restore loses at most 1 h'],

@@ -2,12 +2,12 @@ import { formatInterval, formatMs } from '../lib/time.ts'
 import type { FaultOnTimeline, ObjectiveResult } from '../record/verdict.ts'
 
 /** What a judge adds to an objective. */
-export type Judgement = Omit<ObjectiveResult, 'id' | 'kind' | 'says' | 'source' | 'isClaim'>
+export type Judgement = Omit<ObjectiveResult, 'id' | 'kind' | 'says' | 'source' | 'isInformational'>
 
-/** For promises about a fault, when the run had none. */
+/** For objectives about a fault, when the run had none. */
 export const NOTHING_BROKEN: Judgement = {
   result: 'inconclusive',
-  alarm: 'nothing-broken',
+  reason: 'nothing-broken',
   measured: '–',
   because: 'nothing was broken',
 }

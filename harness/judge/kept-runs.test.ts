@@ -28,7 +28,7 @@ test.each(keptRuns())('%s gets the verdict that it once got, or there is a reaso
 /** Fields of a record and of a verdict that hold text for people. */
 const WORDING = new Set([
   ...['message', 'text', 'title', 'source', 'saw', 'why', 'output', 'error', 'expected', 'found'],
-  ...['page', 'witness', 'because', 'says', 'measured', 'detail', 'doubts', 'typed'],
+  ...['procedure', 'witness', 'because', 'says', 'measured', 'detail', 'doubts', 'typed'],
 ])
 
 /** Words that once changed a verdict, and their absence. */
@@ -48,7 +48,7 @@ test.each(keptRuns())('no wording in the record of %s changes its verdict', (nam
       const fields = Object.keys(item).filter((key) => WORDING.has(key))
       return { ...item, ...Object.fromEntries(fields.map((key) => [key, text])) }
     }
-    const plan = reword({ ...run.plan, promises: run.plan.promises.map(reword) })
+    const plan = reword({ ...run.plan, objectives: run.plan.objectives.map(reword) })
     const history = run.history.map((each) => (each.error === undefined ? each : reword(each)))
     expect(factsOf({ ...run, plan, history, events: run.events.map(reword) })).toBe(facts)
   }
@@ -110,7 +110,7 @@ test.each([
 test.each([
   ['where a team brought its own', 'team', 'start-nodes of vault-drill'],
   ['nowhere else', undefined, undefined],
-])('names the pages that were typed %s', (_, runbook, typed) => {
+])('names the procedures that were typed %s', (_, runbook, typed) => {
   const run = readKeptRun('leader-crash')
   expect(judgeRun({ ...run, plan: { ...run.plan, runbook } }).typed).toBe(typed)
 })
@@ -128,29 +128,39 @@ test('names the chart that was installed, with its version', () => {
 test.each([
   ['somebody restarts a standby', [], ['foreign-silence']],
   ['the scenario restarts a standby', ['restart'], []],
-] as const)('when %s, the alarms are right', (_, [type], alarms) => {
-  const run = readKeptRun('follower-loss')
+] as const)('when %s, the reasons are right', (_, [type], reasons) => {
+  const run = readKeptRun('standby-loss')
   const { issued: from } = ofType(run.events, 'fault')[0] ?? { issued: 0 }
   const { at: to } = ofType(run.events, 'healed')[0] ?? { at: 0 }
   const events = run.events.filter((event) => !/fault|witnessed|healed/.test(event.type))
   const planned = type === undefined ? [] : [{ type, node: 'vault-2', at: to, from, to }]
-  expect(judgeRun({ ...run, events: [...events, ...planned] }).alarms).toEqual(alarms)
+  expect(judgeRun({ ...run, events: [...events, ...planned] }).reasons).toEqual(reasons)
 })
 
 test.each([
   [['start-nodes'], 'start-nodes repairs'],
   [['renew-certificate', 'start-nodes'], 'renew-certificate and start-nodes repair'],
   [['somebody', 'start-nodes'], 'somebody repairs'],
-])('after %j, the verdict says: %s the fault', (pages, says) => {
+])('after %j, the verdict says: %s the fault', (procedures, says) => {
   const run = readKeptRun('leader-crash')
   const { at = 0, fault = 0 } = ofType(run.events, 'witnessed')[0] ?? {}
-  const typed = pages.map((page, i) => {
+  const typed = procedures.map((procedure, i) => {
     const time = { at: at + i + 1, from: at + i, to: at + i + 1 }
-    const origin = page === 'somebody' ? 'shell' : 'built-in'
-    return { ...time, type: 'step', origin, page, number: 1, title: '', outcome: 'done' } as const
+    const origin = procedure === 'somebody' ? 'shell' : 'built-in'
+    return {
+      ...time,
+      type: 'step',
+      origin,
+      procedure,
+      number: 1,
+      title: '',
+      outcome: 'done',
+    } as const
   })
   const repair = { at: at + 10, type: 'repair', fault } as const
   const events = run.events.filter(({ type }) => type !== 'step' && type !== 'repair')
-  const { promises } = judgeRun({ ...run, events: [...events, ...typed, repair] })
-  expect(promises.map((each) => each.says)).toContainEqual(expect.stringMatching(`^${says} .*kill`))
+  const { objectives } = judgeRun({ ...run, events: [...events, ...typed, repair] })
+  expect(objectives.map((each) => each.says)).toContainEqual(
+    expect.stringMatching(`^${says} .*kill`),
+  )
 })

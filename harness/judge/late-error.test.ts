@@ -13,7 +13,7 @@ describe('an error of the harness after data was read back', () => {
   test('hides no missed objective, and gives it no second try on a busy host', () => {
     const verdict = judgeRun(harnessError(collecting, 'timeout')(busy(tooSlow)))
     expect(verdict).toMatchObject({ result: 'failed', runAgainAlone: false })
-    expect(verdict.alarms[0]).toBe('slow-recovery')
+    expect(verdict.reasons[0]).toBe('slow-recovery')
   })
 
   test('hides no step that failed before it', () => {

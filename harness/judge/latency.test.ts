@@ -4,7 +4,7 @@ import type { LoadPlan } from '../record/plan.ts'
 import type { Facts } from './facts.ts'
 import { judgeLoad } from './latency.ts'
 
-const promised: ObjectiveOf<'latency'> = {
+const objective: ObjectiveOf<'latency'> = {
   id: 'p99',
   source: 'test',
   kind: 'latency',
@@ -25,11 +25,11 @@ const judge = (
   const watched = { from: 0, to: 1000 * seconds }
   const timeline = { faults: [], steps, restarts: [], watched }
   const facts = { plan: { load }, load: samples, host: [], recoveries: [], timeline }
-  return judgeLoad(promised, facts as unknown as Facts)
+  return judgeLoad(objective, facts as unknown as Facts)
 }
 
-describe('a page that is typed from 10 to 20 s', () => {
-  const steps = [{ page: 'backup', from: 10_000, to: 20_000 }]
+describe('a procedure that is typed from 10 to 20 s', () => {
+  const steps = [{ procedure: 'backup', from: 10_000, to: 20_000 }]
   test.each<[string, (second: number) => number, string, number[]]>([
     ['slows nobody down', () => 4, 'met', [4, 4, 4]],
     ['slows requests down while it is typed', (at) => (at === 15 ? 60 : 4), 'missed', [4, 60, 4]],
@@ -44,7 +44,7 @@ describe('a page that is typed from 10 to 20 s', () => {
   })
 
   test('counts by itself when it takes 3 s, although hardly any of all requests are slow', () => {
-    const short = [{ page: 'backup', from: 10_000, to: 13_000 }]
+    const short = [{ procedure: 'backup', from: 10_000, to: 13_000 }]
     const judged = judge(120, (second) => (second === 11 ? 60 : 4), short)
     expect(judged).toMatchObject({ result: 'missed', because: expect.stringContaining('60 ms') })
   })

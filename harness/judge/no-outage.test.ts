@@ -24,24 +24,27 @@ describe('no outage lasts 1 s', () => {
 
   test('a few good answers between errors do not end an outage', () => {
     const flapping = [0, 900, 1800, 2700, 3600].map((at) => bad(at + 100, at + 800))
-    expect(judge(...flapping)).toMatchObject({ result: 'failed', alarms: ['outage'] })
+    expect(judge(...flapping)).toMatchObject({ result: 'failed', reasons: ['outage'] })
   })
 
   test('an outage that had not ended when the clients stopped has no known length', () => {
     const end = timelineOf(calm).watched.to - faultOf(calm)
     const verdict = judge(bad(end - 600, end + 1))
     expect(verdict.result).toBe('inconclusive')
-    expect(verdict.promises[0]).toMatchObject({ alarm: 'short-watch', hasEnded: false })
+    expect(verdict.objectives[0]).toMatchObject({ reason: 'short-watch', hasEnded: false })
   })
 
   test('an outage may have begun while the clients sent nothing', () => {
     const verdict = judge(silent(1000, 1300), bad(1300, 2000))
-    expect(verdict).toMatchObject({ result: 'inconclusive', alarms: ['limit-inside'] })
+    expect(verdict).toMatchObject({ result: 'inconclusive', reasons: ['limit-inside'] })
   })
 
   test('without reads, the verdict names the missing clients and no interval', () => {
     const verdict = judge(clients({ read: 0 }))
-    expect(verdict.promises[0]).toMatchObject({ result: 'inconclusive', measured: 'not observed' })
+    expect(verdict.objectives[0]).toMatchObject({
+      result: 'inconclusive',
+      measured: 'not observed',
+    })
     expect(verdict.because).not.toContain('Infinity')
   })
 })

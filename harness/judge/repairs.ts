@@ -12,8 +12,8 @@ import { ofType, startOf } from './timeline.ts'
 const ON_ITS_WAY_MS = 1000
 
 /**
- * A page gets the credit only for what it repaired. What was still broken afterwards, and what came
- * back only when the harness healed its own faults, are missed. Without a page, the scenario itself
+ * A procedure gets the credit only for what it repaired. What was still broken afterwards, and what came
+ * back only when the harness healed its own faults, are missed. Without a procedure, the scenario itself
  * has to heal them: the clean-up at the end shows no recovery.
  */
 export function judgeRepairs(facts: Facts): readonly ObjectiveResult[] {
@@ -23,25 +23,25 @@ export function judgeRepairs(facts: Facts): readonly ObjectiveResult[] {
     id: 'repair',
     kind: 'fault-repaired',
     source: 'every run',
-    isClaim: false,
+    isInformational: false,
   } as const
-  const pageBefore = (at: number) => steps.findLast(({ to }) => to <= at)
+  const procedureBefore = (at: number) => steps.findLast(({ to }) => to <= at)
   const undone = ofType(events, 'repair').map(({ at, fault, left }): ObjectiveResult => {
     const { kind = '', nodes = [], issued = at } = faults.find((each) => each.fault === fault) ?? {}
     const what = `"${faultName({ kind, nodes })}"`
     const typed = steps.filter(({ from, to }) => to > issued && from < at)
-    // Who repairs it by hand may let single pages be typed.
+    // Who repairs it by hand may let single procedures be typed.
     const isByHand = typed.length === 0 || typed.some(({ origin }) => origin === 'shell')
-    const who = isByHand ? [BY_HAND] : [...new Set(typed.map(({ page }) => page))]
-    const pages = who.join(' and ')
+    const who = isByHand ? [BY_HAND] : [...new Set(typed.map(({ procedure }) => procedure))]
+    const procedures = who.join(' and ')
     const verb = who.length === 1 ? 'repairs' : 'repair'
-    const about = { ...common, says: `${pages} ${verb} ${what}` }
+    const about = { ...common, says: `${procedures} ${verb} ${what}` }
     if (left === undefined) {
       const measured = `repaired within ${formatMs(at - issued)}`
       return { ...about, result: 'met', ...duration(at - issued), measured }
     }
-    const because = `${pages} did not repair ${what}: ${left}`
-    return { ...about, result: 'missed', alarm: 'not-repaired', measured: 'not repaired', because }
+    const because = `${procedures} did not repair ${what}: ${left}`
+    return { ...about, result: 'missed', reason: 'not-repaired', measured: 'not repaired', because }
   })
   // A scenario that broke off says nothing of what would have come.
   const isWhole = ofType(events, 'error').length === 0
@@ -49,9 +49,9 @@ export function judgeRepairs(facts: Facts): readonly ObjectiveResult[] {
   const late = faults.flatMap(
     ({ fault, kind, nodes, issued, healed = 0 }): readonly ObjectiveResult[] => {
       const what = `"${faultName({ kind, nodes })}"`
-      const step = pageBefore(healed)
+      const step = procedureBefore(healed)
       const isTyped = step !== undefined && step.from >= issued
-      // A page that stopped claims nothing. Some have to: they refuse to destroy what still lives.
+      // A procedure that stopped claims nothing. Some have to: they refuse to destroy what still lives.
       if (isTyped ? step.outcome === 'failed' : healed < cleanUp) return []
       const outage = outages.find(({ from, noticed, to, isHole, isOpen }) => {
         const isBefore = from < healed - ON_ITS_WAY_MS || (!isTyped && noticed < healed)
@@ -62,16 +62,16 @@ export function judgeRepairs(facts: Facts): readonly ObjectiveResult[] {
       if (!isTyped) {
         const says = `somebody ends ${what}`
         const because = `vault-drill ended ${what} before clients were served again, so nobody knows what would have repaired it`
-        const open = { result: 'inconclusive', alarm: 'not-repaired', because } as const
+        const open = { result: 'inconclusive', reason: 'not-repaired', because } as const
         return [{ ...common, says, measured, ...open }]
       }
-      // Another fault came after the page.
+      // Another fault came after the procedure.
       if (faults.some((each) => each.issued > step.to && each.issued <= outage.noticed)) return []
       const isGone = ofType(events, 'repair').some((each) => each.fault === fault && !each.left)
       if (isGone && onlyElected(facts, healed, outage.to)) return []
-      const says = `${step.page} brings clients back`
-      const because = `${step.page} did not bring clients back: they were served again only when vault-drill had ended ${what}`
-      return [{ ...common, says, result: 'missed', alarm: 'not-repaired', measured, because }]
+      const says = `${step.procedure} brings clients back`
+      const because = `${step.procedure} did not bring clients back: they were served again only when vault-drill had ended ${what}`
+      return [{ ...common, says, result: 'missed', reason: 'not-repaired', measured, because }]
     },
   )
   return [...undone, ...(plan.isSequence ? [] : late.slice(0, 1))]
@@ -79,7 +79,7 @@ export function judgeRepairs(facts: Facts): readonly ObjectiveResult[] {
 
 /**
  * Whether only an election was missing when the healing began. Most nodes were unsealed then, and
- * one of them became the leader before clients were served. The promised recovery time judges how
+ * one of them became the leader before clients were served. The objective recovery time judges how
  * long that took.
  */
 function onlyElected({ history, timeline }: Facts, healed: number, served: number): boolean {
@@ -109,11 +109,11 @@ export function judgeRepairTime({ withinMs }: ObjectiveOf<'repair'>, facts: Fact
   const value = last.to - from + sumOf(stated)
   const about = { ...duration(value), detail: describeSum(last.to - from, stated) }
   if (value <= withinMs && ofType(events, 'repair').length === 0) {
-    const because = `nobody saw that ${last.page} repaired what was broken`
-    return { result: 'inconclusive', alarm: 'no-witness', ...about, because }
+    const because = `nobody saw that ${last.procedure} repaired what was broken`
+    return { result: 'inconclusive', reason: 'no-witness', ...about, because }
   }
   if (value <= withinMs) return { result: 'met', ...about }
-  const because = `${last.page} was typed to its end only ${formatMs(value)} after the fault; the limit is ${formatMs(withinMs)}`
-  const missed: Judgement = { result: 'missed', alarm: 'slow-recovery', ...about, because }
+  const because = `${last.procedure} was typed to its end only ${formatMs(value)} after the fault; the limit is ${formatMs(withinMs)}`
+  const missed: Judgement = { result: 'missed', reason: 'slow-recovery', ...about, because }
   return excuseSlowness(missed, value - withinMs, hostDelay(facts, { from, to: last.to }))
 }

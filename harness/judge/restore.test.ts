@@ -13,7 +13,7 @@ const plan: Plan = {
   product: 'vault',
   version: '1.21.4',
   seed: '',
-  promises: [{ id: 'recovery', kind: 'restore', source: '' }],
+  objectives: [{ id: 'recovery', kind: 'restore', source: '' }],
   clients: NO_CLIENTS,
   steadyMs: 0,
   holdMs: 0,
@@ -37,7 +37,7 @@ const restored = (sha256 = 'of the backup') =>
 const step = {
   type: 'step',
   origin: 'built-in',
-  page: 'rehearse',
+  procedure: 'rehearse',
   number: 1,
   title: 'Restore',
   from: 0,
@@ -112,6 +112,6 @@ describe('a rehearsal', () => {
 test('a backup without a date has no age', () => {
   const run = readKeptRun('made-rehearsal')
   const backup = run.plan.backup && { ...run.plan.backup, savedAt: undefined }
-  const { promises } = judgeRun({ ...run, plan: { ...run.plan, backup } })
-  expect(promises[0]?.detail).toBe('with 3 of 5 unseal keys')
+  const { objectives } = judgeRun({ ...run, plan: { ...run.plan, backup } })
+  expect(objectives[0]?.detail).toBe('with 3 of 5 unseal keys')
 })

@@ -11,10 +11,10 @@ export function judgeRestore(_: ObjectiveOf<'restore'>, { plan, events }: Facts)
   if (restore === undefined) {
     const error = ofType(events, 'error').find(({ blame }) => blame === 'cluster')
     if (error !== undefined) {
-      return { result: 'missed', alarm: 'no-recovery', measured: 'no', because: error.message }
+      return { result: 'missed', reason: 'no-recovery', measured: 'no', because: error.message }
     }
     const because = 'the backup was not restored'
-    return { result: 'inconclusive', alarm: 'not-tested', measured: 'not tried', because }
+    return { result: 'inconclusive', reason: 'not-tested', measured: 'not tried', because }
   }
   const value = restore.to - restore.from
   const ageMs = Date.parse(ofType(events, 'clock')[0]?.utc ?? '') - Date.parse(savedAt)

@@ -36,8 +36,8 @@ export function findUnsent(facts: Facts) {
     ...compare('requests for shared secrets', register, shared, watched, 0.5),
     ...compare('requests of k6', perSecond, k6, { from: start, to: start + lengthMs }),
   ].map(({ because, from, to }) => {
-    const alarm = wasBusy(facts, { from, to }) ? 'busy-host' : 'hole'
-    return { alarm, because, about: 'met' } as const
+    const reason = wasBusy(facts, { from, to }) ? 'busy-host' : 'hole'
+    return { reason, because, about: 'met' } as const
   })
 }
 

@@ -181,7 +181,7 @@ export class KubernetesCluster extends Cluster {
     await container.remove()
     const { control } = this.kubernetes
     const config = await control.read('/shared/super-admin.conf')
-    // A page can print it.
+    // A procedure can print it.
     const [, key] = /client-key-data: (\S+)/.exec(String(config)) ?? []
     if (key !== undefined) this.secrets.push(new Secret(key))
     await createContainer(this.#docker, {

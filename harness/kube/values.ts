@@ -4,7 +4,7 @@ import { checkShape, Scalar } from '../lib/check-shape.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { plainValueOf } from '../lib/yaml.ts'
 import type { KubernetesOptions } from '../record/plan.ts'
-import { type AdaptedConfig, BadConfig, sortSettings } from '../vault/own-config.ts'
+import { type AdaptedConfig, BadConfig, sortSettings } from '../vault/user-config.ts'
 
 /**
  * What decides how Vault behaves in Kubernetes. The plan of each run keeps these values, so none of

@@ -58,13 +58,13 @@ const DOES_NOT_COUNT = /(^|\/)(\.|node_modules\/)|\.test\./
 
 /** Inputs of a run that are no paths: our own files, and the images that the user chose. */
 export const OURS = 'vault-drill itself'
-export const PAGES = 'the runbook of vault-drill'
+export const PROCEDURES = 'the runbook of vault-drill'
 export const IMAGES = 'DRILL_IMAGE_*'
 
 /** SHA-256 of an input as it is now; `undefined` when there is no such file. */
 export function hashInput(name: string): string | undefined {
   if (name === OURS) return fingerprint()
-  if (name === PAGES) return fingerprint(join(ROOT, 'runbook'))
+  if (name === PROCEDURES) return fingerprint(join(ROOT, 'runbook'))
   if (name === IMAGES) {
     const settings = Object.entries(process.env).filter(([each]) => each.startsWith('DRILL_IMAGE_'))
     return settings.sort().join(' ')
@@ -72,7 +72,7 @@ export function hashInput(name: string): string | undefined {
   return existsSync(name) ? fingerprint(name) : undefined
 }
 
-/** Pages are read each time that they are typed, and all else only at the start of a run. */
+/** Procedures are read each time that they are typed, and all else only at the start of a run. */
 export const isReadAgain = (input: string): boolean =>
   input !== OURS && input !== IMAGES && !input.endsWith('.ts')
 

@@ -26,8 +26,8 @@ const replace = (old: string | RegExp, text: string) => (path: string) =>
 const write = (text: string) => (path: string) => writeFileSync(path, text)
 
 test.each([
-  ['plan.json', replace('"kind": "recovery"', '"kind": "uptime"'), ': promises[0].kind: '],
-  ['plan.json', replace(/"withinMs": \d+/, '"withinMs": "5s"'), ': promises[0].withinMs: '],
+  ['plan.json', replace('"kind": "recovery"', '"kind": "uptime"'), ': objectives[0].kind: '],
+  ['plan.json', replace(/"withinMs": \d+/, '"withinMs": "5s"'), ': objectives[0].withinMs: '],
   ['plan.json', replace('"format": 1', '"format": 2, "new": 0'), ': format: 2 is not supported'],
   ['plan.json', write('{ "terraform_version": "1.9" }'), ': format: missing'],
   ['plan.json', write('null'), ': Invalid input: expected object'],

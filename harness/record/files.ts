@@ -72,7 +72,7 @@ function parseJson(text: string): unknown {
 /**
  * Returns the value itself, so that its keys keep their order. Schemas must not transform.
  * @param where the file, or whatever else holds the value
- * @throws {WrongInput} such as `plan.json: promises[0].withinMs: expected number, received string`
+ * @throws {WrongInput} such as `plan.json: objectives[0].withinMs: expected number, received string`
  */
 export function validate<Value>(value: unknown, schema: z.ZodType<Value>, where: string): Value {
   const { issues = [] } = schema.safeParse(value).error ?? {}

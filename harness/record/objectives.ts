@@ -10,12 +10,12 @@ const kind = <const Kind extends string, Shape extends z.ZodRawShape>(name: Kind
     id: z.string(),
     source: z.string(),
     /** A number of the documents that is reported as held or not held, and fails no run. */
-    isClaim: z.boolean().optional(),
+    isInformational: z.boolean().optional(),
     ...shape,
   })
 
 /**
- * One thing that a scenario promises, as data. `judge/` compares it with the record of the run.
+ * One thing that a scenario objectives, as data. `judge/` compares it with the record of the run.
  * Each has an `id`, which is what `--limit id=value` names, and a `source`: the section of the
  * runbook (RB) or of the design document (HLD) that has the number.
  */
@@ -24,15 +24,15 @@ export const Objective = z.discriminatedUnion('kind', [
   kind('recovery', {
     withinMs: Limit,
     /** Whether the time that people are assumed to take is added. */
-    withPeople: z.boolean(),
+    includesManualSteps: z.boolean(),
     /** Counts from the alert, where one was delivered, instead of from the fault. */
     from: z.literal('alert').optional(),
   }),
-  /** From the first fault until a page was typed to its end. Clients may be served all the time. */
+  /** From the first fault until a procedure was typed to its end. Clients may be served all the time. */
   kind('repair', { withinMs: Limit }),
   /** No acknowledged write is missing or damaged. */
   kind('no-lost-writes', {}),
-  /** All answers agree with a single copy of the data. Judged in every run, promised or not. */
+  /** All answers agree with a single copy of the data. Judged in every run, objective or not. */
   kind('consistency', {}),
   /** Old answers are accepted, but no write to a shared secret is lost. */
   kind('shared-writes', {}),
@@ -43,7 +43,7 @@ export const Objective = z.discriminatedUnion('kind', [
    * the next scheduled backup has to keep the limit too. Without a restore, no write may be lost,
    * unless most nodes have lost their disks.
    */
-  kind('loss-window', { withinMs: Limit, backupEveryMs: Limit.optional() }),
+  kind('rpo', { withinMs: Limit, backupEveryMs: Limit.optional() }),
   /** From the change of a DNS record until no client that obeys its TTL goes to the old region. */
   kind('dns', { withinMs: Limit }),
   /** No client request fails. Outages shorter than `ignoreBelowMs` do not count. */
@@ -75,18 +75,18 @@ export type ObjectiveOf<Kind extends Objective['kind']> = Extract<
   { readonly kind: Kind }
 >
 
-type Source = { readonly source: string; readonly id?: string; readonly isClaim?: boolean }
+type Source = { readonly source: string; readonly id?: string; readonly isInformational?: boolean }
 
 /** Clients are served again within this time. */
 export const recovery = (
   withinMs: number,
   {
-    withPeople = false,
+    includesManualSteps = false,
     ...rest
-  }: Source & { readonly withPeople?: boolean; readonly from?: 'alert' },
-): Objective => ({ id: 'recovery', kind: 'recovery', withinMs, withPeople, ...rest })
+  }: Source & { readonly includesManualSteps?: boolean; readonly from?: 'alert' },
+): Objective => ({ id: 'recovery', kind: 'recovery', withinMs, includesManualSteps, ...rest })
 
-/** A page repairs everything within this time, with that of people and new machines. */
+/** A procedure repairs everything within this time, with that of people and new machines. */
 export const repairWithin = (withinMs: number, rest: Source): Objective => ({
   id: 'repair-time',
   kind: 'repair',
@@ -100,7 +100,7 @@ export const noLostWrites = (rest: Source): Objective => ({
   ...rest,
 })
 
-/** Every run promises this. Add it with `isClaim: true` where stale reads must not fail the run. */
+/** Every run objectives this. Add it with `isInformational: true` where stale reads must not fail the run. */
 export const consistency = (rest: Source): Objective => ({
   id: 'consistency',
   kind: 'consistency',
@@ -112,8 +112,8 @@ export const lossWindow = (
   withinMs: number,
   rest: Source & { readonly backupEveryMs?: number },
 ): Objective => ({
-  id: 'loss-window',
-  kind: 'loss-window',
+  id: 'rpo',
+  kind: 'rpo',
   withinMs,
   ...rest,
 })

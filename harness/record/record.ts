@@ -8,7 +8,7 @@ import { Format, list, Ms } from './files.ts'
 /**
  * A run of one scenario is a folder:
  *
- * - `plan.json`: what was going to happen and what was promised, written before anything starts
+ * - `plan.json`: what was going to happen and what was objective, written before anything starts
  * - `events.jsonl`: what the harness did and saw
  * - `history.jsonl`: what the clients asked and what they were answered
  * - `host.jsonl`: once a second, how busy the machine was; written by the clients' process
@@ -59,15 +59,15 @@ export const InjectedFault = z.strictObject({
 
 /** One step of a procedure, or one command that a person ran. */
 export const PerformedStep = z.strictObject({
-  page: z.string(),
+  procedure: z.string(),
   /** Whose procedure it is. `shell`: a person ran the command at the operator's shell. */
   origin: z.enum(['built-in', 'user', 'shell']),
   number: z.number(),
   title: z.string(),
   ...Span.shape,
-  outcome: z.enum(['done', 'failed', 'skipped', 'by-people', 'interrupted']),
+  outcome: z.enum(['done', 'failed', 'skipped', 'manual', 'interrupted']),
   /** Time that people are assumed to take; it did not pass in the run. */
-  peopleMs: Ms.optional(),
+  manualMs: Ms.optional(),
   /** Who has to do it, where people do it and `values.env` names them. */
   asked: z.string().optional(),
   /** Who did it. Missing: nobody. */
@@ -92,7 +92,7 @@ export const DeliveredAlert = z.strictObject({
 })
 
 /** Whose fault an error was. */
-const Blame = z.enum(['cluster', 'harness', 'machine', 'stopped'])
+const Blame = z.enum(['cluster', 'harness', 'host', 'stopped'])
 export type Blame = z.infer<typeof Blame>
 
 /** Why a run may not show what it seems to show. */
@@ -126,13 +126,13 @@ export const Event = z.discriminatedUnion('type', [
   }),
   /** What runs on a node: the version that the server itself names, and the id of its image. */
   event('server', { node: z.string(), version: z.string(), image: z.string() }),
-  /** A node was restarted on purpose, and not by a page. `to`: when it served again. */
+  /** A node was restarted on purpose, and not by a procedure. `to`: when it served again. */
   event('restart', { node: z.string(), ...Span.shape }),
   event('fault', InjectedFault.shape),
   /** Somebody other than the injector saw the fault. */
   event('witnessed', { fault: z.number(), saw: z.string() }),
   event('not-witnessed', { fault: z.number(), saw: z.string() }),
-  /** A page was typed after the fault, and is to undo it. `left`: what was seen of it afterwards. */
+  /** A procedure was typed after the fault, and is to undo it. `left`: what was seen of it afterwards. */
   event('repair', { fault: z.number(), left: z.string().optional() }),
   /** `from`: when healing began; `left`: what it did not undo, in words. */
   event('healed', { fault: z.number(), from: Ms, left: list(z.string()) }),
@@ -157,7 +157,7 @@ export const Event = z.discriminatedUnion('type', [
   event('snapshot', { ...Span.shape, sha256: z.string() }),
   event('restore', { ...Span.shape, sha256: z.string() }),
   /** New machines were made. Here they are containers and take seconds. */
-  event('machines', { nodes: list(z.string()) }),
+  event('provisioned', { nodes: list(z.string()) }),
   /** DNS leads clients to this region from now on. */
   event('dns', { region: z.string(), nodes: list(z.string()) }),
   /** After the repair, the disks of all nodes were compared, entry by entry. */
@@ -185,11 +185,11 @@ export const Event = z.discriminatedUnion('type', [
     /** What a person does about it. */
     advice: z.string(),
   }),
-  /** `page`: the page of the runbook that it names. */
-  event('alert', { ...DeliveredAlert.shape, page: z.string() }),
+  /** `procedure`: the procedure of the runbook that it names. */
+  event('alert', { ...DeliveredAlert.shape, procedure: z.string() }),
   event('note', { text: z.string() }),
   /** Why clients were not served at this moment, and what to change, as the cluster knows it. */
-  event('reason', { text: z.string() }),
+  event('diagnosis', { text: z.string() }),
   event('doubt', { kind: z.enum(DOUBTS), text: z.string() }),
   /** What ended a phase early. `assertion`: an `assert` in the code of the scenario failed. */
   event('error', {
@@ -203,7 +203,7 @@ export type EventOf<Type extends Event['type']> = Extract<Event, { type: Type }>
 /** An event before the log gives it its time. */
 export type EventBody = { [Type in Event['type']]: Omit<EventOf<Type>, 'at'> }[Event['type']]
 
-/** The `page` of a step that a person typed without one. */
+/** The `procedure` of a step that a person typed without one. */
 export const BY_HAND = 'somebody'
 
 /**

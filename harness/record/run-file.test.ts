@@ -30,7 +30,7 @@ test('what one machine could not run, and another one did, is not missing in the
   const folder = reports()
   const leftOut = ['leader-crash', 'region:failover']
   const parts = [
-    writeRun(folder, [readKeptRun('follower-loss')], { leftOut }),
+    writeRun(folder, [readKeptRun('standby-loss')], { leftOut }),
     writeRun(folder, [readKeptRun('leader-crash')]),
   ]
   mergeRuns(parts, join(folder, 'all'))

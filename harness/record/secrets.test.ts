@@ -31,7 +31,7 @@ describe('findSecrets finds', () => {
     ['a private key in JSON', 'events.jsonl', JSON.stringify({ output: PEM })],
     ['a token in a packed file', 'load.jsonl.gz', gzipSync(`{"name":"${TOKEN}"}\n`)],
     [
-      'a token in the packed logs of a page',
+      'a token in the packed logs of a procedure',
       'report.html',
       `<script type="text/plain">${gzipSync(`[1,"${TOKEN}"]`).toString('base64')}</script>`,
     ],

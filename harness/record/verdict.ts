@@ -13,7 +13,7 @@ import {
 } from './record.ts'
 
 /** No doubt can hide these: the data itself shows them. */
-const DATA_ALARMS = [
+const DATA_REASONS = [
   'damaged-write',
   'deleted-is-back',
   'different-copies',
@@ -29,8 +29,8 @@ const DATA_ALARMS = [
 ] as const
 
 /** Every reason why a run does not pass. `harness/selftest/` has a spoiled record for each. */
-export const Alarm = z.enum([
-  ...DATA_ALARMS,
+export const Reason = z.enum([
+  ...DATA_REASONS,
   ...DOUBTS,
   'bad-start',
   'busy-host',
@@ -58,12 +58,12 @@ export const Alarm = z.enum([
   'not-read-back',
   'not-repaired',
   'nothing-broken',
-  'nothing-promised',
+  'nothing-objective',
   'old-loss',
   'outage',
   'short-watch',
   'slow-dns',
-  'slow-machine',
+  'slow-host',
   'slow-network',
   'slow-recovery',
   'slow-requests',
@@ -73,11 +73,11 @@ export const Alarm = z.enum([
   'trouble-before',
   'unexplained-outage',
 ])
-export type Alarm = z.infer<typeof Alarm>
+export type Reason = z.infer<typeof Reason>
 
-/** Whether an alarm says that data is lost or contradicts itself. */
-export const isAboutData = (alarm: Alarm): boolean =>
-  (DATA_ALARMS as readonly Alarm[]).includes(alarm)
+/** Whether an reason says that data is lost or contradicts itself. */
+export const isAboutData = (reason: Reason): boolean =>
+  (DATA_REASONS as readonly Reason[]).includes(reason)
 
 /** The SLO in one phase of a run. */
 const SloPhase = z.strictObject({
@@ -103,7 +103,7 @@ const ObjectiveResult = z.strictObject({
   /** `clients are served again within 5 s`. */
   says: z.string(),
   source: z.string(),
-  isClaim: z.boolean(),
+  isInformational: z.boolean(),
   result: z.enum(['met', 'missed', 'inconclusive']),
   /** `2.1–2.24 s`, `0 of 916 writes`. */
   measured: z.string(),
@@ -121,7 +121,7 @@ const ObjectiveResult = z.strictObject({
   phases: list(SloPhase).optional(),
   /** Why it is missed or inconclusive. */
   because: z.string().optional(),
-  alarm: Alarm.optional(),
+  reason: Reason.optional(),
 })
 export type ObjectiveResult = z.infer<typeof ObjectiveResult>
 
@@ -163,7 +163,7 @@ const Timeline = z.strictObject({
   leaders: list(Span.extend({ node: z.string() })),
   /** When clients at the balancer were not served, by lane. */
   outages: list(Outage),
-  steps: list(PerformedStep.required({ peopleMs: true })),
+  steps: list(PerformedStep.required({ manualMs: true })),
   /** Nodes that were restarted on purpose, and not by a step. */
   restarts: list(Span.extend({ node: z.string() })),
   alerts: list(DeliveredAlert.extend({ at: Ms })),
@@ -192,7 +192,7 @@ export const Verdict = z.strictObject({
   started: Time,
   ended: Time,
   /**
-   * Whose pages were typed, where a team brought its own: `team/RECOVERY.md; backup of
+   * Whose procedures were typed, where a team brought its own: `team/RECOVERY.md; backup of
    * vault-drill`.
    */
   typed: z.string().optional(),
@@ -204,8 +204,8 @@ export const Verdict = z.strictObject({
   /** One sentence for the first line of a report: why it is not `passed`, or what was shown. */
   because: z.string(),
   /** All reasons why the run did not pass. The first one is that of `because`. */
-  alarms: list(Alarm),
-  promises: list(ObjectiveResult),
+  reasons: list(Reason),
+  objectives: list(ObjectiveResult),
   timeline: Timeline,
   numbers: z.strictObject({
     writesAcknowledged: z.number(),

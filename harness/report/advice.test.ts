@@ -2,8 +2,8 @@ import { expect, test } from 'vitest'
 import { ADVICE } from './advice.ts'
 
 test('docs/inconclusive.md has the table of advice; vitest --update writes it', async () => {
-  const rows = ADVICE.map(({ alarms, cause, action }) => {
-    return `| ${cause} | ${action} | ${alarms.map((alarm) => `\`${alarm}\``).join(' ')} |`
+  const rows = ADVICE.map(({ reasons, cause, action }) => {
+    return `| ${cause} | ${action} | ${reasons.map((reason) => `\`${reason}\``).join(' ')} |`
   })
   await expect(`# My run is INCONCLUSIVE. What now?
 
@@ -13,7 +13,7 @@ The run does not show whether the cluster met its objectives. That is no success
 
 A busy host excuses slowness, and nothing else. A command that the server refused, a node that makes no progress, and time that the scenario or a procedure slept are FAILED on any host.
 
-| Cause | Action | First of \`alarms\` in \`verdict.json\` |
+| Cause | Action | First of \`reasons\` in \`verdict.json\` |
 |---|---|---|
 ${rows.join('\n')}
 

@@ -1,102 +1,106 @@
-import type { Alarm, Verdict } from '../record/verdict.ts'
+import type { Reason, Verdict } from '../record/verdict.ts'
 
-type Advice = { readonly alarms: readonly Alarm[]; readonly cause: string; readonly action: string }
+type Advice = {
+  readonly reasons: readonly Reason[]
+  readonly cause: string
+  readonly action: string
+}
 
 /** What to do about an inconclusive run. `docs/inconclusive.md` is generated from this table. */
 export const ADVICE: readonly Advice[] = [
   {
-    alarms: ['busy-host'],
+    reasons: ['busy-host'],
     cause: 'A time missed its limit, or clients fell behind, by no more than a busy host explains.',
     action:
       'Close other programs, and run it again. Every night? Use --parallel 1, or a host with more cores.',
   },
   {
-    alarms: ['slow-machine', 'dropped-requests', 'few-samples'],
+    reasons: ['slow-host', 'dropped-requests', 'few-samples'],
     cause: 'The host is too slow for the load of k6.',
     action: 'Close other programs, or use a host with more cores.',
   },
   {
-    alarms: ['limit-inside', 'short-watch'],
+    reasons: ['limit-inside', 'short-watch'],
     cause: 'The result is too close to the limit, or the run ended too early.',
     action: 'Run it again with --repeat 5.',
   },
   {
-    alarms: ['too-few-requests'],
+    reasons: ['too-few-requests'],
     cause: 'The limit is shorter than the time between two requests.',
     action: 'Choose a longer limit, such as 1 s.',
   },
   {
-    alarms: ['few-writes', 'few-answers', 'hole'],
+    reasons: ['few-writes', 'few-answers', 'hole'],
     cause: 'The clients sent or completed too few requests.',
     action: 'Free memory and CPU, and run it again alone.',
   },
   {
-    alarms: ['slow-network'],
+    reasons: ['slow-network'],
     cause: 'The network between the containers is slow.',
     action: 'Run it again alone. If that does not help, restart Docker.',
   },
   {
-    alarms: ['no-witness', 'fault-ended', 'not-healed'],
+    reasons: ['no-witness', 'fault-ended', 'not-healed'],
     cause: 'A fault did not take effect, ended early, or could not be healed.',
     action:
       'If the verdict names a cause, remove it. Otherwise run it again alone, and report a bug if it happens again.',
   },
   {
-    alarms: ['interference', 'trouble-before', 'foreign-leader'],
+    reasons: ['interference', 'trouble-before', 'foreign-leader'],
     cause: 'Another person or program disturbed the cluster.',
     action: 'Close other programs, and run it again alone.',
   },
   {
-    alarms: ['foreign-silence', 'unexplained-outage'],
+    reasons: ['foreign-silence', 'unexplained-outage'],
     cause: 'A server stopped or clients lost service, and no fault or step explains it.',
     action:
       'Read the logs of the nodes, and any goroutine dump beside them. If they show nothing, run it again alone.',
   },
   {
-    alarms: ['input-changed', 'clock-set'],
+    reasons: ['input-changed', 'clock-set'],
     cause: "A file of the run, or the host's clock, changed during the run.",
     action: 'Run it again.',
   },
   {
-    alarms: ['step-skipped'],
+    reasons: ['step-skipped'],
     cause: 'A step of a sequence was impossible, for example because there was no leader.',
     action: 'Run it again alone.',
   },
   {
-    alarms: ['foreign-snapshot'],
+    reasons: ['foreign-snapshot'],
     cause: 'The restored snapshot is not one that this run saved.',
     action:
       'Check which snapshot the procedure chooses. vault-drill sees only restores by vault, bao and curl.',
   },
   {
-    alarms: ['not-read-back'],
+    reasons: ['not-read-back'],
     cause: 'The data could not be read back or compared.',
     action: 'Read the logs of the nodes. Often the repair was not complete.',
   },
   {
-    alarms: ['not-repaired'],
+    reasons: ['not-repaired'],
     cause: 'Clients were served again only after vault-drill had healed the fault.',
     action: 'Run a procedure in the scenario, or wait with "await drill.served()".',
   },
   {
-    alarms: ['nothing-broken', 'nothing-promised'],
+    reasons: ['nothing-broken', 'nothing-objective'],
     cause: 'As it is written, the scenario cannot show anything.',
     action: 'See docs/first-scenario.md.',
   },
   {
-    alarms: ['not-tested', 'doubt'],
+    reasons: ['not-tested', 'doubt'],
     cause: 'The snapshot test or the scenario lacked something.',
     action: 'Provide what the verdict names, and run it again.',
   },
   {
-    alarms: ['stopped'],
+    reasons: ['stopped'],
     cause: 'You or CI stopped the run.',
     action: 'Continue with ./drill run --resume FOLDER. A snapshot test starts over.',
   },
 ]
 
 /** What to do about a run; `undefined` unless it is inconclusive. */
-export const adviceFor = ({ result, alarms: [alarm] }: Verdict): string | undefined =>
+export const adviceFor = ({ result, reasons: [reason] }: Verdict): string | undefined =>
   result === 'inconclusive'
-    ? ADVICE.find(({ alarms }) => alarms.some((each) => each === alarm))?.action
+    ? ADVICE.find(({ reasons }) => reasons.some((each) => each === reason))?.action
     : undefined

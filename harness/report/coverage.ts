@@ -1,6 +1,6 @@
 import { formatMs, hours, minutes, seconds } from '../lib/time.ts'
 
-// The promises of the two source documents. docs/coverage.md is generated from them by
+// The objectives of the two source documents. docs/coverage.md is generated from them by
 // harness/selftest/coverage.test.ts.
 
 type Documented = {
@@ -78,8 +78,8 @@ export const TESTED: readonly Tested[] = [
     from: 'HLD, leader failure',
     testedBy: [
       'leader-crash',
-      'leader-handover:step-down',
-      'leader-handover:stop',
+      'step-down:api',
+      'step-down:stop',
       'leader-hangs:frozen',
       'network:leader-isolated',
       'network:leader-without-peers',
@@ -94,14 +94,14 @@ export const TESTED: readonly Tested[] = [
       'In Kubernetes, the machine of the leader is lost, and clients are served without a person. It fails with the default values of the chart (HLD-23)',
     limit: { ms: seconds(90), isOurs: true },
     from: 'HLD, production environment',
-    testedBy: ['machine-lost'],
+    testedBy: ['host-lost'],
     controls: ['service-keeps-lost-pod'],
   },
   {
     promise: 'In Kubernetes, the leader is cut off, and a procedure brings the clients back',
     limit: { ms: minutes(1), isOurs: true },
     from: 'HLD, production environment',
-    testedBy: ['leader-cut-off'],
+    testedBy: ['leader-partitioned'],
     controls: ['cut-off-pod-kept'],
   },
   {
@@ -134,7 +134,7 @@ export const TESTED: readonly Tested[] = [
   {
     promise: 'A standby is lost, and clients notice nothing',
     from: 'HLD, single node failure',
-    testedBy: ['follower-loss', 'network:standby-isolated'],
+    testedBy: ['standby-loss', 'network:standby-isolated'],
     controls: ['all-nodes-stopped'],
   },
   {
@@ -160,11 +160,11 @@ export const TESTED: readonly Tested[] = [
     from: 'HLD, failure scenarios',
     testedBy: [
       'leader-crash',
-      'follower-loss',
+      'standby-loss',
       'each-node-leads',
       'network:latency-100ms',
       'network:packet-loss',
-      'network:slow-line',
+      'network:bandwidth-limit',
       'network:leader-without-clients',
       'network:one-way',
       'disk-full:data-of-leader',
@@ -363,14 +363,14 @@ export const TESTED: readonly Tested[] = [
     promise: '99 % of requests are fast',
     limit: { ms: 50 },
     from: 'HLD, load testing',
-    testedBy: ['load-slo:document', 'load-slo:small'],
+    testedBy: ['load-slo:sustained', 'load-slo:small'],
     controls: ['rate-limit'],
   },
   {
     promise: 'Few requests fail',
     limit: { share: 0.001 },
     from: 'HLD, load testing',
-    testedBy: ['load-slo:document', 'load-slo:small'],
+    testedBy: ['load-slo:sustained', 'load-slo:small'],
     controls: ['rate-limit'],
   },
   {

@@ -38,12 +38,12 @@ ${cases.join('\n')}
 
 function testCase(row: OverviewRow): string {
   const { name, result, because, command, scenario } = row
-  const { product, version, promises } = scenario.verdict
+  const { product, version, objectives } = scenario.verdict
   const classname = `${product} ${version}`
   const open = `    <testcase ${attributes({ name, classname, time: secondsOf(row) })}`
   if (result === 'passed') return `${open}/>`
   const element = result === 'failed' ? 'failure' : 'error'
-  const details = promises
+  const details = objectives
     .filter((promise) => promise.result !== 'met')
     .map(
       (promise) => `${promise.result}: ${promise.says}; measured: ${describeMeasurement(promise)}`,

@@ -14,7 +14,7 @@ const METRICS: readonly Metric[] = [
   },
   {
     name: 'recovery_limit_seconds',
-    help: 'What the scenario promises for the recovery.',
+    help: 'What the scenario objectives for the recovery.',
     read: ({ recovery }) => inSeconds(recovery?.limit),
   },
   {
@@ -31,8 +31,8 @@ const METRICS: readonly Metric[] = [
     help: 'How long before the fault the oldest lost write was acknowledged, after a restore.',
     read: ({ lostWrites }) => {
       // Where no write may be lost, the value of a failure is their number.
-      const { result, alarm = '', value } = lostWrites ?? {}
-      const isTime = result === 'met' || ['old-loss', 'limit-inside'].includes(alarm)
+      const { result, reason = '', value } = lostWrites ?? {}
+      const isTime = result === 'met' || ['old-loss', 'limit-inside'].includes(reason)
       return isTime ? inSeconds(value) : undefined
     },
   },
@@ -91,7 +91,7 @@ export function prometheusText(run: Run): string {
 /** The worst one last. */
 const RESULTS = ['passed', 'unverified', 'missing', 'inconclusive', 'error', 'failed'] as const
 
-/** Not the version: after an upgrade, alarms and curves have to go on. */
+/** Not the version: after an upgrade, reasons and curves have to go on. */
 const labelsOf = ({ entry, plan }: ScenarioRun) => ({
   scenario: entry.name,
   product: plan.product,

@@ -79,8 +79,8 @@ function headlineOf(
   const [worst] = rows
   const game = compareGameDay(rows)
   // After a game day, only vault-drill has left out what people do.
-  const isGame = rows.some(({ scenario }) => scenario.plan.byHand)
-  const steps = isGame ? [] : stepsOfPeople(rows.map(({ scenario }) => scenario))
+  const isGame = rows.some(({ scenario }) => scenario.plan.isGameDay)
+  const steps = isGame ? [] : manualStepsOf(rows.map(({ scenario }) => scenario))
   const open = steps.filter(({ by }) => by === undefined).length
   const { leftOut = [] } = file
   const without = [
@@ -121,10 +121,10 @@ function headlineOf(
 /** The times of a person and of vault-drill for the same disaster. */
 function compareGameDay(rows: readonly OverviewRow[]): string | false {
   const timeOf = (row: OverviewRow | undefined) => {
-    const repairs = row?.scenario.verdict.promises.filter(({ kind }) => kind === 'fault-repaired')
+    const repairs = row?.scenario.verdict.objectives.filter(({ kind }) => kind === 'fault-repaired')
     return repairs?.every(({ result }) => result === 'met') ? repairs.at(-1)?.value : undefined
   }
-  const game = rows.find(({ scenario }) => scenario.plan.byHand)
+  const game = rows.find(({ scenario }) => scenario.plan.isGameDay)
   const manualMs = timeOf(game)
   const automatedMs = timeOf(rows.find(({ name }) => name === `${game?.name}-typed`))
   if (manualMs === undefined || automatedMs === undefined) return false
@@ -138,7 +138,7 @@ function sentenceOf(rows: readonly OverviewRow[], all: number): string {
   }
   const { name, news, scenario, result } = worst
   if (result === 'passed' && all > 1)
-    return `${all === 2 ? 'Both' : `All ${all}`} scenarios kept their promises.`
+    return `${all === 2 ? 'Both' : `All ${all}`} scenarios kept their objectives.`
   const fresh = rows.filter((row) => row.news.newSince !== undefined).map((row) => row.name)
   const { because } = scenario.entry
   const why = all === 1 || fresh.length === 1 ? because : `${name}: ${because}`
@@ -148,10 +148,10 @@ function sentenceOf(rows: readonly OverviewRow[], all: number): string {
 }
 
 /** Steps that no machine can do, such as approving a loss. `by`: who did it, if anybody did. */
-export const stepsOfPeople = (scenarios: readonly ScenarioRun[]) =>
+export const manualStepsOf = (scenarios: readonly ScenarioRun[]) =>
   scenarios.flatMap(({ entry, verdict }) =>
     verdict.timeline.steps
-      .filter(({ outcome }) => outcome === 'by-people')
+      .filter(({ outcome }) => outcome === 'manual')
       .map((step) => ({ scenario: entry.name, ...step })),
   )
 

@@ -14,7 +14,7 @@ function fileWith(name: string, content: string): string {
 }
 
 const exporting = (title: string) =>
-  `import { scenario } from 'vault-drill'\nexport default scenario('${title}', { source: 'RB', promises: [] })`
+  `import { scenario } from 'vault-drill'\nexport default scenario('${title}', { source: 'RB', objectives: [] })`
 
 test('a scenario of your own is named after its file', async () => {
   const { scenarios, broken } = await readCatalogue([
@@ -53,7 +53,7 @@ const catalogue = (all: Readonly<Record<string, readonly Suite[]>>): Catalogue =
   scenarios: new Map(
     Object.entries(all).map(([name, suites]) => [
       name,
-      { title: name, source: 'RB', promises: [], suites },
+      { title: name, source: 'RB', objectives: [], suites },
     ]),
   ),
 })

@@ -49,14 +49,14 @@ beforeAll(async () => {
   })
   const about = { name: '', product: 'openbao', version: '', seed: '', limits: {} } as const
   drill = new Drill({
-    plan: resolvePlan(scenario('', { source: '', promises: [] }), about),
+    plan: resolvePlan(scenario('', { source: '', objectives: [] }), about),
     cluster,
     events: new EventLog(folder, new Clock(), (event) => events.push(event)),
     clients: undefined,
     alerts: [],
     signal,
   })
-  await drill.perform('backup')
+  await drill.runProcedure('backup')
 })
 
 afterAll(async () => {
@@ -71,8 +71,8 @@ beforeEach(async () => {
   events.length = 0
 })
 
-/** Writes a page with these commands, and returns its path. */
-function writePage(name: string, commands: string): string {
+/** Writes a procedure with these commands, and returns its path. */
+function writeProcedure(name: string, commands: string): string {
   const path = join(folder, `${name}.md`)
   const block = `\`\`\`sh\n${commands}\n\`\`\``.replaceAll('\n', '\n   ')
   writeFileSync(path, `# ${name}\n## Before you start\n## Procedure\n\n1. Type it\n\n   ${block}\n`)
@@ -83,10 +83,10 @@ const WRITE_BACK = `. ~/runbook/lib.sh write-back && use_leader
 vault write secret/data/tenants/1 - <<< '{ "data": {} }'`
 
 /** What repairs a fault that nobody can heal. Nothing is left of the others. */
-const PAGES: Readonly<Record<string, string>> = {
+const PROCEDURES: Readonly<Record<string, string>> = {
   'host-destroyed': 'replace-node',
   'data-file-damaged': 'replace-node',
-  'secrets-deleted': writePage('write-back', WRITE_BACK),
+  'secrets-deleted': writeProcedure('write-back', WRITE_BACK),
   'job-fails': 'backup',
 }
 
@@ -101,12 +101,12 @@ test.for([...TESTED_FAULTS.docker.map(faultKind), OWN])(
     const before = await traces()
     await drill.inject(aim(kind))
     expect(events.map(({ type }) => type)).toEqual(['note', 'fault', 'witnessed'])
-    const page = PAGES[kind.name]
-    if (page !== undefined) await drill.perform(page)
+    const procedure = PROCEDURES[kind.name]
+    if (procedure !== undefined) await drill.runProcedure(procedure)
     await drill.checkRepairs(signal)
     expect(await drill.heal()).toEqual([])
     expect(events.filter(({ type }) => type === 'doubt' || type === 'repair')).toEqual(
-      page === undefined ? [] : [expect.not.objectContaining({ left: expect.anything() })],
+      procedure === undefined ? [] : [expect.not.objectContaining({ left: expect.anything() })],
     )
     await cluster.healthy()
     expect(await traces()).toEqual(before)
@@ -129,9 +129,9 @@ test('a fault of Kubernetes is refused', async () => {
   await expect(drill.inject(podDeleted())).rejects.toThrow('works only on a cluster in Kubernetes')
 })
 
-test('a page that changes nothing gets no credit', async () => {
+test('a procedure that changes nothing gets no credit', async () => {
   await drill.inject(kill('standby'))
-  await drill.perform(writePage('nothing', 'true'))
+  await drill.runProcedure(writeProcedure('nothing', 'true'))
   await drill.checkRepairs(signal)
   expect(events.at(-1)).toMatchObject({
     type: 'repair',
@@ -140,7 +140,7 @@ test('a page that changes nothing gets no credit', async () => {
   expect(await drill.heal()).toEqual([])
 })
 
-test('a page gets no credit for half a repair, nor for what was healed before it', async () => {
+test('a procedure gets no credit for half a repair, nor for what was healed before it', async () => {
   const [killed = '', node = ''] = await cluster.standbys()
   for (const path of ['tenants/1', 'tenants/2']) {
     await cluster.vault('balancer').call('POST', `secret/data/${path}`, { body: { data: {} } })
@@ -153,7 +153,7 @@ test('a page gets no credit for half a repair, nor for what was healed before it
   )
   expect(await drill.heal({ only: 'kill' })).toEqual([])
   // A certificate that nobody trusts, one of two secrets, and a key that is disabled.
-  const page = writePage(
+  const procedure = writeProcedure(
     'half',
     `${WRITE_BACK}
 id=$(aws kms describe-key --key-id ${SEAL_KEY} --query KeyMetadata.KeyId --output text)
@@ -161,7 +161,7 @@ aws kms cancel-key-deletion --key-id $id
 on ${node} 'cd /etc/vault.d/tls && openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=${node} -keyout key.pem -out cert.pem'
 on ${node} systemctl reload vault`,
   )
-  await drill.perform(page)
+  await drill.runProcedure(procedure)
   await drill.checkRepairs(signal)
   const left = events.flatMap((event) => (event.type === 'repair' ? [event.left] : [])).sort()
   expect(left).toEqual([

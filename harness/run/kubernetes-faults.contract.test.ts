@@ -18,9 +18,9 @@ import { type Event, EventLog } from '../record/record.ts'
 import { TESTED_FAULTS } from '../test-support/tested-faults.ts'
 import { imagesOf, resolveClusterImages } from './clusters.ts'
 import { Drill } from './drill.ts'
-import { readOwnParts } from './own-parts.ts'
 import { resolvePlan } from './resolve-plan.ts'
 import { scenario } from './scenario.ts'
+import { readUserInputs } from './user-inputs.ts'
 
 /** Every fault of Kubernetes, one after the other, on one throw-away Kubernetes. */
 
@@ -33,9 +33,9 @@ let cluster: KubernetesCluster
 let drill: Drill
 
 beforeAll(async () => {
-  const plan = resolvePlan(scenario('', { source: '', on: 'kubernetes', promises: [] }), {
+  const plan = resolvePlan(scenario('', { source: '', on: 'kubernetes', objectives: [] }), {
     ...{ name: '', product: 'openbao', version: releaseOf('openbao'), seed: '', limits: {} },
-    ...readOwnParts({ on: 'kubernetes' }),
+    ...readUserInputs({ on: 'kubernetes' }),
   })
   const images = imagesOf(plan, await resolveClusterImages(engine, [plan], {}))
   cluster = await startKubernetesCluster(engine, { ...plan, run, images })

@@ -119,9 +119,9 @@ test('a living run is not resumed, and a killed one is', async () => {
 })
 
 test('a run without one of its scenarios is not resumed', async () => {
-  const run = newRun([crash.plan, readKeptRun('follower-loss').plan])
+  const run = newRun([crash.plan, readKeptRun('standby-loss').plan])
   const left = killed(run)
-  rmSync(join(left, 'follower-loss'), { recursive: true })
+  rmSync(join(left, 'standby-loss'), { recursive: true })
   await expect(RunFolder.resume(left)).rejects.toThrow('scenario 2 of 2 is missing')
 })
 

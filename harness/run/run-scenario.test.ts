@@ -33,7 +33,7 @@ test.each([
   ['Docker fails', ofDocker(500), 'harness'],
   ['Docker fails while something is awaited', new NeverHappened('', 0, ofDocker(500)), 'harness'],
   ['a container is not there', ofDocker(404), 'cluster'],
-  ['a step of a page fails', new Error('it is sealed'), 'cluster'],
+  ['a step of a procedure fails', new Error('it is sealed'), 'cluster'],
 ])('when %s, the record says whose fault that was', async (_, error, blame) => {
   expect(await eventsOf(() => Promise.reject(error))).toContain(`"blame":"${blame}"`)
 })
@@ -61,7 +61,7 @@ test.each([
 })
 
 test.each([
-  ['a page that was edited during the run', 'start-nodes.md', true],
+  ['a procedure that was edited during the run', 'start-nodes.md', true],
   ['no record that the run itself has written', 'reports/20260118T020000Z-a/run.json', false],
 ])('the record names %s', async (_, file, isNamed) => {
   const team = newFolder()

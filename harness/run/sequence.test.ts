@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
-import { readPages } from './pages.ts'
+import { readProcedures } from './procedures.ts'
 import { drawSteps, KINDS, parseFaults, sequence, shorten, timeWithoutLeader } from './sequence.ts'
 
-const draw = (seed: string) => drawSteps(seed, { steps: 8, kinds: KINDS, pages: true })
+const draw = (seed: string) => drawSteps(seed, { steps: 8, kinds: KINDS, procedures: true })
 
 test('the same seed draws the same steps, and another one draws others', () => {
   expect(draw('a 1')).toEqual(draw('a 1'))
@@ -11,7 +11,7 @@ test('the same seed draws the same steps, and another one draws others', () => {
 
 test('every step that is drawn can be done', () => {
   const steps = new Set(Array.from({ length: 300 }, (_, i) => draw(`${i}`)).flat())
-  expect(() => readPages(sequence('', [...steps]))).not.toThrow()
+  expect(() => readProcedures(sequence('', [...steps]))).not.toThrow()
   const faults = [...steps].filter((step) => !/^(wait|heal|type)/.test(step))
   expect(faults.length).toBeGreaterThan(50)
   // A leader that is frozen cannot be sealed.
@@ -21,14 +21,14 @@ test('every step that is drawn can be done', () => {
 
 test('a round of the usual length is now and then healed in the middle', () => {
   const rounds = Array.from({ length: 100 }, (_, i) =>
-    drawSteps(`${i}`, { steps: 4, kinds: KINDS, pages: false }),
+    drawSteps(`${i}`, { steps: 4, kinds: KINDS, procedures: false }),
   )
   expect(rounds.filter((steps) => steps.slice(0, -2).includes('heal')).length).toBeGreaterThan(10)
 })
 
 test('a round ends when no node can lead any more, because the next steps would only be skipped', () => {
   const rounds = Array.from({ length: 100 }, (_, i) =>
-    drawSteps(`${i}`, { steps: 4, kinds: ['process'], pages: false }),
+    drawSteps(`${i}`, { steps: 4, kinds: ['process'], procedures: false }),
   )
   const short = rounds.filter((steps) => steps.length < 8).map((steps) => steps.at(-2))
   expect(short).toContain('stop standbys')
@@ -51,7 +51,7 @@ test.each([
 
 test.each(['isolate standby', 'isolated standbye', 'wait long', 'type start-node', 'type'])(
   'a sequence with the step "%s" is refused, because it would only be skipped',
-  (step) => expect(() => readPages(sequence('', ['kill leader', step]))).toThrow(),
+  (step) => expect(() => readProcedures(sequence('', ['kill leader', step]))).toThrow(),
 )
 
 test.each([

@@ -31,18 +31,18 @@ export const sequence = (
   { maySkip = false }: { readonly maySkip?: boolean } = {},
 ): Scenario => {
   for (const step of steps) checkStep(step)
-  const pages = steps.filter((step) => /^type\b/.test(step)).map((step) => step.slice(5))
+  const procedures = steps.filter((step) => /^type\b/.test(step)).map((step) => step.slice(5))
   return scenario(title, {
     source,
-    promises: [noLostWrites({ source }), consistency({ source })],
-    pages: Object.fromEntries(pages.map((page) => [page, {}])),
+    objectives: [noLostWrites({ source }), consistency({ source })],
+    procedures: Object.fromEntries(procedures.map((procedure) => [procedure, {}])),
     isSequence: true,
     cluster: { nodes: 3 }, // `letLead` needs that
     deadlineMs: minutes(10) + steps.length * seconds(20),
     async body(drill) {
       drill.note('One node leads: it answers all clients. The others wait to take its place.')
       // Its host can be made ready only while a node leads.
-      if (pages.length > 0) await drill.operator()
+      if (procedures.length > 0) await drill.operator()
       let handedOver = 0
       for (const step of steps) {
         await tryStep(drill, step, maySkip)
@@ -85,15 +85,15 @@ async function tryStep(drill: Drill, step: string, maySkip: boolean): Promise<vo
   try {
     if (verb === 'wait') await drill.wait(step, parseMs(value))
     else if (verb === 'heal') await drill.heal()
-    else if (verb === 'type') await drill.perform(value)
+    else if (verb === 'type') await drill.runProcedure(value)
     else await drill.inject(...(await readFaults(drill, step)))
   } catch (error) {
     if (drill.signal.aborted || isBug(error)) throw error
     const [why = ''] = messageOf(error).split('\n')
-    // A page that stops half-way has done something. So it was not skipped: a failure may need it.
+    // A procedure that stops half-way has done something. So it was not skipped: a failure may need it.
     if (verb !== 'type') drill.skipped(step, why, maySkip)
-    else if (maySkip) drill.note(`the page ${value} stopped: ${why}`)
-    else drill.inconclusive(`the page ${value} stopped: ${why}`)
+    else if (maySkip) drill.note(`the procedure ${value} stopped: ${why}`)
+    else drill.inconclusive(`the procedure ${value} stopped: ${why}`)
   }
 }
 
@@ -186,7 +186,7 @@ const HANDOVERS = ['step-down', 'step-down', 'step-down'] as const
 /** What a fault can hit beside the leader: one of three nodes, most of them, or all. */
 const OTHERS: readonly string[] = ['standby', 'standbys', 'all']
 
-const PAGES = ['start-nodes', 'rolling-restart', 'backup', 'rotate-barrier-key'] as const
+const PROCEDURES = ['start-nodes', 'rolling-restart', 'backup', 'rotate-barrier-key'] as const
 /** Short ones: after some events a server rests for 10 s, and the next event should meet that. */
 const PAUSES = ['200ms', '1s', '2500ms'] as const
 /** Steps until everything is healed. Hardly any failure needs more. */
@@ -199,7 +199,7 @@ const PART = 4
  */
 export function drawSteps(
   seed: string,
-  { steps, kinds, pages }: { steps: number; kinds: readonly Kind[]; pages: boolean },
+  { steps, kinds, procedures }: { steps: number; kinds: readonly Kind[]; procedures: boolean },
 ): readonly string[] {
   const names: readonly string[] = kinds.flatMap((kind) => FAULTS[kind])
   const ends = names.filter((name) => ENDS_OF_LEAD.includes(name))
@@ -222,10 +222,10 @@ export function drawSteps(
     const changeLead = () => `${pick('end', [...ends, ...HANDOVERS])} leader`
     // A leader that is frozen cannot be sealed.
     const both = () => `${changeLead()} + ${breakOne(others)}`
-    const typePage = () => `type ${pick('page', PAGES)}`
+    const typeProcedure = () => `type ${pick('procedure', PROCEDURES)}`
     const heal = () => 'heal'
     const usual = [changeLead, changeLead, changeLead, changeLead, both, heal]
-    const later = pages ? [...usual, typePage, typePage] : usual
+    const later = procedures ? [...usual, typeProcedure, typeProcedure] : usual
     const isFirst = i % PART === 0
     if (isFirst) gone = 0
     // The last of three nodes cannot be elected. So nothing more can happen until all is healed.

@@ -23,7 +23,7 @@ test.each(['vault', 'openbao'])(
     expect(dump).toContain('hashicorp/raft')
     // The server survives the signal, and the signal is not taken for somebody else's.
     expect(run.verdict.numbers.writesLost).toBe(0)
-    expect(run.verdict.alarms).not.toContain('interference')
-    expect(run.verdict.alarms).not.toContain('cluster-error')
+    expect(run.verdict.reasons).not.toContain('interference')
+    expect(run.verdict.reasons).not.toContain('cluster-error')
   },
 )

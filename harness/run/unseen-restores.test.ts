@@ -26,7 +26,7 @@ test.each<[string, string, readonly number[], readonly number[]]>([
 })
 
 test('a restore that was interrupted needs no report', () => {
-  const step = { page: 'restore-cluster', number: 5, title: '', from: 19_000, to: 20_000 }
+  const step = { procedure: 'restore-cluster', number: 5, title: '', from: 19_000, to: 20_000 }
   const events: readonly Event[] = [
     { at: 0, type: 'clock', utc: '2026-12-24T08:00:00.000Z' },
     { at: 20_000, type: 'step', origin: 'built-in', ...step, outcome: 'interrupted' },

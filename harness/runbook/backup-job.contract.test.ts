@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { expect, onTestFinished, test } from 'vitest'
-import { readPage } from './page.ts'
+import { readProcedure } from './procedure.ts'
 
 /**
  * Keeps names instead of objects. It starts no program: the job is typed 17,000 times. Once it is
@@ -34,7 +34,7 @@ const lines = (times: readonly number[]) =>
   times.map((time) => `${nameOf(time)} ${time / 1000}\n`).join('')
 
 /**
- * Types step 4 of the page `backup` after each backup, and returns what is left.
+ * Types step 4 of the procedure `backup` after each backup, and returns what is left.
  * @param before backups that earlier runs have left
  */
 async function typeJob(before: readonly number[], times: readonly number[]) {
@@ -45,8 +45,8 @@ async function typeJob(before: readonly number[], times: readonly number[]) {
   writeFileSync(lib, readFileSync(lib, 'utf8').replace('=/var/vault/backups', `=${home}/copies`))
   writeFileSync(join(home, 'before'), lines(before))
   writeFileSync(join(home, 'times'), lines(times))
-  const page = readPage(join(RUNBOOK, 'backup.md'))
-  const [block] = page.steps.find(({ title }) => title.startsWith('Delete'))?.blocks ?? []
+  const procedure = readProcedure(join(RUNBOOK, 'backup.md'))
+  const [block] = procedure.steps.find(({ title }) => title.startsWith('Delete'))?.blocks ?? []
   const script = `. ~/runbook/lib.sh backup; ${AWS}
     unset EPOCHSECONDS; touch backup.snap
     while read -r time _; do
@@ -64,7 +64,7 @@ async function typeJob(before: readonly number[], times: readonly number[]) {
   return stdout.trim().split('\n')
 }
 
-/** What the page promises to keep on this host and in the bucket, after the last of these backups. */
+/** What the procedure objectives to keep on this host and in the bucket, after the last of these backups. */
 function kept(times: readonly number[]) {
   const now = times.at(-1) ?? START
   /** The first backup of each day or month, by the beginning of its name. */
@@ -87,21 +87,24 @@ const PARTS = 8
 test.each([
   ['once a day', DAY_MS],
   ['every half an hour', DAY_MS / 48],
-])('400 days, %s: the job keeps what the page promises, in spite of pauses', async (_, every) => {
-  const all = Array.from({ length: (400 * DAY_MS) / every }, (_, i) => START + i * every)
-  const days = (time: number) => Math.floor((time - START) / DAY_MS)
-  const times = all.filter((time) => {
-    const isPause = days(time) >= 240 && days(time) < 254
-    return days(time) % 11 !== 5 && !isPause
-  })
-  const typed = Array.from({ length: PARTS }, async (_, i) => {
-    const [from, to] = [i, i + 1].map((part) => Math.round((times.length * part) / PARTS))
-    const { copies, stored } = kept(times.slice(0, to))
-    const printed = await typeJob(kept(times.slice(0, from)).stored, times.slice(from, to))
-    expect(printed).toEqual([
-      `${copies} copies`,
-      ...stored.map((time) => `vault-snapshot-${nameOf(time)}.snap`),
-    ])
-  })
-  await Promise.all(typed)
-})
+])(
+  '400 days, %s: the job keeps what the procedure objectives, in spite of pauses',
+  async (_, every) => {
+    const all = Array.from({ length: (400 * DAY_MS) / every }, (_, i) => START + i * every)
+    const days = (time: number) => Math.floor((time - START) / DAY_MS)
+    const times = all.filter((time) => {
+      const isPause = days(time) >= 240 && days(time) < 254
+      return days(time) % 11 !== 5 && !isPause
+    })
+    const typed = Array.from({ length: PARTS }, async (_, i) => {
+      const [from, to] = [i, i + 1].map((part) => Math.round((times.length * part) / PARTS))
+      const { copies, stored } = kept(times.slice(0, to))
+      const printed = await typeJob(kept(times.slice(0, from)).stored, times.slice(from, to))
+      expect(printed).toEqual([
+        `${copies} copies`,
+        ...stored.map((time) => `vault-snapshot-${nameOf(time)}.snap`),
+      ])
+    })
+    await Promise.all(typed)
+  },
+)

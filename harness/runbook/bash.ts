@@ -45,7 +45,7 @@ export type TypedCommand = {
   readonly host?: string | undefined
 }
 
-/** Most pages include `lib.sh`, and a suite reads each page once for each of its scenarios. */
+/** Most procedures include `lib.sh`, and a suite reads each procedure once for each of its scenarios. */
 const known = new Map<string, Script>()
 
 /** Reads a block of Bash. It never throws: see `problem`. */

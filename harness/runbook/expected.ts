@@ -49,7 +49,7 @@ export function isCheckable(sentence: string): boolean {
   return rest !== sentence && /^(and\b|the others\b|[\s,])*$/i.test(rest)
 }
 
-/** Says what is not as the page expects; `undefined` when all is. */
+/** Says what is not as the procedure expects; `undefined` when all is. */
 export function findDifference(sentence: string | undefined, ran: Ran): string | undefined {
   const text = sentence ?? ''
   const missing = readConditions(text).find(({ holds }) => !holds(ran))

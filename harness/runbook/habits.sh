@@ -1,4 +1,4 @@
-# What people do without being told when they type a page that was not written for the drill.
+# What people do without being told when they type a procedure that was not written for the drill.
 
 # A look that finds the node down is no failure. A token that is refused is one.
 looked() { [[ $(vault token lookup 2>&1) != *'Code: 403'* ]]; }

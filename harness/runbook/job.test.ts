@@ -3,9 +3,9 @@ import { copyFileSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { RUNBOOK } from './find-page.ts'
+import { RUNBOOK } from './find-procedure.ts'
 
-/** Lets `job.sh` type a page whose second step reports a success. */
+/** Lets `job.sh` type a procedure whose second step reports a success. */
 function typeByCron(block: string) {
   const home = mkdtempSync(join(tmpdir(), 'cron-'))
   onTestFinished(() => rmSync(home, { recursive: true }))
@@ -13,9 +13,12 @@ function typeByCron(block: string) {
   mkdirSync(join(home, 'runbook'))
   copyFileSync(join(RUNBOOK, 'job.sh'), file('job.sh'))
   const blocks = [block, 'touch ~/reported'].map((each) => `   \`\`\`sh\n   ${each}\n   \`\`\`\n`)
-  writeFileSync(file('page.md'), `${blocks.join('\n')}\n## If it fails\n`)
+  writeFileSync(file('procedure.md'), `${blocks.join('\n')}\n## If it fails\n`)
   const env = { HOME: home, PATH: process.env.PATH }
-  const { status, stdout } = spawnSync('bash', [file('job.sh'), 'page'], { env, encoding: 'utf8' })
+  const { status, stdout } = spawnSync('bash', [file('job.sh'), 'procedure'], {
+    env,
+    encoding: 'utf8',
+  })
   return { status, stdout, isReported: existsSync(join(home, 'reported')) }
 }
 
@@ -25,7 +28,8 @@ describe('a job', () => {
     ['ends at a command that fails', 'echo cut off; false; echo stored', 1],
     ['ends when a step does not print what it should', 'echo cut off; [ a = b ] && echo stored', 1],
   ])('%s', (_, block, status) => {
-    const stdout = status === 0 ? '' : 'the page page was not typed to its end:\ncut off\n'
+    const stdout =
+      status === 0 ? '' : 'the procedure procedure was not typed to its end:\ncut off\n'
     expect(typeByCron(block)).toMatchObject({ status, isReported: status === 0, stdout })
   })
 })

@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import { promisify } from 'node:util'
 import { expect, onTestFinished, test } from 'vitest'
-import { RUNBOOK } from './find-page.ts'
-import { readPage } from './page.ts'
+import { RUNBOOK } from './find-procedure.ts'
+import { readProcedure } from './procedure.ts'
 
 /** Types blocks in bash. `world`: functions in the place of programs that call machines. */
 async function type(blocks: readonly string[], world: string): Promise<string> {
@@ -29,29 +29,29 @@ esac; }
 aws() { echo Enabled; }
 vault() { printf 'Healthy: true\\nFailure Tolerance: 1\\n'; }`
 
-const pages = globSync('*.md', { cwd: RUNBOOK })
-  .map((file) => readPage(join(RUNBOOK, file)))
+const procedures = globSync('*.md', { cwd: RUNBOOK })
+  .map((file) => readProcedure(join(RUNBOOK, file)))
   .filter(({ before }) => before.some((block) => block.includes('lib.sh')))
 
 test.each([
   ['the KMS key is disabled', 'aws() { echo Disabled; }'],
   ['a node does not vote', 'vault() { echo "Healthy: false"; }'],
-])('a page that cannot begin says why, when %s', async (_, trouble) => {
-  const silent = pages.map(async ({ path, before }) => {
+])('a procedure that cannot begin says why, when %s', async (_, trouble) => {
+  const silent = procedures.map(async ({ path, before }) => {
     const printed = await type(before, `${SERVING}\n${trouble}`)
     return /STOP|ended with 0/.test(printed) ? [] : [basename(path)]
   })
   expect((await Promise.all(silent)).flat()).toEqual([])
 })
 
-test('a second window is told which page is typed in the first one', async () => {
+test('a second window is told which procedure is typed in the first one', async () => {
   const second = '(window=; . ~/runbook/lib.sh upgrade; lock)'
   const printed = await type(['. ~/runbook/lib.sh restore-cluster; lock', second], '')
   expect(printed).toMatch(/STOP: another window changes the cluster: restore-cluster since \d/)
 })
 
-test('the page upgrade finds the backup from before it, though a job has made newer ones', async () => {
-  const { steps } = readPage(join(RUNBOOK, 'upgrade.md'))
+test('the procedure upgrade finds the backup from before it, though a job has made newer ones', async () => {
+  const { steps } = readProcedure(join(RUNBOOK, 'upgrade.md'))
   const block = steps.find(({ title }) => title.includes('backup'))?.blocks ?? []
   const names = 'manual/vault-manual-20260102-020000.snap\\tvault-snapshot-20260102-023000.snap'
   const world = `${SERVING}\naws() { printf '${names}\\n'; }`
@@ -85,10 +85,10 @@ const AUTOPILOT = JSON.stringify({
 })
 
 test.each([
-  ['the pod that does not answer', 'machine-lost', '', 'lost: vault-2'],
+  ['the pod that does not answer', 'host-lost', '', 'lost: vault-2'],
   [
     'the same pod, though a new leader has at first heard only one',
-    'machine-lost',
+    'host-lost',
     `vault() { if [ -e ~/heard ]; then echo '${AUTOPILOT}'; else touch ~/heard; echo '${AUTOPILOT.replace('true', 'false')}'; fi; }`,
     'lost: vault-2',
   ],
@@ -99,8 +99,8 @@ test.each([
     'node=vault-0',
     'STOP: vault-0 leads\nSTOP: vault-2 is not healthy',
   ],
-])('in Kubernetes, a page names %s', async (_, name, typed, expected) => {
-  const { before, steps } = readPage(join(RUNBOOK, `${name}.md`))
+])('in Kubernetes, a procedure names %s', async (_, name, typed, expected) => {
+  const { before, steps } = readProcedure(join(RUNBOOK, `${name}.md`))
   const world = `vault() { echo '${AUTOPILOT}'; }; kubectl() { :; }`
   const blocks = [...before, typed, ...(steps[0]?.blocks ?? [])]
   expect(await type(blocks, world)).toContain(expected)
@@ -139,9 +139,9 @@ curl() { echo '501 0'; }`
 })
 
 test.each([
-  ['after a page about the other one', 'use_region us-west-2', 'vault-3 in us-east-1'],
+  ['after a procedure about the other one', 'use_region us-west-2', 'vault-3 in us-east-1'],
   ['after a failover', 'echo us-west-2 > $copies/serving', 'west-3 in us-west-2'],
-])('a page is about the region that serves, %s', async (_, earlier, expected) => {
+])('a procedure is about the region that serves, %s', async (_, earlier, expected) => {
   const read = '. ~/runbook/lib.sh'
   const blocks = [read, earlier, read, 'echo $nodes in $AWS_REGION']
   expect(await type(blocks, 'export AWS_REGION=eu-west-1')).toContain(expected)
@@ -194,7 +194,7 @@ test.each([
   [
     'the leader gets a new certificate when clients refuse only the balancer',
     SERVING,
-    readPage(join(RUNBOOK, 'renew-certificate.md')).before.join('\n'),
+    readProcedure(join(RUNBOOK, 'renew-certificate.md')).before.join('\n'),
     'to renew: vault-1\n',
   ],
   [

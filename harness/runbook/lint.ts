@@ -2,18 +2,18 @@ import { existsSync, readFileSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { readBash, type Script, type TypedCommand } from './bash.ts'
 import { isCheckable } from './expected.ts'
-import type { GoOn, Page, Step } from './page.ts'
+import type { GoOn, Procedure, Step } from './procedure.ts'
 import { missingOn } from './typed-commands.ts'
 
 /**
- * Finds what would stop a person who types this page: one sentence each, with file and line.
+ * Finds what would stop a person who types this procedure: one sentence each, with file and line.
  * @param on where it will be typed, as the option `--on` says it
  */
-export function lintPage(page: Page, on?: 'kubernetes'): readonly string[] {
-  const file = basename(page.path)
-  if (page.steps.length === 0) return [`${file}: it has no numbered step below "## Procedure"`]
-  const shared = readBash(page.before.join('\n') + sourcedFiles(page))
-  const scripts = page.steps.map(({ blocks }) => readBash(blocks.join('\n')))
+export function lintProcedure(procedure: Procedure, on?: 'kubernetes'): readonly string[] {
+  const file = basename(procedure.path)
+  if (procedure.steps.length === 0) return [`${file}: it has no numbered step below "## Procedure"`]
+  const shared = readBash(procedure.before.join('\n') + sourcedFiles(procedure))
+  const scripts = procedure.steps.map(({ blocks }) => readBash(blocks.join('\n')))
   const missing = [shared, ...scripts]
     .flatMap(({ commands }) => commands)
     .find(({ name }) => missingOn(on).includes(name))
@@ -21,16 +21,16 @@ export function lintPage(page: Page, on?: 'kubernetes'): readonly string[] {
     const target = on === undefined ? 'Docker' : 'Kubernetes'
     return [`${file} needs "${missing.name}", which the drill does not have in ${target}`]
   }
-  const problems = page.before.flatMap((block) =>
+  const problems = procedure.before.flatMap((block) =>
     lintBlock(block).map((problem) => `${file}, "Before you start": ${problem}`),
   )
-  for (const step of page.steps) {
+  for (const step of procedure.steps) {
     const found = [...lintStep(step), ...step.blocks.flatMap(lintBlock)]
     problems.push(
       ...found.map((problem) => `${file}:${step.line}, step ${step.number}: ${problem}`),
     )
   }
-  return [...problems, ...lintVariables(page, shared, scripts)]
+  return [...problems, ...lintVariables(procedure, shared, scripts)]
 }
 
 function lintBlock(block: string): readonly string[] {
@@ -89,31 +89,36 @@ const WAITING: readonly (readonly [(command: TypedCommand) => boolean, advice: s
   ],
 ]
 
-/** Variables that no earlier block has set, for each way through the page. */
-function lintVariables(page: Page, shared: Script, scripts: readonly Script[]): readonly string[] {
+/** Variables that no earlier block has set, for each way through the procedure. */
+function lintVariables(
+  procedure: Procedure,
+  shared: Script,
+  scripts: readonly Script[],
+): readonly string[] {
   const jumps: (readonly [from: number, goOn: GoOn])[] = [[0, { step: 1, printed: '' }]]
-  if (page.goOn !== undefined) jumps.push([0, page.goOn])
-  page.steps.forEach(({ goOn }, i) => {
+  if (procedure.goOn !== undefined) jumps.push([0, procedure.goOn])
+  procedure.steps.forEach(({ goOn }, i) => {
     if (goOn !== undefined) jumps.push([i, goOn])
   })
   const problems = jumps.flatMap(([from, { step: next, printed }]) => {
     const known = new Set([...ENVIRONMENT, ...shared.assigned.map(({ name }) => name)])
-    return page.steps.flatMap(({ number, line }, i) => {
+    return procedure.steps.flatMap(({ number, line }, i) => {
       const script = scripts[i]
       if (script === undefined || (i >= from && number < next)) return []
       for (const { name } of script.assigned) known.add(name)
       const unset = [...script.used].filter((name) => !known.has(name))
       const way = next === 1 ? '' : ` when \`${printed}\` leads to step ${next}`
       return unset.map(
-        (name) => `${basename(page.path)}:${line}, step ${number}: no block sets $${name}${way}`,
+        (name) =>
+          `${basename(procedure.path)}:${line}, step ${number}: no block sets $${name}${way}`,
       )
     })
   })
   return [...new Set(problems)]
 }
 
-/** Files that the page reads with `. ~/runbook/lib.sh` lie beside it. */
-function sourcedFiles({ before, path }: Page): string {
+/** Files that the procedure reads with `. ~/runbook/lib.sh` lie beside it. */
+function sourcedFiles({ before, path }: Procedure): string {
   const names = [...before.join('\n').matchAll(/^\. ~\/runbook\/(\S+)/gm)].map(
     ([, name = '']) => name,
   )

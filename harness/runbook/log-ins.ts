@@ -46,7 +46,7 @@ export class LogIns {
       const part = text.slice(start, end).replace(/^\s*\n/, '')
       const at = line + text.slice(0, end - part.length).split('\n').length - 1
       const { isEmpty, commands } = readBash(part)
-      // Pods have no such programs, and few pages say when people leave a pod.
+      // Pods have no such programs, and few procedures say when people leave a pod.
       if (commands.some(({ name }) => /^(kubectl|helm|aws|ssh|curl|jq)$/.test(name))) this.#pod = ''
       const where = own ?? this.#shells.at(-1)
       if (where) this.#latest = where

@@ -7,7 +7,7 @@ import { API_PORT, AWS_PORT, FIRST_REGION, VAULT_ADDR } from '../cluster/layout.
 import { nodesOf } from '../kube/kubernetes.ts'
 import { AUDIT_FOLDER, CA_FILE, CONFIG_FILE, TLS_FOLDER } from '../vault/config.ts'
 
-const page = readFileSync(join(import.meta.dirname, '../../docs/names.md'), 'utf8')
+const procedure = readFileSync(join(import.meta.dirname, '../../docs/names.md'), 'utf8')
 
 test.each([
   FIRST_REGION.nodes.join(' '),
@@ -26,5 +26,5 @@ test.each([
   TLS_FOLDER,
   CA_FILE,
 ])('docs/names.md has the name %s', (name) => {
-  expect(page).toContain(`| \`${name}\` |`)
+  expect(procedure).toContain(`| \`${name}\` |`)
 })

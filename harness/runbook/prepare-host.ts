@@ -5,7 +5,7 @@ import type { Cluster } from '../cluster/cluster.ts'
 import { type Container, type File, HOME } from '../docker/containers.ts'
 import { Secret } from '../lib/secret.ts'
 import { until } from '../lib/until.ts'
-import { RUNBOOK } from './find-page.ts'
+import { RUNBOOK } from './find-procedure.ts'
 import { PATH } from './terminal.ts'
 
 /**
@@ -59,7 +59,7 @@ async function keepShares({ data }: Cluster): Promise<void> {
       }),
     )
   } catch (error) {
-    // An earlier scenario on this cluster has made it. A page may have put newer shares into it.
+    // An earlier scenario on this cluster has made it. A procedure may have put newer shares into it.
     if ((error as Error).name !== 'ResourceExistsException') throw error
   }
 }

@@ -6,19 +6,19 @@ import { WrongInput } from '../lib/wrong-input.ts'
 import type { Site } from '../record/plan.ts'
 
 /**
- * What a team writes into `values.env` beside its pages. Most lines say how the drill calls what a
- * page names: `vault-a.acme.internal=vault-1`. These lines are settings:
+ * What a team writes into `values.env` beside its procedures. Most lines say how the drill calls what a
+ * procedure names: `vault-a.acme.internal=vault-1`. These lines are settings:
  *
- * - `page-start-nodes=RECOVERY.md#2. Restart`: the page that stands for one of ours
+ * - `procedure-start-nodes=RECOVERY.md#2. Restart`: the procedure that stands for one of ours
  * - `host=vault-1 vault-2`, `host-of-step-5=vault-1`: the nodes on which commands are typed.
  *   `down` is each node that does not serve
- * - `commands-of-step-1=terraform apply`: typed where the page only says what people do
+ * - `commands-of-step-1=terraform apply`: typed where the procedure only says what people do
  * - `backup-every=24h`, `machines-take=4min`, `role-commander=Grace Hopper`: see `Site`
  */
 export type Values = Readonly<Record<string, string>>
 
 const SETTING =
-  /^(host|page-.+|host-of-step-\d+|commands-of-step-\d+|backup-every|machines-take|keys-rotated|runbook-reviewed|role-(commander|operator|next))$/
+  /^(host|procedure-.+|host-of-step-\d+|commands-of-step-\d+|backup-every|machines-take|keys-rotated|runbook-reviewed|role-(commander|operator|next))$/
 
 /**
  * Reads lines such as `key1=abc`; `#` begins a comment.
@@ -40,7 +40,7 @@ function readLine(line: string): readonly [name: string, value: string] {
   // The line is not quoted, because it may be a key.
   if (name === undefined) throw new WrongInput('write NAME=VALUE, or begin a comment with #')
   const value = unquoted(rest.replace(/\s+#\s.*$/, '').trim())
-  if (name.startsWith('page-') && value === '') {
+  if (name.startsWith('procedure-') && value === '') {
     throw new WrongInput(`${name} names no file; write it like ${name}=runbook.md#Restore`)
   }
   if (['backup-every', 'machines-take'].includes(name) && value !== '') parseMs(value)
@@ -68,7 +68,7 @@ export function siteOf(folder: string): Site {
   const { 'backup-every': every, 'machines-take': take } = values
   return {
     ...(every && { backupEveryMs: parseMs(every) }),
-    ...(take && { machinesTakeMs: parseMs(take) }),
+    ...(take && { provisioningMs: parseMs(take) }),
     ...(commander && { commander }),
     ...(operator && { operator }),
     ...(next && { next }),
@@ -86,12 +86,12 @@ export const exportsOf = (values: Values): readonly (readonly [name: string, val
 
 /**
  * Puts the drill's names in the place of a team's: `<name>`, and whole words. A word is left alone
- * where the text uses it as a variable, and when the page has it as `<name>` somewhere.
+ * where the text uses it as a variable, and when the procedure has it as `<name>` somewhere.
  */
-export function translate(text: string, values: Values, page = text): string {
+export function translate(text: string, values: Values, procedure = text): string {
   const names = Object.keys(values).filter((name) => !SETTING.test(name))
   const words = names
-    .filter((name) => !page.includes(`<${name}>`))
+    .filter((name) => !procedure.includes(`<${name}>`))
     .toSorted((a, b) => b.length - a.length) // `vault-a.acme.internal` before `vault-a`
     .map((name) => {
       const word = RegExp.escape(name) + (isVariable(name) ? '(?!\\+?=)' : '')

@@ -7,7 +7,7 @@ import { STATE } from '../lib/state-folder.ts'
 import { readRun } from '../report/read-run.ts'
 import { readCatalogue } from '../run/catalogue.ts'
 import { CONTROLS, type Edit } from './controls.ts'
-import { reasonsOf, sabotage } from './sabotage.ts'
+import { failuresOf, sabotage } from './sabotage.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
 const PARTS = ['harness', 'scenarios', 'runbook', 'load', 'compose', 'docs', 'fixtures/documents']
@@ -23,7 +23,7 @@ for (const name of wanted.length > 0 ? wanted : Object.keys(CONTROLS)) {
         `there is no control "${name}": choose from ${Object.keys(CONTROLS).join(', ')}`,
       )
     }
-    const { scenario, edits, reasons } = control
+    const { scenario, edits, failsWith } = control
     const out = join(ROOT, 'reports/controls', name)
     rmSync(out, { recursive: true, force: true })
     const on = scenarios.get(scenario)?.on
@@ -36,12 +36,13 @@ for (const name of wanted.length > 0 ? wanted : Object.keys(CONTROLS)) {
     const printed = `${stdout}${stderr}`
     expect(() => readRun(join(out, 'latest')), printed).not.toThrow()
     const [run] = readRun(join(out, 'latest')).scenarios
-    expect(run && { result: run.verdict.result, reasons: reasonsOf(run.verdict) }, printed).toEqual(
-      {
-        result: 'failed',
-        reasons: expect.arrayContaining([...reasons]),
-      },
-    )
+    expect(
+      run && { result: run.verdict.result, failsWith: failuresOf(run.verdict) },
+      printed,
+    ).toEqual({
+      result: 'failed',
+      failsWith: expect.arrayContaining([...failsWith]),
+    })
   })
 }
 

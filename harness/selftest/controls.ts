@@ -1,7 +1,7 @@
-import type { Alarm } from '../record/verdict.ts'
+import type { Reason } from '../record/verdict.ts'
 
 /**
- * A negative control: a sabotage with which a scenario has to fail, and the reasons for it. Each
+ * A negative control: a sabotage with which a scenario has to fail, and the failsWith for it. Each
  * tested row of `docs/coverage.md` names one. `./drill test --only controls [NAME…]` runs them.
  */
 export type Control = {
@@ -9,15 +9,15 @@ export type Control = {
   /** They are applied to a copy of the checkout. */
   readonly edits: readonly Edit[]
   /** The verdict has to have all of them. */
-  readonly reasons: readonly [Reason, ...Reason[]]
+  readonly failsWith: readonly [Failure, ...Failure[]]
 }
 
 /** `file` is relative to the checkout, and contains `from` exactly once. */
 export type Edit = readonly [file: string, from: string, to: string]
 
 /** A missed objective, a check that does not hold, or a failed step of a procedure. */
-export type Reason =
-  | { readonly objective: string; readonly alarm: Alarm }
+export type Failure =
+  | { readonly objective: string; readonly reason: Reason }
   | { readonly check: string }
   | { readonly procedure: string; readonly step: number }
 
@@ -28,19 +28,19 @@ const ALERTS = 'runbook/alerts.yml'
 /** Only k6 uses this path. The limit leaves room to write its secrets first. */
 const RATE_LIMIT = { path: 'secret/data/tenants/*', rate: 300, interval: '1m' }
 
-const lateAlert = (name: string): Reason => ({ objective: `alert-${name}`, alarm: 'late-alert' })
+const lateAlert = (name: string): Failure => ({ objective: `alert-${name}`, reason: 'late-alert' })
 
 // No reason depends on a close time limit: a busy host would make the run inconclusive.
 export const CONTROLS: Readonly<Record<string, Control>> = {
   'slow-key-holders': {
     scenario: 'manual-unseal',
     edits: [['runbook/unseal-nodes.md', 'one watches, 20 min', 'one watches, 45 min']],
-    reasons: [{ objective: 'recovery', alarm: 'slow-recovery' }],
+    failsWith: [{ objective: 'recovery', reason: 'slow-recovery' }],
   },
   'two-key-shares': {
     scenario: 'manual-unseal',
     edits: [['runbook/lib.sh', '.shares[:3][]', '.shares[:2][]']],
-    reasons: [{ procedure: 'unseal-nodes', step: 3 }],
+    failsWith: [{ procedure: 'unseal-nodes', step: 3 }],
   },
   'slow-restore-of-daily-backup': {
     scenario: 'full-restore',
@@ -48,23 +48,23 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
       ['runbook/restore-cluster.md', 'commander decides, 2 min', 'commander decides, 20 min'],
       ['runbook/values.env', 'backup-every=30min', 'backup-every=24h'],
     ],
-    reasons: [
-      { objective: 'recovery', alarm: 'slow-recovery' },
-      { objective: 'loss-window', alarm: 'old-loss' },
+    failsWith: [
+      { objective: 'recovery', reason: 'slow-recovery' },
+      { objective: 'rpo', reason: 'old-loss' },
     ],
   },
   'slow-election': {
     scenario: 'leader-crash',
     edits: [['harness/run/resolve-plan.ts', 'wanted.raftMultiplier ?? 1', '10']],
-    reasons: [{ objective: 'recovery', alarm: 'slow-recovery' }],
+    failsWith: [{ objective: 'recovery', reason: 'slow-recovery' }],
   },
   'three-voters': {
     scenario: 'node-replacement:two-of-five',
     edits: [['scenarios/node-replacement.scenario.ts', 'nodes: 5', 'nodes: 3']],
-    reasons: [{ objective: 'recovery', alarm: 'no-recovery' }],
+    failsWith: [{ objective: 'recovery', reason: 'no-recovery' }],
   },
   'all-nodes-stopped': {
-    scenario: 'follower-loss',
+    scenario: 'standby-loss',
     edits: [
       [
         'runbook/start-nodes.md',
@@ -72,7 +72,7 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
         '   for node in $nodes; do on $node sudo systemctl stop $unit; done; sleep 5\n   for node in $nodes; do\n',
       ],
     ],
-    reasons: [{ objective: 'no-outage', alarm: 'outage' }],
+    failsWith: [{ objective: 'no-outage', reason: 'outage' }],
   },
   'damaged-disk-kept': {
     scenario: 'node-replacement:damaged-disk',
@@ -82,22 +82,22 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
       ['runbook/replace-node.md', 'do wait_for 60 join_node $new; done', 'do :; done'],
       ['runbook/replace-node.md', 'wait_for 120 healthy && ', ''],
     ],
-    reasons: [{ objective: 'repair', alarm: 'not-repaired' }],
+    failsWith: [{ objective: 'repair', reason: 'not-repaired' }],
   },
   'writes-expire': {
     scenario: 'disk-full:data-of-leader',
     edits: [[VAULT_SETUP, 'max_versions: 500', "max_versions: 500, delete_version_after: '20s'"]],
-    reasons: [{ objective: 'lost-writes', alarm: 'lost-write' }],
+    failsWith: [{ objective: 'lost-writes', reason: 'lost-write' }],
   },
   'hanging-leader-kept': {
     scenario: 'leader-hangs:disk',
     edits: [['runbook/writes-fail.md', 'on $slow sudo systemctl stop $unit || ', '']],
-    reasons: [{ procedure: 'writes-fail', step: 3 }],
+    failsWith: [{ procedure: 'writes-fail', step: 3 }],
   },
   'dns-not-changed': {
     scenario: 'region:failover',
     edits: [['runbook/region-failover.md', ' && lead_clients_here $ttl', '']],
-    reasons: [{ procedure: 'region-failover', step: 6 }],
+    failsWith: [{ procedure: 'region-failover', step: 6 }],
   },
   'both-regions-open': {
     scenario: 'region:failback',
@@ -109,7 +109,7 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
         'use_region us-west-2 && echo is closed',
       ],
     ],
-    reasons: [{ objective: 'recovery', alarm: 'slow-recovery' }, { check: 'one-region-writes' }],
+    failsWith: [{ objective: 'recovery', reason: 'slow-recovery' }, { check: 'one-region-writes' }],
   },
   'machines-without-backup': {
     scenario: 'region:not-ready',
@@ -120,7 +120,7 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
         '   [ -n "$backup" ] || replace_machines $nodes\n   fetch_backup "$backup"\n',
       ],
     ],
-    reasons: [{ check: 'no-new-machines' }],
+    failsWith: [{ check: 'no-new-machines' }],
   },
   'no-kms-seal': {
     scenario: 'quorum-loss:disks-kept',
@@ -131,7 +131,7 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
         "fault: kill('all'), cluster: { seal: 'shamir' },",
       ],
     ],
-    reasons: [{ procedure: 'start-nodes', step: 3 }],
+    failsWith: [{ procedure: 'start-nodes', step: 3 }],
   },
   // No setting makes a running server depend on its KMS. So this one ends with it.
   'servers-end-without-kms': {
@@ -143,7 +143,7 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
         "fault: [awsUnreachable('all'), kill('all')],",
       ],
     ],
-    reasons: [{ objective: 'no-outage', alarm: 'outage' }],
+    failsWith: [{ objective: 'no-outage', reason: 'outage' }],
   },
   // Here too: a standby ends with the KMS, so no quorum exists until the KMS is back.
   'no-quorum-without-kms': {
@@ -155,7 +155,7 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
         "[awsUnreachable('all'), kill('leader,standby')]",
       ],
     ],
-    reasons: [{ objective: 'recovery', alarm: 'slow-recovery' }],
+    failsWith: [{ objective: 'recovery', reason: 'slow-recovery' }],
   },
   'barrier-key-kept': {
     scenario: 'runbook:rotate-barrier-key',
@@ -163,12 +163,12 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
       ['runbook/rotate-barrier-key.md', '   vault operator rotate\n', ''],
       ['runbook/rotate-barrier-key.md', '-gt $before', '-ge $before'],
     ],
-    reasons: [{ check: 'changed' }],
+    failsWith: [{ check: 'changed' }],
   },
   'old-leader-not-restarted': {
     scenario: 'runbook:rolling-restart',
     edits: [['runbook/rolling-restart.md', 'restart_node $old && sleep 10 && ', '']],
-    reasons: [{ check: 'changed' }],
+    failsWith: [{ check: 'changed' }],
   },
   'secret-stays-deleted': {
     scenario: 'deleted-secrets:soft-delete',
@@ -180,12 +180,12 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
       ],
       ['runbook/undelete-secret.md', "jq -e '.data.data != null'", 'jq .data.data'],
     ],
-    reasons: [{ check: 'secret-is-back' }],
+    failsWith: [{ check: 'secret-is-back' }],
   },
   'balancer-takes-standbys': {
     scenario: 'balancer-lost',
     edits: [['harness/cluster/balancer.ts', 'expect status 200', 'expect status 200,429']],
-    reasons: [{ procedure: 'restart-balancer', step: 2 }],
+    failsWith: [{ procedure: 'restart-balancer', step: 2 }],
   },
   'balancer-not-restarted': {
     scenario: 'balancer-lost',
@@ -197,7 +197,7 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
         'states',
       ],
     ],
-    reasons: [{ objective: 'repair', alarm: 'not-repaired' }],
+    failsWith: [{ objective: 'repair', reason: 'not-repaired' }],
   },
   'careless-backup-job': {
     scenario: 'backup-job',
@@ -208,7 +208,7 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
       ['runbook/backup.md', '$(aws s3 cp "s3://$bucket/$stored" - | sha256sum', '$(echo $sum'],
       ['runbook/backup.md', '-r "$restorers" -e backup.snap', '--store backup.snap'],
     ],
-    reasons: [
+    failsWith: [
       { check: 'cron' },
       { check: 'retention' },
       { check: 'damaged-snapshot' },
@@ -220,22 +220,22 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
   'upgrade-takes-any-backup': {
     scenario: 'upgrade:needs-backup',
     edits: [['runbook/upgrade.md', "-d '-2 hours'", "-d '-20 years'"]],
-    reasons: [{ check: 'old-backup-refused' }],
+    failsWith: [{ check: 'old-backup-refused' }],
   },
   'late-sealed-alert': {
     scenario: 'monitoring:sealed',
     edits: [[ALERTS, 'unsealed == 1\n        for: 1m', 'unsealed == 1\n        for: 8m']],
-    reasons: [lateAlert('VaultSealedOrDown')],
+    failsWith: [lateAlert('VaultSealedOrDown')],
   },
   'no-leader-alert-without-default': {
     scenario: 'monitoring:no-leader',
     edits: [[ALERTS, '(sum(vault_core_active) or vector(0))', 'sum(vault_core_active)']],
-    reasons: [lateAlert('VaultNoLeader')],
+    failsWith: [lateAlert('VaultNoLeader')],
   },
   'late-latency-alert': {
     scenario: 'monitoring:slow',
     edits: [[ALERTS, '> 100\n        for: 5m', '> 100\n        for: 15m']],
-    reasons: [lateAlert('VaultSlowRequests')],
+    failsWith: [lateAlert('VaultSlowRequests')],
   },
   'late-verification-alert': {
     scenario: 'monitoring:backup-not-verified',
@@ -246,7 +246,7 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
         'absent(vault_verify_success_timestamp)\n        for: 15m',
       ],
     ],
-    reasons: [lateAlert('VaultBackupNotVerified')],
+    failsWith: [lateAlert('VaultBackupNotVerified')],
   },
   'open-policy-and-raw-audit-log': {
     scenario: 'audit-log',
@@ -263,7 +263,7 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
         '  if $msg contains \'"operation":"create"\' then stop\n  action(type="omrelp"',
       ],
     ],
-    reasons: [
+    failsWith: [
       { check: 'tenant-access' },
       { check: 'nothing-readable' },
       { check: 'writes-logged' },
@@ -275,7 +275,7 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
       ['harness/vault/config.ts', '"tls13"', `"\${node === 'vault-1' ? 'tls12' : 'tls13'}"`],
       ['scenarios/certificate.scenario.ts', 'client_cert = true', 'client_cert = false'],
     ],
-    reasons: [{ check: 'tls-versions' }, { check: 'client-certificate' }],
+    failsWith: [{ check: 'tls-versions' }, { check: 'client-certificate' }],
   },
   'rate-limit': {
     scenario: 'load-slo:small',
@@ -286,9 +286,9 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
         `  await verbs.write('sys/quotas/rate-limit/low', ${JSON.stringify(RATE_LIMIT)})\n  const { auth } =`,
       ],
     ],
-    reasons: [
-      { objective: 'p99', alarm: 'failed-requests' },
-      { objective: 'errors', alarm: 'failed-requests' },
+    failsWith: [
+      { objective: 'p99', reason: 'failed-requests' },
+      { objective: 'errors', reason: 'failed-requests' },
     ],
   },
   'rate-limit-after-failover': {
@@ -301,12 +301,12 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
         `healthy; states\n   vault write sys/quotas/rate-limit/low - <<< '${JSON.stringify(RATE_LIMIT)}'`,
       ],
     ],
-    reasons: [{ objective: 'errors', alarm: 'failed-requests' }],
+    failsWith: [{ objective: 'errors', reason: 'failed-requests' }],
   },
   'short-cache': {
     scenario: 'documents:application',
     edits: [['docs/deficiencies/application.py', 'FIVE_MINUTES = 300', 'FIVE_MINUTES = 200']],
-    reasons: [{ check: 'cache-lasts' }],
+    failsWith: [{ check: 'cache-lasts' }],
   },
   'monthly-drill-destroys-nothing': {
     scenario: 'runbook:monthly-drill',
@@ -314,21 +314,21 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
       ['runbook/monthly-drill.md', 'replace_machines $nodes; states', 'echo empty'],
       ['runbook/monthly-drill.md', '~/runbook/job.sh restore-cluster; ', ''],
     ],
-    reasons: [{ check: 'new-disks' }],
+    failsWith: [{ check: 'new-disks' }],
   },
   // The chart's default is the sabotage: publishNotReadyAddresses is true (HLD-23).
   'service-keeps-lost-pod': {
-    scenario: 'machine-lost',
+    scenario: 'host-lost',
     edits: [],
-    reasons: [{ objective: 'recovery', alarm: 'slow-recovery' }],
+    failsWith: [{ objective: 'recovery', reason: 'slow-recovery' }],
   },
   'cut-off-pod-kept': {
-    scenario: 'leader-cut-off',
+    scenario: 'leader-partitioned',
     edits: [
-      ['runbook/machine-lost.md', '--grace-period=0', '--grace-period=0 --dry-run=client'],
-      ['runbook/machine-lost.md', '{1..200}', '{1..30}'],
+      ['runbook/host-lost.md', '--grace-period=0', '--grace-period=0 --dry-run=client'],
+      ['runbook/host-lost.md', '{1..200}', '{1..30}'],
     ],
-    reasons: [{ procedure: 'machine-lost', step: 4 }],
+    failsWith: [{ procedure: 'host-lost', step: 4 }],
   },
   'pod-starts-late': {
     scenario: 'leader-killed',
@@ -339,16 +339,16 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
         'args: [test ! -e /vault/data/vault.db || sleep 30; /usr/local/bin/',
       ],
     ],
-    reasons: [{ objective: 'recovery', alarm: 'slow-recovery' }],
+    failsWith: [{ objective: 'recovery', reason: 'slow-recovery' }],
   },
   'no-disruption-budget': {
     scenario: 'drain:your-values',
     edits: [[CHART_VALUES, 'enabled: true, maxUnavailable', 'enabled: false, maxUnavailable']],
-    reasons: [{ objective: 'recovery', alarm: 'slow-recovery' }],
+    failsWith: [{ objective: 'recovery', reason: 'slow-recovery' }],
   },
   'all-pods-deleted': {
     scenario: 'disk-damaged',
     edits: [['runbook/replace-disk.md', 'delete pod $node', 'delete pod -l component=server']],
-    reasons: [{ objective: 'no-outage', alarm: 'outage' }],
+    failsWith: [{ objective: 'no-outage', reason: 'outage' }],
   },
 }

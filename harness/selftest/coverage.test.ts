@@ -22,7 +22,7 @@ test('each row names scenarios that exist', () => {
 test('each scenario of a row enforces its limit, which is ours when no document has it', () => {
   const wrong = rows.filter(({ limit, scenario }) => {
     if (limit === undefined) return false
-    const enforced = scenario?.promises.filter(({ isClaim }) => !isClaim) ?? []
+    const enforced = scenario?.objectives.filter(({ isInformational }) => !isInformational) ?? []
     if ('share' in limit) {
       return !enforced.some((each) => each.kind === 'errors' && each.atMost === limit.share)
     }
@@ -103,9 +103,9 @@ function coveragePage(): string {
     return [promise, from, scenarios ? `${code(scenarios)}: ${nearest}` : nearest]
   })
   return `<!-- Generated from harness/report/coverage.ts by harness/selftest/coverage.test.ts. -->
-# What is promised, and what tests it
+# What is objective, and what tests it
 
-The promises come from two documents of a trading platform: a disaster-recovery runbook (**RB**) and a high-availability design (**HLD**). \`./drill list --coverage\` adds the last result of each, and what is due.
+The objectives come from two documents of a trading platform: a disaster-recovery runbook (**RB**) and a high-availability design (**HLD**). \`./drill list --coverage\` adds the last result of each, and what is due.
 
 A time counts from the fault until clients are served again without a break, with the time that people and new machines take. Where no document has a limit, it is ours. Change a limit for one run with \`--limit recovery=10s\`; \`./drill run NAME --dry\` shows the names.
 

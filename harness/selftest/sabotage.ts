@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Verdict } from '../record/verdict.ts'
-import type { Edit, Reason } from './controls.ts'
+import type { Edit, Failure } from './controls.ts'
 
 /**
  * Applies edits to the files below `root`, in memory.
@@ -23,12 +23,12 @@ export function sabotage(root: string, edits: readonly Edit[]): ReadonlyMap<stri
 }
 
 /** All that went wrong in a run, in the form in which a control expects it. */
-export const reasonsOf = ({ promises, timeline }: Verdict): readonly Reason[] => [
-  ...promises.flatMap(({ id, result, isClaim, alarm }): readonly Reason[] => {
-    if (result !== 'missed' || isClaim || alarm === undefined) return []
-    return [alarm === 'check' ? { check: id } : { objective: id, alarm }]
+export const failuresOf = ({ objectives, timeline }: Verdict): readonly Failure[] => [
+  ...objectives.flatMap(({ id, result, isInformational, reason }): readonly Failure[] => {
+    if (result !== 'missed' || isInformational || reason === undefined) return []
+    return [reason === 'check' ? { check: id } : { objective: id, reason }]
   }),
   ...timeline.steps
     .filter(({ outcome }) => outcome === 'failed')
-    .map(({ page, number }) => ({ procedure: page, step: number })),
+    .map(({ procedure, number }) => ({ procedure: procedure, step: number })),
 ]

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { judgeRun } from '../judge/judge.ts'
 import * as objectives from '../record/objectives.ts'
 import type { Blame, EventOf, Operation } from '../record/record.ts'
-import { Alarm, type Verdict } from '../record/verdict.ts'
+import { Reason, type Verdict } from '../record/verdict.ts'
 import { adviceFor } from '../report/advice.ts'
 
 import {
@@ -118,7 +118,7 @@ const latency = promising(objectives.latency(99, 50, { source }))
 const fastWrites = promising(objectives.latency(99, 50, { source, operation: 'write' }))
 const errors = promising(objectives.errors(0.001, { source }))
 const noAlert = plan(() => ({
-  promises: [objectives.noAlert({ source })],
+  objectives: [objectives.noAlert({ source })],
   cluster: { monitoring: 'quick' },
 }))
 const promptAlert = promising(objectives.alertWithin('Sealed', 1000, { source }))
@@ -127,7 +127,7 @@ const alert = event(2000, {
   name: 'Sealed',
   status: 'firing',
   receiver: 'pagerduty',
-  page: '',
+  procedure: '',
 })
 const check = { type: 'check', title: 'voters', expected: '3', found: '2', holds: false } as const
 const rest = { type: 'healed', fault: 1, from: faultOf(crash) + 14_400, left: ['a rule'] } as const
@@ -141,13 +141,13 @@ const untilHealed = (value: string) =>
   operations(({ lane }, after) =>
     lane === 'health' && after > 0 && after < 14_700 ? { value, outcome: 'ok' } : undefined,
   )
-/** The only page is typed from 2 to 3 s after the fault. */
-const earlyPage: Spoil = (run) => {
+/** The only procedure is typed from 2 to 3 s after the fault. */
+const earlyProcedure: Spoil = (run) => {
   const [from, to] = [faultOf(run) + 2000, faultOf(run) + 3000]
   const step = {
     type: 'step',
     origin: 'built-in',
-    page: 'backup',
+    procedure: 'backup',
     number: 1,
     title: '',
     outcome: 'done',
@@ -168,7 +168,7 @@ const toRegion = (after: number): Spoil =>
   )
 const dns = { type: 'dns', region: 'west', nodes: ['vault-1', 'vault-2', 'vault-3'] } as const
 const promptDns = promising(objectives.dnsWithin(1000, { source }))
-const claim = objectives.noOutage({ source, isClaim: true })
+const claim = objectives.noOutage({ source, isInformational: true })
 const fiveWrites: Spoil = (run) => {
   const few = run.history.filter(({ lane }) => lane === 'write').slice(-5)
   const keys = new Set(few.map(keyOf))
@@ -204,7 +204,7 @@ const later = operations(({ key, due, call, end = 0 }) =>
 /** Another server is killed 9 s after the fault, when clients had been served for 6 s. */
 const killedLater: Spoil = (run) =>
   bad(9000, 10_000)(fault(9000, 'kill', 'vault-3')(clients({ burst: 10 })(run)))
-const onlyClaimed = promising(objectives.consistency({ source, isClaim: true }))
+const onlyClaimed = promising(objectives.consistency({ source, isInformational: true }))
 const paused = event(0, {
   type: 'doubt',
   kind: 'interference',
@@ -227,7 +227,7 @@ const stepsThatFailed: Spoil = (run) => ({
   ),
 })
 
-type Defect = readonly [Alarm | 'nothing', string, ...Spoil[]]
+type Defect = readonly [Reason | 'nothing', string, ...Spoil[]]
 /** Short defects are tried at 20 moments, because clients ask only now and then. */
 const MOMENTS = Array.from({ length: 20 }, (_, i) => 37 * i)
 
@@ -236,7 +236,7 @@ const DEFECTS: readonly Defect[] = [
   [
     'lost-write',
     'a write is missing, and the scenario only claims that none is',
-    promising(objectives.noLostWrites({ source, isClaim: true })),
+    promising(objectives.noLostWrites({ source, isInformational: true })),
     readBack({ value: null }),
   ],
   ['lost-write', 'a restore lost a write from before its snapshot', inRestored, loseFirst],
@@ -471,12 +471,7 @@ const DEFECTS: readonly Defect[] = [
     load({ after: 60 }),
     writes,
   ],
-  [
-    'slow-machine',
-    'one of 50 is slow on a busy machine',
-    latency,
-    load({ slowest: 60, idle: 0.1 }),
-  ],
+  ['slow-host', 'one of 50 is slow on a busy machine', latency, load({ slowest: 60, idle: 0.1 })],
   ['slow-requests', 'all are slow on a busy machine', latency, load({ after: 60, idle: 0.1 })],
   ['few-samples', 'there are too few to see one failure of 1,000', errors, load({ perSecond: 40 })],
   ['slow-requests', 'one of 50 requests takes 60 ms', latency, load({ slowest: 60 })],
@@ -496,31 +491,31 @@ const DEFECTS: readonly Defect[] = [
   ['failed-requests', 'requests are refused fast after the fault', latency, load({ isOk: false })],
   ['late-alert', 'an alert is late', promptAlert, alert],
   ['false-alert', 'an alert is delivered for nothing', noAlert, alert],
-  ['nothing-promised', 'no alert can be delivered', promising(objectives.noAlert({ source }))],
+  ['nothing-objective', 'no alert can be delivered', promising(objectives.noAlert({ source }))],
   ['false-alert', 'it is so on a busy host too', noAlert, alert, busy],
   ['check', 'a check does not hold', event(9000, check)],
-  ['slow-recovery', 'the page needed too long', inRestored, repairWithin(60_000)],
-  ['no-witness', 'nobody saw that the page repaired it', inRestored, repairWithin(600_000)],
-  ['not-repaired', 'a fault was in force after the page', event(14_000, notRepaired)],
+  ['slow-recovery', 'the procedure needed too long', inRestored, repairWithin(60_000)],
+  ['no-witness', 'nobody saw that the procedure repaired it', inRestored, repairWithin(600_000)],
+  ['not-repaired', 'a fault was in force after the procedure', event(14_000, notRepaired)],
   ['not-repaired', 'clients were served only when the harness healed', promising(), bad(0, 15_000)],
   [
     'not-repaired',
-    'nobody typed a page, and clients were served only after the clean-up',
+    'nobody typed a procedure, and clients were served only after the clean-up',
     recovery(60_000),
     without('step'),
     bad(0, 15_000),
   ],
-  ['nothing', 'nobody typed a page, and the cluster helped itself', without('step')],
+  ['nothing', 'nobody typed a procedure, and the cluster helped itself', without('step')],
   [
     'nothing',
-    'a page of a sequence was typed while clients could not be served',
+    'a procedure of a sequence was typed while clients could not be served',
     promising(),
     plan(() => ({ isSequence: true })),
     bad(0, 15_000),
   ],
   [
     'nothing',
-    'the page had repaired it, and only an election was missing when the harness healed',
+    'the procedure had repaired it, and only an election was missing when the harness healed',
     promising(),
     bad(0, 15_000),
     repaired,
@@ -528,7 +523,7 @@ const DEFECTS: readonly Defect[] = [
   ],
   [
     'not-repaired',
-    'the fault was over after the page, and the nodes were sealed until the harness healed',
+    'the fault was over after the procedure, and the nodes were sealed until the harness healed',
     promising(),
     bad(0, 15_000),
     repaired,
@@ -536,32 +531,32 @@ const DEFECTS: readonly Defect[] = [
   ],
   [
     'not-repaired',
-    'the fault was over after the page, and a leader refused clients until the harness healed',
+    'the fault was over after the procedure, and a leader refused clients until the harness healed',
     promising(),
     bad(0, 15_000),
     repaired,
   ],
   [
     'nothing',
-    'clients lost service after the page, by another fault',
+    'clients lost service after the procedure, by another fault',
     promising(),
     clients({ burst: 10 }),
-    earlyPage,
+    earlyProcedure,
     fault(5000, 'kill', 'vault-2'),
     bad(5000, 15_000),
   ],
   [
     'not-repaired',
-    'clients had no service after the page, and another fault came later',
+    'clients had no service after the procedure, and another fault came later',
     promising(),
     clients({ burst: 10 }),
-    earlyPage,
+    earlyProcedure,
     fault(5000, 'kill', 'vault-2'),
     bad(0, 15_000),
   ],
   [
     'nothing',
-    'a page refused to go on, and clients were served when the harness healed',
+    'a procedure refused to go on, and clients were served when the harness healed',
     promising(),
     bad(0, 15_000),
     stepsThatFailed,
@@ -644,14 +639,14 @@ const DEFECTS: readonly Defect[] = [
   ],
   [
     'nothing',
-    'there is an outage without a fault, while a page is typed',
+    'there is an outage without a fault, while a procedure is typed',
     holding(2000),
     healedEarly,
     bad(17_000, 17_500),
     event(17_600, {
       type: 'step',
       origin: 'built-in',
-      page: 'rolling-restart',
+      procedure: 'rolling-restart',
       number: 1,
       title: 'Restart the leader',
       from: faultOf(crash) + 16_900,
@@ -668,24 +663,24 @@ const DEFECTS: readonly Defect[] = [
     bad(14_500, 16_500),
   ],
 
-  ['cluster-error', 'a step of a page failed', error('cluster')],
-  ['harness-error', 'LocalStack died', error('machine')],
+  ['cluster-error', 'a step of a procedure failed', error('cluster')],
+  ['harness-error', 'LocalStack died', error('host')],
   ['harness-error', 'a command of ours was too slow on a busy machine', busy, tooSlow],
   ['stopped', 'somebody stopped the run', error('stopped')],
   ['bad-start', 'the cluster was never well', error('cluster', -20_000)],
   ['token-refused', "the clients' token was revoked", promising(), bad(15_000, 60_000, 403)],
   ['clients-silent', 'the clients died unnoticed', without('phase', 'read-back'), lateReadBack],
   ['no-end', 'the harness died', without('phase', 'end')],
-  ['nothing-promised', 'nothing was promised', inCalm, promising(), noClients],
-  ['nothing-promised', 'there are only claims', inCalm, promising(claim), noClients],
+  ['nothing-objective', 'nothing was objective', inCalm, promising(), noClients],
+  ['nothing-objective', 'there are only claims', inCalm, promising(claim), noClients],
 ]
 
-test.each(DEFECTS.map(([alarm, defect, ...spoils]) => ({ alarm, defect, spoils })))(
-  '$alarm rings when $defect',
-  ({ alarm, spoils }) => {
+test.each(DEFECTS.map(([reason, defect, ...spoils]) => ({ reason, defect, spoils })))(
+  '$reason rings when $defect',
+  ({ reason, spoils }) => {
     const spoiled = spoils.reduce((run, spoil) => spoil(run), crash)
     const verdict = judgeRun(spoiled)
-    expect(verdict.alarms).toEqual(alarm === 'nothing' ? [] : [alarm])
+    expect(verdict.reasons).toEqual(reason === 'nothing' ? [] : [reason])
     if (verdict.result === 'inconclusive') expect(adviceFor(verdict)).toBeDefined()
   },
 )
@@ -728,7 +723,7 @@ test.each<[Verdict['result'], string, readonly Spoil[]]>([
   ['failed', 'requests time out for 9 s on a busy host', [inCalm, busy, timeOut(3000, 11_000)]],
   [
     'failed',
-    'clients lose service after the page, when a server hangs',
+    'clients lose service after the procedure, when a server hangs',
     [
       ...lateOutage,
       event(18_000, { type: 'unresponsive', node: 'vault-2', from: faultOf(crash) + 8000 }),
@@ -736,12 +731,12 @@ test.each<[Verdict['result'], string, readonly Spoil[]]>([
   ],
   ['inconclusive', 'somebody pauses a node, and a step fails', [paused, error('cluster')]],
   ['inconclusive', 'somebody pauses a node, and the limit is missed', [paused, recovery(1000)]],
-  ['inconclusive', 'a page is edited', [edited]],
-  ['failed', 'a page is edited, and the limit is missed', [edited, recovery(1000)]],
-  ['inconclusive', 'clients lose service after the page, and nobody knows why', lateOutage],
+  ['inconclusive', 'a procedure is edited', [edited]],
+  ['failed', 'a procedure is edited, and the limit is missed', [edited, recovery(1000)]],
+  ['inconclusive', 'clients lose service after the procedure, and nobody knows why', lateOutage],
   [
     'failed',
-    'clients lose service after the page, when a server ends by itself',
+    'clients lose service after the procedure, when a server ends by itself',
     [...lateOutage, health('vault-3', undefined, 15_500)],
   ],
   [
@@ -769,7 +764,7 @@ test.each<[Verdict['result'], string, readonly Spoil[]]>([
 })
 
 test('"no outage" is not said about a time in which no client asked', () => {
-  const [objective] = judgeRun(silent(3000, 3150)(inUsualCalm(crash))).promises
+  const [objective] = judgeRun(silent(3000, 3150)(inUsualCalm(crash))).objectives
   expect(objective).toMatchObject({ result: 'met', value: expect.toSatisfy((ms) => ms >= 190) })
   expect(objective?.measured).toMatch(/^no outage longer than \d+ ms$/)
 })
@@ -782,16 +777,18 @@ test('the SLO is reported for the outage, and enforced before and after it', () 
       ? { ...each, ok: false }
       : each
   })
-  const { result, promises } = judgeRun({ ...run, load: lost })
+  const { result, objectives } = judgeRun({ ...run, load: lost })
   expect(result).toBe('passed')
-  expect(promises[0]?.phases).toMatchObject([
+  expect(objectives[0]?.phases).toMatchObject([
     { name: 'before', isEnforced: true, value: 0 },
     { name: 'outage', isEnforced: false, value: expect.toSatisfy((share) => share > 0.5) },
     { name: 'after', isEnforced: true, value: 0 },
   ])
 })
 
-test('every alarm has a defect that rings it', () => {
-  const alarms = new Set(DEFECTS.map(([alarm]) => alarm).filter((alarm) => alarm !== 'nothing'))
-  expect([...alarms].sort()).toEqual([...Alarm.options].sort())
+test('every reason has a defect that rings it', () => {
+  const reasons = new Set(
+    DEFECTS.map(([reason]) => reason).filter((reason) => reason !== 'nothing'),
+  )
+  expect([...reasons].sort()).toEqual([...Reason.options].sort())
 })

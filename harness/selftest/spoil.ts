@@ -11,7 +11,7 @@ const onIdleMachine = (name: string): RunRecord => ({ ...readKeptRun(name), host
 /** The leader is killed, and clients are served again after 2.85 s. */
 export const crash = onIdleMachine('leader-crash')
 /** A standby is killed, and clients notice nothing. */
-const calm = onIdleMachine('follower-loss')
+const calm = onIdleMachine('standby-loss')
 
 /** All nodes are lost with their disks, and come back from a backup. */
 const restored = onIdleMachine('full-restore')
@@ -21,7 +21,7 @@ export type Spoil = (run: RunRecord) => RunRecord
 export const inCalm: Spoil = () => calm
 /** The same two with today's schedule of requests, which decides what short trouble they meet. */
 const usualCrash = onIdleMachine('leader-crash-2')
-const usualCalm = onIdleMachine('follower-loss-2')
+const usualCalm = onIdleMachine('standby-loss-2')
 export const inUsualCrash: Spoil = () => usualCrash
 export const inUsualCalm: Spoil = () => usualCalm
 export const inRestored: Spoil = () => restored
@@ -49,8 +49,8 @@ export const operations =
 export const plan =
   (change: (plan: Plan) => Partial<Plan>): Spoil =>
   (run) => ({ ...run, plan: { ...run.plan, ...change(run.plan) } })
-export const promising = (...promised: readonly objectives.Objective[]) =>
-  plan(() => ({ promises: promised }))
+export const promising = (...objective: readonly objectives.Objective[]) =>
+  plan(() => ({ objectives: objective }))
 export const clients = (change: Partial<ClientsPlan>) =>
   plan((before) => ({ clients: { ...before.clients, ...change } }))
 export const without =

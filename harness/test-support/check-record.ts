@@ -32,7 +32,7 @@ type Options = {
 /** The smallest record that gets a verdict: no clients, and one check. It is judged in no time. */
 export function checkRecord(name: string, options: Options = {}): RunRecord {
   const { holds = true, started = '2026-01-18T02:00:00.000Z', plan, events = [] } = options
-  const parts = scenario('The KMS key is as it should be', { source: 'RB 5.1', promises: [] })
+  const parts = scenario('The KMS key is as it should be', { source: 'RB 5.1', objectives: [] })
   const planned = resolvePlan(parts, {
     name,
     product: 'openbao',

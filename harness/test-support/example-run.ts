@@ -64,8 +64,8 @@ function writeScenario(
 ): Verdict {
   const record = readKeptRun(STORIES[story])
   const judged = judgeRun(record)
-  const promised = judged.promises.find(({ id }) => id === 'recovery')
-  const isSlow = recoveryMs > (promised?.limit ?? Number.POSITIVE_INFINITY)
+  const objective = judged.objectives.find(({ id }) => id === 'recovery')
+  const isSlow = recoveryMs > (objective?.limit ?? Number.POSITIVE_INFINITY)
   const { result = isSlow ? 'failed' : 'passed' } = asked
   const measured = { measured: formatMs(recoveryMs), value: recoveryMs } as const
   const verdict: Verdict = {
@@ -76,7 +76,7 @@ function writeScenario(
       result === 'inconclusive'
         ? 'The host was too busy to time the recovery.'
         : `Clients were served again after ${formatMs(recoveryMs)}.`,
-    promises: judged.promises.map((each) =>
+    objectives: judged.objectives.map((each) =>
       each.id === 'recovery' ? { ...each, ...measured, result: isSlow ? 'missed' : 'met' } : each,
     ),
     started,

@@ -25,11 +25,11 @@ export async function writeQuarter(out: string, keys: readonly [string, string])
     [kept('made-rehearsal', '2026-10-14')],
     [kept(slow, '2026-10-20')],
     [kept('leader-crash-2', '2026-10-21'), 'the phone number of the bank was old'],
-    [kept('follower-loss', '2026-10-30')],
+    [kept('standby-loss', '2026-10-30')],
     [kept('made-harness-died', '2026-11-15')],
     [kept('quorum-loss-disks-kept', '2026-12-01')],
     [kept('vault-leader-crash', '2026-12-02')],
-    [kept('follower-loss-2', '2026-12-07')],
+    [kept('standby-loss-2', '2026-12-07')],
     [kept(slow, '2026-12-21')],
   ]
   for (const [record, more] of runs) {

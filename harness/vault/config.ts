@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto'
 import { basename, dirname } from 'node:path'
-import type { OwnConfig, Product } from '../record/plan.ts'
+import type { Product, UserConfig } from '../record/plan.ts'
 import { products } from './products.ts'
 
 type KmsSeal = { readonly keyId: string; readonly region: string }
@@ -20,7 +20,7 @@ type ServerConfig = {
   /** Audit devices: name → file. Used where the API cannot create them. */
   readonly audit: Readonly<Record<string, string>>
   /** A user's own settings. */
-  readonly own?: OwnConfig | undefined
+  readonly own?: UserConfig | undefined
 }
 
 /** Files in a node's container. */

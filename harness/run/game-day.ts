@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import type { DockerCluster } from '../cluster/docker-cluster.ts'
 import { maskSecrets } from '../lib/secret.ts'
 import { BY_HAND, type EventLog } from '../record/record.ts'
-import { RUNBOOK } from '../runbook/find-page.ts'
+import { RUNBOOK } from '../runbook/find-procedure.ts'
 import { openShell } from '../runbook/shell.ts'
 import type { Tool } from '../runbook/stand-ins.ts'
 
@@ -16,7 +16,7 @@ report() {
   [ -z "$began" ] || typed $status $(((\${EPOCHREALTIME/[^0-9]/} - began) / 1000)) "$(HISTTIMEFORMAT= history 1)"
   began=
 }
-# A page that this window has locked could not be typed elsewhere.
+# A procedure that this window has locked could not be typed elsewhere.
 perform() { [ -z "$window" ] || exec {window}>&-; window=; command perform "$@"; }
 `
 
@@ -27,14 +27,14 @@ type Session = {
   readonly tools: Record<string, Tool>
   /** From vague to plain. */
   readonly hints: readonly string[]
-  readonly pathOf: (page: string) => string
-  readonly perform: (page: string) => Promise<void>
+  readonly pathOf: (procedure: string) => string
+  readonly perform: (procedure: string) => Promise<void>
   /** Aborted when all is repaired, or the run is stopped. */
   readonly signal: AbortSignal
 }
 
 /** Lets a person find and repair what is broken. All that they type stands in the record. */
-export async function repairByHand(session: Session): Promise<void> {
+export async function playGameDay(session: Session): Promise<void> {
   const { cluster, events, tools, hints, pathOf, perform, signal } = session
   let number = 0
   let hinted = 0
@@ -44,7 +44,7 @@ export async function repairByHand(session: Session): Promise<void> {
     const to = events.clock.now()
     const step = {
       type: 'step',
-      page: BY_HAND,
+      procedure: BY_HAND,
       origin: 'shell',
       number: ++number,
       title,
@@ -59,13 +59,13 @@ export async function repairByHand(session: Session): Promise<void> {
       type(maskSecrets(command, cluster.secrets).slice(0, 500), Number(ms), why)
       return ''
     },
-    async page([name]) {
+    async procedure([name]) {
       const path = name === undefined ? join(RUNBOOK, 'README.md') : pathOf(name)
-      note(`${BY_HAND} reads ${name ?? 'the table of pages'}`)
+      note(`${BY_HAND} reads ${name ?? 'the table of procedures'}`)
       const text = readFileSync(path, 'utf8')
       const [tables = ''] = text.split(/^## /m)
-      return (name === undefined ? tables : text).replaceAll(LINK, (_, text, page) =>
-        text === page ? page : `${text} (page ${page})`,
+      return (name === undefined ? tables : text).replaceAll(LINK, (_, text, procedure) =>
+        text === procedure ? procedure : `${text} (procedure ${procedure})`,
       )
     },
     async perform([name = '']) {
@@ -96,8 +96,8 @@ const LINK = /\[([^\]]+)\]\(([\w-]+)\.md\)/g
 const greeting = ({ data: { monitoring } }: DockerCluster): string => `
 Something is broken, and clients go on writing and reading. Find it, and repair it.
 
-  page            lists the pages; "page start-nodes" shows one
-  perform PAGE    vault-drill types a page for you
+  procedure            lists the procedures; "procedure start-nodes" shows one
+  perform PROCEDURE    vault-drill types a procedure for you
   hint            gives a hint; the report counts them
   exit            you give up
 

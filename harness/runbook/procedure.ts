@@ -4,13 +4,13 @@ import { marked, type Token, type Tokens } from 'marked'
 import { WrongInput } from '../lib/wrong-input.ts'
 
 /**
- * A runbook page: a Markdown file that people and the harness type as it stands. The `sh` blocks
+ * A runbook procedure: a Markdown file that people and the harness type as it stands. The `sh` blocks
  * below "Before you start" are typed first. A numbered line below "Procedure" is a step; what its
  * block has to print stands after "Expected:". A step without a block is done by people.
  */
-export type Page = {
+export type Procedure = {
   readonly path: string
-  /** `restore-cluster`; the path of a page that is not ours. */
+  /** `restore-cluster`; the path of a procedure that is not ours. */
   readonly name: string
   readonly origin: 'built-in' | 'user'
   readonly title: string
@@ -26,7 +26,7 @@ export type Step = {
   readonly title: string
   /** Line of the file on which it begins. */
   readonly line: number
-  /** What the page says beside the block. */
+  /** What the procedure says beside the block. */
   readonly text: string
   /** One block; none where people do something else. */
   readonly blocks: readonly string[]
@@ -50,7 +50,7 @@ export function readMarkdown(path: string): string {
   try {
     return readFileSync(path, 'utf8').replaceAll('\r\n', '\n')
   } catch (cause) {
-    throw new WrongInput(`there is no runbook page ${path}`, { cause })
+    throw new WrongInput(`there is no runbook procedure ${path}`, { cause })
   }
 }
 
@@ -60,11 +60,11 @@ export function pathFromHere(path: string): string {
   return short.startsWith('..') ? path : short
 }
 
-/** Whether a file is written as `Page` says. Many teams have a heading "Procedure", too. */
+/** Whether a file is written as `Procedure` says. Many teams have a heading "Procedure", too. */
 export const isOurFormat = (markdown: string): boolean =>
   /^## Before you start$[\s\S]*^## Procedure$/m.test(markdown)
 
-export function readPage(path: string, markdown = readMarkdown(path)): Page {
+export function readProcedure(path: string, markdown = readMarkdown(path)): Procedure {
   const tokens = marked.lexer(markdown)
   const title = tokens.find(isHeading)?.text ?? ''
   const before = section(tokens, 'Before you start')

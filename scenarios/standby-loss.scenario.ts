@@ -7,5 +7,5 @@ export default scenario('A standby is killed, and clients notice nothing', {
   suites: ['smoke', 'nightly'],
   fault: kill('standby'),
   repair: runbook('start-nodes'),
-  promises: [noOutage({ source }), noLostWrites({ source })],
+  objectives: [noOutage({ source }), noLostWrites({ source })],
 })

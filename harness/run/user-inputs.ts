@@ -2,20 +2,20 @@ import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs'
 import { basename, join, relative } from 'node:path'
 import { parseDocument } from 'yaml'
 import { checkRules, checkServerInput, type Refusal } from '../cluster/check-input.ts'
-import { readAlerts } from '../cluster/own-alerts.ts'
+import { readAlerts } from '../cluster/user-alerts.ts'
 import type { Engine } from '../docker/engine.ts'
 import type { Image, ImageRef } from '../images/images.ts'
 import { adaptValues, isAddress } from '../kube/values.ts'
 import { seconds } from '../lib/time.ts'
 import { isBug, messageOf } from '../lib/until.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
-import type { KubernetesOptions, OwnAlerts, Product } from '../record/plan.ts'
-import { type AdaptedConfig, adaptConfig, settingIn } from '../vault/own-config.ts'
+import type { KubernetesOptions, Product, UserAlerts } from '../record/plan.ts'
 import { products } from '../vault/products.ts'
+import { type AdaptedConfig, adaptConfig, settingIn } from '../vault/user-config.ts'
 import type { Scenario } from './scenario.ts'
 
 /** Paths that a user names on the command line. */
-type OwnPaths = {
+type UserPaths = {
   readonly config?: string | undefined
   readonly policies?: string | undefined
   readonly runbook?: string | undefined
@@ -28,18 +28,18 @@ type OwnPaths = {
 }
 
 /** What a user brings to a run. */
-export type OwnParts = {
+export type UserInputs = {
   readonly config?: AdaptedConfig | undefined
   /** By name. */
   readonly policies?: Readonly<Record<string, string>> | undefined
-  /** A folder with pages. */
+  /** A folder with procedures. */
   readonly runbook?: string | undefined
-  readonly alerts?: OwnAlerts | undefined
+  readonly alerts?: UserAlerts | undefined
   readonly kubernetes?: KubernetesOptions | undefined
 }
 
 /** @throws {WrongInput} when a file is not there, or has nothing that the drill can use. */
-export function readOwnParts(paths: OwnPaths): OwnParts {
+export function readUserInputs(paths: UserPaths): UserInputs {
   const { config, policies, runbook, alerts, on, values, chart, product } = paths
   for (const path of [config, policies, runbook, alerts, values]) {
     if (path !== undefined && !existsSync(path)) throw new WrongInput(`there is no ${path}`)
@@ -144,11 +144,11 @@ function readPolicies(path: string): Readonly<Record<string, string>> {
  * starts.
  * @throws {WrongInput} with the line and the program's own words.
  */
-export async function checkOwnParts(
+export async function checkUserInputs(
   engine: Engine,
   images: { readonly servers: readonly Image[]; readonly monitoring?: ImageRef | undefined },
-  own: OwnParts,
-  paths: OwnPaths,
+  own: UserInputs,
+  paths: UserPaths,
   signal?: AbortSignal,
 ): Promise<void> {
   if (own.alerts && images.monitoring) {
@@ -176,7 +176,7 @@ function refusedAlerts(says: string, file: string): WrongInput {
 }
 
 /** `line 12 of vault.hcl, max_lease_ttl`, or `the policy trading`. */
-function nameRefused({ policy, says }: Refusal, { config }: OwnParts, paths: OwnPaths): string {
+function nameRefused({ policy, says }: Refusal, { config }: UserInputs, paths: UserPaths): string {
   if (policy !== undefined) return `the policy ${policy}`
   const file = paths.config ?? `server.ha.raft.config in ${paths.values}`
   const setting = config && settingIn(config, says)
@@ -184,7 +184,7 @@ function nameRefused({ policy, says }: Refusal, { config }: OwnParts, paths: Own
 }
 
 /** The scenario has rules of its own, or breaks a job whose metric the user's rules do not read. */
-export function isAboutOtherAlerts(scenario: Scenario | undefined, { rules }: OwnAlerts): boolean {
+export function isAboutOtherAlerts(scenario: Scenario | undefined, { rules }: UserAlerts): boolean {
   const faults = [scenario?.fault ?? []].flat()
   const jobs = faults
     .filter(({ kind }) => kind.name === 'job-fails')

@@ -4,7 +4,7 @@ import { checkShape, Scalar } from '../lib/check-shape.ts'
 import { minutes, parseMs } from '../lib/time.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { plainValueOf } from '../lib/yaml.ts'
-import type { OwnAlerts } from '../record/plan.ts'
+import type { UserAlerts } from '../record/plan.ts'
 
 /** Only what the drill reads. Prometheus checks the rest. */
 const Rule = z.object({ alert: Scalar, record: Scalar, for: Scalar, expr: Scalar })
@@ -18,7 +18,7 @@ type Group = z.input<typeof Group>
  * @throws {WrongInput} for text that is not YAML, a group or rule of another shape, or when there
  *   is no alert about Vault.
  */
-export function readAlerts(text: string): OwnAlerts {
+export function readAlerts(text: string): UserAlerts {
   // Several files may have a group of the same name. One file may not.
   const all = groupsIn(text).map((group, i) => ({ ...group, name: `${group.name} ${i + 1}` }))
   const recorded = all.flatMap(({ rules }) => rules ?? []).filter(({ record }) => record)

@@ -8,7 +8,7 @@ import { isForgiven } from './test.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
 
-/** Runs a scenario with the pages of a team, and gives its verdict. */
+/** Runs a scenario with the procedures of a team, and gives its verdict. */
 function runWith(runbook: string, scenario: string) {
   const out = mkdtempSync(join(tmpdir(), 'own-runbook-'))
   onTestFinished(() => rmSync(out, { recursive: true }))
@@ -26,7 +26,7 @@ function runWith(runbook: string, scenario: string) {
 }
 
 const typed = { outcome: 'done' }
-const byPeople = { outcome: 'by-people' }
+const byPeople = { outcome: 'manual' }
 
 test.each([
   [
@@ -43,15 +43,15 @@ test.each([
     'fixtures/runbooks/northwind/VAULT_DR.md',
     [typed, byPeople, typed, typed, typed, typed, typed, byPeople],
   ],
-])("a team's own runbook %s, typed as it stands", (_, runbook, scenario, page, steps) => {
+])("a team's own runbook %s, typed as it stands", (_, runbook, scenario, procedure, steps) => {
   const verdict = runWith(runbook, scenario)
   // A busy machine may leave the recovery time open; the runbook has worked all the same.
   expect(verdict && isForgiven(verdict), verdict?.because).toBe(true)
-  expect(verdict?.typed).toBe(page)
+  expect(verdict?.typed).toBe(procedure)
   expect(verdict?.timeline.steps.filter(({ number }) => number > 0)).toMatchObject(steps)
 })
 
-test('a page that ends well and saves no backup fails', () => {
+test('a procedure that ends well and saves no backup fails', () => {
   const verdict = runWith('no-backup', 'runbook:backup')
   expect(verdict?.because).toMatch(/^What is still as it was before backup: .* snapshots/)
   expect(verdict?.result).toBe('failed')

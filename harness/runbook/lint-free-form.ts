@@ -12,7 +12,7 @@ import {
 } from './bash.ts'
 import { ENVIRONMENT } from './lint.ts'
 import { ADDRESSES, MACHINES } from './names.ts'
-import type { Page, Step } from './page.ts'
+import type { Procedure, Step } from './procedure.ts'
 import { missingOn, PROGRAMS } from './typed-commands.ts'
 import { exportsOf, type Values } from './values.ts'
 
@@ -24,14 +24,18 @@ const lacks = (line: number, what: string, add: string): Need => {
 }
 
 /**
- * Checks a page that was not written for us, so that nothing is destroyed before somebody notices
+ * Checks a procedure that was not written for us, so that nothing is destroyed before somebody notices
  * that it cannot be typed.
  * @param on where it will be typed, as the option `--on` says it
  * @throws {WrongInput} with all that is missing, and the lines to add to `values.env`
  */
-export function lintFreeFormPage(page: Page, values: Values, on?: 'kubernetes'): void {
+export function lintFreeFormProcedure(
+  procedure: Procedure,
+  values: Values,
+  on?: 'kubernetes',
+): void {
   // Blank lines in front let each line of a step have the number that it has in the file.
-  const steps = page.steps.map((step) => {
+  const steps = procedure.steps.map((step) => {
     return { ...step, blocks: ['\n'.repeat(step.line - 1) + step.blocks.join('\n')] }
   })
   const scripts = steps.map(({ blocks }) => readBash(blocks.join('\n')))
@@ -52,7 +56,7 @@ export function lintFreeFormPage(page: Page, values: Values, on?: 'kubernetes'):
     nodes: [...new Set(nodes)],
     on,
   }
-  const file = basename(page.path)
+  const file = basename(procedure.path)
   const needs = steps
     .flatMap((step, i) => needsOf(step, scripts[i] as Script, known))
     .map((need) => ({ ...need, says: `${file}:${need.line}: ${need.says}` }))
@@ -62,7 +66,7 @@ export function lintFreeFormPage(page: Page, values: Values, on?: 'kubernetes'):
     ({ add }, i) => !add || needs.findIndex((each) => each.add === add) === i,
   )
   const lines = first.flatMap(({ add = [] }) => add)
-  const advice = `Add this to ${join(dirname(page.path), 'values.env')}, and correct it. The drill's names are in docs/names.md.`
+  const advice = `Add this to ${join(dirname(procedure.path), 'values.env')}, and correct it. The drill's names are in docs/names.md.`
   const solution = lines.length > 0 ? [advice, ...lines] : []
   throw new WrongInput([...first.map(({ says }) => says), ...solution].join('\n'))
 }
@@ -70,7 +74,7 @@ export function lintFreeFormPage(page: Page, values: Values, on?: 'kubernetes'):
 type Known = {
   readonly variables: readonly Variable[]
   readonly programs: ReadonlySet<string>
-  /** Hosts on which the page logs in, in its order. */
+  /** Hosts on which the procedure logs in, in its order. */
   readonly nodes: readonly string[]
   readonly on: 'kubernetes' | undefined
 }
@@ -193,7 +197,7 @@ const isHost = (name: string): boolean => ['', 'down', ...MACHINES, ...ADDRESSES
 /** `srv-$n.example.com`, `$node`, `${nodes[0]}`. */
 const COMPOSED = /^([\w.-]*)(\$\{?\w+(?:\[.*?\])?\}?)(\..+)?$/
 
-/** Lines of `values.env` replace what the page has, such as `srv-$n`, not what bash makes of it. */
+/** Lines of `values.env` replace what the procedure has, such as `srv-$n`, not what bash makes of it. */
 function needsOfHost(name: string, line: number, known: Known): readonly Need[] {
   if (known.on !== undefined) return [] // it is the name of a Service
   const numbers = ({ length }: readonly string[]) =>
@@ -240,7 +244,7 @@ const search = (text: string, pattern: RegExp) =>
   })
 
 /**
- * A word, or those that the page has given to the variable that it is, as they are written. None when
+ * A word, or those that the procedure has given to the variable that it is, as they are written. None when
  * only a run can tell.
  */
 function wordsOf(word: string, line: number, known: Pick<Known, 'variables'>): readonly string[] {

@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { findPage } from '../runbook/find-page.ts'
+import { findProcedure } from '../runbook/find-procedure.ts'
 import { readCatalogue } from './catalogue.ts'
-import { checkFolder, pagesOf, readPages, sealOf } from './pages.ts'
+import { checkFolder, proceduresOf, readProcedures, sealOf } from './procedures.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
 const { scenarios } = await readCatalogue([])
@@ -14,13 +14,15 @@ const scenario = (name: string) => {
 }
 const folder = (name: string) => join(ROOT, 'fixtures/runbooks', name)
 
-test('each scenario names the pages that its body types', () => {
+test('each scenario names the procedures that its body types', () => {
   const files = Map.groupBy(scenarios.entries(), ([name]) => name.split(':')[0] as string)
   const missing = [...files].flatMap(([file, all]) => {
     const text = readFileSync(join(ROOT, `scenarios/${file}.scenario.ts`), 'utf8')
-    const typed = [...text.matchAll(/perform\('([a-z-]+)'/g)].map(([, page = '']) => page)
-    const named = all.flatMap(([, each]) => Object.keys(pagesOf(each)))
-    return typed.filter((page) => !named.includes(page)).map((page) => `${file}: ${page}`)
+    const typed = [...text.matchAll(/perform\('([a-z-]+)'/g)].map(([, procedure = '']) => procedure)
+    const named = all.flatMap(([, each]) => Object.keys(proceduresOf(each)))
+    return typed
+      .filter((procedure) => !named.includes(procedure))
+      .map((procedure) => `${file}: ${procedure}`)
   })
   expect(missing).toEqual([])
 })
@@ -43,7 +45,7 @@ test.each<[string, string, readonly string[]]>([
   ],
   ['rekey', 'runbook:rotate-recovery-keys', ['Call three holders (people)', 'Begin', 'Give keys']],
   ['unseal', 'manual-unseal', ['On each server', 'Done (people)']],
-  ['kubernetes', 'machine-lost', ['What is there', 'Delete its pod', 'It has to serve']],
+  ['kubernetes', 'host-lost', ['What is there', 'Delete its pod', 'It has to serve']],
   [
     'northwind',
     'full-restore',
@@ -60,15 +62,15 @@ test.each<[string, string, readonly string[]]>([
   ],
 ])('the runbook "%s" is read for %s', (name, of, titles) => {
   checkFolder(folder(name), [scenario(of)])
-  const steps = readPages(scenario(of), folder(name)).flatMap((page) => page.steps)
+  const steps = readProcedures(scenario(of), folder(name)).flatMap((procedure) => procedure.steps)
   expect(
     steps.map(({ title, blocks }) => `${title}${blocks.length === 0 ? ' (people)' : ''}`),
   ).toEqual(titles)
 })
 
 test('a whole script is one step, and ends on its own', () => {
-  const [, page] = readPages(scenario('full-restore'), folder('script'))
-  expect(page?.steps).toMatchObject([
+  const [, procedure] = readProcedures(scenario('full-restore'), folder('script'))
+  expect(procedure?.steps).toMatchObject([
     {
       title: 'Usage: vault-restore.sh [snapshot]',
       line: 6,
@@ -79,30 +81,30 @@ test('a whole script is one step, and ends on its own', () => {
 })
 
 test('kubectl is only there in Kubernetes', () => {
-  const page = join(folder('kubernetes'), 'machine-lost.md')
-  expect(() => findPage(page)).toThrow('the drill has no "kubectl"')
-  expect(findPage(page, {}, 'kubernetes').steps).toHaveLength(3)
+  const procedure = join(folder('kubernetes'), 'host-lost.md')
+  expect(() => findProcedure(procedure)).toThrow('the drill has no "kubectl"')
+  expect(findProcedure(procedure, {}, 'kubernetes').steps).toHaveLength(3)
 })
 
 test.each([
   ['start-nodes', 'kubernetes', 'which the drill does not have in Kubernetes'],
-  ['machine-lost', undefined, 'needs "kubectl", which the drill does not have in Docker'],
-] as const)('%s is refused where it cannot be typed', (page, on, says) => {
-  expect(() => findPage(page, {}, on)).toThrow(says)
+  ['host-lost', undefined, 'needs "kubectl", which the drill does not have in Docker'],
+] as const)('%s is refused where it cannot be typed', (procedure, on, says) => {
+  expect(() => findProcedure(procedure, {}, on)).toThrow(says)
 })
 
 test('commands that are typed on a node need one', () => {
-  expect(() => readPages(scenario('leader-crash'), folder('local'))).toThrow(
+  expect(() => readProcedures(scenario('leader-crash'), folder('local'))).toThrow(
     /start-nodes\.md:5: "systemctl" is typed on a node.*host=vault-2.*\n.*values\.env.*\nhost=down$/,
   )
 })
 
 test.each([
   [
-    'a folder without the page',
+    'a folder without the procedure',
     folder('northwind'),
     'leader-crash',
-    /no page for start-nodes; name it in values\.env: page-start-nodes=VAULT_DR\.md$/,
+    /no procedure for start-nodes; name it in values\.env: procedure-start-nodes=VAULT_DR\.md$/,
   ],
   [
     'a file',
@@ -111,13 +113,13 @@ test.each([
     /is a file; name its folder/,
   ],
   [
-    'a folder without pages',
+    'a folder without procedures',
     join(ROOT, 'fixtures/snapshots'),
     'full-restore',
-    /no page in Markdown/,
+    /no procedure in Markdown/,
   ],
   [
-    'a scenario without pages',
+    'a scenario without procedures',
     folder('indented'),
     'kms-outage:failover',
     /--runbook has no effect/,
@@ -127,9 +129,11 @@ test.each([
 })
 
 test('a team that unseals by hand gets a cluster with such a seal', () => {
-  expect(sealOf(readPages(scenario('full-restore'), folder('tutorial')))).toEqual({
+  expect(sealOf(readProcedures(scenario('full-restore'), folder('tutorial')))).toEqual({
     seal: 'shamir',
   })
-  expect(sealOf(readPages(scenario('full-restore'), folder('northwind')))).toEqual({})
-  expect(sealOf(readPages(scenario('runbook:rotate-recovery-keys'), folder('rekey')))).toEqual({})
+  expect(sealOf(readProcedures(scenario('full-restore'), folder('northwind')))).toEqual({})
+  expect(sealOf(readProcedures(scenario('runbook:rotate-recovery-keys'), folder('rekey')))).toEqual(
+    {},
+  )
 })

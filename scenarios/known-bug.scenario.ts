@@ -16,7 +16,7 @@ const source = 'docs/bugs.md'
 const NOTHING = { top: '', storage: '', listener: '', telemetry: '' }
 
 const bug = (title: string, parts: Pick<Scenario, 'product' | 'cluster' | 'body'>) =>
-  scenario(title, { source, promises: [noLostWrites({ source })], ...parts })
+  scenario(title, { source, objectives: [noLostWrites({ source })], ...parts })
 
 /** OpenBao as it is delivered: standbys answer reads. Usually the drill turns this off. */
 const atStandby = (title: string, body: NonNullable<Scenario['body']>) =>
@@ -109,7 +109,7 @@ export default {
 
   'root-token-canceled': bug('A stranger without a token cancels a new root token', {
     product: 'vault',
-    cluster: { config: NOTHING }, // usually the drill allows it, for the page generate-root-token
+    cluster: { config: NOTHING }, // usually the drill allows it, for the procedure generate-root-token
     body: (drill) => cancelAsStranger(drill, 'sys/generate-root/attempt', {}),
   }),
 
@@ -119,7 +119,7 @@ export default {
     before: letNewNodeLead,
     fault: kill('leader'),
     lastsMs: seconds(20),
-    promises: [recovery(seconds(15), { source }), noLostWrites({ source })],
+    objectives: [recovery(seconds(15), { source }), noLostWrites({ source })],
   }),
 
   'gives-up-lead': sequence('A leader steps down, and loses an election within 10 s', [

@@ -3,81 +3,96 @@ import { basename, dirname, join } from 'node:path'
 import { type File, HOME } from '../docker/containers.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { quoted } from './bash.ts'
-import { readFreeFormPage } from './free-form-page.ts'
-import { lintPage } from './lint.ts'
-import { lintFreeFormPage } from './lint-free-form-page.ts'
-import { isOurFormat, type Page, pathFromHere, readMarkdown, readPage } from './page.ts'
+import { readFreeFormProcedure } from './free-form.ts'
+import { lintProcedure } from './lint.ts'
+import { lintFreeFormProcedure } from './lint-free-form.ts'
+import {
+  isOurFormat,
+  type Procedure,
+  pathFromHere,
+  readMarkdown,
+  readProcedure,
+} from './procedure.ts'
 import { type Values, valuesOf } from './values.ts'
 
-/** Pages of this repository. */
+/** Procedures of this repository. */
 export const RUNBOOK = join(import.meta.dirname, '../../runbook')
 
 /** `restore-cluster` and all others, without their `.md`. */
-export const pageNames = (): readonly string[] =>
+export const procedureNames = (): readonly string[] =>
   readdirSync(RUNBOOK)
     .filter((file) => /^[a-z-]+\.md$/.test(file))
     .map((file) => basename(file, '.md'))
 
 /**
- * Reads and checks a page, with `given` and the values of the file `values.env` beside it.
- * @param name of a page in `runbook/`, or the path of a file; `file.md#4.1` is one section of a
+ * Reads and checks a procedure, with `given` and the values of the file `values.env` beside it.
+ * @param name of a procedure in `runbook/`, or the path of a file; `file.md#4.1` is one section of a
  *   file that does not have our format
  * @param on where it will be typed, as the option `--on` says it
  * @throws {WrongInput}
  */
-export function findPage(name: string, given: Values = {}, on?: 'kubernetes'): Page {
+export function findProcedure(name: string, given: Values = {}, on?: 'kubernetes'): Procedure {
   const [file = '', heading] = name.split('#')
   const isFile = /[./]/.test(file)
   const path = isFile ? file : join(RUNBOOK, `${file}.md`)
   if (!isFile && !existsSync(path)) {
-    throw new WrongInput(`there is no page "${file}"; there are: ${pageNames().join(', ')}`)
+    throw new WrongInput(
+      `there is no procedure "${file}"; there are: ${procedureNames().join(', ')}`,
+    )
   }
   const markdown = readMarkdown(path)
   const own = valuesOf(dirname(path))
   if (!isOurFormat(markdown)) {
     const values = { ...own, ...given }
-    const page = readFreeFormPage(path, { heading, values, on })
-    lintFreeFormPage(page, values, on)
-    return page
+    const procedure = readFreeFormProcedure(path, { heading, values, on })
+    lintFreeFormProcedure(procedure, values, on)
+    return procedure
   }
   const ofUser = isFile && ({ name: pathFromHere(path), origin: 'user' } as const)
-  const page = { ...readPage(path, markdown), ...ofUser }
-  const problems = lintPage(page, on)
+  const procedure = { ...readProcedure(path, markdown), ...ofUser }
+  const problems = lintProcedure(procedure, on)
   if (problems.length > 0) throw new WrongInput(problems.join('\n'))
-  const isSet = ([name]: readonly string[]) => page.before.some((each) => lineOf(name).test(each))
-  return setValues(page, { ...Object.fromEntries(Object.entries(own).filter(isSet)), ...given })
+  const isSet = ([name]: readonly string[]) =>
+    procedure.before.some((each) => lineOf(name).test(each))
+  return setValues(procedure, {
+    ...Object.fromEntries(Object.entries(own).filter(isSet)),
+    ...given,
+  })
 }
 
 const lineOf = (name = ''): RegExp =>
   new RegExp(`^${RegExp.escape(name)}=('[^']*'|"[^"]*"|[^\\s;#]*)`, 'm')
 
 /** Changes the lines `name=…` of the first blocks, as a person would. */
-function setValues(page: Page, values: Values): Page {
+function setValues(procedure: Procedure, values: Values): Procedure {
   const before = Object.entries(values).reduce((blocks, [name, value]) => {
     if (!blocks.some((block) => lineOf(name).test(block))) {
-      throw new WrongInput(`${page.path}: no line of "Before you start" begins with ${name}=`)
+      throw new WrongInput(`${procedure.path}: no line of "Before you start" begins with ${name}=`)
     }
     return blocks.map((block) => block.replace(lineOf(name), () => `${name}=${quoted(value)}`))
-  }, page.before)
-  return { ...page, before }
+  }, procedure.before)
+  return { ...procedure, before }
 }
 
 /**
- * The page of a team's own folder that stands for one of ours: `restore-cluster.md`, or what its
- * `values.env` names, such as `page-restore-cluster=runbook.md#4.1 Complete loss`.
+ * The procedure of a team's own folder that stands for one of ours: `restore-cluster.md`, or what its
+ * `values.env` names, such as `procedure-restore-cluster=runbook.md#4.1 Complete loss`.
  */
-export function findOwnPage(folder: string | undefined, page: string): string | undefined {
+export function findUserProcedure(
+  folder: string | undefined,
+  procedure: string,
+): string | undefined {
   if (folder === undefined) return undefined
-  const named = valuesOf(folder)[`page-${page}`]
+  const named = valuesOf(folder)[`procedure-${procedure}`]
   if (named !== undefined) return join(folder, named)
-  const file = join(folder, `${page}.md`)
+  const file = join(folder, `${procedure}.md`)
   return existsSync(file) ? file : undefined
 }
 
-/** A backup may lie beside a page too; nobody wants that copied. */
+/** A backup may lie beside a procedure too; nobody wants that copied. */
 const LARGEST_FILE = 10 * 2 ** 20
 
-/** A page may use what lies in its folder or below. People have it in `~/runbook`. */
+/** A procedure may use what lies in its folder or below. People have it in `~/runbook`. */
 export function filesBeside(folder: string): readonly File[] {
   const isLeftOut = (name: string) => /^(\..+|node_modules|values\.env)$/.test(basename(name))
   return globSync('**', { cwd: folder, exclude: isLeftOut })

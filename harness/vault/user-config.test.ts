@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { adaptConfig, settingIn } from './own-config.ts'
+import { adaptConfig, settingIn } from './user-config.ts'
 
 const fixture = (name: string): string =>
   readFileSync(join(import.meta.dirname, '../../fixtures/configs', name), 'utf8')

@@ -48,7 +48,7 @@ type Rehearsal = {
   readonly config?: string | undefined
   readonly keys: KeySource
   /** Path of the user's own checks. */
-  readonly page?: string | undefined
+  readonly procedure?: string | undefined
   readonly offline: boolean
   /** Folder in which the rehearsal gets a folder of its own. */
   readonly out: string
@@ -69,11 +69,11 @@ const NAME = 'rehearse'
 export async function rehearse(
   rehearsal: Rehearsal,
 ): Promise<{ readonly folder: string; readonly verdict: Verdict }> {
-  const { backup, clock, page, config, options, signal, onEvent } = rehearsal
+  const { backup, clock, procedure, config, options, signal, onEvent } = rehearsal
   // Without Docker there is a record too.
   const engine = await connectEngine().catch((error: Error) => error)
   const host = hostOf(engine instanceof Error ? { os: platform(), version: 'missing' } : engine)
-  const own = [page, config].filter((path) => path !== undefined)
+  const own = [procedure, config].filter((path) => path !== undefined)
   const inputs = Object.fromEntries(own.map((path) => [path, fingerprint(path)]))
   const planned = planOf(rehearsal)
   const { product, version } = planned
@@ -82,7 +82,7 @@ export async function rehearse(
     selection: { scenarios: [NAME], servers: [{ product, version }] },
     userScenarios: [],
     options,
-    settings: settingsOf({ location, image, upgradeTo, config, runbook: page }),
+    settings: settingsOf({ location, image, upgradeTo, config, runbook: procedure }),
     seed: '',
     code: codeVersion(),
     inputs,
@@ -136,7 +136,7 @@ function planOf({ backup, product = backup.snapshot.product ?? 'vault' }: Rehear
     product,
     version,
     seed: '',
-    promises: [{ id: 'recovery', kind: 'restore', source: 'rehearse' }],
+    objectives: [{ id: 'recovery', kind: 'restore', source: 'rehearse' }],
     clients: NO_CLIENTS,
     steadyMs: 0,
     holdMs: 0,
@@ -165,7 +165,7 @@ function stepsIn(events: EventLog) {
   return async <T>(title: string, act: () => Promise<T>, from = events.clock.now()): Promise<T> => {
     const step = {
       type: 'step',
-      page: NAME,
+      procedure: NAME,
       origin: 'built-in',
       number: ++number,
       title,
@@ -193,16 +193,16 @@ type Access = {
 }
 
 /** @throws when something is missing, with the way out. */
-async function getAccess({ backup, keys: source, page, signal }: Rehearsal): Promise<Access> {
+async function getAccess({ backup, keys: source, procedure, signal }: Rehearsal): Promise<Access> {
   const { seal } = backup.snapshot
   if (seal === undefined) throw new Error('it does not say which keys open it')
   if (seal.type !== 'shamir' && seal.type !== 'awskms') {
     throw new Error(`it needs ${describeKeys(seal)}, and a rehearsal can use Shamir and awskms`)
   }
-  const keys = await askForKeys(seal, source, page !== undefined, signal)
+  const keys = await askForKeys(seal, source, procedure !== undefined, signal)
   const kms =
     seal.type === 'awskms'
-      ? await (await import('./own-aws.ts')).accessToKms(seal.keyIds[0] ?? '')
+      ? await (await import('./user-aws.ts')).accessToKms(seal.keyIds[0] ?? '')
       : undefined
   const secrets = [...keys.shares, keys.token, kms?.secretAccessKey, kms?.sessionToken]
   return { seal, keys, kms, secrets: secrets.filter((secret) => secret !== undefined) }
@@ -216,7 +216,7 @@ async function open(
   events: EventLog,
   step: ReturnType<typeof stepsIn>,
 ): Promise<void> {
-  const { backup, config, page, signal } = rehearsal
+  const { backup, config, procedure, signal } = rehearsal
   const { snapshot } = backup
   await sweep(engine.docker)
   const note = (text: string) => events.add({ type: 'note', text })
@@ -281,12 +281,12 @@ async function open(
         events.add({ type: 'doubt', kind: 'not-tested', text })
       }
     }
-    if (page === undefined || token === undefined) return
+    if (procedure === undefined || token === undefined) return
     const server = newer ?? images.server // the one that runs now
     const shell = await startShell(engine, run, { ...images, server }, token)
     const operator = new Operator({ container: async () => shell, secrets }, events)
     signal.addEventListener('abort', () => operator.close().catch(() => {}))
-    await operator.perform(page, { onStep: () => signal.throwIfAborted() })
+    await operator.run(procedure, { onStep: () => signal.throwIfAborted() })
   } finally {
     await removeRun(engine.docker, run)
     // Docker's own network stays, and our container may have joined it only for this server.
@@ -318,7 +318,7 @@ async function findToken(
  */
 async function chooseImages(
   engine: Engine,
-  { backup, product: wanted, image, upgradeTo, page, offline, signal }: Rehearsal,
+  { backup, product: wanted, image, upgradeTo, procedure, offline, signal }: Rehearsal,
   usesKms: boolean,
   note: (text: string) => void,
 ) {
@@ -354,7 +354,7 @@ async function chooseImages(
     engine,
     [
       'toolbox',
-      ...(page ? (['operator'] as const) : []),
+      ...(procedure ? (['operator'] as const) : []),
       ...(usesKms && [source, target].includes('openbao') ? (['awskms'] as const) : []),
     ],
     options,

@@ -15,7 +15,7 @@ const ROOT = join(import.meta.dirname, '../..')
 const pairs = tableRows(readFileSync(join(ROOT, 'docs/bugs.md'), 'utf8')).flatMap(
   ([, scenario = '', bad = '', good = '']) => [
     { scenario, release: bad, result: 'failed' },
-    good.startsWith('museum:')
+    good.startsWith('known-bug:')
       ? { scenario: good, release: bad, result: 'passed' }
       : { scenario, release: good, result: 'passed' },
   ],
@@ -32,6 +32,6 @@ test.for(pairs)('$scenario on $release: $result', ({ scenario, release, result }
   const [run] = readRun(join(out, 'latest')).scenarios
   expect(run?.entry, stderr).toMatchObject({ result })
   // Another reason to fail would prove nothing.
-  const missed = run?.verdict?.promises.filter((promise) => promise.result === 'missed') ?? []
+  const missed = run?.verdict?.objectives.filter((promise) => promise.result === 'missed') ?? []
   for (const { kind } of missed) expect(['check', 'recovery']).toContain(kind)
 })

@@ -1,5 +1,5 @@
 import { WrongInput } from '../lib/wrong-input.ts'
-import type { OwnConfig } from '../record/plan.ts'
+import type { UserConfig } from '../record/plan.ts'
 import {
   type Block,
   isBlock,
@@ -14,7 +14,7 @@ import {
 
 /** What a drill makes of a user's server configuration. */
 export type AdaptedConfig = {
-  readonly config: OwnConfig
+  readonly config: UserConfig
   /** `performance_multiplier`; 5 where the file has none, as in the products. */
   readonly raftMultiplier: number
   /** Settings for which the drill has its own: `api_addr`, `storage.path`, `seal "awskms"`. */

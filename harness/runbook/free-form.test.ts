@@ -4,16 +4,16 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { asTyped } from './bash.ts'
-import { findPage } from './find-page.ts'
+import { findProcedure } from './find-procedure.ts'
 import { readValues, translate } from './values.ts'
 
-/** A team's page, checked as before a run. */
+/** A team's procedure, checked as before a run. */
 function read(markdown: string, values = '', section = '', on?: 'kubernetes') {
   const folder = mkdtempSync(join(tmpdir(), 'drill-runbook-'))
   onTestFinished(() => rmSync(folder, { recursive: true }))
   writeFileSync(join(folder, 'theirs.md'), markdown)
   writeFileSync(join(folder, 'values.env'), values)
-  return findPage(`${join(folder, 'theirs.md')}${section}`, {}, on)
+  return findProcedure(`${join(folder, 'theirs.md')}${section}`, {}, on)
 }
 
 const THEIRS = `# Restore
@@ -149,7 +149,7 @@ test.each([
 })
 
 test.each([undefined, 'kubernetes'] as const)(
-  'the server that a page starts itself keeps its address, and gets keys (%s)',
+  'the server that a procedure starts itself keeps its address, and gets keys (%s)',
   (on) => {
     const block = `sudo vault server -config=scratch.hcl > log &
 export VAULT_ADDR=http://127.0.0.1:8200
@@ -222,9 +222,9 @@ test('commands in the notes and tabs of MkDocs are typed', () => {
 })
 
 test('what follows "ssh HOST" is typed there, until somebody leaves it', () => {
-  const page =
+  const procedure =
     '# A\n```sh\nssh -i key ops@vault-a\nsudo -i\nsystemctl restart vault\nexit\n```\n```sh\nuptime\nexit\nvault status\n```\n'
-  expect(read(page, 'vault-a=vault-2').steps).toMatchObject([
+  expect(read(procedure, 'vault-a=vault-2').steps).toMatchObject([
     { line: 5, host: 'vault-2' },
     { line: 9, host: 'vault-2' },
     { line: 11, blocks: [expect.stringContaining('vault status')] },
@@ -276,10 +276,10 @@ test.each([
   ['a container', 'docker run vault', 'the drill has no "docker run"', 'docker run=true'],
   ['a program', 'sudo acme-restore now', 'the drill has no "acme-restore"', 'acme-restore=true'],
 ])('%s that only the team knows is refused, with the lines that help', (_, typed, says, add) => {
-  const page = `# A\n\`\`\`\n${typed}\n\`\`\``
+  const procedure = `# A\n\`\`\`\n${typed}\n\`\`\``
   const error = (() => {
     try {
-      read(page)
+      read(procedure)
     } catch (error) {
       return error as Error
     }
@@ -288,7 +288,7 @@ test.each([
   expect(error?.message).not.toContain('bash cannot read it')
   const [, lines = ''] = error?.message.split(/^Add this to .*\n/m) ?? []
   expect(lines.split('\n')).toContain(add)
-  expect(read(page, lines).steps).toHaveLength(1)
+  expect(read(procedure, lines).steps).toHaveLength(1)
 })
 
 test.each([
@@ -302,9 +302,9 @@ test.each([
   ['ssh vault-1 sudo systemctl restart vault', 'ssh=true'],
   ['sudo systemctl restart vault', 'systemctl=true'],
 ])('in Kubernetes, "%s" is refused until values.env has %s', (typed, line) => {
-  const page = `# On each node\n\`\`\`sh\n${typed}\n\`\`\``
-  expect(() => read(page, '', '', 'kubernetes')).toThrow(`\n${line}`)
-  expect(read(page, line, '', 'kubernetes').steps[0]?.host).toBeUndefined()
+  const procedure = `# On each node\n\`\`\`sh\n${typed}\n\`\`\``
+  expect(() => read(procedure, '', '', 'kubernetes')).toThrow(`\n${line}`)
+  expect(read(procedure, line, '', 'kubernetes').steps[0]?.host).toBeUndefined()
 })
 
 test.each([
@@ -344,7 +344,7 @@ test.each([
     'cd /no/where && echo on',
     'the drill has no folder /no/where\non',
   ],
-])('somebody who types a page %s', (_, typed, printed) => {
+])('somebody who types a procedure %s', (_, typed, printed) => {
   const programs = mkdtempSync(join(tmpdir(), 'drill-programs-'))
   onTestFinished(() => rmSync(programs, { recursive: true }))
   symlinkSync(join(import.meta.dirname, 'bin/endless'), join(programs, 'tail'))

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest'
-import { lintPage } from './lint.ts'
-import { readPage } from './page.ts'
+import { lintProcedure } from './lint.ts'
+import { readProcedure } from './procedure.ts'
 
-const page = (procedure: string) =>
-  readPage(
+const procedure = (procedure: string) =>
+  readProcedure(
     'runbook/example.md',
     `# Example
 
@@ -27,8 +27,8 @@ ${procedure}
 
 const block = (text: string) => `\n\n   \`\`\`sh\n   ${text.replaceAll('\n', '\n   ')}\n   \`\`\``
 
-test('a page is read with its steps, lines, blocks and jumps', () => {
-  const { name, title, before, goOn, steps } = page(`1. Decide it
+test('a procedure is read with its steps, lines, blocks and jumps', () => {
+  const { name, title, before, goOn, steps } = procedure(`1. Decide it
 
    Somebody decides, 2 min.
 
@@ -78,8 +78,8 @@ test.each([
     'terraform asks for a "yes"',
   ],
   ['a log that is followed', `1. A${block('journalctl -u vault -f')}`, 'it never ends'],
-])('%s is a problem', (_, procedure, problem) => {
-  expect(lintPage(page(procedure)).join('\n')).toContain(problem)
+])('%s is a problem', (_, steps, problem) => {
+  expect(lintProcedure(procedure(steps)).join('\n')).toContain(problem)
 })
 
 test('what bash, jq, awk and ssh understand is no problem', () => {
@@ -87,5 +87,5 @@ test('what bash, jq, awk and ssh understand is no problem', () => {
 while read -r first second; do echo "$first$second"; done < file
 ssh -n -o ConnectTimeout=5 "$node" 'echo $remote'; echo a | ssh "$node" cat; ssh "$node" cat < file
 terraform -chdir=x apply saved.plan; local_name() { local one two=2; echo "$one$two $1 $HOME"; }`
-  expect(lintPage(page(`1. A${block(text)}\n\n   Expected: \`1\`.`))).toEqual([])
+  expect(lintProcedure(procedure(`1. A${block(text)}\n\n   Expected: \`1\`.`))).toEqual([])
 })

@@ -1,7 +1,7 @@
 import type { Plan } from '../record/plan.ts'
 
 /** A sentence for each file that a user brought to a run, and for each part that was not tested. */
-export function describeOwnParts({
+export function describeUserInputs({
   cluster,
   replaced,
   leftOut = [],

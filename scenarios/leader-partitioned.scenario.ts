@@ -1,4 +1,12 @@
-import { minutes, noLostWrites, podCutOff, recovery, runbook, scenario, seconds } from 'vault-drill'
+import {
+  minutes,
+  noLostWrites,
+  podPartitioned,
+  recovery,
+  runbook,
+  scenario,
+  seconds,
+} from 'vault-drill'
 
 const source = 'HLD, production environment'
 
@@ -6,8 +14,8 @@ export default scenario('The leader is cut off, and Kubernetes still sends clien
   source,
   suites: ['kubernetes'],
   on: 'kubernetes',
-  fault: podCutOff('leader'),
+  fault: podPartitioned('leader'),
   aloneMs: seconds(8), // the report then says where the Service sends clients
-  repair: runbook('machine-lost'),
-  promises: [recovery(minutes(1), { source: 'ours' }), noLostWrites({ source })],
+  repair: runbook('host-lost'),
+  objectives: [recovery(minutes(1), { source: 'ours' }), noLostWrites({ source })],
 })

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { minutes } from '../lib/time.ts'
-import { readAlerts } from './own-alerts.ts'
+import { readAlerts } from './user-alerts.ts'
 
 const RULES = `groups:
   - name: vault

@@ -7,7 +7,14 @@ import { CA_FILE } from '../vault/config.ts'
 import { innermost, quoted, readBash } from './bash.ts'
 import { type Commands, LogIns } from './log-ins.ts'
 import { MACHINES } from './names.ts'
-import { isHeading, type Page, pathFromHere, readMarkdown, type Step, section } from './page.ts'
+import {
+  isHeading,
+  type Procedure,
+  pathFromHere,
+  readMarkdown,
+  type Step,
+  section,
+} from './procedure.ts'
 import { isTable, looksTyped, readPrompts } from './typed-commands.ts'
 import { exportsOf, translate, type Values } from './values.ts'
 
@@ -20,15 +27,15 @@ import { exportsOf, translate, type Values } from './values.ts'
  * @param on where it will be typed, as the option `--on` says it
  * @throws {WrongInput} when there is nothing to type
  */
-export function readFreeFormPage(
+export function readFreeFormProcedure(
   path: string,
   {
     heading,
     values = {},
     on,
   }: { heading?: string | undefined; values?: Values; on?: 'kubernetes' | undefined } = {},
-): Page {
-  // Some pages begin with settings for a website. Blank lines take their place, to keep line
+): Procedure {
+  // Some procedures begin with settings for a website. Blank lines take their place, to keep line
   // numbers.
   const markdown = unindent(
     readMarkdown(path).replace(/^---\n[\s\S]*?\n---(?=\n)/, (head) => head.replaceAll(/.+/g, '')),
@@ -67,9 +74,9 @@ class Reader {
   readonly #on: 'kubernetes' | undefined
   /** Line of the file on which a block's text begins. */
   readonly #lines = new Map<object, number>()
-  /** Commands stand in the text of lists, because the page has no block. */
+  /** Commands stand in the text of lists, because the procedure has no block. */
   #isInline = false
-  /** The page starts a server on this host, for example to look into a backup. */
+  /** The procedure starts a server on this host, for example to look into a backup. */
   #hasOwnServer = false
   readonly #logIns = new LogIns()
   readonly #steps: Step[] = []
@@ -228,7 +235,7 @@ type Block = {
   readonly lead: string
 }
 
-/** Commands in the text of a list, for pages without any block. A single word is only a name. */
+/** Commands in the text of a list, for procedures without any block. A single word is only a name. */
 const codesIn = ({ text }: Tokens.ListItem): readonly Token[] =>
   [...text.matchAll(/`([^`]+)`/g)]
     .filter(([, code = '']) => /[^\w-]/.test(code))
@@ -258,14 +265,14 @@ const TO_ANOTHER_HOST =
   /(?<!(?:^|\s)#.*)\b(?:ssh|exec) (?:(?!\s#)[^"'\n]|"[^"]*"|'[^']*')*(?:"[^"]*|'[^']*)?$/
 
 /**
- * Replaces an address by that of the drill. `127.0.0.1` keeps it on another host, and when the page
+ * Replaces an address by that of the drill. `127.0.0.1` keeps it on another host, and when the procedure
  * starts a server itself.
  */
 const addressFor =
   (on: 'kubernetes' | undefined, hasOwnServer: boolean) =>
-  (address: string, at: number, page: string): string => {
+  (address: string, at: number, procedure: string): string => {
     if (!/127\.0\.0\.1|localhost/.test(address)) return '$VAULT_ADDR'
-    const isThere = TO_ANOTHER_HOST.test(page.slice(0, at))
+    const isThere = TO_ANOTHER_HOST.test(procedure.slice(0, at))
     if (isThere && on === undefined) return address.replace('http:', 'https:') // nodes have TLS
     return isThere || hasOwnServer ? address : '$VAULT_ADDR'
   }
@@ -296,11 +303,11 @@ const adapt = (text: string, on: 'kubernetes' | undefined, hasOwnServer: boolean
         )
         .replaceAll(new RegExp(`(?<=\\bconfig )use-context ${VALUE}`, 'g'), 'current-context')
         // The KMS unseals pods, and people are logged in there. Nobody could answer a question.
-        // A server that the page starts itself needs its keys.
+        // A server that the procedure starts itself needs its keys.
         .replaceAll(
           new RegExp(`(?<=vault |bao )(?:operator unseal|login)\\b${WORDS}`, 'g'),
-          (typed, at: number, page: string) =>
-            hasOwnServer && !TO_ANOTHER_HOST.test(page.slice(0, at)) ? typed : 'status',
+          (typed, at: number, procedure: string) =>
+            hasOwnServer && !TO_ANOTHER_HOST.test(procedure.slice(0, at)) ? typed : 'status',
         )
   )
     .replaceAll(/'(\$VAULT_ADDR[^\s"'$]*)'/g, '"$1"') // it has no value in single quotes
