@@ -37,9 +37,12 @@ const UNITS: Readonly<Record<string, number>> = {
   d: 86_400_000,
 }
 
+/** A number and its unit. */
+export const DURATION = /^(\d+(?:\.\d+)?) ?(ms|s|min|m|h|d)$/
+
 /** Reads `500ms`, `5s`, `1.5m`, `10min`, `1h`, `90d`. @throws {WrongInput} for anything else. */
 export function parseMs(text: string): number {
-  const [, count, unit = ''] = /^(\d+(?:\.\d+)?)(ms|s|min|m|h|d)$/.exec(text.trim()) ?? []
+  const [, count, unit = ''] = DURATION.exec(text.trim()) ?? []
   const ms = Number(count) * (UNITS[unit] ?? Number.NaN)
   if (!(ms > 0)) throw new WrongInput(`"${text}" is not a time such as 500ms, 5s, 10min or 1h`)
   return ms

@@ -1,0 +1,17 @@
+import levenshtein from 'fastest-levenshtein'
+
+/**
+ * The names that somebody may have meant, the nearest one first: those with a few typing errors, and
+ * those that contain what was written or are contained in it.
+ */
+export function nearest(written: string, names: readonly string[]): readonly string[] {
+  const wanted = written.toLowerCase()
+  return names
+    .map((name) => ({ name, distance: levenshtein.distance(wanted, name.toLowerCase()) }))
+    .filter(({ name, distance }) => {
+      const isPart = wanted.length > 2 && (name.includes(wanted) || wanted.includes(name))
+      return isPart || distance <= Math.max(2, wanted.length / 3)
+    })
+    .toSorted((a, b) => a.distance - b.distance)
+    .map(({ name }) => name)
+}

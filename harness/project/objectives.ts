@@ -1,0 +1,101 @@
+import type { Objective } from '../record/objectives.ts'
+import type { Project } from './project.ts'
+
+/** An objective of a scenario whose limit is in the project file. */
+export type ProjectObjective = { readonly kind: 'project'; readonly name: Name }
+
+/** What a scenario lists below `objectives`. */
+export type ScenarioObjective = Objective | ProjectObjective
+
+type Entry = Project['objectives']['per-scenario'][number]
+type Name = Exclude<keyof Entry, 'scenarios' | 'backup-every' | 'alert'>
+type Limit = { readonly limit: number } & About
+type About = { readonly source?: string | undefined; readonly informational?: boolean | undefined }
+
+/** How each time limit of the project file is judged. Its name is the id of the objective. */
+export const TIMED = {
+  rto: { kind: 'recovery', includesManualSteps: true },
+  'automated-rto': { kind: 'recovery', includesManualSteps: false },
+  'rto-after-alert': { kind: 'recovery', includesManualSteps: false, from: 'alert' },
+  failover: { kind: 'recovery', includesManualSteps: false },
+  'repair-time': { kind: 'repair' },
+  dns: { kind: 'dns' },
+  rpo: { kind: 'rpo' },
+} as const satisfies Record<Exclude<Name, 'latency'>, Partial<Objective>>
+
+/**
+ * The objectives of one scenario in a project. Those that the scenario names get the project's limits,
+ * and the project's entries for this scenario replace or add to them. No other limit is in force.
+ * @param scenario its name, such as `region:failover`
+ */
+export function objectivesOf(
+  scenario: string,
+  listed: readonly ScenarioObjective[],
+  project: Project,
+): readonly Objective[] {
+  const { objectives, backups } = project
+  const entries = objectives['per-scenario'].filter(({ scenarios }) =>
+    scenarios.some((name) => isNamed(scenario, name)),
+  )
+  const resolve = (name: Name, entry: Partial<Entry>): readonly Objective[] => {
+    const source = project.file ?? 'default'
+    if (name === 'latency') return sloOf(entry.latency, source)
+    const { limit, ...about }: Limit = entry[name] ?? objectives.rto
+    const backupEveryMs = name === 'rpo' ? (entry['backup-every'] ?? backups.every) : undefined
+    const timed = { id: name, ...TIMED[name], withinMs: limit, ...aboutOf(about, source) }
+    return [{ ...timed, ...(backupEveryMs && { backupEveryMs }) }]
+  }
+  const general = listed.flatMap((each) =>
+    each.kind === 'project' ? resolve(each.name, objectives) : each,
+  )
+  const specific = entries.flatMap((entry) =>
+    NAMES.filter((name) => entry[name] !== undefined).flatMap((name) => {
+      return resolve(name, entry).filter(({ id }) => name !== 'latency' || isStated(id, entry))
+    }),
+  )
+  const alert = entries.findLast((entry) => entry.alert)?.alert ?? objectives.alert
+  return specific.reduce(addObjective, general).map((objective) => {
+    if (objective.kind !== 'alert' || alert === undefined) return objective
+    const { limit, ...about } = alert
+    return { ...objective, withinMs: limit, ...aboutOf(about, project.file ?? '') }
+  })
+}
+
+const NAMES = [...Object.keys(TIMED), 'latency'] as readonly Name[]
+
+/** Whether a project sets the limit for the alerts of a scenario. */
+export const hasAlertLimit = (scenario: string, { objectives }: Project): boolean =>
+  objectives.alert !== undefined ||
+  objectives['per-scenario'].some(({ alert, scenarios }) => {
+    return alert !== undefined && scenarios.some((name) => isNamed(scenario, name))
+  })
+
+/** `region` names `region:failover`, too. */
+export const isNamed = (scenario: string, name: string): boolean =>
+  scenario === name || scenario.startsWith(`${name}:`)
+
+/** An enforced objective replaces the one with its id. An informational one is added beside it. */
+function addObjective(all: readonly Objective[], added: Objective): readonly Objective[] {
+  if (!all.some(({ id }) => id === added.id)) return [...all, added]
+  if (added.isInformational) return [...all, { ...added, id: `${added.id}-informational` }]
+  return all.map((each) => (each.id === added.id ? added : each))
+}
+
+const aboutOf = ({ source, informational }: About, file: string) => ({
+  source: source ?? file,
+  ...(informational && { isInformational: true }),
+})
+
+/** Numbers of the SLO that a project does not state are reported against these, and fail no run. */
+const USUAL_SLO = { p99: 50, errors: 0.001, about: { source: 'default', isInformational: true } }
+
+function sloOf(slo: Entry['latency'] = {}, file: string): readonly Objective[] {
+  const about = (stated?: number) => (stated === undefined ? USUAL_SLO.about : aboutOf(slo, file))
+  const { p99: withinMs = USUAL_SLO.p99, errors: atMost = USUAL_SLO.errors } = slo
+  return [
+    { id: 'p99', kind: 'latency', percentile: 99, withinMs, ...about(slo.p99) },
+    { id: 'errors', kind: 'errors', atMost, ...about(slo.errors) },
+  ]
+}
+
+const isStated = (id: string, { latency = {} }: Entry): boolean => Object.hasOwn(latency, id)

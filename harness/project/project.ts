@@ -1,0 +1,148 @@
+import { existsSync, globSync, statSync } from 'node:fs'
+import { dirname, isAbsolute, join, relative, resolve } from 'node:path'
+import { formatMs } from '../lib/time.ts'
+import { WrongInput } from '../lib/wrong-input.ts'
+import { ProjectFile } from './schema.ts'
+import { type KeyPath, readYamlFile } from './yaml-file.ts'
+
+export const PROJECT_FILE = 'vault-drill.yaml'
+
+/**
+ * The user's system and objectives. Durations are in milliseconds, and paths are relative to the
+ * working directory.
+ */
+export type Project = ProjectFile & {
+  /** Path of the project file. Missing: there is none, and the defaults apply. */
+  readonly file?: string
+  /** `vault-drill.yaml:12: objectives.rto`, for the start of a message. */
+  readonly placeOf: (keys: KeyPath) => string
+}
+
+const source = 'default; set yours with "./drill init"'
+
+/** Without a project file. */
+export const DEFAULT_PROJECT: Project = {
+  ...ProjectFile.parse({
+    objectives: {
+      rto: { limit: '30min', source },
+      rpo: { limit: '1h', source },
+      failover: { limit: '15s', source },
+      latency: { p99: '50ms', errors: '0.1%', source },
+    },
+  }),
+  placeOf: (keys) => keys.join('.'),
+}
+
+/** A checkout has a project of its own. The package has none. */
+const OF_CHECKOUT = join(import.meta.dirname, '../..', PROJECT_FILE)
+
+/**
+ * Reads the project: the named file, or else `vault-drill.yaml` in the working directory or the nearest
+ * one above it, or else that of this checkout. Without any, the defaults apply.
+ * @param named a project file, or its folder
+ * @throws {WrongInput} with file, line, key and reason
+ */
+export function loadProject(named?: string): Project {
+  if (named === undefined) {
+    const found = [...candidatesFrom(resolve('.')), OF_CHECKOUT].find(existsSync)
+    return found === undefined ? DEFAULT_PROJECT : readProject(fromHere(found))
+  }
+  const isFolder = statSync(named, { throwIfNoEntry: false })?.isDirectory()
+  const file = isFolder ? join(named, PROJECT_FILE) : named
+  if (!existsSync(file)) throw new WrongInput(`there is no ${file}; "./drill init" writes one`)
+  return readProject(file)
+}
+
+const candidatesFrom = (folder: string): readonly string[] => [
+  join(folder, PROJECT_FILE),
+  ...(dirname(folder) === folder ? [] : candidatesFrom(dirname(folder))),
+]
+
+const fromHere = (path: string): string => relative('.', path) || '.'
+
+function readProject(file: string): Project {
+  const { value, placeOf } = readYamlFile(file, ProjectFile)
+  const { server, backups, runbook, alerts, targets, requirements, scenarios } = value
+  const locate = (path: string) =>
+    isAbsolute(path) ? path : fromHere(resolve(dirname(file), path))
+  /** @param kind missing: both are allowed */
+  const existing = (path: string, keys: KeyPath, kind?: 'file' | 'folder') => {
+    const found = statSync(locate(path), { throwIfNoEntry: false })
+    if (found === undefined) throw new WrongInput(`${placeOf(keys)}: there is no ${locate(path)}`)
+    if (kind !== undefined && found.isDirectory() !== (kind === 'folder')) {
+      throw new WrongInput(`${placeOf(keys)}: ${locate(path)} must be a ${kind}`)
+    }
+    return locate(path)
+  }
+  const { values, chart } = targets.kubernetes
+  const hasProcedures = Object.keys(runbook.procedures).length > 0
+  const folder = runbook.folder ?? (hasProcedures ? '.' : undefined)
+  return {
+    ...value,
+    file,
+    placeOf,
+    server: {
+      ...server,
+      config: server.config && existing(server.config, ['server', 'config'], 'file'),
+      policies: server.policies && existing(server.policies, ['server', 'policies']),
+    },
+    backups: {
+      ...backups,
+      location: isUrl(backups.location) ? backups.location : locate(backups.location),
+    },
+    runbook: { ...runbook, folder: folder && existing(folder, ['runbook', 'folder'], 'folder') },
+    alerts: alerts && existing(alerts, ['alerts'], 'file'),
+    targets: {
+      kubernetes: {
+        values: values && existing(values, ['targets', 'kubernetes', 'values'], 'file'),
+        chart:
+          !chart || isUrl(chart)
+            ? chart
+            : existing(chart, ['targets', 'kubernetes', 'chart'], 'folder'),
+      },
+    },
+    requirements: requirements && existing(requirements, ['requirements'], 'file'),
+    scenarios: scenarios.flatMap((path, i) => scenarioFilesIn(existing(path, ['scenarios', i]))),
+  }
+}
+
+const isUrl = (text: string): boolean => /^[a-z0-9]+:\/\//.test(text)
+
+const scenarioFilesIn = (path: string): readonly string[] =>
+  statSync(path).isDirectory()
+    ? globSync('*.scenario.{ts,js}', { cwd: path })
+        .sort()
+        .map((name) => join(path, name))
+    : [path]
+
+/** The S3 bucket of a project's backups. Scenarios need one even where the backups are elsewhere. */
+export const bucketOf = ({ backups }: Project): string =>
+  /^s3:\/\/([^/]+)/.exec(backups.location)?.[1] ?? bucketOf(DEFAULT_PROJECT)
+
+/** General objectives that contradict other numbers of the project, each with its line. */
+export function findContradictions({ objectives, backups, site, placeOf }: Project): string[] {
+  const { rto, rpo, failover } = objectives
+  const problems = {
+    rpo: whyRpoIsImpossible(rpo.limit, backups.every),
+    rto: whyRtoIsImpossible(rto.limit, site['provisioning-time']),
+    failover:
+      failover !== undefined && failover.limit > rto.limit
+        ? `a failover of ${formatMs(failover.limit)} would miss the RTO of ${formatMs(rto.limit)}`
+        : undefined,
+  }
+  return Object.entries(problems).flatMap(([name, why]) =>
+    why === undefined ? [] : `${placeOf(['objectives', name])}: ${why}`,
+  )
+}
+
+/** A backup also takes time, so the RPO has to be longer than the schedule. */
+export const whyRpoIsImpossible = (rpoMs: number, everyMs = 0): string | undefined =>
+  everyMs < rpoMs
+    ? undefined
+    : `an RPO of ${formatMs(rpoMs)} cannot be met with a backup every ${formatMs(everyMs)}; shorten backups.every, or raise the RPO`
+
+/** @param assumedMs time that is added to the measured one: manual steps and provisioning */
+export const whyRtoIsImpossible = (rtoMs: number, assumedMs = 0): string | undefined =>
+  assumedMs < rtoMs
+    ? undefined
+    : `an RTO of ${formatMs(rtoMs)} cannot be met: manual steps and the provisioning of hosts alone take ${formatMs(assumedMs)}`

@@ -1,0 +1,213 @@
+import { z } from 'zod'
+import { DURATION, parseMs } from '../lib/time.ts'
+import { Product } from '../record/plan.ts'
+
+/**
+ * The schema of `vault-drill.yaml`. `vault-drill.schema.json` and `docs/project-file.md` are generated
+ * from it, so each key has a description for users.
+ */
+
+const A_DURATION = 'expected a duration such as 500ms, 5s, 10min or 1h'
+const Duration = z
+  .string(A_DURATION)
+  .regex(DURATION, { error: A_DURATION, abort: true })
+  .refine((text) => Number.parseFloat(text) > 0, { error: A_DURATION, abort: true })
+  .transform(parseMs)
+  .meta({ title: 'duration' })
+
+const A_PERCENTAGE = 'expected a percentage such as 0.1%'
+const Percentage = z
+  .string(A_PERCENTAGE)
+  .regex(/^\d{1,2}(\.\d+)? ?%$/, A_PERCENTAGE)
+  .transform((text) => Number.parseFloat(text) / 100)
+  .meta({ title: 'percentage' })
+
+const Text = z.string().min(1, 'expected a text')
+const Path = Text.meta({ title: 'path' })
+const Day = z.iso.date('expected a date such as 2026-10-02').meta({ title: 'date' })
+
+const A_VERSION = 'expected all three numbers, such as 2.0.1'
+const Version = z.string(A_VERSION).regex(/^(\d+\.\d+\.\d+[\w.-]*|previous|current)$/, A_VERSION)
+
+const ABOUT_OBJECTIVE = {
+  source: Text.optional().describe('Where the number comes from. Reports quote it.'),
+  informational: z.boolean().optional().describe('Measure and report it, and fail no run.'),
+}
+
+/** `30min`, or `{ limit: 30min, source: DR policy 4.2 }`. */
+const limit = (description: string) =>
+  z
+    .union([
+      Duration.transform((ms) => ({ limit: ms })),
+      z.strictObject({ limit: Duration, ...ABOUT_OBJECTIVE }),
+    ])
+    .meta({ title: 'limit', description })
+
+const OBJECTIVES = {
+  rto: limit(
+    'Recovery time objective: from the failure until clients are served again, including manual steps and the provisioning of hosts.',
+  ),
+  rpo: limit(
+    'Recovery point objective: how far back a restore may lose writes, including the time between two backups.',
+  ),
+  failover: limit(
+    'How long clients may be without service when the leader is lost and another node takes over. Default: the RTO.',
+  ),
+  latency: z
+    .strictObject({
+      p99: Duration.optional().describe('Limit for the 99th percentile of the latency.'),
+      errors: Percentage.optional().describe('Limit for the error rate.'),
+      ...ABOUT_OBJECTIVE,
+    })
+    .describe('The SLO under the load of k6. A number that is missing is only reported.'),
+  alert: limit(
+    "From the failure until an alert is delivered. Default: the `for` of the alert's rule, and the time to deliver it.",
+  ),
+}
+
+const ScenarioNames = z.array(Text).min(1).meta({ title: 'list of scenarios' })
+
+const PerScenario = z
+  .strictObject({
+    ...OBJECTIVES,
+    'automated-rto': limit('The recovery time without manual steps and provisioning.'),
+    'rto-after-alert': limit('The same, counted from the delivery of the alert.'),
+    'repair-time': limit('From the failure until the procedure has ended. Default: the RTO.'),
+    dns: limit('From the change of a DNS record until all clients follow it. Default: the RTO.'),
+    'backup-every': Duration.describe('Another backup schedule for the `rpo` of this entry.'),
+  })
+  .partial()
+  .extend({
+    scenarios: ScenarioNames.describe('Names of scenarios. `region` means each `region:…`.'),
+  })
+
+const Objectives = z
+  .strictObject(OBJECTIVES)
+  .partial({ failover: true, latency: true, alert: true })
+  .extend({
+    'per-scenario': z
+      .array(PerScenario)
+      .default([])
+      .describe(
+        'Other or further objectives of single scenarios. An enforced one replaces the general one of the same name; an informational one is added.',
+      ),
+  })
+
+const Hosts = Text.describe(
+  'The nodes on which commands without `ssh` run, such as `vault-1 vault-2`. `down` is each node that does not serve.',
+)
+
+const Procedure = z.union([
+  Path.transform((file) => ({ file })),
+  z.strictObject({
+    file: Path.optional().describe('Default: the name of the procedure, with `.md`.'),
+    hosts: Hosts.optional(),
+    steps: z
+      .record(
+        z.string().regex(/^\d+$/, 'expected the number of a step'),
+        z.strictObject({
+          hosts: Hosts.optional(),
+          commands: Text.optional().describe('Run these where the text has a manual step.'),
+        }),
+      )
+      .optional()
+      .describe('Settings of single steps, by the number that `runbook show` prints.'),
+  }),
+])
+
+/** What `vault-drill.yaml` holds. Durations become milliseconds, and percentages shares of 1. */
+export const ProjectFile = z.strictObject({
+  server: z
+    .strictObject({
+      product: Product.optional().describe('Default: Vault where it is available, else OpenBao.'),
+      version: Version.optional().describe('Default: the newest release that vault-drill pins.'),
+      nodes: z.literal([3, 5]).optional().describe('Size of the Raft cluster. Default: 3.'),
+      config: Path.optional().describe('Your server configuration, HCL or JSON.'),
+      policies: Path.optional().describe('A folder with one `NAME.hcl` for each ACL policy.'),
+    })
+    .prefault({})
+    .describe('The cluster that each scenario starts.'),
+  site: z
+    .strictObject({
+      hostname: z
+        .hostname('expected a host name such as vault.example.com')
+        .regex(/^[a-z0-9-]+(\.[a-z0-9-]+){2,}$/, 'expected a host name such as vault.example.com')
+        .default('vault.example.com')
+        .describe('The name at which clients reach the load balancer.'),
+      'kms-alias': z
+        .string()
+        .regex(/^alias\/(?!aws\/)[\w/-]+$/, 'expected an alias such as alias/vault-unseal')
+        .default('alias/vault-unseal')
+        .describe('Alias of the KMS key for auto-unseal.'),
+      'provisioning-time': Duration.optional().describe(
+        'How long a new host takes. It is added to the RTO, because a container takes only seconds.',
+      ),
+      'incident-commander': Text.optional().describe('Who makes the decisions in manual steps.'),
+      operator: Text.optional().describe('Who does the other manual steps.'),
+      'keys-rotated': Day.optional().describe('When the recovery keys were last rotated.'),
+    })
+    .prefault({})
+    .describe('Your names, people and times.'),
+  objectives: Objectives.describe('What each scenario is judged against.'),
+  backups: z
+    .strictObject({
+      location: Text.default('s3://example-vault-backups/').describe(
+        'Where your Raft snapshots are: `s3://BUCKET/PREFIX`, or a folder. `snapshot test` reads it. Scenarios use a bucket of the same name in LocalStack, never yours.',
+      ),
+      every: Duration.optional().describe(
+        'The time between two backups. A disaster can come just before the next one, so it is added to the RPO.',
+      ),
+    })
+    .prefault({})
+    .describe('Your backups.'),
+  runbook: z
+    .strictObject({
+      folder: Path.optional().describe(
+        'Your procedures, in Markdown. One with the name of a built-in procedure replaces it.',
+      ),
+      procedures: z
+        .record(Text, Procedure)
+        .default({})
+        .describe(
+          'Which file replaces which built-in procedure: `restore-cluster: "DR.md#Everything is gone"`.',
+        ),
+      substitutions: z
+        .record(Text, z.union([z.string(), z.number(), z.boolean()]).transform(String))
+        .default({})
+        .describe(
+          'A name, a placeholder, a variable or a command of your procedures, and what takes its place in the sandbox.',
+        ),
+      reviewed: Day.optional().describe('When the runbook was last reviewed.'),
+    })
+    .prefault({})
+    .describe('Your runbook. Where it has no procedure, the built-in one runs.'),
+  alerts: Path.optional().describe(
+    'Your Prometheus alert rules. They replace the built-in ones in scenarios with monitoring.',
+  ),
+  targets: z
+    .strictObject({
+      kubernetes: z
+        .strictObject({
+          values: Path.optional().describe('All your values of the Helm chart, in one file.'),
+          chart: Text.optional().describe(
+            'A folder with the official chart, or the address of its repository. Default: a small built-in chart.',
+          ),
+        })
+        .prefault({})
+        .describe('For `--on kubernetes`.'),
+    })
+    .prefault({})
+    .describe('Where clusters run, other than in Docker.'),
+  requirements: Path.optional().describe(
+    'A YAML file with further requirements of your DR plan, and the scenarios that test each. Coverage and the audit report list them.',
+  ),
+  scenarios: z
+    .array(Path)
+    .default([])
+    .describe('Your own scenarios: files `NAME.scenario.ts`, or folders with such files.'),
+  suites: z
+    .record(z.string().regex(/^[\w-]+$/, 'expected a name such as quarterly'), ScenarioNames)
+    .default({})
+    .describe('Your suites for `run --suite`. One with the name of a built-in suite replaces it.'),
+})
+export type ProjectFile = z.output<typeof ProjectFile>

@@ -1,0 +1,97 @@
+import { readFileSync } from 'node:fs'
+import { isMap, isNode, isScalar, isSeq, LineCounter, parseDocument } from 'yaml'
+import { z } from 'zod'
+import { nearest } from '../lib/nearest.ts'
+import { messageOf } from '../lib/until.ts'
+import { WrongInput } from '../lib/wrong-input.ts'
+
+/** The way to a value: `['objectives', 'rto']`. */
+export type KeyPath = readonly PropertyKey[]
+
+export type YamlFile<Value> = {
+  readonly value: Value
+  /** `vault-drill.yaml:12: objectives.rto`, for the start of a message. */
+  readonly placeOf: (keys: KeyPath) => string
+}
+
+/**
+ * Reads a YAML file of the user, and validates it.
+ * @throws {WrongInput} with one line for each mistake: file, line, key, reason, and the nearest valid key
+ */
+export function readYamlFile<Value>(path: string, schema: z.ZodType<Value>): YamlFile<Value> {
+  const lineCounter = new LineCounter()
+  const document = parseDocument(readText(path), { lineCounter, prettyErrors: false })
+  const lineAt = (offset = 0) => `${path}:${lineCounter.linePos(offset).line}`
+  const [error] = document.errors
+  if (error !== undefined) throw new WrongInput(`${lineAt(error.pos[0])}: ${error.message}`)
+  const placeOf = (keys: KeyPath) => {
+    const line = lineAt(offsetOf(document.contents, keys))
+    return keys.length === 0 ? line : `${line}: ${z.core.toDotPath([...keys])}`
+  }
+  let content: unknown
+  try {
+    content = document.toJS({ reviver: omitEmpty }) ?? {}
+  } catch (cause) {
+    throw new WrongInput(`${path}: ${messageOf(cause)}`, { cause }) // an alias without an anchor
+  }
+  const parsed = schema.safeParse(content, { reportInput: true })
+  if (parsed.success) return { value: parsed.data, placeOf }
+  const shape = z.toJSONSchema(schema, { io: 'input' })
+  const mistakes = parsed.error.issues.flatMap((issue) => explain(issue, [], shape))
+  throw new WrongInput(mistakes.map(({ keys, why }) => `${placeOf(keys)}: ${why}`).join('\n'))
+}
+
+function readText(path: string): string {
+  try {
+    return readFileSync(path, 'utf8')
+  } catch (cause) {
+    throw new WrongInput(`${path} cannot be read: ${messageOf(cause)}`, { cause })
+  }
+}
+
+/** A section whose keys are all commented out is `null` in YAML. It counts as missing. */
+const omitEmpty = (_: unknown, value: unknown): unknown => value ?? undefined
+
+/** Where the innermost of these keys is that the file has. */
+function offsetOf(node: unknown, [key, ...rest]: KeyPath): number | undefined {
+  if (isSeq(node) && typeof key === 'number') {
+    const item = node.items[key]
+    return offsetOf(item, rest) ?? (isNode(item) ? item.range?.[0] : undefined)
+  }
+  if (!isMap(node) || key === undefined) return undefined
+  const pair = node.items.find((each) => isScalar(each.key) && String(each.key.value) === key)
+  return offsetOf(pair?.value, rest) ?? (isScalar(pair?.key) ? pair.key.range?.[0] : undefined)
+}
+
+type Mistake = { readonly keys: KeyPath; readonly why: string }
+type Shape = z.core.JSONSchema._JSONSchema | z.core.JSONSchema._JSONSchema[] | undefined
+
+function explain(issue: z.core.$ZodIssue, above: KeyPath, shape: Shape): readonly Mistake[] {
+  const keys = [...above, ...issue.path]
+  if (issue.code === 'unrecognized_keys') {
+    const valid = keysAt(shape, keys)
+    return issue.keys.map((key) => {
+      const [near] = nearest(key, valid)
+      const advice = near ? `did you mean "${near}"?` : `valid keys: ${valid.join(', ')}`
+      return { keys: [...keys, key], why: `unknown key; ${advice}` }
+    })
+  }
+  if (issue.input === undefined) return [{ keys, why: 'this key is required' }]
+  if (issue.code === 'invalid_key')
+    return [{ keys, why: issue.issues[0]?.message ?? issue.message }]
+  if (issue.code !== 'invalid_union') {
+    return [{ keys, why: issue.message.replace(/^Invalid (input|option): /, '') }]
+  }
+  // Each union has a short form first and a mapping last. The user meant the one that was written.
+  const meant = typeof issue.input === 'object' ? issue.errors.at(-1) : issue.errors[0]
+  return (meant ?? []).flatMap((inner) => explain(inner, keys, shape))
+}
+
+/** The keys that a schema allows at a place. */
+function keysAt(shape: Shape, path: KeyPath): readonly string[] {
+  if (typeof shape !== 'object' || Array.isArray(shape)) return []
+  if (shape.anyOf !== undefined) return shape.anyOf.flatMap((each) => keysAt(each, path))
+  const [key, ...rest] = path
+  if (key === undefined) return Object.keys(shape.properties ?? {})
+  return keysAt(shape.properties?.[String(key)] ?? shape.items ?? shape.additionalProperties, rest)
+}

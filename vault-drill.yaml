@@ -1,0 +1,62 @@
+# yaml-language-server: $schema=./vault-drill.schema.json
+#
+# The project of this checkout: a trading platform. Its numbers come from a disaster-recovery
+# runbook (RB) and a high-availability design (HLD). For your own system: ./drill init
+
+site:
+  hostname: vault.alphapulse.io
+  kms-alias: alias/alphapulse-vault-unseal
+  incident-commander: Engineering Manager, by phone
+  operator: DevOps rotation, by PagerDuty
+
+backups:
+  location: s3://alphapulse-vault-backups/
+  every: 30min # The daily job of RB 3.1 cannot meet the RPO; see below.
+
+runbook:
+  reviewed: 2025-11-14
+
+objectives:
+  rto: { limit: 30min, source: RB 1 }
+  rpo: { limit: 1h, source: RB 1 }
+  failover: { limit: 5s, source: "HLD, leader failure" }
+  latency: { p99: 50ms, errors: 0.1%, source: "HLD, load testing" }
+  per-scenario:
+    - scenarios: [full-restore, old-backup]
+      rto: { limit: 15min, source: "HLD, complete cluster loss" }
+    - scenarios: [region:failover, region:replication-lag, region:failback]
+      rto: { limit: 25min, source: "RB 6.1, 8.2" }
+      dns: { limit: 5min, source: "RB 6.1, 8.2" }
+    - scenarios: [node-replacement]
+      repair-time: { limit: 15min, source: RB 4.2 }
+
+    # Numbers of the documents that no cluster can meet.
+    - scenarios: [leader-crash]
+      failover: { limit: 1s, source: "HLD, leader failure", informational: true }
+    - scenarios: [full-restore]
+      rpo: { limit: 1h, source: RB 3.1, informational: true }
+      backup-every: 24h
+
+    # No document has these limits. They make a regression visible long before the RTO would.
+    - scenarios: [full-restore]
+      automated-rto: { limit: 90s, source: &guard regression guard }
+    - scenarios: [region:failover, region:replication-lag, region:failback]
+      automated-rto: { limit: 4min, source: *guard }
+    - scenarios: [audit-blocked, audit-log, leader-hangs:disk, leader-partitioned, drain:no-budget]
+      automated-rto: { limit: 1min, source: *guard }
+    - scenarios: [balancer-lost]
+      automated-rto: { limit: 30s, source: *guard }
+    - scenarios:
+        [disk-full:data-of-leader, disk-full:audit, network:leader-without-clients, network:one-way]
+      automated-rto: { limit: 20s, source: *guard }
+    - scenarios: [monitoring:no-leader, monitoring:disk-hangs]
+      rto-after-alert: { limit: 1min, source: *guard }
+    - scenarios: [kms-outage:failover, drain:your-values, known-bug:old-cannot-lead]
+      failover: { limit: 15s, source: *guard }
+    - scenarios: [leader-killed, pod-deleted]
+      failover: { limit: 10s, source: *guard }
+    - scenarios: [host-lost]
+      failover: { limit: 90s, source: *guard }
+
+suites:
+  quarterly: [region:failback] # RB 8.2
