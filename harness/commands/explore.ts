@@ -457,7 +457,7 @@ function findingOf({ result, reasons: [reason], because, objectives, timeline }:
     return !each.isInformational && each.result === 'missed' && each.reason === reason
   })
   const about = result === 'failed' ? 'failed' : 'unclear'
-  if (broken) return { key: `${reason} ${broken.id}`, title: `not kept: ${broken.says}`, about }
+  if (broken) return { key: `${reason} ${broken.id}`, title: `not kept: ${broken.label}`, about }
   // Of all errors, those that ended a run after the same phases are taken for the same.
   const phases = timeline.phases.map(({ name }) => name)
   return { key: `${reason} ${phases.join()}`, title: because, about }

@@ -1,6 +1,6 @@
 import chalk from 'chalk'
 import { describeFault } from '../faults/fault.ts'
-import { describeObjective } from '../judge/judge.ts'
+import { describeObjective, nameOfObjective } from '../judge/describe-objective.ts'
 import { describeMeasurement } from '../judge/judgement.ts'
 import { describeUserInputs } from '../judge/user-inputs.ts'
 import type { Event } from '../record/record.ts'
@@ -80,7 +80,7 @@ export const describeJob = ({ plan, scenario }: Job): string =>
     ...readProcedures(scenario, plan.runbook).map(describeProcedure),
     ...(plan.upgradeTo ? [`  upgrades: ${plan.version} → ${plan.upgradeTo}`] : []),
     ...(plan.cluster.seal === 'shamir' ? ['  seal: people unseal each node with key shares'] : []),
-    ...plan.objectives.map((each) => `  ${each.id}: ${describeObjective(each)}`),
+    ...plan.objectives.map((each) => `  ${each.id}: ${nameOfObjective(describeObjective(each))}`),
     ...plan.changes.map((line) => `  ${line}`),
     '',
   ].join('\n')
@@ -134,10 +134,10 @@ export function printVerdict(name: string, verdict: Verdict, isFinal = true): vo
   if (advice) lines.push(`  what now? ${advice}`)
   if (verdict.typed !== undefined) lines.push(`  typed: ${verdict.typed || 'no procedure'}`)
   for (const objective of verdict.objectives) {
-    const { says, result, isInformational, source } = objective
+    const { result, isInformational, source } = objective
     const mark = isInformational && result === 'missed' ? '·' : MARKS[result]
     lines.push(
-      `  ${mark} ${says}: ${describeMeasurement(objective)}${isInformational ? ` (a number from ${source}; it cannot fail the run)` : ''}`,
+      `  ${mark} ${nameOfObjective(objective)}: ${describeMeasurement(objective)}${isInformational ? ` (a number from ${source}; it cannot fail the run)` : ''}`,
     )
   }
   process.stdout.write(`${lines.join('\n')}\n`)

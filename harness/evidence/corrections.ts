@@ -1,5 +1,6 @@
 import { hash } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
+import { nameOfObjective } from '../judge/describe-objective.ts'
 import { isBuiltIn, missingIn, type Run, type ScenarioRun } from '../report/read-run.ts'
 import { compareVersions } from '../vault/products.ts'
 
@@ -42,7 +43,7 @@ const missedIn = ({ verdict }: ScenarioRun) =>
 
 function describeFailure(scenario: ScenarioRun): string {
   const { name, because } = scenario.entry
-  const missed = missedIn(scenario).map(({ says, measured }) => `${says}; it was ${measured}`)
+  const missed = missedIn(scenario).map((each) => `${nameOfObjective(each)}: ${each.measured}`)
   return `${name}: ${missed.join('; ') || because}`
 }
 

@@ -1,3 +1,4 @@
+import { nameOfObjective } from '../judge/describe-objective.ts'
 import { describeMeasurement } from '../judge/judgement.ts'
 import { formatMs } from '../lib/time.ts'
 import type { RunFile } from '../record/run-file.ts'
@@ -89,7 +90,7 @@ const resultsOf = ({ scenarios }: Run): readonly (readonly string[])[] =>
     if (objectives.length === 0) return [[name, 'none', entry.result, '', '']]
     return objectives.map((objective, i) => [
       i === 0 ? name : '',
-      text(objective.says),
+      text(nameOfObjective(objective)),
       `<span class="${objective.result}">${objective.result}</span>`,
       text(describeMeasurement(objective)),
       text(objective.source),

@@ -2,7 +2,10 @@ import { formatInterval, formatMs } from '../lib/time.ts'
 import type { FaultOnTimeline, ObjectiveResult } from '../record/verdict.ts'
 
 /** What a judge adds to an objective. */
-export type Judgement = Omit<ObjectiveResult, 'id' | 'kind' | 'says' | 'source' | 'isInformational'>
+export type Judgement = Omit<
+  ObjectiveResult,
+  'id' | 'kind' | 'label' | 'source' | 'isInformational'
+>
 
 /** For objectives about a fault, when the run had none. */
 export const NOTHING_BROKEN: Judgement = {

@@ -28,7 +28,7 @@ test.each(keptRuns())('%s gets the verdict that it once got, or there is a reaso
 /** Fields of a record and of a verdict that hold text for people. */
 const WORDING = new Set([
   ...['message', 'text', 'title', 'source', 'saw', 'why', 'output', 'error', 'expected', 'found'],
-  ...['procedure', 'witness', 'because', 'says', 'measured', 'detail', 'doubts', 'typed'],
+  ...['procedure', 'witness', 'because', 'label', 'measured', 'detail', 'doubts', 'typed'],
 ])
 
 /** Words that once changed a verdict, and their absence. */
@@ -160,7 +160,7 @@ test.each([
   const repair = { at: at + 10, type: 'repair', fault } as const
   const events = run.events.filter(({ type }) => type !== 'step' && type !== 'repair')
   const { objectives } = judgeRun({ ...run, events: [...events, ...typed, repair] })
-  expect(objectives.map((each) => each.says)).toContainEqual(
+  expect(objectives.map((each) => each.label)).toContainEqual(
     expect.stringMatching(`^${says} .*kill`),
   )
 })

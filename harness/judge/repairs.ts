@@ -35,7 +35,7 @@ export function judgeRepairs(facts: Facts): readonly ObjectiveResult[] {
     const who = isByHand ? [BY_HAND] : [...new Set(typed.map(({ procedure }) => procedure))]
     const procedures = who.join(' and ')
     const verb = who.length === 1 ? 'repairs' : 'repair'
-    const about = { ...common, says: `${procedures} ${verb} ${what}` }
+    const about = { ...common, label: `${procedures} ${verb} ${what}` }
     if (left === undefined) {
       const measured = `repaired within ${formatMs(at - issued)}`
       return { ...about, result: 'met', ...duration(at - issued), measured }
@@ -60,18 +60,18 @@ export function judgeRepairs(facts: Facts): readonly ObjectiveResult[] {
       if (outage === undefined) return []
       const measured = `${formatMs(outage.to - healed)} after the healing began`
       if (!isTyped) {
-        const says = `somebody ends ${what}`
+        const label = `somebody ends ${what}`
         const because = `vault-drill ended ${what} before clients were served again, so nobody knows what would have repaired it`
         const open = { result: 'inconclusive', reason: 'not-repaired', because } as const
-        return [{ ...common, says, measured, ...open }]
+        return [{ ...common, label, measured, ...open }]
       }
       // Another fault came after the procedure.
       if (faults.some((each) => each.issued > step.to && each.issued <= outage.noticed)) return []
       const isGone = ofType(events, 'repair').some((each) => each.fault === fault && !each.left)
       if (isGone && onlyElected(facts, healed, outage.to)) return []
-      const says = `${step.procedure} brings clients back`
+      const label = `${step.procedure} brings clients back`
       const because = `${step.procedure} did not bring clients back: they were served again only when vault-drill had ended ${what}`
-      return [{ ...common, says, result: 'missed', reason: 'not-repaired', measured, because }]
+      return [{ ...common, label, result: 'missed', reason: 'not-repaired', measured, because }]
     },
   )
   return [...undone, ...(plan.isSequence ? [] : late.slice(0, 1))]

@@ -17,7 +17,7 @@ export const TIMED = {
   rto: { kind: 'recovery', includesManualSteps: true },
   'automated-rto': { kind: 'recovery', includesManualSteps: false },
   'rto-after-alert': { kind: 'recovery', includesManualSteps: false, from: 'alert' },
-  failover: { kind: 'recovery', includesManualSteps: false },
+  failover: { kind: 'recovery', includesManualSteps: false, isFailover: true },
   'repair-time': { kind: 'repair' },
   dns: { kind: 'dns' },
   rpo: { kind: 'rpo' },

@@ -25,6 +25,8 @@ export const Objective = z.discriminatedUnion('kind', [
     withinMs: Limit,
     /** Whether the time that people are assumed to take is added. */
     includesManualSteps: z.boolean(),
+    /** Another node takes over, without a person. Only the label depends on it. */
+    isFailover: z.literal(true).optional(),
     /** Counts from the alert, where one was delivered, instead of from the fault. */
     from: z.literal('alert').optional(),
   }),

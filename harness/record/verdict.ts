@@ -58,7 +58,7 @@ export const Reason = z.enum([
   'not-read-back',
   'not-repaired',
   'nothing-broken',
-  'nothing-objective',
+  'no-objective',
   'old-loss',
   'outage',
   'short-watch',
@@ -100,8 +100,10 @@ const ObjectiveResult = z.strictObject({
     'check',
     'fault-repaired',
   ]),
-  /** `clients are served again within 5 s`. */
-  says: z.string(),
+  /** `RTO`, `p99 latency`, or the title of a check. */
+  label: z.string(),
+  /** `limit` as text: `30 min`, `0.1 %`. */
+  target: z.string().optional(),
   source: z.string(),
   isInformational: z.boolean(),
   result: z.enum(['met', 'missed', 'inconclusive']),

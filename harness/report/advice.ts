@@ -83,7 +83,7 @@ export const ADVICE: readonly Advice[] = [
     action: 'Run a procedure in the scenario, or wait with "await drill.served()".',
   },
   {
-    reasons: ['nothing-broken', 'nothing-objective'],
+    reasons: ['nothing-broken', 'no-objective'],
     cause: 'As it is written, the scenario cannot show anything.',
     action: 'See docs/first-scenario.md.',
   },

@@ -1,3 +1,4 @@
+import { nameOfObjective } from '../judge/describe-objective.ts'
 import { describeMeasurement } from '../judge/judgement.ts'
 import { type OverviewRow, overviewOf } from './overview.ts'
 import { missingIn, type Problem, type Run } from './read-run.ts'
@@ -46,7 +47,8 @@ function testCase(row: OverviewRow): string {
   const details = objectives
     .filter((promise) => promise.result !== 'met')
     .map(
-      (promise) => `${promise.result}: ${promise.says}; measured: ${describeMeasurement(promise)}`,
+      (promise) =>
+        `${promise.result}: ${nameOfObjective(promise)}; measured: ${describeMeasurement(promise)}`,
     )
   const text = [...details, `See it again: ${command}`].join('\n')
   return `${open}>

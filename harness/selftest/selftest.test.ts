@@ -491,7 +491,7 @@ const DEFECTS: readonly Defect[] = [
   ['failed-requests', 'requests are refused fast after the fault', latency, load({ isOk: false })],
   ['late-alert', 'an alert is late', promptAlert, alert],
   ['false-alert', 'an alert is delivered for nothing', noAlert, alert],
-  ['nothing-objective', 'no alert can be delivered', promising(objectives.noAlert({ source }))],
+  ['no-objective', 'no alert can be delivered', promising(objectives.noAlert({ source }))],
   ['false-alert', 'it is so on a busy host too', noAlert, alert, busy],
   ['check', 'a check does not hold', event(9000, check)],
   ['slow-recovery', 'the procedure needed too long', inRestored, repairWithin(60_000)],
@@ -671,8 +671,8 @@ const DEFECTS: readonly Defect[] = [
   ['token-refused', "the clients' token was revoked", promising(), bad(15_000, 60_000, 403)],
   ['clients-silent', 'the clients died unnoticed', without('phase', 'read-back'), lateReadBack],
   ['no-end', 'the harness died', without('phase', 'end')],
-  ['nothing-objective', 'nothing was objective', inCalm, promising(), noClients],
-  ['nothing-objective', 'there are only claims', inCalm, promising(claim), noClients],
+  ['no-objective', 'nothing was objective', inCalm, promising(), noClients],
+  ['no-objective', 'there are only claims', inCalm, promising(claim), noClients],
 ]
 
 test.each(DEFECTS.map(([reason, defect, ...spoils]) => ({ reason, defect, spoils })))(
