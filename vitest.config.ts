@@ -1,13 +1,13 @@
 import { defineConfig } from 'vitest/config'
 
-/** Builds of images, browsers, all kinds of rehearsals: CONTRIBUTING says when to run them. */
+/** Builds of images, browsers, all kinds of snapshot tests: CONTRIBUTING says when to run them. */
 const SLOW = [
   'backup/upgrade',
   'cluster/compose',
   'cluster/monitoring',
   'commands/old-disk',
   'commands/gameday',
-  'commands/rehearse',
+  'commands/snapshot-test',
   'commands/sandbox',
   'images/*',
   'package',

@@ -68,8 +68,8 @@ test('in a container, it reaches the server that it starts', async () => {
   ]
   const options = ['--rm', '-i', '--entrypoint=/node', ...mounts.map((mount) => `-v${mount}`)]
   const cli = '/package/node_modules/vault-drill/dist/harness/cli.js'
-  const rehearse = [cli, 'rehearse', '/a.snap', '--offline', '--shares-fd', '0']
-  const { stdout } = spawnSync('docker', ['run', ...options, image?.reference ?? '', ...rehearse], {
+  const command = [cli, 'snapshot', 'test', '/a.snap', '--offline', '--shares-fd', '0']
+  const { stdout } = spawnSync('docker', ['run', ...options, image?.reference ?? '', ...command], {
     encoding: 'utf8',
     input: 'one two three',
   })

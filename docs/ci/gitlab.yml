@@ -40,7 +40,7 @@ report:
     - rm -rf reports/night-$CI_PIPELINE_ID # of an earlier try
     # It fails unless all shards of the suites after --expect ran.
     # For a message to Slack, add --notify, and the address of your web hook as the variable DRILL_NOTIFY.
-    - ./vault-drill/drill report parts/*/* --to reports/night-$CI_PIPELINE_ID --expect nightly
+    - ./vault-drill/drill report parts/*/* --out reports/night-$CI_PIPELINE_ID --expect nightly
   after_script:
     - ls -d reports/* | head -n -30 | xargs -r rm -r
     - head -n 7 reports/night-$CI_PIPELINE_ID/report.md

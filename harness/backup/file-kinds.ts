@@ -26,7 +26,7 @@ const BINARIES: readonly Row[] = [
   [/^fd377a585a00/, 'compressed with xz', { command: 'xz -dc' }],
   [/^425a68/, 'compressed with bzip2', { command: 'bzip2 -dc' }],
   [/^04224d18/, 'compressed with lz4', { command: 'lz4 -dc' }],
-  [/^377abcaf/, 'a 7z archive: 7z x -so FILE MEMBER | ./drill rehearse -', LOCKED],
+  [/^377abcaf/, 'a 7z archive: 7z x -so FILE MEMBER | ./drill snapshot test -', LOCKED],
   [/^(84..|85....|c1..|c1....)03|^(8c|c3)..04/, 'encrypted with GPG', { ...GPG, ...LOCKED }],
   [/^a30[0-3]/, 'signed with GPG', GPG],
   [/^(88..|89....)04/, 'the signature of another file'],
@@ -57,7 +57,7 @@ const TEXTS: readonly Row[] = [
   [/^-----BEGIN PGP MESSAGE/, 'encrypted with GPG', { ...GPG, ...LOCKED }],
   [
     /^age-encryption\.org|^-----BEGIN AGE/,
-    'encrypted with age: age --decrypt -i KEY FILE | ./drill rehearse -',
+    'encrypted with age: age --decrypt -i KEY FILE | ./drill snapshot test -',
     LOCKED,
   ],
   [
@@ -67,7 +67,7 @@ const TEXTS: readonly Row[] = [
   ],
   [
     /^\{.*"ENC\[AES256_GCM/s,
-    'encrypted with SOPS: sops --decrypt FILE | ./drill rehearse -',
+    'encrypted with SOPS: sops --decrypt FILE | ./drill snapshot test -',
     LOCKED,
   ],
   [

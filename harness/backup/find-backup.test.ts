@@ -103,7 +103,7 @@ test.runIf(spawnSync('restic', ['version']).status === 0)(
   'a repository of restic says how to get the backup out',
   async () => {
     await expect(findIn(outputOf('restic'))).rejects.toThrow(
-      /is a repository of restic: restic dump latest FILE \| \.\/drill rehearse -$/,
+      /is a repository of restic: restic dump latest FILE \| \.\/drill snapshot test -$/,
     )
   },
 )
@@ -243,8 +243,8 @@ const rareZip = () => {
 
 test.each<[string, () => Buffer, RegExp]>([
   ['with lz4, which is missing', () => Buffer.from('04224d18', 'hex'), /lz4.*: install lz4$/],
-  ['as 7z', () => Buffer.from('377abcaf', 'hex'), /is a 7z archive: 7z x -so .*rehearse -$/],
-  ['with bzip2 in a zip', rareZip, /unzip -p FILE vault.db \| .*rehearse -$/],
+  ['as 7z', () => Buffer.from('377abcaf', 'hex'), /is a 7z archive: 7z x -so .*snapshot test -$/],
+  ['with bzip2 in a zip', rareZip, /unzip -p FILE vault.db \| .*snapshot test -$/],
 ])('a backup that is packed %s is not called damaged', async (_, make, wayOut) => {
   const folder = newFolder()
   writeFileSync(join(folder, 'vault.snap'), make())
@@ -256,7 +256,9 @@ test.each<[string, () => Buffer, RegExp]>([
 test('an unpacked snapshot says how to pack it again', async () => {
   const folder = newFolder()
   spawnSync('tar', ['-xmzf', snapshot('vault-awskms'), '-C', folder])
-  await expect(findIn(folder)).rejects.toThrow(/is an unpacked snapshot: tar -czf - .*rehearse -$/)
+  await expect(findIn(folder)).rejects.toThrow(
+    /is an unpacked snapshot: tar -czf - .*snapshot test -$/,
+  )
 })
 
 test('a backup below 300 newer files is found on a disk', async () => {

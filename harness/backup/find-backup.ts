@@ -71,7 +71,7 @@ export async function findBackup(place: string, folder: string): Promise<Backup>
   const [first] = skipped
   if (first === undefined) throw new Error(`there is no file in ${place}`)
   const [, is, command] = FOLDERS.find(([file]) => all.some(({ name }) => file.test(name))) ?? []
-  if (is !== undefined) throw new Error(`${place} is ${is}: ${command} | ./drill rehearse -`)
+  if (is !== undefined) throw new Error(`${place} is ${is}: ${command} | ./drill snapshot test -`)
   if (wanted.length > sources.length) {
     throw new Error(
       `none of the ${MOST_FILES} newest files in ${place} is a backup: name the file, or a folder that has only backups`,
@@ -162,7 +162,7 @@ async function filesOnDisk(place: string): Promise<readonly Source[]> {
   if (place === '-') return [{ name: place, at: 0, open: async () => process.stdin }]
   const stat = statSync(place, { throwIfNoEntry: false })
   if (stat === undefined) {
-    const advice = place.includes('://') ? '; pipe it: COMMAND | ./drill rehearse -' : ''
+    const advice = place.includes('://') ? '; pipe it: COMMAND | ./drill snapshot test -' : ''
     throw new WrongInput(`there is no file or folder ${place}${advice}`)
   }
   const open = async () => createReadStream(place)

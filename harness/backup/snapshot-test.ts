@@ -59,14 +59,14 @@ type Rehearsal = {
   readonly onEvent: (event: Event) => void
 }
 
-const NAME = 'rehearse'
+const NAME = 'snapshot-test'
 
 /**
  * Restores a backup in an isolated server, reads its secrets, types the user's checks, and leaves a
  * record like that of any run. The verdict is `failed` only when the backup is damaged, does not
  * open with the right keys, or lacks something. It is `inconclusive` when that could not be tried.
  */
-export async function rehearse(
+export async function testSnapshot(
   rehearsal: Rehearsal,
 ): Promise<{ readonly folder: string; readonly verdict: Verdict }> {
   const { backup, clock, procedure, config, options, signal, onEvent } = rehearsal
@@ -132,11 +132,11 @@ function planOf({ backup, product = backup.snapshot.product ?? 'vault' }: Rehear
     format: FORMAT,
     name: NAME,
     title: 'The newest backup is restored in an isolated server',
-    source: 'rehearse',
+    source: 'snapshot test',
     product,
     version,
     seed: '',
-    objectives: [{ id: 'recovery', kind: 'restore', source: 'rehearse' }],
+    objectives: [{ id: 'recovery', kind: 'restore', source: 'snapshot test' }],
     clients: NO_CLIENTS,
     steadyMs: 0,
     holdMs: 0,

@@ -102,7 +102,7 @@ async function* unpackZip(name: string, path: string, inside: Inside): AsyncGene
       yield* inside(await zip.openReadStreamPromise(entry), fileName)
     } else {
       const how = entry.isEncrypted() ? 'encrypted with a password' : 'compressed in a rare way'
-      const command = `unzip -p FILE ${fileName} | ./drill rehearse -`
+      const command = `unzip -p FILE ${fileName} | ./drill snapshot test -`
       yield { name: `${name}: ${fileName}`, is: `${how}: ${command}`, isLocked: true }
     }
   }

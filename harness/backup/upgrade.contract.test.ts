@@ -161,7 +161,7 @@ test.each<readonly [string, Obstacle]>([
     },
   ],
 ])(
-  'before an upgrade, rehearse says that %s',
+  'before an upgrade, snapshot test says that %s',
   async (title, { product, to = product, plant = nothing, config: own, says }) => {
     const from = product === 'vault' ? '1.19.0' : '2.6.2'
     const image = await tagNewer(to, to === 'vault' ? '2.0.1' : '2.7.2')
@@ -173,7 +173,7 @@ test.each<readonly [string, Obstacle]>([
     writeFileSync(join(folder, 'keys'), keys.join('\n'))
     if (own !== undefined) writeFileSync(join(folder, 'vault.hcl'), own)
     const cli = join(import.meta.dirname, '../cli.ts')
-    const command = `exec node ${cli} rehearse ${path} --product ${to} --upgrade-to ${image} --shares-fd 3 3<keys --out ${folder}${own === undefined ? '' : ' --config vault.hcl'}`
+    const command = `exec node ${cli} snapshot test ${path} --product ${to} --upgrade-to ${image} --shares-fd 3 3<keys --out ${folder}${own === undefined ? '' : ' --config vault.hcl'}`
     const { stdout, status } = spawnSync('sh', ['-c', command], { cwd: folder, encoding: 'utf8' })
     expect(stdout).toContain(says)
     expect(stdout.match(/✗/g)).toHaveLength(1)

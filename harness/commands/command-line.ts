@@ -4,51 +4,78 @@ import { Command, CommanderError } from 'commander'
 import { isBug, messageOf } from '../lib/until.ts'
 import { strict } from './strict.ts'
 
-/** The commands. Each is loaded only when it is called. */
-const VERBS: Readonly<Record<string, () => Promise<Command>>> = {
-  run: async () => (await import('./run.ts')).runCommand(),
-  gameday: async () => (await import('./gameday.ts')).gamedayCommand(),
-  explore: async () => (await import('./explore.ts')).exploreCommand(),
-  list: async () => (await import('./list.ts')).listCommand(),
-  report: async () => (await import('./report.ts')).reportCommand(),
-  history: async () => (await import('./history.ts')).historyCommand(),
-  judge: async () => (await import('./judge.ts')).judgeCommand(),
-  sign: async () => (await import('./sign.ts')).signCommand(),
-  verify: async () => (await import('./verify.ts')).verifyCommand(),
-  snapshot: async () => (await import('./snapshot.ts')).snapshotCommand(),
-  rehearse: async () => (await import('./rehearse.ts')).rehearseCommand(),
-  up: async () => (await import('./up.ts')).upCommand(),
-  status: async () => (await import('./status.ts')).statusCommand(),
-  inject: async () => (await import('./inject.ts')).injectCommand(),
-  heal: async () => (await import('./inject.ts')).healCommand(),
-  perform: async () => (await import('./perform.ts')).performCommand(),
-  shell: async () => (await import('./sandbox.ts')).shellCommand(),
-  down: async () => (await import('./sandbox.ts')).downCommand(),
-  doctor: async () => (await import('./doctor.ts')).doctorCommand(),
-  images: async () => (await import('./images.ts')).imagesCommand(),
-  test: async () => (await import('./test.ts')).testCommand(),
+type Commands = Readonly<Record<string, () => Promise<Command>>>
+
+const HIDDEN = 'Hidden'
+
+/** The commands below the headings of the help. Each is loaded only when it is called. */
+const GROUPS: Readonly<Record<string, Commands>> = {
+  'Set up': {
+    doctor: async () => (await import('./doctor.ts')).doctorCommand(),
+  },
+  Test: {
+    list: async () => (await import('./list.ts')).listCommand(),
+    run: async () => (await import('./run.ts')).runCommand(),
+    snapshot: async () => (await import('./snapshot.ts')).snapshotCommand(),
+    perform: async () => (await import('./perform.ts')).performCommand(),
+    gameday: async () => (await import('./gameday.ts')).gamedayCommand(),
+    explore: async () => (await import('./explore.ts')).exploreCommand(),
+  },
+  Results: {
+    report: async () => (await import('./report.ts')).reportCommand(),
+    history: async () => (await import('./history.ts')).historyCommand(),
+    evidence: async () => (await import('./evidence.ts')).evidenceCommand(),
+  },
+  Sandbox: {
+    up: async () => (await import('./up.ts')).upCommand(),
+    status: async () => (await import('./status.ts')).statusCommand(),
+    inject: async () => (await import('./inject.ts')).injectCommand(),
+    heal: async () => (await import('./inject.ts')).healCommand(),
+    shell: async () => (await import('./sandbox.ts')).shellCommand(),
+    down: async () => (await import('./sandbox.ts')).downCommand(),
+  },
+  [HIDDEN]: {
+    images: async () => (await import('./images.ts')).imagesCommand(),
+    test: async () => (await import('./test.ts')).testCommand(),
+  },
 }
 
-/** Runs the command in `process.argv`. It prints errors, and sets `process.exitCode`. */
-export async function runCommandLine(): Promise<void> {
-  const ownPackage = module.findPackageJSON(import.meta.url)
+const DESCRIPTION = `Disaster recovery testing for HashiCorp Vault and OpenBao.
+It starts a real Raft cluster, injects a failure, runs your runbook, and measures RTO, RPO and failover time.`
+
+/**
+ * Builds the command tree.
+ * @param only the name of the one command to load; any other text loads all
+ */
+export async function loadProgram(only = ''): Promise<Command> {
+  const manifest = module.findPackageJSON(import.meta.url)
   const program = new Command('./drill')
-    .version(ownPackage ? JSON.parse(readFileSync(ownPackage, 'utf8')).version : 'unknown')
-    .enablePositionalOptions() // "run" has an option of this name, too
-    .description(
-      'Breaks a real Vault cluster, types your runbook until it works again, and says how long that took and what was lost.',
-    )
-    .exitOverride()
-  const [verb = ''] = process.argv.slice(2)
-  const wanted = verb in VERBS ? [verb] : Object.keys(VERBS)
+    .description(DESCRIPTION)
+    .version(manifest ? JSON.parse(readFileSync(manifest, 'utf8')).version : 'unknown')
+    .enablePositionalOptions() // `run --version` must not print the version of vault-drill
+    .helpCommand(false)
+  const all = Object.entries(GROUPS).flatMap(([heading, commands]) =>
+    Object.entries(commands).map(([name, load]) => ({ heading, name, load })),
+  )
+  const named = all.filter(({ name }) => name === only)
+  for (const { heading, load } of named.length > 0 ? named : all) {
+    program.addCommand((await load()).helpGroup(`${heading}:`), { hidden: heading === HIDDEN })
+  }
+  return strict(program)
+}
+
+/** Runs the command in `process.argv`. Prints errors, and sets `process.exitCode`. */
+export async function runCommandLine(): Promise<void> {
+  const given = process.argv.slice(2)
+  const args = given[0] === 'help' ? [...given.slice(1), '--help'] : given
   try {
-    for (const name of wanted) program.addCommand(strict((await VERBS[name]?.()) as Command))
-    await program.parseAsync()
+    await (await loadProgram(args[0])).parseAsync(args, { from: 'user' })
   } catch (error) {
     const { exitCode = 10 } = error as { exitCode?: number }
+    // Commander has printed the help or the version.
     if (error instanceof CommanderError) process.exitCode = error.exitCode === 0 ? 0 : 64
     else {
-      // Of a file, Node says: EACCES: permission denied, open 'run.json'
+      // Node's form: EACCES: permission denied, open 'run.json'
       const message = messageOf(error).replace(/^E[A-Z]+: (.+), \w+ '(.+)'$/, '$2: $1')
       process.stderr.write(`${isBug(error) ? (error as Error).stack : message}\n`)
       process.exitCode = exitCode

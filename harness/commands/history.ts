@@ -1,11 +1,7 @@
-import { writeFileSync } from 'node:fs'
-import { dirname, resolve } from 'node:path'
 import chalk from 'chalk'
 import { Command, InvalidArgumentError, Option } from 'commander'
-import { readDrills, standingOf } from '../evidence/drills.ts'
-import { isIn, type Period, periodPage } from '../evidence/period-page.ts'
-import type { Drill } from '../evidence/verify.ts'
-import { formatMs, parseMs } from '../lib/time.ts'
+import { isIn, type Period } from '../evidence/period-page.ts'
+import { formatMs } from '../lib/time.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import {
   COMPARED,
@@ -18,118 +14,63 @@ import {
   type Trend,
   trendsOf,
 } from '../report/history.ts'
-import { overviewOf } from '../report/overview.ts'
+import { print, printJson } from './print.ts'
 
-export const historyCommand = (): Command =>
-  new Command('history')
-    .description('recovery times over all runs on disk, what got slower, and what is flaky')
-    .argument('[scenario]', 'only this one, with its distribution and newest results')
-    .option('--from <folder>', 'the folder with the runs', 'reports')
-    .addOption(
-      new Option('--since <day>', 'the first day, such as 2026-10-01')
-        .argParser(day)
-        .default('0000-01-01', 'all'),
-    )
-    .addOption(
-      new Option('--until <day>', 'the last day')
-        .argParser(day)
-        .default(new Date().toISOString().slice(0, 10), 'today'),
-    )
-    .option(
-      '--page <file>',
-      'write one page about the signed drills of this time, for auditors; exit with 1 unless it is green',
-    )
-    .addOption(
-      new Option(
-        '--max-age <time>',
-        'exit with 1 when the last signed drill that passed is older, such as 90d, or a later one did not pass',
-      )
-        .argParser(parseMs)
-        .conflicts(['page', 'since', 'until']),
-    )
-    .option(
-      '--signers <file>',
-      'with --page or --max-age: only drills count that these people have signed',
-    )
-    .action(async (scenario: string | undefined, options: Options) => {
-      const { from, page, maxAge, signers, ...period } = options
-      if (page !== undefined && scenario !== undefined) {
-        throw new WrongInput(`--page shows all scenarios; leave out ${scenario}`)
-      }
-      if (period.since > period.until) {
-        throw new WrongInput(`--since ${period.since} is after --until ${period.until}`)
-      }
-      if (page !== undefined || maxAge !== undefined) {
-        const { text, isGood } = await summarize(scenario, options)
-        process.stdout.write(`${text}\n`)
-        process.exitCode = isGood ? 0 : 1
-        return
-      }
-      const past = inOrder(runFoldersIn(from).flatMap(readPastResults)).filter(
-        (each) => (scenario ?? each.scenario) === each.scenario && isIn(period, each.started),
-      )
-      const trends = trendsOf(past)
-      if (trends.length === 0) {
-        throw new WrongInput(
-          `${from} has no run${scenario === undefined ? '' : ` of ${scenario}`}.`,
-        )
-      }
-      const lines = [
-        ...trends.map(summary),
-        ...(scenario === undefined ? [] : trends.flatMap(details)),
-        '',
-        ...trends.flatMap(warnings),
-      ]
-      process.stdout.write(`${lines.join('\n').trimEnd()}\n`)
-    })
+export const FROM = new Option('--from <folder>', 'the folder with the runs').default('reports')
 
-type Options = Period & {
-  readonly from: string
-  readonly page?: string
-  readonly maxAge?: number
-  readonly signers?: string
-}
+/** `--since`, with its default and the name of that default in the help. */
+export const since = (day: string, name: string): Option =>
+  new Option('--since <date>', 'the first day, such as 2026-10-01')
+    .argParser(parseDate)
+    .default(day, name)
 
-function day(text: string): string {
+export const until = (): Option =>
+  new Option('--until <date>', 'the last day')
+    .argParser(parseDate)
+    .default(new Date().toISOString().slice(0, 10), 'today')
+
+function parseDate(text: string): string {
   if (/^\d{4}-\d\d-\d\d$/.test(text) && !Number.isNaN(Date.parse(text))) return text
   throw new InvalidArgumentError('Write it like 2026-10-01.')
 }
 
-type Summary = { readonly text: string; readonly isGood: boolean }
-
-async function summarize(scenario: string | undefined, options: Options): Promise<Summary> {
-  const { from, page, maxAge = 0, signers, since, until } = options
-  if (page !== undefined && since.startsWith('0')) {
-    throw new WrongInput('--page needs --since, such as 2026-10-01')
-  }
-  const drills = await readDrills(from, { signers })
-  if (page === undefined) return checkAge(drills, scenario, maxAge)
-  const place = { folder: dirname(resolve(page)), signers }
-  const { html, isGood, summary } = periodPage(drills, { since, until }, place)
-  writeFileSync(page, html)
-  return { text: `${summary}\npage ${page}`, isGood }
+/** @throws {WrongInput} when the period ends before it starts */
+export function checkPeriod({ since, until }: Period): void {
+  if (since > until) throw new WrongInput(`--since ${since} is after --until ${until}`)
 }
 
-/** A good drill counts, and passed. */
-function checkAge(
-  drills: readonly Drill[],
-  scenario: string | undefined,
-  maxAgeMs: number,
-): Summary {
-  const what = `good drill${scenario === undefined ? '' : ` with ${scenario}`}`
-  const { lastGood, bad, open } = standingOf(drills, scenario)
-  const ageMs = lastGood ? Date.now() - Date.parse(lastGood.run.file.started) : Infinity
+export const historyCommand = (): Command =>
+  new Command('history')
+    .description('show recovery times across runs, regressions and flaky scenarios')
+    .argument('[scenario]', 'only this one, with its distribution and latest results')
+    .addOption(FROM)
+    .addOption(since('0000-01-01', 'all'))
+    .addOption(until())
+    .option('--json', 'print JSON')
+    .action(history)
+
+type Options = Period & { readonly from: string; readonly json?: true }
+
+function history(scenario: string | undefined, { from, json, ...period }: Options): void {
+  checkPeriod(period)
+  const past = inOrder(runFoldersIn(from).flatMap(readPastResults)).filter(
+    (each) => (scenario ?? each.scenario) === each.scenario && isIn(period, each.started),
+  )
+  const trends = trendsOf(past)
+  if (trends.length === 0) {
+    throw new WrongInput(`${from} has no run${scenario === undefined ? '' : ` of ${scenario}`}.`)
+  }
+  if (json) {
+    printJson(trends)
+    return
+  }
   const lines = [
-    lastGood === undefined
-      ? `there is no signed and ${what}`
-      : `the last ${what} is ${formatMs(ageMs)} old: ${lastGood.run.folder}`,
-    ...bad.map(({ run }) => {
-      const { title, sentence, counts } = overviewOf(run)
-      return `${chalk.red('✗')} ${run.folder}: ${title}. ${sentence} ${counts}`.trimEnd()
-    }),
-    ...open.map(({ failure }) => `${chalk.red('✗')} not corrected: ${failure}`),
+    ...trends.map(summary),
+    ...(scenario === undefined ? [] : trends.flatMap(details)),
+    '',
+    ...trends.flatMap(warnings),
   ]
-  return { text: lines.join('\n'), isGood: ageMs <= maxAgeMs && bad.length + open.length === 0 }
+  print(lines.join('\n').trimEnd())
 }
 
 const MARKS: Readonly<Record<PastResult['result'], string>> = {

@@ -106,7 +106,7 @@ function dueOf(drills: readonly Drill[], values: Values, now: number): readonly 
 /** How much of a month's error budget one disaster takes. */
 function budgetOf(last: readonly Result[]): readonly string[] {
   const slowest = last
-    .filter(({ scenario, recoveryMs = 0 }) => scenario !== 'rehearse' && recoveryMs > 0)
+    .filter(({ scenario, recoveryMs = 0 }) => scenario !== 'snapshot-test' && recoveryMs > 0)
     .sort((a, b) => (b.recoveryMs ?? 0) - (a.recoveryMs ?? 0))
     .slice(0, 3)
   return [

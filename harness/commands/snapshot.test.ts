@@ -17,7 +17,7 @@ test('a folder gives one line for each backup, and fails when one is not whole',
   copyFileSync(fixture, join(folder, '2026/a.snap'))
   writeFileSync(join(folder, 'a.snap.sha256'), 'its checksum')
   writeFileSync(join(folder, 'b.snap'), '')
-  const { stdout, status } = await drill(['verify', folder])
+  const { stdout, status } = await drill(['inspect', folder])
   expect(stdout.trim().split('\n')).toEqual([
     expect.stringMatching(/2026\/a\.snap: whole, saved .* ago, opens with 3 of 5 unseal keys$/),
     expect.stringMatching(/b\.snap: empty: the backup job failed/),
@@ -26,7 +26,7 @@ test('a folder gives one line for each backup, and fails when one is not whole',
 })
 
 test('a whole backup says what opens it', async () => {
-  const { stdout, status } = await drill(['verify', fixtures])
+  const { stdout, status } = await drill(['inspect', fixtures])
   expect([...stdout.matchAll(/opens with (.*)/g)].map(([, keys]) => keys)).toEqual([
     '3 of 5 unseal keys',
     'version 1 of a transit key, whose name and server are in the old configuration',
@@ -47,5 +47,5 @@ test('a backup comes through a pipe, and programs get JSON', () => {
 })
 
 test('a file that is not there is a wrong call', async () => {
-  expect((await drill(['verify', '/nowhere.snap'])).status).toBe(64)
+  expect((await drill(['inspect', '/nowhere.snap'])).status).toBe(64)
 })

@@ -5,42 +5,39 @@ import { describeKeys, noSnapshot, readSnapshot, type Snapshot } from '../backup
 import { inNewFolder, type Source } from '../backup/unpack.ts'
 import { formatMs } from '../lib/time.ts'
 import { products } from '../vault/products.ts'
+import { print, printJson } from './print.ts'
+import { PLACE, snapshotTestCommand } from './snapshot-test.ts'
 
 export const snapshotCommand = (): Command =>
   new Command('snapshot')
-    .description('look into backups, without a server and without keys')
+    .description('restore your Raft snapshots in an isolated server, or inspect them')
+    .addCommand(snapshotTestCommand())
     .addCommand(
-      reader('verify', 'check whether a backup is whole; if not, say what the file is', summary),
+      new Command('inspect')
+        .description('check that snapshots are valid, and show their contents; needs no keys')
+        .argument('<location>', PLACE)
+        .option('--json', 'print JSON: a list, or one object for a single file')
+        .action(inspect),
     )
-    .addCommand(reader('inspect', 'show what is in a backup, and which keys open it', details))
 
-const reader = (
-  name: string,
-  description: string,
-  describe: (snapshot: Snapshot) => string,
-): Command =>
-  new Command(name)
-    .exitOverride()
-    .description(description)
-    .argument('<file>', 'a file, a folder, s3://bucket/prefix, or - for what comes through a pipe')
-    .option('--json', 'print JSON: a list, or one object for a single file')
-    .action(async (place: string, { json }: { json?: true }) => {
-      const all: Seen[] = []
-      const sources = (await sourcesOf(place)).toSorted((a, b) => a.name.localeCompare(b.name))
-      await inNewFolder(async (folder) => {
-        for (const source of sources) {
-          for await (const { name, is, content } of lookInto(source, folder)) {
-            const snapshot = content === undefined ? noSnapshot(is) : await readSnapshot(content)
-            all.push({ name, source, snapshot, isOther: content === undefined })
-            if (!json) process.stdout.write(`${name}: ${describe(snapshot)}\n`)
-          }
-        }
-      })
-      const list = all.map(({ name, snapshot }) => ({ file: name, ...snapshot }))
-      const result = sources[0]?.name === place && list.length === 1 ? list[0] : list
-      if (json) process.stdout.write(`${JSON.stringify(result, null, 2)}\n`)
-      process.exitCode = all.some((each) => isBad(each, all)) ? 1 : 0
-    })
+async function inspect(place: string, { json }: { readonly json?: true }): Promise<void> {
+  const all: Seen[] = []
+  const sources = (await sourcesOf(place)).toSorted((a, b) => a.name.localeCompare(b.name))
+  // A folder may have hundreds of snapshots.
+  const describe = sources.length > 1 ? summary : details
+  await inNewFolder(async (folder) => {
+    for (const source of sources) {
+      for await (const { name, is, content } of lookInto(source, folder)) {
+        const snapshot = content === undefined ? noSnapshot(is) : await readSnapshot(content)
+        all.push({ name, source, snapshot, isOther: content === undefined })
+        if (!json) print(`${name}: ${describe(snapshot)}`)
+      }
+    }
+  })
+  const list = all.map(({ name, snapshot }) => ({ file: name, ...snapshot }))
+  if (json) printJson(sources[0]?.name === place && list.length === 1 ? list[0] : list)
+  process.exitCode = all.some((each) => isBad(each, all)) ? 1 : 0
+}
 
 type Seen = {
   readonly name: string

@@ -177,7 +177,7 @@ test('report of a record that nobody may change says where else it can go', asyn
   const asUser = process.getuid?.() === 0 ? ['setpriv', '--bounding-set=-dac_override'] : []
   const [program = '', ...args] = [...asUser, join(ROOT, 'drill'), 'report', record]
   const { stderr, status } = call(program, args)
-  expect(stderr).toBe(`${record} cannot be written; name another folder: --to FOLDER\n`)
+  expect(stderr).toBe(`${record} cannot be written; name another folder: --out FOLDER\n`)
   expect(status).toBe(64)
-  expect((await drill('report', record, '--to', newFolder())).status).toBe(0)
+  expect((await drill('report', record, '--out', newFolder())).status).toBe(0)
 })

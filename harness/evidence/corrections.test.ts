@@ -50,7 +50,7 @@ describe('the correction of a failed rehearsal with --upgrade-to', () => {
   const settings = { location: 's3://a/', upgradeTo: '2.7.0' }
   type Change = { plan?: Partial<Plan>; header?: Partial<RunHeader>; events?: readonly EventBody[] }
   const rehearsal = (holds: boolean, { plan, header, events = [check('secrets-read')] }: Change) =>
-    drillOf(checkRecord('rehearse', { holds, events, plan: { backup: BACKUP, ...plan } }), {
+    drillOf(checkRecord('snapshot-test', { holds, events, plan: { backup: BACKUP, ...plan } }), {
       settings,
       ...header,
     })
@@ -89,7 +89,7 @@ describe('the correction of a failed rehearsal with --upgrade-to', () => {
     ['stays open when the secrets are not read again', { events: [] }, 1],
     [
       "stays open after a user's scenario of that name",
-      { header: { userScenarios: ['rehearse'] } },
+      { header: { userScenarios: ['snapshot-test'] } },
       1,
     ],
   ])('%s', (_, change, open) => {
@@ -197,7 +197,7 @@ describe('a drill', () => {
       ],
     })
   const rehearsal = (...events: readonly EventBody[]) =>
-    checkRecord('rehearse', { plan: { backup: BACKUP }, events })
+    checkRecord('snapshot-test', { plan: { backup: BACKUP }, events })
   const worded = {
     type: 'check',
     title: 'nothing else; secrets can be read',

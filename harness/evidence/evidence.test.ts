@@ -272,7 +272,13 @@ describe('does not verify', () => {
 })
 
 test('verify refuses a run that nobody has signed', async () => {
-  const called = await callDrill(['verify', join(home, 'unsigned'), '--signers', signers])
+  const called = await callDrill([
+    'evidence',
+    'verify',
+    join(home, 'unsigned'),
+    '--signers',
+    signers,
+  ])
   expect(called).toMatchObject({ status: 64, stderr: expect.stringContaining('nobody has signed') })
 })
 
@@ -415,7 +421,7 @@ test('the first page says what was drilled, by whom, and who mends what until wh
   expect(text).toContain('rotate-kms-key, step 2: Decide not done; 10 min are assumed for it')
 })
 
-/** Somebody with an allowed key changes files and makes a new list, without `./drill sign`. */
+/** Somebody with an allowed key changes files and makes a new list, without `./drill evidence sign`. */
 describe('finds what was forged before the signature:', () => {
   test.for<[forgery: string, act: (folder: string) => unknown, problem: string]>([
     [

@@ -99,7 +99,7 @@ export function answersOf(
     ],
     [
       'Could it have been made up?',
-      'Nobody can change a signed drill unnoticed: ./drill verify derives each result again from the raw files. But people with an allowed key could sign an invented drill. That is harder when CI runs it.',
+      'Nobody can change a signed drill unnoticed: ./drill evidence verify derives each result again from the raw files. But people with an allowed key could sign an invented drill. That is harder when CI runs it.',
     ],
   ]
 }

@@ -16,14 +16,20 @@ import type { Drill } from './verify.ts'
 
 const home = mkdtempSync(join(tmpdir(), 'quarter-'))
 const reports = join(home, 'reports')
-const history = (from: string, ...args: readonly string[]) =>
-  callDrill(['history', '--from', from, ...args])
 
 /** The page of the last quarter of 2026, without tags. */
 async function readPage(from: string): Promise<string> {
   const page = join(home, 'quarter.html')
   const period = ['--since', '2026-10-01', '--until', '2026-12-31']
-  const { status, stderr } = await history(from, ...period, '--page', page)
+  const { status, stderr } = await callDrill([
+    'evidence',
+    'report',
+    '--from',
+    from,
+    ...period,
+    '--out',
+    page,
+  ])
   expect({ status, stderr }).toEqual({ status: 1, stderr: '' })
   return readFileSync(page, 'utf8')
     .replace(/.*<body>/s, '')
@@ -68,7 +74,7 @@ test('the page of a quarter answers who did not take part', async () => {
   expect(page).toContain('Shorten the timeout Linus 1 March 2027')
   expect(page).toContain('The second region takes over RB 6.1, 8.2 ./drill run region:failover')
   expect(page).toContain('Runs that nobody has signed do not count: 2.')
-  expect(page).toMatch(/DORA, art. 12\(2\) .{0,60} rehearse , 14 Oct 2026/)
+  expect(page).toMatch(/DORA, art. 12\(2\) .{0,60} snapshot-test , 14 Oct 2026/)
   expect(page).toMatch(/2 Dec 2026 leader-crash HashiCorp Vault \S+ Passed/)
 })
 
@@ -138,7 +144,7 @@ describe('the last good drill', () => {
 
   test.each([
     [undefined, '2026-12-07'],
-    ['rehearse', '2026-10-14'],
+    ['snapshot-test', '2026-10-14'],
     ['region:failback', undefined],
   ])('with %s is that of %s', (scenario, day) => {
     expect(standingOf(drills, scenario).lastGood?.run.file.started.slice(0, 10)).toBe(day)

@@ -38,7 +38,7 @@ export function runPage(drill: Reviewed, writer: RunFile['code']): string {
 
 Operator: **${text(review.operator || 'nobody')}** · Approver: **${text(review.approver || 'nobody')}**
 
-They have signed this page if \`./drill verify\` says so. [Details of the run](report.html) ·
+They have signed this page if \`./drill evidence verify\` says so. [Details of the run](report.html) ·
 [Their review](review.md)
 
 ${table(

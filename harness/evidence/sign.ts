@@ -40,7 +40,7 @@ async function openReview(folder: string, operator: string | undefined): Promise
     )
   }
   const { run } = await verifyRun(folder)
-  const merge = run.file.missing ? ['merge all shards: ./drill report SHARD… --to FOLDER'] : []
+  const merge = run.file.missing ? ['merge all shards: ./drill report SHARD… --out FOLDER'] : []
   refuse(folder, [...run.problems.map(({ text }) => text), ...merge])
   await prepareReview(run, operator)
   return run
@@ -79,7 +79,7 @@ export async function signRun(folder: string, { key, role, name }: Signer): Prom
       : await findForgery(folder)
   const person = review[role]
   if (person === '' && role === 'operator') {
-    problems.push('who operated it? Add --name "Ada Lovelace <ada@example.com>"')
+    problems.push('who operated it? Add --operator "Ada Lovelace <ada@example.com>"')
   } else if (person === '' || identityOf(name ?? person) !== identityOf(person)) {
     problems.push(
       `${REVIEW} names ${person || 'nobody'} as ${role}. Write the right name there, remove ${folder}/SHA256SUMS*, and let the operator sign again`,

@@ -87,7 +87,7 @@ describe('report', () => {
   async function report(folders: readonly string[]) {
     const [to, metrics] = [join(newFolder(), 'all'), join(newFolder(), 'metrics')]
     const expected = ['--expect', 'nightly']
-    const called = await callDrill(['report', ...folders, '--to', to, ...expected], {
+    const called = await callDrill(['report', ...folders, '--out', to, ...expected], {
       GITHUB_ACTIONS: 'true',
     })
     const run = folders.length > 1 ? to : (folders[0] as string)
@@ -279,7 +279,7 @@ describe('report', () => {
   ])('does not merge a shard with %s', async (_, spoil, why) => {
     const out = newFolder()
     const parts = [shard(out, 1), spoil(shard(out, 2, { holds: false }))]
-    expect(await callDrill(['report', ...parts, '--to', join(out, 'all')])).toMatchObject({
+    expect(await callDrill(['report', ...parts, '--out', join(out, 'all')])).toMatchObject({
       status: 64,
       stderr: expect.stringContaining(why),
     })
@@ -288,7 +288,7 @@ describe('report', () => {
   test('does not take the link "latest" for a second shard', async () => {
     const out = newFolder()
     const parts = [shard(out, 1), join(out, 'latest')]
-    const { status, stderr } = await callDrill(['report', ...parts, '--to', join(out, 'all')])
+    const { status, stderr } = await callDrill(['report', ...parts, '--out', join(out, 'all')])
     expect({ status, stderr }).toEqual({ status: 64, stderr: 'one run is named twice\n' })
   })
 })
@@ -302,11 +302,11 @@ test('shards that do not fit are not signed, and not verified when somebody sign
   )
   await expect(sign(all)).rejects.toThrow('different commits')
   signList(all, 'operator', key)
-  expect(await callDrill(['verify', all, '--signers', signers])).toMatchObject({
+  expect(await callDrill(['evidence', 'verify', all, '--signers', signers])).toMatchObject({
     status: 1,
     stdout: expect.stringContaining('200 days apart'),
   })
-  expect((await callDrill(['judge', all])).status).toBe(2)
+  expect((await callDrill(['report', all, '--out', newFolder()])).status).toBe(2)
 })
 
 test('the signed page shows no fact that was added to the verdict of another version', async () => {
@@ -334,9 +334,19 @@ describe('beside a good drill, the page of a period and --max-age', () => {
     cpSync(good, reports, { recursive: true, verbatimSymlinks: true })
     await add(reports)
     const [file, day] = [join(reports, 'page.html'), ago(2).slice(0, 10)]
-    const history = ['history', '--from', reports, '--signers', signers]
-    const page = await callDrill([...history, '--since', day, '--until', day, '--page', file])
-    const age = await callDrill([...history, ...scenario, '--max-age', '90d'])
+    const runs = ['--from', reports, '--signers', signers]
+    const page = await callDrill([
+      'evidence',
+      'report',
+      ...runs,
+      '--since',
+      day,
+      '--until',
+      day,
+      '--out',
+      file,
+    ])
+    const age = await callDrill(['evidence', 'status', ...runs, ...scenario, '--max-age', '90d'])
     const isGreen = readFileSync(file, 'utf8').includes('class="result passed"')
     return { page, age, isGreen }
   }
@@ -461,14 +471,15 @@ describe('beside a good drill, the page of a period and --max-age', () => {
   })
 
   test('--max-age ends with 1 when the drill is too old, or has another scenario', async () => {
-    const history = (...args: readonly string[]) => callDrill(['history', '--from', good, ...args])
+    const history = (...args: readonly string[]) =>
+      callDrill(['evidence', 'status', '--from', good, ...args])
     expect(await history('--max-age', '1d')).toMatchObject({
       status: 1,
       stdout: expect.stringContaining('2 days old'),
     })
     expect((await history('one', '--max-age', '3d')).status).toBe(0)
     expect((await history('two', '--max-age', '3d')).status).toBe(1)
-    const { stdout } = await callDrill(['list', '--coverage', '--from', good])
+    const { stdout } = await callDrill(['evidence', 'coverage', '--from', good])
     expect(stdout).toContain('due now: a signed region failover')
   })
 
@@ -500,18 +511,13 @@ describe('beside a good drill, the page of a period and --max-age', () => {
       1,
       '0 of 0 drills',
     ],
-    [
-      'both options at once',
-      ['--since', '2026-01-01', '--max-age', '1h'],
-      64,
-      'cannot be used with',
-    ],
   ])('are not green for %s', async (_, options, status, says) => {
     const called = await callDrill([
-      'history',
+      'evidence',
+      'report',
       '--from',
       good,
-      '--page',
+      '--out',
       join(newFolder(), 'p'),
       ...options,
     ])
@@ -555,10 +561,11 @@ describe.each<[string, (reports: string) => void, RegExp]>([
   test('gets an error with file and field from each command', async () => {
     for (const command of [
       ['history', '--from', reports],
-      ['history', '--from', reports, '--max-age', '1d'],
-      ['list', '--coverage', '--from', reports],
-      ...['report', 'judge', 'sign'].map((verb) => [verb, folder]),
-      ['verify', folder, '--signers', signers],
+      ['evidence', 'status', '--from', reports, '--max-age', '1d'],
+      ['evidence', 'coverage', '--from', reports],
+      ['report', folder],
+      ['evidence', 'sign', folder],
+      ['evidence', 'verify', folder, '--signers', signers],
     ]) {
       const { status, stderr } = await callDrill(command)
       expect([status, stderr], command.join(' ')).toEqual([64, expect.stringMatching(error)])
@@ -599,9 +606,9 @@ test.each<[what: string, make: (reports: string) => unknown, says: string]>([
       ),
     'openbao: balancer-lost failed',
   ],
-])('list --coverage shows %s as what it is', async (_, make, says) => {
+])('evidence coverage shows %s as what it is', async (_, make, says) => {
   const reports = newFolder()
   make(reports)
-  const { stdout } = await callDrill(['list', '--coverage', '--from', reports])
+  const { stdout } = await callDrill(['evidence', 'coverage', '--from', reports])
   expect(stdout).toMatch(new RegExp(`^The balancer is lost.*\\n  ${says}`, 'm'))
 })

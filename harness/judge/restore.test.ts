@@ -7,7 +7,7 @@ import { judgeRun } from './judge.ts'
 
 const plan: Plan = {
   format: 1,
-  name: 'rehearse',
+  name: 'snapshot-test',
   title: '',
   source: '',
   product: 'vault',
@@ -37,7 +37,7 @@ const restored = (sha256 = 'of the backup') =>
 const step = {
   type: 'step',
   origin: 'built-in',
-  procedure: 'rehearse',
+  procedure: 'snapshot-test',
   number: 1,
   title: 'Restore',
   from: 0,

@@ -438,7 +438,7 @@ export const UNTESTED: readonly Untested[] = [
   {
     promise: 'Vault is available 99.9 % of the time',
     from: 'RB 1',
-    nearest: '`./drill list --coverage` compares recovery times with the 43 min of a month',
+    nearest: '`./drill evidence coverage` compares recovery times with the 43 min of a month',
   },
   {
     promise: 'Backups are encrypted in the bucket',
@@ -483,7 +483,7 @@ export const UNTESTED: readonly Untested[] = [
   {
     promise: 'The runbook is reviewed every 90 days',
     from: 'RB, Document Status',
-    nearest: '`./drill list --coverage` says when it is due',
+    nearest: '`./drill evidence coverage` says when it is due',
   },
   {
     promise: 'Audit logs stay for 90 days',

@@ -128,6 +128,6 @@ function sourcedFiles({ before, path }: Procedure): string {
 
 export const ENVIRONMENT = [
   ...['HOME', 'PATH', 'PWD', 'USER', 'SECONDS', 'RANDOM', 'HOSTNAME', 'EPOCHSECONDS'],
-  ...['VAULT_ADDR', 'VAULT_TOKEN', 'VAULT_CACERT'], // `./drill rehearse` sets them
+  ...['VAULT_ADDR', 'VAULT_TOKEN', 'VAULT_CACERT'], // `./drill snapshot test` sets them
   ...['AWS_ENDPOINT_URL', 'AWS_DEFAULT_REGION', 'AWS_ACCESS_KEY_ID', 'AWS_SECRET_ACCESS_KEY'],
 ]

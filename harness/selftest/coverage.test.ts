@@ -105,7 +105,7 @@ function coveragePage(): string {
   return `<!-- Generated from harness/report/coverage.ts by harness/selftest/coverage.test.ts. -->
 # What is objective, and what tests it
 
-The objectives come from two documents of a trading platform: a disaster-recovery runbook (**RB**) and a high-availability design (**HLD**). \`./drill list --coverage\` adds the last result of each, and what is due.
+The objectives come from two documents of a trading platform: a disaster-recovery runbook (**RB**) and a high-availability design (**HLD**). \`./drill evidence coverage\` adds the last result of each, and what is due.
 
 A time counts from the fault until clients are served again without a break, with the time that people and new machines take. Where no document has a limit, it is ours. Change a limit for one run with \`--limit recovery=10s\`; \`./drill run NAME --dry\` shows the names.
 

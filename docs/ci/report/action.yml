@@ -25,7 +25,7 @@ runs:
     - name: Make one report, and end with the result of all parts
       shell: bash
       env: { DRILL_NOTIFY: '${{ inputs.notify }}', SUITES: '${{ inputs.suites }}' }
-      run: ${{ github.action_path }}/../../../drill report parts/part-*/* --to reports/night-${{ github.run_id }} --expect $SUITES ${DRILL_NOTIFY:+--notify}
+      run: ${{ github.action_path }}/../../../drill report parts/part-*/* --out reports/night-${{ github.run_id }} --expect $SUITES ${DRILL_NOTIFY:+--notify}
     - name: Show the result
       if: always()
       shell: bash

@@ -26,7 +26,7 @@ const SHARES = ['--shares-fd', '3']
 /** Ends a command together with all that it has started, as when its container is killed. */
 const AS_CONTAINER = ['unshare', '--pid', '--fork', '--mount-proc', '--kill-child']
 
-/** Starts `./drill rehearse`. `keys` come through file descriptor 3. */
+/** Starts `./drill snapshot test`. `keys` come through file descriptor 3. */
 function start(
   cluster: DockerCluster,
   backup: string,
@@ -35,7 +35,7 @@ function start(
   inside: readonly string[] = [],
 ) {
   const cli = join(import.meta.dirname, '../cli.ts')
-  const command = [...inside, process.execPath, cli, 'rehearse', backup, '--offline']
+  const command = [...inside, process.execPath, cli, 'snapshot', 'test', backup, '--offline']
   const [program = '', ...args] = [...command, '--out', folder, ...options]
   const child = spawn(program, args, {
     env: {

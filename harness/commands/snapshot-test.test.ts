@@ -10,9 +10,9 @@ const snapshot = (name: string) =>
   join(import.meta.dirname, '../../fixtures/snapshots', `${name}.snap`)
 const backup = snapshot('openbao-shamir')
 
-/** Calls `./drill rehearse` at a terminal and types when it asks. Gives all that the terminal shows. */
+/** Calls `./drill snapshot test` at a terminal and types when it asks. Gives all that the terminal shows. */
 async function typeAtTerminal(keys: string) {
-  const command = `'${process.execPath}' '${cli}' rehearse '${backup}' --out '${newFolder()}'`
+  const command = `'${process.execPath}' '${cli}' snapshot test '${backup}' --out '${newFolder()}'`
   const terminal = spawn('script', ['-qec', command, '/dev/null'], {
     env: { ...process.env, NO_COLOR: '1' },
     stdio: ['pipe', 'pipe', 'inherit'],
@@ -61,7 +61,7 @@ function rehearse(
   { env, keys }: { readonly env?: NodeJS.ProcessEnv; readonly keys?: string } = {},
 ) {
   const shares = keys === undefined ? [] : ['--shares-fd', String(descriptorOf(keys))]
-  const args = ['rehearse', file, '--out', newFolder(), ...shares, ...options]
+  const args = ['snapshot', 'test', file, '--out', newFolder(), ...shares, ...options]
   return callDrill(args, { ...NO_AWS, ...env })
 }
 
@@ -143,7 +143,7 @@ describe('it is not rehearsed, and nobody says that it does not open,', () => {
     [
       'when it is encrypted',
       () => [fileWith('age-encryption.org/v1\n')],
-      /\S+a\.snap is encrypted with age: age --decrypt -i KEY FILE \| \.\/drill rehearse -/,
+      /\S+a\.snap is encrypted with age: age --decrypt -i KEY FILE \| \.\/drill snapshot test -/,
     ],
   ])('%s', async (_, call, why) => {
     const { stdout, stderr, status } = await rehearse(...call())
@@ -157,7 +157,11 @@ const SOME_CREDENTIALS = { AWS_ACCESS_KEY_ID: 'a', AWS_SECRET_ACCESS_KEY: 'b' }
 
 test.each<[string, readonly string[], RegExp]>([
   ['a place that is not there', ['/nowhere'], /^there is no file or folder \/nowhere$/],
-  ['an address of another kind', ['gs://backups'], /pipe it: COMMAND \| \.\/drill rehearse -$/],
+  [
+    'an address of another kind',
+    ['gs://backups'],
+    /pipe it: COMMAND \| \.\/drill snapshot test -$/,
+  ],
   [
     'a folder without a procedure for it',
     [backup, '--runbook', import.meta.dirname],
@@ -176,19 +180,27 @@ test('a rehearsal leaves a record that can be signed, verified, and found again'
   const key = join(folder, 'key')
   spawnSync('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', key])
   writeFileSync(join(folder, 'signers'), `ada@example.com ${readFileSync(`${key}.pub`, 'utf8')}`)
-  expect((await call('rehearse', cut, '--out', join(folder, 'reports'))).status).toBe(1)
+  expect((await call('snapshot', 'test', cut, '--out', join(folder, 'reports'))).status).toBe(1)
 
   const run = join(folder, 'reports/latest')
   const report = readFileSync(join(run, 'report.html'), 'utf8')
   expect(report).toContain('it is a snapshot that is cut short')
   expect(report).toContain(cut)
   expect(report).toContain(userInfo().username)
-  const signed = await call('sign', run, '--key', key, '--name', 'Ada Lovelace <ada@example.com>')
+  const signed = await call(
+    'evidence',
+    'sign',
+    run,
+    '--key',
+    key,
+    '--operator',
+    'Ada Lovelace <ada@example.com>',
+  )
   expect(signed.stderr).toBe('')
-  const verified = await call('verify', run, '--signers', join(folder, 'signers'))
+  const verified = await call('evidence', 'verify', run, '--signers', join(folder, 'signers'))
   expect(verified.stdout).toContain('Ada Lovelace <ada@example.com> has signed as operator')
   expect(verified.status).toBe(0)
   expect(readFileSync(join(run, 'evidence.html'), 'utf8')).toContain('DORA, art. 12(2)')
-  const { stdout } = await call('history', 'rehearse', '--from', join(folder, 'reports'))
-  expect(stdout).toMatch(/^rehearse +\S+ +0\/1 passed/)
+  const { stdout } = await call('history', 'snapshot-test', '--from', join(folder, 'reports'))
+  expect(stdout).toMatch(/^snapshot-test +\S+ +0\/1 passed/)
 })

@@ -1,7 +1,7 @@
 import { statSync } from 'node:fs'
 import { Command, Option } from 'commander'
 import { findBackup } from '../backup/find-backup.ts'
-import { rehearse } from '../backup/snapshot-test.ts'
+import { testSnapshot } from '../backup/snapshot-test.ts'
 import { inNewFolder } from '../backup/unpack.ts'
 import { Clock } from '../lib/time.ts'
 import { isBug, messageOf } from '../lib/until.ts'
@@ -29,13 +29,12 @@ type Options = {
   readonly json?: true
 }
 
-export const rehearseCommand = (): Command =>
-  new Command('rehearse')
-    .description('test whether a backup can be restored, in an isolated server')
-    .argument(
-      '<backup>',
-      'a file, a folder, s3://bucket/prefix, or - for what comes through a pipe',
-    )
+export const PLACE = 'a file, a folder, s3://bucket/prefix, or - for standard input'
+
+export const snapshotTestCommand = (): Command =>
+  new Command('test')
+    .description('restore the latest snapshot in an isolated server, and read its secrets')
+    .argument('<location>', PLACE)
     .addOption(
       new Option('--product <product>', "default: the backup's own").choices(['openbao', 'vault']),
     )
@@ -76,7 +75,7 @@ async function run(place: string, options: Options): Promise<void> {
     for (const { name, is } of backup.skipped) {
       process.stderr.write(`skipped ${name}: ${is}\n`)
     }
-    const { folder, verdict } = await rehearse({
+    const { folder, verdict } = await testSnapshot({
       backup,
       location: place,
       clock,

@@ -51,7 +51,15 @@ test('the snapshot that the backup procedure stores in S3 is restored and read',
   const descriptor = openSync(token, 'r')
   onTestFinished(() => closeSync(descriptor))
   const { stdout, stderr, status } = await callDrill(
-    ['rehearse', `s3://${BACKUP_BUCKET}/`, '--token-fd', String(descriptor), '--out', folder],
+    [
+      'snapshot',
+      'test',
+      `s3://${BACKUP_BUCKET}/`,
+      '--token-fd',
+      String(descriptor),
+      '--out',
+      folder,
+    ],
     {
       AWS_PROFILE: undefined,
       AWS_ENDPOINT_URL: cluster.data.awsUrl,

@@ -1,0 +1,101 @@
+import type { Command } from 'commander'
+import { nearest } from '../lib/nearest.ts'
+
+/** Words of the field and of similar tools, and the commands that do what they mean. */
+const COMMAND_SYNONYMS: readonly (readonly [words: string, ...commands: string[]])[] = [
+  ['restore recover', 'snapshot test', 'run full-restore'],
+  ['backup backups', 'snapshot test', 'snapshot inspect', 'list backup'],
+  ['rehearse', 'snapshot test'],
+  ['verify check validate', 'evidence verify', 'snapshot inspect', 'run --dry-run'],
+  ['failover', 'run leader-crash', 'list failover'],
+  ['plan describe', 'run SCENARIO --dry-run'],
+  ['scenarios ls', 'list'],
+  ['faults', 'list --faults'],
+  ['chaos', 'explore', 'inject FAULT TARGET'],
+  ['procedure perform', 'runbook run'],
+  ['audit', 'evidence report'],
+  ['open show-report judge logs', 'report --open'],
+  ['config configure setup', 'init'],
+  ['start', 'up'],
+  ['stop destroy clean', 'down'],
+  ['exec ssh', 'shell -- COMMAND'],
+]
+
+/** Options that people expect, and the options that exist for them. */
+const OPTION_SYNONYMS: Readonly<Record<string, readonly string[]>> = {
+  '--rto': ['--limit rto=10min'],
+  '--rpo': ['--limit rpo=15min'],
+  '--failover': ['--limit failover=15s'],
+  '--version': ['--vault-version'],
+  '--config': ['--vault-config', '--project'],
+  '--to': ['--out'],
+  '--output': ['--out'],
+  '--format': ['--json'],
+  '--name': ['--operator'],
+  '--plan': ['--dry-run'],
+  '--kubernetes': ['--on kubernetes'],
+}
+
+/** Settings that are no options, and their keys in the project file. */
+const PROJECT_KEYS: Readonly<Record<string, string>> = {
+  '--rto': 'objectives.rto',
+  '--rpo': 'objectives.rpo',
+  '--config': 'server.config',
+  '--vault-config': 'server.config',
+  '--nodes': 'server.nodes',
+  '--policies': 'server.policies',
+  '--runbook': 'runbook.folder',
+  '--alerts': 'alerts',
+  '--values': 'targets.kubernetes.values',
+  '--chart': 'targets.kubernetes.chart',
+  '--bucket': 'backups.location',
+}
+
+const MOST_SUGGESTIONS = 3
+
+/** The error message for an unknown subcommand of `parent`, with the commands that may be meant. */
+export function explainCommand(parent: Command, word: string): string {
+  const root = parent.parent === null
+  const synonyms = COMMAND_SYNONYMS.filter(([words]) => words.split(' ').includes(word))
+    .flatMap(([, ...commands]) => commands)
+    .filter((command) => root || command.startsWith(`${parent.name()} `))
+    .map((command) => `./drill ${command}`)
+  const below = visibleBelow(parent)
+  const names = below.map((command) => command.name())
+  const similar = nearest(word, names).flatMap((name) =>
+    below.filter((command) => command.name() === name).map(pathOf),
+  )
+  const meant = synonyms.length > 0 ? synonyms : [...new Set(similar)]
+  return `unknown command "${word}". ${didYouMean(meant) ?? `See ${pathOf(parent)} --help`}`
+}
+
+/** The error message for an unknown option, with the options or the project key that may be meant. */
+export function explainOption(command: Command, flag: string): string {
+  const known = command.options.flatMap(({ long }) => long ?? [])
+  const isKnown = (usage: string) => known.includes(usage.split(' ')[0] ?? '')
+  const key = isKnown('--project') ? PROJECT_KEYS[flag] : undefined
+  const synonyms = OPTION_SYNONYMS[flag]?.filter(isKnown) ?? []
+  // Without the dashes, which would make any two short options similar.
+  const names = known.map((long) => long.slice(2))
+  const similar = nearest(flag.replace(/^-+/, ''), names).map((name) => `--${name}`)
+  const advice = [
+    key && `Set ${key} in vault-drill.yaml ("./drill init" writes one).`,
+    didYouMean(key || synonyms.length > 0 ? synonyms : similar),
+  ].filter((sentence) => sentence !== undefined)
+  return `unknown option ${flag}. ${advice.join(' ') || `See ${pathOf(command)} --help`}`
+}
+
+/** `./drill snapshot test` */
+export const pathOf = (command: Command): string =>
+  command.parent === null ? command.name() : `${pathOf(command.parent)} ${command.name()}`
+
+function visibleBelow(parent: Command): readonly Command[] {
+  const visible = parent.createHelp().visibleCommands(parent)
+  const children = parent.commands.filter((command) => visible.includes(command))
+  return [...children, ...children.flatMap(visibleBelow)]
+}
+
+function didYouMean(meant: readonly string[]): string | undefined {
+  const quoted = meant.slice(0, MOST_SUGGESTIONS).map((each) => `"${each}"`)
+  return quoted.length === 0 ? undefined : `Did you mean ${quoted.join(' or ')}?`
+}
