@@ -55,8 +55,8 @@ test('level 1 is played through the shell', async () => {
   expect(read('gameday-level-1/events.jsonl')).toContain(': password=[secret]')
   const { objectives, gameDay } = JSON.parse(read('gameday-level-1/verdict.json')) as Verdict
   expect(gameDay).toMatchObject({ isTerminal: false, hints: 0, performed: 0 })
-  expect(objectives.map(({ label }) => label)).toContain(
-    'somebody repairs "kill vault-1, vault-2, vault-3"',
+  expect(objectives.map(({ detail }) => detail)).toContain(
+    '"kill vault-1, vault-2, vault-3", by the operator',
   )
   expect(read('report.html')).toMatch(/Repaired by hand within .*, by vault-drill within/)
 })

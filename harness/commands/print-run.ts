@@ -132,7 +132,8 @@ export function printVerdict(name: string, verdict: Verdict, isFinal = true): vo
   const lines = [`${word} ${chalk.bold(name)}${server}: ${verdict.because}${again}`]
   const advice = isFinal && adviceFor(verdict)
   if (advice) lines.push(`  what now? ${advice}`)
-  if (verdict.typed !== undefined) lines.push(`  typed: ${verdict.typed || 'no procedure'}`)
+  if (verdict.procedures !== undefined)
+    lines.push(`  typed: ${verdict.procedures || 'no procedure'}`)
   for (const objective of verdict.objectives) {
     const { result, isInformational, source } = objective
     const mark = isInformational && result === 'missed' ? '·' : MARKS[result]

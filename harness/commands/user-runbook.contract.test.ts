@@ -47,7 +47,7 @@ test.each([
   const verdict = runWith(runbook, scenario)
   // A busy machine may leave the recovery time open; the runbook has worked all the same.
   expect(verdict && isForgiven(verdict), verdict?.because).toBe(true)
-  expect(verdict?.typed).toBe(procedure)
+  expect(verdict?.procedures).toBe(procedure)
   expect(verdict?.timeline.steps.filter(({ number }) => number > 0)).toMatchObject(steps)
 })
 

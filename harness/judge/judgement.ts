@@ -8,11 +8,11 @@ export type Judgement = Omit<
 >
 
 /** For objectives about a fault, when the run had none. */
-export const NOTHING_BROKEN: Judgement = {
+export const NO_FAULT: Judgement = {
   result: 'inconclusive',
-  reason: 'nothing-broken',
+  reason: 'no-fault',
   measured: '–',
-  because: 'nothing was broken',
+  because: 'no fault was injected',
 }
 
 /** A measured duration in milliseconds; with `low`, an interval. */
@@ -28,7 +28,7 @@ export const duration = (value: number, low?: number) =>
 export const unended = (value: number) =>
   ({ measured: `more than ${formatMs(value)}`, unit: 'ms', value, hasEnded: false }) as const
 
-/** `2 min 33 s (33 s measured + 2 min people)`. */
+/** `2 min 33 s (33 s measured + 2 min assumed for manual steps)`. */
 export const describeMeasurement = ({ measured, detail }: Judgement): string =>
   detail === undefined ? measured : `${measured} (${detail})`
 

@@ -28,7 +28,7 @@ test.each(keptRuns())('%s gets the verdict that it once got, or there is a reaso
 /** Fields of a record and of a verdict that hold text for people. */
 const WORDING = new Set([
   ...['message', 'text', 'title', 'source', 'saw', 'why', 'output', 'error', 'expected', 'found'],
-  ...['procedure', 'witness', 'because', 'label', 'measured', 'detail', 'doubts', 'typed'],
+  ...['procedure', 'witness', 'because', 'label', 'measured', 'detail', 'doubts', 'procedures'],
 ])
 
 /** Words that once changed a verdict, and their absence. */
@@ -64,7 +64,7 @@ test('every reason is still needed', () => {
 /** Without an idle CPU, clients were served again after 5.24 s; the limit is 5 s. */
 const overloaded = readKeptRun('vault-leader-crash-overloaded')
 
-describe('a run on a busy machine', () => {
+describe('a run on a busy host', () => {
   const error = (blame: Blame, kind: EventOf<'error'>['kind']) =>
     ({ type: 'error', blame, kind, message: '' }) as const
   test.each<[string, EventBody | undefined, Verdict['result'], boolean]>([
@@ -108,11 +108,11 @@ test.each([
 })
 
 test.each([
-  ['where a team brought its own', 'team', 'start-nodes of vault-drill'],
+  ['where a team brought its own', 'team', 'start-nodes (built-in)'],
   ['nowhere else', undefined, undefined],
 ])('names the procedures that were typed %s', (_, runbook, typed) => {
   const run = readKeptRun('leader-crash')
-  expect(judgeRun({ ...run, plan: { ...run.plan, runbook } }).typed).toBe(typed)
+  expect(judgeRun({ ...run, plan: { ...run.plan, runbook } }).procedures).toBe(typed)
 })
 
 test('names the chart that was installed, with its version', () => {
@@ -121,12 +121,12 @@ test('names the chart that was installed, with its version', () => {
     event.type === 'cluster' ? { ...event, chart: 'vault-0.31.0' } : event,
   )
   const named = 'Your chart: the drill installed vault-0.31.0.'
-  expect(judgeRun(run).own).not.toContain(named)
-  expect(judgeRun({ ...run, events }).own).toContain(named)
+  expect(judgeRun(run).limitations).not.toContain(named)
+  expect(judgeRun({ ...run, events }).limitations).toContain(named)
 })
 
 test.each([
-  ['somebody restarts a standby', [], ['foreign-silence']],
+  ['somebody restarts a standby', [], ['node-down']],
   ['the scenario restarts a standby', ['restart'], []],
 ] as const)('when %s, the reasons are right', (_, [type], reasons) => {
   const run = readKeptRun('standby-loss')
@@ -138,10 +138,10 @@ test.each([
 })
 
 test.each([
-  [['start-nodes'], 'start-nodes repairs'],
-  [['renew-certificate', 'start-nodes'], 'renew-certificate and start-nodes repair'],
-  [['somebody', 'start-nodes'], 'somebody repairs'],
-])('after %j, the verdict says: %s the fault', (procedures, says) => {
+  [['start-nodes'], 'start-nodes'],
+  [['renew-certificate', 'start-nodes'], 'renew-certificate and start-nodes'],
+  [['somebody', 'start-nodes'], 'the operator'],
+])('after %j, the repair is credited to %s', (procedures, says) => {
   const run = readKeptRun('leader-crash')
   const { at = 0, fault = 0 } = ofType(run.events, 'witnessed')[0] ?? {}
   const typed = procedures.map((procedure, i) => {
@@ -160,7 +160,7 @@ test.each([
   const repair = { at: at + 10, type: 'repair', fault } as const
   const events = run.events.filter(({ type }) => type !== 'step' && type !== 'repair')
   const { objectives } = judgeRun({ ...run, events: [...events, ...typed, repair] })
-  expect(objectives.map((each) => each.label)).toContainEqual(
-    expect.stringMatching(`^${says} .*kill`),
+  expect(objectives.map((each) => each.detail)).toContainEqual(
+    expect.stringMatching(`kill.*, by ${says}$`),
   )
 })

@@ -1,13 +1,13 @@
 import { describe, expect, test } from 'vitest'
 import { recovery } from '../record/objectives.ts'
-import { busy, crash, event, faultOf, operations, promising } from '../selftest/spoil.ts'
+import { busy, crash, event, faultOf, operations, withObjectives } from '../selftest/spoil.ts'
 import { judgeRun } from './judge.ts'
 import { startOf, timelineOf } from './timeline.ts'
 
 const collecting = (startOf(timelineOf(crash), 'collect') ?? 0) - faultOf(crash) + 1
 const harnessError = (after: number, kind: 'timeout' | 'other') =>
   event(after, { type: 'error', blame: 'harness', kind, message: 'no logs' })
-const tooSlow = promising(recovery(500, { source: 'test' }))(crash)
+const tooSlow = withObjectives(recovery(500, { source: 'test' }))(crash)
 
 describe('an error of the harness after data was read back', () => {
   test('hides no missed objective, and gives it no second try on a busy host', () => {

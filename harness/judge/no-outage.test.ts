@@ -6,14 +6,14 @@ import {
   crash,
   faultOf,
   inUsualCalm,
-  promising,
   type Spoil,
   silent,
+  withObjectives,
 } from '../selftest/spoil.ts'
 import { judgeRun } from './judge.ts'
 import { timelineOf } from './timeline.ts'
 
-const calm = promising(noOutage({ source: 'test', ignoreBelowMs: 1000 }))(inUsualCalm(crash))
+const calm = withObjectives(noOutage({ source: 'test', ignoreBelowMs: 1000 }))(inUsualCalm(crash))
 const judge = (...spoils: readonly Spoil[]) =>
   judgeRun(spoils.reduce((run, spoil) => spoil(run), calm))
 
@@ -22,7 +22,7 @@ describe('no outage lasts 1 s', () => {
     expect(judge(bad(1000, 1600), bad(2500, 3100)).result).toBe('passed')
   })
 
-  test('a few good answers between errors do not end an outage', () => {
+  test('a few successful requests between errors do not end an outage', () => {
     const flapping = [0, 900, 1800, 2700, 3600].map((at) => bad(at + 100, at + 800))
     expect(judge(...flapping)).toMatchObject({ result: 'failed', reasons: ['outage'] })
   })

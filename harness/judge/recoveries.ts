@@ -25,7 +25,7 @@ type Cause = { readonly what: string; readonly issued: number; readonly effectiv
 
 /** Two faults that are closer together count as one. The same for outages. */
 export const TOGETHER_MS = 1000
-/** Service is back only after this long without a bad answer. */
+/** Service is back only after this long without a failed request. */
 export const RELAPSE_MS = 5000
 /**
  * Good service for this share of `holdMs` is enough. The run ends as soon as the clients report
@@ -35,7 +35,7 @@ export const HELD = 0.9
 
 /**
  * An outage counts from the fault that broke the service: the latest one before the first bad
- * answer. It counts from the first request without an answer, if that was sent earlier. Further
+ * response. It counts from the first request without a response, if that was sent earlier. Further
  * faults during an outage do not start the clock again.
  *
  * The recovery ends with the last outage that the fault or the procedure causes, however long clients
@@ -52,7 +52,7 @@ export function recoveriesOf(record: RunRecord, timeline: Timeline): readonly Re
     if (latest === undefined && outage.noticed < firstAct(timeline)) continue
     const last = incidents.at(-1)
     const goodMs = last === undefined ? 0 : outage.from - endOf(last.outages)
-    // Good answers for a shorter time are no recovery.
+    // Successful requests for a shorter time are no recovery.
     if (last !== undefined && goodMs < (latest === last.latest ? RELAPSE_MS : TOGETHER_MS)) {
       last.outages.push(outage)
     } else if (last?.cause !== undefined && last.cause === latest && isRelapse(outage, timeline)) {
@@ -83,7 +83,7 @@ export const isInForce = ({ isFinal, issued, healed }: FaultOnTimeline, at: numb
 
 function measure({ cause, outages }: Incident, record: RunRecord, timeline: Timeline): Recovery {
   const { issued = Number.POSITIVE_INFINITY, effective = issued } = cause ?? {}
-  // Nobody knows whether clients would have been served in a hole from before the fault.
+  // It is unknown whether clients would have been served in a hole from before the fault.
   const counted = outages.filter(({ isHole }) => cause === undefined || !isHole)
   const from = Math.min(issued, ...counted.map((outage) => outage.from))
   const isSureFrom = counted.find(({ noticed }) => noticed < issued)?.from ?? effective
@@ -94,7 +94,7 @@ function measure({ cause, outages }: Incident, record: RunRecord, timeline: Time
     return !isLater || outageDelay(record, outage) < outage.to - outage.from
   })
   const lastBad = Math.max(0, ...certain.map((outage) => outage.lastBad ?? 0))
-  // As in the run, from the last bad request: the first good answer may come late.
+  // As in the run, from the last bad request: the first successful response may come late.
   const calm = Math.max(...outages.map(({ to, lastBad = to, isOpen }) => (isOpen ? to : lastBad)))
   return {
     cause: cause?.what,

@@ -4,11 +4,11 @@ import { BY_HAND, type Operation } from '../record/record.ts'
 import type { ObjectiveResult } from '../record/verdict.ts'
 import { excuseSlowness, hostDelay } from './busy-host.ts'
 import type { Facts } from './facts.ts'
-import { duration, faultName, type Judgement, NOTHING_BROKEN } from './judgement.ts'
+import { duration, faultName, type Judgement, NO_FAULT } from './judgement.ts'
 import { describeSum, statedTimes, sumOf } from './recovery.ts'
 import { ofType, startOf } from './timeline.ts'
 
-/** An answer that was on its way when the healing began may be bad because of it. */
+/** A response that was on its way when the healing began may be bad because of it. */
 const ON_ITS_WAY_MS = 1000
 
 /**
@@ -22,6 +22,7 @@ export function judgeRepairs(facts: Facts): readonly ObjectiveResult[] {
   const common = {
     id: 'repair',
     kind: 'fault-repaired',
+    label: 'Repair',
     source: 'every run',
     isInformational: false,
   } as const
@@ -29,49 +30,47 @@ export function judgeRepairs(facts: Facts): readonly ObjectiveResult[] {
   const undone = ofType(events, 'repair').map(({ at, fault, left }): ObjectiveResult => {
     const { kind = '', nodes = [], issued = at } = faults.find((each) => each.fault === fault) ?? {}
     const what = `"${faultName({ kind, nodes })}"`
-    const typed = steps.filter(({ from, to }) => to > issued && from < at)
-    // Who repairs it by hand may let single procedures be typed.
-    const isByHand = typed.length === 0 || typed.some(({ origin }) => origin === 'shell')
-    const who = isByHand ? [BY_HAND] : [...new Set(typed.map(({ procedure }) => procedure))]
+    const ran = steps.filter(({ from, to }) => to > issued && from < at)
+    // In a game day, the player may run single procedures.
+    const isByHand = ran.length === 0 || ran.some(({ origin }) => origin === 'shell')
+    const who = isByHand ? [BY_HAND] : [...new Set(ran.map(({ procedure }) => procedure))]
     const procedures = who.join(' and ')
-    const verb = who.length === 1 ? 'repairs' : 'repair'
-    const about = { ...common, label: `${procedures} ${verb} ${what}` }
+    const about = { ...common, detail: `${what}, by ${procedures}` }
     if (left === undefined) {
-      const measured = `repaired within ${formatMs(at - issued)}`
+      const measured = `within ${formatMs(at - issued)}`
       return { ...about, result: 'met', ...duration(at - issued), measured }
     }
     const because = `${procedures} did not repair ${what}: ${left}`
     return { ...about, result: 'missed', reason: 'not-repaired', measured: 'not repaired', because }
   })
-  // A scenario that broke off says nothing of what would have come.
+  // An aborted scenario says nothing of what would have come.
   const isWhole = ofType(events, 'error').length === 0
   const cleanUp = (isWhole ? startOf(timeline, 'heal') : undefined) ?? Number.POSITIVE_INFINITY
   const late = faults.flatMap(
     ({ fault, kind, nodes, issued, healed = 0 }): readonly ObjectiveResult[] => {
       const what = `"${faultName({ kind, nodes })}"`
       const step = procedureBefore(healed)
-      const isTyped = step !== undefined && step.from >= issued
-      // A procedure that stopped claims nothing. Some have to: they refuse to destroy what still lives.
-      if (isTyped ? step.outcome === 'failed' : healed < cleanUp) return []
+      const hasProcedure = step !== undefined && step.from >= issued
+      // A procedure that stopped gets no blame here: some must refuse to destroy a live cluster.
+      if (hasProcedure ? step.outcome === 'failed' : healed < cleanUp) return []
       const outage = outages.find(({ from, noticed, to, isHole, isOpen }) => {
-        const isBefore = from < healed - ON_ITS_WAY_MS || (!isTyped && noticed < healed)
+        const isBefore = from < healed - ON_ITS_WAY_MS || (!hasProcedure && noticed < healed)
         return !isHole && !isOpen && isBefore && to > healed
       })
       if (outage === undefined) return []
       const measured = `${formatMs(outage.to - healed)} after the healing began`
-      if (!isTyped) {
-        const label = `somebody ends ${what}`
-        const because = `vault-drill ended ${what} before clients were served again, so nobody knows what would have repaired it`
+      if (!hasProcedure) {
+        const because = `vault-drill ended ${what} before clients were served again, so it is unknown what would have repaired it`
         const open = { result: 'inconclusive', reason: 'not-repaired', because } as const
-        return [{ ...common, label, measured, ...open }]
+        return [{ ...common, detail: what, measured, ...open }]
       }
       // Another fault came after the procedure.
       if (faults.some((each) => each.issued > step.to && each.issued <= outage.noticed)) return []
       const isGone = ofType(events, 'repair').some((each) => each.fault === fault && !each.left)
       if (isGone && onlyElected(facts, healed, outage.to)) return []
-      const label = `${step.procedure} brings clients back`
+      const detail = `${what}, by ${step.procedure}`
       const because = `${step.procedure} did not bring clients back: they were served again only when vault-drill had ended ${what}`
-      return [{ ...common, label, result: 'missed', reason: 'not-repaired', measured, because }]
+      return [{ ...common, detail, result: 'missed', reason: 'not-repaired', measured, because }]
     },
   )
   return [...undone, ...(plan.isSequence ? [] : late.slice(0, 1))]
@@ -97,23 +96,23 @@ function onlyElected({ history, timeline }: Facts, healed: number, served: numbe
 }
 
 /**
- * `judgeRepairs` says whether the fault is gone; this is about the time alone. Where nobody looked,
+ * `judgeRepairs` says whether the fault is gone; this is about the time alone. Without a witness,
  * something else may have repaired it, such as Kubernetes.
  */
 export function judgeRepairTime({ withinMs }: ObjectiveOf<'repair'>, facts: Facts): Judgement {
   const { timeline, events } = facts
   const from = timeline.faults[0]?.issued
   const last = timeline.steps.findLast((step) => from !== undefined && step.from >= from)
-  if (from === undefined || last === undefined) return NOTHING_BROKEN
+  if (from === undefined || last === undefined) return NO_FAULT
   const stated = statedTimes(facts, { from, to: last.to })
   const value = last.to - from + sumOf(stated)
   const about = { ...duration(value), detail: describeSum(last.to - from, stated) }
   if (value <= withinMs && ofType(events, 'repair').length === 0) {
-    const because = `nobody saw that ${last.procedure} repaired what was broken`
+    const because = `no witness confirmed that ${last.procedure} repaired the fault`
     return { result: 'inconclusive', reason: 'no-witness', ...about, because }
   }
   if (value <= withinMs) return { result: 'met', ...about }
-  const because = `${last.procedure} was typed to its end only ${formatMs(value)} after the fault; the limit is ${formatMs(withinMs)}`
+  const because = `${last.procedure} ended only ${formatMs(value)} after the fault; the target is ${formatMs(withinMs)}`
   const missed: Judgement = { result: 'missed', reason: 'slow-recovery', ...about, because }
   return excuseSlowness(missed, value - withinMs, hostDelay(facts, { from, to: last.to }))
 }

@@ -5,7 +5,7 @@ import type { Facts } from './facts.ts'
 
 /**
  * Compares the requests of all clients and of k6 with their plan, second by second, also while
- * nobody is served. Where clearly fewer were sent, nobody can say what clients would have seen.
+ * requests fail. Where clearly fewer were sent, it is unknown what clients would have seen.
  */
 export function findUnsent(facts: Facts) {
   const { plan, history, load, events } = facts
@@ -19,7 +19,7 @@ export function findUnsent(facts: Facts) {
   // Before the first acknowledged write there is nothing to read.
   const first = history.find(({ lane, outcome }) => lane === 'write' && outcome === 'ok')
   const reading = { from: Math.max(watched.from, first?.end ?? watched.to), to: watched.to }
-  // These clients wait for an answer before they ask again.
+  // These clients wait for a response before they ask again.
   const shared = history
     .filter(({ lane }) => lane === 'register')
     .map(({ call, end = watched.to }) => ({ from: call, to: end }))

@@ -10,7 +10,7 @@ export type WritesFound = {
   readonly damaged: readonly string[]
   /** Refused writes that took effect all the same. */
   readonly refusedButThere: readonly string[]
-  /** Acknowledged, and not read back: nobody knows whether they are lost. */
+  /** Acknowledged, and not read back: they may be lost. */
   readonly unread: readonly Operation[]
 }
 
@@ -37,7 +37,7 @@ export function findWrites({ history }: RunRecord): WritesFound {
   }
 }
 
-/** `0 of 168 writes`. What nobody could read back is neither kept nor lost. */
+/** `0 of 168 writes`. What could not be read back is neither kept nor lost. */
 export function countLost({ acknowledged, lost, unread }: WritesFound): string {
   const all = `of ${acknowledged.length} writes`
   if (unread.length === 0) return `${lost.length} ${all}`

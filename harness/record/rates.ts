@@ -24,7 +24,7 @@ export const USUAL_CLIENTS: ClientsPlan = {
   burst: 60, // so that a server that acknowledges 20 ms too early has some to lose
 }
 
-/** Beside k6, while nothing is broken: enough to see lost data, too few to change its latency. */
+/** Beside k6, without a fault: enough to see lost data, too few to change its latency. */
 export const FEW_CLIENTS: ClientsPlan = {
   write: 4,
   read: 4,

@@ -10,8 +10,8 @@ import { Format, list, Ms } from './files.ts'
  *
  * - `plan.json`: what was going to happen and what was objective, written before anything starts
  * - `events.jsonl`: what the harness did and saw
- * - `history.jsonl`: what the clients asked and what they were answered
- * - `host.jsonl`: once a second, how busy the machine was; written by the clients' process
+ * - `history.jsonl`: the clients' requests and the responses
+ * - `host.jsonl`: once a second, how busy the host was; written by the clients' process
  * - `load.jsonl.gz`: the samples of k6, where the scenario has a load
  * - `verdict.json`: derived from the files above, at any time again
  * - `logs/`: what servers and clients printed, and the goroutine dumps of unresponsive servers
@@ -66,9 +66,9 @@ export const PerformedStep = z.strictObject({
   title: z.string(),
   ...Span.shape,
   outcome: z.enum(['done', 'failed', 'skipped', 'manual', 'interrupted']),
-  /** Time that people are assumed to take; it did not pass in the run. */
+  /** Assumed duration of a manual step; it did not pass in the run. */
   manualMs: Ms.optional(),
-  /** Who has to do it, where people do it and `values.env` names them. */
+  /** Who has to do a manual step, where the project names them. */
   asked: z.string().optional(),
   /** Who did it. Missing: nobody. */
   by: z.string().optional(),
@@ -78,7 +78,7 @@ export const PerformedStep = z.strictObject({
 export const GameDay = z.strictObject({
   /** The input came from a terminal, and not from a pipe or a file. */
   isTerminal: z.boolean(),
-  /** How many commands were typed, hints taken, and procedures left to the harness. */
+  /** How many commands were run, hints taken, and procedures left to the harness. */
   commands: z.int(),
   hints: z.int(),
   performed: z.int(),
@@ -97,7 +97,7 @@ export type Blame = z.infer<typeof Blame>
 
 /** Why a run may not show what it seems to show. */
 export const DOUBTS = [
-  /** Somebody else changed the cluster. No result can be believed, not even a failure. */
+  /** Another person or program changed the cluster. No result can be believed, not even a failure. */
   'interference',
   /** A fault was over before the scenario healed it. The same holds. */
   'fault-ended',
@@ -129,10 +129,10 @@ export const Event = z.discriminatedUnion('type', [
   /** A node was restarted on purpose, and not by a procedure. `to`: when it served again. */
   event('restart', { node: z.string(), ...Span.shape }),
   event('fault', InjectedFault.shape),
-  /** Somebody other than the injector saw the fault. */
+  /** A check by other means than the injection saw the fault. */
   event('witnessed', { fault: z.number(), saw: z.string() }),
   event('not-witnessed', { fault: z.number(), saw: z.string() }),
-  /** A procedure was typed after the fault, and is to undo it. `left`: what was seen of it afterwards. */
+  /** A procedure ran after the fault, and is to undo it. `left`: what was seen of it afterwards. */
   event('repair', { fault: z.number(), left: z.string().optional() }),
   /** `from`: when healing began; `left`: what it did not undo, in words. */
   event('healed', { fault: z.number(), from: Ms, left: list(z.string()) }),
@@ -156,7 +156,7 @@ export const Event = z.discriminatedUnion('type', [
   /** A Raft snapshot was saved or restored; `sha256` ties a restore to the snapshot it used. */
   event('snapshot', { ...Span.shape, sha256: z.string() }),
   event('restore', { ...Span.shape, sha256: z.string() }),
-  /** New machines were made. Here they are containers and take seconds. */
+  /** New hosts were provisioned. Here they are containers and take seconds. */
   event('provisioned', { nodes: list(z.string()) }),
   /** DNS leads clients to this region from now on. */
   event('dns', { region: z.string(), nodes: list(z.string()) }),
@@ -203,8 +203,8 @@ export type EventOf<Type extends Event['type']> = Extract<Event, { type: Type }>
 /** An event before the log gives it its time. */
 export type EventBody = { [Type in Event['type']]: Omit<EventOf<Type>, 'at'> }[Event['type']]
 
-/** The `procedure` of a step that a person typed without one. */
-export const BY_HAND = 'somebody'
+/** The `procedure` of a step that a person ran in a game day. */
+export const BY_HAND = 'the operator'
 
 /**
  * - `write`: creates one new secret after the other through the balancer; each must survive
@@ -233,19 +233,19 @@ export const Operation = z.strictObject({
   region: z.string().optional(),
   /** What was written, or what was read; `null`: there is no such secret or it is deleted. */
   value: z.string().nullish(),
-  /** KV version that the answer named. */
+  /** KV version that the response named. */
   version: z.number().optional(),
   /** Only write when this is the current version; 0: only create. */
   cas: z.number().optional(),
-  /** When it was due by the schedule; `call - due` is the delay of the client's own machine. */
+  /** When it was due by the schedule; `call - due` is the delay of the client's own host. */
   due: Ms,
   call: Ms,
-  /** Missing: the run ended before an answer. */
+  /** Missing: the run ended before a response. */
   end: Ms.optional(),
   /**
-   * `ok`: done, and the answer proves it. `conflict`: refused because of `cas`. `refused`:
+   * `ok`: done, and the response proves it. `conflict`: refused because of `cas`. `refused`:
    * certainly not done. `unknown`: may have been done. For reads `refused` and `unknown` are both
-   * "no answer". What an answer proves: `traffic/answer.ts`.
+   * "no response". What a response proves: `traffic/answer.ts`.
    */
   outcome: z.enum(['ok', 'conflict', 'refused', 'unknown']),
   status: z.number().optional(),
@@ -274,7 +274,7 @@ const LoadSample = z.strictObject({
 })
 export type LoadSample = z.infer<typeof LoadSample>
 
-/** Iterations that k6 could not start in time: all its users were still waiting for answers. */
+/** Iterations that k6 could not start in time: all its users were still waiting for responses. */
 const LoadDropped = z.strictObject({ at: Ms, dropped: z.number() })
 export type LoadDropped = z.infer<typeof LoadDropped>
 

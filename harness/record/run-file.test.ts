@@ -26,7 +26,7 @@ test("somebody's own folder of that name stays", () => {
   expect(statSync(join(folder, 'latest')).isDirectory()).toBe(true)
 })
 
-test('what one machine could not run, and another one did, is not missing in the whole', () => {
+test('what one host could not run, and another one did, is not missing in the whole', () => {
   const folder = reports()
   const leftOut = ['leader-crash', 'region:failover']
   const parts = [

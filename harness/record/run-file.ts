@@ -112,7 +112,7 @@ export type State = 'open' | 'again-alone' | 'done'
 
 /**
  * What a scenario still needs after these tries. A result is final, with one exception: what a busy
- * machine has made doubtful is tried again once.
+ * host has made doubtful is tried again once.
  */
 export function stateOf(tries: readonly Try[]): State {
   const whole = tries.flatMap(({ outcome }) => (outcome?.wasInterrupted === false ? [outcome] : []))
@@ -174,7 +174,7 @@ function entryOf(tries: readonly Try[]): readonly ScenarioEntry[] {
   return [{ name: tries[0]?.plan.name ?? '', ...last, ...(attempts.length > 1 && { attempts }) }]
 }
 
-/** Set when the runs of several machines were put together. */
+/** Set when the runs of several hosts were put together. */
 function joined(parts: readonly Part[], started: string) {
   const calls = parts.map(({ header }) => header)
   const suite = [...new Set(calls.flatMap(({ suite }) => suite ?? []))].sort().join(', ')
@@ -204,7 +204,7 @@ function productsOf(tries: readonly Try[]): RunFile['products'] {
   }))
 }
 
-/** 0 all passed · 1 a promise was broken · 2 nobody can say · 10 harness or machine failed. */
+/** 0 all passed · 1 an objective was missed · 2 inconclusive · 10 harness or host failed. */
 export function exitCodeOf(
   results: readonly { readonly result: Attempt['result'] }[],
   asked: number,
@@ -225,7 +225,7 @@ export function findGaps(tries: readonly Try[]): readonly string[] {
       const { folder } = each
       if (planOf(each) !== planOf(all[0])) return `${folder} has another plan than ${all[0].folder}`
       if (stateOf(all.slice(0, i + 1)) !== 'done') return []
-      return `${folder} is one try too many: ${all[i]?.folder} has a result`
+      return `${folder} is one attempt too many: ${all[i]?.folder} has a result`
     }),
   )
   const calls = [...Map.groupBy(tries, callOf).values()]
@@ -259,7 +259,7 @@ export function readRunFile(folder: string): RunFile {
 }
 
 /**
- * Puts the runs of several machines into one new folder, as if one machine had run them all. It does
+ * Puts the runs of several hosts into one new folder, as if one host had run them all. It does
  * not check the result: `verifyRun` says whether the parts are complete and fit together.
  * @throws {WrongInput} when the folder exists, or a part has lost a scenario
  */

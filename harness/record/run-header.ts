@@ -20,11 +20,11 @@ export const RunHeader = z.strictObject({
   /** Name of the run's folder: `20260118T020000Z-nightly`. */
   id: z.string(),
   suite: z.string().optional(),
-  /** Set when other machines run the other shards. */
+  /** Set when other hosts run the other shards. */
   shard: Shard.optional(),
   /** What all shards together have to run. */
   selection: z.strictObject({ scenarios: Names, servers: list(Server) }),
-  /** Scenarios of this shard that the engine of this machine cannot run. */
+  /** Scenarios of this shard that the engine of this host cannot run. */
   leftOut: Names.optional(),
   /** Scenarios that come from the user's files. All others are built in. */
   userScenarios: Names,

@@ -35,7 +35,7 @@ function groupShards(parts: readonly Part[]): readonly (readonly [Part, ...Part[
 /**
  * What these parts lack to be whole runs.
  * @returns `shards` that are not there; `scenarios` that no shard has; `leftOut`: scenarios that a
- *   machine could not run, unless another one ran them on the same servers with the same settings
+ *   host could not run, unless another one ran them on the same servers with the same settings
  */
 export function findMissing(parts: readonly Part[]) {
   const groups = groupShards(parts)

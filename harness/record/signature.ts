@@ -17,7 +17,7 @@ export type Role = (typeof roles)[number]
 export const signatureFile = (role: Role): string => `${LIST}.${role}.sig`
 const namespaceOf = (role: Role): string => `vault-drill-${role}`
 
-/** Whether somebody has signed this run. Nothing may be written to its folder then. */
+/** Whether this run is signed. Nothing may be written to its folder then. */
 export const isSigned = (folder: string, role: Role = 'operator'): boolean =>
   existsSync(join(folder, signatureFile(role)))
 

@@ -41,11 +41,11 @@ export const Reason = z.enum([
   'dropped-requests',
   'failed-requests',
   'false-alert',
-  'few-answers',
+  'few-responses',
   'few-samples',
   'few-writes',
-  'foreign-leader',
-  'foreign-silence',
+  'early-election',
+  'node-down',
   'foreign-snapshot',
   'harness-error',
   'hole',
@@ -57,7 +57,7 @@ export const Reason = z.enum([
   'not-healed',
   'not-read-back',
   'not-repaired',
-  'nothing-broken',
+  'no-fault',
   'no-objective',
   'old-loss',
   'outage',
@@ -70,12 +70,12 @@ export const Reason = z.enum([
   'stopped',
   'token-refused',
   'too-few-requests',
-  'trouble-before',
+  'early-outage',
   'unexplained-outage',
 ])
 export type Reason = z.infer<typeof Reason>
 
-/** Whether an reason says that data is lost or contradicts itself. */
+/** Whether a reason says that data is lost or contradicts itself. */
 export const isAboutData = (reason: Reason): boolean =>
   (DATA_REASONS as readonly Reason[]).includes(reason)
 
@@ -109,7 +109,7 @@ const ObjectiveResult = z.strictObject({
   result: z.enum(['met', 'missed', 'inconclusive']),
   /** `2.1–2.24 s`, `0 of 916 writes`. */
   measured: z.string(),
-  /** How the measurement came about: `33 s measured + 2 min people`. */
+  /** How the measurement came about: `33 s measured + 2 min assumed for manual steps`. */
   detail: z.string().optional(),
   /** Of `value` and `low`. `share` is from 0 to 1. */
   unit: z.enum(['ms', 'count', 'share']).optional(),
@@ -134,18 +134,18 @@ const FaultOnTimeline = InjectedFault.extend({
 export type FaultOnTimeline = z.infer<typeof FaultOnTimeline>
 
 /**
- * From the first bad answer to the next good one; a hole in the record counts as bad. `from` is
- * when the first bad request was sent, `to` when the good answer came.
+ * From the first failed response to the next good one; a hole in the record counts as bad. `from` is
+ * when the first bad request was sent, `to` when the successful response came.
  */
 const Outage = Span.extend({
   lane: z.enum(['write', 'read', 'fresh']),
-  /** When the first bad answer came, or the first request after a hole was sent. */
+  /** When the first failed response came, or the first request after a hole was sent. */
   noticed: Ms,
-  /** When the last request with a bad answer was sent. A hole proves nothing, so it has none. */
+  /** When the last failed request was sent. A hole proves nothing, so it has none. */
   lastBad: Ms.optional(),
   /** It was still going on when the clients stopped. */
   isOpen: z.boolean(),
-  /** Nobody asked for a while, and no answer was bad. */
+  /** No request was sent for a while, and no request failed. */
   isHole: z.boolean(),
   /** A request got an error or a wrong value. Otherwise the requests only timed out. */
   hasErrors: z.boolean(),
@@ -153,7 +153,7 @@ const Outage = Span.extend({
 export type Outage = z.infer<typeof Outage>
 
 /**
- * What happened, derived once; every promise and check reads it. Times are milliseconds since the
+ * What happened, derived once; every objective and check reads it. Times are milliseconds since the
  * start of the run.
  */
 const Timeline = z.strictObject({
@@ -171,7 +171,7 @@ const Timeline = z.strictObject({
   alerts: list(DeliveredAlert.extend({ at: Ms })),
   /** Where clients went, where there are two regions: `us-east-1 40 %, us-west-2 60 %`. */
   regions: list(Span.extend({ text: z.string() })),
-  /** Answers per second at the balancer: good and bad, for the chart. */
+  /** Responses per second at the balancer: good and bad, for the chart. */
   service: list(z.strictObject({ at: Ms, good: z.number(), bad: z.number() })),
 })
 export type Timeline = z.infer<typeof Timeline>
@@ -194,12 +194,11 @@ export const Verdict = z.strictObject({
   started: Time,
   ended: Time,
   /**
-   * Whose procedures were typed, where a team brought its own: `team/RECOVERY.md; backup of
-   * vault-drill`.
+   * Which procedures ran, where the project has a runbook: `team/RECOVERY.md; backup (built-in)`.
    */
-  typed: z.string().optional(),
+  procedures: z.string().optional(),
   /**
-   * `inconclusive`: nobody can say, and that is never success. `error`: the harness or the host
+   * `inconclusive`: the run shows neither, and that is never success. `error`: the harness or the host
    * failed, which says nothing about the cluster.
    */
   result: z.enum(['passed', 'failed', 'inconclusive', 'error']),
@@ -212,18 +211,18 @@ export const Verdict = z.strictObject({
   numbers: z.strictObject({
     writesAcknowledged: z.number(),
     writesLost: z.number(),
-    /** Acknowledged, and not read back: nobody knows whether they are lost. */
+    /** Acknowledged, and not read back: they may be lost. */
     writesUnread: z.number(),
     requests: z.number(),
   }),
   gameDay: GameDay.optional(),
   /** What makes the measurement doubtful, in sentences. */
   doubts: list(z.string()),
-  /** Parts of the user's own files that were not tested. */
-  own: list(z.string()),
-  /** Somebody stopped the try, or its process died. It says nothing, so the scenario runs again. */
+  /** What the run did not test or count, such as settings of the user's configuration. */
+  limitations: list(z.string()),
+  /** The attempt was stopped, or its process died. It shows nothing, so the scenario runs again. */
   wasInterrupted: z.boolean(),
-  /** A busy host is the only reason why nobody can say. So the scenario runs again, alone. */
+  /** A busy host is the only reason why it is inconclusive. So the scenario runs again, alone. */
   runAgainAlone: z.boolean(),
 })
 export type Verdict = z.infer<typeof Verdict>

@@ -30,7 +30,7 @@ export const ADVICE: readonly Advice[] = [
     action: 'Choose a longer limit, such as 1 s.',
   },
   {
-    reasons: ['few-writes', 'few-answers', 'hole'],
+    reasons: ['few-writes', 'few-responses', 'hole'],
     cause: 'The clients sent or completed too few requests.',
     action: 'Free memory and CPU, and run it again alone.',
   },
@@ -46,12 +46,12 @@ export const ADVICE: readonly Advice[] = [
       'If the verdict names a cause, remove it. Otherwise run it again alone, and report a bug if it happens again.',
   },
   {
-    reasons: ['interference', 'trouble-before', 'foreign-leader'],
+    reasons: ['interference', 'early-outage', 'early-election'],
     cause: 'Another person or program disturbed the cluster.',
     action: 'Close other programs, and run it again alone.',
   },
   {
-    reasons: ['foreign-silence', 'unexplained-outage'],
+    reasons: ['node-down', 'unexplained-outage'],
     cause: 'A server stopped or clients lost service, and no fault or step explains it.',
     action:
       'Read the logs of the nodes, and any goroutine dump beside them. If they show nothing, run it again alone.',
@@ -83,7 +83,7 @@ export const ADVICE: readonly Advice[] = [
     action: 'Run a procedure in the scenario, or wait with "await drill.served()".',
   },
   {
-    reasons: ['nothing-broken', 'no-objective'],
+    reasons: ['no-fault', 'no-objective'],
     cause: 'As it is written, the scenario cannot show anything.',
     action: 'See docs/first-scenario.md.',
   },

@@ -192,9 +192,10 @@ function rowOf(scenario: ScenarioRun, { file: { inputs }, before }: Run): Overvi
   const hasFigures = recovery !== undefined || noOutage !== undefined || lostWrites !== undefined
   // The figures beside it say what was shown.
   const because = result === 'passed' && hasFigures ? verdict.title : entry.because
-  const more = [adviceFor(verdict), verdict.typed ? `Typed: ${verdict.typed}.` : undefined].filter(
-    (text) => text !== undefined,
-  )
+  const more = [
+    adviceFor(verdict),
+    verdict.procedures ? `Typed: ${verdict.procedures}.` : undefined,
+  ].filter((text) => text !== undefined)
   return {
     scenario,
     result,

@@ -29,7 +29,6 @@ import {
   oneKey,
   operations,
   plan,
-  promising,
   read,
   readBack,
   restoredAt,
@@ -38,6 +37,7 @@ import {
   silent,
   slower,
   tooEarly,
+  withObjectives,
   without,
   wrote,
 } from './spoil.ts'
@@ -110,18 +110,21 @@ const slowStart: Spoil = (run) => {
 }
 
 const source = 'selftest'
-const recovery = (withinMs: number) => promising(objectives.recovery(withinMs, { source }))
+const recovery = (withinMs: number) => withObjectives(objectives.recovery(withinMs, { source }))
 const lossWindow = (withinMs: number, backupEveryMs?: number) =>
-  promising(objectives.lossWindow(withinMs, { source, ...(backupEveryMs && { backupEveryMs }) }))
-const repairWithin = (withinMs: number) => promising(objectives.repairWithin(withinMs, { source }))
-const latency = promising(objectives.latency(99, 50, { source }))
-const fastWrites = promising(objectives.latency(99, 50, { source, operation: 'write' }))
-const errors = promising(objectives.errors(0.001, { source }))
+  withObjectives(
+    objectives.lossWindow(withinMs, { source, ...(backupEveryMs && { backupEveryMs }) }),
+  )
+const repairWithin = (withinMs: number) =>
+  withObjectives(objectives.repairWithin(withinMs, { source }))
+const latency = withObjectives(objectives.latency(99, 50, { source }))
+const fastWrites = withObjectives(objectives.latency(99, 50, { source, operation: 'write' }))
+const errors = withObjectives(objectives.errors(0.001, { source }))
 const noAlert = plan(() => ({
   objectives: [objectives.noAlert({ source })],
   cluster: { monitoring: 'quick' },
 }))
-const promptAlert = promising(objectives.alertWithin('Sealed', 1000, { source }))
+const promptAlert = withObjectives(objectives.alertWithin('Sealed', 1000, { source }))
 const alert = event(2000, {
   type: 'alert',
   name: 'Sealed',
@@ -141,7 +144,7 @@ const untilHealed = (value: string) =>
   operations(({ lane }, after) =>
     lane === 'health' && after > 0 && after < 14_700 ? { value, outcome: 'ok' } : undefined,
   )
-/** The only procedure is typed from 2 to 3 s after the fault. */
+/** The only procedure runs from 2 to 3 s after the fault. */
 const earlyProcedure: Spoil = (run) => {
   const [from, to] = [faultOf(run) + 2000, faultOf(run) + 3000]
   const step = {
@@ -167,7 +170,7 @@ const toRegion = (after: number): Spoil =>
     isService(operation) ? { region: at < after ? 'east' : 'west' } : undefined,
   )
 const dns = { type: 'dns', region: 'west', nodes: ['vault-1', 'vault-2', 'vault-3'] } as const
-const promptDns = promising(objectives.dnsWithin(1000, { source }))
+const promptDns = withObjectives(objectives.dnsWithin(1000, { source }))
 const claim = objectives.noOutage({ source, isInformational: true })
 const fiveWrites: Spoil = (run) => {
   const few = run.history.filter(({ lane }) => lane === 'write').slice(-5)
@@ -175,10 +178,10 @@ const fiveWrites: Spoil = (run) => {
   const isLeft = ({ lane, key }: Operation) => lane !== 'write' || keys.has(key)
   const rarely = clients({ write: 0.1, read: 0, fresh: 0 })
   const left = operations((operation) => (isLeft(operation) ? undefined : 'drop'))
-  return promising(objectives.noLostWrites({ source }))(rarely(left(run)))
+  return withObjectives(objectives.noLostWrites({ source }))(rarely(left(run)))
 }
 const noOutageOf = (ignoreBelowMs: number) =>
-  promising(objectives.noOutage({ source, ignoreBelowMs }))
+  withObjectives(objectives.noOutage({ source, ignoreBelowMs }))
 const holding = (holdMs: number) => plan(() => ({ holdMs }))
 const lateReadBack = event(32_000, { type: 'phase', name: 'read-back' })
 const noClients = clients({ write: 0, read: 0, fresh: 0, register: 0, health: 0 })
@@ -204,7 +207,7 @@ const later = operations(({ key, due, call, end = 0 }) =>
 /** Another server is killed 9 s after the fault, when clients had been served for 6 s. */
 const killedLater: Spoil = (run) =>
   bad(9000, 10_000)(fault(9000, 'kill', 'vault-3')(clients({ burst: 10 })(run)))
-const onlyClaimed = promising(objectives.consistency({ source, isInformational: true }))
+const onlyClaimed = withObjectives(objectives.consistency({ source, isInformational: true }))
 const paused = event(0, {
   type: 'doubt',
   kind: 'interference',
@@ -236,7 +239,7 @@ const DEFECTS: readonly Defect[] = [
   [
     'lost-write',
     'a write is missing, and the scenario only claims that none is',
-    promising(objectives.noLostWrites({ source, isInformational: true })),
+    withObjectives(objectives.noLostWrites({ source, isInformational: true })),
     readBack({ value: null }),
   ],
   ['lost-write', 'a restore lost a write from before its snapshot', inRestored, loseFirst],
@@ -380,13 +383,13 @@ const DEFECTS: readonly Defect[] = [
   ],
   [
     'nothing',
-    'a read returns what was overwritten, and only a claim says that none does',
+    'a read returns what was overwritten, and only an informational objective says that none does',
     onlyClaimed,
     secret(wrote(1), wrote(2), read(1), { ...read(2), lane: 'read-back' }),
   ],
   [
     'stale-read',
-    'a shared write is lost, and only a claim says that none is',
+    'a shared write is lost, and only an informational objective says that none is',
     onlyClaimed,
     secret(wrote(1), wrote(2), { ...read(1), lane: 'read-back' }),
   ],
@@ -396,14 +399,14 @@ const DEFECTS: readonly Defect[] = [
   ['wrong-condition', 'a write ignores its condition', secret(wrote(1), { ...wrote(2), cas: 0 })],
   ['wrong-value', 'a read returns what nobody wrote', secret(wrote(1), read(1, '?'))],
   ['deleted-is-back', 'a deleted secret is returned', secret(wrote(1), { f: 'delete' }, read(1))],
-  ['few-answers', 'nobody used shared secrets before the fault', fewAnswers],
-  ['few-answers', 'hardly anybody used shared secrets before the fault', hardlyAnyAnswers],
+  ['few-responses', 'nobody used shared secrets before the fault', fewAnswers],
+  ['few-responses', 'hardly anybody used shared secrets before the fault', hardlyAnyAnswers],
   ['nothing', 'most clients of shared secrets were blocked for 5 s after the outage', blocked],
 
   ['slow-recovery', 'clients are served again after the limit', recovery(1000)],
   ['slow-recovery', 'there is a relapse after the limit', bad(6000, 6500)],
   ['slow-recovery', 'there is a relapse during the repair', inUsualCrash, bad(5500, 6000)],
-  ['busy-host', 'the limit is missed on a busy machine', recovery(1000), busy],
+  ['busy-host', 'the limit is missed on a busy host', recovery(1000), busy],
   ['limit-inside', 'nobody asked when the limit was reached', recovery(2500)],
   ['no-recovery', 'clients are never served again', bad(0, 60_000)],
   ['short-watch', 'the clients stopped soon after the healing', silent(17_000, 60_000)],
@@ -422,7 +425,7 @@ const DEFECTS: readonly Defect[] = [
     slowAnswers(16_500, 16_700),
     silent(18_700, 60_000),
   ],
-  ['nothing-broken', 'there was no fault', inCalm, recovery(5000), without('fault'), wasWell],
+  ['no-fault', 'there was no fault', inCalm, recovery(5000), without('fault'), wasWell],
   ['outage', 'clients are not served for half a second', inCalm, bad(3000, 3500)],
   [
     'outage',
@@ -445,18 +448,18 @@ const DEFECTS: readonly Defect[] = [
   ['hole', 'nobody asked for half a second', inCalm, silent(3000, 3500)],
   ['hole', 'nobody wrote for a second in the outage', silent(1000, 2000, 'write')],
   ['hole', 'nobody looked at the nodes for some seconds', silent(6000, 9000, 'health')],
-  ['hole', 'nobody read for some seconds', promising(), silent(6000, 9000, 'read')],
+  ['hole', 'nobody read for some seconds', withObjectives(), silent(6000, 9000, 'read')],
   [
     'hole',
     'nobody made a new connection for some seconds',
-    promising(),
+    withObjectives(),
     silent(6000, 9000, 'fresh'),
   ],
   ['hole', 'k6 sent half of its requests', latency, loadPlan, load({ perSecond: 100 })],
-  ['too-few-requests', 'clients ask too seldom for the promise', inCalm, noOutageOf(50)],
+  ['too-few-requests', 'clients ask too seldom for the objective', inCalm, noOutageOf(50)],
   [
     'too-few-requests',
-    'clients read too seldom for the promise',
+    'clients read too seldom for the objective',
     inCalm,
     recovery(5000),
     clients({ read: 0.1 }),
@@ -471,8 +474,8 @@ const DEFECTS: readonly Defect[] = [
     load({ after: 60 }),
     writes,
   ],
-  ['slow-host', 'one of 50 is slow on a busy machine', latency, load({ slowest: 60, idle: 0.1 })],
-  ['slow-requests', 'all are slow on a busy machine', latency, load({ after: 60, idle: 0.1 })],
+  ['slow-host', 'one of 50 is slow on a busy host', latency, load({ slowest: 60, idle: 0.1 })],
+  ['slow-requests', 'all are slow on a busy host', latency, load({ after: 60, idle: 0.1 })],
   ['few-samples', 'there are too few to see one failure of 1,000', errors, load({ perSecond: 40 })],
   ['slow-requests', 'one of 50 requests takes 60 ms', latency, load({ slowest: 60 })],
   ['slow-requests', 'they took 60 ms only before the fault', latency, load({ before: 60 })],
@@ -491,32 +494,37 @@ const DEFECTS: readonly Defect[] = [
   ['failed-requests', 'requests are refused fast after the fault', latency, load({ isOk: false })],
   ['late-alert', 'an alert is late', promptAlert, alert],
   ['false-alert', 'an alert is delivered for nothing', noAlert, alert],
-  ['no-objective', 'no alert can be delivered', promising(objectives.noAlert({ source }))],
+  ['no-objective', 'no alert can be delivered', withObjectives(objectives.noAlert({ source }))],
   ['false-alert', 'it is so on a busy host too', noAlert, alert, busy],
   ['check', 'a check does not hold', event(9000, check)],
   ['slow-recovery', 'the procedure needed too long', inRestored, repairWithin(60_000)],
   ['no-witness', 'nobody saw that the procedure repaired it', inRestored, repairWithin(600_000)],
   ['not-repaired', 'a fault was in force after the procedure', event(14_000, notRepaired)],
-  ['not-repaired', 'clients were served only when the harness healed', promising(), bad(0, 15_000)],
   [
     'not-repaired',
-    'nobody typed a procedure, and clients were served only after the clean-up',
+    'clients were served only when the harness healed',
+    withObjectives(),
+    bad(0, 15_000),
+  ],
+  [
+    'not-repaired',
+    'no procedure ran, and clients were served only after the clean-up',
     recovery(60_000),
     without('step'),
     bad(0, 15_000),
   ],
-  ['nothing', 'nobody typed a procedure, and the cluster helped itself', without('step')],
+  ['nothing', 'no procedure ran, and the cluster helped itself', without('step')],
   [
     'nothing',
-    'a procedure of a sequence was typed while clients could not be served',
-    promising(),
+    'a procedure of a sequence ran while clients could not be served',
+    withObjectives(),
     plan(() => ({ isSequence: true })),
     bad(0, 15_000),
   ],
   [
     'nothing',
     'the procedure had repaired it, and only an election was missing when the harness healed',
-    promising(),
+    withObjectives(),
     bad(0, 15_000),
     repaired,
     untilHealed('standby'),
@@ -524,7 +532,7 @@ const DEFECTS: readonly Defect[] = [
   [
     'not-repaired',
     'the fault was over after the procedure, and the nodes were sealed until the harness healed',
-    promising(),
+    withObjectives(),
     bad(0, 15_000),
     repaired,
     untilHealed('sealed'),
@@ -532,14 +540,14 @@ const DEFECTS: readonly Defect[] = [
   [
     'not-repaired',
     'the fault was over after the procedure, and a leader refused clients until the harness healed',
-    promising(),
+    withObjectives(),
     bad(0, 15_000),
     repaired,
   ],
   [
     'nothing',
     'clients lost service after the procedure, by another fault',
-    promising(),
+    withObjectives(),
     clients({ burst: 10 }),
     earlyProcedure,
     fault(5000, 'kill', 'vault-2'),
@@ -548,7 +556,7 @@ const DEFECTS: readonly Defect[] = [
   [
     'not-repaired',
     'clients had no service after the procedure, and another fault came later',
-    promising(),
+    withObjectives(),
     clients({ burst: 10 }),
     earlyProcedure,
     fault(5000, 'kill', 'vault-2'),
@@ -557,7 +565,7 @@ const DEFECTS: readonly Defect[] = [
   [
     'nothing',
     'a procedure refused to go on, and clients were served when the harness healed',
-    promising(),
+    withObjectives(),
     bad(0, 15_000),
     stepsThatFailed,
   ],
@@ -571,7 +579,7 @@ const DEFECTS: readonly Defect[] = [
   [
     'short-watch',
     'clients go to the old region until the end',
-    promising(objectives.dnsWithin(60_000, { source })),
+    withObjectives(objectives.dnsWithin(60_000, { source })),
     event(0, dns),
     toRegion(60_000),
   ],
@@ -591,14 +599,14 @@ const DEFECTS: readonly Defect[] = [
   ['step-skipped', 'a step of a sequence was impossible', doubt('step-skipped')],
   ['not-tested', 'a key was missing', doubt('not-tested')],
   ['doubt', 'the scenario says that it shows nothing', doubt('doubt')],
-  ['trouble-before', 'clients had bad answers before the fault', bad(-1900, -1500)],
-  ['trouble-before', 'clients had bad answers just before the fault', bad(-500, 0)],
-  ['nothing', 'a busy machine kept some answers back before the fault', busy, bad(-600, -200)],
-  ['busy-host', 'a busy machine kept all answers back before the fault', busy, bad(-1900, 0)],
-  ['trouble-before', 'it was so before a standby was killed', inCalm, bad(-1900, -1500)],
+  ['early-outage', 'clients had bad answers before the fault', bad(-1900, -1500)],
+  ['early-outage', 'clients had bad answers just before the fault', bad(-500, 0)],
+  ['nothing', 'a busy host kept some answers back before the fault', busy, bad(-600, -200)],
+  ['busy-host', 'a busy host kept all answers back before the fault', busy, bad(-1900, 0)],
+  ['early-outage', 'it was so before a standby was killed', inCalm, bad(-1900, -1500)],
   [
     'nothing',
-    'the scenario let a leader hand over before the fault',
+    'the scenario let a leader step down before the fault',
     event(-8000, {
       type: 'restart',
       node: 'vault-2',
@@ -607,9 +615,9 @@ const DEFECTS: readonly Defect[] = [
     }),
     bad(-5000, -4000),
   ],
-  ['foreign-leader', 'somebody moved the lead before the fault', health('vault-2', 'leader')],
-  ['foreign-silence', 'somebody restarted another node', health('vault-3', undefined)],
-  ['nothing', 'a node refuses only after a while, as on a busy machine', refusesSlowly],
+  ['early-election', 'somebody moved the lead before the fault', health('vault-2', 'leader')],
+  ['node-down', 'somebody restarted another node', health('vault-3', undefined)],
+  ['nothing', 'a node refuses only after a while, as on a busy host', refusesSlowly],
   ['slow-network', 'reads are slower after the run', slower('read', 14_700, 30)],
   ['slow-network', 'only writes are slower after the run', slower('write', 14_700, 60)],
   ['slow-network', 'reads were slow from the start', slower('read', -60_000, 30)],
@@ -639,7 +647,7 @@ const DEFECTS: readonly Defect[] = [
   ],
   [
     'nothing',
-    'there is an outage without a fault, while a procedure is typed',
+    'there is an outage without a fault, while a procedure runs',
     holding(2000),
     healedEarly,
     bad(17_000, 17_500),
@@ -656,7 +664,7 @@ const DEFECTS: readonly Defect[] = [
   ],
   [
     'busy-host',
-    'there is one on a busy machine, so nobody else is suspected',
+    'there is one on a busy host, so nobody else is suspected',
     busy,
     holding(2000),
     healedEarly,
@@ -665,18 +673,18 @@ const DEFECTS: readonly Defect[] = [
 
   ['cluster-error', 'a step of a procedure failed', error('cluster')],
   ['harness-error', 'LocalStack died', error('host')],
-  ['harness-error', 'a command of ours was too slow on a busy machine', busy, tooSlow],
+  ['harness-error', 'a command of ours was too slow on a busy host', busy, tooSlow],
   ['stopped', 'somebody stopped the run', error('stopped')],
   ['bad-start', 'the cluster was never well', error('cluster', -20_000)],
-  ['token-refused', "the clients' token was revoked", promising(), bad(15_000, 60_000, 403)],
+  ['token-refused', "the clients' token was revoked", withObjectives(), bad(15_000, 60_000, 403)],
   ['clients-silent', 'the clients died unnoticed', without('phase', 'read-back'), lateReadBack],
   ['no-end', 'the harness died', without('phase', 'end')],
-  ['no-objective', 'nothing was objective', inCalm, promising(), noClients],
-  ['no-objective', 'there are only claims', inCalm, promising(claim), noClients],
+  ['no-objective', 'there is no objective', inCalm, withObjectives(), noClients],
+  ['no-objective', 'all objectives are informational', inCalm, withObjectives(claim), noClients],
 ]
 
 test.each(DEFECTS.map(([reason, defect, ...spoils]) => ({ reason, defect, spoils })))(
-  '$reason rings when $defect',
+  '$reason is the reason when $defect',
   ({ reason, spoils }) => {
     const spoiled = spoils.reduce((run, spoil) => spoil(run), crash)
     const verdict = judgeRun(spoiled)
@@ -693,7 +701,7 @@ const lateOutage: readonly Spoil[] = [
   bad(15_500, 19_000),
 ]
 
-test('when no alert comes, the verdict has the reason of the promise', () => {
+test('when no alert comes, the verdict has the reason of the objective', () => {
   const message = 'waited 3 min for "an alert is firing"; last seen: none'
   const waited = event(9000, { type: 'error', blame: 'cluster', kind: 'timeout', message })
   expect(judgeRun(waited(promptAlert(crash)))).toMatchObject({
@@ -702,9 +710,25 @@ test('when no alert comes, the verdict has the reason of the promise', () => {
   })
 })
 
-/** It is no failure of the cluster when somebody else or a busy machine disturbs it. */
+/** It is no failure of the cluster when somebody else or a busy host disturbs it. */
 test.each<[Verdict['result'], string, readonly Spoil[]]>([
   ['error', 'Docker was too slow for a check', [busy, tooSlow, event(5100, check)]],
+  [
+    'failed',
+    "a procedure revokes the clients' token",
+    [withObjectives(), bad(15_000, 60_000, 403)],
+  ],
+  [
+    'error',
+    'the token is revoked without a procedure',
+    [withObjectives(), without('step'), bad(15_000, 60_000, 403)],
+  ],
+  [
+    'failed',
+    'a step fails, and then the run is stopped',
+    [failure('step-failed', 4000), error('stopped')],
+  ],
+  ['failed', 'the RTO is missed, and then the run is stopped', [recovery(1000), error('stopped')]],
   ['failed', 'a step fails on a busy host', [busy, failure('step-failed')]],
   ['failed', 'a wait times out on a busy host', [busy, failure('timeout')]],
   [
@@ -786,7 +810,7 @@ test('the SLO is reported for the outage, and enforced before and after it', () 
   ])
 })
 
-test('every reason has a defect that rings it', () => {
+test('every reason has a defect that causes it', () => {
   const reasons = new Set(
     DEFECTS.map(([reason]) => reason).filter((reason) => reason !== 'nothing'),
   )

@@ -6,22 +6,22 @@ import type { RunRecord } from '../record/read-record.ts'
 import type { Event, EventBody, Lane, Operation } from '../record/record.ts'
 import { readKeptRun } from '../test-support/kept-run.ts'
 
-/** They were recorded on a busy machine. It counts as idle here, so that a miss is believed. */
-const onIdleMachine = (name: string): RunRecord => ({ ...readKeptRun(name), host: [] })
+/** They were recorded on a busy host. It counts as idle here, so that a miss is believed. */
+const onIdleHost = (name: string): RunRecord => ({ ...readKeptRun(name), host: [] })
 /** The leader is killed, and clients are served again after 2.85 s. */
-export const crash = onIdleMachine('leader-crash')
+export const crash = onIdleHost('leader-crash')
 /** A standby is killed, and clients notice nothing. */
-const calm = onIdleMachine('standby-loss')
+const calm = onIdleHost('standby-loss')
 
 /** All nodes are lost with their disks, and come back from a backup. */
-const restored = onIdleMachine('full-restore')
+const restored = onIdleHost('full-restore')
 
 /** Spoils the record of a good run in one way. The judge has to notice it. */
 export type Spoil = (run: RunRecord) => RunRecord
 export const inCalm: Spoil = () => calm
 /** The same two with today's schedule of requests, which decides what short trouble they meet. */
-const usualCrash = onIdleMachine('leader-crash-2')
-const usualCalm = onIdleMachine('standby-loss-2')
+const usualCrash = onIdleHost('leader-crash-2')
+const usualCalm = onIdleHost('standby-loss-2')
 export const inUsualCrash: Spoil = () => usualCrash
 export const inUsualCalm: Spoil = () => usualCalm
 export const inRestored: Spoil = () => restored
@@ -49,7 +49,7 @@ export const operations =
 export const plan =
   (change: (plan: Plan) => Partial<Plan>): Spoil =>
   (run) => ({ ...run, plan: { ...run.plan, ...change(run.plan) } })
-export const promising = (...objective: readonly objectives.Objective[]) =>
+export const withObjectives = (...objective: readonly objectives.Objective[]) =>
   plan(() => ({ objectives: objective }))
 export const clients = (change: Partial<ClientsPlan>) =>
   plan((before) => ({ clients: { ...before.clients, ...change } }))
