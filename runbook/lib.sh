@@ -8,10 +8,12 @@
 # Your site: change these lines.
 nodes=${VAULT_NODES:-vault-1 vault-2 vault-3}
 region=us-east-1
-balancer=vault.alphapulse.io
+public_name=${VAULT_HOSTNAME:-vault.example.com}
+balancer=$public_name
 lb=lb                                  # name of the balancer for ssh
-bucket=alphapulse-vault-backups
-seal_key=alias/alphapulse-vault-unseal
+bucket=${VAULT_BACKUP_BUCKET:-example-vault-backups}
+first_bucket=$bucket second_bucket=${bucket:0:60}-dr   # with two regions
+seal_key=${VAULT_KMS_ALIAS:-alias/vault-unseal}
 backup_key=alias/vault-backup-key
 machines=~/vault-infrastructure        # the folder of Terraform
 replaced=aws_instance.vault            # Terraform resources of a node; add aws_ebs_volume.vault if the data has its own volume
@@ -26,8 +28,7 @@ db_admin=vault                         # the login with which Vault makes the ot
 db_config=database/config/app          # Vault's connection to that database
 restorers=                             # GPG key of the people who may restore; empty: backups are not encrypted with GPG
 export VAULT_CACERT=/etc/vault.d/tls/ca.pem
-public_name=vault.alphapulse.io        # clients ask DNS for it
-zone=alphapulse.io                     # of Route 53
+zone=${public_name#*.}                 # of Route 53
 zone_id=                               # its ID, if another zone has the same name
 slow=1                                 # 10 where backups have gigabytes: procedures wait that many times longer
 
@@ -37,10 +38,10 @@ export AWS_REGION=$region AWS_DEFAULT_REGION=$region VAULT_CLIENT_TIMEOUT=$((60 
 # With two regions: from now on, all functions are about this one.
 use_region() {
   export AWS_REGION=$1 AWS_DEFAULT_REGION=$1
-  region=$1 lb=lb.$1.alphapulse.io balancer=lb.$1.alphapulse.io
+  region=$1 lb=lb.$1.$zone balancer=lb.$1.$zone
   case $1 in
-    us-east-1) nodes='vault-1 vault-2 vault-3' bucket=alphapulse-vault-backups machines=~/vault-infrastructure ;;
-    us-west-2) nodes='west-1 west-2 west-3' bucket=alphapulse-vault-backups-dr machines=~/vault-dr ;;
+    us-east-1) nodes='vault-1 vault-2 vault-3' bucket=$first_bucket machines=~/vault-infrastructure ;;
+    us-west-2) nodes='west-1 west-2 west-3' bucket=$second_bucket machines=~/vault-dr ;;
   esac
 }
 # After a failover, procedures and jobs are about the region that serves.

@@ -66,7 +66,7 @@ async function checkRetention(drill: Drill): Promise<void> {
   await run(
     drill,
     `mkdir -p /tmp/old/manual ${COPIES} && cd /tmp/old && touch ${names.join(' ')} &&
-     aws s3 sync . s3://alphapulse-vault-backups && cd ${COPIES} && touch ${oldCopy} ${newCopy}`,
+     aws s3 sync . s3://${drill.cluster.names.bucket} && cd ${COPIES} && touch ${oldCopy} ${newCopy}`,
   )
   await drill.check('a job that succeeds prints', '', () => run(drill, JOB))
   const findLeft = async () => {

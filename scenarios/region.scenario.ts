@@ -112,10 +112,11 @@ export default {
           return refusal.includes(sentence) ? sentence : refusal
         })
       const host = await drill.operator().then(() => cluster.operator())
+      const replica = cluster.secondRegion.bucket
       const inWest = (command: string) =>
         host.script(
           `export AWS_ENDPOINT_URL=http://aws-west:4566 AWS_DEFAULT_REGION=us-west-2
-           bucket=s3://alphapulse-vault-backups-dr; ${command}`,
+           bucket=s3://${replica}; ${command}`,
           60_000,
         )
       await drill.runProcedure('backup')
@@ -130,7 +131,7 @@ export default {
       await inWest('echo bad | aws s3 cp - $bucket/$(aws s3 ls $bucket | cut -c 32-)')
       await refuses('the newest backup is damaged', 'is not the file that was saved')
       await inWest('aws s3 rm --recursive $bucket')
-      await refuses('no backup was copied', 'alphapulse-vault-backups-dr has no backup')
+      await refuses('no backup was copied', `${replica} has no backup`)
       const findMachines = async () => {
         const { nodes } = cluster.secondRegion
         const there = await Promise.all(nodes.map(cluster.isThere))

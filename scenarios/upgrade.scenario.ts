@@ -103,7 +103,7 @@ export default {
       const failedStep = () => stepOf(drill.runProcedure('upgrade', { until: 2 }))
       await drill.operator()
       await drill.check('without a backup, the upgrade stops in step', 2, failedStep)
-      const old = 's3://alphapulse-vault-backups/manual/vault-manual-20200101-020000.snap'
+      const old = `s3://${drill.cluster.names.bucket}/manual/vault-manual-20200101-020000.snap`
       await (await drill.cluster.operator()).script(`echo | aws s3 cp - ${old}`, minutes(1))
       await drill.check(
         { id: 'old-backup-refused', title: 'with an old backup, the upgrade stops in step' },

@@ -1,6 +1,7 @@
 import type { KMSClient } from '@aws-sdk/client-kms'
 import type { S3Client } from '@aws-sdk/client-s3'
 import type { SecretsManagerClient } from '@aws-sdk/client-secrets-manager'
+import type { SiteNames } from '../record/plan.ts'
 
 /**
  * The AWS of a stack is LocalStack. Nothing here reads the user's profile or environment, so no
@@ -12,10 +13,9 @@ export const SECOND_REGION = 'us-west-2'
 /** LocalStack takes an access key of 12 digits for the account, and checks no secret. */
 export const CREDENTIALS = { accessKeyId: '123456789012', secretAccessKey: 'test' }
 
-export const BACKUP_BUCKET = 'alphapulse-vault-backups'
-/** The bucket of the second region; it gets copies of all backups. */
-export const SECOND_BUCKET = 'alphapulse-vault-backups-dr'
-export const SEAL_KEY = 'alias/alphapulse-vault-unseal'
+/** The bucket in the second region to which backups are replicated. S3 allows 63 characters. */
+export const replicaOf = (bucket: string): string => `${bucket.slice(0, 60)}-dr`
+
 export const BACKUP_KEY = 'alias/vault-backup-key'
 
 const settings = (endpoint: string, region: string) => ({
@@ -53,28 +53,38 @@ export async function secretsClient(endpoint: string): Promise<SecretsManagerCli
  * Makes the seal's key, the key for backups, and the bucket. Returns the id of the seal's key.
  * A second region gets its own, and a replica of the seal's key: that one opens the same data.
  */
-export async function prepareAccount(endpoint: string, hasSecondRegion = false): Promise<string> {
+export async function prepareAccount(
+  endpoint: string,
+  names: SiteNames,
+  hasSecondRegion = false,
+): Promise<string> {
   const { CreateKeyCommand, ReplicateKeyCommand } = await import('@aws-sdk/client-kms')
   using kms = await kmsClient(endpoint)
   const { KeyMetadata } = await kms.send(new CreateKeyCommand({ MultiRegion: hasSecondRegion }))
   const KeyId = KeyMetadata?.KeyId ?? ''
-  const regions = [prepareRegion(endpoint, REGION, BACKUP_BUCKET, KeyId)]
+  const regions = [prepareRegion(endpoint, REGION, names, KeyId)]
   if (hasSecondRegion) {
     await kms.send(new ReplicateKeyCommand({ KeyId, ReplicaRegion: SECOND_REGION }))
-    regions.push(prepareRegion(endpoint, SECOND_REGION, SECOND_BUCKET, KeyId))
+    const replica = { ...names, bucket: replicaOf(names.bucket) }
+    regions.push(prepareRegion(endpoint, SECOND_REGION, replica, KeyId))
   }
   await Promise.all(regions)
   return KeyId
 }
 
-async function prepareRegion(endpoint: string, region: string, Bucket: string, sealKey: string) {
+async function prepareRegion(
+  endpoint: string,
+  region: string,
+  { kmsAlias, bucket: Bucket }: SiteNames,
+  sealKey: string,
+) {
   const { CreateAliasCommand, CreateKeyCommand } = await import('@aws-sdk/client-kms')
   const { CreateBucketCommand, PutBucketVersioningCommand } = await import('@aws-sdk/client-s3')
   using kms = await kmsClient(endpoint, region)
   using s3 = await s3Client(endpoint, region)
   const { KeyMetadata } = await kms.send(new CreateKeyCommand({}))
   for (const [AliasName, TargetKeyId] of [
-    [SEAL_KEY, sealKey],
+    [kmsAlias, sealKey],
     [BACKUP_KEY, KeyMetadata?.KeyId],
   ]) {
     await kms.send(new CreateAliasCommand({ AliasName, TargetKeyId }))
@@ -92,20 +102,20 @@ async function prepareRegion(endpoint: string, region: string, Bucket: string, s
  * Copies the backups that were stored before `until` to the second region, as the replication of
  * S3 does. LocalStack accepts its configuration and copies nothing.
  */
-export async function copyBackups(endpoint: string, until: Date): Promise<void> {
+export async function copyBackups(endpoint: string, bucket: string, until: Date): Promise<void> {
   const { DescribeKeyCommand } = await import('@aws-sdk/client-kms')
   const { CopyObjectCommand, ListObjectsV2Command } = await import('@aws-sdk/client-s3')
   using kms = await kmsClient(endpoint, SECOND_REGION)
   using s3 = await s3Client(endpoint, SECOND_REGION)
   const { KeyMetadata } = await kms.send(new DescribeKeyCommand({ KeyId: BACKUP_KEY }))
-  const { Contents = [] } = await s3.send(new ListObjectsV2Command({ Bucket: BACKUP_BUCKET }))
+  const { Contents = [] } = await s3.send(new ListObjectsV2Command({ Bucket: bucket }))
   for (const { Key, LastModified } of Contents) {
     if (LastModified === undefined || LastModified > until) continue
     await s3.send(
       new CopyObjectCommand({
-        Bucket: SECOND_BUCKET,
+        Bucket: replicaOf(bucket),
         Key,
-        CopySource: `${BACKUP_BUCKET}/${Key}`,
+        CopySource: `${bucket}/${Key}`,
         ServerSideEncryption: 'aws:kms',
         SSEKMSKeyId: KeyMetadata?.Arn,
       }),
@@ -122,14 +132,16 @@ type DnsRecord = {
   readonly address: string
 }
 
-const ZONE = 'alphapulse.io'
-
 /** Makes the zone with these records. */
-export async function createZone(endpoint: string, records: readonly DnsRecord[]): Promise<void> {
+export async function createZone(
+  endpoint: string,
+  domain: string,
+  records: readonly DnsRecord[],
+): Promise<void> {
   const zone = await askRoute53(
     endpoint,
     'hostedzone',
-    `<CreateHostedZoneRequest xmlns="${XMLNS}"><Name>${ZONE}</Name><CallerReference>drill</CallerReference></CreateHostedZoneRequest>`,
+    `<CreateHostedZoneRequest xmlns="${XMLNS}"><Name>${domain}</Name><CallerReference>drill</CallerReference></CreateHostedZoneRequest>`,
   )
   const changes = records.map(
     ({ name, ttl, address }) =>

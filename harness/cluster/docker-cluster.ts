@@ -1,5 +1,5 @@
 import type Dockerode from 'dockerode'
-import { BACKUP_BUCKET, CREDENTIALS, REGION, SEAL_KEY } from '../aws/aws.ts'
+import { CREDENTIALS, REGION, replicaOf } from '../aws/aws.ts'
 import {
   Container,
   type ContainerSpec,
@@ -18,14 +18,14 @@ import { messageOf } from '../lib/until.ts'
 import type { EventBody } from '../record/record.ts'
 import { AUDIT_FOLDER, CA_FILE, CONFIG_FILE, serverConfig, TLS_FOLDER } from '../vault/config.ts'
 import { products } from '../vault/products.ts'
-import { Cluster, type ClusterData, DISK } from './cluster.ts'
+import { Cluster, type ClusterData, DISK, environmentOf } from './cluster.ts'
 import {
   API_PORT,
   AWS_PORT,
+  balancerNameOf,
   FIRST_REGION,
   firstRegion,
   type PodLayout,
-  PUBLIC_NAME,
   type Region,
   regionOf,
   SECOND_REGION,
@@ -135,6 +135,16 @@ export class DockerCluster extends Cluster {
 
   get balancer(): Container {
     return this.container(this.region.balancer)
+  }
+
+  /** The DNS name of this region's load balancer. */
+  get balancerName(): string {
+    return balancerNameOf(this.region, this.names)
+  }
+
+  /** The bucket with this region's backups. */
+  get bucket(): string {
+    return this.region.name === REGION ? this.names.bucket : replicaOf(this.names.bucket)
   }
 
   links(pod: string): Links {
@@ -314,7 +324,13 @@ export class DockerCluster extends Cluster {
     lifetimeMs?: number,
   ): Promise<readonly File[]> {
     const { cert, key } = await issueCertificate(this.data.authority, {
-      names: [node, 'balancer', regionOf(node).balancerName, PUBLIC_NAME, 'localhost'],
+      names: [
+        node,
+        'balancer',
+        balancerNameOf(regionOf(node), this.names),
+        this.names.hostname,
+        'localhost',
+      ],
       ips: [this.ip(node), '127.0.0.1'],
       ...(lifetimeMs && { lifetimeMs }),
     })
@@ -358,7 +374,7 @@ export class DockerCluster extends Cluster {
       ...(options.seal !== 'shamir' && {
         seal: {
           // By its alias, so that another key can take its place. It has none in the second region.
-          keyId: regionOf(node).name === REGION ? SEAL_KEY : sealKeyId,
+          keyId: regionOf(node).name === REGION ? this.names.kmsAlias : sealKeyId,
           region: regionOf(node).name,
         },
       }),
@@ -416,7 +432,8 @@ export class DockerCluster extends Cluster {
         AWS_ENDPOINT_URL: `http://aws:${AWS_PORT}`,
         AWS_DEFAULT_REGION: FIRST_REGION.name,
         ...ROLE,
-        BUCKET: BACKUP_BUCKET,
+        ...environmentOf(this.names),
+        BUCKET: this.names.bucket,
         ...(options.nodes && { VAULT_NODES: this.nodes.join(' ') }),
         ...(options.database && {
           db: `postgresql://${DATABASE_ADMIN.join(':')}@${this.container('database').name}/app`,

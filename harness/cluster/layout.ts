@@ -1,4 +1,5 @@
 import { REGION, SECOND_REGION as WEST } from '../aws/aws.ts'
+import type { SiteNames } from '../record/plan.ts'
 import type { Link } from './links.ts'
 
 /**
@@ -21,31 +22,24 @@ export const RAFT_PORT = 8201
 export const AWS_PORT = 4566
 export const TOXIPROXY_PORT = 8474
 export const GATEWAY_PORT = 9091
-/** The name under which clients know the cluster; it leads to the balancer. */
-export const PUBLIC_NAME = 'vault.alphapulse.io'
-export const VAULT_ADDR = `https://${PUBLIC_NAME}:${API_PORT}`
 
 /** The machines of a region. The names of pods are unique in the stack. */
 export type Region = {
   readonly name: typeof REGION | typeof WEST
   readonly nodes: readonly string[]
   readonly balancer: string
-  /** The DNS name of its balancer. */
-  readonly balancerName: string
 }
 
 export const FIRST_REGION: Region = {
   name: REGION,
   nodes: ['vault-1', 'vault-2', 'vault-3'],
   balancer: 'balancer',
-  balancerName: 'lb.us-east-1.alphapulse.io',
 }
 
 export const SECOND_REGION: Region = {
   name: WEST,
   nodes: ['west-1', 'west-2', 'west-3'],
   balancer: 'west-balancer',
-  balancerName: 'lb.us-west-2.alphapulse.io',
 }
 
 /** The first region with as many nodes as a run wants. */
@@ -56,6 +50,13 @@ export const firstRegion = (nodes: 3 | 5 = 3): Region =>
 
 export const regionOf = (pod: string): Region =>
   pod.startsWith('west-') ? SECOND_REGION : FIRST_REGION
+
+/** The DNS zone: `example.com` for `vault.example.com`. */
+export const zoneOf = ({ hostname }: SiteNames): string => hostname.slice(hostname.indexOf('.') + 1)
+
+/** The DNS name of a region's load balancer, such as `lb.us-east-1.example.com`. */
+export const balancerNameOf = (region: Region, names: SiteNames): string =>
+  `lb.${region.name}.${zoneOf(names)}`
 
 /** The link of a node to itself. */
 export const OWN_LINK = 'own'
@@ -77,13 +78,15 @@ type LayoutOptions = {
   readonly aws: string
   /** The same of the Pushgateway; without one, its name leads to a closed port. */
   readonly gateway: string | undefined
+  /** The public name of the cluster. */
+  readonly hostname: string
   readonly hasSecondRegion: boolean
   readonly nodes?: 3 | 5 | undefined
 }
 
 /** All pods. That of the first node comes first. */
 export function layoutOf(options: LayoutOptions): readonly PodLayout[] {
-  const { address, aws, gateway, hasSecondRegion } = options
+  const { address, aws, gateway, hostname, hasSecondRegion } = options
   const region = firstRegion(options.nodes)
   const ips = new Map(ORDER.map((name, i) => [name, address(FIRST + i)]))
   const ipOf = (name: string) => ips.get(name) ?? ''
@@ -97,18 +100,22 @@ export function layoutOf(options: LayoutOptions): readonly PodLayout[] {
     listen: `${ip}:${AWS_PORT}`,
     upstream: aws,
   })
+  // The public name is that of the user's real cluster, so no host may resolve it outside the stack.
+  // With one region it is in each hosts file. With two, each host asks the stack's DNS server.
+  const publicName = (ip: string) => (hasSecondRegion ? [] : [`${hostname}:${ip}`])
+  const resolver = hasSecondRegion && { dns: ipOf('dns') }
   const podsOf = ({ nodes, balancer }: Region): readonly PodLayout[] => [
     ...nodes.map((name) => {
       const others = nodes.filter((other) => other !== name)
       return {
         name,
         ip: ipOf(name),
+        ...resolver,
         hosts: [
           `${name}:${ipOf(name)}`,
           ...others.map((other) => `${other}:${linkIp(other)}`),
           `aws:${AWS_LINK}`,
-          // People type it on a node, too. With two regions, DNS says where it leads.
-          ...(hasSecondRegion ? [] : [`${PUBLIC_NAME}:${ipOf(balancer)}`]),
+          ...publicName(ipOf(balancer)),
         ],
         links: [
           ...others.map((other) => toNode(other, linkIp(other))),
@@ -126,7 +133,8 @@ export function layoutOf(options: LayoutOptions): readonly PodLayout[] {
     {
       name: balancer,
       ip: ipOf(balancer),
-      hosts: [],
+      ...resolver,
+      hosts: publicName(ipOf(balancer)),
       links: nodes.map((node) => toNode(node, linkIp(node))),
     },
   ]
@@ -137,13 +145,11 @@ export function layoutOf(options: LayoutOptions): readonly PodLayout[] {
     {
       name: 'operator',
       ip: ipOf('operator'),
-      ...(hasSecondRegion && { dns: ipOf('dns') }),
+      ...resolver,
       hosts: [
         ...nodes.map((node) => `${node}:${operatorLinkIp(node)}`),
-        // With two regions, DNS says where it leads.
-        ...(hasSecondRegion
-          ? [`aws-west:${SECOND_AWS_LINK}`]
-          : [`${PUBLIC_NAME}:${BALANCER_LINK}`]),
+        ...publicName(BALANCER_LINK),
+        ...(hasSecondRegion ? [`aws-west:${SECOND_AWS_LINK}`] : []),
         `aws:${AWS_LINK}`,
         `pushgateway:${GATEWAY_LINK}`,
       ],

@@ -2,7 +2,7 @@ import { closeSync, mkdtempSync, openSync, rmSync, writeFileSync } from 'node:fs
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { BACKUP_BUCKET, CREDENTIALS, REGION } from '../aws/aws.ts'
+import { CREDENTIALS, REGION } from '../aws/aws.ts'
 import { startCluster } from '../cluster/start.ts'
 import { connectEngine } from '../docker/engine.ts'
 import { removeRun } from '../docker/sweep.ts'
@@ -54,7 +54,7 @@ test('the snapshot that the backup procedure stores in S3 is restored and read',
     [
       'snapshot',
       'test',
-      `s3://${BACKUP_BUCKET}/`,
+      `s3://${cluster.names.bucket}/`,
       '--token-fd',
       String(descriptor),
       '--out',

@@ -6,7 +6,7 @@ import type { Readable } from 'node:stream'
 import { text } from 'node:stream/consumers'
 import { PutObjectCommand } from '@aws-sdk/client-s3'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
-import { BACKUP_BUCKET, CREDENTIALS, REGION, s3Client } from '../aws/aws.ts'
+import { CREDENTIALS, REGION, s3Client } from '../aws/aws.ts'
 import type { DockerCluster } from '../cluster/docker-cluster.ts'
 import { startCluster } from '../cluster/start.ts'
 import { connectEngine } from '../docker/engine.ts'
@@ -214,11 +214,11 @@ for (const product of ['openbao', 'vault'] as const satisfies readonly Product[]
     test.runIf(seal === 'awskms')('the newest of a bucket is taken', async () => {
       const s3 = await s3Client(cluster.data.awsUrl)
       const put = (Key: string, Body: string) =>
-        s3.send(new PutObjectCommand({ Bucket: BACKUP_BUCKET, Key, Body }))
+        s3.send(new PutObjectCommand({ Bucket: cluster.names.bucket, Key, Body }))
       await put('nightly/2.snap', 'older')
       await new Promise((resolve) => setTimeout(resolve, 1100)) // S3 counts seconds
       await put('nightly/1.snap', '{"errors":["permission denied"]}')
-      const { said, exitCode } = await rehearse(cluster, `s3://${BACKUP_BUCKET}/nightly/`)
+      const { said, exitCode } = await rehearse(cluster, `s3://${cluster.names.bucket}/nightly/`)
       expect(said).toMatch(/nightly\/1.snap.*: It cannot be restored: .* token was refused/)
       expect(exitCode).toBe(1)
     })
@@ -226,11 +226,11 @@ for (const product of ['openbao', 'vault'] as const satisfies readonly Product[]
     test.runIf(seal === 'awskms')('a job that writes to S3 is rehearsed', async () => {
       const s3 = await s3Client(cluster.data.awsUrl)
       const put = (Key: string, Body: Buffer | string) =>
-        s3.send(new PutObjectCommand({ Bucket: BACKUP_BUCKET, Key, Body }))
+        s3.send(new PutObjectCommand({ Bucket: cluster.names.bucket, Key, Body }))
       await put('cronjob/vaultsnapshot-2026-12-23-02-00-00.snap', readFileSync(backup))
       await new Promise((resolve) => setTimeout(resolve, 1100)) // S3 counts seconds
       await put('cronjob/last-run.json', '{"status":"ok"}')
-      const { said, exitCode } = await rehearse(cluster, `s3://${BACKUP_BUCKET}/cronjob/`)
+      const { said, exitCode } = await rehearse(cluster, `s3://${cluster.names.bucket}/cronjob/`)
       expect(said).toMatch(/^PASSED s3:.*vaultsnapshot-2026-12-23-02-00-00\.snap/m)
       expect(said).toContain('its secrets were not read: that needs a token')
       expect(exitCode).toBe(0)

@@ -1,6 +1,6 @@
 import { Command, Option } from 'commander'
-import { BACKUP_BUCKET, CREDENTIALS, REGION } from '../aws/aws.ts'
-import type { Cluster } from '../cluster/cluster.ts'
+import { CREDENTIALS, REGION } from '../aws/aws.ts'
+import { type Cluster, namesOf } from '../cluster/cluster.ts'
 import { COMPOSE_USAGE, writeCompose } from '../cluster/compose.ts'
 import { DockerCluster } from '../cluster/docker-cluster.ts'
 import { connectEngine, type Engine, EngineMissing } from '../docker/engine.ts'
@@ -65,7 +65,7 @@ async function up(options: UpOptions): Promise<void> {
   if (compose !== undefined) {
     const folder = compose === true ? composeFolder : compose
     const parts = await chooseParts(engine, options, cluster, signal)
-    print(`cd ${await writeCompose(engine, folder, parts)}\n${COMPOSE_USAGE}`)
+    print(`cd ${await writeCompose(engine, folder, parts, namesOf(cluster))}\n${COMPOSE_USAGE}`)
     return
   }
   const present = await findCluster()
@@ -119,7 +119,7 @@ From this machine:
   export VAULT_ADDR=${ca === undefined ? `http://${host}:${port}` : `https://${host}:${port} VAULT_CACERT='${CA}' VAULT_TLS_SERVER_NAME=balancer`}
   export VAULT_TOKEN=${token}
   export AWS_ENDPOINT_URL=${cluster.data.awsUrl} AWS_DEFAULT_REGION=${REGION}
-  export AWS_ACCESS_KEY_ID=${CREDENTIALS.accessKeyId} AWS_SECRET_ACCESS_KEY=${CREDENTIALS.secretAccessKey}   # s3://${BACKUP_BUCKET}`)
+  export AWS_ACCESS_KEY_ID=${CREDENTIALS.accessKeyId} AWS_SECRET_ACCESS_KEY=${CREDENTIALS.secretAccessKey}   # s3://${cluster.names.bucket}`)
 }
 
 const DOCKER_WAYS = `Break it       ./drill inject host-destroyed standby      (./drill list --faults)

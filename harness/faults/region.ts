@@ -35,7 +35,8 @@ const LOST: FaultKind<DockerCluster> = {
   async inject(cluster, fault) {
     // Nobody reads the copies while the first region lives, so they are made now.
     const { awsUrl, options } = cluster.data
-    if (options.secondRegion) await copyBackups(awsUrl, new Date(Number(fault.found.until)))
+    const until = new Date(Number(fault.found.until))
+    if (options.secondRegion) await copyBackups(awsUrl, cluster.names.bucket, until)
     const silent = { type: 'timeout', stream: 'upstream', attributes: { timeout: 0 } } as const
     await Promise.all([
       MACHINES.inject(cluster, fault),

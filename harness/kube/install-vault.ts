@@ -1,7 +1,8 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { join, relative } from 'node:path'
 import { parseDocument } from 'yaml'
-import { CREDENTIALS, REGION, SEAL_KEY } from '../aws/aws.ts'
+import { CREDENTIALS, REGION } from '../aws/aws.ts'
+import { namesOf } from '../cluster/cluster.ts'
 import { AWS_PORT } from '../cluster/layout.ts'
 import type { File } from '../docker/containers.ts'
 import { createAuthority, issueCertificate } from '../lib/certificates.ts'
@@ -130,9 +131,10 @@ export const filesOf = (folder: string, target: string): readonly File[] =>
 /** The user's settings with the drill's own addresses, disks and seal. */
 export function configOf(
   product: Product,
-  { config, raftMultiplier = 1 }: ClusterOptions,
+  options: ClusterOptions,
   { hasTls = false, plugin }: { readonly hasTls?: boolean; readonly plugin?: File | undefined },
 ): string {
+  const { config, raftMultiplier = 1 } = options
   const peers = nodesOf(product).map((node) => {
     const url = `${hasTls ? 'https' : 'http'}://${node}.${product}-internal:8200`
     const trusts = hasTls ? `\n    leader_ca_cert_file = "${CA_FILE}"` : ''
@@ -156,7 +158,7 @@ storage "raft" {
 ${peers.join('')}${config?.storage ?? ''}}
 seal "awskms" {
   region     = "${REGION}"
-  kms_key_id = "${SEAL_KEY}"
+  kms_key_id = "${namesOf(options).kmsAlias}"
 }
 telemetry {
 ${config?.telemetry ?? ''}}

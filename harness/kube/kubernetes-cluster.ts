@@ -1,6 +1,13 @@
 import { join } from 'node:path'
 import type Dockerode from 'dockerode'
-import { Cluster, type ClusterData, DISK, type Server, type Shell } from '../cluster/cluster.ts'
+import {
+  Cluster,
+  type ClusterData,
+  DISK,
+  environmentOf,
+  type Server,
+  type Shell,
+} from '../cluster/cluster.ts'
 import { PROGRAMS, provideProgram } from '../cluster/programs.ts'
 import { Container, createContainer, HOME, ignore, NO_DNS } from '../docker/containers.ts'
 import { watchExternalChanges } from '../docker/external-changes.ts'
@@ -190,7 +197,11 @@ export class KubernetesCluster extends Cluster {
       labels: labelsOf(run),
       network: { name: network },
       dns: NO_DNS,
-      env: { VAULT_ADDR: address, ...(ca && { VAULT_CACERT: CA_FILE, CURL_CA_BUNDLE: CA_FILE }) },
+      env: {
+        ...environmentOf(this.names),
+        VAULT_ADDR: address,
+        ...(ca && { VAULT_CACERT: CA_FILE, CURL_CA_BUNDLE: CA_FILE }),
+      },
       volumes: PROGRAMS,
       capabilities: ['NET_ADMIN'],
       files: [

@@ -2,6 +2,7 @@ import { existsSync, globSync, statSync } from 'node:fs'
 import { dirname, isAbsolute, join, relative, resolve } from 'node:path'
 import { formatMs } from '../lib/time.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
+import { DEFAULT_NAMES, type SiteNames } from '../record/plan.ts'
 import { ProjectFile } from './schema.ts'
 import { type KeyPath, readYamlFile } from './yaml-file.ts'
 
@@ -117,7 +118,14 @@ const scenarioFilesIn = (path: string): readonly string[] =>
 
 /** The S3 bucket of a project's backups. Scenarios need one even where the backups are elsewhere. */
 export const bucketOf = ({ backups }: Project): string =>
-  /^s3:\/\/([^/]+)/.exec(backups.location)?.[1] ?? bucketOf(DEFAULT_PROJECT)
+  /^s3:\/\/([^/]+)/.exec(backups.location)?.[1] ?? DEFAULT_NAMES.bucket
+
+/** The names that the project's clusters use: `ClusterOptions.names`. */
+export const siteNamesOf = (project: Project): SiteNames => ({
+  hostname: project.site.hostname,
+  kmsAlias: project.site['kms-alias'],
+  bucket: bucketOf(project),
+})
 
 /** General objectives that contradict other numbers of the project, each with its line. */
 export function findContradictions({ objectives, backups, site, placeOf }: Project): string[] {

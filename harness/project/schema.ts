@@ -1,6 +1,7 @@
 import { z } from 'zod'
+import { BACKUP_KEY } from '../aws/aws.ts'
 import { DURATION, parseMs } from '../lib/time.ts'
-import { Product } from '../record/plan.ts'
+import { DEFAULT_NAMES, Product } from '../record/plan.ts'
 
 /**
  * The schema of `vault-drill.yaml`. `vault-drill.schema.json` and `docs/project-file.md` are generated
@@ -28,6 +29,13 @@ const Day = z.iso.date('expected a date such as 2026-10-02').meta({ title: 'date
 
 const A_VERSION = 'expected all three numbers, such as 2.0.1'
 const Version = z.string(A_VERSION).regex(/^(\d+\.\d+\.\d+[\w.-]*|previous|current)$/, A_VERSION)
+
+/** The naming rules of S3. A name must not look like an IP address. */
+const S3_URL = /^s3:\/\/(?![^/]*\.\.|(\d+\.){3}\d+(\/|$))[a-z0-9][a-z0-9.-]{1,61}[a-z0-9](\/|$)/
+const Location = Text.refine(
+  (text) => !/^s3:/i.test(text) || S3_URL.test(text),
+  'expected s3://BUCKET/PREFIX; a bucket name has 3 to 63 lower-case letters, digits, dots and hyphens, and begins and ends with a letter or digit',
+)
 
 const ABOUT_OBJECTIVE = {
   source: Text.optional().describe('Where the number comes from. Reports quote it.'),
@@ -132,12 +140,13 @@ export const ProjectFile = z.strictObject({
       hostname: z
         .hostname('expected a host name such as vault.example.com')
         .regex(/^[a-z0-9-]+(\.[a-z0-9-]+){2,}$/, 'expected a host name such as vault.example.com')
-        .default('vault.example.com')
+        .default(DEFAULT_NAMES.hostname)
         .describe('The name at which clients reach the load balancer.'),
       'kms-alias': z
         .string()
         .regex(/^alias\/(?!aws\/)[\w/-]+$/, 'expected an alias such as alias/vault-unseal')
-        .default('alias/vault-unseal')
+        .refine((alias) => alias !== BACKUP_KEY, 'the built-in runbook uses this alias for backups')
+        .default(DEFAULT_NAMES.kmsAlias)
         .describe('Alias of the KMS key for auto-unseal.'),
       'provisioning-time': Duration.optional().describe(
         'How long a new host takes. It is added to the RTO, because a container takes only seconds.',
@@ -151,7 +160,7 @@ export const ProjectFile = z.strictObject({
   objectives: Objectives.describe('What each scenario is judged against.'),
   backups: z
     .strictObject({
-      location: Text.default('s3://example-vault-backups/').describe(
+      location: Location.default(`s3://${DEFAULT_NAMES.bucket}/`).describe(
         'Where your Raft snapshots are: `s3://BUCKET/PREFIX`, or a folder. `snapshot test` reads it. Scenarios use a bucket of the same name in LocalStack, never yours.',
       ),
       every: Duration.optional().describe(

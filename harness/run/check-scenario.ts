@@ -30,7 +30,7 @@ const Shape = z.strictObject({
   isSequence: z.boolean().optional(),
   procedures: z.record(z.string(), z.record(z.string(), z.string())).optional(),
   objectives: z.array(Objective),
-  cluster: ClusterOptions.optional(),
+  cluster: ClusterOptions.omit({ names: true }).optional(),
   load: LoadPlan.optional(),
   holdMs: Ms.optional(),
   deadlineMs: Ms.optional(),

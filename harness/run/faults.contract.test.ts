@@ -2,7 +2,6 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
-import { SEAL_KEY } from '../aws/aws.ts'
 import type { DockerCluster } from '../cluster/docker-cluster.ts'
 import { startCluster } from '../cluster/start.ts'
 import { connectEngine } from '../docker/engine.ts'
@@ -156,7 +155,7 @@ test('a procedure gets no credit for half a repair, nor for what was healed befo
   const procedure = writeProcedure(
     'half',
     `${WRITE_BACK}
-id=$(aws kms describe-key --key-id ${SEAL_KEY} --query KeyMetadata.KeyId --output text)
+id=$(aws kms describe-key --key-id $VAULT_KMS_ALIAS --query KeyMetadata.KeyId --output text)
 aws kms cancel-key-deletion --key-id $id
 on ${node} 'cd /etc/vault.d/tls && openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=${node} -keyout key.pem -out cert.pem'
 on ${node} systemctl reload vault`,

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { marked, type Token, type Tokens } from 'marked'
-import { VAULT_ADDR } from '../cluster/layout.ts'
+import { API_PORT } from '../cluster/layout.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { CA_FILE } from '../vault/config.ts'
 import { innermost, quoted, readBash } from './bash.ts'
@@ -329,7 +329,7 @@ const adapt = (text: string, on: 'kubernetes' | undefined, hasOwnServer: boolean
 /** The variables of the shell when people sit down, and functions for what they do by habit. */
 const preamble = (values: Values, usesToken: boolean): string =>
   [
-    `export VAULT_ADDR="\${VAULT_ADDR:-${VAULT_ADDR}}"`,
+    `export VAULT_ADDR="\${VAULT_ADDR:-https://$VAULT_HOSTNAME:${API_PORT}}"`,
     `[ ! -e ${CA_FILE} ] || export VAULT_CACERT=${CA_FILE}`,
     ...(usesToken ? [`export VAULT_TOKEN="\${VAULT_TOKEN:-$(vault print token)}"`] : []),
     ...exportsOf(values).map(([name, value]) => `export ${name}=${quoted(value)}`),

@@ -160,7 +160,7 @@ test('a balancer that is closed has no connections to Vault, and serves others',
   const world = `${ON_THIS_HOST}\ncurl() { echo '000 0'; }`
   const blocks = [prepare, '. ~/runbook/lib.sh', `close_balancer; cat ${config}`]
   expect(await type(blocks, world)).toBe(
-    `systemctl restart haproxy\nvault.alphapulse.io is closed\n${servers.join(' disabled\n')}\nended with 0\n`,
+    `systemctl restart haproxy\nvault.example.com is closed\n${servers.join(' disabled\n')}\nended with 0\n`,
   )
 })
 
@@ -189,7 +189,7 @@ test.each([
     'DNS stays as it is when two zones have the same name',
     `dig() { echo 10.0.0.1; }; aws() { printf 'Z1\\tZ2\\n'; }`,
     'lead_clients_here 60',
-    'STOP: Route 53 has these zones alphapulse.io: Z1\tZ2.',
+    'STOP: Route 53 has these zones example.com: Z1\tZ2.',
   ],
   [
     'the leader gets a new certificate when clients refuse only the balancer',

@@ -1,7 +1,8 @@
 import { basename, dirname, join } from 'node:path'
-import { BACKUP_BUCKET, SECOND_BUCKET } from '../aws/aws.ts'
-import { FIRST_REGION, PUBLIC_NAME } from '../cluster/layout.ts'
+import { replicaOf } from '../aws/aws.ts'
+import { FIRST_REGION } from '../cluster/layout.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
+import { DEFAULT_NAMES } from '../record/plan.ts'
 import {
   innermost,
   onlyLooks,
@@ -233,8 +234,8 @@ function needsOfHost(name: string, line: number, known: Known): readonly Need[] 
 const needsOfBuckets = (text: string, known: Known): readonly Need[] =>
   search(text, /(?:s3:\/\/|--bucket[= ]["']?)([^\s/"'`;|)]+)/g).flatMap(({ line, name }) =>
     wordsOf(name, line, known)
-      .filter((bucket) => ![BACKUP_BUCKET, SECOND_BUCKET].includes(bucket))
-      .map((bucket) => lacks(line, `bucket ${bucket}`, `${bucket}=${BACKUP_BUCKET}`)),
+      .filter((bucket) => ![DEFAULT_NAMES.bucket, replicaOf(DEFAULT_NAMES.bucket)].includes(bucket))
+      .map((bucket) => lacks(line, `bucket ${bucket}`, `${bucket}=${DEFAULT_NAMES.bucket}`)),
   )
 
 /** All places of a pattern with one group, and their lines. */
@@ -269,7 +270,7 @@ function expand(word: string): readonly string[] {
 /** `vault-b.example.com` is the second node. An address without a number is that of the cluster. */
 function guessHost(host: string, nodes: readonly string[]): string {
   const [, end] = /^[a-z][\w-]*?(\d|[-_][a-c])(?:\.|$)/i.exec(host) ?? []
-  if (end === undefined && !nodes.includes(host)) return PUBLIC_NAME
+  if (end === undefined && !nodes.includes(host)) return DEFAULT_NAMES.hostname
   const number =
     end === undefined
       ? nodes.indexOf(host) + 1

@@ -1,21 +1,22 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { BACKUP_BUCKET, BACKUP_KEY, CREDENTIALS, REGION, SEAL_KEY } from '../aws/aws.ts'
+import { BACKUP_KEY, CREDENTIALS, REGION } from '../aws/aws.ts'
 import { DISK } from '../cluster/cluster.ts'
-import { API_PORT, AWS_PORT, FIRST_REGION, VAULT_ADDR } from '../cluster/layout.ts'
+import { API_PORT, AWS_PORT, FIRST_REGION } from '../cluster/layout.ts'
 import { nodesOf } from '../kube/kubernetes.ts'
+import { DEFAULT_NAMES } from '../record/plan.ts'
 import { AUDIT_FOLDER, CA_FILE, CONFIG_FILE, TLS_FOLDER } from '../vault/config.ts'
 
 const procedure = readFileSync(join(import.meta.dirname, '../../docs/names.md'), 'utf8')
 
 test.each([
   FIRST_REGION.nodes.join(' '),
-  VAULT_ADDR,
+  `https://${DEFAULT_NAMES.hostname}:${API_PORT}`,
   `https://127.0.0.1:${API_PORT}`,
   `http://aws:${AWS_PORT}`,
-  BACKUP_BUCKET,
-  SEAL_KEY,
+  DEFAULT_NAMES.bucket,
+  DEFAULT_NAMES.kmsAlias,
   BACKUP_KEY,
   REGION,
   CREDENTIALS.accessKeyId,

@@ -1,4 +1,4 @@
-import { VAULT_ADDR } from '../cluster/layout.ts'
+import { API_PORT } from '../cluster/layout.ts'
 import { type Container, HOME } from '../docker/containers.ts'
 import { CA_FILE } from '../vault/config.ts'
 import { PATH } from './terminal.ts'
@@ -16,7 +16,7 @@ export async function openShell(
   { setup = '', signal }: { readonly setup?: string; readonly signal?: AbortSignal } = {},
 ): Promise<void> {
   const { stdin, stdout } = process
-  const address = `[ -n "$VAULT_ADDR" ] || export VAULT_ADDR=${VAULT_ADDR} VAULT_CACERT=${CA_FILE}`
+  const address = `[ -n "$VAULT_ADDR" ] || export VAULT_ADDR=https://$VAULT_HOSTNAME:${API_PORT} VAULT_CACERT=${CA_FILE}`
   const content = `. ~/.bashrc\n${address}\necho $$ > ${PID}\n${setup}`
   await container.put([{ path: SETUP, content }])
   const exec = await container.raw.exec({
