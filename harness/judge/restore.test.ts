@@ -56,13 +56,13 @@ function judge(...events: readonly EventBody[]) {
   return judgeRun({ ...record, events: all.map((event, at) => ({ at, ...event })) })
 }
 
-describe('a rehearsal', () => {
+describe('a snapshot test', () => {
   test.each<[string, readonly EventBody[], string, string]>([
     [
       'passes when this very file was restored',
       [restored()],
       'passed',
-      'The backup can be restored: in 2.5 s (with 3 of 5 unseal keys; it is 7 h old).',
+      'Restore: 2.5 s (with 3 of 5 unseal keys; it is 7 h old).',
     ],
     [
       'shows nothing when another file was restored',

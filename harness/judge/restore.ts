@@ -20,5 +20,5 @@ export function judgeRestore(_: ObjectiveOf<'restore'>, { plan, events }: Facts)
   const ageMs = Date.parse(ofType(events, 'clock')[0]?.utc ?? '') - Date.parse(savedAt)
   const age = Number.isNaN(ageMs) ? '' : `; it is ${formatMs(ageMs)} old`
   const detail = `with ${opensWith ?? 'its keys'}${age}`
-  return { result: 'met', ...duration(value), measured: `in ${formatMs(value)}`, detail }
+  return { result: 'met', ...duration(value), detail }
 }
