@@ -34,9 +34,9 @@ export function objectivesOf(
   project: Project,
 ): readonly Objective[] {
   const { objectives, backups } = project
-  const entries = objectives['per-scenario'].filter(({ scenarios }) =>
-    scenarios.some((name) => isNamed(scenario, name)),
-  )
+  const entries = objectives['per-scenario']
+    .filter(({ scenarios }) => scenarios.some((name) => isNamed(scenario, name)))
+    .map((entry) => (entry['backup-every'] ? { rpo: objectives.rpo, ...entry } : entry))
   const resolve = (name: Name, entry: Partial<Entry>): readonly Objective[] => {
     const source = project.file ?? 'default'
     if (name === 'latency') return sloOf(entry.latency, source)

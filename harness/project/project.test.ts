@@ -1,0 +1,126 @@
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { beforeEach, describe, expect, test } from 'vitest'
+import { objectivesOf } from './objectives.ts'
+import { findContradictions, loadProject } from './project.ts'
+
+beforeEach(() => {
+  const [before, folder] = [process.cwd(), mkdtempSync(join(tmpdir(), 'project-'))]
+  process.chdir(folder)
+  return () => {
+    process.chdir(before)
+    rmSync(folder, { recursive: true })
+  }
+})
+
+/** Three lines. What follows with an indent is a further objective. */
+const OBJECTIVES = 'objectives:\n  rto: 10min\n  rpo: { limit: 15min, source: policy }\n'
+
+function load(more: string, start = OBJECTIVES) {
+  writeFileSync('vault-drill.yaml', start + more)
+  return loadProject()
+}
+
+describe('loadProject', () => {
+  test.each([
+    ['an unknown key', 'bakups: {}', ':4: bakups: unknown key; did you mean "backups"?'],
+    ['an unknown inner key', 'server:\n  verison: 2.0.1', /:5: server.verison: .* "version"/],
+    ['a key that is like no other', 'backups: { cron: x }', 'valid keys: location, every'],
+    [
+      'an unknown key of a limit',
+      '  failover: { limit: 5s, sorce: x }',
+      /failover.sorce.*"source"/,
+    ],
+    [
+      'an unknown key in a list',
+      '  per-scenario:\n    - scenarios: [a]\n      failovr: 1s',
+      /:6: .*\[0\].failovr: .*"failover"/,
+    ],
+    ['a duration without a unit', '  failover: 15', ':4: objectives.failover: expected a duration'],
+    ['a duration of zero', 'backups: { every: 0s }', ':4: backups.every: expected a duration'],
+    ['a version that YAML reads as a number', 'server: { version: 1.20 }', 'all three numbers'],
+    ['four nodes', 'server: { nodes: 4 }', /:4: server.nodes: .*3.*5/],
+    ['a limit without its number', '  failover: { source: x }', 'limit: this key is required'],
+    ['a duplicate key', '  rto: 1h', /:4: .*unique/],
+    ['a path that does not exist', 'alerts: none.yml', ':4: alerts: there is no none.yml'],
+    ['a folder in place of a file', 'server: { config: . }', 'server.config: . must be a file'],
+    ['two mistakes at once', 'bakups: {}\nalerts: 1', /:5: alerts.*\n.*:4: bakups/],
+  ])('refuses %s', (_, more, message) => {
+    expect(() => load(more)).toThrow(message)
+  })
+
+  test('refuses an empty file', () => {
+    expect(() => load('', '')).toThrow('vault-drill.yaml:1: objectives: this key is required')
+  })
+
+  test('names the way out when the file is missing', () => {
+    expect(() => loadProject('other.yaml')).toThrow(/no other.yaml.*drill init/)
+  })
+
+  test('reads a section whose keys are all commented out', () => {
+    expect(load('site:\n  # hostname: a.b.c').site.hostname).toBe('vault.example.com')
+  })
+
+  test('finds the file in a parent folder, and resolves paths against the file', () => {
+    mkdirSync('a/b', { recursive: true })
+    writeFileSync('a/vault.hcl', '')
+    load('server: { config: a/vault.hcl }\nbackups: { location: snapshots }')
+    process.chdir('a/b')
+    expect(loadProject()).toMatchObject({
+      file: '../../vault-drill.yaml',
+      server: { config: '../vault.hcl' },
+      backups: { location: '../../snapshots' },
+    })
+    expect(loadProject('../..').file).toBe('../../vault-drill.yaml')
+  })
+})
+
+test.each([
+  ['backups: { every: 14min }', []],
+  ['backups: { every: 15min }', [expect.stringContaining(':3: objectives.rpo')]],
+  ['site: { provisioning-time: 10min }', [expect.stringContaining(':2: objectives.rto')]],
+  ['  failover: 11min', [expect.stringContaining(':4: objectives.failover')]],
+])('the contradictions of "%s" are found', (more, expected) => {
+  expect(findContradictions(load(more))).toEqual(expected)
+})
+
+describe('objectivesOf', () => {
+  const entry = (text: string) => `  per-scenario: [{ ${text} }]`
+  const rto = { id: 'rto', withinMs: 600_000, source: 'vault-drill.yaml' }
+
+  test.each([
+    ['the limit of the project, and no other', 'rto', '', [rto]],
+    [
+      'the RPO with its source and the backup schedule',
+      'rpo',
+      'backups: { every: 5min }',
+      [{ withinMs: 900_000, source: 'policy', backupEveryMs: 300_000 }],
+    ],
+    ['the RTO for a failover without a limit', 'failover', '', [{ withinMs: 600_000 }]],
+    ['the limit of its group', 'rto', entry('scenarios: [region], rto: 1s'), [{ withinMs: 1000 }]],
+    ['no limit of another scenario', 'rto', entry('scenarios: [reg], rto: 1s'), [rto]],
+    ['a further limit', 'rto', entry('scenarios: [region], dns: 1s'), [rto, { id: 'dns' }]],
+    [
+      'an informational limit beside the enforced one',
+      'rto',
+      entry('scenarios: [region], rto: { limit: 1s, informational: true }'),
+      [rto, { withinMs: 1000, isInformational: true }],
+    ],
+    [
+      'the general RPO with the backup schedule of its entry',
+      'rpo',
+      entry('scenarios: [region], backup-every: 1min'),
+      [{ withinMs: 900_000, backupEveryMs: 60_000 }],
+    ],
+  ] as const)('gives a scenario %s', (_, name, more, expected) => {
+    const listed = [{ kind: 'project', name }] as const
+    expect(objectivesOf('region:failover', listed, load(more))).toMatchObject(expected)
+  })
+
+  test('enforces only the numbers of the SLO that the project states', () => {
+    const listed = [{ kind: 'project', name: 'latency' }] as const
+    const slo = objectivesOf('load-slo', listed, load('  latency: { p99: 20ms }'))
+    expect(slo.filter((each) => !each.isInformational)).toMatchObject([{ id: 'p99', withinMs: 20 }])
+  })
+})
