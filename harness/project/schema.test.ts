@@ -1,0 +1,72 @@
+import { expect, test } from 'vitest'
+import { z } from 'zod'
+import { ProjectFile } from './schema.ts'
+
+type Shape = z.core.JSONSchema.JSONSchema
+
+// Editors know draft 7 best.
+const schema = z.toJSONSchema(ProjectFile, { io: 'input', target: 'draft-7' })
+
+test('vault-drill.schema.json is up to date (vitest --update writes it)', async () => {
+  const text = JSON.stringify({ title: 'vault-drill.yaml', ...schema }, undefined, 2)
+  await expect(`${text}\n`).toMatchFileSnapshot('../../vault-drill.schema.json')
+})
+
+test('docs/project-file.md is up to date (vitest --update writes it)', async () => {
+  const sections = propertiesOf(schema).map(([key, shape]) => {
+    const rows = rowsOf(shape, '')
+    const table = ['| key | value | meaning |', '|---|---|---|', ...rows].join('\n')
+    return `## ${key}\n\n${shape.description}\n${rows.length > 0 ? `\n${table}\n` : ''}`
+  })
+  await expect([INTRODUCTION, ...sections].join('\n')).toMatchFileSnapshot(
+    '../../docs/project-file.md',
+  )
+})
+
+const INTRODUCTION = `# The project file
+
+<!-- Generated from harness/project/schema.ts. -->
+
+\`vault-drill.yaml\` describes your Vault and your objectives. \`./drill init\` writes one. Commands look for it in the working directory and its parents; \`--project FILE\` names another. Only \`objectives.rto\` and \`objectives.rpo\` are required.
+
+\`\`\`yaml
+objectives:
+  rto: { limit: 10min, source: DR policy 4.2 }
+  rpo: 15min
+  per-scenario:
+    - { scenarios: [leader-crash], failover: 5s }
+backups: { every: 10min }
+server: { product: vault, version: 1.21.4, nodes: 5 }
+\`\`\`
+
+- A **duration** is \`500ms\`, \`5s\`, \`10min\`, \`1h\` or \`90d\`.
+- A **limit** is a duration, or \`{ limit, source, informational }\`. Reports quote the \`source\`. With \`informational: true\` it is measured and reported, and fails no run.
+- A **path** is relative to the project file.
+
+Editors with the YAML language server complete and validate the keys, using [the JSON Schema](../vault-drill.schema.json).
+`
+
+const propertiesOf = (shape: Shape) => Object.entries(shape.properties ?? {}) as [string, Shape][]
+
+/** One row for each key below a value. A type with a title is explained in the introduction. */
+function rowsOf(shape: Shape, prefix: string): readonly string[] {
+  if (shape.title !== undefined) return []
+  if (shape.anyOf !== undefined) return shape.anyOf.flatMap((each) => rowsOf(each, prefix))
+  if (shape.items !== undefined) return rowsOf(shape.items as Shape, prefix.replace(/\.$/, '[].'))
+  if (shape.additionalProperties) {
+    return rowsOf(shape.additionalProperties as Shape, `${prefix}*.`)
+  }
+  return propertiesOf(shape).flatMap(([key, each]) => {
+    const usual = typeof each.default === 'string' ? ` Default: \`${each.default}\`.` : ''
+    const required = shape.required?.includes(key) ? ', required' : ''
+    return [
+      `| \`${prefix}${key}\` | ${typeOf(each)}${required} | ${each.description}${usual} |`,
+      ...rowsOf(each, `${prefix}${key}.`),
+    ]
+  })
+}
+
+const TYPES: Readonly<Record<string, string>> = { object: 'mapping', array: 'list', string: 'text' }
+
+const typeOf = ({ title, enum: choices, type }: Shape): string =>
+  title ?? choices?.map((each) => `\`${each}\``).join(' or ') ?? TYPES[`${type}`] ?? `${type}`
