@@ -11,6 +11,7 @@ const HIDDEN = 'Hidden'
 /** The commands below the headings of the help. Each is loaded only when it is called. */
 const GROUPS: Readonly<Record<string, Commands>> = {
   'Set up': {
+    init: async () => (await import('./init.ts')).initCommand(),
     doctor: async () => (await import('./doctor.ts')).doctorCommand(),
   },
   Test: {

@@ -116,16 +116,10 @@ const Values = z.object({
 export const isAddress = (chart = ''): boolean => /^https?:\/\//.test(chart)
 
 /**
- * Makes the values of a chart fit for a throw-away Kubernetes.
- * @param text YAML, as `helm install --values` reads it; without it: the chart's defaults with three nodes
- * @throws {WrongInput} for anything else, and for a Vault that has one node or no integrated storage,
- *   or does not tell Kubernetes which node leads
+ * The values of the Vault chart in a YAML text, which may have several documents.
+ * @throws {WrongInput} for invalid YAML, and for a value of the wrong type
  */
-export function adaptValues(text = DEFAULT_VALUES): {
-  readonly kubernetes: KubernetesOptions
-  /** The configuration of the servers that is in the values. */
-  readonly config: AdaptedConfig
-} {
+export function readValues(text: string): Yaml {
   const written = [...parseAllDocuments(text, AS_HELM)]
   const [error] = written.flatMap(({ errors }) => errors)
   if (error !== undefined) {
@@ -136,6 +130,21 @@ export function adaptValues(text = DEFAULT_VALUES): {
   const plain = documents.filter(({ kind }) => kind === undefined)
   const own = findValues([plain.reduce(merge, {}), ...documents]) ?? {}
   checkShape(Values, own)
+  return own
+}
+
+/**
+ * Makes the values of a chart fit for a throw-away Kubernetes.
+ * @param text YAML, as `helm install --values` reads it; without it: the chart's defaults with three nodes
+ * @throws {WrongInput} for anything else, and for a Vault that has one node or no integrated storage,
+ *   or does not tell Kubernetes which node leads
+ */
+export function adaptValues(text = DEFAULT_VALUES): {
+  readonly kubernetes: KubernetesOptions
+  /** The configuration of the servers that is in the values. */
+  readonly config: AdaptedConfig
+} {
+  const own = readValues(text)
   const get = (path: string) => path.split('.').reduce<Yaml>((value, name) => value?.[name], own)
   for (const [path, usual] of Object.entries(NEEDED)) {
     if (String(get(path) ?? usual) === 'true') continue

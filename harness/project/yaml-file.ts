@@ -41,7 +41,8 @@ export function readYamlFile<Value>(path: string, schema: z.ZodType<Value>): Yam
   throw new WrongInput(mistakes.map(({ keys, why }) => `${placeOf(keys)}: ${why}`).join('\n'))
 }
 
-function readText(path: string): string {
+/** @throws {WrongInput} with the path and the reason */
+export function readText(path: string): string {
   try {
     return readFileSync(path, 'utf8')
   } catch (cause) {

@@ -1,0 +1,117 @@
+import { existsSync, globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { beforeEach, expect, test } from 'vitest'
+import { loadProject } from '../project/project.ts'
+import { callDrill } from '../test-support/call-drill.ts'
+
+beforeEach(() => {
+  const [before, folder] = [process.cwd(), mkdtempSync(join(tmpdir(), 'init-'))]
+  process.chdir(folder)
+  return () => {
+    process.chdir(before)
+    rmSync(folder, { recursive: true })
+  }
+})
+
+const init = (options = '') => callDrill(['init', ...options.split(' ').filter(Boolean)])
+const written = () => readFileSync('vault-drill.yaml', 'utf8')
+
+test('it writes the objectives that it is given, and no other fact', async () => {
+  const { status, stdout } = await init('--rto 10min --rpo 15min')
+  expect(status).toBe(0)
+  expect(stdout).toContain('./drill run full-restore')
+  expect(written().match(/^ *[a-z-]+:/gm)).toEqual(['objectives:', '  rto:', '  rpo:'])
+  expect(loadProject().objectives).toMatchObject({ rto: { limit: 600e3 }, rpo: { limit: 900e3 } })
+  expect(existsSync(/\$schema=(.+)/.exec(written())?.[1] ?? '')).toBe(true)
+})
+
+test('objectives that are not given are marked as examples', async () => {
+  expect((await init()).stdout).toContain('objectives.rto is an example')
+  expect(loadProject().objectives.rto).toMatchObject({ source: 'example' })
+})
+
+test('each example that is commented out is valid', async () => {
+  await init('--runbook')
+  for (const file of ['vault.hcl', 'alerts.yml', 'vault-values.yaml']) writeFileSync(file, '')
+  writeFileSync('vault-drill.yaml', written().replaceAll(/^( *)# (?=(?!yaml-)[a-z-]+:)/gm, '$1'))
+  expect(loadProject().targets.kubernetes.values).toBe('vault-values.yaml')
+})
+
+test.each([
+  ['--rpo 15min --backup-every 30min', /yaml:\d+: objectives.rpo: an RPO of 15 min cannot be met/],
+  ['--rto 1min --failover 2min', /objectives.failover: .* would miss the RTO of 1 min/],
+])('%s is reported as a contradiction', async (options, message) => {
+  expect((await init(options)).stdout).toMatch(message)
+})
+
+test.each([
+  ['--rto 10', '--rto 10: expected a duration'],
+  ['--vault-config none.hcl', 'none.hcl cannot be read'],
+])('%s is refused, and nothing is written', async (options, message) => {
+  const { status, stderr } = await init(`${options} --runbook`)
+  expect([status, globSync('*')]).toEqual([64, []])
+  expect(stderr).toContain(message)
+})
+
+test.each(['', '--rto 1min', '--runbook --rto 1min'])('"init %s" keeps a project', async (more) => {
+  await init()
+  const before = written()
+  expect((await init(more)).status).toBe(64)
+  expect([written(), globSync('*')]).toEqual([before, ['vault-drill.yaml']])
+})
+
+test('a later --runbook adds the copy to the project, once', async () => {
+  await init()
+  const before = written()
+  expect((await init('--runbook')).status).toBe(0)
+  expect(written().startsWith(before)).toBe(true)
+  expect(loadProject().runbook.folder).toBe('runbook')
+  writeFileSync('runbook/backup.md', 'edited')
+  expect((await init('--runbook')).status).toBe(64)
+  expect(readFileSync('runbook/backup.md', 'utf8')).toBe('edited')
+})
+
+const config = (apiHost: string, key: string, peers = ['a', 'b', 'c', 'd', 'e']) => `
+api_addr = "https://${apiHost}:8200"
+seal "awskms" { kms_key_id = "${key}" }
+storage "raft" {
+  ${peers.map((peer) => `retry_join { leader_api_addr = "https://${peer}.acme.io:8200" }`).join('\n')}
+}`
+
+test('it takes size, host name and KMS alias from a server configuration', async () => {
+  writeFileSync('a.hcl', config('secrets.acme.io', 'arn:aws:kms:eu-west-1:1:alias/acme'))
+  expect((await init('--vault-config a.hcl')).stdout).toContain('server.nodes: 5 (retry_join)')
+  expect(loadProject()).toMatchObject({
+    server: { nodes: 5, config: 'a.hcl' },
+    site: { hostname: 'secrets.acme.io', 'kms-alias': 'alias/acme' },
+  })
+})
+
+test.each([
+  ['the name of a node, a key ID and two peers', config('a.acme.io', '19ec80b0', ['a', 'b'])],
+  ['an IP address', config('10.0.0.1', '19ec80b0', [])],
+  ['Consul storage', 'storage "consul" {}'],
+  ['a template', 'api_addr = {{ address }}'],
+])('it takes no setting from %s', async (_, text) => {
+  writeFileSync('a.hcl', text)
+  const { status, stdout } = await init('--vault-config a.hcl')
+  expect(status).toBe(0)
+  expect(stdout).toContain('not taken')
+  expect(written()).not.toMatch(/^ *(nodes|hostname|kms-alias):/m)
+})
+
+test('it takes product, version, size and host name from Helm values', async () => {
+  const values = `server:
+  image: { repository: quay.io/openbao/openbao, tag: 2.6.2-ubi }
+  ingress: { enabled: true, hosts: [{ host: bao.acme.io }] }
+  extraEnvironmentVars: { VAULT_AWSKMS_SEAL_KEY_ID: alias/bao }
+  ha: { enabled: true, replicas: 5, raft: { enabled: true } }`
+  writeFileSync('#values.yaml', values)
+  await init('--helm-values #values.yaml')
+  expect(loadProject()).toMatchObject({
+    server: { product: 'openbao', version: '2.6.2', nodes: 5 },
+    site: { hostname: 'bao.acme.io', 'kms-alias': 'alias/bao' },
+    targets: { kubernetes: { values: '#values.yaml' } },
+  })
+})

@@ -1,0 +1,145 @@
+import { appendFileSync, cpSync, existsSync, readFileSync, writeFileSync } from 'node:fs'
+import { join, relative, resolve } from 'node:path'
+import { Command } from 'commander'
+import { isMap, parseDocument } from 'yaml'
+import { adaptValues } from '../kube/values.ts'
+import { findingsInValues } from '../kube/values-findings.ts'
+import { WrongInput } from '../lib/wrong-input.ts'
+import { projectFileText, REQUIRED_KEYS, type Settings, whyInvalid } from '../project/init.ts'
+import { findContradictions, loadProject, PROJECT_FILE } from '../project/project.ts'
+import { readText } from '../project/yaml-file.ts'
+import { RUNBOOK } from '../runbook/find-procedure.ts'
+import { findingsInConfig } from '../vault/config-findings.ts'
+import { adaptConfig } from '../vault/user-config.ts'
+import { print } from './print.ts'
+
+type Options = {
+  readonly rto?: string
+  readonly rpo?: string
+  readonly failover?: string
+  readonly backupEvery?: string
+  readonly vaultConfig?: string
+  readonly helmValues?: string
+  readonly runbook?: true
+}
+
+const SCHEMA = join(import.meta.dirname, '../../vault-drill.schema.json')
+const COPY = 'runbook/'
+
+/** `init`: writes a project file, and on request a copy of the built-in runbook. */
+export const initCommand = (): Command =>
+  new Command('init')
+    .summary(`write ${PROJECT_FILE}: your Vault, your RTO and RPO`)
+    .description(`Writes ${PROJECT_FILE} into the working directory. It overwrites nothing.`)
+    .option('--rto <duration>', 'recovery time objective, such as 10min', duration('--rto'))
+    .option('--rpo <duration>', 'recovery point objective, such as 15min', duration('--rpo'))
+    .option('--failover <duration>', 'limit for a leader failover', duration('--failover'))
+    .option('--backup-every <duration>', 'time between two backups', duration('--backup-every'))
+    .option('--vault-config <file>', 'take settings from your server configuration')
+    .option('--helm-values <file>', 'take settings from your values of the Helm chart')
+    .option('--runbook', `copy the built-in runbook to ${COPY}, also into an existing project`)
+    .addHelpText(
+      'after',
+      `
+Examples:
+  ./drill init --rto 10min --rpo 15min --backup-every 10min
+  ./drill init --vault-config vault.hcl --helm-values vault-values.yaml
+  ./drill init --runbook`,
+    )
+    .action(init)
+
+const duration = (option: string) => (text: string) => {
+  const why = whyInvalid('backups.every', text)
+  if (why !== undefined) throw new WrongInput(`${option} ${text}: ${why}`)
+  return text
+}
+
+function init({ runbook, ...options }: Options): void {
+  if (runbook && existsSync(COPY)) {
+    throw new WrongInput(
+      `${COPY} exists already. To use it, set runbook.folder in ${PROJECT_FILE}; for a new copy, move it away`,
+    )
+  }
+  if (!existsSync(PROJECT_FILE)) writeProject(options, runbook)
+  else if (runbook && Object.keys(options).length === 0) addRunbook()
+  else
+    throw new WrongInput(`${PROJECT_FILE} exists already. Edit it, or run init in another folder`)
+  const contradictions = findContradictions(loadProject(PROJECT_FILE))
+  for (const each of contradictions) print(`warning: ${each}`)
+  print(`\nNext${contradictions.length > 0 ? ', after you have corrected that' : ''}:
+  ./drill run full-restore    # destroy a test cluster, restore it, and measure RTO and RPO
+  ./drill report --open`)
+}
+
+function writeProject(options: Options, hasRunbook = false): void {
+  const settings: Settings = {
+    // Helm values come last and win: `replicas` is more reliable than `retry_join`.
+    ...takeFrom(options.vaultConfig, 'server.config', findingsInConfig, adaptConfig),
+    ...takeFrom(options.helmValues, 'targets.kubernetes.values', findingsInValues, adaptValues),
+    'objectives.rto': options.rto,
+    'objectives.rpo': options.rpo,
+    'objectives.failover': options.failover,
+    'backups.every': options.backupEvery,
+    'runbook.folder': hasRunbook ? COPY : undefined,
+  }
+  // An installation below this folder is at the same place for everybody who checks it out.
+  const schema = relative('.', SCHEMA).startsWith('..') ? SCHEMA : `./${relative('.', SCHEMA)}`
+  writeFileSync(PROJECT_FILE, projectFileText(settings, schema), { flag: 'wx' })
+  print(`Wrote ${PROJECT_FILE}.`)
+  if (hasRunbook) copyRunbook()
+  for (const key of REQUIRED_KEYS.filter((each) => settings[each] === undefined)) {
+    print(`${key} is an example: replace it with yours.`)
+  }
+  if (options.backupEvery === undefined) {
+    print('Set backups.every: without it, the measured RPO omits the time between two backups.')
+  }
+}
+
+/**
+ * The valid settings that a file of the user implies. Prints each one, and each that is left out.
+ * @param pathKey names the file itself in the project, unless `validate` refuses it
+ */
+function takeFrom(
+  file: string | undefined,
+  pathKey: string,
+  findingsIn: typeof findingsInConfig,
+  validate: (text: string) => unknown,
+): Settings {
+  if (file === undefined) return {}
+  const text = readText(file)
+  const path = relative('.', resolve(file))
+  const taken: Record<string, string | number> = {}
+  print(`From ${file}:`)
+  try {
+    for (const { key, value, from } of findingsIn(text)) {
+      if (key in taken) continue
+      const why = whyInvalid(key, value)
+      if (why === undefined) taken[key] = value
+      print(
+        why ? `  not taken: ${key}: ${value} (${from}): ${why}` : `  ${key}: ${value} (${from})`,
+      )
+    }
+    validate(text)
+    taken[pathKey] = path.startsWith('..') ? file : path
+    print(`  ${pathKey}: ${taken[pathKey]}`)
+  } catch (error) {
+    if (!(error instanceof WrongInput)) throw error
+    print(`  not taken: ${pathKey}: ${error.message}`)
+  }
+  return taken
+}
+
+/** Appends to the project file where that is safe. It changes no line of the user. */
+function addRunbook(): void {
+  const { contents } = parseDocument(readFileSync(PROJECT_FILE, 'utf8'))
+  copyRunbook()
+  if (isMap(contents) && !contents.flow && !contents.has('runbook')) {
+    appendFileSync(PROJECT_FILE, `\nrunbook:\n  folder: ${COPY}\n`)
+    print(`Added runbook.folder to ${PROJECT_FILE}.`)
+  } else print(`To use it, set runbook.folder in ${PROJECT_FILE} to ${COPY}.`)
+}
+
+function copyRunbook(): void {
+  cpSync(RUNBOOK, COPY, { recursive: true, force: false, errorOnExist: true })
+  print(`Copied the built-in runbook to ${COPY}. Your site's names go into ${COPY}lib.sh.`)
+}

@@ -1,0 +1,76 @@
+import { Document, stringify } from 'yaml'
+import { ProjectFile } from './schema.ts'
+
+/** Settings of a new project file by their dotted keys: `{ 'objectives.rto': '10min' }`. */
+export type Settings = Readonly<Record<string, string | number | undefined>>
+
+/** A setting that one of the user's files implies. */
+export type Finding = {
+  /** `server.version` */
+  readonly key: string
+  readonly value: string | number
+  /** Where in the file it is: `server.image.tag`. */
+  readonly from: string
+}
+
+/** Each key of a new file: an example of its value, and a comment. */
+const KEYS: readonly (readonly [key: string, example: string, comment: string])[] = [
+  ['objectives.rto', '{ limit: 30min, source: example }', 'recovery time, with manual steps'],
+  ['objectives.rpo', '{ limit: 1h, source: example }', 'data loss, with the time between backups'],
+  ['objectives.failover', '{ limit: 15s, source: DR policy 4.2 }', 'when the leader is lost'],
+  ['objectives.latency', '{ p99: 50ms, errors: 0.1% }', 'SLO under load'],
+  ['backups.location', 's3://example-vault-backups/', 'or a folder; "snapshot test" reads it'],
+  ['backups.every', '10min', 'added to the measured RPO'],
+  ['server.product', 'vault', 'or openbao'],
+  ['server.version', '2.0.1', ''],
+  ['server.nodes', '3', 'or 5'],
+  ['server.config', 'vault.hcl', ''],
+  ['site.hostname', 'vault.example.com', 'of the load balancer'],
+  ['site.kms-alias', 'alias/vault-unseal', 'key for auto-unseal'],
+  ['site.provisioning-time', '4min', 'of a new host; added to the measured RTO'],
+  ['runbook.folder', 'runbook/', 'your procedures; "init --runbook" copies the built-in ones'],
+  ['alerts', 'alerts.yml', 'your Prometheus rules'],
+  ['targets.kubernetes.values', 'vault-values.yaml', 'of the Helm chart'],
+]
+
+/** No project loads without these. Their examples name "example" as the source, which reports quote. */
+export const REQUIRED_KEYS = ['objectives.rto', 'objectives.rpo']
+
+/**
+ * The text of a new `vault-drill.yaml`. Keys without a setting are commented out.
+ * @param schemaPath of the JSON Schema, for editors
+ */
+export function projectFileText(settings: Settings, schemaPath: string): string {
+  const isSet = (key: string) => settings[key] !== undefined || REQUIRED_KEYS.includes(key)
+  const hasSetting = (path: string) => KEYS.some(([key]) => isWithin(key, path) && isSet(key))
+  const lines = KEYS.flatMap(([key, example, comment], i) => {
+    const [previous = ''] = KEYS[i - 1] ?? []
+    const value = settings[key] === undefined ? example : scalar(settings[key])
+    return key.split('.').flatMap((name, depth, names) => {
+      const path = names.slice(0, depth + 1).join('.')
+      if (isWithin(previous, path)) return []
+      const start = `${depth === 0 ? '\n' : ''}${'  '.repeat(depth)}${hasSetting(path) ? '' : '# '}`
+      return `${start}${name}:${path === key ? ` ${value}${comment && ` # ${comment}`}` : ''}`
+    })
+  })
+  return `# yaml-language-server: $schema=${schemaPath}
+#
+# Your Vault and its disaster recovery objectives. Lines that are commented out are examples.
+# All keys: docs/project-file.md of vault-drill. Paths are relative to this file.
+${lines.join('\n')}
+`
+}
+
+const isWithin = (key: string, path: string): boolean => `${key}.`.startsWith(`${path}.`)
+
+const scalar = (value: unknown): string =>
+  stringify(value, { lineWidth: 0, blockQuote: false }).trimEnd()
+
+/** Why the project file would refuse this value for a dotted key. Undefined: it is valid. */
+export function whyInvalid(key: string, value: string | number): string | undefined {
+  const document = new Document({ objectives: { rto: '1h', rpo: '1h' } })
+  document.setIn(key.split('.'), value)
+  const [issue] = ProjectFile.safeParse(document.toJS()).error?.issues ?? []
+  const reason = issue?.code === 'invalid_union' ? issue.errors[0]?.[0] : issue
+  return reason?.message.replace(/^Invalid (input|option): /, '')
+}
