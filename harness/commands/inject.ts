@@ -7,10 +7,10 @@ import {
   aim,
   healFaults,
   injectFaults,
-  look,
   nameOf,
   type PlannedFault,
   planFault,
+  probe,
 } from '../faults/fault.ts'
 import { pairs } from './run-options.ts'
 import { eventLog, FAULTS, open, print } from './sandbox.ts'
@@ -30,7 +30,7 @@ export const injectCommand = (): Command =>
     .description('break something: ./drill inject kill leader')
     .argument('<fault>', 'a name of ./drill list --faults')
     .argument('[target]', 'leader, standby, vault-2, …')
-    .addOption(pairs('--set <name=value>', 'a setting of the fault', 'how=silent'))
+    .addOption(pairs('--set <name=value>', 'a setting of the fault', 'how=timeout'))
     .action(
       async (
         name: string,
@@ -76,7 +76,7 @@ export const healCommand = (): Command =>
       print(`healed: ${healable.map(nameOf).join(', ') || 'nothing'}`)
     }
     for (const fault of faults.filter((each) => !healable.includes(each))) {
-      const { seen } = await look(cluster, fault)
+      const { seen } = await probe(cluster, fault)
       if (seen.length > 0) print(`still active: ${nameOf(fault)}; ${ONLY_REPAIR}`)
     }
     process.exitCode = left.length > 0 ? 1 : 0

@@ -1,7 +1,7 @@
 import chalk from 'chalk'
 import { Command } from 'commander'
 import type { Cluster, Server } from '../cluster/cluster.ts'
-import { inShort, look, nameOf } from '../faults/fault.ts'
+import { inShort, nameOf, probe } from '../faults/fault.ts'
 import { formatMs } from '../lib/time.ts'
 import { messageOf } from '../lib/until.ts'
 import { autopilot, health } from '../vault/api.ts'
@@ -21,7 +21,9 @@ export const statusCommand = (): Command =>
         print(`${raft.voters.length} voters, ${state}`)
       }
       for (const fault of readFaults()) {
-        const { seen } = await look(cluster, fault).catch((error) => ({ seen: [messageOf(error)] }))
+        const { seen } = await probe(cluster, fault).catch((error) => ({
+          seen: [messageOf(error)],
+        }))
         if (seen.length > 0) print(`active fault: ${nameOf(fault)} (${inShort(seen)})`)
       }
       process.exitCode = isServed ? 0 : 1

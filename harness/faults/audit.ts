@@ -6,23 +6,24 @@ import { products } from '../vault/products.ts'
 import { aim, type Fault, type FaultKind } from './fault.ts'
 import { cutting, deleteRules } from './network.ts'
 
-/** Nothing listens at this port. Until packets are dropped, servers are refused and go on. */
+/** Nothing listens on this port. Until packets are dropped, connections are refused, so nothing blocks. */
 const LOG_PORT = 514
 const PATH = 'remote'
 
 const LOG_HOST = cutting({
   name: '',
-  does: '',
-  targets: ['all'],
+  description: '',
+  selectors: ['all'],
   cuts: (_, { on }) =>
-    on.map((pod) => ({ pod, chain: 'OUTPUT', condition: `-p tcp --dport ${LOG_PORT}` })),
+    on.map((host) => ({ host, chain: 'OUTPUT', condition: `-p tcp --dport ${LOG_PORT}` })),
   proof: () => [],
 })
 
 const AUDIT_BLOCKED: FaultKind<DockerCluster> = {
   ...LOG_HOST,
   name: 'audit-blocked',
-  does: 'a log host for audit lines no longer answers: a node leads, and every request waits for seconds',
+  description:
+    'blocks a socket audit device: the leader reports healthy, and every request waits for seconds',
   isRepairable: true,
   keepsWrites: true,
   async inject(cluster, fault) {
@@ -44,22 +45,24 @@ const AUDIT_BLOCKED: FaultKind<DockerCluster> = {
   witness: (cluster) => [
     async () => {
       const api = cluster.vault('balancer')
-      const says = await health(api)
-      const isAnswered = await api.call('GET', 'secret/data/drill/canary', { withinMs: 3000 }).then(
-        () => true,
-        (error) => {
-          // A server that is sealed or has no leader answers at once, and serves nobody.
-          if (error instanceof VaultError && error.status >= 500) throw error
-          return error instanceof VaultError
-        },
-      )
-      if (isAnswered) throw new NotYet('requests are answered')
-      return `the ${says} says that it is well, and answered no request within 3 s`
+      const status = await health(api)
+      const hasResponded = await api
+        .call('GET', 'secret/data/drill/canary', { withinMs: 3000 })
+        .then(
+          () => true,
+          (error) => {
+            // A sealed or leaderless server responds at once, and serves no request.
+            if (error instanceof VaultError && error.status >= 500) throw error
+            return error instanceof VaultError
+          },
+        )
+      if (hasResponded) throw new NotYet('requests get a response')
+      return `the ${status} reports healthy, and a request got no response within 3 s`
     },
   ],
   async heal(cluster, fault) {
     await LOG_HOST.heal?.(cluster, fault)
-    // A procedure may have added rules for the same host.
+    // A procedure may have added rules for the same log host.
     await deleteRules(cluster, fault.on, `dport ${LOG_PORT}`)
     if (products[cluster.product].auditBy === 'api') {
       await cluster.vault('balancer').call('DELETE', `sys/audit/${PATH}`, { withinMs: 30_000 })
@@ -67,7 +70,7 @@ const AUDIT_BLOCKED: FaultKind<DockerCluster> = {
   },
 }
 
-/** Changes the configuration of all nodes, and lets the servers read it again. */
+/** Changes the configuration of all nodes, and reloads it. */
 async function configure(cluster: DockerCluster, script: string): Promise<void> {
   for (const node of cluster.nodes) {
     await (await cluster.tools(node)).script(script)
@@ -77,4 +80,9 @@ async function configure(cluster: DockerCluster, script: string): Promise<void> 
 
 export const AUDIT_FAULTS = [AUDIT_BLOCKED]
 
+/**
+ * Adds a socket audit device whose log host drops all packets. Every request waits for seconds,
+ * while the health checks pass. Docker only.
+ * @example fault: auditBlocked()
+ */
 export const auditBlocked = (): Fault => aim(AUDIT_BLOCKED)

@@ -1,3 +1,4 @@
+import { nearest } from '../lib/nearest.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { AUDIT_FAULTS } from './audit.ts'
 import { AWS_FAULTS } from './aws.ts'
@@ -21,13 +22,12 @@ export const FAULTS: readonly FaultKind[] = [
   ...KUBERNETES_FAULTS,
 ]
 
-/** @throws {WrongInput} when there is none of this name. */
+/** @throws {WrongInput} for an unknown name, with the nearest names. */
 export function faultKind(name: string): FaultKind {
   const kind = FAULTS.find((each) => each.name === name)
-  if (kind === undefined) {
-    throw new WrongInput(
-      `there is no fault "${name}"; there are: ${FAULTS.map((each) => each.name).join(', ')}`,
-    )
-  }
-  return kind
+  if (kind !== undefined) return kind
+  const names = FAULTS.map((each) => each.name)
+  const near = nearest(name, names)
+  const hint = near.length > 0 ? `did you mean ${near.join(' or ')}? All faults` : 'there are'
+  throw new WrongInput(`there is no fault "${name}"; ${hint}: ${names.join(', ')}`)
 }

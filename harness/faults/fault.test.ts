@@ -7,33 +7,55 @@ import { Clock } from '../lib/time.ts'
 import { EventLog } from '../record/record.ts'
 import { faultKind } from './catalogue.ts'
 import { aim, healFaults, type PlannedFault } from './fault.ts'
+import { latencyAdded } from './network.ts'
+import { kill } from './processes.ts'
 
 test.each<[string, string, string, Readonly<Record<string, string>>, string]>([
-  ['a setting that it does not have', 'kill', 'leader', { how: 'x' }, 'kill has no setting "how"'],
+  ['an unknown setting', 'kill', 'leader', { how: 'x' }, 'kill has no setting "how"'],
   ['a number that is too large', 'packet-loss', 'leader', { percent: '100' }, 'from 1 to 99'],
   ['an empty number', 'packet-loss', 'leader', { percent: '' }, 'not ""'],
   [
-    'a word that it does not know',
+    'an unknown choice',
     'aws-unreachable',
     'all',
     { how: 'slowly' },
-    'how of aws-unreachable is refused or silent or reset, not "slowly"',
+    'how of aws-unreachable is refused or timeout or reset, not "slowly"',
   ],
-  ['a target that does not exist', 'kill', 'leader, vault-9', {}, 'there is no target "vault-9"'],
-])('a fault refuses %s', (_, kind, target, settings, message) => {
-  expect(() => aim(faultKind(kind), target, settings)).toThrow(message)
+  ['an unknown node', 'kill', 'leader, vault-9', {}, 'unknown selector "vault-9"'],
+])('a fault rejects %s', (_, kind, selector, settings, message) => {
+  expect(() => aim(faultKind(kind), selector, settings)).toThrow(message)
 })
 
-test.each(['vault-0', 'openbao-2'])('a fault can be aimed at %s, a pod in Kubernetes', (node) => {
-  expect(aim(faultKind('pod-deleted'), node).target).toBe(node)
+test('a misspelled selector or setting does not compile, and is rejected at run time', () => {
+  // @ts-expect-error
+  expect(() => kill('laeder')).toThrow('unknown selector "laeder"; did you mean leader?')
+  // @ts-expect-error
+  expect(() => kill('leader,standy')).toThrow('unknown selector "standy"')
+  // @ts-expect-error
+  expect(() => latencyAdded('all', { mss: 1 })).toThrow('latency has no setting "mss"')
 })
 
-test('a fault takes the settings that are given, and its usual ones', () => {
+test('a selector may be a list, or a node name that is known only at run time', () => {
+  const node: string = 'vault-2'
+  const faults = [kill(), kill('leader, vault-3'), kill(node), kill(`${node},standby`)]
+  expect(faults.map(({ selector }) => selector)).toEqual([
+    'leader',
+    'leader, vault-3',
+    'vault-2',
+    'vault-2,standby',
+  ])
+})
+
+test.each(['vault-0', 'openbao-2'])('a fault can select %s, a pod in Kubernetes', (node) => {
+  expect(aim(faultKind('pod-deleted'), node).selector).toBe(node)
+})
+
+test('a fault takes the given settings, and defaults for the rest', () => {
   const { settings } = aim(faultKind('latency'), 'all', { ms: '250', to: 'aws' })
   expect(settings).toEqual({ ms: 250, jitterMs: 0, to: 'aws' })
 })
 
-test('a fault that needs a leader is healed again when the others are over', async () => {
+test('a fault that needs a leader is healed again after the others', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'heal-'))
   onTestFinished(() => rmSync(folder, { recursive: true }))
   let leads = false
@@ -46,7 +68,7 @@ test('a fault that needs a leader is healed again when the others are over', asy
   })
   const faults = [
     fault(1, async () => {
-      if (!leads) throw new Error('nobody leads')
+      if (!leads) throw new Error('no leader')
     }),
     fault(2, async () => {
       leads = true

@@ -1,8 +1,8 @@
-"""Lets all writes to the files below a folder hang for as long as this runs. Reads go on.
+"""Blocks all writes to the files under a directory while this process runs. Reads are not affected.
 
-The kernel takes one write to a file at a time. For each file this begins a write whose data never
-comes: the data would lie on a page of memory that nobody fills. So each write of the server waits
-in the kernel, as for a disk that does not answer. When this is killed, nothing was written.
+The kernel serializes writes to a file. For each file, this starts a write from a userfaultfd page
+whose fault is never resolved. Every write of the server then blocks in the kernel, as on a hung
+disk. When this process is killed, nothing has been written.
 """
 import ctypes, fcntl, mmap, os, platform, struct, sys, threading
 

@@ -1,56 +1,61 @@
 import { KubernetesCluster } from '../kube/kubernetes-cluster.ts'
 import { seconds } from '../lib/time.ts'
 import { NotYet } from '../lib/until.ts'
-import { aim, type Fault, type FaultKind, type PlannedFault } from './fault.ts'
-import { each, isSilent } from './processes.ts'
+import { aim, type Fault, type FaultKind, type PlannedFault, type Selector } from './fault.ts'
+import { checkUnreachable, each } from './processes.ts'
 
 const BUDGET_ADVICE =
   'Kubernetes drains no host while a pod is not ready. Standbys are never ready unless readinessProbe.path has ?standbyok=true'
 
-/** What only Kubernetes can do to a node. It also repairs most of it, so there is little to heal. */
+/** Faults that exist only in Kubernetes. It repairs most of them itself, so there is little to heal. */
 
-const MACHINE_LOST: FaultKind<KubernetesCluster> = {
+const HOST_LOST: FaultKind<KubernetesCluster> = {
   needs: KubernetesCluster,
   name: 'host-lost',
-  does: 'cuts the power of the machine of a node; Kubernetes still lists its pod',
-  targets: ['leader', 'standby'],
+  description: 'powers off the host of a node; Kubernetes still lists its pod',
+  selectors: ['leader', 'standby'],
   prepare: (cluster, { on }) => ofEach(on, (node) => cluster.machineOf(node)),
   inject: ({ kubernetes }, fault) =>
-    each(machinesUnder(fault), (machine) => kubernetes.machine(machine).kill('SIGKILL')),
+    each(hostsOf(fault), (host) => kubernetes.machine(host).kill('SIGKILL')),
   witness: (cluster, { on, found }) =>
     on.map((node) => async () => {
       const state = await cluster.kubernetes.machine(String(found[node])).state()
-      if (state?.running) throw new NotYet(`${found[node]} runs`)
-      await isSilent(cluster, node)
-      return `Docker says that ${found[node]} is off, and ${node} answers nobody`
+      if (state?.running) throw new NotYet(`${found[node]} is running`)
+      await checkUnreachable(cluster, node)
+      return `host ${found[node]} is powered off, and ${node} is unreachable`
     }),
-  heal: ({ kubernetes }, fault) =>
-    each(machinesUnder(fault), (machine) => kubernetes.machine(machine).start()),
+  heal: ({ kubernetes }, fault) => each(hostsOf(fault), (host) => kubernetes.machine(host).start()),
 }
 
 const SERVER_CRASHED: FaultKind<KubernetesCluster> = {
   needs: KubernetesCluster,
   name: 'server-crashed',
-  does: 'ends a server with SIGKILL; Kubernetes restarts its container',
-  targets: ['leader', 'standby'],
+  description: 'kills a server with SIGKILL; Kubernetes restarts its container',
+  selectors: ['leader', 'standby'],
   prepare: (cluster, { on }) => ofEach(on, (node) => cluster.containerOf(node)),
   inject: (cluster, { on }) => each(on, (node) => cluster.server(node).kill('SIGKILL')),
   witness: (cluster, { on, found }) =>
     on.map((node) => async () => {
       const now = await cluster.containerOf(node)
       if (now === '' || now === found[node]) {
-        throw new NotYet(`${node} runs in no other container`)
+        throw new NotYet(`${node} has no new container`)
       }
-      return `Kubernetes says that ${node} runs in another container`
+      return `Kubernetes has restarted ${node} in a new container`
     }),
 }
 
 const POD_DELETED: FaultKind<KubernetesCluster> = {
   needs: KubernetesCluster,
   name: 'pod-deleted',
-  does: 'deletes the pod of a node by force; Kubernetes makes a new one',
-  targets: ['leader', 'standby'],
-  settings: { disk: { default: 'stays', says: 'with "lost", its disk is deleted too' } },
+  description: 'force-deletes the pod of a node; Kubernetes recreates it',
+  selectors: ['leader', 'standby'],
+  settings: {
+    disk: {
+      default: 'stays',
+      description: '"lost" also deletes its PVC',
+      choices: ['stays', 'lost'],
+    },
+  },
   prepare: (cluster, fault) => ofEach(deletedBy(fault), (path) => cluster.idOf(path)),
   async inject({ kubernetes }, { on, settings }) {
     const remove = ['delete', '--namespace=vault', '--wait=false']
@@ -69,17 +74,18 @@ const POD_DELETED: FaultKind<KubernetesCluster> = {
 
 const podsOf = (nodes: readonly string[]): readonly string[] => nodes.map((node) => `pods/${node}`)
 
-/** Pods, and disks where they are lost too. These come first, because reports name only the first. */
+/** The pods, and their PVCs if those are deleted too. PVCs come first: reports name only the first. */
 const deletedBy = ({ on, settings }: PlannedFault): readonly string[] => [
   ...(settings.disk === 'lost' ? on.map((node) => `persistentvolumeclaims/data-${node}`) : []),
   ...podsOf(on),
 ]
 
-const POD_CUT_OFF: FaultKind<KubernetesCluster> = {
+const POD_PARTITIONED: FaultKind<KubernetesCluster> = {
   needs: KubernetesCluster,
   name: 'pod-partitioned',
-  does: 'drops all packets of a node; its server runs, and Kubernetes keeps its pod',
-  targets: ['leader', 'standby'],
+  description:
+    'partitions a pod by dropping all its packets; its server keeps running, and Kubernetes keeps the pod',
+  selectors: ['leader', 'standby'],
   isRepairable: true,
   prepare: async (cluster, { on }) => ({
     ...(await ofEach(on, (node) => cluster.containerOf(node))),
@@ -92,20 +98,20 @@ const POD_CUT_OFF: FaultKind<KubernetesCluster> = {
         'iptables -I INPUT ! -i lo -j DROP && iptables -I OUTPUT ! -o lo -j DROP',
       ),
     ),
-  // The rules belong to the pod. A server that is started again in it is cut off too.
+  // The rules belong to the pod, so a server that restarts in it is still partitioned.
   witness: (cluster, { on, found }) =>
     on.map((node) => async () => {
       const isSame = (await cluster.idOf(`pods/${node}`)) === found[`pods/${node}`]
       if (!isSame) throw new NotYet(`Kubernetes no longer has this pod ${node}`)
-      await isSilent(cluster, node)
-      return `Kubernetes has the same pod ${node}, and it answers nobody`
+      await checkUnreachable(cluster, node)
+      return `Kubernetes has the same pod ${node}, and it is unreachable`
     }),
   heal: (cluster, { on, found }) =>
     each(on, async (node) => {
       if ((await cluster.idOf(`pods/${node}`)) !== found[`pods/${node}`]) return
       const isSame = (await cluster.containerOf(node)) === found[node]
       if (isSame) await cluster.inNetworkOf(node, 'iptables -F')
-      // Without its KMS, a server that was started again ends each time. A new pod has no rules.
+      // Without its KMS, a restarted server is in a crash loop. A new pod has no rules.
       else await cluster.server(node).restart()
     }),
 }
@@ -113,8 +119,9 @@ const POD_CUT_OFF: FaultKind<KubernetesCluster> = {
 const DRAINED: FaultKind<KubernetesCluster> = {
   needs: KubernetesCluster,
   name: 'drained',
-  does: 'drains the machines of nodes with "kubectl drain", one by one, as before an upgrade',
-  targets: ['leader,standby', '<nodes>'],
+  description:
+    'drains the hosts of nodes one by one with "kubectl drain", as before a Kubernetes upgrade',
+  selectors: ['leader,standby', '<nodes>'],
   async prepare(cluster, { on }) {
     const pod = await cluster.pod(on[0])
     return {
@@ -124,17 +131,17 @@ const DRAINED: FaultKind<KubernetesCluster> = {
     }
   },
   async inject({ kubernetes }, fault) {
-    const drain = `kubectl drain ${machinesUnder(fault).join(' ')} --ignore-daemonsets --delete-emptydir-data`
+    const drain = `kubectl drain ${hostsOf(fault).join(' ')} --ignore-daemonsets --delete-emptydir-data`
     await kubernetes.control.script(`${drain} > /run/log/drain.log 2>&1 & echo $! > /run/drain.pid`)
   },
   seenWithinMs: ({ found }) => seconds(30 + Number(found.graceSeconds)),
-  // A disruption budget may keep the other nodes where they are.
+  // A disruption budget may block the eviction of the other nodes.
   witness: (cluster, { on: [node], found }) => [
     async () => {
       const left = String(found[node])
       const pod = await cluster.pod(node)
-      const machine = pod?.spec.nodeName
-      if (machine === left) {
+      const host = pod?.spec.nodeName
+      if (host === left) {
         if (pod?.metadata.uid !== found.pod) {
           throw new NotYet(
             `${node} is back on ${left}, because server.tolerations allow it. Remove the toleration for the taint node.kubernetes.io/unschedulable, or the one for all taints`,
@@ -144,21 +151,21 @@ const DRAINED: FaultKind<KubernetesCluster> = {
         const advice = log.includes('disruption budget') ? BUDGET_ADVICE : ''
         throw new NotYet(`${node} is on ${left}. ${log.trim()} ${advice}`.trim())
       }
-      // With some values, Kubernetes finds another machine for the node at once.
-      if (machine !== undefined && !(await cluster.isCordoned(left))) {
-        throw new NotYet(`${left} takes pods`)
+      // With some Helm values, Kubernetes finds another host for the node at once.
+      if (host !== undefined && !(await cluster.isCordoned(left))) {
+        throw new NotYet(`${left} is not cordoned`)
       }
-      return `Kubernetes has taken ${node} from ${left}, and it is on ${machine ?? 'no machine'}`
+      return `Kubernetes has evicted ${node} from ${left}, and it is on ${host ?? 'no host'}`
     },
   ],
   heal: async ({ kubernetes }, fault) => {
-    // Otherwise it goes on to the next node as soon as the first one is back.
+    // Otherwise the drain continues with the next node as soon as the first one is back.
     await kubernetes.control.script('kill "$(cat /run/drain.pid)" || true')
-    await kubernetes.kubectl(['uncordon', ...machinesUnder(fault)])
+    await kubernetes.kubectl(['uncordon', ...hostsOf(fault)])
   },
 }
 
-/** What `find` says of each name. */
+/** Maps each name to the result of `find`. */
 async function ofEach(
   names: readonly string[],
   find: (name: string) => Promise<string>,
@@ -168,17 +175,57 @@ async function ofEach(
   )
 }
 
-/** Two nodes may share a machine, where the values of the chart allow it. */
-const machinesUnder = ({ on, found }: PlannedFault): readonly string[] => [
+/** Two nodes may share a host, if the Helm values allow it. */
+const hostsOf = ({ on, found }: PlannedFault): readonly string[] => [
   ...new Set(on.map((node) => String(found[node]))),
 ]
 
-export const KUBERNETES_FAULTS = [MACHINE_LOST, SERVER_CRASHED, POD_DELETED, POD_CUT_OFF, DRAINED]
+export const KUBERNETES_FAULTS = [HOST_LOST, SERVER_CRASHED, POD_DELETED, POD_PARTITIONED, DRAINED]
 
-export const hostLost = (target?: string): Fault => aim(MACHINE_LOST, target)
-export const serverCrashed = (target?: string): Fault => aim(SERVER_CRASHED, target)
-export const podDeleted = (target?: string): Fault => aim(POD_DELETED, target)
-export const podAndDiskDeleted = (target: string): Fault =>
-  aim(POD_DELETED, target, { disk: 'lost' })
-export const podPartitioned = (target?: string): Fault => aim(POD_CUT_OFF, target)
-export const drained = (target?: string): Fault => aim(DRAINED, target)
+/**
+ * Powers off the host of a node; by default of the leader. Kubernetes only.
+ * @throws {WrongInput} for an unknown selector
+ * @example fault: hostLost('leader')
+ */
+export const hostLost = <const S extends string>(selector?: Selector<S>): Fault =>
+  aim(HOST_LOST, selector)
+
+/**
+ * Kills a server with SIGKILL; by default the leader. Its container is restarted. Kubernetes only.
+ * @throws {WrongInput} for an unknown selector
+ * @example fault: serverCrashed('leader')
+ */
+export const serverCrashed = <const S extends string>(selector?: Selector<S>): Fault =>
+  aim(SERVER_CRASHED, selector)
+
+/**
+ * Force-deletes the pod of a node; by default of the leader. Its PVC stays. Kubernetes only.
+ * @throws {WrongInput} for an unknown selector
+ * @example fault: podDeleted('leader')
+ */
+export const podDeleted = <const S extends string>(selector?: Selector<S>): Fault =>
+  aim(POD_DELETED, selector)
+
+/**
+ * Force-deletes the pod of a node, and its PVC. Kubernetes only.
+ * @throws {WrongInput} for an unknown selector
+ * @example fault: podAndDiskDeleted('standby')
+ */
+export const podAndDiskDeleted = <const S extends string>(selector: Selector<S>): Fault =>
+  aim(POD_DELETED, selector, { disk: 'lost' })
+
+/**
+ * Drops all packets of a pod; by default of the leader. Kubernetes only.
+ * @throws {WrongInput} for an unknown selector
+ * @example fault: podPartitioned('leader')
+ */
+export const podPartitioned = <const S extends string>(selector?: Selector<S>): Fault =>
+  aim(POD_PARTITIONED, selector)
+
+/**
+ * Drains the hosts of nodes one by one; by default of the leader and one standby. Kubernetes only.
+ * @throws {WrongInput} for an unknown selector
+ * @example fault: drained('leader,standby')
+ */
+export const drained = <const S extends string>(selector?: Selector<S>): Fault =>
+  aim(DRAINED, selector)

@@ -8,17 +8,19 @@ import { aim, type Fault, type FaultKind } from './fault.ts'
 const JOB_FAILS: FaultKind<DockerCluster> = {
   needs: DockerCluster,
   name: 'job-fails',
-  does: 'Prometheus is told that a job of the runbook last succeeded long ago, or never',
+  description: 'backdates or deletes the success metric of a scheduled job in Prometheus',
   keepsWrites: true,
-  targets: ['operator'],
+  selectors: ['operator'],
   settings: {
-    job: { default: 'backup', says: 'which one fails', choices: ['backup', 'verify'] },
-    hours: { default: 26, says: 'since its last success; 0: it never succeeded' },
+    job: { default: 'backup', description: 'the job that fails', choices: ['backup', 'verify'] },
+    hours: { default: 26, description: 'hours since its last success; 0 means never' },
   },
   isRepairable: true,
   async prepare({ data }) {
     if (data.monitoring === undefined) {
-      throw new WrongInput('there is no monitoring: ./drill down, then ./drill up --monitoring')
+      throw new WrongInput(
+        'there is no monitoring: restart the sandbox with down, then up --monitoring',
+      )
     }
     return {}
   },
@@ -34,17 +36,22 @@ const JOB_FAILS: FaultKind<DockerCluster> = {
       if (monitoring === undefined) throw new NotYet('there is no monitoring')
       const query = `time() - vault_${settings.job}_success_timestamp`
       const [age] = await askPrometheus(monitoring, query)
-      if (age === undefined) return 'Prometheus knows of no success'
+      if (age === undefined) return 'Prometheus has no successful run'
       if (settings.hours === 0 || age < 3600 * Number(settings.hours)) {
         throw new NotYet(`the last success was ${age.toFixed(0)} s ago`)
       }
-      return `Prometheus knows of no success in the last ${settings.hours} h`
+      return `Prometheus has no successful run in the last ${settings.hours} h`
     },
   ],
 }
 
 export const MONITORING_FAULTS = [JOB_FAILS]
 
-/** Needs a cluster with `monitoring`. @param ageHours since the last success; 0: there was none */
+/**
+ * Makes Prometheus see a scheduled job as failing. Needs `cluster.monitoring`. Docker only.
+ * @param ageHours hours since the last success; 0 means that it never succeeded
+ * @throws {WrongInput} for an unknown job or a negative age
+ * @example fault: jobFails('backup', 26)
+ */
 export const jobFails = (job: 'backup' | 'verify', ageHours: number): Fault =>
   aim(JOB_FAILS, undefined, { job, hours: ageHours })

@@ -8,6 +8,7 @@ import {
   type Fault,
   type FaultKind,
   type PlannedFault,
+  type Selector,
   type Settings,
   startTools,
   toxicOf,
@@ -15,23 +16,25 @@ import {
 import { each } from './processes.ts'
 
 /**
- * Faults of the network. Firewall rules in the pods drop packets. Toxiproxy in the pods makes links
- * slow, because not every kernel can delay packets. This host still reaches each node, so the
- * clients go on asking for its health.
+ * Network faults. Firewall rules drop packets. Toxiproxy slows links down, because not every kernel
+ * has netem. The Docker host still reaches each node, so the clients keep polling its health.
  */
 
 // --- dropped packets ---------------------------------------------------------------------------
 
-/** Packets that a pod drops on their way in or out; `condition` is written as for iptables. */
+/** Inbound or outbound packets that a host drops. `condition` is an iptables match. */
 type Cut = {
-  readonly pod: string
+  readonly host: string
   readonly chain: 'INPUT' | 'OUTPUT'
   readonly condition: string
 }
 
 type Pair = readonly [from: string, to: string]
 
-type Cutting = Pick<FaultKind, 'name' | 'does' | 'targets' | 'settings' | 'keepsWrites'> & {
+type Cutting = Pick<
+  FaultKind,
+  'name' | 'description' | 'selectors' | 'settings' | 'keepsWrites'
+> & {
   readonly cuts: (cluster: DockerCluster, fault: PlannedFault) => readonly Cut[]
   /** Connections that the witness tries. All must fail. */
   readonly proof: (cluster: DockerCluster, fault: PlannedFault) => readonly Pair[]
@@ -39,9 +42,9 @@ type Cutting = Pick<FaultKind, 'name' | 'does' | 'targets' | 'settings' | 'keeps
 
 /** A fault that drops packets. */
 export function cutting({ cuts, proof, ...facts }: Cutting): FaultKind<DockerCluster> {
-  const podsOf = (cluster: DockerCluster, fault: PlannedFault) => [
+  const hostsOf = (cluster: DockerCluster, fault: PlannedFault) => [
     ...new Set([
-      ...cuts(cluster, fault).map(({ pod }) => pod),
+      ...cuts(cluster, fault).map(({ host }) => host),
       ...proof(cluster, fault).map(([from]) => from),
     ]),
   ]
@@ -51,19 +54,19 @@ export function cutting({ cuts, proof, ...facts }: Cutting): FaultKind<DockerClu
     ...facts,
     // Starting a container takes CPU time from the servers, so it is done before the fault.
     async prepare(cluster, fault) {
-      await Promise.all(podsOf(cluster, fault).map((pod) => cluster.tools(pod)))
+      await Promise.all(hostsOf(cluster, fault).map((host) => cluster.tools(host)))
       return {}
     },
     async inject(cluster, fault) {
       const chain = chainOf(fault)
-      const byPod = Map.groupBy(cuts(cluster, fault), ({ pod }) => pod)
+      const byHost = Map.groupBy(cuts(cluster, fault), ({ host }) => host)
       await Promise.all(
-        [...byPod].map(async ([pod, own]) => {
-          const rules = own.map(
+        [...byHost].map(async ([host, ofHost]) => {
+          const rules = ofHost.map(
             ({ chain: hook, condition }) => `iptables -w -I ${hook} ${condition} -j ${chain}`,
           )
           const script = [`iptables -w -N ${chain}`, `iptables -w -A ${chain} -j DROP`, ...rules]
-          await (await cluster.tools(pod)).script(script.join(' && '))
+          await (await cluster.tools(host)).script(script.join(' && '))
         }),
       )
     },
@@ -72,53 +75,53 @@ export function cutting({ cuts, proof, ...facts }: Cutting): FaultKind<DockerClu
         if (await connects(cluster, from, to)) throw new NotYet(`${from} reaches ${to}`)
         return `${from} cannot connect to ${to}`
       }),
-    heal: (cluster, fault) => deleteRules(cluster, podsOf(cluster, fault), chainOf(fault)),
+    heal: (cluster, fault) => deleteRules(cluster, hostsOf(cluster, fault), chainOf(fault)),
   }
 }
 
-/** Deletes the firewall rules and chains of pods that have these words. The others stay. */
+/** Deletes the firewall rules and chains that contain `words`. All others stay. */
 export const deleteRules = (
   cluster: DockerCluster,
-  pods: readonly string[],
+  hosts: readonly string[],
   words: string,
 ): Promise<void> =>
-  each(pods, async (pod) => {
+  each(hosts, async (host) => {
     const script = `iptables-save -c -t filter | grep -vwe '${words}' | iptables-restore -w -c`
-    await (await cluster.tools(pod)).script(script, 60_000)
+    await (await cluster.tools(host)).script(script, 60_000)
   })
 
 const othersOf = (cluster: DockerCluster, on: readonly string[]): readonly string[] =>
   cluster.nodes.filter((node) => !on.includes(node))
 
-/** All packets between two groups, dropped by the pods of the first. */
+/** All packets between two groups, dropped by the hosts of the first. */
 const between = (
   cluster: DockerCluster,
-  own: readonly string[],
+  group: readonly string[],
   others: readonly string[],
 ): readonly Cut[] =>
-  own.flatMap((pod) =>
+  group.flatMap((host) =>
     others.flatMap((other): readonly Cut[] => [
-      { pod, chain: 'INPUT', condition: `-s ${cluster.ip(other)}` },
-      { pod, chain: 'OUTPUT', condition: `-d ${cluster.ip(other)}` },
+      { host, chain: 'INPUT', condition: `-s ${cluster.ip(other)}` },
+      { host, chain: 'OUTPUT', condition: `-d ${cluster.ip(other)}` },
     ]),
   )
 
-/** One pair for each node of the fault and each of the others. */
+/** One pair for each selected node and each other node. */
 const toOthers = (cluster: DockerCluster, { on }: PlannedFault): readonly Pair[] => {
   const others = othersOf(cluster, on)
-  if (others.length === 0) throw new WrongInput('no other node is left; name fewer targets')
+  if (others.length === 0) throw new WrongInput('no other node is left; select fewer nodes')
   return on.flatMap((node) => others.map((other) => [node, other] as const))
 }
 
 const ISOLATED = cutting({
   name: 'isolated',
-  does: 'cuts a node off from everybody: other nodes, balancer, operator and AWS',
-  targets: ['leader', 'standby', '<node>'],
+  description: 'partitions a node from everything: other nodes, load balancer, operator and AWS',
+  selectors: ['leader', 'standby', '<node>'],
   cuts: (cluster, { on }) => {
-    const { gateway } = cluster.data // this host still asks the node for its health
-    return on.flatMap((pod): readonly Cut[] => [
-      { pod, chain: 'INPUT', condition: `-i eth0 ! -s ${gateway}` },
-      { pod, chain: 'OUTPUT', condition: `-o eth0 ! -d ${gateway}` },
+    const { gateway } = cluster.data // the Docker host still polls the node's health
+    return on.flatMap((host): readonly Cut[] => [
+      { host, chain: 'INPUT', condition: `-i eth0 ! -s ${gateway}` },
+      { host, chain: 'OUTPUT', condition: `-o eth0 ! -d ${gateway}` },
     ])
   },
   proof: (cluster, fault) =>
@@ -130,28 +133,29 @@ const ISOLATED = cutting({
 
 const PARTITION = cutting({
   name: 'partition',
-  does: 'cuts nodes off from the other nodes; clients and AWS still reach them',
-  targets: ['leader', 'standby', '<nodes>'],
+  description: 'partitions nodes from the other nodes; clients and AWS still reach them',
+  selectors: ['leader', 'standby', '<nodes>'],
   cuts: (cluster, { on }) => between(cluster, on, othersOf(cluster, on)),
   proof: toOthers,
 })
 
 const LINK_CUT = cutting({
   name: 'link-cut',
-  does: 'cuts two nodes off from each other; the third one sees both',
-  targets: ['leader,standby', '<node>,<node>'],
+  description: 'partial partition: two nodes cannot reach each other, and the third reaches both',
+  selectors: ['leader,standby', '<node>,<node>'],
   cuts: (cluster, { on: [one = '', other = ''] }) => between(cluster, [one], [other]),
   proof: (_, { on: [one = '', other = ''] }) => [[one, other]],
 })
 
 const ONE_WAY = cutting({
   name: 'one-way',
-  does: 'a node can open no connection to other nodes, while they can open connections to it',
-  targets: ['leader', 'standby', '<node>'],
+  description:
+    'asymmetric partition: a node cannot connect to the other nodes, but they can connect to it',
+  selectors: ['leader', 'standby', '<node>'],
   cuts: (cluster, { on }) =>
-    on.flatMap((pod) =>
+    on.flatMap((host) =>
       othersOf(cluster, on).map((other) => ({
-        pod,
+        host,
         chain: 'OUTPUT' as const,
         condition: `-p tcp -m multiport --dports ${API_PORT},${RAFT_PORT},${TOXIPROXY_PORT} -d ${cluster.ip(other)}`,
       })),
@@ -161,9 +165,9 @@ const ONE_WAY = cutting({
 
 const CLIENTS_CUT = cutting({
   name: 'clients-cut',
-  does: 'the balancer cannot reach a node any more, while the other nodes can',
+  description: 'partitions a node from the load balancer; the other nodes still reach it',
   keepsWrites: true,
-  targets: ['leader', '<node>'],
+  selectors: ['leader', '<node>'],
   cuts: (cluster, { on }) => between(cluster, on, ['balancer']),
   proof: (_, { on }) => on.map((node) => ['balancer', node]),
 })
@@ -171,43 +175,45 @@ const CLIENTS_CUT = cutting({
 const PACKET_LOSS: FaultKind<DockerCluster> = {
   needs: DockerCluster,
   name: 'packet-loss',
-  does: 'a node loses a share of the packets that it gets',
+  description: 'drops a percentage of the inbound packets of a node',
   keepsWrites: true,
-  targets: ['leader', 'standby', 'all', '<node>'],
-  settings: { percent: { default: 30, says: 'share of lost packets', min: 1, max: 99 } },
+  selectors: ['leader', 'standby', 'all', '<node>'],
+  settings: {
+    percent: { default: 30, description: 'percentage of dropped packets', min: 1, max: 99 },
+  },
   prepare: startTools,
   async inject(cluster, { on, settings }) {
     const share = Number(settings.percent) / 100
     const rule = `INPUT -i eth0 -p tcp -m statistic --mode random --probability ${share} -j DROP`
-    await each(on, async (pod) => (await cluster.tools(pod)).script(`iptables -w -A ${rule}`))
+    await each(on, async (host) => (await cluster.tools(host)).script(`iptables -w -A ${rule}`))
   },
   witness: (cluster, { on }) =>
-    on.map((pod) => async () => {
+    on.map((host) => async () => {
       const script = `iptables -w -nvxL INPUT | awk '/statistic/ { print $1 }'`
-      const dropped = Number((await (await cluster.tools(pod)).script(script)).trim())
-      if (!(dropped > 0)) throw new NotYet(`${pod} has lost no packet`)
-      return `the kernel of ${pod} has dropped ${dropped} packets`
+      const dropped = Number((await (await cluster.tools(host)).script(script)).trim())
+      if (!(dropped > 0)) throw new NotYet(`${host} has dropped no packet`)
+      return `the kernel of ${host} has dropped ${dropped} packets`
     }),
   heal: (cluster, { on }) => deleteRules(cluster, on, 'statistic'),
 }
 
 // --- slow links --------------------------------------------------------------------------------
 
-/** Links of a pod by purpose: to other nodes, or to AWS. For the balancer: to the nodes. */
+/** The proxied links of a host: to the nodes, or to AWS. */
 async function linksTo(
   cluster: DockerCluster,
-  pod: string,
+  host: string,
   to: string,
 ): Promise<readonly string[]> {
-  const names = Object.keys(await cluster.links(pod).all())
+  const names = Object.keys(await cluster.links(host).all())
   const links = names.filter((name) => name !== OWN_LINK && (to === 'aws') === (name === 'aws'))
-  if (links.length === 0) throw new WrongInput(`${pod} has no link to ${to}`)
+  if (links.length === 0) throw new WrongInput(`${host} has no link to ${to}`)
   return links
 }
 
-type Slowing = Pick<FaultKind, 'name' | 'does' | 'settings'> & {
+type Slowing = Pick<FaultKind, 'name' | 'description' | 'settings'> & {
   readonly toxic: (settings: Settings) => Omit<Toxic, 'name' | 'stream'>
-  /** What an answer then takes at least. */
+  /** The minimum response time with this toxic. */
   readonly leastMs: (settings: Settings) => number
 }
 
@@ -218,9 +224,9 @@ function slow({ toxic, leastMs, ...facts }: Slowing): FaultKind<DockerCluster> {
     { on, settings }: PlannedFault,
     act: (links: Links, link: string) => Promise<void>,
   ) => {
-    for (const pod of on) {
-      for (const link of await linksTo(cluster, pod, String(settings.to))) {
-        await act(cluster.links(pod), link)
+    for (const host of on) {
+      for (const link of await linksTo(cluster, host, String(settings.to))) {
+        await act(cluster.links(host), link)
       }
     }
   }
@@ -228,10 +234,14 @@ function slow({ toxic, leastMs, ...facts }: Slowing): FaultKind<DockerCluster> {
     needs: DockerCluster,
     ...facts,
     keepsWrites: true,
-    targets: ['all', 'leader', 'balancer', 'operator', '<node>'],
+    selectors: ['all', 'leader', 'balancer', 'operator', '<node>'],
     settings: {
       ...facts.settings,
-      to: { default: 'nodes', says: 'where the links lead', choices: ['nodes', 'aws'] },
+      to: {
+        default: 'nodes',
+        description: 'the destination of the links',
+        choices: ['nodes', 'aws'],
+      },
     },
     async prepare(cluster, fault) {
       await onEachLink(cluster, fault, async () => {}) // throws where there is no link
@@ -246,11 +256,11 @@ function slow({ toxic, leastMs, ...facts }: Slowing): FaultKind<DockerCluster> {
         }),
       ),
     witness: (cluster, { on, settings }) =>
-      on.map((pod) => async () => {
-        const tookMs = await answerMs(cluster, pod, String(settings.to))
+      on.map((host) => async () => {
+        const tookMs = await responseMs(cluster, host, String(settings.to))
         const least = leastMs(settings)
-        if (tookMs < least) throw new NotYet(`an answer took ${tookMs} ms at ${pod}`)
-        return `an answer through the links of ${pod} took ${tookMs} ms, at least ${least} ms`
+        if (tookMs < least) throw new NotYet(`a response took ${tookMs} ms at ${host}`)
+        return `a response through the links of ${host} took ${tookMs} ms, at least ${least} ms`
       }),
     heal: (cluster, fault) =>
       onEachLink(cluster, fault, (links, link) => links.removeToxic(link, toxicOf(fault))),
@@ -259,12 +269,12 @@ function slow({ toxic, leastMs, ...facts }: Slowing): FaultKind<DockerCluster> {
 
 const LATENCY = slow({
   name: 'latency',
-  does: 'delays each answer through the links of a pod',
+  description: 'adds latency to the network links of a host',
   settings: {
-    ms: { default: 100, says: 'milliseconds that are added', min: 1, max: 5000 },
+    ms: { default: 100, description: 'added latency in milliseconds', min: 1, max: 5000 },
     jitterMs: {
       default: 0,
-      says: 'random part of the delay: up to this much more or less',
+      description: 'jitter in milliseconds, in both directions',
       max: 5000,
     },
   },
@@ -277,10 +287,17 @@ const LATENCY = slow({
 
 const BANDWIDTH = slow({
   name: 'bandwidth',
-  does: 'limits how much the links of a pod carry',
-  settings: { kbPerSecond: { default: 32, says: 'kilobytes a second', min: 1, max: 1_000_000 } },
+  description: 'limits the bandwidth of the network links of a host',
+  settings: {
+    kbPerSecond: {
+      default: 32,
+      description: 'the limit in kilobytes per second',
+      min: 1,
+      max: 1_000_000,
+    },
+  },
   toxic: ({ kbPerSecond }) => ({ type: 'bandwidth', attributes: { rate: Number(kbPerSecond) } }),
-  // The witness's answer is a TLS handshake of about 1 KB.
+  // The witness measures a TLS handshake of about 1 KB.
   leastMs: ({ kbPerSecond }) => Math.floor(800 / Number(kbPerSecond)),
 })
 
@@ -295,21 +312,84 @@ export const NETWORK_FAULTS = [
   BANDWIDTH,
 ]
 
-export const isolated = (target?: string): Fault => aim(ISOLATED, target)
-export const partition = (target?: string): Fault => aim(PARTITION, target)
-export const linkCut = (target?: string): Fault => aim(LINK_CUT, target)
-export const oneWay = (target?: string): Fault => aim(ONE_WAY, target)
-export const clientsCut = (target?: string): Fault => aim(CLIENTS_CUT, target)
-export const packetLoss = (target: string, percent: number): Fault =>
-  aim(PACKET_LOSS, target, { percent })
-export const latencyAdded = (target: string, settings: Settings): Fault =>
-  aim(LATENCY, target, settings)
-export const bandwidthLimited = (target: string, settings: Settings): Fault =>
-  aim(BANDWIDTH, target, settings)
+/**
+ * Partitions a node from all other hosts and from AWS; by default the leader. Docker only.
+ * @throws {WrongInput} for an unknown selector
+ * @example fault: isolated('leader')
+ */
+export const isolated = <const S extends string>(selector?: Selector<S>): Fault =>
+  aim(ISOLATED, selector)
 
-// --- connections from inside a pod -------------------------------------------------------------
+/**
+ * Partitions nodes from the other nodes; by default the leader. Clients still reach them. Docker only.
+ * @throws {WrongInput} for an unknown selector
+ * @example fault: partition('leader')
+ */
+export const partition = <const S extends string>(selector?: Selector<S>): Fault =>
+  aim(PARTITION, selector)
 
-/** Whether a pod can open a connection to another one: to its Toxiproxy, as the server may be down. */
+/**
+ * A partial partition between two nodes; by default the leader and one standby. Docker only.
+ * @throws {WrongInput} for an unknown selector
+ * @example fault: linkCut('leader,standby')
+ */
+export const linkCut = <const S extends string>(selector?: Selector<S>): Fault =>
+  aim(LINK_CUT, selector)
+
+/**
+ * An asymmetric partition: a node accepts connections from the other nodes, but cannot connect to
+ * them; by default the leader. Docker only.
+ * @throws {WrongInput} for an unknown selector
+ * @example fault: oneWay('leader')
+ */
+export const oneWay = <const S extends string>(selector?: Selector<S>): Fault =>
+  aim(ONE_WAY, selector)
+
+/**
+ * Partitions a node from the load balancer; by default the leader. Docker only.
+ * @throws {WrongInput} for an unknown selector
+ * @example fault: clientsCut('leader')
+ */
+export const clientsCut = <const S extends string>(selector?: Selector<S>): Fault =>
+  aim(CLIENTS_CUT, selector)
+
+/**
+ * Drops inbound TCP packets of a node at random. Docker only.
+ * @param percent from 1 to 99
+ * @throws {WrongInput} for an unknown selector, or a percentage out of bounds
+ * @example fault: packetLoss('leader', 30)
+ */
+export const packetLoss = <const S extends string>(selector: Selector<S>, percent: number): Fault =>
+  aim(PACKET_LOSS, selector, { percent })
+
+/** Which links of a host are affected; `nodes` by default. */
+type Destination = { readonly to?: 'nodes' | 'aws' }
+
+/**
+ * Adds latency to the links of a host. Docker only.
+ * @param settings `ms`: 1 to 5000 milliseconds, 100 by default; `jitterMs`: 0 to 5000, 0 by default
+ * @throws {WrongInput} for an unknown selector or setting, or a value out of bounds
+ * @example fault: latencyAdded('operator', { to: 'aws', ms: 500 })
+ */
+export const latencyAdded = <const S extends string>(
+  selector: Selector<S>,
+  settings: Destination & { readonly ms?: number; readonly jitterMs?: number },
+): Fault => aim(LATENCY, selector, settings)
+
+/**
+ * Limits the bandwidth of the links of a host. Docker only.
+ * @param settings `kbPerSecond`: kilobytes per second, 32 by default
+ * @throws {WrongInput} for an unknown selector or setting, or a value out of bounds
+ * @example fault: bandwidthLimited('all', { kbPerSecond: 32 })
+ */
+export const bandwidthLimited = <const S extends string>(
+  selector: Selector<S>,
+  settings: Destination & { readonly kbPerSecond?: number },
+): Fault => aim(BANDWIDTH, selector, settings)
+
+// --- connections from inside a host -------------------------------------------------------------
+
+/** Whether a host can connect to another. It connects to Toxiproxy, because the server may be down. */
 async function connects(cluster: DockerCluster, from: string, to: string): Promise<boolean> {
   const code = `import socket; socket.create_connection(("${cluster.ip(to)}", ${TOXIPROXY_PORT}), 1)`
   const tools = await cluster.tools(from)
@@ -318,12 +398,12 @@ async function connects(cluster: DockerCluster, from: string, to: string): Promi
 }
 
 /**
- * Milliseconds until the first answer through a pod's own links: a TLS handshake of a node, or HTTP
- * of AWS. The fastest of ten within a second, because a busy machine delays the others.
- * @throws when nobody answers
+ * The response time through a host's links, in milliseconds: a TLS handshake with a node, or an HTTP
+ * request to AWS. The minimum of up to ten samples, because a busy Docker host delays some.
+ * @throws if there is no response
  */
-async function answerMs(cluster: DockerCluster, pod: string, to: string): Promise<number> {
-  const toNodes = cluster.nodes.flatMap((node, i) => (node === pod ? [] : `127.0.1.${i + 1}`))
+async function responseMs(cluster: DockerCluster, host: string, to: string): Promise<number> {
+  const toNodes = cluster.nodes.flatMap((node, i) => (node === host ? [] : `127.0.1.${i + 1}`))
   const code = `import socket, ssl, time
 tls = ssl.create_default_context(); tls.check_hostname = False; tls.verify_mode = ssl.CERT_NONE
 def ask(address):
@@ -332,16 +412,16 @@ def ask(address):
     if address[1] == ${API_PORT}: tls.wrap_socket(connection)
     else: connection.sendall(b"GET /_localstack/health HTTP/1.0\\r\\n\\r\\n"); connection.recv(100)
     return time.monotonic() - start
-def first_answer():
+def first_response():
     for address in ${JSON.stringify(to === 'aws' ? [['127.0.2.1', AWS_PORT]] : toNodes.map((ip) => [ip, API_PORT]))}:
         try: return ask(tuple(address))
         except OSError as error: failure = error
     raise failure
 end = time.monotonic() + 1
-best = first_answer()
+best = first_response()
 for _ in range(9):
-    if time.monotonic() < end: best = min(best, first_answer())
+    if time.monotonic() < end: best = min(best, first_response())
 print(round(best * 1000))`
-  const tools = await cluster.tools(pod)
+  const tools = await cluster.tools(host)
   return Number(await tools.script(`python3 -c '${code}'`, 30_000))
 }

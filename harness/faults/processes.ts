@@ -4,47 +4,55 @@ import { RequestFailed } from '../lib/http.ts'
 import { NotYet } from '../lib/until.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { health } from '../vault/api.ts'
-import { aim, type Fault, type FaultKind, type Look, type PlannedFault } from './fault.ts'
+import {
+  aim,
+  type Fault,
+  type FaultKind,
+  type PlannedFault,
+  type Probe,
+  type Selector,
+} from './fault.ts'
 
-/** Faults of servers and their machines. The pod stays, and so do addresses and links. */
+/** Faults of server processes and their hosts. Addresses and network links stay. */
 
-/** A server has ended, and its disk is as it was. */
-const ENDED = {
-  needs: DockerCluster, // Kubernetes starts a server again before a witness can look
-  targets: ['leader', 'standby', 'standbys', 'all', '<node>'],
+/** The server has exited, and its disk is intact. */
+const EXITED = {
+  needs: DockerCluster, // Kubernetes restarts a server before the witness can probe it
+  selectors: ['leader', 'standby', 'standbys', 'all', '<node>'],
   isRepairable: true,
   prepare: mustRun,
-  witness: hasEnded,
+  witness: hasExited,
   heal: startServers,
 } as const
 
 const KILL: FaultKind<DockerCluster> = {
-  ...ENDED,
+  ...EXITED,
   name: 'kill',
-  does: 'ends a server with SIGKILL: it hands nothing over, the others must notice by themselves',
+  description:
+    'kills a server with SIGKILL: there is no step-down, so the other nodes must detect the failure',
   inject: (cluster, { on }) => each(on, (node) => cluster.server(node).kill('SIGKILL')),
 }
 
 const STOP: FaultKind<DockerCluster> = {
-  ...ENDED,
+  ...EXITED,
   name: 'stop',
-  does: 'ends a server with SIGTERM: a leader hands over first',
+  description: 'stops a server with SIGTERM: a leader steps down first',
   inject: (cluster, { on }) => each(on, (node) => cluster.server(node).stop()),
 }
 
 const FREEZE: FaultKind<DockerCluster> = {
-  needs: DockerCluster, // Kubernetes does not say that a server is frozen, so nobody would see it
+  needs: DockerCluster, // Kubernetes does not report a frozen server, so there is no witness
   name: 'freeze',
-  does: 'freezes a server: connections are taken, and nothing is answered',
-  targets: ['leader', 'standby', '<node>'],
+  description: 'freezes a server process: it accepts connections, and never responds',
+  selectors: ['leader', 'standby', '<node>'],
   isRepairable: true,
   prepare: mustRun,
   inject: (cluster, { on }) => each(on, (node) => cluster.server(node).pause()),
   witness: (cluster, { on }) =>
     on.map((node) => async () => {
       if (!(await cluster.server(node).state())?.paused) throw new NotYet(`${node} is not frozen`)
-      await isSilent(cluster, node)
-      return `Docker says that ${node} is frozen, and it answers nobody`
+      await checkUnreachable(cluster, node)
+      return `Docker reports ${node} as paused, and it does not respond`
     }),
   heal: (cluster, { on }) =>
     each(on, async (node) => {
@@ -55,43 +63,43 @@ const FREEZE: FaultKind<DockerCluster> = {
 const HOST_DESTROYED: FaultKind<DockerCluster> = {
   needs: DockerCluster,
   name: 'host-destroyed',
-  does: 'destroys a server with its disks',
-  targets: ['standby', 'leader', 'all', '<node>'],
+  description: 'destroys the host of a node, with its disks',
+  selectors: ['standby', 'leader', 'all', '<node>'],
   isRepairable: true,
   inject: (cluster, { on }) => each(on, (node) => cluster.destroyNode(node)),
   witness: (cluster, { on }) =>
     on.map((node) => async () => {
-      if (await cluster.isThere(node)) throw new NotYet(`${node} is there`)
-      await isSilent(cluster, node)
-      return `Docker no longer has ${node}, and nobody answers at its address`
+      if (await cluster.isThere(node)) throw new NotYet(`${node} still exists`)
+      await checkUnreachable(cluster, node)
+      return `the container of ${node} is gone, and its address is unreachable`
     }),
 }
 
 const STEP_DOWN: FaultKind = {
   name: 'step-down',
-  does: 'tells the leader to hand over, as before planned work',
-  targets: ['leader'],
+  description: 'makes the leader step down, as before maintenance',
+  selectors: ['leader'],
   inject: (cluster, { on }) =>
     each(on, (leader) => cluster.vault(leader).call('PUT', 'sys/step-down')),
   prepare: async (cluster, { on: [leader] }) => ({ since: await leadsSince(cluster, leader) }),
   witness: (cluster, { on, found }) => [
     async () => {
-      const says = await cluster.healths()
-      const now = cluster.nodes.find((node) => says.get(node) === 'leader')
+      const healths = await cluster.healths()
+      const now = cluster.nodes.find((node) => healths.get(node) === 'leader')
       if (now === undefined) {
-        const left = cluster.nodes.filter((node) => says.get(node) === 'standby').length
-        if (left > cluster.nodes.length / 2) throw new NotYet('nobody leads')
-        return `nobody leads, because only ${left} of ${cluster.nodes.length} nodes are left`
+        const left = cluster.nodes.filter((node) => healths.get(node) === 'standby').length
+        if (left > cluster.nodes.length / 2) throw new NotYet('there is no leader')
+        return `there is no leader, because only ${left} of ${cluster.nodes.length} nodes are left`
       }
-      if (!on.includes(now)) return `${now} leads`
+      if (!on.includes(now)) return `${now} is the leader`
       const since = await leadsSince(cluster, now)
-      if (since === '' || since === found.since) throw new NotYet(`${now} still leads`)
-      return `${now} leads again`
+      if (since === '' || since === found.since) throw new NotYet(`${now} is still the leader`)
+      return `${now} was elected again`
     },
   ],
 }
 
-/** When a node became the leader. Empty: it has just handed over, and its health does not say so yet. */
+/** When a node became the leader. Empty if it has just stepped down, and its health status lags. */
 async function leadsSince(cluster: Cluster, node: string): Promise<string> {
   type Leader = { readonly is_self: boolean; readonly active_time: string }
   const { is_self, active_time } = await cluster.vault(node).call<Leader>('GET', 'sys/leader')
@@ -100,44 +108,44 @@ async function leadsSince(cluster: Cluster, node: string): Promise<string> {
 
 const SEAL: FaultKind = {
   name: 'seal',
-  does: 'seals the leader by its API: it forgets its key, and serves nobody until it is restarted',
-  targets: ['leader'],
+  description: 'seals the leader through the API: it serves no request until it is restarted',
+  selectors: ['leader'],
   isRepairable: true,
   inject: (cluster, { on }) =>
     each(on, async (node) => {
       try {
         await cluster.vault(node).call('PUT', 'sys/seal')
       } catch (error) {
-        // Now and then Vault hangs while it seals itself. Then the witness sees no sealed node.
+        // Vault sometimes hangs while it seals. The witness then reports that the node is not sealed.
         if (!(error instanceof RequestFailed && error.isSent)) throw error
       }
     }),
   witness: (cluster, { on }) =>
     on.map((node) => async () => {
-      const says = await health(cluster.vault(node))
-      if (says === 'sealed') return `${node} says that it is sealed`
-      if (says === 'leader' || says === 'standby') throw new NotYet(`${node} is ${says}`)
-      throw new Error(`${node} is ${says}`)
+      const status = await health(cluster.vault(node))
+      if (status === 'sealed') return `${node} reports that it is sealed`
+      if (status === 'leader' || status === 'standby') throw new NotYet(`${node} is ${status}`)
+      throw new Error(`${node} is ${status}`)
     }),
   heal: (cluster, { on }) =>
     each(on, async (node) => {
-      const says = await health(cluster.vault(node)).catch(() => undefined)
-      if (says === undefined || says === 'sealed') await cluster.server(node).restart()
+      const status = await health(cluster.vault(node)).catch(() => undefined)
+      if (status === undefined || status === 'sealed') await cluster.server(node).restart()
     }),
 }
 
 const BALANCER_KILLED: FaultKind<DockerCluster> = {
   needs: DockerCluster,
   name: 'balancer-killed',
-  does: 'ends the balancer: the cluster is well, and no client reaches it',
+  description: 'kills the load balancer: the cluster is healthy, and no client can reach it',
   keepsWrites: true,
-  targets: ['balancer'],
+  selectors: ['balancer'],
   isRepairable: true,
   inject: (cluster) => cluster.balancer.kill('SIGKILL'),
   witness: (cluster) => [
     async () => {
-      await isSilent(cluster, 'balancer')
-      return 'nobody answers at the address of the balancer'
+      await checkUnreachable(cluster, 'balancer')
+      return 'the load balancer is unreachable'
     },
   ],
   heal: (cluster) => cluster.balancer.start(),
@@ -145,12 +153,53 @@ const BALANCER_KILLED: FaultKind<DockerCluster> = {
 
 export const PROCESS_FAULTS = [KILL, STOP, FREEZE, HOST_DESTROYED, STEP_DOWN, SEAL, BALANCER_KILLED]
 
-export const kill = (target?: string): Fault => aim(KILL, target)
-export const stop = (target?: string): Fault => aim(STOP, target)
-export const freeze = (target?: string): Fault => aim(FREEZE, target)
-export const hostDestroyed = (target?: string): Fault => aim(HOST_DESTROYED, target)
+/**
+ * Kills a server with SIGKILL; by default the leader. Its disk stays intact. Docker only.
+ * @throws {WrongInput} for an unknown selector
+ * @example fault: kill('leader')
+ */
+export const kill = <const S extends string>(selector?: Selector<S>): Fault => aim(KILL, selector)
+
+/**
+ * Stops a server gracefully with SIGTERM; by default the leader. Docker only.
+ * @throws {WrongInput} for an unknown selector
+ * @example fault: stop('standbys')
+ */
+export const stop = <const S extends string>(selector?: Selector<S>): Fault => aim(STOP, selector)
+
+/**
+ * Freezes a server; by default the leader. It accepts connections, and never responds. Docker only.
+ * @throws {WrongInput} for an unknown selector
+ * @example fault: freeze('leader')
+ */
+export const freeze = <const S extends string>(selector?: Selector<S>): Fault =>
+  aim(FREEZE, selector)
+
+/**
+ * Destroys the host of a node with its disks; by default of one standby. Only a procedure can repair
+ * it. Docker only.
+ * @throws {WrongInput} for an unknown selector
+ * @example fault: hostDestroyed('all')
+ */
+export const hostDestroyed = <const S extends string>(selector?: Selector<S>): Fault =>
+  aim(HOST_DESTROYED, selector)
+
+/**
+ * Makes the leader step down, as `vault operator step-down` does.
+ * @example fault: stepDown()
+ */
 export const stepDown = (): Fault => aim(STEP_DOWN)
+
+/**
+ * Seals the leader, as `vault operator seal` does. It stays sealed until it is restarted.
+ * @example fault: seal()
+ */
 export const seal = (): Fault => aim(SEAL)
+
+/**
+ * Kills the load balancer. The cluster stays healthy. Docker only.
+ * @example fault: balancerKilled()
+ */
 export const balancerKilled = (): Fault => aim(BALANCER_KILLED)
 
 export const each = async (
@@ -163,27 +212,27 @@ export const each = async (
 async function mustRun(cluster: Cluster, { on, kind }: PlannedFault) {
   for (const node of on) {
     if (!(await cluster.server(node).state())?.running) {
-      throw new WrongInput(`${node} does not run, so "${kind.name}" cannot be done to it`)
+      throw new WrongInput(`cannot inject "${kind.name}": ${node} is not running`)
     }
   }
   return {}
 }
 
-/** Says how it ended: when a server does not stop within 10 s, Docker kills it, which gives 137. */
-function hasEnded(cluster: Cluster, { on }: PlannedFault): readonly Look[] {
+/** Reports the exit code. Docker kills a server that does not stop within 10 s, which gives 137. */
+function hasExited(cluster: Cluster, { on }: PlannedFault): readonly Probe[] {
   return on.map((node) => async () => {
     const state = await cluster.server(node).state()
     if (state === undefined) throw new NotYet(`${node} does not exist`)
-    if (state.running) throw new NotYet(`${node} runs`)
-    await isSilent(cluster, node)
-    return `Docker says that ${node} ended with exit code ${state.exitCode}, and nobody answers there`
+    if (state.running) throw new NotYet(`${node} is running`)
+    await checkUnreachable(cluster, node)
+    return `${node} exited with code ${state.exitCode}, and is unreachable`
   })
 }
 
-/** @throws {NotYet} when somebody answers there */
-export async function isSilent(cluster: Cluster, name: string): Promise<void> {
-  const says = await health(cluster.vault(name)).catch(() => undefined)
-  if (says !== undefined) throw new NotYet(`${name} answers`)
+/** @throws {NotYet} if the host responds */
+export async function checkUnreachable(cluster: Cluster, name: string): Promise<void> {
+  const status = await health(cluster.vault(name)).catch(() => undefined)
+  if (status !== undefined) throw new NotYet(`${name} responds`)
 }
 
 /** A node that was destroyed in the meantime has no server to start. */

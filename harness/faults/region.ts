@@ -1,59 +1,60 @@
 import { copyBackups } from '../aws/aws.ts'
 import type { DockerCluster } from '../cluster/docker-cluster.ts'
 import { NotYet } from '../lib/until.ts'
-import { askAws } from './aws.ts'
+import { probeAws } from './aws.ts'
 import { aim, type Fault, type FaultKind, toxicOf } from './fault.ts'
 import { cutting } from './network.ts'
 
-const MACHINES = cutting({
+const HOSTS = cutting({
   name: '',
-  does: '',
-  targets: ['all'],
+  description: '',
+  selectors: ['all'],
   cuts: (_, { on }) =>
-    [...on, 'balancer'].flatMap((pod) => [
-      { pod, chain: 'INPUT', condition: '-i eth0' } as const,
-      { pod, chain: 'OUTPUT', condition: '-o eth0' } as const,
+    [...on, 'balancer'].flatMap((host) => [
+      { host, chain: 'INPUT', condition: '-i eth0' } as const,
+      { host, chain: 'OUTPUT', condition: '-o eth0' } as const,
     ]),
-  proof: (_, { on }) => [...on, 'balancer'].map((pod) => ['operator', pod]),
+  proof: (_, { on }) => [...on, 'balancer'].map((host) => ['operator', host]),
 })
 
 const LOST: FaultKind<DockerCluster> = {
-  ...MACHINES,
+  ...HOSTS,
   name: 'region-lost',
-  does: 'nobody reaches the first region: nodes, balancer, KMS and S3. It comes back with its data',
+  description:
+    'makes the primary region unreachable: nodes, load balancer, KMS and S3. Its data stays intact',
   settings: {
     lagMs: {
       default: 1000,
-      says: 'milliseconds until a stored backup is copied to the second region',
+      description: 'replication lag of backups to the second region, in milliseconds',
     },
   },
   async prepare(cluster, fault) {
     const until = Date.now() - Number(fault.settings.lagMs)
-    await MACHINES.prepare?.(cluster, fault)
+    await HOSTS.prepare?.(cluster, fault)
     return { until }
   },
   async inject(cluster, fault) {
-    // Nobody reads the copies while the first region lives, so they are made now.
+    // Nothing reads the replicas while the primary region is up, so they are copied only now.
     const { awsUrl, options } = cluster.data
     const until = new Date(Number(fault.found.until))
     if (options.secondRegion) await copyBackups(awsUrl, cluster.names.bucket, until)
-    const silent = { type: 'timeout', stream: 'upstream', attributes: { timeout: 0 } } as const
+    const blackhole = { type: 'timeout', stream: 'upstream', attributes: { timeout: 0 } } as const
     await Promise.all([
-      MACHINES.inject(cluster, fault),
-      cluster.links('operator').addToxic('aws', { name: toxicOf(fault), ...silent }),
+      HOSTS.inject(cluster, fault),
+      cluster.links('operator').addToxic('aws', { name: toxicOf(fault), ...blackhole }),
     ])
   },
   witness: (cluster, fault) => [
-    ...MACHINES.witness(cluster, fault),
+    ...HOSTS.witness(cluster, fault),
     async () => {
-      const answer = await askAws(cluster, 'operator')
-      if (answer.startsWith('HTTP')) throw new NotYet('its KMS and S3 answer')
+      const response = await probeAws(cluster, 'operator')
+      if (response.startsWith('HTTP')) throw new NotYet('its KMS and S3 respond')
       return 'operator cannot reach its KMS and S3'
     },
   ],
   async heal(cluster, fault) {
     await Promise.all([
-      MACHINES.heal?.(cluster, fault),
+      HOSTS.heal?.(cluster, fault),
       cluster.links('operator').removeToxic('aws', toxicOf(fault)),
     ])
   },
@@ -61,5 +62,12 @@ const LOST: FaultKind<DockerCluster> = {
 
 export const REGION_FAULTS = [LOST]
 
+/**
+ * Makes the primary region unreachable: nodes, load balancer, KMS and S3. Docker only.
+ * @param settings `lagMs`: replication lag of backups in milliseconds, 1000 by default. Newer backups
+ *   are missing in the second region (`cluster.secondRegion`).
+ * @throws {WrongInput} for an unknown setting or a negative lag
+ * @example fault: regionLost({ lagMs: minutes(5) })
+ */
 export const regionLost = (settings: { readonly lagMs?: number } = {}): Fault =>
   aim(LOST, 'all', settings)

@@ -10,7 +10,7 @@ const Action = z.custom((value) => typeof value === 'function', {
   error: "must be a function, such as runbook('start-nodes')",
 })
 const isFault = (value: unknown): boolean =>
-  z.object({ kind: z.object({ inject: Action }), target: z.string() }).safeParse(value).success
+  z.object({ kind: z.object({ inject: Action }), selector: z.string() }).safeParse(value).success
 const Faults = z.custom((value) => [value].flat().every(isFault), {
   error: "must be a fault, such as kill('leader'), or a list of faults",
 })

@@ -6,7 +6,7 @@ import { connectEngine } from '../docker/engine.ts'
 import { removeRun } from '../docker/sweep.ts'
 import { faultKind } from '../faults/catalogue.ts'
 import { dataDiskFull } from '../faults/data.ts'
-import { aim, look, planFault } from '../faults/fault.ts'
+import { aim, planFault, probe } from '../faults/fault.ts'
 import { drained, podAndDiskDeleted, podDeleted } from '../faults/kubernetes.ts'
 import { freeze, kill, stop } from '../faults/processes.ts'
 import { releaseOf } from '../images/images.ts'
@@ -97,7 +97,7 @@ test('a node that is back on its machine does not count as drained', async () =>
   // The other machines have a server each, so the new pod can only come back.
   await drill.inject(podDeleted(node))
   await waitForRecovery()
-  expect(await look(cluster, drain)).toEqual({
+  expect(await probe(cluster, drain)).toEqual({
     seen: [],
     missing: [`${node} is back on ${drain.found[node]}, because server.tolerations allow it`],
   })

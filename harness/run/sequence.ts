@@ -204,7 +204,7 @@ export function drawSteps(
   const names: readonly string[] = kinds.flatMap((kind) => FAULTS[kind])
   const ends = names.filter((name) => ENDS_OF_LEAD.includes(name))
   const targetsOf = (name: string) =>
-    faultKind(name).targets.filter(
+    faultKind(name).selectors.filter(
       // A node has to be left for the next steps.
       (target) => OTHERS.includes(target) && !(target === 'all' && ENDS_OF_LEAD.includes(name)),
     )
