@@ -58,5 +58,7 @@ objectives:
     - scenarios: [host-lost]
       failover: { limit: 90s, source: *guard }
 
+requirements: source-documents/requirements.yaml
+
 suites:
   quarterly: [region:failback] # RB 8.2

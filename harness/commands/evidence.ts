@@ -2,6 +2,7 @@ import { writeFileSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 import chalk from 'chalk'
 import { Command, Option } from 'commander'
+import { readCoverage, wasLooser } from '../evidence/coverage.ts'
 import { readDrills, standingOf } from '../evidence/drills.ts'
 import { type Period, periodPage } from '../evidence/period-page.ts'
 import { REVIEW, readReview } from '../evidence/review.ts'
@@ -9,6 +10,7 @@ import { prepareEvidence, signRun } from '../evidence/sign.ts'
 import { FIRST_PAGE, verifyRun } from '../evidence/verify.ts'
 import { formatMs, parseMs } from '../lib/time.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
+import { loadProject } from '../project/project.ts'
 import { hashOfList, type Role } from '../record/signature.ts'
 import { dateOf, overviewOf } from '../report/overview.ts'
 import { readRun } from '../report/read-run.ts'
@@ -46,6 +48,7 @@ export function evidenceCommand(): Command {
     .command('report')
     .description('write the audit report of a period; exit with 1 unless it shows no gap')
     .addOption(FROM)
+    .addOption(PROJECT)
     .addOption(since(startOfQuarter(), 'the start of this quarter'))
     .addOption(until())
     .addOption(signers())
@@ -56,6 +59,7 @@ export function evidenceCommand(): Command {
     .description('exit with 1 if the last signed pass is too old, or a later drill did not pass')
     .argument('[scenario]', 'only drills with this scenario')
     .addOption(FROM)
+    .addOption(PROJECT)
     .addOption(
       new Option('--max-age <duration>', 'the oldest pass that counts')
         .argParser(parseMs)
@@ -65,11 +69,19 @@ export function evidenceCommand(): Command {
     .action(status)
   evidence
     .command('coverage')
-    .description('list each objective with its last results, and what is due')
+    .description('list each objective with its scenarios and their last results')
     .addOption(FROM)
-    .action(async ({ from }: Runs) => print(...(await describeCoverage(from))))
+    .addOption(PROJECT)
+    .action(async ({ from, project }: Runs) =>
+      print(...(await describeCoverage(from, loadProject(project)))),
+    )
   return evidence
 }
+
+const PROJECT = new Option(
+  '--project <file>',
+  'the project file; default: the nearest vault-drill.yaml',
+)
 
 type SignOptions = { readonly key?: string; readonly as: Role; readonly operator?: string }
 
@@ -81,9 +93,9 @@ async function sign(folder: string, { key, as: role, operator }: SignOptions): P
   }
   const hash = await signRun(folder, { key, role, name: operator })
   print(`${chalk.green('✓')} signed as ${role}; the list of files has the SHA-256 ${hash}`)
-  const { approver, corrections } = readReview(readRun(folder))
+  const { approver, actions } = readReview(readRun(folder))
   if (role === 'operator' && approver !== '') print(`· ${approver} has to sign --as approver`)
-  const open = corrections.filter(({ who, until }) => who === '' || until === '').length
+  const open = actions.filter(({ owner, due }) => owner === '' || due === '').length
   if (open > 0) print(`· corrective actions in ${REVIEW} without an owner or a due date: ${open}`)
 }
 
@@ -114,13 +126,14 @@ async function verify(folder: string, { signers }: { readonly signers: string })
   if (notCompared.length > 0) process.exitCode = 2
 }
 
-type Runs = { readonly from: string; readonly signers?: string }
+type Runs = { readonly project?: string; readonly from: string; readonly signers?: string }
 
 async function report(options: Runs & Period & { readonly out: string }): Promise<void> {
   const { from, signers, out, since, until } = options
   checkPeriod(options)
   const drills = await readDrills(from, { signers })
-  const place = { folder: dirname(resolve(out)), signers }
+  const coverage = await readCoverage(loadProject(options.project))
+  const place = { coverage, folder: dirname(resolve(out)), signers }
   const { html, isGood, summary } = periodPage(drills, { since, until }, place)
   writeFileSync(out, html)
   print(summary, `report ${out}`)
@@ -129,10 +142,12 @@ async function report(options: Runs & Period & { readonly out: string }): Promis
 
 async function status(
   scenario: string | undefined,
-  { from, signers, maxAge }: Runs & { readonly maxAge: number },
+  { from, project, signers, maxAge }: Runs & { readonly maxAge: number },
 ): Promise<void> {
-  const what = `signed drill${scenario === undefined ? '' : ` with ${scenario}`} that passed`
-  const { lastGood, bad, open } = standingOf(await readDrills(from, { signers }), scenario)
+  const what = `signed drill${scenario === undefined ? '' : ` with ${scenario}`} that met the project's objectives`
+  const coverage = await readCoverage(loadProject(project))
+  const drills = await readDrills(from, { signers })
+  const { lastGood, bad, open } = standingOf(drills, scenario, (run) => !wasLooser(run, coverage))
   const ageMs = lastGood ? Date.now() - Date.parse(lastGood.run.file.started) : Infinity
   print(
     lastGood === undefined

@@ -2,7 +2,7 @@ import { isSigned } from '../record/signature.ts'
 import { runFoldersIn } from '../report/history.ts'
 import { overviewOf } from '../report/overview.ts'
 import type { ScenarioRun } from '../report/read-run.ts'
-import { type OpenCorrection, openCorrections } from './corrections.ts'
+import { type OpenAction, openCorrectiveActions } from './corrective-actions.ts'
 import { type Drill, isInvalid, verifyRun } from './verify.ts'
 
 /**
@@ -30,10 +30,10 @@ export async function readDrills(
     .sort((a, b) => a.run.file.started.localeCompare(b.run.file.started))
 }
 
-/** A signed part has a review of its own, so only an exact copy takes its place. */
-const contains = (whole: Drill, part: Drill): boolean =>
-  part.contents.isSubsetOf(whole.contents) &&
-  (!counts(part) || part.contents.size === whole.contents.size)
+/** A signed shard has its own review, so only an exact copy replaces it. */
+const contains = (merged: Drill, shard: Drill): boolean =>
+  shard.contents.isSubsetOf(merged.contents) &&
+  (!counts(shard) || shard.contents.size === merged.contents.size)
 
 /** Whether it is evidence: it is signed, and `verifyRun` has found no problem. */
 export const counts = ({ run, isSigned }: Drill): boolean => isSigned && run.problems.length === 0
@@ -47,15 +47,20 @@ type Standing = {
   /** Later runs that did not pass or have a problem, and invalid ones: their date is not known. */
   readonly bad: readonly Drill[]
   /** Failures of earlier drills that are not corrected. */
-  readonly open: readonly OpenCorrection[]
+  readonly open: readonly OpenAction[]
 }
 
 /**
  * Finds the newest drill that counts and passed.
  * @param drills the oldest one first
  * @param name only this scenario matters
+ * @param isEvidence whether a pass of this scenario can be relied on
  */
-export function standingOf(drills: readonly Drill[], name?: string): Standing {
+export function standingOf(
+  drills: readonly Drill[],
+  name?: string,
+  isEvidence: (scenario: ScenarioRun) => boolean = () => true,
+): Standing {
   const isWanted = ({ entry }: ScenarioRun) => name === undefined || entry.name === name
   const isAbout = ({ run: { file } }: Drill) =>
     name === undefined ||
@@ -68,14 +73,17 @@ export function standingOf(drills: readonly Drill[], name?: string): Standing {
     return problems.length === 0 && passed.length === asked.length
   }
   const relevant = drills.filter(isAbout)
-  const last = relevant.findLastIndex((drill) => counts(drill) && isGood(drill))
+  const last = relevant.findLastIndex(
+    (drill) =>
+      counts(drill) && isGood(drill) && drill.run.scenarios.filter(isWanted).every(isEvidence),
+  )
   const later = relevant.slice(last + 1).filter((drill) => !isGood(drill))
   const isEarlier = (failed: ScenarioRun) =>
     !later.some(({ run }) => run.scenarios.includes(failed))
   return {
     lastGood: relevant[last],
     bad: drills.filter((drill) => isInvalid(drill) || later.includes(drill)),
-    open: openCorrections(drills.filter(counts)).filter(({ failed }) =>
+    open: openCorrectiveActions(drills.filter(counts)).filter(({ failed }) =>
       failed.some((each) => isWanted(each) && isEarlier(each)),
     ),
   }

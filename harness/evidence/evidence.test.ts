@@ -55,7 +55,10 @@ afterAll(() => rmSync(home, { recursive: true, force: true }))
 function writeQuarterly(out: string, seed: string, index?: number): string {
   const facts = { 'key-enabled': true, 'key-rotated': false }
   const records = Object.entries(facts).map(([name, holds], i): RunRecord => {
-    const parts = scenario('The KMS key is as it should be', { source: 'RB 5.1', objectives: [] })
+    const parts = scenario('The KMS key is as it should be', {
+      source: 'DR policy 5.1',
+      objectives: [],
+    })
     const options = { name, product: 'openbao', version: '2.6.2', seed, limits: {} } as const
     const step = {
       type: 'step',
@@ -129,7 +132,7 @@ test('accepts a run as it was signed', async () => {
   expect(await verify(original, signers)).toEqual({ problems: [], notCompared: [] })
 })
 
-test('accepts a run that somebody has opened and copied on macOS', async () => {
+test('accepts a run that was opened and copied on macOS', async () => {
   const copy = copyOf(original)
   for (const file of ['.DS_Store', 'key-rotated/.DS_Store', 'key-rotated/._plan.json']) {
     writeFileSync(join(copy, file), 'sizes of windows')
@@ -137,7 +140,7 @@ test('accepts a run that somebody has opened and copied on macOS', async () => {
   expect(await verify(copy, signers)).toEqual({ problems: [], notCompared: [] })
 })
 
-test('accepts a run that several machines have done together', async () => {
+test('accepts a run that was merged from shards', async () => {
   const parts = [1, 2].map((shard) => writeQuarterly(mkdtempSync(`${home}/`), 'a', shard))
   const joined = join(home, 'joined')
   mergeRuns(parts, joined)
@@ -239,7 +242,7 @@ describe('says of a signature', () => {
       [`the key that signed as operator is not in ${signers}`],
     ],
     [
-      'that somebody else has approved',
+      'that another person has approved',
       (folder) => signList(folder, 'approver', keyOf('linus')),
       [
         'linus@example.com has signed as approver, but the review names Grace Hopper <grace@example.com>',
@@ -271,7 +274,7 @@ describe('does not verify', () => {
   })
 })
 
-test('verify refuses a run that nobody has signed', async () => {
+test('verify refuses a run that is not signed', async () => {
   const called = await callDrill([
     'evidence',
     'verify',
@@ -311,7 +314,7 @@ describe('does not sign', () => {
       'has not ended',
     ],
     [
-      'a part of a run',
+      'a shard of a run',
       (folder) => {
         rmSync(folder, { recursive: true })
         cpSync(writeQuarterly(mkdtempSync(`${home}/`), 'a', 1), folder, { recursive: true })
@@ -325,12 +328,12 @@ describe('does not sign', () => {
       asAda,
       'is signed; remove its files SHA256SUMS*',
     ],
-    ['without the name of an operator', approve, { role: 'operator' }, 'who operated it?'],
+    ['without the name of an operator', approve, { role: 'operator' }, 'names no operator'],
     [
-      'a quarterly drill that nobody approves',
+      'a quarterly drill without an approver',
       () => {},
       asAda,
-      'review.md names nobody who approves this quarterly drill',
+      'review.md names no approver; a quarterly drill needs one',
     ],
     [
       'a drill that its operator approves',
@@ -339,12 +342,12 @@ describe('does not sign', () => {
       `review.md names ${GRACE} as operator and as approver`,
     ],
     [
-      'as approver when the review names nobody',
+      'as approver when the review names none',
       (folder) => signList(folder, 'operator', keyOf('ada')),
       { role: 'approver' },
-      'names nobody as approver. Write the right name there, remove ',
+      'names no approver. Write the right name there, remove ',
     ],
-    ['as approver before the operator', approve, { role: 'approver' }, 'nobody has signed'],
+    ['as approver before the operator', approve, { role: 'approver' }, 'is not signed'],
     [
       'a run with a token in a log',
       (folder) => {
@@ -403,7 +406,7 @@ test('does not sign as approver with the key of the operator', async () => {
   expect((await verify(folder, signers)).problems).toEqual([`${GRACE} has not signed as approver`])
 })
 
-test('the first page says what was drilled, by whom, and who mends what until when', async () => {
+test('the first page says what was drilled, by whom, and the corrective actions', async () => {
   const folder = copyOf(join(home, 'unsigned'))
   const failure = '| key-rotated: the state of the key; it was false |'
   edit(folder, 'review.md', `${failure} | | |`, `${failure} Rotate it | Linus | 1 March |`)
@@ -412,16 +415,16 @@ test('the first page says what was drilled, by whom, and who mends what until wh
     .replaceAll(/<[^>]+>|\s+/g, ' ')
     .replaceAll(/&#(\d+);/g, (_, code) => String.fromCharCode(code))
     .replaceAll(/ +/g, ' ')
-  expect(text).toMatch(/Operator: Ada Lovelace .* · Approver: nobody/)
+  expect(text).toMatch(/Operator: Ada Lovelace .* · Approver: none/)
   expect(text).toContain(
-    'key-rotated The KMS key is as it should be the state of the key missed false',
+    'key-rotated The KMS key is as it should be the state of the key false missed',
   )
   expect(text).toContain('it was false Rotate it Linus 1 March')
   expect(text).toContain('rotate-kms-key, step 1: Tell the others done by Ada')
-  expect(text).toContain('rotate-kms-key, step 2: Decide not done; 10 min are assumed for it')
+  expect(text).toContain('rotate-kms-key, step 2: Decide skipped; 10 min assumed')
 })
 
-/** Somebody with an allowed key changes files and makes a new list, without `./drill evidence sign`. */
+/** The holder of an allowed key changes files and makes a new list, without `./drill evidence sign`. */
 describe('finds what was forged before the signature:', () => {
   test.for<[forgery: string, act: (folder: string) => unknown, problem: string]>([
     [
@@ -442,7 +445,7 @@ describe('finds what was forged before the signature:', () => {
     [
       'a result in a page',
       (folder) => edit(folder, 'report.html', 'Failed', 'Passed'),
-      'report.html does not say what the files say',
+      'report.html does not match the records of the run',
     ],
     [
       'a scenario without its entry',

@@ -2,14 +2,15 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { marked } from 'marked'
 import { describeMeasurement } from '../judge/judgement.ts'
+import { count } from '../lib/count.ts'
 import { formatMs } from '../lib/time.ts'
 import type { RunFile } from '../record/run-file.ts'
 import { manualStepsOf } from '../report/overview.ts'
 import type { Run, ScenarioRun } from '../report/read-run.ts'
-import type { Correction } from './corrections.ts'
+import type { CorrectiveAction } from './corrective-actions.ts'
 import type { Review } from './review.ts'
 
-/** A run with what people say about it. */
+/** A run with its review. */
 export type Reviewed = { readonly run: Run; readonly review: Review }
 
 /** A page for auditors, from Markdown. It needs no network. */
@@ -20,7 +21,7 @@ export const htmlPage = (title: string, markdown: string): string => `<!doctype 
 <meta name="viewport" content="width=device-width">
 <title>${text(title)}</title>
 <link rel="icon" href="data:,">
-<style>${own('../report/page.css')}${STYLE}</style>
+<style>${readBundled('../report/page.css')}${STYLE}</style>
 </head>
 <body>
 ${marked.parse(markdown, { async: false })}</body>
@@ -38,30 +39,32 @@ td:first-child { min-width: 10rem }
 export const table = (head: readonly string[], rows: readonly (readonly string[])[]): string =>
   [head, head.map(() => '---'), ...rows].map((cells) => `| ${cells.join(' | ')} |`).join('\n')
 
-export const correctionTable = (corrections: readonly Correction[]): string =>
+export const actionTable = (actions: readonly CorrectiveAction[]): string =>
   table(
-    ['What did not pass', 'What will be done', 'By whom', 'Until'],
-    corrections.map(({ failure, action, who, until }) => [
+    ['Finding', 'Corrective action', 'Owner', 'Due date'],
+    actions.map(({ failure, action, owner, due }) => [
       text(failure),
       text(action || 'not decided'),
-      text(who || 'nobody'),
-      text(until || 'no date'),
+      text(owner || 'not assigned'),
+      text(due || 'not set'),
     ]),
   )
 
-/** Text as it stands: nothing in it is Markdown or HTML. */
+/** Escapes a text, so that nothing in it is Markdown or HTML. */
 export const text = (value: string): string =>
   value
     .replaceAll(/\s+/g, ' ')
     .replaceAll(/[^\p{L}\p{N}\s.,:;()%/+-]/gu, (character) => `&#${character.codePointAt(0)};`)
 
-export const own = (file: string): string => readFileSync(join(import.meta.dirname, file), 'utf8')
+/** Reads a file that ships with vault-drill, relative to this folder. */
+export const readBundled = (file: string): string =>
+  readFileSync(join(import.meta.dirname, file), 'utf8')
 
 export const describeCode = ({ commit, isChanged }: RunFile['code']): string =>
   `vault-drill at commit ${text(commit)}${isChanged ? ', with changes' : ''}`
 
 /** What the reviews say, and in how many drills where not in all. */
-export function saidIn(drills: readonly Reviewed[], name: 'approver' | 'standsFor'): string {
+export function statedIn(drills: readonly Reviewed[], name: 'approver' | 'system'): string {
   const said = Map.groupBy(drills, ({ review }) => review[name])
   said.delete('')
   return [...said]
@@ -71,42 +74,43 @@ export function saidIn(drills: readonly Reviewed[], name: 'approver' | 'standsFo
     .join('; ')
 }
 
-/** What people ask who did not take part, and what the records answer. */
+/** The questions of an auditor, answered from the records. */
 export function answersOf(
   drills: readonly Reviewed[],
   open: readonly unknown[],
 ): readonly (readonly [question: string, answer: string])[] {
   const scenarios = drills.flatMap(({ run }) => run.scenarios)
-  const undone = manualStepsOf(scenarios).filter(({ by }) => by === undefined).length
+  const skipped = manualStepsOf(scenarios).filter(({ by }) => by === undefined).length
   const backups = new Set(scenarios.flatMap(({ plan }) => plan.backup?.name ?? []))
-  const pages = scenarios
+  const procedures = scenarios
     .flatMap(({ verdict }) => verdict.timeline.steps)
     .flatMap(({ procedure, origin }) => (origin === 'user' ? procedure : []))
   return [
-    ['What was lost?', lossOf(scenarios)],
-    ['How long were people without service?', outageOf(scenarios)],
+    ['How long did recovery take (RTO)?', outageOf(scenarios)],
+    ['How much data was lost (RPO)?', lossOf(scenarios)],
     [
-      'Which pages of our own runbook were typed?',
-      [...new Set(pages)].join(', ') || 'None. Where a page was needed, it was one of vault-drill.',
+      'Which procedures of our runbook were run?',
+      [...new Set(procedures)].join(', ') ||
+        'None. Any procedure that ran is built into vault-drill.',
     ],
     [
       'What is still open?',
-      `${open.length || 'No'} corrections${undone > 0 ? `, and ${undone} steps that people did not do` : ''}.`,
+      `${open.length === 0 ? 'No corrective action' : count(open.length, 'corrective action')}.${skipped > 0 ? ` ${count(skipped, 'manual step')} skipped.` : ''}`,
     ],
     [
-      'Which system does this stand for?',
-      `${saidIn(drills, 'standsFor') || 'Nobody has said it'}. ${backups.size > 0 ? `Real backups: ${[...backups].join(', ')}.` : 'The drill had a cluster of its own.'}`,
+      'Which system is in scope?',
+      `${statedIn(drills, 'system') || 'Not stated'}. ${backups.size > 0 ? `Snapshots tested: ${[...backups].join(', ')}.` : 'Each drill ran on a test cluster.'}`,
     ],
     [
-      'Could it have been made up?',
-      'Nobody can change a signed drill unnoticed: ./drill evidence verify derives each result again from the raw files. But people with an allowed key could sign an invented drill. That is harder when CI runs it.',
+      'Could it be forged?',
+      'Any change to a signed drill is detected: "./drill evidence verify" derives each result again from the raw files. But the holder of an allowed key could sign an invented drill. That is harder when CI runs it.',
     ],
   ]
 }
 
 /**
  * For each result, the scenario that lost most. A restore may lose many writes, and must not hide a
- * write that nobody may lose, or one that nobody could read back.
+ * write that must not be lost, or one that could not be read back.
  */
 function lossOf(scenarios: readonly ScenarioRun[]): string {
   const numbers = scenarios.map(({ verdict }) => verdict.numbers)
@@ -116,12 +120,12 @@ function lossOf(scenarios: readonly ScenarioRun[]): string {
   const bad = scenarios
     .filter((scenario) => badIn(scenario) > 0)
     .toSorted((a, b) => badIn(b) - badIn(a))
-  if (bad.length === 0) return `Nothing: 0 of ${written} writes.`
+  if (bad.length === 0) return `None: 0 of ${written} writes.`
   return [...Map.groupBy(bad, ({ lostWrites }) => lostWrites?.result).values()]
     .flatMap(([worst]) => worst ?? [])
     .map(({ entry, lostWrites }) => {
       const lost = lostWrites === undefined ? 'Writes' : describeMeasurement(lostWrites)
-      return `${lostWrites?.unit === 'ms' ? 'What was written in the last ' : ''}${lost}, in ${entry.name}.`
+      return `${lostWrites?.unit === 'ms' ? 'The writes of the last ' : ''}${lost}, in ${entry.name}.`
     })
     .join(' ')
 }

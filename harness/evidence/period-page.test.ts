@@ -52,33 +52,38 @@ function drillOf(...records: readonly RunRecord[]): Reviewed {
   return { run, review: readReview(run) }
 }
 
-test('the page of a quarter answers who did not take part', async () => {
+test('the audit report of a quarter answers the questions of an auditor', async () => {
   const page = await readPage(reports)
   expect(page).toContain(
-    '8 of 11 drills passed There was no drill with a result in November 2026. 3 corrections are open.',
+    '8 of 11 drills passed There was no drill with a result in November 2026. 3 corrective actions are open.',
   )
   for (const [question, answer] of [
     [
-      'What was lost?',
-      'What was written in the last 14.1–15.3 s (180 of 397 writes), in full-restore.',
+      'How much data was lost (RPO)?',
+      'The writes of the last 14.1–15.3 s (180 of 397 writes), in full-restore.',
     ],
-    ['How long were people without service?', '4 min 39 s (38.6 s measured + 4 min people)'],
-    ['Which pages of our own runbook were typed?', 'None.'],
-    ['Who approved?', 'Grace Hopper &lt;grace@example.com&gt; Drills'],
-    ['What is still open?', '3 corrections, and 2 steps that people did not do.'],
-    ['Which system does this stand for?', 'vault.acme.internal, the secrets of the trading desk.'],
+    [
+      'How long did recovery take (RTO)?',
+      '4 min 39 s (38.6 s measured + 4 min assumed for manual steps)',
+    ],
+    ['Which procedures of our runbook were run?', 'None.'],
+    ['Who approved?', 'Grace Hopper &lt;grace@example.com&gt; Runbook last reviewed'],
+    ['What is still open?', '3 corrective actions. 2 manual steps skipped.'],
+    ['Which system is in scope?', 'vault.acme.internal, the secrets of the trading desk.'],
   ]) {
     expect(page).toContain(`${question} ${answer}`)
   }
   expect(page).toContain('the phone number of the bank was old Ask the bank Ada 1 December 2026')
   expect(page).toContain('Shorten the timeout Linus 1 March 2027')
-  expect(page).toContain('The second region takes over RB 6.1, 8.2 ./drill run region:failover')
-  expect(page).toContain('Runs that nobody has signed do not count: 2.')
+  expect(page).toContain(
+    'The second region takes over 25 min RB 6.1, 8.2 not drilled region:failover',
+  )
+  expect(page).toContain('Unsigned runs do not count: 2.')
   expect(page).toMatch(/DORA, art. 12\(2\) .{0,60} snapshot-test , 14 Oct 2026/)
   expect(page).toMatch(/2 Dec 2026 leader-crash HashiCorp Vault \S+ Passed/)
 })
 
-test('the page of a quarter says what does not count, and why', async () => {
+test('the audit report of a quarter says what does not count, and why', async () => {
   const copy = join(home, 'copy')
   cpSync(reports, copy, { recursive: true })
   const [first = '', second = '', third = '', slow = ''] = (await readDrills(copy)).map(
@@ -105,7 +110,7 @@ describe('an auditor reads', () => {
       ? operation
       : ({ ...operation, outcome: 'unknown' } as const),
   )
-  const [lost, length] = ['What was lost?', 'How long were people without service?']
+  const [lost, length] = ['How much data was lost (RPO)?', 'How long did recovery take (RTO)?']
   test.each<[what: string, records: readonly RunRecord[], question: string, answer: string]>([
     [
       'that nothing could be read back after a restore',
@@ -114,10 +119,10 @@ describe('an auditor reads', () => {
       '397 of 397 writes could not be read back, in full-restore.',
     ],
     [
-      'of writes that nobody may lose, beside those that a restore may',
+      'of writes that must not be lost, beside those that a restore may',
       [restored, readKeptRun('made-inconsistent-cut')],
       lost,
-      'What was written in the last 14.1–15.3 s (180 of 397 writes), in full-restore. 5 of 97 writes, in leader-crash.',
+      'The writes of the last 14.1–15.3 s (180 of 397 writes), in full-restore. 5 of 97 writes, in leader-crash.',
     ],
     [
       'of an outage that did not end before a longer one that did',

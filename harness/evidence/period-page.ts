@@ -1,22 +1,23 @@
 import { relative } from 'node:path'
 import { codeVersion } from '../lib/code-version.ts'
+import { count } from '../lib/count.ts'
 import { hashOfList } from '../record/signature.ts'
-import { TESTED, UNTESTED } from '../report/coverage.ts'
 import { manualStepsOf, overviewOf, serversOf } from '../report/overview.ts'
-import { isBuiltIn, type Run } from '../report/read-run.ts'
-import { openCorrections } from './corrections.ts'
+import type { Run } from '../report/read-run.ts'
+import { openCorrectiveActions } from './corrective-actions.ts'
+import { type Coverage, type CoverageRow, datesOf, lastResultsOf } from './coverage.ts'
 import { counts, hasPassed } from './drills.ts'
 import {
+  actionTable,
   answersOf,
-  correctionTable,
   describeCode,
   htmlPage,
-  own,
-  saidIn,
+  readBundled,
+  statedIn,
   table,
   text,
 } from './page.ts'
-import { ABOUT_REQUIREMENTS, isAnswered, REQUIREMENTS, shownIn } from './requirements.ts'
+import { ABOUT_STANDARDS, conclusiveIn, isEvidenceFor, STANDARDS } from './standards.ts'
 import { type Drill, isInvalid } from './verify.ts'
 
 export type Period = {
@@ -28,142 +29,195 @@ export type Period = {
 export const isIn = ({ since, until }: Period, started: string): boolean =>
   started.slice(0, 10) >= since && started.slice(0, 10) <= until
 
+type Options = {
+  /** From `readCoverage`. */
+  readonly coverage: Coverage
+  /** Where the page will be written, for its links. */
+  readonly folder: string
+  /** Path of the list of allowed signers with which the drills were verified. */
+  readonly signers?: string | undefined
+}
+
 /**
- * One page about all signed drills and rehearsals of some months: results, gaps, and what is open.
- * @param all every drill on disk, the oldest one first; earlier ones may have left open actions
- * @param folder where the page will lie, for its links
- * @param signers path of the list of allowed signers with which the drills were verified
+ * The audit report of a period: signed drills and snapshot tests, the project's objectives, gaps, and
+ * open corrective actions.
+ * @param all every drill on disk, the oldest one first; earlier ones may have left actions open
  * @returns `isGood`: its headline is green; `summary`: the text of the headline
  */
 export function periodPage(
   all: readonly Drill[],
   period: Period,
-  { folder, signers }: { readonly folder: string; readonly signers?: string | undefined },
+  { coverage, folder, signers }: Options,
 ): { readonly html: string; readonly isGood: boolean; readonly summary: string } {
-  // The date of an invalid run may be forged too.
-  const inPeriod = all.filter((drill) => isInvalid(drill) || isIn(period, drill.run.file.started))
-  const drills = inPeriod.filter(counts)
-  const rejected = inPeriod.filter(({ run }) => run.problems.length > 0)
-  const unsigned = inPeriod.filter(({ isSigned }) => !isSigned)
-  const unsignedBad = unsigned.filter((drill) => !hasPassed(drill))
-  const before = all.filter((drill) => counts(drill) && drill.run.file.started < period.since)
-  const open = openCorrections([...before, ...drills])
-  const withResult = drills.filter((drill) => shownIn(drill).length > 0)
-  const months = emptyMonths(period, withResult)
-  const passed = drills.filter(hasPassed)
-  const isGood =
-    passed.length > 0 &&
-    passed.length === drills.length &&
-    [months, open, unsignedBad, rejected].every(({ length }) => length === 0)
-  const title = `${passed.length} of ${drills.length} drills passed`
-  const findings = [
-    months.length > 0
-      ? `There was no drill with a result in ${months.join(', ')}.`
-      : 'No month is missing.',
-    open.length > 0 ? `${open.length} corrections are open.` : 'No correction is open.',
-    ...(unsignedBad.length > 0
-      ? [`Runs that did not pass, and that nobody has signed: ${unsignedBad.length}.`]
-      : []),
-    ...rejected.map(({ run }) => `${run.file.id} does not count: ${run.problems[0]?.text}.`),
-  ].join(' ')
+  const audit = auditOf(all, period, coverage)
+  const { drills, open, unsigned, unsignedBad } = audit
+  const { title, findings, isGood } = headlineOf(audit)
   const when = `${dayOf(period.since)} to ${dayOf(period.until)}`
-  const names = new Set(
-    drills
-      .flatMap(shownIn)
-      .filter(isBuiltIn)
-      .map(({ entry }) => entry.name),
-  )
-  const notDrilled = TESTED.filter(({ testedBy }) => !testedBy.some((name) => names.has(name)))
-  const link = ({ run }: Drill) =>
+  const link: Link = ({ run }) =>
     `[${titleOf(run)}](${encodeURI(relative(folder, run.folder))}/evidence.html)`
+  const answers = [
+    ...answersOf(drills, open),
+    ['Who approved?', statedIn(drills, 'approver') || 'No approver is named.'] as const,
+    ...datesOf(coverage.project).map(([what, day]) => {
+      return [what, `${dayOf(day)}, according to the project file.`] as const
+    }),
+  ]
   const html = htmlPage(
-    `Drills from ${when}`,
-    `<small>Signed drills and rehearsals of backups, ${when}</small>
+    `Audit report, ${when}`,
+    `<small>Audit report: signed disaster recovery drills and snapshot tests, ${when}</small>
 
 # <span class="result ${isGood ? 'passed' : ''}">${title}</span> <span>${text(findings)}</span>
 
 ${table(
   ['Question', 'Answer'],
-  [
-    ...answersOf(drills, open),
-    ['Who approved?', saidIn(drills, 'approver') || 'Nobody.'] as const,
-  ].map(([question, answer]) => [question, text(answer)]),
+  answers.map(([question, answer]) => [question, text(answer)]),
 )}
+
+## Objectives
+
+${coverageTable('Objective', audit.objectives)}
 
 ## Drills
 
-${table(
-  ['Day', 'Drill', 'On', 'Result', 'Steps of people', 'Operator', 'Approver', 'SHA-256'],
-  drills.map((drill) => {
-    const { result, title } = overviewOf(drill.run)
-    const steps = manualStepsOf(drill.run.scenarios)
-    const done = steps.filter(({ by }) => by !== undefined).length
-    return [
-      dayOf(drill.run.file.started),
-      link(drill),
-      text(conditionsOf(drill.run)),
-      `<span class="${result}">${title}</span>`,
-      steps.length === 0 ? 'none' : `${done} of ${steps.length} done`,
-      text(nameOf(drill.review.operator)),
-      text(nameOf(drill.review.approver) || 'nobody'),
-      `<code>${hashOfList(drill.run.folder).slice(0, 10)}…</code>`,
-    ]
-  }),
-)}
+${drillTable(drills, link)}
 
-Runs that nobody has signed do not count: ${unsigned.length}.${unsignedBad.length > 0 ? ' These did not pass:' : ''}
+Unsigned runs do not count: ${unsigned.length}.${unsignedBad.length > 0 ? ' These did not pass:' : ''}
 
 ${unsignedBad.map(({ run }) => `- ${dayOf(run.file.started)}, ${titleOf(run)}: ${overviewOf(run).title}`).join('\n')}
 
-## Open corrections
+## Open corrective actions
 
-${open.length === 0 ? 'None.' : correctionTable(open)}
+${open.length === 0 ? 'None.' : actionTable(open)}
 
-## Promised, and not drilled in this time
+${audit.requirements.length === 0 ? '' : `## Requirements of the DR plan\n\n${coverageTable('Requirement', audit.requirements)}`}
 
-${table(
-  ['Promise', 'From', 'How to drill it'],
-  notDrilled.map(({ promise, from, testedBy: [first] }) => [
-    text(promise),
-    text(from),
-    `<code>./drill run ${text(first)}</code>`,
-  ]),
-)}
+## Evidence for standards and regulations
 
-No drill of this program can show these objectives:
+${ABOUT_STANDARDS}
 
-${UNTESTED.map(({ promise, from }) => `- ${text(`${promise} (${from})`)}`).join('\n')}
+${standardsTable(drills.filter(hasPassed), link)}
 
-## Which requirements these drills are evidence for
+${readBundled('drill.md')}
 
-${ABOUT_REQUIREMENTS}
-
-${table(
-  ['Requirement', 'It asks for', 'Newest drill that passed and shows it'],
-  REQUIREMENTS.map((requirement) => {
-    const newest = passed.findLast((drill) => isAnswered(requirement, drill))
-    const shown = newest && `${link(newest)}, ${dayOf(newest.run.file.started)}`
-    return [text(requirement.name), text(requirement.asksFor), shown ?? '**none**']
-  }),
-)}
-
-${own('drill.md')}
-
-<small>This page: ${describeCode(codeVersion())}. It is not signed; the drills are.
-${signers === undefined ? 'Nobody has compared their keys with a list of signers.' : `Their keys are in ${text(signers)}.`}</small>
+<small>This report: ${describeCode(codeVersion())}. It is not signed; the drills are.
+${signers === undefined ? 'Their keys were not checked against a list of allowed signers.' : `Their keys are in ${text(signers)}.`}</small>
 `,
   )
   return { html, isGood, summary: `${title}. ${findings}` }
 }
 
+type Audit = ReturnType<typeof auditOf>
+type Link = (drill: Drill) => string
+
+function auditOf(all: readonly Drill[], period: Period, coverage: Coverage) {
+  // The date of an invalid run may be forged too.
+  const inPeriod = all.filter((drill) => isInvalid(drill) || isIn(period, drill.run.file.started))
+  const drills = inPeriod.filter(counts)
+  const unsigned = inPeriod.filter(({ isSigned }) => !isSigned)
+  const before = all.filter((drill) => counts(drill) && drill.run.file.started < period.since)
+  const conclusive = drills.filter((drill) => conclusiveIn(drill).length > 0)
+  const withResults = (row: CoverageRow) => {
+    return { ...row, results: lastResultsOf(row, drills, coverage.project) }
+  }
+  return {
+    drills,
+    unsigned,
+    unsignedBad: unsigned.filter((drill) => !hasPassed(drill)),
+    rejected: inPeriod.filter(({ run }) => run.problems.length > 0),
+    open: openCorrectiveActions([...before, ...drills]),
+    months: emptyMonths(period, conclusive),
+    objectives: coverage.objectives.map(withResults),
+    requirements: coverage.requirements.map(withResults),
+  }
+}
+
+function headlineOf({ drills, months, open, unsignedBad, rejected, ...rows }: Audit) {
+  const { objectives, requirements } = rows
+  const passed = drills.filter(hasPassed)
+  const drilled = objectives.filter(({ results }) =>
+    results.some(({ result }) => result === 'passed' || result === 'failed'),
+  )
+  const looser = new Set(
+    [...objectives, ...requirements]
+      .flatMap(({ results }) => results)
+      .flatMap(({ scenario, result }) => (result === 'looser' ? scenario : [])),
+  )
+  const problems = [
+    months.length > 0 && `There was no drill with a result in ${months.join(', ')}.`,
+    open.length > 0 &&
+      `${count(open.length, 'corrective action')} ${open.length === 1 ? 'is' : 'are'} open.`,
+    looser.size > 0 &&
+      `Passed only against a looser limit than the project's: ${[...looser].join(', ')}.`,
+    unsignedBad.length > 0 && `${count(unsignedBad.length, 'unsigned run')} did not pass.`,
+    ...rejected.map(({ run }) => `${run.file.id} does not count: ${run.problems[0]?.text}.`),
+  ].filter((problem) => problem !== false)
+  return {
+    isGood: passed.length > 0 && passed.length === drills.length && problems.length === 0,
+    title: `${passed.length} of ${count(drills.length, 'drill')} passed`,
+    findings: [
+      ...problems,
+      ...(open.length === 0 ? ['No corrective action is open.'] : []),
+      `Objectives drilled: ${drilled.length} of ${objectives.length}.`,
+    ].join(' '),
+  }
+}
+
+const coverageTable = (name: string, rows: Audit['objectives']): string =>
+  table(
+    [name, 'Target', 'Source', 'Last result in this period', 'Not drilled in this period'],
+    rows.map(({ title, target = '', source, tests, notTested, results }) => {
+      const lines = results.map(({ scenario, product, result, drill }) => {
+        const word = result === 'looser' ? 'no evidence (looser limit)' : result
+        const when = text(`${product}, ${dayOf(drill.run.file.started)}`)
+        return `${text(scenario)}: <span class="${result}">${word}</span> <small>${when}</small>`
+      })
+      const others = tests
+        .map(({ scenario }) => scenario)
+        .filter((scenario) => !results.some((each) => each.scenario === scenario))
+      const none = `<span class="inconclusive">${notTested ? 'no test' : 'not drilled'}</span>`
+      const rest = `<small>${text(notTested ?? others.join(', '))}</small>`
+      return [text(title), text(target), text(source), lines.join('') || none, rest]
+    }),
+  )
+
+const drillTable = (drills: readonly Drill[], link: Link): string =>
+  table(
+    ['Date', 'Drill', 'Conditions', 'Result', 'Manual steps', 'Operator', 'Approver', 'SHA-256'],
+    drills.map((drill) => {
+      const { result, title } = overviewOf(drill.run)
+      const steps = manualStepsOf(drill.run.scenarios)
+      const done = steps.filter(({ by }) => by !== undefined).length
+      return [
+        dayOf(drill.run.file.started),
+        link(drill),
+        text(conditionsOf(drill.run)),
+        `<span class="${result}">${title}</span>`,
+        steps.length === 0 ? 'none' : `${done} of ${steps.length} done`,
+        text(nameOf(drill.review.operator)),
+        text(nameOf(drill.review.approver) || 'none'),
+        `<code>${hashOfList(drill.run.folder).slice(0, 10)}…</code>`,
+      ]
+    }),
+  )
+
+const standardsTable = (passed: readonly Drill[], link: Link): string =>
+  table(
+    ['Standard', 'Requirement', 'Newest passed drill that is evidence'],
+    STANDARDS.map((standard) => {
+      const newest = passed.findLast((drill) => isEvidenceFor(standard, drill))
+      const shown = newest && `${link(newest)}, ${dayOf(newest.run.file.started)}`
+      return [text(standard.name), text(standard.requires), shown ?? '**none**']
+    }),
+  )
+
 const titleOf = ({ file }: Run): string => text(file.suite ?? file.asked.join(', '))
 
-/** `HashiCorp Vault 2.0.1, --limit recovery=10min`: what decides how much a result says about production. */
+/** `HashiCorp Vault 2.0.1, --limit rto=10min`: what decides how much a result says about production. */
 const conditionsOf = ({ file, scenarios }: Run): string =>
   [
     ...serversOf(file),
     ...new Set(scenarios.flatMap(({ plan }) => plan.changes)),
-    ...(file.code.isChanged ? ['a changed vault-drill'] : []),
+    ...(file.code.isChanged ? ['a modified vault-drill'] : []),
   ].join(', ')
 
 /** `Ada Lovelace <ada@example.com>` without the address. */

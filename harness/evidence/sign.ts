@@ -4,15 +4,15 @@ import { WrongInput } from '../lib/wrong-input.ts'
 import { findTokens } from '../record/secrets.ts'
 import { identityOf, isSigned, type Role, signList } from '../record/signature.ts'
 import { type Run, readRun } from '../report/read-run.ts'
-import { openCorrections } from './corrections.ts'
+import { openCorrectiveActions } from './corrective-actions.ts'
 import { counts, readDrills } from './drills.ts'
 import { REVIEW, readReview, writeReview } from './review.ts'
 import { findWrongPeople, pagesOf, verifyRun } from './verify.ts'
 
 /**
- * Writes a `review.md` to fill in, unless the run has one. It has the corrections that the signed
+ * Writes a `review.md` to fill in, unless the run has one. It has the corrective actions that the signed
  * drills beside this one have left open.
- * @param operator takes the place of the operator whom the review names
+ * @param operator replaces the operator in the review
  * @throws {WrongInput} when the operator has no address
  */
 export async function prepareReview(run: Run, operator?: string): Promise<void> {
@@ -21,12 +21,12 @@ export async function prepareReview(run: Run, operator?: string): Promise<void> 
     ? []
     : await readDrills(dirname(resolve(run.folder)), { onlySigned: true })
   const earlier = signed.filter((each) => counts(each) && each.run.file.started < run.file.started)
-  writeReview(run, openCorrections([...earlier, { run, review: { corrections: [] } }]), operator)
+  writeReview(run, openCorrectiveActions([...earlier, { run, review: { actions: [] } }]), operator)
 }
 
 /**
  * Writes the review of a run, where there is none, and its pages.
- * @param operator takes the place of the one in the review
+ * @param operator replaces the operator in the review
  * @throws {WrongInput} when it is signed already, or does not count
  */
 export async function prepareEvidence(folder: string, operator?: string): Promise<void> {
@@ -35,9 +35,7 @@ export async function prepareEvidence(folder: string, operator?: string): Promis
 
 async function openReview(folder: string, operator: string | undefined): Promise<Run> {
   if (isSigned(folder)) {
-    throw new WrongInput(
-      `${folder} is signed; remove its files SHA256SUMS* if you want to sign it anew`,
-    )
+    throw new WrongInput(`${folder} is signed; remove its files SHA256SUMS* to sign it again`)
   }
   const { run } = await verifyRun(folder)
   const merge = run.file.missing ? ['merge all shards: ./drill report SHARD… --out FOLDER'] : []
@@ -67,7 +65,7 @@ type Signer = {
 }
 
 /**
- * Signs a run and gives the SHA-256 of its list of files.
+ * Signs a run and returns the SHA-256 of its list of files.
  * @throws {WrongInput} with all reasons why it cannot be signed
  */
 export async function signRun(folder: string, { key, role, name }: Signer): Promise<string> {
@@ -79,10 +77,10 @@ export async function signRun(folder: string, { key, role, name }: Signer): Prom
       : await findForgery(folder)
   const person = review[role]
   if (person === '' && role === 'operator') {
-    problems.push('who operated it? Add --operator "Ada Lovelace <ada@example.com>"')
+    problems.push('the review names no operator. Add --operator "Ada Lovelace <ada@example.com>"')
   } else if (person === '' || identityOf(name ?? person) !== identityOf(person)) {
     problems.push(
-      `${REVIEW} names ${person || 'nobody'} as ${role}. Write the right name there, remove ${folder}/SHA256SUMS*, and let the operator sign again`,
+      `${REVIEW} names ${person ? `${person} as` : 'no'} ${role}. Write the right name there, remove ${folder}/SHA256SUMS*, and let the operator sign again`,
     )
   }
   refuse(folder, problems)
@@ -92,11 +90,11 @@ export async function signRun(folder: string, { key, role, name }: Signer): Prom
 
 /** What an approver must not sign. The run is incomplete until they have signed. */
 async function findForgery(folder: string): Promise<string[]> {
-  if (!isSigned(folder)) throw new WrongInput(`nobody has signed ${folder}`)
+  if (!isSigned(folder)) throw new WrongInput(`${folder} is not signed; the operator signs first`)
   const { run } = await verifyRun(folder)
   return run.problems.flatMap(({ kind, text }) => (kind === 'invalid' ? text : []))
 }
 
-/** At its end a run looks for its own secrets. Other ones are found by their form. */
+/** A run searches its files for its own secrets when it ends. Other tokens are found by pattern. */
 const findLeaks = ({ folder, file: { leaks = [] } }: Run): readonly string[] =>
   [...new Set([...leaks, ...findTokens(folder)])].map((file) => `there is a secret in ${file}`)

@@ -164,7 +164,7 @@ describe('report', () => {
     ['a shard without the runbook', withSecond({ inputs: {} }), 'differ in inputs'],
     [
       'a shard with a looser limit',
-      withSecond({ settings: { limit: 'recovery,1h' } }),
+      withSecond({ settings: { limit: 'rto,1h' } }),
       'differ in settings',
     ],
     [
@@ -212,7 +212,7 @@ describe('report', () => {
     [
       'a scenario that was left out',
       withSecond({ leftOut: ['three'] }),
-      'no machine could run three',
+      'no runner could run three',
     ],
     [
       'a shard that was killed after its last scenario',
@@ -293,7 +293,7 @@ describe('report', () => {
   })
 })
 
-test('shards that do not fit are not signed, and not verified when somebody signs them by hand', async () => {
+test('shards that do not fit are not signed, and not verified when they are signed by hand', async () => {
   const out = newFolder()
   const all = join(out, 'all')
   mergeRuns(
@@ -376,7 +376,7 @@ describe('beside a good drill, the page of a period and --max-age', () => {
   ])('are green with %s', async (_, add, drills) => {
     expect(await summarize(add)).toMatchObject({
       isGreen: true,
-      page: { status: 0, stdout: expect.stringContaining(`${drills} of ${drills} drills passed`) },
+      page: { status: 0, stdout: expect.stringContaining(`${drills} of ${drills} drill`) },
       age: { status: 0 },
     })
   })
@@ -402,10 +402,10 @@ describe('beside a good drill, the page of a period and --max-age', () => {
       'a page that an allowed signer has forged',
       async (reports) =>
         signList(edit(await sign(other(reports)), 'report.md', 'Passed', 'Great'), 'operator', key),
-      'report.md does not say what the files say',
+      'report.md does not match the records of the run',
     ],
     [
-      'a forged pass that nobody has signed',
+      'an unsigned forged pass',
       (reports) => forgePass(other(reports, { holds: false }), 'two'),
       'two/verdict.json is wrong',
     ],
@@ -439,19 +439,15 @@ describe('beside a good drill, the page of a period and --max-age', () => {
     [
       'an approver whom the review does not name',
       async (reports) => signList(await sign(other(reports)), 'approver', otherKey),
-      'there is a SHA256SUMS.approver.sig, but review.md names nobody as approver',
+      'there is a SHA256SUMS.approver.sig, but review.md names no approver',
     ],
     [
       'a drill with scenarios left out',
       (reports) => other(reports, { leftOut: ['three'] }),
-      'no machine could run three',
+      'no runner could run three',
     ],
     ['a failed drill', (reports) => sign(other(reports, { holds: false })), 'Failed'],
-    [
-      'a failed run that nobody has signed',
-      (reports) => other(reports, { holds: false }),
-      'Failed',
-    ],
+    ['an unsigned failed run', (reports) => other(reports, { holds: false }), 'Failed'],
     [
       'a link to a failed run',
       (reports) => symlinkSync(other(newFolder(), { holds: false }), join(reports, 'link')),
@@ -479,8 +475,6 @@ describe('beside a good drill, the page of a period and --max-age', () => {
     })
     expect((await history('one', '--max-age', '3d')).status).toBe(0)
     expect((await history('two', '--max-age', '3d')).status).toBe(1)
-    const { stdout } = await callDrill(['evidence', 'coverage', '--from', good])
-    expect(stdout).toContain('due now: a signed region failover')
   })
 
   test('name each failed drill after the last good one', async () => {
@@ -581,16 +575,16 @@ describe.each<[string, (reports: string) => void, RegExp]>([
 })
 
 test.each<[what: string, make: (reports: string) => unknown, says: string]>([
-  ['a pass', (reports) => write(reports, 'balancer-lost'), 'openbao: passed'],
+  ['a pass', (reports) => write(reports, 'balancer-lost'), 'openbao: 1 of 1 passed'],
   [
     'a forged pass',
     (reports) => forgePass(write(reports, 'balancer-lost', { holds: false }), 'balancer-lost'),
-    'openbao: balancer-lost invalid',
+    'openbao: 0 of 1 passed, balancer-lost invalid',
   ],
   [
     'a pass of next year',
     (reports) => write(reports, 'balancer-lost', { daysAgo: -365 }),
-    'openbao: balancer-lost invalid',
+    'openbao: 0 of 1 passed, balancer-lost invalid',
   ],
   [
     "a user's scenario of the same name",
@@ -604,11 +598,11 @@ test.each<[what: string, make: (reports: string) => unknown, says: string]>([
         reports,
         [false, true].map((holds) => checkRecord('balancer-lost', { holds })),
       ),
-    'openbao: balancer-lost failed',
+    'openbao: 0 of 1 passed, balancer-lost failed',
   ],
 ])('evidence coverage shows %s as what it is', async (_, make, says) => {
   const reports = newFolder()
   make(reports)
   const { stdout } = await callDrill(['evidence', 'coverage', '--from', reports])
-  expect(stdout).toMatch(new RegExp(`^The balancer is lost.*\\n  ${says}`, 'm'))
+  expect(stdout).toMatch(new RegExp(`^The load balancer sends clients.*\\n  ${says}`, 'm'))
 })

@@ -45,7 +45,7 @@ import {
 import { REVIEW, type Review, readReview } from './review.ts'
 import { runPage } from './run-page.ts'
 
-/** A run, or the rehearsal of a backup, after `verifyRun`. */
+/** A run, or a snapshot test, after `verifyRun`. */
 export type Drill = {
   /** With the verdicts that its raw files give, and with all its problems. */
   readonly run: Run
@@ -53,7 +53,7 @@ export type Drill = {
   readonly isSigned: boolean
   /** Texts that differ from the files, maybe only because another version wrote them. */
   readonly notCompared: readonly string[]
-  /** Identifies its parts and their results. Copies have the same, and a merged run has more. */
+  /** Identifies its shards and their results. Copies have the same, and a merged run has more. */
   readonly contents: ReadonlySet<string>
 }
 
@@ -69,8 +69,8 @@ type Demands = {
  * function, and on no stored result.
  *
  * - Each verdict is derived again from the raw files, and `run.json` from the verdicts.
- * - The run has ended, and has all its shards and scenarios. Its parts fit together.
- * - Where it is signed: no file was changed, the people in the review have signed, and the pages
+ * - The run has ended, and has all its shards and scenarios. Its shards fit together.
+ * - Where it is signed: no file was changed, operator and approver have signed, and the pages
  *   say what the files say.
  *
  * @throws {WrongInput} when the folder is no run, a file is malformed, or there is no such list of
@@ -90,7 +90,7 @@ export async function verifyRun(folder: string, demands: Demands = {}): Promise<
   // Each step relies on the one before, and would only repeat its findings.
   let problems = changes.map(invalid)
   if (problems.length === 0) problems = findContradictions(stored, tries, judged).map(invalid)
-  if (problems.length === 0) problems = findHoles(run.file, tries, suites)
+  if (problems.length === 0) problems = findOmissions(run.file, tries, suites)
   const notCompared = judged.flatMap((each) => each.notCompared ?? [])
   if (problems.length === 0 && isSigned(folder)) {
     const pages = await comparePages(run)
@@ -117,7 +117,7 @@ const incomplete = (text: string): Problem => ({ kind: 'incomplete', text })
 let cachedVersion: RunFile['code'] | undefined
 
 /** Asking Git takes longer than judging a scenario. */
-function ourVersion(): RunFile['code'] {
+function thisVersion(): RunFile['code'] {
   cachedVersion ??= codeVersion()
   return cachedVersion
 }
@@ -132,13 +132,13 @@ function readStored(folder: string, changes: readonly string[]) {
   }
 }
 
-/** A try whose `outcome` is the verdict of its raw files. */
+/** An attempt whose `outcome` is the verdict of its raw files. */
 type Judged = Try & {
   readonly problem?: string
   readonly notCompared?: string
 }
 
-/** Derives the verdict of a try again, and compares it with the one that is stored. */
+/** Derives the verdict of an attempt again, and compares it with the one that is stored. */
 async function judgeAgain(
   runFolder: string,
   { folder, plan, outcome: stored }: Try,
@@ -156,12 +156,12 @@ async function judgeAgain(
     const judged = { folder, plan, outcome: verdict }
     if (isDeepStrictEqual(JSON.parse(JSON.stringify(verdict)), stored)) return judged
     const { commit } = plan.run.code
-    const isOurs = commit === ourVersion().commit
-    if (!isOurs && new Set(factsOf(stored)).isSubsetOf(new Set(factsOf(verdict)))) {
+    const isThisVersion = commit === thisVersion().commit
+    if (!isThisVersion && new Set(factsOf(stored)).isSubsetOf(new Set(factsOf(verdict)))) {
       return { ...judged, notCompared: `the wording of ${folder}/verdict.json` }
     }
     const gives = `its files give "${verdict.result}: ${verdict.because}"`
-    const hint = isOurs ? '' : ` (commit ${commit} made this run, and may judge differently)`
+    const hint = isThisVersion ? '' : ` (commit ${commit} made this run, and may judge differently)`
     return { ...judged, problem: `${folder}/verdict.json is wrong: ${gives}${hint}` }
   } catch (error) {
     return { folder, plan, problem: `${folder} cannot be judged: ${messageOf(error)}` }
@@ -180,7 +180,7 @@ function deriveRun(stored: Run, judged: readonly Judged[]): Run {
   return { ...stored, file, scenarios }
 }
 
-/** The clocks of two machines may differ by this much. */
+/** The clocks of two CI runners may differ by this much. */
 const CLOCK_SKEW_MS = hours(1)
 
 /** Finds what the records contradict in the verdicts and in `run.json`. */
@@ -202,16 +202,16 @@ function findContradictions(
   ]
 }
 
-/** Finds what keeps true records from being one whole run. */
-function findHoles(file: RunFile, tries: readonly Try[], suites: readonly string[]): Problem[] {
+/** Finds what keeps valid records from being one complete run. */
+function findOmissions(file: RunFile, tries: readonly Try[], suites: readonly string[]): Problem[] {
   const parts = partsOf(tries)
   const absent = suites.filter((suite) => !parts.some(({ header }) => header.suite === suite))
-  const holes = [
+  const omissions = [
     ...absent.map((suite) => `the suite ${suite} did not run`),
     ...findDisagreements(parts),
-    ...(file.leftOut ? [`no machine could run ${file.leftOut.join(', ')}`] : []),
+    ...(file.leftOut ? [`no runner could run ${file.leftOut.join(', ')}`] : []),
   ]
-  return [...holes.map(incomplete), ...admittedProblems(file)]
+  return [...omissions.map(incomplete), ...admittedProblems(file)]
 }
 
 /** What every version derives from the same files. It may have more, and other words. */
@@ -260,13 +260,13 @@ export function findWrongPeople({ scenarios }: Run, review: Review): readonly st
   }
   if (approver === '') {
     const isQuarterly = scenarios.some(({ plan }) => plan.run?.suite === 'quarterly')
-    return isQuarterly ? [`${REVIEW} names nobody who approves this quarterly drill`] : []
+    return isQuarterly ? [`${REVIEW} names no approver; a quarterly drill needs one`] : []
   }
   const isOne = addressOf(operator) === addressOf(approver)
   return isOne ? [`${REVIEW} names ${operator} as operator and as approver`] : []
 }
 
-/** Those whom the review names must have signed, and nobody else. */
+/** Exactly those whom the review names must have signed. */
 function checkSignatures(run: Run, review: Review, signers?: string): readonly Problem[] {
   const wrong = findWrongPeople(run, review)
   if (wrong.length > 0) return wrong.map(invalid)
@@ -276,7 +276,7 @@ function checkSignatures(run: Run, review: Review, signers?: string): readonly P
       return person === '' ? [] : incomplete(`${person} has not signed as ${role}`)
     }
     if (person === '') {
-      return invalid(`there is a ${signatureFile(role)}, but ${REVIEW} names nobody as ${role}`)
+      return invalid(`there is a ${signatureFile(role)}, but ${REVIEW} names no ${role}`)
     }
     const problem = signers && checkSigner(run.folder, role, person, signers)
     return problem ? invalid(problem) : []
@@ -293,7 +293,7 @@ const Writer = z.strictObject({ format: Format, code: Code })
 /** All pages about a run, by the names of their files. */
 export const pagesOf = async (
   run: Run,
-  writer: RunFile['code'] = ourVersion(),
+  writer: RunFile['code'] = thisVersion(),
 ): Promise<Readonly<Record<string, string>>> => ({
   [FIRST_PAGE]: runPage({ run, review: readReview(run) }, writer),
   [WRITER]: `${JSON.stringify({ format: FORMAT, code: writer })}\n`,
@@ -317,8 +317,8 @@ async function comparePages(run: Run) {
       return unpackedText(name, stored) !== unpackedText(name, Buffer.from(page))
     })
     .map(([name]) => name)
-  const isOurs = writer !== undefined && writer.commit === ourVersion().commit
-  if (!isOurs || writer.commit === 'unknown') return { problems: [], notCompared: different }
-  const problems = different.map((name) => `${name} does not say what the files say`)
+  const isThisVersion = writer !== undefined && writer.commit === thisVersion().commit
+  if (!isThisVersion || writer.commit === 'unknown') return { problems: [], notCompared: different }
+  const problems = different.map((name) => `${name} does not match the records of the run`)
   return { problems, notCompared: [] }
 }

@@ -2,7 +2,7 @@ import type { Reason } from '../record/verdict.ts'
 
 /**
  * A negative control: a sabotage with which a scenario has to fail, and the failsWith for it. Each
- * tested row of `docs/coverage.md` names one. `./drill test --only controls [NAME…]` runs them.
+ * tested requirement in `source-documents/requirements.yaml` names one. `./drill test --only controls [NAME…]` runs them.
  */
 export type Control = {
   readonly scenario: string

@@ -2,42 +2,43 @@ import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { parse } from 'yaml'
-import { describeLimit, TESTED, UNTESTED } from '../report/coverage.ts'
+import { describeLimit, readCoverage } from '../evidence/coverage.ts'
+import { loadProject } from '../project/project.ts'
+import { readRequirements } from '../project/requirements.ts'
 import { readCatalogue } from '../run/catalogue.ts'
 import { CONTROLS } from './controls.ts'
 import { sabotage } from './sabotage.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
 
-const { scenarios } = await readCatalogue()
-const rows = TESTED.flatMap(({ testedBy, ...row }) =>
-  testedBy.map((name) => ({ ...row, name, scenario: scenarios.get(name) })),
-)
-const named = [...rows.map(({ name }) => name), ...UNTESTED.flatMap((row) => row.scenarios ?? [])]
+const project = loadProject(ROOT)
+const { scenarios } = await readCatalogue(project.scenarios)
+const requirements = readRequirements(project)
+const tested = requirements.filter((each) => each['not-tested'] === undefined)
+const untested = requirements.filter((each) => !tested.includes(each))
+const named = requirements.flatMap((each) => each.scenarios)
 
-test('each row names scenarios that exist', () => {
-  expect(named.filter((name) => !scenarios.has(name))).toEqual([])
+/** The source of a limit that neither document has. */
+const GUARD = 'regression guard'
+
+test('each scenario of a requirement exists, and enforces its limit', async () => {
+  await expect(readCoverage(project)).resolves.toBeDefined()
 })
 
-test('each scenario of a row enforces its limit, which is ours when no document has it', () => {
-  const wrong = rows.filter(({ limit, scenario }) => {
-    if (limit === undefined) return false
-    const enforced = scenario?.objectives.filter(({ isInformational }) => !isInformational) ?? []
-    if ('share' in limit) {
-      return !enforced.some((each) => each.kind === 'errors' && each.atMost === limit.share)
-    }
-    return !enforced.some(
-      (each) =>
-        'withinMs' in each &&
-        each.withinMs === limit.ms &&
-        each.source.startsWith('ours') === (limit.isOurs ?? false),
-    )
-  })
-  expect(wrong.map(({ promise, name }) => `${promise}: ${name}`)).toEqual([])
+test('a limit is called a regression guard exactly where the project calls it so', async () => {
+  const rows = (await readCoverage(project)).requirements
+  const wrong = requirements.flatMap(({ title, limit, 'limit-source': source }, i) =>
+    (limit === undefined ? [] : (rows[i]?.tests ?? []))
+      .filter(({ objectives }) => {
+        return !objectives.some((each) => (each.source === GUARD) === (source === GUARD))
+      })
+      .map(({ scenario }) => `${title}: ${scenario}`),
+  )
+  expect(wrong).toEqual([])
 })
 
-/** So nobody forgets the row when a scenario for a promise of the documents is added. */
-test('each scenario for a promise of the documents has a row', () => {
+/** So the requirement is not forgotten when a scenario is added. */
+test('each scenario for a requirement of the documents is named by one', () => {
   const isOurs = (name: string) =>
     /^(interrupted|documents|gameday|monitoring:(documents|quiet))/.test(name)
   const missing = [...scenarios]
@@ -48,16 +49,16 @@ test('each scenario for a promise of the documents has a row', () => {
   expect(missing).toEqual([])
 })
 
-test('each tested row has a control, and its controls sabotage its own scenarios', () => {
-  const wrong = TESTED.filter(({ controls, testedBy }) => {
-    const isOwn = (name: string) => testedBy.includes(CONTROLS[name]?.scenario ?? '')
-    return controls.length === 0 || !controls.every(isOwn)
+test('each tested requirement has a control, and its controls sabotage its own scenarios', () => {
+  const wrong = tested.filter(({ controls, scenarios }) => {
+    const fits = (name: string) => scenarios.includes(CONTROLS[name]?.scenario ?? '')
+    return controls.length === 0 || !controls.every(fits)
   })
-  expect(wrong.map(({ promise }) => promise)).toEqual([])
+  expect(wrong.map(({ title }) => title)).toEqual([])
 })
 
-test('each control belongs to a row', () => {
-  const used = TESTED.flatMap(({ controls }) => controls)
+test('each control belongs to a requirement', () => {
+  const used = tested.flatMap(({ controls }) => controls)
   expect(Object.keys(CONTROLS).filter((name) => !used.includes(name))).toEqual([])
 })
 
@@ -72,7 +73,7 @@ test.for([
   expect(() => sabotage(ROOT, [['runbook/alerts.yml', from, '']])).toThrow('runbook/alerts.yml')
 })
 
-test('a scheduled example in docs/ci runs each scenario of a tested row', () => {
+test('a scheduled example in docs/ci runs each scenario of a tested requirement', () => {
   type Workflow = {
     readonly on?: { readonly schedule?: unknown }
     readonly jobs: Record<string, { readonly steps: readonly { with?: { suite?: string } }[] }>
@@ -82,47 +83,48 @@ test('a scheduled example in docs/ci runs each scenario of a tested row', () => 
     .filter(({ on }) => on?.schedule !== undefined)
     .flatMap(({ jobs }) => Object.values(jobs).flatMap(({ steps }) => steps))
     .map((step) => step.with?.suite)
-  const neverRun = rows.filter(
-    ({ scenario }) => !scenario?.suites?.some((suite) => scheduled.includes(suite)),
-  )
-  expect(neverRun.map(({ name }) => name)).toEqual([])
+  const neverRun = tested
+    .flatMap((each) => each.scenarios)
+    .filter((name) => !scenarios.get(name)?.suites?.some((suite) => scheduled.includes(suite)))
+  expect(neverRun).toEqual([])
 })
 
-test('docs/coverage.md is up to date (vitest --update writes it)', async () => {
-  await expect(coveragePage()).toMatchFileSnapshot(join(ROOT, 'docs/coverage.md'))
+test('source-documents/coverage.md is up to date (vitest --update writes it)', async () => {
+  await expect(coveragePage()).toMatchFileSnapshot(join(ROOT, 'source-documents/coverage.md'))
 })
 
 function coveragePage(): string {
-  const code = (names: readonly string[] = []) => names.map((name) => `\`${name}\``).join(', ')
+  const code = (names: readonly string[]) => names.map((name) => `\`${name}\``).join(', ')
   const table = (cells: readonly (readonly string[])[]) =>
     cells.map((row) => `| ${row.join(' | ')} |`).join('\n')
-  const tested = TESTED.map(({ promise, limit, from, testedBy, controls }) => {
-    return [promise, limit ? describeLimit(limit) : '', from, code(testedBy), code(controls)]
+  const testedRows = tested.map((each) => {
+    const { title, source, scenarios, controls } = each
+    return [title, describeLimit(each) ?? '', source, code(scenarios), code(controls)]
   })
-  const untested = UNTESTED.map(({ promise, from, nearest, scenarios }) => {
-    return [promise, from, scenarios ? `${code(scenarios)}: ${nearest}` : nearest]
+  const untestedRows = untested.map(({ title, source, scenarios, 'not-tested': why = '' }) => {
+    return [title, source, scenarios.length > 0 ? `${code(scenarios)}: ${why}` : why]
   })
-  return `<!-- Generated from harness/report/coverage.ts by harness/selftest/coverage.test.ts. -->
-# What is objective, and what tests it
+  return `<!-- Generated from requirements.yaml by harness/selftest/coverage.test.ts. -->
+# Coverage of the source documents
 
-The objectives come from two documents of a trading platform: a disaster-recovery runbook (**RB**) and a high-availability design (**HLD**). \`./drill evidence coverage\` adds the last result of each, and what is due.
+The requirements come from two documents of a trading platform: a disaster-recovery runbook (**RB**) and a high-availability design (**HLD**). \`./drill evidence coverage\` adds the last result of each.
 
-A time counts from the fault until clients are served again without a break, with the time that people and new machines take. Where no document has a limit, it is ours. Change a limit for one run with \`--limit recovery=10s\`; \`./drill run NAME --dry\` shows the names.
+A recovery time runs from the fault until clients are served again without interruption. An RTO includes manual steps and the provisioning of hosts. A *regression guard* is a limit that neither document has.
 
 ## Tested
 
-Each row has a *negative control*: a sabotage that must make one of its scenarios fail, for a stated reason. In a checkout, \`./drill test --only controls NAME\` runs one. The [scheduled examples](ci/) run all these scenarios.
+Each requirement has a *negative control*: a sabotage that must make one of its scenarios fail, for a stated reason. \`./drill test --only controls NAME\` runs one. The [scheduled examples](../docs/ci/) run all these scenarios.
 
-| Promise | Limit | From | Tested by | Control |
+| Requirement | Limit | Source | Scenarios | Controls |
 |---|---|---|---|---|
-${table(tested)}
+${table(testedRows)}
 
 ## Not tested
 
-| Promise | From | What comes nearest |
+| Requirement | Source | Reason |
 |---|---|---|
-${table(untested)}
+${table(untestedRows)}
 
-The documents have mistakes: see the [deficiencies](deficiencies/README.md). No cluster can keep some of their numbers, such as "less than 1 s after the loss of the leader". Reports call these *claims*. A claim that does not hold fails no run.
+The documents have mistakes: see the [deficiencies](deficiencies/README.md). No cluster can meet some of their numbers, such as a failover in less than 1 s. These are *informational* objectives: they are measured, and fail no run.
 `
 }

@@ -13,8 +13,8 @@ const kept = (name: string, day: string): RunRecord => startedAt(`${day}T02:00Z`
 
 /**
  * Eleven signed drills from October to December 2026. That of November ended in an error. One
- * failure came twice, and three corrections are open. Another run is not signed, and of one more
- * there is only a part.
+ * failure came twice, and three corrective actions are open. Another run is not signed, and of one more
+ * there is only a shard.
  * @param keys of the operator and of the approver
  */
 export async function writeQuarter(out: string, keys: readonly [string, string]): Promise<void> {
@@ -38,9 +38,9 @@ export async function writeQuarter(out: string, keys: readonly [string, string])
     const review = join(folder, 'review.md')
     const filled = readFileSync(review, 'utf8')
       .replace('- Approver:', `- Approver: ${GRACE}`)
-      .replace(/stands for:/, '$& vault.acme.internal, the secrets of the trading desk')
+      .replace(/in scope:/, '$& vault.acme.internal, the secrets of the trading desk')
       .replace('- Reported to:', '$& the board, on 4 January 2027')
-      .replace(/(served again .*?\|) \| \| \|/, '$1 Shorten the timeout | Linus | 1 March 2027 |')
+      .replace(/(leader-crash: .*?\|) \| \| \|/, '$1 Shorten the timeout | Linus | 1 March 2027 |')
     writeFileSync(review, filled)
     if (more !== undefined)
       appendFileSync(review, `| ${more} | Ask the bank | Ada | 1 December 2026 |\n`)

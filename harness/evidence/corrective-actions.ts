@@ -5,21 +5,21 @@ import { isBuiltIn, missingIn, type Run, type ScenarioRun } from '../report/read
 import { compareVersions } from '../vault/products.ts'
 
 /** One row of the table in a review. */
-export type Correction = {
+export type CorrectiveAction = {
   readonly failure: string
   readonly action: string
-  readonly who: string
+  readonly owner: string
   /** A date, or `done`. */
-  readonly until: string
-  /** Ties the row to a failure, however it is worded. Empty in a row that people have added. */
+  readonly due: string
+  /** Ties the row to a failure, however it is worded. Empty in a row that was added by hand. */
   readonly id: string
 }
 
-/** An open correction, with the results behind it that no later drill has made good. */
-export type OpenCorrection = Correction & { readonly failed: readonly ScenarioRun[] }
+/** An open corrective action, with the failures that no later drill has corrected. */
+export type OpenAction = CorrectiveAction & { readonly failed: readonly ScenarioRun[] }
 
-/** An undecided correction for each scenario of a run that did not pass, or has no result. */
-export function failuresOf(run: Run): readonly Correction[] {
+/** An empty corrective action for each scenario of a run that did not pass, or has no result. */
+export function failuresOf(run: Run): readonly CorrectiveAction[] {
   const byId = Map.groupBy(notPassedIn(run), idOf)
   const failures = [
     ...[...byId].map(([id, same]) => ({ id, failure: same.map(describeFailure).join('; ') })),
@@ -29,7 +29,7 @@ export function failuresOf(run: Run): readonly Correction[] {
     })),
   ]
   return failures.map(({ id, failure }) => {
-    return { failure: failure.replaceAll(/\s+/g, ' ').trim(), action: '', who: '', until: '', id }
+    return { failure: failure.replaceAll(/\s+/g, ' ').trim(), action: '', owner: '', due: '', id }
   })
 }
 
@@ -52,7 +52,7 @@ const idOf = (scenario: ScenarioRun): string =>
 
 const shortHash = (value: unknown): string => hash('sha256', JSON.stringify(value)).slice(0, 8)
 
-/** What a later drill has to repeat. The content of the user's files may be the correction. */
+/** What a later drill has to repeat. The content of the user's files may be the fix. */
 function setupOf(scenario: ScenarioRun) {
   const { name, product, run } = scenario.plan
   const { limit: _, version: __, repeat: ___, attended: ____, ...settings } = run?.settings ?? {}
@@ -79,36 +79,36 @@ function corrects(passed: ScenarioRun, failed: ScenarioRun): boolean {
 
 type Backup = ScenarioRun['plan']['backup']
 
-/** An older backup, or one of other nodes, says nothing. A damaged one may name no node or time. */
+/** An older snapshot, or one of another cluster, proves nothing. A damaged one may name no node or time. */
 const isOfSameCluster = (later: Backup, earlier: Backup): boolean =>
   (later?.savedAt ?? '') >= (earlier?.savedAt ?? '') &&
   (!earlier?.peers.length || earlier.peers.some((peer) => later?.peers.includes(peer)))
 
 /**
- * Corrections that are still open. One ends when a later drill corrects its failure, or when a
+ * Corrective actions that are still open. One is closed when a later drill corrects its failure, or when a
  * later review says `done`, and in no other way.
  * @param drills those that count, the oldest one first
  */
-export function openCorrections(
+export function openCorrectiveActions(
   drills: readonly {
     readonly run: Run
-    readonly review: { readonly corrections: readonly Correction[] }
+    readonly review: { readonly actions: readonly CorrectiveAction[] }
   }[],
-): readonly OpenCorrection[] {
-  const open = new Map<string, OpenCorrection>()
+): readonly OpenAction[] {
+  const open = new Map<string, OpenAction>()
   for (const { run, review } of drills) {
     const passed = run.scenarios.filter(({ entry }) => entry.result === 'passed')
-    for (const [key, correction] of open) {
-      const failed = correction.failed.filter((old) => !passed.some((each) => corrects(each, old)))
-      if (failed.length === 0 && correction.failed.length > 0) open.delete(key)
-      else open.set(key, { ...correction, failed })
+    for (const [key, action] of open) {
+      const failed = action.failed.filter((old) => !passed.some((each) => corrects(each, old)))
+      if (failed.length === 0 && action.failed.length > 0) open.delete(key)
+      else open.set(key, { ...action, failed })
     }
-    const ownIds = failuresOf(run).map(({ id }) => id)
-    for (const correction of review.corrections) {
-      const key = correction.id || correction.failure
+    const idsOfRun = failuresOf(run).map(({ id }) => id)
+    for (const action of review.actions) {
+      const key = action.id || action.failure
       const now = notPassedIn(run).filter((scenario) => idOf(scenario) === key)
-      if (/^done\.?$/i.test(correction.until) && !ownIds.includes(key)) open.delete(key)
-      else open.set(key, { ...correction, failed: [...(open.get(key)?.failed ?? []), ...now] })
+      if (/^done\.?$/i.test(action.due) && !idsOfRun.includes(key)) open.delete(key)
+      else open.set(key, { ...action, failed: [...(open.get(key)?.failed ?? []), ...now] })
     }
   }
   return [...open.values()]

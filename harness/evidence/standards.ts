@@ -5,16 +5,16 @@ import { WrongInput } from '../lib/wrong-input.ts'
 import { isBuiltIn, type ScenarioRun } from '../report/read-run.ts'
 import type { Reviewed } from './page.ts'
 
-const FILE = readFileSync(join(import.meta.dirname, 'requirements.md'), 'utf8')
+const FILE = readFileSync(join(import.meta.dirname, 'standards.md'), 'utf8')
 
-/** What is said above the table. */
-export const ABOUT_REQUIREMENTS = FILE.slice(0, FILE.indexOf('\n'))
+/** The paragraph above the table. */
+export const ABOUT_STANDARDS = FILE.slice(0, FILE.indexOf('\n'))
 
-/** What a law or a standard asks for, and where the record of a drill answers it. */
-export type Requirement = {
+/** A requirement of a regulation or a standard, and the facts in a record that are evidence for it. */
+export type Standard = {
   /** `DORA, art. 12(2)`. */
   readonly name: string
-  readonly asksFor: string
+  readonly requires: string
   readonly shown: string
   /** One scenario must show all of these. */
   readonly needs: readonly Fact[]
@@ -39,7 +39,7 @@ const reviewSays = (field: 'operator' | 'approver' | 'reason' | 'reportedTo'): F
   holds: (_, { review }) => review[field] !== '',
 })
 
-/** By the names that `requirements.md` uses. */
+/** By the names that `standards.md` uses. */
 const FACTS: Readonly<Record<string, Fact>> = {
   result: { where: 'verdict.result', holds: () => true },
   passed: { where: 'verdict.result', holds: ({ verdict }) => verdict.result === 'passed' },
@@ -60,19 +60,14 @@ const FACTS: Readonly<Record<string, Fact>> = {
     where: 'verdict.objectives (secrets-read)',
     holds: (each) => isMet(each, 'secrets-read'),
   },
-  'own-procedure': {
+  'user-procedure': {
     where: 'verdict.timeline.steps.origin',
     holds: ({ verdict }) =>
       verdict.timeline.steps.some(
         ({ origin, outcome }) => origin === 'user' && (outcome === 'done' || outcome === 'failed'),
       ),
   },
-  'stand-in': {
-    where: 'plan.site.absent, verdict.timeline.steps.by',
-    holds: ({ plan, verdict }) =>
-      plan.site?.absent !== undefined && verdict.timeline.steps.some(({ by }) => Boolean(by)),
-  },
-  // A hint names the fault or its procedure, and `perform` lets the harness repair it.
+  // A hint names the fault or its procedure, and a procedure that vault-drill runs repairs it.
   unaided: {
     where: 'verdict.gameDay',
     holds: ({ verdict: { gameDay } }) =>
@@ -86,32 +81,32 @@ const FACTS: Readonly<Record<string, Fact>> = {
   approver: reviewSays('approver'),
   reason: reviewSays('reason'),
   reported: reviewSays('reportedTo'),
-  corrections: {
-    where: 'review.corrections',
-    holds: (_, { review }) => review.corrections.every(({ action }) => action !== ''),
+  actions: {
+    where: 'review.actions',
+    holds: (_, { review }) => review.actions.every(({ action }) => action !== ''),
   },
 }
 
-export const REQUIREMENTS: readonly Requirement[] = tableRows(FILE).map(
-  ([name = '', asksFor = '', shown = '', needs = '']) => ({
+export const STANDARDS: readonly Standard[] = tableRows(FILE).map(
+  ([name = '', requires = '', shown = '', needs = '']) => ({
     name,
-    asksFor,
+    requires,
     shown,
     needs: needs.split(/, */).map((fact) => factNamed(fact, name)),
   }),
 )
 
-function factNamed(name: string, requirement: string): Fact {
+function factNamed(name: string, standard: string): Fact {
   const fact = FACTS[name]
   if (fact !== undefined) return fact
   const known = Object.keys(FACTS).join(', ')
-  throw new WrongInput(`requirements.md, ${requirement}: "${name}" is not one of ${known}`)
+  throw new WrongInput(`standards.md, ${standard}: "${name}" is not one of ${known}`)
 }
 
-/** The scenarios that have shown something, good or bad. An error or a doubt shows nothing. */
-export const shownIn = ({ run }: Reviewed): readonly ScenarioRun[] =>
+/** The scenarios that passed or failed. An error or an inconclusive result is no evidence. */
+export const conclusiveIn = ({ run }: Reviewed): readonly ScenarioRun[] =>
   run.scenarios.filter(({ entry: { result } }) => result === 'passed' || result === 'failed')
 
 /** Whether one scenario shows all facts. That another one has passed shows nothing about it. */
-export const isAnswered = ({ needs }: Requirement, drill: Reviewed): boolean =>
-  shownIn(drill).some((scenario) => needs.every(({ holds }) => holds(scenario, drill)))
+export const isEvidenceFor = ({ needs }: Standard, drill: Reviewed): boolean =>
+  conclusiveIn(drill).some((scenario) => needs.every(({ holds }) => holds(scenario, drill)))

@@ -10,10 +10,10 @@ import { readRun } from '../report/read-run.ts'
 import { checkRecord } from '../test-support/check-record.ts'
 import { readKeptRun } from '../test-support/kept-run.ts'
 import { writeRun } from '../test-support/write-run.ts'
-import { type Correction, openCorrections } from './corrections.ts'
+import { type CorrectiveAction, openCorrectiveActions } from './corrective-actions.ts'
 import type { Reviewed } from './page.ts'
-import { isAnswered, REQUIREMENTS } from './requirements.ts'
 import { readReview } from './review.ts'
+import { isEvidenceFor, STANDARDS } from './standards.ts'
 
 const home = mkdtempSync(join(tmpdir(), 'corrections-'))
 afterAll(() => rmSync(home, { recursive: true }))
@@ -23,9 +23,9 @@ function drillOf(record: RunRecord, header: Partial<RunHeader> = {}): Reviewed {
   return { run, review: readReview(run) }
 }
 
-const withRows = (drill: Reviewed, corrections: readonly Correction[]): Reviewed => ({
+const withRows = (drill: Reviewed, actions: readonly CorrectiveAction[]): Reviewed => ({
   ...drill,
-  review: { ...drill.review, corrections },
+  review: { ...drill.review, actions },
 })
 
 const BACKUP = {
@@ -46,10 +46,13 @@ const check = (id: string): EventBody => ({
   holds: true,
 })
 
-describe('the correction of a failed rehearsal with --upgrade-to', () => {
+describe('the corrective action of a failed snapshot test with --upgrade-to', () => {
   const settings = { location: 's3://a/', upgradeTo: '2.7.0' }
   type Change = { plan?: Partial<Plan>; header?: Partial<RunHeader>; events?: readonly EventBody[] }
-  const rehearsal = (holds: boolean, { plan, header, events = [check('secrets-read')] }: Change) =>
+  const snapshotTest = (
+    holds: boolean,
+    { plan, header, events = [check('secrets-read')] }: Change,
+  ) =>
     drillOf(checkRecord('snapshot-test', { holds, events, plan: { backup: BACKUP, ...plan } }), {
       settings,
       ...header,
@@ -65,7 +68,11 @@ describe('the correction of a failed rehearsal with --upgrade-to', () => {
     ['ends on a newer release', { plan: { version: '2.6.10' } }, 0],
     ['stays open on an older release', { plan: { version: '2.5.0' } }, 1],
     ['stays open on another product', { plan: { product: 'vault' } }, 1],
-    ['stays open after a plain rehearsal', { header: { settings: { location: 's3://a/' } } }, 1],
+    [
+      'stays open after a plain snapshot test',
+      { header: { settings: { location: 's3://a/' } } },
+      1,
+    ],
     [
       'stays open after another upgrade',
       { header: { settings: { ...settings, upgradeTo: '2.6.2' } } },
@@ -93,14 +100,16 @@ describe('the correction of a failed rehearsal with --upgrade-to', () => {
       1,
     ],
   ])('%s', (_, change, open) => {
-    expect(openCorrections([rehearsal(false, {}), rehearsal(true, change)])).toHaveLength(open)
+    expect(
+      openCorrectiveActions([snapshotTest(false, {}), snapshotTest(true, change)]),
+    ).toHaveLength(open)
   })
 })
 
-describe('a correction', () => {
+describe('a corrective action', () => {
   const failed = drillOf(checkRecord('one', { holds: false }))
-  const rows = (change: Partial<Correction>) =>
-    failed.review.corrections.map((row) => ({ ...row, ...change }))
+  const rows = (change: Partial<CorrectiveAction>) =>
+    failed.review.actions.map((row) => ({ ...row, ...change }))
   const [passed, other] = ['one', 'two'].map((name) => drillOf(checkRecord(name))) as [
     Reviewed,
     Reviewed,
@@ -118,23 +127,23 @@ describe('a correction', () => {
       1,
     ],
     [
-      'that people have added stays open when a scenario passes',
+      'that was added by hand stays open when a scenario passes',
       [withRows(other, rows({ id: '' })), passed],
       1,
     ],
     [
       'stays open when the drill that failed says "done"',
-      [withRows(failed, rows({ until: 'done' }))],
+      [withRows(failed, rows({ due: 'done' }))],
       1,
     ],
     [
       'stays open when a later review says "done by 1 March"',
-      [failed, withRows(other, rows({ until: 'done by 1 March' }))],
+      [failed, withRows(other, rows({ due: 'done by 1 March' }))],
       1,
     ],
-    ['ends when a later review says "done"', [failed, withRows(other, rows({ until: 'done' }))], 0],
+    ['ends when a later review says "done"', [failed, withRows(other, rows({ due: 'done' }))], 0],
   ])('%s', (_, drills, open) => {
-    expect(openCorrections(drills)).toHaveLength(open)
+    expect(openCorrectiveActions(drills)).toHaveLength(open)
   })
 
   test.each([
@@ -153,7 +162,7 @@ describe('a correction', () => {
       drillOf({ ...record, plan, events: withCheck(false) }),
       drillOf({ ...record, plan: { ...plan, objectives }, events: withCheck(true) }),
     ]
-    expect(openCorrections(drills)).toHaveLength(open)
+    expect(openCorrectiveActions(drills)).toHaveLength(open)
   })
 })
 
@@ -163,13 +172,13 @@ describe('a drill', () => {
     approver: 'b',
     others: '',
     reason: 'c',
-    standsFor: '',
+    system: '',
     reportedTo: 'd',
   }
-  const answeredBy = (record: RunRecord, header?: Partial<RunHeader>) => {
+  const supportedBy = (record: RunRecord, header?: Partial<RunHeader>) => {
     const { run, review } = drillOf(record, header)
     const drill = { run, review: { ...review, ...said } }
-    return REQUIREMENTS.filter((each) => isAnswered(each, drill)).map(({ name }) => name)
+    return STANDARDS.filter((each) => isEvidenceFor(each, drill)).map(({ name }) => name)
   }
   const game = (change: object = {}, holds = true) =>
     checkRecord('gameday:level-1', {
@@ -180,7 +189,6 @@ describe('a drill', () => {
     })
   const step = (change: object = {}) =>
     checkRecord('one', {
-      plan: { site: { absent: 'commander' } },
       events: [
         {
           type: 'step',
@@ -191,12 +199,11 @@ describe('a drill', () => {
           from: 0,
           to: 0,
           outcome: 'done',
-          by: 'Grace',
           ...change,
         },
       ],
     })
-  const rehearsal = (...events: readonly EventBody[]) =>
+  const snapshotTest = (...events: readonly EventBody[]) =>
     checkRecord('snapshot-test', { plan: { backup: BACKUP }, events })
   const worded = {
     type: 'check',
@@ -225,31 +232,31 @@ describe('a drill', () => {
     ['played by a pipe', TRAINING, game({ isTerminal: false })],
     ['played with hints', TRAINING, game({ hints: 1 })],
     ['repaired by "perform"', TRAINING, game({ performed: 1 })],
-    ['in which nobody typed', TRAINING, game({ commands: 0 })],
+    ['without any command', TRAINING, game({ commands: 0 })],
     ['that failed', TRAINING, game({}, false)],
     ['with a built-in procedure', 'SOC 2, A1.3', step({ origin: 'built-in' })],
-    ['whose own steps were all skipped', 'SOC 2, A1.3', step({ outcome: 'skipped' })],
-    ['whose check only has the words', 'DORA, art. 12(3)', rehearsal(worded)],
-    ['whose check only has the words', 'SOC 2, A1.3, backups', rehearsal(worded)],
+    ['whose user steps were all skipped', 'SOC 2, A1.3', step({ outcome: 'skipped' })],
+    ['whose check only has the words', 'DORA, art. 12(3)', snapshotTest(worded)],
+    ['whose check only has the words', 'SOC 2, A1.3, backups', snapshotTest(worded)],
     ['that wrote nothing', 'DORA, art. 12(6), (7)', checkRecord('one')],
     [
-      'whose failure has no planned action',
+      'whose failure has no corrective action',
       'NIST SP 800-53 Rev. 5, CP-4',
       checkRecord('one', { holds: false }),
     ],
   ])('%s is no evidence for %s', (_, requirement, record, header) => {
-    expect(REQUIREMENTS.map(({ name }) => name)).toContain(requirement)
-    expect(answeredBy(record, header)).not.toContain(requirement)
+    expect(STANDARDS.map(({ name }) => name)).toContain(requirement)
+    expect(supportedBy(record, header)).not.toContain(requirement)
   })
 
   test('that shows the facts is evidence, for each requirement', () => {
-    const answered = [
+    const supported = [
       ...['full-restore', 'region:failback'].map((name) => checkRecord(name)),
       game(),
       step(),
-      rehearsal(check('isolated'), check('secrets-read')),
+      snapshotTest(check('isolated'), check('secrets-read')),
       readKeptRun('made-leader-crash-passed'),
-    ].flatMap((record) => answeredBy(record))
-    expect(new Set(answered)).toEqual(new Set(REQUIREMENTS.map(({ name }) => name)))
+    ].flatMap((record) => supportedBy(record))
+    expect(new Set(supported)).toEqual(new Set(STANDARDS.map(({ name }) => name)))
   })
 })

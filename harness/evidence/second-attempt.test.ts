@@ -8,10 +8,10 @@ import { checkRecord } from '../test-support/check-record.ts'
 import { HEADER, HOST, writeRecord } from '../test-support/write-run.ts'
 import { isInvalid, verifyRun } from './verify.ts'
 
-const out = mkdtempSync(join(tmpdir(), 'second-try-'))
+const out = mkdtempSync(join(tmpdir(), 'second-attempt-'))
 afterAll(() => rmSync(out, { recursive: true }))
 
-test('a failure gets no second try by a forged verdict, also in a run of another commit', async () => {
+test('a failure gets no second attempt by a forged verdict, also in a run of another commit', async () => {
   const failed = checkRecord('one', { holds: false, started: '2026-01-18T02:00:00.000Z' })
   const passed = checkRecord('one', { holds: true, started: '2026-01-18T02:10:00.000Z' })
   const run = RunFolder.create(out, 'run', HEADER, [failed.plan])

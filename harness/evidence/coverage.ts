@@ -1,0 +1,213 @@
+import { describeObjective } from '../judge/describe-objective.ts'
+import { nearest } from '../lib/nearest.ts'
+import { formatMs } from '../lib/time.ts'
+import { WrongInput } from '../lib/wrong-input.ts'
+import { isNamed, objectivesOf, TIMED } from '../project/objectives.ts'
+import type { Project } from '../project/project.ts'
+import { type Requirement, readRequirements } from '../project/requirements.ts'
+import type { Objective } from '../record/objectives.ts'
+import type { Verdict } from '../record/verdict.ts'
+import { isBuiltIn, type ScenarioRun } from '../report/read-run.ts'
+import { readCatalogue } from '../run/catalogue.ts'
+import { type Drill, isInvalid } from './verify.ts'
+
+/** What a project wants to be tested, and the scenarios that test it. */
+export type Coverage = {
+  readonly project: Project
+  /** The enforced objectives that the project file states. */
+  readonly objectives: readonly CoverageRow[]
+  /** Those of its requirements file. */
+  readonly requirements: readonly CoverageRow[]
+}
+
+export type CoverageRow = {
+  /** `RTO`, or the title of a requirement. */
+  readonly title: string
+  /** `30 min`, `0.1 %`. */
+  readonly target: string | undefined
+  readonly source: string
+  /** Empty when `notTested` says why. */
+  readonly tests: readonly Test[]
+  readonly notTested?: string | undefined
+}
+
+/** A scenario, and the objectives that a run of it must enforce to be evidence for a row. */
+type Test = {
+  readonly scenario: string
+  readonly isBuiltIn: boolean
+  readonly objectives: readonly Objective[]
+}
+
+/**
+ * Finds the scenarios that test each objective and each requirement of a project.
+ * @throws {WrongInput} for a scenario file that cannot be read, and for a requirement whose scenario
+ *   does not exist or does not enforce its limit
+ */
+export async function readCoverage(project: Project): Promise<Coverage> {
+  const { scenarios, userScenarios, broken } = await readCatalogue(project.scenarios)
+  if (broken.length > 0) {
+    throw new WrongInput(broken.map(({ file, why }) => `${file}: ${why}`).join('\n'))
+  }
+  const tests = [...scenarios].map(([scenario, { objectives }]) => ({
+    scenario,
+    isBuiltIn: !userScenarios.includes(scenario),
+    objectives: objectivesOf(scenario, objectives, project).filter((each) => !each.isInformational),
+  }))
+  const stated = tests.flatMap((test) => {
+    const ofScenario = scenarios.get(test.scenario)?.objectives ?? []
+    return test.objectives
+      .filter((each) => !ofScenario.includes(each) && isStated(each, test.scenario, project))
+      .map((objective) => ({ objective, test }))
+  })
+  return {
+    project,
+    objectives: objectiveRows(stated),
+    requirements: readRequirements(project).map((each) => requirementRow(each, tests)),
+  }
+}
+
+/** A time limit that the project omits falls back to the RTO. That makes it no objective of theirs. */
+function isStated({ id }: Objective, scenario: string, { objectives }: Project): boolean {
+  const entries = objectives['per-scenario'].filter(({ scenarios }) =>
+    scenarios.some((name) => isNamed(scenario, name)),
+  )
+  return !(id in TIMED) || [objectives, ...entries].some((entry) => id in entry)
+}
+
+const ORDER = ['rto', 'rpo', 'failover', 'p99', 'errors']
+
+/** One row for each limit, with the most tested one of each name first. */
+function objectiveRows(
+  stated: readonly { readonly objective: Objective; readonly test: Test }[],
+): readonly CoverageRow[] {
+  const described = stated.map(({ objective, test }) => {
+    const { label, target } = describeObjective(objective)
+    const title = objective.kind === 'alert' ? 'Time to alert' : label
+    const rank = ORDER.includes(objective.id) ? ORDER.indexOf(objective.id) : ORDER.length
+    return { about: { title, target, source: objective.source }, rank, objective, test }
+  })
+  return [...Map.groupBy(described, ({ about }) => JSON.stringify(about)).values()]
+    .flatMap((same) => {
+      const tests = [...Map.groupBy(same, ({ test }) => test)].map(([test, all]) => {
+        return { ...test, objectives: all.map(({ objective }) => objective) }
+      })
+      return same.slice(0, 1).map(({ about, rank }) => ({ rank, row: { ...about, tests } }))
+    })
+    .sort(
+      (a, b) =>
+        a.rank - b.rank ||
+        a.row.title.localeCompare(b.row.title) ||
+        b.row.tests.length - a.row.tests.length,
+    )
+    .map(({ row }) => row)
+}
+
+function requirementRow(requirement: Requirement, all: readonly Test[]): CoverageRow {
+  const { title, source, limit, place, 'not-tested': notTested } = requirement
+  const target = describeLimit(requirement)
+  const tests = requirement.scenarios.map((name) => {
+    const test = all.find(({ scenario }) => scenario === name)
+    if (test === undefined) {
+      const [near] = nearest(
+        name,
+        all.map(({ scenario }) => scenario),
+      )
+      const advice = near ? `did you mean "${near}"?` : '"./drill list" shows all'
+      throw new WrongInput(`${place}: there is no scenario "${name}"; ${advice}`)
+    }
+    if (limit === undefined || notTested !== undefined) return { ...test, objectives: [] }
+    const objectives = test.objectives.filter((each) => limitOf(each) === limit.value)
+    if (objectives.length > 0) return { ...test, objectives }
+    throw new WrongInput(
+      `${place}: ${name} enforces no limit of ${target}; set one below objectives.per-scenario in the project file`,
+    )
+  })
+  return { title, target, source, notTested, tests: notTested === undefined ? tests : [] }
+}
+
+/** `15 min`, `0.1 %`, `30 s (regression guard)`. */
+export function describeLimit({ limit, 'limit-source': source }: Requirement): string | undefined {
+  if (limit === undefined) return undefined
+  const { unit, value } = limit
+  const text = unit === 'ms' ? formatMs(value) : `${Number((100 * value).toPrecision(6))} %`
+  return source === undefined ? text : `${text} (${source})`
+}
+
+const limitOf = (objective: Objective): number | undefined => describeObjective(objective).limit
+
+/** The result of a scenario as evidence for a row. */
+export type Evidence = {
+  readonly scenario: string
+  readonly product: string
+  readonly drill: Drill
+  /** `looser`: it passed, but against a looser limit than the project has now. That is no evidence. */
+  readonly result: Verdict['result'] | 'invalid' | 'looser'
+}
+
+/**
+ * The last result of each scenario of a row, on each product. A pass against a looser limit hides no
+ * other result, and within one run a pass hides no failure.
+ * @param drills the oldest one first
+ */
+export function lastResultsOf(
+  { tests }: CoverageRow,
+  drills: readonly Drill[],
+  project: Project,
+): readonly Evidence[] {
+  const all = drills.flatMap((drill) =>
+    drill.run.scenarios
+      .flatMap((run): readonly Evidence[] => {
+        const { name: scenario, result } = run.entry
+        const test = tests.find((each) => isRunOf(run, each))
+        if (test === undefined) return []
+        const about = { scenario, product: run.plan.product, drill }
+        if (isInvalid(drill)) return [{ ...about, result: 'invalid' }]
+        const isStrict = test.objectives.every((wanted) => enforces(run, wanted, project))
+        return [{ ...about, result: result === 'passed' && !isStrict ? 'looser' : result }]
+      })
+      .sort((a, b) => Number(b.result === 'passed') - Number(a.result === 'passed')),
+  )
+  const bySeries = Map.groupBy(all, ({ scenario, product }) => `${scenario} ${product}`)
+  return [...bySeries.values()].flatMap(
+    (series) => series.findLast(({ result }) => result !== 'looser') ?? series.slice(-1),
+  )
+}
+
+/** Whether a scenario was judged against a looser limit than one of the project's objectives. */
+export const wasLooser = (run: ScenarioRun, { objectives, project }: Coverage): boolean =>
+  objectives
+    .flatMap(({ tests }) => tests.filter((test) => isRunOf(run, test)))
+    .some((test) => !test.objectives.every((wanted) => enforces(run, wanted, project)))
+
+/** A user's scenario may have the name of a built-in one. */
+const isRunOf = (run: ScenarioRun, test: Test): boolean =>
+  run.entry.name === test.scenario && isBuiltIn(run) === test.isBuiltIn
+
+/** Whether a run was judged against this objective, or a stricter one. */
+function enforces({ plan }: ScenarioRun, wanted: Objective, { site }: Project): boolean {
+  const enforced = plan.objectives.filter(
+    ({ kind, isInformational }) => kind === wanted.kind && !isInformational,
+  )
+  // The user's alert rules replace the built-in ones, and have another id.
+  const judged =
+    enforced.find(({ id }) => id === wanted.id) ?? enforced.find(({ kind }) => kind === 'alert')
+  if (judged === undefined) return false
+  return (
+    (limitOf(judged) ?? Infinity) <= (limitOf(wanted) ?? Infinity) &&
+    assumedMs(judged, plan.site?.provisioningMs) >= assumedMs(wanted, site['provisioning-time'])
+  )
+}
+
+/** What the project adds to a measured time. To assume less is as lenient as a higher limit. */
+function assumedMs(objective: Objective, provisioningMs = 0): number {
+  if (objective.kind === 'rpo') return objective.backupEveryMs ?? 0
+  if (objective.kind === 'recovery') return objective.includesManualSteps ? provisioningMs : 0
+  return objective.kind === 'repair' ? provisioningMs : 0
+}
+
+/** When the team last did what no drill can do for them, as the project file says: `2026-10-02`. */
+export const datesOf = ({ site, runbook }: Project): readonly (readonly [string, string])[] =>
+  Object.entries({
+    'Recovery keys last rotated': site['keys-rotated'],
+    'Runbook last reviewed': runbook.reviewed,
+  }).flatMap(([what, day]) => (day === undefined ? [] : [[what, day] as const]))

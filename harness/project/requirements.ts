@@ -1,0 +1,55 @@
+import { z } from 'zod'
+import { DURATION, parseMs } from '../lib/time.ts'
+import type { Project } from './project.ts'
+import { readYamlFile } from './yaml-file.ts'
+
+const Text = z.string().min(1, 'expected a text')
+
+const A_LIMIT = 'expected a duration such as 15min, or an error rate such as 0.1%'
+const PERCENTAGE = /^\d{1,2}(\.\d+)? ?%$/
+const Limit = z
+  .string(A_LIMIT)
+  .refine((text) => PERCENTAGE.test(text) || (DURATION.test(text) && Number.parseFloat(text) > 0), {
+    error: A_LIMIT,
+    abort: true,
+  })
+  .transform((text) =>
+    PERCENTAGE.test(text)
+      ? ({ unit: 'share', value: Number.parseFloat(text) / 100 } as const)
+      : ({ unit: 'ms', value: parseMs(text) } as const),
+  )
+
+const Entry = z
+  .strictObject({
+    title: Text.describe('What your DR plan requires.'),
+    source: Text.describe('Where it says so, such as `DR policy 4.2`.'),
+    limit: Limit.optional().describe('A duration or an error rate. Each scenario must enforce it.'),
+    'limit-source': Text.optional().describe('Where the limit comes from, if not from `source`.'),
+    scenarios: z.array(Text).default([]).describe('The scenarios that test it.'),
+    controls: z
+      .array(Text)
+      .default([])
+      .describe('Names of your negative controls: broken inputs that make these scenarios fail.'),
+    'not-tested': Text.optional().describe(
+      'Why no scenario tests it. `scenarios` then only come near it, and are no evidence.',
+    ),
+  })
+  .refine((entry) => entry.scenarios.length > 0 || entry['not-tested'] !== undefined, {
+    error: 'name the "scenarios" that test it, or give the reason as "not-tested"',
+  })
+
+/** What the file holds that a project names by `requirements`. */
+export const RequirementsFile = z.array(Entry, 'expected a list of requirements')
+
+/** A requirement of the user's DR plan. `place` is `requirements.yaml:12: [3]`, for messages. */
+export type Requirement = z.output<typeof Entry> & { readonly place: string }
+
+/**
+ * The further requirements of a project; none where it names no file.
+ * @throws {WrongInput} with file, line, key and reason
+ */
+export function readRequirements({ requirements: file }: Project): readonly Requirement[] {
+  if (file === undefined) return []
+  const { value, placeOf } = readYamlFile(file, RequirementsFile)
+  return value.map((entry, i) => ({ ...entry, place: placeOf([i]) }))
+}

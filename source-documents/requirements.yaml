@@ -1,0 +1,392 @@
+# The requirements of the disaster-recovery runbook (RB) and the high-availability design (HLD).
+# coverage.md is generated from this file. The keys are described in harness/project/requirements.ts.
+# Controls are names in harness/selftest/controls.ts.
+
+- title: Service recovers after any disaster (RTO)
+  source: RB 1
+  limit: 30min
+  scenarios:
+    - quorum-loss:disks-kept
+    - quorum-loss:disks-lost
+    - quorum-loss:three-of-five
+    - manual-unseal
+    - kms-outage:key-disabled-restart
+    - certificate:expired
+    - monitoring:no-leader
+    - runbook:restore-in-place
+  controls: [slow-key-holders]
+
+- title: The cluster is restored from a backup after the loss of all nodes
+  source: HLD, total cluster loss
+  limit: 15min
+  scenarios: [full-restore]
+  controls: [slow-restore-of-daily-backup]
+
+- title: A restore loses only the newest writes (RPO), with a backup every 30 min
+  source: RB 1
+  limit: 1h
+  scenarios:
+    - full-restore
+    - region:failover
+    - region:replication-lag
+    - region:failback
+    - runbook:restore-in-place
+    - runbook:monthly-drill
+  controls: [slow-restore-of-daily-backup]
+
+- title: The cluster fails over when the leader is lost
+  source: HLD, leader failure
+  limit: 5s
+  scenarios:
+    - leader-crash
+    - step-down:api
+    - step-down:stop
+    - leader-hangs:frozen
+    - network:leader-isolated
+    - network:leader-without-peers
+    - network:bridge
+    - node-replacement:leader
+    - node-sealed
+  controls: [slow-election]
+
+- title: Kubernetes fails over by itself when the leader's host is lost. It does not with the default values of the chart (HLD-23)
+  source: HLD, production environment
+  limit: 90s
+  limit-source: regression guard
+  scenarios: [host-lost]
+  controls: [service-keeps-lost-pod]
+
+- title: In Kubernetes, a procedure restores service when the leader is partitioned
+  source: HLD, production environment
+  limit: 1min
+  limit-source: regression guard
+  scenarios: [leader-partitioned]
+  controls: [cut-off-pod-kept]
+
+- title: In Kubernetes, the leader crashes or its pod is deleted, and clients are served
+  source: HLD, production environment
+  limit: 10s
+  limit-source: regression guard
+  scenarios: [leader-killed, pod-deleted]
+  controls: [pod-starts-late]
+
+- title: In Kubernetes, two hosts are drained at once, and clients are served
+  source: HLD, production environment
+  limit: 15s
+  limit-source: regression guard
+  scenarios: [drain:your-values]
+  controls: [no-disruption-budget]
+
+- title: In Kubernetes, the disk of a standby is lost or damaged, and clients notice nothing
+  source: HLD, production environment
+  scenarios: [disk-lost, disk-damaged]
+  controls: [all-pods-deleted]
+
+- title: Two of five nodes are lost, and the others serve
+  source: HLD, scalability; leader failure
+  limit: 5s
+  scenarios: [node-replacement:two-of-five]
+  controls: [three-voters]
+
+- title: A standby is lost, and clients notice nothing
+  source: HLD, single node failure
+  scenarios: [standby-loss, network:standby-isolated]
+  controls: [all-nodes-stopped]
+
+- title: A broken node is replaced while the others serve
+  source: RB 4.2
+  limit: 15min
+  scenarios:
+    - node-replacement:standby
+    - node-replacement:leader
+    - node-replacement:two-of-five
+    - node-replacement:damaged-disk
+  controls: [damaged-disk-kept]
+
+- title: Damaged data of one node is repaired
+  source: RB 6.2
+  scenarios: [node-replacement:damaged-disk]
+  controls: [damaged-disk-kept]
+
+- title: Without a restore no acknowledged write is lost
+  source: HLD, failure scenarios
+  scenarios:
+    - leader-crash
+    - standby-loss
+    - network:latency-100ms
+    - network:packet-loss
+    - network:bandwidth-limit
+    - network:leader-without-clients
+    - network:one-way
+    - disk-full:data-of-leader
+  controls: [writes-expire]
+
+- title: Writes work again when the disk of the leader hangs
+  source: RB 4.2
+  limit: 1min
+  limit-source: regression guard
+  scenarios: [leader-hangs:disk]
+  controls: [hanging-leader-kept]
+
+- title: The second region takes over
+  source: RB 6.1, 8.2
+  limit: 25min
+  scenarios: [region:failover, region:replication-lag, region:failback]
+  controls: [both-regions-open]
+
+- title: DNS sends clients to the second region
+  source: RB 6.1, 8.2
+  limit: 5min
+  scenarios: [region:failover, region:replication-lag, region:failback]
+  controls: [dns-not-changed]
+
+- title: The failover destroys nothing when the second region is not ready
+  source: RB 6.1
+  scenarios: [region:not-ready]
+  controls: [machines-without-backup]
+
+- title: In the quarterly drill, the second region serves ten requests, and the failback never leaves both regions active
+  source: RB 8.2
+  scenarios: [region:failback]
+  controls: [both-regions-open]
+
+- title: The monthly drill restores a staging cluster
+  source: RB 8.1
+  scenarios: [runbook:monthly-drill]
+  controls: [monthly-drill-destroys-nothing]
+
+- title: The KMS unseals nodes after a restart
+  source: RB 5.1
+  scenarios: [kms-outage:restart, quorum-loss:disks-kept]
+  controls: [no-kms-seal]
+
+- title: The KMS is unavailable for 5 s, and a running cluster serves
+  source: HLD, KMS unavailable
+  scenarios: [kms-outage:refused]
+  controls: [servers-end-without-kms]
+
+- title: Another node can lead while the KMS refuses connections
+  source: HLD, KMS unavailable
+  limit: 15s
+  limit-source: regression guard
+  scenarios: [kms-outage:failover]
+  controls: [no-quorum-without-kms]
+
+- title: Key holders unseal nodes with 3 of 5 key shares
+  source: RB 5.2
+  limit: 30min
+  scenarios: [manual-unseal]
+  controls: [two-key-shares, slow-key-holders]
+
+- title: The barrier key is rotated, and nodes are restarted, while the cluster serves
+  source: RB 5.3
+  scenarios: [runbook:rotate-barrier-key, runbook:rolling-restart]
+  controls: [barrier-key-kept, old-leader-not-restarted]
+
+- title: A deleted secret is recovered
+  source: RB 6.3
+  scenarios: [deleted-secrets:soft-delete, deleted-secrets:tenant]
+  controls: [secret-stays-deleted]
+
+- title: The load balancer sends clients to the leader
+  source: RB 2
+  scenarios: [balancer-lost]
+  controls: [balancer-takes-standbys]
+
+- title: The load balancer is lost, and restarted
+  source: RB 2
+  limit: 30s
+  limit-source: regression guard
+  scenarios: [balancer-lost]
+  controls: [balancer-not-restarted]
+
+- title: A backup is made, checked and stored
+  source: RB 3.1
+  scenarios: [backup-job, runbook:backup]
+  controls: [careless-backup-job]
+
+- title: Cron makes the backups
+  source: RB 3.1
+  scenarios: [backup-job]
+  controls: [careless-backup-job]
+
+- title: The job names eight kinds of failure, and none leaves a bad backup
+  source: RB 3.1
+  scenarios: [backup-job]
+  controls: [careless-backup-job]
+
+- title: Backups can be encrypted with GPG
+  source: HLD, backup storage
+  scenarios: [backup-job]
+  controls: [careless-backup-job]
+
+- title: An upgrade does not begin without a recent backup
+  source: RB 3.2
+  scenarios: [upgrade:needs-backup]
+  controls: [upgrade-takes-any-backup]
+
+- title: An alert fires when no backup was verified for 8 days
+  source: RB 3.3
+  scenarios: [monitoring:backup-not-verified]
+  controls: [late-verification-alert]
+
+- title: Backups are retained for 90 days, monthly ones for a year, local copies for 7 days
+  source: RB 2, 3.1
+  scenarios: [backup-job]
+  controls: [careless-backup-job]
+
+- title: An alert fires when a node is sealed
+  source: RB 7.3
+  scenarios: [monitoring:sealed, monitoring:alertmanager-restarts]
+  controls: [late-sealed-alert]
+
+- title: An alert fires when there is no leader
+  source: HLD, alerting rules
+  limit: 100s
+  scenarios: [monitoring:no-leader]
+  controls: [no-leader-alert-without-default]
+
+- title: An alert fires when requests are slow
+  source: RB 7.3
+  scenarios: [monitoring:slow]
+  controls: [late-latency-alert]
+
+- title: A tenant can read only its own secrets
+  source: HLD, access control
+  scenarios: [old-backup:nodes-lost, audit-log]
+  controls: [open-policy-and-raw-audit-log]
+
+- title: Each write is in the audit logs, and they are sent to another host
+  source: HLD, audit logging, log storage
+  scenarios: [audit-log]
+  controls: [open-policy-and-raw-audit-log]
+
+- title: No secret is readable on a disk, in an audit log or in a backup
+  source: HLD, at rest; audit logging
+  scenarios: [audit-log]
+  controls: [open-policy-and-raw-audit-log]
+
+- title: Each port of each node accepts only TLS 1.3, except the cluster port
+  source: HLD, in transit
+  scenarios: [certificate:renewed]
+  controls: [weak-listeners]
+
+- title: A listener can ask clients for a certificate
+  source: HLD, in transit
+  scenarios: [certificate:renewed]
+  controls: [weak-listeners]
+
+- title: A full disk loses no data
+  source: HLD, storage; audit logging
+  scenarios: [disk-full:data-of-leader, disk-full:audit, disk-full:second-audit]
+  controls: [writes-expire]
+
+- title: The p99 latency meets the SLO
+  source: HLD, load testing
+  limit: 50ms
+  scenarios: [load-slo:sustained, load-slo:small]
+  controls: [rate-limit]
+
+- title: The error rate meets the SLO
+  source: HLD, load testing
+  limit: 0.1%
+  scenarios: [load-slo:sustained, load-slo:small]
+  controls: [rate-limit]
+
+- title: The SLO is met before and after a failover, a node replacement and a backup. During an outage, it is informational
+  source: HLD, load testing
+  scenarios: [load-slo:leader-killed, load-slo:node-replaced, load-slo:backup]
+  controls: [rate-limit-after-failover]
+
+- title: Applications cache secrets for 5 min, also while Vault is down
+  source: HLD, caching strategy
+  scenarios: [documents:application]
+  controls: [short-cache]
+
+# Not tested.
+
+- title: Recovery keys and the KMS key are rotated, and a root token is generated
+  source: RB 5.3
+  not-tested: the procedures run, but nothing checks their result
+  scenarios: [runbook:rotate-recovery-keys, runbook:rotate-kms-key, runbook:generate-root-token]
+
+- title: Key shares are stored in AWS Secrets Manager
+  source: RB 9.1
+  not-tested: vault-drill stores them there itself
+  scenarios: [runbook:audit-key-custody]
+
+- title: The newest backup is verified each week
+  source: RB 3.3
+  not-tested: the procedure runs once, and nothing checks its result
+  scenarios: [runbook:verify-backup]
+
+- title: An alert fires when a standby lags behind
+  source: RB 7.1
+  not-tested: the rule sees lost contact, not a Raft index that falls behind
+  scenarios: [monitoring:lag]
+
+- title: An alert fires when the last backup is too old
+  source: RB 7.3
+  not-tested: the rule fires after 25 h, and the RPO is 1 h
+  scenarios: [monitoring:backup-too-old, monitoring:backup-never]
+
+- title: Reads, writes and lists have limits of their own, from 5 to 200 ms
+  source: HLD, latency targets; acceptance criteria
+  not-tested: the numbers are informational, and fail no run
+  scenarios: [load-slo:limits]
+
+- title: Nodes use only TLS 1.3 with each other
+  source: HLD, in transit
+  not-tested: the cluster port of Vault 2.0.1 also agrees to TLS 1.2, whatever `tls_min_version` says
+
+- title: Vault is available 99.9 % of the time
+  source: RB 1
+  not-tested: "`./drill evidence coverage` compares recovery times with the 43 min of a month"
+
+- title: Backups are encrypted in the bucket
+  source: RB 2, 3.1
+  not-tested: LocalStack takes the option, and encrypts nothing
+
+- title: S3 copies backups to the second region
+  source: RB 6.1
+  not-tested: vault-drill copies them itself
+
+- title: No request fails during a region failover
+  source: RB 8.2
+  not-tested: "no cluster can meet it: clients wait until the second region serves"
+
+- title: A restore needs no manual work
+  source: RB 8.1
+  not-tested: "no procedure can meet it: the decision to restore is a manual step"
+
+- title: Keys are stored in 1Password, and on a USB drive in a safe
+  source: RB 9.1
+  not-tested: no scenario comes near it
+
+- title: An alert fires when memory is low
+  source: RB 7.1
+  not-tested: no rule has it
+
+- title: PagerDuty and Slack reach the engineer on call
+  source: RB 1, Emergency Contacts
+  not-tested: alerts are delivered to a receiver of the drill
+
+- title: The review after an incident takes place within 48 h
+  source: RB 6.1
+  not-tested: the corrective actions in the review of a drill
+
+- title: The runbook is reviewed every 90 days
+  source: RB, Document Status
+  not-tested: "`./drill evidence coverage` says when it is due"
+
+- title: Audit logs are retained for 90 days
+  source: HLD, log storage
+  not-tested: no scenario comes near it
+
+- title: "1,000 writes and 10,000 reads a second"
+  source: HLD, scalability
+  not-tested: "`load-slo:limits` sends up to 1,440 requests a second"
+
+- title: A recovered key works at the exchange
+  source: RB 6.3
+  not-tested: all secrets are read back and compared
