@@ -42,7 +42,7 @@ objectives:
       automated-rto: { limit: 90s, source: &guard regression guard }
     - scenarios: [region:failover, region:replication-lag, region:failback]
       automated-rto: { limit: 4min, source: *guard }
-    - scenarios: [audit-blocked, audit-log, leader-hangs:disk, leader-partitioned, drain:no-budget]
+    - scenarios: [audit-blocked, leader-hangs:disk, leader-partitioned, drain:no-budget]
       automated-rto: { limit: 1min, source: *guard }
     - scenarios: [balancer-lost]
       automated-rto: { limit: 30s, source: *guard }
@@ -51,14 +51,19 @@ objectives:
       automated-rto: { limit: 20s, source: *guard }
     - scenarios: [monitoring:no-leader, monitoring:disk-hangs]
       rto-after-alert: { limit: 1min, source: *guard }
-    - scenarios: [kms-outage:failover, drain:your-values, known-bug:old-cannot-lead]
+    - scenarios:
+        [kms-outage:failover, drain:your-values, known-bug:old-cannot-lead, upgrade:cannot-lead]
       failover: { limit: 15s, source: *guard }
     - scenarios: [leader-killed, pod-deleted]
       failover: { limit: 10s, source: *guard }
+    - scenarios: [audit-log]
+      failover: { limit: 1min, source: *guard }
     - scenarios: [host-lost]
       failover: { limit: 90s, source: *guard }
 
 requirements: source-documents/requirements.yaml
+
+scenarios: [source-documents/documents.scenario.ts]
 
 suites:
   quarterly: [region:failback] # RB 8.2

@@ -11,7 +11,7 @@ import { codeVersion } from './lib/code-version.ts'
 
 const ROOT = join(import.meta.dirname, '..')
 const DIST = join(ROOT, 'dist')
-const PARTS = ['harness', 'scenarios', 'runbook', 'load', 'compose', 'docs', 'fixtures/documents']
+const PARTS = ['harness', 'scenarios', 'runbook', 'load', 'compose', 'docs']
 const NOT_PACKED = /\.test\.|\/(selftest|test-support)\b|\/compose\/(files|compose\.yaml)/
 
 rmSync(DIST, { recursive: true, force: true })

@@ -1,12 +1,9 @@
-import { auditBlocked, minutes, noLostWrites, recovery, runbook, scenario } from 'vault-drill'
-
-const source = 'ours: no document knows this failure'
+import { auditBlocked, noLostWrites, rto, runbook, scenario } from 'vault-drill'
 
 // Health checks, autopilot and the balancer see nothing wrong, and another leader would wait, too.
 export default scenario('A log host does not answer, and every request waits for it', {
-  source,
-  suites: ['nightly', 'runbook'],
+  suites: ['nightly'],
   fault: auditBlocked(),
   repair: runbook('audit-blocked'),
-  objectives: [recovery(minutes(1), { source }), noLostWrites({ source })],
+  objectives: [rto(), noLostWrites()],
 })

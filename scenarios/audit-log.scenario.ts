@@ -1,24 +1,27 @@
 import {
   type Drill,
+  failover,
   kill,
   minutes,
   noLostWrites,
-  recovery,
   scenario,
   seconds,
   secretsBelow,
 } from 'vault-drill'
-import { COLLECT_LOGS, find, run, shipAuditLogs, tenantAccess } from './changes-after-backup.ts'
-
-const source = 'HLD, security considerations'
+import {
+  COLLECT_LOGS,
+  find,
+  run,
+  shipAuditLogs,
+  tenantAccess,
+} from './support/changes-after-backup.ts'
 
 export default scenario(
   'The leader dies while the log host is down, and no audit line is missing',
   {
-    source,
     suites: ['weekly'],
     procedures: { backup: {}, 'start-nodes': {} },
-    objectives: [recovery(minutes(1), { source }), noLostWrites({ source })],
+    objectives: [failover(), noLostWrites()],
     async body(drill) {
       const { cluster } = drill
       await drill.operator()

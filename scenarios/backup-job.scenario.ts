@@ -12,7 +12,6 @@ import {
 } from 'vault-drill'
 import { stepOf } from './upgrade.scenario.ts'
 
-const source = 'RB 3.1'
 const JOB = `${HOME}/runbook/job.sh backup`
 const COPIES = '/var/vault/backups'
 
@@ -98,9 +97,8 @@ const UPLOAD_IS_CUT = jobWith(
 )
 
 export default scenario('The backup job fails in eight ways, and no bad file becomes a backup', {
-  source,
-  suites: ['weekly', 'runbook'],
-  objectives: [noLostWrites({ source })],
+  suites: ['weekly'],
+  objectives: [noLostWrites()],
   deadlineMs: minutes(10),
   procedures: { backup: {} },
   async body(drill) {

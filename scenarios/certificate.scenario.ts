@@ -5,11 +5,9 @@ import {
   minutes,
   noLostWrites,
   noOutage,
-  recovery,
+  rto,
   scenario,
 } from 'vault-drill'
-
-const source = 'ours: the documents name no certificate'
 
 /** What people do in the first step of the procedure. */
 export async function bringCertificate({ docker: cluster }: Drill, node: string): Promise<void> {
@@ -67,9 +65,8 @@ async function findTlsVersions({ docker: cluster }: Drill): Promise<readonly str
 
 export default {
   renewed: scenario('The certificate of a node is renewed in time, and clients notice nothing', {
-    source,
-    suites: ['weekly', 'runbook'],
-    objectives: [noOutage({ source }), noLostWrites({ source })],
+    suites: ['weekly'],
+    objectives: [noOutage(), noLostWrites()],
     procedures: { 'renew-certificate': { node: 'vault-3' } },
     async body(drill) {
       await drill.operator()
@@ -90,12 +87,8 @@ export default {
 
   // All nodes are well, and the balancer sends clients to a leader that they do not trust.
   expired: scenario('The certificate of the leader has expired, and new clients are refused', {
-    source,
-    suites: ['nightly', 'runbook'],
-    objectives: [
-      recovery(minutes(30), { source: 'RB 1', includesManualSteps: true }),
-      noLostWrites({ source }),
-    ],
+    suites: ['nightly'],
+    objectives: [rto(), noLostWrites()],
     procedures: { 'renew-certificate': {} },
     async body(drill) {
       const leader = await drill.cluster.leader()

@@ -12,9 +12,8 @@ const data = { api_key: 'drill-key', secret: 'drill-secret' }
 
 export default {
   'soft-delete': scenario('A secret is deleted, and comes back without a restore', {
-    source: 'RB 6.3',
-    suites: ['nightly', 'runbook'],
-    objectives: [noOutage({ source: 'RB 6.3' }), noLostWrites({ source: 'RB 6.3' })],
+    suites: ['nightly'],
+    objectives: [noOutage(), noLostWrites()],
     procedures: { 'undelete-secret': { path: SECRET } },
     async body(drill) {
       const vault = drill.cluster.vault('balancer')
@@ -27,9 +26,8 @@ export default {
     },
   }),
   tenant: scenario('All secrets of a tenant are deleted for good, and come back from the backup', {
-    source: 'RB 6.3',
-    suites: ['nightly', 'runbook'],
-    objectives: [noOutage({ source: 'RB 6.3' }), noLostWrites({ source: 'RB 6.3' })],
+    suites: ['nightly'],
+    objectives: [noOutage(), noLostWrites()],
     deadlineMs: minutes(8),
     procedures: { backup: {}, 'recover-secrets': { under: 'tenants/drill/' } },
     async body(drill) {

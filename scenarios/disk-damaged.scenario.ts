@@ -1,12 +1,9 @@
 import { dataFileDamaged, noLostWrites, noOutage, scenario } from 'vault-drill'
 
-const source = 'HLD, production environment'
-
 export default scenario('The disk of a standby is damaged, and a procedure replaces it', {
-  source,
   suites: ['kubernetes'],
   on: 'kubernetes',
-  objectives: [noOutage({ source }), noLostWrites({ source })],
+  objectives: [noOutage(), noLostWrites()],
   procedures: { 'replace-disk': {} },
   async body(drill) {
     const [node = ''] = await drill.cluster.standbys()

@@ -1,6 +1,14 @@
-import { type Drill, drained, NotYet, noLostWrites, recovery, scenario, seconds } from 'vault-drill'
+import {
+  type Drill,
+  drained,
+  failover,
+  NotYet,
+  noLostWrites,
+  rto,
+  scenario,
+  seconds,
+} from 'vault-drill'
 
-const source = 'HLD, production environment'
 const common = { suites: ['kubernetes'], on: 'kubernetes' } as const
 
 const upgradeTwoMachines = async (drill: Drill) => {
@@ -11,18 +19,16 @@ const upgradeTwoMachines = async (drill: Drill) => {
 export default {
   'your-values': scenario('Somebody drains two machines at once, and only one node may leave', {
     ...common,
-    source,
     async body(drill) {
       await upgradeTwoMachines(drill)
       await drill.leaveAlone(seconds(8))
     },
-    objectives: [recovery(seconds(15), { source: 'ours' }), noLostWrites({ source })],
+    objectives: [failover(), noLostWrites()],
   }),
 
   // This is what the setting is for. With values that switch it off, the scenario above fails.
   'no-budget': scenario('Without a disruption budget, a drain takes two nodes, and nobody leads', {
     ...common,
-    source: 'ours',
     async body(drill) {
       const host = await drill.cluster.operator()
       const pods = async () =>
@@ -41,9 +47,6 @@ export default {
       })
       await drill.heal()
     },
-    objectives: [
-      recovery(seconds(60), { source: 'ours: as long as the machines are away, and 40 s' }),
-      noLostWrites({ source }),
-    ],
+    objectives: [rto(), noLostWrites()],
   }),
 }

@@ -9,14 +9,12 @@ import {
   kill,
   minutes,
   noLostWrites,
-  recovery,
+  rto,
   type Scenario,
   scenario,
   seal,
 } from 'vault-drill'
 import { bringCertificate } from './certificate.scenario.ts'
-
-const source = 'RB 1: recovery within 30 min'
 
 /** What is broken, and the procedures that repair it, in their order. */
 type Disaster = readonly [faults: readonly Fault[], ...procedures: readonly string[]]
@@ -49,9 +47,8 @@ const level = (
   parts: Partial<Scenario>,
 ): Scenario =>
   scenario(title, {
-    source,
     cluster: { monitoring: 'quick', auditMiB: 64 },
-    objectives: [recovery(minutes(30), { source }), noLostWrites({ source })],
+    objectives: [rto(), noLostWrites()],
     procedures: Object.fromEntries(
       disasters.flatMap(([, ...procedures]) => procedures.map((procedure) => [procedure, {}])),
     ),
@@ -86,9 +83,9 @@ const isGameDay = (title: string, disasters: typeof oneFault) =>
 
 export default {
   'level-1': isGameDay('One fault', oneFault),
-  'level-1-typed': typed('One fault', oneFault),
+  'level-1-automated': typed('One fault', oneFault),
   'level-2': isGameDay('Two faults', twoFaults),
-  'level-2-typed': typed('Two faults', twoFaults),
+  'level-2-automated': typed('Two faults', twoFaults),
   'level-3': isGameDay('A fault that looks like another', misleading),
-  'level-3-typed': typed('A fault that looks like another', misleading),
+  'level-3-automated': typed('A fault that looks like another', misleading),
 }

@@ -2,16 +2,13 @@ import {
   type Drill,
   type Fault,
   hostDestroyed,
-  hours,
-  lossWindow,
   minutes,
   noLostWrites,
   pause,
+  rpo,
   StepFailed,
   scenario,
 } from 'vault-drill'
-
-const source = 'ours: people are called away, and servers crash'
 
 /**
  * Types a procedure and interrupts it: the window closes, or the leader crashes. The seed chooses which,
@@ -67,9 +64,8 @@ const interrupted = (
 ) => {
   const { fault, suite = 'weekly', isRestore = false, values = {} } = options
   return scenario(`The procedure ${procedure} is interrupted, and typed again`, {
-    source,
     suites: [suite],
-    objectives: [isRestore ? lossWindow(hours(1), { source }) : noLostWrites({ source })],
+    objectives: [isRestore ? rpo() : noLostWrites()],
     deadlineMs: minutes(10),
     procedures: { backup: {}, [procedure]: values },
     async body(drill) {

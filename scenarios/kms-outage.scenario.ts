@@ -1,34 +1,30 @@
 import {
   awsUnreachable,
+  failover,
   kill,
   kmsKeyPendingDeletion,
-  minutes,
   NotYet,
   noLostWrites,
   noOutage,
-  recovery,
+  rto,
   scenario,
   seconds,
 } from 'vault-drill'
 
-const source = 'HLD, KMS outage'
-
 export default {
   // A running server asks its KMS once in 10 min, so a slow KMS or a disabled key shows the same.
   refused: scenario('The KMS refuses connections for 5 s, and a running cluster goes on serving', {
-    source,
     suites: ['smoke', 'nightly'],
     fault: awsUnreachable('all'),
     lastsMs: seconds(5),
-    objectives: [noOutage({ source }), noLostWrites({ source })],
+    objectives: [noOutage(), noLostWrites()],
   }),
 
   restart: scenario(
     'A node restarts while the KMS is unavailable, and does not serve until it is back',
     {
-      source: 'RB 5.1',
       suites: ['nightly'],
-      objectives: [noOutage({ source }), noLostWrites({ source })],
+      objectives: [noOutage(), noLostWrites()],
       async body(drill) {
         const [node = ''] = await drill.cluster.standbys()
         await drill.inject(awsUnreachable('all'))
@@ -45,20 +41,15 @@ export default {
 
   // A new leader asks the KMS before it serves. One that never answers costs about 10 s more.
   failover: scenario('The leader is killed while the KMS refuses connections', {
-    source,
     suites: ['nightly'],
     fault: [awsUnreachable('all'), kill('leader')],
     lastsMs: seconds(30), // longer than the limit, or the return of the KMS could keep it
-    objectives: [recovery(seconds(15), { source: 'ours' }), noLostWrites({ source })],
+    objectives: [failover(), noLostWrites()],
   }),
 
   'key-disabled-restart': scenario('All servers restart while the KMS key is pending deletion', {
-    source: 'RB 5.1',
-    suites: ['nightly', 'runbook'],
-    objectives: [
-      recovery(minutes(30), { source: 'RB 1', includesManualSteps: true }),
-      noLostWrites({ source }),
-    ],
+    suites: ['nightly'],
+    objectives: [rto(), noLostWrites()],
     procedures: { 'restore-key': {} },
     async body(drill) {
       await drill.operator()

@@ -1,10 +1,10 @@
 // Bugs of old releases. docs/bugs.md says on which release each one fails, and on which it passes.
 import {
   type Drill,
+  failover,
   kill,
   NotYet,
   noLostWrites,
-  recovery,
   type Scenario,
   scenario,
   seconds,
@@ -12,11 +12,10 @@ import {
 } from 'vault-drill'
 import { letNewNodeLead } from './upgrade.scenario.ts'
 
-const source = 'docs/bugs.md'
 const NOTHING = { top: '', storage: '', listener: '', telemetry: '' }
 
 const bug = (title: string, parts: Pick<Scenario, 'product' | 'cluster' | 'body'>) =>
-  scenario(title, { source, objectives: [noLostWrites({ source })], ...parts })
+  scenario(title, { objectives: [noLostWrites()], ...parts })
 
 /** OpenBao as it is delivered: standbys answer reads. Usually the drill turns this off. */
 const atStandby = (title: string, body: NonNullable<Scenario['body']>) =>
@@ -114,12 +113,11 @@ export default {
   }),
 
   'old-cannot-lead': scenario('The only node with a new release has led, and crashes', {
-    source,
     upgradeTo: 'current',
     before: letNewNodeLead,
     fault: kill('leader'),
     lastsMs: seconds(20),
-    objectives: [recovery(seconds(15), { source }), noLostWrites({ source })],
+    objectives: [failover(), noLostWrites()],
   }),
 
   'gives-up-lead': sequence('A leader steps down, and loses an election within 10 s', [

@@ -1,36 +1,30 @@
 import {
   consistency,
   diskHangs,
+  failover,
   freeze,
   noLostWrites,
-  recovery,
+  rto,
   scenario,
   seconds,
 } from 'vault-drill'
 
-const source = 'HLD, leader failure'
-
 export default {
   frozen: scenario('The leader freezes for 20 s, and wakes up when another one leads', {
-    source,
     suites: ['nightly'],
     fault: freeze('leader'),
     lastsMs: seconds(20),
     objectives: [
-      recovery(seconds(5), { source }),
-      noLostWrites({ source }),
+      failover(),
+      noLostWrites(),
       // Reads are local to the leader: when it wakes up, it answers some from its old data.
-      consistency({ source: 'no document says it', isInformational: true }),
+      consistency({ informational: true }),
     ],
   }),
   // Health checks, autopilot and the balancer see nothing wrong: no other node takes over.
   disk: scenario('The disk of the leader hangs: writes fail, and no other node takes over', {
-    source: 'RB 4.2',
-    suites: ['nightly', 'runbook'],
-    objectives: [
-      recovery(seconds(60), { source: 'ours: no document knows this failure' }),
-      noLostWrites({ source }),
-    ],
+    suites: ['nightly'],
+    objectives: [rto(), noLostWrites()],
     procedures: { 'writes-fail': {}, 'start-nodes': {} },
     async body(drill) {
       const leader = await drill.cluster.leader()

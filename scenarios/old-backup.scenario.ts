@@ -2,11 +2,10 @@ import {
   type Drill,
   type Fault,
   hostDestroyed,
-  hours,
-  lossWindow,
   minutes,
-  recovery,
   regionLost,
+  rpo,
+  rto,
   type Scenario,
   scenario,
   seconds,
@@ -21,7 +20,7 @@ import {
   LEASE_MS,
   run,
   shipAuditLogs,
-} from './changes-after-backup.ts'
+} from './support/changes-after-backup.ts'
 
 /** Changes things after the backup, restores it, and puts right what came back wrong. */
 async function restoreOldBackup(
@@ -96,17 +95,13 @@ const restored = (
   rest: Partial<Scenario> = {},
 ) =>
   scenario(title, {
-    source: 'ours',
     suites: ['weekly'],
     cluster: { database: true },
     procedures: {
       ...{ backup: {}, [procedure]: {}, 'after-restore': {}, 'revoke-orphaned-credentials': {} },
       ...(procedure === 'region-failover' && { 'region-failback': {} }),
     },
-    objectives: [
-      recovery(minutes(15), { source: 'HLD, complete cluster loss', includesManualSteps: true }),
-      lossWindow(hours(1), { source: 'RB 1' }),
-    ],
+    objectives: [rto(), rpo()],
     deadlineMs: minutes(9),
     body: (drill) => restoreOldBackup(drill, procedure, fault, kinds),
     ...rest,
@@ -118,7 +113,7 @@ export default {
     'restore-cluster',
     hostDestroyed('all'),
     KINDS,
-    { suites: ['weekly', 'runbook'] },
+    { suites: ['weekly'] },
   ),
   'in-place': restored(
     'A backup that is too old is restored into a running cluster',

@@ -1,11 +1,8 @@
-import { noLostWrites, podDeleted, recovery, scenario, seconds } from 'vault-drill'
-
-const source = 'HLD, production environment'
+import { failover, noLostWrites, podDeleted, scenario } from 'vault-drill'
 
 export default scenario('The pod of the leader is deleted by force', {
-  source,
   suites: ['kubernetes'],
   on: 'kubernetes',
   fault: podDeleted('leader'),
-  objectives: [recovery(seconds(10), { source: 'ours' }), noLostWrites({ source })],
+  objectives: [failover(), noLostWrites()],
 })

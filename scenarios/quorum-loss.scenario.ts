@@ -1,20 +1,9 @@
-import {
-  hostDestroyed,
-  kill,
-  minutes,
-  noLostWrites,
-  recovery,
-  runbook,
-  scenario,
-} from 'vault-drill'
-
-const source = 'RB 1: recovery within 30 min'
+import { hostDestroyed, kill, noLostWrites, rto, runbook, scenario } from 'vault-drill'
 
 /** The nodes that are left may not have the last writes, so their number is found and not objective. */
 const disksLost = scenario('Most nodes are lost with their disks', {
-  source,
-  suites: ['nightly', 'runbook'],
-  objectives: [recovery(minutes(30), { source, includesManualSteps: true })],
+  suites: ['nightly'],
+  objectives: [rto()],
   procedures: { 'recover-quorum': {} },
   async body(drill) {
     const { cluster } = drill
@@ -32,14 +21,10 @@ const disksLost = scenario('Most nodes are lost with their disks', {
 
 export default {
   'disks-kept': scenario('All servers are killed; their disks are well', {
-    source,
-    suites: ['nightly', 'runbook'],
+    suites: ['nightly'],
     fault: kill('all'),
     repair: runbook('start-nodes'),
-    objectives: [
-      recovery(minutes(30), { source, includesManualSteps: true }),
-      noLostWrites({ source }),
-    ],
+    objectives: [rto(), noLostWrites()],
   }),
   'disks-lost': disksLost,
   'three-of-five': { ...disksLost, suites: ['weekly'], cluster: { nodes: 5 } },

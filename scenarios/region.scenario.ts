@@ -1,26 +1,18 @@
 import {
   type Drill,
-  dnsWithin,
-  hours,
-  lossWindow,
+  dnsFailover,
   minutes,
   NotYet,
-  recovery,
   regionLost,
+  rpo,
+  rto,
   runbook,
   scenario,
   seconds,
 } from 'vault-drill'
 
-const source = 'RB 6.1, 8.2'
-const objectives = [
-  recovery(minutes(25), { source, includesManualSteps: true }),
-  recovery(minutes(4), { id: 'machines', source: 'ours' }),
-  dnsWithin(minutes(5), { source }),
-  lossWindow(hours(1), { source: 'RB 1' }),
-]
+const objectives = [rto(), dnsFailover(), rpo()]
 const common = {
-  source,
   objectives,
   cluster: { secondRegion: true },
   procedures: { backup: {}, 'region-failover': {} },
@@ -62,7 +54,7 @@ export default {
 
   failback: scenario('The quarterly drill: fail over to the second region, and go back', {
     ...common,
-    suites: ['nightly', 'quarterly', 'runbook'],
+    suites: ['nightly'],
     procedures: { ...common.procedures, 'region-failback': {} },
     async body(drill) {
       const first = drill.docker

@@ -1,13 +1,11 @@
 import {
   type Drill,
-  hours,
-  lossWindow,
   minutes,
   noLostWrites,
-  noOutage,
-  recovery,
+  plannedFailover,
+  rpo,
+  rto,
   scenario,
-  seconds,
   secretsBelow,
   secretsDeleted,
 } from 'vault-drill'
@@ -24,8 +22,7 @@ const ROUTINE = [
   'rolling-restart',
 ]
 
-const source = 'RB 3 and 5.3'
-const suites = ['runbook', 'weekly'] as const
+const suites = ['weekly'] as const
 
 /** A file on the data disk of a node. It is gone only when the disk is. */
 const DISK_MARK = '/opt/vault/data/old-disk'
@@ -60,9 +57,8 @@ const CHANGES: Readonly<Record<string, Look>> = {
 const routine = ROUTINE.map((procedure) => [
   procedure,
   scenario(`The procedure ${procedure} is typed while clients write`, {
-    source,
     suites,
-    objectives: [noOutage({ source, ignoreBelowMs: seconds(5) }), noLostWrites({ source })],
+    objectives: [plannedFailover(), noLostWrites()],
     deadlineMs: minutes(8),
     procedures: { [procedure]: {} },
     async body(drill) {
@@ -93,12 +89,8 @@ const routine = ROUTINE.map((procedure) => [
 export default {
   ...Object.fromEntries(routine),
   'restore-in-place': scenario('A deployment deletes all tenants, and a backup is restored', {
-    source: 'RB 6.2',
     suites,
-    objectives: [
-      recovery(minutes(30), { source: 'RB 1', includesManualSteps: true }),
-      lossWindow(hours(1), { source: 'RB 1' }),
-    ],
+    objectives: [rto(), rpo()],
     deadlineMs: minutes(8),
     procedures: { backup: {}, 'restore-in-place': {} },
     async body(drill) {
@@ -114,10 +106,9 @@ export default {
     },
   }),
   'monthly-drill': scenario('The monthly drill destroys the staging cluster and restores it', {
-    source: 'RB 8.1',
     suites,
     // The procedure itself destroys the cluster, and compares the time with 30 min.
-    objectives: [lossWindow(hours(1), { source: 'RB 1' })],
+    objectives: [rpo()],
     deadlineMs: minutes(10),
     procedures: { 'monthly-drill': {} },
     async body(drill) {

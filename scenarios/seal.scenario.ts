@@ -3,23 +3,17 @@ import {
   kill,
   minutes,
   noLostWrites,
-  noOutage,
-  recovery,
+  plannedFailover,
+  rto,
   runbook,
   scenario,
-  seconds,
 } from 'vault-drill'
 
-const source = 'ours: the documents know one seal'
 const common = {
-  source,
-  suites: ['weekly', 'runbook'],
+  suites: ['weekly'],
   deadlineMs: minutes(8),
 } as const
-const repaired = [
-  recovery(minutes(30), { source: 'RB 1', includesManualSteps: true }),
-  noLostWrites({ source }),
-]
+const repaired = [rto(), noLostWrites()]
 
 /** One standby waits for the new seal, as in step 3 of the procedure. */
 const prepareOne = async (drill: Drill) => {
@@ -39,7 +33,7 @@ export default {
   'to-kms': scenario('The seal is migrated from key shares to KMS auto-unseal', {
     ...common,
     cluster: { seal: 'shamir' },
-    objectives: [noOutage({ source, ignoreBelowMs: seconds(5) }), noLostWrites({ source })],
+    objectives: [plannedFailover(), noLostWrites()],
     procedures: { 'migrate-seal': {} },
     async body(drill) {
       await drill.runProcedure('migrate-seal')

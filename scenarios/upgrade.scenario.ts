@@ -1,29 +1,25 @@
 import {
   type Drill,
   hostDestroyed,
-  hours,
-  lossWindow,
   minutes,
   NotYet,
   noLostWrites,
-  noOutage,
-  recovery,
+  plannedFailover,
+  rpo,
+  rto,
   runbook,
   scenario,
-  seconds,
   secretsDeleted,
 } from 'vault-drill'
 
-const source = 'ours: the documents know one version'
 const common = {
-  source,
-  suites: ['weekly', 'runbook'],
+  suites: ['weekly'],
   upgradeTo: 'current',
   deadlineMs: minutes(10),
 } as const
-const unnoticed = [noOutage({ source, ignoreBelowMs: seconds(5) }), noLostWrites({ source })]
-const repaired = recovery(minutes(30), { source: 'RB 1', includesManualSteps: true })
-const restored = [repaired, lossWindow(hours(1), { source: 'RB 1' })]
+const unnoticed = [plannedFailover(), noLostWrites()]
+const repaired = rto()
+const restored = [repaired, rpo()]
 
 /** The daily job never deletes it. */
 const backup = { name: 'manual/vault-manual' }
@@ -95,7 +91,6 @@ export default {
 
   // The procedure stops before it installs anything, so this release need not exist.
   'needs-backup': scenario('The upgrade does not begin without a recent backup', {
-    source: 'RB 3.2',
     suites: common.suites,
     objectives: unnoticed,
     procedures: { backup, upgrade: { version: '99.0.0' } },
@@ -127,7 +122,7 @@ export default {
   'half-way': scenario('Only one node is new. It leads, and its machine is lost', {
     ...common,
     deadlineMs: minutes(15),
-    objectives: [repaired, noLostWrites({ source })],
+    objectives: [repaired, noLostWrites()],
     procedures: { backup, upgrade: {}, 'replace-node': {} },
     async before(drill) {
       await drill.runProcedure('backup')
@@ -165,7 +160,7 @@ export default {
     version: '1.19.0',
     upgradeTo: '1.21.4',
     // After a step-down, the old leader waits for 10 s before it leads again.
-    objectives: [noOutage({ source, ignoreBelowMs: seconds(15) }), noLostWrites({ source })],
+    objectives: [plannedFailover(), noLostWrites()],
     procedures: { backup, upgrade: {}, 'undo-upgrade': {} },
     async body(drill) {
       const vault = drill.cluster.vault('balancer')

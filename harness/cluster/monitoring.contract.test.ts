@@ -26,7 +26,7 @@ beforeAll(async () => {
       })),
       {
         path: '/rules/documents.yml',
-        content: readFileSync(join(root, 'fixtures/documents/alerts.yml')),
+        content: readFileSync(join(root, 'source-documents/alerts.yml')),
       },
     ],
   })

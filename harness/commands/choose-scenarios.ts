@@ -1,17 +1,25 @@
 import { basename, resolve } from 'node:path'
 import chalk from 'chalk'
 import { WrongInput } from '../lib/wrong-input.ts'
+import { findContradictions, loadProject, type Project } from '../project/project.ts'
 import type { UserAlerts } from '../record/plan.ts'
 import { type Catalogue, readCatalogue, select } from '../run/catalogue.ts'
 import { checkFolder, readProcedures } from '../run/procedures.ts'
-import type { Suite } from '../run/scenario.ts'
-import { isAboutOtherAlerts, readUserInputs, type UserInputs } from '../run/user-inputs.ts'
+import {
+  isAboutOtherAlerts,
+  readUserInputs,
+  type Setup,
+  setupOf,
+  type UserInputs,
+} from '../run/user-inputs.ts'
 import type { Options } from './run-options.ts'
 
 export type Wanted = {
+  readonly project: Project
+  readonly setup: Setup
   readonly catalogue: Catalogue
   /** The default one where nothing is named. */
-  readonly suite: Suite | undefined
+  readonly suite: string | undefined
   /** Names of the scenarios of all shards. */
   readonly all: readonly string[]
   /** Those that are to run on this machine. */
@@ -25,10 +33,13 @@ export type Wanted = {
  *   read. For a suite that is any scenario: without one of them it would look complete.
  */
 export async function readWanted(names: readonly string[], options: Options): Promise<Wanted> {
-  const own = readUserInputs(options)
+  const project = loadProject(options.project)
+  for (const line of findContradictions(project)) warnOnce(line)
+  const setup = setupOf(project, options)
+  const { alerts, ...inputs } = readUserInputs(setup)
   const suite = options.suite ?? (names.length === 0 ? 'smoke' : undefined)
   const files = filesIn(names)
-  const catalogue = await readCatalogue(files)
+  const catalogue = await readCatalogue(files, project)
   const lines = catalogue.broken.map(({ file, why }) => {
     return `${chalk.yellow('not readable')} ${file}: ${why}`
   })
@@ -38,15 +49,24 @@ export async function readWanted(names: readonly string[], options: Options): Pr
   const [part, parts] = options.shard
   const selected = select(catalogue, { names: names.map(withoutPath), suite })
   const here = onThisTarget(selected, catalogue, options.on)
-  const all = own.alerts ? withAlerts(here, catalogue, own.alerts) : here
+  const all = alerts ? withAlerts(here, catalogue, alerts) : here
   const chosen = all.filter((_, i) => i % parts === part - 1)
   if (chosen.length === 0) {
     throw new WrongInput(`more parts than scenarios: use at most --shard N/${all.length}`)
   }
   const scenarios = chosen.flatMap((name) => catalogue.scenarios.get(name) ?? [])
+  const own = { ...inputs, ...(scenarios.some(({ cluster }) => cluster?.monitoring) && { alerts }) }
   if (own.runbook !== undefined) checkFolder(own.runbook, scenarios)
   for (const scenario of scenarios) readProcedures(scenario, own.runbook)
-  return { catalogue, suite, all, chosen, own }
+  return { project, setup, catalogue, suite, all, chosen, own }
+}
+
+/** `explore` plans many runs in one process. */
+const warned = new Set<string>()
+
+function warnOnce(line: string): void {
+  if (!warned.has(line)) process.stderr.write(`${chalk.yellow('warning')} ${line}\n`)
+  warned.add(line)
 }
 
 /** Names those that need another kind of cluster, and leaves them out. */
@@ -78,18 +98,16 @@ function withAlerts(
 ): readonly string[] {
   const leftOut = chosen.filter((name) => isAboutOtherAlerts(scenarios.get(name), alerts))
   const tested = chosen.filter((name) => !leftOut.includes(name))
-  if (!tested.some((name) => scenarios.get(name)?.cluster?.monitoring)) {
-    throw new WrongInput('--alerts needs a scenario with monitoring, such as monitoring:sealed')
-  }
-  if (leftOut.length > 0) {
-    process.stdout.write(`left out, because they test no alert of yours: ${leftOut.join(', ')}\n`)
-  }
+  const says = `these test no rule of your "alerts" file: ${leftOut.join(', ')}`
+  if (tested.length === 0) throw new WrongInput(`${says}. Try monitoring:sealed`)
+  if (leftOut.length > 0) process.stdout.write(`Left out, because ${says}\n`)
   return tested
 }
 
 /** Scenarios of a user's own are named by their file: `my.scenario.ts`, `my.scenario.ts:one`. */
 export const filesIn = (names: readonly string[]): readonly string[] =>
-  names.flatMap((name) => /^.*\.ts(?=:|$)/.exec(name) ?? [])
+  names.flatMap((name) => /^.*\.[jt]s(?=:|$)/.exec(name) ?? [])
 
 /** `my:one` */
-const withoutPath = (name: string): string => basename(name).replace(/(\.scenario)?\.ts(?=:|$)/, '')
+const withoutPath = (name: string): string =>
+  basename(name).replace(/(\.scenario)?\.[jt]s(?=:|$)/, '')

@@ -8,6 +8,7 @@ import { replaceFile, writeJson } from '../lib/replace-file.ts'
 import { minutes, parseMs } from '../lib/time.ts'
 import { isBug, messageOf, pause } from '../lib/until.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
+import { loadProject } from '../project/project.ts'
 import { list, readJson } from '../record/files.ts'
 import type { Product } from '../record/plan.ts'
 import type { Verdict } from '../record/verdict.ts'
@@ -17,8 +18,9 @@ import { writeReport } from '../report/report.ts'
 import { Clusters, parallelByMachine, resolveClusterImages } from '../run/clusters.ts'
 import { runAll } from '../run/run.ts'
 import { drawSteps, KINDS, type Kind, shorten } from '../run/sequence.ts'
+import { setupOf } from '../run/user-inputs.ts'
 import { chooseProducts, prepareRun } from './prepare-run.ts'
-import { count, VERSION } from './run-options.ts'
+import { count, PROJECT, VERSION } from './run-options.ts'
 import { stayAwake } from './stay-awake.ts'
 import { stopSignal } from './stop-signal.ts'
 
@@ -29,7 +31,8 @@ type Options = {
   readonly kinds: readonly Kind[]
   readonly procedures?: true
   readonly product: Product | 'auto' | 'both'
-  readonly version?: string
+  readonly project?: string
+  readonly vaultVersion?: string
   readonly parallel?: number
 }
 
@@ -53,6 +56,7 @@ export const exploreCommand = (): Command =>
         .default('auto'),
     )
     .addOption(VERSION)
+    .addOption(PROJECT)
     .option('--parallel <n>', 'rounds at the same time (default: by cores and memory)', count(32))
     .action(explore)
 
@@ -108,13 +112,14 @@ const KEPT = 10
 const FREE_GIB = 2
 
 async function explore(options: Options): Promise<void> {
+  const setup = setupOf(loadProject(options.project), options)
   const signal = stopSignal()
   stayAwake()
   const engine = await connectEngine()
-  const products = await chooseProducts(engine, options, signal)
+  const products = await chooseProducts(engine, setup, signal)
   // Of both products, before the first one has used its half of the time.
   const clusters = products.map((each) => ({ ...each, cluster: {} }))
-  await resolveClusterImages(engine, clusters, { ...options, signal })
+  await resolveClusterImages(engine, clusters, { version: setup.version, signal })
   const searches = products
     .map(({ product, version }) => openSearch(engine, { ...options, product }, version, signal))
     // Somebody may always stop before half of the time.
@@ -308,8 +313,9 @@ function openSearch(
     failure.tooFew = undefined
     failure.again = 'it did not come back'
     if (best !== undefined) {
-      const release = options.version === undefined ? '' : ` --version ${version}`
-      failure.command = `./drill run ${best.file} --product ${product}${release}`
+      const release = options.vaultVersion === undefined ? '' : ` --vault-version ${version}`
+      const project = options.project === undefined ? '' : ` --project ${options.project}`
+      failure.command = `./drill run ${best.file} --product ${product}${release}${project}`
       failure.again = `it came back in ${best.times} of ${TRIES} tries: ${await writeReport(readRun(best.path))}`
     }
     save()

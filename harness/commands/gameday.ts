@@ -14,6 +14,6 @@ export const gamedayCommand = (): Command =>
     )
     .allowUnknownOption()
     .action(async (options: readonly string[], { level }: { readonly level: string }) => {
-      const scenarios = [`gameday:level-${level}`, `gameday:level-${level}-typed`]
+      const scenarios = [`gameday:level-${level}`, `gameday:level-${level}-automated`]
       await strict(runCommand()).parseAsync([...scenarios, ...options], { from: 'user' })
     })

@@ -1,6 +1,6 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { join, relative } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
 import { readWanted } from './choose-scenarios.ts'
 import { describeWhole } from './prepare-run.ts'
@@ -30,13 +30,19 @@ test('each shard records the whole list of scenarios, wherever it writes', async
 
 test('a shard records its limits, and the content of its configuration', async () => {
   const config = join(home, 'vault.hcl')
+  const project = join(home, 'vault-drill.yaml')
+  writeFileSync(
+    project,
+    'server: { config: vault.hcl, nodes: 5 }\nobjectives: { rto: 1h, rpo: 1h }',
+  )
   const withUi = (ui: boolean) => {
     writeFileSync(config, `ui = ${ui}\nstorage "raft" {}\nlistener "tcp" {}\n`)
-    return headerOf({ config, limit: { recovery: '9s' } })
+    return headerOf({ project, limit: { failover: '9s' } })
   }
   const [first, second] = [await withUi(true), await withUi(false)]
-  expect(first.settings).toMatchObject({ config, limit: 'recovery,9s' })
-  expect(first.inputs[config]).not.toBe(second.inputs[config])
+  expect(first.settings).toMatchObject({ project, nodes: '5', limit: 'failover,9s' })
+  expect(first.inputs).toHaveProperty([project])
+  expect(first.inputs[relative('.', config)]).not.toBe(second.inputs[relative('.', config)])
 })
 
 test("a user's scenario is recorded as theirs, also under a name of ours", async () => {

@@ -31,7 +31,7 @@ import { planScenarios } from '../run/resolve-plan.ts'
 import { hostOf, type Job } from '../run/run.ts'
 import { RunFolder } from '../run/run-folder.ts'
 import type { Scenario } from '../run/scenario.ts'
-import { checkRepository, checkUserInputs, type UserInputs } from '../run/user-inputs.ts'
+import { checkRepository, checkUserInputs, type Setup } from '../run/user-inputs.ts'
 import { filesIn, readWanted, type Wanted } from './choose-scenarios.ts'
 import type { Options } from './run-options.ts'
 
@@ -49,20 +49,21 @@ export async function prepareRun(
   options: Options,
   signal: AbortSignal,
 ): Promise<Work> {
-  const { attended, shard, chart } = options
+  const { attended, shard } = options
   if (attended) checkTerminal()
   const asked = await readWanted(names, options)
   const engine = await openEngine()
   const wanted = { ...asked, chosen: onThisEngine(engine, asked) }
   const leftOut = asked.chosen.filter((name) => !wanted.chosen.includes(name))
-  const { catalogue, suite } = wanted
-  const products = await chooseProducts(engine, options, signal)
+  const { catalogue, suite, setup } = wanted
+  const { chart, version } = setup
+  const products = await chooseProducts(engine, { ...options, ...setup }, signal)
   if (chart !== undefined && isAddress(chart)) await checkRepository(chart, products)
   const seed = options.seed ?? randomBytes(4).toString('hex')
   const plans = planAll(wanted, products, seed, options)
-  const images = await resolveClusterImages(engine, plans, { ...options, signal })
-  await checkUserInputs(engine, images, wanted.own, options, signal)
-  await checkUpgrades(engine, images, plans, options.config)
+  const images = await resolveClusterImages(engine, plans, { ...options, version, signal })
+  await checkUserInputs(engine, images, wanted.own, setup, signal)
+  await checkUpgrades(engine, images, plans, setup.config)
   const header = {
     ...describeWhole(wanted, products, names, options),
     ...(shard[1] > 1 && { shard: { index: shard[0], count: shard[1] } }),
@@ -79,16 +80,16 @@ export async function prepareRun(
 
 /** The part of a header that is the same in all shards of a run. */
 export function describeWhole(
-  { catalogue, suite, all }: Wanted,
+  { project, setup, catalogue, suite, all }: Wanted,
   servers: readonly Pick<Plan, 'product' | 'version'>[],
   names: readonly string[],
   options: Options,
 ) {
-  const { config, policies, runbook, alerts, values, chart } = options
-  const { version, upgradeTo, nodes, absent, on, repeat, attended } = options
-  const files = { config, policies, runbook, alerts, values, chart }
+  const { config, policies, runbook, alerts, values, chart, version } = setup
+  const { upgradeTo, on, repeat, attended } = options
+  const files = { project: project.file, config, policies, runbook, alerts, values, chart }
   const paths = Object.values(files).flatMap((path) => (path && existsSync(path) ? path : []))
-  const inputs = [OURS, PROCEDURES, IMAGES, ...filesIn(names), ...paths]
+  const inputs = [OURS, PROCEDURES, IMAGES, ...project.scenarios, ...filesIn(names), ...paths]
   const limit = Object.entries(options.limit).sort().join(' ')
   const scenarios = all.filter((name) => {
     const only = catalogue.scenarios.get(name)?.product
@@ -102,8 +103,7 @@ export function describeWhole(
       ...files,
       version,
       upgradeTo,
-      nodes,
-      absent,
+      nodes: project.server.nodes,
       on,
       repeat,
       attended,
@@ -163,9 +163,9 @@ async function checkUpgrades(
 /** What a new run would do. Nothing is pulled, built or started. */
 export async function planDry(names: readonly string[], options: Options): Promise<readonly Job[]> {
   const wanted = await readWanted(names, options)
-  await checkWithoutRun(wanted.own, options)
-  const product = options.product === 'openbao' ? 'openbao' : 'vault'
-  const version = releaseOf(product, options.version)
+  await checkWithoutRun(wanted)
+  const product = wanted.setup.product === 'openbao' ? 'openbao' : 'vault'
+  const version = releaseOf(product, wanted.setup.version)
   const plans = planAll(wanted, [{ product, version }], 'any', { ...options, repeat: 1 })
   return jobsOf(plans, wanted.catalogue)
 }
@@ -215,7 +215,7 @@ export async function reopenRun(
 /** The products of a run, each with the release for all scenarios that do not choose one. */
 export async function chooseProducts(
   engine: Engine,
-  options: Pick<Options, 'product' | 'version' | 'offline'>,
+  options: Pick<Setup, 'product' | 'version'> & Pick<Options, 'offline'>,
   signal: AbortSignal,
 ): Promise<readonly Pick<Plan, 'product' | 'version'>[]> {
   const { product: asked, version } = options
@@ -235,14 +235,9 @@ function checkTerminal(): void {
   throw new WrongInput('--attended asks people, and there is no terminal')
 }
 
-const OWN_OPTIONS = [
-  ...(['config', 'policies', 'runbook', 'alerts', 'absent', 'nodes'] as const),
-  ...(['on', 'values', 'chart'] as const),
-]
-
 /** Plans each scenario on each product, as often as wanted. */
 function planAll(
-  { catalogue: { scenarios }, chosen, own }: Wanted,
+  { project, setup, catalogue: { scenarios }, chosen, own }: Wanted,
   products: Parameters<typeof planScenarios>[2],
   seed: string,
   options: Options,
@@ -254,14 +249,13 @@ function planAll(
   const plans = seeds.flatMap((each) =>
     planScenarios(scenarios, chosen, products, {
       seed: each,
-      isVersionChosen: options.version !== undefined,
+      isVersionChosen: setup.version !== undefined,
       upgradeTo: options.upgradeTo,
       limits: options.limit,
-      absent: options.absent,
+      project,
       attended: options.attended,
-      nodes: options.nodes,
-      ownOptions: OWN_OPTIONS.flatMap((name) =>
-        options[name] === undefined ? [] : [`--${name} ${options[name]}`],
+      userOptions: (['project', 'on'] as const).flatMap((name) =>
+        options[name] === undefined ? [] : `--${name} ${options[name]}`,
       ),
       ...own,
     }),
@@ -285,18 +279,18 @@ function jobsOf(plans: readonly Plan[], { scenarios }: Catalogue): readonly Job[
   }))
 }
 
-/** For `--dry`: checks with the images that are on this machine. */
-async function checkWithoutRun(own: UserInputs, options: Options): Promise<void> {
+/** For `--dry-run`: checks with the images that are on this machine. */
+async function checkWithoutRun({ own, setup }: Wanted): Promise<void> {
   if (!own.config && !own.policies && !own.alerts) return
   const engine = await connectEngine().catch(() => undefined)
   const find = (name: ImageName, version?: string) =>
     engine ? localImage(engine, name, version) : undefined
-  const { product, version } = options
+  const { product, version } = setup
   const vault = product === 'openbao' ? undefined : await find('vault', version)
   const server = vault ?? (await find('openbao', version))
   const monitoring = own.alerts && (await find('monitoring'))
   const servers = server ? [server] : []
-  if (engine) await checkUserInputs(engine, { servers, monitoring }, own, options)
+  if (engine) await checkUserInputs(engine, { servers, monitoring }, own, setup)
   const missing = [
     ...(server ? [] : [product === 'openbao' ? product : 'vault']),
     ...(own.alerts && !monitoring ? ['monitoring'] : []),

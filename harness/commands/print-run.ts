@@ -75,7 +75,7 @@ const isTold = (event: Event): boolean =>
 /** Describes the plan and the objectives of a job, for `--dry`. */
 export const describeJob = ({ plan, scenario }: Job): string =>
   [
-    `${chalk.bold(plan.name)}  ${plan.title} (${plan.source})`,
+    `${chalk.bold(plan.name)}  ${plan.title}${plan.source === undefined ? '' : ` (${plan.source})`}`,
     ...[scenario.fault ?? []].flat().map((fault) => `  breaks: ${describeFault(fault)}`),
     ...readProcedures(scenario, plan.runbook).map(describeProcedure),
     ...(plan.upgradeTo ? [`  upgrades: ${plan.version} → ${plan.upgradeTo}`] : []),

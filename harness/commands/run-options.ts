@@ -1,20 +1,19 @@
 import { Command, InvalidArgumentError, Option } from 'commander'
-import { HELM_GOT } from '../kube/values.ts'
-import type { Product, Site } from '../record/plan.ts'
-import type { Suite } from '../run/scenario.ts'
+import type { Product } from '../record/plan.ts'
 import { suites } from '../run/scenario.ts'
 
 export type Options = {
-  readonly suite?: Suite
+  readonly project?: string
+  readonly suite?: string
   readonly product: Product | 'both' | 'auto'
-  readonly version?: string
+  readonly vaultVersion?: string
   readonly upgradeTo?: string
   readonly parallel?: number
   readonly limit: Readonly<Record<string, string>>
   readonly seed?: string
   readonly repeat: number
   readonly out: string
-  readonly dry?: true
+  readonly dryRun?: true
   readonly failFast?: true
   readonly offline?: boolean
   readonly operator?: string
@@ -23,15 +22,7 @@ export type Options = {
   readonly notify?: true
   readonly shard: readonly [number, number]
   readonly resume?: string
-  readonly config?: string
-  readonly policies?: string
-  readonly runbook?: string
-  readonly absent?: Site['absent']
-  readonly nodes?: 3 | 5
-  readonly alerts?: string
   readonly on?: 'kubernetes'
-  readonly values?: string
-  readonly chart?: string
 }
 
 /**
@@ -45,19 +36,13 @@ export function release(text: string): string {
 }
 
 export const VERSION = new Option(
-  '--version <version>',
-  'another release of the servers: "previous", or its number',
+  '--vault-version <version>',
+  'the release of Vault or OpenBao: its number, or "previous" (default: server.version)',
 ).argParser(release)
-export const VALUES = new Option(
-  '--values <file>',
-  'Kubernetes: install Vault with your own values of the Helm chart',
-).argParser((file, before?: string) => {
-  if (before === undefined) return file
-  throw new InvalidArgumentError(`It can be only one file, with all that Helm got: ${HELM_GOT}`)
-})
-export const CHART = new Option(
-  '--chart <folder>',
-  'Kubernetes: install this chart: a folder, or https://…',
+
+export const PROJECT = new Option(
+  '--project <file>',
+  'the project file (default: the nearest vault-drill.yaml)',
 )
 
 /** `./drill run` with all its options, and without what it does. */
@@ -70,11 +55,16 @@ export const commandWithOptions = (): Command =>
       '[scenario...]',
       'names, or files of your own: ./my.scenario.ts, or ./my.scenario.ts:one of several',
     )
-    .addOption(
-      new Option('--suite <suite>', 'all scenarios of a suite').choices(Object.keys(suites)),
+    .addOption(PROJECT)
+    .option(
+      '--suite <suite>',
+      `all scenarios of a suite: ${Object.keys(suites).join(', ')}, or one of the project`,
     )
     .addOption(
-      new Option('--product <product>', 'auto: Vault where it can be had, else OpenBao')
+      new Option(
+        '--product <product>',
+        'auto: server.product, or else Vault where it is available, or else OpenBao',
+      )
         .choices(['openbao', 'vault', 'both', 'auto'])
         .default('auto'),
     )
@@ -89,7 +79,13 @@ export const commandWithOptions = (): Command =>
       'scenarios at the same time (default: by cores and memory)',
       count(32),
     )
-    .addOption(pairs('--limit <id=time>', 'another limit for a promise', 'recovery=500ms'))
+    .addOption(
+      pairs(
+        '--limit <objective=value>',
+        'replace the limit of rto, rpo, failover, p99, errors or alert',
+        'rto=10min',
+      ),
+    )
     .option('--seed <text>', 'repeats the random choices of a run')
     .option('--repeat <n>', 'how many times each scenario runs', count(1000), 1)
     .option('--out <folder>', 'where the folder of the run is made', 'reports')
@@ -110,35 +106,17 @@ export const commandWithOptions = (): Command =>
     )
     .option('--attended', 'stop at the steps that people do, and ask who has done them')
     .addOption(
-      new Option(
-        '--absent <role>',
-        'who does not answer: values.env names who is called next',
-      ).choices(['commander', 'operator']),
-    )
-    .addOption(
-      new Option('--nodes <n>', 'servers in a cluster: with 5, two may fail').argParser((text) => {
-        if (text !== '3' && text !== '5') throw new InvalidArgumentError('It is 3 or 5.')
-        return Number(text)
-      }),
-    )
-    .option('--config <file>', 'run the servers with your own configuration')
-    .option('--policies <folder>', 'add your own policies, one *.hcl file each')
-    .option('--runbook <folder>', 'type the procedures of your own runbook where it has them')
-    .option('--alerts <file>', 'test your own alert rules, in scenarios with monitoring')
-    .addOption(
       new Option('--on <target>', 'where the clusters run, if not in Docker containers').choices([
         'kubernetes',
       ]),
     )
-    .addOption(VALUES)
-    .addOption(CHART)
     .addOption(
       new Option('--keep <which>', 'keep the first cluster that fails, to look at it').choices([
         'failed',
       ]),
     )
     .option('--notify', 'send the result to the web hook in the variable DRILL_NOTIFY')
-    .option('--dry', 'show the plan and do nothing')
+    .option('--dry-run', 'show the plan and do nothing')
 
 /** Reads a whole number from 1 to `max`. */
 export function count(max: number): (text: string) => number {

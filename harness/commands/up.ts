@@ -9,6 +9,7 @@ import { composeFolder } from '../images/recipe.ts'
 import { describeUserInputs } from '../judge/user-inputs.ts'
 import { Clock } from '../lib/time.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
+import { loadProject } from '../project/project.ts'
 import type { ClusterOptions, Product } from '../record/plan.ts'
 import { EventLog } from '../record/record.ts'
 import {
@@ -18,21 +19,20 @@ import {
   resolveClusterImages,
   startAnyCluster,
 } from '../run/clusters.ts'
-import { readUserInputs } from '../run/user-inputs.ts'
+import { readUserInputs, type Setup, setupOf } from '../run/user-inputs.ts'
 import { openOperator } from '../runbook/operator.ts'
-import { CHART, VALUES, VERSION } from './run-options.ts'
+import { PROJECT, VERSION } from './run-options.ts'
 import { CA, FOLDER, findCluster, keepCluster, print, SAVED } from './sandbox.ts'
 import { stopSignal } from './stop-signal.ts'
 
 type UpOptions = {
   product?: Product
-  version?: string
+  project?: string
+  vaultVersion?: string
   offline?: boolean
   monitoring?: true
   compose?: true | string
   on?: 'kubernetes'
-  values?: string
-  chart?: string
 }
 
 export const upCommand = (): Command =>
@@ -44,19 +44,26 @@ export const upCommand = (): Command =>
     .option('--monitoring', 'with Prometheus and Alertmanager; each alert comes ten times sooner')
     .option('--compose [folder]', 'start nothing, and write the stack for Docker Compose')
     .addOption(new Option('--on <target>', 'where it runs').choices(['kubernetes']))
-    .addOption(VALUES)
-    .addOption(CHART)
+    .addOption(PROJECT)
     .action(up)
 
 async function up(options: UpOptions): Promise<void> {
-  const { kubernetes, config } = readUserInputs({ product: 'auto', ...options })
+  const project = loadProject(options.project)
+  const setup = setupOf(project, options)
+  const { kubernetes, config, policies, alerts } = readUserInputs(setup)
   const { monitoring, compose } = options
   if (kubernetes && (monitoring || compose !== undefined)) {
     throw new WrongInput('--monitoring and --compose do not work with --on kubernetes')
   }
-  const cluster: ClusterOptions = kubernetes
-    ? { kubernetes, config: config?.config, raftMultiplier: config?.raftMultiplier ?? 1 }
-    : { dataMiB: 256, auditMiB: 64, ...(monitoring && { monitoring: 'quick' }) }
+  // `quick` suits only the built-in rules and telemetry.
+  const pace = alerts || config?.config.telemetry ? 'real-time' : 'quick'
+  const cluster: ClusterOptions = {
+    ...(kubernetes ? { kubernetes } : { dataMiB: 256, auditMiB: 64, nodes: project.server.nodes }),
+    ...(monitoring && { monitoring: pace, alerts }),
+    config: config?.config,
+    policies,
+    raftMultiplier: config?.raftMultiplier ?? 1,
+  }
   for (const line of describeUserInputs({ ...config, cluster })) print(line)
   const signal = stopSignal()
   const engine = await connectEngine()
@@ -64,7 +71,7 @@ async function up(options: UpOptions): Promise<void> {
   if (obstacle !== undefined) throw new EngineMissing(obstacle)
   if (compose !== undefined) {
     const folder = compose === true ? composeFolder : compose
-    const parts = await chooseParts(engine, options, cluster, signal)
+    const parts = await chooseParts(engine, { ...options, ...setup }, cluster, signal)
     print(`cd ${await writeCompose(engine, folder, parts, namesOf(cluster))}\n${COMPOSE_USAGE}`)
     return
   }
@@ -75,7 +82,7 @@ async function up(options: UpOptions): Promise<void> {
     return
   }
   const started = await startAnyCluster(engine, {
-    ...(await chooseParts(engine, options, cluster, signal)),
+    ...(await chooseParts(engine, { ...options, ...setup }, cluster, signal)),
     run: `up-${Date.now().toString(36)}`,
     cluster,
     signal,
@@ -88,12 +95,13 @@ async function up(options: UpOptions): Promise<void> {
 /** The product, its version, and all images that the cluster needs. */
 async function chooseParts(
   engine: Engine,
-  { product: chosen, version, offline = false }: UpOptions,
+  { product: chosen, version, offline = false }: Setup & Pick<UpOptions, 'offline'>,
   cluster: ClusterOptions,
   signal: AbortSignal,
 ) {
   const options = { version, offline, signal }
-  const product = chosen ?? (await chooseProduct(engine, options))
+  const product =
+    chosen === 'vault' || chosen === 'openbao' ? chosen : await chooseProduct(engine, options)
   const release = { product, version: releaseOf(product, version) }
   const images = await resolveClusterImages(engine, [{ ...release, cluster }], options)
   return { ...release, images: imagesOf(release, images) }

@@ -44,7 +44,7 @@ type Test = {
  *   does not exist or does not enforce its limit
  */
 export async function readCoverage(project: Project): Promise<Coverage> {
-  const { scenarios, userScenarios, broken } = await readCatalogue(project.scenarios)
+  const { scenarios, userScenarios, broken } = await readCatalogue([], project)
   if (broken.length > 0) {
     throw new WrongInput(broken.map(({ file, why }) => `${file}: ${why}`).join('\n'))
   }
@@ -84,7 +84,7 @@ function objectiveRows(
     const { label, target } = describeObjective(objective)
     const title = objective.kind === 'alert' ? 'Time to alert' : label
     const rank = ORDER.includes(objective.id) ? ORDER.indexOf(objective.id) : ORDER.length
-    return { about: { title, target, source: objective.source }, rank, objective, test }
+    return { about: { title, target, source: objective.source ?? '' }, rank, objective, test }
   })
   return [...Map.groupBy(described, ({ about }) => JSON.stringify(about)).values()]
     .flatMap((same) => {

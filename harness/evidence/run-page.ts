@@ -93,7 +93,7 @@ const resultsOf = ({ scenarios }: Run): readonly (readonly string[])[] =>
       text(describeMeasurement(objective)),
       text(objective.target ?? ''),
       `<span class="${objective.result}">${objective.result}</span>`,
-      text(objective.source),
+      text(objective.source ?? ''),
     ])
   })
 

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { recovery } from '../record/objectives.ts'
+import { failover } from '../project/objective-factories.ts'
 import { busy, crash, event, faultOf, operations, withObjectives } from '../selftest/spoil.ts'
 import { judgeRun } from './judge.ts'
 import { startOf, timelineOf } from './timeline.ts'
@@ -7,7 +7,7 @@ import { startOf, timelineOf } from './timeline.ts'
 const collecting = (startOf(timelineOf(crash), 'collect') ?? 0) - faultOf(crash) + 1
 const harnessError = (after: number, kind: 'timeout' | 'other') =>
   event(after, { type: 'error', blame: 'harness', kind, message: 'no logs' })
-const tooSlow = withObjectives(recovery(500, { source: 'test' }))(crash)
+const tooSlow = withObjectives(failover(500, { source: 'test' }))(crash)
 
 describe('an error of the harness after data was read back', () => {
   test('hides no missed objective, and gives it no second try on a busy host', () => {

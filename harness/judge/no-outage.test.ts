@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { noOutage } from '../record/objectives.ts'
+import { noOutage } from '../project/objective-factories.ts'
 import {
   bad,
   clients,

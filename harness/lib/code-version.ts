@@ -74,7 +74,7 @@ export function hashInput(name: string): string | undefined {
 
 /** Procedures are read each time that they are typed, and all else only at the start of a run. */
 export const isReadAgain = (input: string): boolean =>
-  input !== OURS && input !== IMAGES && !input.endsWith('.ts')
+  input !== OURS && input !== IMAGES && !/\.[jt]s$/.test(input)
 
 /** The first input that is no longer as it was. */
 export const findChanged = (inputs: Readonly<Record<string, string>>): string | undefined =>

@@ -2,7 +2,13 @@ import type { Objective } from '../record/objectives.ts'
 import type { Project } from './project.ts'
 
 /** An objective of a scenario whose limit is in the project file. */
-export type ProjectObjective = { readonly kind: 'project'; readonly name: Name }
+export type ProjectObjective = {
+  readonly kind: 'project'
+  readonly name: Name
+  readonly isInformational?: true
+  /** A failover without a fault: the limit is for the longest outage. */
+  readonly isPlanned?: true
+}
 
 /** What a scenario lists below `objectives`. */
 export type ScenarioObjective = Objective | ProjectObjective
@@ -37,17 +43,23 @@ export function objectivesOf(
   const entries = objectives['per-scenario']
     .filter(({ scenarios }) => scenarios.some((name) => isNamed(scenario, name)))
     .map((entry) => (entry['backup-every'] ? { rpo: objectives.rpo, ...entry } : entry))
+  const isPlanned = listed.some((each) => each.kind === 'project' && each.isPlanned)
   const resolve = (name: Name, entry: Partial<Entry>): readonly Objective[] => {
     const source = project.file ?? 'default'
     if (name === 'latency') return sloOf(entry.latency, source)
     const { limit, ...about }: Limit = entry[name] ?? objectives.rto
+    if (name === 'failover' && isPlanned) {
+      return [{ id: name, kind: 'no-outage', ignoreBelowMs: limit, ...aboutOf(about, source) }]
+    }
     const backupEveryMs = name === 'rpo' ? (entry['backup-every'] ?? backups.every) : undefined
     const timed = { id: name, ...TIMED[name], withinMs: limit, ...aboutOf(about, source) }
     return [{ ...timed, ...(backupEveryMs && { backupEveryMs }) }]
   }
-  const general = listed.flatMap((each) =>
-    each.kind === 'project' ? resolve(each.name, objectives) : each,
-  )
+  const general = listed.flatMap((each) => {
+    if (each.kind !== 'project') return each
+    const about = each.isInformational && { isInformational: true }
+    return resolve(each.name, objectives).map((objective) => ({ ...objective, ...about }))
+  })
   const specific = entries.flatMap((entry) =>
     NAMES.filter((name) => entry[name] !== undefined).flatMap((name) => {
       return resolve(name, entry).filter(({ id }) => name !== 'latency' || isStated(id, entry))

@@ -8,7 +8,7 @@ const kind = <const Kind extends string, Shape extends z.ZodRawShape>(name: Kind
   z.strictObject({
     kind: z.literal(name),
     id: z.string(),
-    source: z.string(),
+    source: z.string().optional(),
     /** A number of the documents that is reported as held or not held, and fails no run. */
     isInformational: z.boolean().optional(),
     ...shape,
@@ -76,100 +76,3 @@ export type ObjectiveOf<Kind extends Objective['kind']> = Extract<
   Objective,
   { readonly kind: Kind }
 >
-
-type Source = { readonly source: string; readonly id?: string; readonly isInformational?: boolean }
-
-/** Clients are served again within this time. */
-export const recovery = (
-  withinMs: number,
-  {
-    includesManualSteps = false,
-    ...rest
-  }: Source & { readonly includesManualSteps?: boolean; readonly from?: 'alert' },
-): Objective => ({ id: 'recovery', kind: 'recovery', withinMs, includesManualSteps, ...rest })
-
-/** A procedure repairs everything within this time, with that of people and new machines. */
-export const repairWithin = (withinMs: number, rest: Source): Objective => ({
-  id: 'repair-time',
-  kind: 'repair',
-  withinMs,
-  ...rest,
-})
-
-export const noLostWrites = (rest: Source): Objective => ({
-  id: 'lost-writes',
-  kind: 'no-lost-writes',
-  ...rest,
-})
-
-/** Every run objectives this. Add it with `isInformational: true` where stale reads must not fail the run. */
-export const consistency = (rest: Source): Objective => ({
-  id: 'consistency',
-  kind: 'consistency',
-  ...rest,
-})
-
-/** A restore loses writes; none of the lost ones is older than this. */
-export const lossWindow = (
-  withinMs: number,
-  rest: Source & { readonly backupEveryMs?: number },
-): Objective => ({
-  id: 'rpo',
-  kind: 'rpo',
-  withinMs,
-  ...rest,
-})
-
-/** Clients that obey the TTL of DNS go to another region within this time. */
-export const dnsWithin = (withinMs: number, rest: Source): Objective => ({
-  id: 'dns',
-  kind: 'dns',
-  withinMs,
-  ...rest,
-})
-
-export const noOutage = ({
-  ignoreBelowMs = 0,
-  ...rest
-}: Source & { readonly ignoreBelowMs?: number }): Objective => ({
-  id: 'no-outage',
-  kind: 'no-outage',
-  ignoreBelowMs,
-  ...rest,
-})
-
-/** `latency(99, 50, …)`: 99 of 100 requests are answered within 50 ms. */
-export const latency = (
-  percentile: number,
-  withinMs: number,
-  { operation, ...rest }: Source & { readonly operation?: 'read' | 'write' | 'list' },
-): Objective => ({
-  id: `p${String(percentile).replace('.', '')}${operation === undefined ? '' : `-${operation}`}`,
-  kind: 'latency',
-  percentile,
-  withinMs,
-  ...(operation && { operation }),
-  ...rest,
-})
-
-/** `errors(0.001, …)`: at most one of 1,000 requests fails. */
-export const errors = (atMost: number, rest: Source): Objective => ({
-  id: 'errors',
-  kind: 'errors',
-  atMost,
-  ...rest,
-})
-
-export const alertWithin = (
-  alert: string,
-  withinMs: number,
-  rest: Source & { readonly lateMs?: number },
-): Objective => ({
-  id: `alert-${alert}`,
-  kind: 'alert',
-  alert,
-  withinMs,
-  ...rest,
-})
-
-export const noAlert = (rest: Source): Objective => ({ id: 'no-alert', kind: 'no-alert', ...rest })

@@ -104,7 +104,7 @@ const ObjectiveResult = z.strictObject({
   label: z.string(),
   /** `limit` as text: `30 min`, `0.1 %`. */
   target: z.string().optional(),
-  source: z.string(),
+  source: z.string().optional(),
   isInformational: z.boolean(),
   result: z.enum(['met', 'missed', 'inconclusive']),
   /** `2.1–2.24 s`, `0 of 916 writes`. */
@@ -184,7 +184,7 @@ export const Verdict = z.strictObject({
   format: Format,
   name: z.string(),
   title: z.string(),
-  source: z.string(),
+  source: z.string().optional(),
   product: Product,
   /** What the servers said; several, with commas, when they differed or changed. */
   version: z.string(),

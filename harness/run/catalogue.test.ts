@@ -2,10 +2,10 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { type Catalogue, readCatalogue, select } from './catalogue.ts'
-import type { Suite } from './scenario.ts'
+import { loadProject } from '../project/project.ts'
+import { readCatalogue, select } from './catalogue.ts'
 
-/** A file in a folder of somebody's own. */
+/** A file in a folder of a user. */
 function fileWith(name: string, content: string): string {
   const folder = mkdtempSync(join(tmpdir(), 'catalogue-'))
   onTestFinished(() => rmSync(folder, { recursive: true }))
@@ -14,7 +14,7 @@ function fileWith(name: string, content: string): string {
 }
 
 const exporting = (title: string) =>
-  `import { scenario } from 'vault-drill'\nexport default scenario('${title}', { source: 'RB', objectives: [] })`
+  `import { scenario } from 'vault-drill'\nexport default scenario('${title}', { objectives: [] })`
 
 test('a scenario of your own is named after its file', async () => {
   const { scenarios, broken } = await readCatalogue([
@@ -44,44 +44,61 @@ test.each([
   const file = make()
   const { scenarios, broken } = await readCatalogue([file])
   expect(broken).toEqual([{ file, why: expect.stringMatching(reason) }])
-  expect(scenarios.get('leader-crash')?.title).toMatch(/^The leader is killed/)
+  expect(scenarios.get('leader-crash')?.title).toMatch(/the leader is killed/i)
 })
 
-const catalogue = (all: Readonly<Record<string, readonly Suite[]>>): Catalogue => ({
-  userScenarios: [],
-  broken: [],
-  scenarios: new Map(
-    Object.entries(all).map(([name, suites]) => [
-      name,
-      { title: name, source: 'RB', objectives: [], suites },
-    ]),
-  ),
-})
+function projectWith(text: string) {
+  const objectives = 'objectives:\n  rto: 10min\n  rpo: 1h\n'
+  return loadProject(fileWith('vault-drill.yaml', `${objectives}${text}`))
+}
 
-const known = catalogue({
-  'leader-crash': ['smoke'],
-  'kms-outage:refused': ['nightly'],
-  'kms-outage:disabled': ['smoke'],
-  'kms-outage-at-start': [],
-})
+const suites = 'suites:\n  smoke: [leader-crash, step-down:api]\n  quarterly: [step-down]'
 
-test.each<[string, { names: readonly string[]; suite?: Suite }, readonly string[]]>([
+test.each<[string, { names: readonly string[]; suite?: string }, readonly string[]]>([
   ['a name', { names: ['leader-crash'] }, ['leader-crash']],
-  ['a file', { names: ['kms-outage'] }, ['kms-outage:refused', 'kms-outage:disabled']],
-  ['a suite', { names: [], suite: 'smoke' }, ['leader-crash', 'kms-outage:disabled']],
+  ['a file', { names: ['step-down'] }, ['step-down:api', 'step-down:stop']],
+  ['an added suite', { names: [], suite: 'quarterly' }, ['step-down:api', 'step-down:stop']],
   [
-    'a suite and names, each scenario once',
-    { names: ['kms-outage'], suite: 'smoke' },
-    ['leader-crash', 'kms-outage:disabled', 'kms-outage:refused'],
+    'a replaced suite with names, each scenario once,',
+    { names: ['step-down'], suite: 'smoke' },
+    ['leader-crash', 'step-down:api', 'step-down:stop'],
   ],
-])('%s selects its scenarios', (_, wanted, selected) => {
-  expect(select(known, wanted)).toEqual(selected)
+])('%s selects its scenarios', async (_, wanted, selected) => {
+  expect(select(await readCatalogue([], projectWith(suites)), wanted)).toEqual(selected)
+})
+
+test('a project can have scenarios, and name them in its suites', async () => {
+  const file = fileWith('mine.scenario.ts', exporting('Mine'))
+  const known = await readCatalogue([], projectWith(`scenarios: [${file}]\nsuites: { a: [mine] }`))
+  expect(select(known, { names: [], suite: 'a' })).toEqual(['mine'])
+  expect(known.userScenarios).toEqual(['mine'])
 })
 
 test.each([
+  ['suites:\n  mine:\n    - step-down\n    - leader-crsh', 7],
+  ['  per-scenario:\n    - scenarios: [leader-crsh]\n      rto: 1min', 5],
+])('a project that names an unknown scenario is refused: %j', async (text, line) => {
+  await expect(readCatalogue([], projectWith(text))).rejects.toThrow(
+    new RegExp(`vault-drill.yaml:${line}: .*"leader-crsh"; did you mean "leader-crash"`),
+  )
+})
+
+const known = await readCatalogue()
+
+test.each([
   ['leader-crsh', 'there is no scenario "leader-crsh"; did you mean "leader-crash"?'],
-  ['database-lost', 'there is no scenario "database-lost"; ./drill list shows all'],
-  ['x', 'there is no scenario "x"; ./drill list shows all'],
-])('%s is not known, and only a near name is offered', (name, message) => {
+  ['coffee-spilt', 'there is no scenario "coffee-spilt"; ./drill list shows all'],
+  ['nightly', './drill run --suite nightly'],
+  ['failover', '  leader-crash '],
+  ['failover', '  region:failover '],
+  ['snapshot-restore', '  full-restore '],
+  ['partition', '  network:leader-isolated '],
+  ['split-brain', '  network:leader-without-peers '],
+  ['unseal', '  manual-unseal '],
+])('%s is no scenario, and the error has "%s"', (name, message) => {
   expect(() => select(known, { names: [name] })).toThrow(message)
+})
+
+test('an unknown suite is refused with the known ones', () => {
+  expect(() => select(known, { names: [], suite: 'daily' })).toThrow('there are: smoke, nightly')
 })

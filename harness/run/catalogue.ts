@@ -2,11 +2,13 @@ import { existsSync, readdirSync } from 'node:fs'
 import { registerHooks } from 'node:module'
 import { basename, join, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
-import closestMatch from 'fastest-levenshtein'
+import { nearest } from '../lib/nearest.ts'
 import { messageOf } from '../lib/until.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
+import { isNamed } from '../project/objectives.ts'
+import { DEFAULT_PROJECT, type Project } from '../project/project.ts'
 import { checkScenario } from './check-scenario.ts'
-import type { Scenario, Suite } from './scenario.ts'
+import { type Scenario, suites } from './scenario.ts'
 
 const FOLDER = join(import.meta.dirname, '../../scenarios')
 
@@ -19,25 +21,34 @@ registerHooks({
 
 export type Catalogue = {
   readonly scenarios: ReadonlyMap<string, Scenario>
-  /** Names of those that are not from this repository. */
+  /** The built-in suites and those of the project, with the names of their scenarios. */
+  readonly suites: ReadonlyMap<
+    string,
+    { readonly description: string; readonly scenarios: readonly string[] }
+  >
+  /** Names of the scenarios that are not built in. */
   readonly userScenarios: readonly string[]
   /** Files that could not be read. */
   readonly broken: readonly { readonly file: string; readonly why: string }[]
 }
 
 /**
- * Reads the scenarios of this repository and of further files. A file exports one scenario as its
- * default, named after the file, or several by name: `kms-outage:refused`.
+ * Reads the built-in scenarios, those of the project, and further files. A file exports one scenario
+ * as its default, named after the file, or several by name: `kms-outage:refused`.
+ * @throws {WrongInput} when the project names a scenario that does not exist
  */
-export async function readCatalogue(more: readonly string[] = []): Promise<Catalogue> {
-  const own = readdirSync(FOLDER).filter((file) => /\.scenario\.[jt]s$/.test(file))
-  const builtIn = own.map((file) => join(FOLDER, file))
-  const paths = [...builtIn, ...more.map((file) => resolve(file))]
+export async function readCatalogue(
+  more: readonly string[] = [],
+  project = DEFAULT_PROJECT,
+): Promise<Catalogue> {
+  const files = readdirSync(FOLDER).filter((file) => /\.scenario\.[jt]s$/.test(file))
+  const builtIn = files.map((file) => join(FOLDER, file))
+  const paths = [...builtIn, ...[...project.scenarios, ...more].map((file) => resolve(file))]
   const scenarios = new Map<string, Scenario>()
   const userScenarios: string[] = []
   const broken: { file: string; why: string }[] = []
   for (const file of new Set(paths)) {
-    const base = basename(file).replace(/(\.scenario)?\.[jt]s$/, '')
+    const base = baseOf(file)
     try {
       if (!existsSync(file)) throw new Error('there is no such file')
       const { default: value } = await import(pathToFileURL(file).href)
@@ -62,7 +73,46 @@ export async function readCatalogue(more: readonly string[] = []): Promise<Catal
       broken.push({ file, why: `${lineIn(file, error)}${messageOf(error)}` })
     }
   }
-  return { scenarios, userScenarios, broken }
+  checkNames(project, { scenarios, broken })
+  return { scenarios, suites: suitesOf(scenarios, project), userScenarios, broken }
+}
+
+const baseOf = (file: string): string => basename(file).replace(/(\.scenario)?\.[jt]s$/, '')
+
+/** A misspelt name would silently shorten a suite, or leave an objective unenforced. */
+function checkNames(
+  project: Project,
+  { scenarios, broken }: Pick<Catalogue, 'scenarios' | 'broken'>,
+): void {
+  const lists = [
+    ...Object.entries(project.suites).map(([suite, names]) => ({ keys: ['suites', suite], names })),
+    ...project.objectives['per-scenario'].map(({ scenarios: names }, i) => {
+      return { keys: ['objectives', 'per-scenario', i, 'scenarios'], names }
+    }),
+  ]
+  for (const { keys, names } of lists) {
+    for (const [i, name] of names.entries()) {
+      // The error of an unreadable file is the more useful one.
+      const isBroken = broken.some(({ file }) => isNamed(name, baseOf(file)))
+      if (isBroken || namedBy(name, scenarios).length > 0) continue
+      throw new WrongInput(`${project.placeOf([...keys, i])}: ${describeUnknown(name, scenarios)}`)
+    }
+  }
+}
+
+const namedBy = (name: string, scenarios: Catalogue['scenarios']): readonly string[] =>
+  [...scenarios.keys()].filter((each) => isNamed(each, name))
+
+function suitesOf(scenarios: Catalogue['scenarios'], project: Project): Catalogue['suites'] {
+  const builtIn = Object.entries(suites).map(([suite, description]) => {
+    const members = [...scenarios].filter(([, each]) => each.suites?.some((its) => its === suite))
+    return [suite, { description, scenarios: members.map(([name]) => name) }] as const
+  })
+  const ofProject = Object.entries(project.suites).map(([suite, names]) => {
+    const members = names.flatMap((name) => namedBy(name, scenarios))
+    return [suite, { description: `from ${project.file}`, scenarios: members }] as const
+  })
+  return new Map<string, { description: string; scenarios: string[] }>([...builtIn, ...ofProject])
 }
 
 /** `line 3: `, where the stack of an error leads through the file. */
@@ -78,26 +128,55 @@ const isScenario = (value: unknown): boolean =>
 
 /**
  * Names of scenarios: `leader-crash`, `kms-outage` for all of its file, or those of a suite.
- * @throws {WrongInput} for a name that is not there
+ * @throws {WrongInput} for an unknown scenario or suite
  */
 export function select(
-  { scenarios }: Catalogue,
-  { names, suite }: { readonly names: readonly string[]; readonly suite?: Suite | undefined },
+  { scenarios, suites }: Pick<Catalogue, 'scenarios' | 'suites'>,
+  { names, suite }: { readonly names: readonly string[]; readonly suite?: string | undefined },
 ): readonly string[] {
-  const all = [...scenarios.keys()]
-  const ofSuite =
-    suite === undefined ? [] : all.filter((name) => scenarios.get(name)?.suites?.includes(suite))
+  const ofSuite = suite === undefined ? [] : suites.get(suite)?.scenarios
+  if (ofSuite === undefined) {
+    throw new WrongInput(
+      `there is no suite "${suite}"; there are: ${[...suites.keys()].join(', ')}`,
+    )
+  }
   const named = names.flatMap((name) => {
-    const found = all.filter((each) => each === name || each.startsWith(`${name}:`))
-    if (found.length === 0) throw unknownScenario(name, all)
-    return found
+    const found = namedBy(name, scenarios)
+    if (found.length > 0) return found
+    if (suites.has(name)) throw new WrongInput(`"${name}" is a suite: ./drill run --suite ${name}`)
+    throw new WrongInput(describeUnknown(name, scenarios))
   })
   return [...new Set([...ofSuite, ...named])]
 }
 
-function unknownScenario(name: string, known: readonly string[]): WrongInput {
-  const near = closestMatch.closest(name, [...known])
-  const isNear = closestMatch.distance(name, near) <= Math.max(2, name.length / 3)
-  const advice = isNear ? `; did you mean "${near}"?` : '; ./drill list shows all'
-  return new WrongInput(`there is no scenario "${name}"${advice}`)
+/** The scenarios whose keywords, name or title have each word of a text; the best match first. */
+export function search(text: string, scenarios: Catalogue['scenarios']): readonly string[] {
+  const words = text.toLowerCase().split(/[\s:-]+/)
+  const matches = (within: string) => words.every((word) => within.toLowerCase().includes(word))
+  const ranked = [...scenarios].map(([name, { title, keywords = [] }]) => {
+    const texts = [keywords.join(' '), name, `${name} ${title} ${keywords.join(' ')}`]
+    return { name, rank: texts.findIndex(matches) }
+  })
+  return ranked
+    .filter(({ rank }) => rank >= 0)
+    .toSorted((a, b) => a.rank - b.rank)
+    .map(({ name }) => name)
+}
+
+const MAX_SUGGESTIONS = 6
+
+function describeUnknown(name: string, scenarios: Catalogue['scenarios']): string {
+  const names = [...scenarios.keys()].flatMap((each) => [each.replace(/:.*/, ''), each])
+  const found = search(name, scenarios)
+  const near = found.length > 0 ? found : nearest(name, [...new Set(names)])
+  const unknown = `there is no scenario "${name}"`
+  if (near.length === 0) return `${unknown}; ./drill list shows all`
+  if (near.length === 1) return `${unknown}; did you mean "${near[0]}"?`
+  const shown = near.slice(0, MAX_SUGGESTIONS)
+  const width = Math.max(...shown.map(({ length }) => length))
+  const lines = shown.map((each) =>
+    `  ${each.padEnd(width)}  ${scenarios.get(each)?.title ?? ''}`.trimEnd(),
+  )
+  const more = found.length > shown.length ? [`  All ${found.length}: ./drill list ${name}`] : []
+  return [`${unknown}; did you mean one of these?`, ...lines, ...more].join('\n')
 }

@@ -16,9 +16,12 @@ const Faults = z.custom((value) => [value].flat().every(isFault), {
 })
 const Ms = z.number().nonnegative()
 
+const OfProject = z.looseObject({ kind: z.literal('project') })
+
 const Shape = z.strictObject({
   title: z.string(),
-  source: z.string(),
+  source: z.string().optional(),
+  keywords: z.array(z.string()).optional(),
   suites: z.array(z.enum(Object.keys(suites))).optional(),
   before: Action.optional(),
   fault: Faults.optional(),
@@ -29,10 +32,11 @@ const Shape = z.strictObject({
   isGameDay: z.boolean().optional(),
   isSequence: z.boolean().optional(),
   procedures: z.record(z.string(), z.record(z.string(), z.string())).optional(),
-  objectives: z.array(Objective),
+  objectives: z.array(z.discriminatedUnion('kind', [Objective, OfProject])),
   cluster: ClusterOptions.omit({ names: true }).optional(),
   load: LoadPlan.optional(),
   holdMs: Ms.optional(),
+  takesMs: Ms.optional(),
   deadlineMs: Ms.optional(),
   product: Product.optional(),
   on: z.literal('kubernetes').optional(),

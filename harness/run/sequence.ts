@@ -4,11 +4,9 @@ import { stepDown } from '../faults/processes.ts'
 import { choose } from '../lib/choose.ts'
 import { formatMs, minutes, parseMs, seconds } from '../lib/time.ts'
 import { isBug, messageOf, NeverHappened, NotYet } from '../lib/until.ts'
-import { consistency, noLostWrites } from '../record/objectives.ts'
+import { consistency, noLostWrites } from '../project/objective-factories.ts'
 import type { Drill } from './drill.ts'
 import { type Scenario, scenario } from './scenario.ts'
-
-const source = 'ours: after any faults, the cluster has to be well again'
 
 /** A node that gave up the lead rests for 10 s. Before that, the next handover says nothing. */
 const REST_MS = seconds(11)
@@ -33,8 +31,7 @@ export const sequence = (
   for (const step of steps) checkStep(step)
   const procedures = steps.filter((step) => /^type\b/.test(step)).map((step) => step.slice(5))
   return scenario(title, {
-    source,
-    objectives: [noLostWrites({ source }), consistency({ source })],
+    objectives: [noLostWrites(), consistency()],
     procedures: Object.fromEntries(procedures.map((procedure) => [procedure, {}])),
     isSequence: true,
     cluster: { nodes: 3 }, // `letLead` needs that

@@ -9,13 +9,14 @@ import { adaptValues, isAddress } from '../kube/values.ts'
 import { seconds } from '../lib/time.ts'
 import { isBug, messageOf } from '../lib/until.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
+import type { Project } from '../project/project.ts'
 import type { KubernetesOptions, Product, UserAlerts } from '../record/plan.ts'
 import { products } from '../vault/products.ts'
 import { type AdaptedConfig, adaptConfig, settingIn } from '../vault/user-config.ts'
 import type { Scenario } from './scenario.ts'
 
-/** Paths that a user names on the command line. */
-type UserPaths = {
+/** The user's files that a run uses. */
+export type UserPaths = {
   readonly config?: string | undefined
   readonly policies?: string | undefined
   readonly runbook?: string | undefined
@@ -38,6 +39,34 @@ export type UserInputs = {
   readonly kubernetes?: KubernetesOptions | undefined
 }
 
+/** What a project chooses for one command, with the options that override the file. */
+export type Setup = UserPaths & {
+  readonly product: Product | 'both' | 'auto'
+  readonly version: string | undefined
+}
+
+/** `server.config` is for Docker. In Kubernetes, the Helm values hold the configuration. */
+export function setupOf(
+  { server, runbook, alerts, targets }: Project,
+  options: {
+    readonly product?: Setup['product'] | undefined
+    readonly vaultVersion?: string | undefined
+    readonly on?: 'kubernetes' | undefined
+  },
+): Setup {
+  const { product: asked = 'auto', vaultVersion, on } = options
+  const product = asked === 'auto' ? (server.product ?? asked) : asked
+  // The products number their releases independently.
+  const isSameProduct = product === (server.product ?? product)
+  return {
+    product,
+    version: vaultVersion ?? (isSameProduct ? server.version : undefined),
+    policies: server.policies,
+    runbook: runbook.folder,
+    ...(on === undefined ? { config: server.config, alerts } : { on, ...targets.kubernetes }),
+  }
+}
+
 /** @throws {WrongInput} when a file is not there, or has nothing that the drill can use. */
 export function readUserInputs(paths: UserPaths): UserInputs {
   const { config, policies, runbook, alerts, on, values, chart, product } = paths
@@ -49,22 +78,14 @@ export function readUserInputs(paths: UserPaths): UserInputs {
     (path) => path !== undefined && /^[^#\n]*openbao/im.test(readFile(path, String)),
   )
   if (product === 'auto' && ofOpenbao !== undefined) {
-    throw new WrongInput(`${ofOpenbao} names OpenBao: add --product openbao, or --product vault`)
-  }
-  if (on === undefined && (values ?? chart) !== undefined) {
-    throw new WrongInput('--values and --chart need --on kubernetes')
+    throw new WrongInput(`${ofOpenbao} names OpenBao: set server.product to openbao or vault`)
   }
   if (/^https?:\/\/[^/]*@/.test(chart ?? '')) {
     throw new WrongInput(
-      'the address of --chart has a password, and each run would keep it; name a folder: helm pull --untar',
+      'the address in targets.kubernetes.chart has a password, and each run would keep it; name a folder: helm pull --untar',
     )
   }
   if (chart !== undefined && !isAddress(chart)) checkChart(chart, product)
-  if (on !== undefined && config !== undefined) {
-    throw new WrongInput(
-      '--config does not work in Kubernetes: use server.ha.raft.config in --values',
-    )
-  }
   const adapted = on && (values === undefined ? adaptValues() : readFile(values, adaptValues))
   const ofValues = values === undefined ? undefined : adapted?.config
   return {
@@ -91,7 +112,7 @@ function checkChart(folder: string, product: string | undefined): void {
     )
   }
   if (name !== product) {
-    throw new WrongInput(`${folder} has the chart of ${name}; use it with --product ${name}`)
+    throw new WrongInput(`${folder} has the chart of ${name}; set server.product to ${name}`)
   }
 }
 
@@ -109,7 +130,7 @@ export async function checkRepository(
   const missing = wanted.find(({ product }) => !new RegExp(`^ *"?${product}"?:`, 'm').test(text))
   if (missing === undefined) return
   throw new WrongInput(
-    `${index} has no chart "${missing.product}"; name another --chart or --product`,
+    `${index} has no chart "${missing.product}"; change targets.kubernetes.chart or server.product`,
   )
 }
 

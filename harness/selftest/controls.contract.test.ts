@@ -10,7 +10,15 @@ import { CONTROLS, type Edit } from './controls.ts'
 import { failuresOf, sabotage } from './sabotage.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
-const PARTS = ['harness', 'scenarios', 'runbook', 'load', 'compose', 'docs', 'fixtures/documents']
+const PARTS = [
+  'harness',
+  'scenarios',
+  'runbook',
+  'load',
+  'compose',
+  'source-documents',
+  'vault-drill.yaml',
+]
 
 const { scenarios } = await readCatalogue()
 const wanted = process.env.DRILL_CONTROLS?.split(' ').filter(Boolean) ?? []

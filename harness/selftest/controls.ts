@@ -305,7 +305,9 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
   },
   'short-cache': {
     scenario: 'documents:application',
-    edits: [['docs/deficiencies/application.py', 'FIVE_MINUTES = 300', 'FIVE_MINUTES = 200']],
+    edits: [
+      ['source-documents/deficiencies/application.py', 'FIVE_MINUTES = 300', 'FIVE_MINUTES = 200'],
+    ],
     failsWith: [{ check: 'cache-lasts' }],
   },
   'monthly-drill-destroys-nothing': {

@@ -43,7 +43,8 @@ test('each scenario for a requirement of the documents is named by one', () => {
     /^(interrupted|documents|gameday|monitoring:(documents|quiet))/.test(name)
   const missing = [...scenarios]
     .filter(
-      ([name, { source }]) => /^(RB|HLD)/.test(source) && !named.includes(name) && !isOurs(name),
+      ([name, { source = '' }]) =>
+        /^(RB|HLD)/.test(source) && !named.includes(name) && !isOurs(name),
     )
     .map(([name]) => name)
   expect(missing).toEqual([])

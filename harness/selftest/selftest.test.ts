@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { judgeRun } from '../judge/judge.ts'
-import * as objectives from '../record/objectives.ts'
+import * as objectives from '../project/objective-factories.ts'
 import type { Blame, EventOf, Operation } from '../record/record.ts'
 import { Reason, type Verdict } from '../record/verdict.ts'
 import { adviceFor } from '../report/advice.ts'
@@ -110,16 +110,17 @@ const slowStart: Spoil = (run) => {
 }
 
 const source = 'selftest'
-const recovery = (withinMs: number) => withObjectives(objectives.recovery(withinMs, { source }))
+const recovery = (withinMs: number) => withObjectives(objectives.failover(withinMs, { source }))
 const lossWindow = (withinMs: number, backupEveryMs?: number) =>
-  withObjectives(
-    objectives.lossWindow(withinMs, { source, ...(backupEveryMs && { backupEveryMs }) }),
-  )
+  withObjectives({
+    ...objectives.rpo(withinMs, { source }),
+    ...(backupEveryMs && { backupEveryMs }),
+  })
 const repairWithin = (withinMs: number) =>
-  withObjectives(objectives.repairWithin(withinMs, { source }))
+  withObjectives(objectives.repairTime(withinMs, { source }))
 const latency = withObjectives(objectives.latency(99, 50, { source }))
 const fastWrites = withObjectives(objectives.latency(99, 50, { source, operation: 'write' }))
-const errors = withObjectives(objectives.errors(0.001, { source }))
+const errors = withObjectives(objectives.errorRate(0.001, { source }))
 const noAlert = plan(() => ({
   objectives: [objectives.noAlert({ source })],
   cluster: { monitoring: 'quick' },
@@ -170,8 +171,8 @@ const toRegion = (after: number): Spoil =>
     isService(operation) ? { region: at < after ? 'east' : 'west' } : undefined,
   )
 const dns = { type: 'dns', region: 'west', nodes: ['vault-1', 'vault-2', 'vault-3'] } as const
-const promptDns = withObjectives(objectives.dnsWithin(1000, { source }))
-const claim = objectives.noOutage({ source, isInformational: true })
+const promptDns = withObjectives(objectives.dnsFailover(1000, { source }))
+const claim = objectives.noOutage({ source, informational: true })
 const fiveWrites: Spoil = (run) => {
   const few = run.history.filter(({ lane }) => lane === 'write').slice(-5)
   const keys = new Set(few.map(keyOf))
@@ -207,7 +208,7 @@ const later = operations(({ key, due, call, end = 0 }) =>
 /** Another server is killed 9 s after the fault, when clients had been served for 6 s. */
 const killedLater: Spoil = (run) =>
   bad(9000, 10_000)(fault(9000, 'kill', 'vault-3')(clients({ burst: 10 })(run)))
-const onlyClaimed = withObjectives(objectives.consistency({ source, isInformational: true }))
+const onlyClaimed = withObjectives(objectives.consistency({ source, informational: true }))
 const paused = event(0, {
   type: 'doubt',
   kind: 'interference',
@@ -239,7 +240,7 @@ const DEFECTS: readonly Defect[] = [
   [
     'lost-write',
     'a write is missing, and the scenario only claims that none is',
-    withObjectives(objectives.noLostWrites({ source, isInformational: true })),
+    withObjectives(objectives.noLostWrites({ source, informational: true })),
     readBack({ value: null }),
   ],
   ['lost-write', 'a restore lost a write from before its snapshot', inRestored, loseFirst],
@@ -579,7 +580,7 @@ const DEFECTS: readonly Defect[] = [
   [
     'short-watch',
     'clients go to the old region until the end',
-    withObjectives(objectives.dnsWithin(60_000, { source })),
+    withObjectives(objectives.dnsFailover(60_000, { source })),
     event(0, dns),
     toRegion(60_000),
   ],

@@ -1,15 +1,22 @@
+import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import {
+  alertWithin,
   type Drill,
+  failover,
   hostDestroyed,
+  jobFails,
   kill,
+  latency,
+  latencyAdded,
   minutes,
-  recovery,
+  readAlerts,
   runbook,
   scenario,
+  seal,
   seconds,
 } from 'vault-drill'
-import { run } from './changes-after-backup.ts'
+import { run } from '../scenarios/support/changes-after-backup.ts'
 
 const suites = ['weekly'] as const
 /** The procedures name them. */
@@ -17,7 +24,7 @@ const cluster = { nodes: 3 } as const
 
 /** Each step of these procedures shows a finding. A step fails when its finding is no longer there. */
 async function showFindings(drill: Drill, procedure: string): Promise<void> {
-  const path = join(import.meta.dirname, `../docs/deficiencies/${procedure}.md`)
+  const path = join(import.meta.dirname, `deficiencies/${procedure}.md`)
   await drill.check(`every finding of ${procedure}.md is still there`, 'yes', async () => {
     await drill.runProcedure(path)
     return 'yes'
@@ -92,6 +99,19 @@ async function logInFromPod({ cluster }: Drill): Promise<readonly string[]> {
   return auth.token_policies
 }
 
+/** Half, 99 % and 99.9 % of the answers come within so many milliseconds. */
+const TARGETS = { read: [10, 20, 50], write: [20, 50, 100], list: [50, 100, 200] } as const
+const targets = (['read', 'write', 'list'] as const).flatMap((operation) =>
+  [50, 99, 99.9].map((percentile, i) => {
+    const about = { operation, source: 'HLD, latency targets', informational: true }
+    return latency(percentile, TARGETS[operation][i] ?? 0, about)
+  }),
+)
+const accepted = { source: 'HLD, acceptance criteria', informational: true }
+
+const rulesIn = (folder: string): string =>
+  readFileSync(join(import.meta.dirname, '..', folder, 'alerts.yml'), 'utf8')
+
 export default {
   healthy: scenario('What the documents say of a healthy cluster is still wrong', {
     source: 'RB 3, 4.2, 5, 6; HLD',
@@ -151,8 +171,64 @@ export default {
     fault: kill('leader'),
     repair: runbook('start-nodes'),
     objectives: [
-      recovery(seconds(30), { source: 'ours' }),
-      recovery(seconds(5), { id: 'design', source: 'HLD, leader failure', isInformational: true }),
+      failover(seconds(30), { source: 'regression guard' }),
+      failover(seconds(5), { id: 'design', source: 'HLD, leader failure', informational: true }),
+    ],
+  }),
+
+  // Word for word, with the telemetry of the design: metrics vanish after 30 s.
+  alerts: scenario('The alerts of the documents run beside ours, and one of six fires', {
+    source: 'RB 7',
+    suites,
+    cluster: {
+      monitoring: 'real-time',
+      alerts: readAlerts(`${rulesIn('runbook')}---\n${rulesIn('source-documents')}`),
+      config: {
+        top: '',
+        storage: '',
+        listener: '',
+        telemetry: 'prometheus_retention_time = "30s"\n',
+      },
+    },
+    objectives: [
+      alertWithin('VaultSealedOrDown', minutes(1) + seconds(40), { source: 'RB 7' }),
+      alertWithin('VaultSlowRequests', minutes(5) + seconds(42), { source: 'RB 7' }),
+      alertWithin('VaultBackupTooOld', minutes(5) + seconds(40), { source: 'RB 7' }),
+    ],
+    deadlineMs: minutes(12),
+    async body(drill) {
+      await drill.inject(seal(), latencyAdded('all', { ms: 200 }), jobFails('backup', 26))
+      for (const name of ['VaultSealedOrDown', 'VaultSlowRequests', 'VaultBackupTooOld']) {
+        await drill.alert(name)
+      }
+      await drill.heal()
+      await drill.served()
+      await drill.inject(kill('standbys'))
+      await drill.alert('VaultNoLeader')
+      await drill.check('those of the documents that fired', ['RbVaultBackupFailed'], async () => {
+        const theirs = drill.alerts.filter(({ name, status }) => {
+          return status === 'firing' && /^(Rb|Hld)/.test(name)
+        })
+        return [...new Set(theirs.map(({ name }) => name))]
+      })
+      await drill.heal()
+    },
+  }),
+
+  'latency-targets': scenario('The load doubles until the latency limits break', {
+    source: 'HLD, latency targets',
+    suites: ['weekly'],
+    load: {
+      perSecond: 90,
+      lengthMs: seconds(40), // 1,000 requests of each kind
+      writes: 0.33,
+      lists: 0.33,
+      doublings: 4,
+    },
+    objectives: [
+      ...targets,
+      latency(99, 5, { ...accepted, operation: 'read', id: 'accepted-read' }),
+      latency(99, 50, { ...accepted, operation: 'write', id: 'accepted-write' }),
     ],
   }),
 }

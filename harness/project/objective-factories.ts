@@ -1,0 +1,183 @@
+/** The functions with which a scenario lists its objectives. Durations are in milliseconds. */
+import type { Objective } from '../record/objectives.ts'
+import { type ProjectObjective, TIMED } from './objectives.ts'
+
+/** What each objective with an explicit limit may say about itself. */
+export type ObjectiveOptions = {
+  /** Where the number comes from, such as `DR policy 4.2`. Reports quote it. */
+  readonly source?: string
+  /** Measure and report it, and fail no run. */
+  readonly informational?: boolean
+  /** Its name for `--limit`. Needed where a scenario has two objectives of one kind. */
+  readonly id?: string
+}
+
+/** Without arguments, the limit is the project's. */
+type Timed = {
+  (): ProjectObjective
+  (withinMs: number, options?: ObjectiveOptions): Objective
+}
+
+const about = (usualId: string, { source, informational, id = usualId }: ObjectiveOptions) => ({
+  id,
+  ...(source !== undefined && { source }),
+  ...(informational && { isInformational: true }),
+})
+
+const timed = (name: keyof typeof TIMED) =>
+  ((withinMs?: number, options: ObjectiveOptions = {}) =>
+    withinMs === undefined
+      ? { kind: 'project', name }
+      : { ...TIMED[name], withinMs, ...about(name, options) }) as Timed
+
+/**
+ * Recovery time objective: from the fault until clients are served again. It includes the time
+ * assumed for manual steps and for the provisioning of hosts.
+ * @example rto() // objectives.rto of the project
+ * @example rto(minutes(10), { source: 'DR policy 4.2' })
+ */
+export const rto = timed('rto')
+
+/**
+ * Failover time: from the loss of the leader until another node serves clients, without a person.
+ * @example failover() // objectives.failover of the project, or else its RTO
+ * @example failover(seconds(1), { informational: true })
+ */
+export const failover = timed('failover')
+
+/**
+ * Recovery point objective: how far back a restore may lose acknowledged writes. The project's
+ * `backups.every` is added, because a disaster can come just before the next backup.
+ * @example rpo() // objectives.rpo of the project
+ * @example rpo(minutes(15))
+ */
+export const rpo = timed('rpo')
+
+/**
+ * From the first fault until the procedure has ended, including manual steps and provisioning.
+ * Clients may be served all the time.
+ * @example repairTime() // the RTO of the project, unless it sets `repair-time` for the scenario
+ * @example repairTime(minutes(15))
+ */
+export const repairTime = timed('repair-time')
+
+/**
+ * From the change of a DNS record until no client that obeys the TTL goes to the old region.
+ * @example dnsFailover() // the RTO of the project, unless it sets `dns` for the scenario
+ * @example dnsFailover(minutes(5))
+ */
+export const dnsFailover = timed('dns')
+
+/**
+ * The project's SLO (`objectives.latency`): p99 latency and error rate. The scenario needs a `load`.
+ * @example slo()
+ */
+export const slo = ({
+  informational,
+}: Pick<ObjectiveOptions, 'informational'> = {}): ProjectObjective => ({
+  kind: 'project',
+  name: 'latency',
+  ...(informational && { isInformational: true }),
+})
+
+/**
+ * A latency percentile of the requests of the scenario's `load`. A failed request counts as too slow.
+ * @param percentile above 0, up to 100
+ * @param options `operation`: only these requests; default: all
+ * @example latency(99, 50, { operation: 'read' }) // p99 of reads within 50 ms
+ */
+export const latency = (
+  percentile: number,
+  withinMs: number,
+  {
+    operation,
+    ...options
+  }: ObjectiveOptions & { readonly operation?: 'read' | 'write' | 'list' } = {},
+): Objective => ({
+  kind: 'latency',
+  percentile,
+  withinMs,
+  ...(operation && { operation }),
+  ...about(`p${String(percentile).replace('.', '')}${operation ? `-${operation}` : ''}`, options),
+})
+
+/**
+ * The share of the requests of the scenario's `load` that may fail.
+ * @param atMost from 0 to 1
+ * @example errorRate(0.001) // 0.1 %
+ */
+export const errorRate = (atMost: number, options: ObjectiveOptions = {}): Objective => ({
+  kind: 'errors',
+  atMost,
+  ...about('errors', options),
+})
+
+/**
+ * No acknowledged write is missing or damaged after the run.
+ * @example noLostWrites()
+ */
+export const noLostWrites = (options: ObjectiveOptions = {}): Objective => ({
+  kind: 'no-lost-writes',
+  ...about('lost-writes', options),
+})
+
+/**
+ * Reads are consistent: all responses agree with a single copy of the data. Every run checks it.
+ * @example consistency({ informational: true }) // a stale read does not fail this scenario
+ */
+export const consistency = (options: ObjectiveOptions = {}): Objective => ({
+  kind: 'consistency',
+  ...about('consistency', options),
+})
+
+/**
+ * No client request fails.
+ * @param options `ignoreBelowMs`: shorter outages do not count
+ * @example noOutage()
+ */
+export const noOutage = ({
+  ignoreBelowMs = 0,
+  ...options
+}: ObjectiveOptions & { readonly ignoreBelowMs?: number } = {}): Objective => ({
+  kind: 'no-outage',
+  ignoreBelowMs,
+  ...about('no-outage', options),
+})
+
+/**
+ * For a procedure with a planned step-down: no outage is longer than the project's failover
+ * objective. Unlike `failover()`, it needs no fault.
+ * @example plannedFailover()
+ */
+export const plannedFailover = (): ProjectObjective => ({
+  kind: 'project',
+  name: 'failover',
+  isPlanned: true,
+})
+
+/**
+ * From the fault until the alert is delivered. The scenario needs `cluster.monitoring`. The
+ * project's `objectives.alert` replaces the limit.
+ * @param options `lateMs`: the part of the limit until a metric shows the fault
+ * @example alertWithin('VaultSealedOrDown', minutes(2))
+ */
+export const alertWithin = (
+  alert: string,
+  withinMs: number,
+  { lateMs, ...options }: ObjectiveOptions & { readonly lateMs?: number } = {},
+): Objective => ({
+  kind: 'alert',
+  alert,
+  withinMs,
+  ...(lateMs !== undefined && { lateMs }),
+  ...about(`alert-${alert}`, options),
+})
+
+/**
+ * No alert is delivered. The scenario needs `cluster.monitoring`.
+ * @example noAlert()
+ */
+export const noAlert = (options: ObjectiveOptions = {}): Objective => ({
+  kind: 'no-alert',
+  ...about('no-alert', options),
+})
