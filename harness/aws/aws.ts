@@ -4,13 +4,13 @@ import type { SecretsManagerClient } from '@aws-sdk/client-secrets-manager'
 import type { SiteNames } from '../record/plan.ts'
 
 /**
- * The AWS of a stack is LocalStack. Nothing here reads the user's profile or environment, so no
- * call can reach a real account.
+ * LocalStack provides the AWS services of a stack. Nothing here reads the user's profile or
+ * environment, so no call can reach a real account.
  */
 export const REGION = 'us-east-1'
 export const SECOND_REGION = 'us-west-2'
 
-/** LocalStack takes an access key of 12 digits for the account, and checks no secret. */
+/** LocalStack uses a 12-digit access key as the account ID, and ignores the secret. */
 export const CREDENTIALS = { accessKeyId: '123456789012', secretAccessKey: 'test' }
 
 /** The bucket in the second region to which backups are replicated. S3 allows 63 characters. */
@@ -30,7 +30,7 @@ const settings = (endpoint: string, region: string) => ({
 const closing = <Client extends { destroy(): void }>(client: Client): Client & Disposable =>
   Object.assign(client, { [Symbol.dispose]: () => client.destroy() })
 
-/** The SDK is loaded when it is needed: it takes 0.2 s. `endpoint` is a URL. */
+/** Loads the SDK lazily, because that takes 0.2 s. `endpoint` is a URL. */
 export async function kmsClient(
   endpoint: string,
   region = REGION,
@@ -50,8 +50,8 @@ export async function secretsClient(endpoint: string): Promise<SecretsManagerCli
 }
 
 /**
- * Makes the seal's key, the key for backups, and the bucket. Returns the id of the seal's key.
- * A second region gets its own, and a replica of the seal's key: that one opens the same data.
+ * Creates the auto-unseal key, the backup key and the bucket. Returns the ID of the auto-unseal
+ * key. A second region gets its own bucket and backup key, and a replica of the auto-unseal key.
  */
 export async function prepareAccount(
   endpoint: string,
@@ -89,7 +89,7 @@ async function prepareRegion(
   ]) {
     await kms.send(new CreateAliasCommand({ AliasName, TargetKeyId }))
   }
-  // S3 refuses the name of its oldest region here.
+  // S3 rejects us-east-1 as a location constraint.
   const LocationConstraint = region === REGION ? undefined : (region as 'us-west-2')
   await s3.send(
     new CreateBucketCommand({ Bucket, CreateBucketConfiguration: { LocationConstraint } }),
@@ -99,8 +99,8 @@ async function prepareRegion(
 }
 
 /**
- * Copies the backups that were stored before `until` to the second region, as the replication of
- * S3 does. LocalStack accepts its configuration and copies nothing.
+ * Copies the backups stored before `until` to the second region, as S3 replication does. LocalStack
+ * accepts a replication configuration but copies nothing.
  */
 export async function copyBackups(endpoint: string, bucket: string, until: Date): Promise<void> {
   const { DescribeKeyCommand } = await import('@aws-sdk/client-kms')
@@ -126,19 +126,19 @@ export async function copyBackups(endpoint: string, bucket: string, until: Date)
 // --- Route 53 ----------------------------------------------------------------------------------
 
 type DnsRecord = {
-  /** With the dot at its end. */
+  /** Fully qualified, with the trailing dot. */
   readonly name: string
   readonly ttl: number
   readonly address: string
 }
 
-/** Makes the zone with these records. */
+/** Creates the hosted zone with these records. */
 export async function createZone(
   endpoint: string,
   domain: string,
   records: readonly DnsRecord[],
 ): Promise<void> {
-  const zone = await askRoute53(
+  const zone = await callRoute53(
     endpoint,
     'hostedzone',
     `<CreateHostedZoneRequest xmlns="${XMLNS}"><Name>${domain}</Name><CallerReference>drill</CallerReference></CreateHostedZoneRequest>`,
@@ -147,17 +147,17 @@ export async function createZone(
     ({ name, ttl, address }) =>
       `<Change><Action>UPSERT</Action><ResourceRecordSet><Name>${name}</Name><Type>A</Type><TTL>${ttl}</TTL><ResourceRecords><ResourceRecord><Value>${address}</Value></ResourceRecord></ResourceRecords></ResourceRecordSet></Change>`,
   )
-  await askRoute53(
+  await callRoute53(
     endpoint,
     `hostedzone/${idOf(zone)}/rrset/`,
     `<ChangeResourceRecordSetsRequest xmlns="${XMLNS}"><ChangeBatch><Changes>${changes.join('')}</Changes></ChangeBatch></ChangeResourceRecordSetsRequest>`,
   )
 }
 
-/** The A records of the zone. LocalStack keeps them and answers no DNS question. */
+/** The A records of the zone. LocalStack stores them but serves no DNS queries. */
 export async function readZone(endpoint: string): Promise<readonly DnsRecord[]> {
-  const id = idOf(await askRoute53(endpoint, 'hostedzone'))
-  const sets = (await askRoute53(endpoint, `hostedzone/${id}/rrset`)).split('<ResourceRecordSet>')
+  const id = idOf(await callRoute53(endpoint, 'hostedzone'))
+  const sets = (await callRoute53(endpoint, `hostedzone/${id}/rrset`)).split('<ResourceRecordSet>')
   return sets.flatMap((set) => {
     const value = (tag: string) => new RegExp(`<${tag}>([^<]*)<`).exec(set)?.[1] ?? ''
     if (value('Type') !== 'A') return []
@@ -169,16 +169,16 @@ const idOf = (xml: string): string => /<Id>\/hostedzone\/(\w+)</.exec(xml)?.[1] 
 
 const XMLNS = 'https://route53.amazonaws.com/doc/2013-04-01/'
 
-async function askRoute53(endpoint: string, path: string, body?: string): Promise<string> {
+async function callRoute53(endpoint: string, path: string, body?: string): Promise<string> {
   const scope = `${CREDENTIALS.accessKeyId}/20260101/${REGION}/route53/aws4_request`
-  const answer = await fetch(`${endpoint}/2013-04-01/${path}`, {
+  const response = await fetch(`${endpoint}/2013-04-01/${path}`, {
     method: body === undefined ? 'GET' : 'POST',
     headers: {
       authorization: `AWS4-HMAC-SHA256 Credential=${scope}, SignedHeaders=host, Signature=unchecked`,
     },
     ...(body !== undefined && { body }),
   })
-  const text = await answer.text()
-  if (!answer.ok) throw new Error(`Route 53 answered ${path} with ${answer.status}: ${text}`)
+  const text = await response.text()
+  if (!response.ok) throw new Error(`Route 53 returned ${response.status} for ${path}: ${text}`)
   return text
 }

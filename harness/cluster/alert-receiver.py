@@ -1,4 +1,4 @@
-"""Stands for PagerDuty and Slack: prints each message of Alertmanager as one line of JSON."""
+"""A stub for PagerDuty and Slack: prints each Alertmanager notification as one line of JSON."""
 import json
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 

@@ -1,23 +1,23 @@
 import { API_PORT } from './layout.ts'
 
-/** In the balancer's container. */
+/** In the load balancer's container. */
 export const BALANCER_CONFIG = '/etc/haproxy/haproxy.cfg'
 const BALANCER_STATES = '/etc/haproxy/servers.state'
 const BALANCER_STATS_PORT = 9999
 
-/** What `systemctl reload haproxy` does on a host that keeps the states of the nodes. */
+/** Does what `systemctl reload haproxy` does on a host with a server state file. */
 export const RELOAD_BALANCER = `exec 3<> /dev/tcp/127.0.0.1/${BALANCER_STATS_PORT}
 echo 'show servers state' >&3
 cat <&3 > ${BALANCER_STATES}
 kill -USR2 1`
 
 /**
- * HAProxy passes TCP through to the node that says it leads. A killed leader is out within 700 ms,
- * before another one can lead; a new one is in within 100 ms. Shorter checks threw healthy leaders
- * out on a busy host. Retries are off: one request of a client is one request at a node.
+ * HAProxy passes TCP through to the leader. It removes a killed leader within 700 ms, before an
+ * election can end, and adds the new one within 100 ms. Shorter health checks removed healthy
+ * leaders on a busy host. Retries are off, so one client request is one request at a node.
  *
- * It keeps the state of each node over a reload. Otherwise it sends clients to any node until the
- * first check, and refuses some of them.
+ * It keeps the server states over a reload. Otherwise it routes to any node until the first health
+ * check, and some requests fail.
  */
 export const balancerConfig = (ip: string, nodes: readonly string[]): string => `global
     log stdout format raw local0 notice

@@ -9,12 +9,12 @@ import type { ClusterOptions, Product } from '../record/plan.ts'
 import { serverConfig } from '../vault/config.ts'
 import { readHcl, scalarsIn, textOf } from '../vault/hcl.ts'
 
-/** Why a server refuses the configuration, or the policy of this name. */
+/** Why a server rejects the configuration, or the named policy. */
 export type Refusal = { readonly policy?: string; readonly says: string }
 
 /**
- * Starts one server with a user's settings, on a machine without a network, and lets it read the
- * policies. That takes about 2 s; the same mistake in a cluster would be found after a minute.
+ * Starts one server without a network, with the user's settings, and has it parse the policies.
+ * That takes about 2 s; a cluster would show the same error only after a minute.
  */
 export async function checkServerInput(
   engine: Engine,
@@ -30,7 +30,7 @@ export async function checkServerInput(
     ip: '127.0.0.1',
     raftMultiplier: 1,
     audit: {},
-    own: config,
+    user: config,
   })
   const files = Object.entries(policies).map(([name, policy]) => {
     return { path: `/policies/${name}.hcl`, content: policy }
@@ -47,7 +47,7 @@ export async function checkServerInput(
   return undefined
 }
 
-/** Starts one server with a whole configuration as it stands. Returns why the server refuses it. */
+/** Starts one server with an unchanged configuration. Returns why the server rejects it. */
 export async function refusalOf(
   engine: Engine,
   image: ImageRef,
@@ -55,17 +55,17 @@ export async function refusalOf(
 ): Promise<string | undefined> {
   await using server = await createServer(engine, image, config)
   await server.start()
-  const look = async () => {
+  const probe = async () => {
     const isRunning = (await server.state())?.running
     const log = await server.logs()
     if (log.includes('server started!')) return undefined
-    if (isRunning) throw new NotYet('it still starts')
-    return lastWords(log)
+    if (isRunning) throw new NotYet('it is still starting')
+    return exitMessage(log)
   }
-  return await until('a server starts, or ends', look, { withinMs: 30_000, everyMs: 200 })
+  return await until('a server starts or exits', probe, { withinMs: 30_000, everyMs: 200 })
 }
 
-/** A server on a machine without a network, with the folders and certificates that it wants. */
+/** A server without a network, with the folders and certificates that its configuration names. */
 async function createServer(
   engine: Engine,
   image: ImageRef,
@@ -73,12 +73,12 @@ async function createServer(
   files: readonly File[] = [],
 ): Promise<Container> {
   const run = `check-config-${process.pid}`
-  const path = `/etc/vault.d/own.${/^\s*\{/.test(config) ? 'json' : 'hcl'}`
+  const path = `/etc/vault.d/user.${/^\s*\{/.test(config) ? 'json' : 'hcl'}`
   return createContainer(engine.docker, {
     name: `drill-${run}`,
     image,
     command: ['server', `-config=${path}`],
-    // Many set these where they start the server, and not in the file.
+    // These are often set in the service's environment instead of the file.
     env: {
       VAULT_API_ADDR: 'https://127.0.0.1:8200',
       VAULT_CLUSTER_ADDR: 'https://127.0.0.1:8201',
@@ -104,7 +104,7 @@ async function filesFor(config: string): Promise<readonly File[]> {
   })
 }
 
-/** Lets `promtool` read alert rules. Returns why it refuses them. */
+/** Runs `promtool check rules`. Returns why it rejects them. */
 export async function checkRules(
   engine: Engine,
   image: ImageRef,
@@ -127,7 +127,7 @@ export async function checkRules(
   return problem.trim().replaceAll(/\/rules\.yml: (\d+:\d+: )?/g, '')
 }
 
-/** Some settings of Raft are read only when the server gets its first data. */
+/** Some Raft settings are read only at initialization. */
 const refusalOfConfig = (
   server: Container,
   { entrypoint }: ImageRef,
@@ -139,26 +139,26 @@ const refusalOfConfig = (
       const options = ['-key-shares=1', '-key-threshold=1', '-tls-skip-verify']
       const command = [...entrypoint, 'operator', 'init', ...options]
       const init = await server.exec(command, { withinMs: 30_000 }).catch(messageOf)
-      if (!(await server.state())?.running) return lastWords(await server.logs())
+      if (!(await server.state())?.running) return exitMessage(await server.logs())
       if (typeof init === 'string') throw new NotYet(init)
       if (init.exitCode === 0) return undefined
-      // A server that ends takes the command with it, which then says nothing.
+      // When the server exits, the command is killed and prints nothing.
       const says = init.output.split('\n* ').at(-1)?.trim()
-      if (!says || /connection refused/.test(says)) throw new NotYet('it does not listen')
+      if (!says || /connection refused/.test(says)) throw new NotYet('it is not listening')
       return says
     },
     { withinMs: 60_000, everyMs: 200, signal },
   )
 
 /**
- * Why a server has ended. The rest of its log is JSON, or begins with the time.
- * @throws {NotYet} when Docker does not have its log yet
+ * Why a server exited. Its other log lines are JSON, or begin with a timestamp.
+ * @throws {NotYet} when Docker does not have the log yet
  */
-function lastWords(log: string): string {
+function exitMessage(log: string): string {
   const lines = log.split('\n').filter((line) => !/^(\s*$|\{|\d{4}-)/.test(line))
   const errors = lines.filter((line) => /error/i.test(line))
   const says = errors.length > 0 ? errors : lines.slice(-1)
-  if (says.length === 0) throw new NotYet('it has ended without a word')
+  if (says.length === 0) throw new NotYet('it exited without a message')
   return says
     .join('; ')
     .replace(/^error(:| loading configuration from \S+) /i, '')

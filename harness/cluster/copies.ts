@@ -9,9 +9,9 @@ import { type Cluster, DISK } from './cluster.ts'
 type Copy = ReadonlyMap<string, Buffer>
 
 /**
- * Compares what the nodes have on disk, entry by entry. Nodes that have applied the Raft log up to
- * the same entry must have the same data. A node that is behind has 20 s to catch up.
- * @throws {NeverHappened} when a node stays behind, or when its data cannot be read. It says which.
+ * Compares the nodes' storage, entry by entry. Nodes that have applied the Raft log up to the same
+ * index must have the same data. A lagging node has 20 s to catch up.
+ * @throws {NeverHappened} when a node keeps lagging, or its data cannot be read
  */
 export async function compareCopies(
   cluster: Cluster,
@@ -42,7 +42,7 @@ export async function compareCopies(
   return { entries: keys.size, different }
 }
 
-/** Beside `data/` there is only `config/`, where each node notes things for itself. */
+/** The only other bucket is `config/`, which is local to each node. */
 const isReplicated = (key: string): boolean => key.startsWith('data/')
 
 function isUnlikeMost(i: number, values: readonly (Buffer | undefined)[]): boolean {
@@ -52,8 +52,8 @@ function isUnlikeMost(i: number, values: readonly (Buffer | undefined)[]): boole
 }
 
 /**
- * A running server locks its file, so it is copied. Nothing was written meanwhile when the file is
- * still the same afterwards.
+ * A running server locks its file, so we read a copy. The copy is consistent if the file is
+ * unchanged afterwards.
  */
 async function copyOf(cluster: Cluster, node: string): Promise<Copy> {
   const file = `${DISK}/vault.db`
@@ -66,10 +66,10 @@ async function copyOf(cluster: Cluster, node: string): Promise<Copy> {
   }
 }
 
-/** `entry 247 of term 4`: what the node applied last. It is stored together with the data. */
+/** The last applied entry, such as `entry 247 of term 4`. It is stored with the data. */
 function positionOf(copy: Copy): string {
   const stored = copy.get('config/latest_indexes') ?? Buffer.alloc(0)
-  // Field 1 is the term, field 2 the index. A tag of one byte stands before each.
+  // Protobuf: field 1 is the term, field 2 the index. Each follows a one-byte tag.
   const term = numberAt(stored, 1)
   const index = numberAt(stored, (term?.end ?? 0) + 1)
   return `entry ${index?.number} of term ${term?.number}`

@@ -1,7 +1,7 @@
 import { until } from '../lib/until.ts'
 import { DATABASE_ADMIN, type DockerCluster } from './docker-cluster.ts'
 
-/** Word for word as in the design (HLD, Vault metadata), with the table that it refers to. */
+/** The schema of a sample application that keeps credentials of its tenants in Vault. */
 const TABLES = `
 CREATE TABLE tenants (id UUID PRIMARY KEY);
 CREATE TABLE tenant_credentials (
@@ -20,9 +20,8 @@ CREATE TABLE tenant_credentials (
 );`
 
 /**
- * Starts PostgreSQL with the tables of the application in the database `app`, and mounts
- * `database/` in Vault with a connection to it. As in a managed database, the administrator is no
- * superuser.
+ * Starts PostgreSQL with the application's tables in the database `app`, and mounts the database
+ * secrets engine at `database/`. As in a managed database, the administrator is not a superuser.
  */
 export async function startDatabase(
   cluster: DockerCluster,
@@ -35,8 +34,8 @@ export async function startDatabase(
     database.script(
       `psql -qv ON_ERROR_STOP=1 -h /tmp -U ${user} ${name} << END\n${statements};\nEND`,
     )
-  const answers = () => sql('postgres', 'SELECT 1')
-  await until('PostgreSQL answers', answers, { withinMs: 30_000, signal })
+  const probe = () => sql('postgres', 'SELECT 1')
+  await until('PostgreSQL accepts connections', probe, { withinMs: 30_000, signal })
   const [admin, password] = DATABASE_ADMIN
   const mayEndSessions = 'IN ROLE pg_signal_backend'
   await sql(
@@ -46,7 +45,7 @@ export async function startDatabase(
   await sql(admin, "CREATE ROLE vault CREATEROLE LOGIN PASSWORD 'drill'")
   await sql(admin, 'CREATE DATABASE app')
   await sql(admin, TABLES, 'app')
-  // Otherwise Vault may not take the privileges of a login away, and then it never deletes it.
+  // Without this, Vault cannot revoke a dynamic user's privileges, and never drops that user.
   await sql(admin, 'GRANT ALL ON ALL TABLES IN SCHEMA public TO vault WITH GRANT OPTION', 'app')
   const vault = cluster.vault('balancer')
   await vault.call('POST', 'sys/mounts/database', { body: { type: 'database' } })

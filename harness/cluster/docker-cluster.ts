@@ -33,7 +33,7 @@ import {
 import { Links } from './links.ts'
 import { kmsPluginOf, PROGRAMS, provideProgram } from './programs.ts'
 
-/** All that is needed to use the cluster, in another process too. */
+/** Everything needed to use the cluster, also from another process. */
 export type DockerClusterData = ClusterData & {
   readonly images: Readonly<
     Record<'server' | 'toxiproxy' | 'haproxy' | 'toolbox' | 'operator', ImageRef>
@@ -46,11 +46,13 @@ export type DockerClusterData = ClusterData & {
   /** This host, as containers see it. */
   readonly gateway: string
   readonly pods: readonly PodLayout[]
-  /** Where this host reaches a port of a pod: `vault-1:8200` → address. */
+  /** Where this host reaches a node's port: `vault-1:api` → address. */
   readonly addresses: Readonly<Record<string, { readonly host: string; readonly port: number }>>
   /** Address of the DNS server, where there are two regions. */
   readonly dns?: string | undefined
-  /** URLs for this host, and alerts that fire for nothing; missing where no monitoring runs. */
+  /**
+   * URLs for this host, and alerts that fire on the healthy cluster. Missing without monitoring.
+   */
   readonly monitoring?: {
     readonly prometheus: string
     readonly pushgateway: string
@@ -60,12 +62,12 @@ export type DockerClusterData = ClusterData & {
   readonly authority: Authority
 }
 
-/** Folder on the operator's host that has the command line of the server. */
+/** The folder with the Vault CLI on the operator's host. */
 export const CLI = '/opt/cli'
-/** Name and password of the person who administers PostgreSQL. */
+/** User name and password of the PostgreSQL administrator. */
 export const DATABASE_ADMIN = ['dba', 'drill'] as const
 
-/** What the role of a machine gives its programs: they may use AWS. */
+/** AWS access, as an instance role would give it. */
 const ROLE = {
   AWS_KMS_ENDPOINT: `http://aws:${AWS_PORT}`,
   AWS_ACCESS_KEY_ID: CREDENTIALS.accessKeyId,
@@ -73,10 +75,10 @@ const ROLE = {
 }
 
 /**
- * A cluster in containers of its own, with its balancer, its AWS and its operator's host.
+ * A cluster in Docker containers, with its load balancer, LocalStack and operator's host.
  *
- * `nodes` and `balancer` are those of one region. Where a method takes the name of a machine, it
- * takes those of the other region too.
+ * `nodes` and `balancer` are those of one region. Methods that take a host name accept those of
+ * both regions.
  */
 export class DockerCluster extends Cluster {
   readonly data: DockerClusterData
@@ -85,13 +87,13 @@ export class DockerCluster extends Cluster {
   readonly nodes: readonly string[]
   readonly secrets: Secret[]
   /**
-   * Nodes that got another program since the start, with the id of its image. A new machine has that
-   * of the start again.
+   * Nodes on which another version was installed, with the ID of its image. A replaced host has the
+   * original version again.
    */
   readonly #installed = new Map<string, string | undefined>()
   /** The logs of servers that were removed, by node. */
   readonly #oldLogs = new Map<string, string>()
-  /** Tools that start at this moment, by the name of their pod. */
+  /** Tool containers that are starting, by host. */
   readonly #starting = new Map<string, Promise<Container>>()
 
   constructor(
@@ -166,12 +168,12 @@ export class DockerCluster extends Cluster {
   }
 
   /**
-   * A shell with iptables in the network namespace of a pod. For a node it is what people find when
-   * they log in there, whether the server runs or not: its disk at /opt/vault/data, its audit
-   * files, its configuration and the programs of the operator's host.
+   * A shell with iptables in a host's network namespace. For a node it is the SSH login, whether
+   * the server runs or not: it has the data at /opt/vault/data, the audit logs, the configuration
+   * and the programs of the operator's host.
    */
   tools(pod: string): Promise<Container> {
-    // Faults at the same time may want the same ones.
+    // Concurrent faults may need the same container.
     const known = this.#starting.get(pod)
     const tools = known ?? this.#startTools(pod).finally(() => this.#starting.delete(pod))
     this.#starting.set(pod, tools)
@@ -191,13 +193,13 @@ export class DockerCluster extends Cluster {
       ...spec,
       name: container.name,
       capabilities: ['NET_ADMIN', 'NET_RAW'],
-      cpuShares: 256, // it must not take time from the servers
-    }).catch(ignore(409)) // somebody else made it at the same time
+      cpuShares: 256, // it must not take CPU time from the servers
+    }).catch(ignore(409)) // created concurrently
     await container.start()
     return container
   }
 
-  /** The tools of a node with the server's command line: what people find when they log in. */
+  /** A node's tools together with the Vault CLI, as an operator finds them after logging in. */
   async shellOn(node: string): Promise<Container> {
     const shell = await this.tools(node)
     const { images, product } = this.data
@@ -225,21 +227,21 @@ export class DockerCluster extends Cluster {
   volume = (node: string, what: 'data' | 'audit' | 'config'): string =>
     `drill-${this.data.run}-${node}-${what}`
 
-  /** The volumes of a node, and where they are inside. */
+  /** A node's volumes and their mount points. */
   #disksOf = (node: string, dataFolder = DISK): Readonly<Record<string, string>> => ({
     [this.volume(node, 'data')]: dataFolder,
     [this.volume(node, 'audit')]: AUDIT_FOLDER,
     [this.volume(node, 'config')]: '/etc/vault.d',
   })
 
-  /** Whether the node's machine exists; its server may be down. */
+  /** Whether the node's host exists; its server may be down. */
   isThere = async (node: string): Promise<boolean> =>
     (await this.server(node).state()) !== undefined
 
   /** Removes a node's server with its disks. Address and links stay. */
   async destroyNode(node: string): Promise<void> {
     const server = this.server(node)
-    await server.kill('SIGKILL').catch(ignore(404, 409)) // 409: it has ended already
+    await server.kill('SIGKILL').catch(ignore(404, 409)) // 409: it has already exited
     const log = await server.logs().catch(ignore(404))
     if (log !== undefined) this.#oldLogs.set(node, this.#oldLogOf(node) + log)
     await Promise.all([server.remove(), this.container(`${node}-tools`).remove()])
@@ -248,7 +250,7 @@ export class DockerCluster extends Cluster {
     }
   }
 
-  /** A new server with empty disks in the node's place; what was there is destroyed. */
+  /** Replaces a node with a new server that has empty disks. */
   async provideNode(node: string): Promise<void> {
     await this.destroyNode(node)
     await this.createServer(node)
@@ -256,11 +258,10 @@ export class DockerCluster extends Cluster {
   }
 
   /**
-   * Gives a node, or `operator`, another version of the program, as a package manager does. A
-   * server that runs uses it from its next start on. It takes a moment; some seconds when this
-   * engine has never had the version.
+   * Installs another version on a node or on `operator`, as a package manager does. A running
+   * server uses it from its next start. The first use of a version on an engine takes some seconds.
    * @param version its number, `current` or `previous`
-   * @throws {ImageMissing} with the versions that can be had.
+   * @throws {ImageMissing} with the available versions
    */
   async install(machine: string, version: string): Promise<void> {
     const { product } = this.data
@@ -276,7 +277,7 @@ export class DockerCluster extends Cluster {
     return this.#installed.size > 0
   }
 
-  /** Whether all servers have the configuration with which they began. Procedures can change it. */
+  /** Whether all servers have their original configuration. Procedures can change it. */
   async hasOwnConfig(): Promise<boolean> {
     const { product, version } = this.data
     const plugin = await kmsPluginOf(product, version)
@@ -288,7 +289,7 @@ export class DockerCluster extends Cluster {
     return (await Promise.all(same)).every(Boolean)
   }
 
-  /** Lets a container use the program of an image. */
+  /** Links the binary of an image into a container. */
   async #link(container: Container, image: ImageRef): Promise<{ readonly id: string }> {
     const { run, images, product } = this.data
     const wanted = { ...images, server: image }
@@ -313,11 +314,11 @@ export class DockerCluster extends Cluster {
     if (this.#installed.has(node)) this.#installed.set(node, undefined)
     const spec = await this.serverSpec(node)
     await createContainer(this.docker, { ...spec, volumes: { ...spec.volumes, ...PROGRAMS } })
-    // A disk in memory lasts only while a running container has it.
+    // A tmpfs volume keeps its data only while a running container mounts it.
     if (options.dataMiB || options.auditMiB) await this.tools(node)
   }
 
-  /** A new certificate for a node: `cert.pem` and `key.pem` in `folder`. It is good for 30 days. */
+  /** A new certificate for a node, valid for 30 days: `cert.pem` and `key.pem` in `folder`. */
   async certificateFor(
     node: string,
     folder: string,
@@ -347,7 +348,7 @@ export class DockerCluster extends Cluster {
       name: this.server(node).name,
       image: images.server,
       command: ['server', `-config=${CONFIG_FILE}`],
-      // A node trusts this authority, as it does where a company has its own.
+      // Nodes trust the stack's CA, as they would trust a company's private CA.
       env: { SSL_CERT_FILE: CA_FILE, ...ROLE },
       labels: labelsOf(this.data.run),
       network: { of: this.pod(node).name },
@@ -370,10 +371,10 @@ export class DockerCluster extends Cluster {
       ip: this.ip(node),
       raftMultiplier: options.raftMultiplier ?? 1,
       audit: this.auditFiles,
-      own: options.config,
+      user: options.config,
       ...(options.seal !== 'shamir' && {
         seal: {
-          // By its alias, so that another key can take its place. It has none in the second region.
+          // By alias, so that the key can be replaced. The second region uses the key's ID.
           keyId: regionOf(node).name === REGION ? this.names.kmsAlias : sealKeyId,
           region: regionOf(node).name,
         },
@@ -386,39 +387,39 @@ export class DockerCluster extends Cluster {
   get auditFiles(): Readonly<Record<string, string>> {
     return {
       file: `${AUDIT_FOLDER}/audit.log`,
-      // Not on the audit disk: what happens to that one must not happen to this one.
+      // Not on the audit disk, so that a fault of that disk leaves this device working.
       ...(this.data.options.secondAudit && { second: '/etc/vault.d/second-audit.log' }),
     }
   }
 
-  /** The address of a pod in the stack's network. */
+  /** A host's IP address in the stack's network. */
   ip = (pod: string): string => this.#layout(pod).ip
 
   #layout(pod: string): PodLayout {
     const layout = this.data.pods.find(({ name }) => name === this.#placeOf(pod))
-    if (layout === undefined) throw new RangeError(`there is no pod "${pod}"`)
+    if (layout === undefined) throw new RangeError(`there is no host "${pod}"`)
     return layout
   }
 
-  /** The container in which runbook procedures are typed. It is made when it is first wanted. */
+  /** The container in which procedures run. It is created on first use. */
   async operator(): Promise<Container> {
     const container = this.container('operator')
     if ((await container.state())?.running) return container
     await container.remove()
     await createContainer(this.docker, this.operatorSpec(PROGRAMS))
     await this.#link(container, this.data.images.server)
-    // A backup is opened on this host, too.
+    // Snapshots are test-restored on this host, so it needs the KMS plugin too.
     const plugin = await kmsPluginOf(this.product, this.data.version)
     if (plugin !== undefined) await container.put([plugin])
     await container.start()
-    // A command of somebody's runbook must never reach the real AWS, nor anything else outside.
+    // A procedure must never reach the real AWS, or anything else outside the stack.
     await (await this.tools('operator')).script('ip route del default || true')
     return container
   }
 
   /**
-   * Its command line is the server's program, in the folder `CLI`.
-   * @param pod where people log in
+   * The operator's host, or a node's tools. The Vault CLI is the server's binary, in `CLI`.
+   * @param pod the host whose network namespace it joins
    */
   operatorSpec(volumes: Readonly<Record<string, string>>, pod = 'operator'): ContainerSpec {
     const { images, product, authority, options } = this.data
@@ -455,13 +456,13 @@ export class DockerCluster extends Cluster {
     }
   }
 
-  // --- questions -----------------------------------------------------------------------------
+  // --- queries -------------------------------------------------------------------------------
 
   endpoint(name: string): Endpoint {
     return { ...this.#address(name, 'api'), ca: this.data.authority.ca, servername: name }
   }
 
-  /** Whether the network leads to a pod. */
+  /** Whether this host can reach a host of the stack. */
   async isReachable(pod: string): Promise<boolean> {
     const { host, port } = this.#address(pod, 'toxiproxy')
     const signal = AbortSignal.timeout(2000)
@@ -494,7 +495,7 @@ export class DockerCluster extends Cluster {
           ({
             type: 'doubt',
             kind: 'interference',
-            text: `in the pod of ${name}, ${change}`,
+            text: `on ${name}, ${change}`,
           }) as const,
       ),
     )
@@ -510,7 +511,7 @@ export class DockerCluster extends Cluster {
   }
 }
 
-/** For what only this kind of cluster has. @throws for any other kind */
+/** For Docker-only features. @throws for any other kind of cluster */
 export function asDocker(cluster: Cluster): DockerCluster {
   if (cluster instanceof DockerCluster) return cluster
   throw new Error('this works only on a cluster in Docker containers')

@@ -5,7 +5,7 @@ import type { Cluster } from './cluster.ts'
 import type { DockerCluster } from './docker-cluster.ts'
 import { API_PORT, FIRST_REGION } from './layout.ts'
 
-/** Initialises the first node, whose server runs. Returns when it leads. */
+/** Initializes the first node, whose server is running. Returns when it is the leader. */
 export async function firstLeader(
   cluster: Cluster,
   node: string,
@@ -20,7 +20,7 @@ export async function firstLeader(
   return initialized
 }
 
-/** Waits for a state, as long as the server runs. Its last lines of log say why it does not come. */
+/** Waits for a health status while the server runs. An error has its last log lines. */
 export async function nodeIs(
   cluster: Cluster,
   node: string,
@@ -29,32 +29,32 @@ export async function nodeIs(
 ): Promise<void> {
   const server = cluster.server(node)
   try {
-    const hasEnded = await until(
+    const hasExited = await until(
       `${node} is ${wanted}`,
       async () => {
         const seen = (await cluster.healths()).get(node)
         if (seen === wanted) return false
         if (seen === undefined && (await server.state())?.running === false) return true
-        throw new NotYet(`it is ${seen ?? 'silent'}`)
+        throw new NotYet(`it is ${seen ?? 'unreachable'}`)
       },
       { withinMs: 60_000, everyMs: 20, signal },
     )
-    if (hasEnded) throw new Error(`the server of ${node} has ended`)
+    if (hasExited) throw new Error(`the server of ${node} has exited`)
   } catch (error) {
     signal?.throwIfAborted()
     const log = await server.logs(5).catch(() => '')
-    throw new Error(`${(error as Error).message}; its last lines: ${log.trim()}`, { cause: error })
+    throw new Error(`${(error as Error).message}; last log lines: ${log.trim()}`, { cause: error })
   }
 }
 
-/** Waits until all nodes vote, and a write of a client is acknowledged. */
+/** Waits until all nodes are voters and a write through the load balancer is acknowledged. */
 export async function clusterServes(
   cluster: Cluster,
   signal: AbortSignal | undefined,
 ): Promise<void> {
   await cluster.healthy({ signal })
   await until(
-    'a write through the balancer is acknowledged',
+    'a write through the load balancer is acknowledged',
     () => cluster.vault('balancer').call('POST', 'secret/data/drill/ready', { body: { data: {} } }),
     { withinMs: 30_000, signal },
   )
@@ -87,13 +87,13 @@ export async function joinLeader(
     async () => {
       await api.call('POST', 'sys/storage/raft/join', { body, signal })
       if (isShamir) return
-      // Restarted before its seal configuration has arrived, it could never join again.
+      // If it restarts before it has the seal configuration, it can never join again.
       const { n = 0 } = await api.call<{ n?: number }>('GET', 'sys/seal-status', { signal })
       if (n === 0) throw new NotYet('it has no seal configuration yet')
     },
     { withinMs: 30_000, everyMs: 20, signal },
   )
-  if (isShamir) await openJoined(cluster, node, keys, signal)
+  if (isShamir) await unsealJoined(cluster, node, keys, signal)
   else await cluster.server(node).restart()
   await nodeIs(cluster, node, 'standby', signal)
   await until(
@@ -102,21 +102,21 @@ export async function joinLeader(
       const { leader_address } = await api.call<{ leader_address?: string }>('GET', 'sys/leader', {
         signal,
       })
-      if (!leader_address) throw new NotYet('it names none')
+      if (!leader_address) throw new NotYet('it reports no leader')
     },
     { withinMs: 30_000, signal },
   )
 }
 
-/** With a Shamir seal, key shares make a node join. It forgets shares that came too early. */
-async function openJoined(
+/** With a Shamir seal, unsealing completes the join. Shares that arrive too early are dropped. */
+async function unsealJoined(
   cluster: DockerCluster,
   node: string,
   keys: readonly Secret[],
   signal: AbortSignal | undefined,
 ): Promise<void> {
   await until(
-    `${node} is unsealed by its shares`,
+    `${node} is unsealed with key shares`,
     async () => {
       await unseal(cluster.vault(node), keys, signal)
       await until(

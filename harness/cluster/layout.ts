@@ -3,17 +3,17 @@ import type { SiteNames } from '../record/plan.ts'
 import type { Link } from './links.ts'
 
 /**
- * Addresses of all pods, and the links between them. A node is a pod: a Toxiproxy container owns
- * the network namespace, and the server joins it, so addresses and links stay when the server dies.
- * For each address that a pod calls it has a link, which a fault can slow down or cut.
+ * A host of the stack: its address and its links. A Toxiproxy container owns each host's network
+ * namespace, and the server joins it, so both outlive the server. Each address that the host calls
+ * is a link, on which a fault can add latency or drop connections.
  */
 export type PodLayout = {
   readonly name: string
   readonly ip: string
-  /** Lines of the hosts file: names lead to the pod's own links. */
+  /** Entries of /etc/hosts: names resolve to the host's links. */
   readonly hosts: readonly string[]
   readonly links: readonly Link[]
-  /** Address of the server that is asked for all other names. */
+  /** The DNS server for all other names. */
   readonly dns?: string
 }
 
@@ -23,7 +23,7 @@ export const AWS_PORT = 4566
 export const TOXIPROXY_PORT = 8474
 export const GATEWAY_PORT = 9091
 
-/** The machines of a region. The names of pods are unique in the stack. */
+/** The hosts of a region. Their names are unique in the stack. */
 export type Region = {
   readonly name: typeof REGION | typeof WEST
   readonly nodes: readonly string[]
@@ -42,7 +42,7 @@ export const SECOND_REGION: Region = {
   balancer: 'west-balancer',
 }
 
-/** The first region with as many nodes as a run wants. */
+/** The first region with the given number of nodes. */
 export const firstRegion = (nodes: 3 | 5 = 3): Region =>
   nodes === 3
     ? FIRST_REGION
@@ -65,7 +65,7 @@ const GATEWAY_LINK = '127.0.2.2'
 const SECOND_AWS_LINK = '127.0.2.3'
 const BALANCER_LINK = '127.0.1.100'
 
-/** In the pods of its own region. */
+/** A node's address, as the hosts of its region see it. */
 const linkIp = (node: string) => `127.0.1.${node.at(-1)}`
 /** The operator's host reaches both regions. */
 const operatorLinkIp = (node: string) =>
@@ -76,7 +76,7 @@ type LayoutOptions = {
   readonly address: (n: number) => string
   /** `host:port` of LocalStack, as containers reach it. */
   readonly aws: string
-  /** The same of the Pushgateway; without one, its name leads to a closed port. */
+  /** The same for the Pushgateway. Without one, its name resolves to a closed port. */
   readonly gateway: string | undefined
   /** The public name of the cluster. */
   readonly hostname: string
@@ -84,7 +84,7 @@ type LayoutOptions = {
   readonly nodes?: 3 | 5 | undefined
 }
 
-/** All pods. That of the first node comes first. */
+/** All hosts, beginning with the first node. */
 export function layoutOf(options: LayoutOptions): readonly PodLayout[] {
   const { address, aws, gateway, hostname, hasSecondRegion } = options
   const region = firstRegion(options.nodes)
@@ -125,7 +125,7 @@ export function layoutOf(options: LayoutOptions): readonly PodLayout[] {
             upstream: `${ipOf(other)}:${RAFT_PORT}`,
           })),
           toAws('aws', AWS_LINK),
-          // The server listens on the pod's own address only. People on a node call it "localhost".
+          // The server listens only on the node's address, but operators on a node use localhost.
           { ...toNode(name, '127.0.0.1'), name: OWN_LINK },
         ],
       }
@@ -176,7 +176,7 @@ export function layoutOf(options: LayoutOptions): readonly PodLayout[] {
   ]
 }
 
-/** The engine gives the first addresses to containers that ask for none. */
+/** Docker assigns the lowest addresses to containers without a static one. */
 const FIRST = 1000
 const ORDER = [
   FIRST_REGION.balancer,

@@ -1,7 +1,7 @@
 import { Toxiproxy } from 'toxiproxy-node-client'
 import { until } from '../lib/until.ts'
 
-/** An address that a pod calls, and where that leads. Each is a listener of the pod's Toxiproxy. */
+/** An address that a host calls, and its target. Each is a proxy in that host's Toxiproxy. */
 export type Link = {
   /** `api-vault-2`, `raft-vault-2`, `aws`. */
   readonly name: string
@@ -20,7 +20,7 @@ export type Toxic = {
 
 type LinkState = Link & { readonly enabled: boolean; readonly toxics: readonly Toxic[] }
 
-/** The links of one pod. They live as long as the pod. */
+/** The links of one host. They live as long as its network namespace. */
 export class Links {
   readonly #client: Toxiproxy
 
@@ -29,7 +29,7 @@ export class Links {
   }
 
   async create(links: readonly Link[], signal?: AbortSignal): Promise<void> {
-    await until('Toxiproxy answers', () => this.#client.getVersion(), { withinMs: 15_000, signal })
+    await until('Toxiproxy responds', () => this.#client.getVersion(), { withinMs: 15_000, signal })
     for (const link of links) await this.#client.createProxy({ ...link, enabled: true })
   }
 
@@ -45,19 +45,19 @@ export class Links {
   }
 
   async addToxic(link: string, toxic: Toxic): Promise<void> {
-    // The client's own call cannot set a toxic's name together with its attributes.
+    // The client library cannot set a toxic's name together with its attributes.
     const path = `${this.#client.host}/proxies/${link}/toxics`
     await this.#client.getApi().post(path, { ...toxic, toxicity: 1 })
   }
 
-  /** Twice is harmless. */
+  /** Idempotent. */
   async removeToxic(link: string, name: string): Promise<void> {
     const { toxics } = (await this.all())[link] ?? { toxics: [] }
     if (!toxics.some((toxic) => toxic.name === name)) return
     await this.#client.getApi().delete(`${this.#client.host}/proxies/${link}/toxics/${name}`)
   }
 
-  /** Links by name. The client's own `getAll` drops the toxics. */
+  /** Links by name. The client library's `getAll` drops the toxics. */
   async all(): Promise<Readonly<Record<string, LinkState>>> {
     const { data } = await this.#client
       .getApi()
@@ -65,7 +65,7 @@ export class Links {
     return data
   }
 
-  /** Lists the links that somebody has changed since they were made. */
+  /** Describes each link that was changed since it was created. */
   async changes(): Promise<readonly string[]> {
     return Object.values(await this.all()).flatMap(({ name, enabled, toxics }) => [
       ...(enabled ? [] : [`link ${name} is disabled`]),

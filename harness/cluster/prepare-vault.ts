@@ -10,7 +10,7 @@ type Wanted = Pick<ClusterOptions, 'policies'> & {
   readonly audit: Readonly<Record<string, string>>
 }
 
-/** Mounts, policies and audit of the design (HLD, init script). Returns the clients' token. */
+/** Enables audit devices, mounts `secret/` and writes policies. Returns the clients' token. */
 export async function prepareVault(
   root: VaultApi,
   { product, audit, policies }: Wanted,
@@ -23,8 +23,8 @@ export async function prepareVault(
     }
   }
   await verbs.mount({ mount_point: 'secret', type: 'kv', options: { version: '2' } })
-  // Just after the mount it answers "Upgrading from non-versioned to versioned data".
-  await until('secret/ takes writes', () => verbs.write('secret/config', { max_versions: 500 }), {
+  // Just after the mount, writes fail with "Upgrading from non-versioned to versioned data".
+  await until('secret/ accepts writes', () => verbs.write('secret/config', { max_versions: 500 }), {
     withinMs: 10_000,
     signal,
   })
@@ -48,7 +48,7 @@ path "secret/metadata/*" { capabilities = ["read", "list"] }
 path "sys/metrics" { capabilities = ["read"] }
 `
 
-/** Word for word as in the design (HLD, init script). */
+/** A templated policy of the sample application: each tenant reaches only its own secrets. */
 const TENANT_POLICY = `
 path "secret/data/tenants/{{identity.entity.metadata.tenant_id}}/*" {
   capabilities = ["create", "read", "update", "delete", "list"]

@@ -8,18 +8,18 @@ import { KMS_PLUGIN } from '../vault/config.ts'
 import { compareVersions } from '../vault/products.ts'
 
 /**
- * A volume with the programs of all versions. A program is server and command line in one. All
- * nodes and the operator's host see the volume: to install a version, a link is enough, and nobody
- * copies 400 MB. It stays for later runs.
+ * A volume with the binaries of all versions; each is both server and CLI. All nodes and the
+ * operator's host mount it, so installing a version takes a symlink instead of a copy of 400 MB. It
+ * is kept for later runs.
  */
 const VOLUME = 'vault-drill-programs'
 const FOLDER = '/opt/programs'
 export const PROGRAMS = { [VOLUME]: FOLDER }
 
 /**
- * Puts the program of a server's image into the volume, unless it is there.
- * @param viewer any container that has the volume; it need not run
- * @returns the id of the image, and the path of the program in each container
+ * Copies the binary of a server image into the volume, unless it is there.
+ * @param viewer any container that mounts the volume; it need not run
+ * @returns the ID of the image, and the path of the binary in each container
  */
 export async function provideProgram(
   docker: Dockerode,
@@ -31,7 +31,7 @@ export async function provideProgram(
   const [source = ''] = server.entrypoint
   const path = `${FOLDER}/${id.slice(7, 19)}/${basename(source)}`
   if (await viewer.has(path)) return { id, path }
-  // The engine fills a new volume with what the image has at that place.
+  // Docker fills a new volume with the image's files at the mount point.
   const name = `drill-${run}-program-${id.slice(7, 19)}`
   const labels = labelsOf(run)
   await docker.createVolume({ Name: name, Labels: { ...labels } })
@@ -62,15 +62,15 @@ export async function provideProgram(
 let plugin: Promise<File> | undefined
 
 /**
- * The plugin with which a server uses AWS KMS; `undefined` where that is built in. OpenBao can use
- * one since 2.6, and has to since 2.7. It is read once, from an image of its own.
+ * The AWS KMS seal plugin; `undefined` where that seal is built in. OpenBao supports the plugin
+ * since 2.6 and requires it since 2.7. It is read once, from its image.
  */
 export async function kmsPluginOf(product: string, version: string): Promise<File | undefined> {
   if (product !== 'openbao' || compareVersions(version, '2.6') < 0) return undefined
   const read = async (): Promise<File> => {
     const engine = await connectEngine()
     const { awskms } = await resolveImages(engine, ['awskms'])
-    // It is never started, but Docker makes no container without a command.
+    // It is never started, but Docker requires a command.
     const Entrypoint = [...awskms.entrypoint]
     const { id } = await engine.docker.createContainer({ Image: awskms.reference, Entrypoint })
     await using container = new Container(engine.docker, id)

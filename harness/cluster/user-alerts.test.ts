@@ -47,7 +47,7 @@ test.each([
 test.each([
   ['a server, not that of an agent', 'up{job="vault-agent"} + up{job="vault"}', 'vault'],
   ['the first program', 'up{job="vault-server"} + up{job="vault-agent"}', 'vault-server'],
-  ['a server, not that of its machine', 'up{job="node"} + up{job="vault"}', 'vault'],
+  ['a server, not that of its host', 'up{job="node"} + up{job="vault"}', 'vault'],
   ['one of several programs', 'up{job=~"(?i)postgres|vault.*"} == 0', 'vault'],
   ['an alert that is called after them', 'up{job="secrets"} == 0', 'secrets'],
 ])('servers get the job of %s', (_, expr, job) => {
@@ -68,12 +68,12 @@ test('no server gets a label of a metric', () => {
   expect(readAlerts(`[{ alert: Endless, expr: '${expr}' }]`).labels).toEqual({})
 })
 
-test('an alert may take as long as Prometheus needs to look at it twice', () => {
+test('an alert may take as long as Prometheus needs to evaluate it twice', () => {
   const rules = RULES.replace('rules:', 'interval: 3m\n    rules:')
   expect(readAlerts(rules).withinMs).toBe(minutes(9.5))
 })
 
-test('groups of the same name get different ones, because Prometheus wants that', () => {
+test('groups of the same name get different ones, because Prometheus requires that', () => {
   const { rules } = readAlerts(`${RULES}---\n${RULES}`)
   expect(rules.match(/name: .*/g)).toEqual(['name: vault 1', 'name: vault 2'])
 })

@@ -6,20 +6,19 @@ import { WrongInput } from '../lib/wrong-input.ts'
 import { plainValueOf } from '../lib/yaml.ts'
 import type { UserAlerts } from '../record/plan.ts'
 
-/** Only what the drill reads. Prometheus checks the rest. */
+/** Only the fields that we read. Prometheus validates the rest. */
 const Rule = z.object({ alert: Scalar, record: Scalar, for: Scalar, expr: Scalar })
 type Rule = z.input<typeof Rule>
 const Group = z.object({ name: Scalar, interval: Scalar, rules: z.array(Rule).nullish() })
 type Group = z.input<typeof Group>
 
 /**
- * Reads rules from a file of Prometheus, or from whatever has such rules inside: a PrometheusRule
- * of Kubernetes, a ConfigMap, values for Helm. Alerts about other programs are left out.
- * @throws {WrongInput} for text that is not YAML, a group or rule of another shape, or when there
- *   is no alert about Vault.
+ * Reads a Prometheus rule file, or rules embedded in a PrometheusRule, a ConfigMap or Helm values.
+ * Alerts about other services are left out.
+ * @throws {WrongInput} for invalid YAML, a malformed group or rule, or when no alert is about Vault
  */
 export function readAlerts(text: string): UserAlerts {
-  // Several files may have a group of the same name. One file may not.
+  // Group names must be unique in one file, but the input may join several files.
   const all = groupsIn(text).map((group, i) => ({ ...group, name: `${group.name} ${i + 1}` }))
   const recorded = all.flatMap(({ rules }) => rules ?? []).filter(({ record }) => record)
   const isUseful = (rule: Rule) => !rule.alert || isAboutVault(rule, recorded)
@@ -34,7 +33,7 @@ export function readAlerts(text: string): UserAlerts {
         : 'no alert in it reads metrics of Vault, such as vault_core_unsealed or up{job="vault"}. The drill has no other metrics',
     )
   }
-  // Prometheus looks at a rule once in an interval, and again when `for` is over.
+  // Prometheus evaluates a rule once per interval, and again when `for` has passed.
   const longest = Math.max(
     ...groups.flatMap(({ interval, rules }) =>
       rules.map((rule) => durationOf(rule.for) + 2 * durationOf(interval)),
@@ -57,8 +56,8 @@ const namesOf = (alerts: readonly Rule[]): readonly string[] => [
 ]
 
 /**
- * Whether Vault can set off an alert. Teams have one file for all their programs, and a node with
- * the labels of a database would set off the alert of that database.
+ * Whether Vault can trigger an alert. One file often covers all services, and a node with a
+ * database's labels would trigger that database's alert.
  */
 function isAboutVault(rule: Rule, recorded: readonly Rule[]): boolean {
   const text = readBy(rule, recorded)
@@ -99,7 +98,7 @@ function groupsIn(text: string): readonly Group[] {
 function groupsBelow(value: unknown, field: readonly PropertyKey[]): readonly Group[] {
   if (typeof value === 'string') return /^groups:/m.test(value) ? groupsInside(value, field) : []
   if (typeof value !== 'object' || value === null) return []
-  // Values of the official charts, and variables of Ansible, have a list without groups.
+  // Values of the official charts and Ansible variables list rules without groups.
   if (Array.isArray(value) && value.some((each) => each?.alert)) {
     return [{ name: 'rules', rules: checkShape(z.array(Rule), value, field) }]
   }
@@ -110,7 +109,7 @@ function groupsBelow(value: unknown, field: readonly PropertyKey[]): readonly Gr
   )
 }
 
-/** A file that is a string of another one, as in a ConfigMap. Its lines have their own numbers. */
+/** A file embedded as a string, as in a ConfigMap. It has its own line numbers. */
 function groupsInside(text: string, field: readonly PropertyKey[]): readonly Group[] {
   try {
     return groupsIn(text)
@@ -120,11 +119,11 @@ function groupsInside(text: string, field: readonly PropertyKey[]): readonly Gro
   }
 }
 
-/** A duration of Prometheus, such as `1h30m`, in ms. */
+/** A Prometheus duration such as `1h30m`, in ms. */
 const durationOf = (text: Rule['for']): number =>
   [...String(text).matchAll(/[1-9]\d*(ms|[smhd])/g)].reduce((sum, [part]) => sum + parseMs(part), 0)
 
-/** Labels of metrics themselves. Servers cannot have them. */
+/** Labels of individual metrics. They cannot be target labels. */
 const OF_METRICS =
   /^(auth_method|code|creation_ttl|error|expiring|instance|le|mount_point|node_id|peer_id|policy|quantile|secret_engine|token_type|type)$/
 
@@ -139,7 +138,7 @@ function labelsIn(expressions: string): Readonly<Record<string, string>> {
       const value = isPattern ? exampleOf(text) : text
       if (OF_METRICS.test(name) || !value) continue
       const known = labels[name]
-      // Machines have the job `node`, servers `vault`, and agents `vault-agent`.
+      // Hosts have the job `node`, servers `vault`, and agents `vault-agent`.
       const isBetter = known?.startsWith(value) ?? true
       if (isBetter || (isOfVault(value) && !isOfVault(known ?? ''))) labels[name] = value
     }
@@ -148,8 +147,8 @@ function labelsIn(expressions: string): Readonly<Record<string, string>> {
 }
 
 /**
- * A text that a simple RE2 pattern matches: `vault` for `postgres|.*vault.*`. `undefined` for a
- * pattern that is not simple; Prometheus says whether it is valid.
+ * A string that a simple RE2 pattern matches: `vault` for `postgres|.*vault.*`. `undefined` for a
+ * complex pattern; Prometheus validates it.
  */
 function exampleOf(pattern: string): string | undefined {
   // JavaScript writes flags and named groups differently, and an example needs neither.

@@ -15,9 +15,9 @@ export type File = {
 const HEADER_BYTES = 8
 
 /**
- * Joins the two output streams of a container in the order in which they came. Docker puts a header
- * before each piece, which ends in its length. The client library does this too, and fails when a
- * log has some thousand lines: it calls itself for each piece.
+ * Demultiplexes a container's stdout and stderr, in order of arrival. Each frame has a header that
+ * ends in its length. The client library does this recursively, and overflows the stack on a log of
+ * some thousand lines.
  */
 export async function* unframe(
   chunks: AsyncIterable<Buffer | string> | Iterable<Buffer>,
@@ -38,12 +38,12 @@ export async function* unframe(
   }
 }
 
-/** Where the user of our containers is at home: `~` in their shells. */
+/** The home directory in our containers. */
 export const HOME = '/root'
 
 /**
- * A DNS server that never answers. Without it, Docker 28 and newer resolves public names, even for
- * a container that can reach nothing outside.
+ * A DNS server that never responds. Without it, Docker 28 and newer resolves public names, even for
+ * a container without a route to the outside.
  */
 export const NO_DNS = '127.0.0.1'
 
@@ -51,7 +51,7 @@ export type ContainerSpec = {
   readonly name: string
   /** `entrypoint` starts its program. */
   readonly image: { readonly reference: string; readonly entrypoint: readonly string[] }
-  /** Starts another program instead. */
+  /** Overrides the image's entrypoint. */
   readonly entrypoint?: readonly string[]
   readonly command?: readonly string[]
   readonly env?: Readonly<Record<string, string>>
@@ -59,13 +59,13 @@ export type ContainerSpec = {
   readonly hostname?: string
   /** A network, where `ip` can be chosen, or the network namespace of another container. */
   readonly network: { readonly name: string; readonly ip?: string } | { readonly of: string }
-  /** Another container. When that one ends, the kernel ends this one too. */
+  /** Joins this container's PID namespace, so that the kernel kills both together. */
   readonly endsWith?: string
-  /** It has an input, which closes when the client that is attached to it ends. */
+  /** Keeps stdin open until the attached client exits. */
   readonly hasInput?: true
-  /** Lines of the hosts file: `name:address`. */
+  /** Entries of /etc/hosts: `name:address`. */
   readonly hosts?: readonly string[]
-  /** Server for names that the engine does not know. */
+  /** DNS server for names that Docker does not know. */
   readonly dns?: string
   /** Volume name → path inside. */
   readonly volumes?: Readonly<Record<string, string>>
@@ -73,13 +73,13 @@ export type ContainerSpec = {
   readonly publish?: readonly number[]
   readonly files?: readonly File[]
   readonly capabilities?: readonly string[]
-  /** It may use all calls of the kernel that its capabilities allow. */
+  /** Turns seccomp off. */
   readonly isUnconfined?: true
-  /** It runs containers itself. */
+  /** It runs nested containers. */
   readonly isMachine?: true
-  /** Share of CPU time when several containers want it; 1024 is usual. */
+  /** Relative CPU weight; the default is 1024. */
   readonly cpuShares?: number
-  /** Kernel settings of its own network. */
+  /** Sysctls of its network namespace. */
   readonly sysctls?: Readonly<Record<string, string>>
 }
 
@@ -102,8 +102,8 @@ type ExecOptions = {
 }
 
 /**
- * One container, by its name. The name stays the same when the container is replaced, so this
- * value stays good, in another process too.
+ * A container, by name. A replacement keeps the name, so this value stays valid, also in another
+ * process.
  */
 export class Container {
   readonly name: string
@@ -115,10 +115,10 @@ export class Container {
   }
 
   async start(): Promise<void> {
-    await this.raw.start().catch(ignore(304)) // it runs already
+    await this.raw.start().catch(ignore(304)) // already running
   }
 
-  /** SIGTERM, and SIGKILL when it does not end in time. */
+  /** Sends SIGTERM, and SIGKILL after the grace period. */
   async stop(graceSeconds = 10): Promise<void> {
     await this.raw.stop({ t: graceSeconds }).catch(ignore(304, 404))
   }
@@ -131,7 +131,7 @@ export class Container {
     await this.raw.kill({ signal })
   }
 
-  /** Freezes all its processes: it takes connections and answers none. */
+  /** Freezes all its processes: it accepts connections but never responds. */
   async pause(): Promise<void> {
     await this.raw.pause()
   }
@@ -165,7 +165,7 @@ export class Container {
 
   /**
    * Runs a command inside; `output` has both streams. As `latin1`, each character is a byte.
-   * @throws {ExecTooSlow} The command may still go on then.
+   * @throws {ExecTooSlow} after `withinMs`; the command may still be running
    */
   async exec(
     command: readonly string[],
@@ -193,7 +193,7 @@ export class Container {
     }
   }
 
-  /** Runs a shell script inside. @throws {Error} when it does not end with 0. */
+  /** Runs a shell script inside. @throws {Error} on a non-zero exit status */
   async script(script: string, withinMs = 15_000): Promise<string> {
     const { exitCode, output } = await this.exec(['sh', '-c', `exec 2>&1; ${script}`], { withinMs })
     if (exitCode === 0) return output
@@ -210,12 +210,12 @@ export class Container {
     await this.raw.putArchive(pack as unknown as NodeJS.ReadableStream, { path: '/' })
   }
 
-  /** Whether a path is there, also in a container that has ended. */
+  /** Whether a path exists, also in a stopped container. */
   async has(path: string): Promise<boolean> {
     return (await this.raw.infoArchive({ path }).catch(ignore(404))) !== undefined
   }
 
-  /** Puts a symbolic link in the place of a file. A program that runs from there goes on. */
+  /** Replaces a file with a symlink. A process that runs the old file is not affected. */
   async link(path: string, target: string): Promise<void> {
     const pack = tar.pack()
     pack.entry({ name: path.replace(/^\//, ''), type: 'symlink', linkname: target })
@@ -223,7 +223,7 @@ export class Container {
     await this.raw.putArchive(pack as unknown as NodeJS.ReadableStream, { path: '/' })
   }
 
-  /** One file, also from a container that has ended. @throws when it is not there. */
+  /** Reads a file, also from a stopped container. @throws when it does not exist */
   async read(path: string): Promise<Buffer> {
     const extract = tar.extract()
     const archive = await this.raw.getArchive({ path })
@@ -232,7 +232,7 @@ export class Container {
     throw new Error(`${path} in ${this.name} is empty`)
   }
 
-  /** What it printed; `tail` counts lines. */
+  /** Its log; `tail` counts lines. */
   async logs(tail?: number): Promise<string> {
     const framed = await this.raw.logs({
       stdout: true,
@@ -242,7 +242,7 @@ export class Container {
     return (await buffer(unframe([framed]))).toString('utf8')
   }
 
-  /** What it prints from now on, until it is removed. */
+  /** Follows its log from now on, until it is removed. */
   async *newLines(): AsyncGenerator<string> {
     const stream = await this.raw.logs({ stdout: true, stderr: true, follow: true, tail: 0 })
     const decoder = new TextDecoder()
@@ -254,10 +254,10 @@ export class Container {
     }
   }
 
-  /** Twice is harmless. */
+  /** Idempotent. */
   async remove(): Promise<void> {
     await this.raw.remove({ force: true, v: true }).catch(ignore(404, 409))
-    // 409: somebody else removes it already. It is gone when the engine no longer knows it.
+    // 409: removal is already in progress.
     await until(
       `${this.name} is removed`,
       async () => {
@@ -271,7 +271,7 @@ export class Container {
   [Symbol.asyncDispose] = (): Promise<void> => this.remove()
 }
 
-/** What a container needs to run others, beside capabilities. */
+/** What nested containers need, in addition to capabilities. */
 const MACHINE: Dockerode.HostConfig & { readonly CgroupnsMode: string } = {
   SecurityOpt: ['seccomp=unconfined', 'apparmor=unconfined', 'label=disable'],
   MaskedPaths: [],
@@ -289,9 +289,9 @@ export async function createContainer(docker: Dockerode, spec: ContainerSpec): P
     Image: spec.image.reference,
     Entrypoint: [...(spec.entrypoint ?? spec.image.entrypoint)],
     ...(spec.command && { Cmd: [...spec.command] }),
-    // Fresh volumes belong to root, whatever user the image was made for.
+    // New volumes belong to root, whichever user the image has.
     User: '0:0',
-    // As systemd does. With the soft stop of HAProxy's public image, clients would keep connections.
+    // As systemd does. With the soft stop of HAProxy's public image, connections would stay open.
     StopSignal: 'SIGTERM',
     Env: Object.entries(spec.env ?? {}).map(([name, value]) => `${name}=${value}`),
     Labels: { ...spec.labels },
@@ -312,7 +312,7 @@ export async function createContainer(docker: Dockerode, spec: ContainerSpec): P
       PortBindings: Object.fromEntries(
         publish.map((port) => [`${port}/tcp`, [{ HostIp: '127.0.0.1', HostPort: '' }]]),
       ),
-      // The program in some images of Vault, such as 2.0.1, starts only with it.
+      // The binary in some Vault images, such as 2.0.1, does not start without it.
       CapAdd: ['IPC_LOCK', ...(spec.capabilities ?? [])],
       ...(spec.isUnconfined && { SecurityOpt: ['seccomp=unconfined'] }),
       ...(spec.isMachine && MACHINE),
@@ -333,10 +333,10 @@ export async function createContainer(docker: Dockerode, spec: ContainerSpec): P
   return container
 }
 
-/** Docker reports each health check of an image as if somebody ran a command in the container. */
+/** Docker reports each health check as an exec event, which would look like an external change. */
 export const NO_HEALTH_CHECK = { Test: ['NONE'] }
 
-/** For calls whose goal is reached already, such as removing what is not there. */
+/** Ignores these HTTP statuses, such as 404 when removing what does not exist. */
 export const ignore =
   (...statuses: readonly number[]) =>
   (error: unknown): undefined => {
@@ -344,17 +344,17 @@ export const ignore =
   }
 
 /**
- * Whether Docker failed, or a command had too little time: now, or in what has caused this error.
- * That says nothing about the cluster.
+ * Whether this error or one of its causes is a Docker failure or an exec timeout. Neither says
+ * anything about the cluster.
  */
 export function isOfDocker(error: unknown): boolean {
   if (!(error instanceof Error) || CANNOT_BE_KILLED.test(error.message)) return false
   const { statusCode = 0, address = '' } = error as { statusCode?: number; address?: string }
-  const isOwn = error instanceof ExecTooSlow || statusCode >= 500 || address.endsWith('docker.sock')
-  return isOwn || isOfDocker(error.cause)
+  const isDocker = error instanceof ExecTooSlow || statusCode >= 500 || address.endsWith('docker.sock')
+  return isDocker || isOfDocker(error.cause)
 }
 
-/** A server that waits for its disk. Docker answers with 500 then, too. */
+/** A server blocked on disk I/O. Docker returns 500 for that too. */
 const CANNOT_BE_KILLED = /can ?not be killed|did not receive an exit event/
 
 export class ExecTooSlow extends Error {

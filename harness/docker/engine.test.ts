@@ -27,10 +27,10 @@ test.for([
 
 test.for([
   ['there is no socket', 'unix:///nowhere/docker.sock', 'not installed or not started'],
-  ['nobody listens', 'tcp://127.0.0.1:1', 'Docker is not started'],
+  ['nothing listens', 'tcp://127.0.0.1:1', 'Docker is not started'],
   ['the address is none', 'tcp://a b', 'DOCKER_HOST is wrong'],
-  ['it runs on another machine', 'tcp://192.0.2.1', 'start vault-drill on that machine'],
-  ['only SSH knows its name', 'ssh://no-such-host.invalid', 'start vault-drill on that machine'],
+  ['it runs on another host', 'tcp://192.0.2.1', 'run vault-drill on that host'],
+  ['only SSH knows its name', 'ssh://no-such-host.invalid', 'run vault-drill on that host'],
 ] as const)('when %s, the error says what to do', async ([, address, fix]) => {
   const before = process.env.DOCKER_HOST
   onTestFinished(() => {

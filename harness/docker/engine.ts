@@ -11,64 +11,64 @@ import { ownContainer } from './own-container.ts'
 
 export type Engine = {
   readonly docker: Dockerode
-  /** The addresses of containers can be dialled from here. */
+  /** Container IP addresses are reachable from this process. */
   readonly isLocal: boolean
-  /** It gives containers fewer rights. */
+  /** A rootless engine gives containers fewer privileges. */
   readonly isRootless: boolean
   readonly version: string
   /** As the engine names it: `Debian GNU/Linux 12 (bookworm)`. */
   readonly os: string
-  /** In the words of `process.arch`: `x64`, `arm64`. */
+  /** As `process.arch` names it: `x64`, `arm64`. */
   readonly arch: string
-  /** Of the machine that runs the containers. On macOS, Docker has one of its own. */
+  /** Of the Docker host, which is a VM on macOS. */
   readonly cores: number
   readonly memoryBytes: number
 }
 
 /** Minor version of the API of Docker 20.10. */
 const OLDEST_API = 41
-const ANSWER_WITHIN_MS = 15_000
-/** It is there where Docker runs. */
+const RESPONSE_WITHIN_MS = 15_000
+/** Exists on the Docker host. */
 const BRIDGE = '/sys/class/net/docker0'
-/** AWS refuses requests when the clocks differ by more. */
+/** AWS rejects requests with a larger clock skew. */
 const MAX_SKEW_MS = minutes(5)
 
 /** How far the clock of containers is ahead of ours. */
 let skewMs = 0
 
 /**
- * The time in containers, in ms since 1970. On macOS, their machine has a clock of its own. After a
- * sleep it may be seconds behind.
+ * Unix time in containers, in ms. On macOS, Docker's VM has its own clock, which can be seconds
+ * behind after a sleep.
  */
 export const timeInContainers = (): number => Date.now() + skewMs
 
 /**
- * Connects to the engine that the `docker` command uses, else to the one of the usual sockets.
- * @throws {EngineMissing} with the fix, when there is none on this machine or it is too old.
+ * Connects to the engine that the `docker` command uses, or else to one of the usual sockets.
+ * @throws {EngineMissing} with the fix, when this host has none or it is too old
  */
 export async function connectEngine(): Promise<Engine> {
   const docker = createClient()
-  await refuseOtherMachine(docker)
+  await refuseRemoteHost(docker)
   rememberRequests(docker)
   const from = Date.now()
   const asked = Promise.all([docker.version(), docker.info()])
-  const answer = await Promise.race([
+  const response = await Promise.race([
     asked,
-    sleep(ANSWER_WITHIN_MS, undefined, { ref: false }),
+    sleep(RESPONSE_WITHIN_MS, undefined, { ref: false }),
   ]).catch((cause: NodeJS.ErrnoException) => {
     throw new EngineMissing(fixes[cause.code ?? ''] ?? `Docker does not work: ${cause.message}`)
   })
-  if (answer === undefined) {
-    throw new EngineMissing(`Docker gave no answer within ${ANSWER_WITHIN_MS / 1000} s: restart it`)
+  if (response === undefined) {
+    throw new EngineMissing(`Docker did not respond within ${RESPONSE_WITHIN_MS / 1000} s: restart it`)
   }
-  const [{ Version, ApiVersion, Arch }, info] = answer
+  const [{ Version, ApiVersion, Arch }, info] = response
   if (Number(ApiVersion.split('.')[1]) < OLDEST_API) {
     throw new EngineMissing(`Docker ${Version} is too old: install version 20.10 or newer`)
   }
   const skew = skewOf(Date.parse(info.SystemTime), from)
   if (Math.abs(skew) > MAX_SKEW_MS) {
     throw new EngineMissing(
-      `the clock of Docker's machine is wrong by ${formatMs(Math.abs(skew))}: restart Docker`,
+      `the clock of the Docker host is off by ${formatMs(Math.abs(skew))}: restart Docker`,
     )
   }
   skewMs = skew
@@ -106,7 +106,7 @@ function createClient(): Dockerode {
   }
 }
 
-/** What `docker context use` has chosen: Colima, OrbStack and rootless Docker do it themselves. */
+/** The host of the current Docker context. Colima, OrbStack and rootless Docker set one. */
 export function hostOfContext(): string | undefined {
   const folder = process.env.DOCKER_CONFIG || join(homedir(), '.docker')
   const read = (path: string) => JSON.parse(readFileSync(join(folder, path), 'utf8'))
@@ -118,17 +118,17 @@ export function hostOfContext(): string | undefined {
   }
 }
 
-/** Ports of servers are published only on the loopback address of the machine that has Docker. */
-async function refuseOtherMachine({ modem }: Dockerode): Promise<void> {
+/** Ports are published only on the loopback address of the Docker host. */
+async function refuseRemoteHost({ modem }: Dockerode): Promise<void> {
   if (!('host' in modem) || typeof modem.host !== 'string') return
   const { host } = modem
   const found = await lookup(host).catch(() => undefined) // the next request says what is wrong
   const own = Object.values(networkInterfaces()).flatMap((addresses = []) => addresses)
   if (own.some(({ address }) => address === found?.address)) return
-  // SSH may know a name that nobody else knows.
+  // The name may be an alias in the SSH configuration.
   if (!found && !process.env.DOCKER_HOST?.startsWith('ssh:')) return
   throw new EngineMissing(
-    `DOCKER_HOST or your Docker context leads to another machine, ${host}, and the servers there cannot be reached from here: start vault-drill on that machine, or in a container that has its /var/run/docker.sock. To use the Docker of this machine: DOCKER_HOST=unix:///var/run/docker.sock`,
+    `DOCKER_HOST or your Docker context points to another host, ${host}, whose containers are unreachable from here: run vault-drill on that host, or in a container that has its /var/run/docker.sock. To use the local Docker: DOCKER_HOST=unix:///var/run/docker.sock`,
   )
 }
 
@@ -139,11 +139,11 @@ const fixes: Readonly<Record<string, string>> = {
     'In a container, add -v /var/run/docker.sock:/var/run/docker.sock',
   ECONNREFUSED:
     process.platform === 'darwin'
-      ? 'Docker is not started: open Docker Desktop or OrbStack, or type "colima start"'
+      ? 'Docker is not started: open Docker Desktop or OrbStack, or run "colima start"'
       : 'Docker is not started: systemctl start docker, or set DOCKER_HOST',
   EACCES:
     'this user may not use Docker: usermod -aG docker USER, then log in again. ' +
-    'In a container, be root, and under SELinux add --security-opt label=disable',
+    'In a container, run as root, and under SELinux add --security-opt label=disable',
 }
 
 /**
@@ -160,12 +160,12 @@ function isOnThisHost(info: { readonly OperatingSystem: string }): boolean {
 }
 
 /**
- * Bytes that containers can still have. macOS counts what it can free as used, and gives Docker a
- * machine of its own. On Linux, the memory limit of our own container counts only when Docker runs
- * in that container, too, as on runners in Kubernetes.
+ * Memory available to containers, in bytes. macOS counts reclaimable memory as used, and runs
+ * Docker in a VM. On Linux, the limit of our container counts only when Docker runs in it too, as
+ * on CI runners in Kubernetes.
  */
 export function memoryFor({ memoryBytes }: Engine): number {
-  if (process.platform !== 'linux') return memoryBytes - 2 ** 30 // its system needs some
+  if (process.platform !== 'linux') return memoryBytes - 2 ** 30 // for the VM's own system
   const limit = existsSync(BRIDGE) ? process.constrainedMemory() : 0
   return Math.min(freemem(), memoryBytes, limit || memoryBytes)
 }

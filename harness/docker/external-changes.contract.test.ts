@@ -57,7 +57,7 @@ test.for<[string, () => Promise<unknown>]>([
     'disconnected vault-1 from the network',
     () => docker.getNetwork(`drill-${run}`).disconnect({ Container: node.name }),
   ],
-])('somebody else %s', async ([act, doIt]) => {
+])('another process %s', async ([act, doIt]) => {
   await doIt()
   await untilTold(act)
 })
@@ -66,13 +66,13 @@ test.for<[string, string, () => Promise<void>, () => Promise<unknown>]>([
   ['a restart', 'killed vault-1', () => node.restart(), killByKernel],
   ['a reload', 'killed vault-1', () => node.kill('SIGHUP'), killByKernel],
   ['a restart', 'sent a signal to vault-1', () => node.restart(), () => others.kill('SIGKILL')],
-])('after %s by this process, somebody else %s', async ([, act, before, doIt]) => {
+])('after %s by this process, another process %s', async ([, act, before, doIt]) => {
   await before()
   await doIt()
   await untilTold(act)
 })
 
-test('a health check of an image is nobody else', async () => {
+test('a health check of an image is not an external change', async () => {
   const name = `drill-${run}`
   await node.raw.commit({ repo: name, changes: 'HEALTHCHECK --interval=1s CMD true' })
   onTestFinished(() => docker.getImage(name).remove())
@@ -88,7 +88,7 @@ test('a health check of an image is nobody else', async () => {
   expect(told).toEqual([])
 })
 
-test('nothing that this process does is told', async () => {
+test('changes by this process are not reported', async () => {
   await node.restart()
   await node.script('true')
   await node.put([{ path: '/etc/vault.hcl', content: '' }])

@@ -20,8 +20,8 @@ const EVENTS = [
 ].map((event) => `${JSON.stringify(event)}\n`)
 
 test.for<[string, object, string[]]>([
-  ['nobody else has disconnected a container that ends', { 'drill-a': {} }, []],
-  ['somebody else has disconnected one that left', {}, ['disconnected vault-1 from the network']],
+  ['a container that exits is not an external disconnect', { 'drill-a': {} }, []],
+  ['another process has disconnected one that left', {}, ['disconnected vault-1 from the network']],
 ])('%s', async ([, Networks, acts]) => {
   const server = createServer(({ url = '' }, answer) => {
     if (url.startsWith('/events')) answer.write(EVENTS.join(''))
@@ -34,9 +34,9 @@ test.for<[string, object, string[]]>([
   const docker = new Dockerode({ protocol: 'http', host: '127.0.0.1', port })
   const endWatch = await watchExternalChanges(docker, 'a', (act) => reported.push(act))
   const look = () => {
-    if (!reported.includes('somebody else paused vault-2')) throw new NotYet(reported.join(', '))
+    if (!reported.includes('another process paused vault-2')) throw new NotYet(reported.join(', '))
   }
   await until('the last event is reported', look, { withinMs: 10_000 })
   endWatch()
-  expect(reported).toEqual([...acts, 'paused vault-2'].map((act) => `somebody else ${act}`))
+  expect(reported).toEqual([...acts, 'paused vault-2'].map((act) => `another process ${act}`))
 })

@@ -18,7 +18,7 @@ const EVENTS: Readonly<Record<string, readonly string[]>> = {
   DELETE: ['kill', 'destroy'],
 }
 
-/** Verbs for sentences such as "somebody else paused vault-2". */
+/** Verbs for messages such as "another process paused vault-2". */
 const ACTS: Readonly<Record<string, string>> = {
   start: 'started',
   kill: 'sent a signal to',
@@ -37,7 +37,7 @@ const LATE_MS = 10_000
 type Expected = { readonly container: string; readonly event: string; until: number }
 const expectedBy = new WeakMap<Dockerode, Expected[]>()
 
-/** Remembers what this client asks for, so that the acts of others can be told apart from ours. */
+/** Records this client's requests, to distinguish external changes from ours. */
 export function rememberRequests(docker: Dockerode): void {
   const expected: Expected[] = []
   expectedBy.set(docker, expected)
@@ -72,7 +72,7 @@ function isOurs(docker: Dockerode, { Action, Actor }: DockerEvent): boolean {
 const isAbout = ({ ID, Attributes }: DockerEvent['Actor'], container: string): boolean =>
   [ID, Attributes.name].includes(container)
 
-/** A server that ended by the first signal of a stop gets no second one. */
+/** A server that exits on the first signal of a stop gets no second one. */
 function forgetKills(docker: Dockerode, { Actor }: DockerEvent): void {
   const expected = expectedBy.get(docker) ?? []
   const others = expected.filter(({ container, event }) => {
@@ -89,14 +89,14 @@ type DockerEvent = {
 }
 
 /**
- * Tells, in words, what somebody else does to the containers and the network of a run.
+ * Reports external changes to the containers and the network of a run.
  * @param run the value of their label; the network has the name `drill-<run>`
- * @returns a function that ends the watch
+ * @returns a function that stops watching
  */
 export async function watchExternalChanges(
   docker: Dockerode,
   run: string,
-  tell: (act: string) => void,
+  report: (act: string) => void,
 ): Promise<() => void> {
   const stream = await docker.getEvents({ filters: { type: ['container', 'network'] } })
   /** The last signal that each container got since its start, by id. */
@@ -106,8 +106,8 @@ export async function watchExternalChanges(
     event.Type === 'network' ? actOnNetwork(event) : actOnContainer(event)
 
   /**
-   * The engine itself disconnects a container that ends, and since Docker 23 it says so first.
-   * Such a container still belongs to the network.
+   * Docker disconnects a container that exits, and since version 23 it reports that first. Such a
+   * container still belongs to the network.
    */
   const actOnNetwork = async ({ Action, Actor }: DockerEvent): Promise<string | undefined> => {
     const { name = '', container = '' } = Actor.Attributes
@@ -126,7 +126,7 @@ export async function watchExternalChanges(
     if (action === 'start') signals.delete(ID)
     if (action === 'die') {
       forgetKills(docker, event)
-      // The exit code of a program that a signal has ended is 128 and that signal.
+      // A process killed by a signal has the exit code 128 + signal.
       const signal = Number(Attributes.exitCode) - 128
       const sent = signals.get(ID)
       // Podman does not say which signal it has sent.
@@ -142,11 +142,11 @@ export async function watchExternalChanges(
   const follow = async () => {
     for await (const line of createInterface({ input: stream })) {
       const act = await actOf(JSON.parse(line))
-      if (act !== undefined && isWatching) tell(`somebody else ${act}`)
+      if (act !== undefined && isWatching) report(`another process ${act}`)
     }
   }
   const lost = (why: string) => {
-    if (isWatching) tell(`vault-drill no longer sees what others do to the containers: ${why}`)
+    if (isWatching) report(`vault-drill can no longer detect external changes to the containers: ${why}`)
   }
   follow().then(
     () => lost('Docker sends no more events'),

@@ -10,11 +10,11 @@ function ownId(): string | undefined {
     const mounts = readFileSync('/proc/self/mountinfo', 'utf8')
     return /\/([0-9a-f]{64})\/\S*hostname \/etc\/hostname /.exec(mounts)?.[1]
   } catch {
-    return undefined // no Linux
+    return undefined // not Linux
   }
 }
 
-/** `undefined`: this process has the network of a host. */
+/** `undefined`: this process uses the host network. */
 export async function ownContainer(
   docker: Dockerode,
 ): Promise<Dockerode.ContainerInspectInfo | undefined> {
@@ -24,7 +24,7 @@ export async function ownContainer(
   return own && own.HostConfig.NetworkMode !== 'host' ? own : undefined
 }
 
-/** Returns our address in a network. `undefined`: this process has the network of a host. */
+/** Returns our address in a network. `undefined`: this process uses the host network. */
 export async function joinNetwork(docker: Dockerode, name: string): Promise<string | undefined> {
   const own = await ownContainer(docker)
   if (own === undefined) return undefined
@@ -35,7 +35,7 @@ export async function joinNetwork(docker: Dockerode, name: string): Promise<stri
   return addressIn(await docker.getContainer(own.Id).inspect())
 }
 
-/** A network can be removed only when nobody is in it. */
+/** A network can be removed only when no container is attached. */
 export async function leaveNetwork(docker: Dockerode, name: string): Promise<void> {
   const own = await ownContainer(docker)
   if (own?.NetworkSettings.Networks[name] === undefined) return

@@ -8,7 +8,7 @@ import { isAbandoned, labelsOf } from './sweep.ts'
 const OWNER = 'vault-drill.owner'
 const old = { 'vault-drill.expires': '2026-01-18T02:00:00.000Z' }
 const living = labelsOf('a')
-/** Nobody can read this file, not even root. */
+/** Not even root can read this file. */
 const hidden = { 'vault-drill.kept-by': '/dev/null/cluster.json' }
 
 /** Labels of a process that has ended. */

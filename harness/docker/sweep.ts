@@ -8,22 +8,22 @@ import { pause } from '../lib/until.ts'
 import { Container, ignore } from './containers.ts'
 import { leaveNetwork } from './own-container.ts'
 
-/** Everything that a run makes has these labels, so that it can be found and removed. */
+/** Every resource of a run has these labels, so that it can be found and removed. */
 export const RUN = 'vault-drill.run'
 const OWNER = 'vault-drill.owner'
 const KEPT_BY = 'vault-drill.kept-by'
 const EXPIRES = 'vault-drill.expires'
 
-/** A run on another host or in another container cannot be seen. It is removed after this time. */
+/** We cannot see whether a run in another PID namespace is alive. It expires after this time. */
 const LIFETIME_MS = 12 * 3_600_000
 
-/** The cluster of `./drill up`. It lives as long as this file names it. */
+/** The sandbox. Its cluster is kept as long as this file names it. */
 export const SANDBOX = join(STATE, 'sandbox/cluster.json')
 
 export const labelsOf = (run: string): Readonly<Record<string, string>> => ({
   [RUN]: run,
   [OWNER]: processId(),
-  [KEPT_BY]: SANDBOX, // any cluster can become that of `./drill up`
+  [KEPT_BY]: SANDBOX, // any cluster can become the sandbox
   [EXPIRES]: new Date(Date.now() + LIFETIME_MS).toISOString(),
 })
 
@@ -32,7 +32,7 @@ export async function removeRun(docker: Dockerode, run: string): Promise<void> {
   await remove(docker, `${RUN}=${run}`, () => true)
 }
 
-/** Removes what ended runs left. A run that may still be alive is never touched. */
+/** Removes the leftovers of finished runs. A run that may still be alive is never touched. */
 export async function sweep(docker: Dockerode): Promise<readonly string[]> {
   return remove(docker, RUN, isAbandoned)
 }
@@ -48,8 +48,8 @@ async function remove(
   const wanted = <T extends { Labels?: Labels | undefined }>(all: readonly T[]) =>
     all.filter((each) => isUnwanted(each.Labels ?? {}))
   const removed = new Set<string>()
-  // The engine may still be making what a killed run asked for, so one look is not enough.
-  for (let look = 1; look <= 20; look++) {
+  // Docker may still be creating what a killed run requested, so one pass is not enough.
+  for (let pass = 1; pass <= 20; pass++) {
     const containers = wanted(await docker.listContainers({ all: true, filters }))
     await Promise.all(containers.map(({ Id }) => new Container(docker, Id).remove()))
     const networks = wanted(await docker.listNetworks({ filters }))
@@ -62,14 +62,14 @@ async function remove(
     for (const { Names } of containers) removed.add(Names[0]?.slice(1) ?? '')
     for (const { Name } of [...networks, ...volumes]) removed.add(Name)
     if (containers.length + networks.length + volumes.length === 0) break
-    if (look > 1) await pause(250)
+    if (pass > 1) await pause(250)
   }
   return [...removed]
 }
 
 /**
- * Whether nobody needs what has these labels. Its age counts only where nobody can see that: on
- * another host, in another PID namespace, or when another user may keep it.
+ * Whether a resource with these labels is abandoned. Its age counts only where its owner cannot be
+ * checked: on another host, in another PID namespace, or when another user may keep it.
  */
 export function isAbandoned(labels: Labels): boolean {
   const [place, pid, started] = (labels[OWNER] ?? '').split('|')
@@ -82,8 +82,8 @@ function isKept({ [KEPT_BY]: file = '', [RUN]: run = '', [EXPIRES]: end = '' }: 
     return readFileSync(file, 'utf8').includes(`"${run}"`)
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return false
-    // The file of another user. A cluster of `./drill up` stays. Any other run was probably killed,
-    // and is removed when its time is over.
+    // Another user's file. A sandbox stays. Any other run was probably killed, and is removed when
+    // it expires.
     return run.startsWith('up-') || Date.parse(end) > Date.now()
   }
 }
@@ -92,7 +92,7 @@ const STARTED = startOf(process.pid)
 const processId = (): string => [thisPlace(), process.pid, STARTED].join('|')
 
 function thisPlace(): string {
-  // The name of a Mac changes with its network. No other machine uses its Docker.
+  // A Mac's host name changes with its network. No other host uses its Docker.
   if (process.platform === 'darwin') return 'macOS'
   try {
     const boot = readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim()
@@ -102,7 +102,7 @@ function thisPlace(): string {
   }
 }
 
-/** When a process started: process ids are used again. `undefined`: there is no such process. */
+/** The start time of a process, because PIDs are reused. `undefined`: no such process. */
 function startOf(pid: number): string | undefined {
   try {
     if (process.platform === 'darwin') {

@@ -7,7 +7,7 @@ import { NotYet, until } from '../lib/until.ts'
 
 const LOCKS = join(STATE, 'locks')
 
-/** Locks a name for this process, and returns what unlocks it. Others with the same folder wait. */
+/** Locks a name and returns the unlock function. Processes with the same state folder wait. */
 export async function lockBuild(
   name: string,
   onWait: () => void = () => {},
@@ -15,17 +15,17 @@ export async function lockBuild(
 ): Promise<() => void> {
   mkdirSync(LOCKS, { recursive: true })
   const path = join(LOCKS, name.replace(/\W/g, '-'))
-  // Somebody may wait for this very file, so it stays.
+  // Another process may be waiting on this file, so it is not deleted.
   const lock = () => lockFile(path, { isKept: true })
   const unlock = lock()
   if (unlock !== undefined) return unlock
   onWait()
-  const look = () => {
+  const tryLock = () => {
     const free = lock()
-    if (free === undefined) throw new NotYet('it still runs')
+    if (free === undefined) throw new NotYet('it is still running')
     return free
   }
-  return until(`end of another build of ${name}`, look, {
+  return until(`end of another build of ${name}`, tryLock, {
     withinMs: hours(1),
     everyMs: 500,
     signal,

@@ -39,7 +39,7 @@ beforeAll(async () => {
     withinMs: minutes(10),
     signal: stop.signal,
   }).catch((error: Error) => error)
-  await until('the registry answers', () => fetch(`http://127.0.0.1:${port}/v2/`), {
+  await until('the registry responds', () => fetch(`http://127.0.0.1:${port}/v2/`), {
     withinMs: seconds(20),
   })
   const login = { username: 'drill', password: 'right' }
@@ -103,7 +103,7 @@ test('a user who is not root gets an image that is built on the public Debian', 
     cpSync(join(root, part), join(copy, part), { recursive: true })
   }
   symlinkSync(join(root, 'node_modules'), join(copy, 'node_modules'))
-  // So that no image of this machine fits.
+  // So that no image of this host fits.
   for (const name of ['debian', 'base']) {
     appendFileSync(join(copy, 'compose', name, 'Dockerfile'), `\n# ${folder}\n`)
   }

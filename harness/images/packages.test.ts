@@ -10,7 +10,7 @@ const [, suite = ''] = /^VERSION_CODENAME=(\w+)$/m.exec(release) ?? []
 /** Repositories of this host, with their origin: after "apt-get update", apt knows it. */
 const REPOSITORIES = {
   'http://mirror.example/debian': 'Debian',
-  'mirror+file:/etc/apt/mirrors/debian.list': 'Debian', // machines of clouds have this
+  'mirror+file:/etc/apt/mirrors/debian.list': 'Debian', // cloud instances have this
   'https://download.docker.com/linux/debian': 'Docker',
 }
 

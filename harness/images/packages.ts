@@ -11,7 +11,7 @@ import { composeFolder, type ImageName, pinned, versionOf } from './recipe.ts'
 type Build = {
   readonly name: ImageName
   readonly version: string
-  /** Of the engine, in the words of `process.arch`. */
+  /** Of the engine, as `process.arch` names it. */
   readonly arch: string
   /** What the Dockerfile copies from. */
   readonly context: string
@@ -22,19 +22,19 @@ type Build = {
 
 const toxiproxyModule = 'github.com/Shopify/toxiproxy/v2'
 
-/** The services of AWS that a stack has, and those whose regions LocalStack looks up for them. */
+/** The AWS services of a stack, and those whose regions LocalStack looks up for them. */
 const awsServices = ['kms', 's3', 'secretsmanager', 'sts', 'route53', 'iam', 'cloudwatch', 'sns']
 
-/** Gets what the Dockerfile of an image copies. The others need only packages of Debian. */
+/** Fetches what an image's Dockerfile copies. Other images need only Debian packages. */
 export const collect: Readonly<Partial<Record<ImageName, (build: Build) => Promise<void>>>> = {
   debian: debianSystem,
-  /** Debian's public image knows no mirrors, proxies and authorities of this host. */
+  /** Adds this host's mirrors, proxies and CA certificates to Debian's public image. */
   async base(build) {
     const settings = await ask('apt-config', ['dump', 'Acquire']).catch(() => '')
-    // The image has no file and no program of this host, such as one that finds a proxy.
-    const own = settings.replaceAll(/^.* "\/.*\n/gm, '')
+    // Drop settings that name a file of this host, such as a proxy auto-detect script.
+    const portable = settings.replaceAll(/^.* "\/.*\n/gm, '')
     const trust = `Acquire::https::CaInfo "${AUTHORITIES}";\n`
-    await writeFile(join(build.context, 'host.conf'), own + trust)
+    await writeFile(join(build.context, 'host.conf'), portable + trust)
     const mirrors = await hostMirrors(build.version).catch(() => [])
     await writeFile(join(build.context, 'host.list'), mirrors.map((line) => `${line}\n`).join(''))
     await addAuthorities(build)
@@ -88,16 +88,16 @@ async function debianSystem(build: Build): Promise<void> {
     '--include=ca-certificates',
     `--aptopt=${aptOptions}`,
     '--aptopt=Acquire::Languages "none"',
-    // Without these, dpkg waits for the disk after each file. A path-exclude would start Python for each
-    // package, so the hook removes what nobody reads.
+    // Otherwise dpkg calls fsync after each file. A path-exclude would start Python for each
+    // package, so a hook removes the documentation.
     '--dpkgopt=force-unsafe-io',
     '--customize-hook=cd "$1/usr/share" && rm -r man info locale && find doc -type f ! -name copyright -delete',
     suite,
     join(context, 'rootfs.tar'),
     ...(await hostMirrors(suite)),
   ]
-  // In a mount namespace of its own its mounts of /dev and /proc end with it, also when it is
-  // killed. Otherwise removing its files could reach those of the host.
+  // In a private mount namespace, its /dev and /proc mounts disappear even when it is killed.
+  // Otherwise the clean-up could delete files of the host.
   const isRoot = process.getuid?.() === 0
   await runProgram(
     isRoot ? 'unshare' : 'mmdebstrap',
@@ -107,8 +107,8 @@ async function debianSystem(build: Build): Promise<void> {
 }
 
 /**
- * `deb <mirror> trixie-updates main` and so on; nothing on other systems than Debian. An image has
- * no keys for other repositories, such as Docker's, and no lists of mirrors, as cloud machines have.
+ * `deb <mirror> trixie-updates main` and so on; empty except on Debian. An image has no keys for
+ * other repositories, such as Docker's, and no mirror lists, which cloud instances use.
  */
 async function hostMirrors(suite: string): Promise<readonly string[]> {
   const release = await readFile('/etc/os-release', 'utf8')
@@ -125,8 +125,8 @@ async function hostMirrors(suite: string): Promise<readonly string[]> {
 }
 
 /**
- * Installs `compose/<folder>/requirements.txt` for the Python of the base image, which may be
- * another one than the host's. For that reason no byte code is made here.
+ * Installs `compose/<folder>/requirements.txt` for the Python of the base image. That may differ
+ * from the host's, so no bytecode is compiled.
  */
 async function pythonPackages(
   build: Build,
@@ -231,14 +231,14 @@ async function goProgram(build: Build, path: string, source: string, flags = '')
     go = join(scratch, 'site/go/bin/go')
   }
   await addProgram(build, path, async (output) => {
-    // Nobody debugs these programs. Without data for that, the compiler needs a fifth less time.
+    // Without debug information, compiling is a fifth faster.
     const compiler = ['-gcflags=all=-dwarf=false', '-ldflags', `-s -w ${flags}`.trim()]
     const options = ['-trimpath', '-buildvcs=false', ...compiler]
-    // It gives way to the images that are built one on another: they take longest.
+    // Low priority: the chain of dependent images takes longest.
     await runProgram('nice', [go, 'build', ...options, '-o', output, source], {
       cwd: join(composeFolder, name),
-      // Without cgo they need no C library. OpenBao's own image, in which the KMS plugin also runs,
-      // has another one than this host.
+      // Without cgo they need no libc. The KMS plugin also runs in OpenBao's public image, whose
+      // libc differs from this host's.
       env: { CGO_ENABLED: '0', GOOS: 'linux', GOTOOLCHAIN: 'local' },
       withinMs: hours(2),
       signal,
@@ -260,7 +260,7 @@ async function addProgram(
 
 const AUTHORITIES = '/etc/ssl/certs/ca-certificates.crt'
 
-/** Copies the authorities that this host trusts. */
+/** Copies the CA certificates that this host trusts. */
 async function addAuthorities({ context }: Build): Promise<void> {
   const copy = join(context, 'rootfs', AUTHORITIES)
   await mkdir(dirname(copy), { recursive: true })
@@ -268,7 +268,7 @@ async function addAuthorities({ context }: Build): Promise<void> {
   await copyFile(AUTHORITIES, copy).catch(() => {}) // another system has them elsewhere
 }
 
-/** @throws {Error} where programs of this host cannot make an image for the engine */
+/** @throws {Error} where this host's tools cannot build an image for the engine */
 function checkHost({ arch }: Build): void {
   if (process.platform === 'linux' && arch === process.arch) return
   throw new Error(`${arch} images can be assembled only on ${arch} Linux`)
@@ -276,7 +276,7 @@ function checkHost({ arch }: Build): void {
 
 /**
  * Installs Debian's `packages` unless `program args` succeeds.
- * @throws with the command to type, unless this is root on Debian or Ubuntu
+ * @throws with the command to run, unless this is root on Debian or Ubuntu
  */
 export async function ensureTool(
   program: string,

@@ -10,7 +10,7 @@ import { resolveImages } from './images.ts'
 import { type ImageName, versionOf } from './recipe.ts'
 
 /**
- * Makes our own images like the public ones, for machines without a registry. Paths, users,
+ * Makes our own images like the public ones, for hosts without a registry. Paths, users,
  * capabilities and missing tools are those of the public Dockerfiles.
  */
 const SHAPES = {

@@ -57,7 +57,7 @@ describe('the public image is pulled from', () => {
       'toxiproxy',
       'ghcr.io/shopify/toxiproxy',
     ],
-    ['nowhere when nobody publishes it', { [mirror]: 'r.example' }, 'operator', undefined],
+    ['nowhere when it is not published', { [mirror]: 'r.example' }, 'operator', undefined],
   ])('%s', ([, settings, name, repository]) => {
     onTestFinished(() => void vi.unstubAllEnvs())
     const env = { [mirror]: undefined, [hubMirror]: undefined, ...settings }

@@ -48,7 +48,7 @@ export const baseOf = (name: ImageName): ImageName | undefined => {
   return /^ARG BASE=(\w+)$/m.exec(recipe)?.[1] as ImageName | undefined
 }
 
-/** Increase it when a change of the code changes the images: those made before are then not used. */
+/** Increase it when a code change alters the images, so that older ones are not used. */
 const REVISION = 1
 
 /**

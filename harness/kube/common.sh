@@ -1,4 +1,4 @@
-# Shared by the control plane and the machines.
+# Shared by the control plane and the worker hosts.
 mkdir -p /shared/disks
 ln -sfn /shared/disks /tmp/hostpath_pv         # the controller manager makes disks only there
 run() { "$@" > "/run/log/$(basename "$1").log" 2>&1 & }
@@ -6,7 +6,7 @@ until_ok() {
   for _ in {1..900}; do ! "$@" > /dev/null 2>&1 || return 0; sleep 0.1; done
   echo "never: $*"; exit 1
 }
-# Makes the addresses of Services work on this host. $1: the name of a machine.
+# Makes the addresses of Services work on this host. $1: the name of a host.
 run_proxy() {
   cat > /run/proxy.yaml <<Y
 apiVersion: kubeproxy.config.k8s.io/v1alpha1

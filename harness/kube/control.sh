@@ -1,6 +1,6 @@
 #!/bin/bash
 # The control plane of Kubernetes as ordinary processes: etcd, API server, controller manager, scheduler,
-# name server. It runs no pods. $own is its address, $machines are those of the machines.
+# name server. It runs no pods. $own is its address, $machines are those of the workers.
 # shellcheck disable=SC2154,SC2086 # These variables come from the environment, and are single words or lists.
 set -eu
 # shellcheck source=common.sh
@@ -70,12 +70,12 @@ kind: StorageClass
 metadata: { name: disks, annotations: { storageclass.kubernetes.io/is-default-class: "true" } }
 provisioner: kubernetes.io/host-path
 Y
-# Nobody applies fsGroup to such disks, and the server of a chart is not root.
+# fsGroup is not applied to hostPath volumes, and the chart's server is not root.
 while sleep 0.1; do
   kubectl get pv --watch --output name | while read -r _; do chmod 777 /shared/disks/*; done || true
 done 2> /dev/null &
 
-# What the labels claim: to which nodes the Service of the clients leads, and which of them are ready.
+# Logs which pods are behind the clients' Service, and which of them are ready.
 while sleep 1; do
   kubectl get endpointslices --all-namespaces --watch --no-headers \
     --selector='kubernetes.io/service-name in (vault-active, openbao-active)' \
@@ -83,12 +83,12 @@ while sleep 1; do
     while read -r nodes ready; do echo "$(date -u +%FT%TZ) it leads to $nodes, ready: $ready"; done || true
 done > /run/log/service.log 2> /dev/null &
 
-# Clients outside reach Services here, and go on to do so when any machine is lost. The routes lead to pods.
+# External clients reach Services here, so they survive the loss of any worker. The routes lead to pods.
 number=0
 for machine in $machines; do ip route replace 10.88.$((++number)).0/24 via "$machine"; done
 until_ok kubectl get node machine-1
 run_proxy machine-1
-# shellcheck disable=SC2016 # The inner shell expands it at each try.
+# shellcheck disable=SC2016 # The inner shell expands it at each attempt.
 until_ok sh -c '[ "$(kubectl get nodes --no-headers | grep -cw Ready)" = '$number' ]'
 until_ok kubectl -n default get serviceaccount default
 kubectl create serviceaccount drill > /dev/null

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { explainOutage } from './explain-outage.ts'
 
-/** The machine of vault-0 is lost, and vault-2 leads. */
+/** The host of vault-0 is lost, and vault-2 leads. */
 const LOST: Parameters<typeof explainOutage>[0] = {
   healths: new Map([
     ['vault-0', undefined],
@@ -18,7 +18,7 @@ test.each<[string, Partial<typeof LOST>, string | undefined]>([
   [
     'the old leader is in the Service',
     {},
-    'the Service vault-active sends many new connections to the old leader vault-0, until somebody deletes its pod. With server.service.publishNotReadyAddresses=false, Kubernetes stops that within about a minute',
+    'the Service vault-active sends many new connections to the old leader vault-0, until its pod is deleted. With server.service.publishNotReadyAddresses=false, Kubernetes stops that within about a minute',
   ],
   [
     'it is there, and the values take it out soon',
@@ -28,9 +28,9 @@ test.each<[string, Partial<typeof LOST>, string | undefined]>([
   ['the Service is not the reason', { leadsTo: ['vault-2'] }, undefined],
   ['two of three nodes are lost', { healths: new Map([['vault-1', 'standby']]) }, 'no node leads'],
   [
-    'two machines are drained',
+    'two hosts are drained',
     { waiting: ['vault-0', 'vault-1'] },
-    'Kubernetes has no machine for vault-0, vault-1. With server.ha.disruptionBudget.enabled=true and maxUnavailable=1, only one node is drained at a time',
+    'Kubernetes cannot schedule vault-0, vault-1. With server.ha.disruptionBudget.enabled=true and maxUnavailable=1, only one pod is evicted at a time',
   ],
 ])('the reason is right when %s', (_, change, expected) => {
   expect(explainOutage({ ...LOST, ...change })).toBe(expected)

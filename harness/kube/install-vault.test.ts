@@ -5,7 +5,7 @@ import type { ClusterOptions } from '../record/plan.ts'
 import { resolveClusterImages } from '../run/clusters.ts'
 import { configOf, filesOf } from './install-vault.ts'
 
-test.each(['', './', '/'])('a chart in a folder that is typed with "%s" comes as it is', (more) => {
+test.each(['', './', '/'])('a chart in a folder that is given with "%s" comes as it is', (more) => {
   const here = relative('.', import.meta.dirname)
   const folder = more === './' ? `./${here}` : `${here}${more}`
   expect(filesOf(folder, '/opt/chart').map(({ path }) => path)).toContain('/opt/chart/common.sh')

@@ -12,7 +12,7 @@ import { products } from '../vault/products.ts'
 import { type Kubernetes, NODE_PORTS, nodesOf } from './kubernetes.ts'
 import { isAddress } from './values.ts'
 
-/** An audit log that the chart's defaults can take: they have no disk for it. */
+/** Audit to stdout: the chart's defaults have no audit volume. */
 export const AUDIT = { file: 'stdout' }
 
 /** The chart that was installed, on the control plane and on the operator's host. */
@@ -21,18 +21,18 @@ export const CHART = '/opt/chart.tgz'
 type InstallOptions = {
   readonly product: Product
   readonly options: ClusterOptions
-  /** With which OpenBao uses the KMS. */
+  /** OpenBao's KMS plugin. */
   readonly plugin?: File | undefined
-  /** Path of the server's program on each machine. */
+  /** Path of the server binary on each host. */
   readonly program: string
   /** Host name of LocalStack. */
   readonly aws: string
 }
 
 /**
- * Installs Vault with a user's values. Its servers start, and nobody has initialised them.
- * @returns name and version of the user's chart, such as `vault-0.31.0`, and, where the values want
- *   TLS, the certificate that clients trust
+ * Installs Vault with the user's values. The servers start uninitialized.
+ * @returns name and version of the user's chart, such as `vault-0.31.0`, and the CA certificate if
+ *   the values enable TLS
  */
 export async function installVault(
   kubernetes: Kubernetes,
@@ -45,7 +45,7 @@ export async function installVault(
     values.setIn(['server', ...path.split('.')], values.createNode(value))
   const hasTls = values.getIn(['global', 'tlsDisable']) === false
   const certificates = hasTls ? await certificatesFor(product, control.name) : []
-  // All machines see the folder /shared. Each pod gets these files from there.
+  // All hosts mount /shared. Each pod gets these files from there.
   const files = [...certificates, ...(plugin === undefined ? [] : [plugin])]
   const mounts = [
     [program, `/bin/${products[product].program}`] as const,
@@ -69,7 +69,7 @@ export async function installVault(
   )
   await control.put([
     ...files.map((file) => ({ ...file, path: `/shared${file.path}` })),
-    ...(isAddress(chart) ? [] : filesOf(chart ?? OUR_CHART, '/opt/chart')),
+    ...(isAddress(chart) ? [] : filesOf(chart ?? BUILT_IN_CHART, '/opt/chart')),
     { path: '/opt/values.yaml', content: String(values) },
   ])
   const get = isAddress(chart) ? `pull ${product} --repo='${chart}'` : 'package /opt/chart'
@@ -79,7 +79,7 @@ export async function installVault(
        --create-namespace --values=/opt/values.yaml >> /run/log/helm.log`,
     60_000,
   )
-  // Clients outside use the same Service as those inside. Each node has one more, for questions to it.
+  // External clients use the same Service as internal ones. Each pod gets one more, for probes.
   await kubernetes.kubectl(['apply', '--filename=-'], nodeServices(product))
   return {
     chart: chart && packed.trim().replace('.tgz', ''),
@@ -87,8 +87,8 @@ export async function installVault(
   }
 }
 
-/** For places where nobody can get the official chart. */
-const OUR_CHART = join(import.meta.dirname, 'chart')
+/** The built-in chart, for when the official one is not available. */
+const BUILT_IN_CHART = join(import.meta.dirname, 'chart')
 
 /** One certificate for all nodes, under the names that clients and other nodes use. */
 async function certificatesFor(product: Product, host: string) {
@@ -119,7 +119,7 @@ function nodeServices(product: Product): string {
   return JSON.stringify({ apiVersion: 'v1', kind: 'List', items })
 }
 
-/** The files of a folder, as they are to lie in the folder `target`. */
+/** The files of a folder, with their paths below `target`. */
 export const filesOf = (folder: string, target: string): readonly File[] =>
   readdirSync(folder, { recursive: true, withFileTypes: true })
     .filter((entry) => entry.isFile())
@@ -128,7 +128,7 @@ export const filesOf = (folder: string, target: string): readonly File[] =>
       return { path: join(target, relative(folder, path)), content: readFileSync(path) }
     })
 
-/** The user's settings with the drill's own addresses, disks and seal. */
+/** The user's settings with the sandbox's addresses, storage path and seal. */
 export function configOf(
   product: Product,
   options: ClusterOptions,

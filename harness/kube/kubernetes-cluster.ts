@@ -35,12 +35,12 @@ type KubernetesClusterData = ClusterData & {
 
 const NAMESPACE = '/api/v1/namespaces/vault'
 
-/** `kubectl` and `helm` as people type them. They call the real ones. */
-const FOR_PEOPLE = join(import.meta.dirname, 'operator')
+/** Wrappers of `kubectl` and `helm` for the operator's host. */
+const WRAPPERS = join(import.meta.dirname, 'operator')
 
 /**
- * Vault as people run it in Kubernetes. A node is a pod of the StatefulSet, and clients go through
- * the Service `vault-active`.
+ * Vault in Kubernetes. A node is a pod of the StatefulSet, and clients use the Service
+ * `vault-active`.
  */
 export class KubernetesCluster extends Cluster {
   readonly data: KubernetesClusterData
@@ -66,37 +66,34 @@ export class KubernetesCluster extends Cluster {
     return endpoint
   }
 
-  /** What Kubernetes says of a node. For a machine that is off, that is what was true before. */
+  /** A node's pod. While its host is off, the status is stale. */
   pod(node: string): Promise<Pod | undefined> {
     return this.kubernetes.get(`${NAMESPACE}/pods/${node}`)
   }
 
   #pods = () => Promise.all(this.nodes.map((node) => this.pod(node)))
 
-  /** The machine on which a node was started last. */
+  /** The host on which a node was last scheduled. */
   async machineOf(node: string): Promise<string> {
     const machine = (await this.pod(node))?.spec.nodeName
-    if (machine === undefined) throw new Error(`${node} is on no machine`)
+    if (machine === undefined) throw new Error(`${node} is not scheduled on a host`)
     return machine
   }
 
-  /** Whether Kubernetes starts no further pods on a machine. */
+  /** Whether a host is unschedulable. */
   async isCordoned(machine: string): Promise<boolean> {
     type Machine = { readonly spec: { readonly unschedulable?: boolean } }
     const seen = await this.kubernetes.get<Machine>(`/api/v1/nodes/${machine}`)
     return seen?.spec.unschedulable === true
   }
 
-  /**
-   * The id of an object such as `pods/vault-0`; empty while there is none. One that is made again
-   * has another id.
-   */
+  /** The UID of an object such as `pods/vault-0`; empty while there is none. */
   async idOf(path: string): Promise<string> {
     type Named = { readonly metadata: { readonly uid: string } }
     return (await this.kubernetes.get<Named>(`${NAMESPACE}/${path}`))?.metadata.uid ?? ''
   }
 
-  /** Runs a script in the network of a node. */
+  /** Runs a script in a node's network namespace. */
   async inNetworkOf(node: string, script: string): Promise<void> {
     const id = await this.containerOf(node)
     const pid = `$(ctr -n k8s.io task ls | awk '$1 == "${id}" { print $2 }')`
@@ -110,7 +107,7 @@ export class KubernetesCluster extends Cluster {
     return status?.containerID?.replace('containerd://', '') ?? ''
   }
 
-  /** Kubernetes itself starts a server that has ended, on the same machine and within seconds. */
+  /** The kubelet restarts a server that has exited, on the same host and within seconds. */
   server = (node: string): Server => {
     return {
       state: async () => {
@@ -118,7 +115,7 @@ export class KubernetesCluster extends Cluster {
         const { state, lastState } = pod?.status.containerStatuses?.[0] ?? {}
         const machine = await this.kubernetes.machine(pod?.spec.nodeName ?? '').state()
         const isRunning = state?.running !== undefined && machine?.running === true
-        // One that has ended starts again within seconds, unless it ends again and again.
+        // A server that has exited restarts within seconds, unless it is in a crash loop.
         const isLost = machine?.running === false || state?.waiting?.reason === 'CrashLoopBackOff'
         if (!isRunning && !isLost) return undefined
         const startedAt = state?.running?.startedAt ?? ''
@@ -162,10 +159,10 @@ export class KubernetesCluster extends Cluster {
         labels: labelsOf(run),
         network: { name: this.data.network },
         volumes: { [`drill-${run}-shared`]: '/shared' },
-      }).catch(ignore(409)) // somebody else made it at the same time
+      }).catch(ignore(409)) // created concurrently
       await container.start()
     }
-    // The disk may be another one than last time.
+    // The volume may have been replaced since the last call.
     type Claim = { readonly spec: { readonly volumeName: string } }
     type Volume = { readonly spec: { readonly hostPath: { readonly path: string } } }
     const claim = await this.kubernetes.get<Claim>(
@@ -207,7 +204,7 @@ export class KubernetesCluster extends Cluster {
       files: [
         { path: `${HOME}/.kube/config`, content: config },
         ...(ca === undefined ? [] : [{ path: CA_FILE, content: ca }]),
-        ...filesOf(FOR_PEOPLE, '/usr/bin').map((file) => ({ ...file, mode: 0o755 })),
+        ...filesOf(WRAPPERS, '/usr/bin').map((file) => ({ ...file, mode: 0o755 })),
         ...(await Promise.all(
           [CHART, '/opt/kubernetes/kubectl', '/opt/kubernetes/helm'].map(async (path) => {
             return { path, content: await control.read(path), mode: 0o755 }
@@ -218,7 +215,7 @@ export class KubernetesCluster extends Cluster {
     const { path } = await provideProgram(this.#docker, run, images, container)
     for (const name of ['vault', 'bao']) await container.link(`/usr/bin/${name}`, path)
     await container.start()
-    // A command of somebody's runbook must never reach anything outside.
+    // A procedure must never reach anything outside the stack.
     await container.script('ip route del default')
     return container
   }
@@ -266,7 +263,7 @@ export class KubernetesCluster extends Cluster {
     const all = this.nodes.map(async (node) => {
       const previous = ['logs', node, '--namespace=vault', '--previous']
       const logs = await Promise.all([
-        this.kubernetes.kubectl(previous).catch(() => ''), // it has never ended
+        this.kubernetes.kubectl(previous).catch(() => ''), // it has never restarted
         this.server(node)
           .logs()
           .catch((error) => `no log: ${messageOf(error)}\n`),
@@ -282,13 +279,13 @@ export class KubernetesCluster extends Cluster {
     return { ...Object.fromEntries(await Promise.all(all)), kubernetes: await kubernetes, service }
   }
 
-  /** Docker tells what is done to the machines. What is done to pods is found at the end. */
+  /** Docker reports changes to the hosts. Changes to pods are detected at the end. */
   async watch(onAct: (text: string) => void): Promise<() => void> {
     this.#podsBefore = await this.#pods()
     return watchExternalChanges(this.#docker, this.data.run, onAct)
   }
 
-  /** Other people end servers, and so does a machine without memory. That says nothing about Vault. */
+  /** A server killed externally, or for lack of memory, says nothing about Vault. */
   override async findLeftovers(): Promise<readonly EventBody[]> {
     const [pods, { items = [] } = {}] = await Promise.all([
       this.#pods(),
@@ -304,10 +301,10 @@ export class KubernetesCluster extends Cluster {
       .map(({ involvedObject }) => involvedObject.name)
     const ended = [...new Set([...killed, ...evicted])]
     const seen = { before: this.#podsBefore, after: pods, events: items, touched: this.touched }
-    const why = 'memory or disk ran out: use --parallel 1, or a larger machine'
+    const why = 'memory or disk ran out: use --parallel 1, or a larger host'
     const doubts = [
       ...ended.map((node) => `${node} was killed because ${why}`),
-      ...actsOfOthers(seen).map((act) => `somebody else ${act}`),
+      ...actsOfOthers(seen).map((act) => `another process ${act}`),
     ].map((text) => ({ type: 'doubt', kind: 'interference', text }) as const)
     return [...doubts, ...(await super.findLeftovers())]
   }

@@ -10,10 +10,7 @@ import { type Endpoint, HttpClient } from '../lib/http.ts'
 import { messageOf, NotYet, until } from '../lib/until.ts'
 import type { Product } from '../record/plan.ts'
 
-/**
- * Ports of the control plane's host that lead to the Services of the drill. Kubernetes gives ports
- * below 30086 to no other Service by itself.
- */
+/** The NodePorts of our Services. Kubernetes assigns no port below 30086 automatically. */
 export const NODE_PORTS = { balancer: 30010, nodes: [30011, 30012, 30013] }
 
 /** The pods of the StatefulSet. */
@@ -22,14 +19,14 @@ export const nodesOf = (product: Product): readonly string[] =>
 
 const API_PORT = 6443
 
-/** Docker's usual capabilities are not enough to run containers inside. `--privileged` is too much. */
+/** Nested containers need these beyond Docker's defaults. `--privileged` would be too much. */
 const CAPABILITIES = ['SYS_ADMIN', 'NET_ADMIN', 'SYS_PTRACE', 'SYSLOG']
 
 const KUBECONFIG = '/etc/kubernetes/super-admin.conf'
-/** It is there when everything is ready. */
+/** Exists when everything is ready. */
 const TOKEN = '/run/token'
 
-/** A real Kubernetes in containers: one for the control plane, and one for each machine. */
+/** A real Kubernetes in containers: one for the control plane, and one for each worker host. */
 export class Kubernetes {
   readonly machines = ['machine-1', 'machine-2', 'machine-3'] as const
   readonly #docker: Dockerode
@@ -41,7 +38,7 @@ export class Kubernetes {
     this.#run = run
   }
 
-  /** To kill it is a power cut. */
+  /** Killing it simulates a power failure. */
   machine = (name: string): Container => new Container(this.#docker, `drill-${this.#run}-${name}`)
 
   get control(): Container {
@@ -62,22 +59,22 @@ export class Kubernetes {
   }
 
   /**
-   * Asks the API server, which costs less than a hundredth of what `kubectl` needs.
+   * Calls the API server directly, at less than 1% of the cost of `kubectl`.
    * @param path such as `/api/v1/nodes`
    * @returns `undefined` when there is no such object
    */
   async get<T>(path: string): Promise<T | undefined> {
     this.#api ??= this.#connect()
     const { http, authorization } = await this.#api
-    const answer = await http.send({
+    const response = await http.send({
       method: 'GET',
       path,
       headers: { authorization },
       withinMs: 5000,
     })
-    if (answer.status === 404) return undefined
-    if (answer.status !== 200) throw new Error(`Kubernetes answered ${path} with ${answer.status}`)
-    return JSON.parse(String(answer.body))
+    if (response.status === 404) return undefined
+    if (response.status !== 200) throw new Error(`Kubernetes returned ${response.status} for ${path}`)
+    return JSON.parse(String(response.body))
   }
 
   async #connect() {
@@ -87,7 +84,7 @@ export class Kubernetes {
     return { http, authorization: `Bearer ${String(await this.control.read(TOKEN)).trim()}` }
   }
 
-  /** Types `kubectl` as an administrator and returns what it prints. @throws {Error} */
+  /** Runs `kubectl` as an administrator and returns its output. @throws {Error} */
   async kubectl(args: readonly string[], input?: string, withinMs = 15_000): Promise<string> {
     const { exitCode, output } = await this.control.exec(['kubectl', ...args], {
       withinMs,
@@ -106,7 +103,7 @@ type StartOptions = {
   readonly signal?: AbortSignal | undefined
 }
 
-/** Returns when all machines are ready for pods. @throws {Error} when the engine refuses. */
+/** Returns when all hosts are ready for pods. @throws {Error} when Docker refuses */
 export async function startKubernetes(
   engine: Engine,
   { run, network, image, signal }: StartOptions,
@@ -115,7 +112,7 @@ export async function startKubernetes(
   const labels = labelsOf(run)
   const kubernetes = new Kubernetes(docker, run)
   const { control, machines } = kubernetes
-  const own = network.address(CONTROL)
+  const controlIp = network.address(CONTROL)
   const addresses = machines.map((_, i) => network.address(CONTROL + 1 + i))
   const volume = async (name: string) => {
     await docker.createVolume({ Name: `drill-${run}-${name}`, Labels: { ...labels } })
@@ -142,7 +139,7 @@ export async function startKubernetes(
     await container.start()
   }
   const starts = [
-    start('control', own, {
+    start('control', controlIp, {
       command: ['/opt/drill/control.sh'],
       env: { KUBECONFIG, version: image.version },
       capabilities: ['NET_ADMIN'],
@@ -151,14 +148,14 @@ export async function startKubernetes(
     ...machines.map(async (name, i) =>
       start(name, addresses[i] ?? '', {
         command: ['/opt/drill/machine.sh'],
-        env: { KUBECONFIG: '/shared/super-admin.conf', control: own, number: String(i + 1) },
+        env: { KUBECONFIG: '/shared/super-admin.conf', control: controlIp, number: String(i + 1) },
         capabilities: CAPABILITIES,
         isMachine: true,
         volumes: { [await volume(name)]: '/var/lib/machine', ...PROGRAMS },
       }),
     ),
   ]
-  // Even if one fails: what the others still make would stay when all is removed.
+  // Wait for all, even if one fails: a container created after the clean-up would be left behind.
   await Promise.allSettled(starts)
   await Promise.all(starts)
   const all = ['control', ...machines].map(kubernetes.machine)
@@ -175,11 +172,11 @@ export async function startKubernetes(
   if (ended === undefined) return kubernetes
   const log = await ended.logs(5).catch(messageOf)
   throw new Error(
-    `Kubernetes does not start: ${ended.name} has ended. Its containers need the capabilities ${CAPABILITIES.join(', ')}, and your engine may not give them. Last lines:\n${log.trim()}`,
+    `Kubernetes does not start: ${ended.name} has exited. Its containers need the capabilities ${CAPABILITIES.join(', ')}, and your engine may not grant them. Last log lines:\n${log.trim()}`,
   )
 }
 
-/** The engine gives the first addresses to containers that ask for none. */
+/** Docker assigns the lowest addresses to containers without a static one. */
 const CONTROL = 1000
 
 const scriptOf = (name: string): File => ({

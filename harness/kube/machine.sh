@@ -1,18 +1,18 @@
 #!/bin/bash
-# One machine of the cluster: containerd, kubelet, kube-proxy. It can lose its power and start again. $own is
-# its address, $control that of the control plane, $machines are those of all machines, $number says which it is.
+# One worker host: containerd, kubelet, kube-proxy. It can lose its power and start again. $own is
+# its address, $control that of the control plane, $machines are those of all workers, $number says which it is.
 # shellcheck disable=SC2154,SC2086 # These variables come from the environment, and are single words or lists.
 set -eu
 # shellcheck source=common.sh
 . /opt/drill/common.sh
 name=machine-$number disk=/var/lib/machine
 
-mount -t tmpfs tmpfs /run                      # as after each start of a machine
+mount -t tmpfs tmpfs /run                      # as after each boot
 mkdir -p /run/log /run/settings /etc/cni/net.d
 mount --make-rshared /
 mount -o remount,bind,rw /sys
 if [ -e /sys/fs/cgroup/cgroup.controllers ]; then
-  # With version 2, a group with members cannot limit the groups below it.
+  # cgroup v2 enables controllers only in a group without processes.
   mount -o remount,rw /sys/fs/cgroup
   mkdir -p /sys/fs/cgroup/machine
   xargs -rn1 < /sys/fs/cgroup/cgroup.procs > /sys/fs/cgroup/machine/cgroup.procs || true
@@ -23,8 +23,8 @@ else
     mount -o remount,bind,rw "$place"
   done
 fi
-# The kubelet wants these settings of the kernel, which belong to the host outside. Show them to it, and change
-# nothing: with kernel.panic_on_oops=1, an oops would restart the host.
+# The kubelet requires these sysctls, which belong to the Docker host. Fake them and change nothing:
+# with kernel.panic_on_oops=1, an oops would reboot that host.
 for setting in vm/overcommit_memory=1 vm/panic_on_oom=0 kernel/panic=10 kernel/panic_on_oops=1 \
   kernel/keys/root_maxkeys=1000000 kernel/keys/root_maxbytes=25000000; do
   file=/run/settings/${setting//\//.}
@@ -36,7 +36,7 @@ other=0
 for machine in $machines; do
   [ $((++other)) = "$number" ] || ip route replace 10.88.$other.0/24 via "$machine"
 done
-# Commands of somebody's runbook are typed in pods, too. They must never reach anything outside.
+# Procedures run commands in pods too. They must never reach anything outside the stack.
 ip route del default || true
 outside='POSTROUTING -s 10.88.0.0/16 ! -d 10.88.0.0/16 -j MASQUERADE'
 iptables -t nat -C $outside 2> /dev/null || iptables -t nat -A $outside

@@ -38,7 +38,7 @@ test.each<[string, Change, Partial<Parameters<typeof actsOfOthers>[0]>, readonly
     ['killed vault-1'],
   ],
   [
-    'no server on a machine that the run has broken',
+    'no server on a host that the run has broken',
     killed,
     { before: [pod(0), pod(1, {}, 0)], touched: new Set(['vault-0']) },
     [],

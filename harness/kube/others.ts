@@ -1,4 +1,4 @@
-/** What Kubernetes says of a pod. */
+/** The fields of a Pod that we read. */
 export type Pod = {
   readonly metadata: { readonly name: string; readonly uid: string }
   readonly spec: {
@@ -35,18 +35,18 @@ type Seen = {
 }
 
 /**
- * Finds what neither the run nor Kubernetes did to pods, such as "killed vault-2". In doubt it finds
- * nothing: a server that ended by itself is a fault of the server.
+ * Finds external changes to pods, such as "killed vault-2". In doubt it reports nothing: a server
+ * that exited by itself counts against the server.
  */
 export function actsOfOthers({ before, after, events, touched }: Seen): readonly string[] {
-  // With some values two nodes share a machine, and a fault of the machine ends both.
+  // With some values two pods share a host, and a host failure kills both.
   const machines = before
     .filter((pod) => touched.has(pod?.metadata.name ?? ''))
     .map((pod) => pod?.spec.nodeName)
   return before.flatMap((pod, i) => {
     if (pod === undefined || machines.includes(pod.spec.nodeName)) return []
     const { name, uid } = pod.metadata
-    // To delete a pod, people type a command in a container, and Docker tells of that.
+    // Deleting a pod takes an exec in a container, which Docker reports.
     if (after[i]?.metadata.uid !== uid) return []
     const wasEnded = events.some(
       ({ reason, involvedObject }) => reason === 'Killing' && involvedObject.name === name,
@@ -54,7 +54,7 @@ export function actsOfOthers({ before, after, events, touched }: Seen): readonly
     const [first] = pod.status.containerStatuses ?? []
     const [now] = after[i]?.status.containerStatuses ?? []
     const { exitCode, reason } = now?.lastState?.terminated ?? {}
-    // After a power cut the reason is another one. Kubernetes itself says so when it ends a server.
+    // A power failure has another reason. When the kubelet kills a server, there is an event.
     const isKilled = exitCode === 137 && reason === 'Error' && !wasEnded
     return isKilled && now?.restartCount !== first?.restartCount ? [`killed ${name}`] : []
   })

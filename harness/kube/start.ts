@@ -18,8 +18,8 @@ export type StartOptions = Omit<DockerOptions, 'images'> & {
 }
 
 /**
- * Starts a throw-away Kubernetes with three machines, and Vault on it. Returns when three voters are
- * healthy and clients are served.
+ * Starts a disposable Kubernetes with three worker hosts, and installs Vault. Returns when three
+ * voters are healthy and clients are served.
  */
 export async function startKubernetesCluster(
   engine: Engine,

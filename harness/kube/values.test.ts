@@ -41,7 +41,7 @@ describe('the values of a chart', () => {
 
   test('lose what only the cloud of the user has, and each such setting is named', () => {
     expect(config.replaced).toEqual([
-      ...['server.image (to test 1.21.4: --version 1.21.4)', 'server.dataStorage'],
+      ...['server.image (to test 1.21.4, set server.version in vault-drill.yaml)', 'server.dataStorage'],
       'server.ha.replicas',
       ...['storage.path', 'seal "awskms"'],
     ])
@@ -64,7 +64,7 @@ describe('the values of a chart', () => {
     })
   })
 
-  test('are all known to our own chart', () => {
+  test('are all known to the built-in chart', () => {
     const ours = parseDocument(readFileSync(join(import.meta.dirname, 'chart/values.yaml'), 'utf8'))
     expect(KEPT.filter((path) => !ours.hasIn(path.split('.')))).toEqual([])
   })
@@ -209,7 +209,7 @@ describe('the values of a chart', () => {
     expect(adaptValues(own).kubernetes.values).toContain('{ app: {{ .Release.Name }} }')
   })
 
-  test('lose topology spread over what only the machines of the user have', () => {
+  test('lose topology spread over what only the hosts of the user have', () => {
     const keys = ['kubernetes.io/hostname', 'karpenter.sh/capacity-type']
     const rules = keys.map((topologyKey) => ({ maxSkew: 1, topologyKey }))
     const own = `topologySpreadConstraints: ${JSON.stringify(rules)}`
@@ -288,7 +288,7 @@ describe('the values of a chart', () => {
 
   test('are refused when there is only one node, or no YAML', () => {
     expect(() => adaptValues('server: {}')).toThrow(/^server\.ha\.enabled is not true.*: helm get/)
-    expect(() => adaptValues('server: { ha: { enabled: no } }')).toThrow('write true there')
+    expect(() => adaptValues('server: { ha: { enabled: no } }')).toThrow('set it to true')
     expect(() => adaptValues('server: [')).toThrow(/at line 1, column \d+\. Is it a template/)
     const inPods = `server: { ${SMALLEST}, dataStorage: { enabled: false } }`
     expect(() => adaptValues(inPods)).toThrow('server.dataStorage.enabled is not true')

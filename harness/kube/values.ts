@@ -7,8 +7,8 @@ import type { KubernetesOptions } from '../record/plan.ts'
 import { type AdaptedConfig, BadConfig, sortSettings } from '../vault/user-config.ts'
 
 /**
- * What decides how Vault behaves in Kubernetes. The plan of each run keeps these values, so none of
- * them may be a secret. Our own chart has them all.
+ * The values that decide how Vault behaves in Kubernetes. They are stored in each run's plan, so
+ * none may be a secret. The built-in chart supports them all.
  */
 export const KEPT = [
   'global.tlsDisable',
@@ -27,8 +27,8 @@ export const KEPT = [
   'server.topologySpreadConstraints',
 ]
 
-/** The drill's own values, for each chart. */
-const OWN: Readonly<Record<string, unknown>> = {
+/** Values that the sandbox sets for every chart. */
+const SANDBOX_VALUES: Readonly<Record<string, unknown>> = {
   csi: { enabled: false },
   'global.enabled': true,
   injector: { enabled: false },
@@ -52,10 +52,10 @@ const OWN: Readonly<Record<string, unknown>> = {
   'server.updateStrategyType': 'OnDelete',
 }
 
-/** Configurations for one server, or for data elsewhere: the chart has them, and does not use them. */
+/** Dev, standalone and non-Raft settings: the chart ignores them in Raft mode. */
 const UNUSED = ['server.dev', 'server.ha.config', 'server.standalone']
 
-/** What has to be switched on, with the chart's defaults. */
+/** What must be enabled, with the chart's defaults. */
 const NEEDED = {
   'server.dataStorage.enabled': true,
   'server.ha.enabled': false,
@@ -73,7 +73,7 @@ const DEFAULT_CONFIG = `storage "raft" {}\n${REGISTRATION} {}`
 /** Helm reads YAML 1.1, where `yes` is true. So a text "yes" has to keep its quotes. */
 const AS_HELM = { version: '1.1' } as const
 const FOR_HELM = { compat: 'yaml-1.1' }
-/** Rules for machines and pods that are only in the user's cluster. Here, no node would get a machine. */
+/** Rules about nodes and pods of the user's cluster. Here they would leave all pods pending. */
 const FOREIGN = {
   'server.affinity': /^(nodeAffinity|podAffinity):/,
   'server.topologySpreadConstraints':
@@ -89,7 +89,7 @@ const unlessEmpty = (schema: z.ZodType) =>
 
 const mapOf = (fields: z.ZodRawShape) => unlessEmpty(z.object(fields))
 
-/** Charts go through a list and through a map in the same way. */
+/** Charts iterate over a list and a map in the same way. */
 const itemsOf = (fields: z.ZodRawShape) =>
   unlessEmpty(
     z.preprocess(
@@ -98,7 +98,7 @@ const itemsOf = (fields: z.ZodRawShape) =>
     ),
   )
 
-/** Only what the drill reads. Helm checks the rest. */
+/** Only the fields that we read. Helm validates the rest. */
 const Values = z.object({
   server: mapOf({
     image: mapOf({ tag: Scalar }),
@@ -128,30 +128,30 @@ export function readValues(text: string): Yaml {
   }
   const documents: readonly Yaml[] = written.map((each) => plainValueOf(each, text) ?? {})
   const plain = documents.filter(({ kind }) => kind === undefined)
-  const own = findValues([plain.reduce(merge, {}), ...documents]) ?? {}
-  checkShape(Values, own)
-  return own
+  const user = findValues([plain.reduce(merge, {}), ...documents]) ?? {}
+  checkShape(Values, user)
+  return user
 }
 
 /**
- * Makes the values of a chart fit for a throw-away Kubernetes.
- * @param text YAML, as `helm install --values` reads it; without it: the chart's defaults with three nodes
- * @throws {WrongInput} for anything else, and for a Vault that has one node or no integrated storage,
- *   or does not tell Kubernetes which node leads
+ * Adapts chart values to the sandbox's Kubernetes.
+ * @param text YAML, as `helm install --values` reads it. Default: the chart's defaults in HA mode
+ * @throws {WrongInput} for invalid YAML, and for a Vault without HA, integrated storage or service
+ *   registration
  */
 export function adaptValues(text = DEFAULT_VALUES): {
   readonly kubernetes: KubernetesOptions
   /** The configuration of the servers that is in the values. */
   readonly config: AdaptedConfig
 } {
-  const own = readValues(text)
-  const get = (path: string) => path.split('.').reduce<Yaml>((value, name) => value?.[name], own)
+  const user = readValues(text)
+  const get = (path: string) => path.split('.').reduce<Yaml>((value, name) => value?.[name], user)
   for (const [path, usual] of Object.entries(NEEDED)) {
     if (String(get(path) ?? usual) === 'true') continue
     const wayOut =
       get(path) === false
-        ? 'To test your other values, write true there, in a copy of the file'
-        : `If yours have that, name all values that Helm got: ${HELM_GOT}`
+        ? 'To test your other values, set it to true in a copy of the file'
+        : `If your cluster has that, put all values of the release into the file that targets.kubernetes.values names: ${HELM_GOT}`
     throw new WrongInput(
       `${path} is not true: the drill needs three nodes with integrated storage on disks. ${wayOut}`,
     )
@@ -161,11 +161,11 @@ export function adaptValues(text = DEFAULT_VALUES): {
 
   const values = new Document({}, FOR_HELM)
   const set = (path: string, value: unknown) =>
-    // Parts that are used twice have to stay when the place where they stand is left out.
+    // No aliases: their anchor may be in a part that is left out.
     values.setIn(path.split('.'), values.createNode(value, { aliasDuplicateObjects: false }))
-  for (const [path, value] of Object.entries(OWN)) set(path, value)
-  // Without its script, a probe would end each server again and again.
-  const folders = foldersOf(own.server)
+  for (const [path, value] of Object.entries(SANDBOX_VALUES)) set(path, value)
+  // Without its script, a probe would put each server into a crash loop.
+  const folders = foldersOf(user.server)
   const needsVolume = (path: string) => {
     const text = isOff(get(path)) ? '' : JSON.stringify(get(path))
     return folders.some((folder) => text.includes(folder))
@@ -173,10 +173,10 @@ export function adaptValues(text = DEFAULT_VALUES): {
   for (const path of KEPT) {
     if (get(path) !== undefined && !needsVolume(path)) set(path, get(path))
   }
-  const others = settingsIn(own).filter((path) => ![...KEPT, ...UNUSED, CONFIG].includes(path))
-  const isReplaced = (path: string) => !isOff(OWN[path])
-  const isSwitchedOn = (path: string) => OWN[path] === true && String(get(path)) === 'false'
-  const replaced = [...others.filter(isReplaced), ...Object.keys(OWN).filter(isSwitchedOn)]
+  const others = settingsIn(user).filter((path) => ![...KEPT, ...UNUSED, CONFIG].includes(path))
+  const isReplaced = (path: string) => !isOff(SANDBOX_VALUES[path])
+  const isSwitchedOn = (path: string) => SANDBOX_VALUES[path] === true && String(get(path)) === 'false'
+  const replaced = [...others.filter(isReplaced), ...Object.keys(SANDBOX_VALUES).filter(isSwitchedOn)]
   const replace = (path: string) => {
     if (values.hasIn(path.split('.'))) values.deleteIn(path.split('.'))
     replaced.push(path)
@@ -189,10 +189,10 @@ export function adaptValues(text = DEFAULT_VALUES): {
   const variables = get('server.extraEnvironmentVars') ?? {}
   const seal = variables.VAULT_SEAL_TYPE ?? variables.BAO_SEAL_TYPE
   if (seal !== undefined) replaced.push(`seal "${seal}"`)
-  // A budget for five nodes would let Kubernetes take two of three.
+  // A disruption budget for five replicas would allow evicting two of three.
   const budget = 'server.ha.disruptionBudget.maxUnavailable'
   if (replaced.includes('server.ha.replicas') && (get(budget) ?? '') !== '') replace(budget)
-  // Only the listener for clients is here. Without answers, no pod would ever be ready.
+  // Only the client listener exists here. With a probe of another port, no pod would be ready.
   for (const port of ['server.readinessProbe.port', 'server.livenessProbe.port']) {
     const isOther = !['8200', 'http', 'https'].includes(String(get(port) ?? 8200))
     if (isOther && values.hasIn(port.split('.'))) replace(port)
@@ -216,7 +216,7 @@ export function adaptValues(text = DEFAULT_VALUES): {
       ...config,
       replaced: [...replaced, ...config.replaced].map((each) =>
         each === 'server.image' && release
-          ? `${each} (to test ${release}: --version ${release})`
+          ? `${each} (to test ${release}, set server.version in vault-drill.yaml)`
           : each,
       ),
       leftOut: [...leftOut, ...config.leftOut],
@@ -225,8 +225,8 @@ export function adaptValues(text = DEFAULT_VALUES): {
 }
 
 /**
- * Rules for pods, as a text that Helm fills in. Here the release and its chart have the name of the
- * product. Under another name, a rule would find no pod.
+ * Scheduling rules as a Helm template. Here the release and chart are named after the product, so a
+ * rule with another name would match no pod.
  */
 const rulesOf = (rules: Yaml): string =>
   (typeof rules === 'string' ? rules : stringify(rules, FOR_HELM))
@@ -234,10 +234,10 @@ const rulesOf = (rules: Yaml): string =>
       /(app\.kubernetes\.io\/(?:name|instance)["']?(?::|\s+operator: In\s+values:\s*[-[]) *)["']?(?:\{\{.*?\}\}|[\w.-]+)["']?/g,
       '$1"{{ .Release.Name }}"',
     )
-    // Our own chart has no such templates.
+    // The built-in chart has no such named templates.
     .replace(/\{\{[^}]*"(vault|openbao)\.(full)?name"[^}]*\}\}/g, '{{ .Release.Name }}')
 
-/** What stands in a file. */
+/** Any YAML value. */
 type Yaml = ReturnType<Document['toJS']>
 
 /**
@@ -272,8 +272,8 @@ function readText(text: string): Yaml {
 }
 
 /**
- * Helm fills in templates. Most of them are in `retry_join`, for which the drill has its own. An
- * error names lines of the setting, not of the file.
+ * Most Helm templates are in `retry_join`, which the sandbox replaces. Line numbers in errors are
+ * those of the setting, not of the file.
  */
 function adaptRaftConfig(text: string): AdaptedConfig {
   const plain = text
@@ -296,7 +296,7 @@ function adaptRaftConfig(text: string): AdaptedConfig {
 
 type Mounts = readonly { readonly [name: string]: string }[] | null
 
-/** Where the volumes of the user are mounted, which are not here. */
+/** Mount points of the user's volumes, which do not exist here. */
 const foldersOf = ({ volumeMounts, extraVolumes }: Readonly<Record<string, Mounts>>) => [
   ...Object.values(volumeMounts ?? []).map(({ mountPath }) => String(mountPath)),
   ...Object.values(extraVolumes ?? []).map(({ path = '/userconfig', name }) => `${path}/${name}`),
@@ -305,15 +305,15 @@ const foldersOf = ({ volumeMounts, extraVolumes }: Readonly<Record<string, Mount
 /** The paths of all settings that do something, such as `server.ingress`. */
 function settingsIn(value: unknown, path = ''): readonly string[] {
   // A chart replaces `-` with its default.
-  const isSame = value === '-' || JSON.stringify(value) === JSON.stringify(OWN[path])
-  if (isSame || (isOff(value) && isOff(OWN[path]))) return []
+  const isSame = value === '-' || JSON.stringify(value) === JSON.stringify(SANDBOX_VALUES[path])
+  if (isSame || (isOff(value) && isOff(SANDBOX_VALUES[path]))) return []
   const start = path === '' ? '' : `${path}.`
-  const isGroup = [...KEPT, CONFIG, ...Object.keys(OWN)].some((name) => name.startsWith(start))
+  const isGroup = [...KEPT, CONFIG, ...Object.keys(SANDBOX_VALUES)].some((name) => name.startsWith(start))
   if (!isGroup || typeof value !== 'object') return [path]
   return Object.entries(value ?? {}).flatMap(([name, each]) => settingsIn(each, `${start}${name}`))
 }
 
-/** Many people keep a copy of all values that a chart has. */
+/** Values files often repeat all defaults of the chart. */
 const isOff = (value: unknown): boolean =>
   ['', '-', false, null, undefined].includes(value as string) ||
   (typeof value === 'object' &&

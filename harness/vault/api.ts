@@ -11,9 +11,9 @@ type CallOptions = {
 }
 
 /**
- * The API of one node, or of the leader through the balancer. `call` is one request; `verbs` are
- * those of node-vault, sent by `call`, because node-vault's own transport follows redirects and
- * obeys proxies of the environment.
+ * The API of one node, or of the leader through the load balancer. `call` sends one request.
+ * `verbs` is node-vault on top of `call`, because node-vault's transport follows redirects and uses
+ * proxies from the environment.
  */
 export class VaultApi {
   readonly name: string
@@ -32,14 +32,14 @@ export class VaultApi {
 
   /**
    * @param path below `/v1/`, with its query.
-   * @throws {VaultError} for every status but 2xx; {RequestFailed} when there is no answer.
+   * @throws {VaultError} for every status but 2xx; {RequestFailed} when there is no response.
    */
   async call<T>(
     method: string,
     path: string,
     { body, withinMs = 5000, signal }: CallOptions & { readonly body?: unknown } = {},
   ): Promise<T> {
-    const answer = await this.http.send({
+    const response = await this.http.send({
       method,
       path: `/v1/${path}`,
       headers: this.#token === undefined ? {} : { 'X-Vault-Token': this.#token.reveal() },
@@ -47,9 +47,9 @@ export class VaultApi {
       withinMs,
       signal,
     })
-    const parsed = parseJson(answer.body)
-    if (answer.status < 200 || answer.status > 299) {
-      throw new VaultError(this.name, method, path, answer.status, parsed)
+    const parsed = parseJson(response.body)
+    if (response.status < 200 || response.status > 299) {
+      throw new VaultError(this.name, method, path, response.status, parsed)
     }
     return parsed as T
   }
@@ -69,19 +69,19 @@ export class VaultApi {
     return createClient({
       endpoint: 'http://unused',
       'request-promise': { defaults: () => send },
-      debug: () => {}, // the usual one prints bodies
+      debug: () => {}, // the default prints bodies
     } as never)
   }
 }
 
-/** The server answered, and not with success. */
+/** A response with an error status. */
 export class VaultError extends Error {
   override readonly name = 'VaultError'
   readonly status: number
   readonly errors: readonly string[]
   constructor(node: string, method: string, path: string, status: number, body: unknown) {
     const errors = (body as { errors?: string[] } | undefined)?.errors ?? []
-    super(`${node} answered ${method} ${path} with ${status}: ${errors.join('; ') || 'no reason'}`)
+    super(`${node} returned ${status} for ${method} ${path}: ${errors.join('; ') || 'no reason'}`)
     this.status = status
     this.errors = errors
   }
@@ -95,7 +95,7 @@ function parseJson(body: Buffer): unknown {
   }
 }
 
-/** `GET sys/health`. @throws {RequestFailed} when the node does not answer within 1 s. */
+/** `GET sys/health`. @throws {RequestFailed} when the node does not respond within 1 s. */
 export async function health(api: VaultApi): Promise<Health> {
   const { status } = await api.http.send({ method: 'GET', path: '/v1/sys/health', withinMs: 1000 })
   return HEALTH[status] ?? 'failing'
@@ -103,11 +103,11 @@ export async function health(api: VaultApi): Promise<Health> {
 
 export type Initialized = {
   readonly rootToken: Secret
-  /** Under a KMS seal they allow a root token and new keys; they cannot unseal. */
+  /** With auto-unseal these are recovery keys: they can generate a root token, but not unseal. */
   readonly keys: readonly Secret[]
 }
 
-/** `PUT sys/init`, with the 5 shares and the threshold of 3 that the documents want unless given. */
+/** `PUT sys/init`, by default with 5 shares and a threshold of 3. */
 export async function initialize(
   api: VaultApi,
   seal: 'awskms' | 'shamir',
@@ -115,7 +115,7 @@ export async function initialize(
   { shares, threshold } = { shares: 5, threshold: 3 },
 ): Promise<Initialized> {
   const kind = seal === 'awskms' ? 'recovery' : 'secret'
-  const answer = await api.call<{
+  const response = await api.call<{
     root_token: string
     keys_base64?: readonly string[]
     recovery_keys_base64?: readonly string[]
@@ -124,14 +124,14 @@ export async function initialize(
     withinMs: 30_000,
     signal,
   })
-  const keys = (seal === 'awskms' ? answer.recovery_keys_base64 : answer.keys_base64) ?? []
-  return { rootToken: new Secret(answer.root_token), keys: keys.map((key) => new Secret(key)) }
+  const keys = (seal === 'awskms' ? response.recovery_keys_base64 : response.keys_base64) ?? []
+  return { rootToken: new Secret(response.root_token), keys: keys.map((key) => new Secret(key)) }
 }
 
 type Autopilot = {
   readonly healthy: boolean
   readonly voters: readonly string[]
-  /** `vault-2 at entry 460`: nodes that are not healthy, most times because they are behind. */
+  /** `vault-2 at entry 460`: nodes that are not healthy, usually because they lag. */
   readonly unhealthy: readonly string[]
 }
 
@@ -147,9 +147,9 @@ export async function autopilot(api: VaultApi, options: CallOptions = {}): Promi
     readonly servers?: Readonly<Record<string, AutopilotServer>>
   }
   const path = 'sys/storage/raft/autopilot/state'
-  const answer = await api.call<{ readonly data?: State | null }>('GET', path, options)
-  if (answer?.data?.servers == null) throw new NotYet('autopilot has no state yet')
-  const { healthy = false, voters, servers } = answer.data
+  const response = await api.call<{ readonly data?: State | null }>('GET', path, options)
+  if (response?.data?.servers == null) throw new NotYet('autopilot has no state yet')
+  const { healthy = false, voters, servers } = response.data
   const unhealthy = Object.values(servers)
     .filter((server) => !server.healthy)
     .map(({ address, last_index }) => `${/^[\w-]+/.exec(address)} at entry ${last_index}`)

@@ -1,9 +1,9 @@
 /**
- * Reads a file of BoltDB, in which each node keeps its data. The only well-kept library for it is
- * in Go: users of vault-drill would need a Go compiler. Pages are explained in `page.go` and
- * `meta.go` of go.etcd.io/bbolt; version 2 of the format is the only one since 2014.
- * @returns `bucket/key` → value, in the order of the keys.
- * @throws {Error} for a damaged file.
+ * Reads a BoltDB file, in which each node stores its data. The only maintained library is in Go,
+ * which users would have to install. `page.go` and `meta.go` of go.etcd.io/bbolt describe the
+ * format; it has been version 2 since 2014.
+ * @returns `bucket/key` → value, in key order
+ * @throws {Error} for a corrupt file
  */
 export function readBolt(file: Buffer): ReadonlyMap<string, Buffer> {
   const pageSize = file.readUInt32LE(24)
@@ -11,7 +11,7 @@ export function readBolt(file: Buffer): ReadonlyMap<string, Buffer> {
     .map((page) => file.subarray(page + 16, page + 80))
     .filter((meta) => meta.length > 0 && meta.readUInt32LE(0) === MAGIC)
     .toSorted((a, b) => Number(b.readBigUInt64LE(48) - a.readBigUInt64LE(48)))
-  if (newest === undefined) throw new Error('it is no file of BoltDB')
+  if (newest === undefined) throw new Error('it is not a BoltDB file')
   const pageAt = (id: bigint) => file.subarray(Number(id) * pageSize)
   const entries = new Map<string, Buffer>()
   const read = (page: Buffer, path: string) => {
@@ -29,7 +29,7 @@ export function readBolt(file: Buffer): ReadonlyMap<string, Buffer> {
       const isBucket = element.readUInt32LE(0) === 1
       if (!isBucket) entries.set(key, value)
       else {
-        // A small bucket has no page of its own: it lies behind its header.
+        // A small bucket is inline: its page follows its header.
         const root = value.readBigUInt64LE(0)
         read(root === 0n ? value.subarray(16) : pageAt(root), `${key}/`)
       }

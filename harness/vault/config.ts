@@ -10,33 +10,33 @@ type ServerConfig = {
   readonly clusterName: string
   /** Equal to its Raft `node_id` and its host name. */
   readonly node: string
-  /** The pod's own address. Not `0.0.0.0`: the links of the pod use the other addresses. */
+  /** The node's address. Not `0.0.0.0`: its links listen on the other addresses. */
   readonly ip: string
   readonly raftMultiplier: number
-  /** Missing: people unseal the node with key shares. */
+  /** Missing: a Shamir seal. */
   readonly seal?: KmsSeal | undefined
-  /** Content of `KMS_PLUGIN`, for an OpenBao that uses it. People may want a KMS seal later. */
+  /** Content of `KMS_PLUGIN`, where OpenBao needs it. Also with Shamir, for a seal migration. */
   readonly plugin?: string | Buffer | undefined
   /** Audit devices: name → file. Used where the API cannot create them. */
   readonly audit: Readonly<Record<string, string>>
-  /** A user's own settings. */
-  readonly own?: UserConfig | undefined
+  /** The user's settings. */
+  readonly user?: UserConfig | undefined
 }
 
 /** Files in a node's container. */
 export const CONFIG_FILE = '/etc/vault.d/vault.hcl'
 export const TLS_FOLDER = '/etc/vault.d/tls'
-/** Certificate of the authority that signs the certificates of all servers. */
+/** The CA certificate for all servers. */
 export const CA_FILE = `${TLS_FOLDER}/ca.pem`
 export const AUDIT_FOLDER = '/var/log/vault'
 export const KMS_PLUGIN = '/etc/vault.d/plugins/openbao-plugin-kms-aws'
 
-/** The configuration of one server. Peers are names that lead to the links of its pod. */
+/** The configuration of one server. The names of peers resolve to its links. */
 export function serverConfig(config: ServerConfig): string {
-  const { product, node, ip, seal, plugin, audit, own } = config
+  const { product, node, ip, seal, plugin, audit, user } = config
   const has = (text: string | undefined, name: string) =>
     new RegExp(`\\b${name}\\b`).test(text ?? '')
-  const isForwarding = product === 'vault' || has(own?.top, 'disable_standby_reads')
+  const isForwarding = product === 'vault' || has(user?.top, 'disable_standby_reads')
   return `cluster_name  = "${config.clusterName}"
 disable_mlock = true
 api_addr      = "https://${node}:8200"
@@ -48,10 +48,10 @@ storage "raft" {
   path                         = "${products[product].dataFolder}"
   node_id                      = "${node}"
   performance_multiplier       = ${config.raftMultiplier}
-  # A joined node gets its vote sooner than with the usual 10 s and 2 s.
+  # A new node becomes a voter sooner than with the default 10 s and 2 s.
   autopilot_reconcile_interval = "500ms"
   autopilot_update_interval    = "500ms"
-${own?.storage ?? ''}}
+${user?.storage ?? ''}}
 
 listener "tcp" {
   address         = "${ip}:8200"
@@ -60,24 +60,24 @@ listener "tcp" {
   tls_key_file    = "${TLS_FOLDER}/key.pem"
   tls_min_version = "tls13"
   telemetry {
-    unauthenticated_metrics_access = ${!own?.hidesMetrics}
+    unauthenticated_metrics_access = ${!user?.hidesMetrics}
   }
-${product === 'openbao' ? '  # Recovery keys make a root token when nobody has one.\n  disable_unauthed_generate_root_endpoints = false\n' : ''}${own?.listener ?? ''}}
+${product === 'openbao' ? '  # Lets recovery keys generate a root token.\n  disable_unauthed_generate_root_endpoints = false\n' : ''}${user?.listener ?? ''}}
 
 telemetry {
-${has(own?.telemetry, 'prometheus_retention_time') ? '' : '  prometheus_retention_time = "24h"\n'}  disable_hostname          = true
-${own?.telemetry ?? ''}}
-${product === 'vault' && own === undefined ? GENERATE_ROOT : ''}${own?.top ?? ''}
+${has(user?.telemetry, 'prometheus_retention_time') ? '' : '  prometheus_retention_time = "24h"\n'}  disable_hostname          = true
+${user?.telemetry ?? ''}}
+${product === 'vault' && user === undefined ? GENERATE_ROOT : ''}${user?.top ?? ''}
 ${seal === undefined ? '' : sealStanza(seal)}${plugin === undefined ? '' : pluginStanza(plugin)}${auditStanzas(product, audit)}`
 }
 
 const GENERATE_ROOT = `
-# Recovery keys make a root token when nobody has one. Vault 2 wants that to be allowed.
+# Lets recovery keys generate a root token. Vault 2 denies that by default.
 enable_unauthenticated_access = ["generate-root"]
 `
 
 export const FORWARD_READS = `
-# Otherwise a standby answers reads itself, with old data. So does a leader that has just stepped down.
+# Otherwise a standby serves stale reads, and so does a leader that has just stepped down.
 disable_standby_reads = true
 `
 

@@ -1,6 +1,6 @@
 /**
- * Reads the language of server configurations: HCL 1, which may also be written as JSON. The
- * libraries for JavaScript read HCL 2, or lose the line numbers, which people need.
+ * Parses server configurations: HCL 1, or its JSON form. The JavaScript libraries parse HCL 2, or
+ * lose the line numbers that error messages need.
  */
 export type Setting = {
   readonly name: string
@@ -9,12 +9,12 @@ export type Setting = {
   readonly line: number
 }
 
-/** Text, a number or a truth value as it is written, with its quotes; a list; or a block. */
+/** A string, number or boolean as written, with its quotes; a list; or a block. */
 export type Value = string | readonly Value[] | Block
 export type Block = { readonly settings: readonly Setting[] }
 
 const SPACE = /(?:\s|#.*|\/\/.*|\/\*[\s\S]*?\*\/)*/y
-/** A heredoc, text in quotes, a name or a number, a sign; empty at the end. */
+/** A heredoc, quoted string, identifier, number or punctuation; empty at the end. */
 const TOKEN =
   /<<-?(\w+)\r?\n[\s\S]*?\n[^\S\n]*\1(?!\w)|"(?:\\.|\$\{[^}]*\}|[^"\\\n])*"|[\w+-][\w.+-]*|[{}[\],=:]|$/y
 
@@ -30,7 +30,7 @@ export function readHcl(text: string): readonly Setting[] {
   if (!tokens.is('{')) return readSettings(tokens, '')
   tokens.next()
   const settings = readSettings(tokens, '}')
-  if (!tokens.is('')) throw new NotHcl(tokens.line, 'something stands after the last bracket')
+  if (!tokens.is('')) throw new NotHcl(tokens.line, 'unexpected text after the closing brace')
   return settings
 }
 
@@ -50,13 +50,13 @@ class Tokens {
     return typeof token === 'string' ? this.#token === token : token.test(this.#token)
   }
 
-  /** Goes on, and returns the token that was there. */
+  /** Advances, and returns the previous token. */
   next(): string {
     const last = this.#token
     this.#at += this.#match(SPACE)?.length ?? 0
     this.line = this.#text.slice(0, this.#at).split('\n').length
     const token = this.#match(TOKEN)
-    if (token === undefined) throw new NotHcl(this.line, 'this is no setting')
+    if (token === undefined) throw new NotHcl(this.line, 'expected a setting')
     this.#at += token.length
     this.#token = token
     return last
@@ -72,7 +72,7 @@ function readSettings(tokens: Tokens, end: '}' | ''): readonly Setting[] {
   const from = tokens.line
   const settings: Setting[] = []
   while (!tokens.is(end)) {
-    if (tokens.is('')) throw new NotHcl(from, 'the block that begins here has no end')
+    if (tokens.is('')) throw new NotHcl(from, 'the block that begins here is not closed')
     const { value, ...rest } = readSetting(tokens)
     // JSON repeats a block as a list.
     const isList = Array.isArray(value) && value.length > 0 && value.every(isBlock)
@@ -92,7 +92,7 @@ function readSetting(tokens: Tokens): Setting {
     names.push(textOf(tokens.next()))
   }
   const [name, ...labels] = names
-  if (name === undefined) throw new NotHcl(line, 'this is no setting')
+  if (name === undefined) throw new NotHcl(line, 'expected a setting')
   if (tokens.is('=') || (isQuoted && tokens.is(':'))) tokens.next()
   else if (!tokens.is('{')) throw new NotHcl(line, `"=" is missing after ${name}`)
   const value = labels.reduceRight<Value>(
@@ -109,7 +109,7 @@ function readValue(tokens: Tokens, name: string): Value {
   }
   if (!tokens.is('[')) {
     if (tokens.is(SCALAR)) return tokens.next()
-    throw new NotHcl(tokens.line, `the value of ${name} is no number and has no quotes`)
+    throw new NotHcl(tokens.line, `the value of ${name} must be a number or a quoted string`)
   }
   tokens.next()
   const list: Value[] = []
@@ -121,14 +121,14 @@ function readValue(tokens: Tokens, name: string): Value {
   return list
 }
 
-/** What a text in quotes says; anything else as it is written. */
+/** The content of a quoted string; any other value as written. */
 export const textOf = (value: string): string =>
   value.startsWith('"') ? value.slice(1, -1).replaceAll(/\\(.)/g, '$1') : value
 
 export const isBlock = (value: Value): value is Block =>
   typeof value === 'object' && 'settings' in value
 
-/** All settings that are no blocks, also those inside of blocks. */
+/** All scalar settings, including those in nested blocks. */
 export const scalarsIn = (settings: readonly Setting[]): readonly Setting[] =>
   settings.flatMap((each) => (isBlock(each.value) ? scalarsIn(each.value.settings) : [each]))
 

@@ -1,4 +1,4 @@
-/** What the status of `sys/health` means. 474 is a standby of Vault that has lost its leader. */
+/** The status codes of `sys/health`. Vault returns 474 for a standby without a leader. */
 export const HEALTH: Readonly<Record<number, Health>> = {
   200: 'leader',
   429: 'standby',

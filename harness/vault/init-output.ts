@@ -1,6 +1,6 @@
 import { Secret } from '../lib/secret.ts'
 
-/** A share has 33 bytes, and a key that is not shared has 32. */
+/** A Shamir share has 33 bytes, and an unsplit key has 32. */
 const IN_BASE64 = /(?<![\w+/.-])(?:[A-Za-z\d+/]{44}|[A-Za-z\d+/]{43}=)(?![\w+/=-])/g
 const IN_HEX = /(?<!\w)[\da-f]{64}(?:[\da-f]{2})?(?!\w)/g
 const ROOT_TOKEN = /(?:root|vault)[ _]token"?\s*[:=]\s*["']?([^\s"',]+)/gi
@@ -13,6 +13,6 @@ export const keysIn = (text: string): readonly Secret[] =>
 export const rootTokenIn = (printed: string): readonly Secret[] =>
   [...printed.matchAll(ROOT_TOKEN)].map(([, token = '']) => new Secret(token))
 
-/** Secrets with spaces, commas or quotes between them, or a list in JSON. */
+/** Secrets separated by spaces, commas or quotes, or in a JSON array. */
 export const wordsIn = (text: string): readonly Secret[] =>
   [...text.matchAll(/[^\s",[\]]+/g)].map(([word]) => new Secret(word))

@@ -3,13 +3,13 @@ import type { Product } from '../record/plan.ts'
 /** What differs between HashiCorp Vault (community edition) and OpenBao. */
 
 type ProductFacts = {
-  /** As people write it. */
+  /** Display name. */
   readonly title: string
-  /** Server and command line are one program. */
+  /** The binary, which is both server and CLI. */
   readonly program: string
   /** The only folder that its public image prepares for data. */
   readonly dataFolder: string
-  /** `config`: the API refuses to create audit devices, the server's file names them. */
+  /** `config`: audit devices are declared in the configuration, and the API cannot create them. */
   readonly auditBy: 'api' | 'config'
 }
 

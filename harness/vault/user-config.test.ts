@@ -135,20 +135,20 @@ test.each([
 })
 
 test.each([
-  ['helm-values.yaml', /^line 1: this is YAML.* stands below line 6 as a file/],
+  ['helm-values.yaml', /^line 1: this is YAML.* the text below line 6 as a separate file/],
   ['template.hcl.tpl', /^line 5: this is a template; use the text/],
 ])('%s is called what it is', (name, reason) => {
   expect(() => adaptConfig(fixture(name))).toThrow(reason)
 })
 
 test.each([
-  ['listener "tcp" {', /^line 1: the block that begins here has no end/],
-  ['# comment\n}', /^line 2: this is no setting: }/],
-  ['= 5', /^line 1: this is no setting/],
+  ['listener "tcp" {', /^line 1: the block that begins here is not closed/],
+  ['# comment\n}', /^line 2: expected a setting: }/],
+  ['= 5', /^line 1: expected a setting/],
   ['# nothing', /has no settings/],
   ['#!/bin/sh\nset -x', /^this is a script; use the text that was rendered from it: /],
   ['ui = true', /has no storage block.* join the parts/],
-  ['storage "consul" {}', /^line 1: .* "consul"; the drill knows only integrated storage/],
+  ['storage "consul" {}', /^line 1: .* "consul", and vault-drill supports only integrated storage/],
   [`${RAFT}telemetry {\n  lease_metrics_epsilon = 1h\n}`, /^line 3: the value of lease_metrics_/],
   [`${RAFT}default_lease_ttl = "\${ttl}"`, /^line 2: this is a template/],
   [

@@ -12,22 +12,22 @@ import {
   writeHcl,
 } from './hcl.ts'
 
-/** What a drill makes of a user's server configuration. */
+/** The user's server configuration, adapted to the sandbox. */
 export type AdaptedConfig = {
   readonly config: UserConfig
   /** `performance_multiplier`; 5 where the file has none, as in the products. */
   readonly raftMultiplier: number
-  /** Settings for which the drill has its own: `api_addr`, `storage.path`, `seal "awskms"`. */
+  /** Settings that the sandbox replaces: `api_addr`, `storage.path`, `seal "awskms"`. */
   readonly replaced: readonly string[]
   /** Settings that make sense only where the user's servers run. */
   readonly leftOut: readonly string[]
-  /** What stays. */
+  /** Settings that are kept. */
   readonly kept: readonly Setting[]
 }
 
 type Place = 'top' | 'storage' | 'listener' | 'telemetry'
 
-/** The drill's own names, addresses, disks, certificates, seal and logs. */
+/** The sandbox sets names, addresses, storage paths, certificates, seal and logs. */
 const REPLACED: Readonly<Record<Place, RegExp>> = {
   top: /^(api_addr|audit|cluster_(addr|name)|disable_mlock|log_(file|format|level|rotate_.*)|pid_file|seal)$/,
   storage: /^(path|node_id|retry_join|autopilot_(reconcile|update)_interval)$/,
@@ -35,7 +35,7 @@ const REPLACED: Readonly<Record<Place, RegExp>> = {
   telemetry: /^disable_hostname$/,
 }
 
-/** What needs other machines, files or a licence, or what would lock out the drill's clients. */
+/** Settings that need other hosts, files or a licence, or that would lock out the test clients. */
 const LEFT_OUT: Readonly<Record<Place, RegExp>> = {
   top: /^(cloud|disable_clustering|entropy|ha_storage|hcp|initialize|kms_library|license_.*|performance_multiplier|plugin.*|replication|reporting|sentinel|service_registration)$/,
   storage: /^(autopilot_(redundancy_zone|upgrade_version)|retry_join_as_non_voter)$/,
@@ -44,16 +44,17 @@ const LEFT_OUT: Readonly<Record<Place, RegExp>> = {
   telemetry: /^(circonus|dogstatsd|stackdriver|statsd|statsite)_/,
 }
 
-/** Blocks that have a place of their own, and what `multiplierOf` reads. */
+/** Blocks that are handled separately, and what `multiplierOf` reads. */
 const ELSEWHERE = /^(storage|backend|listener|telemetry|performance_multiplier)$/
 
-/** A path, a URL or an address with a port names a machine of production. */
-const NAMES_A_MACHINE = /^\/|:\/\/|^[\w.[\]:-]+:\d{2,5}$/
+/** A path, a URL or an address with a port refers to production. */
+const REFERS_TO_PRODUCTION = /^\/|:\/\/|^[\w.[\]:-]+:\d{2,5}$/
 
 /**
- * Makes a user's configuration fit for a drill: timeouts, limits, telemetry and Raft settings stay.
+ * Adapts the user's configuration to the sandbox. Timeouts, limits, telemetry and Raft settings are
+ * kept.
  * @param text HCL or JSON, as the server reads it
- * @throws {WrongInput} for anything else, and for what no drill can run
+ * @throws {WrongInput} for other input, and for a configuration that the sandbox cannot run
  */
 export function adaptConfig(text: string): AdaptedConfig {
   const sorted = sortSettings(text)
@@ -116,12 +117,12 @@ export function sortSettings(
   }
 }
 
-/** What the drill does with a setting here. */
+/** Whether a setting is replaced, left out or kept. */
 function fateOf(place: Place, { name, value }: Setting) {
   if (REPLACED[place].test(name)) return 'replaced'
   const text = typeof value === 'string' ? textOf(value) : ''
   const hasNoMetrics = name === 'prometheus_retention_time' && Number.parseInt(text, 10) === 0
-  if (LEFT_OUT[place].test(name) || NAMES_A_MACHINE.test(text) || hasNoMetrics) return 'left out'
+  if (LEFT_OUT[place].test(name) || REFERS_TO_PRODUCTION.test(text) || hasNoMetrics) return 'left out'
   return ELSEWHERE.test(name) ? 'elsewhere' : 'kept'
 }
 
@@ -137,7 +138,7 @@ function storageOf(settings: readonly Setting[]): Labelled {
   if (storage.type !== 'raft') {
     throw new BadConfig(
       storage.line,
-      `these servers keep their data in "${storage.type}"; the drill knows only integrated storage. To test everything else in the file, write here: storage "raft" {}`,
+      `the storage backend is "${storage.type}", and vault-drill supports only integrated storage. To test the other settings, write here: storage "raft" {}`,
     )
   }
   return storage
@@ -179,7 +180,7 @@ const titleOf = (name: string, value: Value): string => {
 /** 8200 where an address names none, as in the products. */
 const portOf = (address: Value = ''): string => /:(\d+)"?$/.exec(String(address))?.[1] ?? '8200'
 
-/** The listener for clients comes first: at the port of `api_addr`, and not for this host only. */
+/** The client listener ranks first: on the port of `api_addr`, and not only on loopback. */
 function rankOf({ type, settings }: Labelled, port: string): number {
   const settingOf = (wanted: string) => settings.find(({ name }) => name === wanted)?.value
   const address = String(settingOf('address') ?? '')
@@ -210,7 +211,7 @@ function read(text: string): readonly Setting[] {
       const wayOut =
         above < 0
           ? 'name the file that the server reads, such as /vault/config/local.json in a container'
-          : `save what stands below line ${above + 1} as a file of its own`
+          : `save the text below line ${above + 1} as a separate file`
       throw new BadConfig(error.line, `this is YAML, and no server reads it; ${wayOut}`)
     }
     throw new BadConfig(error.line, `${error.message}: ${line.trim().slice(0, 60)}`)
@@ -221,7 +222,7 @@ const RENDERED =
   "use the text that was rendered from it: /etc/vault.d/vault.hcl on a server, or in Kubernetes: kubectl -n vault get configmap vault-config -o jsonpath='{.data.*}' > vault.hcl"
 const IS_TEMPLATE = `this is a template; ${RENDERED}`
 
-/** In settings that the drill replaces, a template does no harm. */
+/** A template is harmless in a setting that the sandbox replaces. */
 function refuseTemplates(settings: readonly Setting[]): void {
   for (const { value, line } of settings) {
     if (isBlock(value)) refuseTemplates(value.settings)
@@ -229,7 +230,7 @@ function refuseTemplates(settings: readonly Setting[]): void {
   }
 }
 
-/** Why a line of a configuration cannot be used, with the way out. */
+/** Why a line of a configuration cannot be used, and how to fix it. */
 export class BadConfig extends WrongInput {
   readonly line: number
   readonly problem: string
