@@ -9,7 +9,7 @@ import { composeFolder } from '../images/recipe.ts'
 import { describeUserInputs } from '../judge/user-inputs.ts'
 import { Clock } from '../lib/time.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
-import { loadProject } from '../project/project.ts'
+import { loadProject, siteNamesOf } from '../project/project.ts'
 import type { ClusterOptions, Product } from '../record/plan.ts'
 import { EventLog } from '../record/record.ts'
 import {
@@ -60,6 +60,7 @@ async function up(options: UpOptions): Promise<void> {
   const cluster: ClusterOptions = {
     ...(kubernetes ? { kubernetes } : { dataMiB: 256, auditMiB: 64, nodes: project.server.nodes }),
     ...(monitoring && { monitoring: pace, alerts }),
+    names: siteNamesOf(project),
     config: config?.config,
     policies,
     raftMultiplier: config?.raftMultiplier ?? 1,

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { beforeEach, describe, expect, test } from 'vitest'
 import { objectivesOf } from './objectives.ts'
-import { findContradictions, loadProject } from './project.ts'
+import { findContradictions, loadProject, siteNamesOf } from './project.ts'
 
 beforeEach(() => {
   const [before, folder] = [process.cwd(), mkdtempSync(join(tmpdir(), 'project-'))]
@@ -123,4 +123,23 @@ describe('objectivesOf', () => {
     const slo = objectivesOf('load-slo', listed, load('  latency: { p99: 20ms }'))
     expect(slo.filter((each) => !each.isInformational)).toMatchObject([{ id: 'p99', withinMs: 20 }])
   })
+})
+
+describe('siteNamesOf', () => {
+  test('takes the names from the project', () => {
+    const site = 'site: { hostname: secrets.eu.acme.io, kms-alias: alias/acme }'
+    expect(siteNamesOf(load(`${site}\nbackups: { location: "s3://acme.dr-1/raft/" }`))).toEqual({
+      hostname: 'secrets.eu.acme.io',
+      kmsAlias: 'alias/acme',
+      bucket: 'acme.dr-1',
+    })
+  })
+
+  test.each(['', 'ab', 'Acme', 'acme_dr', 'acme-', 'a..b', '10.0.0.1', '$(id)', 'a'.repeat(64)])(
+    'never gets the invalid bucket "%s"',
+    (bucket) => {
+      const loading = () => load(`backups:\n  location: s3://${bucket}/raft`)
+      expect(loading).toThrow(':5: backups.location: expected s3://BUCKET/PREFIX')
+    },
+  )
 })
