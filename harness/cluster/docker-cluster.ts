@@ -25,7 +25,7 @@ import {
   balancerNameOf,
   FIRST_REGION,
   firstRegion,
-  type PodLayout,
+  type NetnsLayout,
   type Region,
   regionOf,
   SECOND_REGION,
@@ -45,7 +45,7 @@ export type DockerClusterData = ClusterData & {
   readonly network: string
   /** This host, as containers see it. */
   readonly gateway: string
-  readonly pods: readonly PodLayout[]
+  readonly namespaces: readonly NetnsLayout[]
   /** Where this host reaches a node's port: `vault-1:api` → address. */
   readonly addresses: Readonly<Record<string, { readonly host: string; readonly port: number }>>
   /** Address of the DNS server, where there are two regions. */
@@ -130,7 +130,7 @@ export class DockerCluster extends Cluster {
   server = (node: string): Container => this.container(this.#known(node))
 
   /** Owns the network namespace of a node, of `balancer` or of `operator`. */
-  pod = (name: string): Container => this.container(`${this.#placeOf(name)}-pod`)
+  netns = (name: string): Container => this.container(`${this.#placeOf(name)}-netns`)
 
   /** `balancer` is that of this region. */
   #placeOf = (name: string): string => (name === 'balancer' ? this.region.balancer : name)
@@ -149,8 +149,8 @@ export class DockerCluster extends Cluster {
     return this.region.name === REGION ? this.names.bucket : replicaOf(this.names.bucket)
   }
 
-  links(pod: string): Links {
-    const { host, port } = this.#address(pod, 'toxiproxy')
+  links(netns: string): Links {
+    const { host, port } = this.#address(netns, 'toxiproxy')
     return new Links(host, port)
   }
 
@@ -161,9 +161,9 @@ export class DockerCluster extends Cluster {
     return node
   }
 
-  #address(pod: string, port: 'api' | 'toxiproxy') {
-    const address = this.data.addresses[`${this.#placeOf(pod)}:${port}`]
-    if (address === undefined) throw new RangeError(`${pod} has no port ${port}`)
+  #address(netns: string, port: 'api' | 'toxiproxy') {
+    const address = this.data.addresses[`${this.#placeOf(netns)}:${port}`]
+    if (address === undefined) throw new RangeError(`${netns} has no port ${port}`)
     return address
   }
 
@@ -172,23 +172,23 @@ export class DockerCluster extends Cluster {
    * the server runs or not: it has the data at /opt/vault/data, the audit logs, the configuration
    * and the programs of the operator's host.
    */
-  tools(pod: string): Promise<Container> {
+  tools(netns: string): Promise<Container> {
     // Concurrent faults may need the same container.
-    const known = this.#starting.get(pod)
-    const tools = known ?? this.#startTools(pod).finally(() => this.#starting.delete(pod))
-    this.#starting.set(pod, tools)
+    const known = this.#starting.get(netns)
+    const tools = known ?? this.#startTools(netns).finally(() => this.#starting.delete(netns))
+    this.#starting.set(netns, tools)
     return tools
   }
 
-  async #startTools(pod: string): Promise<Container> {
-    const container = this.container(`${this.#placeOf(pod)}-tools`)
+  async #startTools(netns: string): Promise<Container> {
+    const container = this.container(`${this.#placeOf(netns)}-tools`)
     const state = await container.state()
     if (state?.running) return container
     if (state !== undefined) await container.remove()
     const { toolbox } = this.data.images
-    const spec = this.machines.includes(pod)
-      ? this.operatorSpec({ ...PROGRAMS, ...this.#disksOf(pod) }, pod)
-      : { image: toolbox, network: { of: this.pod(pod).name } }
+    const spec = this.machines.includes(netns)
+      ? this.operatorSpec({ ...PROGRAMS, ...this.#disksOf(netns) }, netns)
+      : { image: toolbox, network: { of: this.netns(netns).name } }
     await this.create({
       ...spec,
       name: container.name,
@@ -351,7 +351,7 @@ export class DockerCluster extends Cluster {
       // Nodes trust the stack's CA, as they would trust a company's private CA.
       env: { SSL_CERT_FILE: CA_FILE, ...ROLE },
       labels: labelsOf(this.data.run),
-      network: { of: this.pod(node).name },
+      network: { of: this.netns(node).name },
       volumes: this.#disksOf(node, products[product].dataFolder),
       files: [
         { path: CONFIG_FILE, content: this.#serverConfig(node, plugin) },
@@ -393,11 +393,11 @@ export class DockerCluster extends Cluster {
   }
 
   /** A host's IP address in the stack's network. */
-  ip = (pod: string): string => this.#layout(pod).ip
+  ip = (netns: string): string => this.#layout(netns).ip
 
-  #layout(pod: string): PodLayout {
-    const layout = this.data.pods.find(({ name }) => name === this.#placeOf(pod))
-    if (layout === undefined) throw new RangeError(`there is no host "${pod}"`)
+  #layout(netns: string): NetnsLayout {
+    const layout = this.data.namespaces.find(({ name }) => name === this.#placeOf(netns))
+    if (layout === undefined) throw new RangeError(`there is no host "${netns}"`)
     return layout
   }
 
@@ -419,16 +419,16 @@ export class DockerCluster extends Cluster {
 
   /**
    * The operator's host, or a node's tools. The Vault CLI is the server's binary, in `CLI`.
-   * @param pod the host whose network namespace it joins
+   * @param netns the host whose network namespace it joins
    */
-  operatorSpec(volumes: Readonly<Record<string, string>>, pod = 'operator'): ContainerSpec {
+  operatorSpec(volumes: Readonly<Record<string, string>>, netns = 'operator'): ContainerSpec {
     const { images, product, authority, options } = this.data
     const program = products[product].program
     return {
       name: this.container('operator').name,
       image: images.operator,
       labels: labelsOf(this.data.run),
-      network: { of: this.pod(pod).name },
+      network: { of: this.netns(netns).name },
       env: {
         AWS_ENDPOINT_URL: `http://aws:${AWS_PORT}`,
         AWS_DEFAULT_REGION: FIRST_REGION.name,
@@ -439,7 +439,7 @@ export class DockerCluster extends Cluster {
         ...(options.database && {
           db: `postgresql://${DATABASE_ADMIN.join(':')}@${this.container('database').name}/app`,
         }),
-        ...(pod !== 'operator' && {
+        ...(netns !== 'operator' && {
           VAULT_ADDR: `https://127.0.0.1:${API_PORT}`,
           VAULT_CACERT: CA_FILE,
         }),
@@ -463,8 +463,8 @@ export class DockerCluster extends Cluster {
   }
 
   /** Whether this host can reach a host of the stack. */
-  async isReachable(pod: string): Promise<boolean> {
-    const { host, port } = this.#address(pod, 'toxiproxy')
+  async isReachable(netns: string): Promise<boolean> {
+    const { host, port } = this.#address(netns, 'toxiproxy')
     const signal = AbortSignal.timeout(2000)
     return fetch(`http://${host}:${port}/version`, { signal }).then(
       ({ ok }) => ok,
@@ -472,7 +472,7 @@ export class DockerCluster extends Cluster {
     )
   }
 
-  isUp = async (): Promise<boolean> => (await this.pod('operator').state())?.running === true
+  isUp = async (): Promise<boolean> => (await this.netns('operator').state())?.running === true
 
   #oldLogOf = (node: string): string => this.#oldLogs.get(node) ?? ''
 
@@ -489,7 +489,7 @@ export class DockerCluster extends Cluster {
     watchExternalChanges(this.docker, this.data.run, onAct)
 
   override async findLeftovers(): Promise<readonly EventBody[]> {
-    const changes = this.data.pods.map(async ({ name }) =>
+    const changes = this.data.namespaces.map(async ({ name }) =>
       (await this.links(name).changes()).map(
         (change) =>
           ({

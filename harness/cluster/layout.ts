@@ -7,7 +7,7 @@ import type { Link } from './links.ts'
  * namespace, and the server joins it, so both outlive the server. Each address that the host calls
  * is a link, on which a fault can add latency or drop connections.
  */
-export type PodLayout = {
+export type NetnsLayout = {
   readonly name: string
   readonly ip: string
   /** Entries of /etc/hosts: names resolve to the host's links. */
@@ -48,8 +48,8 @@ export const firstRegion = (nodes: 3 | 5 = 3): Region =>
     ? FIRST_REGION
     : { ...FIRST_REGION, nodes: [...FIRST_REGION.nodes, 'vault-4', 'vault-5'] }
 
-export const regionOf = (pod: string): Region =>
-  pod.startsWith('west-') ? SECOND_REGION : FIRST_REGION
+export const regionOf = (netns: string): Region =>
+  netns.startsWith('west-') ? SECOND_REGION : FIRST_REGION
 
 /** The DNS zone: `example.com` for `vault.example.com`. */
 export const zoneOf = ({ hostname }: SiteNames): string => hostname.slice(hostname.indexOf('.') + 1)
@@ -85,7 +85,7 @@ type LayoutOptions = {
 }
 
 /** All hosts, beginning with the first node. */
-export function layoutOf(options: LayoutOptions): readonly PodLayout[] {
+export function layoutOf(options: LayoutOptions): readonly NetnsLayout[] {
   const { address, aws, gateway, hostname, hasSecondRegion } = options
   const region = firstRegion(options.nodes)
   const ips = new Map(ORDER.map((name, i) => [name, address(FIRST + i)]))
@@ -104,7 +104,7 @@ export function layoutOf(options: LayoutOptions): readonly PodLayout[] {
   // With one region it is in each hosts file. With two, each host asks the stack's DNS server.
   const publicName = (ip: string) => (hasSecondRegion ? [] : [`${hostname}:${ip}`])
   const resolver = hasSecondRegion && { dns: ipOf('dns') }
-  const podsOf = ({ nodes, balancer }: Region): readonly PodLayout[] => [
+  const namespacesOf = ({ nodes, balancer }: Region): readonly NetnsLayout[] => [
     ...nodes.map((name) => {
       const others = nodes.filter((other) => other !== name)
       return {
@@ -141,7 +141,7 @@ export function layoutOf(options: LayoutOptions): readonly PodLayout[] {
   const regions = hasSecondRegion ? [region, SECOND_REGION] : [region]
   const nodes = regions.flatMap((region) => region.nodes)
   return [
-    ...regions.flatMap(podsOf),
+    ...regions.flatMap(namespacesOf),
     {
       name: 'operator',
       ip: ipOf('operator'),

@@ -350,7 +350,8 @@ export const ignore =
 export function isOfDocker(error: unknown): boolean {
   if (!(error instanceof Error) || CANNOT_BE_KILLED.test(error.message)) return false
   const { statusCode = 0, address = '' } = error as { statusCode?: number; address?: string }
-  const isDocker = error instanceof ExecTooSlow || statusCode >= 500 || address.endsWith('docker.sock')
+  const isDocker =
+    error instanceof ExecTooSlow || statusCode >= 500 || address.endsWith('docker.sock')
   return isDocker || isOfDocker(error.cause)
 }
 

@@ -59,7 +59,9 @@ export async function connectEngine(): Promise<Engine> {
     throw new EngineMissing(fixes[cause.code ?? ''] ?? `Docker does not work: ${cause.message}`)
   })
   if (response === undefined) {
-    throw new EngineMissing(`Docker did not respond within ${RESPONSE_WITHIN_MS / 1000} s: restart it`)
+    throw new EngineMissing(
+      `Docker did not respond within ${RESPONSE_WITHIN_MS / 1000} s: restart it`,
+    )
   }
   const [{ Version, ApiVersion, Arch }, info] = response
   if (Number(ApiVersion.split('.')[1]) < OLDEST_API) {

@@ -146,7 +146,8 @@ export async function watchExternalChanges(
     }
   }
   const lost = (why: string) => {
-    if (isWatching) report(`vault-drill can no longer detect external changes to the containers: ${why}`)
+    if (isWatching)
+      report(`vault-drill can no longer detect external changes to the containers: ${why}`)
   }
   follow().then(
     () => lost('Docker sends no more events'),

@@ -73,7 +73,8 @@ export class Kubernetes {
       withinMs: 5000,
     })
     if (response.status === 404) return undefined
-    if (response.status !== 200) throw new Error(`Kubernetes returned ${response.status} for ${path}`)
+    if (response.status !== 200)
+      throw new Error(`Kubernetes returned ${response.status} for ${path}`)
     return JSON.parse(String(response.body))
   }
 

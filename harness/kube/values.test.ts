@@ -41,7 +41,10 @@ describe('the values of a chart', () => {
 
   test('lose what only the cloud of the user has, and each such setting is named', () => {
     expect(config.replaced).toEqual([
-      ...['server.image (to test 1.21.4, set server.version in vault-drill.yaml)', 'server.dataStorage'],
+      ...[
+        'server.image (to test 1.21.4, set server.version in vault-drill.yaml)',
+        'server.dataStorage',
+      ],
       'server.ha.replicas',
       ...['storage.path', 'seal "awskms"'],
     ])

@@ -175,8 +175,12 @@ export function adaptValues(text = DEFAULT_VALUES): {
   }
   const others = settingsIn(user).filter((path) => ![...KEPT, ...UNUSED, CONFIG].includes(path))
   const isReplaced = (path: string) => !isOff(SANDBOX_VALUES[path])
-  const isSwitchedOn = (path: string) => SANDBOX_VALUES[path] === true && String(get(path)) === 'false'
-  const replaced = [...others.filter(isReplaced), ...Object.keys(SANDBOX_VALUES).filter(isSwitchedOn)]
+  const isSwitchedOn = (path: string) =>
+    SANDBOX_VALUES[path] === true && String(get(path)) === 'false'
+  const replaced = [
+    ...others.filter(isReplaced),
+    ...Object.keys(SANDBOX_VALUES).filter(isSwitchedOn),
+  ]
   const replace = (path: string) => {
     if (values.hasIn(path.split('.'))) values.deleteIn(path.split('.'))
     replaced.push(path)
@@ -308,7 +312,9 @@ function settingsIn(value: unknown, path = ''): readonly string[] {
   const isSame = value === '-' || JSON.stringify(value) === JSON.stringify(SANDBOX_VALUES[path])
   if (isSame || (isOff(value) && isOff(SANDBOX_VALUES[path]))) return []
   const start = path === '' ? '' : `${path}.`
-  const isGroup = [...KEPT, CONFIG, ...Object.keys(SANDBOX_VALUES)].some((name) => name.startsWith(start))
+  const isGroup = [...KEPT, CONFIG, ...Object.keys(SANDBOX_VALUES)].some((name) =>
+    name.startsWith(start),
+  )
   if (!isGroup || typeof value !== 'object') return [path]
   return Object.entries(value ?? {}).flatMap(([name, each]) => settingsIn(each, `${start}${name}`))
 }

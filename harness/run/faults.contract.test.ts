@@ -114,7 +114,7 @@ test.for([...TESTED_FAULTS.docker.map(faultKind), OWN])(
 
 /** What a fault may leave: changed links, rules of a firewall, containers. */
 async function traces(): Promise<readonly string[]> {
-  const pods = cluster.data.pods.map(async ({ name }) => {
+  const pods = cluster.data.namespaces.map(async ({ name }) => {
     const rules = await (await cluster.tools(name)).script('iptables-save | grep ^-A || true')
     return [...(await cluster.links(name).changes()), ...rules.trim().split('\n')]
   })

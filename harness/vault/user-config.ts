@@ -122,7 +122,8 @@ function fateOf(place: Place, { name, value }: Setting) {
   if (REPLACED[place].test(name)) return 'replaced'
   const text = typeof value === 'string' ? textOf(value) : ''
   const hasNoMetrics = name === 'prometheus_retention_time' && Number.parseInt(text, 10) === 0
-  if (LEFT_OUT[place].test(name) || REFERS_TO_PRODUCTION.test(text) || hasNoMetrics) return 'left out'
+  if (LEFT_OUT[place].test(name) || REFERS_TO_PRODUCTION.test(text) || hasNoMetrics)
+    return 'left out'
   return ELSEWHERE.test(name) ? 'elsewhere' : 'kept'
 }
 
