@@ -18,7 +18,7 @@ const repaired = [rto(), noLostWrites()]
 /** One standby waits for the new seal, as in step 3 of the procedure. */
 const prepareOne = async (drill: Drill) => {
   const { cluster } = drill
-  await drill.runProcedure('migrate-seal', { until: 1 })
+  await drill.runProcedure('migrate-seal', { lastStep: 1 })
   const [node = ''] = await cluster.standbys()
   const open = async () => {
     for (const share of cluster.data.keys.slice(0, 3)) {

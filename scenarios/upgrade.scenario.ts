@@ -95,7 +95,7 @@ export default {
     objectives: unnoticed,
     procedures: { backup, upgrade: { version: '99.0.0' } },
     async body(drill) {
-      const failedStep = () => stepOf(drill.runProcedure('upgrade', { until: 2 }))
+      const failedStep = () => stepOf(drill.runProcedure('upgrade', { lastStep: 2 }))
       await drill.operator()
       await drill.check('without a backup, the upgrade stops in step', 2, failedStep)
       const old = `s3://${drill.cluster.names.bucket}/manual/vault-manual-20200101-020000.snap`
@@ -106,7 +106,7 @@ export default {
         failedStep,
       )
       await drill.runProcedure('backup')
-      await drill.runProcedure('upgrade', { until: 2 })
+      await drill.runProcedure('upgrade', { lastStep: 2 })
     },
   }),
 

@@ -18,7 +18,7 @@ const GROUPS: Readonly<Record<string, Commands>> = {
     list: async () => (await import('./list.ts')).listCommand(),
     run: async () => (await import('./run.ts')).runCommand(),
     snapshot: async () => (await import('./snapshot.ts')).snapshotCommand(),
-    perform: async () => (await import('./perform.ts')).performCommand(),
+    runbook: async () => (await import('./runbook.ts')).runbookCommand(),
     gameday: async () => (await import('./gameday.ts')).gamedayCommand(),
     explore: async () => (await import('./explore.ts')).exploreCommand(),
   },

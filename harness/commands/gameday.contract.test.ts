@@ -38,7 +38,7 @@ test('level 1 is played through the shell', async () => {
   }
 
   await type('', /# $/)
-  expect(await type('procedure\n', /Nodes are `silent`.*# $/s)).not.toContain('.md)')
+  expect(await type('runbook list\n', /Nodes are `silent`.*# $/s)).not.toContain('.md)')
   const seen = await type(
     '. ~/runbook/lib.sh; states; echo "balancer $(state $balancer)"\n',
     /vault-3 \w+\s+balancer \w+.*# $/s,

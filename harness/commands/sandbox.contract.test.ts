@@ -49,10 +49,10 @@ test.each<[line: string, status: number, prints: RegExp]>([
   ['inject host-destroyed standby', 0, /^only a repair brings it back/m],
   ['status', 0, /^vault-\d +does not run .*^active fault: "host-destroyed vault-\d" /ms],
   ['heal', 0, /^still active: "host-destroyed vault-\d"; only a repair/m],
-  ['perform replace-node', 0, /^done$/m],
+  ['runbook run replace-node', 0, /^done$/m],
   ['status', 0, /^3 voters, healthy$(?!.*active fault)/ms],
   [
-    `perform ${badProcedure}`,
+    `runbook run ${badProcedure}`,
     1,
     /bad\.md, step 1 "Fail" \(line 5\): a command ended with exit status 1$/m,
   ],

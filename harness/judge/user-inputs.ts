@@ -5,11 +5,16 @@ export function describeUserInputs({
   cluster,
   replaced,
   leftOut = [],
-}: Pick<Plan, 'cluster' | 'replaced' | 'leftOut'>): readonly string[] {
+  runbook,
+}: Pick<Plan, 'cluster' | 'replaced' | 'leftOut' | 'runbook'>): readonly string[] {
   const { config, alerts, kubernetes } = cluster
   const policies = Object.keys(cluster.policies ?? {})
   const hasSeal = replaced?.some((name) => /^seal(?! "shamir")/.test(name))
   return [
+    ...(runbook?.builtIn ?? []).map(
+      (name) =>
+        `your runbook has no procedure for ${name}, so the built-in one runs. To test yours, add "${name}: FILE.md" to runbook.procedures in ${runbook?.project}`,
+    ),
     replaced?.length && `your configuration: the drill replaces ${replaced.join(', ')}`,
     leftOut.length > 0 && `your configuration: not used in the drill: ${leftOut.join(', ')}`,
     kubernetes !== undefined &&

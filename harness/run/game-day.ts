@@ -2,8 +2,9 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { DockerCluster } from '../cluster/docker-cluster.ts'
 import { maskSecrets } from '../lib/secret.ts'
+import { WrongInput } from '../lib/wrong-input.ts'
 import { BY_HAND, type EventLog } from '../record/record.ts'
-import { RUNBOOK } from '../runbook/find-procedure.ts'
+import { RUNBOOK } from '../runbook/built-in.ts'
 import { openShell } from '../runbook/shell.ts'
 import type { Tool } from '../runbook/stand-ins.ts'
 
@@ -16,8 +17,11 @@ report() {
   [ -z "$began" ] || typed $status $(((\${EPOCHREALTIME/[^0-9]/} - began) / 1000)) "$(HISTTIMEFORMAT= history 1)"
   began=
 }
-# A procedure that this window has locked could not be typed elsewhere.
-perform() { [ -z "$window" ] || exec {window}>&-; window=; command perform "$@"; }
+# Releases the lock of this shell, which would block the procedure.
+runbook() {
+  [ "$1" != run ] || { [ -z "$window" ] || exec {window}>&-; window=; }
+  command runbook "$@"
+}
 `
 
 type Session = {
@@ -28,14 +32,14 @@ type Session = {
   /** From vague to plain. */
   readonly hints: readonly string[]
   readonly pathOf: (procedure: string) => string
-  readonly perform: (procedure: string) => Promise<void>
+  readonly run: (procedure: string) => Promise<void>
   /** Aborted when all is repaired, or the run is stopped. */
   readonly signal: AbortSignal
 }
 
 /** Lets a person find and repair what is broken. All that they type stands in the record. */
 export async function playGameDay(session: Session): Promise<void> {
-  const { cluster, events, tools, hints, pathOf, perform, signal } = session
+  const { cluster, events, tools, hints, pathOf, run, signal } = session
   let number = 0
   let hinted = 0
   let performed = 0
@@ -59,18 +63,22 @@ export async function playGameDay(session: Session): Promise<void> {
       type(maskSecrets(command, cluster.secrets).slice(0, 500), Number(ms), why)
       return ''
     },
-    async procedure([name]) {
-      const path = name === undefined ? join(RUNBOOK, 'README.md') : pathOf(name)
-      note(`${BY_HAND} reads ${name ?? 'the table of procedures'}`)
-      const text = readFileSync(path, 'utf8')
-      const [tables = ''] = text.split(/^## /m)
-      return (name === undefined ? tables : text).replaceAll(LINK, (_, text, procedure) =>
-        text === procedure ? procedure : `${text} (procedure ${procedure})`,
-      )
-    },
-    async perform([name = '']) {
+    async runbook([verb, name]) {
+      if (verb === 'list') {
+        note(`${BY_HAND} reads the table of procedures`)
+        const [tables = ''] = readWithoutLinks(join(RUNBOOK, 'README.md')).split(/^## /m)
+        return tables
+      }
+      if (verb === 'show' && name !== undefined) {
+        const text = readWithoutLinks(pathOf(name))
+        note(`${BY_HAND} reads ${name}`)
+        return text
+      }
+      if (verb !== 'run' || name === undefined) {
+        throw new WrongInput('usage: runbook list, runbook show NAME, or runbook run NAME')
+      }
       performed++
-      await perform(name)
+      await run(name)
       return 'done\n'
     },
     async hint() {
@@ -93,13 +101,19 @@ export async function playGameDay(session: Session): Promise<void> {
 const PASSWORD = /(\bpass(?:word|wd|phrase)?[= ])\S+/gi
 const LINK = /\[([^\]]+)\]\(([\w-]+)\.md\)/g
 
+const readWithoutLinks = (path: string): string =>
+  readFileSync(path, 'utf8').replaceAll(LINK, (_, text, procedure) =>
+    text === procedure ? procedure : `${text} (runbook show ${procedure})`,
+  )
+
 const greeting = ({ data: { monitoring } }: DockerCluster): string => `
 Something is broken, and clients go on writing and reading. Find it, and repair it.
 
-  procedure            lists the procedures; "procedure start-nodes" shows one
-  perform PROCEDURE    vault-drill types a procedure for you
-  hint            gives a hint; the report counts them
-  exit            you give up
+  runbook list         lists the procedures by symptom
+  runbook show NAME    prints a procedure
+  runbook run NAME     runs a procedure for you
+  hint                 gives a hint; the report counts them
+  exit                 gives up
 
 Alerts   ${monitoring?.prometheus}/alerts   (each comes ten times sooner than in production)
 The steps of other people are done already, such as a new certificate.

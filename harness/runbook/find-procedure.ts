@@ -1,103 +1,121 @@
-import { existsSync, globSync, readdirSync, readFileSync, statSync } from 'node:fs'
-import { basename, dirname, join } from 'node:path'
+import { globSync, readFileSync, statSync } from 'node:fs'
+import { basename, join } from 'node:path'
 import { type File, HOME } from '../docker/containers.ts'
+import { maskSecrets } from '../lib/secret.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
+import { DEFAULT_NAMES, type SiteNames, type UserProcedure } from '../record/plan.ts'
 import { quoted } from './bash.ts'
+import { procedureNames, RUNBOOK } from './built-in.ts'
 import { readFreeFormProcedure } from './free-form.ts'
 import { lintProcedure } from './lint.ts'
 import { lintFreeFormProcedure } from './lint-free-form.ts'
 import {
-  isOurFormat,
+  isBuiltInFormat,
   type Procedure,
   pathFromHere,
   readMarkdown,
   readProcedure,
 } from './procedure.ts'
-import { type Values, valuesOf } from './values.ts'
+import { secretsIn, type Values } from './substitutions.ts'
+import { splitHeading, suggest, type UserRunbook } from './user-runbook.ts'
 
-/** Procedures of this repository. */
-export const RUNBOOK = join(import.meta.dirname, '../../runbook')
-
-/** `restore-cluster` and all others, without their `.md`. */
-export const procedureNames = (): readonly string[] =>
-  readdirSync(RUNBOOK)
-    .filter((file) => /^[a-z-]+\.md$/.test(file))
-    .map((file) => basename(file, '.md'))
-
-/**
- * Reads and checks a procedure, with `given` and the values of the file `values.env` beside it.
- * @param name of a procedure in `runbook/`, or the path of a file; `file.md#4.1` is one section of a
- *   file that does not have our format
- * @param on where it will be typed, as the option `--on` says it
- * @throws {WrongInput}
- */
-export function findProcedure(name: string, given: Values = {}, on?: 'kubernetes'): Procedure {
-  const [file = '', heading] = name.split('#')
-  const isFile = /[./]/.test(file)
-  const path = isFile ? file : join(RUNBOOK, `${file}.md`)
-  if (!isFile && !existsSync(path)) {
-    throw new WrongInput(
-      `there is no procedure "${file}"; there are: ${procedureNames().join(', ')}`,
-    )
-  }
-  const markdown = readMarkdown(path)
-  const own = valuesOf(dirname(path))
-  if (!isOurFormat(markdown)) {
-    const values = { ...own, ...given }
-    const procedure = readFreeFormProcedure(path, { heading, values, on })
-    lintFreeFormProcedure(procedure, values, on)
-    return procedure
-  }
-  const ofUser = isFile && ({ name: pathFromHere(path), origin: 'user' } as const)
-  const procedure = { ...readProcedure(path, markdown), ...ofUser }
-  const problems = lintProcedure(procedure, on)
-  if (problems.length > 0) throw new WrongInput(problems.join('\n'))
-  const isSet = ([name]: readonly string[]) =>
-    procedure.before.some((each) => lineOf(name).test(each))
-  return setValues(procedure, {
-    ...Object.fromEntries(Object.entries(own).filter(isSet)),
-    ...given,
-  })
+export type FindOptions = {
+  /** Its procedures replace the built-in ones. Its substitutions apply to each file of the user. */
+  readonly runbook?: UserRunbook | undefined
+  /** Variables for this run, such as `{ node: 'vault-2' }`. They win over substitutions. */
+  readonly values?: Values | undefined
+  /** Host name and bucket of the cluster. Default: those of the runbook's project. */
+  readonly names?: SiteNames | undefined
+  /** The target on which it will run. Missing: Docker. */
+  readonly on?: 'kubernetes' | undefined
 }
 
-const lineOf = (name = ''): RegExp =>
-  new RegExp(`^${RegExp.escape(name)}=('[^']*'|"[^"]*"|[^\\s;#]*)`, 'm')
+/**
+ * Reads a procedure and checks that it can run.
+ * @param name such as `restore-cluster`, or the path of a file. `DR.md#4.1` is one section of a
+ *   free-form file.
+ * @throws {WrongInput} with file, line and the way out
+ */
+export function findProcedure(name: string, options: FindOptions = {}): Procedure {
+  const { runbook, values = {}, on } = options
+  const source = findUserProcedure(name, runbook)
+  if (source !== undefined) return withSecrets(readUserProcedure(name, source, options), runbook)
+  if (!procedureNames().includes(name)) {
+    throw new WrongInput(`there is no procedure "${name}"; ${suggest(name, procedureNames())}`)
+  }
+  return setValues(linted(readProcedure(join(RUNBOOK, `${name}.md`)), on), values)
+}
 
-/** Changes the lines `name=…` of the first blocks, as a person would. */
+/** The user's file that a name or path means. `undefined`: the built-in procedure runs. */
+function findUserProcedure(name: string, runbook?: UserRunbook): UserProcedure | undefined {
+  const { file, heading } = splitHeading(name)
+  if (/[./]/.test(file)) return { path: file, heading }
+  return runbook && Object.hasOwn(runbook.procedures, name) ? runbook.procedures[name] : undefined
+}
+
+function readUserProcedure(name: string, source: UserProcedure, options: FindOptions): Procedure {
+  const { runbook, values, on, names = runbook?.names ?? DEFAULT_NAMES } = options
+  const { path } = source
+  const markdown = readMarkdown(path)
+  if (!isBuiltInFormat(markdown)) {
+    const substitutions = { ...runbook?.substitutions, ...values }
+    const procedure = readFreeFormProcedure(source, substitutions, on)
+    const entry = runbook?.procedures[name] === source ? name : undefined
+    lintFreeFormProcedure(procedure, { source, substitutions, names, on, runbook, entry })
+    return procedure
+  }
+  const procedure = linted(readProcedure(path, markdown), on)
+  const variables = Object.entries(runbook?.substitutions ?? {}).filter(([variable]) =>
+    procedure.before.some((block) => assignmentOf(variable).test(block)),
+  )
+  return setValues(
+    { ...procedure, name: pathFromHere(path), origin: 'user' },
+    { ...Object.fromEntries(variables), ...values },
+  )
+}
+
+function linted(procedure: Procedure, on: FindOptions['on']): Procedure {
+  const problems = lintProcedure(procedure, on)
+  if (problems.length > 0) throw new WrongInput(problems.join('\n'))
+  return procedure
+}
+
+const assignmentOf = (variable: string): RegExp =>
+  new RegExp(`^${RegExp.escape(variable)}=('[^']*'|"[^"]*"|[^\\s;#]*)`, 'm')
+
+/** Changes the lines `name=…` in the blocks of "Before you start", as an operator would. */
 function setValues(procedure: Procedure, values: Values): Procedure {
   const before = Object.entries(values).reduce((blocks, [name, value]) => {
-    if (!blocks.some((block) => lineOf(name).test(block))) {
+    const assignment = assignmentOf(name)
+    if (!blocks.some((block) => assignment.test(block))) {
       throw new WrongInput(`${procedure.path}: no line of "Before you start" begins with ${name}=`)
     }
-    return blocks.map((block) => block.replace(lineOf(name), () => `${name}=${quoted(value)}`))
+    return blocks.map((block) => block.replace(assignment, () => `${name}=${quoted(value)}`))
   }, procedure.before)
   return { ...procedure, before }
 }
 
-/**
- * The procedure of a team's own folder that stands for one of ours: `restore-cluster.md`, or what its
- * `values.env` names, such as `procedure-restore-cluster=runbook.md#4.1 Complete loss`.
- */
-export function findUserProcedure(
-  folder: string | undefined,
-  procedure: string,
-): string | undefined {
-  if (folder === undefined) return undefined
-  const named = valuesOf(folder)[`procedure-${procedure}`]
-  if (named !== undefined) return join(folder, named)
-  const file = join(folder, `${procedure}.md`)
-  return existsSync(file) ? file : undefined
+/** Titles are recorded, and a step without a heading has its first command as its title. */
+function withSecrets(procedure: Procedure, runbook: UserRunbook | undefined): Procedure {
+  const secrets = secretsIn(runbook?.substitutions ?? {})
+  const steps = procedure.steps.map((step) => {
+    return { ...step, title: maskSecrets(step.title, secrets) }
+  })
+  return { ...procedure, steps, secrets }
 }
 
-/** A backup may lie beside a procedure too; nobody wants that copied. */
-const LARGEST_FILE = 10 * 2 ** 20
+/** Larger files are not copied: a snapshot may be in the folder of a procedure. */
+const LARGEST_FILE_BYTES = 10 * 2 ** 20
+/** The runbook may be in the root of a project, beside the project file and the runs. */
+const NOT_COPIED = /^(\..+|node_modules|vault-drill\.yaml|\d{8}T\d{6}Z-.*)$/
 
-/** A procedure may use what lies in its folder or below. People have it in `~/runbook`. */
+/** The files of a procedure's folder and below, at their place on a host: `~/runbook`. */
 export function filesBeside(folder: string): readonly File[] {
-  const isLeftOut = (name: string) => /^(\..+|node_modules|values\.env)$/.test(basename(name))
+  const isLeftOut = (name: string) => NOT_COPIED.test(basename(name))
   return globSync('**', { cwd: folder, exclude: isLeftOut })
+    .filter((name) => !isLeftOut(name))
     .map((name) => ({ name, stats: statSync(join(folder, name)) }))
-    .filter(({ name, stats }) => stats.isFile() && !isLeftOut(name) && stats.size <= LARGEST_FILE)
+    .filter(({ stats }) => stats.isFile() && stats.size <= LARGEST_FILE_BYTES)
     .map(({ name, stats }) => ({
       path: `${HOME}/runbook/${name}`,
       content: readFileSync(join(folder, name)),

@@ -3,10 +3,11 @@ import { basename, join } from 'node:path'
 import { marked, type Token, type Tokens } from 'marked'
 import { API_PORT } from '../cluster/layout.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
+import type { UserProcedure } from '../record/plan.ts'
 import { CA_FILE } from '../vault/config.ts'
 import { innermost, quoted, readBash } from './bash.ts'
 import { type Commands, LogIns } from './log-ins.ts'
-import { MACHINES } from './names.ts'
+import { HOSTS } from './names.ts'
 import {
   isHeading,
   type Procedure,
@@ -16,37 +17,34 @@ import {
   section,
 } from './procedure.ts'
 import { isTable, looksTyped, readPrompts } from './typed-commands.ts'
-import { exportsOf, translate, type Values } from './values.ts'
+import { exportsOf, substitute, type Values } from './substitutions.ts'
 
 /**
- * Reads a runbook that was not written for us. Each block of commands is a step; its heading is the
+ * Reads a procedure from any Markdown file. Each block of commands is a step; its heading is the
  * title. A comment `# STEP …` begins another step in the same block, and so does `ssh HOST`: what
- * follows is typed there. A section without commands is for people.
+ * follows runs there. A section without commands is a manual step.
  *
- * @param heading only what stands below the heading that has this text
- * @param on where it will be typed, as the option `--on` says it
- * @throws {WrongInput} when there is nothing to type
+ * @param on the target on which it will run
+ * @throws {WrongInput} when it has no commands
  */
 export function readFreeFormProcedure(
-  path: string,
-  {
-    heading,
-    values = {},
-    on,
-  }: { heading?: string | undefined; values?: Values; on?: 'kubernetes' | undefined } = {},
+  source: UserProcedure,
+  values: Values,
+  on?: 'kubernetes',
 ): Procedure {
+  const { path, heading } = source
   // Some procedures begin with settings for a website. Blank lines take their place, to keep line
   // numbers.
   const markdown = unindent(
     readMarkdown(path).replace(/^---\n[\s\S]*?\n---(?=\n)/, (head) => head.replaceAll(/.+/g, '')),
   )
   const all = marked.lexer(markdown)
-  const reader = new Reader(markdown, all, values, on)
+  const reader = new Reader(markdown, all, { source, values, on })
   const title = all.filter(isHeading).find(({ text }) => text.includes(heading ?? ''))?.text
   const steps = reader.read(heading === undefined ? all : section(all, heading), title ?? '')
   if (!steps.some(({ blocks }) => blocks.length > 0)) {
     const where = heading === undefined ? path : `${path}, below "${heading}"`
-    throw new WrongInput(`${where}: there is no Markdown block of commands to type`)
+    throw new WrongInput(`${where}: there is no Markdown block of commands`)
   }
   const { used, assigned } = readBash(steps.flatMap(({ blocks }) => blocks).join('\n'))
   const usesToken = used.has('VAULT_TOKEN') && !assigned.some(({ name }) => name === 'VAULT_TOKEN')
@@ -68,7 +66,14 @@ const unindent = (markdown: string): string =>
     (_, first: string, rest: string) => first + unindent(rest.replaceAll(/^ {4}/gm, '')),
   )
 
+type ReaderOptions = {
+  readonly source: UserProcedure
+  readonly values: Values
+  readonly on: 'kubernetes' | undefined
+}
+
 class Reader {
+  readonly #source: UserProcedure
   readonly #markdown: string
   readonly #values: Values
   readonly #on: 'kubernetes' | undefined
@@ -81,7 +86,8 @@ class Reader {
   readonly #logIns = new LogIns()
   readonly #steps: Step[] = []
 
-  constructor(markdown: string, tokens: readonly Token[], values: Values, on?: 'kubernetes') {
+  constructor(markdown: string, tokens: readonly Token[], { source, values, on }: ReaderOptions) {
+    this.#source = source
     this.#markdown = markdown
     this.#on = on
     this.#values = values
@@ -163,30 +169,30 @@ class Reader {
   }
 
   #addTyped(title: string, { text, line, host, pod }: Commands, where: string | undefined): void {
-    const number = this.#steps.length + 1
-    const given = this.#values[`commands-of-step-${number}`]
     const { isEmpty, commands } = readBash(text)
-    const own = pod ? `${pod} -e -c ${quoted(text.trimEnd())}` : text
-    const typed = isEmpty ? given : own
+    const block = pod ? `${pod} -e -c ${quoted(text.trimEnd())}` : text
     const isRemote = commands.some(({ name }) => name === 'ssh')
-    const named = host || (isRemote ? undefined : where) || this.#values.host
-    const on = this.#values[`host-of-step-${number}`] ?? named
-    this.#add({
-      title,
-      line,
-      text: text.trim(),
-      blocks: typed === undefined ? [] : [typed],
-      // Nobody can log in to the machines of the drill's Kubernetes.
-      ...(on && this.#on === undefined && { host: on }),
-    })
+    const named = host || (isRemote ? undefined : where)
+    this.#add({ title, line, text: text.trim(), blocks: isEmpty ? [] : [block] }, named)
   }
 
-  #add(step: Omit<Step, 'number'>): void {
-    // "If it is not back after 30 min" is no time that people take.
-    const [, minutes] =
-      (step.blocks.length === 0 && /(?<!\bif\b[^.,]*)\b(\d+) min/i.exec(step.text)) || []
+  /** Adds a step, with the project's settings for it. @param named the host that the text names */
+  #add(step: Omit<Step, 'number'>, named?: string): void {
     const number = this.#steps.length + 1
-    this.#steps.push({ ...step, number, ...(minutes && { minutes: Number(minutes) }) })
+    const { commands, hosts } = this.#source.steps?.[number] ?? {}
+    const blocks = commands === undefined ? step.blocks : [commands]
+    // The Kubernetes hosts of the sandbox have no ssh.
+    const host = this.#on === undefined && (hosts ?? (named || this.#source.hosts))
+    // "If it is not back after 30 min" is not the duration of a manual step.
+    const [, minutes] =
+      (blocks.length === 0 && /(?<!\bif\b[^.,]*)\b(\d+) min/i.exec(step.text)) || []
+    this.#steps.push({
+      ...step,
+      number,
+      blocks,
+      ...(host && { host }),
+      ...(minutes && { minutes: Number(minutes) }),
+    })
   }
 
   /** What people type of a block; nothing when it only shows something. */
@@ -195,15 +201,15 @@ class Reader {
     const isShell = /^(sh|bash|shell|zsh|ksh)$/.test(language)
     const isScreen = /^(|console|terminal|te?xt|plaintext|(ba)?sh(ell)?-?session)$/.test(language)
     if (!isShell && !isScreen) return []
-    const translated = translate(code.text, this.#values, this.#markdown)
+    const substituted = substitute(code.text, this.#values, this.#markdown)
     // OpenBao reads both variables.
-    const ours = translated.replaceAll(/\bBAO_(?=(ADDR|TOKEN|CACERT)\b)/g, 'VAULT_')
+    const ours = substituted.replaceAll(/\bBAO_(?=(ADDR|TOKEN|CACERT)\b)/g, 'VAULT_')
     const text = adapt(ours, this.#on, this.#hasOwnServer)
     const line = this.#lines.get(code) ?? this.#lineOf(code.raw)
     const prompted = readPrompts(text, !isShell)
     if (prompted.length > 0) {
       return prompted.map(({ text, host }) => {
-        return { text, line, host: MACHINES.includes(host ?? '') ? host : undefined }
+        return { text, line, host: HOSTS.includes(host ?? '') ? host : undefined }
       })
     }
     const isTyped = isShell ? !isTable(text) : looksTyped(text)

@@ -3,7 +3,7 @@ import { copyFileSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { RUNBOOK } from './find-procedure.ts'
+import { RUNBOOK } from './built-in.ts'
 
 /** Lets `job.sh` type a procedure whose second step reports a success. */
 function typeByCron(block: string) {

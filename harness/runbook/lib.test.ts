@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import { promisify } from 'node:util'
 import { expect, onTestFinished, test } from 'vitest'
-import { RUNBOOK } from './find-procedure.ts'
+import { RUNBOOK } from './built-in.ts'
 import { readProcedure } from './procedure.ts'
 
 /** Types blocks in bash. `world`: functions in the place of programs that call machines. */

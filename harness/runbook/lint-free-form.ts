@@ -1,8 +1,11 @@
-import { basename, dirname, join } from 'node:path'
+import { basename, dirname, relative } from 'node:path'
+import { stringify } from 'yaml'
 import { replicaOf } from '../aws/aws.ts'
 import { FIRST_REGION } from '../cluster/layout.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
-import { DEFAULT_NAMES } from '../record/plan.ts'
+import { PROJECT_FILE } from '../project/project.ts'
+import type { SiteNames, UserProcedure } from '../record/plan.ts'
+import type { UserRunbook } from './user-runbook.ts'
 import {
   innermost,
   onlyLooks,
@@ -12,35 +15,48 @@ import {
   type Variable,
 } from './bash.ts'
 import { ENVIRONMENT } from './lint.ts'
-import { ADDRESSES, MACHINES } from './names.ts'
+import { addressesOf } from './names.ts'
 import type { Procedure, Step } from './procedure.ts'
 import { missingOn, PROGRAMS } from './typed-commands.ts'
-import { exportsOf, type Values } from './values.ts'
+import { exportsOf, type Values } from './substitutions.ts'
 
-/** What a step needs and the drill does not have, with the line of `values.env` that helps. */
-type Need = { readonly line: number; readonly says: string; readonly add?: string | undefined }
+/** What a step needs and the sandbox lacks, with the entry of the project file that helps. */
+type Need = {
+  readonly line: number
+  readonly says: string
+  readonly add?: Substitution
+  /** The procedure has to name its hosts. */
+  readonly needsHosts?: true
+}
+type Substitution = readonly [name: string, value: string]
 
-const lacks = (line: number, what: string, add: string): Need => {
-  return { line, says: `the drill has no ${what}`, add }
+const lacks = (line: number, what: string, add: Substitution): Need => {
+  return { line, says: `the sandbox has no ${what}`, add }
+}
+
+type LintOptions = {
+  readonly source: UserProcedure
+  readonly substitutions: Values
+  readonly names: SiteNames
+  /** The target on which it will run. */
+  readonly on: 'kubernetes' | undefined
+  readonly runbook: UserRunbook | undefined
+  /** The name of the procedure in the project. Missing: it was named by its path. */
+  readonly entry: string | undefined
 }
 
 /**
- * Checks a procedure that was not written for us, so that nothing is destroyed before somebody notices
- * that it cannot be typed.
- * @param on where it will be typed, as the option `--on` says it
- * @throws {WrongInput} with all that is missing, and the lines to add to `values.env`
+ * Checks that a free-form procedure can run, before any fault is injected.
+ * @throws {WrongInput} with all that is missing, and the YAML to add to the project file
  */
-export function lintFreeFormProcedure(
-  procedure: Procedure,
-  values: Values,
-  on?: 'kubernetes',
-): void {
+export function lintFreeFormProcedure(procedure: Procedure, options: LintOptions): void {
+  const { substitutions, on } = options
   // Blank lines in front let each line of a step have the number that it has in the file.
   const steps = procedure.steps.map((step) => {
     return { ...step, blocks: ['\n'.repeat(step.line - 1) + step.blocks.join('\n')] }
   })
   const scripts = steps.map(({ blocks }) => readBash(blocks.join('\n')))
-  const names = [...ENVIRONMENT, ...exportsOf(values).map(([name]) => name)]
+  const names = [...ENVIRONMENT, ...exportsOf(substitutions).map(([name]) => name)]
   const variables = [
     ...names.map((name): Variable => ({ name, line: 0, values: [] })),
     ...scripts.flatMap(({ assigned }) => assigned),
@@ -50,6 +66,7 @@ export function lintFreeFormProcedure(
     .flatMap(({ name, line }) => wordsOf(name, line, { variables }))
   const known: Known = {
     variables,
+    names: options.names,
     programs: new Set([
       ...[...PROGRAMS].filter((name) => !missingOn(on).includes(name)),
       ...scripts.flatMap(({ functions }) => [...functions]),
@@ -63,17 +80,36 @@ export function lintFreeFormProcedure(
     .map((need) => ({ ...need, says: `${file}:${need.line}: ${need.says}` }))
   if (needs.length === 0) return
   // Each name is reported once, at its first place.
+  const keyOf = ({ add, needsHosts }: Need) => add?.[0] ?? needsHosts
   const first = needs.filter(
-    ({ add }, i) => !add || needs.findIndex((each) => each.add === add) === i,
+    (need) => keyOf(need) === undefined || needs.find((each) => keyOf(each) === keyOf(need)) === need,
   )
-  const lines = first.flatMap(({ add = [] }) => add)
-  const advice = `Add this to ${join(dirname(procedure.path), 'values.env')}, and correct it. The drill's names are in docs/names.md.`
-  const solution = lines.length > 0 ? [advice, ...lines] : []
-  throw new WrongInput([...first.map(({ says }) => says), ...solution].join('\n'))
+  throw new WrongInput([...first.map(({ says }) => says), ...propose(first, options)].join('\n'))
+}
+
+/** The advice and the YAML that meets these needs. Empty when the project file cannot help. */
+function propose(needs: readonly Need[], { source, runbook, entry }: LintOptions): string[] {
+  const substitutions = needs.flatMap(({ add }) => (add === undefined ? [] : [add]))
+  const needsHosts = needs.some((need) => need.needsHosts)
+  if (substitutions.length === 0 && !needsHosts) return []
+  const { project = PROJECT_FILE, folder = dirname(project) } = runbook ?? {}
+  const file = [relative(folder, source.path), source.heading ?? []].flat().join('#')
+  const section = {
+    ...(needsHosts && { procedures: { [entry ?? 'NAME']: { file, hosts: 'down' } } }),
+    ...(substitutions.length > 0 && { substitutions: new Map(substitutions) }),
+  }
+  return [
+    ...(needsHosts && entry === undefined
+      ? ['NAME is the procedure that this file replaces: see "./drill runbook list". Run it by that name.']
+      : []),
+    `Add this to ${project}, and check the values. docs/names.md has the names of the sandbox.`,
+    stringify({ runbook: section }, { lineWidth: 0 }).trimEnd(),
+  ]
 }
 
 type Known = {
   readonly variables: readonly Variable[]
+  readonly names: SiteNames
   readonly programs: ReadonlySet<string>
   /** Hosts on which the procedure logs in, in its order. */
   readonly nodes: readonly string[]
@@ -113,37 +149,37 @@ function needsOfBash(problem: Script['problem']): readonly Need[] {
   return [{ line, says: `bash cannot read it: ${why}. ${advice}` }]
 }
 
-/** Placeholders such as `<node>`, and variables that nobody sets. */
+/** Placeholders such as `<node>`, and variables that are not set. */
 function needsOfValues(text: string, { used, problem }: Script, known: Known): readonly Need[] {
   const placeholders = search(text.replaceAll(/(?<=^|\s)#.*/g, ''), PLACEHOLDER)
   const unset = [...used].filter((name) => !known.variables.some((each) => each.name === name))
   return [
     ...(placeholders.length > 0 ? [] : needsOfBash(problem)), // bash takes them for files
     ...placeholders.map(({ line, found, name }) => {
-      return { line, says: `${found} has no value`, add: `${name || found}=` }
+      return { line, says: `${found} has no value`, add: [name || found, ''] as const }
     }),
     ...unset.map((name) => {
       const [at] = search(text, new RegExp(`\\$\\{?(${name})\\b`, 'g'))
-      return { line: at?.line ?? 1, says: `nobody sets $${name}`, add: `${name}=` }
+      return { line: at?.line ?? 1, says: `$${name} is not set`, add: [name, ''] as const }
     }),
   ]
 }
 
-/** A program that the drill does not have, or one whose node is not named. */
+/** A program that the sandbox does not have, or one whose node is not named. */
 function needsOfCommand(command: TypedCommand, step: Step, known: Known): readonly Need[] {
   const { name, line, host = step.host, words } = command
   const needs: Need[] = []
   if (known.on === undefined && host === undefined && NODE_PROGRAM.test(name)) {
-    const says = `"${name}" is typed on a node. Say on which: host=vault-2, or host=down for each that does not serve`
-    needs.push({ line, says, add: 'host=down' })
+    const says = `"${name}" runs on a node. Name it in "hosts": vault-2, or "down" for each node that does not serve`
+    needs.push({ line, says, needsHosts: true })
   }
   const [typed = name] = NOT_IN_DOCKER.exec([name, ...words].join(' ')) ?? []
-  // New machines have all that they need. Only another version can be installed.
+  // New hosts have all that they need. Only another version can be installed.
   const isOutside = /^apt(-get)?$/.test(name) && !/\b(vault|openbao)=/.test(words.join(' '))
   if (isOutside || !(known.programs.has(typed) || /[$/]/.test(name) || onlyLooks(command))) {
     const there = /^(kubectl|helm)$/.test(name) ? ' It is there with --on kubernetes.' : ''
-    const says = `the drill has no "${typed}".${there} Say what is typed instead; "true" leaves it out`
-    needs.push({ line, says, add: `${typed}=true` })
+    const says = `the sandbox has no "${typed}".${there} Substitute another command; "true" skips it`
+    needs.push({ line, says, add: [typed, 'true'] })
   }
   return needs
 }
@@ -153,28 +189,28 @@ const TAKES_POD = /^(exec|logs|cp|port-forward|attach|debug|po|pods?|pvc|persist
 /** `acme-vault-0`, `pod/acme-vault-0`, `data-acme-vault-$i`, `acme-vault-{0..2}`, `acme-vault-0:/tmp`. */
 const POD = /^(?:\w+\/)?(data-)?([a-z][a-z\d-]*)-(\d+|\$\{?\w+\}?|\{.+\})(?::.*)?$/
 
-/** Namespaces, pods and their disks that only the Kubernetes of the team has. */
+/** Namespaces, pods and their disks that only the Kubernetes of the user has. */
 function needsOfKubectl({ name, line, words }: TypedCommand, known: Known): readonly Need[] {
   if (known.on === undefined || !/^(kubectl|helm)$/.test(name)) return []
-  const end = words.indexOf('--') // the rest is typed in a pod
+  const end = words.indexOf('--') // the rest runs in a pod
   const own = end < 0 ? words : words.slice(0, end)
   const namespaces = own.flatMap((word, i) => {
     const [, flag, typed = own[i + 1] ?? ''] = NAMESPACE.exec(word) ?? []
     const unknown = wordsOf(typed, line, known).filter((each) => !/^(vault|kube-.+)$/.test(each))
     return (flag === undefined ? [] : unknown).map((each) => {
-      const add = each === own[i + 1] ? `${flag} ${each}=-n vault` : `${each}=vault`
+      const add: Substitution = each === own[i + 1] ? [`${flag} ${each}`, '-n vault'] : [each, 'vault']
       return lacks(line, `namespace ${each}`, add)
     })
   })
   if (!own.some((word) => TAKES_POD.test(word))) return namespaces
   const names = own.flatMap((word) => wordsOf(word, line, known))
   const pods = names.flatMap((each) => {
-    const [, disk = '', team = 'vault', number = ''] = POD.exec(each) ?? []
-    if (/^(vault|openbao)$/.test(team) && !/^[3-9]/.test(number)) return []
-    const product = team.includes('bao') ? 'openbao' : 'vault'
-    const ours = /^\d/.test(number) ? Number(number) % 3 : number
-    const theirs = `${disk}${team}-${number}`
-    return lacks(line, theirs, `${theirs}=${disk}${product}-${ours}`)
+    const [, disk = '', release = 'vault', number = ''] = POD.exec(each) ?? []
+    if (/^(vault|openbao)$/.test(release) && !/^[3-9]/.test(number)) return []
+    const product = release.includes('bao') ? 'openbao' : 'vault'
+    const index = /^\d/.test(number) ? Number(number) % 3 : number
+    const pod = `${disk}${release}-${number}`
+    return lacks(line, pod, [pod, `${disk}${product}-${index}`])
   })
   return [...namespaces, ...pods]
 }
@@ -184,7 +220,7 @@ const addressesIn = (text: string) => [
   ...search(text, /VAULT_ADDR=["']?https?:\/\/([^\s/:"'`]+)/g),
 ]
 
-/** The hosts on which somebody types or to which files are copied. */
+/** The hosts on which commands run, or to which files are copied. */
 const loginsIn = ({ host: own }: Step, { commands }: Script) =>
   commands.flatMap(innermost).flatMap(({ name, line, host, words }) => {
     const isCopy = /^(scp|rsync)$/.test(name)
@@ -193,25 +229,24 @@ const loginsIn = ({ host: own }: Step, { commands }: Script) =>
     return [...hosts, ...(isCopy ? remote : [])].map((node) => ({ line, name: node }))
   })
 
-const isHost = (name: string): boolean => ['', 'down', ...MACHINES, ...ADDRESSES].includes(name)
-
 /** `srv-$n.example.com`, `$node`, `${nodes[0]}`. */
 const COMPOSED = /^([\w.-]*)(\$\{?\w+(?:\[.*?\])?\}?)(\..+)?$/
 
-/** Lines of `values.env` replace what the procedure has, such as `srv-$n`, not what bash makes of it. */
+/** Substitutions replace what the procedure has, such as `srv-$n`, not what bash makes of it. */
 function needsOfHost(name: string, line: number, known: Known): readonly Need[] {
   if (known.on !== undefined) return [] // it is the name of a Service
+  const isHost = (each: string) => ['', 'down', ...addressesOf(known.names)].includes(each)
   const numbers = ({ length }: readonly string[]) =>
     `{1..${Math.min(length, FIRST_REGION.nodes.length)}}`
   const [, start, variable = '', domain] = COMPOSED.exec(name) ?? []
   if (start === undefined) {
     const names = expand(name)
-    const ours = names.length > 1 ? `vault-${numbers(names)}` : guessHost(name, known.nodes)
+    const guess = names.length > 1 ? `vault-${numbers(names)}` : guessHost(name, known)
     const unknown = names.find((each) => !isHost(each))
     const isKnown = unknown === undefined || /[$`]/.test(name) // only a run can tell
-    return isKnown ? [] : [lacks(line, `host ${unknown}`, `${name}=${ours}`)]
+    return isKnown ? [] : [lacks(line, `host ${unknown}`, [name, guess])]
   }
-  const ofDomain = domain === undefined ? [] : [lacks(line, `domain ${domain}`, `${domain}=`)]
+  const ofDomain = domain === undefined ? [] : [lacks(line, `domain ${domain}`, [domain, ''])]
   const words = wordsOf(variable, line, known)
   if (start === '') {
     const [itself] = /\w+/.exec(variable) ?? []
@@ -225,8 +260,8 @@ function needsOfHost(name: string, line: number, known: Known): readonly Need[] 
   if (unknown === undefined) return ofDomain
   const host = `host ${start}${unknown}`
   return [
-    ...(start === 'vault-' ? [] : [lacks(line, host, `${start}${variable}=vault-${variable}`)]),
-    ...(areHosts('vault-') ? [] : [lacks(line, host, `${words.join(' ')}=${numbers(values)}`)]),
+    ...(start === 'vault-' ? [] : [lacks(line, host, [start + variable, `vault-${variable}`])]),
+    ...(areHosts('vault-') ? [] : [lacks(line, host, [words.join(' '), numbers(values)])]),
     ...ofDomain,
   ]
 }
@@ -234,8 +269,8 @@ function needsOfHost(name: string, line: number, known: Known): readonly Need[] 
 const needsOfBuckets = (text: string, known: Known): readonly Need[] =>
   search(text, /(?:s3:\/\/|--bucket[= ]["']?)([^\s/"'`;|)]+)/g).flatMap(({ line, name }) =>
     wordsOf(name, line, known)
-      .filter((bucket) => ![DEFAULT_NAMES.bucket, replicaOf(DEFAULT_NAMES.bucket)].includes(bucket))
-      .map((bucket) => lacks(line, `bucket ${bucket}`, `${bucket}=${DEFAULT_NAMES.bucket}`)),
+      .filter((bucket) => ![known.names.bucket, replicaOf(known.names.bucket)].includes(bucket))
+      .map((bucket) => lacks(line, `bucket ${bucket}`, [bucket, known.names.bucket])),
   )
 
 /** All places of a pattern with one group, and their lines. */
@@ -268,9 +303,9 @@ function expand(word: string): readonly string[] {
 }
 
 /** `vault-b.example.com` is the second node. An address without a number is that of the cluster. */
-function guessHost(host: string, nodes: readonly string[]): string {
+function guessHost(host: string, { nodes, names }: Known): string {
   const [, end] = /^[a-z][\w-]*?(\d|[-_][a-c])(?:\.|$)/i.exec(host) ?? []
-  if (end === undefined && !nodes.includes(host)) return DEFAULT_NAMES.hostname
+  if (end === undefined && !nodes.includes(host)) return names.hostname
   const number =
     end === undefined
       ? nodes.indexOf(host) + 1

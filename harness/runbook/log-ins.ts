@@ -1,7 +1,7 @@
 import { parse } from 'unbash'
 import { FIRST_REGION } from '../cluster/layout.ts'
 import { readBash, shellOf } from './bash.ts'
-import { MACHINES } from './names.ts'
+import { HOSTS } from './names.ts'
 
 /** Commands of a block, with empty lines in the place of what is not typed. */
 export type Commands = {
@@ -90,6 +90,6 @@ export class LogIns {
       return NODES.filter((node) => !isRest || node !== this.#latest).join(' ')
     }
     const [, name = ''] = /\bon (?:the )?[`*]*([\w.-]+\w)/i.exec(text) ?? []
-    return MACHINES.includes(name) ? name : undefined
+    return HOSTS.includes(name) ? name : undefined
   }
 }

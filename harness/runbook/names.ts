@@ -1,20 +1,15 @@
 import { balancerNameOf, FIRST_REGION, SECOND_REGION } from '../cluster/layout.ts'
-import { DEFAULT_NAMES } from '../record/plan.ts'
+import type { SiteNames } from '../record/plan.ts'
 
-/** Names of the machines for `ssh`. */
-export const MACHINES: readonly string[] = [
-  ...FIRST_REGION.nodes,
-  ...SECOND_REGION.nodes,
-  ...[
-    'lb',
-    balancerNameOf(FIRST_REGION, DEFAULT_NAMES),
-    balancerNameOf(SECOND_REGION, DEFAULT_NAMES),
-  ],
-]
-/** Names at which a server answers. */
-export const ADDRESSES: readonly string[] = [
-  ...MACHINES,
-  DEFAULT_NAMES.hostname,
+/** The hosts that `ssh` reaches in every project. */
+export const HOSTS: readonly string[] = [...FIRST_REGION.nodes, ...SECOND_REGION.nodes, 'lb']
+
+/** Every host name that resolves in the sandbox of a project. */
+export const addressesOf = (names: SiteNames): readonly string[] => [
+  ...HOSTS,
+  balancerNameOf(FIRST_REGION, names),
+  balancerNameOf(SECOND_REGION, names),
+  names.hostname,
   'localhost',
   '127.0.0.1',
 ]

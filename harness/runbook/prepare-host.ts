@@ -5,7 +5,7 @@ import type { Cluster } from '../cluster/cluster.ts'
 import { type Container, type File, HOME } from '../docker/containers.ts'
 import { Secret } from '../lib/secret.ts'
 import { until } from '../lib/until.ts'
-import { RUNBOOK } from './find-procedure.ts'
+import { RUNBOOK } from './built-in.ts'
 import { PATH } from './terminal.ts'
 
 /**

@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { basename, extname, relative } from 'node:path'
 import { marked, type Token, type Tokens } from 'marked'
+import type { Secret } from '../lib/secret.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 
 /**
@@ -19,6 +20,8 @@ export type Procedure = {
   readonly before: readonly string[]
   readonly goOn?: GoOn | undefined
   readonly steps: readonly Step[]
+  /** Values of substitutions. Mask them wherever a command or its output is shown. */
+  readonly secrets?: readonly Secret[]
 }
 
 export type Step = {
@@ -61,7 +64,7 @@ export function pathFromHere(path: string): string {
 }
 
 /** Whether a file is written as `Procedure` says. Many teams have a heading "Procedure", too. */
-export const isOurFormat = (markdown: string): boolean =>
+export const isBuiltInFormat = (markdown: string): boolean =>
   /^## Before you start$[\s\S]*^## Procedure$/m.test(markdown)
 
 export function readProcedure(path: string, markdown = readMarkdown(path)): Procedure {

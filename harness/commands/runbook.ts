@@ -1,0 +1,126 @@
+import { createInterface } from 'node:readline/promises'
+import chalk from 'chalk'
+import { Command, InvalidArgumentError, Option } from 'commander'
+import { maskSecrets } from '../lib/secret.ts'
+import { WrongInput } from '../lib/wrong-input.ts'
+import { loadProject } from '../project/project.ts'
+import { describeStep } from '../runbook/describe-procedure.ts'
+import { findProcedure } from '../runbook/find-procedure.ts'
+import { openOperator } from '../runbook/operator.ts'
+import { pathFromHere } from '../runbook/procedure.ts'
+import type { Values } from '../runbook/substitutions.ts'
+import { listProcedures, runbookOf } from '../runbook/user-runbook.ts'
+import { pairs } from './run-options.ts'
+import { eventLog, open } from './sandbox.ts'
+import { print } from './print.ts'
+
+type Options = { readonly project?: string; readonly set: Values }
+
+export const runbookCommand = (): Command =>
+  new Command('runbook')
+    .description('list, show and run the procedures of the runbook')
+    .addHelpText(
+      'after',
+      examples('runbook list', 'runbook show restore-cluster', 'runbook run replace-node'),
+    )
+    .addCommand(listCommand())
+    .addCommand(showCommand())
+    .addCommand(runCommand())
+
+const listCommand = (): Command =>
+  subcommand('list', 'list the procedures, and say which of them are yours')
+    .addHelpText('after', examples('runbook list', 'runbook list --project staging/'))
+    .action(({ project }: Options) => {
+      const rows = listProcedures(runbookOf(loadProject(project)))
+      const width = (key: 'name' | 'title') => Math.max(...rows.map((row) => row[key].length))
+      for (const { name, title, file } of rows) {
+        const origin = file ?? chalk.dim('built-in')
+        print(`${chalk.bold(name.padEnd(width('name')))}  ${title.padEnd(width('title'))}  ${origin}`)
+      }
+    })
+
+const showCommand = (): Command =>
+  withProcedure(subcommand('show', 'print the numbered steps of a procedure, as they would run'))
+    .addOption(new Option('--on <target>', 'where it would run').choices(['kubernetes']))
+    .addHelpText(
+      'after',
+      examples('runbook show restore-cluster', 'runbook show "DR.md#Everything is gone"'),
+    )
+    .action((name: string, { project, set, on }: Options & { readonly on?: 'kubernetes' }) => {
+      const runbook = runbookOf(loadProject(project))
+      const procedure = findProcedure(name, { runbook, values: set, on })
+      const { title, origin, path, isFreeForm, before, steps, secrets } = procedure
+      print(`${chalk.bold(title)}  ${origin === 'user' ? pathFromHere(path) : 'built-in'}`)
+      if (!isFreeForm) {
+        const commands = maskSecrets(before.join('\n'), secrets).replaceAll(/^/gm, '   ')
+        print(`\n${chalk.cyan('Before you start')}\n${commands}`)
+      }
+      for (const step of steps) print(`\n${describeStep(step, procedure).join('\n')}`)
+    })
+
+const runCommand = (): Command =>
+  withProcedure(subcommand('run', 'run a procedure in the sandbox of "up", from its first step'))
+    .option('--step', 'wait for Enter before each step')
+    .option('--last-step <n>', 'stop after this step', stepNumber)
+    .addHelpText(
+      'after',
+      examples(
+        'runbook run replace-node --set node=vault-2',
+        'runbook run restore-cluster --step',
+        'runbook run "DR.md#Everything is gone" --last-step 3',
+      ),
+    )
+    .action(runProcedure)
+
+async function runProcedure(
+  name: string,
+  options: Options & { readonly step?: true; readonly lastStep?: number },
+): Promise<void> {
+  const { lastStep, set: values } = options
+  const runbook = runbookOf(loadProject(options.project))
+  const cluster = await open()
+  const { on, names } = cluster
+  const { origin, steps } = findProcedure(name, { runbook, values, on, names })
+  if (lastStep !== undefined && lastStep > steps.length) {
+    throw new WrongInput(`--last-step ${lastStep}: ${name} has steps 1 to ${steps.length}`)
+  }
+  if (origin === 'built-in' && runbook.folder !== undefined) {
+    print(`Your runbook has no procedure for ${name}, so the built-in one runs`)
+  }
+  const operator = await openOperator(cluster, eventLog())
+  const terminal = createInterface({ input: process.stdin, output: process.stdout })
+  try {
+    await operator.run(name, {
+      runbook,
+      values,
+      lastStep,
+      onStep: async (step, procedure) => {
+        print(describeStep(step, procedure).join('\n'))
+        const isManual = step.blocks.length === 0 && process.stdin.isTTY
+        if (options.step || isManual) await terminal.question('Enter continues, Ctrl-C stops: ')
+      },
+    })
+    print('done')
+  } finally {
+    terminal.close()
+    await operator.close()
+  }
+}
+
+const subcommand = (name: string, description: string): Command =>
+  new Command(name)
+    .description(description)
+    .option('--project <file>', 'the project file (default: the nearest vault-drill.yaml)')
+
+const withProcedure = (command: Command): Command =>
+  command
+    .argument('<procedure>', 'a name from "runbook list", or a Markdown file: FILE or FILE#HEADING')
+    .addOption(pairs('--set <name=value>', 'a variable of the procedure', 'node=vault-2'))
+
+const examples = (...lines: readonly string[]): string =>
+  ['\nExamples:', ...lines.map((line) => `  ./drill ${line}`)].join('\n')
+
+function stepNumber(text: string): number {
+  if (!/^[1-9]\d*$/.test(text)) throw new InvalidArgumentError('Give the number of a step.')
+  return Number(text)
+}
