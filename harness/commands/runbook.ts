@@ -10,9 +10,9 @@ import { openOperator } from '../runbook/operator.ts'
 import { pathFromHere } from '../runbook/procedure.ts'
 import type { Values } from '../runbook/substitutions.ts'
 import { listProcedures, runbookOf } from '../runbook/user-runbook.ts'
+import { print } from './print.ts'
 import { pairs } from './run-options.ts'
 import { eventLog, open } from './sandbox.ts'
-import { print } from './print.ts'
 
 type Options = { readonly project?: string; readonly set: Values }
 
@@ -35,7 +35,9 @@ const listCommand = (): Command =>
       const width = (key: 'name' | 'title') => Math.max(...rows.map((row) => row[key].length))
       for (const { name, title, file } of rows) {
         const origin = file ?? chalk.dim('built-in')
-        print(`${chalk.bold(name.padEnd(width('name')))}  ${title.padEnd(width('title'))}  ${origin}`)
+        print(
+          `${chalk.bold(name.padEnd(width('name')))}  ${title.padEnd(width('title'))}  ${origin}`,
+        )
       }
     })
 

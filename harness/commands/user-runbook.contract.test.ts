@@ -8,12 +8,12 @@ import { isForgiven } from './test.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
 
-/** Runs a scenario with the procedures of a team, and gives its verdict. */
+/** Runs a scenario with the runbook of a fixture project, and returns its verdict. */
 function runWith(runbook: string, scenario: string) {
-  const out = mkdtempSync(join(tmpdir(), 'own-runbook-'))
+  const out = mkdtempSync(join(tmpdir(), 'user-runbook-'))
   onTestFinished(() => rmSync(out, { recursive: true }))
   const folder = join('fixtures/runbooks', runbook)
-  const options = ['--product', 'openbao', '--runbook', folder, '--out', out]
+  const options = ['--product', 'openbao', '--project', folder, '--out', out]
   const { stdout, stderr } = spawnSync(
     process.execPath,
     [join(ROOT, 'harness/cli.ts'), 'run', scenario, ...options],
@@ -25,8 +25,8 @@ function runWith(runbook: string, scenario: string) {
   return verdict
 }
 
-const typed = { outcome: 'done' }
-const byPeople = { outcome: 'manual' }
+const done = { outcome: 'done' }
+const manual = { outcome: 'manual' }
 
 test.each([
   [
@@ -34,18 +34,18 @@ test.each([
     'operations',
     'leader-crash',
     'fixtures/runbooks/operations/vault-operations.md',
-    [typed, typed, typed, byPeople],
+    [done, done, done, manual],
   ],
   [
     'restores a lost cluster from S3',
     'northwind',
     'full-restore',
     'fixtures/runbooks/northwind/VAULT_DR.md',
-    [typed, byPeople, typed, typed, typed, typed, typed, byPeople],
+    [done, manual, done, done, done, done, done, manual],
   ],
-])("a team's own runbook %s, typed as it stands", (_, runbook, scenario, procedure, steps) => {
+])("a user's runbook %s, run as written", (_, runbook, scenario, procedure, steps) => {
   const verdict = runWith(runbook, scenario)
-  // A busy machine may leave the recovery time open; the runbook has worked all the same.
+  // A busy host may leave the recovery time open; the runbook has worked all the same.
   expect(verdict && isForgiven(verdict), verdict?.because).toBe(true)
   expect(verdict?.procedures).toBe(procedure)
   expect(verdict?.timeline.steps.filter(({ number }) => number > 0)).toMatchObject(steps)

@@ -7,8 +7,8 @@ import { expect, onTestFinished, test } from 'vitest'
 import { readProcedure } from './procedure.ts'
 
 /**
- * Keeps names instead of objects. It starts no program: the job is typed 17,000 times. Once it is
- * unset, `EPOCHSECONDS` is a usual variable, so the clock of the job is ours.
+ * Keeps names instead of objects. It starts no program: the job runs 17,000 times. Once it is
+ * unset, `EPOCHSECONDS` is a usual variable, so the clock of the job is the test's.
  */
 const AWS = `
 aws() {
@@ -34,7 +34,7 @@ const lines = (times: readonly number[]) =>
   times.map((time) => `${nameOf(time)} ${time / 1000}\n`).join('')
 
 /**
- * Types step 4 of the procedure `backup` after each backup, and returns what is left.
+ * Runs step 4 of the procedure `backup` after each backup, and returns what is left.
  * @param before backups that earlier runs have left
  */
 async function typeJob(before: readonly number[], times: readonly number[]) {
@@ -64,7 +64,7 @@ async function typeJob(before: readonly number[], times: readonly number[]) {
   return stdout.trim().split('\n')
 }
 
-/** What the procedure objectives to keep on this host and in the bucket, after the last of these backups. */
+/** What the procedure has to keep on this host and in the bucket, after the last of these backups. */
 function kept(times: readonly number[]) {
   const now = times.at(-1) ?? START
   /** The first backup of each day or month, by the beginning of its name. */
@@ -81,14 +81,14 @@ function kept(times: readonly number[]) {
   return { copies: times.filter(isNew).length, stored }
 }
 
-/** Parts of the 400 days, which are typed at the same time. Each begins with what has to be left. */
+/** Parts of the 400 days, which run at the same time. Each begins with what has to be left. */
 const PARTS = 8
 
 test.each([
   ['once a day', DAY_MS],
   ['every half an hour', DAY_MS / 48],
 ])(
-  '400 days, %s: the job keeps what the procedure objectives, in spite of pauses',
+  '400 days, %s: the job keeps what its retention policy says, in spite of pauses',
   async (_, every) => {
     const all = Array.from({ length: (400 * DAY_MS) / every }, (_, i) => START + i * every)
     const days = (time: number) => Math.floor((time - START) / DAY_MS)
@@ -96,7 +96,7 @@ test.each([
       const isPause = days(time) >= 240 && days(time) < 254
       return days(time) % 11 !== 5 && !isPause
     })
-    const typed = Array.from({ length: PARTS }, async (_, i) => {
+    const shards = Array.from({ length: PARTS }, async (_, i) => {
       const [from, to] = [i, i + 1].map((part) => Math.round((times.length * part) / PARTS))
       const { copies, stored } = kept(times.slice(0, to))
       const printed = await typeJob(kept(times.slice(0, from)).stored, times.slice(from, to))
@@ -105,6 +105,6 @@ test.each([
         ...stored.map((time) => `vault-snapshot-${nameOf(time)}.snap`),
       ])
     })
-    await Promise.all(typed)
+    await Promise.all(shards)
   },
 )

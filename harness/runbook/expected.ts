@@ -15,8 +15,8 @@ const CONDITION = new RegExp(
 
 /**
  * Reads the sentence after "Expected:". These forms are checked, each on its own:
- * `X`, no `X`, two `X`, `X` or `Y`, `X` in each line, nothing, exit status 2. In X, `…` stands for
- * anything and a space for any space. The exit status has to be 0 unless the sentence names one.
+ * `X`, no `X`, two `X`, `X` or `Y`, `X` in each line, nothing, exit status 2. In X, `…` matches
+ * anything, and a space any whitespace. The exit status has to be 0 unless the sentence names one.
  */
 function readConditions(sentence: string): readonly Condition[] {
   const conditions = [...sentence.matchAll(CONDITION)].map(
@@ -49,7 +49,7 @@ export function isCheckable(sentence: string): boolean {
   return rest !== sentence && /^(and\b|the others\b|[\s,])*$/i.test(rest)
 }
 
-/** Says what is not as the procedure expects; `undefined` when all is. */
+/** The first difference from what the procedure expects; `undefined` when there is none. */
 export function findDifference(sentence: string | undefined, ran: Ran): string | undefined {
   const text = sentence ?? ''
   const missing = readConditions(text).find(({ holds }) => !holds(ran))
@@ -59,7 +59,7 @@ export function findDifference(sentence: string | undefined, ran: Ran): string |
   return `a command ended with exit status ${ran.exitCode}`
 }
 
-/** Finds a word only where no `not`, `no`, `never` or `isn't` stands before it. */
+/** Finds a word only where no `not`, `no`, `never` or `isn't` precedes it. */
 const NO_DENIAL = "(?<!(?:\\b(?:[Nn]ot?|[Nn]ever)|n't)(?: yet)?[ \\t]+)"
 
 const lines = (output: string): readonly string[] =>

@@ -3,20 +3,43 @@ import { mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
+import { parse, stringify } from 'yaml'
+import { loadProject } from '../project/project.ts'
 import { asTyped } from './bash.ts'
 import { findProcedure } from './find-procedure.ts'
-import { readValues, translate } from './values.ts'
+import { substitute, type Values } from './substitutions.ts'
+import { runbookOf } from './user-runbook.ts'
 
-/** A team's procedure, checked as before a run. */
-function read(markdown: string, values = '', section = '', on?: 'kubernetes') {
+/** The `runbook:` section of a project. The procedure is `start-nodes`. */
+type Section = { procedures?: { 'start-nodes': object }; substitutions?: Values }
+
+/** A user's procedure, checked as before a run. */
+function read(markdown: string, section: Section = {}, on?: 'kubernetes') {
   const folder = mkdtempSync(join(tmpdir(), 'drill-runbook-'))
   onTestFinished(() => rmSync(folder, { recursive: true }))
-  writeFileSync(join(folder, 'theirs.md'), markdown)
-  writeFileSync(join(folder, 'values.env'), values)
-  return findProcedure(`${join(folder, 'theirs.md')}${section}`, {}, on)
+  writeFileSync(join(folder, 'start-nodes.md'), markdown)
+  const project = { objectives: { rto: '1h', rpo: '1h' }, runbook: { folder: '.', ...section } }
+  writeFileSync(join(folder, 'vault-drill.yaml'), stringify(project))
+  return findProcedure('start-nodes', { runbook: runbookOf(loadProject(folder)), on })
 }
 
-const THEIRS = `# Restore
+const withSettings = (settings: object): Section => ({ procedures: { 'start-nodes': settings } })
+
+/** The message with which a procedure is refused, and the YAML that it proposes. */
+function refusalOf(markdown: string, on?: 'kubernetes'): { message: string; proposed: Section } {
+  try {
+    read(markdown, {}, on)
+  } catch (error) {
+    const { message } = error as Error
+    const [, yaml = 'runbook: {}'] = message.split(/^Add this to .*vault-drill\.yaml.*\n/m)
+    return { message, proposed: parse(yaml).runbook }
+  }
+  throw new Error('the procedure was accepted')
+}
+
+const substitutions = { node: 'vault-2', 'leader-address': 'https://vault-1:8200' }
+
+const FREE_FORM = `# Restore
 ## 4.1 All nodes
 \`\`\`bash
 # === STEP 1: Provision ===
@@ -34,9 +57,9 @@ vault status
 \`\`\`
 `
 
-test('each STEP comment is a step, and what only has comments is done by people', () => {
-  const values = 'node=vault-2\nleader-address = "https://vault-1:8200"\n'
-  const { steps, title } = read(THEIRS, values, '#4.1')
+test('each STEP comment is a step, and one with only comments is a manual step', () => {
+  const section = { ...withSettings({ file: 'start-nodes.md#4.1' }), substitutions }
+  const { steps, title } = read(FREE_FORM, section)
   expect(title).toBe('4.1 All nodes')
   expect(steps).toMatchObject([
     { number: 1, title: 'STEP 1: Provision', line: 4, blocks: [] },
@@ -45,15 +68,18 @@ test('each STEP comment is a step, and what only has comments is done by people'
   expect(steps[1]?.blocks[0]).toContain('vault operator raft join https://vault-1:8200\ncat <<EOF')
 })
 
-test('what people do can be given as commands', () => {
-  const values =
-    'commands-of-step-1=terraform apply\nnode=vault-2\nleader-address=https://vault-1:8200'
-  expect(read(THEIRS, values).steps[0]).toMatchObject({ blocks: ['terraform apply'] })
+test.each([
+  ['a STEP with only comments', FREE_FORM],
+  ['a section without commands', '# A\n## Provision\nUse Terraform\n## Check\n    vault status'],
+])('the project gives commands and hosts to %s', (_, markdown) => {
+  const steps = { 1: { commands: 'terraform apply', hosts: 'vault-3' } }
+  const [first] = read(markdown, { ...withSettings({ steps }), substitutions }).steps
+  expect(first).toMatchObject({ blocks: ['terraform apply'], host: 'vault-3' })
 })
 
-/** Blocks as they stand in public runbooks, and what is typed of them. */
+/** Blocks from public runbooks, and the commands that run. */
 test.each([
-  ['a prompt, with the answer below', 'console', '$ vault status\nSealed  false', 'vault status'],
+  ['a prompt, with output below', 'console', '$ vault status\nSealed  false', 'vault status'],
   ['a prompt with user and host', '', 'ops@bastion:~$ vault status\nok', 'vault status'],
   ['a prompt with a host', 'sh', 'vault-1:~$ vault status\nok', 'vault status'],
   ['a prompt with a folder', '', '~/infra $ vault status\nok', 'vault status'],
@@ -73,7 +99,7 @@ test.each([
     '# look\nvault status # here',
     '# look\nvault status # here',
   ],
-  ['a key that people have', 'sh', 'vault operator unseal <key 1>', 'vault operator unseal'],
+  ['a key placeholder', 'sh', 'vault operator unseal <key 1>', 'vault operator unseal'],
   ['a key of another cluster', 'sh', 'vault operator unseal KEY1', 'vault operator unseal'],
   ['a key that looks like a path', 'sh', 'vault operator unseal /ab+c=', 'vault operator unseal'],
   ['no key', 'sh', 'vault operator unseal 2>&1'],
@@ -104,7 +130,7 @@ test.each([
     'ssh vault-2 "\nVAULT_ADDR=https://127.0.0.1:8200 vault status"',
   ],
   [
-    'a certificate in the home of people',
+    'a certificate in a home folder',
     'sh',
     'export VAULT_CACERT="$HOME/ca.crt"',
     'export VAULT_CACERT="/etc/vault.d/tls/ca.pem"',
@@ -119,7 +145,7 @@ test.each([
     "ssh vault-1 'export VAULT_TOKEN=$(vault print token)'",
   ],
   [
-    'a prompt of root, with an answer like a command',
+    'a prompt of root, with output like a command',
     'console',
     '# systemctl restart vault\nvault is running',
     'systemctl restart vault',
@@ -143,8 +169,11 @@ test.each([
     'VAULT_ADDR=http://vault-1:8200',
     'VAULT_ADDR=https://vault-1:8200',
   ],
-])('%s is typed', (_, language, block, typed = block) => {
-  const { steps } = read(`# A\n\`\`\`${language}\n${block}\n\`\`\``, 'host=vault-1')
+])('%s runs', (_, language, block, typed = block) => {
+  const { steps } = read(
+    `# A\n\`\`\`${language}\n${block}\n\`\`\``,
+    withSettings({ hosts: 'vault-1' }),
+  )
   expect(steps[0]?.blocks[0]?.replace(/\n\n*$/, '')).toBe(typed)
 })
 
@@ -154,7 +183,7 @@ test.each([undefined, 'kubernetes'] as const)(
     const block = `sudo vault server -config=scratch.hcl > log &
 export VAULT_ADDR=http://127.0.0.1:8200
 vault operator unseal`
-    expect(read(`# A\n\`\`\`sh\n${block}\n\`\`\``, '', '', on).steps[0]?.blocks).toEqual([block])
+    expect(read(`# A\n\`\`\`sh\n${block}\n\`\`\``, {}, on).steps[0]?.blocks).toEqual([block])
   },
 )
 
@@ -175,8 +204,8 @@ test.each([
   ['export KUBECONFIG=$(pwd)/prod', 'export KUBECONFIG='],
   ['export KUBECONFIG="$HOME/my prod"', 'export KUBECONFIG='],
   ["alias k='kubectl --kubeconfig ~/.kube/prod'", "alias k='kubectl'"],
-])('in Kubernetes, "%s" is typed with addresses that are there', (block, typed = block) => {
-  const { steps } = read(`# A\n\`\`\`sh\n${block}\n\`\`\``, '', '', 'kubernetes')
+])('in Kubernetes, "%s" runs with addresses that are there', (block, typed = block) => {
+  const { steps } = read(`# A\n\`\`\`sh\n${block}\n\`\`\``, {}, 'kubernetes')
   expect(steps[0]?.blocks[0]?.trim()).toBe(typed)
 })
 
@@ -186,14 +215,14 @@ test.each([
   ['a folder', '', '/vault/data'],
   ['a message', '', 'Error checking seal status: connection refused'],
   ['a table in a shell block', 'bash', 'Key        Value\nSealed     false'],
-])('%s is not typed', (_, language, block) => {
+])('%s does not run', (_, language, block) => {
   const { steps } = read(
     `# A\n\`\`\`sh\ntrue\n\`\`\`\nIt prints\n\`\`\`${language}\n${block}\n\`\`\``,
   )
   expect(steps.map(({ blocks }) => blocks)).toEqual([['true']])
 })
 
-test('a section without commands is for people, and takes the time that it names', () => {
+test('a section without commands is a manual step, and takes the time that it names', () => {
   const call = '## Call\nThe lead decides, 5 min.\n### Phone numbers\nLead: 112'
   const { steps } = read(`# A\nFor all nodes.\n${call}\n## Restart\n    vault status\n`)
   expect(steps).toMatchObject([
@@ -203,7 +232,7 @@ test('a section without commands is for people, and takes the time that it names
   ])
 })
 
-test('in a numbered list with commands, people do what has none', () => {
+test('in a numbered list with commands, an item without any is a manual step', () => {
   const create =
     '1. Create `peers.json`:\n   ```json\n   []\n   ```\n2. If it takes 9 min, call, 3 min.\n'
   const { steps } = read(`## Procedure\n${create}3. Look\n   \`\`\`sh\n   true\n   \`\`\``)
@@ -214,17 +243,17 @@ test('in a numbered list with commands, people do what has none', () => {
   ])
 })
 
-test('commands in the notes and tabs of MkDocs are typed', () => {
+test('commands in the notes and tabs of MkDocs run', () => {
   const indent = (text: string) => text.replaceAll(/^(?=.)/gm, '    ')
   const tab = `=== "Linux"\n\n${indent('```sh\nvault status\n```')}`
   const { steps } = read(`# A\n!!! note\n${indent(tab)}`)
   expect(steps).toMatchObject([{ line: 6, blocks: ['vault status'] }])
 })
 
-test('what follows "ssh HOST" is typed there, until somebody leaves it', () => {
+test('what follows "ssh HOST" runs there, until "exit"', () => {
   const procedure =
     '# A\n```sh\nssh -i key ops@vault-a\nsudo -i\nsystemctl restart vault\nexit\n```\n```sh\nuptime\nexit\nvault status\n```\n'
-  expect(read(procedure, 'vault-a=vault-2').steps).toMatchObject([
+  expect(read(procedure, { substitutions: { 'vault-a': 'vault-2' } }).steps).toMatchObject([
     { line: 5, host: 'vault-2' },
     { line: 9, host: 'vault-2' },
     { line: 11, blocks: [expect.stringContaining('vault status')] },
@@ -232,10 +261,15 @@ test('what follows "ssh HOST" is typed there, until somebody leaves it', () => {
 })
 
 test.each([
-  ['a placeholder', 'vault kv get <path>', 'theirs.md:3: <path> has no value', 'path='],
+  ['a placeholder', 'vault kv get <path>', 'start-nodes.md:3: <path> has no value', 'path='],
   ['a date', 'ls a-YYYYMMDD', 'a-YYYYMMDD has no value', 'a-YYYYMMDD='],
-  ['a value on a node', 'ssh vault-1\nvault kv get <path>', 'theirs.md:4: <path> has', 'path='],
-  ['a variable', 'vault kv get $SECRET', 'nobody sets $SECRET', 'SECRET='],
+  [
+    'a value on a node',
+    'ssh vault-1\nvault kv get <path>',
+    'start-nodes.md:4: <path> has',
+    'path=',
+  ],
+  ['a variable', 'vault kv get $SECRET', '$SECRET is not set', 'SECRET='],
   ['a host', 'ssh vault-b.acme.io uptime', 'no host vault-b.acme.io', 'vault-b.acme.io=vault-2'],
   ['a host in a loop', 'for h in a1 a2; do ssh $h uptime; done', 'no host a1', 'a2=vault-2'],
   ['a host with a number', 'for i in {1..3}; do ssh srv$i id; done', 'srv1', 'srv$i=vault-$i'],
@@ -272,23 +306,23 @@ test.each([
     'no bucket acme',
     'acme=example-vault-backups',
   ],
-  ['a command of a node', 'systemctl restart vault', 'typed on a node', 'host=down'],
-  ['a container', 'docker run vault', 'the drill has no "docker run"', 'docker run=true'],
-  ['a program', 'sudo acme-restore now', 'the drill has no "acme-restore"', 'acme-restore=true'],
-])('%s that only the team knows is refused, with the lines that help', (_, typed, says, add) => {
-  const procedure = `# A\n\`\`\`\n${typed}\n\`\`\``
-  const error = (() => {
-    try {
-      read(procedure)
-    } catch (error) {
-      return error as Error
-    }
-  })()
-  expect(error?.message).toContain(says)
-  expect(error?.message).not.toContain('bash cannot read it')
-  const [, lines = ''] = error?.message.split(/^Add this to .*\n/m) ?? []
-  expect(lines.split('\n')).toContain(add)
-  expect(read(procedure, lines).steps).toHaveLength(1)
+  ['a container', 'docker run vault', 'the sandbox has no "docker run"', 'docker run=true'],
+  ['a program', 'sudo acme-restore now', 'the sandbox has no "acme-restore"', 'acme-restore=true'],
+])('%s that only the user has is refused, with the YAML that helps', (_, block, says, add) => {
+  const procedure = `# A\n\`\`\`\n${block}\n\`\`\``
+  const { message, proposed } = refusalOf(procedure)
+  expect(message).toContain(says)
+  expect(message).not.toContain('bash cannot read it')
+  expect(Object.entries(proposed.substitutions ?? {})).toContainEqual(add.split('='))
+  expect(read(procedure, proposed).steps).toHaveLength(1)
+})
+
+test('a command of a node is refused until the procedure names its hosts', () => {
+  const procedure = '# A\n```sh\nsystemctl restart vault\n```'
+  const { message, proposed } = refusalOf(procedure)
+  expect(message).toContain('start-nodes.md:3: "systemctl" runs on a node')
+  expect(proposed).toEqual(withSettings({ file: 'start-nodes.md', hosts: 'down' }))
+  expect(read(procedure, proposed).steps).toMatchObject([{ host: 'down' }])
 })
 
 test.each([
@@ -301,10 +335,11 @@ test.each([
   ],
   ['ssh vault-1 sudo systemctl restart vault', 'ssh=true'],
   ['sudo systemctl restart vault', 'systemctl=true'],
-])('in Kubernetes, "%s" is refused until values.env has %s', (typed, line) => {
+])('in Kubernetes, "%s" is refused until the substitution %s', (typed, add) => {
   const procedure = `# On each node\n\`\`\`sh\n${typed}\n\`\`\``
-  expect(() => read(procedure, '', '', 'kubernetes')).toThrow(`\n${line}`)
-  expect(read(procedure, line, '', 'kubernetes').steps[0]?.host).toBeUndefined()
+  const { proposed } = refusalOf(procedure, 'kubernetes')
+  expect(Object.entries(proposed.substitutions ?? {})).toContainEqual(add.split('='))
+  expect(read(procedure, proposed, 'kubernetes').steps[0]?.host).toBeUndefined()
 })
 
 test.each([
@@ -315,21 +350,21 @@ test.each([
   ['vault status && systemctl restart vault', ''],
   ['systemctl restart vault || vault status', ''],
   ['ssh vault-1 "echo \\"A=1; B=2\\" | sudo tee -a vault.env"', ''],
-])('what may fail of "%s", because it only looks: "%s"', (typed, added) => {
+])('what may fail of "%s", because it is read-only: "%s"', (typed, added) => {
   expect(asTyped(typed)).toBe(typed + added)
 })
 
 test.each([
   ['cd /tmp && vault status', 'cd /tmp && { vault status || looked; }'],
   ["ssh vault-1 'reboot; vault status'", "ssh vault-1 'reboot; vault status || true'"],
-])('a look at the end of "%s" may fail', (typed, forgiven) => {
+])('a read-only command at the end of "%s" may fail', (typed, forgiven) => {
   expect(asTyped(typed)).toBe(forgiven)
 })
 
 test.each([
   ['reads a pipe to its end', 'echo a | tail -n 1', 'a'],
   [
-    'looks for some seconds at what never ends',
+    'stops what never ends after a few seconds',
     'env tail -fn 1 log',
     'at most 5 /usr/bin/tail -fn 1 log',
   ],
@@ -340,11 +375,11 @@ test.each([
     'a\nb\nc\nd',
   ],
   [
-    'goes on where the drill has no such folder',
+    'goes on where the sandbox has no such folder',
     'cd /no/where && echo on',
-    'the drill has no folder /no/where\non',
+    'the sandbox has no folder /no/where\non',
   ],
-])('somebody who types a procedure %s', (_, typed, printed) => {
+])('the shell of a free-form procedure %s', (_, typed, printed) => {
   const programs = mkdtempSync(join(tmpdir(), 'drill-programs-'))
   onTestFinished(() => rmSync(programs, { recursive: true }))
   symlinkSync(join(import.meta.dirname, 'bin/endless'), join(programs, 'tail'))
@@ -356,11 +391,16 @@ test.each([
 })
 
 test('a mistake of bash is found with its line', () => {
-  expect(() => read('# A\n```sh\ntrue\nif true\n```')).toThrow(/theirs.md:4: bash cannot read it/)
+  expect(() => read('# A\n```sh\ntrue\nif true\n```')).toThrow(
+    /start-nodes.md:4: bash cannot read it/,
+  )
 })
 
-test('a section that is not there is refused', () => {
-  expect(() => read(THEIRS, '', '#9.9')).toThrow('below "9.9": there is no Markdown block')
+test('a section without commands is refused', () => {
+  const section = withSettings({ file: 'start-nodes.md#Call' })
+  expect(() => read(`${FREE_FORM}## Call\nCall Ada`, section)).toThrow(
+    'below "Call": there is no Markdown block',
+  )
 })
 
 test.each([
@@ -384,13 +424,13 @@ test.each([
     'for node in a; do ssh $node; done',
   ],
   ['no variable that is set', 'BUCKET=acme', 'BUCKET=x\nacme=b', 'BUCKET=b'],
-  ['a value with a comment', 'a.b', 'a.b=c#d   # e', 'c#d'],
   [
     'commands',
     'docker restart vault-srv',
     'docker restart vault-srv=systemctl restart vault',
     'systemctl restart vault',
   ],
-])('a line of values.env translates %s', (_, text, values, translated) => {
-  expect(translate(text, readValues(values))).toBe(translated)
+])('a substitution replaces %s', (_, text, pairs, result) => {
+  const values = Object.fromEntries(pairs.split('\n').map((pair) => pair.split('=')))
+  expect(substitute(text, values)).toBe(result)
 })

@@ -16,8 +16,8 @@ import {
   type Step,
   section,
 } from './procedure.ts'
-import { isTable, looksTyped, readPrompts } from './typed-commands.ts'
 import { exportsOf, substitute, type Values } from './substitutions.ts'
+import { isTable, looksTyped, readPrompts } from './typed-commands.ts'
 
 /**
  * Reads a procedure from any Markdown file. Each block of commands is a step; its heading is the
@@ -139,18 +139,18 @@ class Reader {
     })
   }
 
-  /** In a numbered list with commands, people do what has none. */
+  /** In a numbered list with commands, an item without any is a manual step. */
   #blocksInList({ items, ordered }: Tokens.List): readonly Block[] {
     const found = items.map((each) => {
       const [item = ''] = each.text.split('\n')
       const blocks = this.#blocksIn(this.#isInline ? codesIn(each) : each.tokens, item)
       const text = each.text.replaceAll(/^/gm, '# ')
       const line = this.#lineOf(each.raw.replace(/\n.*/s, ''))
-      return { blocks, byPeople: { commands: [{ text, line }], item, lead: '' } }
+      return { blocks, manual: { commands: [{ text, line }], item, lead: '' } }
     })
     const isProcedure = ordered && found.some(({ blocks }) => blocks.length > 0)
-    return found.flatMap(({ blocks, byPeople }) => {
-      return isProcedure && blocks.length === 0 ? [byPeople] : blocks
+    return found.flatMap(({ blocks, manual }) => {
+      return isProcedure && blocks.length === 0 ? [manual] : blocks
     })
   }
 
@@ -163,12 +163,16 @@ class Reader {
         const isStep = /^# (?:=+ )?STEP\b/.test(first)
         const name = isStep ? first : item || title || lead || first
         title = '' // two steps should not have the same
-        this.#addTyped(plain(name), commands, where)
+        this.#addCommands(plain(name), commands, where)
       }
     }
   }
 
-  #addTyped(title: string, { text, line, host, pod }: Commands, where: string | undefined): void {
+  #addCommands(
+    title: string,
+    { text, line, host, pod }: Commands,
+    where: string | undefined,
+  ): void {
     const { isEmpty, commands } = readBash(text)
     const block = pod ? `${pod} -e -c ${quoted(text.trimEnd())}` : text
     const isRemote = commands.some(({ name }) => name === 'ssh')
@@ -195,7 +199,7 @@ class Reader {
     })
   }
 
-  /** What people type of a block; nothing when it only shows something. */
+  /** The commands of a block; nothing when it only shows something. */
   #commandsOf(code: Tokens.Code): readonly Commands[] {
     const language = /^[\s{.]*([\w-]*)/.exec(code.lang ?? '')?.[1]?.toLowerCase() ?? ''
     const isShell = /^(sh|bash|shell|zsh|ksh)$/.test(language)
@@ -256,9 +260,6 @@ const plain = (text: string): string =>
     .replaceAll(/(?<!\w)[*_`]{1,3}(\S.*?)[*_`]{1,3}(?!\w)/g, '$1')
     .replaceAll(/^[#=\s]+|[=:\s]+$/g, '')
 
-// --- what is the same in every runbook
-// -------------------------------------------------------------
-
 const startsServer = (text: string): boolean =>
   readBash(text)
     .commands.flatMap(innermost)
@@ -271,7 +272,7 @@ const TO_ANOTHER_HOST =
   /(?<!(?:^|\s)#.*)\b(?:ssh|exec) (?:(?!\s#)[^"'\n]|"[^"]*"|'[^']*')*(?:"[^"]*|'[^']*)?$/
 
 /**
- * Replaces an address by that of the drill. `127.0.0.1` keeps it on another host, and when the procedure
+ * Replaces an address by that of the sandbox. `127.0.0.1` keeps it on another host, and when the procedure
  * starts a server itself.
  */
 const addressFor =
@@ -293,7 +294,7 @@ const VALUE = String.raw`(?:"[^"\n;|&]*"|'[^'\n;|&]*'|(?:\$\([^)\n]*\)|[^\s;|&)"
 const adapt = (text: string, on: 'kubernetes' | undefined, hasOwnServer: boolean): string =>
   (on === undefined
     ? text
-        // The server of this host: it has TLS on a node, and none in a rehearsal.
+        // The server of this host: it has TLS on a node, and none in a snapshot test.
         .replaceAll(/https?:\/\/(?:127\.0\.0\.1|localhost):8200/g, addressFor(on, hasOwnServer))
         .replaceAll(/http:\/\/(?!127\.|localhost)(?=[\w.$-]+:820\d)/g, 'https://')
     : text
@@ -308,7 +309,7 @@ const adapt = (text: string, on: 'kubernetes' | undefined, hasOwnServer: boolean
           '',
         )
         .replaceAll(new RegExp(`(?<=\\bconfig )use-context ${VALUE}`, 'g'), 'current-context')
-        // The KMS unseals pods, and people are logged in there. Nobody could answer a question.
+        // The KMS unseals pods, and the shell is logged in. A prompt would block.
         // A server that the procedure starts itself needs its keys.
         .replaceAll(
           new RegExp(`(?<=vault |bao )(?:operator unseal|login)\\b${WORDS}`, 'g'),
@@ -320,7 +321,7 @@ const adapt = (text: string, on: 'kubernetes' | undefined, hasOwnServer: boolean
     .replaceAll(/((?:VAULT_CACERT|-ca-cert|--cacert)[= ]["']?@?)[\w./~${}-]+/g, `$1${CA_FILE}`)
     .replaceAll(/^(?=\s*(?:[\d*][\d*/,-]*\s+){5}\S)/gm, '# ') // a line for cron
     .replaceAll(/(?<![\w.!])\/(?:usr\/)?(?:local\/)?s?bin\/(?=\w)/g, '')
-    // People type the keys and tokens that they have.
+    // The stubs supply the key shares and the token.
     .replaceAll(/\b(login) (["']?)(?:<[^<>\n]+>|hvs\.[\w.-]+)\2/g, '$1')
     .replaceAll(
       /(operator unseal(?: -\S+)*) (["']?)(?:<[^<>\n]+>|\{\{.+?\}\}|(?!\d*>)[\w.[+/][^\s"'`$;&|)]*)\2/g,
@@ -332,7 +333,7 @@ const adapt = (text: string, on: 'kubernetes' | undefined, hasOwnServer: boolean
     )
     .replaceAll(/'?<[^<>\n]*token[^<>\n]*>'?/gi, '$(vault print token)')
 
-/** The variables of the shell when people sit down, and functions for what they do by habit. */
+/** The initial variables of the shell, and the functions of `habits.sh`. */
 const preamble = (values: Values, usesToken: boolean): string =>
   [
     `export VAULT_ADDR="\${VAULT_ADDR:-https://$VAULT_HOSTNAME:${API_PORT}}"`,

@@ -1,6 +1,6 @@
-# What people do without being told when they type a procedure that was not written for the drill.
+# What an operator does without being told. Free-form procedures run with these functions.
 
-# A look that finds the node down is no failure. A token that is refused is one.
+# A read-only command may fail, unless the token is refused (403).
 looked() { [[ $(vault token lookup 2>&1) != *'Code: 403'* ]]; }
 
 # These print once, not again and again.
@@ -10,17 +10,17 @@ watch() {
   bash -c "$*"
 }
 
-# A port-forward never ends. People leave it in another window.
+# A port-forward never ends. It runs in the background.
 kubectl() {
   if [[ $BASHPID = "$$" && $* =~ (^| )port-forward\  ]]; then command kubectl "$@" &
   else command kubectl "$@"
   fi
 }
 
-# The drill has no repository of theirs, and reaches nothing outside.
-cd() { builtin cd "$@" 2> /dev/null || echo "the drill has no folder $1"; }
+# The sandbox lacks the user's repository, and reaches nothing outside.
+cd() { builtin cd "$@" 2> /dev/null || echo "the sandbox has no folder $1"; }
 curl() {
   command curl "$@" && return
   local status=$?
-  [ $status = 6 ] && echo 'the drill reaches nothing outside' || return $status
+  [ $status = 6 ] && echo 'the sandbox reaches nothing outside' || return $status
 }

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { RUNBOOK } from './built-in.ts'
 
-/** Lets `job.sh` type a procedure whose second step reports a success. */
+/** Lets `job.sh` run a procedure whose second step reports a success. */
 function typeByCron(block: string) {
   const home = mkdtempSync(join(tmpdir(), 'cron-'))
   onTestFinished(() => rmSync(home, { recursive: true }))

@@ -7,8 +7,8 @@ import { expect, onTestFinished, test } from 'vitest'
 import { RUNBOOK } from './built-in.ts'
 import { readProcedure } from './procedure.ts'
 
-/** Types blocks in bash. `world`: functions in the place of programs that call machines. */
-async function type(blocks: readonly string[], world: string): Promise<string> {
+/** Runs blocks in bash. `world`: stubs for the programs that reach other hosts. */
+async function runBlocks(blocks: readonly string[], world: string): Promise<string> {
   const home = mkdtempSync(join(tmpdir(), 'lib-'))
   onTestFinished(() => rmSync(home, { recursive: true }))
   cpSync(RUNBOOK, join(home, 'runbook'), { recursive: true })
@@ -38,15 +38,15 @@ test.each([
   ['a node does not vote', 'vault() { echo "Healthy: false"; }'],
 ])('a procedure that cannot begin says why, when %s', async (_, trouble) => {
   const silent = procedures.map(async ({ path, before }) => {
-    const printed = await type(before, `${SERVING}\n${trouble}`)
+    const printed = await runBlocks(before, `${SERVING}\n${trouble}`)
     return /STOP|ended with 0/.test(printed) ? [] : [basename(path)]
   })
   expect((await Promise.all(silent)).flat()).toEqual([])
 })
 
-test('a second window is told which procedure is typed in the first one', async () => {
+test('a second shell is told which procedure runs in the first one', async () => {
   const second = '(window=; . ~/runbook/lib.sh upgrade; lock)'
-  const printed = await type(['. ~/runbook/lib.sh restore-cluster; lock', second], '')
+  const printed = await runBlocks(['. ~/runbook/lib.sh restore-cluster; lock', second], '')
   expect(printed).toMatch(/STOP: another window changes the cluster: restore-cluster since \d/)
 })
 
@@ -55,22 +55,24 @@ test('the procedure upgrade finds the backup from before it, though a job has ma
   const block = steps.find(({ title }) => title.includes('backup'))?.blocks ?? []
   const names = 'manual/vault-manual-20260102-020000.snap\\tvault-snapshot-20260102-023000.snap'
   const world = `${SERVING}\naws() { printf '${names}\\n'; }`
-  expect(await type(['. ~/runbook/lib.sh', ...block], world)).toContain('manual/vault-manual-2026')
+  expect(await runBlocks(['. ~/runbook/lib.sh', ...block], world)).toContain(
+    'manual/vault-manual-2026',
+  )
 })
 
 test.each<[string, string, string, string, string?]>([
   ['counts when its server is down', 'vault-2\trunning', '000 0', 'with data: vault-1 vault-2.'],
-  ['is lost when its machine is gone', 'vault-2\tterminated', '000 0', 'with data: vault-1.'],
-  ['is lost when its machine is new and empty', 'vault-2\trunning', '501 0', 'with data: vault-1.'],
+  ['is lost when its host is gone', 'vault-2\tterminated', '000 0', 'with data: vault-1.'],
+  ['is lost when its host is new and empty', 'vault-2\trunning', '501 0', 'with data: vault-1.'],
   ['is looked for when AWS does not list it', '', '000 0', 'STOP: AWS does not list vault-2.'],
-  ['is lost when a person says so', '', '000 0', 'with data: vault-1.', 'gone=vault-2'],
-  ['counts when it answers, whatever AWS says', '', '503 0', 'with data: vault-1 vault-2.'],
-])('a node that may have its data %s', async (_, listed, answer, expected, typed = '') => {
+  ['is lost when the operator says so', '', '000 0', 'with data: vault-1.', 'gone=vault-2'],
+  ['counts when it responds, whatever AWS says', '', '503 0', 'with data: vault-1 vault-2.'],
+])('a node that may have its data %s', async (_, listed, response, expected, commands = '') => {
   const world = `VAULT_NODES='vault-1 vault-2'
 aws() { echo '${listed}'; }
-curl() { case $* in *vault-1*) echo '429 0' ;; *) echo '${answer}' ;; esac; }`
+curl() { case $* in *vault-1*) echo '429 0' ;; *) echo '${response}' ;; esac; }`
   const find = 'find_left && echo with data: $left.'
-  expect(await type(['. ~/runbook/lib.sh', typed, find], world)).toContain(expected)
+  expect(await runBlocks(['. ~/runbook/lib.sh', commands, find], world)).toContain(expected)
 })
 
 /** By default, Raft IDs in Kubernetes are no names of pods. vault-0 leads, and vault-2 is broken. */
@@ -85,7 +87,7 @@ const AUTOPILOT = JSON.stringify({
 })
 
 test.each([
-  ['the pod that does not answer', 'host-lost', '', 'lost: vault-2'],
+  ['the pod that does not respond', 'host-lost', '', 'lost: vault-2'],
   [
     'the same pod, though a new leader has at first heard only one',
     'host-lost',
@@ -99,11 +101,11 @@ test.each([
     'node=vault-0',
     'STOP: vault-0 leads\nSTOP: vault-2 is not healthy',
   ],
-])('in Kubernetes, a procedure names %s', async (_, name, typed, expected) => {
+])('in Kubernetes, a procedure names %s', async (_, name, commands, expected) => {
   const { before, steps } = readProcedure(join(RUNBOOK, `${name}.md`))
   const world = `vault() { echo '${AUTOPILOT}'; }; kubectl() { :; }`
-  const blocks = [...before, typed, ...(steps[0]?.blocks ?? [])]
-  expect(await type(blocks, world)).toContain(expected)
+  const blocks = [...before, commands, ...(steps[0]?.blocks ?? [])]
+  expect(await runBlocks(blocks, world)).toContain(expected)
 })
 
 test.each([
@@ -114,7 +116,7 @@ test.each([
   ['untrusted', '000 1', 60],
 ])('a node is %s when curl says "%s" and ends with %i', async (state, says, status) => {
   const world = `curl() { printf '${says}'; return ${status}; }`
-  expect(await type(['. ~/runbook/lib.sh', 'state vault-1'], world)).toContain(`${state}\n`)
+  expect(await runBlocks(['. ~/runbook/lib.sh', 'state vault-1'], world)).toContain(`${state}\n`)
 })
 
 test.each([
@@ -124,7 +126,7 @@ test.each([
     'applied',
   ],
   ['unless another one would go, too', 'aws_instance.vault["vault-2"] will be destroyed', 'STOP: '],
-])('a machine is replaced %s', async (_, change, expected) => {
+])('a host is replaced %s', async (_, change, expected) => {
   const world = `terraform() {
   [[ $* != *apply* ]] || { echo applied; return; }
   [[ $* = *-no-color* ]] || printf '\\e[1m'
@@ -133,7 +135,7 @@ test.each([
 }
 ssh-keygen() { touch ~/forgotten-$2; }
 curl() { echo '501 0'; }`
-  const printed = await type(['. ~/runbook/lib.sh', 'replace_machines vault-1; ls ~'], world)
+  const printed = await runBlocks(['. ~/runbook/lib.sh', 'replace_machines vault-1; ls ~'], world)
   expect(printed).toContain(expected)
   expect(printed.includes('forgotten-vault-1')).toBe(expected === 'applied')
 })
@@ -144,7 +146,7 @@ test.each([
 ])('a procedure is about the region that serves, %s', async (_, earlier, expected) => {
   const read = '. ~/runbook/lib.sh'
   const blocks = [read, earlier, read, 'echo $nodes in $AWS_REGION']
-  expect(await type(blocks, 'export AWS_REGION=eu-west-1')).toContain(expected)
+  expect(await runBlocks(blocks, 'export AWS_REGION=eu-west-1')).toContain(expected)
 })
 
 /** `ssh` leads to this host, and `/etc` is in its home. */
@@ -159,7 +161,7 @@ test('a balancer that is closed has no connections to Vault, and serves others',
   const prepare = `mkdir -p ~/etc/haproxy; echo '${servers.join('\n')}' > ${config}`
   const world = `${ON_THIS_HOST}\ncurl() { echo '000 0'; }`
   const blocks = [prepare, '. ~/runbook/lib.sh', `close_balancer; cat ${config}`]
-  expect(await type(blocks, world)).toBe(
+  expect(await runBlocks(blocks, world)).toBe(
     `systemctl restart haproxy\nvault.example.com is closed\n${servers.join(' disabled\n')}\nended with 0\n`,
   )
 })
@@ -167,7 +169,7 @@ test('a balancer that is closed has no connections to Vault, and serves others',
 test('a node without room for a copy of its data keeps it as it is', async () => {
   const world = `${ON_THIS_HOST}\ncp() { mkdir "\${!#}"; return 1; }`
   const blocks = ['. ~/runbook/lib.sh; data=~/data; mkdir -p $data/raft', 'forget_others vault-1']
-  const printed = await type([...blocks, 'ls ~ $data/raft'], world)
+  const printed = await runBlocks([...blocks, 'ls ~ $data/raft'], world)
   expect(printed).toContain('STOP: vault-1 has no room')
   expect(printed).not.toMatch(/data\.(part|copy)|peers/)
 })
@@ -180,7 +182,7 @@ test.each([
     'STOP: us-east-1 is alive: ',
   ],
   [
-    'nobody knows whether a region is gone, when this host does not know its machines',
+    'a region does not count as lost when its hosts are unknown',
     `getent() { return 2; }; curl() { echo '000 0'; return 6; }`,
     'is_gone us-east-1',
     'STOP: write the addresses',
@@ -198,23 +200,23 @@ test.each([
     'to renew: vault-1\n',
   ],
   [
-    'only machines that are stopped are started',
+    'only hosts that are stopped are started',
     `aws() { echo "$*" >> ~/calls; printf 'vault-1\\trunning\\ti-1\\nvault-2\\tstopped\\ti-2\\n'; }; ssh() { :; }`,
     'start_machines && cat ~/calls',
     'ec2 start-instances --instance-ids i-2\n',
   ],
-])('%s', async (_, world, typed, expected) => {
-  expect(await type(['. ~/runbook/lib.sh', typed], world)).toContain(expected)
+])('%s', async (_, world, commands, expected) => {
+  expect(await runBlocks(['. ~/runbook/lib.sh', commands], world)).toContain(expected)
 })
 
 test.each([
-  ['waits for the log host that no longer answers', 124, '10.0.0.7:514'],
-  ['does not wait for one that answers again', 0, ''],
+  ['waits for the log host that no longer responds', 124, '10.0.0.7:514'],
+  ['does not wait for one that responds again', 0, ''],
   ['does not wait for one that refuses connections', 1, ''],
 ])('a node %s', async (_, status, host) => {
   const line = 'audit: dial tcp 10.0.0.7:514: i/o timeout'
   const ssh = `ssh() { case $* in *journalctl*) echo '${line}' ;; *) return ${status} ;; esac; }`
-  const printed = await type(
+  const printed = await runBlocks(
     ['. ~/runbook/lib.sh', 'echo "it waits for <$(waits_for vault-1)>"'],
     ssh,
   )

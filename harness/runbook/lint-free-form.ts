@@ -5,7 +5,6 @@ import { FIRST_REGION } from '../cluster/layout.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { PROJECT_FILE } from '../project/project.ts'
 import type { SiteNames, UserProcedure } from '../record/plan.ts'
-import type { UserRunbook } from './user-runbook.ts'
 import {
   innermost,
   onlyLooks,
@@ -17,8 +16,9 @@ import {
 import { ENVIRONMENT } from './lint.ts'
 import { addressesOf } from './names.ts'
 import type { Procedure, Step } from './procedure.ts'
-import { missingOn, PROGRAMS } from './typed-commands.ts'
 import { exportsOf, type Values } from './substitutions.ts'
+import { missingOn, PROGRAMS } from './typed-commands.ts'
+import type { UserRunbook } from './user-runbook.ts'
 
 /** What a step needs and the sandbox lacks, with the entry of the project file that helps. */
 type Need = {
@@ -82,7 +82,8 @@ export function lintFreeFormProcedure(procedure: Procedure, options: LintOptions
   // Each name is reported once, at its first place.
   const keyOf = ({ add, needsHosts }: Need) => add?.[0] ?? needsHosts
   const first = needs.filter(
-    (need) => keyOf(need) === undefined || needs.find((each) => keyOf(each) === keyOf(need)) === need,
+    (need) =>
+      keyOf(need) === undefined || needs.find((each) => keyOf(each) === keyOf(need)) === need,
   )
   throw new WrongInput([...first.map(({ says }) => says), ...propose(first, options)].join('\n'))
 }
@@ -100,7 +101,9 @@ function propose(needs: readonly Need[], { source, runbook, entry }: LintOptions
   }
   return [
     ...(needsHosts && entry === undefined
-      ? ['NAME is the procedure that this file replaces: see "./drill runbook list". Run it by that name.']
+      ? [
+          'NAME is the procedure that this file replaces: see "./drill runbook list". Run it by that name.',
+        ]
       : []),
     `Add this to ${project}, and check the values. docs/names.md has the names of the sandbox.`,
     stringify({ runbook: section }, { lineWidth: 0 }).trimEnd(),
@@ -198,7 +201,8 @@ function needsOfKubectl({ name, line, words }: TypedCommand, known: Known): read
     const [, flag, typed = own[i + 1] ?? ''] = NAMESPACE.exec(word) ?? []
     const unknown = wordsOf(typed, line, known).filter((each) => !/^(vault|kube-.+)$/.test(each))
     return (flag === undefined ? [] : unknown).map((each) => {
-      const add: Substitution = each === own[i + 1] ? [`${flag} ${each}`, '-n vault'] : [each, 'vault']
+      const add: Substitution =
+        each === own[i + 1] ? [`${flag} ${each}`, '-n vault'] : [each, 'vault']
       return lacks(line, `namespace ${each}`, add)
     })
   })

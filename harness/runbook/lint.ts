@@ -6,8 +6,8 @@ import type { GoOn, Procedure, Step } from './procedure.ts'
 import { missingOn } from './typed-commands.ts'
 
 /**
- * Finds what would stop a person who types this procedure: one sentence each, with file and line.
- * @param on where it will be typed, as the option `--on` says it
+ * Finds what would stop an operator who pastes this procedure: one sentence each, with file and line.
+ * @param on the target on which it will run
  */
 export function lintProcedure(procedure: Procedure, on?: 'kubernetes'): readonly string[] {
   const file = basename(procedure.path)
@@ -19,7 +19,7 @@ export function lintProcedure(procedure: Procedure, on?: 'kubernetes'): readonly
     .find(({ name }) => missingOn(on).includes(name))
   if (missing !== undefined) {
     const target = on === undefined ? 'Docker' : 'Kubernetes'
-    return [`${file} needs "${missing.name}", which the drill does not have in ${target}`]
+    return [`${file} needs "${missing.name}", which the sandbox does not have in ${target}`]
   }
   const problems = procedure.before.flatMap((block) =>
     lintBlock(block).map((problem) => `${file}, "Before you start": ${problem}`),
@@ -47,10 +47,10 @@ function lintStep({ blocks, expected, minutes }: Step): readonly string[] {
   const problems: string[] = []
   if (blocks.length > 1) problems.push(`it has ${blocks.length} blocks; make a step of each`)
   if (blocks.length === 0 && minutes === undefined) {
-    problems.push('people do it, and it does not say how long that takes, such as "2 min"')
+    problems.push('a manual step needs a duration, such as "2 min"')
   }
   if (expected !== undefined && !isCheckable(expected)) {
-    problems.push(`nobody can check "Expected: ${expected}"; write ${FORMS}`)
+    problems.push(`"Expected: ${expected}" cannot be checked; write ${FORMS}`)
   }
   return problems
 }
@@ -83,10 +83,7 @@ const WAITING: readonly (readonly [(command: TypedCommand) => boolean, advice: s
       /^(tail|journalctl)$/.test(name) && words.some((word) => /^-\w*f\w*$/.test(word)),
     'it never ends',
   ],
-  [
-    ({ name }) => /^(less|more|vi|vim|nano|top|watch|passwd)$/.test(name),
-    'it waits for somebody at the keyboard',
-  ],
+  [({ name }) => /^(less|more|vi|vim|nano|top|watch|passwd)$/.test(name), 'it is interactive'],
 ]
 
 /** Variables that no earlier block has set, for each way through the procedure. */
@@ -117,7 +114,7 @@ function lintVariables(
   return [...new Set(problems)]
 }
 
-/** Files that the procedure reads with `. ~/runbook/lib.sh` lie beside it. */
+/** Files that the procedure reads with `. ~/runbook/lib.sh` are in its folder. */
 function sourcedFiles({ before, path }: Procedure): string {
   const names = [...before.join('\n').matchAll(/^\. ~\/runbook\/(\S+)/gm)].map(
     ([, name = '']) => name,

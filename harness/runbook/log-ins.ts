@@ -3,12 +3,12 @@ import { FIRST_REGION } from '../cluster/layout.ts'
 import { readBash, shellOf } from './bash.ts'
 import { HOSTS } from './names.ts'
 
-/** Commands of a block, with empty lines in the place of what is not typed. */
+/** Commands of a block, with empty lines in the place of what does not run. */
 export type Commands = {
   readonly text: string
   /** On which the text begins in its file. */
   readonly line: number
-  /** Nodes on which it is typed; '' is the operator's host. */
+  /** Nodes on which it runs; '' is the operator's host. */
   readonly host?: string | undefined
   /** In a pod: the command that opens a shell there. */
   readonly pod?: string | undefined
@@ -16,7 +16,7 @@ export type Commands = {
 
 const NODES = FIRST_REGION.nodes
 
-/** Follows from block to block on which host somebody types. */
+/** Follows from block to block on which host the commands run. */
 export class LogIns {
   /** Shells that are open, the latest last. */
   readonly #shells: string[] = []
@@ -25,7 +25,7 @@ export class LogIns {
   #pod = ''
 
   /**
-   * Splits commands at comments `# STEP …` and `# On vault-2`, and where somebody logs in on another
+   * Splits commands at comments `# STEP …` and `# On vault-2`, and where the operator logs in on another
    * host or leaves it.
    */
   follow = ({ text, line, host }: Commands): readonly Commands[] => {
@@ -46,7 +46,7 @@ export class LogIns {
       const part = text.slice(start, end).replace(/^\s*\n/, '')
       const at = line + text.slice(0, end - part.length).split('\n').length - 1
       const { isEmpty, commands } = readBash(part)
-      // Pods have no such programs, and few procedures say when people leave a pod.
+      // Pods have no such programs, and few procedures say when the operator leaves a pod.
       if (commands.some(({ name }) => /^(kubectl|helm|aws|ssh|curl|jq)$/.test(name))) this.#pod = ''
       const where = own ?? this.#shells.at(-1)
       if (where) this.#latest = where
@@ -74,7 +74,7 @@ export class LogIns {
       else this.#shells.pop()
     }
     if (last > 0) cut(text.length, text.length)
-    // Only comments: people do it.
+    // Only comments: a manual step.
     else if (text.trim() !== '') parts.push({ text, line })
     return parts
   }

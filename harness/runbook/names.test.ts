@@ -8,7 +8,7 @@ import { nodesOf } from '../kube/kubernetes.ts'
 import { DEFAULT_NAMES } from '../record/plan.ts'
 import { AUDIT_FOLDER, CA_FILE, CONFIG_FILE, TLS_FOLDER } from '../vault/config.ts'
 
-const procedure = readFileSync(join(import.meta.dirname, '../../docs/names.md'), 'utf8')
+const page = readFileSync(join(import.meta.dirname, '../../docs/names.md'), 'utf8')
 
 test.each([
   FIRST_REGION.nodes.join(' '),
@@ -27,5 +27,5 @@ test.each([
   TLS_FOLDER,
   CA_FILE,
 ])('docs/names.md has the name %s', (name) => {
-  expect(procedure).toContain(`| \`${name}\` |`)
+  expect(page).toContain(`| \`${name}\` |`)
 })

@@ -9,13 +9,13 @@ import { RUNBOOK } from './built-in.ts'
 import { PATH } from './terminal.ts'
 
 /**
- * Makes tokens for people on call and for the backup job, and stores the key shares in Secrets
+ * Creates tokens for the operator and for the backup job, and stores the key shares in Secrets
  * Manager. It needs a healthy cluster.
  */
 export async function prepareHost(cluster: Cluster, container: Container): Promise<void> {
   const tokens = { oncall: `${HOME}/.vault-token`, backup: '/etc/vault.d/backup-token' }
   const files = Object.entries(tokens).map(async ([name, path]): Promise<File> => {
-    // On a busy machine the balancer may take a node for dead, and close its connections.
+    // On a busy host the load balancer may mark a node as down, and close its connections.
     const token = await until(`there is a token for ${name}`, () => makeToken(cluster, name), {
       withinMs: 30_000,
     })
@@ -26,7 +26,7 @@ export async function prepareHost(cluster: Cluster, container: Container): Promi
   await container.put([
     ...all,
     { path: `${HOME}/runbook/staging`, content: 'This cluster may be destroyed.\n' },
-    { path: `${HOME}/.bashrc`, content: `PATH=${PATH}\n` }, // for people who sit down here
+    { path: `${HOME}/.bashrc`, content: `PATH=${PATH}\n` }, // for interactive shells
   ])
 }
 
@@ -42,7 +42,7 @@ async function makeToken(cluster: Cluster, name: string): Promise<Secret> {
   return new Secret(auth.client_token)
 }
 
-/** The key shares, where the design keeps them: one version of a secret for each generation. */
+/** Stores the key shares in Secrets Manager: one version of the secret for each generation. */
 async function keepShares({ data }: Cluster): Promise<void> {
   const { CreateSecretCommand, PutSecretValueCommand } = await import(
     '@aws-sdk/client-secrets-manager'

@@ -58,11 +58,11 @@ test('a procedure is read with its steps, lines, blocks and jumps', () => {
 test.each([
   ['nothing to do', 'Just text.', 'example.md: it has no numbered step below "## Procedure"'],
   ['two blocks', `1. A${block('true')}${block('true')}`, 'it has 2 blocks; make a step of each'],
-  ['people without a time', '1. A', 'it does not say how long that takes, such as "2 min"'],
+  ['a manual step without a duration', '1. A', 'a manual step needs a duration, such as "2 min"'],
   [
     'an expectation in words only',
     `1. A${block('true')}\n\n   Expected: all is well.`,
-    'nobody can check "Expected: all is well"',
+    '"Expected: all is well" cannot be checked',
   ],
   ['a variable that is never set', `1. A${block('echo "$nod"')}`, 'step 1: no block sets $nod'],
   [

@@ -5,17 +5,17 @@ import type { Secret } from '../lib/secret.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 
 /**
- * A runbook procedure: a Markdown file that people and the harness type as it stands. The `sh` blocks
- * below "Before you start" are typed first. A numbered line below "Procedure" is a step; what its
- * block has to print stands after "Expected:". A step without a block is done by people.
+ * A runbook procedure: a Markdown file whose commands run exactly as written. The `sh` blocks below
+ * "Before you start" run first. Each numbered item below "Procedure" is a step, and "Expected:" says
+ * what its block has to print. A step without a block is a manual step.
  */
 export type Procedure = {
   readonly path: string
-  /** `restore-cluster`; the path of a procedure that is not ours. */
+  /** `restore-cluster`; for a user's procedure, its path. */
   readonly name: string
   readonly origin: 'built-in' | 'user'
   readonly title: string
-  /** A team wrote it without our format. */
+  /** It does not have the format of the built-in procedures. */
   readonly isFreeForm?: boolean
   readonly before: readonly string[]
   readonly goOn?: GoOn | undefined
@@ -31,20 +31,20 @@ export type Step = {
   readonly line: number
   /** What the procedure says beside the block. */
   readonly text: string
-  /** One block; none where people do something else. */
+  /** One block, or none in a manual step. */
   readonly blocks: readonly string[]
-  /** The nodes on which it is typed, or `down`: all that do not serve. Missing: the operator's host. */
+  /** The nodes on which it runs, or `down`: all that do not serve. Missing: the operator's host. */
   readonly host?: string | undefined
   /** The first sentence after "Expected:". The exit status has to be 0 in any case. */
   readonly expected?: string | undefined
   readonly goOn?: GoOn | undefined
-  /** How long people are assumed to take for a step without a block. */
+  /** The assumed duration of a manual step. */
   readonly minutes?: number | undefined
 }
 
 /**
  * "Go on with step 14 when the first block printed `restored`". That is a block of "Before you
- * start", wherever the sentence stands. It is looked at before the step in which it stands.
+ * start", wherever the sentence is. It is evaluated before the step that contains it.
  */
 export type GoOn = { readonly step: number; readonly printed: string }
 
@@ -57,16 +57,17 @@ export function readMarkdown(path: string): string {
   }
 }
 
-/** Short for what lies below the working directory. */
+/** Relative where the path is below the working directory. */
 export function pathFromHere(path: string): string {
   const short = relative('.', path)
   return short.startsWith('..') ? path : short
 }
 
-/** Whether a file is written as `Procedure` says. Many teams have a heading "Procedure", too. */
+/** Whether a file is written as `Procedure` says. The heading "Procedure" alone is common. */
 export const isBuiltInFormat = (markdown: string): boolean =>
   /^## Before you start$[\s\S]*^## Procedure$/m.test(markdown)
 
+/** Parses a file in the format of the built-in procedures. `lintProcedure` checks the result. */
 export function readProcedure(path: string, markdown = readMarkdown(path)): Procedure {
   const tokens = marked.lexer(markdown)
   const title = tokens.find(isHeading)?.text ?? ''
@@ -111,7 +112,7 @@ function readStep(item: Tokens.ListItem, number: number, line: number): Step {
 
 export const isHeading = (token: Token): token is Tokens.Heading => token.type === 'heading'
 
-/** What stands between a heading and the next one of its level or above. */
+/** The tokens between a heading and the next one of its level or above. */
 export function section(tokens: readonly Token[], text: string): readonly Token[] {
   const heading = tokens.filter(isHeading).find((each) => each.text.includes(text))
   if (heading === undefined) return []

@@ -7,7 +7,7 @@ const SETUP = '/opt/drill/shell.sh'
 const PID = '/opt/drill/shell.pid'
 
 /**
- * Lets a person type at the operator's host, in the terminal of this process. It returns when the
+ * Opens an interactive shell on the operator's host, in the terminal of this process. It returns when the
  * shell ends, or when `signal` ends it.
  * @param setup bash code that the shell begins with
  */
@@ -30,20 +30,20 @@ export async function openShell(
   })
   const stream = await exec.start({ hijack: true, stdin: true, Tty: true })
   const resize = () => void exec.resize({ w: stdout.columns ?? 80, h: stdout.rows ?? 24 })
-  const type = (keys: Buffer) => stream.write(keys)
+  const forward = (keys: Buffer) => stream.write(keys)
   const leave = () => stream.write('exit\r') // after the last line of a pipe
   // All that runs in its terminal ends with it.
   const kill = () => void container.script(`pkill -KILL -s $(cat ${PID}) || true`).catch(() => {})
   resize()
   stdout.on('resize', resize)
   stdin.setRawMode?.(true)
-  stdin.on('data', type).on('end', leave)
+  stdin.on('data', forward).on('end', leave)
   signal?.addEventListener('abort', kill)
   if (signal?.aborted) kill()
   stream.on('data', (text) => stdout.write(text))
   await new Promise((resolve) => stream.on('end', resolve))
   signal?.removeEventListener('abort', kill)
-  stdin.off('data', type).off('end', leave).pause()
+  stdin.off('data', forward).off('end', leave).pause()
   stdin.setRawMode?.(false)
   stdout.off('resize', resize)
 }

@@ -3,7 +3,7 @@ import { isAbsolute, join } from 'node:path'
 import { marked } from 'marked'
 import { nearest } from '../lib/nearest.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
-import { loadProject, namesOfProject, PROJECT_FILE, type Project } from '../project/project.ts'
+import { loadProject, siteNamesOf, PROJECT_FILE, type Project } from '../project/project.ts'
 import type { KeyPath } from '../project/yaml-file.ts'
 import type { RunbookPlan, SiteNames, UserProcedure } from '../record/plan.ts'
 import { procedureNames, RUNBOOK } from './built-in.ts'
@@ -28,7 +28,12 @@ export const SNAPSHOT_CHECKS = 'check-backup'
  */
 export function runbookOf(project: Project): UserRunbook {
   const { folder, procedures, substitutions } = project.runbook
-  const runbook = { project: project.file ?? PROJECT_FILE, procedures: {}, substitutions, names: namesOfProject(project) }
+  const runbook = {
+    project: project.file ?? PROJECT_FILE,
+    procedures: {},
+    substitutions,
+    names: siteNamesOf(project),
+  }
   if (folder === undefined) return runbook
   const known = [...procedureNames(), SNAPSHOT_CHECKS]
   const inFolder = known.filter((name) => existsSync(join(folder, `${name}.md`)))
@@ -142,5 +147,5 @@ export function planRunbook(
 export function loadRunbook({ project, folder, procedures }: RunbookPlan): UserRunbook {
   const loaded = loadProject(project)
   const { substitutions } = loaded.runbook
-  return { project, folder, procedures, substitutions, names: namesOfProject(loaded) }
+  return { project, folder, procedures, substitutions, names: siteNamesOf(loaded) }
 }

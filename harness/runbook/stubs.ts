@@ -14,23 +14,23 @@ import { keysIn, rootTokenIn } from '../vault/init-output.ts'
 import type { Ran } from './expected.ts'
 import { BIN, type OpenProcess, openProcess, PATH, STEP_LIMIT_MS } from './terminal.ts'
 
-/** `input` and the answer's output have a character for each byte. */
-type Question = {
+/** A call of a stub. `input` and the output of the response are Latin-1: a character for each byte. */
+type Request = {
   readonly tool: string
   readonly args: readonly string[]
   readonly input: string
 }
 
-/** A program for people at the operator's shell. It gets its arguments, and returns what it prints. */
+/** A program of the operator's shell. It gets its arguments, and returns what it prints. */
 export type Tool = (args: readonly string[]) => Promise<string>
 
-/** A command on another machine ends with the step that typed it, and never before. */
+/** Longer than the limit of a step, so that the step times out first. */
 const SSH_LIMIT_MS = 2 * STEP_LIMIT_MS
 
 /** Programs of `bin/` by the names under which procedures call them. */
 const PROGRAMS: Readonly<Record<string, readonly string[]>> = {
   relay: [
-    ...['relay', 'person', 'snapshot', 'curl-snapshot', 'ec2', 'route53'],
+    ...['relay', 'with-keys', 'snapshot', 'curl-snapshot', 'ec2', 'route53'],
     ...['ssh', 'scp', 'rsync', 'terraform', 'systemctl', 'journalctl', 'apt-get'],
     ...['runbook', 'hint', 'typed', 'psql'],
   ],
@@ -45,11 +45,10 @@ const PROGRAMS: Readonly<Record<string, readonly string[]>> = {
 }
 
 /**
- * What a procedure finds beyond the operator's host: the machines of this cluster by `ssh`, `systemctl`
- * and `journalctl`, new machines by `terraform`, their states by `aws ec2`. A procedure can do with
- * them what is written here and no more.
+ * The harness's side of the stubs: `ssh`, `systemctl` and `journalctl` reach the hosts of the cluster,
+ * `terraform` provisions hosts, and `aws ec2` reports their states. A stub does only what is written here.
  */
-export class StandIns {
+export class Stubs {
   readonly #cluster: Cluster
   readonly #events: EventLog
   readonly #tools: Readonly<Record<string, Tool>>
@@ -59,7 +58,7 @@ export class StandIns {
   readonly #plans = new Map<string, readonly string[]>()
   /** Arguments of `terraform taint`. */
   readonly #tainted: string[] = []
-  /** Token and keys that people know: at first those of the cluster, then those of a new `init`. */
+  /** Token and key shares that the operator has: at first those of the cluster, then those of a new `init`. */
   #known: Pick<ClusterData, 'rootToken' | 'keys'>
 
   constructor(cluster: Cluster, events: EventLog, tools: Readonly<Record<string, Tool>> = {}) {
@@ -69,7 +68,7 @@ export class StandIns {
     this.#known = cluster.data
   }
 
-  /** Puts the stand-ins into a container and answers them. `node`: it is that node's machine. */
+  /** Installs the stubs in a container and serves their calls. `node`: it is that node's host. */
   async install(container: Container, node?: string): Promise<void> {
     const { pid = 0 } = (await container.state()) ?? {}
     const key = `${container.name} ${pid}`
@@ -80,21 +79,21 @@ export class StandIns {
     await new Promise<void>((resolve, reject) => {
       lines.on('line', (line) => {
         if (line === 'ready') return resolve()
-        const [, number, question] = /^(\d+) (\{.*)$/.exec(line) ?? []
-        if (question === undefined) return reject(new Error(`${container.name}: ${line}`))
-        const asked = JSON.parse(question) as Question
-        this.#answer(asked, node)
-          .catch((error) => this.#fail(asked, error))
-          .then((answer) => relay.stream.write(`${number} ${JSON.stringify(answer)}\n`))
+        const [, number, json] = /^(\d+) (\{.*)$/.exec(line) ?? []
+        if (json === undefined) return reject(new Error(`${container.name}: ${line}`))
+        const request = JSON.parse(json) as Request
+        this.#handle(request, node)
+          .catch((error) => this.#fail(request, error))
+          .then((response) => relay.stream.write(`${number} ${JSON.stringify(response)}\n`))
           .catch(reject)
       })
-      lines.on('close', () => reject(new Error(`the stand-ins in ${container.name} have ended`)))
+      lines.on('close', () => reject(new Error(`the stubs in ${container.name} have ended`)))
     })
     this.#relays.set(key, relay)
   }
 
-  /** The procedure sees a command that fails. The record says when that was not its fault. */
-  #fail({ tool }: Question, error: unknown): Ran {
+  /** The procedure sees a failed command. An error of the harness is also recorded as one. */
+  #fail({ tool }: Request, error: unknown): Ran {
     const why = maskSecrets(messageOf(error), this.#cluster.secrets)
     if (isOfDocker(error) || isBug(error)) {
       const message = `vault-drill could not run the command ${tool} of a procedure: ${why}`
@@ -103,12 +102,12 @@ export class StandIns {
     return failed(why, 1)
   }
 
-  /** Machines to log in to are only there in Docker containers. */
+  /** Only a cluster in Docker has hosts to log in to. */
   get #docker(): DockerCluster {
     return asDocker(this.#cluster)
   }
 
-  /** The token of people who are logged in. */
+  /** The operator's token. */
   get token(): Secret {
     return this.#known.rootToken
   }
@@ -117,7 +116,7 @@ export class StandIns {
     for (const { stream } of this.#relays.values()) stream.end()
   }
 
-  async #answer({ tool, args, input }: Question, node: string | undefined): Promise<Ran> {
+  async #handle({ tool, args, input }: Request, node: string | undefined): Promise<Ran> {
     const [first = '', second = ''] = args
     switch (tool) {
       case 'ssh':
@@ -174,7 +173,7 @@ export class StandIns {
     return container('database').exec(['psql', ...args], options)
   }
 
-  /** Lets the DNS server answer with the records that a procedure has changed. */
+  /** Makes the DNS server serve the records that a procedure has changed. */
   async #serveZone(): Promise<Ran> {
     await serveZone(this.#docker)
     const { region, nodes } = await servingRegion(this.#docker)
@@ -187,41 +186,43 @@ export class StandIns {
     const { secondRegion } = this.#docker
     const cluster = host === secondRegion.balancerName ? secondRegion : this.#docker
     if (['lb', cluster.balancerName].includes(host)) {
-      if (await this.#isCutOff(cluster, 'balancer')) return failed(timedOut(host), 255)
+      if (await this.#isPartitioned(cluster, 'balancer')) return failed(timedOut(host), 255)
       return this.#sshToBalancer(cluster.balancer, command, options)
     }
-    const machine = await this.logIn(host).catch((error: unknown) => {
-      if (error instanceof NoMachine) return error
+    const shell = await this.logIn(host).catch((error: unknown) => {
+      if (error instanceof HostUnreachable) return error
       throw error
     })
-    if (machine instanceof NoMachine) return failed(machine.message, 255)
-    if (/\b(vault|bao)\b/.test(command)) await machine.put([tokenFile(this.token)])
-    return machine.exec(['bash', '-c', command], options)
+    if (shell instanceof HostUnreachable) return failed(shell.message, 255)
+    if (/\b(vault|bao)\b/.test(command)) await shell.put([tokenFile(this.token)])
+    return shell.exec(['bash', '-c', command], options)
   }
 
-  /** The shell of a node, ready for people. @throws {NoMachine} as ssh says it. */
+  /** The container for a shell on a node, with the stubs. @throws {HostUnreachable} with the message of ssh */
   async logIn(host: string): Promise<Container> {
     if (!this.#docker.machines.includes(host)) {
-      throw new NoMachine(`ssh: Could not resolve hostname ${host}: Name or service not known`)
+      throw new HostUnreachable(
+        `ssh: Could not resolve hostname ${host}: Name or service not known`,
+      )
     }
-    if (await this.#isCutOff(this.#docker, host)) throw new NoMachine(timedOut(host))
+    if (await this.#isPartitioned(this.#docker, host)) throw new HostUnreachable(timedOut(host))
     if (!(await this.#docker.isThere(host))) {
-      throw new NoMachine(`ssh: connect to host ${host} port 22: No route to host`)
+      throw new HostUnreachable(`ssh: connect to host ${host} port 22: No route to host`)
     }
-    const machine = await this.#docker.shellOn(host)
+    const shell = await this.#docker.shellOn(host)
     // As from the operator's host, nothing outside of the cluster can be reached.
-    await machine.script(
+    await shell.script(
       'ip route del default 2> /dev/null || true; id vault > /dev/null 2>&1 || useradd -r vault',
     )
-    await this.install(machine, host)
-    return machine
+    await this.install(shell, host)
+    return shell
   }
 
-  /** Only a region can be cut off. Elsewhere, a slow answer may only mean a busy machine. */
-  #isCutOff = async (cluster: DockerCluster, pod: string): Promise<boolean> =>
-    cluster.data.dns !== undefined && !(await cluster.isReachable(pod))
+  /** Only a region can be partitioned. Elsewhere, a slow response may only mean that this host is busy. */
+  #isPartitioned = async (cluster: DockerCluster, name: string): Promise<boolean> =>
+    cluster.data.dns !== undefined && !(await cluster.isReachable(name))
 
-  /** The balancer has no second container: while HAProxy is down, only `systemctl` works there. */
+  /** The load balancer has no second container: while HAProxy is down, only `systemctl` works there. */
   async #sshToBalancer(
     balancer: Container,
     command: string,
@@ -233,7 +234,10 @@ export class StandIns {
       return done('')
     }
     if (!(await balancer.state())?.running) {
-      return failed('HAProxy is down; in a drill only "systemctl start haproxy" works then', 1)
+      return failed(
+        'HAProxy is down; until it runs, the sandbox supports only "systemctl start haproxy"',
+        1,
+      )
     }
     await balancer.put([...filesOf('sudo'), BALANCER_SYSTEMCTL])
     return balancer.exec(['bash', '-c', command], options)
@@ -241,10 +245,10 @@ export class StandIns {
 
   async #systemctl(node: string, args: readonly string[]): Promise<Ran> {
     const server = this.#docker.server(node)
-    const [typed = '', ...units] = args.filter((arg) => !arg.startsWith('-'))
+    const [written = '', ...units] = args.filter((arg) => !arg.startsWith('-'))
     const verb = args.includes('--now')
-      ? typed.replace('enable', 'start').replace('disable', 'stop')
-      : typed.replace(/^.*-(?=restart$)/, '') // `reload-or-restart`, `try-restart`
+      ? written.replace('enable', 'start').replace('disable', 'stop')
+      : written.replace(/^.*-(?=restart$)/, '') // `reload-or-restart`, `try-restart`
     const unknown = units.find((unit) => !/^(vault|openbao)(\.service)?$/.test(unit))
     // Here, the service is always enabled.
     const isDone = /^(daemon-reload|reset-failed|enable|unmask)$/.test(verb)
@@ -270,26 +274,26 @@ export class StandIns {
         return { exitCode: isActive ? 0 : 3, output }
       }
       default:
-        return failed(`Unknown command verb ${typed}.`, 1)
+        return failed(`Unknown command verb ${written}.`, 1)
     }
   }
 
   /** Knows `apt-get install vault=2.0.1`, with the package of this product. */
-  async #installVersion(machine: string, args: readonly string[]): Promise<Ran> {
+  async #installVersion(host: string, args: readonly string[]): Promise<Ran> {
     const [verb, ...packages] = args.filter((arg) => !arg.startsWith('-'))
     if (verb === 'update') return done('')
     const [name = '', version = ''] = packages[0]?.split('=') ?? []
     if (verb !== 'install' || packages.length !== 1 || name !== this.#docker.product || !version) {
       const known = `apt-get install ${this.#docker.product}=VERSION`
-      return failed(`E: a drill knows only: ${known}`, 100)
+      return failed(`E: the sandbox supports only: ${known}`, 100)
     }
-    await this.#docker.install(machine, version.replace(/-\d+$/, ''))
+    await this.#docker.install(host, version.replace(/-\d+$/, ''))
     return done(`Setting up ${name} (${version}) ...\n`)
   }
 
   /**
-   * Makes machines that are gone, and replaces those of `-replace='aws_instance.vault["vault-1"]'`
-   * or `taint`. It can be planned first. The question for a "yes" is answered.
+   * Provisions hosts that are gone, and replaces those of `-replace='aws_instance.vault["vault-1"]'`
+   * or `taint`. It can be planned first. It does not ask for approval.
    */
   async #terraform(args: readonly string[]): Promise<Ran> {
     const [verb = '', plan] = args.filter((arg) => !arg.startsWith('-'))
@@ -297,12 +301,13 @@ export class StandIns {
     if (/^(taint|init|validate|fmt|get|refresh|output|show|state|workspace)$/.test(verb)) {
       return done('')
     }
-    if (!/^(plan|apply)$/.test(verb)) return failed(`Error: a drill has no "terraform ${verb}"`, 1)
-    const nodes = plan === undefined ? await this.#nodesToMake(args) : this.#plans.get(plan)
+    if (!/^(plan|apply)$/.test(verb))
+      return failed(`Error: the sandbox has no "terraform ${verb}"`, 1)
+    const nodes = plan === undefined ? await this.#nodesToProvision(args) : this.#plans.get(plan)
     if (nodes === undefined) return failed(`Error: Failed to load "${plan}" as a plan file`, 1)
     for (const node of nodes) {
-      if (!(await this.#isCutOff(this.#docker, node))) continue
-      return failed(`Error: the API of EC2 in ${regionOf(node).name} does not answer`, 1)
+      if (!(await this.#isPartitioned(this.#docker, node))) continue
+      return failed(`Error: the API of EC2 in ${regionOf(node).name} does not respond`, 1)
     }
     const there = await Promise.all(nodes.map((node) => this.#docker.isThere(node)))
     const counts = [nodes.length, 0, there.filter(Boolean).length] as const
@@ -326,7 +331,7 @@ export class StandIns {
     )
   }
 
-  async #nodesToMake(args: readonly string[]): Promise<readonly string[]> {
+  async #nodesToProvision(args: readonly string[]): Promise<readonly string[]> {
     const names = (words: readonly string[]) =>
       this.#docker.machines.filter((node) => words.some((word) => word.includes(`"${node}"`)))
     const replaced = names([...args.filter((arg) => arg.startsWith('-replace=')), ...this.#tainted])
@@ -336,7 +341,7 @@ export class StandIns {
     return nodes.filter((_, i) => !there[i])
   }
 
-  /** `aws ec2 describe-instances`: one line for each machine, whatever the query. */
+  /** `aws ec2 describe-instances`: one line for each host, whatever the query. */
   async #instances(): Promise<Ran> {
     const states = this.#docker.machines.map(async (node) => {
       return `${node}\t${(await this.#docker.isThere(node)) ? 'running' : 'terminated'}\ti-${node}\n`
@@ -351,9 +356,9 @@ export const tokenFile = (token: Secret): File => ({
   mode: 0o600,
 })
 
-/** The machine of a host cannot be reached. */
-export class NoMachine extends Error {
-  override readonly name = 'NoMachine'
+/** A host cannot be reached. */
+export class HostUnreachable extends Error {
+  override readonly name = 'HostUnreachable'
 }
 
 const timedOut = (host: string): string =>

@@ -1,0 +1,111 @@
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { basename, dirname, join } from 'node:path'
+import { expect, onTestFinished, test } from 'vitest'
+import { loadProject } from '../project/project.ts'
+import { describeStep } from './describe-procedure.ts'
+import { filesBeside, findProcedure } from './find-procedure.ts'
+import { secretsIn } from './substitutions.ts'
+import { listProcedures, loadRunbook, planRunbook, runbookOf } from './user-runbook.ts'
+
+const DR = `# Disaster recovery
+## Restart a node
+### Decide
+Call the commander.
+### Restart
+\`\`\`sh
+ssh vault-1 sudo systemctl restart vault
+\`\`\`
+`
+
+/** The runbook of a project with `DR.md`. `yaml` is the content of `runbook:`, from line 3. */
+function runbookWith(yaml: string, files: Readonly<Record<string, string>> = {}, more = '') {
+  const folder = mkdtempSync(join(tmpdir(), 'drill-project-'))
+  onTestFinished(() => rmSync(folder, { recursive: true }))
+  const project = `objectives: { rto: 1h, rpo: 1h }\nrunbook:\n${yaml.replaceAll(/^/gm, '  ')}\n${more}`
+  for (const [name, text] of Object.entries({
+    'vault-drill.yaml': project,
+    'DR.md': DR,
+    ...files,
+  })) {
+    mkdirSync(dirname(join(folder, name)), { recursive: true })
+    writeFileSync(join(folder, name), text)
+  }
+  return runbookOf(loadProject(folder))
+}
+
+const withSteps = (steps: string) => `start-nodes:\n  file: DR.md\n  steps:\n    ${steps}`
+
+test.each([
+  ['start-node: DR.md', /:4: runbook.procedures\["start-node"\]: unknown .* mean "start-nodes"/],
+  ['backup: dr.mb', /:4: runbook.procedures.backup: there is no file .* mean "DR.md"/],
+  ['backup: { hosts: down }', /:4: .* there is no file .*backup.md; there are: DR.md$/],
+  ['backup: DR.md#Restart a nod3', /:4: .* has no heading .* mean "Restart a node"/],
+  [withSteps('3: { hosts: vault-1 }'), /:7: .*DR.md has steps 1 to 2$/],
+  [withSteps('2: { commands: ls }'), /:7: .*"Restart" is not a manual step/],
+  [withSteps('1: { hosts: vault-1 }'), /:7: .*"Decide" is a manual step; add its commands/],
+])('the procedure %j is refused with its line', (entry, message) => {
+  expect(() => runbookWith(`procedures:\n${entry.replaceAll(/^/gm, '  ')}`)).toThrow(message)
+})
+
+test('hosts are refused for a file in the built-in format', () => {
+  const files = { 'backup.md': '# A\n## Before you start\n## Procedure\n1. Decide, 1 min.' }
+  expect(() => runbookWith('procedures: { backup: { hosts: down } }', files)).toThrow(
+    'takes no hosts or steps',
+  )
+})
+
+test("the list has the user's procedures in place of the built-in ones", () => {
+  const runbook = runbookWith('procedures: { start-nodes: DR.md#Restart }', { 'backup.md': DR })
+  expect(listProcedures(runbook).filter(({ file }) => file !== undefined)).toMatchObject([
+    { name: 'backup', title: 'Disaster recovery' },
+    { name: 'start-nodes', title: 'Restart a node' },
+  ])
+  expect(findProcedure('start-nodes', { runbook }).origin).toBe('user')
+  expect(findProcedure('restore-cluster', { runbook }).origin).toBe('built-in')
+})
+
+test('the plan names each built-in procedure that runs because the runbook lacks one', () => {
+  const runbook = runbookWith('procedures: { backup: DR.md }')
+  expect(planRunbook(runbook, ['backup', 'restore-cluster'])?.builtIn).toEqual(['restore-cluster'])
+})
+
+test("a procedure may name the project's bucket and host name", () => {
+  const files = { 'backup.md': '```sh\naws s3 ls s3://acme/\ncurl https://kv.acme.io:8200/v1\n```' }
+  const site = 'site: { hostname: kv.acme.io }\nbackups: { location: "s3://acme/" }'
+  const find = (more: string) =>
+    findProcedure('backup', { runbook: runbookWith('folder: .', files, more) })
+  expect(find(site).steps).toHaveLength(1)
+  expect(() => find('')).toThrow(/no bucket acme\n.*no host kv.acme.io/)
+})
+
+test('the value of a substitution reaches the commands, and not the plan, a title or the screen', () => {
+  const files = { 'backup.md': '```sh\necho <passphrase>\n```' }
+  const plan = planRunbook(
+    runbookWith('folder: .\nsubstitutions: { passphrase: sesame }', files),
+    [],
+  )
+  expect(plan?.substitutions).toEqual(['passphrase'])
+  expect(JSON.stringify(plan)).not.toContain('sesame')
+  const procedure = findProcedure('backup', { runbook: plan && loadRunbook(plan) })
+  expect(procedure.steps).toMatchObject([{ title: 'echo [secret]', blocks: ['echo sesame'] }])
+  expect(procedure.steps.flatMap((step) => describeStep(step, procedure)).join()).not.toContain(
+    'sesame',
+  )
+})
+
+test.each([
+  ['ROOT_TOKEN', 'abc', true],
+  ['role-id', '3f2a9c1e-77aa-4b1c-9d10-0a1b2c3d4e5f', true],
+  ['db', 'postgresql://dba:pw@db/app', true],
+  ['rotate-keys', 'true', false],
+  ['vault-a', 'vault-1', false],
+  ['VAULT_ADDR', 'https://vault.example.com:8200', false],
+])('whether the substitution %s: %s is masked: %s', (name, value, isSecret) => {
+  expect(secretsIn({ [name]: value })).toHaveLength(isSecret ? 1 : 0)
+})
+
+test('the project file and earlier runs are not copied to the hosts', () => {
+  const { folder = '' } = runbookWith('folder: .', { 'reports/20260101T000000Z-a/plan.json': '{}' })
+  expect(filesBeside(folder).map(({ path }) => basename(path))).toEqual(['DR.md'])
+})
