@@ -40,7 +40,7 @@ test('a scenario of your own runs, and finds its types', () => {
   writeFileSync(join(folder, 'good.scenario.ts'), own('seconds(30)'))
   const { stdout, stderr } = run('vault-drill', 'run', './good.scenario.ts', '--dry')
   expect(stderr).toBe('')
-  expect(stdout).toContain('types: start-nodes')
+  expect(stdout).toContain('runs: start-nodes')
 
   writeFileSync(join(folder, 'bad.scenario.ts'), own('"30 s"'))
   const options = ['--noEmit', '--strict', '--skipLibCheck', '--module', 'nodenext']

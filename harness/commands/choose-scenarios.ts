@@ -4,7 +4,7 @@ import { WrongInput } from '../lib/wrong-input.ts'
 import { findContradictions, loadProject, type Project } from '../project/project.ts'
 import type { UserAlerts } from '../record/plan.ts'
 import { type Catalogue, readCatalogue, select } from '../run/catalogue.ts'
-import { checkFolder, readProcedures } from '../run/procedures.ts'
+import { readProcedures } from '../run/procedures.ts'
 import {
   isAboutOtherAlerts,
   readUserInputs,
@@ -12,6 +12,7 @@ import {
   setupOf,
   type UserInputs,
 } from '../run/user-inputs.ts'
+import { runbookOf } from '../runbook/user-runbook.ts'
 import type { Options } from './run-options.ts'
 
 export type Wanted = {
@@ -56,8 +57,8 @@ export async function readWanted(names: readonly string[], options: Options): Pr
   }
   const scenarios = chosen.flatMap((name) => catalogue.scenarios.get(name) ?? [])
   const own = { ...inputs, ...(scenarios.some(({ cluster }) => cluster?.monitoring) && { alerts }) }
-  if (own.runbook !== undefined) checkFolder(own.runbook, scenarios)
-  for (const scenario of scenarios) readProcedures(scenario, own.runbook)
+  const runbook = runbookOf(project)
+  for (const scenario of scenarios) readProcedures(scenario, runbook)
   return { project, setup, catalogue, suite, all, chosen, own }
 }
 

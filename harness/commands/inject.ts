@@ -62,7 +62,7 @@ export const injectCommand = (): Command =>
     )
 
 const ONLY_REPAIR =
-  'only a repair brings it back: ./drill perform PROCEDURE (which procedure? see runbook/README.md)'
+  'only a repair brings it back: ./drill runbook run PROCEDURE (which procedure? see runbook/README.md)'
 
 export const healCommand = (): Command =>
   new Command('heal').description('undo all active faults').action(async () => {

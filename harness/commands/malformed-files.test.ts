@@ -69,28 +69,16 @@ test.each(['name: [', 'name: { toString: 1 }', 'name: *a'])('the Chart.yaml %j',
   )
 })
 
-test.each([
-  ['# ours\nbackup-every 24h', 'line 2: write NAME=VALUE, or begin a comment with #'],
-  ['a=b\r\nbackup-every=daily\r\n', 'line 2: "daily" is not a time such as 500ms, 5s, 10min or 1h'],
-  [
-    'procedure-backup=',
-    'line 1: procedure-backup names no file; write it like procedure-backup=runbook.md#Restore',
-  ],
-])('the values.env %j', async (text, problem) => {
-  const file = fileWith('values.env', text)
-  expect(await refusalOf('leader-crash', '--runbook', dirname(file))).toBe(`${file}: ${problem}`)
-})
-
-test.each([
-  ['values.env', '--runbook', 'it must be a file'],
-  ['admin.hcl', '--policies', 'name a file'],
-])('a folder with the name %s', async (name, option, wayOut) => {
-  const path = newPath(name)
-  mkdirSync(path)
-  expect(await refusalOf('leader-crash', option, dirname(path))).toBe(
-    `${path} is a folder; ${wayOut}`,
-  )
-})
+test.each([['admin.hcl', '--policies', 'name a file']])(
+  'a folder with the name %s',
+  async (name, option, wayOut) => {
+    const path = newPath(name)
+    mkdirSync(path)
+    expect(await refusalOf('leader-crash', option, dirname(path))).toBe(
+      `${path} is a folder; ${wayOut}`,
+    )
+  },
+)
 
 test('a policy that is a broken link', async () => {
   const path = newPath('admin.hcl')

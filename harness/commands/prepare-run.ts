@@ -32,6 +32,7 @@ import { hostOf, type Job } from '../run/run.ts'
 import { RunFolder } from '../run/run-folder.ts'
 import type { Scenario } from '../run/scenario.ts'
 import { checkRepository, checkUserInputs, type Setup } from '../run/user-inputs.ts'
+import { runbookOf } from '../runbook/user-runbook.ts'
 import { filesIn, readWanted, type Wanted } from './choose-scenarios.ts'
 import type { Options } from './run-options.ts'
 
@@ -85,10 +86,15 @@ export function describeWhole(
   names: readonly string[],
   options: Options,
 ) {
-  const { config, policies, runbook, alerts, values, chart, version } = setup
+  const { config, policies, alerts, values, chart, version } = setup
+  const { folder: runbook, procedures } = runbookOf(project)
   const { upgradeTo, on, repeat, attended } = options
   const files = { project: project.file, config, policies, runbook, alerts, values, chart }
-  const paths = Object.values(files).flatMap((path) => (path && existsSync(path) ? path : []))
+  // A procedure may be outside the runbook's folder.
+  const procedurePaths = Object.values(procedures).map(({ path }) => path)
+  const paths = [...Object.values(files), ...procedurePaths].flatMap((path) =>
+    path && existsSync(path) ? path : [],
+  )
   const inputs = [OURS, PROCEDURES, IMAGES, ...project.scenarios, ...filesIn(names), ...paths]
   const limit = Object.entries(options.limit).sort().join(' ')
   const scenarios = all.filter((name) => {

@@ -9,7 +9,9 @@ import { adviceFor } from '../report/advice.ts'
 import { momentOf } from '../report/moments.ts'
 import { readProcedures } from '../run/procedures.ts'
 import type { Job } from '../run/run.ts'
+import { describeStep } from '../runbook/describe-procedure.ts'
 import type { Procedure } from '../runbook/procedure.ts'
+import { loadRunbook } from '../runbook/user-runbook.ts'
 import { StatusLine } from './status-line.ts'
 
 /** Prints what happens in a run: a line for each event, and each verdict. */
@@ -77,7 +79,7 @@ export const describeJob = ({ plan, scenario }: Job): string =>
   [
     `${chalk.bold(plan.name)}  ${plan.title}${plan.source === undefined ? '' : ` (${plan.source})`}`,
     ...[scenario.fault ?? []].flat().map((fault) => `  breaks: ${describeFault(fault)}`),
-    ...readProcedures(scenario, plan.runbook).map(describeProcedure),
+    ...readProcedures(scenario, plan.runbook && loadRunbook(plan.runbook)).map(describeProcedure),
     ...(plan.upgradeTo ? [`  upgrades: ${plan.version} → ${plan.upgradeTo}`] : []),
     ...(plan.cluster.seal === 'shamir' ? ['  seal: people unseal each node with key shares'] : []),
     ...plan.objectives.map((each) => `  ${each.id}: ${nameOfObjective(describeObjective(each))}`),
@@ -85,20 +87,11 @@ export const describeJob = ({ plan, scenario }: Job): string =>
     '',
   ].join('\n')
 
-/** A procedure of a team with its steps, so that they can see what is typed and what people do. */
-function describeProcedure({ name, isFreeForm, steps }: Procedure): string {
-  const title = `  types: ${name}`
-  if (!isFreeForm) return title
-  const lines = steps.flatMap(({ number, title, line, blocks, host, minutes }) => {
-    const time = minutes === undefined ? '' : `, ${minutes} min`
-    const where = blocks.length === 0 ? ` (people${time})` : host ? ` (on ${host})` : ''
-    const typed = blocks.flatMap((block) => block.split('\n')).filter((text) => text.trim() !== '')
-    return [
-      `    ${number}. ${title}${where}  ${chalk.dim(`line ${line}`)}`,
-      ...typed.map((text) => chalk.dim(`       ${text}`)),
-    ]
-  })
-  return [title, ...lines].join('\n')
+/** A free-form procedure is shown with its steps, because they were inferred from its text. */
+function describeProcedure(procedure: Procedure): string {
+  const steps = procedure.isFreeForm ? procedure.steps : []
+  const lines = steps.flatMap((step) => describeStep(step, procedure))
+  return [`  runs: ${procedure.name}`, ...lines.map((line) => `    ${line}`)].join('\n')
 }
 
 /** The time since the start of a run, in front of a line. */

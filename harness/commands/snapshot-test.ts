@@ -1,4 +1,5 @@
-import { statSync } from 'node:fs'
+import { existsSync, statSync } from 'node:fs'
+import { join } from 'node:path'
 import { Command, Option } from 'commander'
 import { findBackup } from '../backup/find-backup.ts'
 import { testSnapshot } from '../backup/snapshot-test.ts'
@@ -11,7 +12,7 @@ import { exitCodeOf } from '../record/run-file.ts'
 import { readRun } from '../report/read-run.ts'
 import { writeReport } from '../report/report.ts'
 import { readUserInputs } from '../run/user-inputs.ts'
-import { findProcedure, findUserProcedure } from '../runbook/find-procedure.ts'
+import { findProcedure } from '../runbook/find-procedure.ts'
 import { describeEvent, printVerdict, timeOf } from './print-run.ts'
 import { release } from './run-options.ts'
 import { stopSignal } from './stop-signal.ts'
@@ -114,8 +115,9 @@ async function run(place: string, options: Options): Promise<void> {
 /** @throws {WrongInput} when it cannot be typed. */
 function findChecks(path: string): string {
   const isFolder = statSync(path, { throwIfNoEntry: false })?.isDirectory()
-  const procedure = isFolder ? findUserProcedure(path, 'check-backup') : path
-  if (procedure === undefined) throw new WrongInput(`there is no check-backup.md in ${path}`)
+  const procedure = isFolder ? join(path, 'check-backup.md') : path
+  if (isFolder && !existsSync(procedure))
+    throw new WrongInput(`there is no check-backup.md in ${path}`)
   findProcedure(procedure)
   return procedure
 }

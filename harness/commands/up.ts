@@ -132,9 +132,9 @@ From this machine:
 }
 
 const DOCKER_WAYS = `Break it       ./drill inject host-destroyed standby      (./drill list --faults)
-Repair it      ./drill perform replace-node               (procedures are in runbook/)
+Repair it      ./drill runbook run replace-node               (procedures are in runbook/)
 Operator       ./drill shell                              (vault, aws, ssh vault-1, …)`
 
 const KUBERNETES_WAYS = `Break it       ./drill inject host-lost leader         (./drill list --faults)
-Repair it      ./drill perform host-lost               (procedures are in runbook/)
+Repair it      ./drill runbook run host-lost               (procedures are in runbook/)
 Operator       ./drill shell                              (vault, kubectl, helm)`

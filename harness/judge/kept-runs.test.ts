@@ -108,7 +108,11 @@ test.each([
 })
 
 test.each([
-  ['where a team brought its own', 'team', 'start-nodes (built-in)'],
+  [
+    'where the project has a runbook',
+    { project: 'vault-drill.yaml', procedures: {}, substitutions: [], builtIn: [] },
+    'start-nodes (built-in)',
+  ],
   ['nowhere else', undefined, undefined],
 ])('names the procedures that were typed %s', (_, runbook, typed) => {
   const run = readKeptRun('leader-crash')

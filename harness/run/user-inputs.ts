@@ -19,7 +19,6 @@ import type { Scenario } from './scenario.ts'
 export type UserPaths = {
   readonly config?: string | undefined
   readonly policies?: string | undefined
-  readonly runbook?: string | undefined
   readonly alerts?: string | undefined
   readonly on?: 'kubernetes' | undefined
   readonly values?: string | undefined
@@ -33,8 +32,6 @@ export type UserInputs = {
   readonly config?: AdaptedConfig | undefined
   /** By name. */
   readonly policies?: Readonly<Record<string, string>> | undefined
-  /** A folder with procedures. */
-  readonly runbook?: string | undefined
   readonly alerts?: UserAlerts | undefined
   readonly kubernetes?: KubernetesOptions | undefined
 }
@@ -47,7 +44,7 @@ export type Setup = UserPaths & {
 
 /** `server.config` is for Docker. In Kubernetes, the Helm values hold the configuration. */
 export function setupOf(
-  { server, runbook, alerts, targets }: Project,
+  { server, alerts, targets }: Project,
   options: {
     readonly product?: Setup['product'] | undefined
     readonly vaultVersion?: string | undefined
@@ -62,15 +59,14 @@ export function setupOf(
     product,
     version: vaultVersion ?? (isSameProduct ? server.version : undefined),
     policies: server.policies,
-    runbook: runbook.folder,
     ...(on === undefined ? { config: server.config, alerts } : { on, ...targets.kubernetes }),
   }
 }
 
 /** @throws {WrongInput} when a file is not there, or has nothing that the drill can use. */
 export function readUserInputs(paths: UserPaths): UserInputs {
-  const { config, policies, runbook, alerts, on, values, chart, product } = paths
-  for (const path of [config, policies, runbook, alerts, values]) {
+  const { config, policies, alerts, on, values, chart, product } = paths
+  for (const path of [config, policies, alerts, values]) {
     if (path !== undefined && !existsSync(path)) throw new WrongInput(`there is no ${path}`)
   }
   // Without a choice, they would be tested on Vault.
@@ -92,7 +88,6 @@ export function readUserInputs(paths: UserPaths): UserInputs {
     ...(adapted && { kubernetes: { ...adapted.kubernetes, chart } }),
     config: config ? readFile(config, adaptConfig) : ofValues,
     policies: policies === undefined ? undefined : readPolicies(policies),
-    runbook,
     alerts: alerts === undefined ? undefined : readFile(alerts, readAlerts),
   }
 }
