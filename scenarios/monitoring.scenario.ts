@@ -132,6 +132,7 @@ export default {
     suites,
     cluster,
     objectives: [noAlert(), noOutage()],
+    procedures: { backup: {} },
     async body(drill) {
       await drill.runProcedure('backup') // it reports its success as the scheduled job does
       await drill.wait('the cluster is healthy', minutes(1))
