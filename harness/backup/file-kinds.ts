@@ -3,13 +3,13 @@ import { maskSecrets } from '../lib/secret.ts'
 
 export const PACK_AGAIN = 'tar -czf NEW -C FOLDER meta.json state.bin SHA256SUMS SHA256SUMS.sealed'
 
-/** Says what kind of file it is, when it is no snapshot. */
+/** Says what kind of file it is, when it is not a snapshot. */
 export type Kind = {
   /** As the end of "it is …", with the way out. */
   readonly is: string
   /** A program that unpacks or decrypts it, from its input to its output. */
   readonly command?: string | undefined
-  /** It may be a good backup, and only the user can open it: with a key, or with another program. */
+  /** It may be a good backup, and only the user can read it: with a key, or with another program. */
   readonly isLocked: boolean
 }
 
@@ -18,7 +18,7 @@ const LOCKED = { isLocked: true }
 
 type Row = readonly [begins: RegExp, is: string, more?: Partial<Omit<Kind, 'is'>>]
 
-/** Files that backup jobs leave behind and that are no snapshot: their first bytes in hex. */
+/** Other files that backup jobs produce: their first bytes in hex. */
 const BINARIES: readonly Row[] = [
   [/^(0[9ad]|20)*$/, 'empty: the backup job failed. Read its log'],
   [/^(00)+$/, 'nothing but zeros: the disk or a copy lost its content. Take another backup'],
@@ -45,11 +45,11 @@ const BINARIES: readonly Row[] = [
   ],
   [
     /^485454502f([2-7].|0[9ad])+1f8b08/,
-    'a backup behind the header of an HTTP answer, which servers refuse: leave out -i of curl',
+    'a snapshot after the headers of an HTTP response, which servers refuse: leave out -i of curl',
   ],
   [
     /^(0[9ad]|1b|[2-9a-f].)+1f8b08/,
-    'a backup behind messages of the job, which servers refuse: leave out "2>&1"',
+    'a snapshot after log output of the job, which servers refuse: leave out "2>&1"',
   ],
 ]
 
@@ -79,17 +79,17 @@ const TEXTS: readonly Row[] = [
   [/^H4sI/, 'encoded with base64', { command: 'base64 -d' }],
   [
     /^\{\s*"errors":.*(permission denied|token)/s,
-    "an error answer of Vault: the job's token was refused",
+    "an error response of Vault: the job's token was refused",
   ],
-  [/^\{\s*"errors":.*sealed/s, 'an error answer of Vault: the node was sealed'],
-  [/^\{\s*"errors":/, 'an error answer of Vault: let the job check the status (curl --fail)'],
+  [/^\{\s*"errors":.*sealed/s, 'an error response of Vault: the node was sealed'],
+  [/^\{\s*"errors":/, 'an error response of Vault: let the job check the status (curl --fail)'],
   [
     /"(root_token|unseal_keys_b64|recovery_keys_b64|keys_base64)"|^(Unseal|Recovery) Key 1:/,
-    'a list of unencrypted keys, not a backup. With both, anybody can read everything: move it away',
+    'a list of unencrypted keys, not a backup. Together they expose every secret: store it elsewhere',
   ],
-  [/^<a href=.*Redirect/, 'the redirect of a standby: ask the leader, or follow it (curl -L)'],
-  [/^<\?xml.*<Error>/s, 'an error answer of the object store'],
-  [/^\s*<(!doctype|html)/i, 'a web page, of a proxy or a login: ask the leader'],
+  [/^<a href=.*Redirect/, 'the redirect of a standby: call the leader, or follow it (curl -L)'],
+  [/^<\?xml.*<Error>/s, 'an error response of the object store'],
+  [/^\s*<(!doctype|html)/i, 'a web page, of a proxy or a login: call the leader'],
   [/^version https:\/\/git-lfs/, 'a pointer of Git LFS: git lfs pull'],
   [
     /^(\{"Version":1,"ID":"bolt-snapshot"|.{1,3}\n.(audit|auth|core|logical|sys)\/)/s,

@@ -203,12 +203,12 @@ test('a newer snapshot of Consul does not hide that of Vault', async () => {
   await expect(findIn(folder)).rejects.toThrow(/snapshot of Consul or Nomad/)
 })
 
-test('a packed backup that was cut short is damaged, and named', async () => {
+test('a packed backup that was truncated is damaged, and named', async () => {
   const folder = newFolder()
   const packed = gzipSync(snapshotWith('bolt-snapshot', randomBytes(500_000)))
   writeFileSync(join(folder, 'vault.snap.gz'), packed.subarray(0, packed.length / 2))
   const { name, problem } = await findIn(folder)
-  expect([name, problem]).toEqual(['vault.snap.gz', expect.stringMatching(/^cut short or damaged/)])
+  expect([name, problem]).toEqual(['vault.snap.gz', expect.stringMatching(/^truncated or damaged/)])
 })
 
 /** The first half of a tar archive with one file. */
@@ -218,15 +218,15 @@ const cutTar = () => {
   return spawnSync('tar', ['-cf', '-', '-C', folder, 'vault.hcl']).stdout.subarray(0, 10_000)
 }
 
-test('an archive that is cut short does not hide a good backup', async () => {
+test('an archive that is truncated does not hide a good backup', async () => {
   const folder = folderWith({ 'vault.snap': 'vault-awskms' })
   writeFileSync(join(folder, 'etc.tar'), cutTar())
   utimesSync(join(folder, 'etc.tar'), new Date('2028-01-01'), new Date('2028-01-01'))
   const { name, problem, skipped } = await findIn(folder)
   expect([name, problem]).toEqual(['vault.snap', undefined])
-  expect(skipped).toContainEqual(expect.stringMatching(/^etc.tar: an archive that is cut short/))
+  expect(skipped).toContainEqual(expect.stringMatching(/^etc.tar: an archive that is truncated/))
   rmSync(join(folder, 'vault.snap'))
-  expect((await findIn(folder)).problem).toMatch(/^an archive that is cut short/)
+  expect((await findIn(folder)).problem).toMatch(/^an archive that is truncated/)
 })
 
 /** A zip archive whose members are packed with bzip2, as its header says. */

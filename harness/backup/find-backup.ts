@@ -10,18 +10,18 @@ import { type Item, isOfSystem, peek, type Source, save, savedAtOf, unpack } fro
 export type Backup = {
   /** A path, `s3://bucket/key`, or `backup.zip: vault.db` for a file in an archive. */
   readonly name: string
-  /** Has a problem when the newest backup is no snapshot, or a damaged one. */
+  /** Has a problem when the newest backup is not a snapshot, or a damaged one. */
   readonly snapshot: Snapshot
-  /** The snapshot on this machine. Missing when there is none. */
+  /** The snapshot on this host. Missing when there is none. */
   readonly file?: { readonly path: string; readonly bytes: number; readonly sha256: string }
-  /** Files that are no backup, and what they are. */
+  /** Files that are not backups, and what they are. */
   readonly skipped: readonly Other[]
 }
 
 type Other = { readonly name: string; readonly is: string }
 type OtherFile = Other & { readonly source: Source; readonly isLocked: boolean }
 
-/** Folders whose files are a backup together: one of them, and the command that gives the backup. */
+/** Folders that hold a backup as a whole: a typical file, and the command that extracts it. */
 const FOLDERS: readonly (readonly [file: RegExp, is: string, command: string])[] = [
   [/\/snapshots\/[0-9a-f]{64}$/, 'a repository of restic', 'restic dump latest FILE'],
   [/\/hints\.\d+$/, 'a repository of borg', 'borg extract --stdout REPOSITORY::ARCHIVE FILE'],
@@ -32,10 +32,10 @@ const FOLDERS: readonly (readonly [file: RegExp, is: string, command: string])[]
 const MOST_FILES = 200
 
 /**
- * Finds the newest snapshot, whole or damaged, also in archives. Other files are skipped. But a
+ * Finds the newest snapshot, valid or damaged, also in archives. Other files are skipped. But a
  * newer file with a similar name is a backup that failed.
  * @param place a file, a folder, `s3://bucket/prefix`, or `-` for the standard input
- * @param folder for copies of what is no plain file on this machine
+ * @param folder for copies of what is not a plain file on this host
  * @throws when there is no file, or an encrypted one. The message says what to do.
  */
 export async function findBackup(place: string, folder: string): Promise<Backup> {
@@ -48,13 +48,13 @@ export async function findBackup(place: string, folder: string): Promise<Backup>
   let ofConsul: string | undefined
   for (const source of sources) {
     const found: Backup[] = []
-    for await (const item of lookInto(source, folder)) {
+    for await (const item of contentsOf(source, folder)) {
       if (item.content === undefined) skipped.push({ ...item, source })
       else {
         const isPlain = source.path !== undefined && !item.isPacked
         const read = isPlain
           ? await readFile(source.path)
-          : await save(item.content, folder).then(readFile).catch(cutShort(source))
+          : await save(item.content, folder).then(readFile).catch(reportTruncated(source))
         if (read.snapshot.isOfConsul) ofConsul ??= item.name
         else found.push({ name: item.name, ...read, skipped })
       }
@@ -81,15 +81,15 @@ export async function findBackup(place: string, folder: string): Promise<Backup>
 }
 
 /** A packed file begins like a backup, and then ends too early or is damaged. */
-const cutShort =
+const reportTruncated =
   ({ path }: Source) =>
   (error: Error): Pick<Backup, 'snapshot' | 'file'> => {
     if (path === undefined || isOfSystem(error)) throw error
-    return { snapshot: noSnapshot(`cut short or damaged: ${error.message}`) }
+    return { snapshot: noSnapshot(`truncated or damaged: ${error.message}`) }
   }
 
-/** Looks into one file. */
-export async function* lookInto(source: Source, folder: string): AsyncGenerator<Item> {
+/** Yields the snapshots in one file, and what else it contains. */
+export async function* contentsOf(source: Source, folder: string): AsyncGenerator<Item> {
   const content = await source.open()
   try {
     yield* unpack(source.name, content, folder)
@@ -120,7 +120,7 @@ export function isNamedLike(
     return basename(path).replace(/\d+/g, '#')
   })
   const ending = (file: string) => file.slice(file.indexOf('.'))
-  // Any program makes a `.gz`. There the first word tells whose it is, unless it is that of a day.
+  // Any job can write a `.gz`. Then the first word identifies the job, unless it is a weekday.
   const owner = (file: string) => /^(?!\w*day)[a-z]{4,}/i.exec(file)?.[0]
   const isSameJob =
     ending(one) === ending(other) && (/snap/.test(ending(one)) || owner(one) === owner(other))
@@ -178,5 +178,5 @@ async function filesOnDisk(place: string): Promise<readonly Source[]> {
   })
 }
 
-/** Checksums and signatures lie beside backups. */
+/** Checksum and signature files. */
 const isCompanion = (name: string): boolean => /\.(sha\d+(sum)?|md5|sig)$/i.test(name)

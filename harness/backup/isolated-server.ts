@@ -16,7 +16,7 @@ import { collectorsIn, failuresIn } from './server-log.ts'
 /** Says where the KMS plugin of OpenBao is. */
 const PLUGIN = '/etc/vault.d/plugin.hcl'
 
-/** A key of a real KMS, and who may use it. */
+/** A key of a real KMS, and credentials for it. */
 export type KmsAccess = {
   readonly keyId: string
   readonly region: string
@@ -30,7 +30,7 @@ export type IsolatedServer = {
   readonly api: VaultApi
   /** The version that the server reports. */
   readonly version: string
-  /** Aborted when somebody stops us, or when the server ends. The reason has the end of its log. */
+  /** Aborted when the test is stopped, or the server exits. The reason has the end of its log. */
   readonly signal: AbortSignal
   /** What happens when it calls an address outside: `Connection refused`. */
   readonly callOutside: () => Promise<string>
@@ -41,14 +41,14 @@ export type IsolatedServer = {
    * refuses every request.
    */
   readonly receiveAudit: () => Promise<void>
-  /** Ends it, and starts another release on the same data, as an upgrade does. */
+  /** Stops it, and starts another release on the same data, as an upgrade does. */
   readonly upgrade: (image: Image) => Promise<IsolatedServer>
 }
 
 /**
  * Starts one server that only this host can call, and that can call nothing but the KMS. Its disk
- * and its configuration lie in memory. `removeRun` removes it. When this process is killed, the
- * server ends too, and its memory is freed.
+ * and its configuration are on tmpfs. `removeRun` removes it. When this process is killed, the
+ * server exits too, and its memory is freed.
  */
 export async function startIsolatedServer(
   engine: Engine,
@@ -58,12 +58,12 @@ export async function startIsolatedServer(
   stopped: AbortSignal,
 ): Promise<IsolatedServer> {
   const labels = labelsOf(run)
-  const memory = await createMemory(engine, run, 'memory')
-  const sockets = await createMemory(engine, run, 'sockets')
-  const pod = await createContainer(engine.docker, {
-    name: `drill-${run}-pod`,
+  const memory = await createTmpfs(engine, run, 'memory')
+  const sockets = await createTmpfs(engine, run, 'sockets')
+  const netns = await createContainer(engine.docker, {
+    name: `drill-${run}-netns`,
     image: images.toolbox,
-    entrypoint: ['cat'], // it ends with its input
+    entrypoint: ['cat'], // it exits when its input closes
     hasInput: true,
     labels,
     network: { name: 'bridge' },
@@ -73,19 +73,19 @@ export async function startIsolatedServer(
     files: [{ path: '/audit.py', content: RECEIVE_AUDIT }],
   })
   // Docker closes this connection when our process ends, even by SIGKILL.
-  const input = await pod.raw.attach({ stream: true, stdin: true, hijack: true })
-  input.on('error', () => {}) // the pod was removed
-  await pod.start()
-  const { Networks } = (await pod.raw.inspect()).NetworkSettings
+  const input = await netns.raw.attach({ stream: true, stdin: true, hijack: true })
+  input.on('error', () => {}) // the container was removed
+  await netns.start()
+  const { Networks } = (await netns.raw.inspect()).NetworkSettings
   const [network = ''] = Object.keys(Networks) // Podman does not call it "bridge"
-  const own = await joinNetwork(engine.docker, network)
-  const caller = own ?? Networks[network]?.Gateway ?? ''
-  const api = new VaultApi('the isolated server', new HttpClient(await pod.endpoint(8200)))
+  const joined = await joinNetwork(engine.docker, network)
+  const caller = joined ?? Networks[network]?.Gateway ?? ''
+  const api = new VaultApi('the isolated server', new HttpClient(await netns.endpoint(8200)))
   const route = kms && (await routeTo(kms.endpoint, caller))
-  await pod.script(firewall(caller, route))
-  await pod.script('nohup python3 /audit.py >/dev/null 2>&1 &')
+  await netns.script(firewall(caller, route))
+  await netns.script('nohup python3 /audit.py >/dev/null 2>&1 &')
   const write = ['sh', '-c', 'mkdir /memory/data && cat > /memory/server.json']
-  await pod.exec(write, { input: configuration(kms, route?.url), withinMs: 15_000 })
+  await netns.exec(write, { input: configuration(kms, route?.url), withinMs: 15_000 })
 
   const startServer = async (image: Image): Promise<IsolatedServer> => {
     const plugin = kms && (await kmsPluginOf(image.name, image.version))
@@ -95,8 +95,8 @@ export async function startIsolatedServer(
       command: ['server', '-config=/memory/server.json', ...(plugin ? [`-config=${PLUGIN}`] : [])],
       env: { TMPDIR: '/memory' }, // an uploaded snapshot is unpacked there
       labels,
-      network: { of: pod.name },
-      endsWith: pod.name,
+      network: { of: netns.name },
+      endsWith: netns.name,
       volumes: { [memory]: '/memory', [sockets]: '/var/run' },
       ...(plugin && {
         files: [plugin, { path: PLUGIN, content: pluginStanza(plugin.content) }],
@@ -106,8 +106,8 @@ export async function startIsolatedServer(
     const ended = new AbortController()
     watch(server, ended).catch(() => {}) // it was removed
     const signal = AbortSignal.any([stopped, ended.signal])
-    const look = () => api.call<{ version: string }>('GET', 'sys/seal-status')
-    const { version } = await until('the isolated server starts', look, {
+    const probe = () => api.call<{ version: string }>('GET', 'sys/seal-status')
+    const { version } = await until('the isolated server starts', probe, {
       withinMs: 60_000,
       signal,
     })
@@ -115,10 +115,10 @@ export async function startIsolatedServer(
       api,
       version,
       signal,
-      callOutside: () => callOutside(pod),
+      callOutside: () => callOutside(netns),
       failures: async () => failuresIn(await server.logs()),
       receiveAudit: async () => {
-        await pod.script(listenFor(collectorsIn(await server.logs())))
+        await netns.script(listenFor(collectorsIn(await server.logs())))
       },
       upgrade: async (newer) => {
         await server.stop()
@@ -130,29 +130,29 @@ export async function startIsolatedServer(
   return startServer(images.server)
 }
 
-/** The server has ended, or cannot lead with the data that it has. */
+/** The server has exited, or cannot become leader with its data. */
 export class ServerFailed extends Error {
   override readonly name = 'ServerFailed'
 }
 
-/** A server that cannot lead tries again each second, and says only in its log why. */
+/** A server that cannot become leader retries each second, and only logs the reason. */
 async function watch(server: Container, ended: AbortController): Promise<void> {
   const noticeEnd = async () => {
     await server.raw.wait()
     const [, why] = /shutting down core: error="(.+)"$/m.exec(await server.logs()) ?? []
     const says = why?.replaceAll('\\"', '"') ?? (await server.logs(3)).trim()
-    ended.abort(new ServerFailed(`the server has ended: ${says}`))
+    ended.abort(new ServerFailed(`the server has exited: ${says}`))
   }
   noticeEnd().catch(() => {}) // it was removed
   let attempts = 0
   for await (const line of server.newLines()) {
     if (line.includes('no space left on device')) {
-      const need = 'the backup has to fit there twice, unpacked'
+      const need = 'the snapshot has to fit there twice, unpacked'
       return ended.abort(new Error(`half of Docker's memory is too small for it: ${need}`))
     }
     if (line.includes('post-unseal setup failed') && ++attempts === 3) {
       const failures = failuresIn(await server.logs())
-      return ended.abort(new ServerFailed(`it cannot lead: ${failures.join('; ')}`))
+      return ended.abort(new ServerFailed(`it cannot become leader: ${failures.join('; ')}`))
     }
   }
 }
@@ -169,7 +169,7 @@ collector = socket.create_server(("127.0.0.1", 9514))
 while True: threading.Thread(target=forget, args=[collector.accept()[0]]).start()
 `
 
-/** Leads connections to these addresses to `RECEIVE_AUDIT`. */
+/** Redirects connections for these addresses to `RECEIVE_AUDIT`. */
 const listenFor = (addresses: readonly string[]): string =>
   addresses
     .map((address) => {
@@ -180,16 +180,16 @@ const listenFor = (addresses: readonly string[]): string =>
     })
     .join('\n')
 
-/** Calls an address that does not exist. The firewall refuses that; without it, nothing answers. */
-async function callOutside(pod: Container): Promise<string> {
+/** Calls an address that does not exist. The firewall refuses that; without it, the call times out. */
+async function callOutside(netns: Container): Promise<string> {
   const call = `import socket
-try: socket.create_connection(("192.0.2.1", 443), 3); print("an answer")
+try: socket.create_connection(("192.0.2.1", 443), 3); print("connected")
 except OSError as error: print(error.strerror or error)`
-  return (await pod.exec(['python3', '-c', call], { withinMs: 15_000 })).output.trim()
+  return (await netns.exec(['python3', '-c', call], { withinMs: 15_000 })).output.trim()
 }
 
-/** A volume that lies in memory. It is empty again when no container uses it. */
-async function createMemory({ docker }: Engine, run: string, name: string): Promise<string> {
+/** A tmpfs volume. It is empty again when no container uses it. */
+async function createTmpfs({ docker }: Engine, run: string, name: string): Promise<string> {
   const Name = `drill-${run}-${name}`
   const DriverOpts = { type: 'tmpfs', device: 'tmpfs' }
   await docker.createVolume({ Name, Labels: { ...labelsOf(run) }, DriverOpts })
@@ -197,8 +197,8 @@ async function createMemory({ docker }: Engine, run: string, name: string): Prom
 }
 
 /**
- * Starts a container in which people type commands for the isolated server. It has the server's
- * network. What they write to their home or to `/tmp` lies in memory.
+ * Starts the container that runs the user's procedure. It shares the server's network namespace.
+ * Its home folder and `/tmp` are on tmpfs.
  */
 export async function startShell(
   engine: Engine,
@@ -206,14 +206,14 @@ export async function startShell(
   images: Readonly<Record<'server' | 'toolbox' | 'operator', Image>>,
   token: Secret,
 ): Promise<Container> {
-  const home = await createMemory(engine, run, 'home')
-  const temporary = await createMemory(engine, run, 'tmp')
+  const home = await createTmpfs(engine, run, 'home')
+  const temporary = await createTmpfs(engine, run, 'tmp')
   const shell = await createContainer(engine.docker, {
     name: `drill-${run}-shell`,
     image: images.operator,
     labels: labelsOf(run),
-    network: { of: `drill-${run}-pod` },
-    endsWith: `drill-${run}-pod`,
+    network: { of: `drill-${run}-netns` },
+    endsWith: `drill-${run}-netns`,
     // The engine writes these to disk, so the token is not among them. Bash reads it from the file.
     env: { VAULT_ADDR: 'http://127.0.0.1:8200', BASH_ENV: `${HOME}/.token` },
     volumes: { [home]: HOME, [temporary]: '/tmp', ...PROGRAMS },
@@ -260,18 +260,18 @@ iptables -A OUTPUT -j REJECT
 iptables -P INPUT DROP
 [ ! -e /proc/net/if_inet6 ] || ip6tables -P OUTPUT DROP`
 
-/** Each product ignores the setting that lets the other one make a root token from keys. */
+/** Each product ignores the setting that lets the other one generate a root token from key shares. */
 const configuration = (kms: KmsAccess | undefined, endpoint = ''): string =>
   JSON.stringify({
     disable_mlock: true,
     api_addr: 'http://127.0.0.1:8200',
     cluster_addr: 'http://127.0.0.1:8201',
-    storage: { raft: { path: '/memory/data', node_id: 'rehearsal', performance_multiplier: '1' } },
+    storage: { raft: { path: '/memory/data', node_id: 'isolated', performance_multiplier: '1' } },
     listener: {
       tcp: {
         address: '0.0.0.0:8200',
         tls_disable: true,
-        http_read_timeout: '15m', // a large backup takes longer than the usual 30 s
+        http_read_timeout: '15m', // a large snapshot takes longer than the usual 30 s
         disable_unauthed_generate_root_endpoints: false,
       },
     },

@@ -12,17 +12,17 @@ export type Keys = {
 }
 
 export type KeySource = {
-  /** File descriptors. Without them people are asked at the terminal. */
+  /** File descriptors. Without them, the terminal prompts for the keys. */
   readonly sharesFd?: number | undefined
   readonly tokenFd?: number | undefined
 }
 
 /** npx and Docker pass on only descriptor 0. */
 const howToGive = (option: string): string =>
-  `${option} 0 < FILE, or ${option} 3 3< FILE when the backup comes through a pipe`
+  `${option} 0 < FILE, or ${option} 3 3< FILE when the snapshot comes through a pipe`
 
 /**
- * Reads the keys that open a backup, or asks people for them.
+ * Reads the keys that unseal a snapshot, or prompts for them.
  * @param isTokenNeeded a procedure of the user is going to read its secrets
  * @throws when something is missing or cannot be read, with the way out.
  */
@@ -40,7 +40,7 @@ export async function askForKeys(
       const questions = numbers.map((n) => `Unseal key ${n} of ${threshold}: `)
       shares = await askSecrets(questions, signal)
     } else if (token === undefined) {
-      const question = 'A token that is older than the backup (Enter: none): '
+      const question = 'A token that is older than the snapshot (Enter: none): '
       token = (await askSecrets([question], signal))[0]
     }
   }
@@ -52,7 +52,7 @@ export async function askForKeys(
     throw new Error('its keys are still encrypted: decrypt each with "base64 -d | gpg --decrypt"')
   }
   if (isTokenNeeded && shares.length === 0 && token === undefined) {
-    const need = 'your procedure needs a token that is older than the backup'
+    const need = 'your procedure needs a token that is older than the snapshot'
     throw new Error(`${need}: ${howToGive('--token-fd')}`)
   }
   return { shares: shares.slice(0, threshold), token }
@@ -76,7 +76,7 @@ function readSecrets(
   return found.length > 0 ? found : wordsIn(text)
 }
 
-/** Asks at the terminal, and does not show the answers. */
+/** Prompts at the terminal, without echo. */
 async function askSecrets(
   questions: readonly string[],
   signal: AbortSignal,

@@ -1,6 +1,6 @@
 import { seconds } from '../lib/time.ts'
 import { type VaultApi, VaultError } from '../vault/api.ts'
-import { DoesNotOpen } from './restore.ts'
+import { RestoreFailed } from './restore.ts'
 import type { Snapshot } from './snapshot.ts'
 
 /** What is mounted at a path. Only a KV has secrets. */
@@ -9,30 +9,30 @@ export type Mount = {
   readonly secrets?: {
     /** Their number in the snapshot. */
     readonly stored: number
-    /** How many the server lists, and how many of these were read. Missing: the token may not. */
+    /** How many the server lists, and how many of these were read. Missing: permission denied. */
     readonly listed?: number
     readonly read?: number
   }
 }
 
-/** Limit for each mount: a large backup has too many secrets to read them all. */
+/** Limit for each mount: a large snapshot has too many secrets to read them all. */
 const READ_MS = seconds(60)
 
 /**
  * Reads the secrets of a restored server.
  * @returns `undefined` when the token may not see what is mounted.
- * @throws {DoesNotOpen} for a secret that the server cannot decrypt
+ * @throws {RestoreFailed} for a secret that the server cannot decrypt
  */
 export async function readSecrets(
   api: VaultApi,
   { mounts }: Snapshot,
 ): Promise<readonly Mount[] | undefined> {
   type Mounted = { uuid: string; type: string; options: { version?: string } | null }
-  type Answer = { data: Record<string, Mounted> }
-  const answer = await api.call<Answer>('GET', 'sys/mounts').catch(ignoring(403))
-  if (answer === undefined) return undefined
+  type Response = { data: Record<string, Mounted> }
+  const response = await api.call<Response>('GET', 'sys/mounts').catch(ignoring(403))
+  if (response === undefined) return undefined
   const found: Mount[] = []
-  for (const [path, { uuid, type, options }] of Object.entries(answer.data)) {
+  for (const [path, { uuid, type, options }] of Object.entries(response.data)) {
     if (/^(sys|identity|cubbyhole)\/$/.test(path)) continue
     if (type !== 'kv') {
       found.push({ path })
@@ -45,7 +45,7 @@ export async function readSecrets(
     found.push({ path, secrets: { stored, ...counts } })
   }
   // The server lists only what is in the namespace of the token.
-  const ids = Object.values(answer.data).map(({ uuid }) => uuid)
+  const ids = Object.values(response.data).map(({ uuid }) => uuid)
   const elsewhere = mounts.filter(({ id }) => !ids.includes(id))
   const stored = elsewhere.reduce((sum, { secrets }) => sum + secrets, 0)
   if (stored > 0) found.push({ path: `${stored} secrets in other namespaces`, secrets: { stored } })
@@ -94,14 +94,14 @@ async function readMount(api: VaultApi, mount: string, hasVersions: boolean) {
     // The newest version may be deleted: the server knows that, and has no value.
     await Promise.all(some.map((path) => call(`${values}${path}`))).catch((error) => {
       if (!(error instanceof VaultError) || error.status === 403) throw error
-      throw new DoesNotOpen(`a secret in ${mount} cannot be read: ${error.errors.join('; ')}`)
+      throw new RestoreFailed(`a secret in ${mount} cannot be read: ${error.errors.join('; ')}`)
     })
     read += some.length
   }
   return { listed: secrets.length, read }
 }
 
-/** Gives `undefined` where the server answers with this status. */
+/** Turns a response with this status into `undefined`. */
 const ignoring = (status: number) => (error: unknown) => {
   if (!(error instanceof VaultError) || error.status !== status) throw error
   return undefined

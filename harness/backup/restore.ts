@@ -10,16 +10,16 @@ import type { Seal, Snapshot } from './snapshot.ts'
 /** Enough for a restore of many GB. */
 const RESTORE_MS = minutes(15)
 
-/** The right keys were tried. Any other error says nothing about the backup. */
-export class DoesNotOpen extends Error {
-  override readonly name = 'DoesNotOpen'
+/** The right keys were tried. Any other error says nothing about the snapshot. */
+export class RestoreFailed extends Error {
+  override readonly name = 'RestoreFailed'
 }
 
 /**
- * Restores a snapshot into a new server, which leads afterwards.
- * @param path of the snapshot on this machine
+ * Restores a snapshot into a new server, which is the leader afterwards.
+ * @param path of the snapshot on this host
  * @param shares of its unseal keys. Under another seal the server has what it needs.
- * @throws {DoesNotOpen} after the right keys were tried
+ * @throws {RestoreFailed} after the right keys were tried
  */
 export async function restore(
   server: IsolatedServer,
@@ -32,17 +32,17 @@ export async function restore(
     throw new Error(`version ${needed} wrote it, and this server has only ${version}: use --image`)
   }
   const isShamir = seal.type === 'shamir'
-  // As many keys as the backup has: after the restore, the server still asks for this number.
-  const own = await initialize(api, isShamir ? 'shamir' : 'awskms', signal, seal)
-  if (isShamir) await unseal(api, own.keys.slice(0, seal.threshold))
-  await untilIt('leads', server)
-  let areKeysRight = !isShamir // the server has just used the KMS key of the backup
+  // As many keys as the snapshot has: after the restore, the server still asks for this number.
+  const initial = await initialize(api, isShamir ? 'shamir' : 'awskms', signal, seal)
+  if (isShamir) await unseal(api, initial.keys.slice(0, seal.threshold))
+  await waitFor('leader', server)
+  let areKeysRight = !isShamir // the server has just used the KMS key of the snapshot
   try {
     const { status, body } = await api.http.send({
       method: 'POST',
       // Without force the server also compares the checksums that the seal has encrypted.
       path: `/v1/sys/storage/raft/snapshot${isShamir ? '-force' : ''}`,
-      headers: { 'X-Vault-Token': own.rootToken.reveal() },
+      headers: { 'X-Vault-Token': initial.rootToken.reveal() },
       body: createReadStream(path),
       withinMs: RESTORE_MS,
       signal,
@@ -51,54 +51,55 @@ export async function restore(
       if (body.includes('no space left')) areKeysRight = false
       throw new Error(`the server refuses it: ${body}`)
     }
-    // The server restores it after its answer. Under other keys it then seals itself.
+    // The restore is asynchronous. With other unseal keys, the server then seals itself.
     if (isShamir) {
-      await untilIt('is sealed', server)
+      await waitFor('sealed', server)
       await unseal(api, shares).catch((cause) => {
         throw new Error(`these are not its keys: ${messageOf(cause)}`, { cause })
       })
       areKeysRight = true
     }
-    const look = async () => {
-      const isOwnData = await knows(api.withToken(own.rootToken)).catch(async (error) => {
-        // Without any audit device that works, it refuses every request.
-        if (error instanceof VaultError && error.status === 500) await server.receiveAudit()
-        throw error
-      })
-      if (isOwnData) throw new NotYet('the server has its own data')
+    const probe = async () => {
+      const hasInitialData = await acceptsToken(api.withToken(initial.rootToken)).catch(
+        async (error) => {
+          // Without any audit device that works, it refuses every request.
+          if (error instanceof VaultError && error.status === 500) await server.receiveAudit()
+          throw error
+        },
+      )
+      if (hasInitialData) throw new NotYet('the server still has its initial data')
     }
-    await until('the server has the data of the backup', look, { withinMs: RESTORE_MS, signal })
-    await untilIt('leads', server)
+    await until('the server has the data of the snapshot', probe, { withinMs: RESTORE_MS, signal })
+    await waitFor('leader', server)
   } catch (error) {
     if (signal.aborted && !(signal.reason instanceof ServerFailed)) throw signal.reason
     if (!areKeysRight || isBug(error)) throw error
-    throw new DoesNotOpen(messageOf(error), { cause: error })
+    throw new RestoreFailed(messageOf(error), { cause: error })
   }
 }
 
-/** Starts the data of a backup once more, after its restore. Under Shamir, people unseal it. */
-export async function openAgain(
+/** Waits for a restarted server to become leader. Under Shamir, unseals it first. */
+export async function resumeAfterRestart(
   server: IsolatedServer,
   { type }: Seal,
   shares: readonly Secret[],
 ): Promise<void> {
   if (type === 'shamir') await unseal(server.api, shares)
-  await untilIt('leads', server)
+  await waitFor('leader', server)
 }
 
-async function untilIt(
-  what: 'leads' | 'is sealed',
+async function waitFor(
+  wanted: 'leader' | 'sealed',
   { api, signal }: IsolatedServer,
 ): Promise<void> {
-  const wanted = what === 'leads' ? 'leader' : 'sealed'
-  const look = async () => {
+  const probe = async () => {
     const seen = await health(api)
     if (seen !== wanted) throw new NotYet(`it is ${seen}`)
   }
-  await until(`the server ${what}`, look, { withinMs: RESTORE_MS, signal })
+  await until(`the server is ${wanted}`, probe, { withinMs: RESTORE_MS, signal })
 }
 
-/** Repeats, because a server forgets the keys that come while it still seals itself. */
+/** Retries, because a server discards the keys that it gets while it is sealing. */
 async function unseal(api: VaultApi, keys: readonly Secret[]): Promise<void> {
   for (let attempt = 1; attempt <= 5; attempt++) {
     await api.call('PUT', 'sys/unseal', { body: { reset: true } })
@@ -109,11 +110,11 @@ async function unseal(api: VaultApi, keys: readonly Secret[]): Promise<void> {
     }
     await pause(1000)
   }
-  throw new Error('the server stays sealed. Did one key come twice?')
+  throw new Error('the server stays sealed. Was a key given twice?')
 }
 
-/** Whether the server knows the token of this client. */
-export async function knows(api: VaultApi): Promise<boolean> {
+/** Whether the server accepts the token of this client. */
+export async function acceptsToken(api: VaultApi): Promise<boolean> {
   try {
     await api.call('GET', 'auth/token/lookup-self')
     return true
@@ -123,8 +124,8 @@ export async function knows(api: VaultApi): Promise<boolean> {
   }
 }
 
-/** Makes a root token from key shares. `undefined`: there are none. */
-export async function makeRootToken(
+/** Generates a root token from key shares. `undefined`: there are none. */
+export async function generateRootToken(
   api: VaultApi,
   shares: readonly Secret[],
 ): Promise<Secret | undefined> {

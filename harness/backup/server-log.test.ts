@@ -24,7 +24,7 @@ test.each([
     '[ERROR] core: post-unseal setup failed: error="failed to load response wrapping policy: check-and-set parameter did not match"',
     'failed to load response wrapping policy: check-and-set parameter did not match',
   ],
-])('a server that cannot lead is explained by %s', (_, log, failure) => {
+])('a server that cannot become leader is explained by %s', (_, log, failure) => {
   expect(failuresIn(log)).toEqual([failure])
 })
 

@@ -28,11 +28,11 @@ import type { Backup } from './find-backup.ts'
 import { type KmsAccess, startIsolatedServer, startShell } from './isolated-server.ts'
 import { askForKeys, type KeySource, type Keys } from './keys.ts'
 import { compareSecrets, readSecrets } from './read-secrets.ts'
-import { DoesNotOpen, knows, makeRootToken, restore } from './restore.ts'
+import { acceptsToken, generateRootToken, RestoreFailed, restore } from './restore.ts'
 import { describeKeys, type Seal } from './snapshot.ts'
 import { checkConfig, checkNeeds, checkPolicies, titleOf, tryUpgrade } from './upgrade.ts'
 
-type Rehearsal = {
+type SnapshotTest = {
   readonly backup: Backup
   /** The file, folder or bucket that the user named. */
   readonly location: string
@@ -40,21 +40,21 @@ type Rehearsal = {
   readonly clock: Clock
   /** Missing: the product that wrote the backup. */
   readonly product?: Product | undefined
-  /** The image of the user's own servers. */
+  /** The container image of the user's servers. */
   readonly image?: string | undefined
-  /** A newer release, or its image, that opens the data too. */
+  /** A newer release, or its image, that is then started on the same data. */
   readonly upgradeTo?: string | undefined
   /** Path of the servers' configuration, for the newer release. */
   readonly config?: string | undefined
   readonly keys: KeySource
-  /** Path of the user's own checks. */
+  /** Path of a procedure with the user's checks. */
   readonly procedure?: string | undefined
   readonly offline: boolean
-  /** Folder in which the rehearsal gets a folder of its own. */
+  /** Where the folder of the run is created. */
   readonly out: string
-  /** The command line, as typed. */
+  /** The command line. */
   readonly options: readonly string[]
-  /** Stops the rehearsal; its reason says why. */
+  /** Stops the test; its reason says why. */
   readonly signal: AbortSignal
   readonly onEvent: (event: Event) => void
 }
@@ -62,22 +62,22 @@ type Rehearsal = {
 const NAME = 'snapshot-test'
 
 /**
- * Restores a backup in an isolated server, reads its secrets, types the user's checks, and leaves a
- * record like that of any run. The verdict is `failed` only when the backup is damaged, does not
- * open with the right keys, or lacks something. It is `inconclusive` when that could not be tried.
+ * Restores a snapshot in an isolated server, reads its secrets, runs the user's checks, and leaves a
+ * record like that of any run. The verdict is `failed` only when the snapshot is damaged, cannot
+ * be unsealed with the right keys, or lacks data. It is `inconclusive` when that could not be tested.
  */
 export async function testSnapshot(
-  rehearsal: Rehearsal,
+  test: SnapshotTest,
 ): Promise<{ readonly folder: string; readonly verdict: Verdict }> {
-  const { backup, clock, procedure, config, options, signal, onEvent } = rehearsal
+  const { backup, clock, procedure, config, options, signal, onEvent } = test
   // Without Docker there is a record too.
   const engine = await connectEngine().catch((error: Error) => error)
   const host = hostOf(engine instanceof Error ? { os: platform(), version: 'missing' } : engine)
-  const own = [procedure, config].filter((path) => path !== undefined)
-  const inputs = Object.fromEntries(own.map((path) => [path, fingerprint(path)]))
-  const planned = planOf(rehearsal)
+  const userFiles = [procedure, config].filter((path) => path !== undefined)
+  const inputs = Object.fromEntries(userFiles.map((path) => [path, fingerprint(path)]))
+  const planned = planOf(test)
   const { product, version } = planned
-  const { location, image, upgradeTo } = rehearsal
+  const { location, image, upgradeTo } = test
   const header = {
     selection: { scenarios: [NAME], servers: [{ product, version }] },
     userScenarios: [],
@@ -88,7 +88,7 @@ export async function testSnapshot(
     inputs,
     host,
   }
-  const run = RunFolder.create(rehearsal.out, NAME, header, [planned])
+  const run = RunFolder.create(test.out, NAME, header, [planned])
   const [plan] = run.plans as [Plan]
   const folder = run.begin(plan, host)
   const log = new PhaseLog({ folder, signal, onEvent }, clock)
@@ -99,21 +99,21 @@ export async function testSnapshot(
     const read = async () => {
       const { file, snapshot } = backup
       if (file && !snapshot.problem) return file
-      throw new DoesNotOpen(`it cannot be restored: it is ${snapshot.problem}`)
+      throw new RestoreFailed(`it cannot be restored: it is ${snapshot.problem}`)
     }
-    const file = await step('Read the backup', read, 0)
+    const file = await step('Read the snapshot', read, 0)
     try {
-      const access = await getAccess(rehearsal)
+      const access = await getAccess(test)
       secrets = access.secrets
       if (engine instanceof Error) throw engine
-      await open(rehearsal, file, access, engine, events, step)
+      await restoreAndCheck(test, file, access, engine, events, step)
     } catch (error) {
-      const isFound = error instanceof DoesNotOpen || error instanceof StepFailed
-      if (isFound || signal.aborted || isBug(error)) throw error
+      const isFinding = error instanceof RestoreFailed || error instanceof StepFailed
+      if (isFinding || signal.aborted || isBug(error)) throw error
       events.add({
         type: 'doubt',
         kind: 'not-tested',
-        text: `not rehearsed, because ${messageOf(error)}`,
+        text: `not tested, because ${messageOf(error)}`,
       })
     }
   })
@@ -124,14 +124,14 @@ export async function testSnapshot(
   return { folder: run.path, verdict }
 }
 
-function planOf({ backup, product = backup.snapshot.product ?? 'vault' }: Rehearsal): Plan {
+function planOf({ backup, product = backup.snapshot.product ?? 'vault' }: SnapshotTest): Plan {
   const { name, file, skipped, snapshot } = backup
   const { savedAt, problem, warning, version = '', seal, peers, policies } = snapshot
   const { GITHUB_ACTOR, GITLAB_USER_LOGIN } = process.env
   return {
     format: FORMAT,
     name: NAME,
-    title: 'The newest backup is restored in an isolated server',
+    title: 'Restore the latest snapshot in an isolated server',
     source: 'snapshot test',
     product,
     version,
@@ -159,7 +159,7 @@ function planOf({ backup, product = backup.snapshot.product ?? 'vault' }: Rehear
   }
 }
 
-/** Records how long each part takes. */
+/** Records how long each step takes. */
 function stepsIn(events: EventLog) {
   let number = 0
   return async <T>(title: string, act: () => Promise<T>, from = events.clock.now()): Promise<T> => {
@@ -193,11 +193,16 @@ type Access = {
 }
 
 /** @throws when something is missing, with the way out. */
-async function getAccess({ backup, keys: source, procedure, signal }: Rehearsal): Promise<Access> {
+async function getAccess({
+  backup,
+  keys: source,
+  procedure,
+  signal,
+}: SnapshotTest): Promise<Access> {
   const { seal } = backup.snapshot
-  if (seal === undefined) throw new Error('it does not say which keys open it')
+  if (seal === undefined) throw new Error('it does not say which keys unseal it')
   if (seal.type !== 'shamir' && seal.type !== 'awskms') {
-    throw new Error(`it needs ${describeKeys(seal)}, and a rehearsal can use Shamir and awskms`)
+    throw new Error(`it needs ${describeKeys(seal)}, and a snapshot test can use Shamir and awskms`)
   }
   const keys = await askForKeys(seal, source, procedure !== undefined, signal)
   const kms =
@@ -208,39 +213,39 @@ async function getAccess({ backup, keys: source, procedure, signal }: Rehearsal)
   return { seal, keys, kms, secrets: secrets.filter((secret) => secret !== undefined) }
 }
 
-async function open(
-  rehearsal: Rehearsal,
+async function restoreAndCheck(
+  test: SnapshotTest,
   file: NonNullable<Backup['file']>,
   { seal, keys, kms, secrets }: Access,
   engine: Engine,
   events: EventLog,
   step: ReturnType<typeof stepsIn>,
 ): Promise<void> {
-  const { backup, config, procedure, signal } = rehearsal
+  const { backup, config, procedure, signal } = test
   const { snapshot } = backup
   await sweep(engine.docker)
   const note = (text: string) => events.add({ type: 'note', text })
-  const { newer, ...images } = await chooseImages(engine, rehearsal, kms !== undefined, note)
+  const { newer, ...images } = await chooseImages(engine, test, kms !== undefined, note)
   const run = `${NAME}-${randomBytes(3).toString('hex')}`
-  const own = await ownContainer(engine.docker)
+  const container = await ownContainer(engine.docker)
   try {
     const isolated = await step('Start an isolated server', () =>
       startIsolatedServer(engine, run, images, kms, signal),
     )
     const { api, version } = isolated
-    events.add({ type: 'server', node: 'rehearsal', version, image: images.server.id })
+    events.add({ type: 'server', node: 'isolated', version, image: images.server.id })
     const title = `the server can reach ${kms ? 'the KMS and ' : ''}nothing else`
     events.check({ id: 'isolated', title }, 'Connection refused', await isolated.callOutside())
 
     const from = events.clock.now()
-    await step('Restore the backup', () =>
+    await step('Restore the snapshot', () =>
       restore(isolated, file.path, { ...snapshot, seal }, keys.shares).catch((cause) => {
         // Another release may refuse good data, and so may a server without Enterprise.
-        const isOwn = rehearsal.image !== undefined || version === snapshot.version
-        const isRight = isOwn && !messageOf(cause).includes('no namespace')
-        if (isRight || !(cause instanceof DoesNotOpen)) throw cause
+        const isSameRelease = test.image !== undefined || version === snapshot.version
+        const isConclusive = isSameRelease && !messageOf(cause).includes('no namespace')
+        if (isConclusive || !(cause instanceof RestoreFailed)) throw cause
         throw new Error(
-          `${version} cannot open it, but your own servers may: --image NAME. ${messageOf(cause)}`,
+          `${version} cannot restore it, but your servers may: --image NAME. ${messageOf(cause)}`,
           { cause },
         )
       }),
@@ -249,7 +254,7 @@ async function open(
 
     type Status = { readonly cluster_id: string }
     const { cluster_id } = await api.call<Status>('GET', 'sys/seal-status')
-    note(`it is a backup of the cluster with the id ${cluster_id}`)
+    note(`it is a snapshot of the cluster with the id ${cluster_id}`)
 
     const token = await findToken(api, keys, events)
     if (token) secrets.push(token)
@@ -259,7 +264,7 @@ async function open(
       if (hidden.length > 0) note(`not read: ${hidden.join(', ')}`)
       if (check) events.add({ type: 'check', id: 'secrets-read', title, ...check })
     }
-    if (token) await step('Look for its secrets', () => read('its secrets can be read'))
+    if (token) await step('Read its secrets', () => read('its secrets can be read'))
     const old = {
       version: snapshot.version ?? '0', // before 1.9, no backup had one
       image: images.server === newer ? undefined : images.server,
@@ -269,10 +274,10 @@ async function open(
     } else if (newer) await checkNeeds(engine, old, newer, seal, events)
     if (newer && newer !== images.server) {
       const title = titleOf(newer)
-      const leads = await step(`Start ${title} on the same data`, () =>
+      const isLeader = await step(`Start ${title} on the same data`, () =>
         tryUpgrade(isolated, newer, seal, keys.shares, events),
       )
-      if (!leads) return
+      if (!isLeader) return
       await read(`${title} reads its secrets`)
       if (token) await checkPolicies(api.withToken(token), newer, snapshot.policies, events)
     } else if (newer) {
@@ -290,41 +295,42 @@ async function open(
   } finally {
     await removeRun(engine.docker, run)
     // Docker's own network stays, and our container may have joined it only for this server.
-    if (own && !own.NetworkSettings.Networks.bridge) await leaveNetwork(engine.docker, 'bridge')
+    if (container && !container.NetworkSettings.Networks.bridge)
+      await leaveNetwork(engine.docker, 'bridge')
   }
 }
 
 /** A token for the restored server. When there is none, the record says why. */
 async function findToken(
   api: VaultApi,
-  { token: own, shares }: Keys,
+  { token: given, shares }: Keys,
   events: EventLog,
 ): Promise<Secret | undefined> {
-  const token = own ?? (await makeRootToken(api, shares))
+  const token = given ?? (await generateRootToken(api, shares))
   if (token === undefined) {
     const text = 'its secrets were not read: that needs a token or the recovery keys'
     events.add({ type: 'note', text })
     return undefined
   }
-  if (await knows(api.withToken(token))) return token
-  const text = 'it opens, but your token is younger than the backup, or has expired'
+  if (await acceptsToken(api.withToken(token))) return token
+  const text = 'it was restored, but your token is newer than the snapshot, or has expired'
   events.add({ type: 'doubt', kind: 'not-tested', text })
   return undefined
 }
 
 /**
- * The images of a rehearsal. Where the backup's own version cannot be had, another one opens it.
- * @throws {ImageMissing} for a release that somebody has named
+ * The images of a snapshot test. Another version restores the snapshot if its own is not available.
+ * @throws {ImageMissing} for a release that the user has named
  */
 async function chooseImages(
   engine: Engine,
-  { backup, product: wanted, image, upgradeTo, procedure, offline, signal }: Rehearsal,
+  { backup, product: wanted, image, upgradeTo, procedure, offline, signal }: SnapshotTest,
   usesKms: boolean,
   note: (text: string) => void,
 ) {
   const { product = 'vault', version } = backup.snapshot
   const target = wanted ?? product
-  // In a move from Vault to OpenBao, Vault opens the backup first, as in any upgrade.
+  // In a move from Vault to OpenBao, Vault restores the snapshot first, as in any upgrade.
   const source = upgradeTo === undefined ? target : product
   const options = { offline, signal }
   /** @param release its number, or an image; missing: the current one */
@@ -340,14 +346,14 @@ async function chooseImages(
   }
   const newer = upgradeTo === undefined ? undefined : await get(target, upgradeTo)
   if (newer && target === source && compareVersions(newer.version, version ?? '') < 0) {
-    throw new Error(`${version} wrote it, and no server goes back to ${newer.version}`)
+    throw new Error(`${version} wrote it, and Raft data cannot be downgraded to ${newer.version}`)
   }
-  const own = image ?? version
-  const opened = newer && !own ? Promise.resolve(newer) : get(source, own)
-  const server = await opened.catch(async (error) => {
+  const original = image ?? version
+  const first = newer && !original ? Promise.resolve(newer) : get(source, original)
+  const server = await first.catch(async (error) => {
     if (!(error instanceof ImageMissing) || image !== undefined) throw error
     const other = newer ?? (await get(source))
-    note(`${source} ${version} cannot be had here, so only ${titleOf(other)} opens it`)
+    note(`${source} ${version} is not available here, so only ${titleOf(other)} restores it`)
     return other
   })
   const others = await resolveImages(
@@ -362,7 +368,7 @@ async function chooseImages(
   return { ...others, server, newer }
 }
 
-/** The version that a program gives. The tag of somebody's own image may be `prod`, or a checksum. */
+/** The version that the binary reports. The tag of a user's image may be `prod`, or a digest. */
 async function versionIn(engine: Engine, image: Image): Promise<string> {
   await using program = await createContainer(engine.docker, {
     name: `drill-version-${process.pid}`,
@@ -372,10 +378,10 @@ async function versionIn(engine: Engine, image: Image): Promise<string> {
     network: { name: 'none' },
   })
   await program.start()
-  const look = async () => {
+  const probe = async () => {
     const [, version] = / v(\d[\w.+-]*)/.exec(await program.logs()) ?? []
     if (version === undefined) throw new NotYet('it does not')
     return version
   }
-  return await until(`${image.reference} names its version`, look, { withinMs: 30_000 })
+  return await until(`${image.reference} names its version`, probe, { withinMs: 30_000 })
 }

@@ -14,8 +14,8 @@ import { inNewFolder, unpack } from './unpack.ts'
 
 const fixture = (name: string) =>
   join(import.meta.dirname, '../../fixtures/snapshots', `${name}.snap`)
-const whole = readFileSync(fixture('openbao-shamir'))
-const unpacked = gunzipSync(whole)
+const valid = readFileSync(fixture('openbao-shamir'))
+const unpacked = gunzipSync(valid)
 
 /** The first snapshot in it, or its first file when there is none. */
 async function read(content: Buffer): Promise<Snapshot> {
@@ -48,7 +48,7 @@ async function pack(files: Files): Promise<Buffer> {
 
 const changed = async (change: (files: Files) => Files) => pack(change(await filesIn(unpacked)))
 
-describe('a whole snapshot tells', () => {
+describe('a valid snapshot tells', () => {
   test('what OpenBao under Shamir keeps, and when it was saved', async () => {
     const { mounts, ...facts } = await readSnapshot(createReadStream(fixture('openbao-shamir')))
     expect(facts).toEqual({
@@ -71,14 +71,14 @@ describe('a whole snapshot tells', () => {
   test.each([
     ['vault-awskms', { type: 'awskms', keyIds: [expect.stringMatching(/^arn:aws:kms:.*:key/)] }],
     ['openbao-transit', { type: 'transit', keyIds: ['v1'] }],
-  ])('which key opens %s', async (name, seal) => {
+  ])('which key unseals %s', async (name, seal) => {
     const snapshot = await readSnapshot(createReadStream(fixture(name)))
     expect(snapshot).toMatchObject({ seal: { ...seal, shares: 5, threshold: 3 } })
     expect(snapshot.problem).toBeUndefined()
   })
 })
 
-describe('servers restore, and so do we call whole', () => {
+describe('what servers restore is valid:', () => {
   test.each([
     [
       'a gzip of several members',
@@ -86,7 +86,7 @@ describe('servers restore, and so do we call whole', () => {
         Buffer.concat([gzipSync(unpacked.subarray(0, 9000)), gzipSync(unpacked.subarray(9000))]),
     ],
     ['the same files packed by another program', () => changed((files) => files)],
-    ['one with messages of the job behind it', () => Buffer.concat([whole, Buffer.from('done\n')])],
+    ['one with log output at its end', () => Buffer.concat([valid, Buffer.from('done\n')])],
   ])('%s', async (_, make) => {
     expect((await read(await make())).problem).toBeUndefined()
   })
@@ -95,34 +95,34 @@ describe('servers restore, and so do we call whole', () => {
 const gpg = (format: 'armored' | 'binary') => async () =>
   Buffer.from(
     (await encrypt({
-      message: await createMessage({ binary: whole }),
+      message: await createMessage({ binary: valid }),
       passwords: 'x',
       format: format as 'binary',
     })) as Uint8Array,
   )
 const text = (content: string) => () => Buffer.from(content)
 
-/** Sends the snapshot through a program of this machine. */
+/** Sends the snapshot through a program of this host. */
 const by = (command: string) => () => {
-  const { stdout, stderr } = spawnSync('bash', ['-c', command], { input: whole })
+  const { stdout, stderr } = spawnSync('bash', ['-c', command], { input: valid })
   expect(String(stderr)).toBe('')
   return stdout
 }
 
 describe('a backup is found', () => {
   test.each<[string, () => Buffer | Promise<Buffer>]>([
-    ['below a second gzip', () => gzipSync(whole)],
+    ['below a second gzip', () => gzipSync(valid)],
     ['without its compression', () => unpacked],
-    ['below zstd', () => zstdCompressSync(whole)],
+    ['below zstd', () => zstdCompressSync(valid)],
     ['below xz', by('xz')],
     ['below base64 and bzip2', by('base64 | bzip2')],
     [
       'in a packed archive',
-      () => pack({ 'etc/vault.hcl': Buffer.from('ui = true'), 'a.snap': whole }),
+      () => pack({ 'etc/vault.hcl': Buffer.from('ui = true'), 'a.snap': valid }),
     ],
-    ['in an archive in an archive', async () => pack({ 'a.tgz': await pack({ 'b.snap': whole }) })],
+    ['in an archive in an archive', async () => pack({ 'a.tgz': await pack({ 'b.snap': valid }) })],
   ])('%s', async (_, make) => {
-    expect(await read(await make())).toEqual(await read(whole))
+    expect(await read(await make())).toEqual(await read(valid))
   })
 })
 
@@ -152,7 +152,7 @@ describe('a file that is something else is called by its name', () => {
     [
       'an error of S3',
       text('<?xml version="1.0"?>\n<Error><Code>AccessDenied'),
-      /^an error answer of the object store/,
+      /^an error response of the object store/,
     ],
     [
       'an error of the command line',
@@ -187,7 +187,7 @@ describe('a file that is something else is called by its name', () => {
     ['a SOPS file', text('{\n\t"data": "ENC[AES256_GCM,data:a'), /^encrypted with SOPS/],
     [
       'a tar with a folder in it',
-      async () => gunzipSync(await pack({ 'backup/meta.json': whole })),
+      async () => gunzipSync(await pack({ 'backup/meta.json': valid })),
       /packed with its folder/,
     ],
     [
@@ -202,7 +202,7 @@ describe('a file that is something else is called by its name', () => {
     ],
     [
       'an unpacked snapshot packed with its folder',
-      () => pack({ './meta.json': whole }),
+      () => pack({ './meta.json': valid }),
       /packed with its folder/,
     ],
     [
@@ -228,8 +228,8 @@ describe('a damaged snapshot has one problem, its first', () => {
     return copy
   }
   test.each<[string, () => Buffer | Promise<Buffer>, RegExp]>([
-    ['cut short', () => whole.subarray(0, 15_000), /cut short/],
-    ['a changed byte', () => flip(whole, 15_000), /damaged/],
+    ['truncated', () => valid.subarray(0, 15_000), /truncated/],
+    ['a changed byte', () => flip(valid, 15_000), /damaged/],
     [
       'a changed byte under a new checksum of gzip',
       () =>
@@ -239,24 +239,24 @@ describe('a damaged snapshot has one problem, its first', () => {
     [
       'saved while the KMS was away',
       () => changed(({ 'SHA256SUMS.sealed': _, ...files }) => files),
-      /the seal did not answer/,
+      /the seal was unavailable/,
     ],
-    ['one file more', () => changed((files) => ({ ...files, n: whole })), /packed with n, which/],
-    ['one appended to another', () => Buffer.concat([whole, whole]), /servers restore the oldest/],
-    ['messages in front', () => Buffer.concat([Buffer.from('Schlüssel\n'), whole]), /"2>&1"/],
+    ['one file more', () => changed((files) => ({ ...files, n: valid })), /packed with n, which/],
+    ['one appended to another', () => Buffer.concat([valid, valid]), /servers restore the oldest/],
+    ['messages in front', () => Buffer.concat([Buffer.from('Schlüssel\n'), valid]), /"2>&1"/],
     [
-      'the header of an HTTP answer in front',
-      () => Buffer.concat([Buffer.from('HTTP/1.1 200 OK\r\n\r\n'), whole]),
+      'the header of an HTTP response in front',
+      () => Buffer.concat([Buffer.from('HTTP/1.1 200 OK\r\n\r\n'), valid]),
       /leave out -i of curl/,
     ],
-    ['a damaged archive under a whole gzip', () => gzipSync(flip(unpacked, 100)), /^a damaged/],
-    ['a second half', () => whole.subarray(10_000), /only a part of a backup/],
+    ['a damaged archive under a valid gzip', () => gzipSync(flip(unpacked, 100)), /^a damaged/],
+    ['a second half', () => valid.subarray(10_000), /only a part of a backup/],
     [
       'through a terminal',
-      () => Buffer.from(whole.toString('latin1').replaceAll('\n', '\r\n'), 'latin1'),
+      () => Buffer.from(valid.toString('latin1').replaceAll('\n', '\r\n'), 'latin1'),
       /leave out -t/,
     ],
-    ['written as text', () => Buffer.from(whole.toString('utf8')), /written as text/],
+    ['written as text', () => Buffer.from(valid.toString('utf8')), /written as text/],
   ])('%s', async (_, make, problem) => {
     expect((await read(await make())).problem).toMatch(problem)
   })

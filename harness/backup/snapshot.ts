@@ -9,16 +9,16 @@ import { type Content, peek, run, through } from './unpack.ts'
 
 /** What can be read in a Raft snapshot without a server. Most of its values are encrypted. */
 export type Snapshot = {
-  /** What the file is instead, or what is wrong with it. Missing: it is whole. */
+  /** What the file is instead, or what is wrong with it. Missing: it is valid. */
   readonly problem?: string | undefined
   /** Its problem is that Consul or Nomad wrote it. They use the same format. */
   readonly isOfConsul?: true
-  /** It can be restored, but somebody should know this. */
+  /** It can be restored, but the user should know this. */
   readonly warning?: string | undefined
   /** ISO 8601. */
   readonly savedAt?: string | undefined
   readonly product?: Product | undefined
-  /** Of the newest server that has led this cluster. */
+  /** Of the newest server that has been leader of this cluster. */
   readonly version?: string | undefined
   readonly seal?: Seal | undefined
   readonly peers: readonly { readonly id: string; readonly voter: boolean }[]
@@ -32,7 +32,7 @@ export type Seal = {
   /** Of the unseal keys under Shamir, else of the recovery keys. */
   readonly shares: number
   readonly threshold: number
-  /** Keys of the KMS without which nobody can restore it. */
+  /** The KMS keys that a restore needs. */
   readonly keyIds: readonly string[]
 }
 
@@ -44,7 +44,7 @@ type StoredMount = {
   readonly secrets: number
 }
 
-/** For a file that is no snapshot. `problem` says what it is; see `file-kinds.ts`. */
+/** For a file that is not a snapshot. `problem` says what it is; see `file-kinds.ts`. */
 export const noSnapshot = (problem: string): Snapshot => {
   return { problem, peers: [], mounts: [], policies: [] }
 }
@@ -72,7 +72,7 @@ export async function readSnapshot(content: Content): Promise<Snapshot> {
   } catch (error) {
     if (error instanceof OfConsul) return { ...noSnapshot(error.message), isOfConsul: true }
     const hasMore = messageOf(error).includes('trailing garbage')
-    if (hasMore) warning = 'messages of the job behind it: let the job leave out "2>&1"'
+    if (hasMore) warning = 'log output of the job at its end: let the job leave out "2>&1"'
     else problem = describeDamage(error as Error, head)
   }
   const { Configuration } = parse<Meta>(files.get('meta.json')?.text)
@@ -93,7 +93,7 @@ class OfConsul extends Error {
   override readonly name = 'OfConsul'
 }
 
-/** Returns what the file is when it is no snapshot. @throws {OfConsul}, or what gzip and tar say */
+/** Returns what the file is when it is not a snapshot. @throws {OfConsul}, or what gzip and tar say */
 async function readArchive(
   content: Content,
   files: Files,
@@ -110,7 +110,7 @@ async function readArchive(
   for await (const entry of through(tar.extract(), unpacked())) {
     const { name, mtime: at = new Date(), type } = entry.header
     if (type === 'directory') continue
-    if (!FILES.includes(name)) return describeStranger(name, files.size > 0)
+    if (!FILES.includes(name)) return describeForeignFile(name, files.size > 0)
     if (files.has(name)) {
       return 'several snapshots one after the other, of which servers restore the oldest: let the job write with ">", not ">>"'
     }
@@ -134,7 +134,7 @@ async function readArchive(
 function findDamage(files: Files): string | undefined {
   const missing = FILES.find((name) => !files.has(name))
   if (missing === 'SHA256SUMS.sealed') {
-    return 'an unfinished snapshot: the seal did not answer when it was saved. Save it again'
+    return 'an unfinished snapshot: the seal was unavailable when it was saved. Save it again'
   }
   if (missing !== undefined) return `a snapshot without ${missing}. Save it again`
   const sums = files.get('SHA256SUMS')?.text
@@ -146,7 +146,7 @@ function findDamage(files: Files): string | undefined {
 
 function describeDamage({ message }: Error, head: Buffer): string {
   if (/unexpected end/i.test(message)) {
-    return 'a snapshot that is cut short. Was the disk full, or the time of the job over?'
+    return 'a snapshot that is truncated. Was the disk full, or did the job time out?'
   }
   // A terminal writes CR LF for each LF.
   const lines = head.toString('latin1').split('\n').slice(0, -1)
@@ -156,7 +156,7 @@ function describeDamage({ message }: Error, head: Buffer): string {
   return `a damaged snapshot: it cannot be unpacked (${message})`
 }
 
-const describeStranger = (path: string, isInSnapshot: boolean): string =>
+const describeForeignFile = (path: string, isInSnapshot: boolean): string =>
   isInSnapshot
     ? `a snapshot that was packed with ${path}, which servers refuse: save it again`
     : `an unpacked snapshot that was packed with its folder: ${PACK_AGAIN}`
@@ -164,12 +164,12 @@ const describeStranger = (path: string, isInSnapshot: boolean): string =>
 /** No entry of a good file is longer. */
 const LONGEST_ENTRY = 64 * 1024 * 1024
 
-/** Reads `state.bin`: each key of the storage and its value, as protobuf. Keys are in clear. */
+/** Reads `state.bin`: each key of the storage and its value, as protobuf. Keys are not encrypted. */
 class State {
   #unread: Buffer = Buffer.alloc(0)
   readonly #mounts = new Map<string, { entries: number; secrets: number }>()
-  /** The server's own entries. */
-  readonly #own = new Map<string, Buffer>()
+  /** The entries below `core/` and `sys/policy/`. */
+  readonly #system = new Map<string, Buffer>()
 
   push(chunk: Buffer): void {
     if (this.#unread.length > LONGEST_ENTRY) return
@@ -189,20 +189,26 @@ class State {
       const { entries, secrets } = this.#mounts.get(id) ?? { entries: 0, secrets: 0 }
       const isSecret = /\/[0-9a-f-]{36}\/[0-9a-f-]{36}\/metadata\//.test(key)
       this.#mounts.set(id, { entries: entries + 1, secrets: secrets + Number(isSecret) })
-    } else if (/^(core|sys\/policy)\//.test(key)) this.#own.set(key, Buffer.from(value))
+    } else if (/^(core|sys\/policy)\//.test(key)) this.#system.set(key, Buffer.from(value))
   }
 
   facts(): Pick<Snapshot, 'product' | 'version' | 'seal' | 'mounts' | 'policies'> {
-    const own = this.#own
+    const system = this.#system
     const below = (folder: string) =>
-      [...own.keys()].filter((key) => key.startsWith(folder)).map((key) => key.slice(folder.length))
-    const seal = parse<SealConfig>(own.get('core/seal-config'))
-    const keys = own.has('core/recovery-config')
-      ? parse<SealConfig>(own.get('core/recovery-config'))
+      [...system.keys()]
+        .filter((key) => key.startsWith(folder))
+        .map((key) => key.slice(folder.length))
+    const seal = parse<SealConfig>(system.get('core/seal-config'))
+    const keys = system.has('core/recovery-config')
+      ? parse<SealConfig>(system.get('core/recovery-config'))
       : seal
     return {
       // OpenBao renamed the root key.
-      product: own.has('core/root-key') ? 'openbao' : own.has('core/master') ? 'vault' : undefined,
+      product: system.has('core/root-key')
+        ? 'openbao'
+        : system.has('core/master')
+          ? 'vault'
+          : undefined,
       version: below('core/versions/').sort(compareVersions).at(-1),
       seal:
         seal.type === undefined
@@ -211,7 +217,7 @@ class State {
               type: seal.type,
               shares: keys.secret_shares ?? 0,
               threshold: keys.secret_threshold ?? 0,
-              keyIds: keyIdsOf(own.get('core/hsm/barrier-unseal-keys')),
+              keyIds: keyIdsOf(system.get('core/hsm/barrier-unseal-keys')),
             },
       mounts: [...this.#mounts].map(([id, counts]) => ({ id, ...counts })),
       policies: below('sys/policy/'),
@@ -230,7 +236,7 @@ function parse<T>(json: Buffer | string | undefined): Partial<T> {
   }
 }
 
-/** What opens a backup, as the end of a sentence. */
+/** What unseals a snapshot, as the end of a sentence. */
 export function describeKeys({ type, threshold, shares, keyIds }: Seal): string {
   const ids = keyIds.join(', ')
   if (type === 'shamir') return `${threshold} of ${shares} unseal keys`
@@ -241,11 +247,11 @@ export function describeKeys({ type, threshold, shares, keyIds }: Seal): string 
   return `the ${type} key ${ids}`
 }
 
-/** The names of the KMS keys that encrypted a value. Vault puts one or more of them together. */
+/** The names of the KMS keys that encrypted a value. Vault may wrap it with several (multi-seal). */
 function keyIdsOf(sealed: Buffer = Buffer.alloc(0)): readonly string[] {
-  const together = 'multiwrapvalue:1'
-  const values = sealed.toString('latin1').startsWith(together)
-    ? fieldsOf(sealed.subarray(together.length + 4), 2)
+  const prefix = 'multiwrapvalue:1'
+  const values = sealed.toString('latin1').startsWith(prefix)
+    ? fieldsOf(sealed.subarray(prefix.length + 4), 2)
     : [sealed]
   return values
     .flatMap((value) => fieldsOf(value, 5))

@@ -21,15 +21,15 @@ export type Source = {
   /** When it was written, in milliseconds since 1970. */
   readonly at: number
   readonly open: () => Promise<Readable>
-  /** Path of a file on this machine. It needs no copy. */
+  /** Path of a file on this host. It needs no copy. */
   readonly path?: string
   /** When its snapshot was saved. Missing when the file is packed or has no snapshot. */
   readonly savedAt?: number | undefined
 }
 
-/** A file, or one that lies in an archive: a snapshot with its content, or what else it is. */
+/** A file, or a member of an archive: a snapshot with its content, or what else it is. */
 export type Item = {
-  /** `backup.zip: vault.db` lies in an archive. */
+  /** `backup.zip: vault.db` is a member of an archive. */
   readonly name: string
 } & (
   | { readonly content: Content; readonly isPacked: boolean; readonly is?: never }
@@ -38,7 +38,7 @@ export type Item = {
 
 /**
  * Finds the snapshots in a file: below compression and encryption, and in archives. It calls the
- * user's own `gpg`, `xz` and the like. The content of an item has to be read before the next one is
+ * user's `gpg`, `xz` and the like. The content of an item has to be read before the next one is
  * asked for.
  * @param folder for the copy of a zip archive while it is read
  */
@@ -63,7 +63,7 @@ export async function* unpack(
       if (isOfSystem(error)) throw error
       yield {
         name,
-        is: `an archive that is cut short or damaged: ${messageOf(error)}`,
+        is: `an archive that is truncated or damaged: ${messageOf(error)}`,
         isLocked: false,
       }
     }
@@ -108,7 +108,7 @@ async function* unpackZip(name: string, path: string, inside: Inside): AsyncGene
   }
 }
 
-/** Gives a new folder to `act`, and removes it afterwards. */
+/** Passes a temporary folder to `act`, and removes it afterwards. */
 export async function inNewFolder<T>(act: (folder: string) => Promise<T>): Promise<T> {
   const folder = mkdtempSync(join(tmpdir(), 'vault-drill-'))
   try {
@@ -188,7 +188,7 @@ export function through<Stream extends Duplex | tar.Extract>(
 
 /**
  * Sends a content through a program, and yields its output. If it fails, the error comes last.
- * `gzip -dc` gives the whole snapshot when something stands behind it; the stream of Node does not.
+ * `gzip -dc` gives the whole snapshot in spite of trailing garbage; Node's zlib does not.
  */
 export async function* run(command: string, content: Content): AsyncGenerator<Buffer> {
   if (command === 'zstd -dc') return yield* through(createZstdDecompress(), content)

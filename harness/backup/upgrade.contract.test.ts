@@ -87,7 +87,7 @@ test.each<readonly [string, Obstacle]>([
     {
       product: 'vault',
       plant: enable('audit/file', 'file', { file_path: '/tmp/audit.log', mode: '0755' }),
-      says: 'Vault 2.0.1 leads with this data: it cannot lead: audit device file/: file mode may not be executable: 0755 (before the upgrade, disable it and enable it again with mode=0600)',
+      says: 'Vault 2.0.1 becomes leader with this data: it cannot become leader: audit device file/: file mode may not be executable: 0755 (before the upgrade, disable it and enable it again with mode=0600)',
     },
   ],
   [
@@ -107,11 +107,11 @@ test.each<readonly [string, Obstacle]>([
     },
   ],
   [
-    'nobody could make a root token in an emergency',
+    'no root token could be generated in an emergency',
     {
       product: 'vault',
       config: config(NO_LOCK),
-      says: 'people with keys can make a root token when nobody has one: no such setting in your configuration',
+      says: 'key holders can generate a root token without a token: no such setting in your configuration',
     },
   ],
   [
@@ -132,7 +132,7 @@ test.each<readonly [string, Obstacle]>([
       plant: enable('auth/staff', 'ldap'),
       // As the Helm chart writes it. Nothing of this is an obstacle.
       config: config('service_registration "kubernetes" {}'),
-      says: 'OpenBao 2.7.2 has all that the backup uses: auth method staff/: plugin not found in the catalog: ldap (register its plugin before the upgrade, or stop using it)',
+      says: 'OpenBao 2.7.2 has all that the snapshot uses: auth method staff/: plugin not found in the catalog: ldap (register its plugin before the upgrade, or stop using it)',
     },
   ],
   [
@@ -140,7 +140,7 @@ test.each<readonly [string, Obstacle]>([
     {
       product: 'openbao',
       plant: enable('mounts/accounts', 'openldap'),
-      says: 'has all that the backup uses: secrets engine accounts/: plugin not found in the catalog: openldap (register',
+      says: 'has all that the snapshot uses: secrets engine accounts/: plugin not found in the catalog: openldap (register',
     },
   ],
   [
@@ -149,7 +149,7 @@ test.each<readonly [string, Obstacle]>([
       product: 'vault',
       to: 'openbao',
       plant: enable('mounts/cloud', 'aws'),
-      says: 'OpenBao 2.7.2 has all that the backup uses: secrets engine cloud/: plugin not found in the catalog: aws (register',
+      says: 'OpenBao 2.7.2 has all that the snapshot uses: secrets engine cloud/: plugin not found in the catalog: aws (register',
     },
   ],
   [
@@ -162,7 +162,7 @@ test.each<readonly [string, Obstacle]>([
   ],
 ])(
   'before an upgrade, snapshot test says that %s',
-  async (title, { product, to = product, plant = nothing, config: own, says }) => {
+  async (title, { product, to = product, plant = nothing, config, says }) => {
     const from = product === 'vault' ? '1.19.0' : '2.6.2'
     const image = await tagNewer(to, to === 'vault' ? '2.0.1' : '2.7.2')
     const id = plant === nothing ? product : title.replaceAll(/\W+/g, '-')
@@ -171,9 +171,9 @@ test.each<readonly [string, Obstacle]>([
     backups.set(id, saved)
     const keys = (await saved).map((key) => key.reveal())
     writeFileSync(join(folder, 'keys'), keys.join('\n'))
-    if (own !== undefined) writeFileSync(join(folder, 'vault.hcl'), own)
+    if (config !== undefined) writeFileSync(join(folder, 'vault.hcl'), config)
     const cli = join(import.meta.dirname, '../cli.ts')
-    const command = `exec node ${cli} snapshot test ${path} --product ${to} --upgrade-to ${image} --shares-fd 3 3<keys --out ${folder}${own === undefined ? '' : ' --config vault.hcl'}`
+    const command = `exec node ${cli} snapshot test ${path} --product ${to} --upgrade-to ${image} --shares-fd 3 3<keys --out ${folder}${config === undefined ? '' : ' --vault-config vault.hcl'}`
     const { stdout, status } = spawnSync('sh', ['-c', command], { cwd: folder, encoding: 'utf8' })
     expect(stdout).toContain(says)
     expect(stdout.match(/✗/g)).toHaveLength(1)

@@ -9,10 +9,10 @@ import { readHcl } from '../vault/hcl.ts'
 import { compareVersions, products } from '../vault/products.ts'
 import { adaptConfig } from '../vault/user-config.ts'
 import { type IsolatedServer, ServerFailed } from './isolated-server.ts'
-import { openAgain } from './restore.ts'
+import { resumeAfterRestart } from './restore.ts'
 import type { Seal } from './snapshot.ts'
 
-/** What to do about the obstacles that the makers' notes name. */
+/** What to do about the obstacles that the upgrade guides name. */
 const WAYS_OUT: readonly (readonly [RegExp, string])[] = [
   [/may not be executable/, 'before the upgrade, disable it and enable it again with mode=0600'],
   [/not found in the catalog/, 'register its plugin before the upgrade, or stop using it'],
@@ -34,56 +34,56 @@ const withWayOut = (obstacle: string): string => {
 export const titleOf = ({ name, version }: Image): string =>
   `${name === 'vault' || name === 'openbao' ? products[name].title : name} ${version}`
 
-/** The release that wrote the backup. `image` is missing where it cannot be had. */
+/** The release that wrote the snapshot. `image` is missing where it is not available. */
 type OldRelease = { readonly version: string; readonly image: Image | undefined }
 
 /**
  * Why a newer release refuses the servers' configuration, and what to do; `undefined`: it does not.
- * @param own the user's file as it stands
+ * @param userConfig the user's file, unchanged
  */
 export async function explainRefusal(
   engine: Engine,
   old: OldRelease,
   newer: Image,
-  own: string,
+  userConfig: string,
 ): Promise<string | undefined> {
-  const { config } = adaptConfig(own)
+  const { config } = adaptConfig(userConfig)
   const refusal =
-    (await obstacleIn(engine, old, newer, own)) ??
-    // What this machine lacks can hide other settings. Here the drill has its own for it.
+    (await obstacleIn(engine, old, newer, userConfig)) ??
+    // An error about what this host lacks can hide other errors. The adapted file has none.
     (await checkServerInput(engine, newer.name as Product, newer, { config }))?.says
   return refusal && withWayOut(refusal)
 }
 
-/** Records whether a release takes the servers' configuration. `own`: the user's file as it stands. */
+/** Records whether a release accepts the user's configuration. */
 export async function checkConfig(
   engine: Engine,
   old: OldRelease,
   newer: Image,
-  own: string,
+  userConfig: string,
   events: EventLog,
 ): Promise<void> {
-  const refusal = await explainRefusal(engine, old, newer, own)
+  const refusal = await explainRefusal(engine, old, newer, userConfig)
   events.check(`${titleOf(newer)} accepts your configuration`, 'no error', refusal)
   if (!asksForToken(old, newer)) return
-  const isSet = readHcl(own).some(
+  const isSet = readHcl(userConfig).some(
     ({ name, value }) =>
       name === 'enable_unauthenticated_access' && JSON.stringify(value).includes('generate-root'),
   )
-  const title = 'people with keys can make a root token when nobody has one'
+  const title = 'key holders can generate a root token without a token'
   events.check(title, ROOT_SETTING, isSet ? undefined : 'no such setting in your configuration')
 }
 
-/** What only a user's own machines have: addresses, a KMS. */
-const OWN_MACHINE =
+/** Errors about what only the user's hosts have: addresses, a KMS. */
+const OF_HOST =
   /cannot assign|lock memory|no such (file|host)|lookup |dial tcp|service_registration|wrap(ping|per) key|credentials|kms_?key/i
 
 /** Mistakes in the file itself. They count also when both releases refuse it. */
 const OF_FILE = /disable_mlock must|already set/
 
 /**
- * Why a newer release refuses a configuration that the old one takes. What both of them lack on this
- * machine does not count.
+ * Why a newer release refuses a configuration that the old one accepts. What both of them lack on this
+ * host does not count.
  */
 async function obstacleIn(
   engine: Engine,
@@ -95,13 +95,13 @@ async function obstacleIn(
   if (after === undefined) return undefined
   const before = image && (await refusalOf(engine, image, config))
   const isNew = image !== undefined && before === undefined
-  const isOther = after !== before && !OWN_MACHINE.test(after)
+  const isOther = after !== before && !OF_HOST.test(after)
   return isNew || isOther || OF_FILE.test(after) ? after : undefined
 }
 
 const ROOT_SETTING = 'enable_unauthenticated_access = ["generate-root"]'
 
-/** Vault 2 lets keys alone make a root token only when the configuration says so. */
+/** In Vault 2, generate-root needs a token unless the configuration says otherwise. */
 const asksForToken = (old: OldRelease, newer: Image): boolean =>
   newer.name === 'vault' &&
   compareVersions(old.version, '2') < 0 &&
@@ -116,7 +116,7 @@ export async function checkNeeds(
   events: EventLog,
 ): Promise<void> {
   if (asksForToken(old, newer)) {
-    const text = `${titleOf(newer)} makes a root token from keys only with the setting ${ROOT_SETTING}`
+    const text = `${titleOf(newer)} generates a root token from key shares alone only with the setting ${ROOT_SETTING}`
     events.add({ type: 'note', text })
   }
   if (type === 'shamir') return
@@ -125,7 +125,7 @@ export async function checkNeeds(
   if (refusal === undefined) return
   const found = withWayOut(refusal)
   if (old.image === undefined) {
-    const text = `nobody knows whether your servers can use the seal "${type}": ${found}. --config vault.hcl shows it`
+    const text = `it is unknown whether your servers can use the seal "${type}": ${found}. --vault-config vault.hcl shows it`
     events.add({ type: 'doubt', kind: 'not-tested', text })
   } else events.check(`${titleOf(newer)} has the seal "${type}"`, 'yes', found)
 }
@@ -159,9 +159,9 @@ export async function checkPolicies(
 }
 
 /**
- * Starts a newer release on the data that the backup's own one has opened, as an upgrade does, and
+ * Starts a newer release on the data that the original release has restored, as an upgrade does, and
  * records what would go wrong.
- * @returns whether it leads
+ * @returns whether it becomes leader
  */
 export async function tryUpgrade(
   old: IsolatedServer,
@@ -177,26 +177,29 @@ export async function tryUpgrade(
   }
   const before = await old.failures()
   for (const failure of before) {
-    events.add({ type: 'note', text: `not tried, because the backup does not have it: ${failure}` })
+    events.add({
+      type: 'note',
+      text: `not tested, because it already fails before the upgrade: ${failure}`,
+    })
   }
-  const leads = `${title} leads with this data`
+  const becomesLeader = `${title} becomes leader with this data`
   let server: IsolatedServer
   try {
     server = await old.upgrade(image)
-    await openAgain(server, seal, shares)
+    await resumeAfterRestart(server, seal, shares)
   } catch (error) {
     if (!(error instanceof ServerFailed)) throw error
-    events.check(leads, 'a leader', withWayOut(error.message))
+    events.check(becomesLeader, 'a leader', withWayOut(error.message))
     return false
   }
-  events.check(leads, 'a leader')
+  events.check(becomesLeader, 'a leader')
   const { version } = server
-  events.add({ type: 'server', node: 'rehearsal', version, image: image.id })
+  events.add({ type: 'server', node: 'isolated', version, image: image.id })
   // Each Vault 2 has the engine agent-registry, used or not.
   const missing = (await server.failures()).filter(
     (failure) => !before.includes(failure) && !failure.includes(' agent-registry/: '),
   )
   const lacks = missing.map(withWayOut).join('; ') || undefined
-  events.check(`${title} has all that the backup uses`, 'nothing is missing', lacks)
+  events.check(`${title} has all that the snapshot uses`, 'nothing is missing', lacks)
   return true
 }

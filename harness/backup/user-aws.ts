@@ -12,7 +12,7 @@ import { messageOf } from '../lib/until.ts'
 import type { KmsAccess } from './isolated-server.ts'
 import type { Source } from './unpack.ts'
 
-/** The user's own AWS: what works for the `aws` command works here. */
+/** Client settings for the user's AWS account: what works for the `aws` command works here. */
 function settings() {
   // The command reads these, and the SDK does not.
   const { AWS_DEFAULT_REGION, AWS_DEFAULT_PROFILE, AWS_CA_BUNDLE } = process.env
@@ -30,13 +30,13 @@ function settings() {
 export async function filesInBucket(url: string): Promise<readonly Source[]> {
   const [, Bucket, path = '', VersionId] =
     /^s3:\/\/([^/]+)\/?(.*?)(?:\?versionId=(.+))?$/.exec(url) ?? []
-  const own = settings()
-  const region = await new S3Client(own).config.region().catch(() => 'us-east-1')
+  const common = settings()
+  const region = await new S3Client(common).config.region().catch(() => 'us-east-1')
   const client = new S3Client({
-    ...own,
+    ...common,
     region,
     followRegionRedirects: true,
-    forcePathStyle: true, // other servers than Amazon's seldom have a name for each bucket
+    forcePathStyle: true, // S3-compatible stores seldom have a host name for each bucket
   })
   const source = (Key: string, modified: Date | undefined): Source => ({
     name: `s3://${Bucket}/${Key}`,
@@ -67,7 +67,7 @@ export async function filesInBucket(url: string): Promise<readonly Source[]> {
 }
 
 const advice = (command: string): string =>
-  `If "aws ${command}" works, type this first: eval "$(aws configure export-credentials --format env)"`
+  `If "aws ${command}" works, run this first: eval "$(aws configure export-credentials --format env)"`
 
 /** A first call shows where the KMS is. @throws when the key cannot be used, with the way out. */
 export async function accessToKms(keyId: string): Promise<KmsAccess> {

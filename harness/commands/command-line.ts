@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs'
 import module from 'node:module' // as a whole: an old Node lacks findPackageJSON
 import { Command, CommanderError } from 'commander'
 import { isBug, messageOf } from '../lib/until.ts'
+import { addExamples } from './examples.ts'
 import { strict } from './strict.ts'
 
 type Commands = Readonly<Record<string, () => Promise<Command>>>
@@ -55,6 +56,7 @@ export async function loadProgram(only = ''): Promise<Command> {
     .version(manifest ? JSON.parse(readFileSync(manifest, 'utf8')).version : 'unknown')
     .enablePositionalOptions() // `run --version` must not print the version of vault-drill
     .helpCommand(false)
+    .configureHelp({ subcommandTerm: (command) => command.name() })
   const all = Object.entries(GROUPS).flatMap(([heading, commands]) =>
     Object.entries(commands).map(([name, load]) => ({ heading, name, load })),
   )
@@ -62,6 +64,7 @@ export async function loadProgram(only = ''): Promise<Command> {
   for (const { heading, load } of named.length > 0 ? named : all) {
     program.addCommand((await load()).helpGroup(`${heading}:`), { hidden: heading === HIDDEN })
   }
+  addExamples(program)
   return strict(program)
 }
 

@@ -1,17 +1,17 @@
 import chalk from 'chalk'
 import { describeFault } from '../faults/fault.ts'
 import { describeObjective, nameOfObjective } from '../judge/describe-objective.ts'
-import { describeMeasurement } from '../judge/judgement.ts'
 import { describeUserInputs } from '../judge/user-inputs.ts'
 import type { Event } from '../record/record.ts'
 import type { Verdict } from '../record/verdict.ts'
-import { adviceFor } from '../report/advice.ts'
 import { momentOf } from '../report/moments.ts'
 import { readProcedures } from '../run/procedures.ts'
 import type { Job } from '../run/run.ts'
 import { describeStep } from '../runbook/describe-procedure.ts'
 import type { Procedure } from '../runbook/procedure.ts'
 import { loadRunbook } from '../runbook/user-runbook.ts'
+import { print } from './print.ts'
+import { describeVerdict } from './print-verdict.ts'
 import { StatusLine } from './status-line.ts'
 
 /** Prints what happens in a run: a line for each event, and each verdict. */
@@ -30,18 +30,18 @@ export class RunScreen {
 
   event = (job: Job, event: Event): void => {
     this.#status.follow(job, event)
-    if (job.plan.isGameDay && !isTold(event)) return
+    if (job.plan.isGameDay && !isShownToPlayer(event)) return
     if (['note', 'diagnosis', 'skipped'].includes(event.type)) return
     if (event.type === 'alert' && this.#isRepeated(`${job.label} ${event.name}`, event)) return
     const text = describeEvent(event)
     if (text === undefined) return
     const time = timeOf(performance.now() - this.#from)
     const name = this.#nameWidth > 0 ? `${chalk.cyan(job.label.padEnd(this.#nameWidth))} ` : ''
-    const line = job.plan.isGameDay ? '\n' : '' // below what the person types
+    const line = job.plan.isGameDay ? '\n' : '' // below the player's prompt
     this.above(() => process.stdout.write(`${line}${time}  ${name}${text}\n`))
   }
 
-  /** The pager and the chat get the same alert. */
+  /** Each receiver gets the same alert. */
   #isRepeated(alert: string, { status }: { readonly status: string }): boolean {
     const before = this.#alerts.get(alert)
     this.#alerts.set(alert, status)
@@ -50,7 +50,7 @@ export class RunScreen {
 
   verdict = (job: Job, verdict: Verdict, isFinal: boolean): void => {
     this.#status.finish(job, isFinal)
-    this.above(() => printVerdict(job.plan.name, verdict, isFinal))
+    this.above(() => print(...describeVerdict(job.plan.name, verdict, isFinal)))
   }
 
   /** Lets `write` print whole lines. */
@@ -70,8 +70,8 @@ export function printUserInputs(jobs: readonly Job[]): void {
   }
 }
 
-/** Whether somebody may see it who is to find out what is broken. */
-const isTold = (event: Event): boolean =>
+/** Whether the player of a game day may see this event. */
+const isShownToPlayer = (event: Event): boolean =>
   ['alert', 'cluster'].includes(event.type) || (event.type === 'step' && event.origin !== 'shell')
 
 /** Describes the plan and the objectives of a job, for `--dry`. */
@@ -97,42 +97,10 @@ function describeProcedure(procedure: Procedure): string {
 /** The time since the start of a run, in front of a line. */
 export const timeOf = (ms: number): string => chalk.dim(`${(ms / 1000).toFixed(1).padStart(6)} s`)
 
-/** What people read of an event, in its colour. `undefined`: nothing. */
+/** The line of an event, in its colour. `undefined`: it is not printed. */
 export function describeEvent(event: Event): string | undefined {
   const moment = momentOf(event)
   return moment && PAINT[moment.tone](moment.text)
 }
 
 const PAINT = { fault: chalk.red, bad: chalk.red, doubt: chalk.yellow, good: String, plain: String }
-
-const MARKS = { met: chalk.green('✓'), missed: chalk.red('✗'), inconclusive: chalk.yellow('?') }
-
-const COLORS = {
-  passed: chalk.green,
-  failed: chalk.red,
-  inconclusive: chalk.yellow,
-  error: chalk.magenta,
-}
-
-/**
- * The result of a scenario, and of each thing that it objectives.
- * @param name of what was tried
- */
-export function printVerdict(name: string, verdict: Verdict, isFinal = true): void {
-  const word = COLORS[verdict.result].bold(verdict.result.toUpperCase())
-  const again = isFinal ? '' : ' The machine was busy, so it is run again alone.'
-  const server = verdict.version && ` on ${verdict.product} ${verdict.version}`
-  const lines = [`${word} ${chalk.bold(name)}${server}: ${verdict.because}${again}`]
-  const advice = isFinal && adviceFor(verdict)
-  if (advice) lines.push(`  what now? ${advice}`)
-  if (verdict.procedures !== undefined)
-    lines.push(`  typed: ${verdict.procedures || 'no procedure'}`)
-  for (const objective of verdict.objectives) {
-    const { result, isInformational, source } = objective
-    const mark = isInformational && result === 'missed' ? '·' : MARKS[result]
-    lines.push(
-      `  ${mark} ${nameOfObjective(objective)}: ${describeMeasurement(objective)}${isInformational ? ` (a number from ${source}; it cannot fail the run)` : ''}`,
-    )
-  }
-  process.stdout.write(`${lines.join('\n')}\n`)
-}

@@ -1,3 +1,5 @@
+import { stripVTControlCharacters } from 'node:util'
+
 /** Writes each line to standard output. */
 export function print(...lines: readonly string[]): void {
   process.stdout.write(lines.map((line) => `${line}\n`).join(''))
@@ -5,3 +7,22 @@ export function print(...lines: readonly string[]): void {
 
 /** Writes the output of `--json`. */
 export const printJson = (value: unknown): void => print(JSON.stringify(value, null, 2))
+
+/** A cell that is wider than this does not widen its column. */
+const WIDEST_COLUMN = 36
+
+/** Joins the cells of each row, padded to form columns. Colours take no room; empty columns none. */
+export function align(rows: readonly (readonly string[])[]): readonly string[] {
+  const widthOf = (cell = '') => stripVTControlCharacters(cell).length
+  const widthAt = (column: number) =>
+    Math.max(0, ...rows.map((row) => widthOf(row[column])).filter((n) => n <= WIDEST_COLUMN))
+  const pad = (cell: string, column: number) => {
+    const width = Math.max(widthAt(column), widthOf(cell))
+    return width === 0 ? '' : `${cell}${' '.repeat(width - widthOf(cell))}  `
+  }
+  return rows.map((row) => row.map(pad).join('').trimEnd())
+}
+
+/** Breaks a text at spaces into lines of at most `width` characters. A longer word stays whole. */
+export const wrap = (text: string, width: number): readonly string[] =>
+  text.match(new RegExp(`\\S.{0,${width - 1}}(?=\\s|$)|\\S+`, 'g')) ?? ['']

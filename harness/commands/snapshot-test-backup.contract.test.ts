@@ -15,12 +15,12 @@ import { resolvePlan } from '../run/resolve-plan.ts'
 import { scenario } from '../run/scenario.ts'
 import { callDrill } from '../test-support/call-drill.ts'
 
-/** The one rehearsal of CI. `rehearse.contract.test.ts` has each product, seal and option. */
+/** The one snapshot test of CI. `snapshot-test.contract.test.ts` has each product, seal and option. */
 
 test('the snapshot that the backup procedure stores in S3 is restored and read', async () => {
   const engine = await connectEngine()
-  const run = `rehearsed-${process.pid}`
-  const folder = mkdtempSync(join(tmpdir(), 'rehearse-'))
+  const run = `snapshot-source-${process.pid}`
+  const folder = mkdtempSync(join(tmpdir(), 'snapshot-test-'))
   onTestFinished(async () => {
     await removeRun(engine.docker, run)
     rmSync(folder, { recursive: true })

@@ -18,7 +18,7 @@ import type { Product } from '../record/plan.ts'
 import { imagesOf, resolveClusterImages } from '../run/clusters.ts'
 
 const engine = await connectEngine()
-const folder = mkdtempSync(join(tmpdir(), 'rehearse-'))
+const folder = mkdtempSync(join(tmpdir(), 'snapshot-test-'))
 afterAll(() => rmSync(folder, { recursive: true }))
 
 const SHARES = ['--shares-fd', '3']
@@ -54,30 +54,30 @@ function start(
   return child
 }
 
-async function rehearse(...how: Parameters<typeof start>) {
+async function testSnapshot(...how: Parameters<typeof start>) {
   const child = start(...how)
   const ended = new Promise((resolve) => child.once('close', resolve))
   return { said: await text(child.stdout as Readable), exitCode: await ended }
 }
 
-/** Names of all that rehearsals have in the engine. */
-async function rehearsals(): Promise<readonly string[]> {
+/** Names of the containers and volumes of snapshot tests. */
+async function resources(): Promise<readonly string[]> {
   const containers = await engine.docker.listContainers({ all: true })
   const { Volumes } = await engine.docker.listVolumes()
   const names = containers.flatMap(({ Names }) => Names.map((name) => name.slice(1)))
   const all = [...names, ...Volumes.map(({ Name }) => Name)]
-  return all.filter((name) => name.startsWith('drill-rehearse-'))
+  return all.filter((name) => name.startsWith('drill-snapshot-test-'))
 }
 
 /** Returns when no server runs and the memory with its data is free. Removes what has ended. */
 async function untilNoDataIsLeft() {
-  const look = async () => {
+  const probe = async () => {
     const running = (await engine.docker.listContainers()).flatMap(({ Names }) => Names)
-    const left = `${running} ${readFileSync('/proc/mounts')}`.match(/drill-rehearse-[\w-]+/g)
+    const left = `${running} ${readFileSync('/proc/mounts')}`.match(/drill-snapshot-test-[\w-]+/g)
     if (left !== null) throw new NotYet(left.join(', '))
   }
-  await until('no data is left', look, { withinMs: 30_000 })
-  const runs = (await rehearsals()).map((name) => /rehearse-\w+/.exec(name)?.[0] ?? '')
+  await until('no data is left', probe, { withinMs: 30_000 })
+  const runs = (await resources()).map((name) => /snapshot-test-\w+/.exec(name)?.[0] ?? '')
   for (const run of new Set(runs)) await removeRun(engine.docker, run)
 }
 
@@ -120,7 +120,7 @@ umask 077
 for (const product of ['openbao', 'vault'] as const satisfies readonly Product[]) {
   const isHere = (await localImage(engine, product)) !== undefined
   describe.runIf(isHere).each(['awskms', 'shamir'] as const)(`${product} under %s`, (seal) => {
-    const run = `rehearsed-${product}-${seal}`
+    const run = `snapshot-source-${product}-${seal}`
     const backup = join(folder, `${run}.snap`)
     let cluster: DockerCluster
 
@@ -147,59 +147,58 @@ for (const product of ['openbao', 'vault'] as const satisfies readonly Product[]
       await removeRun(engine.docker, run)
     })
 
-    test('a backup opens, and its secrets are counted', async () => {
-      const { said, exitCode } = await rehearse(cluster, backup, SHARES, cluster.data.keys)
-      expect(said).toMatch(/✓ the backup can be restored: in .* \(with .*; it is .* old\)$/m)
+    test('a snapshot is restored, and its secrets are counted', async () => {
+      const { said, exitCode } = await testSnapshot(cluster, backup, SHARES, cluster.data.keys)
+      expect(said).toMatch(/^ {2}✓ Restore +\S.* old/m)
       expect(said).toMatch(/✓ the server can reach .*nothing else: Connection refused$/m)
       // a, b, c and one that the start of the cluster wrote
       expect(said).toMatch(/✓ its secrets can be read: .*secret\/ \(4 secrets\)/)
       expect(exitCode).toBe(0)
     })
 
-    test('a release opens it that is started on the same data', async () => {
+    test('another release starts on the same data', async () => {
       const { version } = cluster.data
       const options = [...SHARES, '--upgrade-to', version]
-      const { said, exitCode } = await rehearse(cluster, backup, options, cluster.data.keys)
-      expect(said).toContain(`${version} leads with this data: a leader`)
-      expect(said).toContain(`${version} has all that the backup uses: nothing is missing`)
+      const { said, exitCode } = await testSnapshot(cluster, backup, options, cluster.data.keys)
+      expect(said).toContain(`${version} becomes leader with this data: a leader`)
+      expect(said).toContain(`${version} has all that the snapshot uses: nothing is missing`)
       expect(said).not.toContain('✗')
       expect(exitCode).toBe(0)
     })
 
-    test.runIf(seal === 'shamir')('other keys do not open it', async () => {
+    test.runIf(seal === 'shamir')('other keys do not unseal it', async () => {
       const [first, ...others] = cluster.data.keys.map((key) => key.reveal())
       const changed = `${first?.startsWith('A') ? 'B' : 'A'}${first?.slice(1)}`
       const wrong = [changed, ...others].map((key) => new Secret(key))
-      const { said, exitCode } = await rehearse(cluster, backup, SHARES, wrong)
-      expect(said).toMatch(/: Not rehearsed, because these are not its keys/)
+      const { said, exitCode } = await testSnapshot(cluster, backup, SHARES, wrong)
+      expect(said).toMatch(/^ {2}Not tested, because these are not its keys/m)
       expect(exitCode).toBe(2)
     })
 
     test.runIf(product === 'openbao' && seal === 'shamir')(
-      'your own procedure is typed, nobody else sees the keys, and no data is left when it is killed',
+      "a user's procedure runs, the keys do not leak, and no data is left when it is killed",
       async () => {
         const { keys } = cluster.data
         const runbook = checksThatExpect('a')
         const options = [...SHARES, '--json', '--runbook', runbook]
-        const good = await rehearse(cluster, backup, options, keys)
+        const good = await testSnapshot(cluster, backup, options, keys)
         expect(JSON.parse(good.said).result).toBe('passed')
         expect(good.exitCode).toBe(0)
 
         const wrong = [...SHARES, '--runbook', checksThatExpect('b')]
-        const bad = await rehearse(cluster, backup, wrong, keys)
-        expect(bad.said).toMatch(/^FAILED .*step 2 "Read a known secret".*expected `b`/m)
+        const bad = await testSnapshot(cluster, backup, wrong, keys)
+        expect(bad.said).toMatch(/^FAILED .*\n.*step 2 "Read a known secret".*expected `b`/m)
         expect(bad.said).not.toContain('undefined')
         expect(bad.exitCode).toBe(1)
 
         const child = start(cluster, backup, options, keys, AS_CONTAINER)
-        const look = async () => {
-          if (!(await rehearsals()).some((name) => name.endsWith('-shell')))
-            throw new NotYet('none')
+        const probe = async () => {
+          if (!(await resources()).some((name) => name.endsWith('-shell'))) throw new NotYet('none')
         }
-        await until('the shell is there', look, { withinMs: 120_000 })
+        await until('the shell is there', probe, { withinMs: 120_000 })
         const known = await Promise.all(
-          (await rehearsals())
-            .filter((name) => /-(pod|server|shell)$/.test(name))
+          (await resources())
+            .filter((name) => /-(netns|server|shell)$/.test(name))
             .map((name) => engine.docker.getContainer(name).inspect()),
         )
         const written = readdirSync(folder, { recursive: true, encoding: 'utf8' })
@@ -218,26 +217,32 @@ for (const product of ['openbao', 'vault'] as const satisfies readonly Product[]
       await put('nightly/2.snap', 'older')
       await new Promise((resolve) => setTimeout(resolve, 1100)) // S3 counts seconds
       await put('nightly/1.snap', '{"errors":["permission denied"]}')
-      const { said, exitCode } = await rehearse(cluster, `s3://${cluster.names.bucket}/nightly/`)
-      expect(said).toMatch(/nightly\/1.snap.*: It cannot be restored: .* token was refused/)
+      const { said, exitCode } = await testSnapshot(
+        cluster,
+        `s3://${cluster.names.bucket}/nightly/`,
+      )
+      expect(said).toMatch(/nightly\/1.snap.*\n {2}It cannot be restored: .* token was refused/)
       expect(exitCode).toBe(1)
     })
 
-    test.runIf(seal === 'awskms')('a job that writes to S3 is rehearsed', async () => {
+    test.runIf(seal === 'awskms')('a job that writes to S3 is tested', async () => {
       const s3 = await s3Client(cluster.data.awsUrl)
       const put = (Key: string, Body: Buffer | string) =>
         s3.send(new PutObjectCommand({ Bucket: cluster.names.bucket, Key, Body }))
       await put('cronjob/vaultsnapshot-2026-12-23-02-00-00.snap', readFileSync(backup))
       await new Promise((resolve) => setTimeout(resolve, 1100)) // S3 counts seconds
       await put('cronjob/last-run.json', '{"status":"ok"}')
-      const { said, exitCode } = await rehearse(cluster, `s3://${cluster.names.bucket}/cronjob/`)
+      const { said, exitCode } = await testSnapshot(
+        cluster,
+        `s3://${cluster.names.bucket}/cronjob/`,
+      )
       expect(said).toMatch(/^PASSED s3:.*vaultsnapshot-2026-12-23-02-00-00\.snap/m)
       expect(said).toContain('its secrets were not read: that needs a token')
       expect(exitCode).toBe(0)
     })
 
     test.runIf(seal === 'awskms')(
-      'your own image is used, and no data is left after a kill',
+      "a user's image is used, and no data is left after a kill",
       async () => {
         const image = engine.docker.getImage(cluster.data.images.server.reference)
         await image.tag({ repo: 'our-servers', tag: '1' })
@@ -245,7 +250,9 @@ for (const product of ['openbao', 'vault'] as const satisfies readonly Product[]
         const child = start(cluster, backup, ['--image', 'our-servers:1'])
         const server = async () => {
           const containers = await engine.docker.listContainers()
-          const found = containers.find(({ Names }) => /rehearse-.*-server$/.test(Names[0] ?? ''))
+          const found = containers.find(({ Names }) =>
+            /snapshot-test-.*-server$/.test(Names[0] ?? ''),
+          )
           if (found === undefined) throw new NotYet('none')
           return found.Image
         }

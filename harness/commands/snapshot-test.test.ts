@@ -10,8 +10,8 @@ const snapshot = (name: string) =>
   join(import.meta.dirname, '../../fixtures/snapshots', `${name}.snap`)
 const backup = snapshot('openbao-shamir')
 
-/** Calls `./drill snapshot test` at a terminal and types when it asks. Gives all that the terminal shows. */
-async function typeAtTerminal(keys: string) {
+/** Calls `./drill snapshot test` in a terminal, and enters keys at the prompt. Returns the output. */
+async function enterAtTerminal(keys: string) {
   const command = `'${process.execPath}' '${cli}' snapshot test '${backup}' --out '${newFolder()}'`
   const terminal = spawn('script', ['-qec', command, '/dev/null'], {
     env: { ...process.env, NO_COLOR: '1' },
@@ -32,17 +32,17 @@ const questions = [1, 2, 3].map((n) => `Unseal key ${n} of 3: \n`)
 
 test.runIf(process.platform === 'linux').each([
   // The last answer is empty, so no server is started.
-  ['typed', 'first\rsecond\r\r', questions.join(''), 'it needs 3 keys, and got 2: ', 2],
-  ['broken off by Ctrl-C', 'first\x03', questions[0] as string, 'Stopping and cleaning up.', 130],
+  ['entered', 'first\rsecond\r\r', questions.join(''), 'it needs 3 keys, and got 2: ', 2],
+  ['interrupted by Ctrl-C', 'first\x03', questions[0] as string, 'Stopping and cleaning up.', 130],
 ])('keys that are %s are not shown', async (_, keys, asked, end, exitCode) => {
-  const result = await typeAtTerminal(keys)
+  const result = await enterAtTerminal(keys)
   expect(result.shown).toContain(asked)
   expect(result.shown).toContain(end)
   expect(result.shown).not.toMatch(/first|second/)
   expect(result.exitCode).toBe(exitCode)
 })
 
-/** Nobody's settings and credentials. */
+/** No AWS settings and no credentials. */
 const NO_AWS = {
   ...Object.fromEntries(
     Object.keys(process.env)
@@ -55,7 +55,7 @@ const NO_AWS = {
 }
 
 /** `keys` are given through a file descriptor. */
-function rehearse(
+function testSnapshot(
   file: string,
   options: readonly string[] = [],
   { env, keys }: { readonly env?: NodeJS.ProcessEnv; readonly keys?: string } = {},
@@ -72,7 +72,7 @@ function descriptorOf(content: string): number {
 }
 
 function newFolder(): string {
-  const folder = mkdtempSync(join(tmpdir(), 'rehearse-'))
+  const folder = mkdtempSync(join(tmpdir(), 'snapshot-test-'))
   onTestFinished(() => rmSync(folder, { recursive: true }))
   return folder
 }
@@ -85,23 +85,23 @@ function fileWith(content: string | Buffer): string {
 
 test.each<[string, () => string | Buffer, RegExp]>([
   [
-    'an error answer',
+    'an error response',
     () => '{"errors":["permission denied"]}',
-    /: It cannot be restored: it is an error answer of Vault: the job's token was refused\./,
+    /^ {2}It cannot be restored: it is an error response of Vault: the job's token was refused\./m,
   ],
   [
-    'a snapshot that is cut short',
+    'a snapshot that is truncated',
     () => readFileSync(backup).subarray(0, 15_000),
-    /: It cannot be restored: it is a snapshot that is cut short\./,
+    /^ {2}It cannot be restored: it is a snapshot that is truncated\./m,
   ],
 ])('%s is a failed backup', async (_, content, sentence) => {
-  const { stdout, status } = await rehearse(fileWith(content()))
+  const { stdout, status } = await testSnapshot(fileWith(content()))
   expect(stdout).toMatch(sentence)
   expect(status).toBe(1)
 })
 
-describe('it is not rehearsed, and nobody says that it does not open,', () => {
-  test.each<[string, () => Parameters<typeof rehearse>, RegExp]>([
+describe('the test is inconclusive, and does not blame the snapshot,', () => {
+  test.each<[string, () => Parameters<typeof testSnapshot>, RegExp]>([
     ['without its keys', () => [backup], /it needs 3 keys, and got 0: --shares-fd 0 < FILE/],
     ['with too few keys', () => [backup, [], { keys: 'one two' }], /it needs 3 keys, and got 2/],
     [
@@ -125,7 +125,7 @@ describe('it is not rehearsed, and nobody says that it does not open,', () => {
       /it needs the KMS key arn:aws:kms:\S+, which cannot be used: Could not load credentials.*aws configure export-credentials/,
     ],
     [
-      'when the KMS does not answer',
+      'when the KMS is unreachable',
       () => [snapshot('vault-awskms'), [], { env: SOME_CREDENTIALS }],
       /it needs the KMS key arn:aws:kms:\S+, which cannot be used: .*ECONNREFUSED/,
     ],
@@ -137,7 +137,7 @@ describe('it is not rehearsed, and nobody says that it does not open,', () => {
     [
       'under a seal that is not there',
       () => [snapshot('openbao-transit')],
-      /it needs version 1 of a transit key, .* and a rehearsal can use Shamir and awskms/,
+      /it needs version 1 of a transit key, .* and a snapshot test can use Shamir and awskms/,
     ],
     ['when the folder is empty', () => [newFolder()], /there is no file in /],
     [
@@ -146,9 +146,9 @@ describe('it is not rehearsed, and nobody says that it does not open,', () => {
       /\S+a\.snap is encrypted with age: age --decrypt -i KEY FILE \| \.\/drill snapshot test -/,
     ],
   ])('%s', async (_, call, why) => {
-    const { stdout, stderr, status } = await rehearse(...call())
-    expect(stdout + stderr).toMatch(new RegExp(`[Nn]ot rehearsed, because ${why.source}`))
-    expect(stdout + stderr).not.toContain('does not open')
+    const { stdout, stderr, status } = await testSnapshot(...call())
+    expect(stdout + stderr).toMatch(new RegExp(`[Nn]ot tested, because ${why.source}`))
+    expect(stdout + stderr).not.toContain('FAILED')
     expect(status).toBe(2)
   })
 })
@@ -167,13 +167,30 @@ test.each<[string, readonly string[], RegExp]>([
     [backup, '--runbook', import.meta.dirname],
     /^there is no check-backup\.md in .*commands$/,
   ],
-])('%s is a wrong call', async (_, [file = '', ...options], sentence) => {
-  const { stderr, status } = await rehearse(file, options)
+])('%s is a usage error', async (_, [file = '', ...options], sentence) => {
+  const { stderr, status } = await testSnapshot(file, options)
   expect(stderr.trim()).toMatch(sentence)
   expect(status).toBe(64)
 })
 
-test('a rehearsal leaves a record that can be signed, verified, and found again', async () => {
+test("without a location, it tests the project's, and never the example bucket", async () => {
+  const backups = join(fileWith(''), '..')
+  const project = join(newFolder(), 'vault-drill.yaml')
+  const testProject = (more: string) => {
+    writeFileSync(project, `objectives: { rto: 10min, rpo: 1h }\n${more}`)
+    return callDrill(['snapshot', 'test', '--project', project, '--out', newFolder()], NO_AWS)
+  }
+  expect(await testProject(`backups: { location: ${backups} }`)).toMatchObject({
+    status: 1,
+    stdout: expect.stringContaining(`FAILED ${backups}/a.snap`),
+  })
+  expect(await testProject('')).toMatchObject({
+    status: 64,
+    stderr: expect.stringContaining('set backups.location'),
+  })
+})
+
+test('a snapshot test leaves a record that can be signed, verified, and found again', async () => {
   const folder = newFolder()
   const cut = fileWith(readFileSync(backup).subarray(0, 15_000))
   const call = (...args: readonly string[]) => callDrill(args)
@@ -184,7 +201,7 @@ test('a rehearsal leaves a record that can be signed, verified, and found again'
 
   const run = join(folder, 'reports/latest')
   const report = readFileSync(join(run, 'report.html'), 'utf8')
-  expect(report).toContain('it is a snapshot that is cut short')
+  expect(report).toContain('it is a snapshot that is truncated')
   expect(report).toContain(cut)
   expect(report).toContain(userInfo().username)
   const signed = await call(

@@ -7,13 +7,16 @@ import { inNewFolder } from '../backup/unpack.ts'
 import { Clock } from '../lib/time.ts'
 import { isBug, messageOf } from '../lib/until.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
+import { DEFAULT_PROJECT, loadProject, type Project } from '../project/project.ts'
 import type { Product } from '../record/plan.ts'
 import { exitCodeOf } from '../record/run-file.ts'
 import { readRun } from '../report/read-run.ts'
 import { writeReport } from '../report/report.ts'
 import { readUserInputs } from '../run/user-inputs.ts'
 import { findProcedure } from '../runbook/find-procedure.ts'
-import { describeEvent, printVerdict, timeOf } from './print-run.ts'
+import { print, printJson } from './print.ts'
+import { describeEvent, timeOf } from './print-run.ts'
+import { describeVerdict } from './print-verdict.ts'
 import { release } from './run-options.ts'
 import { stopSignal } from './stop-signal.ts'
 
@@ -21,7 +24,8 @@ type Options = {
   readonly product?: Product
   readonly image?: string
   readonly upgradeTo?: string
-  readonly config?: string
+  readonly vaultConfig?: string
+  readonly project?: string
   readonly sharesFd?: number
   readonly tokenFd?: number
   readonly runbook?: string
@@ -35,43 +39,55 @@ export const PLACE = 'a file, a folder, s3://bucket/prefix, or - for standard in
 export const snapshotTestCommand = (): Command =>
   new Command('test')
     .description('restore the latest snapshot in an isolated server, and read its secrets')
-    .argument('<location>', PLACE)
+    .argument('[location]', `${PLACE} (default: backups.location of the project)`)
     .addOption(
-      new Option('--product <product>', "default: the backup's own").choices(['openbao', 'vault']),
+      new Option('--product <product>', 'default: the one that wrote the snapshot').choices([
+        'openbao',
+        'vault',
+      ]),
     )
-    .option('--image <reference>', 'the image of your own servers')
+    .option('--image <reference>', 'the container image of your servers')
     .option(
       '--upgrade-to <release>',
-      'open it with this version or image too: can you upgrade?',
+      'then start this version or image on the same data',
       (text) => (/[:/]/.test(text) ? text : release(text)),
     )
-    .option('--config <file>', 'with --upgrade-to: does it take the configuration of your servers?')
-    .option('--shares-fd <n>', 'file descriptor with unseal or recovery keys, one a line', Number)
-    .option('--token-fd <n>', 'file descriptor with a token that is older than the backup', Number)
+    .option(
+      '--vault-config <file>',
+      'with --upgrade-to: the configuration that it must accept (default: server.config)',
+    )
+    .option('--shares-fd <n>', 'file descriptor with unseal or recovery keys, one per line', Number)
+    .option(
+      '--token-fd <n>',
+      'file descriptor with a token that is older than the snapshot',
+      Number,
+    )
     .option(
       '--runbook <path>',
-      'type your checks: a procedure, or a folder that has check-backup.md',
+      'run your checks: a procedure, or a folder that has check-backup.md',
     )
     .option('--offline', 'pull nothing from a container registry')
-    .option('--out <folder>', 'where the folder of the record is made', 'reports')
+    .option('--out <folder>', 'where to create the folder of the run', 'reports')
+    .option('--project <file>', 'the project file (default: the nearest vault-drill.yaml)')
     .option('--json', 'print JSON')
     .action(run)
 
-async function run(place: string, options: Options): Promise<void> {
+async function run(named: string | undefined, options: Options): Promise<void> {
   const { product, image, upgradeTo, sharesFd, tokenFd, runbook, offline = false, out } = options
-  const { config, json } = options
-  if (config !== undefined) {
-    if (!upgradeTo) throw new WrongInput('--config needs --upgrade-to RELEASE')
-    readUserInputs({ config }) // it says what is wrong with the file
-  }
+  const { vaultConfig, json } = options
+  if (vaultConfig && !upgradeTo) throw new WrongInput('--vault-config needs --upgrade-to RELEASE')
+  const project = loadProject(options.project)
+  const place = named ?? locationOf(project)
+  const config = upgradeTo && (vaultConfig ?? project.server.config)
+  if (config !== undefined) readUserInputs({ config }) // it says what is wrong with the file
   const signal = stopSignal()
   const procedure = runbook === undefined ? undefined : findChecks(runbook)
   const clock = new Clock()
   await inNewFolder(async (temporary) => {
     const backup = await findBackup(place, temporary).catch((error) => {
       if (error instanceof WrongInput || isBug(error)) throw error
-      const why = `not rehearsed, because ${messageOf(error)}`
-      throw Object.assign(new Error(why), { exitCode: 2 }) // nobody knows whether there is a backup
+      const why = `not tested, because ${messageOf(error)}`
+      throw Object.assign(new Error(why), { exitCode: 2 }) // inconclusive: a good snapshot may exist
     })
     for (const { name, is } of backup.skipped) {
       process.stderr.write(`skipped ${name}: ${is}\n`)
@@ -94,25 +110,29 @@ async function run(place: string, options: Options): Promise<void> {
         // The verdict has all the rest.
         if (json || (event.type !== 'step' && event.type !== 'note')) return
         const text = describeEvent(event)
-        if (text !== undefined) process.stdout.write(`${timeOf(event.at)}  ${text}\n`)
+        if (text !== undefined) print(`${timeOf(event.at)}  ${text}`)
       },
     })
     const report = await writeReport(readRun(folder))
     if (json) {
       const { result, because, objectives: checks } = verdict
       const { name: file, snapshot } = backup
-      process.stdout.write(
-        `${JSON.stringify({ file, ...snapshot, result, because, checks, report }, null, 2)}\n`,
-      )
-    } else {
-      printVerdict(backup.name, verdict)
-      process.stdout.write(`\nreport ${report}\n`)
-    }
+      printJson({ file, ...snapshot, result, because, checks, report })
+    } else print(...describeVerdict(backup.name, verdict), '', `report ${report}`)
     process.exitCode = signal.aborted ? signal.reason.exitCode : exitCodeOf([verdict], 1)
   })
 }
 
-/** @throws {WrongInput} when it cannot be typed. */
+/** @throws {WrongInput} for the default: that example bucket may belong to a stranger */
+function locationOf({ backups: { location }, placeOf }: Project): string {
+  if (location === DEFAULT_PROJECT.backups.location) {
+    throw new WrongInput(`name ${PLACE}; or set backups.location in vault-drill.yaml`)
+  }
+  process.stderr.write(`testing ${location} (${placeOf(['backups', 'location'])})\n`)
+  return location
+}
+
+/** @throws {WrongInput} when the procedure is missing or invalid */
 function findChecks(path: string): string {
   const isFolder = statSync(path, { throwIfNoEntry: false })?.isDirectory()
   const procedure = isFolder ? join(path, 'check-backup.md') : path

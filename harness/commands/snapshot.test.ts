@@ -10,7 +10,7 @@ const fixture = join(fixtures, 'openbao-shamir.snap')
 
 const drill = (args: readonly string[]) => callDrill(['snapshot', ...args])
 
-test('a folder gives one line for each backup, and fails when one is not whole', async () => {
+test('a folder gives one line for each backup, and fails when one is invalid', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'snapshots-'))
   onTestFinished(() => rmSync(folder, { recursive: true }))
   mkdirSync(join(folder, '2026'))
@@ -19,15 +19,15 @@ test('a folder gives one line for each backup, and fails when one is not whole',
   writeFileSync(join(folder, 'b.snap'), '')
   const { stdout, status } = await drill(['inspect', folder])
   expect(stdout.trim().split('\n')).toEqual([
-    expect.stringMatching(/2026\/a\.snap: whole, saved .* ago, opens with 3 of 5 unseal keys$/),
+    expect.stringMatching(/2026\/a\.snap: valid, saved .* ago, unsealed by 3 of 5 unseal keys$/),
     expect.stringMatching(/b\.snap: empty: the backup job failed/),
   ])
   expect(status).toBe(1)
 })
 
-test('a whole backup says what opens it', async () => {
+test('a valid snapshot names the keys that unseal it', async () => {
   const { stdout, status } = await drill(['inspect', fixtures])
-  expect([...stdout.matchAll(/opens with (.*)/g)].map(([, keys]) => keys)).toEqual([
+  expect([...stdout.matchAll(/unsealed by (.*)/g)].map(([, keys]) => keys)).toEqual([
     '3 of 5 unseal keys',
     'version 1 of a transit key, whose name and server are in the old configuration',
     expect.stringMatching(/^the KMS key arn:aws:kms:/),
@@ -46,6 +46,6 @@ test('a backup comes through a pipe, and programs get JSON', () => {
   expect(status).toBe(0)
 })
 
-test('a file that is not there is a wrong call', async () => {
+test('a file that is not there is a usage error', async () => {
   expect((await drill(['inspect', '/nowhere.snap'])).status).toBe(64)
 })

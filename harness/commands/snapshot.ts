@@ -1,6 +1,6 @@
 import chalk from 'chalk'
 import { Command } from 'commander'
-import { isNamedLike, lookInto, sourcesOf } from '../backup/find-backup.ts'
+import { contentsOf, isNamedLike, sourcesOf } from '../backup/find-backup.ts'
 import { describeKeys, noSnapshot, readSnapshot, type Snapshot } from '../backup/snapshot.ts'
 import { inNewFolder, type Source } from '../backup/unpack.ts'
 import { formatMs } from '../lib/time.ts'
@@ -27,7 +27,7 @@ async function inspect(place: string, { json }: { readonly json?: true }): Promi
   const describe = sources.length > 1 ? summary : details
   await inNewFolder(async (folder) => {
     for (const source of sources) {
-      for await (const { name, is, content } of lookInto(source, folder)) {
+      for await (const { name, is, content } of contentsOf(source, folder)) {
         const snapshot = content === undefined ? noSnapshot(is) : await readSnapshot(content)
         all.push({ name, source, snapshot, isOther: content === undefined })
         if (!json) print(`${name}: ${describe(snapshot)}`)
@@ -46,7 +46,7 @@ type Seen = {
   readonly isOther: boolean
 }
 
-/** Other files may lie beside backups, unless they are named like one. */
+/** Other files are ignored, unless their names look like those of snapshots. */
 function isBad(seen: Seen, all: readonly Seen[]): boolean {
   const backups = all.filter(({ isOther }) => !isOther)
   return seen.isOther
@@ -56,14 +56,14 @@ function isBad(seen: Seen, all: readonly Seen[]): boolean {
 
 function summary({ problem, warning, savedAt, seal }: Snapshot): string {
   if (problem !== undefined) return chalk.red(problem)
-  const facts = `saved ${formatMs(Date.now() - Date.parse(savedAt ?? ''))} ago, opens with ${seal ? describeKeys(seal) : 'unknown keys'}`
-  return `${chalk.green('whole')}, ${facts}${warning ? `. ${chalk.yellow(`But it has ${warning}`)}` : ''}`
+  const facts = `saved ${formatMs(Date.now() - Date.parse(savedAt ?? ''))} ago, unsealed by ${seal ? describeKeys(seal) : 'unknown keys'}`
+  return `${chalk.green('valid')}, ${facts}${warning ? `. ${chalk.yellow(`But it has ${warning}`)}` : ''}`
 }
 
 function details(snapshot: Snapshot): string {
   const { product, version, peers, mounts, policies } = snapshot
   if (product === undefined) return summary(snapshot)
-  const names = peers.map(({ id, voter }) => (voter ? id : `${id} (no vote)`))
+  const names = peers.map(({ id, voter }) => (voter ? id : `${id} (non-voter)`))
   return `${summary(snapshot)}
   server    ${products[product].title} ${version}
   peers     ${names.join(', ')}

@@ -1,0 +1,80 @@
+import type { Command } from 'commander'
+import { expect, test } from 'vitest'
+import { callDrill } from '../test-support/call-drill.ts'
+import { loadProgram } from './command-line.ts'
+import { pathOf } from './suggest.ts'
+
+const withSubcommands = (command: Command): readonly Command[] => [
+  command,
+  ...command.commands.flatMap(withSubcommands),
+]
+const commands = withSubcommands(await loadProgram())
+const drill = (line: string) => callDrill(line.split(' '))
+
+test.each(commands.map(pathOf))('the help of %s has examples that exist', async (path) => {
+  const { stdout, status } = await callDrill([...path.split(' ').slice(1), '--help'])
+  expect(status).toBe(0)
+  expect(stdout.match(/^Examples:$/gm)).toHaveLength(1)
+  expect(stdout.split('\n').filter((line) => line.length > 100)).toEqual([])
+  const examples = stdout.split('Examples:')[1]?.match(/(?<=^ {2})\.\/drill [^#\n]*/gm) ?? []
+  expect(examples).not.toEqual([])
+  for (const example of examples) {
+    const command = commands.findLast((each) => `${example} `.startsWith(`${pathOf(each)} `))
+    expect(command?.commands, example).toEqual([])
+    if (command?.name() === 'gameday') continue // it passes its options on to `run`
+    const known = command?.options.map(({ long }) => long)
+    for (const flag of example.match(/(?<= )--[\w-]+/g) ?? []) expect(known).toContain(flag)
+  }
+})
+
+test("the first help has headings and the field's terms, and no command for contributors", async () => {
+  const { stdout } = await drill('help')
+  expect(stdout).toMatch(/Disaster recovery testing.*RTO.*RPO.*^Sandbox:$/ms)
+  expect(stdout).not.toMatch(/^ {2}(test|images) /m)
+})
+
+/** What a Vault operator tried first, without reading anything. */
+test.each<[line: string, status: number, answer: RegExp]>([
+  ['run failover --dry-run', 64, /leader-crash|region:failover/],
+  ['run snapshot-restore --dry-run', 64, /full-restore/],
+  ['run partition --dry-run', 64, /network:/],
+  ['run split-brain --dry-run', 64, /network:/],
+  ['run unseal --dry-run', 64, /manual-unseal/],
+  ['run leader-crash --dry-run', 0, /Fault +kill leader/],
+  ['run full-restore --rto 10min', 64, /objectives\.rto .*"--limit rto=10min"/],
+  ['run full-restore --limit rto=10min --dry-run', 0, /RTO +target 10 min/],
+  ['run full-restore --limit rpo=45min --dry-run', 0, /RPO +target 45 min/],
+  ['list snapshot', 0, /^ {2}full-restore /m],
+  ['list --suite smoke', 0, /^ {2}leader-crash /m],
+  ['restore', 64, /"\.\/drill snapshot test" or "\.\/drill run full-restore"/],
+])('the guess "%s" works, or names the right command', async (line, status, answer) => {
+  const called = await drill(line)
+  expect(called.stdout + called.stderr).toMatch(answer)
+  expect(called.status).toBe(status)
+})
+
+test.each([
+  ['rnu', 'unknown command "rnu". Did you mean "./drill run"'],
+  ['sign reports/latest', 'Did you mean "./drill evidence sign"?'],
+  ['snapshot verify a.snap', 'Did you mean "./drill snapshot inspect"?'],
+  ['evidence covrage', 'Did you mean "./drill evidence coverage"?'],
+  ['constructor', 'unknown command "constructor". See ./drill --help'],
+  ['run --dry', 'unknown option --dry. Did you mean "--dry-run"?'],
+  ['run --version 2.0.1', 'Did you mean "--vault-version"?'],
+  ['run --runbook team/', 'Set runbook.folder in vault-drill.yaml'],
+  ['run --config=vault.hcl', 'Set server.config in vault-drill.yaml'],
+  ['up --nodes 5', 'Set server.nodes in vault-drill.yaml'],
+  ['gameday --nodes 5', 'Set server.nodes in vault-drill.yaml'],
+  ['snapshot test --config vault.hcl', '"--vault-config"'],
+  ['report --to all', 'Did you mean "--out"?'],
+  ['down --everything', 'unknown option --everything. See ./drill down --help'],
+  ['inject kill', 'name a target: ./drill inject kill leader'],
+  ['list zebra', 'no scenario matches "zebra"'],
+  ['list --suite smok', 'smoke'],
+])('"%s" is refused with the way out', async (line, advice) => {
+  expect(await drill(line)).toEqual({
+    status: 64,
+    stdout: '',
+    stderr: expect.stringContaining(advice),
+  })
+})

@@ -1,0 +1,87 @@
+import type { Command } from 'commander'
+import { align } from './print.ts'
+import { pathOf } from './suggest.ts'
+
+type Example = readonly [commandLine: string, purpose?: string]
+
+/** By the command whose help shows them. */
+const EXAMPLES: Readonly<Record<string, readonly Example[]>> = {
+  '': [
+    ['init', 'describe your cluster, runbook and objectives'],
+    ['run leader-crash', 'failover test'],
+    ['run full-restore', 'measure RTO and RPO'],
+    ['snapshot test s3://my-backups/', 'can the latest snapshot be restored?'],
+    ['report --open'],
+  ],
+  doctor: [['doctor']],
+  list: [
+    ['list snapshot', 'scenarios about snapshots'],
+    ['list --suite smoke'],
+    ['list --faults', 'what "inject" takes'],
+  ],
+  run: [
+    ['run', 'the smoke suite'],
+    ['run leader-crash', 'failover test'],
+    ['run full-restore --dry-run', 'show the plan'],
+    ['run full-restore --limit rto=10min'],
+    ['run --suite nightly --shard 1/2'],
+  ],
+  snapshot: [
+    ['snapshot test', 'restore the latest snapshot'],
+    ['snapshot inspect vault.snap', 'needs no server and no keys'],
+  ],
+  'snapshot test': [
+    ['snapshot test', 'backups.location of the project'],
+    ['snapshot test s3://my-backups/', 'KMS auto-unseal, with your AWS credentials'],
+    ['snapshot test vault.snap --shares-fd 0 < keys.json'],
+    ['snapshot test --upgrade-to 2.0.1', 'can the next version use the data?'],
+  ],
+  'snapshot inspect': [
+    ['snapshot inspect vault.snap', 'version, seal, peers, policies and mounts'],
+    ['snapshot inspect s3://my-backups/', 'one line for each snapshot'],
+  ],
+  gameday: [['gameday'], ['gameday --level 3 --operator "Ada Lovelace <ada@example.com>"']],
+  explore: [['explore --for 8h'], ['explore --seed b --steps 6 --procedures']],
+  report: [
+    ['report --open', 'the latest run'],
+    ['report parts/* --out reports/nightly', 'merge shards'],
+    ['report --metrics drill.prom'],
+  ],
+  history: [['history'], ['history full-restore --since 2026-10-01']],
+  evidence: [
+    ['evidence sign reports/latest', 'write the review form'],
+    ['evidence report --signers allowed_signers'],
+  ],
+  'evidence sign': [
+    ['evidence sign reports/latest --operator "Ada Lovelace <ada@example.com>"'],
+    ['evidence sign reports/latest --key ~/.ssh/id_ed25519'],
+    ['evidence sign reports/latest --key ~/.ssh/id_ed25519 --as approver'],
+  ],
+  'evidence verify': [['evidence verify reports/latest --signers allowed_signers']],
+  'evidence report': [
+    ['evidence report --signers allowed_signers'],
+    ['evidence report --since 2026-10-01 --until 2026-12-31 --out q4.html'],
+  ],
+  'evidence status': [['evidence status region:failback --max-age 90d --signers allowed_signers']],
+  'evidence coverage': [['evidence coverage']],
+  up: [['up'], ['up --product openbao --monitoring'], ['up --on kubernetes']],
+  status: [['status'], ['status --json']],
+  inject: [['inject kill leader'], ['inject host-destroyed standby']],
+  heal: [['heal']],
+  shell: [['shell'], ['shell -- vault operator raft list-peers']],
+  down: [['down']],
+  images: [['images list'], ['images get vault']],
+  'images list': [['images list --names']],
+  'images get': [['images get vault monitoring']],
+  test: [['test --only unit']],
+}
+
+/** Ends the help of a command, and of each subcommand, with its examples. */
+export function addExamples(command: Command): void {
+  const examples = EXAMPLES[pathOf(command).split(' ').slice(1).join(' ')] ?? []
+  const lines = align(
+    examples.map(([line, purpose]) => [line, purpose === undefined ? '' : `# ${purpose}`]),
+  ).map((line) => `  ./drill ${line}`)
+  if (lines.length > 0) command.addHelpText('after', `\nExamples:\n${lines.join('\n')}`)
+  for (const subcommand of command.commands) addExamples(subcommand)
+}

@@ -1,0 +1,98 @@
+import chalk from 'chalk'
+import { formatMs } from '../lib/time.ts'
+import type { ObjectiveResult, Verdict } from '../record/verdict.ts'
+import { adviceFor } from '../report/advice.ts'
+import { missingIn, type Run } from '../report/read-run.ts'
+import { products } from '../vault/products.ts'
+import { align } from './print.ts'
+
+const COLORS = {
+  passed: chalk.green,
+  failed: chalk.red,
+  inconclusive: chalk.yellow,
+  error: chalk.magenta,
+}
+
+const MARKS = { met: chalk.green('✓'), missed: chalk.red('✗'), inconclusive: chalk.yellow('?') }
+
+/**
+ * The lines of a verdict: the result, its reason unless it passed, a table of objectives, and the
+ * checks.
+ * @param name of the scenario or the snapshot
+ * @param isFinal `false`: the scenario runs again
+ */
+export function describeVerdict(name: string, verdict: Verdict, isFinal = true): readonly string[] {
+  const { result, product, version, because, procedures } = verdict
+  const server = version && ` (${products[product].title} ${version})`
+  const next = isFinal ? adviceFor(verdict) : 'This host was busy, so it runs again alone.'
+  // The title of a check is a sentence, which would make the first column too wide.
+  const isCheck = ({ kind }: ObjectiveResult) => kind === 'check' || kind === 'fault-repaired'
+  const objectives = verdict.objectives.filter((each) => !isCheck(each))
+  const checks = verdict.objectives.filter(isCheck)
+  const rows = [
+    ...align(objectives.map(cellsOf)),
+    ...checks.map((check) => `${markOf(check)} ${check.label}: ${check.measured}`),
+  ]
+  const body = [
+    ...(result === 'passed' ? [] : [because]),
+    ...[...objectives, ...checks].flatMap((each, i) => [rows[i], ...explain(each, verdict)]),
+    ...(procedures === undefined ? [] : [`Procedures: ${procedures || 'none'}`]),
+    ...(next === undefined ? [] : [`Next: ${next}`]),
+  ]
+  return [`${wordOf(result)} ${chalk.bold(name)}${server}`, ...body.map((line) => `  ${line}`)]
+}
+
+const wordOf = (result: Verdict['result']): string => COLORS[result].bold(result.toUpperCase())
+
+const markOf = ({ result, isInformational }: ObjectiveResult): string =>
+  isInformational ? '·' : MARKS[result]
+
+function cellsOf(objective: ObjectiveResult): readonly string[] {
+  const { label, measured, target, detail, source, isInformational, result } = objective
+  const notes = [
+    isInformational ? `informational, ${result}` : undefined,
+    detail,
+    target && chalk.dim(`[${shortSource(source)}]`),
+  ]
+  return [
+    `${markOf(objective)} ${label}`,
+    measured,
+    target === undefined ? '' : `target ${target}`,
+    notes.filter((note) => note !== undefined).join('  '),
+  ]
+}
+
+/** The first clause. The report has the whole source. */
+const shortSource = (source: string): string => source.replace(/[;:] .*/, '')
+
+/** Why a row is inconclusive, unless the verdict's own reason says it. */
+function explain(
+  { result, because, reason }: ObjectiveResult,
+  verdict: Verdict,
+): readonly string[] {
+  if (result !== 'inconclusive') return []
+  const why = because ?? reason ?? ''
+  return verdict.because.toLowerCase().includes(why.toLowerCase()) ? [] : [`    ${why}`]
+}
+
+/** The end of a run: each scenario that did not pass, and the counts. */
+export function describeTotals(run: Run): readonly string[] {
+  const { scenarios, started, ended } = run.file
+  const missing = missingIn(run)
+  const counts = Object.entries(COLORS).flatMap(([result, color]) => {
+    const { length } = scenarios.filter((entry) => entry.result === result)
+    return length === 0 ? [] : color(`${length} ${result}`)
+  })
+  if (missing.length > 0) counts.push(chalk.yellow(`${missing.length} without a result`))
+  const total = scenarios.length + missing.length
+  const time = ended === undefined ? '' : ` in ${formatMs(Date.parse(ended) - Date.parse(started))}`
+  return [
+    ...align(
+      scenarios
+        .filter(({ result }) => result !== 'passed')
+        .map(({ result, name, because }) => [wordOf(result), name, because]),
+    ),
+    ...(missing.length > 0 ? [`no result for ${missing.join(', ')}`] : []),
+    `${total} ${total === 1 ? 'scenario' : 'scenarios'}${time}: ${counts.join(', ')}`,
+  ]
+}
