@@ -1,11 +1,11 @@
 name: vault-drill
-description: Breaks a real Vault cluster, types your runbook until it works again, and says how long that took and what was lost
+description: Disaster recovery testing for HashiCorp Vault and OpenBao. Injects failures, runs your runbook, and measures RTO and RPO
 inputs:
-  suite: { description: 'smoke, nightly, weekly, …', default: smoke }
+  suite: { description: 'smoke, nightly, weekly, kubernetes, or a suite of your vault-drill.yaml', default: smoke }
   product: { description: 'vault, openbao, both or auto', default: auto }
-  version: { description: 'a release of the servers, such as 1.21.4', default: '' }
-  shard: { description: 'the part of this machine, such as 1/2. The action in docs/ci/report joins them', default: 1/1 }
-  options: { description: 'more options of "run", such as --runbook our-runbook', default: '' }
+  version: { description: 'the release of Vault or OpenBao, such as 1.21.4', default: '' }
+  shard: { description: 'the shard of this runner, such as 1/2. The action in docs/ci/report merges the shards', default: 1/1 }
+  options: { description: 'more options of "run", such as --project vault/', default: '' }
 runs:
   using: composite
   steps:
@@ -32,8 +32,8 @@ runs:
         SHARD: ${{ inputs.shard }}
         OPTIONS: ${{ inputs.options }}
       run: |
-        rm -rf parts # a runner of your own still has those of last night
-        ${{ github.action_path }}/drill run --suite $SUITE --product $PRODUCT ${VERSION:+--version $VERSION} --shard $SHARD --out parts $OPTIONS || status=$?
+        rm -rf parts # a self-hosted runner still has those of last night
+        ${{ github.action_path }}/drill run --suite $SUITE --product $PRODUCT ${VERSION:+--vault-version $VERSION} --shard $SHARD --out parts $OPTIONS || status=$?
         # 0, 1 and 2 are verdicts. After any other status images may be missing, and GitHub never changes a saved set.
         [ ${status:-0} -gt 2 ] || echo has-all-images=yes >> "$GITHUB_OUTPUT"
         exit ${status:-0}
@@ -54,7 +54,7 @@ runs:
         name: part-${{ github.job }}-${{ strategy.job-index }}-${{ inputs.suite }}-${{ inputs.product }}${{ inputs.version }}
         path: parts/*-${{ inputs.suite }}
         if-no-files-found: error
-    # After a failed drill too: otherwise the next run makes them again.
+    # After a failed drill too: otherwise the next run builds them again.
     - name: Save the images
       if: always() && steps.drill.outputs.has-all-images && steps.images.outputs.cache-hit != 'true'
       shell: bash

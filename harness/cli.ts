@@ -7,12 +7,12 @@ if (Number.parseInt(process.versions.node, 10) < 24) {
 }
 
 if (process.env.NODE_USE_ENV_PROXY) {
-  // Our calls lead to containers, and no proxy of a company knows them.
+  // Requests go to local containers, which a corporate proxy cannot reach.
   const { default: http } = await import('node:http')
   http.setGlobalProxyFromEnv?.({ HTTP_PROXY: 'http://127.0.0.1:9', NO_PROXY: '*' })
 }
 
-// `| head` closes the output early, and a full disk takes none.
+// `| head` closes the output early, and a full disk refuses it.
 process.stdout.on('error', ({ code }) => process.exit(code === 'EPIPE' ? 0 : 74))
 await runCommandLine()
 await writesEnded() // a full disk is reported only then

@@ -1,4 +1,5 @@
-# Copy to .github/workflows/drill.yml. OWNER is where your vault-drill lies.
+# Copy to .github/workflows/drill.yml. OWNER is the account with your copy of vault-drill.
+# The checkout provides your vault-drill.yaml.
 name: nightly drill
 on:
   schedule: [{ cron: '0 3 * * *' }]
@@ -11,17 +12,19 @@ jobs:
       fail-fast: false
       matrix: { shard: [1/2, 2/2] }
     steps:
+      - uses: actions/checkout@v4
       - uses: OWNER/vault-drill@v0.1.0
-        continue-on-error: true # the job below has the result of all parts
+        continue-on-error: true # the job below has the result of all shards
         with: { suite: nightly, shard: '${{ matrix.shard }}' }
   # Your Vault does not run in Kubernetes? Delete this job, and its name below (twice).
+  # Set your Helm values and chart below targets.kubernetes in vault-drill.yaml.
   kubernetes:
     runs-on: ubuntu-latest
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@v4
       - uses: OWNER/vault-drill@v0.1.0
-        with: { suite: kubernetes, product: vault, options: --on kubernetes --values vault-values.yaml --chart https://helm.releases.hashicorp.com }
+        with: { suite: kubernetes, product: vault, options: --on kubernetes }
   report:
     needs: [drill, kubernetes]
     if: always()

@@ -2,14 +2,14 @@
 # write into .gitlab-ci.yml:  include: vault-drill/docs/ci/gitlab.yml
 #
 # It needs a shell runner, a privileged one, or one that mounts /var/run/docker.sock and has the program
-# docker. The service docker:dind is another machine, whose servers cannot be reached.
+# docker. The service docker:dind is another host, whose servers cannot be reached.
 drill:
   stage: test
   rules:
     - if: $CI_PIPELINE_SOURCE == "schedule"
   timeout: 90 minutes
   parallel: 2
-  allow_failure: true # the job below has the result of all parts
+  allow_failure: true # the job below has the result of all shards
   cache:
     key: { files: [vault-drill/compose/versions.env], prefix: $CI_JOB_NAME_SLUG }
     paths: [images.tar]
@@ -37,9 +37,9 @@ report:
     paths: [reports/*/run.json, reports/*/*/verdict.json]
     when: always
   script:
-    - rm -rf reports/night-$CI_PIPELINE_ID # of an earlier try
+    - rm -rf reports/night-$CI_PIPELINE_ID # of an earlier attempt
     # It fails unless all shards of the suites after --expect ran.
-    # For a message to Slack, add --notify, and the address of your web hook as the variable DRILL_NOTIFY.
+    # For a message to Slack, add --notify, and the address of your webhook as the variable DRILL_NOTIFY.
     - ./vault-drill/drill report parts/*/* --out reports/night-$CI_PIPELINE_ID --expect nightly
   after_script:
     - ls -d reports/* | head -n -30 | xargs -r rm -r

@@ -10,7 +10,7 @@ import type { Secret } from '../lib/secret.ts'
 import type { Product } from '../record/plan.ts'
 import { initialize, type VaultApi } from '../vault/api.ts'
 import { startIsolatedServer } from './isolated-server.ts'
-import { openAgain } from './restore.ts'
+import { resumeAfterRestart } from './restore.ts'
 
 const engine = await connectEngine()
 const folder = mkdtempSync(join(tmpdir(), 'upgrade-'))
@@ -28,7 +28,7 @@ async function save(path: string, product: Product, version: string, plant: Plan
     const never = new AbortController().signal
     const server = await startIsolatedServer(engine, run, both, undefined, never)
     const { rootToken, keys } = await initialize(server.api, 'shamir', never, seal)
-    await openAgain(server, seal, keys)
+    await resumeAfterRestart(server, seal, keys)
     const api = server.api.withToken(rootToken)
     await plant(api)
     const headers = { 'X-Vault-Token': rootToken.reveal() }

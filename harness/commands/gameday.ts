@@ -2,11 +2,11 @@ import { Command, Option } from 'commander'
 import { runCommand } from './run.ts'
 import { strict } from './strict.ts'
 
-/** Runs the same disaster twice: a person repairs it first, and then the harness, for comparison. */
+/** Runs the same incident twice: the player repairs it first, then vault-drill does, for comparison. */
 export const gamedayCommand = (): Command =>
   new Command('gameday')
-    .description('something is broken: find it and repair it, while clients go on writing')
-    .argument('[options...]', 'those of ./drill run, such as --seed, --product and --operator')
+    .description('practise an incident: diagnose and repair a hidden fault')
+    .argument('[options...]', 'options of ./drill run, such as --seed, --product and --operator')
     .addOption(
       new Option('--level <n>', '1: one fault; 2: two at once; 3: one that looks like another')
         .choices(['1', '2', '3'])

@@ -12,13 +12,15 @@ import {
   planFault,
   probe,
 } from '../faults/fault.ts'
+import { WrongInput } from '../lib/wrong-input.ts'
+import { print } from './print.ts'
 import { pairs } from './run-options.ts'
-import { eventLog, FAULTS, open, print } from './sandbox.ts'
+import { eventLog, FAULTS, open } from './sandbox.ts'
 import { stopSignal } from './stop-signal.ts'
 
 const faultFile = (id: number): string => join(FAULTS, `${id}.json`)
 
-/** Faults that nobody has healed. A procedure may have repaired them since. */
+/** Faults that were not healed. A procedure may have repaired them since. */
 export const readFaults = (): readonly PlannedFault[] =>
   readdirSync(FAULTS)
     .map((file) => JSON.parse(readFileSync(join(FAULTS, file), 'utf8')))
@@ -27,42 +29,46 @@ export const readFaults = (): readonly PlannedFault[] =>
 
 export const injectCommand = (): Command =>
   new Command('inject')
-    .description('break something: ./drill inject kill leader')
-    .argument('<fault>', 'a name of ./drill list --faults')
-    .argument('[target]', 'leader, standby, vault-2, …')
+    .description('inject a fault')
+    .argument('<fault>', 'a name from "./drill list --faults"')
+    .argument('[target]', 'leader, standby, vault-2, …; optional if the fault has only one')
     .addOption(pairs('--set <name=value>', 'a setting of the fault', 'how=timeout'))
-    .action(
-      async (
-        name: string,
-        target: string | undefined,
-        { set }: { set: Record<string, string> },
-      ) => {
-        const signal = stopSignal()
-        const fault = aim(faultKind(name), target, set)
-        const cluster = await open()
-        const id = Math.max(0, ...readFaults().map((each) => each.id)) + 1
-        const planned = await planFault(cluster, fault, id)
-        // On disk before anything happens, so that `heal` can undo it whatever becomes of this process.
-        writeFileSync(faultFile(id), JSON.stringify(planned))
-        try {
-          await injectFaults(cluster, [planned], eventLog(), signal)
-        } catch (error) {
-          const left = await healFaults(cluster, [planned], eventLog())
-          if (left.length === 0) rmSync(faultFile(id))
-          throw error
-        }
-        const { heal, isRepairable } = fault.kind
-        if (heal !== undefined) print('undo it: ./drill heal')
-        else if (isRepairable) print(ONLY_REPAIR)
-        else {
-          rmSync(faultFile(id))
-          print('./drill heal cannot undo it; see what happens: ./drill status')
-        }
-      },
+    .action(inject)
+
+type Options = { readonly set: Readonly<Record<string, string>> }
+
+async function inject(name: string, target: string | undefined, { set }: Options): Promise<void> {
+  const kind = faultKind(name)
+  const { selectors } = kind
+  if (target === undefined && selectors.length > 1) {
+    throw new WrongInput(
+      `name a target: ./drill inject ${name} ${selectors[0]} (or ${selectors.slice(1).join(', ')})`,
     )
+  }
+  const fault = aim(kind, target, set)
+  const signal = stopSignal()
+  const cluster = await open()
+  const id = Math.max(0, ...readFaults().map((each) => each.id)) + 1
+  const planned = await planFault(cluster, fault, id)
+  // Saved first, so that `heal` can undo it even if this process is killed.
+  writeFileSync(faultFile(id), JSON.stringify(planned))
+  try {
+    await injectFaults(cluster, [planned], eventLog(), signal)
+  } catch (error) {
+    const left = await healFaults(cluster, [planned], eventLog())
+    if (left.length === 0) rmSync(faultFile(id))
+    throw error
+  }
+  if (kind.heal !== undefined) print('undo it: ./drill heal')
+  else if (kind.isRepairable) print(ONLY_REPAIR)
+  else {
+    rmSync(faultFile(id))
+    print('./drill heal cannot undo it; see what happens: ./drill status')
+  }
+}
 
 const ONLY_REPAIR =
-  'only a repair brings it back: ./drill runbook run PROCEDURE (which procedure? see runbook/README.md)'
+  'only a procedure repairs it: ./drill runbook run PROCEDURE (see ./drill runbook list)'
 
 export const healCommand = (): Command =>
   new Command('heal').description('undo all active faults').action(async () => {

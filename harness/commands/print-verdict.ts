@@ -52,7 +52,7 @@ function cellsOf(objective: ObjectiveResult): readonly string[] {
   const notes = [
     isInformational ? `informational, ${result}` : undefined,
     detail,
-    target && chalk.dim(`[${shortSource(source)}]`),
+    target && source && chalk.dim(`[${shortSource(source)}]`),
   ]
   return [
     `${markOf(objective)} ${label}`,

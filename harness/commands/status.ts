@@ -6,55 +6,70 @@ import { formatMs } from '../lib/time.ts'
 import { messageOf } from '../lib/until.ts'
 import { autopilot, health } from '../vault/api.ts'
 import { readFaults } from './inject.ts'
-import { open, print } from './sandbox.ts'
+import { align, print, printJson } from './print.ts'
+import { open } from './sandbox.ts'
 
 export const statusCommand = (): Command =>
   new Command('status')
-    .description('what each node says of itself, and whether a write is acknowledged')
-    .action(async () => {
-      const cluster = await open()
-      for (const node of cluster.nodes) print(await describeNode(cluster, node))
-      const isServed = await tryToWrite(cluster)
-      const raft = await autopilot(cluster.vault('balancer'), { withinMs: 2000 }).catch(() => {})
-      if (raft) {
-        const state = raft.healthy ? 'healthy' : chalk.red('not healthy')
-        print(`${raft.voters.length} voters, ${state}`)
-      }
-      for (const fault of readFaults()) {
-        const { seen } = await probe(cluster, fault).catch((error) => ({
-          seen: [messageOf(error)],
-        }))
-        if (seen.length > 0) print(`active fault: ${nameOf(fault)} (${inShort(seen)})`)
-      }
-      process.exitCode = isServed ? 0 : 1
+    .description('show nodes, Raft health and active faults, and try a write')
+    .option('--json', 'print JSON')
+    .action(async ({ json }: { readonly json?: true }) => {
+      const status = await readStatus(await open())
+      if (json) printJson(status)
+      else print(...describeStatus(status))
+      process.exitCode = status.write.error === undefined ? 0 : 1
     })
 
-async function describeNode(cluster: Cluster, node: string): Promise<string> {
-  const says = await health(cluster.vault(node)).catch(
-    ({ cause }) => `does not answer: ${messageOf(cause)}`,
+async function readStatus(cluster: Cluster) {
+  const nodes = await Array.fromAsync(cluster.nodes, async (name) => ({
+    name,
+    process: describeProcess(await cluster.server(name).state()),
+    health: await health(cluster.vault(name)).catch(({ cause }) => {
+      return `unreachable: ${messageOf(cause)}`
+    }),
+  }))
+  const write = await tryToWrite(cluster)
+  const raft = await autopilot(cluster.vault('balancer'), { withinMs: 2000 }).then(
+    ({ voters, healthy }) => ({ voters, healthy }),
+    () => undefined,
   )
-  const color = says === 'leader' || says === 'standby' ? chalk.green : chalk.red
-  const machine = describeMachine(await cluster.server(node).state())
-  return `${node}  ${machine.padEnd(16)} ${color(says)}`
+  const faults = await Array.fromAsync(readFaults(), async (fault) => {
+    const { seen } = await probe(cluster, fault).catch((error) => ({ seen: [messageOf(error)] }))
+    return { name: nameOf(fault), seen }
+  })
+  return { nodes, write, raft, faults: faults.filter(({ seen }) => seen.length > 0) }
 }
 
-function describeMachine(state: Awaited<ReturnType<Server['state']>>): string {
-  if (state === undefined) return 'does not run'
+function describeProcess(state: Awaited<ReturnType<Server['state']>>): string {
+  if (state === undefined) return 'not running'
   if (state.paused) return 'frozen'
-  return state.running ? 'runs' : `ended with ${state.exitCode}`
+  return state.running ? 'running' : `exited with ${state.exitCode}`
 }
 
-/** A leader whose disk hangs says that it is well. Only a write tells. */
-async function tryToWrite(cluster: Cluster): Promise<boolean> {
+/** A leader whose disk hangs still reports that it is healthy. Only a write shows the fault. */
+async function tryToWrite(cluster: Cluster) {
   const from = performance.now()
-  const path = 'secret/data/drill/canary'
-  const options = { body: { data: {} }, withinMs: 5000 }
   const error = await cluster
     .vault('balancer')
-    .call('POST', path, options)
+    .call('POST', 'secret/data/drill/canary', { body: { data: {} }, withinMs: 5000 })
     .then(() => undefined, messageOf)
-  const took = formatMs(performance.now() - from)
-  const says = error === undefined ? chalk.green(`acknowledged in ${took}`) : chalk.red(error)
-  print(`a write through the balancer: ${says}`)
-  return error === undefined
+  return { tookMs: Math.round(performance.now() - from), error }
+}
+
+type Status = Awaited<ReturnType<typeof readStatus>>
+
+function describeStatus({ nodes, write, raft, faults }: Status): readonly string[] {
+  const paint = (health: string) =>
+    health === 'leader' || health === 'standby' ? chalk.green(health) : chalk.red(health)
+  const result =
+    write.error === undefined
+      ? chalk.green(`acknowledged in ${formatMs(write.tookMs)}`)
+      : chalk.red(write.error)
+  const raftHealth = raft?.healthy ? 'healthy' : chalk.red('not healthy')
+  return [
+    ...align(nodes.map((node) => [node.name, node.process, paint(node.health)])),
+    `a write through the load balancer: ${result}`,
+    ...(raft ? [`${raft.voters.length} voters, ${raftHealth}`] : []),
+    ...faults.map(({ name, seen }) => `active fault: ${name} (${inShort(seen)})`),
+  ]
 }

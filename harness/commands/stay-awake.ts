@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process'
 
-/** A Mac that nobody uses goes to sleep after some minutes, and its Docker too. Prevents that. */
+/** Keeps an idle Mac, and its Docker VM, from sleeping during a run. */
 export function stayAwake(): void {
   if (process.platform !== 'darwin') return
   const options = { detached: true, stdio: 'ignore' } as const

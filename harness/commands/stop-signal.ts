@@ -6,7 +6,7 @@ const CLOSED = 'a closed output'
 const AT_ONCE = 'Ctrl-C again ends at once; the next run removes what is left.'
 
 /**
- * Aborted by Ctrl-C, SIGTERM, a terminal that is closed, or when nobody reads our output any more. A
+ * Aborted by Ctrl-C, SIGTERM, SIGHUP from a terminal, or a closed output. A
  * second Ctrl-C ends the process at once.
  */
 export function stopSignal(): AbortSignal {

@@ -11,7 +11,7 @@ const ROOT = join(import.meta.dirname, '../..')
 const CLI = join(ROOT, 'harness/cli.ts')
 
 /** Runs one program, and resolves to its result. */
-type Check = () => Promise<'passed' | 'the machine was too busy' | 'FAILED'>
+type Check = () => Promise<'passed' | 'the host was too busy' | 'FAILED'>
 
 const tool =
   (path: string, ...args: readonly string[]): Check =>
@@ -20,13 +20,13 @@ const tool =
 
 const vitest = (project: string): Check => tool('vitest/vitest.mjs', 'run', '--project', project)
 
-/** One scenario at a time: this tests the harness, and must not depend on the machine's speed. */
+/** One scenario at a time: this tests the harness, and must not depend on the speed of the host. */
 const scenario =
   (...args: readonly string[]): Check =>
   async () => {
     const exitCode = exitCodeOf(process.execPath, [CLI, 'run', ...args, '--parallel', '1'])
-    const isBusy = exitCode === 2 && onlyMachine(readRun(LATEST))
-    return isBusy ? 'the machine was too busy' : resultOf(exitCode)
+    const isBusy = exitCode === 2 && isOnlyBusy(readRun(LATEST))
+    return isBusy ? 'the host was too busy' : resultOf(exitCode)
   }
 
 const shellcheck: Check = async () => {
@@ -59,7 +59,7 @@ const SLOW = {
 
 export const testCommand = (): Command =>
   new Command('test')
-    .description("the project's own tests, all that CI runs")
+    .description('run the tests of vault-drill itself, as its CI does')
     .addOption(new Option('--only <part>').choices(Object.keys({ ...PARTS, ...SLOW })))
     .argument('[control...]', 'with --only controls: the negative controls to run (default: all)')
     .action(async (controls: readonly string[], { only }: { only?: string }) => {
@@ -106,13 +106,13 @@ export function shellScripts(): readonly string[] {
 
 const LATEST = join(ROOT, 'reports/latest')
 
-/** Alarms that a busy machine gives, whatever the harness does. */
-const OF_MACHINE: readonly Reason[] = ['busy-host', 'slow-host', 'limit-inside']
+/** Reasons that a busy host causes, whatever the harness does. */
+const BUSY_HOST_REASONS: readonly Reason[] = ['busy-host', 'slow-host', 'limit-inside']
 
-/** Whether each scenario has passed, or would have on a machine that is fast enough. */
-const onlyMachine = (run: Run): boolean =>
+/** Whether each scenario has passed, or would have on a host that is fast enough. */
+const isOnlyBusy = (run: Run): boolean =>
   missingIn(run).length === 0 && run.scenarios.every(({ verdict }) => isForgiven(verdict))
 
 export const isForgiven = ({ result, reasons }: Pick<Verdict, 'result' | 'reasons'>): boolean =>
   result === 'passed' ||
-  (result === 'inconclusive' && reasons.every((each) => OF_MACHINE.includes(each)))
+  (result === 'inconclusive' && reasons.every((each) => BUSY_HOST_REASONS.includes(each)))

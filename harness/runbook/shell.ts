@@ -1,10 +1,12 @@
 import { API_PORT } from '../cluster/layout.ts'
 import { type Container, HOME } from '../docker/containers.ts'
 import { CA_FILE } from '../vault/config.ts'
-import { PATH } from './terminal.ts'
+import { PATH, STEP_LIMIT_MS } from './terminal.ts'
 
 const SETUP = '/opt/drill/shell.sh'
 const PID = '/opt/drill/shell.pid'
+const ENVIRONMENT = `. ~/.bashrc
+[ -n "$VAULT_ADDR" ] || export VAULT_ADDR=https://$VAULT_HOSTNAME:${API_PORT} VAULT_CACERT=${CA_FILE}`
 
 /**
  * Opens an interactive shell on the operator's host, in the terminal of this process. It returns when the
@@ -16,8 +18,7 @@ export async function openShell(
   { setup = '', signal }: { readonly setup?: string; readonly signal?: AbortSignal } = {},
 ): Promise<void> {
   const { stdin, stdout } = process
-  const address = `[ -n "$VAULT_ADDR" ] || export VAULT_ADDR=https://$VAULT_HOSTNAME:${API_PORT} VAULT_CACERT=${CA_FILE}`
-  const content = `. ~/.bashrc\n${address}\necho $$ > ${PID}\n${setup}`
+  const content = `${ENVIRONMENT}\necho $$ > ${PID}\n${setup}`
   await container.put([{ path: SETUP, content }])
   const exec = await container.raw.exec({
     Cmd: ['bash', '--rcfile', SETUP, '-i'],
@@ -47,3 +48,9 @@ export async function openShell(
   stdin.setRawMode?.(false)
   stdout.off('resize', resize)
 }
+
+/** Runs one command in the environment of `openShell`. `output` includes standard error. */
+export const runInShell = (container: Container, command: readonly string[]) =>
+  container.exec(['bash', '-c', `${ENVIRONMENT}\ncd ${HOME}\n"$@"`, 'bash', ...command], {
+    withinMs: STEP_LIMIT_MS,
+  })

@@ -1,8 +1,8 @@
 name: vault-drill report
-description: Makes one report of all machines of a night, and ends with the result of the whole
+description: Merges the shards of all runners into one report, and exits with the overall result
 inputs:
   suites: { description: 'the suites that must have run, separated by spaces', default: nightly }
-  notify: { description: 'the address of a web hook, such as that of a Slack channel', default: '' }
+  notify: { description: 'the address of a webhook, such as that of a Slack channel', default: '' }
 runs:
   using: composite
   steps:
@@ -14,15 +14,15 @@ runs:
           reports/*/*/verdict.json
         key: results-${{ github.run_id }}-${{ github.run_attempt }}
         restore-keys: results-
-    - name: Remove the parts of an earlier night
+    - name: Remove the shards of an earlier night
       shell: bash
       run: rm -rf parts
     - uses: actions/download-artifact@v4
       with: { path: parts, pattern: part-* }
-    - name: Forget an earlier try of this night
+    - name: Remove an earlier attempt of this night
       shell: bash
       run: rm -rf reports/night-${{ github.run_id }}
-    - name: Make one report, and end with the result of all parts
+    - name: Merge the shards, and exit with the overall result
       shell: bash
       env: { DRILL_NOTIFY: '${{ inputs.notify }}', SUITES: '${{ inputs.suites }}' }
       run: ${{ github.action_path }}/../../../drill report parts/part-*/* --out reports/night-${{ github.run_id }} --expect $SUITES ${DRILL_NOTIFY:+--notify}
@@ -36,7 +36,7 @@ runs:
         name: report
         path: reports/night-${{ github.run_id }}
         retention-days: 30
-    - name: Forget older nights
+    - name: Remove older nights
       if: always()
       shell: bash
       run: rm -rf parts $(ls -d reports/* | head -n -30)
