@@ -1,7 +1,7 @@
 import type { KMSClient } from '@aws-sdk/client-kms'
 import type { S3Client } from '@aws-sdk/client-s3'
 import type { SecretsManagerClient } from '@aws-sdk/client-secrets-manager'
-import type { SiteNames } from '../record/plan.ts'
+import { BACKUP_KEY, type SiteNames } from '../record/plan.ts'
 
 /**
  * LocalStack provides the AWS services of a stack. Nothing here reads the user's profile or
@@ -15,8 +15,6 @@ export const CREDENTIALS = { accessKeyId: '123456789012', secretAccessKey: 'test
 
 /** The bucket in the second region to which backups are replicated. S3 allows 63 characters. */
 export const replicaOf = (bucket: string): string => `${bucket.slice(0, 60)}-dr`
-
-export const BACKUP_KEY = 'alias/vault-backup-key'
 
 const settings = (endpoint: string, region: string) => ({
   endpoint,

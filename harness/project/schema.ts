@@ -1,7 +1,6 @@
 import { z } from 'zod'
-import { BACKUP_KEY } from '../aws/aws.ts'
 import { DURATION, parseMs } from '../lib/time.ts'
-import { DEFAULT_NAMES, Product } from '../record/plan.ts'
+import { BACKUP_KEY, DEFAULT_NAMES, Product } from '../record/plan.ts'
 
 /**
  * The schema of `vault-drill.yaml`. `vault-drill.schema.json` and `docs/project-file.md` are generated

@@ -1,11 +1,11 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { BACKUP_KEY, CREDENTIALS, REGION } from '../aws/aws.ts'
+import { CREDENTIALS, REGION } from '../aws/aws.ts'
 import { DISK } from '../cluster/cluster.ts'
 import { API_PORT, AWS_PORT, FIRST_REGION } from '../cluster/layout.ts'
 import { nodesOf } from '../kube/kubernetes.ts'
-import { DEFAULT_NAMES } from '../record/plan.ts'
+import { BACKUP_KEY, DEFAULT_NAMES } from '../record/plan.ts'
 import { AUDIT_FOLDER, CA_FILE, CONFIG_FILE, TLS_FOLDER } from '../vault/config.ts'
 
 const page = readFileSync(join(import.meta.dirname, '../../docs/names.md'), 'utf8')
