@@ -1,4 +1,4 @@
-# Critical alerts wake the person on call through PagerDuty. All alerts go to the Slack channel.
+# Critical alerts page the on-call engineer through PagerDuty. All alerts go to the Slack channel.
 route:
   receiver: slack
   group_by: [alertname]

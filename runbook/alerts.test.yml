@@ -1,10 +1,10 @@
-# When each alert of alerts.yml fires, and when not yet: promtool test rules alerts.test.yml
+# Unit tests for the timing of alerts.yml: promtool test rules alerts.test.yml
 # Time starts at 0, so a success timestamp of 60 is 1 min old after 2 min.
 rule_files: [alerts.yml]
 evaluation_interval: 15s
 
 tests:
-  - name: nothing fires while all is well
+  - name: nothing fires while the cluster is healthy
     interval: 15s
     input_series:
       - { series: 'up{job="vault",instance="vault-1"}', values: 1x120 }
@@ -44,7 +44,7 @@ tests:
       - { series: 'vault_core_unsealed{instance="vault-1"}', values: 1x3 stale }
     promql_expr_test: *sealed-or-down
 
-  - name: no node leads
+  - name: there is no leader
     interval: 15s
     input_series:
       - { series: 'vault_core_active{instance="vault-1"}', values: 1x3 0x16 }
@@ -53,7 +53,7 @@ tests:
       - { eval_time: 1m45s, expr: &leaderless 'group by (alertname) (ALERTS{alertname="VaultNoLeader",alertstate="firing"})' }
       - { eval_time: 2m, expr: *leaderless, exp_samples: [{ labels: '{alertname="VaultNoLeader"}', value: 1 }] }
 
-  - name: no node answers
+  - name: all nodes are unreachable
     interval: 15s
     input_series:
       - { series: 'vault_core_active{instance="vault-1"}', values: 1x3 stale }
@@ -67,7 +67,7 @@ tests:
       - { eval_time: 2m15s, expr: &canary 'group by (alertname) (ALERTS{alertname="VaultWritesFail",alertstate="firing"})' }
       - { eval_time: 2m30s, expr: *canary, exp_samples: [{ labels: '{alertname="VaultWritesFail"}', value: 1 }] }
 
-  - name: 1 % of the requests are slow from the second minute on
+  - name: p99 latency is high from the second minute on
     interval: 15s
     input_series:
       - { series: 'vault_core_handle_request{quantile="0.99"}', values: 20x3 101x30 }
@@ -109,10 +109,10 @@ tests:
           - { labels: '{alertname="VaultBackupTooOld"}', value: 1 }
           - { labels: '{alertname="VaultWritesFail"}', value: 1 }
 
-  - name: an application uses a forgotten login now and then
+  - name: an application uses orphaned dynamic credentials intermittently
     interval: 30m
     input_series:
-      - { series: vault_forgotten_logins, values: 0 3 0 3 0 3 0 3 0 3 0 3 0 3 0 3 0 3 0 3 0 3 0 3 0 3 0 3 }
+      - { series: vault_orphaned_credentials, values: 0 3 0 3 0 3 0 3 0 3 0 3 0 3 0 3 0 3 0 3 0 3 0 3 0 3 0 3 }
     promql_expr_test:
-      - { eval_time: 12h29m, expr: &forgotten 'group by (alertname) (ALERTS{alertname="VaultForgottenLogins",alertstate="firing"})' }
-      - { eval_time: 12h31m, expr: *forgotten, exp_samples: [{ labels: '{alertname="VaultForgottenLogins"}', value: 1 }] }
+      - { eval_time: 12h29m, expr: &orphaned 'group by (alertname) (ALERTS{alertname="VaultOrphanedCredentials",alertstate="firing"})' }
+      - { eval_time: 12h31m, expr: *orphaned, exp_samples: [{ labels: '{alertname="VaultOrphanedCredentials"}', value: 1 }] }

@@ -1,9 +1,9 @@
 # Alerts for HashiCorp Vault and OpenBao. Copy this file into your Prometheus.
-# They need what prometheus.yml scrapes, the reports of the runbook's jobs, and canary.sh.
+# They need the scrape jobs of prometheus.yml, the success metrics of the scheduled jobs, and canary.sh.
 groups:
   - name: vault
     rules:
-      # A sealed server no longer says that it is unsealed, and a dead one says nothing.
+      # Fires if the metric is 0 (sealed) or absent (down).
       - alert: VaultSealedOrDown
         expr: up{job="vault"} unless on (instance) vault_core_unsealed == 1
         for: 1m
@@ -17,16 +17,16 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: No node leads, so clients are not served
+          summary: The cluster has no leader and is unavailable
           runbook: start-nodes.md
 
-      # A leader whose disk hangs says that it is well. Only a write tells.
+      # A leader with a hung disk reports healthy. Only a write detects that.
       - alert: VaultWritesFail
         expr: time() - vault_canary_success_timestamp > 15 or absent(vault_canary_success_timestamp)
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: Writes to Vault fail, or canary.sh does not run
+          summary: Writes to Vault fail, or canary.sh is not running
           runbook: writes-fail.md
 
       # Milliseconds, over the last 10 s.
@@ -35,16 +35,16 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: '1 % of the requests to {{ $labels.instance }} take longer than {{ $value | printf "%.0f" }} ms'
+          summary: 'p99 latency of {{ $labels.instance }} is {{ $value | printf "%.0f" }} ms'
           runbook: writes-fail.md
 
-      # Only the leader has it: how long ago it heard from another node.
+      # Only the leader reports it: milliseconds since its last contact with a follower.
       - alert: VaultReplicationLag
         expr: vault_raft_leader_lastContact{quantile="0.99"} > 1000
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: The leader has had no contact with another node for more than 1 s
+          summary: The leader has had no contact with a follower for more than 1 s
           runbook: start-nodes.md
 
       - alert: VaultBackupTooOld
@@ -63,11 +63,11 @@ groups:
           summary: No backup was verified for 8 days
           runbook: verify-backup.md
 
-      # canary.sh counts their connections, where lib.sh has db=. They end 24 h after the restore.
-      - alert: VaultForgottenLogins
-        expr: max_over_time(vault_forgotten_logins[1h]) > 0
+      # canary.sh counts their connections if lib.sh sets db=. The credentials expire 24 h after the restore.
+      - alert: VaultOrphanedCredentials
+        expr: max_over_time(vault_orphaned_credentials[1h]) > 0
         for: 12h
         labels: { severity: warning }
         annotations:
-          summary: After a restore, Vault no longer renews some database logins. Within 12 h, restart the applications that use them
+          summary: Applications use dynamic credentials that a restore has orphaned. Restart them within 12 h
           runbook: after-restore.md

@@ -1,2 +1,2 @@
-# For the daily backup job. A snapshot is encrypted: who has this token alone can read no secret.
+# For the backup job. A snapshot is encrypted, so this token alone gives access to no secret.
 path "sys/storage/raft/snapshot" { capabilities = ["read"] }

@@ -1,6 +1,6 @@
 #!/bin/bash
-# Writes a secret every 5 s, as a client does, and reports each write that was acknowledged.
-# Let systemd run it on a host that is none of the nodes. The policy of its token:
+# Writes a secret every 5 s, as a client does, and reports each acknowledged write.
+# Run it with systemd on a host that is not a node. The policy of its token:
 #   path "secret/data/canary" { capabilities = ["create", "update"] }
 # shellcheck source=lib.sh
 . ~/runbook/lib.sh
@@ -8,7 +8,7 @@ VAULT_TOKEN=$(cat /etc/vault.d/canary-token) || exit
 export VAULT_ADDR=https://$balancer:8200 VAULT_TOKEN
 while true; do
   timeout 5 vault write secret/data/canary - <<< '{ "data": {} }' > /dev/null && report_success canary
-  [ -z "$db" ] || sql "SELECT 'vault_forgotten_logins ' || count(*) FROM pg_stat_activity JOIN pg_roles ON rolname = usename WHERE $forgotten" |
-    curl -sf -m 5 --data-binary @- "$gateway/metrics/job/vault-logins"
+  [ -z "$db" ] || sql "SELECT 'vault_orphaned_credentials ' || count(*) FROM pg_stat_activity JOIN pg_roles ON rolname = usename WHERE $orphaned" |
+    curl -sf -m 5 --data-binary @- "$gateway/metrics/job/vault-credentials"
   sleep 5
 done

@@ -1,9 +1,9 @@
 #!/bin/bash
-# Types a whole procedure, for cron: 0,30 * * * * ~/runbook/job.sh backup
-# It is silent, unless a step fails. Then it stops, prints the last lines, and ends with 1.
-PATH=/usr/local/bin:$PATH   # aws may be there, and cron does not look
+# Runs a whole procedure, for cron: 0,30 * * * * ~/runbook/job.sh backup
+# Prints nothing on success. If a step fails, it stops, prints the last lines, and exits with 1.
+PATH=/usr/local/bin:$PATH   # aws may be there, and it is not in cron's PATH
 log=$(mktemp) && trap 'rm $log' EXIT
-# After each block: did its last command succeed? `bash -e` alone goes on after `false && echo done`.
+# Checks the exit status after each block: `bash -e` alone continues after `false && echo done`.
 # shellcheck disable=SC2016 # The backticks and $? are for sed.
 bash -e <(sed -n '/^## If it fails/q; /^ *```sh$/,/^ *```$/{ s/^ *```$/[ $? = 0 ] || exit/; /```/d; p; }' ~/runbook/"$1".md) > "$log" 2>&1 ||
-  { echo "the procedure $1 was not typed to its end:"; tail "$log"; exit 1; }
+  { echo "the procedure $1 did not complete:"; tail "$log"; exit 1; }

@@ -1,5 +1,5 @@
 #!/bin/bash
-# Closes the balancer of a lost region as soon as it answers again: keep-closed.sh us-east-1
+# Fences a lost region: closes its load balancer as soon as it is reachable. keep-closed.sh us-east-1
 # shellcheck source=lib.sh
 . ~/runbook/lib.sh
 use_region "$1"

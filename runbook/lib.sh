@@ -1,50 +1,50 @@
-# Shared by all procedures. Copy this folder to ~/runbook on the host where you type.
-# The shell is bash. `vault` is the command line of HashiCorp Vault or of OpenBao.
-# A procedure reads it with its own name, and has the folder ~/runbook/NAME for its files.
+# Shared by all procedures. Copy this directory to ~/runbook on the operator's host.
+# The shell is bash. `vault` is the CLI of HashiCorp Vault or of OpenBao.
+# A procedure sources this file with its own name, and gets the working directory ~/runbook/NAME.
 # shellcheck disable=SC2086,SC2046,SC2013,SC2207 # Lists of nodes, keys and IDs are split into words on purpose.
 # shellcheck disable=SC2034,SC2154 # Procedures read variables of this file, and set some for it.
 # shellcheck disable=SC2016,SC2012 # Backticks are JMESPath; the output of ls is only shown.
 
-# Your site: change these lines.
+# Site settings: change these lines.
 nodes=${VAULT_NODES:-vault-1 vault-2 vault-3}
 region=us-east-1
 public_name=${VAULT_HOSTNAME:-vault.example.com}
 balancer=$public_name
-lb=lb                                  # name of the balancer for ssh
+lb=lb                                  # SSH host name of the load balancer
 bucket=${VAULT_BACKUP_BUCKET:-example-vault-backups}
 first_bucket=$bucket second_bucket=${bucket:0:60}-dr   # with two regions
 seal_key=${VAULT_KMS_ALIAS:-alias/vault-unseal}
 backup_key=alias/vault-backup-key
-machines=~/vault-infrastructure        # the folder of Terraform
+terraform_dir=~/vault-infrastructure   # the Terraform configuration of the hosts
 replaced=aws_instance.vault            # Terraform resources of a node; add aws_ebs_volume.vault if the data has its own volume
-follows=                               # resources that change with them, such as aws_route53_record.vault aws_volume_attachment.vault
+follows=                               # dependent resources, such as aws_route53_record.vault aws_volume_attachment.vault
 unit=vault                             # systemd service on the nodes
 data=/opt/vault/data                   # `path` of the storage stanza in vault.hcl
-gateway=http://pushgateway:9091        # the Pushgateway, to which jobs report
-copies=/var/vault/backups              # the last backups, on this host
-audit=/var/vault/audit                 # the audit logs of the nodes, as they are sent to this host
-db=${db:-}                             # for psql, the database in which Vault makes logins: postgresql://admin@db/app. Empty: none
-db_admin=vault                         # the login with which Vault makes the others
+gateway=http://pushgateway:9091        # the Pushgateway for the success metrics of jobs
+copies=/var/vault/backups              # local copies of recent backups
+audit=/var/vault/audit                 # the audit logs that the nodes forward to this host
+db=${db:-}                             # psql URL of the database with dynamic credentials: postgresql://admin@db/app. Empty: none
+db_admin=vault                         # the database user with which Vault creates credentials
 db_config=database/config/app          # Vault's connection to that database
-restorers=                             # GPG key of the people who may restore; empty: backups are not encrypted with GPG
+restorers=                             # GPG recipient who may restore; empty: backups are not encrypted with GPG
 export VAULT_CACERT=/etc/vault.d/tls/ca.pem
-zone=${public_name#*.}                 # of Route 53
+zone=${public_name#*.}                 # the Route 53 hosted zone
 zone_id=                               # its ID, if another zone has the same name
-slow=1                                 # 10 where backups have gigabytes: procedures wait that many times longer
+slow=1                                 # multiplies all timeouts; use 10 for snapshots of several gigabytes
 
-# An earlier procedure may have been about another region. AWS prefers the first of these names.
+# An earlier procedure may have selected another region. The AWS CLI prefers AWS_REGION.
 export AWS_REGION=$region AWS_DEFAULT_REGION=$region VAULT_CLIENT_TIMEOUT=$((60 * slow))s
 
-# With two regions: from now on, all functions are about this one.
+# With two regions: selects the region for all following commands.
 use_region() {
   export AWS_REGION=$1 AWS_DEFAULT_REGION=$1
   region=$1 lb=lb.$1.$zone balancer=lb.$1.$zone
   case $1 in
-    us-east-1) nodes='vault-1 vault-2 vault-3' bucket=$first_bucket machines=~/vault-infrastructure ;;
-    us-west-2) nodes='west-1 west-2 west-3' bucket=$second_bucket machines=~/vault-dr ;;
+    us-east-1) nodes='vault-1 vault-2 vault-3' bucket=$first_bucket terraform_dir=~/vault-infrastructure ;;
+    us-west-2) nodes='west-1 west-2 west-3' bucket=$second_bucket terraform_dir=~/vault-dr ;;
   esac
 }
-# After a failover, procedures and jobs are about the region that serves.
+# After a failover, procedures and jobs use the active region.
 [ ! -s $copies/serving ] || use_region "$(cat $copies/serving)"
 
 set -o pipefail
@@ -53,12 +53,12 @@ mkdir -p ~/runbook/"${1:-shell}" $copies
 cd ~/runbook/"${1:-shell}" || return
 find . -type f -mmin +720 -delete      # files of an earlier incident
 
-# What a node says: leader, standby, sealed, empty, removed, failing or silent. Or its certificate has
-# expired, or is untrusted: then curl ends with 60.
+# The state of a node, from sys/health: leader, standby, sealed, uninitialized, removed, failing or
+# unreachable. For a TLS error (curl exits with 60): expired or untrusted.
 state() {
   case $(curl -s -m 3 -o /dev/null -w '%{http_code} %{ssl_verify_result}' --cacert "$VAULT_CACERT" "https://$1:8200/v1/sys/health" || echo " $?") in
-    200*) echo leader ;; 429* | 47?*) echo standby ;; 503*) echo sealed ;; 501*) echo empty ;;
-    530*) echo removed ;; '000 10 '*) echo expired ;; *' 60') echo untrusted ;; 000*) echo silent ;; *) echo failing ;;
+    200*) echo leader ;; 429* | 47?*) echo standby ;; 503*) echo sealed ;; 501*) echo uninitialized ;;
+    530*) echo removed ;; '000 10 '*) echo expired ;; *' 60') echo untrusted ;; 000*) echo unreachable ;; *) echo failing ;;
   esac
 }
 states() { local node; for node in $nodes; do echo "$node $(state "$node")"; done; }
@@ -73,55 +73,55 @@ wait_for() {
   done
 }
 
-# Sends what follows to the node that leads.
+# Points VAULT_ADDR at the leader.
 use_leader() { wait_for 60 find_leader && export VAULT_ADDR=https://$leader:8200 && echo "$leader leads"; }
 find_leader() { for leader in $nodes; do ! is "$leader" leader || return 0; done; return 1; }
-# Another node leads from now on. The old leader is in $old.
-hand_over() { old=$leader; vault operator step-down; wait_for 60 another_leads && use_leader; }
+# Transfers leadership to another node. Sets $old to the previous leader.
+step_down() { old=$leader; vault operator step-down; wait_for 60 another_leads && use_leader; }
 another_leads() { find_leader && [ $leader != $old ]; }
 
-# All nodes vote. Of three, one may fail; of five, two.
+# Autopilot reports healthy, with full failure tolerance: one of three nodes, or two of five.
 healthy() {
   local most=$((($(wc -w <<< "$nodes") - 1) / 2))
   [ "$(vault operator raft autopilot state 2>&1 | grep -cE "^(Healthy: +true|Failure Tolerance: +$most)\$")" = 2 ]
 }
 
-# One window at a time changes the cluster, or types the procedure $1. Prints the files of an earlier try: a
-# procedure may go on from there.
+# Only one session at a time may change the cluster, or run the procedure $1. Prints the files of an
+# earlier attempt, from which a procedure may resume.
 lock() {
-  [ -z "$window" ] || exec {window}>&-   # this window may have typed another procedure before
+  [ -z "$window" ] || exec {window}>&-   # this session may hold the lock of an earlier procedure
   exec {window}>> ~/runbook/.lock$1
   flock -n $window ||
-    { echo "STOP: another window ${1:+types the procedure }${1:-changes the cluster}: $(cat ~/runbook/.lock$1)"; return 1; }
+    { echo "STOP: another session is ${1:+running the procedure }${1:-changing the cluster}: $(cat ~/runbook/.lock$1)"; return 1; }
   echo "${PWD##*/} since $(date +%R), process $$, $(tty)" > ~/runbook/.lock$1
-  local files; files=$(ls | paste -sd' '); echo "left from an earlier try: ${files:-nothing}"
+  local files; files=$(ls | paste -sd' '); echo "files of an earlier attempt: ${files:-none}"
 }
 
-# Reports the time at which a job succeeded. A gateway that is down does not make the job fail.
+# Pushes the time of a job's success. An unreachable Pushgateway does not fail the job.
 report_success() {
   echo "vault_$1_success_timestamp $(date +%s)" | curl -sf -m 5 --data-binary @- "$gateway/metrics/job/vault-$1" ||
-    echo "$gateway does not answer, so an alert may come"
+    echo "$gateway is unreachable, so an alert may fire"
 }
 
-# Restarts the server of a node. Where people unseal the nodes, that takes three key shares.
+# Restarts the server of a node. With a Shamir seal, also unseals it with three key shares.
 restart_node() {
   on $1 sudo systemctl restart $unit && wait_for 60 is $1 'sealed|standby|leader' || return
   [ "$(seal_status $1 '.migration or .type == "shamir"')" = false ] || unseal $1
   wait_for 60 is $1 'standby|leader|failing'
 }
-# A node that restarts needs the KMS, unless people unseal it.
+# A restarted node needs the KMS, unless it has a Shamir seal.
 can_restart() {
   local node
   for node in $nodes; do [ "$(seal_status $node .type)" != shamir ] || return 0; done
   has_key
 }
 
-# Gives a node $version of $package, and waits until its server has it and all is well.
+# Installs $version of $package on a node, restarts it, and waits until the cluster is healthy.
 change_version() {
   install_version on $1 && restart_node $1 && sleep 10 && wait_for 90 healthy || return
   [ "$(version_of $1)" = "${version%-*}" ] && echo "$1 has $version" || { echo "STOP: $1 has $(version_of $1), not ${version%-*}"; return 1; }
 }
-# `install_version on vault-1` installs it there, `install_version` here. The configuration stays.
+# `install_version on vault-1` installs on that node, `install_version` on this host. Keeps the configuration.
 install_version() {
   "$@" sudo apt-get -qq update &&
     "$@" sudo apt-get -qq install -y --allow-downgrades -oDpkg::Options::=--force-confold $package=$version
@@ -130,8 +130,8 @@ version_of() { seal_status $1 .version; }
 seal_status() { curl -s -m 3 --cacert "$VAULT_CACERT" "https://$1:8200/v1/sys/seal-status" | jq -r "$2"; }
 
 write() { timeout 3 vault write secret/data/canary - <<< '{ "data": {} }' > /dev/null; }
-# The log host for which a node waits with each request, such as 10.0.0.7:514. The log may also name
-# one that answers again.
+# The log host on which a node blocks, such as 10.0.0.7:514. The log may name one that has recovered,
+# so the connection is tested.
 waits_for() {
   local host; host=$(on $1 "sudo journalctl -u $unit -n 200" |
     sed -nE 's/.*audit.*dial tcp ([0-9.]+:[0-9]+): (i\/o timeout|operation was canceled).*/\1/p' | tail -n 1)
@@ -141,7 +141,7 @@ waits_for() {
 }
 
 logged_in() { vault token lookup > /dev/null 2>&1; }
-# The server refuses this token. Just after a restore it can refuse a good one too: so ask eight times.
+# The server rejects this token. Just after a restore it may reject a valid one too, so use eight_times.
 unknown() { [[ $(VAULT_TOKEN=$1 vault token lookup 2>&1) = *'Code: 403'* ]]; }
 
 on() { ssh -n -o ConnectTimeout=5 -o StrictHostKeyChecking=accept-new "$@"; }      # on vault-1 uptime
@@ -152,28 +152,28 @@ has_key() {
   [ "$state" = Enabled ] || { echo "STOP: the KMS key $seal_key is ${state:-unknown}. See restore-key.md"; return 1; }
 }
 
-# What the cloud says of each machine, such as `vault-1 running i-0abc`.
-machine_states() {
+# The EC2 state of each host, such as `vault-1 running i-0abc`.
+host_states() {
   aws ec2 describe-instances --filters "Name=tag:Name,Values=${nodes// /,}" --output text \
     --query 'Reservations[].Instances[].[Tags[?Key==`Name`]|[0].Value,State.Name,InstanceId]'
 }
-# Starts those that are stopped.
-start_machines() {
+# Starts the stopped hosts.
+start_hosts() {
   local stopped node
-  stopped=$(machine_states | grep -w stopped) || { echo 'no machine is stopped'; return 1; }
+  stopped=$(host_states | grep -w stopped) || { echo 'no host is stopped'; return 1; }
   aws ec2 start-instances --instance-ids $(cut -f 3 <<< "$stopped") > /dev/null || return
   for node in $(cut -f 1 <<< "$stopped"); do wait_for 300 on $node true 2> /dev/null || return; done
 }
-# The nodes that may still have their data, in $left. A silent node has lost it only if its machine was
-# terminated. AWS lists such a machine for an hour; later a person writes the node into $gone.
+# Sets $left to the nodes that may still have their data. An unreachable node has lost it only if its
+# instance was terminated. AWS lists such an instance for an hour; after that, add the node to $gone.
 gone=
 find_left() {
   local listed node found unknown=
-  listed=$(machine_states) && left= || return
+  listed=$(host_states) && left= || return
   for node in $nodes; do
     case $(state $node) in
-      empty) continue ;;
-      silent)
+      uninitialized) continue ;;
+      unreachable)
         [[ " $gone " != *" $node "* ]] || continue
         found=$(grep "^$node"$'\t' <<< "$listed") || { unknown="$unknown $node"; continue; }
         grep -qvE 'terminated|shutting-down' <<< "$found" || continue ;;
@@ -181,39 +181,39 @@ find_left() {
     left="$left $node"
   done
   [ -z "$unknown" ] ||
-    { echo "STOP: AWS does not list$unknown. Is this the right account, region and Name tag? If the console says that they were terminated, type gone='${unknown# }' and the step again"; return 1; }
+    { echo "STOP: AWS does not list$unknown. Is this the right account, region and Name tag? If the console shows them as terminated, set gone='${unknown# }' and repeat the step"; return 1; }
 }
-# These nodes alone cannot elect a leader.
+# These nodes are too few for a quorum.
 are_few() {
   [ $(($# * 2)) -lt $(wc -w <<< "$nodes") ] || { echo 'STOP: most nodes still have their data. See start-nodes.md'; return 1; }
 }
-# New machines with empty disks in the place of these nodes. What was on their disks is gone.
-replace_machines() {
+# Replaces the hosts of these nodes with new ones. This destroys their disks.
+replace_hosts() {
   local node each plan others targets=()
-  [ $# != 0 ] || { echo 'no machine has to be replaced'; return 1; }
+  [ $# != 0 ] || { echo 'no host has to be replaced'; return 1; }
   for node; do
     for each in $replaced; do targets+=("-replace=${each}[\"$node\"]"); done
     for each in $replaced $follows; do targets+=("-target=${each}[\"$node\"]"); done
   done
-  plan=$(terraform -chdir="$machines" plan -no-color -input=false -out=replace.plan "${targets[@]}") || { echo "$plan"; return 1; }
+  plan=$(terraform -chdir="$terraform_dir" plan -no-color -input=false -out=replace.plan "${targets[@]}") || { echo "$plan"; return 1; }
   # Each change has a line, such as `# aws_instance.vault["vault-1"] will be replaced, as requested`.
   others=$(grep -E '^ *# .* (updated|replaced|destroyed)' <<< "$plan" | grep -vF "$(printf '["%s"]\n' "$@")") || :
   [ -z "$others" ] && grep '^Plan: [1-9]' <<< "$plan" ||
-    { echo "${others:-$plan}"; echo "STOP: terraform has to replace $*, and nothing else. Nothing was changed. Ask the owner of $machines to apply or undo the other changes first"; return 1; }
-  terraform -chdir="$machines" apply replace.plan || return
+    { echo "${others:-$plan}"; echo "STOP: terraform must replace $*, and nothing else. Nothing was changed. Ask the owner of $terraform_dir to apply or undo the other changes first"; return 1; }
+  terraform -chdir="$terraform_dir" apply replace.plan || return
   for node; do
-    ssh-keygen -R "$node" &> /dev/null || :      # the new machine has another host key
-    wait_for 300 is "$node" 'empty|sealed|standby' || return
+    ssh-keygen -R "$node" &> /dev/null || :      # the new host has a new SSH host key
+    wait_for 300 is "$node" 'uninitialized|sealed|standby' || return
   done
 }
-# These nodes keep their data, and forget all others. One of them leads when they are started.
-forget_others() {
+# Stops these nodes, copies their data, and writes a peers.json with only them. They elect a leader on start.
+write_peers() {
   local node peers
   peers=$(jq -nc '[$ARGS.positional[] | { id: ., address: "\(.):8201", non_voter: false }]' --args "$@")
   for node; do
     on $node "sudo systemctl stop $unit
       [ -e $data.copy ] || { sudo rm -rf $data.part && sudo cp -a $data $data.part && sudo mv $data.part $data.copy; } ||
-        { sudo rm -rf $data.part; echo 'STOP: $node has no room for a copy of $data. Make some, and type the step again'; exit 1; }
+        { sudo rm -rf $data.part; echo 'STOP: $node has no room for a copy of $data. Free some space, and repeat the step'; exit 1; }
       echo '$peers' | sudo -u $unit tee $data/raft/peers.json" || return
   done
 }
@@ -222,23 +222,23 @@ join_node() {
   [ "$(seal_status $1 .type)" != shamir ] || unseal $1
 }
 
-# Cuts clients off from all nodes, and lets them in again. After a reload, clients could still write
-# through connections that are open.
+# close_balancer blocks all client traffic, and open_balancer restores it. Closing needs a restart: after
+# a reload, clients could still write through open connections.
 close_balancer() {
   on $lb 'cd /etc/haproxy && { [ -e open.cfg ] || sudo cp -p haproxy.cfg open.cfg; } &&
     sudo sed -i "/^\s*server .*:8200/{/ disabled/!s/$/ disabled/}" haproxy.cfg' && on $lb sudo systemctl restart haproxy &&
-    wait_for 30 eight_times is $balancer silent && echo "$balancer is closed"
+    wait_for 30 eight_times is $balancer unreachable && echo "$balancer is closed"
 }
 open_balancer() {
   on $lb 'cd /etc/haproxy && { [ ! -e open.cfg ] || sudo mv open.cfg haproxy.cfg; } && sudo systemctl reload haproxy' &&
     wait_for 30 eight_times is $balancer leader && echo "$balancer is open"
 }
-# After a reload HAProxy takes every node for well until its first check.
+# After a reload, HAProxy treats every node as healthy until its first check.
 eight_times() { for _ in {1..8}; do "$@" || return; done; }
 
 # --- Two regions ---
 
-# No node and no balancer of a region answers, not even with a wrong certificate.
+# No node and no load balancer of a region responds, not even with an invalid certificate.
 is_gone() (
   use_region "$1"
   known=$(getent hosts $nodes $balancer) ||
@@ -249,23 +249,23 @@ is_gone() (
 address_of() {
   dig +short +time=2 +tries=2 "$1" | grep -E '^[0-9.]+$' || { echo "STOP: DNS has no address of $1"; return 1; }
 }
-# DNS leads clients to this region. Those that obey it come within $1 seconds.
-lead_clients_here() {
+# Points the public DNS record at this region, with a TTL of $1 seconds.
+point_dns_here() {
   local address id
   address=$(address_of $balancer) || { echo "$address"; return 1; }
   id=${zone_id:-$(aws route53 list-hosted-zones-by-name --dns-name $zone --query "HostedZones[?Name=='$zone.'].Id" --output text)} || return
   [ "$(wc -w <<< "$id")" = 1 ] ||
-    { echo "STOP: Route 53 has these zones $zone: ${id:-none}. Type zone_id= with the one that clients ask, and the step again"; return 1; }
+    { echo "STOP: Route 53 has these zones $zone: ${id:-none}. Set zone_id= to the one that clients use, and repeat the step"; return 1; }
   aws route53 change-resource-record-sets --hosted-zone-id "$id" --change-batch '{ "Changes": [{
       "Action": "UPSERT", "ResourceRecordSet": { "Name": "'$public_name'", "Type": "A", "TTL": '$1',
         "ResourceRecords": [{ "Value": "'$address'" }] } }] }' > /dev/null &&
-    wait_for 120 leads_to "$address" && echo "$public_name leads to $region"
+    wait_for 120 resolves_to "$address" && echo "$public_name resolves to $region"
 }
-leads_to() { [ "$(address_of $public_name)" = "$1" ]; }
-# New machines with the data of backup.snap. What is on the machines of this region is gone.
+resolves_to() { [ "$(address_of $public_name)" = "$1" ]; }
+# Replaces all hosts of this region, and restores backup.snap. This destroys their disks.
 rebuild_nodes() {
   local first=${nodes%% *} node
-  replace_machines $nodes && export VAULT_ADDR=https://$first:8200 &&
+  replace_hosts $nodes && export VAULT_ADDR=https://$first:8200 &&
     vault operator init -recovery-shares=1 -recovery-threshold=1 -format=json > init.json &&
     wait_for 60 is $first leader && nodes_can_read &&
     VAULT_TOKEN=$(jq -r .root_token init.json) vault operator raft snapshot restore backup.snap &&
@@ -274,45 +274,45 @@ rebuild_nodes() {
   wait_for 120 healthy && rm init.json && echo "$region has the data of the backup"
 }
 
-# --- Database logins that Vault makes ---
+# --- Dynamic database credentials ---
 
-forgotten="shobj_description(pg_roles.oid, 'pg_authid') = 'forgotten by Vault'"
+orphaned="shobj_description(pg_roles.oid, 'pg_authid') = 'orphaned by Vault'"
 sql() { PGCONNECT_TIMEOUT=10 psql "$db" -AXqt -v ON_ERROR_STOP=1 <<< "$1"; }
 
-# Before a restore: otherwise the restored server takes each login for expired that was renewed since
-# the backup, and deletes it.
+# Locks Vault out of the database before a restore. Otherwise the restored server treats each lease that
+# was renewed since the backup as expired, and drops its database user.
 lock_database() {
   [ -n "$db" ] || return 0
   [ "$(sql 'SELECT current_user')" != $db_admin ] || { echo "STOP: db= in lib.sh needs another user than $db_admin"; return 1; }
   sql "ALTER ROLE $db_admin NOLOGIN; SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = '$db_admin'" > /dev/null &&
     echo "$db_admin is locked out of the database"
 }
-# Vault gets a new password: it may have lost the last one, and an old server must not come back with it.
+# Sets a new password: the restore may have lost the last one, and an old server must not be able to connect.
 unlock_database() {
   local password
   [ -n "$db" ] || return 0
   password=$(openssl rand -hex 24) && sql "ALTER ROLE $db_admin LOGIN PASSWORD '$password'" &&
     vault write $db_config password=$password > /dev/null && echo "$db_admin can use the database"
 }
-# After a restore: Vault forgets its old leases, and their logins live for one more day.
-forget_logins() {
+# After a restore: removes the old leases from Vault. Their credentials stay valid for one more day.
+orphan_credentials() {
   [ -n "$db" ] || return 0
   vault lease revoke -force -prefix "${db_config%%/config/*}/creds" > /dev/null &&
-    sql "SELECT format('ALTER ROLE %I VALID UNTIL %L', rolname, now() + '1 day'), format('COMMENT ON ROLE %I IS %L', rolname, 'forgotten by Vault')
+    sql "SELECT format('ALTER ROLE %I VALID UNTIL %L', rolname, now() + '1 day'), format('COMMENT ON ROLE %I IS %L', rolname, 'orphaned by Vault')
       FROM pg_roles WHERE rolname LIKE 'v-%' \gexec" && unlock_database &&
-    sql "SELECT count(*) || ' old logins live for one more day' FROM pg_roles WHERE $forgotten"
+    sql "SELECT count(*) || ' orphaned credentials stay valid for one more day' FROM pg_roles WHERE $orphaned"
 }
 
 # --- Backups ---
 
-# All that are stored, the newest last. With a time, only those before it: 20260102-143000
+# Lists all backups, the newest last. With a time such as 20260102-143000, only those before it.
 list_backups() {
   aws s3api list-objects-v2 --bucket $bucket --query 'Contents[].Key' --output text | tr '\t' '\n' |
     sed -nE 's/^(manual\/)?vault-[a-z]+-([0-9]{8}-[0-9]{6})\.snap(\.gpg)?$/\2 &/p' | sort |
     awk -v before="${1:-9}" '$1 < before { print $2 }'
 }
 
-# A wrong clock would delete good backups. S3 has its own: it knows when it got this one.
+# With a wrong clock, retention would delete good backups. Compares it with S3's time of this upload.
 is_clock_right() {
   local got wrong
   got=$(aws s3api head-object --bucket $bucket --key "$1" --query LastModified --output text) || return
@@ -320,11 +320,11 @@ is_clock_right() {
   [ ${wrong#-} -lt 3600 ] || { echo "STOP: the clock of this host says $(date -u), but S3 got $1 at $got"; return 1; }
 }
 
-# The time so many days ago, as backups are named: ago 7 prints 20251226-143000
+# The time N days ago, in the format of backup names: ago 7 prints 20251226-143000
 ago() { TZ=UTC printf '%(%Y%m%d-%H%M%S)T' $((EPOCHSECONDS - $1 * 86400)); }
 
-# Deletes old scheduled backups. All of them stay for 7 days, the first one of each day for 90 days, and
-# the first one of each month for a year.
+# Deletes expired scheduled backups. Retention: all for 7 days, the first of each day for 90 days, and
+# the first of each month for a year.
 delete_old_backups() {
   local copy old week
   week=$(ago 7) || return
@@ -350,7 +350,7 @@ delete_old_backups() {
   echo "${#old[@]} old backups are deleted"
 }
 
-# Gets a stored backup as backup.snap, and checks it.
+# Downloads a backup as backup.snap, and verifies it.
 fetch_backup() {
   local sum
   [ -n "$1" ] || { echo "STOP: $bucket has no backup"; return 1; }
@@ -364,8 +364,8 @@ fetch_backup() {
   esac && check_snapshot backup.snap && nodes_can_read
 }
 
-# No node may be older than the version that wrote the backup: it may say that the restore went well,
-# and then never lead.
+# No node may be older than the version that wrote the snapshot: it may report a successful restore,
+# and then never become the leader.
 nodes_can_read() {
   local node found
   for node in $nodes; do
@@ -377,36 +377,36 @@ can_read() {
   local newest
   if [ "${written:-None}" = None ]; then
     newest=$(tar -xzOf backup.snap state.bin | grep -aoE 'core/versions/[0-9.]+' | cut -d/ -f3 | sort -V | tail -n 1) || return 0
-    ! is_older "$1" "$newest" || echo "WARNING: the backup does not say which version wrote it. It may be $newest, and $2 has $1. If no node leads after the restore, install $newest"
+    ! is_older "$1" "$newest" || echo "WARNING: the backup does not say which version wrote it. It may be $newest, and $2 has $1. If there is no leader after the restore, install $newest"
     return 0
   fi
   ! is_older "$1" "$written" || { echo "STOP: version $written wrote the backup, and $2 has only $1"; return 1; }
 }
 is_older() { [ "$1" != "$2" ] && [ "$(printf '%s\n' "$1" "$2" | sort -V | head -n 1)" = "$1" ]; }
 
-# Is the file whole? Is its KMS key enabled?
+# Verifies the checksums of a snapshot, and that its KMS key is enabled.
 check_snapshot() {
   local keys key
   rm -rf parts; mkdir parts
   tar -xzmf "$1" -C parts && (cd parts && sha256sum --quiet --check SHA256SUMS && [ -s SHA256SUMS.sealed ]) ||
     { df -h .; echo "STOP: $1 is damaged, or this disk is full"; return 1; }
-  # A key with `mrk-` has replicas: here the one of this region counts.
+  # A multi-Region key (`mrk-`) has replicas. Check the one in this region.
   keys=$(grep -aoE 'arn:aws:kms:[a-z0-9-]+:[0-9]+:key/(mrk-[0-9a-f]{32}|[0-9a-f-]{36})' parts/state.bin |
     sed "s/:kms:[a-z0-9-]*:\(.*mrk\)/:kms:$region:\1/" | sort -u)
   rm -r parts
   for key in $keys; do
-    [ "$(key_state "$key")" = Enabled ] || { echo "STOP: nobody can open $1 without the KMS key $key"; return 1; }
+    [ "$(key_state "$key")" = Enabled ] || { echo "STOP: $1 cannot be decrypted without the KMS key $key"; return 1; }
   done
   echo "$1 is good"
 }
 
-# --- A server on this host that shows what is in a backup ---
+# --- A temporary server on this host, to read a backup ---
 
 in_sandbox() { VAULT_ADDR=http://127.0.0.1:8300 "$@"; }
 sandbox_status() { curl -s -o /dev/null -w '%{http_code}' http://127.0.0.1:8300/v1/sys/health; }
 sandbox_is() { [ "$(sandbox_status)" = "$1" ]; }
 
-# Opens backup.snap. It takes about 10 s. The seal is that of the nodes.
+# Restores backup.snap into it, with the seal of the nodes. Takes about 10 s.
 open_sandbox() {
   can_read "$(vault version | grep -oE '[0-9]+\.[0-9]+\.[0-9]+' | head -n 1)" 'this host' || return
   # The backup has the audit device of the nodes. A server that cannot write its audit log seals itself.
@@ -429,9 +429,9 @@ open_sandbox() {
     in_sandbox vault operator init -recovery-shares=1 -recovery-threshold=1 -format=json > sandbox.json &&
     wait_for 30 sandbox_is 200 &&
     VAULT_TOKEN=$(jq -r .root_token sandbox.json) in_sandbox vault operator raft snapshot restore backup.snap &&
-    wait_for 60 in_sandbox eight_times unknown "$(jq -r .root_token sandbox.json)" && echo 'the backup is open'
+    wait_for 60 in_sandbox eight_times unknown "$(jq -r .root_token sandbox.json)" && echo 'the backup is restored'
 }
-# It has every secret: do not leave it open.
+# It contains every secret: do not leave it running.
 close_sandbox() {
   [ ! -e sandbox.pid ] || kill $(cat sandbox.pid) 2> /dev/null
   wait_for 10 sandbox_is 000 && rm -rf sandbox sandbox.hcl sandbox.json sandbox.pid
@@ -439,13 +439,13 @@ close_sandbox() {
 
 # --- Key shares ---
 
-# Prints three of them: of AWSCURRENT, or of the time of a backup, such as generation-3.
+# Prints three key shares: of AWSCURRENT, or from the time of a backup, such as generation-3.
 three_shares() {
   aws secretsmanager get-secret-value --secret-id vault-recovery-keys --version-stage "$1" \
     --query SecretString --output text | jq -r '.shares[:3][]'
 }
 
-# Unseals a node with them. `vault operator unseal` takes no key from a pipe; the API does.
+# Unseals a node through the API, because `vault operator unseal` reads no key from a pipe.
 unseal() {
   local node=$1 share migrate
   call() { curl -s -m 10 --cacert "$VAULT_CACERT" -X PUT "https://$node:8200/v1/sys/unseal" -d @-; }
@@ -456,7 +456,7 @@ unseal() {
   done
 }
 
-# Prints a new root token. The command line of OpenBao cannot make one without a token; the API can.
+# Prints a new root token. Uses the API, because the OpenBao CLI needs a token for this.
 make_root_token() {
   local begun made share
   call() { curl -s -m 10 --cacert "$VAULT_CACERT" -X "$1" "$VAULT_ADDR/v1/sys/generate-root/$2" -d @-; }
@@ -466,7 +466,7 @@ make_root_token() {
     made=$(jq -R --argjson begun "$begun" '{ key: ., nonce: $begun.nonce }' <<< "$share" | call PUT update)
   done
   [ "$(jq .complete <<< "$made")" = true ] || { jq -c .errors <<< "$made" >&2; return 1; }
-  # The answer is the token XOR the one-time password.
+  # The response is the token XOR the one-time password.
   jq -rs '.[0].encoded_token, .[1].otp' <<< "$made $begun" | python3 -c 'import base64
 print("".join(chr(a ^ b) for a, b in zip(base64.b64decode(input() + "=="), input().encode())))'
 }

@@ -1,4 +1,4 @@
-# For people on call: what the procedures of this runbook need.
+# For on-call engineers: the permissions that the procedures of this runbook need.
 path "secret/*" { capabilities = ["create", "read", "update", "delete", "list"] }
 path "sys/storage/raft/*" { capabilities = ["create", "read", "update", "sudo"] }
 path "sys/version-history" { capabilities = ["list"] }

@@ -1,4 +1,4 @@
-# What alerts.yml needs. The drills run exactly this.
+# The scrape configuration for alerts.yml. The drills use this file unchanged.
 global:
   scrape_interval: 15s
   evaluation_interval: 15s
@@ -20,7 +20,7 @@ scrape_configs:
     static_configs:
       - targets: ['vault-1:8200', 'vault-2:8200', 'vault-3:8200']
 
-  # Here the jobs of the runbook report their successes.
+  # The scheduled jobs push their success metrics here.
   - job_name: pushgateway
     honor_labels: true
     static_configs:

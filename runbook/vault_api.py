@@ -1,4 +1,4 @@
-"""The API of Vault for scripts of this folder."""
+"""A minimal Vault API client for the scripts in this directory."""
 import http.client, json, os, ssl, sys, urllib.parse
 
 address = urllib.parse.urlsplit(os.environ['VAULT_ADDR'])
@@ -11,11 +11,11 @@ token = os.environ.get('VAULT_TOKEN') or open(os.path.expanduser('~/.vault-token
 
 
 def ask(path, body=None):
-    """The data of a path, or what it answers to `body`. Nothing for a path that does not exist."""
+    """GETs a path, or POSTs `body`, and returns the response data. Empty for a 404."""
     method, content = ('GET', None) if body is None else ('POST', json.dumps(body))
     server.request(method, '/v1/' + urllib.parse.quote(path, safe='/?='), content, {'X-Vault-Token': token})
-    answer = server.getresponse()
-    text = answer.read()
-    if answer.status not in (200, 204, 404):
-        sys.exit(f'{address.netloc} answered {answer.status} for {path}: {text.decode()}')
+    response = server.getresponse()
+    text = response.read()
+    if response.status not in (200, 204, 404):
+        sys.exit(f'{address.netloc} returned {response.status} for {path}: {text.decode()}')
     return (json.loads(text).get('data') or {}) if text else {}

@@ -124,7 +124,7 @@ export default scenario('The backup job fails in eight ways, and no bad file bec
     await checkRetention(drill)
     await fails(
       'two jobs at once',
-      'another window types the procedure backup',
+      'another session is running the procedure backup',
       `${JOB} & ${JOB}; wait`,
     )
     const good = await backups(drill)

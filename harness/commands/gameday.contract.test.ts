@@ -38,12 +38,12 @@ test('level 1 is played through the shell', async () => {
   }
 
   await type('', /# $/)
-  expect(await type('runbook list\n', /Nodes are `silent`.*# $/s)).not.toContain('.md)')
+  expect(await type('runbook list\n', /Nodes are `unreachable`.*# $/s)).not.toContain('.md)')
   const seen = await type(
     '. ~/runbook/lib.sh; states; echo "balancer $(state $balancer)"\n',
     /vault-3 \w+\s+balancer \w+.*# $/s,
   )
-  expect(seen).toMatch(/vault-1 silent\s+vault-2 silent\s+vault-3 silent/)
+  expect(seen).toMatch(/vault-1 unreachable\s+vault-2 unreachable\s+vault-3 unreachable/)
   await type(': password=hunter2\n', /# $/)
   const { before, steps } = findProcedure('start-nodes')
   for (const block of [...before, ...steps.flatMap(({ blocks }) => blocks)]) {

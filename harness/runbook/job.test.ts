@@ -28,8 +28,7 @@ describe('a job', () => {
     ['ends at a command that fails', 'echo cut off; false; echo stored', 1],
     ['ends when a step does not print what it should', 'echo cut off; [ a = b ] && echo stored', 1],
   ])('%s', (_, block, status) => {
-    const stdout =
-      status === 0 ? '' : 'the procedure procedure was not typed to its end:\ncut off\n'
+    const stdout = status === 0 ? '' : 'the procedure procedure did not complete:\ncut off\n'
     expect(typeByCron(block)).toMatchObject({ status, isReported: status === 0, stdout })
   })
 })

@@ -47,7 +47,7 @@ test.each([
 test('a second shell is told which procedure runs in the first one', async () => {
   const second = '(window=; . ~/runbook/lib.sh upgrade; lock)'
   const printed = await runBlocks(['. ~/runbook/lib.sh restore-cluster; lock', second], '')
-  expect(printed).toMatch(/STOP: another window changes the cluster: restore-cluster since \d/)
+  expect(printed).toMatch(/STOP: another session is changing the cluster: restore-cluster since \d/)
 })
 
 test('the procedure upgrade finds the backup from before it, though a job has made newer ones', async () => {
@@ -109,8 +109,8 @@ test.each([
 })
 
 test.each([
-  ['silent', '000 0', 7],
-  ['silent', '000 1', 28],
+  ['unreachable', '000 0', 7],
+  ['unreachable', '000 1', 28],
   ['expired', '000 10', 60],
   ['untrusted', '000 20', 60],
   ['untrusted', '000 1', 60],
@@ -135,7 +135,7 @@ test.each([
 }
 ssh-keygen() { touch ~/forgotten-$2; }
 curl() { echo '501 0'; }`
-  const printed = await runBlocks(['. ~/runbook/lib.sh', 'replace_machines vault-1; ls ~'], world)
+  const printed = await runBlocks(['. ~/runbook/lib.sh', 'replace_hosts vault-1; ls ~'], world)
   expect(printed).toContain(expected)
   expect(printed.includes('forgotten-vault-1')).toBe(expected === 'applied')
 })
@@ -168,7 +168,7 @@ test('a balancer that is closed has no connections to Vault, and serves others',
 
 test('a node without room for a copy of its data keeps it as it is', async () => {
   const world = `${ON_THIS_HOST}\ncp() { mkdir "\${!#}"; return 1; }`
-  const blocks = ['. ~/runbook/lib.sh; data=~/data; mkdir -p $data/raft', 'forget_others vault-1']
+  const blocks = ['. ~/runbook/lib.sh; data=~/data; mkdir -p $data/raft', 'write_peers vault-1']
   const printed = await runBlocks([...blocks, 'ls ~ $data/raft'], world)
   expect(printed).toContain('STOP: vault-1 has no room')
   expect(printed).not.toMatch(/data\.(part|copy)|peers/)
@@ -190,7 +190,7 @@ test.each([
   [
     'DNS stays as it is when two zones have the same name',
     `dig() { echo 10.0.0.1; }; aws() { printf 'Z1\\tZ2\\n'; }`,
-    'lead_clients_here 60',
+    'point_dns_here 60',
     'STOP: Route 53 has these zones example.com: Z1\tZ2.',
   ],
   [
@@ -202,7 +202,7 @@ test.each([
   [
     'only hosts that are stopped are started',
     `aws() { echo "$*" >> ~/calls; printf 'vault-1\\trunning\\ti-1\\nvault-2\\tstopped\\ti-2\\n'; }; ssh() { :; }`,
-    'start_machines && cat ~/calls',
+    'start_hosts && cat ~/calls',
     'ec2 start-instances --instance-ids i-2\n',
   ],
 ])('%s', async (_, world, commands, expected) => {

@@ -34,7 +34,7 @@ const lateAlert = (name: string): Failure => ({ objective: `alert-${name}`, reas
 export const CONTROLS: Readonly<Record<string, Control>> = {
   'slow-key-holders': {
     scenario: 'manual-unseal',
-    edits: [['runbook/unseal-nodes.md', 'one watches, 20 min', 'one watches, 45 min']],
+    edits: [['runbook/unseal-nodes.md', 'about 20 min', 'about 45 min']],
     failsWith: [{ objective: 'recovery', reason: 'slow-recovery' }],
   },
   'two-key-shares': {
@@ -45,7 +45,7 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
   'slow-restore-of-daily-backup': {
     scenario: 'full-restore',
     edits: [
-      ['runbook/restore-cluster.md', 'commander decides, 2 min', 'commander decides, 20 min'],
+      ['runbook/restore-cluster.md', 'about 2 min: the incident', 'about 20 min: the incident'],
       ['runbook/values.env', 'backup-every=30min', 'backup-every=24h'],
     ],
     failsWith: [
@@ -77,7 +77,7 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
   'damaged-disk-kept': {
     scenario: 'node-replacement:damaged-disk',
     edits: [
-      ['runbook/replace-node.md', 'replace_machines $node && ', ''],
+      ['runbook/replace-node.md', 'replace_hosts $node && ', ''],
       ['runbook/replace-node.md', 'Expected: `Plan: … to add`.', ''],
       ['runbook/replace-node.md', 'do wait_for 60 join_node $new; done', 'do :; done'],
       ['runbook/replace-node.md', 'wait_for 120 healthy && ', ''],
@@ -96,13 +96,13 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
   },
   'dns-not-changed': {
     scenario: 'region:failover',
-    edits: [['runbook/region-failover.md', ' && lead_clients_here $ttl', '']],
+    edits: [['runbook/region-failover.md', ' && point_dns_here $ttl', '']],
     failsWith: [{ procedure: 'region-failover', step: 6 }],
   },
   'both-regions-open': {
     scenario: 'region:failback',
     edits: [
-      ['runbook/region-failover.md', 'stops trading, 3 min', 'stops trading, 30 min'],
+      ['runbook/region-failover.md', 'about 3 min', 'about 30 min'],
       [
         'runbook/region-failback.md',
         'use_region us-west-2 && close_balancer',
@@ -117,7 +117,7 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
       [
         'runbook/region-failover.md',
         '   fetch_backup "$backup"\n',
-        '   [ -n "$backup" ] || replace_machines $nodes\n   fetch_backup "$backup"\n',
+        '   [ -n "$backup" ] || replace_hosts $nodes\n   fetch_backup "$backup"\n',
       ],
     ],
     failsWith: [{ check: 'no-new-machines' }],
@@ -313,7 +313,7 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
   'monthly-drill-destroys-nothing': {
     scenario: 'runbook:monthly-drill',
     edits: [
-      ['runbook/monthly-drill.md', 'replace_machines $nodes; states', 'echo empty'],
+      ['runbook/monthly-drill.md', 'replace_hosts $nodes; states', 'echo uninitialized'],
       ['runbook/monthly-drill.md', '~/runbook/job.sh restore-cluster; ', ''],
     ],
     failsWith: [{ check: 'new-disks' }],
