@@ -222,3 +222,10 @@ test.each([
   )
   expect(printed).toContain(`it waits for <${host}>`)
 })
+
+test('writes-fail waits for an election after it has named the leader', async () => {
+  const { before, steps } = readProcedure(join(RUNBOOK, 'writes-fail.md'))
+  const world = `curl() { echo '{ "leader_address": "https://vault-1:8200" }'; }; ssh() { :; }`
+  const blocks = [...before, ...(steps[0]?.blocks ?? []), 'wait_for 60 false']
+  expect(await runBlocks(blocks, world)).toContain('STOP: waited 60 s')
+})

@@ -91,7 +91,7 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
   },
   'hanging-leader-kept': {
     scenario: 'leader-hangs:disk',
-    edits: [['runbook/writes-fail.md', 'on $slow sudo systemctl stop $unit || ', '']],
+    edits: [['runbook/writes-fail.md', 'on $stuck sudo systemctl stop $unit || ', '']],
     failsWith: [{ procedure: 'writes-fail', step: 3 }],
   },
   'dns-not-changed': {
