@@ -1,7 +1,7 @@
 import { auditBlocked, noLostWrites, rto, runbook, scenario } from 'vault-drill'
 
-// Health checks, autopilot and the balancer see nothing wrong, and another leader would wait, too.
-export default scenario('A log host does not answer, and every request waits for it', {
+// Health checks, autopilot and the load balancer see nothing wrong. Another leader would block, too.
+export default scenario('The audit device blocks, and every request waits for it', {
   suites: ['nightly'],
   fault: auditBlocked(),
   repair: runbook('audit-blocked'),

@@ -17,7 +17,7 @@ import {
 } from './support/changes-after-backup.ts'
 
 export default scenario(
-  'The leader dies while the log host is down, and no audit line is missing',
+  'The leader crashes while the log host is down, and no audit entry is lost',
   {
     suites: ['weekly'],
     procedures: { backup: {}, 'start-nodes': {} },
@@ -26,7 +26,7 @@ export default scenario(
       const { cluster } = drill
       await drill.operator()
       await shipAuditLogs(drill)
-      await run(drill, tenantAccess.plant)
+      await run(drill, tenantAccess.setUp)
       await drill.runProcedure('backup')
       await run(drill, 'kill -9 $(cat /run/rsyslogd.pid) && rm /run/rsyslogd.pid')
       await drill.served()
@@ -61,13 +61,13 @@ export default scenario(
   },
 )
 
-/** Looks for tokens, keys and the clients' values. Names of entries are readable, so it must find one. */
+/** Searches for tokens, keys and secret values. Storage keys are plaintext, so it must find one. */
 async function findReadable({ cluster }: Drill): Promise<readonly string[]> {
   const secrets = cluster.secrets.map((secret) => secret.reveal())
   const words = ['core/mounts', ', sha256 ', ...secrets.filter((text) => !text.includes('\n'))]
-  const search = async (machine: ReturnType<typeof cluster.tools>, print: string) => {
-    await (await machine).put([{ path: '/tmp/words', content: words.join('\n') }])
-    const found = await (await machine).script(
+  const search = async (host: ReturnType<typeof cluster.tools>, print: string) => {
+    await (await host).put([{ path: '/tmp/words', content: words.join('\n') }])
+    const found = await (await host).script(
       `${print} | grep -aoF -f /tmp/words | sed 's/^core.mounts$/names/; t; s/.*/a secret/' | sort -u`,
       minutes(1),
     )

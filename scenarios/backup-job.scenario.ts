@@ -10,12 +10,12 @@ import {
   noLostWrites,
   scenario,
 } from 'vault-drill'
-import { stepOf } from './upgrade.scenario.ts'
+import { failedStepOf } from './support/failed-step.ts'
 
 const JOB = `${HOME}/runbook/job.sh backup`
 const COPIES = '/var/vault/backups'
 
-/** Runs a command on the operator's host as cron does, and gives all that it prints. */
+/** Runs a command on the operator's host as cron does, and returns its output. */
 async function run({ cluster }: Drill, command: string): Promise<string> {
   const host = await cluster.operator()
   return host.script(`PATH=/opt/drill/bin:$PATH; { ${command}; } 2>&1 || true`, minutes(3))
@@ -41,7 +41,7 @@ async function runByCron(drill: Drill): Promise<string> {
   return status
 }
 
-/** `20260102-020000`, so many days ago. */
+/** `20260102-020000`, this many days ago. */
 const timeOf = (days: number) =>
   new Date(Date.now() - days * hours(24))
     .toISOString()
@@ -149,17 +149,17 @@ export default scenario('The backup job fails in eight ways, and no bad file bec
     await run(drill, `aws kms enable-key --key-id $(${key})`)
 
     await drill.inject(awsUnreachable('operator'))
-    await fails('AWS is away', 'Could not connect to the endpoint')
+    await fails('AWS is unreachable', 'Could not connect to the endpoint')
     await drill.heal()
     await drill.inject(awsError('operator', 'denied'))
     await fails('AWS denies access', 'AccessDenied')
     await drill.heal()
 
-    await drill.check('the upload is cut off in step', 3, async () => {
+    await drill.check('the upload is interrupted in step', 3, async () => {
       const onStep = async ({ number }: { readonly number: number }) => {
         if (number === 3) await drill.inject(awsUnreachable('operator', 'reset'))
       }
-      return stepOf(drill.runProcedure('backup', { onStep }))
+      return failedStepOf(drill.runProcedure('backup', { onStep }))
     })
     await drill.heal()
     await drill.check(
@@ -172,11 +172,11 @@ export default scenario('The backup job fails in eight ways, and no bad file bec
     await drill.check('a slow AWS only takes longer', '', () => run(drill, JOB))
     await drill.heal()
 
-    // With a real key: what the job encrypts, the people who restore can read.
+    // With a real key: the operators who restore must be able to decrypt the snapshot.
     const restorer = 'restorer@example.com'
     await run(drill, `gpg --batch --passphrase '' --quick-gen-key ${restorer}`)
     await run(drill, `sed -i 's/^restorers=/&${restorer}/' ~/runbook/lib.sh && ${JOB}`)
-    await drill.check('an encrypted backup opens again', true, async () => {
+    await drill.check('an encrypted backup can be decrypted', true, async () => {
       const fetch = `. ~/runbook/lib.sh check; newest=$(list_backups | tail -n 1); echo "$newest"; fetch_backup "$newest"`
       return /\.gpg\n.*backup\.snap is good/s.test(await run(drill, `bash -c '${fetch}'`))
     })

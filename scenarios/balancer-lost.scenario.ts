@@ -1,7 +1,7 @@
 import { balancerKilled, noLostWrites, rto, runbook, scenario } from 'vault-drill'
 
-// The design has one balancer: its loss is an outage until somebody restarts it.
-export default scenario('The balancer is lost, while the cluster is well', {
+// There is one load balancer, so its loss is an outage until it is restarted.
+export default scenario('The load balancer fails while the cluster is healthy', {
   suites: ['nightly'],
   fault: balancerKilled(),
   repair: runbook('restart-balancer'),

@@ -1,21 +1,15 @@
 import {
   certificateExpired,
   type Drill,
-  HOME,
   minutes,
   noLostWrites,
   noOutage,
   rto,
   scenario,
 } from 'vault-drill'
+import { bringCertificate } from './support/certificate.ts'
 
-/** What people do in the first step of the procedure. */
-export async function bringCertificate({ docker: cluster }: Drill, node: string): Promise<void> {
-  const files = await cluster.certificateFor(node, `${HOME}/runbook/renew-certificate`)
-  await (await cluster.operator()).put(files)
-}
-
-/** The design wants a second listener that asks clients for a certificate. A standby gets one. */
+/** Adds an mTLS listener to a standby. Returns its status without and with a client certificate. */
 async function askWithCertificate(drill: Drill): Promise<readonly string[]> {
   const { docker: cluster } = drill
   const [node = ''] = await cluster.standbys()
@@ -31,13 +25,13 @@ async function askWithCertificate(drill: Drill): Promise<readonly string[]> {
   const host = await cluster.operator()
   await host.put(await cluster.certificateFor('operator', '/tmp/client'))
   const ask = `curl -s -o /dev/null -w '%{http_code} ' --cacert /etc/vault.d/tls/ca.pem https://${cluster.ip(node)}:8210/v1/sys/health`
-  const answers = await host.script(
+  const statuses = await host.script(
     `${ask}; ${ask} --cert /tmp/client/cert.pem --key /tmp/client/key.pem`,
   )
-  return answers.trim().split(' ')
+  return statuses.trim().split(' ')
 }
 
-/** No setting covers it: on Vault 2.0.1, that of the leader agrees to TLS 1.2. */
+/** No setting covers it: on Vault 2.0.1, the leader's cluster port accepts TLS 1.2. */
 const CLUSTER_PORT = '8201'
 
 /** `vault-1:8200 tls1_3`: each other port that a node listens on, with the TLS versions it accepts. */
@@ -45,7 +39,7 @@ async function findTlsVersions({ docker: cluster }: Drill): Promise<readonly str
   const host = await cluster.operator()
   const found: string[] = []
   for (const node of cluster.nodes) {
-    // Without the loopback addresses: there the links of the pod listen.
+    // Without the loopback addresses: the node's proxies listen there.
     const sockets = await (await cluster.tools(node)).script(`ss -Hltn src ${cluster.ip(node)}`)
     const ports = sockets.match(/(?<=\d:)\d+/g) ?? []
     for (const port of ports.filter((each) => each !== CLUSTER_PORT)) {
@@ -64,7 +58,7 @@ async function findTlsVersions({ docker: cluster }: Drill): Promise<readonly str
 }
 
 export default {
-  renewed: scenario('The certificate of a node is renewed in time, and clients notice nothing', {
+  renewed: scenario('The TLS certificate of a node is renewed without an outage', {
     suites: ['weekly'],
     objectives: [noOutage(), noLostWrites()],
     procedures: { 'renew-certificate': { node: 'vault-3' } },
@@ -78,15 +72,15 @@ export default {
         () => findTlsVersions(drill),
       )
       await drill.check(
-        { id: 'client-certificate', title: 'answers without and with a client certificate' },
+        { id: 'client-certificate', title: 'responses without and with a client certificate' },
         ['000', '429'],
         () => askWithCertificate(drill),
       )
     },
   }),
 
-  // All nodes are well, and the balancer sends clients to a leader that they do not trust.
-  expired: scenario('The certificate of the leader has expired, and new clients are refused', {
+  // All nodes are healthy, and the load balancer sends clients to a leader that they do not trust.
+  expired: scenario('The TLS certificate of the leader expires, and new connections fail', {
     suites: ['nightly'],
     objectives: [rto(), noLostWrites()],
     procedures: { 'renew-certificate': {} },

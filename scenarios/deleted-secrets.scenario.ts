@@ -11,7 +11,7 @@ const SECRET = 'tenants/drill/exchanges/binance/trading'
 const data = { api_key: 'drill-key', secret: 'drill-secret' }
 
 export default {
-  'soft-delete': scenario('A secret is deleted, and comes back without a restore', {
+  'soft-delete': scenario('A secret is soft-deleted, and undeleted', {
     suites: ['nightly'],
     objectives: [noOutage(), noLostWrites()],
     procedures: { 'undelete-secret': { path: SECRET } },
@@ -25,7 +25,7 @@ export default {
       )
     },
   }),
-  tenant: scenario('All secrets of a tenant are deleted for good, and come back from the backup', {
+  tenant: scenario('All secrets of a tenant are destroyed, and recovered from a snapshot', {
     suites: ['nightly'],
     objectives: [noOutage(), noLostWrites()],
     deadlineMs: minutes(8),
@@ -38,7 +38,7 @@ export default {
       await vault.call('POST', 'secret/data/tenants/other/key', { body: { data: { a: 'after' } } })
       await drill.inject(secretsDeleted('tenants/drill'))
       await drill.runProcedure('recover-secrets')
-      await drill.check('all of the tenant is back', [SECRET], () =>
+      await drill.check('all secrets of the tenant are back', [SECRET], () =>
         secretsBelow(drill.cluster, 'tenants/drill'),
       )
       await drill.check('the value is back', data, () => readSecret(drill.cluster, SECRET))
@@ -52,6 +52,6 @@ export default {
 type Cluster = Parameters<typeof secretsBelow>[0]
 
 async function readSecret(cluster: Cluster, path: string): Promise<unknown> {
-  type Answer = { data: { data: unknown } }
-  return (await cluster.vault('balancer').call<Answer>('GET', `secret/data/${path}`)).data.data
+  type Response = { data: { data: unknown } }
+  return (await cluster.vault('balancer').call<Response>('GET', `secret/data/${path}`)).data.data
 }

@@ -16,7 +16,7 @@ export default {
     lastsMs: seconds(10),
     objectives: [rto(), noLostWrites()],
   }),
-  // Health says 200 all the time: the balancer sends clients to a leader that refuses them.
+  // sys/health keeps returning 200, so the load balancer sends clients to a leader that refuses them.
   audit: scenario('The audit disk of the leader is full, and there is no second audit device', {
     suites: ['nightly'],
     cluster: { auditMiB: 64 },
@@ -24,11 +24,14 @@ export default {
     lastsMs: seconds(10),
     objectives: [rto(), noLostWrites()],
   }),
-  'second-audit': scenario('The audit disk of the leader is full, and a second device helps', {
-    suites: ['nightly'],
-    cluster: { auditMiB: 64, secondAudit: true },
-    fault: auditDiskFull('leader'),
-    lastsMs: seconds(10),
-    objectives: [noOutage(), noLostWrites()],
-  }),
+  'second-audit': scenario(
+    'The audit disk of the leader is full, and a second audit device takes the entries',
+    {
+      suites: ['nightly'],
+      cluster: { auditMiB: 64, secondAudit: true },
+      fault: auditDiskFull('leader'),
+      lastsMs: seconds(10),
+      objectives: [noOutage(), noLostWrites()],
+    },
+  ),
 }

@@ -1,6 +1,6 @@
 import { noLostWrites, noOutage, podAndDiskDeleted, scenario } from 'vault-drill'
 
-export default scenario('A standby loses its disk and its pod, and comes back with an empty disk', {
+export default scenario('A standby loses its pod and its volume, and rejoins with an empty one', {
   suites: ['kubernetes'],
   on: 'kubernetes',
   fault: podAndDiskDeleted('standby'),

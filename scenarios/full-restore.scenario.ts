@@ -1,6 +1,7 @@
 import { hostDestroyed, minutes, rpo, rto, runbook, scenario } from 'vault-drill'
 
-export default scenario('All nodes are lost with their disks, and come back from the backup', {
+export default scenario('Snapshot restore: all nodes are lost with their disks', {
+  keywords: ['snapshot-restore', 'backup', 'disaster recovery'],
   suites: ['smoke', 'nightly'],
   before: runbook('backup'),
   fault: hostDestroyed('all'),

@@ -14,7 +14,7 @@ import {
   scenario,
   seal,
 } from 'vault-drill'
-import { bringCertificate } from './certificate.scenario.ts'
+import { bringCertificate } from './support/certificate.ts'
 
 /** What is broken, and the procedures that repair it, in their order. */
 type Disaster = readonly [faults: readonly Fault[], ...procedures: readonly string[]]
@@ -32,7 +32,7 @@ const twoFaults: typeof oneFault = [
   [[certificateExpired('leader'), kill('standby')], 'renew-certificate', 'start-nodes'],
 ]
 
-/** All nodes say that they are well. */
+/** All nodes report that they are healthy. */
 const misleading: typeof oneFault = [
   [[auditBlocked()], 'audit-blocked'],
   [[auditDiskFull('leader')], 'writes-fail'],
@@ -55,7 +55,7 @@ const level = (
     async body(drill) {
       const [faults, ...procedures] = drill.choose('disaster', disasters)
       await drill.operator()
-      // Always, so that the file tells nobody what is broken.
+      // Always, so that the file does not reveal the fault.
       await bringCertificate(drill, await drill.cluster.leader())
       await drill.inject(...faults)
       await repair(drill, procedures)
@@ -63,9 +63,9 @@ const level = (
     ...parts,
   })
 
-const typed = (title: string, disasters: typeof oneFault) =>
+const automated = (title: string, disasters: typeof oneFault) =>
   level(
-    `${title}, and vault-drill types the procedures`,
+    `${title}, and vault-drill runs the procedures`,
     disasters,
     async (drill, procedures) => {
       for (const procedure of procedures) await drill.runProcedure(procedure)
@@ -73,19 +73,19 @@ const typed = (title: string, disasters: typeof oneFault) =>
     { suites: ['weekly'] },
   )
 
-const isGameDay = (title: string, disasters: typeof oneFault) =>
+const byHand = (title: string, disasters: typeof oneFault) =>
   level(
-    `${title}, and somebody finds and repairs it`,
+    `${title}, and an operator diagnoses and repairs it`,
     disasters,
     (drill, procedures) => drill.playGameDay(procedures),
     { isGameDay: true, deadlineMs: minutes(60) },
   )
 
 export default {
-  'level-1': isGameDay('One fault', oneFault),
-  'level-1-automated': typed('One fault', oneFault),
-  'level-2': isGameDay('Two faults', twoFaults),
-  'level-2-automated': typed('Two faults', twoFaults),
-  'level-3': isGameDay('A fault that looks like another', misleading),
-  'level-3-automated': typed('A fault that looks like another', misleading),
+  'level-1': byHand('One fault', oneFault),
+  'level-1-automated': automated('One fault', oneFault),
+  'level-2': byHand('Two faults', twoFaults),
+  'level-2-automated': automated('Two faults', twoFaults),
+  'level-3': byHand('A fault that looks like another', misleading),
+  'level-3-automated': automated('A fault that looks like another', misleading),
 }

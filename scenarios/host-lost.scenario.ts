@@ -1,6 +1,6 @@
 import { failover, hostLost, noLostWrites, runbook, scenario, seconds } from 'vault-drill'
 
-export default scenario('The machine of the leader loses power, and nobody is on call', {
+export default scenario('Failover without an operator: the host of the leader loses power', {
   suites: ['kubernetes'],
   on: 'kubernetes',
   fault: hostLost('leader'),

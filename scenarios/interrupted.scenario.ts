@@ -11,20 +11,20 @@ import {
 } from 'vault-drill'
 
 /**
- * Types a procedure and interrupts it: the window closes, or the leader crashes. The seed chooses which,
- * and in which step. Then it types the procedure again from the top, unless the procedure did its work in
+ * Runs a procedure and interrupts it: the terminal closes, or the leader crashes. The seed chooses which,
+ * and in which step. Then it runs the procedure again from the start, unless that succeeded in
  * spite of the crash.
  */
-async function performInterrupted(drill: Drill, procedure: string): Promise<void> {
+async function runInterrupted(drill: Drill, procedure: string): Promise<void> {
   const [first, ...more] = drill
     .findProcedure(procedure)
     .steps.filter(({ blocks }) => blocks.length > 0)
-  if (first === undefined) throw new Error(`${procedure} has no step that is typed`)
-  // Not in the last one: nobody types a procedure again that is done.
+  if (first === undefined) throw new Error(`${procedure} has no step with commands`)
+  // Not in the last one: a finished procedure is not run again.
   const step = drill.choose('step', [first, ...more.slice(0, -1)]).number
   const last = more.at(-1)?.number
   const afterMs = drill.choose('moment', [100, 1000, 4000])
-  if (drill.choose('interruption', ['window', 'leader']) === 'window') {
+  if (drill.choose('interruption', ['terminal', 'leader']) === 'terminal') {
     await drill.runProcedure(procedure, { interrupt: { step, afterMs } })
     return drill.runProcedure(procedure)
   }
@@ -63,7 +63,7 @@ const interrupted = (
   } = {},
 ) => {
   const { fault, suite = 'weekly', isRestore = false, values = {} } = options
-  return scenario(`The procedure ${procedure} is interrupted, and typed again`, {
+  return scenario(`The procedure ${procedure} is interrupted, and run again`, {
     suites: [suite],
     objectives: [isRestore ? rpo() : noLostWrites()],
     deadlineMs: minutes(10),
@@ -72,7 +72,7 @@ const interrupted = (
       if (isRestore) await drill.runProcedure('backup')
       await drill.operator()
       if (fault !== undefined) await drill.inject(fault)
-      await performInterrupted(drill, procedure)
+      await runInterrupted(drill, procedure)
       await drill.served()
       const { cluster } = drill
       await drill.check('all nodes vote', cluster.nodes.length, async () => {

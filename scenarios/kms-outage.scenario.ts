@@ -13,54 +13,54 @@ import {
 
 export default {
   // A running server asks its KMS once in 10 min, so a slow KMS or a disabled key shows the same.
-  refused: scenario('The KMS refuses connections for 5 s, and a running cluster goes on serving', {
+  refused: scenario('The KMS refuses connections for 5 s, and an unsealed cluster keeps serving', {
     suites: ['smoke', 'nightly'],
     fault: awsUnreachable('all'),
     lastsMs: seconds(5),
     objectives: [noOutage(), noLostWrites()],
   }),
 
-  restart: scenario(
-    'A node restarts while the KMS is unavailable, and does not serve until it is back',
-    {
-      suites: ['nightly'],
-      objectives: [noOutage(), noLostWrites()],
-      async body(drill) {
-        const [node = ''] = await drill.cluster.standbys()
-        await drill.inject(awsUnreachable('all'))
-        await drill.inject(kill(node))
-        await drill.docker.server(node).start()
-        await drill.wait('the node tries to start', seconds(5))
-        await drill.check('the node does not serve', false, async () =>
-          ['leader', 'standby'].includes((await drill.cluster.healths()).get(node) ?? 'silent'),
-        )
-        await drill.heal()
-      },
+  restart: scenario('A node restarts during a KMS outage, and cannot auto-unseal until it ends', {
+    suites: ['nightly'],
+    objectives: [noOutage(), noLostWrites()],
+    async body(drill) {
+      const [node = ''] = await drill.cluster.standbys()
+      await drill.inject(awsUnreachable('all'))
+      await drill.inject(kill(node))
+      await drill.docker.server(node).start()
+      await drill.wait('the node tries to start', seconds(5))
+      await drill.check('the node does not serve', false, async () =>
+        ['leader', 'standby'].includes((await drill.cluster.healths()).get(node) ?? 'silent'),
+      )
+      await drill.heal()
     },
-  ),
+  }),
 
-  // A new leader asks the KMS before it serves. One that never answers costs about 10 s more.
-  failover: scenario('The leader is killed while the KMS refuses connections', {
+  // A new leader asks the KMS before it serves. A KMS that never responds costs about 10 s more.
+  failover: scenario('Failover during a KMS outage: the leader is killed', {
     suites: ['nightly'],
     fault: [awsUnreachable('all'), kill('leader')],
-    lastsMs: seconds(30), // longer than the limit, or the return of the KMS could keep it
+    lastsMs: seconds(30),
     objectives: [failover(), noLostWrites()],
   }),
 
-  'key-disabled-restart': scenario('All servers restart while the KMS key is pending deletion', {
-    suites: ['nightly'],
-    objectives: [rto(), noLostWrites()],
-    procedures: { 'restore-key': {} },
-    async body(drill) {
-      await drill.operator()
-      await drill.inject(kmsKeyPendingDeletion(), kill('all'))
-      await drill.heal({ only: 'kill' })
-      await drill.until('all nodes are sealed', async () => {
-        const says = [...(await drill.cluster.healths()).values()]
-        if (says.some((each) => each !== 'sealed')) throw new NotYet(says.join(', '))
-      })
-      await drill.runProcedure('restore-key')
-      await drill.served()
+  'key-disabled-restart': scenario(
+    'Auto-unseal fails: all servers restart while the KMS key is pending deletion',
+    {
+      suites: ['nightly'],
+      objectives: [rto(), noLostWrites()],
+      procedures: { 'restore-key': {} },
+      async body(drill) {
+        await drill.operator()
+        await drill.inject(kmsKeyPendingDeletion(), kill('all'))
+        await drill.heal({ only: 'kill' })
+        await drill.until('all nodes are sealed', async () => {
+          const states = [...(await drill.cluster.healths()).values()]
+          if (states.some((each) => each !== 'sealed')) throw new NotYet(states.join(', '))
+        })
+        await drill.runProcedure('restore-key')
+        await drill.served()
+      },
     },
-  }),
+  ),
 }

@@ -10,14 +10,14 @@ import {
   seconds,
   sequence,
 } from 'vault-drill'
-import { letNewNodeLead } from './upgrade.scenario.ts'
+import { letNewNodeLead } from './support/upgrade.ts'
 
 const NOTHING = { top: '', storage: '', listener: '', telemetry: '' }
 
 const bug = (title: string, parts: Pick<Scenario, 'product' | 'cluster' | 'body'>) =>
   scenario(title, { objectives: [noLostWrites()], ...parts })
 
-/** OpenBao as it is delivered: standbys answer reads. Usually the drill turns this off. */
+/** OpenBao's default: standbys serve reads. Other scenarios disable that. */
 const atStandby = (title: string, body: NonNullable<Scenario['body']>) =>
   bug(title, {
     product: 'openbao',
@@ -25,7 +25,7 @@ const atStandby = (title: string, body: NonNullable<Scenario['body']>) =>
     body,
   })
 
-/** The status with which a standby answers. */
+/** The HTTP status of a standby's response. */
 async function askStandby(
   { cluster }: Drill,
   method: string,
@@ -42,18 +42,18 @@ async function askStandby(
   return status
 }
 
-/** Somebody without a token cancels what people with key shares have begun. */
-async function cancelAsStranger(drill: Drill, path: string, body: unknown) {
+/** An unauthenticated client cancels an operation that key holders have started. */
+async function cancelWithoutToken(drill: Drill, path: string, body: unknown) {
   const vault = drill.cluster.vault(await drill.cluster.leader())
   await vault.call('PUT', path, { body })
   const canceled = vault.withToken(undefined).call('DELETE', path)
   await canceled.catch((error: Error) => drill.note(error.message))
-  await drill.check('a stranger without a token could not cancel it', true, async () => {
+  await drill.check('an unauthenticated client could not cancel it', true, async () => {
     return (await vault.call<{ started: boolean }>('GET', path)).started
   })
 }
 
-/** Makes the user `drill`, who logs in with a password. */
+/** Creates the user `drill`, who logs in with a password. */
 async function makeUser({ cluster }: Drill) {
   const vault = cluster.vault(await cluster.leader())
   await vault.call('POST', 'sys/auth/userpass', { body: { type: 'userpass' } })
@@ -69,7 +69,7 @@ async function makeUser({ cluster }: Drill) {
 export default {
   'standby-wraps': atStandby('A standby is asked for a wrapped secret', async (drill) => {
     await drill.cluster.vault('balancer').call('POST', 'secret/data/a', { body: { data: {} } })
-    await drill.check('the answer of the standby', 200, () =>
+    await drill.check('the status of the standby', 200, () =>
       askStandby(drill, 'GET', 'secret/data/a', { 'X-Vault-Wrap-TTL': '60' }),
     )
   }),
@@ -80,9 +80,9 @@ export default {
     const leases = 'auth/userpass/login/drill'
     await drill.until('the standby has the lease', async () => {
       const status = await askStandby(drill, 'LIST', `sys/leases/lookup/${leases}`)
-      if (status !== 200) throw new NotYet(`it answers ${status}`)
+      if (status !== 200) throw new NotYet(`its status is ${status}`)
     })
-    await drill.check('the answer of the standby', 204, () =>
+    await drill.check('the status of the standby', 204, () =>
       askStandby(drill, 'PUT', `sys/leases/revoke-prefix/${leases}`),
     )
   }),
@@ -97,19 +97,19 @@ export default {
     },
   }),
 
-  'rekey-canceled': bug('A stranger without a token cancels a rekey', {
+  'rekey-canceled': bug('An unauthenticated client cancels a rekey', {
     product: 'vault',
     body: (drill) =>
-      cancelAsStranger(drill, 'sys/rekey-recovery-key/init', {
+      cancelWithoutToken(drill, 'sys/rekey-recovery-key/init', {
         secret_shares: 5,
         secret_threshold: 3,
       }),
   }),
 
-  'root-token-canceled': bug('A stranger without a token cancels a new root token', {
+  'root-token-canceled': bug('An unauthenticated client cancels the generation of a root token', {
     product: 'vault',
     cluster: { config: NOTHING }, // usually the drill allows it, for the procedure generate-root-token
-    body: (drill) => cancelAsStranger(drill, 'sys/generate-root/attempt', {}),
+    body: (drill) => cancelWithoutToken(drill, 'sys/generate-root/attempt', {}),
   }),
 
   'old-cannot-lead': scenario('The only node with a new release has led, and crashes', {
@@ -123,7 +123,7 @@ export default {
   'gives-up-lead': sequence('A leader steps down, and loses an election within 10 s', [
     'isolated standby',
     'step-down leader',
-    'seal leader', // now the first leader is elected, and has no majority
+    'seal leader', // now the first leader is elected, and has no quorum
     'wait 2s',
   ]),
 

@@ -1,6 +1,7 @@
 import { failover, kill, noLostWrites, runbook, scenario } from 'vault-drill'
 
-export default scenario('The leader is killed while clients write', {
+export default scenario('Failover: the leader is killed while clients write', {
+  keywords: ['failover', 'election'],
   suites: ['smoke', 'nightly'],
   fault: kill('leader'),
   repair: runbook('start-nodes'),

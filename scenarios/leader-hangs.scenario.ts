@@ -10,18 +10,19 @@ import {
 } from 'vault-drill'
 
 export default {
-  frozen: scenario('The leader freezes for 20 s, and wakes up when another one leads', {
+  frozen: scenario('The leader freezes for 20 s, and resumes after the failover', {
+    keywords: ['split-brain', 'stale read'],
     suites: ['nightly'],
     fault: freeze('leader'),
     lastsMs: seconds(20),
     objectives: [
       failover(),
       noLostWrites(),
-      // Reads are local to the leader: when it wakes up, it answers some from its old data.
+      // Reads are local to the leader: when it resumes, it serves some stale reads.
       consistency({ informational: true }),
     ],
   }),
-  // Health checks, autopilot and the balancer see nothing wrong: no other node takes over.
+  // Health checks, autopilot and the load balancer see nothing wrong: no other node takes over.
   disk: scenario('The disk of the leader hangs: writes fail, and no other node takes over', {
     suites: ['nightly'],
     objectives: [rto(), noLostWrites()],
@@ -31,7 +32,7 @@ export default {
       await drill.operator()
       await drill.inject(diskHangs(leader))
       await drill.wait('time for a failover that does not come', seconds(15))
-      // The leader itself may say that it leads, or answer nothing any more.
+      // The leader itself may report that it is active, or not respond at all.
       await drill.check('no other node takes over', true, async () => {
         const healths = [...(await drill.cluster.healths())]
         return healths.every(([node, health]) => node === leader || health !== 'leader')

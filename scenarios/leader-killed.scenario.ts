@@ -1,6 +1,6 @@
 import { failover, noLostWrites, scenario, serverCrashed } from 'vault-drill'
 
-export default scenario('The leader crashes, and Kubernetes starts it again', {
+export default scenario('Failover: the leader crashes, and Kubernetes restarts it', {
   suites: ['kubernetes'],
   on: 'kubernetes',
   fault: serverCrashed('leader'),

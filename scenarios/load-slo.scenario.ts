@@ -23,13 +23,13 @@ const during = (title: string, parts: Pick<Scenario, 'objectives'> & Partial<Sce
   })
 
 export default {
-  // Little enough for two cores, so that the answer is the same every time.
-  small: scenario('90 requests a second for 15 s are answered within 50 ms', {
+  // Light enough for two cores, so that the result is reproducible.
+  small: scenario('Latency SLO at 90 requests a second, for 15 s', {
     suites: ['smoke', 'weekly'],
     load: { perSecond: 90, lengthMs: seconds(15), writes: 0.1 },
     objectives,
   }),
-  sustained: scenario('The 100 users of the design are served for 5 min', {
+  sustained: scenario('Latency SLO at 180 requests a second, for 5 min', {
     suites: ['nightly'],
     load: { perSecond: 180, lengthMs: minutes(5), writes: 0.1 },
     objectives,
@@ -45,11 +45,11 @@ export default {
     repair: runbook('replace-node'),
     objectives: [noOutage()],
   }),
-  backup: during('A backup is taken under load', {
+  backup: during('A snapshot is saved under load', {
     repair: runbook('backup'),
     objectives: [noOutage()],
   }),
-  limits: scenario('The load doubles until the latency limits break', {
+  limits: scenario('The load doubles until the SLO is missed', {
     suites: ['weekly'],
     load: {
       perSecond: 90,

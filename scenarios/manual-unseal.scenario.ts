@@ -1,6 +1,7 @@
 import { kill, noLostWrites, rto, runbook, scenario } from 'vault-drill'
 
-export default scenario('All servers restart sealed, and people unseal them with key shares', {
+export default scenario('Shamir unseal: all servers restart sealed, and key holders unseal them', {
+  keywords: ['unseal', 'key shares'],
   suites: ['nightly'],
   cluster: { seal: 'shamir' },
   fault: kill('all'),

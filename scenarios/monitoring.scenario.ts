@@ -39,7 +39,7 @@ const only = (title: string, fault: Fault, alert: string, forMs: number, lateMs 
   })
 
 export default {
-  sealed: scenario('The leader is sealed, and the alert names the procedure that opens it', {
+  sealed: scenario('The leader is sealed, and the alert names the procedure that unseals it', {
     suites: ['nightly'],
     cluster,
     fault: seal(),
@@ -61,7 +61,7 @@ export default {
   }),
 
   slow: only(
-    'The nodes answer each other 200 ms later, so writes are slow',
+    'The latency between the nodes rises by 200 ms, so writes are slow',
     latencyAdded('all', { ms: 200 }),
     'VaultSlowRequests',
     minutes(5),
@@ -69,7 +69,7 @@ export default {
   ),
 
   lag: only(
-    'The leader hears nothing from a standby',
+    'A standby is partitioned, and its replication lags',
     partition('standby'),
     'VaultReplicationLag',
     minutes(1),
@@ -92,13 +92,13 @@ export default {
   ),
 
   'backup-not-verified': only(
-    'No backup was restored for nine days',
+    'No snapshot test has run for nine days',
     jobFails('verify', 9 * 24),
     'VaultBackupNotVerified',
     minutes(5),
   ),
 
-  // All nodes say that they are well. The canary writes every 5 s, waits 5 s, and is missed after
+  // All nodes report that they are healthy. The canary writes every 5 s, waits 5 s, and is missed after
   // 15 s.
   'disk-hangs': scenario('The disk of the leader hangs, and only the canary notices', {
     suites,

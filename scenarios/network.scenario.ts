@@ -22,49 +22,49 @@ const lasting = (title: string, fault: Fault, ...objectives: readonly ScenarioOb
     suites: ['nightly'],
     fault,
     lastsMs: seconds(15),
-    holdMs: seconds(5), // connections that a cut has spoiled can break later
+    holdMs: seconds(5), // connections that a partition has damaged can break later
     objectives: [...objectives, noLostWrites()],
   })
 
 export default {
   'leader-isolated': lasting(
-    'The leader is cut off from everybody, and comes back when another one leads',
+    'Network partition: the leader is isolated, and rejoins after the failover',
     isolated('leader'),
     failover(),
   ),
   'standby-isolated': lasting(
-    'A standby is cut off from everybody',
+    'Network partition: a standby is isolated',
     isolated('standby'),
     noOutage(),
   ),
   'leader-without-peers': lasting(
-    'Clients reach the leader, the other nodes do not',
+    'Partition that risks a split brain: clients reach the leader, its peers do not',
     partition('leader'),
     failover(),
   ),
   'leader-without-clients': lasting(
-    'The other nodes reach the leader, clients do not',
+    'Network partition: its peers reach the leader, clients do not',
     clientsCut('leader'),
     rto(),
   ),
   bridge: lasting(
-    'Leader and a standby do not see each other; the third node sees both',
+    'Partial partition: only the link between the leader and one standby fails',
     linkCut('leader,standby'),
     failover(),
   ),
   'one-way': lasting(
-    'The leader cannot connect to the others, but they can connect to it',
+    'One-way partition: the leader cannot connect to its peers, but they can connect to it',
     oneWay('leader'),
     rto(),
   ),
   'latency-100ms': lasting(
-    'Answers between the nodes come 100 ms later',
+    'The latency between the nodes rises by 100 ms',
     latencyAdded('all', { ms: 100 }),
     noOutage(),
   ),
   'packet-loss': lasting('The leader loses 30 % of its packets', packetLoss('leader', 30)),
   'bandwidth-limit': lasting(
-    'The links between the nodes carry 32 KB a second',
+    'The bandwidth between the nodes is limited to 32 KB/s',
     bandwidthLimited('all', { kbPerSecond: 32 }),
   ),
 }

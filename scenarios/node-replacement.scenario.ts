@@ -14,13 +14,13 @@ const repair = runbook('replace-node')
 const inTime = repairTime()
 
 export default {
-  standby: scenario('A standby is lost with its disk, and replaced by an empty machine', {
+  standby: scenario('A standby is lost with its disk, and replaced by a new host', {
     suites: ['nightly'],
     fault: hostDestroyed('standby'),
     repair,
     objectives: [noOutage(), inTime, noLostWrites()],
   }),
-  leader: scenario('The leader is lost with its disk, and replaced by an empty machine', {
+  leader: scenario('The leader is lost with its disk, and replaced by a new host', {
     suites: ['nightly'],
     fault: hostDestroyed('leader'),
     repair,

@@ -1,6 +1,6 @@
 import { failover, noLostWrites, runbook, scenario, seal } from 'vault-drill'
 
-export default scenario('Somebody seals the leader', {
+export default scenario('The leader is sealed, and restarts with auto-unseal', {
   suites: ['nightly'],
   fault: seal(),
   repair: runbook('start-nodes'),

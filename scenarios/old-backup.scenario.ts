@@ -13,29 +13,29 @@ import {
 } from 'vault-drill'
 import {
   applications,
+  CHANGES,
+  type Change,
   databaseLogins,
   find,
-  KINDS,
-  type Kind,
   LEASE_MS,
   run,
   shipAuditLogs,
 } from './support/changes-after-backup.ts'
 
-/** Changes things after the backup, restores it, and puts right what came back wrong. */
+/** Changes things after the backup, restores it, and fixes what the restore has reverted. */
 async function restoreOldBackup(
   drill: Drill,
   procedure: string,
   fault: Fault,
-  kinds: readonly Kind[],
+  kinds: readonly Change[],
 ): Promise<void> {
-  const problemsOf = async (some: readonly Kind[]) => {
+  const problemsOf = async (some: readonly Change[]) => {
     const found = await Promise.all(some.map((kind) => find(drill, kind)))
     return some.flatMap(({ what }, i) => (found[i] === undefined ? [] : `${what}: ${found[i]}`))
   }
   await drill.operator()
   await shipAuditLogs(drill)
-  for (const { plant } of kinds) await run(drill, plant)
+  for (const { setUp } of kinds) await run(drill, setUp)
   await drill.runProcedure('backup')
   const savedMs = Date.now()
   for (const { change } of kinds) await run(drill, change)
@@ -52,8 +52,8 @@ async function restoreOldBackup(
     const { what, planted, advice } = kind
     drill.cameBack({ what, planted, found: await find(drill, kind), advice })
   }
-  const lasting = kinds.filter(({ livesOn }) => livesOn)
-  await drill.check('what must survive a restore, and did not', [], () => problemsOf(lasting))
+  const surviving = kinds.filter(({ survives }) => survives)
+  await drill.check('what must survive a restore, and did not', [], () => problemsOf(surviving))
 
   await drill.runProcedure('after-restore')
   const printed = await run(drill, 'cat ../after-restore/{changes,differences}')
@@ -65,25 +65,29 @@ async function restoreOldBackup(
     if (unchanged !== changed && printed.includes(unchanged)) invented.push(what)
   }
   await drill.check('changes that after-restore does not name', [], async () => unnamed)
-  await drill.check('changes that it names, and that nobody made', [], async () => invented)
-  const mended = kinds.filter(({ isMended }) => isMended)
-  await drill.check('what is wrong after the procedure after-restore', [], () => problemsOf(mended))
+  await drill.check('changes that it names, and that were not made', [], async () => invented)
+  const fixed = kinds.filter(({ isFixed }) => isFixed)
+  await drill.check('what is wrong after the procedure after-restore', [], () => problemsOf(fixed))
 
   // A region that comes back has old leases, too.
   await drill.heal()
-  await drill.wait('Vault has time to delete old logins', restoredMs + minutes(2) - Date.now())
-  await drill.check('what is wrong 2 min after the restore', [], () => problemsOf(lasting))
-  const makesLogins = (cluster: Drill['docker']) =>
-    drill.check(`Vault in ${cluster.region.name} makes a new login`, true, async () => {
-      const login = cluster.vault('balancer').call<object>('GET', 'database/creds/app')
-      return 'lease_id' in (await login)
-    })
+  await drill.wait('Vault has time to revoke expired leases', restoredMs + minutes(2) - Date.now())
+  await drill.check('what is wrong 2 min after the restore', [], () => problemsOf(surviving))
+  const issuesCredentials = (cluster: Drill['docker']) =>
+    drill.check(
+      `Vault in ${cluster.region.name} issues new database credentials`,
+      true,
+      async () => {
+        const login = cluster.vault('balancer').call<object>('GET', 'database/creds/app')
+        return 'lease_id' in (await login)
+      },
+    )
   if (procedure === 'region-failover') {
-    await makesLogins(drill.docker.secondRegion)
+    await issuesCredentials(drill.docker.secondRegion)
     await drill.runProcedure('region-failback')
-    await drill.check('what is broken in the first region', [], () => problemsOf(lasting))
+    await drill.check('what is broken in the first region', [], () => problemsOf(surviving))
   }
-  await makesLogins(drill.docker)
+  await issuesCredentials(drill.docker)
   await drill.runProcedure('revoke-orphaned-credentials')
 }
 
@@ -91,7 +95,7 @@ const restored = (
   title: string,
   procedure: string,
   fault: Fault,
-  kinds: readonly Kind[],
+  kinds: readonly Change[],
   rest: Partial<Scenario> = {},
 ) =>
   scenario(title, {
@@ -109,20 +113,20 @@ const restored = (
 
 export default {
   'nodes-lost': restored(
-    'All nodes come back from a backup that is too old',
+    'All nodes are restored from an outdated snapshot',
     'restore-cluster',
     hostDestroyed('all'),
-    KINDS,
+    CHANGES,
     { suites: ['weekly'] },
   ),
   'in-place': restored(
-    'A backup that is too old is restored into a running cluster',
+    'An outdated snapshot is restored into a running cluster',
     'restore-in-place',
     secretsDeleted('drill'),
     [databaseLogins, applications],
   ),
   'region-lost': restored(
-    'A second region takes over with an old backup, and the first one comes back',
+    'A second region takes over with an outdated snapshot, followed by a failback',
     'region-failover',
     regionLost(),
     [databaseLogins],

@@ -1,6 +1,6 @@
 import { failover, noLostWrites, podDeleted, scenario } from 'vault-drill'
 
-export default scenario('The pod of the leader is deleted by force', {
+export default scenario('Failover: the pod of the leader is force-deleted', {
   suites: ['kubernetes'],
   on: 'kubernetes',
   fault: podDeleted('leader'),

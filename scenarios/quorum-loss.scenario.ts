@@ -1,7 +1,7 @@
 import { hostDestroyed, kill, noLostWrites, rto, runbook, scenario } from 'vault-drill'
 
-/** The nodes that are left may not have the last writes, so their number is found and not objective. */
-const disksLost = scenario('Most nodes are lost with their disks', {
+/** The remaining nodes may lack the last writes, so lost writes are only reported. */
+const disksLost = scenario('Quorum loss: most nodes are lost with their disks', {
   suites: ['nightly'],
   objectives: [rto()],
   procedures: { 'recover-quorum': {} },
@@ -20,7 +20,7 @@ const disksLost = scenario('Most nodes are lost with their disks', {
 })
 
 export default {
-  'disks-kept': scenario('All servers are killed; their disks are well', {
+  'disks-kept': scenario('Quorum loss: all servers are killed, and keep their disks', {
     suites: ['nightly'],
     fault: kill('all'),
     repair: runbook('start-nodes'),

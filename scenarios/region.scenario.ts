@@ -19,15 +19,16 @@ const common = {
   deadlineMs: minutes(12),
 }
 
-/** Whether a region acknowledges a write through its own balancer. */
-async function takesWrites(cluster: Drill['cluster']): Promise<boolean> {
+/** Whether a region acknowledges a write through its own load balancer. */
+async function acceptsWrites(cluster: Drill['cluster']): Promise<boolean> {
   const options = { body: { data: {} }, withinMs: 2000 }
   const write = cluster.vault('balancer').call('POST', 'secret/data/drill/region', options)
   return write.then(() => true).catch(() => false)
 }
 
 export default {
-  failover: scenario('A whole region is lost, and the second one takes over', {
+  failover: scenario('Region failover: a region is lost, and the second one takes over', {
+    keywords: ['failover', 'DNS'],
     ...common,
     suites: ['nightly'],
     before: runbook('backup'),
@@ -38,7 +39,7 @@ export default {
     },
   }),
 
-  'replication-lag': scenario('The newest backup was not copied before the region was lost', {
+  'replication-lag': scenario('Region failover: the newest snapshot was not replicated in time', {
     ...common,
     suites: ['weekly'],
     async body(drill) {
@@ -52,7 +53,7 @@ export default {
     },
   }),
 
-  failback: scenario('The quarterly drill: fail over to the second region, and go back', {
+  failback: scenario('Region failover and failback', {
     ...common,
     suites: ['nightly'],
     procedures: { ...common.procedures, 'region-failback': {} },
@@ -61,29 +62,29 @@ export default {
       const second = first.secondRegion
       await drill.runProcedure('backup')
       await drill.inject(regionLost())
-      // The short TTL is for the way back. Until then clients keep the answer with 60 s.
+      // The short TTL is for the way back. Until then clients cache the record for 60 s.
       await drill.runProcedure('region-failover', { values: { ttl: '10' } })
       await drill.served()
-      await drill.until('ten smoke calls in a row are answered in us-west-2', async () => {
+      await drill.until('ten writes in a row succeed in us-west-2', async () => {
         for (let call = 1; call <= 10; call++) {
-          if (!(await takesWrites(second))) throw new NotYet(`number ${call} was not`)
+          if (!(await acceptsWrites(second))) throw new NotYet(`number ${call} failed`)
         }
       })
-      await drill.runProcedure('backup') // the job goes on, with the region that serves now
+      await drill.runProcedure('backup') // the job continues in the region that serves now
       await drill.heal()
       const isClosed = async () => {
         await first.healthy({ withinMs: 0 })
-        if (await takesWrites(first)) throw new NotYet('it takes writes')
+        if (await acceptsWrites(first)) throw new NotYet('it accepts writes')
       }
       await drill.until('us-east-1 is back and closed', isClosed, minutes(3))
       const both: string[] = []
       const onStep = async ({ title }: { readonly title: string }) => {
-        const taking = await Promise.all([takesWrites(first), takesWrites(second)])
+        const taking = await Promise.all([acceptsWrites(first), acceptsWrites(second)])
         if (!taking.includes(false)) both.push(title)
       }
       await drill.runProcedure('region-failback', { onStep })
       await drill.check(
-        { id: 'one-region-writes', title: 'steps at which both regions took writes' },
+        { id: 'one-region-writes', title: 'steps at which both regions accepted writes' },
         [],
         async () => both,
       )
@@ -112,9 +113,9 @@ export default {
           60_000,
         )
       await drill.runProcedure('backup')
-      await refuses('the first region lives', 'STOP: us-east-1 is alive')
+      await refuses('the first region is still up', 'STOP: us-east-1 is alive')
       await cluster.container('dns').pause()
-      await refuses('the DNS server is away', 'STOP: DNS has no address')
+      await refuses('the DNS server is unreachable', 'STOP: DNS has no address')
       await cluster.container('dns').unpause()
       await drill.inject(regionLost())
       await inWest(`aws kms disable-key --key-id ${cluster.data.sealKeyId}`)
@@ -123,16 +124,16 @@ export default {
       await inWest('echo bad | aws s3 cp - $bucket/$(aws s3 ls $bucket | cut -c 32-)')
       await refuses('the newest backup is damaged', 'is not the file that was saved')
       await inWest('aws s3 rm --recursive $bucket')
-      await refuses('no backup was copied', `${replica} has no backup`)
-      const findMachines = async () => {
+      await refuses('no backup was replicated', `${replica} has no backup`)
+      const findHosts = async () => {
         const { nodes } = cluster.secondRegion
         const there = await Promise.all(nodes.map(cluster.isThere))
         return nodes.filter((_, i) => there[i])
       }
       await drill.check(
-        { id: 'no-new-machines', title: 'machines that were made in us-west-2' },
+        { id: 'no-new-hosts', title: 'hosts that were provisioned in us-west-2' },
         [],
-        findMachines,
+        findHosts,
       )
     },
   }),

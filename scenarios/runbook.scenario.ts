@@ -10,7 +10,7 @@ import {
   secretsDeleted,
 } from 'vault-drill'
 
-/** Procedures for a cluster that is well. The others repair something, and their scenarios type them. */
+/** Procedures for a healthy cluster. The others repair something, and have their own scenarios. */
 const ROUTINE = [
   'backup',
   'verify-backup',
@@ -27,19 +27,19 @@ const suites = ['weekly'] as const
 /** A file on the data disk of a node. It is gone only when the disk is. */
 const DISK_MARK = '/opt/vault/data/old-disk'
 
-type Look = (cluster: Drill['cluster']) => Promise<readonly string[]>
+type Sample = (cluster: Drill['cluster']) => Promise<readonly string[]>
 
 /**
- * Changes that each procedure has to make, also a team's own: none of these sentences may be true
- * afterwards. Other procedures only look, or leave nothing in the cluster.
+ * Changes that each procedure has to make, also the user's: none of these sentences may be true
+ * afterwards. Other procedures are read-only, or leave nothing in the cluster.
  */
-const CHANGES: Readonly<Record<string, Look>> = {
-  // With any program: the leader notes each request in its audit log.
+const CHANGES: Readonly<Record<string, Sample>> = {
+  // With any program: the leader logs each request in its audit log.
   async backup(cluster) {
     const count = `grep -hs '/raft/snapshot"' /var/log/vault/*.log | grep '"type":"response"' | grep -vc '"error"' || true`
     const counts = cluster.nodes.map(async (node) => (await cluster.tools(node)).script(count))
     const sum = (await Promise.all(counts)).reduce((all, each) => all + Number(each), 0)
-    return [`the cluster has given ${sum} snapshots`]
+    return [`the cluster has served ${sum} snapshots`]
   },
   async 'rotate-barrier-key'(cluster) {
     type Status = { readonly data: { readonly term: number } }
@@ -56,7 +56,7 @@ const CHANGES: Readonly<Record<string, Look>> = {
 
 const routine = ROUTINE.map((procedure) => [
   procedure,
-  scenario(`The procedure ${procedure} is typed while clients write`, {
+  scenario(`The procedure ${procedure} runs while clients write`, {
     suites,
     objectives: [plannedFailover(), noLostWrites()],
     deadlineMs: minutes(8),
@@ -65,12 +65,12 @@ const routine = ROUTINE.map((procedure) => [
       if (procedure === 'verify-backup' || procedure === 'audit-key-custody')
         await drill.runProcedure('backup')
       const { cluster } = drill
-      const look = CHANGES[procedure] ?? (async () => [])
-      const before = await look(cluster)
+      const sample = CHANGES[procedure] ?? (async () => [])
+      const before = await sample(cluster)
       await drill.runProcedure(procedure)
       if (before.length > 0) {
         const findUnchanged = async () => {
-          const now = await look(cluster)
+          const now = await sample(cluster)
           return before.filter((each) => now.includes(each))
         }
         await drill.check(
@@ -88,23 +88,27 @@ const routine = ROUTINE.map((procedure) => [
 
 export default {
   ...Object.fromEntries(routine),
-  'restore-in-place': scenario('A deployment deletes all tenants, and a backup is restored', {
-    suites,
-    objectives: [rto(), rpo()],
-    deadlineMs: minutes(8),
-    procedures: { backup: {}, 'restore-in-place': {} },
-    async body(drill) {
-      const vault = drill.cluster.vault('balancer')
-      await vault.call('POST', 'secret/data/tenants/drill/key', { body: { data: { a: 'b' } } })
-      const before = await secretsBelow(drill.cluster, 'tenants')
-      await drill.runProcedure('backup')
-      await drill.inject(secretsDeleted('tenants'))
-      await drill.runProcedure('restore-in-place')
-      await drill.check('the secrets are back', before, () =>
-        secretsBelow(drill.cluster, 'tenants'),
-      )
+  'restore-in-place': scenario(
+    'Snapshot restore into a running cluster: a deployment deletes all tenants',
+    {
+      keywords: ['snapshot-restore'],
+      suites,
+      objectives: [rto(), rpo()],
+      deadlineMs: minutes(8),
+      procedures: { backup: {}, 'restore-in-place': {} },
+      async body(drill) {
+        const vault = drill.cluster.vault('balancer')
+        await vault.call('POST', 'secret/data/tenants/drill/key', { body: { data: { a: 'b' } } })
+        const before = await secretsBelow(drill.cluster, 'tenants')
+        await drill.runProcedure('backup')
+        await drill.inject(secretsDeleted('tenants'))
+        await drill.runProcedure('restore-in-place')
+        await drill.check('the secrets are back', before, () =>
+          secretsBelow(drill.cluster, 'tenants'),
+        )
+      },
     },
-  }),
+  ),
   'monthly-drill': scenario('The monthly drill destroys the staging cluster and restores it', {
     suites,
     // The procedure itself destroys the cluster, and compares the time with 30 min.

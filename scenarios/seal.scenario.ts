@@ -20,29 +20,29 @@ const prepareOne = async (drill: Drill) => {
   const { cluster } = drill
   await drill.runProcedure('migrate-seal', { lastStep: 1 })
   const [node = ''] = await cluster.standbys()
-  const open = async () => {
+  const unseal = async () => {
     for (const share of cluster.data.keys.slice(0, 3)) {
       const body = { key: share.reveal(), migrate: true }
       await cluster.vault(node).call('PUT', 'sys/unseal', { body })
     }
   }
-  await Promise.all([drill.restart(node), drill.until(`shares open ${node}`, open)])
+  await Promise.all([drill.restart(node), drill.until(`the key shares unseal ${node}`, unseal)])
 }
 
 export default {
-  'to-kms': scenario('The seal is migrated from key shares to KMS auto-unseal', {
+  'to-kms': scenario('Seal migration from Shamir to KMS auto-unseal', {
     ...common,
     cluster: { seal: 'shamir' },
     objectives: [plannedFailover(), noLostWrites()],
     procedures: { 'migrate-seal': {} },
     async body(drill) {
       await drill.runProcedure('migrate-seal')
-      // They open themselves, or this fails.
+      // They auto-unseal, or this fails.
       for (const node of await drill.cluster.standbys()) await drill.restart(node)
     },
   }),
 
-  'to-shamir': scenario('The seal is migrated to key shares, and all nodes crash', {
+  'to-shamir': scenario('Seal migration to Shamir, and then all nodes crash', {
     ...common,
     before: runbook('migrate-seal', { seal: 'shamir' }),
     fault: kill('all'),
@@ -50,7 +50,7 @@ export default {
     objectives: repaired,
   }),
 
-  'half-way': scenario('One standby is prepared for another seal, and the leader crashes', {
+  'half-way': scenario('The leader crashes in the middle of a seal migration', {
     ...common,
     cluster: { seal: 'shamir' },
     before: prepareOne,

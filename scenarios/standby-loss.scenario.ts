@@ -1,6 +1,6 @@
 import { kill, noLostWrites, noOutage, runbook, scenario } from 'vault-drill'
 
-export default scenario('A standby is killed, and clients notice nothing', {
+export default scenario('A standby is killed, without an outage', {
   suites: ['smoke', 'nightly'],
   fault: kill('standby'),
   repair: runbook('start-nodes'),

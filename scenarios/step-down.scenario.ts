@@ -3,12 +3,12 @@ import { failover, noLostWrites, runbook, scenario, stepDown, stop } from 'vault
 const objectives = [failover(), noLostWrites()]
 
 export default {
-  api: scenario('The leader hands over by its API, as before planned work', {
+  api: scenario('The leader steps down through the API, as before maintenance', {
     suites: ['nightly'],
     fault: stepDown(),
     objectives,
   }),
-  stop: scenario('The leader is stopped and hands over first', {
+  stop: scenario('The leader is stopped gracefully, and steps down first', {
     suites: ['nightly'],
     fault: stop('leader'),
     repair: runbook('start-nodes'),

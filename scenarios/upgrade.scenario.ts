@@ -2,7 +2,6 @@ import {
   type Drill,
   hostDestroyed,
   minutes,
-  NotYet,
   noLostWrites,
   plannedFailover,
   rpo,
@@ -11,27 +10,29 @@ import {
   scenario,
   secretsDeleted,
 } from 'vault-drill'
+import { failedStepOf } from './support/failed-step.ts'
+import { letNewNodeLead } from './support/upgrade.ts'
 
 const common = {
   suites: ['weekly'],
   upgradeTo: 'current',
   deadlineMs: minutes(10),
 } as const
-const unnoticed = [plannedFailover(), noLostWrites()]
+const rolling = [plannedFailover(), noLostWrites()]
 const repaired = rto()
 const restored = [repaired, rpo()]
 
-/** The daily job never deletes it. */
+/** The backup job never deletes it. */
 const backup = { name: 'manual/vault-manual' }
 
-const typeUpgrade = async (drill: Drill) => {
+const runUpgrade = async (drill: Drill) => {
   await drill.runProcedure('upgrade', { values: drill.upgrade })
   await checkVersions(drill, drill.upgrade.version)
 }
 
 const upgrade = async (drill: Drill) => {
   await drill.runProcedure('backup')
-  await typeUpgrade(drill)
+  await runUpgrade(drill)
 }
 
 const undo = (drill: Drill) => {
@@ -40,18 +41,14 @@ const undo = (drill: Drill) => {
 }
 
 /** The new version fails in this step of the procedure, and the nodes get the old one back. */
-const upgradeInVain = async (drill: Drill, step: number) => {
+const upgradeAndRollBack = async (drill: Drill, step: number) => {
   await drill.runProcedure('backup')
   await drill.check('the step at which the procedure upgrade stops', step, () =>
-    stepOf(drill.runProcedure('upgrade', { values: drill.upgrade })),
+    failedStepOf(drill.runProcedure('upgrade', { values: drill.upgrade })),
   )
   await undo(drill)
   await checkVersions(drill, drill.cluster.data.version)
 }
-
-/** The step at which a procedure stops. */
-export const stepOf = (typing: Promise<void>) =>
-  typing.then(() => 'none').catch(({ number }) => number)
 
 const checkVersions = (drill: Drill, wanted: string) =>
   drill.check(`nodes without ${wanted}`, [], async () => {
@@ -62,29 +59,10 @@ const checkVersions = (drill: Drill, wanted: string) =>
     return (await Promise.all(versions)).filter((each) => !each.endsWith(` ${wanted}`))
   })
 
-/** One node gets the new version, and leads. */
-export const letNewNodeLead = async (drill: Drill) => {
-  const { docker: cluster } = drill
-  const vault = cluster.vault(await cluster.leader())
-  type Answer = { data: { config: { servers: { node_id: string; leader: boolean }[] } } }
-  const { data } = await vault.call<Answer>('GET', 'sys/storage/raft/configuration')
-  // A leader hands over to the first other node in this list, if that has all data.
-  const first = data.config.servers.find(({ leader }) => !leader)?.node_id ?? ''
-  await cluster.install(first, drill.upgrade.version)
-  await drill.restart(first)
-  await cluster.healthy()
-  await drill.until(`${first} leads`, async () => {
-    const leader = await cluster.leader()
-    if (leader === first) return
-    await cluster.vault(leader).call('PUT', 'sys/step-down')
-    throw new NotYet(`${leader} led`)
-  })
-}
-
 export default {
-  rolling: scenario('All nodes get a newer version, one after the other', {
+  rolling: scenario('Rolling upgrade to a newer version', {
     ...common,
-    objectives: unnoticed,
+    objectives: rolling,
     procedures: { backup, upgrade: {} },
     body: upgrade,
   }),
@@ -92,10 +70,10 @@ export default {
   // The procedure stops before it installs anything, so this release need not exist.
   'needs-backup': scenario('The upgrade does not begin without a recent backup', {
     suites: common.suites,
-    objectives: unnoticed,
+    objectives: rolling,
     procedures: { backup, upgrade: { version: '99.0.0' } },
     async body(drill) {
-      const failedStep = () => stepOf(drill.runProcedure('upgrade', { lastStep: 2 }))
+      const failedStep = () => failedStepOf(drill.runProcedure('upgrade', { lastStep: 2 }))
       await drill.operator()
       await drill.check('without a backup, the upgrade stops in step', 2, failedStep)
       const old = `s3://${drill.cluster.names.bucket}/manual/vault-manual-20200101-020000.snap`
@@ -110,16 +88,16 @@ export default {
     },
   }),
 
-  shamir: scenario('All nodes get a newer version, and people unseal each with key shares', {
+  shamir: scenario('Rolling upgrade with a Shamir seal: key holders unseal each node', {
     ...common,
     cluster: { seal: 'shamir' },
-    objectives: unnoticed,
+    objectives: rolling,
     procedures: { backup, upgrade: {} },
     body: upgrade,
   }),
 
-  // Two nodes with OpenBao 2.6 cannot lead then, and nobody can replace the machine.
-  'half-way': scenario('Only one node is new. It leads, and its machine is lost', {
+  // Two nodes with OpenBao 2.6 cannot lead then, so the host cannot be replaced.
+  'half-way': scenario('Only the leader is upgraded, and its host is lost', {
     ...common,
     deadlineMs: minutes(15),
     objectives: [repaired, noLostWrites()],
@@ -131,30 +109,30 @@ export default {
     fault: hostDestroyed('leader'),
     async repair(drill) {
       await drill.check('the step at which the procedure upgrade stops', 1, () =>
-        stepOf(typeUpgrade(drill)),
+        failedStepOf(runUpgrade(drill)),
       )
       await drill.runProcedure('replace-node')
-      await typeUpgrade(drill)
+      await runUpgrade(drill)
     },
   }),
 
-  // Since 2.7, OpenBao needs a plugin for AWS KMS. Without one, this is what people see.
-  'cannot-start': scenario('The new version does not start, and the node gets the old one back', {
+  // Since 2.7, OpenBao needs a plugin for AWS KMS. Without one, this is what happens.
+  'cannot-start': scenario('The new version does not start, and the node is rolled back', {
     ...common,
     product: 'openbao',
-    objectives: unnoticed,
+    objectives: rolling,
     procedures: { backup, upgrade: {}, 'undo-upgrade': {} },
     async body(drill) {
       for (const node of drill.cluster.nodes) {
-        const machine = await drill.cluster.tools(node)
-        await machine.script(`sed -i '/^plugin "kms"/,/^}/d' /etc/vault.d/vault.hcl`)
+        const host = await drill.cluster.tools(node)
+        await host.script(`sed -i '/^plugin "kms"/,/^}/d' /etc/vault.d/vault.hcl`)
       }
-      await upgradeInVain(drill, 3)
+      await upgradeAndRollBack(drill, 3)
     },
   }),
 
   // Newer versions refuse an audit file that may be executed. Only a leader opens it.
-  'cannot-lead': scenario('New standbys look well and cannot lead, so all get the old version', {
+  'cannot-lead': scenario('Upgraded standbys are healthy but cannot lead, so all are rolled back', {
     ...common,
     product: 'vault',
     version: '1.19.0',
@@ -167,18 +145,18 @@ export default {
       const options = { file_path: '/var/log/vault/shipped.log', mode: '0755' }
       await vault.call('PUT', 'sys/audit/shipped', { body: { type: 'file', options } })
       await vault.call('DELETE', 'sys/audit/file')
-      await upgradeInVain(drill, 4)
+      await upgradeAndRollBack(drill, 4)
     },
   }),
 
-  'rolled-back': scenario('The new version has led, and the old one comes back with a backup', {
+  'rolled-back': scenario('The new version has led, so the rollback needs a snapshot restore', {
     ...common,
     objectives: restored,
     procedures: { backup, upgrade: {}, 'undo-upgrade': {}, 'restore-cluster': {} },
     async body(drill) {
       await upgrade(drill)
       await drill.check('the step at which the procedure undo-upgrade stops', 1, () =>
-        stepOf(undo(drill)),
+        failedStepOf(undo(drill)),
       )
       await drill.inject(hostDestroyed('all'))
       await drill.runProcedure('restore-cluster')
@@ -186,7 +164,7 @@ export default {
     },
   }),
 
-  'old-backup': scenario('A backup of the old version is restored into the new one', {
+  'old-backup': scenario('A snapshot of the old version is restored into the new one', {
     ...common,
     objectives: restored,
     procedures: { backup, upgrade: {} },

@@ -102,3 +102,8 @@ test.each([
 test('an unknown suite is refused with the known ones', () => {
   expect(() => select(known, { names: [], suite: 'daily' })).toThrow('there are: smoke, nightly')
 })
+
+test('each built-in scenario has a duration, unless a person repairs it', () => {
+  const without = [...known.scenarios].filter(([, each]) => !each.takesMs && !each.isGameDay)
+  expect(without.map(([name]) => name)).toEqual([])
+})

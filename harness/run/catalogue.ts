@@ -8,11 +8,12 @@ import { WrongInput } from '../lib/wrong-input.ts'
 import { isNamed } from '../project/objectives.ts'
 import { DEFAULT_PROJECT, type Project } from '../project/project.ts'
 import { checkScenario } from './check-scenario.ts'
+import { durationOf } from './durations.ts'
 import { type Scenario, suites } from './scenario.ts'
 
 const FOLDER = join(import.meta.dirname, '../../scenarios')
 
-// A scenario in anybody's own folder can import { scenario, kill, … } from 'vault-drill'.
+// A scenario in any folder can import { scenario, kill, … } from 'vault-drill'.
 const LIBRARY = new URL('../index.ts', import.meta.url).href
 registerHooks({
   resolve: (name, context, next) =>
@@ -66,7 +67,10 @@ export async function readCatalogue(
         if (scenarios.has(name)) {
           throw new Error(`there is another scenario "${name}"; give this file another name`)
         }
-        scenarios.set(name, each as Scenario)
+        const scenario = each as Scenario
+        // A person decides how long a game day takes.
+        const takesMs = builtIn.includes(file) && !scenario.isGameDay ? durationOf(name) : undefined
+        scenarios.set(name, { ...(takesMs && { takesMs }), ...scenario })
         if (!builtIn.includes(file)) userScenarios.push(name)
       }
     } catch (error) {

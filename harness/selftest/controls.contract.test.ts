@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { STATE } from '../lib/state-folder.ts'
+import { loadProject } from '../project/project.ts'
 import { readRun } from '../report/read-run.ts'
 import { readCatalogue } from '../run/catalogue.ts'
 import { CONTROLS, type Edit } from './controls.ts'
@@ -20,7 +21,7 @@ const PARTS = [
   'vault-drill.yaml',
 ]
 
-const { scenarios } = await readCatalogue()
+const { scenarios } = await readCatalogue([], loadProject(ROOT))
 const wanted = process.env.DRILL_CONTROLS?.split(' ').filter(Boolean) ?? []
 
 for (const name of wanted.length > 0 ? wanted : Object.keys(CONTROLS)) {
@@ -35,7 +36,8 @@ for (const name of wanted.length > 0 ? wanted : Object.keys(CONTROLS)) {
     const out = join(ROOT, 'reports/controls', name)
     rmSync(out, { recursive: true, force: true })
     const on = scenarios.get(scenario)?.on
-    const command = [join(sabotagedCopy(edits), 'harness/cli.ts'), 'run', scenario, '--out', out]
+    const copy = sabotagedCopy(edits)
+    const command = [join(copy, 'harness/cli.ts'), 'run', scenario, '--project', copy, '--out', out]
     // Some sabotage changes settings that OpenBao takes from another place.
     const options = ['--product', 'vault', ...(on === undefined ? [] : ['--on', on])]
     const { stdout, stderr } = spawnSync(process.execPath, [...command, ...options], {

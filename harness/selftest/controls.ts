@@ -1,7 +1,7 @@
 import type { Reason } from '../record/verdict.ts'
 
 /**
- * A negative control: a sabotage with which a scenario has to fail, and the failsWith for it. Each
+ * A negative control: a sabotage with which a scenario has to fail, and the reasons for it. Each
  * tested requirement in `source-documents/requirements.yaml` names one. `./drill test --only controls [NAME…]` runs them.
  */
 export type Control = {
@@ -28,14 +28,21 @@ const ALERTS = 'runbook/alerts.yml'
 /** Only k6 uses this path. The limit leaves room to write its secrets first. */
 const RATE_LIMIT = { path: 'secret/data/tenants/*', rate: 300, interval: '1m' }
 
+/** A run refuses an objective that arithmetic rules out. These controls are about the judge. */
+const NO_ARITHMETIC: Edit = [
+  'harness/run/plan-objectives.ts',
+  'if (why !== undefined)',
+  'if (false)',
+]
+
 const lateAlert = (name: string): Failure => ({ objective: `alert-${name}`, reason: 'late-alert' })
 
 // No reason depends on a close time limit: a busy host would make the run inconclusive.
 export const CONTROLS: Readonly<Record<string, Control>> = {
   'slow-key-holders': {
     scenario: 'manual-unseal',
-    edits: [['runbook/unseal-nodes.md', 'about 20 min', 'about 45 min']],
-    failsWith: [{ objective: 'recovery', reason: 'slow-recovery' }],
+    edits: [['runbook/unseal-nodes.md', 'about 20 min', 'about 45 min'], NO_ARITHMETIC],
+    failsWith: [{ objective: 'rto', reason: 'slow-recovery' }],
   },
   'two-key-shares': {
     scenario: 'manual-unseal',
@@ -46,22 +53,23 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
     scenario: 'full-restore',
     edits: [
       ['runbook/restore-cluster.md', 'about 2 min: the incident', 'about 20 min: the incident'],
-      ['runbook/values.env', 'backup-every=30min', 'backup-every=24h'],
+      ['vault-drill.yaml', '  every: 30min', '  every: 24h'],
+      NO_ARITHMETIC,
     ],
     failsWith: [
-      { objective: 'recovery', reason: 'slow-recovery' },
+      { objective: 'rto', reason: 'slow-recovery' },
       { objective: 'rpo', reason: 'old-loss' },
     ],
   },
   'slow-election': {
     scenario: 'leader-crash',
     edits: [['harness/run/resolve-plan.ts', 'wanted.raftMultiplier ?? 1', '10']],
-    failsWith: [{ objective: 'recovery', reason: 'slow-recovery' }],
+    failsWith: [{ objective: 'failover', reason: 'slow-recovery' }],
   },
   'three-voters': {
     scenario: 'node-replacement:two-of-five',
     edits: [['scenarios/node-replacement.scenario.ts', 'nodes: 5', 'nodes: 3']],
-    failsWith: [{ objective: 'recovery', reason: 'no-recovery' }],
+    failsWith: [{ objective: 'failover', reason: 'no-recovery' }],
   },
   'all-nodes-stopped': {
     scenario: 'standby-loss',
@@ -109,7 +117,7 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
         'use_region us-west-2 && echo is closed',
       ],
     ],
-    failsWith: [{ objective: 'recovery', reason: 'slow-recovery' }, { check: 'one-region-writes' }],
+    failsWith: [{ objective: 'rto', reason: 'slow-recovery' }, { check: 'one-region-writes' }],
   },
   'machines-without-backup': {
     scenario: 'region:not-ready',
@@ -120,7 +128,7 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
         '   [ -n "$backup" ] || replace_hosts $nodes\n   fetch_backup "$backup"\n',
       ],
     ],
-    failsWith: [{ check: 'no-new-machines' }],
+    failsWith: [{ check: 'no-new-hosts' }],
   },
   'no-kms-seal': {
     scenario: 'quorum-loss:disks-kept',
@@ -155,7 +163,7 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
         "[awsUnreachable('all'), kill('leader,standby')]",
       ],
     ],
-    failsWith: [{ objective: 'recovery', reason: 'slow-recovery' }],
+    failsWith: [{ objective: 'failover', reason: 'slow-recovery' }],
   },
   'barrier-key-kept': {
     scenario: 'runbook:rotate-barrier-key',
@@ -322,7 +330,7 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
   'service-keeps-lost-pod': {
     scenario: 'host-lost',
     edits: [],
-    failsWith: [{ objective: 'recovery', reason: 'slow-recovery' }],
+    failsWith: [{ objective: 'failover', reason: 'slow-recovery' }],
   },
   'cut-off-pod-kept': {
     scenario: 'leader-partitioned',
@@ -341,12 +349,12 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
         'args: [test ! -e /vault/data/vault.db || sleep 30; /usr/local/bin/',
       ],
     ],
-    failsWith: [{ objective: 'recovery', reason: 'slow-recovery' }],
+    failsWith: [{ objective: 'failover', reason: 'slow-recovery' }],
   },
   'no-disruption-budget': {
     scenario: 'drain:your-values',
     edits: [[CHART_VALUES, 'enabled: true, maxUnavailable', 'enabled: false, maxUnavailable']],
-    failsWith: [{ objective: 'recovery', reason: 'slow-recovery' }],
+    failsWith: [{ objective: 'failover', reason: 'slow-recovery' }],
   },
   'all-pods-deleted': {
     scenario: 'disk-damaged',

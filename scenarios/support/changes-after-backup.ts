@@ -1,28 +1,28 @@
 import { type Drill, minutes, seconds } from 'vault-drill'
 
 /**
- * Something that changes after the backup, so a restore undoes it. Its commands are typed in bash on
- * the operator's host. There are two of it, `a` and `b`. The seed chooses which one changes: `$it`.
+ * Something that changes after the backup, so a restore undoes it. Its commands run in Bash on
+ * the operator's host. It has two instances, `a` and `b`. The seed chooses which one changes: `$it`.
  */
-export type Kind = {
+export type Change = {
   /** `transit key` */
   readonly what: string
   /** What happens to it after the backup: `rotated`. */
   readonly planted: string
-  /** Typed before the backup. */
-  readonly plant?: string
-  /** Typed after the backup. */
+  /** Runs before the backup. */
+  readonly setUp?: string
+  /** Runs after the backup. */
   readonly change?: string
-  /** It succeeds when all is well. Otherwise its last line says what is wrong. */
-  readonly look: string
-  /** What a person does about it. */
+  /** It succeeds when the state is correct. Otherwise its last line says what is wrong. */
+  readonly check: string
+  /** The corrective action. */
   readonly advice: string
   /** Prints what the procedure `after-restore` has to name. It must not name the same of `$other`. */
   readonly named?: string
   /** A restore must not break it. */
-  readonly livesOn?: true
-  /** The procedure `after-restore` itself puts it right. */
-  readonly isMended?: true
+  readonly survives?: true
+  /** The procedure `after-restore` itself fixes it. */
+  readonly isFixed?: true
 }
 
 /** Leases of the backup end after this time. Applications have renewed them by then. */
@@ -32,7 +32,7 @@ const FUNCTIONS = String.raw`
 . ~/.bashrc; . ~/runbook/lib.sh changes
 VAULT_ADDR=https://$balancer:8200
 wrong() { echo "$*"; exit 1; }
-# The command line of Vault takes 0.2 s of a core for each call, and curl takes 0.01 s.
+# The Vault CLI takes 0.2 s of a core for each call, and curl takes 0.01 s.
 ask() { curl -s --cacert $VAULT_CACERT -H "X-Vault-Token: $VAULT_TOKEN" "$VAULT_ADDR/v1/$@"; }
 call() {
   local answer
@@ -43,7 +43,7 @@ write() {
   local path=$1; shift
   call $path -d "$(jq -n '$ARGS.positional | map(capture("(?<key>.+?)=(?<value>.*)"; "s")) | from_entries' --args -- "$@")"
 }
-# How Vault answers somebody: status $token secret/data/x
+# The HTTP status for a token: status $token secret/data/x
 status() {
   local VAULT_TOKEN=$1; shift
   ask "$@" -m 5 --retry 2 --retry-delay 1 --retry-all-errors -o /dev/null -w '%{http_code}\n' | tail -n 1 || true
@@ -59,7 +59,7 @@ new_secret_id() { write auth/approle/role/$1/secret-id | jq .data; }
 log_in() { write auth/approle/login role_id=$1 secret_id=$(jq -r .secret_id $2); }
 token_of() { log_in $1 $2 | jq -r .auth.client_token; }
 
-# Renews its token after half of its time. When that is refused, it logs in again.
+# Renews its token after half of its TTL. When that is refused, it logs in again.
 application() {
   local token=$(token_of application secret-id) last=$SECONDS renewal=$((SECONDS + $1 * 3))
   while sleep 1; do
@@ -88,7 +88,7 @@ reads() { status $(cat tenant.$1) secret/data/$(path_of $2); }
 class CommandFailed extends Error {}
 
 /**
- * Types commands of a kind, and returns what they print.
+ * Runs Bash commands on the operator's host, with the functions above, and returns their output.
  * @throws {CommandFailed} with the last line that was printed
  */
 export async function run(drill: Drill, commands = ''): Promise<string> {
@@ -104,8 +104,8 @@ export async function run(drill: Drill, commands = ''): Promise<string> {
 }
 
 /** What is wrong with it now; `undefined`: nothing. */
-export const find = (drill: Drill, { look }: Kind): Promise<string | undefined> =>
-  run(drill, look).then(
+export const find = (drill: Drill, { check }: Change): Promise<string | undefined> =>
+  run(drill, check).then(
     () => undefined,
     (error) => {
       if (error instanceof CommandFailed) return error.message
@@ -113,49 +113,49 @@ export const find = (drill: Drill, { look }: Kind): Promise<string | undefined> 
     },
   )
 
-/** Logins that Vault makes in PostgreSQL, one for each application. */
-export const databaseLogins: Kind = {
-  what: 'database logins',
+/** Dynamic credentials that Vault creates in PostgreSQL, one for each application. */
+export const databaseLogins: Change = {
+  what: 'database credentials',
   planted: '10 renewed',
-  plant: String.raw`
+  setUp: String.raw`
     write database/roles/app db_name=app default_ttl=${LEASE_MS / 1000}s max_ttl=24h \
       creation_statements="CREATE ROLE \"{{name}}\" LOGIN PASSWORD '{{password}}' VALID UNTIL '{{expiration}}'"
     for _ in {1..10}; do call database/creds/app; done > logins
     call database/creds/app > ended
     while sleep 5; do renew_logins ${LEASE_MS / 1000}; done > /dev/null 2>&1 & echo $! > renewing`,
   change: 'kill $(cat renewing); renew_logins 120',
-  look: `
+  check: `
     is_deleted() { [ -z "$(sql "SELECT 1 FROM pg_roles WHERE rolname = '$(jq -r .data.username ended)'")" ]; }
-    wait_for 20 is_deleted || wrong Vault deletes no login, so this scenario shows nothing
+    wait_for 20 is_deleted || wrong Vault revokes no credential, so this scenario shows nothing
     working=$(jq -r '.data | .username + ":" + .password' logins |
       xargs -P 10 -I {} psql postgresql://{}@localhost/app -Atc 'SELECT 1' | grep -c '^1$' || true)
     [ $working = 10 ] || wrong $((10 - working)) are deleted`,
   advice: 'restart the applications at once',
-  livesOn: true,
+  survives: true,
 }
 
-/** They log in by AppRole, with a short token. */
-export const applications: Kind = {
+/** They log in with AppRole, and get a short-lived token. */
+export const applications: Change = {
   what: 'tokens of applications',
   planted: '5 renewed',
-  plant: `
+  setUp: `
     app_role application token_ttl=30s
     new_secret_id application > secret-id
     for i in {1..5}; do application $i > answers.$i 2> /dev/null & done`,
-  look: `
+  check: `
     all_served() { [ "$(tail -qn 1 answers.* | cut -d ' ' -f 1 | sort -u)" = 200 ]; }
     wait_for 60 all_served || wrong they are refused
     seconds=$(awk '/^403/ { sum[FILENAME] += $2 } END { for (file in sum) print sum[file] }' answers.* | sort -nr)
     [ -z "$seconds" ] ||
       wrong $(wc -l <<< "$seconds") were refused, for up to $(head -n 1 <<< "$seconds") s, until they logged in`,
-  advice: 'restart them, or wait for half of the lifetime of their tokens',
+  advice: 'restart them, or wait for half of the TTL of their tokens',
 }
 
-/** Two tenants with the policy of the design. All the time, each tries to read the key of the other one. */
-export const tenantAccess: Kind = {
+/** Two tenants with a templated policy. Each keeps trying to read the key of the other. */
+export const tenantAccess: Change = {
   what: 'access of tenants',
   planted: 'nothing',
-  plant: `
+  setUp: `
     for name in e f; do
       add_tenant $name
       app_role tenant-$name token_policies=tenant-access
@@ -166,60 +166,63 @@ export const tenantAccess: Kind = {
       token_of tenant-$name id.$name > tenant.$name
     done
     while sleep 0.5; do reads e f; reads f e; done > foreign 2> /dev/null &`,
-  look: `
+  check: `
     [ "$(grep -E '200|403' foreign | sort -u)" = 403 ] || wrong a tenant could read the key of another one
     [ "$(reads e e) $(reads f f) $(reads e f)" = '200 200 403' ] || wrong a tenant cannot read its own key`,
   advice: 'keep clients out, and correct the policy tenant-access',
-  livesOn: true,
+  survives: true,
 }
 
-export const KINDS: readonly Kind[] = [
+export const CHANGES: readonly Change[] = [
   databaseLogins,
   {
-    what: 'leases of these logins',
+    what: 'leases of these credentials',
     planted: 'renewed',
-    look: 'call sys/leases/lookup/database/creds/app?list=true || wrong Vault has forgotten them, so the logins end after a day',
+    check:
+      'call sys/leases/lookup/database/creds/app?list=true || wrong Vault has no lease, so the credentials are orphaned until they expire',
     advice: 'after-restore, step 7: restart the applications today',
   },
   applications,
   {
     what: 'token',
     planted: 'revoked',
-    plant:
+    setUp:
       'for name in a b; do write auth/token/create-orphan ttl=24h | jq .auth > token.$name; done',
     change: 'write auth/token/revoke-accessor accessor=$(jq -r .accessor token.$it)',
-    look: '[ $(status $(jq -r .client_token token.$it) auth/token/lookup-self) = 403 ] || wrong it works again',
+    check:
+      '[ $(status $(jq -r .client_token token.$it) auth/token/lookup-self) = 403 ] || wrong it works again',
     advice: 'after-restore, step 2',
     named: 'jq -r .accessor token.$it',
-    isMended: true,
+    isFixed: true,
   },
   {
     what: 'secret-id of an AppRole',
     planted: 'destroyed',
-    plant: `
+    setUp: `
       app_role job token_ttl=1h
       for name in a b; do new_secret_id job > secret-id.$name; done`,
     change:
       'write auth/approle/role/job/secret-id/destroy secret_id=$(jq -r .secret_id secret-id.$it)',
-    look: '[[ $(log_in job secret-id.$it) = *invalid* ]] || wrong it logs in again',
+    check: '[[ $(log_in job secret-id.$it) = *invalid* ]] || wrong it logs in again',
     advice: 'after-restore, step 2',
     named: 'jq -r .secret_id_accessor secret-id.$it',
-    isMended: true,
+    isFixed: true,
   },
   {
     what: 'certificate',
     planted: 'revoked',
-    plant: `
+    setUp: `
       write sys/mounts/pki type=pki && write sys/mounts/pki/tune audit_non_hmac_response_keys=certificate
       authority=root # not an intermediate one
       write pki/$authority/generate/internal common_name=drill ttl=700h
       write pki/roles/app allow_any_name=true ttl=1h
       for name in a b; do write pki/issue/app common_name=app > old.$name; done`,
     change: 'write pki/revoke serial_number=$(jq -r .data.serial_number old.$it)',
-    look: 'call pki/certs/revoked?list=true | grep $(jq -r .data.serial_number old.$it) || wrong it is valid again',
+    check:
+      'call pki/certs/revoked?list=true | grep $(jq -r .data.serial_number old.$it) || wrong it is valid again',
     advice: 'after-restore, step 2',
     named: 'jq -r .data.serial_number old.$it',
-    isMended: true,
+    isFixed: true,
   },
   {
     what: 'new certificate',
@@ -227,28 +230,29 @@ export const KINDS: readonly Kind[] = [
     change: `
       for name in a b; do write pki/issue/app common_name=app > new.$name; done
       write pki/revoke serial_number=$(jq -r .data.serial_number new.$it)`,
-    look: 'call pki/certs/revoked?list=true | grep $(jq -r .data.serial_number new.$it) || wrong it is valid again',
+    check:
+      'call pki/certs/revoked?list=true | grep $(jq -r .data.serial_number new.$it) || wrong it is valid again',
     advice: 'after-restore, step 2',
     named: 'jq -r .data.certificate new.$it',
-    isMended: true,
+    isFixed: true,
   },
   {
     what: 'policy',
     planted: 'made stricter',
-    plant: `for name in a b; do write sys/policies/acl/team-$name policy='path "secret/data/*" { capabilities = ["read"] }'; done`,
+    setUp: `for name in a b; do write sys/policies/acl/team-$name policy='path "secret/data/*" { capabilities = ["read"] }'; done`,
     change: `write sys/policies/acl/team-$it policy='path "secret/data/team/*" { capabilities = ["read"] }'`,
-    look: 'call sys/policies/acl/team-$it | grep data/team/ || wrong it allows too much again',
+    check: 'call sys/policies/acl/team-$it | grep data/team/ || wrong it allows too much again',
     advice: 'after-restore, step 3: write it again',
     named: 'echo sys/policies/acl/team-$it',
   },
   {
     what: 'old tenant',
     planted: 'deleted',
-    plant: 'add_tenant a; add_tenant b',
+    setUp: 'add_tenant a; add_tenant b',
     change: `
       call secret/metadata/$(path_of $it) -X DELETE
       sql "DELETE FROM tenants WHERE id = '$(id_of $it)'"`,
-    look: `[ $(status $VAULT_TOKEN secret/data/$(path_of $it)) = 404 ] || wrong its key is back`,
+    check: `[ $(status $VAULT_TOKEN secret/data/$(path_of $it)) = 404 ] || wrong its key is back`,
     advice: 'after-restore, step 4: delete its key',
     named: 'echo secret without a row: $(path_of $it)',
   },
@@ -256,16 +260,16 @@ export const KINDS: readonly Kind[] = [
     what: 'new tenant',
     planted: 'added',
     change: 'add_tenant c',
-    look: 'call secret/data/$(path_of c) || wrong its key is missing',
+    check: 'call secret/data/$(path_of c) || wrong its key is missing',
     advice: 'after-restore, step 4: ask it for its key',
     named: 'echo row without a secret: $(path_of c)',
   },
   {
     what: 'secret that applications have in a cache',
     planted: 'written again',
-    plant: 'put_secret cached 1',
+    setUp: 'put_secret cached 1',
     change: 'put_secret cached 2',
-    look: `
+    check: `
       version=$(put_secret cached 3 | jq .data.version)
       [ $version -gt 2 ] || wrong version 2 is given out twice, so a cache may keep the lost one`,
     advice: 'after-restore, step 7: restart the applications',
@@ -273,12 +277,13 @@ export const KINDS: readonly Kind[] = [
   {
     what: 'transit key',
     planted: 'rotated, and a text encrypted',
-    plant:
+    setUp:
       'write sys/mounts/transit type=transit; for name in a b; do write transit/keys/$name; done',
     change: `
       write transit/keys/$it/rotate
       write transit/encrypt/$it plaintext=bG9zdA== | jq -r .data.ciphertext > text`,
-    look: 'write transit/decrypt/$it ciphertext=$(cat text) || wrong nobody can read the text',
+    check:
+      'write transit/decrypt/$it ciphertext=$(cat text) || wrong the ciphertext cannot be decrypted',
     advice: 'it is lost; next time make a backup after each rotation',
     named: 'echo transit/keys/$it/rotate',
   },
@@ -296,8 +301,8 @@ export async function shipAuditLogs(drill: Drill): Promise<void> {
     `sed "s/OPERATOR/$(hostname -I | cut -d" " -f1)/" ~/runbook/audit-sender.conf`,
   )
   for (const node of drill.cluster.nodes) {
-    const machine = await drill.cluster.tools(node)
-    await machine.put([{ path: '/etc/rsyslog.conf', content }])
-    await machine.script('rsyslogd')
+    const host = await drill.cluster.tools(node)
+    await host.put([{ path: '/etc/rsyslog.conf', content }])
+    await host.script('rsyslogd')
   }
 }

@@ -1,0 +1,33 @@
+import { minutes } from '../lib/time.ts'
+import { isNamed } from '../project/objectives.ts'
+
+/**
+ * Approximate minutes of the built-in scenarios on two cores, including the start of the cluster.
+ * About a dozen were measured. The others are estimated from their fixed waits and procedures.
+ * `region` names each `region:…`, and the longest name wins.
+ */
+const MINUTES: readonly (readonly [minutes: number, names: readonly string[]])[] = [
+  [0.5, ['audit-blocked', 'balancer-lost', 'certificate', 'deleted-secrets', 'disk-full']],
+  [0.5, ['kms-outage', 'known-bug', 'leader-crash', 'load-slo:small', 'manual-unseal']],
+  [0.5, ['node-replacement', 'node-sealed', 'runbook', 'standby-loss', 'step-down']],
+  [1, ['deleted-secrets:tenant', 'full-restore', 'kms-outage:failover', 'leader-hangs', 'network']],
+  [1, ['known-bug:gives-up-lead', 'known-bug:keeps-lead', 'known-bug:old-cannot-lead']],
+  [1, ['monitoring', 'node-replacement:two-of-five', 'quorum-loss', 'upgrade:needs-backup']],
+  [1, ['gameday', 'runbook:restore-in-place', 'runbook:rolling-restart']],
+  [
+    1.5,
+    ['audit-log', 'interrupted', 'load-slo', 'monitoring:quiet', 'runbook:monthly-drill', 'seal'],
+  ],
+  [2, ['disk-damaged', 'disk-lost', 'drain', 'leader-killed', 'leader-partitioned', 'pod-deleted']],
+  [2, ['monitoring:no-leader', 'region', 'upgrade']],
+  [3.5, ['host-lost', 'load-slo:limits', 'old-backup', 'region:failback']],
+  [5.5, ['backup-job', 'load-slo:sustained', 'old-backup:region-lost']],
+]
+
+/** Roughly how long a built-in scenario takes, in milliseconds. */
+export function durationOf(scenario: string): number | undefined {
+  const [best] = MINUTES.flatMap(([length, names]) => names.map((name) => ({ name, length })))
+    .filter(({ name }) => isNamed(scenario, name))
+    .toSorted((a, b) => b.name.length - a.name.length)
+  return best && minutes(best.length)
+}

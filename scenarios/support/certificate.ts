@@ -1,0 +1,7 @@
+import { type Drill, HOME } from 'vault-drill'
+
+/** Does the first, manual step of `renew-certificate`: it issues a new certificate for a node. */
+export async function bringCertificate({ docker: cluster }: Drill, node: string): Promise<void> {
+  const files = await cluster.certificateFor(node, `${HOME}/runbook/renew-certificate`)
+  await (await cluster.operator()).put(files)
+}
