@@ -1,5 +1,5 @@
 import { gunzipSync } from 'node:zlib'
-import { numberAt } from '../lib/protobuf.ts'
+import { varintAt } from '../lib/protobuf.ts'
 import { minutes, seconds } from '../lib/time.ts'
 import { messageOf, NotYet, until } from '../lib/until.ts'
 import type { EventOf } from '../record/record.ts'
@@ -70,7 +70,7 @@ async function copyOf(cluster: Cluster, node: string): Promise<Copy> {
 function positionOf(copy: Copy): string {
   const stored = copy.get('config/latest_indexes') ?? Buffer.alloc(0)
   // Protobuf: field 1 is the term, field 2 the index. Each follows a one-byte tag.
-  const term = numberAt(stored, 1)
-  const index = numberAt(stored, (term?.end ?? 0) + 1)
+  const term = varintAt(stored, 1)
+  const index = varintAt(stored, (term?.end ?? 0) + 1)
   return `entry ${index?.number} of term ${term?.number}`
 }

@@ -38,7 +38,7 @@ test.each([
   ],
   ['data:\n  rules: |\n    groups:\n    -', 'in data.rules, groups[0] is empty; it must be a map'],
   ['groups:\n- *common', 'line 2: *common has no anchor &common above it'],
-  ['a: &a\n  b: *a', 'line 2: *a stands inside of its own anchor'],
+  ['a: &a\n  b: *a', 'line 2: *a is inside its own anchor'],
 ])('the alerts %j', async (text, problem) => {
   const file = fileWith('alerts.yml', text)
   expect(await refusalOf('monitoring:sealed', '--alerts', file)).toBe(`${file}: ${problem}`)
@@ -52,7 +52,7 @@ test.each([
   [`${SERVER}readinessProbe: true`, 'server.readinessProbe must be a map'],
   [`${SERVER}image: { tag: [1] }`, 'server.image.tag must be a single value'],
   [`${SERVER}affinity: *rules`, 'line 3: *rules has no anchor &rules above it'],
-  [`${SERVER}affinity: &a [*a]`, 'line 3: *a stands inside of its own anchor'],
+  [`${SERVER}affinity: &a [*a]`, 'line 3: *a is inside its own anchor'],
   [
     'a: 1\n---\n<<: 1',
     'line 2: in the document that begins here: Merge sources must be maps or map aliases',

@@ -1,4 +1,4 @@
-/** Does all at the same time. When one fails, the others end before its error is thrown. */
+/** Runs tasks concurrently. If one fails, the others are aborted and awaited before its error is thrown. */
 export async function allOrNone<Results extends readonly unknown[]>(
   signal: AbortSignal | undefined,
   tasks: { readonly [I in keyof Results]: (stop: AbortSignal) => Promise<Results[I]> },

@@ -1,17 +1,17 @@
 import { createPrivateKey, createPublicKey, KeyObject, webcrypto } from 'node:crypto'
 import { Secret } from './secret.ts'
 
-/** The certificate authority of one stack. It dies with the stack. */
+/** The certificate authority of one cluster. It is discarded with the cluster. */
 export type Authority = {
   /** Certificate as PEM: what clients trust. */
   readonly ca: string
-  /** PKCS #8 as PEM: makes the same authority again. */
+  /** PKCS #8 as PEM: the signing key. */
   readonly key: Secret
 }
 
 const ALGORITHM = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' } as const
 const LIFETIME_MS = 30 * 24 * 3_600_000
-/** The clock of a Docker machine may be behind the host's. */
+/** The clock of a Docker VM may be behind this host's. */
 const BACKDATED_MS = 600_000
 
 export async function createAuthority(): Promise<Authority> {
@@ -31,7 +31,7 @@ export async function createAuthority(): Promise<Authority> {
   return { ca: `${root.toString('pem')}\n`, key: pemOf(keys.privateKey) }
 }
 
-/** A certificate for a server or a client: for its name, more names and IPv4 addresses. */
+/** Issues a server and client certificate. The first name is the CN; all names and IPs are SANs. */
 export async function issueCertificate(
   { ca, key }: Authority,
   wanted: {
@@ -42,12 +42,12 @@ export async function issueCertificate(
 ): Promise<{ readonly cert: string; readonly key: Secret }> {
   const x509 = await library()
   const signer = createPrivateKey(key.reveal())
-  const own = await newKeys()
+  const pair = await newKeys()
   const { serverAuth, clientAuth } = x509.ExtendedKeyUsage
   const certificate = await x509.X509CertificateGenerator.create({
     subject: `CN=${wanted.names[0]}`,
     issuer: new x509.X509Certificate(ca).subject,
-    publicKey: own.publicKey,
+    publicKey: pair.publicKey,
     signingKey: signer.toCryptoKey(ALGORITHM, true, ['sign']),
     signingAlgorithm: ALGORITHM,
     ...validity(wanted.lifetimeMs ?? LIFETIME_MS),
@@ -62,10 +62,10 @@ export async function issueCertificate(
       ),
     ],
   })
-  return { cert: `${certificate.toString('pem')}\n`, key: pemOf(own.privateKey) }
+  return { cert: `${certificate.toString('pem')}\n`, key: pemOf(pair.privateKey) }
 }
 
-/** Loaded when needed: it takes 0.15 s. */
+/** Loaded lazily: it takes 0.15 s. */
 async function library() {
   await import('reflect-metadata')
   return import('@peculiar/x509')

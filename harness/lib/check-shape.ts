@@ -11,8 +11,8 @@ const KINDS: Readonly<Record<string, string>> = {
 }
 
 /**
- * Checks a value from a user's file, and returns it as it is.
- * @param field where the value stands, such as `['groups']`
+ * Validates a value from a user's file, and returns it unchanged.
+ * @param field the path of the value, such as `['groups']`
  * @throws {WrongInput} for the first mistake: `groups[0].rules[1] is empty; it must be a map`
  */
 export function checkShape<Schema extends z.ZodType>(

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 
 const ROOT = join(import.meta.dirname, '../..')
 
-/** What decides a run. A scenario of the user's own may lie anywhere else in the checkout. */
+/** The code that determines a run. A user's scenario may be anywhere else in the checkout. */
 const OUR_CODE = ['harness', 'scenarios', 'load']
 const PARTS = [...OUR_CODE, 'runbook', 'compose', 'package-lock.json']
 
@@ -27,7 +27,7 @@ export function codeVersion(): CodeVersion {
   }
 }
 
-/** `cc43d69a1f, with changes`. Parts of a run may have been made by several commits. */
+/** `cc43d69a1f, with changes`. The shards of a run may come from several commits. */
 export const describeVersion = ({ commit, isChanged }: CodeVersion): string =>
   `${commit.replaceAll(/(\w{10})\w+/g, '$1')}${isChanged ? ', with changes' : ''}`
 
@@ -35,9 +35,9 @@ export const describeVersion = ({ commit, isChanged }: CodeVersion): string =>
  * SHA-256 of the code of vault-drill, or of the file or folder of a user. Tests, hidden files,
  * `node_modules`, runs and files above 1 MB do not count.
  */
-export function fingerprint(own?: string): string {
+export function fingerprint(userPath?: string): string {
   const hash = createHash('sha256')
-  const paths = own === undefined ? OUR_CODE.map((part) => join(ROOT, part)) : [own]
+  const paths = userPath === undefined ? OUR_CODE.map((part) => join(ROOT, part)) : [userPath]
   for (const path of paths) {
     const isFolder = statSync(path).isDirectory()
     const files = isFolder ? readdirSync(path, { recursive: true, encoding: 'utf8' }).sort() : ['']
@@ -56,7 +56,7 @@ export function fingerprint(own?: string): string {
 
 const DOES_NOT_COUNT = /(^|\/)(\.|node_modules\/)|\.test\./
 
-/** Inputs of a run that are no paths: our own files, and the images that the user chose. */
+/** Inputs of a run that are not paths: the built-in files, and the images that the user chose. */
 export const OURS = 'vault-drill itself'
 export const PROCEDURES = 'the runbook of vault-drill'
 export const IMAGES = 'DRILL_IMAGE_*'
@@ -72,10 +72,10 @@ export function hashInput(name: string): string | undefined {
   return existsSync(name) ? fingerprint(name) : undefined
 }
 
-/** Procedures are read each time that they are typed, and all else only at the start of a run. */
+/** Procedures are read each time they run. Everything else is read only at the start of a run. */
 export const isReadAgain = (input: string): boolean =>
   input !== OURS && input !== IMAGES && !/\.[jt]s$/.test(input)
 
-/** The first input that is no longer as it was. */
+/** The first input that has changed. */
 export const findChanged = (inputs: Readonly<Record<string, string>>): string | undefined =>
   Object.keys(inputs).find((name) => hashInput(name) !== inputs[name])

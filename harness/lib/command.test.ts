@@ -9,8 +9,8 @@ test('a program gets its input and gives its output', async () => {
 })
 
 test.for([
-  ['its exit code and last words', 'echo why >&2; exit 3', {}, /exit 3\n {4}why$/],
-  ['that it took too long', 'sleep 9', { withinMs: 50 }, /no end after 50 ms$/],
+  ['its exit code and last output', 'echo why >&2; exit 3', {}, /exit 3\n {4}why$/],
+  ['the timeout', 'sleep 9', { withinMs: 50 }, /timed out after 50 ms$/],
 ] as const)('the error has %s', async ([, script, options, message]) => {
   await expect(sh(script, options)).rejects.toThrow(message)
 })
@@ -19,9 +19,9 @@ test('a missing program is named', async () => {
   await expect(runProgram('no-such', [], { withinMs: 1000 })).rejects.toThrow(/no-such.*ENOENT/)
 })
 
-test('an abort ends what the program has started, too', async () => {
+test('an abort also kills the children of the program', async () => {
   const stop = new AbortController()
-  // The inner shell keeps the output open: without its death there would be no end.
+  // The inner shell keeps the output open: unless it is killed, the call never returns.
   const ended = sh('sleep 60 & wait', { withinMs: 60_000, signal: stop.signal })
   stop.abort(new Error('stopped'))
   await expect(ended).rejects.toThrow('stopped')

@@ -12,9 +12,9 @@ type CommandOptions = {
 }
 
 /**
- * Runs a program without a shell and returns its standard output. When the time is over or
- * `signal` aborts, the program is killed with everything it started.
- * @throws {CommandFailed} for any other end than exit code 0.
+ * Runs a program without a shell, and returns its standard output. On timeout or abort, its whole
+ * process group is killed.
+ * @throws {CommandFailed} unless it exits with code 0
  */
 export async function runProgram(
   program: string,
@@ -52,7 +52,7 @@ export async function runProgram(
       throw new CommandFailed(program, args, cause.message, '')
     })
     signal?.throwIfAborted()
-    if (isLate) throw new CommandFailed(program, args, `no end after ${formatMs(withinMs)}`, '')
+    if (isLate) throw new CommandFailed(program, args, `timed out after ${formatMs(withinMs)}`, '')
     if (end !== '0') throw new CommandFailed(program, args, `exit ${end}`, `${output}\n${errors}`)
     return String(output)
   } finally {

@@ -12,7 +12,7 @@ test.for([
   ['POST', Buffer.from('{"a":1}')],
   ['PUT', Readable.from(['{"a":', '1}'])],
 ] as const)(
-  'a %s with a body arrives whole, and the connection is good for the next request',
+  'a %s with a body arrives complete, and the connection is reused',
   async ([method, body]) => {
     const server = createServer(async (request, response) => {
       response.end(`${request.method} ${request.socket.remotePort} ${await text(request)}`)
@@ -25,8 +25,8 @@ test.for([
       server.close()
     })
     const ask = async (asked: string, sent?: typeof body) => {
-      const answer = await client.send({ method: asked, path: '/', body: sent, withinMs: 5000 })
-      return String(answer.body).split(' ')
+      const response = await client.send({ method: asked, path: '/', body: sent, withinMs: 5000 })
+      return String(response.body).split(' ')
     }
     const [, connection, ...received] = await ask(method, body)
     expect(received).toEqual(['{"a":1}'])

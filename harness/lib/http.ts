@@ -4,7 +4,7 @@ import type { LookupFunction } from 'node:net'
 import type { Readable } from 'node:stream'
 import { TimedOut } from './until.ts'
 
-/** Where a server is reached, and how its certificate is checked. Without `ca`: plain HTTP. */
+/** The address of a server, and how its certificate is verified. Without `ca`: plain HTTP. */
 export type Endpoint = {
   readonly host: string
   readonly port: number
@@ -19,18 +19,18 @@ type Request = {
   readonly path: string
   readonly headers?: Readonly<Record<string, string>>
   readonly body?: string | Buffer | Readable | undefined
-  /** Limit for the whole exchange, connecting included. */
+  /** Timeout of the whole request, including the connection. */
   readonly withinMs: number
   readonly signal?: AbortSignal | undefined
 }
 
-export type Answer = {
+export type HttpResponse = {
   readonly status: number
   readonly headers: IncomingHttpHeaders
   readonly body: Buffer
 }
 
-/** Finds the address for a new connection. `place` says in words where that leads. */
+/** Resolves the address for a new connection. `place` names its location, such as the region. */
 export type Lookup = () => Promise<{ readonly address: string; readonly place: string }>
 
 /**
@@ -40,7 +40,7 @@ export type Lookup = () => Promise<{ readonly address: string; readonly place: s
 export class HttpClient {
   readonly endpoint: Endpoint
   readonly #agent: HttpAgent | HttpsAgent
-  /** Where the latest connection leads, if a `lookup` finds that out. */
+  /** The location of the latest connection, if there is a `lookup`. */
   place: string | undefined
 
   /** `keepAlive: false` opens a new connection for every request. */
@@ -74,8 +74,8 @@ export class HttpClient {
       )
     }
 
-  /** @throws {RequestFailed} when there is no complete answer. */
-  send({ method, path, headers, body, withinMs, signal }: Request): Promise<Answer> {
+  /** @throws {RequestFailed} when there is no complete response. */
+  send({ method, path, headers, body, withinMs, signal }: Request): Promise<HttpResponse> {
     const { host, port, ca } = this.endpoint
     return new Promise((resolve, reject) => {
       let isSent = false
@@ -100,14 +100,14 @@ export class HttpClient {
           response.on('error', fail)
           response.on('end', () => {
             clearTimeout(timer)
-            if (!response.complete) return fail(new Error('the answer was cut off'))
+            if (!response.complete) return fail(new Error('the response was truncated'))
             const { statusCode = 0, headers } = response
             resolve({ status: statusCode, headers, body: Buffer.concat(chunks) })
           })
         },
       )
       const timer = setTimeout(
-        () => fail(new TimedOut(`no answer within ${withinMs} ms`)),
+        () => fail(new TimedOut(`no response within ${withinMs} ms`)),
         withinMs,
       )
       // A request can have reached the server only when its connection was ready.
@@ -142,7 +142,7 @@ function lengthOf(body: Request['body']): Readonly<Record<string, string | numbe
     : { 'Content-Length': Buffer.byteLength(body) }
 }
 
-/** No complete answer came. `isSent`: the server may have received the request and done it. */
+/** There was no complete response. `isSent`: the server may have received and applied the request. */
 export class RequestFailed extends Error {
   override readonly name = 'RequestFailed'
   readonly isSent: boolean

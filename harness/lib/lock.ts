@@ -3,9 +3,9 @@ import { dirname } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
 
 /**
- * Locks a file for this process and returns what unlocks it; `undefined` when another process has
- * it. The file is made for this purpose, and removed afterwards unless `isKept`. The kernel unlocks
- * it when the process dies, however that happens; in Node only SQLite has such a lock.
+ * Takes an exclusive file lock, and returns the function that releases it; `undefined` if another
+ * process holds it. The file is created, and removed afterwards unless `isKept`. The kernel releases
+ * the lock when the process dies. Node has no flock, so this uses SQLite.
  */
 export function lockFile(path: string, { isKept = false } = {}): (() => void) | undefined {
   accessSync(dirname(path), constants.W_OK) // SQLite would not say which file it cannot open

@@ -1,8 +1,8 @@
 import levenshtein from 'fastest-levenshtein'
 
 /**
- * The names that somebody may have meant, the nearest one first: those with a few typing errors, and
- * those that contain what was written or are contained in it.
+ * Suggestions for a misspelled name, the nearest first: names within a small edit distance, and names
+ * that contain the input or are contained in it.
  */
 export function nearest(written: string, names: readonly string[]): readonly string[] {
   const wanted = written.toLowerCase()

@@ -9,8 +9,8 @@ import {
 } from 'node:fs'
 
 /**
- * Writes a file so that a reader never sees half of it: the new one takes the place of the old one.
- * A pipe or `/dev/stdout` is not replaced, but written to.
+ * Writes a file atomically, by renaming a temporary file. A pipe or `/dev/stdout` is written to
+ * directly.
  */
 export function replaceFile(path: string, content: string): void {
   const isLink = lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink()
@@ -26,6 +26,6 @@ export function replaceFile(path: string, content: string): void {
   }
 }
 
-/** Writes a value as JSON that people can read. */
+/** Writes a value as indented JSON, atomically. */
 export const writeJson = (path: string, value: unknown): void =>
   replaceFile(path, `${JSON.stringify(value, null, 2)}\n`)

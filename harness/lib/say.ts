@@ -1,5 +1,5 @@
-/** Prints a line for people, on standard error: programs read the standard output. */
+/** Prints a message on standard error. Standard output is reserved for results. */
 export const say = (line: string) => {
-  // In a terminal, the status of a run may stand in this line. It is drawn again below.
+  // In a terminal, this line may hold the status line of a run. That is redrawn below.
   process.stderr.write(`${process.stderr.isTTY ? '\r\u001b[K' : ''}${line}\n`)
 }

@@ -1,6 +1,9 @@
 import { inspect } from 'node:util'
 
-/** A token or key. It prints as `[secret]` wherever it is printed by accident. */
+/**
+ * Wraps a token or key, so that it prints as `[secret]` if it is logged or serialized by accident.
+ * @example const headers = { 'X-Vault-Token': new Secret(token).reveal() }
+ */
 export class Secret {
   readonly #value: string
 
@@ -8,7 +11,7 @@ export class Secret {
     this.#value = value
   }
 
-  /** The value in clear: for a request header or a child's standard input, never for a file. */
+  /** The plaintext: for a request header or a child's standard input, never for a file. */
   reveal(): string {
     return this.#value
   }
@@ -27,8 +30,8 @@ export class Secret {
 }
 
 /**
- * What a program printed, without tokens and key shares: those we know, and those that only look
- * like one, because the program made them.
+ * Redacts tokens and key shares in a program's output: the known ones, and anything that has their
+ * format, because the program may have created new ones.
  */
 export function maskSecrets(text: string, known: readonly Secret[] = []): string {
   const parts = known.map((secret) => secret.reveal()).filter((value) => value !== '')

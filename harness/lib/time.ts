@@ -1,9 +1,23 @@
 import { WrongInput } from './wrong-input.ts'
 
-/** Times are plain numbers of milliseconds; these functions make and print them. */
+// Durations are plain numbers of milliseconds.
 
+/**
+ * Converts seconds to milliseconds.
+ * @example lastsMs: seconds(20)
+ */
 export const seconds = (count: number): number => count * 1000
+
+/**
+ * Converts minutes to milliseconds.
+ * @example deadlineMs: minutes(10)
+ */
 export const minutes = (count: number): number => count * 60_000
+
+/**
+ * Converts hours to milliseconds.
+ * @example const dayMs = hours(24)
+ */
 export const hours = (count: number): number => count * 3_600_000
 
 /** `340 ms`, `2.24 s`, `19.7 s`, `4 min 20 s`, `3 h 5 min`, `12 days`. */

@@ -3,27 +3,27 @@ import { formatMs } from './time.ts'
 
 export type Wait = {
   readonly withinMs: number
-  /** Pause between two looks; 50 ms unless given. */
+  /** The polling interval; 50 ms by default. */
   readonly everyMs?: number
   readonly signal?: AbortSignal | undefined
 }
 
 /**
- * Calls `look` again and again until it returns a value, and returns that. While the fact is not
- * there, `look` throws what it saw instead: `throw new NotYet('it is sealed')`. Any other error
- * counts the same, except for programming errors, which are thrown at once.
- * @throws {NeverHappened} when the time is over, with what was seen last.
+ * Polls `probe` until it returns, and returns its result. While the condition does not hold, `probe`
+ * throws what it observed: `throw new NotYet('it is sealed')`. Any other error is retried too, except
+ * for programming errors, which are thrown immediately.
+ * @throws {NeverHappened} on timeout, with the last observation
  */
 export async function until<T>(
   what: string,
-  look: () => T | Promise<T>,
+  probe: () => T | Promise<T>,
   { withinMs, everyMs = 50, signal }: Wait,
 ): Promise<T> {
   const startMs = performance.now()
   while (true) {
     signal?.throwIfAborted()
     try {
-      return await look()
+      return await probe()
     } catch (error) {
       if (isBug(error)) throw error
       signal?.throwIfAborted()
@@ -34,7 +34,11 @@ export async function until<T>(
   }
 }
 
-/** Waits, and ends early with the signal's own reason. */
+/**
+ * Sleeps for `ms` milliseconds. In a scenario, prefer `drill.wait`, which the report shows.
+ * @throws the reason of `signal`, as soon as it aborts
+ * @example await pause(seconds(2), drill.signal)
+ */
 export async function pause(ms: number, signal?: AbortSignal): Promise<void> {
   try {
     await sleep(ms, undefined, signal === undefined ? {} : { signal })
@@ -44,12 +48,19 @@ export async function pause(ms: number, signal?: AbortSignal): Promise<void> {
   }
 }
 
-/** The awaited fact is not there yet. The message says what was seen instead. */
+/**
+ * Thrown by a probe whose condition does not hold yet. The message says what was observed instead.
+ * @example
+ * await drill.until('three voters', async () => {
+ *   const voters = await drill.cluster.voters()
+ *   if (voters.length < 3) throw new NotYet(`${voters.length} voters`)
+ * })
+ */
 export class NotYet extends Error {
   override readonly name = 'NotYet'
 }
 
-/** A time limit has passed. */
+/** A timeout has expired. */
 export class TimedOut extends Error {
   override readonly name: string = 'TimedOut'
 }
@@ -62,7 +73,7 @@ export class NeverHappened extends TimedOut {
   }
 }
 
-/** What was seen last, if the error says that a wait was over. Else its message. */
+/** The last observation of a wait that timed out, or the message of any other error. */
 export const lastSeen = (error: unknown): string =>
   messageOf(error instanceof NeverHappened ? error.cause : error)
 

@@ -1,6 +1,6 @@
-/** What somebody typed or brought cannot be used. The message says why, and the way out. */
+/** An option, argument or file of the user is invalid. The message says why, and how to fix it. */
 export class WrongInput extends Error {
   override readonly name = 'WrongInput'
-  /** Of the command. */
+  /** EX_USAGE. */
   readonly exitCode = 64
 }

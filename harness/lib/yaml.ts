@@ -18,7 +18,7 @@ export function plainValueOf(document: Document, text: string): ReturnType<Docum
         throw refuse(range?.[0] ?? 0, `*${source} has no anchor &${source} above it`)
       }
       if (ancestors.includes(target)) {
-        throw refuse(range?.[0] ?? 0, `*${source} stands inside of its own anchor`)
+        throw refuse(range?.[0] ?? 0, `*${source} is inside its own anchor`)
       }
     },
   })

@@ -245,7 +245,7 @@ export const Operation = z.strictObject({
   /**
    * `ok`: done, and the response proves it. `conflict`: refused because of `cas`. `refused`:
    * certainly not done. `unknown`: may have been done. For reads `refused` and `unknown` are both
-   * "no response". What a response proves: `traffic/answer.ts`.
+   * "no response". What a response proves: `traffic/outcome.ts`.
    */
   outcome: z.enum(['ok', 'conflict', 'refused', 'unknown']),
   status: z.number().optional(),

@@ -4,19 +4,19 @@ import { setPriority } from 'node:os'
 
 type Child = {
   readonly process: ChildProcess
-  /** Settles when the process is gone; throws when it failed, with the last error it printed. */
+  /** Settles when the process exits. On failure it rejects with the last error that was printed. */
   readonly end: Promise<void>
 }
 
 /**
- * Starts one of our modules as a process and sends it `setup` as its first message. Arguments and
- * environment would show a token to other users of the machine.
+ * Forks one of our modules, and sends it `setup` as its first message. Arguments and environment
+ * would expose the token to other users of this host.
  */
 export function startProcess(module: string, setup: object, { isUrgent = false } = {}): Child {
   const child = fork(new URL(module, import.meta.url), {
     env: { NODE_COMPILE_CACHE: process.env.NODE_COMPILE_CACHE },
     execArgv: [],
-    // A session of its own: Ctrl-C is for the harness, which decides when the process ends.
+    // A separate session, so Ctrl-C reaches only the harness, which decides when to stop the child.
     detached: true,
     stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
   })
@@ -31,23 +31,23 @@ export function startProcess(module: string, setup: object, { isUrgent = false }
       if (code === 0) return resolve()
       const error = /^\w*Error.*$/m.exec(printed)?.[0] ?? printed.trim().split('\n').at(-1)
       const why = error || 'it printed nothing'
-      reject(new ProcessFailed(`${module} ended with ${code ?? signal}: ${why}`))
+      reject(new ProcessFailed(`${module} exited with ${code ?? signal}: ${why}`))
     })
   })
   child.send(setup, () => {}) // when this fails, `end` says why
   return { process: child, end }
 }
 
-/** A process of ours failed. That says nothing about the cluster. */
+/** A child process of the harness failed. This says nothing about the cluster. */
 export class ProcessFailed extends Error {
   override readonly name = 'ProcessFailed'
 }
 
-/** Without the right to do this, the process runs as any other. `host.jsonl` shows its delays. */
+/** Best effort: without the privilege, the priority stays normal. `host.jsonl` records any delays. */
 function preferInScheduling(pid: number): void {
   try {
     setPriority(pid, -20)
-    // Linux schedules by session first, and a session has a priority of its own.
+    // Linux schedules by session first, and each session (autogroup) has its own priority.
     writeFileSync(`/proc/${pid}/autogroup`, '-20')
   } catch {}
 }

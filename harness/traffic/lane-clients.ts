@@ -1,36 +1,36 @@
 import { type Endpoint, HttpClient, type Lookup } from '../lib/http.ts'
 import type { Lane, Operation } from '../record/record.ts'
-import { isAnswered, type Question, type Recorder } from './recorder.ts'
+import { type ClientRequest, isServed, type Recorder } from './recorder.ts'
 
-export type LaneNews = {
+export type LaneStatus = {
   readonly lane: Lane
-  /** `balancer`, or the node that is asked for its health. */
+  /** `balancer`, or the node whose health is polled. */
   readonly via: string
-  /** `good` or `bad`; of a node that answers: what it is, such as `leader`. */
+  /** `good` or `bad`. For a node that responds: its state, such as `leader`. */
   readonly state: string
   /** When the first request with this state was sent. */
   readonly since: number
-  /** Requests that were sent before this moment have their answer. */
+  /** All requests that were sent before this time have completed. */
   readonly knownUntil: number
-  /** Why the latest bad answer was bad. */
+  /** The error of the latest failed request. */
   readonly error?: string | undefined
 }
 
-const LIMIT_MS = 1000
-/** Long enough for a leader without a quorum to step down and say so. */
-const REGISTER_LIMIT_MS = 5000
+const TIMEOUT_MS = 1000
+/** Long enough for a leader without a quorum to step down and return an error. */
+const REGISTER_TIMEOUT_MS = 5000
 
 export type Target = { readonly endpoint: Endpoint; readonly lookup?: Lookup | undefined }
 
-/** The clients of one lane at one address: as many as have a request under way at the same time. */
+/** The clients of one lane at one address: one for each request in flight. */
 export class LaneClients {
-  readonly #about: Pick<Question, 'lane' | 'via'>
+  readonly #about: Pick<ClientRequest, 'lane' | 'via'>
   readonly #target: Target
   readonly #recorder: Recorder
   readonly #idle: { readonly name: string; readonly http: HttpClient }[] = []
   #made = 0
   /** The oldest is first. */
-  readonly #underWay = new Set<Question>()
+  readonly #inFlight = new Set<ClientRequest>()
   #latest = 0
   #state = 'unknown'
   #since = 0
@@ -42,13 +42,13 @@ export class LaneClients {
     this.#recorder = recorder
   }
 
-  get underWay(): number {
-    return this.#underWay.size
+  get inFlight(): number {
+    return this.#inFlight.size
   }
 
-  /** @param expected the only value that is a good answer. */
-  async ask(
-    asked: Pick<Question, 'f' | 'key' | 'cas' | 'due'>,
+  /** @param expected the only value that counts as a success. */
+  async send(
+    sent: Pick<ClientRequest, 'f' | 'key' | 'cas' | 'due'>,
     expected?: Operation['value'],
   ): Promise<Operation> {
     const { lane, via } = this.#about
@@ -56,23 +56,23 @@ export class LaneClients {
       name: `${lane}${via === 'balancer' ? '' : `-${via}`}-${++this.#made}`,
       http: this.#connect(),
     }
-    const question = { client: name, lane, via, ...asked }
-    this.#underWay.add(question)
-    const limitMs = lane === 'register' ? REGISTER_LIMIT_MS : LIMIT_MS
-    const operation = await this.#recorder.ask(http, question, limitMs)
-    this.#underWay.delete(question)
+    const request = { client: name, lane, via, ...sent }
+    this.#inFlight.add(request)
+    const timeoutMs = lane === 'register' ? REGISTER_TIMEOUT_MS : TIMEOUT_MS
+    const operation = await this.#recorder.send(http, request, timeoutMs)
+    this.#inFlight.delete(request)
     const isRight = expected === undefined || operation.value === expected
-    this.#note(operation, isAnswered(operation) && isRight)
-    // Connections that wait may lead to the same dead node.
-    if (!isAnswered(operation)) for (const idle of this.#idle) idle.http.close()
+    this.#note(operation, isServed(operation) && isRight)
+    // Idle connections may point to the same dead node.
+    if (!isServed(operation)) for (const idle of this.#idle) idle.http.close()
     if (operation.outcome !== 'unknown') {
       this.#idle.push({ name, http: lane === 'fresh' ? this.#connect() : http })
     }
     return operation
   }
 
-  news(at: number): LaneNews {
-    const [oldest] = this.#underWay
+  status(at: number): LaneStatus {
+    const [oldest] = this.#inFlight
     return {
       ...this.#about,
       state: this.#state,
@@ -82,7 +82,7 @@ export class LaneClients {
     }
   }
 
-  /** Answers can come out of order: a request that hangs is known to be bad only a second later. */
+  /** Requests complete out of order: one that hangs fails only a second later. */
   #note({ f, call, value, error }: Operation, isGood: boolean): void {
     const state = isGood ? (f === 'health' ? String(value) : 'good') : 'bad'
     if (!isGood) this.#error = error ?? `read ${value}`

@@ -15,7 +15,7 @@ const point = (metric: string, value: number, endMs: number, sentMs?: number) =>
   },
 })
 
-test('requests of k6 get the time of the run, whose clock is slower than that of the wall', async () => {
+test('k6 samples are converted to the clock of the run, which is slower than the wall clock', async () => {
   const points = [
     point('http_req_duration', 4, 5010, 5000),
     point('http_req_duration', 0, 10_000, 8000),

@@ -13,10 +13,10 @@ type ReadBackOptions = {
 }
 
 /**
- * Reads every secret that the clients of a run ever wrote. The answers are appended to the history,
- * in the lane `read-back`. A secret that could not be read has another outcome than `ok`, or none.
+ * Reads every secret that the clients of a run wrote, and appends the results to the history in the
+ * lane `read-back`. A secret that could not be read has an outcome other than `ok`, or none.
  *
- * This is done by a new process, so it remembers nothing of the writes.
+ * A new process does this, so that no client state can influence the result.
  * @throws {ProcessFailed}
  */
 export async function readBack(options: ReadBackOptions): Promise<void> {

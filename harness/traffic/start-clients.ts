@@ -2,20 +2,20 @@ import type { Secret } from '../lib/secret.ts'
 import { formatMs } from '../lib/time.ts'
 import { NotYet, until } from '../lib/until.ts'
 import { startProcess } from './child-process.ts'
-import type { ClientsSetup, News, ToClients } from './clients.ts'
-import type { LaneNews } from './lane-clients.ts'
+import type { ClientsSetup, ClientsStatus, ToClients } from './clients.ts'
+import type { LaneStatus } from './lane-clients.ts'
 
 type ClientsOptions = Omit<ClientsSetup, 'token'> & {
   readonly token: Secret
-  /** How long all answers have to be good before a fault. */
+  /** How long all requests must succeed before a fault. */
   readonly steadyMs: number
   /** Ends all waits. */
   readonly signal?: AbortSignal | undefined
 }
 
 /**
- * Starts the process that plays all clients of a run. They send at once.
- * @throws when the process does not come up.
+ * Starts the process that simulates all clients of a run. They start sending immediately.
+ * @throws if the process does not start
  */
 export async function startClients(options: ClientsOptions): Promise<Clients> {
   const { token, steadyMs, signal, ...setup } = options
@@ -24,14 +24,14 @@ export async function startClients(options: ClientsOptions): Promise<Clients> {
   return clients
 }
 
-/** The clients of a run, seen from the harness; what they do is in `clients.ts`. */
+/** The harness's handle on the clients of a run. `clients.ts` describes the workload. */
 export class Clients {
-  /** Aborted, with the reason, when the process ends although nobody stopped it. */
+  /** Aborted, with the cause, if the process exits unexpectedly. */
   readonly died: AbortSignal
   readonly #child
   readonly #steadyMs: number
   readonly #waits: AbortSignal
-  #latest: News | undefined
+  #latest: ClientsStatus | undefined
   #isStopping = false
 
   constructor(setup: ClientsSetup, steadyMs: number, signal: AbortSignal | undefined) {
@@ -40,22 +40,22 @@ export class Clients {
     this.#waits = AbortSignal.any(signal === undefined ? [this.died] : [signal, this.died])
     this.#steadyMs = steadyMs
     this.#child = startProcess('./clients.ts', setup, { isUrgent: true })
-    this.#child.process.on('message', (news: News) => {
-      this.#latest = news
+    this.#child.process.on('message', (status: ClientsStatus) => {
+      this.#latest = status
     })
     this.#child.end.catch((error: unknown) => {
       if (!this.#isStopping) death.abort(error)
     })
   }
 
-  /** What the clients saw until now, about five times a second. */
-  get news(): News {
-    if (this.#latest === undefined) throw new NotYet('the process sent no news')
+  /** The latest state of the clients. It is updated five times a second. */
+  get status(): ClientsStatus {
+    if (this.#latest === undefined) throw new NotYet('the process has sent no status')
     return this.#latest
   }
 
   async running(): Promise<void> {
-    await this.#until('the clients are running', () => this.news, 30_000)
+    await this.#until('the clients are running', () => this.status, 30_000)
   }
 
   /** Sends more writes, for the time around a fault; see `ClientsPlan.burst`. */
@@ -64,27 +64,27 @@ export class Clients {
   }
 
   /**
-   * Waits until every lane had only good answers for `steadyMs`, and no node changed its state.
+   * Waits until every lane has had only successes for `steadyMs`, and no node has changed its state.
    * @throws {NeverHappened}
    */
   async steady(): Promise<void> {
     await this.#until(
       `all clients are served for ${formatMs(this.#steadyMs)}`,
-      () => this.news.lanes.map((lane) => wasGoodFor(this.#steadyMs, lane)),
+      () => this.status.lanes.map((lane) => wasGoodFor(this.#steadyMs, lane)),
       this.#steadyMs + 30_000,
     )
   }
 
   /**
    * Waits until reads, writes and new connections were good for `holdMs` after `sinceMs` (on the
-   * run's clock), without a bad answer in between.
+   * run's clock), without a failure in between.
    * @throws {NeverHappened} after `withinMs`
    */
   async served(sinceMs: number, holdMs: number, withinMs: number): Promise<void> {
     await this.#until(
       `clients are served for ${formatMs(holdMs)}`,
       () =>
-        this.news.lanes
+        this.status.lanes
           .filter(({ lane }) => lane === 'write' || lane === 'read' || lane === 'fresh')
           .map((lane) => wasGoodFor(holdMs, lane, sinceMs)),
       withinMs,
@@ -101,16 +101,20 @@ export class Clients {
   }
 
   #tell(message: ToClients): void {
-    this.#child.process.send(message, () => {}) // `died` tells when nobody listens any more
+    this.#child.process.send(message, () => {}) // `died` reports a closed channel
   }
 
-  async #until(what: string, look: () => unknown, withinMs: number): Promise<void> {
-    await until(what, look, { withinMs, signal: this.#waits })
+  async #until(what: string, probe: () => unknown, withinMs: number): Promise<void> {
+    await until(what, probe, { withinMs, signal: this.#waits })
   }
 }
 
-/** @throws {NotYet} with what the lane has instead. */
-function wasGoodFor(ms: number, { lane, via, state, since, ...more }: LaneNews, sinceMs = 0): void {
+/** @throws {NotYet} with the lane's actual state */
+function wasGoodFor(
+  ms: number,
+  { lane, via, state, since, ...more }: LaneStatus,
+  sinceMs = 0,
+): void {
   const name = lane === 'health' ? via : lane
   if (!['good', 'leader', 'standby'].includes(state)) {
     throw new NotYet(`${name}: ${state}${more.error === undefined ? '' : `, ${more.error}`}`)

@@ -1,25 +1,25 @@
-import { type Answer, RequestFailed } from '../lib/http.ts'
+import { type HttpResponse, RequestFailed } from '../lib/http.ts'
 import type { Operation } from '../record/record.ts'
 import { HEALTH } from '../vault/health.ts'
 
-type Proof = Pick<Operation, 'outcome' | 'version' | 'value' | 'status' | 'error'>
+type Outcome = Pick<Operation, 'outcome' | 'version' | 'value' | 'status' | 'error'>
 
 /**
- * What an answer proves about a request to `secret/data/…` or `sys/health`. This is an allow-list: a
- * write counts as done or refused only by the answers named here, everything else is `unknown`.
+ * Classifies the response to a request to `secret/data/…` or `sys/health`. This is an allowlist: a
+ * write counts as applied or refused only for the responses listed here. All others are `unknown`.
  * Both products use the same texts (`http/handler.go`, Vault 1.21.0 and OpenBao 2.6.2).
  */
-export function proofOf(f: Operation['f'], answer: Answer | RequestFailed): Proof {
-  if (answer instanceof RequestFailed) {
-    return { outcome: answer.isSent ? 'unknown' : 'refused', error: answer.message }
+export function classify(f: Operation['f'], response: HttpResponse | RequestFailed): Outcome {
+  if (response instanceof RequestFailed) {
+    return { outcome: response.isSent ? 'unknown' : 'refused', error: response.message }
   }
-  const { status } = answer
+  const { status } = response
   if (f === 'health') {
     const value = HEALTH[status]
     if (value !== undefined) return { outcome: 'ok', status, value }
     return { outcome: 'unknown', status, error: `health is ${status}` }
   }
-  const body = parse(answer.body)
+  const body = parse(response.body)
   const done = { write: written, read, delete: deleted }[f](status, body)
   if (done !== undefined) return { outcome: 'ok', status, ...done }
   const text = body.errors?.join('; ') ?? ''
@@ -34,8 +34,8 @@ const CAS_MISMATCH = 'check-and-set parameter did not match the current version'
 const VERSION_IS_LOST = 'could not find version data'
 
 /**
- * A 307 is missing here on purpose: a standby also answers it after it forwarded a request to a
- * leader that died, and that leader may have written. `internal error` hides a failed audit of the
+ * 307 is missing on purpose: a standby also returns it after it forwarded a request to a leader
+ * that crashed, and that leader may have written. `internal error` hides a failed audit of the
  * request (not written) as well as of the response (written).
  */
 function isRefusal(status: number, text: string): boolean {
@@ -61,17 +61,17 @@ function read(status: number, { data, errors }: Body): Done {
   }
   if (status === 404) {
     if (isVersion(version) && (deletion_time || destroyed)) return { version, value: null }
-    // An empty list of errors: there is no such secret. A missing mount is answered with a text.
+    // An empty list of errors means that the secret does not exist. A missing mount has an error text.
     if (data === undefined && errors?.length === 0) return { value: null }
   }
   const isLost = status === 500 && errors?.some((text) => text.includes(VERSION_IS_LOST))
   return isLost ? { value: VERSION_IS_LOST } : undefined
 }
 
-/** Our clients write `{ value: text }`. Anything else is shown whole, so that it matches no write. */
+/** The clients write `{ value: text }`. Any other data is returned as JSON, so that it matches no write. */
 function textOf(data: Readonly<Record<string, unknown>>): string {
-  const isOurs = typeof data.value === 'string' && Object.keys(data).length === 1
-  return isOurs ? (data.value as string) : JSON.stringify(data)
+  const isFromClient = typeof data.value === 'string' && Object.keys(data).length === 1
+  return isFromClient ? (data.value as string) : JSON.stringify(data)
 }
 
 const isVersion = (version: unknown): version is number => Number.isInteger(version)
@@ -89,7 +89,7 @@ type Body = {
   }
 }
 
-/** An answer that is not JSON came from something in between; its text proves nothing. */
+/** A response that is not JSON came from a proxy, so its text proves nothing. */
 function parse(body: Buffer): Body {
   try {
     const { data, errors } = JSON.parse(body.toString())

@@ -4,8 +4,8 @@ import { join } from 'node:path'
 import type { Clock } from '../lib/time.ts'
 import { type HostSample, JsonLines } from '../record/record.ts'
 
-/** Notes once a second in `host.jsonl` how busy the machine is. */
-export class HostWatch {
+/** Samples the load of this host once a second, into `host.jsonl`. */
+export class HostSampler {
   readonly #lines: JsonLines<HostSample>
   #worstDelayMs = 0
 
@@ -37,7 +37,7 @@ export class HostWatch {
     }, 1000)
   }
 
-  /** A request was sent this late, because the process had to wait. */
+  /** A request was sent this late, because the process was delayed. */
   sawDelay(ms: number): void {
     this.#worstDelayMs = Math.max(this.#worstDelayMs, ms)
   }
@@ -47,7 +47,7 @@ export class HostWatch {
   }
 }
 
-/** Milliseconds since the start of the machine, summed over its CPUs. */
+/** Milliseconds since boot, summed over all CPUs. */
 function cpuTimes(): { readonly idle: number; readonly all: number } {
   const sum = (numbers: readonly number[]) => numbers.reduce((total, each) => total + each, 0)
   const times = cpus().map((cpu) => cpu.times)

@@ -2,9 +2,9 @@ import exec from 'k6/execution'
 import http from 'k6/http'
 
 /**
- * What the trading platform does (HLD, load testing): 100 tenants read their exchange credentials,
- * and sometimes write them. Where the plan wants it, the tenants are listed too. Requests come at
- * their time, whether earlier ones were answered or not.
+ * A KV workload: 100 tenants read their credentials, and sometimes write them. If the plan has
+ * `lists`, the tenants are listed too. The load is open-loop: requests are sent on schedule, even if
+ * earlier ones are still in flight.
  */
 
 declare const __ENV: Record<string, string>
@@ -28,7 +28,7 @@ export const options = {
           { target, duration: `${lengthMs}ms` },
         ],
       ),
-      // A user of the document waits 0.55 s between two requests.
+      // One virtual user sends a request about every 0.55 s.
       preAllocatedVUs: Math.ceil(perSecond / 1.8),
       maxVUs: Math.ceil((perSecond * TIMEOUT_MS) / 1000),
       gracefulStop: `${TIMEOUT_MS + 1000}ms`,
@@ -40,10 +40,10 @@ export const options = {
 
 export default function (): void {
   const n = exec.scenario.iterationInTest
-  const path = `${url}/v1/secret/data/tenants/load-${n % TENANTS}/exchanges/binance/trading`
+  const path = `${url}/v1/secret/data/tenants/load-${n % TENANTS}/credentials`
   const place = (n * 0.6180339887) % 1 // spreads writes and lists evenly
   const settings = { headers, timeout: TIMEOUT_MS, redirects: 0 }
-  // Of a request that finds no connection, k6 itself notes only the end.
+  // For a request that gets no connection, k6 records only the end time.
   exec.vu.metrics.metadata.sent = `${Date.now()}`
   if (place < writes) {
     const body = JSON.stringify({ data: { api_key: `key-${n}`, secret: `load-${n % TENANTS}` } })
