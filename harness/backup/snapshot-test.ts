@@ -22,6 +22,7 @@ import { hostOf } from '../run/run.ts'
 import { RunFolder } from '../run/run-folder.ts'
 import { PhaseLog } from '../run/run-scenario.ts'
 import { Operator, StepFailed } from '../runbook/operator.ts'
+import type { UserRunbook } from '../runbook/user-runbook.ts'
 import type { VaultApi } from '../vault/api.ts'
 import { compareVersions } from '../vault/products.ts'
 import type { Backup } from './find-backup.ts'
@@ -31,6 +32,9 @@ import { compareSecrets, readSecrets } from './read-secrets.ts'
 import { acceptsToken, generateRootToken, RestoreFailed, restore } from './restore.ts'
 import { describeKeys, type Seal } from './snapshot.ts'
 import { checkConfig, checkNeeds, checkPolicies, titleOf, tryUpgrade } from './upgrade.ts'
+
+/** The user's procedure that checks the restored data, and the file that has it. */
+export type Checks = { readonly name: string; readonly path: string; readonly runbook: UserRunbook }
 
 type SnapshotTest = {
   readonly backup: Backup
@@ -47,8 +51,7 @@ type SnapshotTest = {
   /** Path of the servers' configuration, for the newer release. */
   readonly config?: string | undefined
   readonly keys: KeySource
-  /** Path of a procedure with the user's checks. */
-  readonly procedure?: string | undefined
+  readonly procedure?: Checks | undefined
   readonly offline: boolean
   /** Where the folder of the run is created. */
   readonly out: string
@@ -73,7 +76,7 @@ export async function testSnapshot(
   // Without Docker there is a record too.
   const engine = await connectEngine().catch((error: Error) => error)
   const host = hostOf(engine instanceof Error ? { os: platform(), version: 'missing' } : engine)
-  const userFiles = [procedure, config].filter((path) => path !== undefined)
+  const userFiles = [procedure?.path, config].filter((path) => path !== undefined)
   const inputs = Object.fromEntries(userFiles.map((path) => [path, fingerprint(path)]))
   const planned = planOf(test)
   const { product, version } = planned
@@ -82,7 +85,7 @@ export async function testSnapshot(
     selection: { scenarios: [NAME], servers: [{ product, version }] },
     userScenarios: [],
     options,
-    settings: settingsOf({ location, image, upgradeTo, config, runbook: procedure }),
+    settings: settingsOf({ location, image, upgradeTo, config, runbook: procedure?.path }),
     seed: '',
     code: codeVersion(),
     inputs,
@@ -291,7 +294,10 @@ async function restoreAndCheck(
     const shell = await startShell(engine, run, { ...images, server }, token)
     const operator = new Operator({ container: async () => shell, secrets }, events)
     signal.addEventListener('abort', () => operator.close().catch(() => {}))
-    await operator.run(procedure, { onStep: () => signal.throwIfAborted() })
+    await operator.run(procedure.name, {
+      runbook: procedure.runbook,
+      onStep: () => signal.throwIfAborted(),
+    })
   } finally {
     await removeRun(engine.docker, run)
     // Docker's own network stays, and our container may have joined it only for this server.

@@ -17,6 +17,7 @@ import { readRun } from '../report/read-run.ts'
 import { checkPeriod, FROM, since, until } from './history.ts'
 import { print } from './print.ts'
 import { describeCoverage } from './print-coverage.ts'
+import { PROJECT } from './run-options.ts'
 
 const signers = () =>
   new Option('--signers <file>', 'who may sign: an allowed signers file of ssh-keygen')
@@ -77,11 +78,6 @@ export function evidenceCommand(): Command {
     )
   return evidence
 }
-
-const PROJECT = new Option(
-  '--project <file>',
-  'the project file; default: the nearest vault-drill.yaml',
-)
 
 type SignOptions = { readonly key?: string; readonly as: Role; readonly operator?: string }
 

@@ -13,6 +13,11 @@ const EXAMPLES: Readonly<Record<string, readonly Example[]>> = {
     ['snapshot test s3://my-backups/', 'can the latest snapshot be restored?'],
     ['report --open'],
   ],
+  init: [
+    ['init --rto 10min --rpo 15min --backup-every 10min'],
+    ['init --vault-config vault.hcl --helm-values vault-values.yaml'],
+    ['init --runbook'],
+  ],
   doctor: [['doctor']],
   list: [
     ['list snapshot', 'scenarios about snapshots'],
@@ -39,6 +44,14 @@ const EXAMPLES: Readonly<Record<string, readonly Example[]>> = {
   'snapshot inspect': [
     ['snapshot inspect vault.snap', 'version, seal, peers, policies and mounts'],
     ['snapshot inspect s3://my-backups/', 'one line for each snapshot'],
+  ],
+  runbook: [['runbook list'], ['runbook show restore-cluster'], ['runbook run replace-node']],
+  'runbook list': [['runbook list'], ['runbook list --project staging/']],
+  'runbook show': [['runbook show restore-cluster'], ['runbook show "DR.md#Everything is gone"']],
+  'runbook run': [
+    ['runbook run replace-node --set node=vault-2'],
+    ['runbook run restore-cluster --step'],
+    ['runbook run "DR.md#Everything is gone" --last-step 3'],
   ],
   gameday: [['gameday'], ['gameday --level 3 --operator "Ada Lovelace <ada@example.com>"']],
   explore: [['explore --for 8h'], ['explore --seed b --steps 6 --procedures']],

@@ -38,14 +38,6 @@ export const initCommand = (): Command =>
     .option('--vault-config <file>', 'take settings from your server configuration')
     .option('--helm-values <file>', 'take settings from your values of the Helm chart')
     .option('--runbook', `copy the built-in runbook to ${COPY}, also into an existing project`)
-    .addHelpText(
-      'after',
-      `
-Examples:
-  ./drill init --rto 10min --rpo 15min --backup-every 10min
-  ./drill init --vault-config vault.hcl --helm-values vault-values.yaml
-  ./drill init --runbook`,
-    )
     .action(init)
 
 const duration = (option: string) => (text: string) => {

@@ -177,7 +177,16 @@ export async function planDry(names: readonly string[], options: Options): Promi
 }
 
 /** Options that may be given with --resume, because they change no result. */
-const WITH_RESUME = ['resume', 'parallel', 'failFast', 'offline', 'operator', 'keep', 'notify']
+const WITH_RESUME = [
+  'resume',
+  'parallel',
+  'failFast',
+  'offline',
+  'operator',
+  'keep',
+  'notify',
+  'json',
+]
 
 /**
  * Opens a run that was stopped or killed. Scenarios, products, limits and all else that decides a

@@ -1,15 +1,9 @@
 import chalk from 'chalk'
-import { describeFault } from '../faults/fault.ts'
-import { describeObjective, nameOfObjective } from '../judge/describe-objective.ts'
 import { describeUserInputs } from '../judge/user-inputs.ts'
 import type { Event } from '../record/record.ts'
 import type { Verdict } from '../record/verdict.ts'
 import { momentOf } from '../report/moments.ts'
-import { readProcedures } from '../run/procedures.ts'
 import type { Job } from '../run/run.ts'
-import { describeStep } from '../runbook/describe-procedure.ts'
-import type { Procedure } from '../runbook/procedure.ts'
-import { loadRunbook } from '../runbook/user-runbook.ts'
 import { print } from './print.ts'
 import { describeVerdict } from './print-verdict.ts'
 import { StatusLine } from './status-line.ts'
@@ -73,26 +67,6 @@ export function printUserInputs(jobs: readonly Job[]): void {
 /** Whether the player of a game day may see this event. */
 const isShownToPlayer = (event: Event): boolean =>
   ['alert', 'cluster'].includes(event.type) || (event.type === 'step' && event.origin !== 'shell')
-
-/** Describes the plan and the objectives of a job, for `--dry`. */
-export const describeJob = ({ plan, scenario }: Job): string =>
-  [
-    `${chalk.bold(plan.name)}  ${plan.title}${plan.source === undefined ? '' : ` (${plan.source})`}`,
-    ...[scenario.fault ?? []].flat().map((fault) => `  breaks: ${describeFault(fault)}`),
-    ...readProcedures(scenario, plan.runbook && loadRunbook(plan.runbook)).map(describeProcedure),
-    ...(plan.upgradeTo ? [`  upgrades: ${plan.version} → ${plan.upgradeTo}`] : []),
-    ...(plan.cluster.seal === 'shamir' ? ['  seal: people unseal each node with key shares'] : []),
-    ...plan.objectives.map((each) => `  ${each.id}: ${nameOfObjective(describeObjective(each))}`),
-    ...plan.changes.map((line) => `  ${line}`),
-    '',
-  ].join('\n')
-
-/** A free-form procedure is shown with its steps, because they were inferred from its text. */
-function describeProcedure(procedure: Procedure): string {
-  const steps = procedure.isFreeForm ? procedure.steps : []
-  const lines = steps.flatMap((step) => describeStep(step, procedure))
-  return [`  runs: ${procedure.name}`, ...lines.map((line) => `    ${line}`)].join('\n')
-}
 
 /** The time since the start of a run, in front of a line. */
 export const timeOf = (ms: number): string => chalk.dim(`${(ms / 1000).toFixed(1).padStart(6)} s`)

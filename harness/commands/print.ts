@@ -8,6 +8,16 @@ export function print(...lines: readonly string[]): void {
 /** Writes the output of `--json`. */
 export const printJson = (value: unknown): void => print(JSON.stringify(value, null, 2))
 
+/** Runs `work` with its output on standard error, and then prints its result as the only JSON. */
+export async function printResultAsJson(work: () => Promise<unknown>): Promise<void> {
+  const { write } = process.stdout
+  process.stdout.write = process.stderr.write.bind(process.stderr)
+  const result = await work().finally(() => {
+    process.stdout.write = write
+  })
+  printJson(result)
+}
+
 /** A cell that is wider than this does not widen its column. */
 const WIDEST_COLUMN = 36
 

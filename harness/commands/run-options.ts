@@ -14,6 +14,7 @@ export type Options = {
   readonly repeat: number
   readonly out: string
   readonly dryRun?: true
+  readonly json?: true
   readonly failFast?: true
   readonly offline?: boolean
   readonly operator?: string
@@ -48,12 +49,10 @@ export const PROJECT = new Option(
 /** `./drill run` with all its options, and without what it does. */
 export const commandWithOptions = (): Command =>
   new Command('run')
-    .description(
-      'break clusters, repair them by the runbook, and judge (without names: the smoke suite)',
-    )
+    .description('inject a failure, run the runbook, and check the objectives')
     .argument(
       '[scenario...]',
-      'names, or files of your own: ./my.scenario.ts, or ./my.scenario.ts:one of several',
+      'names from "./drill list", or files such as ./my.scenario.ts (default: the smoke suite)',
     )
     .addOption(PROJECT)
     .option(
@@ -70,7 +69,7 @@ export const commandWithOptions = (): Command =>
     )
     .addOption(VERSION)
     .addOption(
-      new Option('--upgrade-to <version>', 'the release to which upgrade scenarios go').argParser(
+      new Option('--upgrade-to <version>', 'the target release of upgrade scenarios').argParser(
         release,
       ),
     )
@@ -86,37 +85,35 @@ export const commandWithOptions = (): Command =>
         'rto=10min',
       ),
     )
-    .option('--seed <text>', 'repeats the random choices of a run')
+    .option('--seed <text>', 'repeat the random choices of a run')
     .option('--repeat <n>', 'how many times each scenario runs', count(1000), 1)
-    .option('--out <folder>', 'where the folder of the run is made', 'reports')
+    .option('--out <folder>', 'where to create the folder of the run', 'reports')
     .addOption(
-      new Option('--shard <i/n>', 'run only this part, for several machines')
+      new Option('--shard <i/n>', 'run only this shard, for several CI runners')
         .argParser(shard)
         .default([1, 1], '1/1'),
     )
-    .option(
-      '--resume <folder>',
-      'go on with a run that was stopped; it knows its scenarios and options',
-    )
+    .option('--resume <folder>', 'continue an interrupted run, with its scenarios and options')
     .option('--fail-fast', 'start no further scenario after one that did not pass')
     .option('--offline', 'pull nothing from a container registry')
     .option(
       '--operator <person>',
       'who is responsible for the run: "Ada Lovelace <ada@example.com>"',
     )
-    .option('--attended', 'stop at the steps that people do, and ask who has done them')
+    .option('--attended', 'stop at each manual step, and ask who did it')
     .addOption(
       new Option('--on <target>', 'where the clusters run, if not in Docker containers').choices([
         'kubernetes',
       ]),
     )
     .addOption(
-      new Option('--keep <which>', 'keep the first cluster that fails, to look at it').choices([
+      new Option('--keep <which>', 'keep the first cluster that fails as the sandbox').choices([
         'failed',
       ]),
     )
-    .option('--notify', 'send the result to the web hook in the variable DRILL_NOTIFY')
-    .option('--dry-run', 'show the plan and do nothing')
+    .option('--notify', 'send the result to the webhook in the variable DRILL_NOTIFY')
+    .option('--dry-run', 'show the plan and start nothing')
+    .option('--json', 'print the result as JSON, and progress on standard error')
 
 /** Reads a whole number from 1 to `max`. */
 export function count(max: number): (text: string) => number {

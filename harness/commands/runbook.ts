@@ -11,7 +11,7 @@ import { pathFromHere } from '../runbook/procedure.ts'
 import type { Values } from '../runbook/substitutions.ts'
 import { listProcedures, runbookOf } from '../runbook/user-runbook.ts'
 import { print } from './print.ts'
-import { pairs } from './run-options.ts'
+import { PROJECT, pairs } from './run-options.ts'
 import { eventLog, open } from './sandbox.ts'
 
 type Options = { readonly project?: string; readonly set: Values }
@@ -19,18 +19,13 @@ type Options = { readonly project?: string; readonly set: Values }
 export const runbookCommand = (): Command =>
   new Command('runbook')
     .description('list, show and run the procedures of the runbook')
-    .addHelpText(
-      'after',
-      examples('runbook list', 'runbook show restore-cluster', 'runbook run replace-node'),
-    )
     .addCommand(listCommand())
     .addCommand(showCommand())
     .addCommand(runCommand())
 
 const listCommand = (): Command =>
-  subcommand('list', 'list the procedures, and say which of them are yours')
-    .addHelpText('after', examples('runbook list', 'runbook list --project staging/'))
-    .action(({ project }: Options) => {
+  subcommand('list', 'list the procedures, and say which of them are yours').action(
+    ({ project }: Options) => {
       const rows = listProcedures(runbookOf(loadProject(project)))
       const width = (key: 'name' | 'title') => Math.max(...rows.map((row) => row[key].length))
       for (const { name, title, file } of rows) {
@@ -39,15 +34,12 @@ const listCommand = (): Command =>
           `${chalk.bold(name.padEnd(width('name')))}  ${title.padEnd(width('title'))}  ${origin}`,
         )
       }
-    })
+    },
+  )
 
 const showCommand = (): Command =>
   withProcedure(subcommand('show', 'print the numbered steps of a procedure, as they would run'))
     .addOption(new Option('--on <target>', 'where it would run').choices(['kubernetes']))
-    .addHelpText(
-      'after',
-      examples('runbook show restore-cluster', 'runbook show "DR.md#Everything is gone"'),
-    )
     .action((name: string, { project, set, on }: Options & { readonly on?: 'kubernetes' }) => {
       const runbook = runbookOf(loadProject(project))
       const procedure = findProcedure(name, { runbook, values: set, on })
@@ -64,14 +56,6 @@ const runCommand = (): Command =>
   withProcedure(subcommand('run', 'run a procedure in the sandbox of "up", from its first step'))
     .option('--step', 'wait for Enter before each step')
     .option('--last-step <n>', 'stop after this step', stepNumber)
-    .addHelpText(
-      'after',
-      examples(
-        'runbook run replace-node --set node=vault-2',
-        'runbook run restore-cluster --step',
-        'runbook run "DR.md#Everything is gone" --last-step 3',
-      ),
-    )
     .action(runProcedure)
 
 async function runProcedure(
@@ -110,17 +94,12 @@ async function runProcedure(
 }
 
 const subcommand = (name: string, description: string): Command =>
-  new Command(name)
-    .description(description)
-    .option('--project <file>', 'the project file (default: the nearest vault-drill.yaml)')
+  new Command(name).description(description).addOption(PROJECT)
 
 const withProcedure = (command: Command): Command =>
   command
     .argument('<procedure>', 'a name from "runbook list", or a Markdown file: FILE or FILE#HEADING')
     .addOption(pairs('--set <name=value>', 'a variable of the procedure', 'node=vault-2'))
-
-const examples = (...lines: readonly string[]): string =>
-  ['\nExamples:', ...lines.map((line) => `  ./drill ${line}`)].join('\n')
 
 function stepNumber(text: string): number {
   if (!/^[1-9]\d*$/.test(text)) throw new InvalidArgumentError('Give the number of a step.')

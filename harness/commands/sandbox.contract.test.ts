@@ -36,7 +36,8 @@ afterAll(() => {
 test.each<[line: string, status: number, prints: RegExp]>([
   ['down', 0, /^no cluster was up$/m],
   ['status', 1, /^no cluster is up: .\/drill up$/m],
-  ['up --product openbao', 0, /^openbao .* is up: vault-1, vault-2, vault-3$/m],
+  ['up --product openbao', 0, /^openbao .* is up: vault-1, vault-2, vault-3; /m],
+  ['up --json', 0, /^{.*"VAULT_ADDR": "https:.*^}$/ms],
   ['up', 0, /^It was up already/],
   ['status', 0, /^3 voters, healthy$/m],
   ['inject disk-hangs leader', 0, /^undo it: .\/drill heal$/m],

@@ -1,5 +1,5 @@
 import { spawn } from 'node:child_process'
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { Readable } from 'node:stream'
@@ -81,10 +81,9 @@ async function untilNoDataIsLeft() {
   for (const run of new Set(runs)) await removeRun(engine.docker, run)
 }
 
-/** A folder with one procedure of two steps. */
+/** Writes a procedure of two steps, and returns its path. */
 function checksThatExpect(expected: string): string {
-  const runbook = join(folder, `expect-${expected}`)
-  mkdirSync(runbook)
+  const path = join(folder, `expect-${expected}.md`)
   const procedure = `# Check a backup
 
 ## Before you start
@@ -113,8 +112,8 @@ umask 077
 
    Expected: \`${expected}\`.
 `
-  writeFileSync(join(runbook, 'check-backup.md'), procedure)
-  return runbook
+  writeFileSync(path, procedure)
+  return path
 }
 
 for (const product of ['openbao', 'vault'] as const satisfies readonly Product[]) {
@@ -179,13 +178,13 @@ for (const product of ['openbao', 'vault'] as const satisfies readonly Product[]
       "a user's procedure runs, the keys do not leak, and no data is left when it is killed",
       async () => {
         const { keys } = cluster.data
-        const runbook = checksThatExpect('a')
-        const options = [...SHARES, '--json', '--runbook', runbook]
+        const procedure = checksThatExpect('a')
+        const options = [...SHARES, '--json', '--procedure', procedure]
         const good = await testSnapshot(cluster, backup, options, keys)
         expect(JSON.parse(good.said).result).toBe('passed')
         expect(good.exitCode).toBe(0)
 
-        const wrong = [...SHARES, '--runbook', checksThatExpect('b')]
+        const wrong = [...SHARES, '--procedure', checksThatExpect('b')]
         const bad = await testSnapshot(cluster, backup, wrong, keys)
         expect(bad.said).toMatch(/^FAILED .*\n.*step 2 "Read a known secret".*expected `b`/m)
         expect(bad.said).not.toContain('undefined')

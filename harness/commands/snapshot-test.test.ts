@@ -162,11 +162,7 @@ test.each<[string, readonly string[], RegExp]>([
     ['gs://backups'],
     /pipe it: COMMAND \| \.\/drill snapshot test -$/,
   ],
-  [
-    'a folder without a procedure for it',
-    [backup, '--runbook', import.meta.dirname],
-    /^there is no check-backup\.md in .*commands$/,
-  ],
+  ['a procedure that is not there', [backup, '--procedure', 'nowhere.md'], /nowhere\.md/],
 ])('%s is a usage error', async (_, [file = '', ...options], sentence) => {
   const { stderr, status } = await testSnapshot(file, options)
   expect(stderr.trim()).toMatch(sentence)

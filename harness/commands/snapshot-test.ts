@@ -1,8 +1,6 @@
-import { existsSync, statSync } from 'node:fs'
-import { join } from 'node:path'
 import { Command, Option } from 'commander'
 import { findBackup } from '../backup/find-backup.ts'
-import { testSnapshot } from '../backup/snapshot-test.ts'
+import { type Checks, testSnapshot } from '../backup/snapshot-test.ts'
 import { inNewFolder } from '../backup/unpack.ts'
 import { Clock } from '../lib/time.ts'
 import { isBug, messageOf } from '../lib/until.ts'
@@ -14,10 +12,11 @@ import { readRun } from '../report/read-run.ts'
 import { writeReport } from '../report/report.ts'
 import { readUserInputs } from '../run/user-inputs.ts'
 import { findProcedure } from '../runbook/find-procedure.ts'
+import { runbookOf, SNAPSHOT_CHECKS } from '../runbook/user-runbook.ts'
 import { print, printJson } from './print.ts'
 import { describeEvent, timeOf } from './print-run.ts'
 import { describeVerdict } from './print-verdict.ts'
-import { release } from './run-options.ts'
+import { PROJECT, release } from './run-options.ts'
 import { stopSignal } from './stop-signal.ts'
 
 type Options = {
@@ -28,7 +27,7 @@ type Options = {
   readonly project?: string
   readonly sharesFd?: number
   readonly tokenFd?: number
-  readonly runbook?: string
+  readonly procedure?: string
   readonly offline?: boolean
   readonly out: string
   readonly json?: true
@@ -63,17 +62,17 @@ export const snapshotTestCommand = (): Command =>
       Number,
     )
     .option(
-      '--runbook <path>',
-      'run your checks: a procedure, or a folder that has check-backup.md',
+      '--procedure <file>',
+      `your checks of the restored data (default: ${SNAPSHOT_CHECKS} of the project's runbook)`,
     )
     .option('--offline', 'pull nothing from a container registry')
     .option('--out <folder>', 'where to create the folder of the run', 'reports')
-    .option('--project <file>', 'the project file (default: the nearest vault-drill.yaml)')
+    .addOption(PROJECT)
     .option('--json', 'print JSON')
     .action(run)
 
 async function run(named: string | undefined, options: Options): Promise<void> {
-  const { product, image, upgradeTo, sharesFd, tokenFd, runbook, offline = false, out } = options
+  const { product, image, upgradeTo, sharesFd, tokenFd, offline = false, out } = options
   const { vaultConfig, json } = options
   if (vaultConfig && !upgradeTo) throw new WrongInput('--vault-config needs --upgrade-to RELEASE')
   const project = loadProject(options.project)
@@ -81,7 +80,7 @@ async function run(named: string | undefined, options: Options): Promise<void> {
   const config = upgradeTo && (vaultConfig ?? project.server.config)
   if (config !== undefined) readUserInputs({ config }) // it says what is wrong with the file
   const signal = stopSignal()
-  const procedure = runbook === undefined ? undefined : findChecks(runbook)
+  const procedure = findChecks(options.procedure, project)
   const clock = new Clock()
   await inNewFolder(async (temporary) => {
     const backup = await findBackup(place, temporary).catch((error) => {
@@ -132,12 +131,13 @@ function locationOf({ backups: { location }, placeOf }: Project): string {
   return location
 }
 
-/** @throws {WrongInput} when the procedure is missing or invalid */
-function findChecks(path: string): string {
-  const isFolder = statSync(path, { throwIfNoEntry: false })?.isDirectory()
-  const procedure = isFolder ? join(path, 'check-backup.md') : path
-  if (isFolder && !existsSync(procedure))
-    throw new WrongInput(`there is no check-backup.md in ${path}`)
-  findProcedure(procedure)
-  return procedure
+/**
+ * The user's checks: the named file, or else the project's procedure for them, if it has one.
+ * @throws {WrongInput} when the procedure is missing or invalid
+ */
+function findChecks(file: string | undefined, project: Project): Checks | undefined {
+  const runbook = runbookOf(project)
+  if (file === undefined && runbook.procedures[SNAPSHOT_CHECKS] === undefined) return undefined
+  const name = file ?? SNAPSHOT_CHECKS
+  return { name, runbook, path: findProcedure(name, { runbook }).path }
 }

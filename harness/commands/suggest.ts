@@ -28,6 +28,7 @@ const OPTION_SYNONYMS: Readonly<Record<string, readonly string[]>> = {
   '--failover': ['--limit failover=15s'],
   '--version': ['--vault-version'],
   '--config': ['--vault-config', '--project'],
+  '--runbook': ['--procedure'],
   '--to': ['--out'],
   '--output': ['--out'],
   '--format': ['--json'],

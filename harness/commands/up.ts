@@ -21,8 +21,9 @@ import {
 } from '../run/clusters.ts'
 import { readUserInputs, type Setup, setupOf } from '../run/user-inputs.ts'
 import { openOperator } from '../runbook/operator.ts'
+import { align, print, printResultAsJson } from './print.ts'
 import { PROJECT, VERSION } from './run-options.ts'
-import { CA, FOLDER, findCluster, keepCluster, print, SAVED } from './sandbox.ts'
+import { CA, FOLDER, findCluster, keepCluster, SAVED } from './sandbox.ts'
 import { stopSignal } from './stop-signal.ts'
 
 type UpOptions = {
@@ -30,6 +31,7 @@ type UpOptions = {
   project?: string
   vaultVersion?: string
   offline?: boolean
+  json?: true
   monitoring?: true
   compose?: true | string
   on?: 'kubernetes'
@@ -37,17 +39,26 @@ type UpOptions = {
 
 export const upCommand = (): Command =>
   new Command('up')
-    .description('start a cluster that stays, to break and repair it by hand')
-    .addOption(new Option('--product <product>').choices(['openbao', 'vault']))
+    .description('start a sandbox cluster, which stays until "down"')
+    .addOption(
+      new Option('--product <product>', 'default: server.product').choices(['openbao', 'vault']),
+    )
     .addOption(VERSION)
     .option('--offline', 'pull nothing from a container registry')
-    .option('--monitoring', 'with Prometheus and Alertmanager; each alert comes ten times sooner')
+    .option(
+      '--monitoring',
+      'with Prometheus and Alertmanager; built-in alerts fire ten times sooner',
+    )
     .option('--compose [folder]', 'start nothing, and write the stack for Docker Compose')
     .addOption(new Option('--on <target>', 'where it runs').choices(['kubernetes']))
     .addOption(PROJECT)
-    .action(up)
+    .addOption(new Option('--json', 'print the addresses as JSON').conflicts('compose'))
+    .action(async (options: UpOptions) => {
+      await (options.json ? printResultAsJson(() => up(options)) : up(options))
+    })
 
-async function up(options: UpOptions): Promise<void> {
+/** @returns the output of `--json` */
+async function up(options: UpOptions) {
   const project = loadProject(options.project)
   const setup = setupOf(project, options)
   const { kubernetes, config, policies, alerts } = readUserInputs(setup)
@@ -74,13 +85,12 @@ async function up(options: UpOptions): Promise<void> {
     const folder = compose === true ? composeFolder : compose
     const parts = await chooseParts(engine, { ...options, ...setup }, cluster, signal)
     print(`cd ${await writeCompose(engine, folder, parts, namesOf(cluster))}\n${COMPOSE_USAGE}`)
-    return
+    return undefined
   }
   const present = await findCluster()
   if (present !== undefined) {
     print('It was up already. For a new one: ./drill down, then ./drill up')
-    printWays(present)
-    return
+    return printAccess(present)
   }
   const started = await startAnyCluster(engine, {
     ...(await chooseParts(engine, { ...options, ...setup }, cluster, signal)),
@@ -90,7 +100,7 @@ async function up(options: UpOptions): Promise<void> {
   })
   keepCluster(started)
   if (started instanceof DockerCluster) await storeBackup(started)
-  printWays(started)
+  return printAccess(started)
 }
 
 /** The product, its version, and all images that the cluster needs. */
@@ -109,32 +119,44 @@ async function chooseParts(
 }
 
 async function storeBackup(cluster: DockerCluster): Promise<void> {
-  print('storing a backup')
+  print('saving a snapshot')
   const operator = await openOperator(cluster, new EventLog(FOLDER, new Clock()))
   await operator.run('backup')
   await operator.close()
 }
 
-function printWays(cluster: Cluster): void {
+/** Prints the next commands and the environment for clients. The root token stays in its file. */
+function printAccess(cluster: Cluster) {
+  const { product, version, awsUrl } = cluster.data
+  const { nodes, names } = cluster
   const { host, port, ca } = cluster.endpoint('balancer')
-  const token = `$(jq -r .rootToken.secret '${SAVED}')`
-  print(`${cluster.data.product} ${cluster.data.version} is up: ${cluster.nodes.join(', ')}
-
-${cluster instanceof DockerCluster ? DOCKER_WAYS : KUBERNETES_WAYS}
-Look at it     ./drill status
-Remove it      ./drill down
-
-From this machine:
-  export VAULT_ADDR=${ca === undefined ? `http://${host}:${port}` : `https://${host}:${port} VAULT_CACERT='${CA}' VAULT_TLS_SERVER_NAME=balancer`}
-  export VAULT_TOKEN=${token}
-  export AWS_ENDPOINT_URL=${cluster.data.awsUrl} AWS_DEFAULT_REGION=${REGION}
-  export AWS_ACCESS_KEY_ID=${CREDENTIALS.accessKeyId} AWS_SECRET_ACCESS_KEY=${CREDENTIALS.secretAccessKey}   # s3://${cluster.names.bucket}`)
+  const environment = {
+    VAULT_ADDR: `${ca === undefined ? 'http' : 'https'}://${host}:${port}`,
+    ...(ca !== undefined && { VAULT_CACERT: CA, VAULT_TLS_SERVER_NAME: 'balancer' }),
+    AWS_ENDPOINT_URL: awsUrl,
+    AWS_DEFAULT_REGION: REGION,
+    AWS_ACCESS_KEY_ID: CREDENTIALS.accessKeyId,
+    AWS_SECRET_ACCESS_KEY: CREDENTIALS.secretAccessKey,
+  }
+  const tokenCommand = `jq -r .rootToken.secret '${SAVED}'`
+  const [fault, procedure, tools] =
+    cluster instanceof DockerCluster
+      ? ['host-destroyed standby', 'replace-node', 'vault, aws, ssh vault-1']
+      : ['host-lost leader', 'host-lost', 'vault, kubectl, helm']
+  print(
+    `${product} ${version} is up: ${nodes.join(', ')}; snapshots are in s3://${names.bucket}`,
+    '',
+    ...align([
+      ['Inject a fault', `./drill inject ${fault}`],
+      ['Repair it', `./drill runbook run ${procedure}`],
+      ['Operator shell', `./drill shell  # ${tools}`],
+      ['Check it', './drill status'],
+      ['Remove it', './drill down'],
+    ]),
+    '',
+    'From this host:',
+    ...Object.entries(environment).map(([name, value]) => `  export ${name}='${value}'`),
+    `  export VAULT_TOKEN=$(${tokenCommand})`,
+  )
+  return { product, version, nodes, bucket: names.bucket, environment, tokenCommand }
 }
-
-const DOCKER_WAYS = `Break it       ./drill inject host-destroyed standby      (./drill list --faults)
-Repair it      ./drill runbook run replace-node               (procedures are in runbook/)
-Operator       ./drill shell                              (vault, aws, ssh vault-1, …)`
-
-const KUBERNETES_WAYS = `Break it       ./drill inject host-lost leader         (./drill list --faults)
-Repair it      ./drill runbook run host-lost               (procedures are in runbook/)
-Operator       ./drill shell                              (vault, kubectl, helm)`

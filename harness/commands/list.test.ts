@@ -1,0 +1,24 @@
+import { expect, test } from 'vitest'
+import { callDrill } from '../test-support/call-drill.ts'
+
+const list = async (...args: readonly string[]) => (await callDrill(['list', ...args])).stdout
+const rowsOf = async (...args: readonly string[]): Promise<readonly Record<string, unknown>[]> =>
+  JSON.parse(await list(...args, '--json'))
+
+test.each([[[]], [['--faults']]])('list %j fits 100 columns', async (args) => {
+  const lines = (await list(...args)).split('\n')
+  expect(lines.length).toBeGreaterThan(30)
+  expect(lines.filter(({ length }) => length > 100)).toEqual([])
+})
+
+test('each scenario is listed below a heading for its topic', async () => {
+  const [rows, text] = [await rowsOf(), await list()]
+  expect(rows.filter(({ group }) => group === 'Other')).toEqual([])
+  for (const { name } of rows) expect(text).toContain(`\n  ${name} `)
+})
+
+test('a text and a suite narrow the list together', async () => {
+  const names = (await rowsOf('restore', '--suite', 'smoke')).map(({ name }) => name)
+  expect(names).toEqual(['full-restore'])
+  expect(await list('full-restore')).toMatch(/^ {2}full-restore +\d+ (s|min) {2}\w/m)
+})

@@ -1,0 +1,80 @@
+import chalk from 'chalk'
+import { describeFault } from '../faults/fault.ts'
+import { describeObjective } from '../judge/describe-objective.ts'
+import { formatMs } from '../lib/time.ts'
+import type { Project } from '../project/project.ts'
+import type { Objective } from '../record/objectives.ts'
+import type { Plan } from '../record/plan.ts'
+import { readProcedures } from '../run/procedures.ts'
+import type { Job } from '../run/run.ts'
+import { describeStep } from '../runbook/describe-procedure.ts'
+import { type Procedure, pathFromHere } from '../runbook/procedure.ts'
+import { loadRunbook } from '../runbook/user-runbook.ts'
+import { products } from '../vault/products.ts'
+import { align } from './print.ts'
+
+/** The output of `run --dry-run`: the project, the plan of each scenario, and the total. */
+export function describePlans({ file }: Project, jobs: readonly Job[]): readonly string[] {
+  const times = jobs.flatMap(({ scenario }) => scenario.takesMs ?? [])
+  const sumMs = times.reduce((sum, ms) => sum + ms, 0)
+  const bound = times.length < jobs.length ? 'more than' : 'about'
+  const total = [
+    `${jobs.length} ${jobs.length === 1 ? 'scenario' : 'scenarios'}`,
+    ...(sumMs > 0 ? [`${bound} ${formatMs(sumMs)}${jobs.length > 1 ? ' one at a time' : ''}`] : []),
+  ]
+  return [
+    `Project: ${file ?? 'none, so the default objectives apply; "./drill init" writes one'}`,
+    ...jobs.flatMap((job) => ['', ...describeJob(job)]),
+    '',
+    `Total: ${total.join(', ')}. Nothing was started.`,
+  ]
+}
+
+function describeJob({ plan, scenario }: Job): readonly string[] {
+  const { name, title, source, runbook, objectives, changes } = plan
+  const faults = [scenario.fault ?? []].flat().map(describeFault)
+  const sections = {
+    Cluster: [describeCluster(plan)],
+    Fault: faults.length === 0 && scenario.body ? ["any that the scenario's code injects"] : faults,
+    Procedures: readProcedures(scenario, runbook && loadRunbook(runbook)).flatMap(
+      describeProcedure,
+    ),
+    Objectives: align(objectives.map(cellsOf)),
+    Options: changes,
+  }
+  return [
+    `${chalk.bold(name)}  ${title}${source === undefined ? '' : chalk.dim(`  [${source}]`)}`,
+    ...Object.entries(sections).flatMap(([heading, lines]) =>
+      lines.map((line, i) => `  ${(i === 0 ? heading : '').padEnd(10)}  ${line}`),
+    ),
+  ]
+}
+
+function describeCluster({ product, version, upgradeTo, cluster }: Plan): string {
+  const { nodes = 3, seal, kubernetes, secondRegion, monitoring, config } = cluster
+  return [
+    `${products[product].title} ${version}${upgradeTo ? ` → ${upgradeTo}` : ''}`,
+    `${nodes} nodes in ${kubernetes ? 'Kubernetes' : 'Docker'}`,
+    seal === 'shamir' ? 'Shamir seal' : 'AWS KMS auto-unseal',
+    ...(config ? ['your configuration'] : []),
+    ...(secondRegion ? ['second region'] : []),
+    ...(monitoring ? ['monitoring'] : []),
+  ].join(', ')
+}
+
+/** A free-form procedure is shown with its steps, because they were inferred from its text. */
+function describeProcedure(procedure: Procedure): readonly string[] {
+  const { name, origin, path, isFreeForm, steps } = procedure
+  const lines = isFreeForm ? steps.flatMap((step) => describeStep(step, procedure)) : []
+  return [
+    `${name} (${origin === 'user' ? pathFromHere(path) : 'built-in'})`,
+    ...lines.flatMap((text) => text.split('\n')).map((line) => `  ${line}`),
+  ]
+}
+
+function cellsOf(objective: Objective): readonly string[] {
+  const { label, target } = describeObjective(objective)
+  const { source, isInformational } = objective
+  const notes = [isInformational && 'informational', source && chalk.dim(`[${source}]`)]
+  return [label, target === undefined ? '' : `target ${target}`, notes.filter(Boolean).join('  ')]
+}
