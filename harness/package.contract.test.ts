@@ -38,9 +38,9 @@ export default scenario('Both standbys are killed', {
 
 test('a scenario of your own runs, and finds its types', () => {
   writeFileSync(join(folder, 'good.scenario.ts'), own('seconds(30)'))
-  const { stdout, stderr } = run('vault-drill', 'run', './good.scenario.ts', '--dry')
+  const { stdout, stderr } = run('vault-drill', 'run', './good.scenario.ts', '--dry-run')
   expect(stderr).toBe('')
-  expect(stdout).toContain('runs: start-nodes')
+  expect(stdout).toContain('start-nodes (built-in)')
 
   writeFileSync(join(folder, 'bad.scenario.ts'), own('"30 s"'))
   const options = ['--noEmit', '--strict', '--skipLibCheck', '--module', 'nodenext']

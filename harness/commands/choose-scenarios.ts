@@ -53,7 +53,7 @@ export async function readWanted(names: readonly string[], options: Options): Pr
   const all = alerts ? withAlerts(here, catalogue, alerts) : here
   const chosen = all.filter((_, i) => i % parts === part - 1)
   if (chosen.length === 0) {
-    throw new WrongInput(`more parts than scenarios: use at most --shard N/${all.length}`)
+    throw new WrongInput(`more shards than scenarios: use at most --shard N/${all.length}`)
   }
   const scenarios = chosen.flatMap((name) => catalogue.scenarios.get(name) ?? [])
   const own = { ...inputs, ...(scenarios.some(({ cluster }) => cluster?.monitoring) && { alerts }) }

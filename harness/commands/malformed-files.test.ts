@@ -19,8 +19,14 @@ function fileWith(name: string, content: string): string {
   return path
 }
 
+/** The options for a project file that has this section. */
+const project = (section: object): readonly string[] => {
+  const content = JSON.stringify({ objectives: { rto: '30min', rpo: '1h' }, ...section })
+  return ['--project', fileWith('vault-drill.yaml', content)]
+}
+
 async function refusalOf(...args: readonly string[]): Promise<string> {
-  const { stderr, status } = await callDrill(['run', '--dry', ...args])
+  const { stderr, status } = await callDrill(['run', '--dry-run', ...args])
   expect(status, stderr).toBe(64)
   return stderr.trimEnd()
 }
@@ -41,7 +47,9 @@ test.each([
   ['a: &a\n  b: *a', 'line 2: *a is inside its own anchor'],
 ])('the alerts %j', async (text, problem) => {
   const file = fileWith('alerts.yml', text)
-  expect(await refusalOf('monitoring:sealed', '--alerts', file)).toBe(`${file}: ${problem}`)
+  expect(await refusalOf('monitoring:sealed', ...project({ alerts: file }))).toBe(
+    `${file}: ${problem}`,
+  )
 })
 
 const SERVER = 'server:\n  ha: { enabled: true, raft: { enabled: true } }\n  '
@@ -59,31 +67,36 @@ test.each([
   ],
 ])('the Helm values %j', async (text, problem) => {
   const file = fileWith('values.yaml', text)
-  expect(await refusalOf('--on', 'kubernetes', '--values', file)).toBe(`${file}: ${problem}`)
+  expect(
+    await refusalOf(
+      '--on',
+      'kubernetes',
+      ...project({ targets: { kubernetes: { values: file } } }),
+    ),
+  ).toBe(`${file}: ${problem}`)
 })
 
 test.each(['name: [', 'name: { toString: 1 }', 'name: *a'])('the Chart.yaml %j', async (text) => {
   const chart = dirname(fileWith('Chart.yaml', text))
-  expect(await refusalOf('--on', 'kubernetes', '--chart', chart)).toContain(
-    `${chart} is no folder with the official chart`,
-  )
+  expect(
+    await refusalOf('--on', 'kubernetes', ...project({ targets: { kubernetes: { chart } } })),
+  ).toContain(`${chart} is no folder with the official chart`)
 })
 
-test.each([['admin.hcl', '--policies', 'name a file']])(
-  'a folder with the name %s',
-  async (name, option, wayOut) => {
-    const path = newPath(name)
-    mkdirSync(path)
-    expect(await refusalOf('leader-crash', option, dirname(path))).toBe(
-      `${path} is a folder; ${wayOut}`,
-    )
-  },
-)
+test('a policy that is a folder', async () => {
+  const path = newPath('admin.hcl')
+  mkdirSync(path)
+  expect(await refusalOf('leader-crash', ...project({ server: { policies: dirname(path) } }))).toBe(
+    `${path} is a folder; name a file`,
+  )
+})
 
 test('a policy that is a broken link', async () => {
   const path = newPath('admin.hcl')
   symlinkSync('nowhere', path)
-  expect(await refusalOf('leader-crash', '--policies', dirname(path))).toBe(`there is no ${path}`)
+  expect(await refusalOf('leader-crash', ...project({ server: { policies: dirname(path) } }))).toBe(
+    `there is no ${path}`,
+  )
 })
 
 test.each([

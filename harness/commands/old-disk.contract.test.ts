@@ -7,7 +7,7 @@ import { readRun } from '../report/read-run.ts'
 
 const scenario = join(import.meta.dirname, '../../fixtures/scenarios/old-disk.scenario.ts')
 
-test('a node that returns with its disk from before a restore is found, though it says that it is well', () => {
+test('a node that returns with its disk from before a restore is found, though it reports that it is healthy', () => {
   const out = mkdtempSync(join(tmpdir(), 'old-disk-'))
   onTestFinished(() => rmSync(out, { recursive: true }))
   const cli = join(import.meta.dirname, '../cli.ts')

@@ -22,9 +22,9 @@ const resume = (run: string, ...more: readonly string[]) =>
 test.each([
   [['leader-crash']],
   [['--product', 'vault']],
-  [['--limit', 'recovery=1h']],
+  [['--limit', 'rto=1h']],
   [['--seed', 'b']],
-  [['--dry']],
+  [['--dry-run']],
 ])('a run that is resumed takes no other %s', async (more) => {
   const run = newRun()
   const { stderr, status } = await resume(run, ...more)

@@ -40,8 +40,14 @@ function fileWith(name: string, content: string): string {
   return path
 }
 
+/** The options for a project file that has this section. */
+const project = (section: object): readonly string[] => {
+  const content = JSON.stringify({ objectives: { rto: '30min', rpo: '1h' }, ...section })
+  return ['--project', fileWith('vault-drill.yaml', content)]
+}
+
 const SCENARIO = `import { scenario } from 'vault-drill'
-export default scenario('Mine', { source: 'RB', objectives: [] })`
+export default scenario('Mine', { objectives: [] })`
 
 test.each<[string, () => readonly string[], RegExp]>([
   [
@@ -64,21 +70,19 @@ test.each<[string, () => readonly string[], RegExp]>([
     () => ['leader-crash', '--repeat', '999999999'],
     /a whole number from 1 to 1000/,
   ],
-  ['a limit of zero', () => ['leader-crash', '--limit', 'recovery=0s'], /^"0s" is not a time/],
+  ['a limit of zero', () => ['leader-crash', '--limit', 'failover=0s'], /^"0s" is not a time/],
   [
     'values of Helm as a configuration',
-    () => ['leader-crash', '--config', join(ROOT, 'fixtures/configs/helm-values.yaml')],
+    () => [
+      'leader-crash',
+      ...project({ server: { config: join(ROOT, 'fixtures/configs/helm-values.yaml') } }),
+    ],
     /helm-values\.yaml: line 1: this is YAML/,
   ],
   [
     'a folder without policies',
-    () => ['leader-crash', '--policies', newFolder()],
+    () => ['leader-crash', ...project({ server: { policies: newFolder() } })],
     /has no policy: a file NAME\.hcl for each$/,
-  ],
-  [
-    'alerts for a scenario without monitoring',
-    () => ['leader-crash', '--alerts', join(ROOT, 'fixtures/alerts/alerts.yml')],
-    /^--alerts needs a scenario with monitoring/,
   ],
   [
     'a scenario of Docker in Kubernetes',
@@ -96,40 +100,37 @@ test.each<[string, () => readonly string[], RegExp]>([
     /^error: --out is given twice, and only the last one would count$/,
   ],
   [
-    'two limits for one promise',
-    () => ['leader-crash', '--limit', 'recovery=1s', '--limit', 'recovery=2s'],
-    /recovery is given twice\.$/,
+    'two limits for one objective',
+    () => ['leader-crash', '--limit', 'failover=1s', '--limit', 'failover=2s'],
+    /failover is given twice\.$/,
   ],
   [
-    'several files with values for Helm',
-    () => ['--on', 'kubernetes', '--values', 'all.yaml', '--values', 'production.yaml'],
-    /with all that Helm got: helm get values /,
-  ],
-  [
-    'more parts than scenarios',
+    'more shards than scenarios',
     () => ['leader-crash', 'node-sealed', '--shard', '3/3'],
-    /^more parts than scenarios: use at most --shard N\/2$/,
+    /^more shards than scenarios: use at most --shard N\/2$/,
   ],
   ['a name that is like no other', () => ['database'], /"database"; \.\/drill list shows all$/],
 ])('run refuses %s in one sentence', async (_, args, sentence) => {
-  const { stdout, stderr, status } = await drill('run', '--dry', ...args())
+  const { stdout, stderr, status } = await drill('run', '--dry-run', ...args())
   expect(stderr.trim()).toMatch(sentence)
   expect(stderr.trim().split('\n')).toHaveLength(1)
   expect(stdout).toBe('')
   expect(status).toBe(64)
 })
 
+const namesIn = (plan: string) => plan.match(/^\S+(?= {2})/gm)
+
 test('run takes a suite and names together', async () => {
-  const { stdout } = await drill('run', '--dry', 'node-sealed', '--suite', 'quarterly')
-  expect(stdout.match(/^\S+/gm)).toEqual(['region:failback', 'node-sealed'])
+  const { stdout } = await drill('run', '--dry-run', 'node-sealed', '--suite', 'quarterly')
+  expect(namesIn(stdout)).toEqual(['region:failback', 'node-sealed'])
 })
 
 test.each([
   ['node-sealed.scenario.ts', 'node-sealed'],
   ['seal.scenario.ts:to-kms', 'seal:to-kms'],
 ])('run takes the path %s, as the shell completes it', async (path, name) => {
-  const { stdout } = await drill('run', '--dry', join(ROOT, 'scenarios', path))
-  expect(stdout.match(/^\S+/gm)).toEqual([name])
+  const { stdout } = await drill('run', '--dry-run', join(ROOT, 'scenarios', path))
+  expect(namesIn(stdout)).toEqual([name])
 })
 
 test('a broken file in scenarios/ is named, and all others can be listed and run', () => {
@@ -140,19 +141,25 @@ test('a broken file in scenarios/ is named, and all others can be listed and run
   symlinkSync(join(ROOT, 'node_modules'), join(checkout, 'node_modules'))
   writeFileSync(join(checkout, 'scenarios/bad.scenario.ts'), 'export default {')
   const cli = join(checkout, 'harness/cli.ts')
-  const list = call(process.execPath, [cli, 'list'])
-  expect(list.stdout).toMatch(/^leader-crash /m)
-  expect(list.stdout).toMatch(/^not readable: .*bad\.scenario\.ts: /m)
-  const run = call(process.execPath, [cli, 'run', '--dry', 'leader-crash'])
-  expect(run.stdout).toMatch(/^leader-crash /)
+  const list = call(process.execPath, [cli, 'list', ...project({})])
+  expect(list.stdout).toMatch(/^ {2}leader-crash /m)
+  expect(list.stderr).toMatch(/^not readable .*bad\.scenario\.ts: /m)
+  const run = call(process.execPath, [cli, 'run', '--dry-run', 'leader-crash', ...project({})])
+  expect(run.stdout).toMatch(/^leader-crash /m)
   expect(run.stderr).toMatch(/^not readable .*bad\.scenario\.ts: /)
   expect(run.status).toBe(0)
 })
 
-test('--version is ours, and after "run" that of the servers', async () => {
+test('--version is that of vault-drill, and --vault-version that of the servers', async () => {
   expect((await drill('--version')).stdout).toMatch(/^\d+\.\d+\.\d+\n$/)
-  const { stdout } = await drill('run', '--dry', 'node-sealed', '--version', '1.19.0')
-  expect(stdout).toMatch(/^node-sealed /)
+  const { stdout } = await drill('run', '--dry-run', 'node-sealed', '--vault-version', '1.19.0')
+  expect(stdout).toMatch(/Cluster .* 1\.19\.0, /)
+})
+
+test('with --json, standard output has nothing else', async () => {
+  const { stdout, stderr } = await drill('run', 'leader-crash', 'host-lost', '--dry-run', '--json')
+  expect(JSON.parse(stdout)).toMatchObject([{ name: 'leader-crash' }])
+  expect(stderr).toContain('only in Kubernetes: host-lost')
 })
 
 test('an old Node is refused in one sentence', () => {
@@ -169,7 +176,7 @@ test.runIf(process.platform === 'linux')('list fails when the disk is full', () 
   expect(call(join(ROOT, 'drill'), ['list'], full).status).toBe(74)
 })
 
-test('report of a record that nobody may change says where else it can go', async () => {
+test('report of a read-only run says where else it can go', async () => {
   const record = writeRun(newFolder(), [checkRecord('one')])
   chmodSync(record, 0o555)
   onTestFinished(() => chmodSync(record, 0o755))

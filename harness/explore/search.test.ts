@@ -8,10 +8,11 @@ import type { Verdict } from '../record/verdict.ts'
 import { readRun } from '../report/read-run.ts'
 import { readKeptRun } from '../test-support/kept-run.ts'
 import { writeRun } from '../test-support/write-run.ts'
-import { exitCodeOfSearch, readRounds } from './explore.ts'
+import { readRounds } from './findings.ts'
+import { exitCodeOfSearch } from './search.ts'
 
-const HANDOVER = 'step-down-time'
-const WELL = 'healthy'
+const STEP_DOWN = 'step-down-time'
+const HEALTHY = 'healthy'
 const LINE = 'node is not the leader'
 
 /** Its leader was killed at 17:25:00. */
@@ -44,12 +45,18 @@ function seenIn(records: readonly RunRecord[], line = '') {
 }
 
 test.each([
-  ['is known by its promise and its line', [HANDOVER], '17:25:10', LINE, 'known-bug:gives-up-lead'],
-  ['with another line is new', [HANDOVER], '17:25:10', 'context canceled'],
-  ['is new when only an election before the handover has the line', [HANDOVER], '17:24:50', LINE],
-  ['is new when only an earlier round has the line', [HANDOVER], '17:20:00', LINE],
-  ['of another promise is new', [WELL], '17:25:10', LINE],
-  ['that came with another one is new', [HANDOVER, WELL], '17:25:10', LINE],
+  [
+    'is known by its objective and its line',
+    [STEP_DOWN],
+    '17:25:10',
+    LINE,
+    'known-bug:gives-up-lead',
+  ],
+  ['with another line is new', [STEP_DOWN], '17:25:10', 'context canceled'],
+  ['is new when only an election before the step-down has the line', [STEP_DOWN], '17:24:50', LINE],
+  ['is new when only an earlier round has the line', [STEP_DOWN], '17:20:00', LINE],
+  ['of another objective is new', [HEALTHY], '17:25:10', LINE],
+  ['that came with another one is new', [STEP_DOWN, HEALTHY], '17:25:10', LINE],
 ])('a failure %s', async (_, ids, time, error, key = `check ${ids[0]}`) => {
   const line = {
     '@level': 'error',
@@ -59,7 +66,7 @@ test.each([
     error,
   }
   const [round] = await seenIn([withEvents(...ids.map(missed))], JSON.stringify(line))
-  expect(round).toMatchObject({ result: 'failed', troubles: [{ key }] })
+  expect(round).toMatchObject({ result: 'failed', problems: [{ key }] })
 })
 
 test.each<[code: number, results: readonly Verdict['result'][], hasUsedItsTime: boolean]>([
@@ -83,10 +90,8 @@ test('two rounds that lost other writes have the same failure', async () => {
     }),
   })
   const rounds = await seenIn([lose(written.slice(50, 51)), lose(written.slice(100, 103))])
-  const troubles = [
-    { key: 'lost-write lost-writes', title: 'not kept: no acknowledged write is lost' },
-  ]
-  expect(rounds).toMatchObject([{ troubles }, { troubles }])
+  const problems = [{ key: 'lost-write lost-writes', title: 'missed: Lost writes' }]
+  expect(rounds).toMatchObject([{ problems }, { problems }])
 })
 
 test('a failure counts although the round before it was stopped', async () => {
@@ -97,7 +102,7 @@ test('a failure counts although the round before it was stopped', async () => {
     kind: 'other',
     message: 'stopped by you',
   })
-  const rounds = await seenIn([stopped, withEvents(missed(WELL))])
+  const rounds = await seenIn([stopped, withEvents(missed(HEALTHY))])
   expect(rounds).toMatchObject([{ number: 2, result: 'failed' }])
 })
 
@@ -106,7 +111,7 @@ test('a procedure that stopped is named, whatever the result', async () => {
     event.type === 'step' && event.number === 1 ? { ...event, outcome: 'failed' as const } : event,
   )
   const [round] = await seenIn([{ ...crash, events }])
-  expect(round?.troubles.map(({ title }) => title)).toContain(
+  expect(round?.problems.map(({ title }) => title)).toContain(
     'the procedure start-nodes stops at step 1: See that the key of the seal is enabled',
   )
 })
