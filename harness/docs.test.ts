@@ -1,0 +1,48 @@
+import { globSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import type { Command } from 'commander'
+import { expect, test } from 'vitest'
+import { loadProgram } from './commands/command-line.ts'
+import { ProjectFile } from './project/schema.ts'
+import { deadLinksIn } from './test-support/dead-links.ts'
+import { parse } from 'yaml'
+
+const ROOT = join(import.meta.dirname, '..')
+const files = globSync(['*.md', '{docs,runbook,source-documents}/**/*.md'], { cwd: ROOT })
+const read = (file: string) => readFileSync(join(ROOT, file), 'utf8')
+
+test('each relative link has a target', () => {
+  expect(files.flatMap((file) => deadLinksIn(join(ROOT, file)))).toEqual([])
+})
+
+test('each command line has only commands and options that exist', async () => {
+  const program = await loadProgram()
+  const wrong = files.flatMap((file) =>
+    [...read(file).matchAll(/\.\/drill ([^`#|<\n]+)/g)].flatMap(([line, args = '']) =>
+      unknownWords(program, args.trim().split(/ +/)).map((word) => `${file}: ${line}: ${word}`),
+    ),
+  )
+  expect(wrong).toEqual([])
+})
+
+function unknownWords(command: Command, words: readonly string[]): readonly string[] {
+  const [first = '-', ...rest] = words
+  if (command.commands.length > 0 && !/^[-…]/.test(first)) {
+    const subcommand = command.commands.find((each) => each.name() === first)
+    return subcommand === undefined ? [first] : unknownWords(subcommand, rest)
+  }
+  const known = ['--help', ...command.options.map(({ long }) => long)]
+  return words.filter((word) => /^--\w/.test(word) && !known.includes(word))
+}
+
+test('each excerpt of a project file is valid', () => {
+  const excerpts = files.flatMap((file) => [
+    ...read(file).matchAll(/```yaml\n# vault-drill\.yaml\n(.*?)```/gs),
+  ])
+  expect(excerpts).not.toEqual([])
+  for (const [, text = ''] of excerpts) {
+    const { objectives, ...rest } = parse(text)
+    const whole = { ...rest, objectives: { rto: '1h', rpo: '1h', ...objectives } }
+    expect(ProjectFile.safeParse(whole).error?.message, text).toBeUndefined()
+  }
+})
