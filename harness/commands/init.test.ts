@@ -21,7 +21,7 @@ test('it writes the objectives that it is given, and no other fact', async () =>
   const { status, stdout } = await init('--rto 10min --rpo 15min')
   expect(status).toBe(0)
   expect(stdout).toContain('./drill run full-restore')
-  expect(written().match(/^ *[a-z-]+:/gm)).toEqual(['objectives:', '  rto:', '  rpo:'])
+  expect(written().match(/^ *[a-z-]+: \S+/gm)).toEqual(['  rto: 10min', '  rpo: 15min'])
   expect(loadProject().objectives).toMatchObject({ rto: { limit: 600e3 }, rpo: { limit: 900e3 } })
   expect(existsSync(/\$schema=(.+)/.exec(written())?.[1] ?? '')).toBe(true)
 })
@@ -62,14 +62,26 @@ test.each(['', '--rto 1min', '--runbook --rto 1min'])('"init %s" keeps a project
 })
 
 test('a later --runbook adds the copy to the project, once', async () => {
-  await init()
-  const before = written()
+  await init('--rto 7min')
   expect((await init('--runbook')).status).toBe(0)
-  expect(written().startsWith(before)).toBe(true)
-  expect(loadProject().runbook.folder).toBe('runbook')
+  expect(loadProject()).toMatchObject({
+    objectives: { rto: { limit: 420e3 } },
+    runbook: { folder: 'runbook' },
+  })
   writeFileSync('runbook/backup.md', 'edited')
   expect((await init('--runbook')).status).toBe(64)
   expect(readFileSync('runbook/backup.md', 'utf8')).toBe('edited')
+})
+
+test.each([
+  ['no runbook', 'objectives: { rto: 1h, rpo: 1h } # mine', 'runbook'],
+  ['a runbook', 'objectives: { rto: 1h, rpo: 1h }\nrunbook:\n  folder: .\n', '.'],
+  ['flow style', '{ objectives: { rto: 1h, rpo: 1h } }', undefined],
+])('a later --runbook keeps each line of a file with %s', async (_, text, folder) => {
+  writeFileSync('vault-drill.yaml', text)
+  expect((await init('--runbook')).status).toBe(0)
+  expect(written().startsWith(text)).toBe(true)
+  expect(loadProject().runbook.folder).toBe(folder)
 })
 
 const config = (apiHost: string, key: string, peers = ['a', 'b', 'c', 'd', 'e']) => `

@@ -1,13 +1,15 @@
-import { appendFileSync, cpSync, existsSync, readFileSync, writeFileSync } from 'node:fs'
+import { cpSync, existsSync, writeFileSync } from 'node:fs'
 import { join, relative, resolve } from 'node:path'
 import { Command } from 'commander'
-import { isMap, parseDocument } from 'yaml'
+import { parse, parseDocument } from 'yaml'
 import { adaptValues } from '../kube/values.ts'
 import { findingsInValues } from '../kube/values-findings.ts'
+import { replaceFile } from '../lib/replace-file.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { projectFileText, REQUIRED_KEYS, type Settings, whyInvalid } from '../project/init.ts'
 import { findContradictions, loadProject, PROJECT_FILE } from '../project/project.ts'
-import { readText } from '../project/yaml-file.ts'
+import { ProjectFile } from '../project/schema.ts'
+import { readText, readYamlFile } from '../project/yaml-file.ts'
 import { RUNBOOK } from '../runbook/built-in.ts'
 import { findingsInConfig } from '../vault/config-findings.ts'
 import { adaptConfig } from '../vault/user-config.ts'
@@ -121,17 +123,27 @@ function takeFrom(
   return taken
 }
 
-/** Appends to the project file where that is safe. It changes no line of the user. */
+/** The section `runbook:` without a value, and the example that `init` wrote into it. */
+const EMPTY_SECTION = /^runbook: *(?:\r?\n|$)(?: +# folder: .*\r?\n)?/m
+
+/** Sets `runbook.folder`, unless the project has runbook settings that the folder would affect. */
 function addRunbook(): void {
-  const { contents } = parseDocument(readFileSync(PROJECT_FILE, 'utf8'))
+  readYamlFile(PROJECT_FILE, ProjectFile) // refuses an invalid file before anything is copied
+  const text = readText(PROJECT_FILE)
+  const section = `runbook:\n  folder: ${COPY}\n`
+  const edited = EMPTY_SECTION.test(text)
+    ? text.replace(EMPTY_SECTION, section)
+    : `${text}\n${section}`
   copyRunbook()
-  if (isMap(contents) && !contents.flow && !contents.has('runbook')) {
-    appendFileSync(PROJECT_FILE, `\nrunbook:\n  folder: ${COPY}\n`)
-    print(`Added runbook.folder to ${PROJECT_FILE}.`)
-  } else print(`To use it, set runbook.folder in ${PROJECT_FILE} to ${COPY}.`)
+  if (parse(text).runbook || parseDocument(edited).errors.length > 0) {
+    print(`To use it, set "runbook.folder: ${COPY}" in ${PROJECT_FILE}.`)
+    return
+  }
+  replaceFile(PROJECT_FILE, edited)
+  print(`Set runbook.folder in ${PROJECT_FILE}.`)
 }
 
 function copyRunbook(): void {
   cpSync(RUNBOOK, COPY, { recursive: true, force: false, errorOnExist: true })
-  print(`Copied the built-in runbook to ${COPY}. Your site's names go into ${COPY}lib.sh.`)
+  print(`Copied the built-in runbook to ${COPY}.`)
 }

@@ -42,15 +42,16 @@ export const REQUIRED_KEYS = ['objectives.rto', 'objectives.rpo']
  */
 export function projectFileText(settings: Settings, schemaPath: string): string {
   const isSet = (key: string) => settings[key] !== undefined || REQUIRED_KEYS.includes(key)
-  const hasSetting = (path: string) => KEYS.some(([key]) => isWithin(key, path) && isSet(key))
   const lines = KEYS.flatMap(([key, example, comment], i) => {
     const [previous = ''] = KEYS[i - 1] ?? []
     const value = settings[key] === undefined ? example : scalar(settings[key])
     return key.split('.').flatMap((name, depth, names) => {
       const path = names.slice(0, depth + 1).join('.')
       if (isWithin(previous, path)) return []
-      const start = `${depth === 0 ? '\n' : ''}${'  '.repeat(depth)}${hasSetting(path) ? '' : '# '}`
-      return `${start}${name}:${path === key ? ` ${value}${comment && ` # ${comment}`}` : ''}`
+      const indent = depth === 0 ? '\n' : '  '.repeat(depth)
+      // A section stays, even empty, so that one line is enough to uncomment.
+      if (path !== key) return `${indent}${name}:`
+      return `${indent}${isSet(key) ? '' : '# '}${name}: ${value}${comment && ` # ${comment}`}`
     })
   })
   return `# yaml-language-server: $schema=${schemaPath}

@@ -8,7 +8,10 @@ type Shape = z.core.JSONSchema.JSONSchema
 const schema = z.toJSONSchema(ProjectFile, { io: 'input', target: 'draft-7' })
 
 test('vault-drill.schema.json is up to date (vitest --update writes it)', async () => {
-  const text = JSON.stringify({ title: 'vault-drill.yaml', ...schema }, undefined, 2)
+  // A section whose keys are all commented out is null in YAML. The loader accepts that.
+  const allowEmpty = (_: string, shape: Shape) =>
+    shape.type === 'object' && !shape.required ? { ...shape, type: ['object', 'null'] } : shape
+  const text = JSON.stringify({ title: 'vault-drill.yaml', ...schema }, allowEmpty, 2)
   await expect(`${text}\n`).toMatchFileSnapshot('../../vault-drill.schema.json')
 })
 
