@@ -333,7 +333,7 @@
 - title: Reads, writes and lists have limits of their own, from 5 to 200 ms
   source: HLD, latency targets; acceptance criteria
   not-tested: the numbers are informational, and fail no run
-  scenarios: [load-slo:limits]
+  scenarios: [documents:latency-targets]
 
 - title: Nodes use only TLS 1.3 with each other
   source: HLD, in transit

@@ -23,14 +23,14 @@ export type Wanted = {
   readonly suite: string | undefined
   /** Names of the scenarios of all shards. */
   readonly all: readonly string[]
-  /** Those that are to run on this machine. */
+  /** Those that are of this shard. */
   readonly chosen: readonly string[]
   readonly own: UserInputs
 }
 
 /**
  * Reads what the command line names.
- * @throws {WrongInput} for a mistake in what the user brings, and when a wanted scenario cannot be
+ * @throws {WrongInput} for a mistake in the project or its files, and when a wanted scenario cannot be
  *   read. For a suite that is any scenario: without one of them it would look complete.
  */
 export async function readWanted(names: readonly string[], options: Options): Promise<Wanted> {
@@ -54,6 +54,9 @@ export async function readWanted(names: readonly string[], options: Options): Pr
   const chosen = all.filter((_, i) => i % parts === part - 1)
   if (chosen.length === 0) {
     throw new WrongInput(`more shards than scenarios: use at most --shard N/${all.length}`)
+  }
+  if (options.on !== undefined && project.server.nodes === 5) {
+    warnOnce(`${project.placeOf(['server', 'nodes'])}: in Kubernetes, the cluster has 3 nodes`)
   }
   const scenarios = chosen.flatMap((name) => catalogue.scenarios.get(name) ?? [])
   const own = { ...inputs, ...(scenarios.some(({ cluster }) => cluster?.monitoring) && { alerts }) }
@@ -105,7 +108,7 @@ function withAlerts(
   return tested
 }
 
-/** Scenarios of a user's own are named by their file: `my.scenario.ts`, `my.scenario.ts:one`. */
+/** A user's scenarios are named by their file: `my.scenario.ts`, `my.scenario.ts:one`. */
 export const filesIn = (names: readonly string[]): readonly string[] =>
   names.flatMap((name) => /^.*\.[jt]s(?=:|$)/.exec(name) ?? [])
 

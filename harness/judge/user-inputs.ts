@@ -19,10 +19,10 @@ export function describeUserInputs({
     leftOut.length > 0 && `your configuration: not used in the drill: ${leftOut.join(', ')}`,
     kubernetes !== undefined &&
       kubernetes.chart === undefined &&
-      'the chart is a small one of vault-drill; for the official one, add --chart',
+      'the chart is a small one of vault-drill; for the official one, set targets.kubernetes.chart',
     kubernetes !== undefined &&
       config === undefined &&
-      'a new leader takes about 3 s here. With the usual performance_multiplier of 5, it takes 13 s; to test yours, add --values',
+      'a new leader takes about 3 s here. With the usual performance_multiplier of 5, it takes 13 s; to test yours, set targets.kubernetes.values',
     // Some scenarios have a configuration of their own, and replace nothing in it.
     hasSeal === false &&
       cluster.seal !== 'shamir' &&
@@ -33,6 +33,6 @@ export function describeUserInputs({
       `your alerts: not used in the drill, because they read no metrics of Vault: ${alerts.leftOut.join(', ')}`,
     alerts !== undefined &&
       config === undefined &&
-      'your alerts: the servers have the telemetry of the drill; for yours, add --config',
+      'your alerts: the servers have the telemetry of the drill; for yours, set server.config',
   ].filter((sentence) => typeof sentence === 'string')
 }

@@ -16,7 +16,7 @@ function fileWith(name: string, content: string): string {
 const exporting = (title: string) =>
   `import { scenario } from 'vault-drill'\nexport default scenario('${title}', { objectives: [] })`
 
-test('a scenario of your own is named after its file', async () => {
+test("a user's scenario is named after its file", async () => {
   const { scenarios, broken } = await readCatalogue([
     fileWith('mine.scenario.ts', exporting('Mine')),
   ])

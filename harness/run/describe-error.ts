@@ -9,7 +9,7 @@ import { ProcessFailed } from '../traffic/child-process.ts'
 
 /**
  * Turns what a phase threw into its event. The judge reads only `blame` and `kind`.
- * @param blame whose fault it is, unless the harness itself has failed
+ * @param blame the cause, unless the harness itself has failed
  */
 export function errorEvent(blame: Blame, error: unknown): EventBody {
   const place = isBug(error) ? placeInScenario(error as Error) : undefined
@@ -17,10 +17,10 @@ export function errorEvent(blame: Blame, error: unknown): EventBody {
     const message = `${place}: ${messageOf(error).replaceAll(/\s+/g, ' ').trim()}`
     return { type: 'error', blame: 'cluster', kind: 'assertion', message }
   }
-  const isOurs = error instanceof ProcessFailed || isBug(error) || isOfDocker(error)
+  const isHarness = error instanceof ProcessFailed || isBug(error) || isOfDocker(error)
   return {
     type: 'error',
-    blame: isOurs ? 'harness' : blame,
+    blame: isHarness ? 'harness' : blame,
     kind: error instanceof StepFailed ? 'step-failed' : isTimeout(error) ? 'timeout' : 'other',
     message: `${place === undefined ? '' : `${place}: `}${messageOf(error)}`,
   }

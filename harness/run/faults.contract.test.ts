@@ -74,14 +74,14 @@ beforeEach(async () => {
 function writeProcedure(name: string, commands: string): string {
   const path = join(folder, `${name}.md`)
   const block = `\`\`\`sh\n${commands}\n\`\`\``.replaceAll('\n', '\n   ')
-  writeFileSync(path, `# ${name}\n## Before you start\n## Procedure\n\n1. Type it\n\n   ${block}\n`)
+  writeFileSync(path, `# ${name}\n## Before you start\n## Procedure\n\n1. Run it\n\n   ${block}\n`)
   return path
 }
 
 const WRITE_BACK = `. ~/runbook/lib.sh write-back && use_leader
 vault write secret/data/tenants/1 - <<< '{ "data": {} }'`
 
-/** What repairs a fault that nobody can heal. Nothing is left of the others. */
+/** What repairs a fault that cannot be healed. Nothing is left of the others. */
 const PROCEDURES: Readonly<Record<string, string>> = {
   'host-destroyed': 'replace-node',
   'data-file-damaged': 'replace-node',
@@ -89,9 +89,9 @@ const PROCEDURES: Readonly<Record<string, string>> = {
   'job-fails': 'backup',
 }
 
-const OWN: FaultKind = { ...kill().kind, name: 'a kind that a scenario brings itself' }
+const CUSTOM: FaultKind = { ...kill().kind, name: 'a kind that a scenario brings itself' }
 
-test.for([...TESTED_FAULTS.docker.map(faultKind), OWN])(
+test.for([...TESTED_FAULTS.docker.map(faultKind), CUSTOM])(
   '$name is seen, ends, and leaves nothing',
   async (kind) => {
     if (kind.name === 'secrets-deleted') {
@@ -114,11 +114,11 @@ test.for([...TESTED_FAULTS.docker.map(faultKind), OWN])(
 
 /** What a fault may leave: changed links, rules of a firewall, containers. */
 async function traces(): Promise<readonly string[]> {
-  const pods = cluster.data.namespaces.map(async ({ name }) => {
+  const namespaces = cluster.data.namespaces.map(async ({ name }) => {
     const rules = await (await cluster.tools(name)).script('iptables-save | grep ^-A || true')
     return [...(await cluster.links(name).changes()), ...rules.trim().split('\n')]
   })
-  const changes = (await Promise.all(pods)).flat()
+  const changes = (await Promise.all(namespaces)).flat()
   const filters = JSON.stringify({ label: [`vault-drill.run=${run}`] })
   const containers = await engine.docker.listContainers({ all: true, filters })
   return [...changes, ...containers.map(({ Names }) => Names[0] ?? '').sort()]
@@ -151,7 +151,7 @@ test('a procedure gets no credit for half a repair, nor for what was healed befo
     kill(killed),
   )
   expect(await drill.heal({ only: 'kill' })).toEqual([])
-  // A certificate that nobody trusts, one of two secrets, and a key that is disabled.
+  // An untrusted certificate, one of two secrets, and a key that is disabled.
   const procedure = writeProcedure(
     'half',
     `${WRITE_BACK}
@@ -173,14 +173,14 @@ on ${node} systemctl reload vault`,
 
 test('a fault that ends too soon is a doubt', async () => {
   const short = isolated('standby')
-  const { promise, resolve } = Promise.withResolvers<PlannedFault>()
+  const { planning, resolve } = Promise.withResolvers<PlannedFault>()
   const inject: FaultKind['inject'] = (on, fault) => {
     resolve(fault)
     return short.kind.inject(on, fault)
   }
   await drill.inject({ ...short, kind: { ...short.kind, inject } })
   expect(events.at(-1)?.type).toBe('witnessed')
-  const planned = await promise
+  const planned = await planning
   await short.kind.heal?.(cluster, planned)
   await untilGone(cluster, planned, { withinMs: 60_000 })
   expect(await drill.heal()).toEqual([])
@@ -207,12 +207,12 @@ test('a sequence with a step that was skipped is inconclusive, and lets each nod
   const skips = sequence('', ['kill vault-2', 'kill vault-2'])
   const { product, version } = cluster.data
   const plan = resolvePlan(skips, { name: 'skips', product, version, seed: '', limits: {} })
-  const own = mkdtempSync(join(folder, 'skips-'))
-  writeJson(join(own, 'plan.json'), plan)
+  const record = mkdtempSync(join(folder, 'skips-'))
+  writeJson(join(record, 'plan.json'), plan)
   const verdict = await runScenario({
     scenario: skips,
     plan,
-    folder: own,
+    folder: record,
     started: Promise.resolve({ cluster, bootMs: 0 }),
     signal,
   })
@@ -221,7 +221,7 @@ test('a sequence with a step that was skipped is inconclusive, and lets each nod
   expect(new Set(verdict.timeline.leaders.map(({ node }) => node)).size).toBe(3)
 })
 
-test('faults at the same time can use the tools of the same pod', async () => {
+test('faults at the same time can use the tools of the same node', async () => {
   await (await cluster.tools('vault-2')).remove()
   const all = await Promise.all(Array.from({ length: 5 }, () => cluster.tools('vault-2')))
   for (const tools of all) expect((await tools.state())?.running).toBe(true)

@@ -8,7 +8,7 @@ import { RUNBOOK } from '../runbook/built-in.ts'
 import { openShell } from '../runbook/shell.ts'
 import type { Tool } from '../runbook/stubs.ts'
 
-/** Reports each command to the harness: exit code, milliseconds, and how it stands in the history. */
+/** Reports each command to the harness: exit code, milliseconds, and its line in the history. */
 const SETUP = `PS1='\\w \\$ ' HISTCONTROL= HISTFILE= IGNOREEOF=1
 PS0='\${began:$((began=\${EPOCHREALTIME/[^0-9]/},0)):0}'
 PROMPT_COMMAND=report
@@ -37,14 +37,14 @@ type Session = {
   readonly signal: AbortSignal
 }
 
-/** Lets a person find and repair what is broken. All that they type stands in the record. */
+/** Lets a person diagnose and repair the fault. Each of their commands is recorded. */
 export async function playGameDay(session: Session): Promise<void> {
   const { cluster, events, tools, hints, pathOf, run, signal } = session
   let number = 0
   let hinted = 0
   let performed = 0
   const note = (text: string) => events.add({ type: 'note', text })
-  const type = (title: string, ms = 0, why?: string) => {
+  const record = (title: string, ms = 0, why?: string) => {
     const to = events.clock.now()
     const step = {
       type: 'step',
@@ -60,7 +60,7 @@ export async function playGameDay(session: Session): Promise<void> {
     async typed([status = '0', ms = '0', line = '']) {
       const command = line.replace(/^\s*\d+\s+/, '').replace(PASSWORD, '$1[secret]')
       const why = status === '0' ? undefined : `exit code ${status}`
-      type(maskSecrets(command, cluster.secrets).slice(0, 500), Number(ms), why)
+      record(maskSecrets(command, cluster.secrets).slice(0, 500), Number(ms), why)
       return ''
     },
     async runbook([verb, name]) {
@@ -92,12 +92,12 @@ export async function playGameDay(session: Session): Promise<void> {
   await openShell(await cluster.operator(), { setup: SETUP, signal })
   const isTerminal = process.stdin.isTTY === true
   events.add({ type: 'game-day', isTerminal, commands: number, hints: hinted, performed })
-  const end = signal.aborted ? 'All is repaired' : 'You have left'
+  const end = signal.aborted ? 'Everything is repaired' : 'You have left'
   process.stdout.write(`\n${end}. Now the data is read back.\n`)
-  if (!signal.aborted) type('exit')
+  if (!signal.aborted) record('exit')
 }
 
-/** `password=…` in a command that somebody types. */
+/** `password=…` in a command of the player. */
 const PASSWORD = /(\bpass(?:word|wd|phrase)?[= ])\S+/gi
 const LINK = /\[([^\]]+)\]\(([\w-]+)\.md\)/g
 
@@ -106,8 +106,8 @@ const readWithoutLinks = (path: string): string =>
     text === procedure ? procedure : `${text} (runbook show ${procedure})`,
   )
 
-const greeting = ({ data: { monitoring } }: DockerCluster): string => `
-Something is broken, and clients go on writing and reading. Find it, and repair it.
+const greeting = ({ data: { monitoring, options } }: DockerCluster): string => `
+Something is broken, and clients keep writing and reading. Find it, and repair it.
 
   runbook list         lists the procedures by symptom
   runbook show NAME    prints a procedure
@@ -115,8 +115,8 @@ Something is broken, and clients go on writing and reading. Find it, and repair 
   hint                 gives a hint; the report counts them
   exit                 gives up
 
-Alerts   ${monitoring?.prometheus}/alerts   (each comes ten times sooner than in production)
-The steps of other people are done already, such as a new certificate.
-It ends when all is repaired, and clients were served for 10 s. Nothing here reaches anything outside.
+Alerts   ${monitoring?.prometheus}/alerts${options.monitoring === 'quick' ? '   (each fires ten times sooner than in production)' : ''}
+Manual steps of other people are already done, such as issuing a new certificate.
+The game day ends when clients were served for 10 s after the repair. The sandbox has no outside access.
 
 `

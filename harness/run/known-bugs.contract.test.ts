@@ -22,16 +22,16 @@ const pairs = tableRows(readFileSync(join(ROOT, 'docs/bugs.md'), 'utf8')).flatMa
 )
 
 test.for(pairs)('$scenario on $release: $result', ({ scenario, release, result }, { skip }) => {
-  const out = mkdtempSync(join(tmpdir(), 'museum-'))
+  const out = mkdtempSync(join(tmpdir(), 'known-bug-'))
   onTestFinished(() => rmSync(out, { recursive: true }))
   const [product = '', version = ''] = release.toLowerCase().split(' ')
   const command = [join(ROOT, 'harness/cli.ts'), 'run', scenario, '--out', out]
-  const options = ['--product', product, '--version', version]
+  const options = ['--product', product, '--vault-version', version]
   const { stderr } = spawnSync(process.execPath, [...command, ...options], { encoding: 'utf8' })
   if (stderr.includes('There is no image for')) skip(`${release} can't be had: ${stderr}`)
   const [run] = readRun(join(out, 'latest')).scenarios
   expect(run?.entry, stderr).toMatchObject({ result })
   // Another reason to fail would prove nothing.
-  const missed = run?.verdict?.objectives.filter((promise) => promise.result === 'missed') ?? []
+  const missed = run?.verdict?.objectives.filter(({ result }) => result === 'missed') ?? []
   for (const { kind } of missed) expect(['check', 'recovery']).toContain(kind)
 })

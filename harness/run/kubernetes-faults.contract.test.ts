@@ -79,7 +79,7 @@ test.for(TESTED_FAULTS.kubernetes)('%s is seen, ends, and leaves nothing', async
   expect(events.filter(({ type }) => type === 'doubt')).toEqual([])
   await waitForRecovery()
   for (const node of cluster.nodes) {
-    expect(await cluster.isCordoned(await cluster.machineOf(node))).toBe(false)
+    expect(await cluster.isCordoned(await cluster.hostOf(node))).toBe(false)
   }
 })
 
@@ -91,10 +91,10 @@ test('a witness of a lost disk names the disk first, and the node joins again', 
   await waitForRecovery()
 })
 
-test('a node that is back on its machine does not count as drained', async () => {
+test('a node that is back on its host does not count as drained', async () => {
   const [node = ''] = await cluster.standbys()
   const drain = await planFault(cluster, drained(node), 0)
-  // The other machines have a server each, so the new pod can only come back.
+  // The other hosts have a server each, so the new pod can only come back.
   await drill.inject(podDeleted(node))
   await waitForRecovery()
   expect(await probe(cluster, drain)).toEqual({

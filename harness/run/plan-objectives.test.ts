@@ -11,6 +11,7 @@ import { readCatalogue } from './catalogue.ts'
 import type { Limits } from './plan-objectives.ts'
 import { planScenarios, resolvePlan } from './resolve-plan.ts'
 import { type Scenario, scenario } from './scenario.ts'
+import { timeForFailover, timeForRecovery } from './waits.ts'
 
 const checkout = loadProject(join(import.meta.dirname, '../..'))
 const { scenarios } = await readCatalogue([], checkout)
@@ -85,6 +86,14 @@ test('no built-in scenario has a limit or a source of its own, except that of an
 test('the deadline leaves the whole RTO to the recovery', () => {
   const project = projectWith('objectives: { rto: 4h, rpo: 24h }')
   expect(plan('manual-unseal', project).deadlineMs).toBe(hours(4) + minutes(5))
+})
+
+test('a run waits as long as its enforced objectives allow', () => {
+  const project = projectWith('objectives: { rto: 4h, rpo: 24h, failover: 3min }')
+  expect(timeForFailover(plan('network:leader-isolated', project))).toBe(minutes(3) + seconds(5))
+  expect(timeForFailover(plan('full-restore', project))).toBe(0)
+  expect(timeForRecovery(plan('full-restore', project))).toBe(hours(4))
+  expect(timeForRecovery(plan('leader-crash'))).toBe(seconds(5))
 })
 
 test('the site and the backup schedule of the project are in the plan', () => {

@@ -66,7 +66,7 @@ describe('a run that is resumed', () => {
       'leader-crash-again',
     ],
     [
-      'runs alone what a busy machine has made doubtful',
+      'runs alone what a busy host has made inconclusive',
       (run) => perform(run, readKeptRun('vault-leader-crash-overloaded')),
       'again-alone',
       'leader-crash-again',
@@ -82,7 +82,7 @@ describe('a run that is resumed', () => {
   })
 })
 
-test('a record that was cut off anywhere stays, and the scenario runs again', async () => {
+test('a record that was truncated anywhere stays, and the scenario runs again', async () => {
   const run = newRun()
   perform(run, crash, true)
   const events = readFileSync(join(run.path, 'leader-crash/events.jsonl'))

@@ -38,7 +38,7 @@ export class RunFolder {
 
   private constructor(path: string) {
     const unlock = lockFile(join(path, 'lock'))
-    if (unlock === undefined) throw new WrongInput(`the run ${path} is still alive`)
+    if (unlock === undefined) throw new WrongInput(`the run ${path} is still running`)
     this.path = path
     this.#unlock = unlock
   }
@@ -65,7 +65,7 @@ export class RunFolder {
   }
 
   /**
-   * Opens the folder of a run that was stopped or killed. An incomplete record stays, as one try.
+   * Opens the folder of a run that was stopped or killed. An incomplete record stays, as one attempt.
    * @throws {WrongInput} when the run is alive, signed or damaged
    */
   static async resume(path: string): Promise<RunFolder> {
@@ -98,7 +98,7 @@ export class RunFolder {
   /** What a scenario still needs. */
   stateOf = (plan: Plan): State => stateOf(this.#triesOf(plan))
 
-  /** Path of the folder for the next try of a scenario, on this host. Its plan is in it. */
+  /** Path of the folder for the next attempt of a scenario, on this host. Its plan is in it. */
   begin(plan: Plan, host: RunHeader['host']): string {
     const tries = this.#triesOf(plan)
     const [{ folder: first, plan: planned }] = tries
@@ -110,7 +110,7 @@ export class RunFolder {
     return join(this.path, folder)
   }
 
-  /** Stores the verdict of the newest try. */
+  /** Stores the verdict of the newest attempt. */
   end(plan: Plan, outcome: Verdict): void {
     const tries = this.#triesOf(plan)
     const last = { ...(tries.at(-1) as Try), outcome }
@@ -149,7 +149,7 @@ export class RunFolder {
   }
 }
 
-/** A try leaves its first event as soon as it starts. */
+/** An attempt leaves its first event as soon as it starts. */
 const hasBegun = (folder: string): boolean =>
   (statSync(join(folder, 'events.jsonl'), { throwIfNoEntry: false })?.size ?? 0) > 0
 
@@ -165,8 +165,8 @@ function folderNames(plans: readonly Plan[]): readonly string[] {
   const hasBoth = new Set(plans.map(({ product }) => product)).size > 1
   const taken = new Set<string>()
   return plans.map(({ name, product }) => {
-    const own = `${name.replaceAll(':', '-')}${hasBoth ? `-${product}` : ''}`
-    const free = firstFree(own, (each) => taken.has(each))
+    const base = `${name.replaceAll(':', '-')}${hasBoth ? `-${product}` : ''}`
+    const free = firstFree(base, (each) => taken.has(each))
     taken.add(free)
     return free
   })

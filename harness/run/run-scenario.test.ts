@@ -34,7 +34,7 @@ test.each([
   ['Docker fails while something is awaited', new NeverHappened('', 0, ofDocker(500)), 'harness'],
   ['a container is not there', ofDocker(404), 'cluster'],
   ['a step of a procedure fails', new Error('it is sealed'), 'cluster'],
-])('when %s, the record says whose fault that was', async (_, error, blame) => {
+])('when %s, the record names the cause', async (_, error, blame) => {
   expect(await eventsOf(() => Promise.reject(error))).toContain(`"blame":"${blame}"`)
 })
 
@@ -64,11 +64,11 @@ test.each([
   ['a procedure that was edited during the run', 'start-nodes.md', true],
   ['no record that the run itself has written', 'reports/20260118T020000Z-a/run.json', false],
 ])('the record names %s', async (_, file, isNamed) => {
-  const team = newFolder()
-  const run = join(team, 'reports/20260118T020000Z-a')
+  const runbook = newFolder()
+  const run = join(runbook, 'reports/20260118T020000Z-a')
   mkdirSync(run, { recursive: true })
-  symlinkSync(run, join(team, 'reports/latest'))
-  const edit = async () => writeFileSync(join(team, file), 'new')
-  const events = await eventsOf(edit, run, { [team]: fingerprint(team) })
-  expect(events.includes(`${team} has changed since the run began`)).toBe(isNamed)
+  symlinkSync(run, join(runbook, 'reports/latest'))
+  const edit = async () => writeFileSync(join(runbook, file), 'new')
+  const events = await eventsOf(edit, run, { [runbook]: fingerprint(runbook) })
+  expect(events.includes(`${runbook} has changed since the run began`)).toBe(isNamed)
 })

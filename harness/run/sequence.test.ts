@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { readProcedures } from './procedures.ts'
-import { drawSteps, KINDS, parseFaults, sequence, shorten, timeWithoutLeader } from './sequence.ts'
+import { drawSteps, KINDS, parseFaults, sequence, shrink, timeWithoutLeader } from './sequence.ts'
 
 const draw = (seed: string) => drawSteps(seed, { steps: 8, kinds: KINDS, procedures: true })
 
@@ -12,7 +12,7 @@ test('the same seed draws the same steps, and another one draws others', () => {
 test('every step that is drawn can be done', () => {
   const steps = new Set(Array.from({ length: 300 }, (_, i) => draw(`${i}`)).flat())
   expect(() => readProcedures(sequence('', [...steps]))).not.toThrow()
-  const faults = [...steps].filter((step) => !/^(wait|heal|type)/.test(step))
+  const faults = [...steps].filter((step) => !/^(wait|heal|run)/.test(step))
   expect(faults.length).toBeGreaterThan(50)
   // A leader that is frozen cannot be sealed.
   expect(faults.filter((step) => /leader \+ \S+ leader/.test(step))).toEqual([])
@@ -46,20 +46,20 @@ test.each([
   ['one of two kills', /kill/, ['kill leader']],
   ['no fault', /^/, []],
 ])('a failure that needs %s keeps no more than that', async (_, needs, kept) => {
-  expect(await shorten(round, async (fewer) => needs.test(fewer.join()))).toEqual(kept)
+  expect(await shrink(round, async (fewer) => needs.test(fewer.join()))).toEqual(kept)
 })
 
-test.each(['isolate standby', 'isolated standbye', 'wait long', 'type start-node', 'type'])(
+test.each(['isolate standby', 'isolated standbye', 'wait long', 'run start-node', 'run'])(
   'a sequence with the step "%s" is refused, because it would only be skipped',
   (step) => expect(() => readProcedures(sequence('', ['kill leader', step]))).toThrow(),
 )
 
 test.each([
-  ['is 0 when somebody always leads', 'LLL', 0],
+  ['is 0 when there is always a leader', 'LLL', 0],
   ['ends when a new node leads', 'LL..LLL', 1500],
   ['goes on when that node gives up at once', 'LL..L..LLL', 3000],
   ['is not known before a node has led for 1 s', 'LL..L..L', undefined],
 ])('the time without a leader %s', (_, seen, expected) => {
-  const looks = [...seen].map((each, i) => ({ at: 500 * i, leads: each === 'L' }))
-  expect(timeWithoutLeader(looks)).toBe(expected)
+  const samples = [...seen].map((each, i) => ({ at: 500 * i, leads: each === 'L' }))
+  expect(timeWithoutLeader(samples)).toBe(expected)
 })

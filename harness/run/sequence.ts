@@ -8,20 +8,21 @@ import { consistency, noLostWrites } from '../project/objective-factories.ts'
 import type { Drill } from './drill.ts'
 import { type Scenario, scenario } from './scenario.ts'
 
-/** A node that gave up the lead rests for 10 s. Before that, the next handover says nothing. */
+/** A node that has stepped down does not lead for 10 s. Before that, the next handover states nothing. */
 const REST_MS = seconds(11)
 
 /**
- * A scenario that is only a list of steps, each as people would type it:
+ * A scenario that is only a list of steps, each a short command:
  *
  * - `kill leader`, `latency vault-2 ms=500`: a fault, as for `./drill inject`
  * - `isolated standby + step-down leader`: at the same time
- * - `wait 200ms`, `heal`, `type rolling-restart`
+ * - `wait 200ms`, `heal`, `run rolling-restart`
  *
  * A step that cannot be done, such as to kill a dead server, is skipped. Then the run can't pass,
- * unless `maySkip` is set. Afterwards everything is healed, and the cluster has to be well without
- * anybody's help.
- * @throws {WrongInput} for a fault or a time that nobody knows. A run would only skip it.
+ * unless `maySkip` is set. Afterwards everything is healed, and the cluster has to become healthy
+ * without help.
+ * @throws {WrongInput} for an unknown fault or an invalid duration
+ * @example sequence('Step-down without a quorum', ['isolated standby', 'step-down leader', 'wait 2s'])
  */
 export const sequence = (
   title: string,
@@ -29,7 +30,9 @@ export const sequence = (
   { maySkip = false }: { readonly maySkip?: boolean } = {},
 ): Scenario => {
   for (const step of steps) checkStep(step)
-  const procedures = steps.filter((step) => /^type\b/.test(step)).map((step) => step.slice(5))
+  const procedures = steps
+    .filter((step) => /^run\b/.test(step))
+    .map((step) => step.slice('run '.length))
   return scenario(title, {
     objectives: [noLostWrites(), consistency()],
     procedures: Object.fromEntries(procedures.map((procedure) => [procedure, {}])),
@@ -37,33 +40,34 @@ export const sequence = (
     cluster: { nodes: 3 }, // `letLead` needs that
     deadlineMs: minutes(10) + steps.length * seconds(20),
     async body(drill) {
-      drill.note('One node leads: it answers all clients. The others wait to take its place.')
+      drill.note('the leader serves all clients; the other nodes are standbys')
       // Its host can be made ready only while a node leads.
       if (procedures.length > 0) await drill.operator()
-      let handedOver = 0
+      let steppedDown = 0
       for (const step of steps) {
         await tryStep(drill, step, maySkip)
         // Also when only a part of the step could be done.
-        if (/step-down|^type/.test(step)) handedOver = performance.now()
+        if (/step-down|^run/.test(step)) steppedDown = performance.now()
       }
-      drill.note('everything that was broken is healed; from now on nobody helps the cluster')
+      drill.note('all faults are healed; the cluster now has to recover without help')
       await drill.heal()
-      const healthy = { id: 'healthy', title: 'all nodes are well within 60 s' }
-      let isWell = await drill.check(healthy, 'yes', () =>
+      const healthy = { id: 'healthy', title: 'all nodes are healthy within 60 s' }
+      let isHealthy = await drill.check(healthy, 'yes', () =>
         yesAfter(drill.cluster.healthy({ withinMs: seconds(60), signal: drill.signal })),
       )
-      drill.note('the leader hands over twice, as before planned work; each time may take 5 s')
+      drill.note('the leader steps down twice, as before maintenance; each step-down may take 5 s')
       const others = new Set(drill.cluster.nodes)
       // The first time at once: a bug may be there for some seconds only.
-      for (let i = 0; isWell && i < 2; i++) {
-        const restMs = handedOver + REST_MS - performance.now()
-        if (restMs > 0) await drill.wait('a node that has handed over rests for 10 s', restMs)
+      for (let i = 0; isHealthy && i < 2; i++) {
+        const restMs = steppedDown + REST_MS - performance.now()
+        if (restMs > 0)
+          await drill.wait('a node that has stepped down does not lead for 10 s', restMs)
         others.delete(await drill.cluster.leader())
-        isWell = await handOver(drill)
-        handedOver = performance.now()
+        isHealthy = await checkStepDown(drill)
+        steppedDown = performance.now()
       }
-      // Most times, the lead has gone to one node and back.
-      for (const node of isWell ? others : []) {
+      // Most times, leadership has moved to one node and back.
+      for (const node of isHealthy ? others : []) {
         const canLead = { id: 'can-lead', title: `${node} can lead, too` }
         await drill.check(canLead, 'yes', () => yesAfter(drill.letLead(node)))
       }
@@ -74,7 +78,7 @@ export const sequence = (
 function checkStep(step: string): void {
   const [verb, value = ''] = step.split(' ')
   if (verb === 'wait') parseMs(value)
-  else if (verb !== 'heal' && verb !== 'type') parseFaults(step)
+  else if (verb !== 'heal' && verb !== 'run') parseFaults(step)
 }
 
 async function tryStep(drill: Drill, step: string, maySkip: boolean): Promise<void> {
@@ -82,13 +86,13 @@ async function tryStep(drill: Drill, step: string, maySkip: boolean): Promise<vo
   try {
     if (verb === 'wait') await drill.wait(step, parseMs(value))
     else if (verb === 'heal') await drill.heal()
-    else if (verb === 'type') await drill.runProcedure(value)
+    else if (verb === 'run') await drill.runProcedure(value)
     else await drill.inject(...(await readFaults(drill, step)))
   } catch (error) {
     if (drill.signal.aborted || isBug(error)) throw error
     const [why = ''] = messageOf(error).split('\n')
     // A procedure that stops half-way has done something. So it was not skipped: a failure may need it.
-    if (verb !== 'type') drill.skipped(step, why, maySkip)
+    if (verb !== 'run') drill.skipped(step, why, maySkip)
     else if (maySkip) drill.note(`the procedure ${value} stopped: ${why}`)
     else drill.inconclusive(`the procedure ${value} stopped: ${why}`)
   }
@@ -97,8 +101,8 @@ async function tryStep(drill: Drill, step: string, maySkip: boolean): Promise<vo
 /** A fault that is aimed at a leader waits 5 s for one: after the last step there may be an election. */
 async function readFaults(drill: Drill, step: string): Promise<readonly Fault[]> {
   const leads = async () => {
-    const says = [...(await drill.cluster.healths()).values()]
-    if (!says.includes('leader')) throw new NotYet('nobody leads')
+    const states = [...(await drill.cluster.healths()).values()]
+    if (!states.includes('leader')) throw new NotYet('there is no leader')
   }
   if (/leader|standby/.test(step)) await drill.until('a node leads', leads, seconds(5))
   return parseFaults(step)
@@ -121,49 +125,49 @@ const yesAfter = (wait: Promise<unknown>): Promise<string> =>
     },
   )
 
-/** Lets the leader hand over. A slow handover and one without an end are two different failures. */
-async function handOver(drill: Drill): Promise<boolean> {
+/** Makes the leader step down. A slow step-down and one that never ends are two different failures. */
+async function checkStepDown(drill: Drill): Promise<boolean> {
   let tookMs = 0
   const measure = async () => {
-    tookMs = await measureHandover(drill)
+    tookMs = await measureStepDown(drill)
   }
-  const ends = { id: 'step-down-ends', title: 'a node leads within 60 s after a planned handover' }
+  const ends = { id: 'step-down-ends', title: 'a node leads within 60 s after a step-down' }
   if (!(await drill.check(ends, 'yes', () => yesAfter(measure())))) return false
-  const isFast = { id: 'step-down-time', title: 'a planned handover takes less than 5 s' }
+  const isFast = { id: 'step-down-time', title: 'a step-down takes less than 5 s' }
   return drill.check(isFast, 'yes', async () =>
     tookMs < 5000 ? 'yes' : `it took ${formatMs(tookMs)}`,
   )
 }
 
-/** For how long nobody led, in milliseconds. */
-async function measureHandover(drill: Drill): Promise<number> {
-  const looks: Look[] = []
+/** For how long there was no leader, in milliseconds. */
+async function measureStepDown(drill: Drill): Promise<number> {
+  const samples: Sample[] = []
   let isAsked = false
-  const look = async () => {
-    const says = [...(await drill.cluster.healths()).values()]
-    looks.push({ at: performance.now(), leads: says.includes('leader') })
-    const tookMs = timeWithoutLeader(looks)
+  const sample = async () => {
+    const states = [...(await drill.cluster.healths()).values()]
+    samples.push({ at: performance.now(), leads: states.includes('leader') })
+    const tookMs = timeWithoutLeader(samples)
     if (!isAsked || tookMs === undefined) throw new NotYet('no node has led for 1 s')
     return tookMs
   }
   const asked = drill.inject(stepDown()).finally(() => {
     isAsked = true
   })
-  const [, tookMs] = await Promise.all([asked, drill.until('a node has led for 1 s', look)])
+  const [, tookMs] = await Promise.all([asked, drill.until('a node has led for 1 s', sample)])
   return tookMs
 }
 
-type Look = { readonly at: number; readonly leads: boolean }
+type Sample = { readonly at: number; readonly leads: boolean }
 
 /**
  * From when the leader was last seen until a node leads that stays the leader, in milliseconds.
  * `undefined`: none has led for 1 s on end.
  */
-export function timeWithoutLeader(looks: readonly Look[]): number | undefined {
-  const lost = looks.findIndex(({ leads }) => !leads)
-  const back = looks[looks.findLastIndex(({ leads }) => !leads) + 1]
-  if (back === undefined || (looks.at(-1) ?? back).at - back.at < 1000) return undefined
-  return lost === -1 ? 0 : back.at - (looks[lost - 1] ?? back).at
+export function timeWithoutLeader(samples: readonly Sample[]): number | undefined {
+  const lost = samples.findIndex(({ leads }) => !leads)
+  const back = samples[samples.findLastIndex(({ leads }) => !leads) + 1]
+  if (back === undefined || (samples.at(-1) ?? back).at - back.at < 1000) return undefined
+  return lost === -1 ? 0 : back.at - (samples[lost - 1] ?? back).at
 }
 
 const FAULTS = {
@@ -176,9 +180,9 @@ const FAULTS = {
 export type Kind = keyof typeof FAULTS
 export const KINDS = Object.keys(FAULTS) as readonly Kind[]
 
-/** The ways in which a node loses the lead, planned ones as often as all others together. */
+/** The ways in which a node loses leadership. A step-down is drawn as often as all others together. */
 const ENDS_OF_LEAD: readonly string[] = ['kill', 'stop', 'freeze', 'seal', 'isolated', 'partition']
-const HANDOVERS = ['step-down', 'step-down', 'step-down'] as const
+const STEP_DOWNS = ['step-down', 'step-down', 'step-down'] as const
 
 /** What a fault can hit beside the leader: one of three nodes, most of them, or all. */
 const OTHERS: readonly string[] = ['standby', 'standbys', 'all']
@@ -190,7 +194,7 @@ const PAUSES = ['200ms', '1s', '2500ms'] as const
 const PART = 4
 
 /**
- * Draws the steps of a round. First something breaks, and then the lead changes, again and again:
+ * Draws the steps of a round. First something breaks, and then the leader changes, again and again:
  * most failures of a cluster need both. Now and then all is healed in the middle, which also starts
  * the servers that had ended. The same seed draws the same steps.
  */
@@ -212,22 +216,22 @@ export function drawSteps(
     const pick = <T>(what: string, from: readonly T[]) => {
       return choose(seed, `${i} ${what}`, from as readonly [T, ...T[]])
     }
-    const breakOne = (some = names) => {
+    const drawFault = (some = names) => {
       const name = pick('fault', some)
       return `${name} ${pick('target', targetsOf(name)) ?? 'leader'}`
     }
-    const changeLead = () => `${pick('end', [...ends, ...HANDOVERS])} leader`
+    const changeLead = () => `${pick('end', [...ends, ...STEP_DOWNS])} leader`
     // A leader that is frozen cannot be sealed.
-    const both = () => `${changeLead()} + ${breakOne(others)}`
-    const typeProcedure = () => `type ${pick('procedure', PROCEDURES)}`
+    const both = () => `${changeLead()} + ${drawFault(others)}`
+    const runProcedure = () => `run ${pick('procedure', PROCEDURES)}`
     const heal = () => 'heal'
     const usual = [changeLead, changeLead, changeLead, changeLead, both, heal]
-    const later = procedures ? [...usual, typeProcedure, typeProcedure] : usual
+    const later = procedures ? [...usual, runProcedure, runProcedure] : usual
     const isFirst = i % PART === 0
     if (isFirst) gone = 0
     // The last of three nodes cannot be elected. So nothing more can happen until all is healed.
     if (gone > 1) return []
-    const step = isFirst ? breakOne() : pick('verb', later)()
+    const step = isFirst ? drawFault() : pick('verb', later)()
     for (const [name = '', target] of step.split(' + ').map((part) => part.split(' '))) {
       if (ENDS_OF_LEAD.includes(name)) gone += target === 'standbys' ? 2 : 1
       if (name === 'heal') gone = 0
@@ -241,7 +245,7 @@ export function drawSteps(
  * too, so the pauses come last: first without them, then shorter ones. When nothing is left, the
  * failure needs no fault.
  */
-export async function shorten(
+export async function shrink(
   steps: readonly string[],
   isEnough: (fewer: readonly string[]) => Promise<boolean>,
 ): Promise<readonly string[]> {

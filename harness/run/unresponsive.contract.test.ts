@@ -21,7 +21,7 @@ test.each(['vault', 'openbao'])(
     const dump = readFileSync(join(run.folder, hangs[0]?.dump ?? 'no dump'), 'utf8')
     expect(dump.match(/^goroutine \d+ \[/gm)?.length).toBeGreaterThan(10)
     expect(dump).toContain('hashicorp/raft')
-    // The server survives the signal, and the signal is not taken for somebody else's.
+    // The server survives the signal, and the signal is not taken for interference.
     expect(run.verdict.numbers.writesLost).toBe(0)
     expect(run.verdict.reasons).not.toContain('interference')
     expect(run.verdict.reasons).not.toContain('cluster-error')

@@ -9,7 +9,7 @@ const text = (time: string) =>
   `2026-12-24T${time}Z [INFO]  storage.raft: restored user snapshot: index=3165\n`
 
 test.each<[string, string, readonly number[], readonly number[]]>([
-  ['a restore that nobody has reported', json('08:00:20.500000'), [], [20_500]],
+  ['a restore that the record lacks', json('08:00:20.500000'), [], [20_500]],
   ['it in plain text, too', text('08:00:20.500'), [], [20_500]],
   ['the second of two', json('08:00:20.5') + json('08:00:40.0'), [20_000], [40_000]],
   ['nothing new when the command line has reported it', json('08:00:20.500000'), [20_000], []],

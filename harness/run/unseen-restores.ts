@@ -7,8 +7,8 @@ const RESTORED = /^.*\brestored user snapshot\b.*$/gm
 const TIME = /\d{4}-\d\d-\d\dT[\d:.]+(?:Z|[+-]\d\d:?\d\d)/
 
 /**
- * Restores that nobody has reported. Any client of the API can restore a backup, and the record has
- * only those of the command line and of `curl`. Nobody knows the file, so `sha256` is empty.
+ * Restores that the record lacks. Any API client can restore a snapshot, but only the CLI and `curl`
+ * report it. The file is unknown, so `sha256` is empty.
  * @param logs of the servers: name → text
  */
 export function findUnseenRestores(
@@ -30,7 +30,7 @@ export function findUnseenRestores(
         if (isReported) reported.shift()
         return !isReported
       })
-      // Who is interrupted may have no time to report it.
+      // An interrupted step may have no time to report it.
       .filter((at) => !interrupted.some(({ from, to }) => from <= at && at <= to + seconds(5)))
       .map((at) => ({ type: 'restore', from: at, to: at, sha256: '' }) as const)
   )

@@ -23,11 +23,11 @@ export type UserPaths = {
   readonly on?: 'kubernetes' | undefined
   readonly values?: string | undefined
   readonly chart?: string | undefined
-  /** `auto`: nobody has chosen one. */
+  /** `auto`: the user has chosen none. */
   readonly product?: string | undefined
 }
 
-/** What a user brings to a run. */
+/** The contents of the user's files. */
 export type UserInputs = {
   readonly config?: AdaptedConfig | undefined
   /** By name. */
@@ -111,16 +111,16 @@ function checkChart(folder: string, product: string | undefined): void {
   }
 }
 
-/** @throws {WrongInput} unless the repository of a chart answers, and has one for each product */
+/** @throws {WrongInput} unless the repository of a chart responds, and has one for each product */
 export async function checkRepository(
   address: string,
   wanted: readonly { readonly product: Product }[],
 ): Promise<void> {
   const index = `${address.replace(/\/$/, '')}/index.yaml`
   const text = await fetch(index, { signal: AbortSignal.timeout(seconds(30)) })
-    .then((answer) => answer.text())
+    .then((response) => response.text())
     .catch((error) => {
-      throw new WrongInput(`${index} does not answer: ${messageOf(error.cause ?? error)}`)
+      throw new WrongInput(`${index} is unreachable: ${messageOf(error.cause ?? error)}`)
     })
   const missing = wanted.find(({ product }) => !new RegExp(`^ *"?${product}"?:`, 'm').test(text))
   if (missing === undefined) return
@@ -145,7 +145,7 @@ function readPolicies(path: string): Readonly<Record<string, string>> {
     ? readdirSync(path, { recursive: true, encoding: 'utf8' }).map((file) => join(path, file))
     : [path]
   const policies = files
-    // Terraform has files of its own in hidden places.
+    // Terraform keeps its own files in hidden folders.
     .filter((file) => file.endsWith('.hcl') && !/(^|\/)\./.test(relative(path, file)))
     .map((file) => {
       const name = (relative(path, file) || basename(file)).slice(0, -'.hcl'.length)
@@ -158,27 +158,27 @@ function readPolicies(path: string): Readonly<Record<string, string>> {
 /**
  * Lets the programs that will read them check configuration, policies and alerts, before a cluster
  * starts.
- * @throws {WrongInput} with the line and the program's own words.
+ * @throws {WrongInput} with the line and the program's message.
  */
 export async function checkUserInputs(
   engine: Engine,
   images: { readonly servers: readonly Image[]; readonly monitoring?: ImageRef | undefined },
-  own: UserInputs,
+  inputs: UserInputs,
   paths: UserPaths,
   signal?: AbortSignal,
 ): Promise<void> {
-  if (own.alerts && images.monitoring) {
-    const says = await checkRules(engine, images.monitoring, own.alerts.rules)
+  if (inputs.alerts && images.monitoring) {
+    const says = await checkRules(engine, images.monitoring, inputs.alerts.rules)
     if (says !== undefined) throw refusedAlerts(says, paths.alerts ?? '')
   }
-  if (own.config === undefined && own.policies === undefined) return
+  if (inputs.config === undefined && inputs.policies === undefined) return
   for (const product of ['vault', 'openbao'] as const) {
     const image = images.servers.find(({ name }) => name === product)
     if (image === undefined) continue
-    const input = { config: own.config?.config, policies: own.policies }
+    const input = { config: inputs.config?.config, policies: inputs.policies }
     const refusal = await checkServerInput(engine, product, image, input, signal)
     if (refusal !== undefined) {
-      const what = nameRefused(refusal, own, paths)
+      const what = nameRefused(refusal, inputs, paths)
       throw new WrongInput(`${products[product].title} refuses ${what}: ${refusal.says}`)
     }
   }
