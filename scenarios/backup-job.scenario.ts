@@ -107,7 +107,7 @@ export default scenario('The backup job fails in eight ways, and no bad file bec
     const fails = (why: string, line: string, command = JOB, id = 'failure-named') => {
       const findLine = async () => {
         const printed = await run(drill, command)
-        return printed.includes(line) && !printed.includes('an alert may come') ? line : printed
+        return printed.includes(line) && !printed.includes('an alert may fire') ? line : printed
       }
       return drill.check({ id, title: `${why}: the job says` }, line, findLine)
     }

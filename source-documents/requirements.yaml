@@ -143,7 +143,7 @@
 - title: The failover destroys nothing when the second region is not ready
   source: RB 6.1
   scenarios: [region:not-ready]
-  controls: [machines-without-backup]
+  controls: [hosts-without-backup]
 
 - title: In the quarterly drill, the second region serves ten requests, and the failback never leaves both regions active
   source: RB 8.2

@@ -25,7 +25,7 @@ export type Wanted = {
   readonly all: readonly string[]
   /** Those that are of this shard. */
   readonly chosen: readonly string[]
-  readonly own: UserInputs
+  readonly userInputs: UserInputs
 }
 
 /**
@@ -59,10 +59,13 @@ export async function readWanted(names: readonly string[], options: Options): Pr
     warnOnce(`${project.placeOf(['server', 'nodes'])}: in Kubernetes, the cluster has 3 nodes`)
   }
   const scenarios = chosen.flatMap((name) => catalogue.scenarios.get(name) ?? [])
-  const own = { ...inputs, ...(scenarios.some(({ cluster }) => cluster?.monitoring) && { alerts }) }
+  const userInputs = {
+    ...inputs,
+    ...(scenarios.some(({ cluster }) => cluster?.monitoring) && { alerts }),
+  }
   const runbook = runbookOf(project)
   for (const scenario of scenarios) readProcedures(scenario, runbook)
-  return { project, setup, catalogue, suite, all, chosen, own }
+  return { project, setup, catalogue, suite, all, chosen, userInputs }
 }
 
 /** `explore` plans many runs in one process. */

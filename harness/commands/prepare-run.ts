@@ -63,7 +63,7 @@ export async function prepareRun(
   const seed = options.seed ?? randomBytes(4).toString('hex')
   const plans = planAll(wanted, products, seed, options)
   const images = await resolveClusterImages(engine, plans, { ...options, version, signal })
-  await checkUserInputs(engine, images, wanted.own, setup, signal)
+  await checkUserInputs(engine, images, wanted.userInputs, setup, signal)
   await checkUpgrades(engine, images, plans, setup.config)
   const header = {
     ...describeWhole(wanted, products, names, options),
@@ -121,10 +121,13 @@ export function describeWhole(
 }
 
 /** Names the scenarios that this engine cannot run, and leaves them out. */
-function onThisEngine(engine: Engine, { catalogue, chosen, own }: Wanted): readonly string[] {
+function onThisEngine(
+  engine: Engine,
+  { catalogue, chosen, userInputs }: Wanted,
+): readonly string[] {
   const byObstacle = Map.groupBy(chosen, (name) => {
     const cluster = catalogue.scenarios.get(name)?.cluster
-    return obstacleFor(engine, { ...cluster, kubernetes: own.kubernetes })
+    return obstacleFor(engine, { ...cluster, kubernetes: userInputs.kubernetes })
   })
   const here = byObstacle.get(undefined) ?? []
   for (const [obstacle, names] of byObstacle) {
@@ -146,19 +149,19 @@ async function checkUpgrades(
   plans: readonly Plan[],
   config: string | undefined,
 ): Promise<void> {
-  // In a whole suite, nobody has asked for an upgrade.
+  // A mixed suite is no request for an upgrade.
   if (config === undefined || plans.some(({ upgradeTo }) => upgradeTo === undefined)) return
-  const own = readFileSync(config, 'utf8')
+  const text = readFileSync(config, 'utf8')
   const pairs = new Map(
     plans.map((plan) => [`${plan.product} ${plan.version} ${plan.upgradeTo}`, plan]),
   )
   for (const { product, version, upgradeTo = version } of pairs.values()) {
     const image = imagesOf({ product, version }, images).server
     const newer = imagesOf({ product, version: upgradeTo }, images).server
-    const refusal = await explainRefusal(engine, { version, image }, newer, own).catch((error) => {
+    const refusal = await explainRefusal(engine, { version, image }, newer, text).catch((error) => {
       if (isBug(error)) throw error
-      // It may wait for what only the user's machines have.
-      say(`nobody knows whether ${titleOf(newer)} accepts ${config}: ${messageOf(error)}`)
+      // It may wait for what only the user's hosts have.
+      say(`could not check whether ${titleOf(newer)} accepts ${config}: ${messageOf(error)}`)
     })
     if (refusal) {
       throw new WrongInput(`${titleOf(newer)} refuses ${config}: ${refusal}`)
@@ -247,12 +250,12 @@ async function openEngine(): Promise<Engine> {
 
 function checkTerminal(): void {
   if (process.stdin.isTTY) return
-  throw new WrongInput('--attended asks people, and there is no terminal')
+  throw new WrongInput('--attended needs a terminal, to ask who has done each manual step')
 }
 
 /** Plans each scenario on each product, as often as wanted. */
 function planAll(
-  { project, setup, catalogue: { scenarios }, chosen, own }: Wanted,
+  { project, setup, catalogue: { scenarios }, chosen, userInputs }: Wanted,
   products: Parameters<typeof planScenarios>[2],
   seed: string,
   options: Options,
@@ -272,7 +275,7 @@ function planAll(
       userOptions: (['project', 'on'] as const).flatMap((name) =>
         options[name] === undefined ? [] : `--${name} ${options[name]}`,
       ),
-      ...own,
+      ...userInputs,
     }),
   )
   // Only the product leaves out a scenario here.
@@ -294,25 +297,25 @@ function jobsOf(plans: readonly Plan[], { scenarios }: Catalogue): readonly Job[
   }))
 }
 
-/** For `--dry-run`: checks with the images that are on this machine. */
-async function checkWithoutRun({ own, setup }: Wanted): Promise<void> {
-  if (!own.config && !own.policies && !own.alerts) return
+/** For `--dry-run`: checks with the images that are on this host. */
+async function checkWithoutRun({ userInputs, setup }: Wanted): Promise<void> {
+  if (!userInputs.config && !userInputs.policies && !userInputs.alerts) return
   const engine = await connectEngine().catch(() => undefined)
   const find = (name: ImageName, version?: string) =>
     engine ? localImage(engine, name, version) : undefined
   const { product, version } = setup
   const vault = product === 'openbao' ? undefined : await find('vault', version)
   const server = vault ?? (await find('openbao', version))
-  const monitoring = own.alerts && (await find('monitoring'))
+  const monitoring = userInputs.alerts && (await find('monitoring'))
   const servers = server ? [server] : []
-  if (engine) await checkUserInputs(engine, { servers, monitoring }, own, setup)
+  if (engine) await checkUserInputs(engine, { servers, monitoring }, userInputs, setup)
   const missing = [
     ...(server ? [] : [product === 'openbao' ? product : 'vault']),
-    ...(own.alerts && !monitoring ? ['monitoring'] : []),
+    ...(userInputs.alerts && !monitoring ? ['monitoring'] : []),
   ]
   if (missing.length > 0) {
     process.stdout.write(
-      `Not all of your files were checked: images are missing on this machine. Get them: ./drill images get ${missing.join(' ')}\n`,
+      `Not all of your files were checked: images are missing on this host. Get them: ./drill images get ${missing.join(' ')}\n`,
     )
   }
 }

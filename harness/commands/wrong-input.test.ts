@@ -120,6 +120,29 @@ test.each<[string, () => readonly string[], RegExp]>([
 
 const namesIn = (plan: string) => plan.match(/^\S+(?= {2})/gm)
 
+test('a project may have a configuration, Helm values and alerts that a scenario does not use', async () => {
+  const config = fileWith('vault.hcl', 'storage "raft" {}')
+  const values = fileWith(
+    'values.yaml',
+    'server: { ha: { enabled: true, raft: { enabled: true } } }',
+  )
+  const alerts = join(ROOT, 'fixtures/alerts/alerts.yml')
+  const all = project({ server: { config }, alerts, targets: { kubernetes: { values } } })
+  for (const args of [['leader-crash'], ['host-lost', '--on', 'kubernetes']]) {
+    const run = ['run', '--dry-run', ...args, ...all]
+    const { stderr, status } = await callDrill(run, { DOCKER_HOST: 'unix:///nowhere' })
+    expect(status, stderr).toBe(0)
+  }
+})
+
+test('run warns of an impossible RPO, and refuses only a scenario that has it', async () => {
+  const daily = project({ backups: { every: '24h' } })
+  const { stderr, status } = await drill('run', '--dry-run', 'leader-crash', ...daily)
+  expect(stderr).toMatch(/^warning .*vault-drill.yaml:1: objectives.rpo: an RPO of 1 h cannot/)
+  expect(status).toBe(0)
+  expect((await drill('run', '--dry-run', 'full-restore', ...daily)).status).toBe(64)
+})
+
 test('run takes a suite and names together', async () => {
   const { stdout } = await drill('run', '--dry-run', 'node-sealed', '--suite', 'quarterly')
   expect(namesIn(stdout)).toEqual(['region:failback', 'node-sealed'])

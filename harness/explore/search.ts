@@ -13,7 +13,7 @@ import { readRun } from '../report/read-run.ts'
 import { writeReport } from '../report/report.ts'
 import { Clusters, parallelByMachine } from '../run/clusters.ts'
 import { runAll } from '../run/run.ts'
-import { drawSteps, type Kind, shorten } from '../run/sequence.ts'
+import { drawSteps, type Kind, shrink } from '../run/sequence.ts'
 import { readRounds } from './findings.ts'
 import { describeAll, type Problem, Summary } from './summary.ts'
 
@@ -197,7 +197,7 @@ export function openSearch(
     }
     say(`trying to reproduce: ${failure.title}`)
     if (await isReproduced(steps, 1)) {
-      await shorten(steps, async (fewer) => {
+      await shrink(steps, async (fewer) => {
         if (tooFew.includes(fewer.join())) return false
         const isEnough = await isReproduced(fewer, MOST)
         if (isEnough) forms.unshift(fewer)

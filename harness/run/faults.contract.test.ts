@@ -173,14 +173,14 @@ on ${node} systemctl reload vault`,
 
 test('a fault that ends too soon is a doubt', async () => {
   const short = isolated('standby')
-  const { planning, resolve } = Promise.withResolvers<PlannedFault>()
+  const { promise, resolve } = Promise.withResolvers<PlannedFault>()
   const inject: FaultKind['inject'] = (on, fault) => {
     resolve(fault)
     return short.kind.inject(on, fault)
   }
   await drill.inject({ ...short, kind: { ...short.kind, inject } })
   expect(events.at(-1)?.type).toBe('witnessed')
-  const planned = await planning
+  const planned = await promise
   await short.kind.heal?.(cluster, planned)
   await untilGone(cluster, planned, { withinMs: 60_000 })
   expect(await drill.heal()).toEqual([])

@@ -112,7 +112,7 @@ test('a living run is not resumed, and a killed one is', async () => {
   onTestFinished(() => void living.kill('SIGKILL'))
   const [printed] = await once(living.stdout, 'data')
   expect(String(printed)).toBe('true\n')
-  await expect(RunFolder.resume(left)).rejects.toThrow('is still alive')
+  await expect(RunFolder.resume(left)).rejects.toThrow('is still running')
   living.kill('SIGKILL')
   await once(living, 'close')
   expect((await RunFolder.resume(left)).plans).toHaveLength(1)

@@ -8,7 +8,7 @@ import { consistency, noLostWrites } from '../project/objective-factories.ts'
 import type { Drill } from './drill.ts'
 import { type Scenario, scenario } from './scenario.ts'
 
-/** A node that has stepped down does not lead for 10 s. Before that, the next handover states nothing. */
+/** A node that has stepped down does not lead for 10 s. An earlier step-down proves nothing. */
 const REST_MS = seconds(11)
 
 /**

@@ -119,7 +119,7 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
     ],
     failsWith: [{ objective: 'rto', reason: 'slow-recovery' }, { check: 'one-region-writes' }],
   },
-  'machines-without-backup': {
+  'hosts-without-backup': {
     scenario: 'region:not-ready',
     edits: [
       [

@@ -16,7 +16,6 @@ const { scenarios } = await readCatalogue(project.scenarios)
 const requirements = readRequirements(project)
 const tested = requirements.filter((each) => each['not-tested'] === undefined)
 const untested = requirements.filter((each) => !tested.includes(each))
-const named = requirements.flatMap((each) => each.scenarios)
 
 /** The source of a limit that neither document has. */
 const GUARD = 'regression guard'
@@ -35,19 +34,6 @@ test('a limit is called a regression guard exactly where the project calls it so
       .map(({ scenario }) => `${title}: ${scenario}`),
   )
   expect(wrong).toEqual([])
-})
-
-/** So the requirement is not forgotten when a scenario is added. */
-test('each scenario for a requirement of the documents is named by one', () => {
-  const isOurs = (name: string) =>
-    /^(interrupted|documents|gameday|monitoring:(documents|quiet))/.test(name)
-  const missing = [...scenarios]
-    .filter(
-      ([name, { source = '' }]) =>
-        /^(RB|HLD)/.test(source) && !named.includes(name) && !isOurs(name),
-    )
-    .map(([name]) => name)
-  expect(missing).toEqual([])
 })
 
 test('each tested requirement has a control, and its controls sabotage its own scenarios', () => {

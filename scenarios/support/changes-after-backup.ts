@@ -35,8 +35,8 @@ wrong() { echo "$*"; exit 1; }
 # The Vault CLI takes 0.2 s of a core for each call, and curl takes 0.01 s.
 ask() { curl -s --cacert $VAULT_CACERT -H "X-Vault-Token: $VAULT_TOKEN" "$VAULT_ADDR/v1/$@"; }
 call() {
-  local answer
-  answer=$(ask "$@" -m 20 --retry 5 --retry-all-errors) && echo "$answer" && [[ $answer != '{"errors"'* ]]
+  local response
+  response=$(ask "$@" -m 20 --retry 5 --retry-all-errors) && echo "$response" && [[ $response != '{"errors"'* ]]
 }
 # As 'vault write': write transit/keys/a type=aes256-gcm96
 write() {
@@ -141,11 +141,11 @@ export const applications: Change = {
   setUp: `
     app_role application token_ttl=30s
     new_secret_id application > secret-id
-    for i in {1..5}; do application $i > answers.$i 2> /dev/null & done`,
+    for i in {1..5}; do application $i > statuses.$i 2> /dev/null & done`,
   check: `
-    all_served() { [ "$(tail -qn 1 answers.* | cut -d ' ' -f 1 | sort -u)" = 200 ]; }
+    all_served() { [ "$(tail -qn 1 statuses.* | cut -d ' ' -f 1 | sort -u)" = 200 ]; }
     wait_for 60 all_served || wrong they are refused
-    seconds=$(awk '/^403/ { sum[FILENAME] += $2 } END { for (file in sum) print sum[file] }' answers.* | sort -nr)
+    seconds=$(awk '/^403/ { sum[FILENAME] += $2 } END { for (file in sum) print sum[file] }' statuses.* | sort -nr)
     [ -z "$seconds" ] ||
       wrong $(wc -l <<< "$seconds") were refused, for up to $(head -n 1 <<< "$seconds") s, until they logged in`,
   advice: 'restart them, or wait for half of the TTL of their tokens',
