@@ -26,7 +26,7 @@ test('level 1 is played through the shell', async () => {
     })
   }
   const ended = new Promise<number | null>((resolve) => drill.on('close', resolve))
-  /** Types lines, and returns what is on the screen when the pattern has appeared. */
+  /** Enters lines, and returns what is on the screen when the pattern has appeared. */
   const type = async (lines: string, pattern: RegExp): Promise<string> => {
     screen = ''
     drill.stdin.write(lines.replaceAll(/^ *\n/gm, '').replaceAll('\n', '\r'))

@@ -102,8 +102,8 @@ test('a policy that is a broken link', async () => {
 test.each([
   ['objectives: undefined', 'objectives is missing; it must be a list'],
   ['objectives: [null]', 'objectives[0] is empty; it must be a map'],
-  ["objectives: [recovery('5s', { source: '' })]", 'objectives[0].withinMs must be a number'],
-  ['objectives: [recovery(5000)]', undefined],
+  ["objectives: [rto('5s')]", 'objectives[0].withinMs must be a number'],
+  ['objectives: [rto(5000, null)]', undefined],
   ["objectives: [{ kind: 'rto' }]", 'objectives[0].kind must be one of: recovery, '],
   ['cluster: { nodes: 4 }', 'cluster.nodes must be one of: 3, 5'],
   ['cluster: { sael: 1 }', 'cluster has the unknown field "sael"'],
@@ -118,8 +118,8 @@ test.each([
 ])('a scenario with %s', async (field, problem) => {
   const file = fileWith(
     'mine.scenario.ts',
-    `import { kill, recovery, runbook, scenario } from 'vault-drill'
-    export default scenario('Mine', { source: 'ours', objectives: [], ${field} })`,
+    `import { kill, rto, runbook, scenario } from 'vault-drill'
+    export default scenario('Mine', { objectives: [], ${field} })`,
   )
   const says = problem ? `in the scenario "mine", ${problem}` : 'line 2: '
   expect(await refusalOf(file)).toContain(`not readable ${file}: ${says}`)

@@ -32,13 +32,13 @@ test('a verdict is an aligned table, whatever the titles of its checks', () => {
     { ...RTO, kind: 'check', label: title, measured: 'yes', target: undefined },
     { ...RTO, detail: '33 s measured' },
     { ...RTO, label: 'Failover', measured: '3 s', isInformational: true, result: 'missed' },
-    { ...RTO, label: 'Lost writes', measured: '0 of 916', target: undefined },
+    { ...RTO, label: 'Lost writes', measured: '0 of 916 acknowledged writes', target: undefined },
   ]
   expect(linesOf({ objectives })).toEqual([
     'PASSED one (OpenBao 2.6.2)',
     '  ✓ RTO          2 min 33 s  target 5 min  33 s measured  [DR policy 4.2]',
     '  · Failover     3 s         target 5 min  informational, missed  [DR policy 4.2]',
-    '  ✓ Lost writes  0 of 916',
+    '  ✓ Lost writes  0 of 916 acknowledged writes',
     `  ✓ ${title}: yes`,
   ])
 })

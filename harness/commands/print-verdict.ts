@@ -65,12 +65,12 @@ function cellsOf(objective: ObjectiveResult): readonly string[] {
 /** The first clause. The report has the whole source. */
 const shortSource = (source: string): string => source.replace(/[;:] .*/, '')
 
-/** Why a row is inconclusive, unless the verdict's own reason says it. */
+/** Why a row has a `?`, unless the verdict's own reason says it. */
 function explain(
-  { result, because, reason }: ObjectiveResult,
+  { result, isInformational, because, reason }: ObjectiveResult,
   verdict: Verdict,
 ): readonly string[] {
-  if (result !== 'inconclusive') return []
+  if (result !== 'inconclusive' || isInformational) return []
   const why = because ?? reason ?? ''
   return verdict.because.toLowerCase().includes(why.toLowerCase()) ? [] : [`    ${why}`]
 }

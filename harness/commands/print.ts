@@ -21,11 +21,17 @@ export async function printResultAsJson(work: () => Promise<unknown>): Promise<v
 /** A cell that is wider than this does not widen its column. */
 const WIDEST_COLUMN = 36
 
-/** Joins the cells of each row, padded to form columns. Colours take no room; empty columns none. */
+/**
+ * Joins the cells of each row, padded to form columns. Colours and empty columns take no room, and
+ * the last text of a row may reach into the columns to its right.
+ */
 export function align(rows: readonly (readonly string[])[]): readonly string[] {
   const widthOf = (cell = '') => stripVTControlCharacters(cell).length
-  const widthAt = (column: number) =>
-    Math.max(0, ...rows.map((row) => widthOf(row[column])).filter((n) => n <= WIDEST_COLUMN))
+  const widthAt = (column: number) => {
+    const continued = rows.filter((row) => row.slice(column + 1).some((cell) => cell !== ''))
+    const widths = continued.map((row) => widthOf(row[column]))
+    return Math.max(0, ...widths.filter((width) => width <= WIDEST_COLUMN))
+  }
   const pad = (cell: string, column: number) => {
     const width = Math.max(widthAt(column), widthOf(cell))
     return width === 0 ? '' : `${cell}${' '.repeat(width - widthOf(cell))}  `

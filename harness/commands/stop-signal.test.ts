@@ -7,7 +7,7 @@ const STOP_SIGNAL = JSON.stringify(join(import.meta.dirname, 'stop-signal.ts'))
 
 test.each([
   ['that npx sends twice lets a run clean up', 0, 'cleaned up'],
-  ['that a person types again ends it at once', 600, ''],
+  ['that is pressed again ends it at once', 600, ''],
 ])('a Ctrl-C %s', async (_, pauseMs, printed) => {
   const script = `
     const { stopSignal } = await import(${STOP_SIGNAL})

@@ -4,14 +4,14 @@ import { isForgiven, shellScripts } from './test.ts'
 
 test.each<[string, Pick<Verdict, 'result' | 'reasons'>, boolean]>([
   ['passes', { result: 'passed', reasons: [] }, true],
-  ['met a busy machine', { result: 'inconclusive', reasons: ['busy-host', 'limit-inside'] }, true],
+  ['met a busy host', { result: 'inconclusive', reasons: ['busy-host', 'limit-inside'] }, true],
   ['saw no fault', { result: 'inconclusive', reasons: ['no-witness'] }, false],
   [
-    'saw no fault on a busy machine',
+    'saw no fault on a busy host',
     { result: 'inconclusive', reasons: ['busy-host', 'no-witness'] },
     false,
   ],
-  ['failed on a busy machine', { result: 'failed', reasons: ['busy-host'] }, false],
+  ['failed on a busy host', { result: 'failed', reasons: ['busy-host'] }, false],
 ])('a run that %s: forgiven or not', (_, verdict, isGood) => {
   expect(isForgiven(verdict)).toBe(isGood)
 })
