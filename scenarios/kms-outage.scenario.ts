@@ -30,7 +30,7 @@ export default {
       await drill.docker.server(node).start()
       await drill.wait('the node tries to start', seconds(5))
       await drill.check('the node does not serve', false, async () =>
-        ['leader', 'standby'].includes((await drill.cluster.healths()).get(node) ?? 'silent'),
+        ['leader', 'standby'].includes((await drill.cluster.healths()).get(node) ?? 'unreachable'),
       )
       await drill.heal()
     },
