@@ -32,6 +32,8 @@ export const RunHeader = z.strictObject({
   options: Names,
   /** The options that decide a result, by name: `{ nodes: '5', config: 'vault.hcl' }`. */
   settings: z.record(z.string(), z.string()),
+  /** `--operator`: `Ada Lovelace <ada@example.com>`. */
+  operator: z.string().optional(),
   /** The scenarios have it as their seed, with a number where they are repeated. */
   seed: z.string(),
   /** Version of the harness. */

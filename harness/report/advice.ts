@@ -10,9 +10,10 @@ type Advice = {
 export const ADVICE: readonly Advice[] = [
   {
     reasons: ['busy-host'],
-    cause: 'A time missed its limit, or clients fell behind, by no more than a busy host explains.',
+    cause:
+      'A time missed its target, or clients fell behind, by no more than a busy host explains.',
     action:
-      'Close other programs, and run it again. Every night? Use --parallel 1, or a host with more cores.',
+      'Close other programs, and run it again. If it happens every night, use --parallel 1, or a host with more cores.',
   },
   {
     reasons: ['slow-host', 'dropped-requests', 'few-samples'],
@@ -21,13 +22,13 @@ export const ADVICE: readonly Advice[] = [
   },
   {
     reasons: ['limit-inside', 'short-watch'],
-    cause: 'The result is too close to the limit, or the run ended too early.',
+    cause: 'The result is too close to the target, or the run ended too early.',
     action: 'Run it again with --repeat 5.',
   },
   {
     reasons: ['too-few-requests'],
-    cause: 'The limit is shorter than the time between two requests.',
-    action: 'Choose a longer limit, such as 1 s.',
+    cause: 'The target is shorter than the time between two requests.',
+    action: 'Choose a longer target, such as 1 s.',
   },
   {
     reasons: ['few-writes', 'few-responses', 'hole'],

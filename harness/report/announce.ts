@@ -5,29 +5,29 @@ import { overviewOf } from './overview.ts'
 import type { Run } from './read-run.ts'
 
 /**
- * Where `--notify` sends its message: the web hook of Slack or of a program like it. The address is
- * a secret, so it is no option: those stand in the record of a run.
+ * Where `--notify` sends its message: the webhook of Slack or of a compatible service. The address is
+ * a secret, so it is no option: those are in the record of a run.
  * @throws {WrongInput} when the variable has none
  */
 export function notifyAddress(): string {
   const { DRILL_NOTIFY = '' } = process.env
   if (URL.canParse(DRILL_NOTIFY)) return DRILL_NOTIFY
-  throw new WrongInput('--notify needs the address of a web hook in the variable DRILL_NOTIFY')
+  throw new WrongInput('--notify needs the address of a webhook in the variable DRILL_NOTIFY')
 }
 
 /**
- * Tells people the result of a whole run: by a message, and on GitHub by a mark for each problem
+ * Announces the result of a run: by a message, and on GitHub by an annotation for each problem
  * of the run and each scenario that did not pass.
  */
 export async function announce(run: Run, address: string | undefined): Promise<void> {
   const { title, sentence, counts, about, rows } = overviewOf(run)
   const { env } = process
   if (env.GITHUB_ACTIONS === 'true') {
-    const marks = [
+    const annotations = [
       ...run.problems.map(({ kind, text }) => ({ name: `${kind} run`, because: text })),
       ...rows.filter(({ result }) => result !== 'passed'),
     ]
-    for (const { name, because } of marks) {
+    for (const { name, because } of annotations) {
       const text = because.replaceAll('%', '%25').replaceAll('\n', '%0A')
       process.stdout.write(`::error title=${name.replaceAll(':', '%3A')}::${text}\n`)
     }
@@ -43,16 +43,16 @@ export async function announce(run: Run, address: string | undefined): Promise<v
 }
 
 async function send(address: string, text: string): Promise<void> {
-  // Only for this call: no proxy may stand between us and our containers. Node 24.14 has it.
+  // Only for this call: requests to the containers must not use a proxy. Node 24.14 has it.
   const restore = http.setGlobalProxyFromEnv?.()
   try {
-    const answer = await fetch(address, {
+    const response = await fetch(address, {
       method: 'POST',
       headers: { 'content-type': 'application/json' },
       body: JSON.stringify({ text }),
       signal: AbortSignal.timeout(10_000),
     })
-    if (!answer.ok) throw new Error(`the web hook answers ${answer.status}`)
+    if (!response.ok) throw new Error(`the webhook responded with ${response.status}`)
   } finally {
     restore?.()
   }

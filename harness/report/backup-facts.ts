@@ -1,21 +1,21 @@
 import { formatMs } from '../lib/time.ts'
 import type { ScenarioRun } from './read-run.ts'
 
-/** What a rehearsal restored, where, and who did it, as names and texts. Empty for other runs. */
+/** What a snapshot test restored, where, and who did it, as names and texts. Empty for other runs. */
 export function backupFacts(run: ScenarioRun): readonly (readonly [name: string, text: string])[] {
   const { plan, verdict } = run
   if (plan.backup === undefined) return []
   const { name, bytes = 0, sha256, savedAt, peers, policies, warning, skipped, by } = plan.backup
   const facts: readonly (readonly [string, string | undefined])[] = [
-    ['Backup', name],
-    ['Saved', savedAt && `${savedAt}, ${ageOf(savedAt, verdict.started)} before the rehearsal`],
+    ['Snapshot', name],
+    ['Saved', savedAt && `${savedAt}, ${ageOf(savedAt, verdict.started)} before the test`],
     ['Size and SHA-256', sha256 && `${bytes.toLocaleString('en')} bytes, ${sha256}`],
     ['Server', `${plan.product} ${verdict.version}, image ${verdict.images.join(', ')}`],
     ['Peers', peers.join(', ')],
     ['Policies', policies.join(', ')],
-    ['To be corrected', warning && `it has ${warning}`],
+    ['Warning', warning && `it has ${warning}`],
     ['Skipped', skipped.map((other) => `${other.name}: ${other.is}`).join('; ')],
-    ['Rehearsed by', by],
+    ['Tested by', by],
   ]
   return facts.flatMap(([title, text]) => (text ? [[title, text] as const] : []))
 }

@@ -34,13 +34,13 @@ describe('a recovery', () => {
 describe('a scenario', () => {
   test.each([
     ['is flaky when it fails now and then', '..x...x..', 4],
-    ['is not flaky when it broke and was mended', '...xxx...', undefined],
+    ['is not flaky when it broke and was fixed', '...xxx...', undefined],
   ])('%s', (_, results, changes) => {
     expect(trendsOf(past(Array(results.length).fill(2000), results))).toMatchObject([{ changes }])
   })
 })
 
-test('a histogram counts each value once, in steps of a round width', () => {
+test('a histogram counts each value once, in bins of a round width', () => {
   expect(histogram([1650, 1990, 2000, 2640, 3130])).toEqual([
     { from: 1600, to: 1800, count: 1 },
     { from: 1800, to: 2000, count: 1 },

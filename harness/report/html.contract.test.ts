@@ -68,7 +68,7 @@ for (const [name, options] of [
   ['wide and light', { width: 1280 }],
   ['narrow and dark', { width: 390, isDark: true }],
 ] as const) {
-  test(`a ${name} page is accessible and needs no scrolling to the side`, async (context) => {
+  test(`a ${name} page is accessible and needs no horizontal scrolling`, async (context) => {
     const page = await openReport(context, options)
     await page.evaluate(axe)
     // Axe takes 10 s for hundreds of log lines that are all alike.
@@ -89,9 +89,27 @@ test('dragging over the timeline zooms, and a click shows the logs of that momen
   await page.mouse.down()
   await plot.hover({ position: { x: width / 2, y: 20 } })
   await page.mouse.up()
-  await scenario.getByRole('button', { name: 'Whole run' }).click()
+  await scenario.getByRole('button', { name: 'Reset zoom' }).click()
   await plot.click({ position: { x: width / 2, y: 20 } })
   expect(await scenario.locator('.lines .chosen').textContent()).toMatch(/^\+1[01]\.\d+ s/)
+})
+
+test('the filter of the logs leaves the lines of one source that have all its words', async (context) => {
+  const logs = (await openReport(context)).locator('#full-restore .logs')
+  const shown = logs.locator('.lines div:visible')
+  await logs.getByRole('searchbox').fill('NUMBER=17 lease')
+  expect(await shown.allTextContents()).toEqual([expect.stringContaining('number=17')])
+  await logs.getByRole('combobox').selectOption('operator')
+  expect(await shown.count()).toBe(0)
+  await logs.getByRole('searchbox').fill('')
+  expect(new Set(await shown.locator('b').allTextContents())).toEqual(new Set(['operator']))
+})
+
+test('informational objectives are collapsed until they are opened', async (context) => {
+  const details = (await openReport(context)).locator('#full-restore .informational')
+  expect(await details.locator('table').isVisible()).toBe(false)
+  await details.locator('summary').click()
+  expect(await details.locator('table').isVisible()).toBe(true)
 })
 
 test('a filter above more than ten rows leaves those with all its words', async (context) => {

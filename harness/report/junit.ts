@@ -45,12 +45,12 @@ function testCase(row: OverviewRow): string {
   if (result === 'passed') return `${open}/>`
   const element = result === 'failed' ? 'failure' : 'error'
   const details = objectives
-    .filter((promise) => promise.result !== 'met')
+    .filter((objective) => !objective.isInformational && objective.result !== 'met')
     .map(
-      (promise) =>
-        `${promise.result}: ${nameOfObjective(promise)}; measured: ${describeMeasurement(promise)}`,
+      (objective) =>
+        `${objective.result}: ${nameOfObjective(objective)}; measured: ${describeMeasurement(objective)}`,
     )
-  const text = [...details, `See it again: ${command}`].join('\n')
+  const text = [...details, `Reproduce: ${command}`].join('\n')
   return `${open}>
       <${element} ${attributes({ message: because, type: result })}>${escaped(text)}</${element}>
     </testcase>`
@@ -63,12 +63,12 @@ const problemCase = ({ kind, text }: Problem): string =>
 
 const missingCase = (name: string): string =>
   `    <testcase ${attributes({ name, classname: 'scenario', time: 0 })}>
-      <error message="There is no result: it was not run, or not to its end." type="unfinished"/>
+      <error message="There is no result: it did not run, or did not finish." type="unfinished"/>
     </testcase>`
 
 const skippedCase = (name: string): string =>
   `    <testcase ${attributes({ name, classname: 'scenario', time: 0 })}>
-      <skipped message="This machine cannot run it."/>
+      <skipped message="This host cannot run it."/>
     </testcase>`
 
 const secondsOf = ({ scenario }: OverviewRow): number =>

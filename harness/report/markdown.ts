@@ -1,17 +1,17 @@
 import { type Moment, momentsOf, relative, zeroOf } from './moments.ts'
-import { curveOf } from './news.ts'
+import { sparkline } from './news.ts'
 import { type Figure, type OverviewRow, overviewOf } from './overview.ts'
 import { type Run, readEvents } from './read-run.ts'
 
 /** GitHub takes 1 MiB for a job summary. */
-const MAX_STORIES = 50
+const MAX_TIMELINES = 50
 
-/** For the summary of a CI job: the first screen, and the story of what did not pass. */
+/** For the summary of a CI job: the first screen, and the events of what did not pass. */
 export async function markdownReport(run: Run): Promise<string> {
   const { result, title, sentence, counts, about, rows } = overviewOf(run)
-  const stories: string[] = []
-  for (const row of rows.slice(0, MAX_STORIES)) {
-    if (row.result !== 'passed') stories.push(await story(row))
+  const timelines: string[] = []
+  for (const row of rows.slice(0, MAX_TIMELINES)) {
+    if (row.result !== 'passed') timelines.push(await timelineOf(row))
   }
   return `## ${MARKS[result]} ${title}
 
@@ -21,11 +21,11 @@ ${escaped(counts)}
 
 ${about}
 
-| Scenario | Recovery time | Lost writes | See it again |
+| Scenario | Recovery time (RTO) | Data loss (RPO) | Reproduce |
 | --- | --- | --- | --- |
 ${rows.map(tableRow).join('\n')}
 
-${stories.join('\n')}`
+${timelines.join('\n')}`
 }
 
 /** Markdown has no colours, so these marks show the result. */
@@ -35,21 +35,21 @@ function tableRow({ result, name, because, news, ...row }: OverviewRow): string 
   const { recovery, lostWrites, command, server = '' } = row
   const what = news.text === undefined ? '' : `**${escaped(news.text)}:** `
   const title = `${MARKS[result]} **${escaped(name)}** ${server}<br>${what}${escaped(because)}`
-  return `| ${title} | ${figure(recovery)} ${curveOf(news.recoveriesMs)} | ${figure(lostWrites)} | \`${command}\` |`
+  return `| ${title} | ${figure(recovery)} ${sparkline(news.recoveriesMs)} | ${figure(lostWrites)} | \`${command}\` |`
 }
 
 const figure = (value: Figure | undefined): string =>
   value === undefined
-    ? 'not part of this scenario'
-    : `${escaped(value.measured)}${value.limit === undefined ? '' : `, limit ${value.limit}`}`
+    ? 'not measured'
+    : `${escaped(value.measured)}${value.target === undefined ? '' : `<br>${value.target}`}`
 
-async function story({ name, scenario }: OverviewRow): Promise<string> {
+async function timelineOf({ name, scenario }: OverviewRow): Promise<string> {
   const { timeline } = scenario.verdict
   const zero = zeroOf(timeline)
   const line = ({ at, text }: Moment) => `| ${relative(at - zero)} | ${escaped(text)} |`
-  return `<details><summary>What happened in ${escaped(name)}</summary>
+  return `<details><summary>Events of ${escaped(name)}</summary>
 
-| Time | |
+| Time | Event |
 | ---: | --- |
 ${momentsOf(timeline, await readEvents(scenario))
   .map(line)

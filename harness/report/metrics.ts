@@ -9,12 +9,12 @@ type Metric = {
 const METRICS: readonly Metric[] = [
   {
     name: 'recovery_seconds',
-    help: 'From the fault until clients were served again without a break.',
+    help: 'Recovery time, measured for the RTO or the failover target: from the fault until clients were served again.',
     read: ({ recovery }) => inSeconds(recovery?.value),
   },
   {
-    name: 'recovery_limit_seconds',
-    help: 'What the scenario objectives for the recovery.',
+    name: 'recovery_target_seconds',
+    help: 'The target for the recovery time, such as the RTO.',
     read: ({ recovery }) => inSeconds(recovery?.limit),
   },
   {
@@ -27,8 +27,8 @@ const METRICS: readonly Metric[] = [
     },
   },
   {
-    name: 'oldest_lost_write_seconds',
-    help: 'How long before the fault the oldest lost write was acknowledged, after a restore.',
+    name: 'data_loss_seconds',
+    help: 'Data loss after a restore, measured for the RPO: how far back the lost writes reach.',
     read: ({ lostWrites }) => {
       // Where no write may be lost, the value of a failure is their number.
       const { result, reason = '', value } = lostWrites ?? {}
@@ -38,7 +38,7 @@ const METRICS: readonly Metric[] = [
   },
   {
     name: 'unread_writes',
-    help: 'Acknowledged writes that nobody could read afterwards.',
+    help: 'Acknowledged writes that could not be read back.',
     read: ({ verdict }) => verdict.numbers.writesUnread,
   },
 ]
@@ -91,7 +91,7 @@ export function prometheusText(run: Run): string {
 /** The worst one last. */
 const RESULTS = ['passed', 'unverified', 'missing', 'inconclusive', 'error', 'failed'] as const
 
-/** Not the version: after an upgrade, reasons and curves have to go on. */
+/** Not the version: after an upgrade, alerts and graphs must continue. */
 const labelsOf = ({ entry, plan }: ScenarioRun) => ({
   scenario: entry.name,
   product: plan.product,

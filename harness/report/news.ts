@@ -89,8 +89,8 @@ const ordinal = (count: number): string =>
   `${count}${{ one: 'st', two: 'nd', few: 'rd' }[ordinals.select(count) as 'one'] ?? 'th'}`
 const ordinals = new Intl.PluralRules('en', { type: 'ordinal' })
 
-/** Some values as a small chart that needs no picture: `▂▃▂█`. Less than three say nothing. */
-export const curveOf = (values: readonly number[]): string =>
+/** Some values as a sparkline: `▂▃▂█`. Fewer than three show no trend. */
+export const sparkline = (values: readonly number[]): string =>
   values.length < 3
     ? ''
     : values.map((value) => '▁▂▃▄▅▆▇█'[Math.round((7 * value) / Math.max(...values))]).join('')

@@ -1,3 +1,4 @@
+import { count } from '../lib/count.ts'
 import { formatMs } from '../lib/time.ts'
 import type { RunFile } from '../record/run-file.ts'
 import type { ObjectiveResult } from '../record/verdict.ts'
@@ -9,14 +10,11 @@ import type { Run, ScenarioRun } from './read-run.ts'
 /** What the first screen of every report says. */
 type Overview = {
   readonly result: Result
-  /** It passed, but scenarios or manual steps were left out. */
+  /** It passed, but scenarios or manual steps were skipped. */
   readonly isPartial: boolean
-  /**
-   * `Passed`; `Passed, without the steps of people` when they did not do all of them; `Passed,
-   * without 3 scenarios` when the machine cannot run these.
-   */
+  /** `Passed`, `Passed (2 manual steps skipped)`, `Passed (3 scenarios not run)`. */
   readonly title: string
-  /** Whether all is well, and if not, what is new or worst, and why. */
+  /** Whether all objectives were met, and if not, what is new or worst, and why. */
   readonly sentence: string
   /** Counts, in sentences. */
   readonly counts: string
@@ -37,14 +35,15 @@ export type OverviewRow = {
   readonly news: News
   readonly recovery: Figure | undefined
   readonly lostWrites: Figure | undefined
-  /** What to type to see the scenario do the same again. */
+  /** The command that reproduces it. */
   readonly command: string
 }
 
-/** A measured value and its limit, as people read them. */
+/** A measured value and its target, as text. */
 export type Figure = {
   readonly measured: string
-  readonly limit: string | undefined
+  /** `RTO target 30 min`. */
+  readonly target: string | undefined
   readonly result: ObjectiveResult['result']
 }
 
@@ -77,16 +76,15 @@ function headlineOf(
   const all = file.asked.length
   const missing = all - rows.length
   const [worst] = rows
-  const game = compareGameDay(rows)
-  // After a game day, only vault-drill has left out what people do.
-  const isGame = rows.some(({ scenario }) => scenario.plan.isGameDay)
-  const steps = isGame ? [] : manualStepsOf(rows.map(({ scenario }) => scenario))
-  const open = steps.filter(({ by }) => by === undefined).length
+  const game = rows.find(({ scenario }) => scenario.plan.isGameDay)
+  // In a game day, only vault-drill's run for comparison skips manual steps.
+  const steps = game ? [] : manualStepsOf(rows.map(({ scenario }) => scenario))
+  const skipped = steps.filter(({ by }) => by === undefined).length
   const { leftOut = [] } = file
-  const without = [
-    ...(leftOut.length > 0 ? [`${leftOut.length} scenario${leftOut.length > 1 ? 's' : ''}`] : []),
-    ...(open > 0 ? ['the steps of people'] : []),
-  ].join(' and ')
+  const omissions = [
+    ...(leftOut.length > 0 ? [`${count(leftOut.length, 'scenario')} not run`] : []),
+    ...(skipped > 0 ? [`${count(skipped, 'manual step')} skipped`] : []),
+  ].join(', ')
   const again = rows.filter(({ scenario }) => scenario.entry.attempts !== undefined).length
   const result =
     worst === undefined || (worst.result === 'passed' && missing > 0) ? 'unfinished' : worst.result
@@ -97,19 +95,18 @@ function headlineOf(
   const counts = [
     all > 1 && rows.length > 0 && `${all} scenarios: ${each.join(', ')}.`,
     missing > 0 && worst?.result !== 'passed' && `There is no result for ${missing}.`,
-    again > 0 && `${again} ran again, because the first try was stopped or the machine was busy.`,
-    leftOut.length > 0 && `The machine could not run ${leftOut.join(', ')}.`,
-    game,
-    open > 0 &&
-      `${open} of ${steps.length} steps of people were not done; --attended asks for them.`,
+    again > 0 && `${again} ran again, because the first attempt was stopped or the host was busy.`,
+    leftOut.length > 0 && `The host could not run ${leftOut.join(', ')}.`,
+    skipped > 0 &&
+      `Manual steps skipped: ${skipped} of ${steps.length}; --attended prompts for them.`,
   ]
-  const isPartial = result === 'passed' && without !== ''
+  const isPartial = result === 'passed' && omissions !== ''
   const headline = {
     result,
     isPartial,
-    title: `${resultNames[result]}${isPartial ? `, without ${without}` : ''}`,
-    sentence: sentenceOf(rows, all),
-    counts: counts.filter((count) => count !== false).join(' '),
+    title: `${resultNames[result]}${isPartial ? ` (${omissions})` : ''}`,
+    sentence: [sentenceOf(rows, all), ...(game ? describeGameDay(game, rows) : [])].join(' '),
+    counts: counts.filter((text) => text !== false).join(' '),
   }
   if (problems.length === 0) return headline
   const why = `The run does not count: ${problems.map(({ text }) => text).join('; ')}.`
@@ -118,17 +115,31 @@ function headlineOf(
   return { ...headline, result: 'unfinished', isPartial: false, title, sentence: why }
 }
 
-/** The times of a person and of vault-drill for the same disaster. */
-function compareGameDay(rows: readonly OverviewRow[]): string | false {
-  const timeOf = (row: OverviewRow | undefined) => {
-    const repairs = row?.scenario.verdict.objectives.filter(({ kind }) => kind === 'fault-repaired')
-    return repairs?.every(({ result }) => result === 'met') ? repairs.at(-1)?.value : undefined
-  }
-  const game = rows.find(({ scenario }) => scenario.plan.isGameDay)
-  const manualMs = timeOf(game)
-  const automatedMs = timeOf(rows.find(({ name }) => name === `${game?.name}-typed`))
-  if (manualMs === undefined || automatedMs === undefined) return false
-  return `Repaired by hand within ${formatMs(manualMs)}, by vault-drill within ${formatMs(automatedMs)}.`
+/** Who played, the times to detect and to repair, and how much help they took. */
+function describeGameDay(game: OverviewRow, rows: readonly OverviewRow[]): readonly string[] {
+  const { plan, verdict } = game.scenario
+  const { gameDay, timeline } = verdict
+  const [fault] = timeline.faults
+  if (fault === undefined) return []
+  const player = plan.run?.operator?.replace(/ *<.*>/, '')
+  const alert = timeline.alerts.find(({ status, at }) => status === 'firing' && at >= fault.issued)
+  const manualMs = repairMsOf(game)
+  const automatedMs = repairMsOf(rows.find(({ name }) => name.startsWith(`${game.name}-`)))
+  const compared = automatedMs === undefined ? '' : ` (vault-drill: ${formatMs(automatedMs)})`
+  return [
+    player && `Played by ${player}.`,
+    alert
+      ? `Time to detect: ${formatMs(alert.at - fault.issued)} (alert ${alert.name}).`
+      : 'Time to detect: no alert fired.',
+    manualMs !== undefined && `Time to repair: ${formatMs(manualMs)}${compared}.`,
+    gameDay && `${count(gameDay.hints, 'hint')}, ${count(gameDay.commands, 'command')}.`,
+  ].filter((text) => typeof text === 'string')
+}
+
+/** From the fault to its repair; `undefined` unless each fault was repaired. */
+function repairMsOf(row: OverviewRow | undefined): number | undefined {
+  const repairs = row?.scenario.verdict.objectives.filter(({ kind }) => kind === 'fault-repaired')
+  return repairs?.every(({ result }) => result === 'met') ? repairs.at(-1)?.value : undefined
 }
 
 function sentenceOf(rows: readonly OverviewRow[], all: number): string {
@@ -138,7 +149,7 @@ function sentenceOf(rows: readonly OverviewRow[], all: number): string {
   }
   const { name, news, scenario, result } = worst
   if (result === 'passed' && all > 1)
-    return `${all === 2 ? 'Both' : `All ${all}`} scenarios kept their objectives.`
+    return `${all === 2 ? 'Both' : `All ${all}`} scenarios met their objectives.`
   const fresh = rows.filter((row) => row.news.newSince !== undefined).map((row) => row.name)
   const { because } = scenario.entry
   const why = all === 1 || fresh.length === 1 ? because : `${name}: ${because}`
@@ -147,7 +158,7 @@ function sentenceOf(rows: readonly OverviewRow[], all: number): string {
   return `New since ${news.newSince}: ${fresh.slice(0, 3).join(', ')}${more}. ${why}`
 }
 
-/** Steps that no machine can do, such as approving a loss. `by`: who did it, if anybody did. */
+/** Steps that a person has to do, such as approving a restore. `by`: who did it; missing if skipped. */
 export const manualStepsOf = (scenarios: readonly ScenarioRun[]) =>
   scenarios.flatMap(({ entry, verdict }) =>
     verdict.timeline.steps
@@ -179,8 +190,8 @@ const dateTime = new Intl.DateTimeFormat('en-GB', {
   timeZone: 'UTC',
 })
 
-/** How people name a scenario: by its file, where it is one of their own. */
-function typedName(name: string, inputs: RunFile['inputs']): string {
+/** The name for the command line. A user's scenario is named by its file. */
+function argumentFor(name: string, inputs: RunFile['inputs']): string {
   const [file = '', ...more] = name.split(':')
   const isOfFile = (path: string) => /([^/]+?)(\.scenario)?\.ts$/.exec(path)?.[1] === file
   return [Object.keys(inputs).find(isOfFile) ?? file, ...more].join(':')
@@ -194,7 +205,7 @@ function rowOf(scenario: ScenarioRun, { file: { inputs }, before }: Run): Overvi
   const because = result === 'passed' && hasFigures ? verdict.title : entry.because
   const more = [
     adviceFor(verdict),
-    verdict.procedures ? `Typed: ${verdict.procedures}.` : undefined,
+    verdict.procedures ? `Procedures: ${verdict.procedures}.` : undefined,
   ].filter((text) => text !== undefined)
   return {
     scenario,
@@ -208,20 +219,20 @@ function rowOf(scenario: ScenarioRun, { file: { inputs }, before }: Run): Overvi
     command: plan.backup
       ? `./drill ${plan.run?.options.join(' ')}`
       : [
-          `./drill run ${typedName(name, inputs)} --product ${plan.product} --seed ${plan.seed}`,
+          `./drill run ${argumentFor(name, inputs)} --product ${plan.product} --seed ${plan.seed}`,
           ...plan.changes,
         ].join(' '),
   }
 }
 
-function figureOf(promise: ObjectiveResult | undefined, of: Result): Figure | undefined {
-  if (promise === undefined) return undefined
-  const { measured, limit, result } = promise
+function figureOf(objective: ObjectiveResult | undefined, of: Result): Figure | undefined {
+  if (objective === undefined) return undefined
+  const { label, measured, target, limit, result } = objective
   // Where the harness failed, "no outage" says nothing about the cluster.
   const isMeasured = of !== 'error'
   return {
     measured: isMeasured ? measured : 'not measured',
-    limit: limit === undefined ? undefined : formatMs(limit),
+    target: limit === undefined ? undefined : `${label} target ${target}`,
     result: isMeasured ? result : 'inconclusive',
   }
 }

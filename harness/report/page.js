@@ -1,7 +1,10 @@
 // Runs in the page of a report. All times are seconds since the first fault.
 
 const AXIS = 30
-const BAND = 96
+/** Height of a chart, with its legend above and a gap below. page.css has it too. */
+const BAND = 116
+const LEGEND = 36
+const GAP = 4
 const PRINTED_WIDTH = 680
 
 const filter = document.querySelector('.filter')
@@ -41,7 +44,12 @@ async function start(scenario) {
     figure?.style.setProperty('--chosen', at)
     const nearest = closest(moments, at)
     for (const moment of moments) moment.ariaCurrent = moment === nearest ? 'true' : null
-    scrollTo(closest(lines, at))
+    scrollTo(
+      closest(
+        lines.filter((line) => !line.hidden),
+        at,
+      ),
+    )
   }
   for (const moment of moments) moment.onclick = () => choose(Number(moment.dataset.at))
   if (figure !== null) drawTimeline(figure, choose)
@@ -77,6 +85,7 @@ async function showLogs(scenario) {
   const elements = (await new Response(text).json()).map(([at, source, message]) => {
     const line = document.createElement('div')
     line.dataset.at = at
+    line.dataset.source = source
     line.className = /\[(WARN|ERROR)/.exec(message)?.[1].toLowerCase() ?? ''
     for (const [name, content] of Object.entries({
       time: inSeconds(at, 2),
@@ -88,7 +97,23 @@ async function showLogs(scenario) {
     return line
   })
   box.replaceChildren(...elements)
+  filterLogs(scenario.querySelector('.log-filter'), elements)
   return elements
+}
+
+/** Shows the lines of the chosen source that have all the words. */
+function filterLogs(form, lines) {
+  const [input, select, output] = form.children
+  form.oninput = () => {
+    const words = input.value.toLowerCase().split(/\s+/)
+    for (const line of lines) {
+      const text = line.lastChild.textContent.toLowerCase()
+      const isOfSource = select.value === '' || select.value === line.dataset.source
+      line.hidden = !isOfSource || !words.every((word) => text.includes(word))
+    }
+    output.value = `${lines.filter((line) => !line.hidden).length} of ${lines.length} lines`
+  }
+  form.oninput()
 }
 
 const inSeconds = (at, digits) => `${at < 0 ? '−' : '+'}${Math.abs(at).toFixed(digits)} s`
@@ -98,25 +123,29 @@ const inSeconds = (at, digits) => `${at < 0 ? '−' : '+'}${Math.abs(at).toFixed
  * what is dragged and clicked. Each series has a scale that keeps it inside its own band.
  */
 function drawTimeline(figure, choose) {
-  const { from, to, service, latency } = JSON.parse(figure.dataset.series)
+  const { from, to, responses, latency } = JSON.parse(figure.dataset.series)
   const holder = figure.querySelector('.plot')
   const bars = figure.querySelector('.chosen-at')
-  const [hint, whole] = figure.nextElementSibling.children
+  const [hint, reset] = figure.nextElementSibling.children
   const usualHint = hint.textContent
   const colour = (name) => () => {
     holder.style.color = `var(${name})`
     return getComputedStyle(holder).color
   }
-  const band = (place) => ({
-    range: (_, __, most) => {
-      const perPixel = (most || 1) / (BAND - 20)
-      const below = place * BAND
-      return [-below * perPixel, (figure.clientHeight - AXIS - below) * perPixel]
+  const responseAxis = responseAxisOf(responses)
+  const latencyAxis = latencyAxisOf(latency)
+  const band = ({ place, ticks }) => ({
+    range: () => {
+      const [low, high] = [ticks[0].value, ticks.at(-1).value]
+      const perPixel = (high - low) / (BAND - LEGEND - GAP)
+      const below = place * BAND + GAP
+      return [low - below * perPixel, low + (figure.clientHeight - AXIS - below) * perPixel]
     },
   })
   const area = (scale, name) => ({
     scale,
     fill: colour(name),
+    fillTo: 0,
     width: 0,
     points: { show: false },
     paths: uPlot.paths.stepped({ align: 1 }),
@@ -126,6 +155,7 @@ function drawTimeline(figure, choose) {
     stroke: colour(name),
     width: 1.5,
     points: { show: false },
+    paths: uPlot.paths.stepped({ align: 1 }),
   })
   const column = (rows, i) => rows.map((row) => row[i])
   const plot = new uPlot(
@@ -135,7 +165,11 @@ function drawTimeline(figure, choose) {
       padding: [0, 16, 0, () => bars.offsetLeft],
       legend: { show: false },
       cursor: { y: false, points: { show: false }, drag: { dist: 6 } },
-      scales: { x: { time: false, min: from, max: to }, answers: band(0), ms: band(1) },
+      scales: {
+        x: { time: false, min: from, max: to },
+        responses: band(responseAxis),
+        ms: band(latencyAxis),
+      },
       axes: [
         {
           size: AXIS,
@@ -149,36 +183,37 @@ function drawTimeline(figure, choose) {
       ],
       series: [
         {},
-        area('answers', '--bad-answers'),
-        area('answers', '--answers'),
+        area('responses', '--errors'),
+        area('responses', '--succeeded'),
         line('ms', '--quiet'),
         line('ms', '--accent'),
       ],
       hooks: {
+        drawAxes: [(plot) => drawTicks(plot, [responseAxis, latencyAxis], colour)],
         setScale: [
           ({ scales: { x } }, key) => {
             if (key !== 'x') return
             figure.style.setProperty('--min', x.min)
             figure.style.setProperty('--max', x.max)
-            whole.hidden = x.min === from && x.max === to
+            reset.hidden = x.min === from && x.max === to
           },
         ],
         setCursor: [
-          ({ cursor: { left, idx }, data, posToVal }) => {
+          ({ cursor: { left }, posToVal }) => {
             hint.textContent =
-              left < 0 || idx == null ? usualHint : readout(posToVal(left, 'x'), data, idx)
+              left < 0 ? usualHint : readout(posToVal(left, 'x'), responses, latency)
           },
         ],
       },
     },
     uPlot.join([
-      [column(service, 0), service.map(([, good, bad]) => good + bad), column(service, 1)],
-      [column(latency, 0), column(latency, 1), column(latency, 2)],
+      [column(responses, 0), responses.map(([, good, bad]) => good + bad), column(responses, 1)],
+      [column(latency, 0), column(latency, 1).map(log10), column(latency, 2).map(log10)],
     ]),
     holder,
   )
   plot.over.onclick = () => choose(plot.posToVal(plot.cursor.left, 'x'))
-  whole.onclick = () => plot.setScale('x', { min: from, max: to })
+  reset.onclick = () => plot.setScale('x', { min: from, max: to })
   const resize = () => plot.setSize({ width: figure.clientWidth, height: figure.clientHeight })
   new ResizeObserver(resize).observe(figure)
   matchMedia('(prefers-color-scheme: dark)').addEventListener('change', () => plot.redraw())
@@ -194,6 +229,49 @@ function drawTimeline(figure, choose) {
   })
 }
 
+/** The lower chart: from 0 to a round number. */
+function responseAxisOf(responses) {
+  const half = Math.max(2, ...responses.map(([, good, bad]) => good + bad)) / 2
+  const power = 10 ** Math.floor(Math.log10(half))
+  const step = power * Math.ceil(half / power)
+  const ticks = [0, step, 2 * step].map((value) => ({ value, label: String(value) }))
+  return { scale: 'responses', place: 0, ticks }
+}
+
+/** The upper chart: powers of ten, because an election takes a thousand times as long as a read. */
+function latencyAxisOf(latency) {
+  const values = latency.flatMap(([, p50, p99]) => (p99 === null ? [] : [log10(p50), log10(p99)]))
+  const low = Math.floor(Math.min(1, ...values))
+  const high = Math.ceil(Math.max(low + 1, ...values))
+  const ticks = Array.from({ length: high - low + 1 }, (_, i) => {
+    const value = low + i
+    return { value, label: value < 3 ? `${10 ** value} ms` : `${10 ** (value - 3)} s` }
+  })
+  return { scale: 'ms', place: 1, ticks }
+}
+
+const log10 = (ms) => (ms === null ? null : Math.log10(Math.max(0.1, ms)))
+
+/** uPlot's own y axes span the whole plot, so they cannot label a band. */
+function drawTicks(plot, axes, colour) {
+  const { ctx, bbox } = plot
+  const ratio = uPlot.pxRatio
+  ctx.save()
+  ctx.font = `${11 * ratio}px system-ui, sans-serif`
+  ctx.textAlign = 'right'
+  ctx.textBaseline = 'middle'
+  for (const { scale, ticks } of axes) {
+    for (const { value, label } of ticks) {
+      const y = Math.round(plot.valToPos(value, scale, true))
+      ctx.fillStyle = colour('--line')()
+      ctx.fillRect(bbox.left, y, bbox.width, ratio)
+      ctx.fillStyle = colour('--quiet')()
+      ctx.fillText(label, bbox.left - 8 * ratio, y)
+    }
+  }
+  ctx.restore()
+}
+
 const shortTime = (seconds) => `${Number(seconds.toFixed(2))} s`
 
 /** `1:40` */
@@ -203,9 +281,11 @@ const longTime = (seconds) => {
   return `${seconds < 0 ? '−' : ''}${Math.floor(size / 60)}:${rest}`
 }
 
-function readout(at, [, all, good, median, p99], i) {
-  const answers =
-    all[i] == null ? [] : [`${good[i]} good and ${all[i] - good[i]} bad answers a second`]
-  const times = p99[i] == null ? [] : [`half within ${median[i]} ms, 99 % within ${p99[i]} ms`]
-  return `${inSeconds(at, 1)}: ${[...answers, ...times].join(', ')}`
+/** The numbers of the second that contains `at`. */
+function readout(at, responses, latency) {
+  const rowIn = (rows) => rows.find(([from]) => from <= at && at < from + 1) ?? []
+  const [, good = 0, bad = 0] = rowIn(responses)
+  const [, p50, p99] = rowIn(latency)
+  const times = p99 == null ? '' : `, p50 ${p50} ms, p99 ${p99} ms`
+  return `${inSeconds(at, 1)}: ${good} successful and ${bad} failed responses${times}`
 }

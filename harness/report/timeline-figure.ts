@@ -1,0 +1,134 @@
+import { join } from 'node:path'
+import { faultName } from '../judge/judgement.ts'
+import { isService } from '../judge/timeline.ts'
+import { formatMs } from '../lib/time.ts'
+import { readLines } from '../record/files.ts'
+import { LoadLine, type LoadSample, Operation } from '../record/record.ts'
+import type { FaultOnTimeline, Timeline } from '../record/verdict.ts'
+import { joined, zeroOf } from './moments.ts'
+import type { ScenarioRun } from './read-run.ts'
+import { type Html, html } from './template.ts'
+
+/**
+ * Faults, steps, leaders, outages, latency and throughput on one time axis. `page.js` draws the charts.
+ * @returns `undefined` when no client sent a request
+ */
+export async function timelineFigure(scenario: ScenarioRun): Promise<Html | undefined> {
+  const { timeline } = scenario.verdict
+  const { watched, faults, steps, service } = timeline
+  const zero = zeroOf(timeline)
+  const { samples, sender } = await readSamples(scenario.folder)
+  const seconds = perSecond(samples, zero)
+  if (service.length + seconds.length === 0) return undefined
+  const inSeconds = (at: number) => Math.round(at - zero) / 1000
+  const end = Math.max(watched.to, ...steps.map(({ to }) => to), samples.at(-1)?.at ?? 0)
+  const draw = ({ from, to, text, tone }: Bar): Html =>
+    html`<span class="bar ${tone}" style="--from:${inSeconds(from)};--to:${inSeconds(to)}">${text}</span>`
+  // In a pure load test, only k6 sends requests.
+  const responses = service.length > 0 ? service : seconds
+  const data = {
+    from: inSeconds(watched.from),
+    to: inSeconds(end),
+    responses: responses.map(({ at, good, bad }) => [inSeconds(at), good, bad]),
+    latency: seconds.map(({ at, p50, p99 }) => [inSeconds(at), p50, p99]),
+  }
+  const limitMs = faults.length === 0 ? undefined : scenario.recovery?.limit
+  return html`<figure class="timeline" style="--min:${data.from};--max:${data.to}" data-series="${JSON.stringify(data)}">
+  <div class="plot"></div><div class="chosen-at">${
+    limitMs === undefined
+      ? ''
+      : html`<span class="limit" style="--at:${limitMs / 1000}">target ${formatMs(limitMs)}</span>`
+  }</div>
+  <div class="rows">${Object.entries(barsOf(timeline, end)).map(([name, bars]) =>
+    stacked(bars).map(
+      (line, i) =>
+        html`<div class="row"><span>${i === 0 ? name : ''}</span><div class="track">${line.map(draw)}</div></div>`,
+    ),
+  )}
+    <div class="row tall"><span>Latency</span><span><i class="p99"></i>p99 <i class="p50"></i>p50 of successful requests (${sender}), log scale</span></div>
+    <div class="row tall"><span>Responses/s</span><span><i class="succeeded"></i>successful <i class="errors"></i>failed</span></div>
+    <div class="row axis"><span>Since the ${faults.length > 0 ? 'fault' : 'start'}</span></div>
+  </div>
+</figure>
+<p class="hint"><span>Drag to zoom. Click to see the logs of that moment.</span> <button hidden>Reset zoom</button></p>`
+}
+
+type Sample = Omit<LoadSample, 'operation'>
+
+/** The requests of k6, or else those of the clients that watch each run. The oldest one first. */
+async function readSamples(folder: string) {
+  const samples: Sample[] = []
+  for await (const line of readLines(join(folder, 'load.jsonl.gz'), LoadLine)) {
+    if ('ms' in line) samples.push(line)
+  }
+  const sender = samples.length > 0 ? 'k6' : 'clients'
+  if (sender === 'clients') {
+    for await (const operation of readLines(join(folder, 'history.jsonl'), Operation)) {
+      const { call, end, outcome } = operation
+      if (end === undefined || !isService(operation)) continue
+      samples.push({ at: call, ms: end - call, ok: outcome === 'ok' })
+    }
+  }
+  return { sender, samples: samples.sort((a, b) => a.at - b.at) }
+}
+
+/**
+ * Counts and percentiles (ms) of the requests that were sent in each second since `zero`. A second
+ * without a successful request has `null` percentiles: a gap in the chart.
+ */
+function perSecond(samples: readonly Sample[], zero: number) {
+  const bySecond = Map.groupBy(samples, ({ at }) => Math.floor((at - zero) / 1000))
+  const all = [...bySecond.keys()]
+  const [first = 0, last = -1] = [all[0], all.at(-1)]
+  return Array.from({ length: last - first + 1 }, (_, i) => {
+    const sent = bySecond.get(first + i) ?? []
+    const times = sent.flatMap(({ ok, ms }) => (ok ? ms : [])).sort((a, b) => a - b)
+    const percentile = (share: number) => {
+      const ms = times[Math.ceil(times.length * share) - 1]
+      return ms === undefined ? null : Number(ms.toPrecision(3))
+    }
+    const [good, bad] = [times.length, sent.length - times.length]
+    return { at: zero + (first + i) * 1000, good, bad, p50: percentile(0.5), p99: percentile(0.99) }
+  })
+}
+
+const bar = (from: number, to: number, text: string, tone: string) => ({ from, to, text, tone })
+type Bar = ReturnType<typeof bar>
+
+/** The bars of each row, by its name. */
+function barsOf(timeline: Timeline, end: number): Readonly<Record<string, readonly Bar[]>> {
+  const { faults, steps, leaders, outages, regions } = timeline
+  /** A step-down ends when a node leads. Other faults that are not healed last until the end. */
+  const endOf = ({ kind, effective, healed = end }: FaultOnTimeline) =>
+    (kind === 'step-down' && leaders.find(({ from }) => from > effective)?.from) || healed
+  const outagesOf = (lane: string): readonly Bar[] =>
+    joined(outages.filter((outage) => outage.lane === lane)).map(({ from, to }) =>
+      bar(from, to, formatMs(to - from), 'bad'),
+    )
+  return {
+    Faults: faults.map((fault) => bar(fault.issued, endOf(fault), faultName(fault), 'fault')),
+    Runbook: steps.map(({ number, title, from, to, outcome }) =>
+      bar(from, to, `${number} ${title}`, outcome === 'failed' ? 'bad' : 'step'),
+    ),
+    Leader: leaders.map(({ node, from, to }) =>
+      bar(from, to, node, `node-${Number(node.at(-1)) % 3}`),
+    ),
+    Region: regions.map(({ text, from, to }) =>
+      bar(from, to, text, text === regions[0]?.text ? 'node-0' : 'node-1'),
+    ),
+    'Writes fail': outagesOf('write'),
+    'Reads fail': outagesOf('read'),
+    'Connects fail': outagesOf('fresh'),
+  }
+}
+
+/** Bars that overlap go to separate lines. */
+function stacked(bars: readonly Bar[]): readonly (readonly Bar[])[] {
+  const lines: Bar[][] = []
+  for (const bar of bars.toSorted((a, b) => a.from - b.from)) {
+    const free = lines.find((line) => (line.at(-1)?.to ?? 0) <= bar.from)
+    if (free === undefined) lines.push([bar])
+    else free.push(bar)
+  }
+  return lines
+}
