@@ -105,6 +105,7 @@ export function describeWhole(
     ...(suite !== undefined && { suite }),
     selection: { scenarios, servers },
     userScenarios: catalogue.userScenarios,
+    ...(options.operator !== undefined && { operator: options.operator }),
     settings: settingsOf({
       ...files,
       version,

@@ -82,7 +82,13 @@ function objectiveRows(
 ): readonly CoverageRow[] {
   const described = stated.map(({ objective, test }) => {
     const { label, target } = describeObjective(objective)
-    const title = objective.kind === 'alert' ? 'Time to alert' : label
+    // Each alert has its own label, and so has a planned failover.
+    const title =
+      objective.kind === 'alert'
+        ? 'Time to alert'
+        : objective.id === 'failover'
+          ? 'Failover'
+          : label
     const rank = ORDER.includes(objective.id) ? ORDER.indexOf(objective.id) : ORDER.length
     return { about: { title, target, source: objective.source ?? '' }, rank, objective, test }
   })
@@ -133,7 +139,8 @@ export function describeLimit({ limit, 'limit-source': source }: Requirement): s
   return source === undefined ? text : `${text} (${source})`
 }
 
-const limitOf = (objective: Objective): number | undefined => describeObjective(objective).limit
+const limitOf = (objective: Objective): number | undefined =>
+  objective.kind === 'no-outage' ? objective.ignoreBelowMs : describeObjective(objective).limit
 
 /** The result of a scenario as evidence for a row. */
 export type Evidence = {

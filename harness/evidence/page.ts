@@ -33,6 +33,7 @@ p + p, p + table, table + p { margin-top: 0.75rem }
 li, p { max-width: 52rem }
 td { padding-block: 0.4rem }
 td:first-child { min-width: 10rem }
+td details { width: 20rem }
 @media (max-width: 40rem) { table { display: block; overflow-x: auto } td { padding-right: 0.5rem } }
 @media print { h2 { break-after: avoid } }`
 

@@ -76,7 +76,7 @@ test('the audit report of a quarter answers the questions of an auditor', async 
   expect(page).toContain('the phone number of the bank was old Ask the bank Ada 1 December 2026')
   expect(page).toContain('Shorten the timeout Linus 1 March 2027')
   expect(page).toContain(
-    'The second region takes over 25 min RB 6.1, 8.2 not drilled region:failover',
+    'The second region takes over 25&nbsp;min RB 6.1, 8.2 not drilled region:failover',
   )
   expect(page).toContain('Unsigned runs do not count: 2.')
   expect(page).toMatch(/DORA, art. 12\(2\) .{0,60} snapshot-test , 14 Oct 2026/)

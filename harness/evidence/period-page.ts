@@ -1,7 +1,7 @@
 import { relative } from 'node:path'
 import { codeVersion } from '../lib/code-version.ts'
 import { count } from '../lib/count.ts'
-import { hashOfList } from '../record/signature.ts'
+import { hashOfList, nameOfPerson } from '../record/signature.ts'
 import { manualStepsOf, overviewOf, serversOf } from '../report/overview.ts'
 import type { Run } from '../report/read-run.ts'
 import { openCorrectiveActions } from './corrective-actions.ts'
@@ -81,7 +81,7 @@ ${coverageTable('Objective', audit.objectives)}
 
 ${drillTable(drills, link)}
 
-Unsigned runs do not count: ${unsigned.length}.${unsignedBad.length > 0 ? ' These did not pass:' : ''}
+${unsigned.length > 0 ? `Unsigned runs do not count: ${unsigned.length}.` : ''}${unsignedBad.length > 0 ? ' These did not pass:' : ''}
 
 ${unsignedBad.map(({ run }) => `- ${dayOf(run.file.started)}, ${titleOf(run)}: ${overviewOf(run).title}`).join('\n')}
 
@@ -162,6 +162,9 @@ function headlineOf({ drills, months, open, unsignedBad, rejected, ...rows }: Au
   }
 }
 
+/** A longer list of scenarios is collapsed. */
+const MAX_NAMES = 4
+
 const coverageTable = (name: string, rows: Audit['objectives']): string =>
   table(
     [name, 'Target', 'Source', 'Last result in this period', 'Not drilled in this period'],
@@ -175,8 +178,11 @@ const coverageTable = (name: string, rows: Audit['objectives']): string =>
         .map(({ scenario }) => scenario)
         .filter((scenario) => !results.some((each) => each.scenario === scenario))
       const none = `<span class="inconclusive">${notTested ? 'no test' : 'not drilled'}</span>`
-      const rest = `<small>${text(notTested ?? others.join(', '))}</small>`
-      return [text(title), text(target), text(source), lines.join('') || none, rest]
+      const names = `<small>${text(notTested ?? others.join(', '))}</small>`
+      const summary = `<summary>${others.length} of ${tests.length} scenarios</summary>`
+      const rest = others.length > MAX_NAMES ? `<details>${summary}${names}</details>` : names
+      const unbroken = text(target).replaceAll(/(?<=\d) /g, '&nbsp;')
+      return [text(title), unbroken, text(source), lines.join('') || none, rest]
     }),
   )
 
@@ -193,8 +199,8 @@ const drillTable = (drills: readonly Drill[], link: Link): string =>
         text(conditionsOf(drill.run)),
         `<span class="${result}">${title}</span>`,
         steps.length === 0 ? 'none' : `${done} of ${steps.length} done`,
-        text(nameOf(drill.review.operator)),
-        text(nameOf(drill.review.approver) || 'none'),
+        text(nameOfPerson(drill.review.operator)),
+        text(nameOfPerson(drill.review.approver) || 'none'),
         `<code>${hashOfList(drill.run.folder).slice(0, 10)}…</code>`,
       ]
     }),
@@ -219,9 +225,6 @@ const conditionsOf = ({ file, scenarios }: Run): string =>
     ...new Set(scenarios.flatMap(({ plan }) => plan.changes)),
     ...(file.code.isChanged ? ['a modified vault-drill'] : []),
   ].join(', ')
-
-/** `Ada Lovelace <ada@example.com>` without the address. */
-const nameOf = (person: string): string => person.replace(/ *<.*>/, '')
 
 /** Names of the months without one of these drills, such as `November 2026`. */
 function emptyMonths({ since, until }: Period, drills: readonly Drill[]): readonly string[] {

@@ -32,8 +32,9 @@ export function judgeRepairs(facts: Facts): readonly ObjectiveResult[] {
     const what = `"${faultName({ kind, nodes })}"`
     const ran = steps.filter(({ from, to }) => to > issued && from < at)
     // In a game day, the player may run single procedures.
-    const isByHand = ran.length === 0 || ran.some(({ origin }) => origin === 'shell')
-    const who = isByHand ? [BY_HAND] : [...new Set(ran.map(({ procedure }) => procedure))]
+    const player =
+      ran.length === 0 ? BY_HAND : ran.find(({ origin }) => origin === 'shell')?.procedure
+    const who = player ? [player] : [...new Set(ran.map(({ procedure }) => procedure))]
     const procedures = who.join(' and ')
     const about = { ...common, detail: `${what}, by ${procedures}` }
     if (left === undefined) {

@@ -203,7 +203,7 @@ export type EventOf<Type extends Event['type']> = Extract<Event, { type: Type }>
 /** An event before the log gives it its time. */
 export type EventBody = { [Type in Event['type']]: Omit<EventOf<Type>, 'at'> }[Event['type']]
 
-/** The `procedure` of a step that a person ran in a game day. */
+/** The `procedure` of a step that a person ran in a game day, without `--operator`. */
 export const BY_HAND = 'the operator'
 
 /**

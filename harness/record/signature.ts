@@ -184,3 +184,6 @@ function sshKeygen(args: readonly string[], folder?: string) {
   }
   return { status, stdout }
 }
+
+/** `Ada Lovelace <ada@example.com>` without the address. */
+export const nameOfPerson = (person: string): string => person.replace(/ +<.*>/, '')

@@ -15,7 +15,9 @@ import { BEFORE, type Run, type ScenarioRun } from './read-run.ts'
 /** Stores and returns what the other runs beside this one say about its scenarios. */
 export function keepResultsBefore({ folder, file }: Run): readonly PastResult[] {
   const all = inOrder(runFoldersIn(dirname(resolve(folder))).flatMap(readOrSkip)).filter(
-    (past) => past.started < file.started && file.asked.includes(past.scenario),
+    // A scenario whose process died at once has no start time.
+    ({ started, scenario }) =>
+      started !== '' && started < file.started && file.asked.includes(scenario),
   )
   const runs = [...new Set(all.map(({ run }) => run))].slice(-COMPARED)
   const last = all.filter(({ run }) => runs.includes(run))

@@ -1,6 +1,7 @@
 import { count } from '../lib/count.ts'
 import { formatMs } from '../lib/time.ts'
 import type { RunFile } from '../record/run-file.ts'
+import { nameOfPerson } from '../record/signature.ts'
 import type { ObjectiveResult } from '../record/verdict.ts'
 import { products } from '../vault/products.ts'
 import { adviceFor } from './advice.ts'
@@ -121,13 +122,13 @@ function describeGameDay(game: OverviewRow, rows: readonly OverviewRow[]): reado
   const { gameDay, timeline } = verdict
   const [fault] = timeline.faults
   if (fault === undefined) return []
-  const player = plan.run?.operator?.replace(/ *<.*>/, '')
+  const player = nameOfPerson(plan.run?.operator ?? '')
   const alert = timeline.alerts.find(({ status, at }) => status === 'firing' && at >= fault.issued)
   const manualMs = repairMsOf(game)
   const automatedMs = repairMsOf(rows.find(({ name }) => name.startsWith(`${game.name}-`)))
   const compared = automatedMs === undefined ? '' : ` (vault-drill: ${formatMs(automatedMs)})`
   return [
-    player && `Played by ${player}.`,
+    player !== '' && `Played by ${player}.`,
     alert
       ? `Time to detect: ${formatMs(alert.at - fault.issued)} (alert ${alert.name}).`
       : 'Time to detect: no alert fired.',

@@ -154,9 +154,10 @@ function drawTimeline(figure, choose) {
     scale,
     stroke: colour(name),
     width: 1.5,
-    points: { show: false },
-    paths: uPlot.paths.stepped({ align: 1 }),
+    points: { show: true, size: 3, fill: colour(name) },
   })
+  // A step is drawn up to the next row, so the last second needs one.
+  const steps = [...responses, ...responses.slice(-1).map(([at]) => [at + 1, 0, 0])]
   const column = (rows, i) => rows.map((row) => row[i])
   const plot = new uPlot(
     {
@@ -207,8 +208,12 @@ function drawTimeline(figure, choose) {
       },
     },
     uPlot.join([
-      [column(responses, 0), responses.map(([, good, bad]) => good + bad), column(responses, 1)],
-      [column(latency, 0), column(latency, 1).map(log10), column(latency, 2).map(log10)],
+      [column(steps, 0), steps.map(([, good, bad]) => good + bad), column(steps, 1)],
+      [
+        column(latency, 0).map((at) => at + 0.5),
+        column(latency, 1).map(log10),
+        column(latency, 2).map(log10),
+      ],
     ]),
     holder,
   )
@@ -250,7 +255,9 @@ function latencyAxisOf(latency) {
   return { scale: 'ms', place: 1, ticks }
 }
 
-const log10 = (ms) => (ms === null ? null : Math.log10(Math.max(0.1, ms)))
+function log10(ms) {
+  return ms === null ? null : Math.log10(Math.max(0.1, ms))
+}
 
 /** uPlot's own y axes span the whole plot, so they cannot label a band. */
 function drawTicks(plot, axes, colour) {

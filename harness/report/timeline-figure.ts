@@ -23,7 +23,7 @@ export async function timelineFigure(scenario: ScenarioRun): Promise<Html | unde
   const inSeconds = (at: number) => Math.round(at - zero) / 1000
   const end = Math.max(watched.to, ...steps.map(({ to }) => to), samples.at(-1)?.at ?? 0)
   const draw = ({ from, to, text, tone }: Bar): Html =>
-    html`<span class="bar ${tone}" style="--from:${inSeconds(from)};--to:${inSeconds(to)}">${text}</span>`
+    html`<span class="bar ${tone}" style="--from:${inSeconds(from)};--to:${inSeconds(to)}"><span>${text}</span></span>`
   // In a pure load test, only k6 sends requests.
   const responses = service.length > 0 ? service : seconds
   const data = {
@@ -45,7 +45,7 @@ export async function timelineFigure(scenario: ScenarioRun): Promise<Html | unde
         html`<div class="row"><span>${i === 0 ? name : ''}</span><div class="track">${line.map(draw)}</div></div>`,
     ),
   )}
-    <div class="row tall"><span>Latency</span><span><i class="p99"></i>p99 <i class="p50"></i>p50 of successful requests (${sender}), log scale</span></div>
+    <div class="row tall"><span>Latency</span><span><i class="p99"></i>p99 <i class="p50"></i>p50 · successful requests of ${sender}, log scale</span></div>
     <div class="row tall"><span>Responses/s</span><span><i class="succeeded"></i>successful <i class="errors"></i>failed</span></div>
     <div class="row axis"><span>Since the ${faults.length > 0 ? 'fault' : 'start'}</span></div>
   </div>
@@ -61,8 +61,8 @@ async function readSamples(folder: string) {
   for await (const line of readLines(join(folder, 'load.jsonl.gz'), LoadLine)) {
     if ('ms' in line) samples.push(line)
   }
-  const sender = samples.length > 0 ? 'k6' : 'clients'
-  if (sender === 'clients') {
+  const sender = samples.length > 0 ? 'k6' : 'the clients'
+  if (sender === 'the clients') {
     for await (const operation of readLines(join(folder, 'history.jsonl'), Operation)) {
       const { call, end, outcome } = operation
       if (end === undefined || !isService(operation)) continue
@@ -118,7 +118,7 @@ function barsOf(timeline: Timeline, end: number): Readonly<Record<string, readon
     ),
     'Writes fail': outagesOf('write'),
     'Reads fail': outagesOf('read'),
-    'Connects fail': outagesOf('fresh'),
+    'Connecting fails': outagesOf('fresh'),
   }
 }
 

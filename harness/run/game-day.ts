@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import type { DockerCluster } from '../cluster/docker-cluster.ts'
 import { maskSecrets } from '../lib/secret.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
-import { BY_HAND, type EventLog } from '../record/record.ts'
+import type { EventLog } from '../record/record.ts'
 import { RUNBOOK } from '../runbook/built-in.ts'
 import { openShell } from '../runbook/shell.ts'
 import type { Tool } from '../runbook/stubs.ts'
@@ -27,6 +27,8 @@ runbook() {
 type Session = {
   readonly cluster: DockerCluster
   readonly events: EventLog
+  /** The name under which the record has the player's commands. */
+  readonly player: string
   /** Filled with the programs of this session. */
   readonly tools: Record<string, Tool>
   /** From vague to plain. */
@@ -39,7 +41,7 @@ type Session = {
 
 /** Lets a person diagnose and repair the fault. Each of their commands is recorded. */
 export async function playGameDay(session: Session): Promise<void> {
-  const { cluster, events, tools, hints, pathOf, run, signal } = session
+  const { cluster, events, player, tools, hints, pathOf, run, signal } = session
   let number = 0
   let hinted = 0
   let performed = 0
@@ -48,7 +50,7 @@ export async function playGameDay(session: Session): Promise<void> {
     const to = events.clock.now()
     const step = {
       type: 'step',
-      procedure: BY_HAND,
+      procedure: player,
       origin: 'shell',
       number: ++number,
       title,
@@ -65,13 +67,13 @@ export async function playGameDay(session: Session): Promise<void> {
     },
     async runbook([verb, name]) {
       if (verb === 'list') {
-        note(`${BY_HAND} reads the table of procedures`)
+        note(`${player} reads the table of procedures`)
         const [tables = ''] = readWithoutLinks(join(RUNBOOK, 'README.md')).split(/^## /m)
         return tables
       }
       if (verb === 'show' && name !== undefined) {
         const text = readWithoutLinks(pathOf(name))
-        note(`${BY_HAND} reads ${name}`)
+        note(`${player} reads ${name}`)
         return text
       }
       if (verb !== 'run' || name === undefined) {
@@ -84,7 +86,7 @@ export async function playGameDay(session: Session): Promise<void> {
     async hint() {
       const hint = hints[hinted] ?? 'There are no more hints.'
       if (hinted < hints.length)
-        note(`${BY_HAND} takes hint ${++hinted} of ${hints.length}: ${hint}`)
+        note(`${player} takes hint ${++hinted} of ${hints.length}: ${hint}`)
       return `${hint}\n`
     },
   } satisfies Record<string, Tool>)
