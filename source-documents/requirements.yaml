@@ -341,7 +341,7 @@
 
 - title: Vault is available 99.9 % of the time
   source: RB 1
-  not-tested: "`./drill evidence coverage` compares recovery times with the 43 min of a month"
+  not-tested: each recovery time is measured; availability over a month is not
 
 - title: Backups are encrypted in the bucket
   source: RB 2, 3.1
@@ -377,7 +377,7 @@
 
 - title: The runbook is reviewed every 90 days
   source: RB, Document Status
-  not-tested: "`./drill evidence coverage` says when it is due"
+  not-tested: "`./drill evidence coverage` shows the age of the last review"
 
 - title: Audit logs are retained for 90 days
   source: HLD, log storage

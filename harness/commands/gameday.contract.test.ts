@@ -58,5 +58,5 @@ test('level 1 is played through the shell', async () => {
   expect(objectives.map(({ detail }) => detail)).toContain(
     '"kill vault-1, vault-2, vault-3", by the operator',
   )
-  expect(read('report.html')).toMatch(/Repaired by hand within .*, by vault-drill within/)
+  expect(read('report.html')).toMatch(/Time to repair: .* \(vault-drill: .*\)\. 0 hints/)
 })

@@ -63,7 +63,10 @@ test('a project gets its own objectives and dates, and nothing else', async () =
 })
 
 describe('a full restore that passed', () => {
-  const [passed, looser] = [/^openbao: 1 of \d+ passed, 7 days/, /0 of .* with a looser limit/]
+  const [passed, looser] = [
+    /^openbao: 1 passed, 7 days/,
+    /^openbao: full-restore ran with a looser limit/,
+  ]
   test.each<[string, string, Record<string, object>, RegExp, more?: string]>([
     ['is evidence with the same limit', 'RTO', {}, passed],
     ['is evidence with a stricter limit', 'RTO', { rto: { withinMs: minutes(5) } }, passed],
@@ -122,9 +125,9 @@ test('each requirement has the last results of its scenarios', async () => {
   )
   const lines = await coverageOf(reports, project)
   expect(['Balancer', 'Region', 'Fast', 'Safe'].map((title) => resultOf(lines, title))).toEqual([
-    'openbao: 0 of 1 passed, balancer-lost failed, 4 days ago',
-    'openbao: 1 of 2 passed, 5 days ago',
-    'openbao: 0 of 1 passed, region:failover ran with a looser limit, 5 days ago',
+    'openbao: balancer-lost failed, 4 days ago',
+    'openbao: 1 passed, 5 days ago; 1 of 2 never run',
+    'openbao: region:failover ran with a looser limit, 5 days ago',
     'not tested: it is physical',
   ])
 })

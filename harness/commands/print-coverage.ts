@@ -48,7 +48,7 @@ export async function describeCoverage(
   ]
 }
 
-/** `vault: 2 of 3 scenarios passed, leader-crash failed, 5 days ago`. The age is that of the oldest. */
+/** `vault: 2 passed, leader-crash failed, 5 days ago; 1 of 4 never run`. The age is that of the oldest. */
 function describeResults(all: readonly Evidence[], scenarios: number, now: number): string {
   if (all.length === 0) return chalk.yellow('never run')
   const products = [...Map.groupBy(all, ({ product }) => product)].map(([product, results]) => {
@@ -56,13 +56,15 @@ function describeResults(all: readonly Evidence[], scenarios: number, now: numbe
     const passed = results.length - others.length
     const oldest = Math.min(...results.map(({ drill }) => Date.parse(drill.run.file.started)))
     const parts = [
-      (passed === scenarios ? chalk.green : chalk.yellow)(`${passed} of ${scenarios} passed`),
+      ...(passed > 0 ? [chalk.green(`${passed} passed`)] : []),
       ...others.map(({ scenario, result }) =>
         chalk.red(`${scenario} ${result === 'looser' ? 'ran with a looser limit' : result}`),
       ),
       `${formatMs(Math.max(0, now - oldest))} ago`,
     ]
-    return `${product}: ${parts.join(', ')}`
+    const missing = scenarios - results.length
+    const rest = missing > 0 ? `; ${chalk.yellow(`${missing} of ${scenarios} never run`)}` : ''
+    return `${product}: ${parts.join(', ')}${rest}`
   })
   return products.sort().join(' · ')
 }

@@ -282,7 +282,7 @@ test('verify refuses a run that is not signed', async () => {
     '--signers',
     signers,
   ])
-  expect(called).toMatchObject({ status: 64, stderr: expect.stringContaining('nobody has signed') })
+  expect(called).toMatchObject({ status: 64, stderr: expect.stringContaining('is not signed') })
 })
 
 test('says how to install ssh-keygen', () => {
@@ -408,7 +408,7 @@ test('does not sign as approver with the key of the operator', async () => {
 
 test('the first page says what was drilled, by whom, and the corrective actions', async () => {
   const folder = copyOf(join(home, 'unsigned'))
-  const failure = '| key-rotated: the state of the key; it was false |'
+  const failure = '| key-rotated: the state of the key: false |'
   edit(folder, 'review.md', `${failure} | | |`, `${failure} Rotate it | Linus | 1 March |`)
   await prepareEvidence(folder, ADA)
   const text = readFileSync(join(folder, 'evidence.html'), 'utf8')
@@ -419,7 +419,7 @@ test('the first page says what was drilled, by whom, and the corrective actions'
   expect(text).toContain(
     'key-rotated The KMS key is as it should be the state of the key false missed',
   )
-  expect(text).toContain('it was false Rotate it Linus 1 March')
+  expect(text).toContain('the key: false Rotate it Linus 1 March')
   expect(text).toContain('rotate-kms-key, step 1: Tell the others done by Ada')
   expect(text).toContain('rotate-kms-key, step 2: Decide skipped; 10 min assumed')
 })
@@ -468,7 +468,7 @@ describe('finds what was forged before the signature:', () => {
         cpSync(join(folder, 'key-rotated'), join(folder, 'key-rotated-again'), { recursive: true })
         edit(folder, 'key-rotated-again/events.jsonl', '"holds":false', '"holds":true')
       },
-      'key-rotated-again is one try too many: key-rotated has a result',
+      'key-rotated-again is one attempt too many: key-rotated has a result',
     ],
     [
       'a scenario of another run',

@@ -57,6 +57,9 @@ export const text = (value: string): string =>
     .replaceAll(/\s+/g, ' ')
     .replaceAll(/[^\p{L}\p{N}\s.,:;()%/+-]/gu, (character) => `&#${character.codePointAt(0)};`)
 
+/** The same, with each number and its unit on one line. */
+export const quantity = (value = ''): string => text(value).replaceAll(/(?<=\d) /g, '&nbsp;')
+
 /** Reads a file that ships with vault-drill, relative to this folder. */
 export const readBundled = (file: string): string =>
   readFileSync(join(import.meta.dirname, file), 'utf8')

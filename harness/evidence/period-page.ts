@@ -12,6 +12,7 @@ import {
   answersOf,
   describeCode,
   htmlPage,
+  quantity,
   readBundled,
   statedIn,
   table,
@@ -168,7 +169,7 @@ const MAX_NAMES = 4
 const coverageTable = (name: string, rows: Audit['objectives']): string =>
   table(
     [name, 'Target', 'Source', 'Last result in this period', 'Not drilled in this period'],
-    rows.map(({ title, target = '', source, tests, notTested, results }) => {
+    rows.map(({ title, target, source, tests, notTested, results }) => {
       const lines = results.map(({ scenario, product, result, drill }) => {
         const word = result === 'looser' ? 'no evidence (looser limit)' : result
         const when = text(`${product}, ${dayOf(drill.run.file.started)}`)
@@ -181,8 +182,7 @@ const coverageTable = (name: string, rows: Audit['objectives']): string =>
       const names = `<small>${text(notTested ?? others.join(', '))}</small>`
       const summary = `<summary>${others.length} of ${tests.length} scenarios</summary>`
       const rest = others.length > MAX_NAMES ? `<details>${summary}${names}</details>` : names
-      const unbroken = text(target).replaceAll(/(?<=\d) /g, '&nbsp;')
-      return [text(title), unbroken, text(source), lines.join('') || none, rest]
+      return [text(title), quantity(target), text(source), lines.join('') || none, rest]
     }),
   )
 

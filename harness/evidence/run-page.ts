@@ -10,6 +10,7 @@ import {
   answersOf,
   describeCode,
   htmlPage,
+  quantity,
   type Reviewed,
   readBundled,
   table,
@@ -33,7 +34,7 @@ export function runPage(drill: Reviewed, writer: RunFile['code']): string {
     `${title}: ${run.file.id}`,
     `<small>${text(about)}</small>
 
-# <span class="result ${isPartial ? '' : result}">${title}</span> <span>${text(`${counts} ${sentence}`)}</span>
+# <span class="result ${isPartial ? '' : result}">${title}</span> <span>${text(`${sentence} ${counts}`)}</span>
 
 Operator: **${text(review.operator || 'none')}** · Approver: **${text(review.approver || 'none')}**
 
@@ -84,14 +85,14 @@ This page: ${describeCode(writer)}.</small>
 
 const resultsOf = ({ scenarios }: Run): readonly (readonly string[])[] =>
   scenarios.flatMap(({ entry, verdict }) => {
-    const name = `**${text(entry.name)}** ${text(verdict.title)}`
+    const name = `**${text(entry.name)}** <small>${text(verdict.title)}</small>`
     const objectives = verdict.objectives.filter(({ isInformational }) => !isInformational)
     if (objectives.length === 0) return [[name, 'none', '', '', entry.result, '']]
     return objectives.map((objective, i) => [
       i === 0 ? name : '',
       text(objective.label),
       text(describeMeasurement(objective)),
-      text(objective.target ?? ''),
+      quantity(objective.target),
       `<span class="${objective.result}">${objective.result}</span>`,
       text(objective.source ?? ''),
     ])

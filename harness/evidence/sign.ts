@@ -7,7 +7,7 @@ import { type Run, readRun } from '../report/read-run.ts'
 import { openCorrectiveActions } from './corrective-actions.ts'
 import { counts, readDrills } from './drills.ts'
 import { REVIEW, readReview, writeReview } from './review.ts'
-import { findWrongPeople, pagesOf, verifyRun } from './verify.ts'
+import { findWrongSigners, pagesOf, verifyRun } from './verify.ts'
 
 /**
  * Writes a `review.md` to fill in, unless the run has one. It has the corrective actions that the signed
@@ -73,7 +73,7 @@ export async function signRun(folder: string, { key, role, name }: Signer): Prom
   const review = readReview(run)
   const problems =
     role === 'operator'
-      ? [...findLeaks(run), ...findWrongPeople(run, review)]
+      ? [...findLeaks(run), ...findWrongSigners(run, review)]
       : await findForgery(folder)
   const person = review[role]
   if (person === '' && role === 'operator') {

@@ -114,7 +114,7 @@ describe('report', () => {
       (out) => [...withSecond({})(out), write(out, 'k', { suite: 'kubernetes' })],
     ],
     [
-      'a whole run on each product',
+      'a complete run on each product',
       (out) => [
         write(out, 'one', { suite: 'nightly' }),
         write(out, 'one', {
@@ -230,7 +230,7 @@ describe('report', () => {
       'one/verdict.json is wrong',
     ],
     [
-      'a shard that poses as a whole run',
+      'a shard that poses as a complete run',
       (out) => [edit(shard(out, 1), 'run.json', /"missing".*?"two"\s*]\s*},/gs, '')],
       'run.json says missing',
     ],
@@ -575,16 +575,16 @@ describe.each<[string, (reports: string) => void, RegExp]>([
 })
 
 test.each<[what: string, make: (reports: string) => unknown, says: string]>([
-  ['a pass', (reports) => write(reports, 'balancer-lost'), 'openbao: 1 of 1 passed'],
+  ['a pass', (reports) => write(reports, 'balancer-lost'), 'openbao: 1 passed'],
   [
     'a forged pass',
     (reports) => forgePass(write(reports, 'balancer-lost', { holds: false }), 'balancer-lost'),
-    'openbao: 0 of 1 passed, balancer-lost invalid',
+    'openbao: balancer-lost invalid',
   ],
   [
     'a pass of next year',
     (reports) => write(reports, 'balancer-lost', { daysAgo: -365 }),
-    'openbao: 0 of 1 passed, balancer-lost invalid',
+    'openbao: balancer-lost invalid',
   ],
   [
     "a user's scenario of the same name",
@@ -598,7 +598,7 @@ test.each<[what: string, make: (reports: string) => unknown, says: string]>([
         reports,
         [false, true].map((holds) => checkRecord('balancer-lost', { holds })),
       ),
-    'openbao: 0 of 1 passed, balancer-lost failed',
+    'openbao: balancer-lost failed',
   ],
 ])('evidence coverage shows %s as what it is', async (_, make, says) => {
   const reports = newFolder()

@@ -82,15 +82,15 @@ export async function verifyRun(folder: string, demands: Demands = {}): Promise<
     throw new WrongInput(`there is no list of signers ${signers}`)
   }
   const changes = isSigned(folder) ? findChanges(folder) : []
-  const { stored, tries } = readStored(folder, changes)
+  const { stored, attempts } = readStored(folder, changes)
   const judged: Judged[] = []
-  for (const each of tries) judged.push(await judgeAgain(folder, each))
+  for (const each of attempts) judged.push(await judgeAgain(folder, each))
   const run = deriveRun(stored, judged)
   const review = readReview(run)
   // Each step relies on the one before, and would only repeat its findings.
   let problems = changes.map(invalid)
-  if (problems.length === 0) problems = findContradictions(stored, tries, judged).map(invalid)
-  if (problems.length === 0) problems = findOmissions(run.file, tries, suites)
+  if (problems.length === 0) problems = findContradictions(stored, attempts, judged).map(invalid)
+  if (problems.length === 0) problems = findOmissions(run.file, attempts, suites)
   const notCompared = judged.flatMap((each) => each.notCompared ?? [])
   if (problems.length === 0 && isSigned(folder)) {
     const pages = await comparePages(run)
@@ -124,7 +124,7 @@ function thisVersion(): RunFile['code'] {
 
 function readStored(folder: string, changes: readonly string[]) {
   try {
-    return { stored: readRun(folder), tries: readTries(folder) }
+    return { stored: readRun(folder), attempts: readTries(folder) }
   } catch (error) {
     if (!(error instanceof WrongInput) || changes.length === 0) throw error
     const message = [...changes.map((change) => `${folder}: ${change}`), error.message].join('\n')
@@ -186,16 +186,16 @@ const CLOCK_SKEW_MS = hours(1)
 /** Finds what the records contradict in the verdicts and in `run.json`. */
 function findContradictions(
   { file }: Run,
-  tries: readonly Try[],
+  attempts: readonly Try[],
   judged: readonly Judged[],
 ): readonly string[] {
-  if (tries.length === 0) return ['the folders of all scenarios are missing']
+  if (attempts.length === 0) return ['the folders of all scenarios are missing']
   const { leaks: _, ...stored } = file
-  const derived = describeRun(tries, stored.ended !== undefined)
+  const derived = describeRun(attempts, stored.ended !== undefined)
   const { started, ended = started } = derived
   const isInFuture = [started, ended].some((time) => Date.parse(time) > Date.now() + CLOCK_SKEW_MS)
   return [
-    ...findGaps(tries),
+    ...findGaps(attempts),
     ...judged.flatMap(({ problem }) => problem ?? []),
     ...differences(stored, derived),
     ...(isInFuture ? [`the run is dated in the future: ${started} to ${ended}`] : []),
@@ -203,8 +203,12 @@ function findContradictions(
 }
 
 /** Finds what keeps valid records from being one complete run. */
-function findOmissions(file: RunFile, tries: readonly Try[], suites: readonly string[]): Problem[] {
-  const parts = partsOf(tries)
+function findOmissions(
+  file: RunFile,
+  attempts: readonly Try[],
+  suites: readonly string[],
+): Problem[] {
+  const parts = partsOf(attempts)
   const absent = suites.filter((suite) => !parts.some(({ header }) => header.suite === suite))
   const omissions = [
     ...absent.map((suite) => `the suite ${suite} did not run`),
@@ -249,7 +253,7 @@ function differences(file: Readonly<Record<string, unknown>>, derived: RunFile):
 }
 
 /** Operator and approver must be two people, each with an address. */
-export function findWrongPeople({ scenarios }: Run, review: Review): readonly string[] {
+export function findWrongSigners({ scenarios }: Run, review: Review): readonly string[] {
   const { operator, approver } = review
   const unknown = roles.filter((role) => review[role] !== '' && !addressOf(review[role]))
   if (unknown.length > 0) {
@@ -268,7 +272,7 @@ export function findWrongPeople({ scenarios }: Run, review: Review): readonly st
 
 /** Exactly those whom the review names must have signed. */
 function checkSignatures(run: Run, review: Review, signers?: string): readonly Problem[] {
-  const wrong = findWrongPeople(run, review)
+  const wrong = findWrongSigners(run, review)
   if (wrong.length > 0) return wrong.map(invalid)
   return roles.flatMap((role) => {
     const person = review[role]

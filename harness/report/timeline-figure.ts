@@ -118,7 +118,7 @@ function barsOf(timeline: Timeline, end: number): Readonly<Record<string, readon
     ),
     'Writes fail': outagesOf('write'),
     'Reads fail': outagesOf('read'),
-    'Connecting fails': outagesOf('fresh'),
+    'Connects fail': outagesOf('fresh'),
   }
 }
 

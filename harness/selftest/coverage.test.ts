@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { parse } from 'yaml'
 import { describeLimit, readCoverage } from '../evidence/coverage.ts'
+import { isNamed } from '../project/objectives.ts'
 import { loadProject } from '../project/project.ts'
 import { readRequirements } from '../project/requirements.ts'
 import { readCatalogue } from '../run/catalogue.ts'
@@ -12,10 +13,11 @@ import { sabotage } from './sabotage.ts'
 const ROOT = join(import.meta.dirname, '../..')
 
 const project = loadProject(ROOT)
-const { scenarios } = await readCatalogue(project.scenarios)
+const { scenarios } = await readCatalogue([], project)
 const requirements = readRequirements(project)
 const tested = requirements.filter((each) => each['not-tested'] === undefined)
 const untested = requirements.filter((each) => !tested.includes(each))
+const named = requirements.flatMap((each) => each.scenarios)
 
 /** The source of a limit that neither document has. */
 const GUARD = 'regression guard'
@@ -34,6 +36,30 @@ test('a limit is called a regression guard exactly where the project calls it so
       .map(({ scenario }) => `${title}: ${scenario}`),
   )
   expect(wrong).toEqual([])
+})
+
+/** Scenarios that test no requirement of the documents. `seal` means each `seal:…`. */
+const BEYOND_THE_DOCUMENTS = [
+  'audit-blocked',
+  'documents',
+  'drain:no-budget',
+  'gameday',
+  'interrupted',
+  'known-bug',
+  'monitoring:disk-hangs',
+  'monitoring:quiet',
+  'old-backup:in-place',
+  'old-backup:region-lost',
+  'seal',
+  'upgrade',
+]
+
+/** So the requirement is not forgotten when a scenario is added. */
+test('each scenario is named by a requirement, or listed as beyond the documents', () => {
+  const missing = [...scenarios.keys()].filter(
+    (name) => !named.includes(name) && !BEYOND_THE_DOCUMENTS.some((each) => isNamed(name, each)),
+  )
+  expect(missing).toEqual([])
 })
 
 test('each tested requirement has a control, and its controls sabotage its own scenarios', () => {

@@ -5,6 +5,7 @@ import { writeJson } from '../lib/replace-file.ts'
 import { formatMs } from '../lib/time.ts'
 import { type RunFile, runId, type ScenarioEntry } from '../record/run-file.ts'
 import type { Verdict } from '../record/verdict.ts'
+import { recoveryIn } from '../report/history.ts'
 import { readKeptRun } from './kept-run.ts'
 import { writeRecord } from './write-run.ts'
 
@@ -64,7 +65,7 @@ function writeScenario(
 ): Verdict {
   const record = readKeptRun(STORIES[story])
   const judged = judgeRun(record)
-  const objective = judged.objectives.find(({ id }) => id === 'recovery')
+  const objective = recoveryIn(judged.objectives)
   const isSlow = recoveryMs > (objective?.limit ?? Number.POSITIVE_INFINITY)
   const { result = isSlow ? 'failed' : 'passed' } = asked
   const measured = { measured: formatMs(recoveryMs), value: recoveryMs } as const
@@ -77,7 +78,7 @@ function writeScenario(
         ? 'The host was too busy to time the recovery.'
         : `Clients were served again after ${formatMs(recoveryMs)}.`,
     objectives: judged.objectives.map((each) =>
-      each.id === 'recovery' ? { ...each, ...measured, result: isSlow ? 'missed' : 'met' } : each,
+      each === objective ? { ...each, ...measured, result: isSlow ? 'missed' : 'met' } : each,
     ),
     started,
     ended: started,

@@ -19,10 +19,11 @@ const kept = (name: string, day: string): RunRecord => startedAt(`${day}T02:00Z`
  */
 export async function writeQuarter(out: string, keys: readonly [string, string]): Promise<void> {
   const slow = 'made-recovery-too-slow'
+  const tested = kept('made-rehearsal', '2026-10-14')
   const runs: readonly (readonly [RunRecord, string?])[] = [
     [kept('full-restore', '2026-10-05')],
     [kept('leader-crash', '2026-10-06')],
-    [kept('made-rehearsal', '2026-10-14')],
+    [{ ...tested, plan: { ...tested.plan, name: 'snapshot-test' } }],
     [kept(slow, '2026-10-20')],
     [kept('leader-crash-2', '2026-10-21'), 'the phone number of the bank was old'],
     [kept('standby-loss', '2026-10-30')],
