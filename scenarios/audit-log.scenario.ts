@@ -1,13 +1,5 @@
-import {
-  type Drill,
-  failover,
-  kill,
-  minutes,
-  noLostWrites,
-  scenario,
-  seconds,
-  secretsBelow,
-} from 'vault-drill'
+import { type Drill, failover, kill, minutes, noLostWrites, scenario, seconds } from 'vault-drill'
+import { secretsBelow } from '../harness/faults/data.ts'
 import {
   COLLECT_LOGS,
   find,

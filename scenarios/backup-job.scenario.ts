@@ -2,7 +2,6 @@ import {
   awsError,
   awsUnreachable,
   type Drill,
-  HOME,
   hours,
   latencyAdded,
   minutes,
@@ -10,6 +9,7 @@ import {
   noLostWrites,
   scenario,
 } from 'vault-drill'
+import { HOME } from '../harness/docker/containers.ts'
 import { failedStepOf } from './support/failed-step.ts'
 
 const JOB = `${HOME}/runbook/job.sh backup`

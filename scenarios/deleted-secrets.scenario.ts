@@ -1,11 +1,5 @@
-import {
-  minutes,
-  noLostWrites,
-  noOutage,
-  scenario,
-  secretsBelow,
-  secretsDeleted,
-} from 'vault-drill'
+import { minutes, noLostWrites, noOutage, scenario, secretsDeleted } from 'vault-drill'
+import { secretsBelow } from '../harness/faults/data.ts'
 
 const SECRET = 'tenants/drill/exchanges/binance/trading'
 const data = { api_key: 'drill-key', secret: 'drill-secret' }

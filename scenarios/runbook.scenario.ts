@@ -6,9 +6,9 @@ import {
   rpo,
   rto,
   scenario,
-  secretsBelow,
   secretsDeleted,
 } from 'vault-drill'
+import { secretsBelow } from '../harness/faults/data.ts'
 
 /** Procedures for a healthy cluster. The others repair something, and have their own scenarios. */
 const ROUTINE = [

@@ -10,12 +10,12 @@ import {
   latency,
   latencyAdded,
   minutes,
-  readAlerts,
   runbook,
   scenario,
   seal,
   seconds,
 } from 'vault-drill'
+import { readAlerts } from '../harness/cluster/user-alerts.ts'
 import { run } from '../scenarios/support/changes-after-backup.ts'
 
 const suites = ['weekly'] as const

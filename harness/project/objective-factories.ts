@@ -2,7 +2,10 @@
 import type { Objective } from '../record/objectives.ts'
 import { type ProjectObjective, TIMED } from './objectives.ts'
 
-/** What each objective with an explicit limit may say about itself. */
+/**
+ * The options of an objective with an explicit limit.
+ * @example const policy: ObjectiveOptions = { source: 'DR policy 4.2' }
+ */
 export type ObjectiveOptions = {
   /** Where the number comes from, such as `DR policy 4.2`. Reports quote it. */
   readonly source?: string

@@ -10,7 +10,10 @@ export type ProjectObjective = {
   readonly isPlanned?: true
 }
 
-/** What a scenario lists below `objectives`. */
+/**
+ * An entry of a scenario's `objectives`.
+ * @example const common: readonly ScenarioObjective[] = [rto(), noLostWrites()]
+ */
 export type ScenarioObjective = Objective | ProjectObjective
 
 type Entry = Project['objectives']['per-scenario'][number]

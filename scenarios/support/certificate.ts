@@ -1,4 +1,5 @@
-import { type Drill, HOME } from 'vault-drill'
+import type { Drill } from 'vault-drill'
+import { HOME } from '../../harness/docker/containers.ts'
 
 /** Does the first, manual step of `renew-certificate`: it issues a new certificate for a node. */
 export async function bringCertificate({ docker: cluster }: Drill, node: string): Promise<void> {

@@ -1,0 +1,138 @@
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { expect, test } from 'vitest'
+import { FAULTS } from './faults/catalogue.ts'
+import { type Fault, type FaultKind, whereOf } from './faults/fault.ts'
+import * as api from './index.ts'
+import { formatMs } from './lib/time.ts'
+import { readCatalogue } from './run/catalogue.ts'
+
+const EXPORTS = readExports()
+
+test('the docstrings of all exported values are found', () => {
+  expect(EXPORTS.map(({ name }) => name)).toEqual(expect.arrayContaining(Object.keys(api)))
+})
+
+test('each public export has a docstring with an example', () => {
+  const undocumented = EXPORTS.filter(({ text, examples }) => text === '' || examples.length === 0)
+  expect(undocumented.map(({ name, file }) => `${name} in ${file}`)).toEqual([])
+})
+
+test('docs/reference.md is up to date (vitest --update writes it)', async () => {
+  const { scenarios, suites, broken } = await readCatalogue()
+  expect(broken).toEqual([])
+  const suiteRows = [...suites].map(([name, { description, scenarios }]) => {
+    return row(code(name), description, String(scenarios.length))
+  })
+  const scenarioRows = [...scenarios].map(([name, { title, suites = [], takesMs }]) => {
+    return row(code(name), title, suites.join(', '), takesMs ? formatMs(takesMs) : '')
+  })
+  const objectives = EXPORTS.filter(
+    ({ name, file }) => file.endsWith('objective-factories.ts') && name in api,
+  )
+  await expect(`# Reference: scenarios, faults and objectives
+
+<!-- Generated from the code by harness/index.test.ts. -->
+
+A [scenario](#scenarios) injects [faults](#faults), runs procedures, and checks [objectives](#objectives). To write one, see [Your first scenario](first-scenario.md). The limits of your objectives are in the [project file](project-file.md).
+
+## Scenarios
+
+Run one with \`vault-drill run NAME\`, and a suite with \`vault-drill run --suite NAME\`. A name before a colon selects its whole group.
+
+| Suite | Purpose | Scenarios |
+|---|---|---|
+${suiteRows.join('\n')}
+
+Durations are estimates for two cores, and include the start of the cluster.
+
+| Scenario | What happens | Suites | Duration |
+|---|---|---|---|
+${scenarioRows.join('\n')}
+
+## Faults
+
+Inject a fault into the sandbox with \`vault-drill inject NAME SELECTOR --set KEY=VALUE\`. In a scenario, import its function from \`vault-drill\`.
+
+A selector is \`leader\`, \`standby\` (one), \`standbys\`, \`all\` (nodes), a node name, \`balancer\`, \`operator\`, or a comma-separated list.
+
+| Fault | Effect | Selectors | Only in | In a scenario |
+|---|---|---|---|---|
+${FAULTS.map(faultRow).join('\n')}
+
+| Fault | Setting | Meaning | Default | Values |
+|---|---|---|---|---|
+${FAULTS.flatMap(settingRows).join('\n')}
+
+## Objectives
+
+Import these functions from \`vault-drill\`, and list them under \`objectives\` in a scenario. Durations are in milliseconds: use \`seconds()\`, \`minutes()\` and \`hours()\`.
+
+${objectives.map(objectiveSection).join('\n\n')}
+`).toMatchFileSnapshot('../docs/reference.md')
+})
+
+type Export = {
+  readonly name: string
+  readonly file: string
+  /** The docstring up to its first tag. */
+  readonly text: string
+  readonly params: readonly string[]
+  readonly examples: readonly string[]
+}
+
+/** The exports of `index.ts`, types too, with the docstrings of their declarations. */
+function readExports(): readonly Export[] {
+  const read = (file: string) => readFileSync(join(import.meta.dirname, file), 'utf8')
+  const statements = read('index.ts').matchAll(/^export (?:type )?(?:\*|\{([^}]*)\}) from '(.+)'/gm)
+  const declaration =
+    /(?:\/\*\*((?:(?!\*\/)[\s\S])*)\*\/\n)?^export (?:abstract |async )?(?:const|function|class|type) (\w+)/gm
+  return [...statements].flatMap(([, list, file = '']) => {
+    const docs = new Map([...read(file).matchAll(declaration)].map(([, doc, name]) => [name, doc]))
+    const names = list?.match(/\b(?!type\b)\w+/g) ?? [...docs.keys()]
+    return names.map((name = '') => {
+      const [text = '', ...tags] = (docs.get(name) ?? '').replaceAll(/^ \* ?/gm, '').split(/^@/m)
+      const tagged = (tag: string) =>
+        tags.filter((each) => each.startsWith(tag)).map((each) => each.slice(tag.length).trim())
+      return { name, file, text: text.trim(), params: tagged('param'), examples: tagged('example') }
+    })
+  })
+}
+
+/** The calls in the examples of the fault functions. Each is evaluated, so a wrong example throws. */
+const FAULT_CALLS = EXPORTS.filter(
+  ({ name, file }) => file.startsWith('./faults/') && name in api && name !== 'aim',
+).flatMap(({ name, examples }) => {
+  const [call] = new RegExp(`\\b${name}\\((?:[^()]|\\([^()]*\\))*\\)`).exec(examples.join()) ?? []
+  if (call === undefined) return []
+  const fault: Fault = new Function(...Object.keys(api), `return ${call}`)(...Object.values(api))
+  return { call, kind: fault.kind }
+})
+
+function faultRow(kind: FaultKind): string {
+  const calls = FAULT_CALLS.filter((each) => each.kind === kind).map(({ call }) => code(call))
+  const selectors = kind.selectors.map(code).join(' ')
+  return row(code(kind.name), kind.description, selectors, whereOf(kind) ?? '', calls.join(' '))
+}
+
+const settingRows = ({ name, settings = {} }: FaultKind): readonly string[] =>
+  Object.entries(settings).map(([key, setting]) => {
+    const { choices, min = 0, max } = setting
+    const range = max === undefined ? `${min} or more` : `${min} to ${max}`
+    const values =
+      choices?.map(code).join(' ') ?? (typeof setting.default === 'number' ? range : '')
+    return row(code(name), code(key), setting.description, code(String(setting.default)), values)
+  })
+
+const objectiveSection = ({ name, text, params, examples }: Export): string =>
+  [
+    `### ${name}`,
+    text.replaceAll('\n', ' '),
+    params.map((param) => param.replace(/^(\w+)/, '- `$1`:')).join('\n'),
+    ['```ts', ...examples, '```'].join('\n'),
+  ]
+    .filter((part) => part !== '')
+    .join('\n\n')
+
+const code = (text: string): string => `\`${text}\``
+const row = (...cells: readonly string[]): string => `| ${cells.join(' | ')} |`
