@@ -28,6 +28,9 @@ const KUBERNETES = 'harness/run/kubernetes-faults.contract.test.ts'
 /** The limits only end a test that hangs. The first test of a bare machine builds images. */
 const WITH_CLUSTERS = { fileParallelism: false, testTimeout: 900_000, hookTimeout: 1_800_000 }
 
+/** Node loads the files itself, as in a run. Only then can scenarios import 'vault-drill'. */
+const NATIVE = { experimental: { viteModuleRunner: false, nodeLoader: false } }
+
 // A test that fails now and then is a finding: nothing is tried twice.
 export default defineConfig({
   test: {
@@ -38,8 +41,7 @@ export default defineConfig({
           name: 'unit',
           include: ['harness/**/*.test.ts'],
           exclude: ['**/*.contract.test.ts'],
-          // Node strips the types itself, as in a run.
-          experimental: { viteModuleRunner: false, nodeLoader: false },
+          ...NATIVE,
           // Files share their workers, so the libraries are loaded once.
           isolate: false,
           testTimeout: 300_000, // for a busy machine; no test waits on purpose
@@ -58,7 +60,7 @@ export default defineConfig({
       { test: { name: 'kubernetes', include: [KUBERNETES], ...WITH_CLUSTERS } },
       { test: { name: 'slow', include: SLOW, ...WITH_CLUSTERS } },
       { test: { name: 'known-bugs', include: [KNOWN_BUGS], testTimeout: 900_000 } },
-      { test: { name: 'controls', include: [CONTROLS], testTimeout: 1_800_000 } },
+      { test: { name: 'controls', include: [CONTROLS], ...NATIVE, testTimeout: 1_800_000 } },
     ],
   },
 })
