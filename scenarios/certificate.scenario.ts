@@ -85,7 +85,7 @@ export default {
     objectives: [rto(), noLostWrites()],
     procedures: { 'renew-certificate': {} },
     async body(drill) {
-      const leader = await drill.cluster.leader()
+      const leader = await drill.cluster.waitForLeader()
       await drill.operator()
       await bringCertificate(drill, leader)
       await drill.inject(certificateExpired(leader))

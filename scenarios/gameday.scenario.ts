@@ -56,7 +56,7 @@ const level = (
       const [faults, ...procedures] = drill.choose('disaster', disasters)
       await drill.operator()
       // Always, so that the file does not reveal the fault.
-      await bringCertificate(drill, await drill.cluster.leader())
+      await bringCertificate(drill, await drill.cluster.waitForLeader())
       await drill.inject(...faults)
       await repair(drill, procedures)
     },

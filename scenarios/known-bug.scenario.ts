@@ -44,7 +44,7 @@ async function askStandby(
 
 /** An unauthenticated client cancels an operation that key holders have started. */
 async function cancelWithoutToken(drill: Drill, path: string, body: unknown) {
-  const vault = drill.cluster.vault(await drill.cluster.leader())
+  const vault = drill.cluster.vault(await drill.cluster.waitForLeader())
   await vault.call('PUT', path, { body })
   const canceled = vault.withToken(undefined).call('DELETE', path)
   await canceled.catch((error: Error) => drill.note(error.message))
@@ -55,7 +55,7 @@ async function cancelWithoutToken(drill: Drill, path: string, body: unknown) {
 
 /** Creates the user `drill`, who logs in with a password. */
 async function makeUser({ cluster }: Drill) {
-  const vault = cluster.vault(await cluster.leader())
+  const vault = cluster.vault(await cluster.waitForLeader())
   await vault.call('POST', 'sys/auth/userpass', { body: { type: 'userpass' } })
   await vault.call('POST', 'auth/userpass/users/drill', { body: { password: 'right' } })
   /** The status, where it is refused. */

@@ -28,7 +28,7 @@ export default {
     objectives: [rto(), noLostWrites()],
     procedures: { 'writes-fail': {}, 'start-nodes': {} },
     async body(drill) {
-      const leader = await drill.cluster.leader()
+      const leader = await drill.cluster.waitForLeader()
       await drill.operator()
       await drill.inject(diskHangs(leader))
       await drill.wait('time for a failover that does not come', seconds(15))

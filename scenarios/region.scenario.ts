@@ -73,7 +73,7 @@ export default {
       await drill.runProcedure('backup') // the job continues in the region that serves now
       await drill.heal()
       const isClosed = async () => {
-        await first.healthy({ withinMs: 0 })
+        await first.waitUntilHealthy({ withinMs: 0 })
         if (await acceptsWrites(first)) throw new NotYet('it accepts writes')
       }
       await drill.until('us-east-1 is back and closed', isClosed, minutes(3))

@@ -52,7 +52,7 @@ export async function clusterServes(
   cluster: Cluster,
   signal: AbortSignal | undefined,
 ): Promise<void> {
-  await cluster.healthy({ signal })
+  await cluster.waitUntilHealthy({ signal })
   await until(
     'a write through the load balancer is acknowledged',
     () => cluster.vault('balancer').call('POST', 'secret/data/drill/ready', { body: { data: {} } }),

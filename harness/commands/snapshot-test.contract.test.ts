@@ -129,7 +129,7 @@ for (const product of ['openbao', 'vault'] as const satisfies readonly Product[]
       const all = await resolveClusterImages(engine, plans, { offline: true })
       const images = imagesOf(release, all)
       cluster = await startCluster(engine, { ...release, run, cluster: { seal }, images })
-      const api = cluster.vault(await cluster.leader())
+      const api = cluster.vault(await cluster.waitForLeader())
       for (const name of ['a', 'b', 'c']) {
         await api.call('POST', `secret/data/${name}`, { body: { data: { name } } })
       }

@@ -66,7 +66,7 @@ afterAll(async () => {
 })
 
 beforeEach(async () => {
-  await cluster.healthy()
+  await cluster.waitUntilHealthy()
   events.length = 0
 })
 
@@ -107,7 +107,7 @@ test.for([...TESTED_FAULTS.docker.map(faultKind), CUSTOM])(
     expect(events.filter(({ type }) => type === 'doubt' || type === 'repair')).toEqual(
       procedure === undefined ? [] : [expect.not.objectContaining({ left: expect.anything() })],
     )
-    await cluster.healthy()
+    await cluster.waitUntilHealthy()
     expect(await traces()).toEqual(before)
   },
 )

@@ -69,7 +69,7 @@ async function waitForRecovery(): Promise<void> {
     }
   }
   await until('Kubernetes reports all servers as running', allRun, { withinMs: minutes(5) })
-  await cluster.healthy({ withinMs: minutes(5) })
+  await cluster.waitUntilHealthy({ withinMs: minutes(5) })
 }
 
 test.for(TESTED_FAULTS.kubernetes)('%s is seen, ends, and leaves nothing', async (name) => {

@@ -53,7 +53,7 @@ export const sequence = (
       await drill.heal()
       const healthy = { id: 'healthy', title: 'all nodes are healthy within 60 s' }
       let isHealthy = await drill.check(healthy, 'yes', () =>
-        yesAfter(drill.cluster.healthy({ withinMs: seconds(60), signal: drill.signal })),
+        yesAfter(drill.cluster.waitUntilHealthy({ withinMs: seconds(60), signal: drill.signal })),
       )
       drill.note('the leader steps down twice, as before maintenance; each step-down may take 5 s')
       const others = new Set(drill.cluster.nodes)
@@ -62,7 +62,7 @@ export const sequence = (
         const restMs = steppedDown + REST_MS - performance.now()
         if (restMs > 0)
           await drill.wait('a node that has stepped down does not lead for 10 s', restMs)
-        others.delete(await drill.cluster.leader())
+        others.delete(await drill.cluster.waitForLeader())
         isHealthy = await checkStepDown(drill)
         steppedDown = performance.now()
       }

@@ -3,16 +3,16 @@ import { type Drill, NotYet } from 'vault-drill'
 /** Upgrades one node, and makes it the leader. */
 export const letNewNodeLead = async (drill: Drill) => {
   const { docker: cluster } = drill
-  const vault = cluster.vault(await cluster.leader())
+  const vault = cluster.vault(await cluster.waitForLeader())
   type Response = { data: { config: { servers: { node_id: string; leader: boolean }[] } } }
   const { data } = await vault.call<Response>('GET', 'sys/storage/raft/configuration')
   // A step-down transfers leadership to the first other node in this list, if it is up to date.
   const first = data.config.servers.find(({ leader }) => !leader)?.node_id ?? ''
   await cluster.install(first, drill.upgrade.version)
   await drill.restart(first)
-  await cluster.healthy()
+  await cluster.waitUntilHealthy()
   await drill.until(`${first} leads`, async () => {
-    const leader = await cluster.leader()
+    const leader = await cluster.waitForLeader()
     if (leader === first) return
     await cluster.vault(leader).call('PUT', 'sys/step-down')
     throw new NotYet(`${leader} led`)
