@@ -67,7 +67,7 @@ export const Objective = z.discriminatedUnion('kind', [
   }),
   /** No alert is delivered. */
   kind('no-alert', {}),
-  /** The backup of a rehearsal opens with its keys. */
+  /** The snapshot of a snapshot test is restored and unsealed. */
   kind('restore', {}),
 ])
 export type Objective = z.infer<typeof Objective>
