@@ -272,7 +272,7 @@ export function asTyped(block: string): string {
 
 type Addition = readonly [at: number, text: string]
 
-/** @param forgive the command that is typed when they fail */
+/** @param forgive the command that runs when they fail */
 function looksIn(text: string, forgive: string): readonly Addition[] {
   const added: Addition[] = []
   const visit = (node: SyntaxNode): void => {

@@ -79,7 +79,7 @@ class Reader {
   readonly #on: 'kubernetes' | undefined
   /** Line of the file on which a block's text begins. */
   readonly #lines = new Map<object, number>()
-  /** Commands stand in the text of lists, because the procedure has no block. */
+  /** Commands are in the text of lists, because the procedure has no block. */
   #isInline = false
   /** The procedure starts a server on this host, for example to look into a backup. */
   #hasOwnServer = false

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { readBash } from './bash.ts'
 
-/** The commands that were typed on one host. Lines that a program printed are empty. */
+/** The commands behind the prompts of one host. Lines that a program printed are empty. */
 type Prompted = { readonly text: string; readonly host: string | undefined }
 
 /** `$ `, `% `, `❯ `, `~/folder $ `, `host:~$ `, `host# `, `user@host:~$ `, `[root@host ~]# `. */
@@ -60,7 +60,7 @@ export function readPrompts(text: string, mayBeRoot: boolean): readonly Prompted
 const isUnfinished = (text: string): boolean =>
   /\\$/.test(text) || readBash(text).problem !== undefined
 
-/** They lead to machines and to AWS. */
+/** They reach hosts and AWS. */
 const IN_DOCKER = [
   ...['ssh', 'scp', 'rsync', 'terraform', 'aws', 'systemctl', 'journalctl', 'service'],
   ...['docker', 'docker-compose', 'podman'],
