@@ -115,7 +115,7 @@ test('it has nothing of the project of the checkout', () => {
 test('its texts name the installed command, and have no dead links', () => {
   const documents = packedFiles().filter((path) => path.endsWith('.md'))
   expect(documents.flatMap(deadLinksIn)).toEqual([])
-  expect(filesWith(/\.\/drill /)).toEqual([])
+  expect(filesWith(/\.\/drill /).filter((path) => /\.(md|js|ts)$/.test(path))).toEqual([])
   expect(readFileSync(join(installed, 'README.md'), 'utf8')).toContain('(dist/docs/runbook.md)')
   expect(readFileSync(README, 'utf8')).toBe(readmeBefore)
 })

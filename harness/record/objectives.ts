@@ -15,9 +15,9 @@ const kind = <const Kind extends string, Shape extends z.ZodRawShape>(name: Kind
   })
 
 /**
- * One thing that a scenario objectives, as data. `judge/` compares it with the record of the run.
- * Each has an `id`, which is what `--limit id=value` names, and a `source`: the section of the
- * runbook (RB) or of the design document (HLD) that has the number.
+ * One objective of a scenario, as data. `judge/` compares it with the record of the run.
+ * Each has an `id`, which is what `--limit id=value` names, and a `source`: where the number
+ * comes from.
  */
 export const Objective = z.discriminatedUnion('kind', [
   /** From the fault until clients are served again without a break. */
