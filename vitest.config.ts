@@ -15,7 +15,7 @@ const SLOW = [
   'runbook/backup-job',
 ].map((file) => `harness/${file}.contract.test.ts`)
 
-/** Old bugs: ./drill run has to notice each. */
+/** Known bugs: ./drill run has to notice each. */
 const KNOWN_BUGS = 'harness/run/known-bugs.contract.test.ts'
 
 /** Sabotage that each tested objective has to notice. */
@@ -25,13 +25,13 @@ const CONTROLS = 'harness/selftest/controls.contract.test.ts'
 const FAULTS = 'harness/run/faults.contract.test.ts'
 const KUBERNETES = 'harness/run/kubernetes-faults.contract.test.ts'
 
-/** The limits only end a test that hangs. The first test of a bare machine builds images. */
+/** The limits only end a test that hangs. The first test of a bare host builds images. */
 const WITH_CLUSTERS = { fileParallelism: false, testTimeout: 900_000, hookTimeout: 1_800_000 }
 
 /** Node loads the files itself, as in a run. Only then can scenarios import 'vault-drill'. */
 const NATIVE = { experimental: { viteModuleRunner: false, nodeLoader: false } }
 
-// A test that fails now and then is a finding: nothing is tried twice.
+// A test that fails now and then is a finding: no test is retried.
 export default defineConfig({
   test: {
     retry: 0,
@@ -44,7 +44,7 @@ export default defineConfig({
           ...NATIVE,
           // Files share their workers, so the libraries are loaded once.
           isolate: false,
-          testTimeout: 300_000, // for a busy machine; no test waits on purpose
+          testTimeout: 300_000, // for a busy host; no test waits on purpose
           hookTimeout: 300_000,
         },
       },

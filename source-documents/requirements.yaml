@@ -61,7 +61,7 @@
   limit: 1min
   limit-source: regression guard
   scenarios: [leader-partitioned]
-  controls: [cut-off-pod-kept]
+  controls: [partitioned-pod-kept]
 
 - title: In Kubernetes, the leader crashes or its pod is deleted, and clients are served
   source: HLD, production environment

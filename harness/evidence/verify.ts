@@ -12,13 +12,13 @@ import { FORMAT, Format, readJson } from '../record/files.ts'
 import { readRecord } from '../record/read-record.ts'
 import { hashPlan } from '../record/record.ts'
 import {
+  type Attempt,
   callOf,
   describeRun,
   findGaps,
   partsOf,
   type RunFile,
-  readTries,
-  type Try,
+  readAttempts,
 } from '../record/run-file.ts'
 import { Code } from '../record/run-header.ts'
 import { unpackedText } from '../record/secrets.ts'
@@ -124,7 +124,7 @@ function thisVersion(): RunFile['code'] {
 
 function readStored(folder: string, changes: readonly string[]) {
   try {
-    return { stored: readRun(folder), attempts: readTries(folder) }
+    return { stored: readRun(folder), attempts: readAttempts(folder) }
   } catch (error) {
     if (!(error instanceof WrongInput) || changes.length === 0) throw error
     const message = [...changes.map((change) => `${folder}: ${change}`), error.message].join('\n')
@@ -133,7 +133,7 @@ function readStored(folder: string, changes: readonly string[]) {
 }
 
 /** An attempt whose `outcome` is the verdict of its raw files. */
-type Judged = Try & {
+type Judged = Attempt & {
   readonly problem?: string
   readonly notCompared?: string
 }
@@ -141,7 +141,7 @@ type Judged = Try & {
 /** Derives the verdict of an attempt again, and compares it with the one that is stored. */
 async function judgeAgain(
   runFolder: string,
-  { folder, plan, outcome: stored }: Try,
+  { folder, plan, outcome: stored }: Attempt,
 ): Promise<Judged> {
   if (stored === undefined) return { folder, plan }
   try {
@@ -186,7 +186,7 @@ const CLOCK_SKEW_MS = hours(1)
 /** Finds what the records contradict in the verdicts and in `run.json`. */
 function findContradictions(
   { file }: Run,
-  attempts: readonly Try[],
+  attempts: readonly Attempt[],
   judged: readonly Judged[],
 ): readonly string[] {
   if (attempts.length === 0) return ['the folders of all scenarios are missing']
@@ -205,7 +205,7 @@ function findContradictions(
 /** Finds what keeps valid records from being one complete run. */
 function findOmissions(
   file: RunFile,
-  attempts: readonly Try[],
+  attempts: readonly Attempt[],
   suites: readonly string[],
 ): Problem[] {
   const parts = partsOf(attempts)

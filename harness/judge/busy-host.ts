@@ -59,7 +59,7 @@ const STARVED_MS = 4000
 
 /**
  * How many milliseconds of an outage a busy host may have caused. It can make all requests time out
- * for some seconds. It does not make a server answer with an error.
+ * for some seconds. It does not make a server respond with an error.
  */
 export function outageDelay(record: RunRecord, outage: Outage): number {
   const lengthMs = outage.to - outage.from

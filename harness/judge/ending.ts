@@ -4,7 +4,7 @@ import type { Reason } from '../record/verdict.ts'
 import type { Facts } from './facts.ts'
 import { ofType, startOf } from './timeline.ts'
 
-/** Why a run does not pass: a code for programs, and a sentence for people. */
+/** Why a run does not pass: a code for programs, and a sentence for the user. */
 export type Finding = { readonly reason: Reason; readonly because: string }
 
 /** Why a scenario did not run to its end. */

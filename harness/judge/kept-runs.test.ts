@@ -12,7 +12,7 @@ import { ofType } from './timeline.ts'
  */
 const DIFFERENT: Readonly<Record<string, readonly [Verdict['result'], why: string]>> = {
   'backup-job-broken-off': ['error', 'what the harness broke is no verdict on the cluster'],
-  'bring-up': ['inconclusive', 'nobody read data back'],
+  'bring-up': ['inconclusive', 'no data was read back'],
   'made-flapping': ['passed', 'clients were served for 1.9 s at the end, which is nearly the 2 s'],
   'made-harness-died': ['error', 'what the harness broke is no verdict on the cluster'],
   'made-load-slow-before': ['failed', 'the host was idle, and the SLO is enforced before a fault'],
@@ -25,7 +25,7 @@ test.each(keptRuns())('%s gets the verdict that it once got, or there is a reaso
   expect(result, `${because}\nIt was: ${run.verdict.because}`).toBe(expected)
 })
 
-/** Fields of a record and of a verdict that hold text for people. */
+/** Fields of a record and of a verdict that hold text for display. */
 const WORDING = new Set([
   ...['message', 'text', 'title', 'source', 'saw', 'why', 'output', 'error', 'expected', 'found'],
   ...['procedure', 'witness', 'because', 'label', 'measured', 'detail', 'doubts', 'procedures'],
@@ -70,7 +70,7 @@ describe('a run on a busy host', () => {
   test.each<[string, EventBody | undefined, Verdict['result'], boolean]>([
     ['is run again alone', undefined, 'inconclusive', true],
     [
-      'is not when somebody interfered',
+      'is not after outside interference',
       { type: 'doubt', kind: 'interference', text: '' },
       'inconclusive',
       false,
@@ -86,12 +86,12 @@ describe('a run on a busy host', () => {
   })
 })
 
-test('a run in which people took part is not run again', () => {
+test('a run with an operator is not run again', () => {
   const plan = { ...overloaded.plan, attended: true } as const
   expect(judgeRun({ ...overloaded, plan }).runAgainAlone).toBe(false)
 })
 
-test('an old answer is told with the leaders of that moment', () => {
+test('a stale read is reported with the leaders of that moment', () => {
   const { because } = judgeRun(readKeptRun('frozen-leader-reads-old-data'))
   expect(because).toMatch(/ was known, while vault-3 and vault-1 both said that they lead\.$/)
 })
@@ -114,9 +114,9 @@ test.each([
     'start-nodes (built-in)',
   ],
   ['nowhere else', undefined, undefined],
-])('names the procedures that were typed %s', (_, runbook, typed) => {
+])('names the procedures that ran %s', (_, runbook, named) => {
   const run = readKeptRun('leader-crash')
-  expect(judgeRun({ ...run, plan: { ...run.plan, runbook } }).procedures).toBe(typed)
+  expect(judgeRun({ ...run, plan: { ...run.plan, runbook } }).procedures).toBe(named)
 })
 
 test('names the chart that was installed, with its version', () => {
@@ -130,7 +130,7 @@ test('names the chart that was installed, with its version', () => {
 })
 
 test.each([
-  ['somebody restarts a standby', [], ['node-down']],
+  ['a standby is restarted from outside', [], ['node-down']],
   ['the scenario restarts a standby', ['restart'], []],
 ] as const)('when %s, the reasons are right', (_, [type], reasons) => {
   const run = readKeptRun('standby-loss')
@@ -144,13 +144,13 @@ test.each([
 test.each([
   [['start-nodes'], 'start-nodes'],
   [['renew-certificate', 'start-nodes'], 'renew-certificate and start-nodes'],
-  [['somebody', 'start-nodes'], 'the operator'],
+  [['operator', 'start-nodes'], 'the operator'],
 ])('after %j, the repair is credited to %s', (procedures, says) => {
   const run = readKeptRun('leader-crash')
   const { at = 0, fault = 0 } = ofType(run.events, 'witnessed')[0] ?? {}
-  const typed = procedures.map((procedure, i) => {
+  const steps = procedures.map((procedure, i) => {
     const time = { at: at + i + 1, from: at + i, to: at + i + 1 }
-    const origin = procedure === 'somebody' ? 'shell' : 'built-in'
+    const origin = procedure === 'operator' ? 'shell' : 'built-in'
     return {
       ...time,
       type: 'step',
@@ -163,7 +163,7 @@ test.each([
   })
   const repair = { at: at + 10, type: 'repair', fault } as const
   const events = run.events.filter(({ type }) => type !== 'step' && type !== 'repair')
-  const { objectives } = judgeRun({ ...run, events: [...events, ...typed, repair] })
+  const { objectives } = judgeRun({ ...run, events: [...events, ...steps, repair] })
   expect(objectives.map((each) => each.detail)).toContainEqual(
     expect.stringMatching(`kill.*, by ${says}$`),
   )

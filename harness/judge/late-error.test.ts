@@ -10,7 +10,7 @@ const harnessError = (after: number, kind: 'timeout' | 'other') =>
 const tooSlow = withObjectives(failover(500, { source: 'test' }))(crash)
 
 describe('an error of the harness after data was read back', () => {
-  test('hides no missed objective, and gives it no second try on a busy host', () => {
+  test('hides no missed objective, and gives it no second attempt on a busy host', () => {
     const verdict = judgeRun(harnessError(collecting, 'timeout')(busy(tooSlow)))
     expect(verdict).toMatchObject({ result: 'failed', runAgainAlone: false })
     expect(verdict.reasons[0]).toBe('slow-recovery')

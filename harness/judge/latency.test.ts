@@ -28,11 +28,11 @@ const judge = (
   return judgeLoad(objective, facts as unknown as Facts)
 }
 
-describe('a procedure that is typed from 10 to 20 s', () => {
+describe('a procedure that runs from 10 to 20 s', () => {
   const steps = [{ procedure: 'backup', from: 10_000, to: 20_000 }]
   test.each<[string, (second: number) => number, string, number[]]>([
-    ['slows nobody down', () => 4, 'met', [4, 4, 4]],
-    ['slows requests down while it is typed', (at) => (at === 15 ? 60 : 4), 'missed', [4, 60, 4]],
+    ['slows no request down', () => 4, 'met', [4, 4, 4]],
+    ['slows requests down while it runs', (at) => (at === 15 ? 60 : 4), 'missed', [4, 60, 4]],
     ['blocks everybody as it ends', (at) => (at === 19 ? 1500 : 4), 'missed', [4, 1500, 4]],
     ['leaves slow requests', (at) => (at === 25 ? 60 : 4), 'missed', [4, 4, 60]],
     ['follows slow requests', (at) => (at === 5 ? 60 : 4), 'missed', [60, 4, 4]],

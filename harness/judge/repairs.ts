@@ -79,7 +79,7 @@ export function judgeRepairs(facts: Facts): readonly ObjectiveResult[] {
 
 /**
  * Whether only an election was missing when the healing began. Most nodes were unsealed then, and
- * one of them became the leader before clients were served. The objective recovery time judges how
+ * one of them became the leader before clients were served. The RTO judges how
  * long that took.
  */
 function onlyElected({ history, timeline }: Facts, healed: number, served: number): boolean {

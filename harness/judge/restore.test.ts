@@ -84,10 +84,10 @@ describe('a snapshot test', () => {
       'shows nothing when something was missing',
       [
         failed,
-        { type: 'doubt', kind: 'not-tested', text: 'not rehearsed, because there is no Docker' },
+        { type: 'doubt', kind: 'not-tested', text: 'not tested, because there is no Docker' },
       ],
       'inconclusive',
-      'Not rehearsed, because there is no Docker.',
+      'Not tested, because there is no Docker.',
     ],
     [
       'fails when secrets are missing',
@@ -110,7 +110,7 @@ describe('a snapshot test', () => {
 })
 
 test('a backup without a date has no age', () => {
-  const run = readKeptRun('made-rehearsal')
+  const run = readKeptRun('made-snapshot-test')
   const backup = run.plan.backup && { ...run.plan.backup, savedAt: undefined }
   const { objectives } = judgeRun({ ...run, plan: { ...run.plan, backup } })
   expect(objectives[0]?.detail).toBe('with 3 of 5 unseal keys')

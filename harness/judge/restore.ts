@@ -4,7 +4,7 @@ import type { Facts } from './facts.ts'
 import { duration, type Judgement } from './judgement.ts'
 import { ofType } from './timeline.ts'
 
-/** A backup opens when a server has restored this very file, and leads with its data. */
+/** Met when a server has restored this exact file and become the leader with its data. */
 export function judgeRestore(_: ObjectiveOf<'restore'>, { plan, events }: Facts): Judgement {
   const { sha256, savedAt = '', opensWith } = plan.backup ?? {}
   const restore = ofType(events, 'restore').find((event) => event.sha256 === sha256)

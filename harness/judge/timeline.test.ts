@@ -27,7 +27,7 @@ test('each second has the share of each region', () => {
   ])
 })
 
-test('a node leads from the first answer that says so to the last one', () => {
+test('a node leads from the first response that says so to the last one', () => {
   const says = (second: number, key: string, value: string) =>
     asked(second, { lane: 'health', f: 'health', key, value })
   const { leaders } = timeline([

@@ -65,7 +65,7 @@ const NEEDED = {
 const CONFIG = 'server.ha.raft.config'
 const REGISTRATION = 'service_registration "kubernetes"'
 /** Helm merges several files, and what `--set` adds. Argo CD leaves no release that Helm knows. */
-export const HELM_GOT =
+const HELM_GOT =
   'helm get values vault -n vault > all.yaml (with Argo CD: your files in one, with a line --- between them)'
 const DEFAULT_VALUES = 'server: { ha: { enabled: true, raft: { enabled: true } } }'
 const DEFAULT_CONFIG = `storage "raft" {}\n${REGISTRATION} {}`

@@ -117,7 +117,7 @@ const scenarioFilesIn = (path: string): readonly string[] =>
     : [path]
 
 /** The S3 bucket of a project's backups. Scenarios need one even where the backups are elsewhere. */
-export const bucketOf = ({ backups }: Project): string =>
+const bucketOf = ({ backups }: Project): string =>
   /^s3:\/\/([^/]+)/.exec(backups.location)?.[1] ?? DEFAULT_NAMES.bucket
 
 /** The names that the project's clusters use: `ClusterOptions.names`. */

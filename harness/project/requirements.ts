@@ -39,7 +39,7 @@ const Entry = z
   })
 
 /** What the file holds that a project names by `requirements`. */
-export const RequirementsFile = z.array(Entry, 'expected a list of requirements')
+const RequirementsFile = z.array(Entry, 'expected a list of requirements')
 
 /** A requirement of the user's DR plan. `place` is `requirements.yaml:12: [3]`, for messages. */
 export type Requirement = z.output<typeof Entry> & { readonly place: string }

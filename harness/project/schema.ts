@@ -155,7 +155,7 @@ export const ProjectFile = z.strictObject({
       'keys-rotated': Day.optional().describe('When the recovery keys were last rotated.'),
     })
     .prefault({})
-    .describe('Your names, people and times.'),
+    .describe('Your host and key names, roles, and provisioning time.'),
   objectives: Objectives.describe('What each scenario is judged against.'),
   backups: z
     .strictObject({

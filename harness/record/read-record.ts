@@ -17,7 +17,7 @@ export type RunRecord = {
 
 /**
  * Reads a run from its folder. A write is in the history twice, before it is sent and after it was
- * answered; the later line counts.
+ * completed; the later line counts.
  * @throws {WrongInput} with file, line and field for a malformed or foreign file
  */
 export async function readRecord(folder: string): Promise<RunRecord> {

@@ -8,7 +8,7 @@ import { Format, list, Ms } from './files.ts'
 /**
  * A run of one scenario is a folder:
  *
- * - `plan.json`: what was going to happen and what was objective, written before anything starts
+ * - `plan.json`: the steps and the objectives, written before anything starts
  * - `events.jsonl`: what the harness did and saw
  * - `history.jsonl`: the clients' requests and the responses
  * - `host.jsonl`: once a second, how busy the host was; written by the clients' process
@@ -17,7 +17,7 @@ import { Format, list, Ms } from './files.ts'
  * - `logs/`: what servers and clients printed, and the goroutine dumps of unresponsive servers
  *
  * All times are milliseconds since the run's start, on one monotonic clock. Fields with
- * sentences (`message`, `text`, `title`, `saw`) are for people: no code may read their wording.
+ * sentences (`message`, `text`, `title`, `saw`) are for display: no code may read their wording.
  */
 
 export const Phase = z.enum([
@@ -70,7 +70,7 @@ export const PerformedStep = z.strictObject({
   manualMs: Ms.optional(),
   /** Who has to do a manual step, where the project names them. */
   asked: z.string().optional(),
-  /** Who did it. Missing: nobody. */
+  /** Who did it. Missing: it was skipped. */
   by: z.string().optional(),
 })
 
@@ -84,7 +84,7 @@ export const GameDay = z.strictObject({
   performed: z.int(),
 })
 
-/** An alert was delivered to the receiver. `pending`: its rule is true while all is well. */
+/** An alert was delivered to the receiver. `pending`: its rule is true while the cluster is healthy. */
 export const DeliveredAlert = z.strictObject({
   name: z.string(),
   status: z.enum(['pending', 'firing', 'resolved']),
@@ -111,7 +111,7 @@ export const DOUBTS = [
 
 /** One line of `events.jsonl`. */
 export const Event = z.discriminatedUnion('type', [
-  /** The first line. It has the SHA-256 of `plan.json`, so that nobody can change the plan later. */
+  /** The first line. It has the SHA-256 of `plan.json`, which reveals a later change of the plan. */
   event('plan', { format: Format, sha256: z.string() }),
   event('phase', { name: Phase }),
   /** Wall-clock time of this instant; places logs and k6 samples. */

@@ -19,7 +19,7 @@ test('reports/latest leads to the newest run', () => {
   expect(readlinkSync(join(folder, 'latest'))).toBe('second')
 })
 
-test("somebody's own folder of that name stays", () => {
+test("a user's folder of that name stays", () => {
   const folder = reports()
   mkdirSync(join(folder, 'latest'))
   linkLatest(join(folder, 'first'))

@@ -18,7 +18,7 @@ import { RunHeader, Shard } from './run-header.ts'
 import { findMissing, type Part } from './shards.ts'
 import { Verdict } from './verdict.ts'
 
-const Attempt = z.strictObject({
+const AttemptEntry = z.strictObject({
   /** Name of the scenario's folder, below that of the run. */
   folder: z.string(),
   ...Verdict.pick({ result: true, because: true }).shape,
@@ -26,12 +26,12 @@ const Attempt = z.strictObject({
 
 const ScenarioEntry = z.strictObject({
   name: z.string(),
-  ...Attempt.shape,
+  ...AttemptEntry.shape,
   /**
-   * All tries, the first one first, where a scenario was run again: it was stopped, or the host had
+   * All attempts, the first one first, where a scenario was run again: it was stopped, or the host had
    * been too busy. The entry itself has the last one.
    */
-  attempts: list(Attempt).optional(),
+  attempts: list(AttemptEntry).optional(),
 })
 
 const Names = list(z.string())
@@ -60,7 +60,7 @@ const RunFile = z.strictObject({
   ended: z.iso.datetime().optional(),
   /** Of the scenarios in this folder. Missing when `ended` is missing. */
   exitCode: z.int().optional(),
-  /** What the servers said of themselves, and the ids of their images. */
+  /** The versions that the servers reported, and the ids of their images. */
   products: list(z.strictObject({ product: Product, version: z.string(), images: Names })),
   /** Names of all scenarios in this folder, in their order; for both products where both run. */
   asked: Names,
@@ -72,17 +72,17 @@ const RunFile = z.strictObject({
 
 export type RunFile = z.infer<typeof RunFile>
 export type ScenarioEntry = z.infer<typeof ScenarioEntry>
-type Attempt = z.infer<typeof Attempt>
+type AttemptEntry = z.infer<typeof AttemptEntry>
 
-export type Try = {
+export type Attempt = {
   readonly folder: string
   readonly plan: Plan & { readonly run: RunHeader }
-  /** Missing until the try has ended, and for ever when it was killed. */
+  /** Missing until the attempt has ended, and forever when it was killed. */
   readonly outcome?: Verdict | undefined
 }
 
-/** All tries in the folder of a run. @throws {WrongInput} for a file that is not as we write it. */
-export const readTries = (runFolder: string): readonly Try[] =>
+/** All attempts in the folder of a run. @throws {WrongInput} for an invalid file. */
+export const readAttempts = (runFolder: string): readonly Attempt[] =>
   readdirSync(runFolder)
     .filter((folder) => existsSync(join(runFolder, folder, 'plan.json')))
     .map((folder) => {
@@ -92,47 +92,51 @@ export const readTries = (runFolder: string): readonly Try[] =>
     })
 
 /** The same for all scenarios of one call of `./drill run`, and for no other. */
-export const callOf = ({ plan }: Try): string => {
+export const callOf = ({ plan }: Attempt): string => {
   const { id, options, seed, shard } = plan.run
   return JSON.stringify([id, options, seed, shard])
 }
 
-/** The tries of each scenario, the first one first. Scenarios are in the order asked for. */
-export function byScenario(tries: readonly Try[]): readonly (readonly [Try, ...Try[]])[] {
-  const place = (each: Try) => `${callOf(each)} ${String(each.plan.run.number).padStart(6)}`
-  const started = ({ outcome }: Try) => outcome?.started ?? 'not yet'
-  const inOrder = tries.toSorted(
+/** The attempts of each scenario, the first one first. Scenarios are in the order asked for. */
+export function byScenario(
+  attempts: readonly Attempt[],
+): readonly (readonly [Attempt, ...Attempt[]])[] {
+  const place = (each: Attempt) => `${callOf(each)} ${String(each.plan.run.number).padStart(6)}`
+  const started = ({ outcome }: Attempt) => outcome?.started ?? 'not yet'
+  const inOrder = attempts.toSorted(
     (a, b) => place(a).localeCompare(place(b)) || started(a).localeCompare(started(b)),
   )
-  return [...Map.groupBy(inOrder, place).values()] as [Try, ...Try[]][]
+  return [...Map.groupBy(inOrder, place).values()] as [Attempt, ...Attempt[]][]
 }
 
 /** `again-alone`: once more, while no other scenario runs. */
 export type State = 'open' | 'again-alone' | 'done'
 
 /**
- * What a scenario still needs after these tries. A result is final, with one exception: what a busy
- * host has made doubtful is tried again once.
+ * What a scenario still needs after these attempts. A result is final, with one exception: what a busy
+ * host has made doubtful runs again once.
  */
-export function stateOf(tries: readonly Try[]): State {
-  const whole = tries.flatMap(({ outcome }) => (outcome?.wasInterrupted === false ? [outcome] : []))
-  if (whole.length === 0) return 'open'
-  return whole.length === 1 && whole[0]?.runAgainAlone ? 'again-alone' : 'done'
+export function stateOf(attempts: readonly Attempt[]): State {
+  const complete = attempts.flatMap(({ outcome }) =>
+    outcome?.wasInterrupted === false ? [outcome] : [],
+  )
+  if (complete.length === 0) return 'open'
+  return complete.length === 1 && complete[0]?.runAgainAlone ? 'again-alone' : 'done'
 }
 
 /**
  * Sums up a run. `isOver`: its process came to its end, even if it did not run all scenarios.
- * @param tries of one run, or of several that were put together
+ * @param attempts of one run, or of several that were put together
  */
-export function describeRun(tries: readonly Try[], isOver: boolean): RunFile {
-  const scenarios = byScenario(tries)
+export function describeRun(attempts: readonly Attempt[], isOver: boolean): RunFile {
+  const scenarios = byScenario(attempts)
   const [first] = scenarios
   if (first === undefined) throw new WrongInput('the run has no scenario')
   const { id, suite, seed, code, inputs, host } = first[0].plan.run
-  const parts = partsOf(tries)
+  const parts = partsOf(attempts)
   const { leftOut, ...missing } = findMissing(parts)
   const started = parts.map((part) => part.started).sort()[0] as string
-  const ends = tries.flatMap(({ outcome }) => outcome?.ended || [])
+  const ends = attempts.flatMap(({ outcome }) => outcome?.ended || [])
   const entries = scenarios.flatMap(entryOf)
   return {
     format: FORMAT,
@@ -150,28 +154,30 @@ export function describeRun(tries: readonly Try[], isOver: boolean): RunFile {
       ended: ends.sort().at(-1) ?? started,
       exitCode: exitCodeOf(entries, scenarios.length),
     }),
-    products: productsOf(tries),
+    products: productsOf(attempts),
     asked: scenarios.map(([{ plan }]) => plan.name),
     scenarios: entries,
   }
 }
 
-/** The calls of `./drill run` that made these tries. */
-export const partsOf = (tries: readonly Try[]): readonly Part[] =>
-  [...Map.groupBy(byScenario(tries).flat(), callOf).values()].map((same) => {
-    const header = (same[0] as Try).plan.run
+/** The calls of `./drill run` that made these attempts. */
+export const partsOf = (attempts: readonly Attempt[]): readonly Part[] =>
+  [...Map.groupBy(byScenario(attempts).flat(), callOf).values()].map((same) => {
+    const header = (same[0] as Attempt).plan.run
     const starts = same.flatMap(({ outcome }) => outcome?.started || [])
     const planned = same.map(({ plan }) => plan.name)
     return { header, planned, started: starts.sort()[0] ?? timeOf(header.id) }
   })
 
-function entryOf(tries: readonly Try[]): readonly ScenarioEntry[] {
-  const attempts = tries.flatMap(({ folder, outcome }): readonly Attempt[] =>
+function entryOf(attempts: readonly Attempt[]): readonly ScenarioEntry[] {
+  const ended = attempts.flatMap(({ folder, outcome }): readonly AttemptEntry[] =>
     outcome === undefined ? [] : [{ folder, result: outcome.result, because: outcome.because }],
   )
-  const last = attempts.at(-1)
+  const last = ended.at(-1)
   if (last === undefined) return []
-  return [{ name: tries[0]?.plan.name ?? '', ...last, ...(attempts.length > 1 && { attempts }) }]
+  return [
+    { name: attempts[0]?.plan.name ?? '', ...last, ...(ended.length > 1 && { attempts: ended }) },
+  ]
 }
 
 /** Set when the runs of several hosts were put together. */
@@ -191,9 +197,9 @@ function joined(parts: readonly Part[], started: string) {
 }
 
 /** A product that no server has named yet has the version that was planned. */
-function productsOf(tries: readonly Try[]): RunFile['products'] {
-  const seen = tries.flatMap(({ outcome }) => outcome ?? [])
-  const planned = tries
+function productsOf(attempts: readonly Attempt[]): RunFile['products'] {
+  const seen = attempts.flatMap(({ outcome }) => outcome ?? [])
+  const planned = attempts
     .map(({ plan: { product, version } }) => ({ product, version, images: [] }))
     .filter(({ product }) => !seen.some((each) => each.product === product))
   const all = Map.groupBy([...seen, ...planned], ({ product, version }) => `${product} ${version}`)
@@ -206,21 +212,21 @@ function productsOf(tries: readonly Try[]): RunFile['products'] {
 
 /** 0 all passed · 1 an objective was missed · 2 inconclusive · 10 harness or host failed. */
 export function exitCodeOf(
-  results: readonly { readonly result: Attempt['result'] }[],
+  results: readonly { readonly result: AttemptEntry['result'] }[],
   asked: number,
 ): number {
-  const has = (wanted: Attempt['result']) => results.some(({ result }) => result === wanted)
+  const has = (wanted: AttemptEntry['result']) => results.some(({ result }) => result === wanted)
   if (has('failed')) return 1
   if (has('error')) return 10
   return has('inconclusive') || results.length < asked ? 2 : 0
 }
 
 /** Says what is missing or too much in a run. Each plan knows its place in the run. */
-export function findGaps(tries: readonly Try[]): readonly string[] {
-  const planOf = ({ plan: { run: _, ...plan } }: Try) => JSON.stringify(plan)
+export function findGaps(attempts: readonly Attempt[]): readonly string[] {
+  const planOf = ({ plan: { run: _, ...plan } }: Attempt) => JSON.stringify(plan)
   // A run may be resumed on another host.
-  const headerOf = ({ plan }: Try) => JSON.stringify({ ...plan.run, number: 0, host: 0 })
-  const gaps = byScenario(tries).flatMap((all) =>
+  const headerOf = ({ plan }: Attempt) => JSON.stringify({ ...plan.run, number: 0, host: 0 })
+  const gaps = byScenario(attempts).flatMap((all) =>
     all.slice(1).flatMap((each, i) => {
       const { folder } = each
       if (planOf(each) !== planOf(all[0])) return `${folder} has another plan than ${all[0].folder}`
@@ -228,9 +234,9 @@ export function findGaps(tries: readonly Try[]): readonly string[] {
       return `${folder} is one attempt too many: ${all[i]?.folder} has a result`
     }),
   )
-  const calls = [...Map.groupBy(tries, callOf).values()]
+  const calls = [...Map.groupBy(attempts, callOf).values()]
   for (const same of calls) {
-    const [first] = same as [Try, ...Try[]]
+    const [first] = same as [Attempt, ...Attempt[]]
     const { id, of } = first.plan.run
     for (const each of same.filter((other) => headerOf(other) !== headerOf(first))) {
       gaps.push(`${each.folder} and ${first.folder} disagree about the run ${id}`)
@@ -251,7 +257,7 @@ export const runId = (name: string, started: Date): string =>
 const timeOf = (id: string): string =>
   id.replace(/^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z.*/s, '$1-$2-$3T$4:$5:$6.000Z')
 
-/** @throws {WrongInput} when there is no `run.json`, or with the field in which it is not ours */
+/** @throws {WrongInput} when there is no `run.json`, or with the field that is invalid */
 export function readRunFile(folder: string): RunFile {
   const path = join(folder, 'run.json')
   if (!existsSync(path)) throw new WrongInput(`${folder} is no run: it has no run.json`)
@@ -260,33 +266,33 @@ export function readRunFile(folder: string): RunFile {
 
 /**
  * Puts the runs of several hosts into one new folder, as if one host had run them all. It does
- * not check the result: `verifyRun` says whether the parts are complete and fit together.
- * @throws {WrongInput} when the folder exists, or a part has lost a scenario
+ * not check the result: `verifyRun` says whether the shards are complete and fit together.
+ * @throws {WrongInput} when the folder exists, or a shard has lost a scenario
  */
 export function mergeRuns(folders: readonly string[], to: string): void {
   if (existsSync(to)) throw new WrongInput(`${to} exists; name a new folder`)
   const runs = folders.map((folder, i) => {
     const rename = (name: string) => `${i + 1}-${name}`
-    return { folder, rename, file: readRunFile(folder), tries: readTries(folder) }
+    return { folder, rename, file: readRunFile(folder), attempts: readAttempts(folder) }
   })
-  const tries = runs.flatMap(({ rename, tries }) =>
-    tries.map((each) => ({ ...each, folder: rename(each.folder) })),
+  const attempts = runs.flatMap(({ rename, attempts }) =>
+    attempts.map((each) => ({ ...each, folder: rename(each.folder) })),
   )
-  const calls = runs.flatMap((run) => [...new Set(run.tries.map(callOf))])
+  const calls = runs.flatMap((run) => [...new Set(run.attempts.map(callOf))])
   if (new Set(calls).size < calls.length) throw new WrongInput('one run is named twice')
-  const gaps = findGaps(tries)
+  const gaps = findGaps(attempts)
   if (gaps.length > 0) throw new WrongInput(gaps.join('\n'))
   mkdirSync(to, { recursive: true })
-  for (const { folder, rename, tries } of runs) {
-    for (const each of tries) {
+  for (const { folder, rename, attempts } of runs) {
+    for (const each of attempts) {
       cpSync(join(folder, each.folder), join(to, rename(each.folder)), { recursive: true })
     }
   }
   const leaks = runs.flatMap(({ file, rename }) => (file.leaks ?? []).map(rename))
-  // When one was killed, the whole is not finished.
+  // When one was killed, the merged run is not finished.
   const isOver = runs.every(({ file }) => file.ended !== undefined)
   writeJson(join(to, 'run.json'), {
-    ...describeRun(tries, isOver),
+    ...describeRun(attempts, isOver),
     ...(leaks.length > 0 && { leaks }),
   })
 }

@@ -13,8 +13,8 @@ const Server = z.strictObject({ product: z.string(), version: z.string() })
 export const Shard = z.strictObject({ index: Count, count: Count })
 
 /**
- * The run that a scenario belongs to. It is part of each plan, so that nobody can change
- * `run.json`, add a scenario or remove one without a trace.
+ * The run that a scenario belongs to. It is part of each plan, so a changed `run.json`, an added
+ * scenario and a removed one are all detected.
  */
 export const RunHeader = z.strictObject({
   /** Name of the run's folder: `20260118T020000Z-nightly`. */
@@ -28,7 +28,7 @@ export const RunHeader = z.strictObject({
   leftOut: Names.optional(),
   /** Scenarios that come from the user's files. All others are built in. */
   userScenarios: Names,
-  /** The command line, as typed. It is shown to people; code reads `settings`. */
+  /** The command line, as given. It is only displayed; code reads `settings`. */
   options: Names,
   /** The options that decide a result, by name: `{ nodes: '5', config: 'vault.hcl' }`. */
   settings: z.record(z.string(), z.string()),
@@ -38,7 +38,7 @@ export const RunHeader = z.strictObject({
   seed: z.string(),
   /** Version of the harness. */
   code: Code,
-  /** SHA-256 of our own files and, by their paths, of the user's. */
+  /** SHA-256 of the built-in files and, by their paths, of the user's. */
   inputs: z.record(z.string(), z.string()),
   host: z.strictObject({
     cores: z.number(),

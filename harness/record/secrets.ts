@@ -6,8 +6,8 @@ import { filesOf } from './signature.ts'
 
 /**
  * Returns the files of a run that contain a secret: as it is, or in base64 or hex. Packed files
- * are unpacked, and so are the logs in `report.html`. A run calls it at its end, because nobody
- * knows the secrets afterwards.
+ * are unpacked, and so are the logs in `report.html`. A run calls it at its end, because the
+ * secrets are unknown afterwards.
  */
 export function findSecrets(folder: string, secrets: readonly Secret[]): readonly string[] {
   const hasSecret = finderOf(secrets.flatMap((secret) => formsOf(secret.reveal())))
@@ -17,7 +17,7 @@ export function findSecrets(folder: string, secrets: readonly Secret[]): readonl
 }
 
 /**
- * Looks for many words at once. A long run has hundreds of secrets and 100 MB of files, so one
+ * Searches for many words at once. A long run has hundreds of secrets and 100 MB of files, so one
  * search for each word would take a minute.
  */
 function finderOf(words: readonly string[]): (text: string) => boolean {
@@ -52,7 +52,7 @@ function formsOf(secret: string): readonly string[] {
   const value = secret.split('\n').sort((a, b) => b.length - a.length)[0] ?? ''
   if (value.length < 8) return []
   const bytes = Buffer.from(value)
-  // In base64 the letters depend on what stands before the secret.
+  // In base64 the letters depend on what precedes the secret.
   const inBase64 = [0, 1, 2].map((before) =>
     Buffer.concat([Buffer.alloc(before), bytes])
       .toString('base64')
@@ -63,7 +63,7 @@ function formsOf(secret: string): readonly string[] {
   return [value, ...inBase64, ...inHex]
 }
 
-/** The text of a file; what was packed with gzip is in clear, also where it stands in base64. */
+/** The text of a file; gzip data is decompressed, also inside base64. */
 export const unpackedText = (file: string, content: Buffer): string =>
   file.endsWith('.gz')
     ? unpack(content)

@@ -33,7 +33,7 @@ function groupShards(parts: readonly Part[]): readonly (readonly [Part, ...Part[
 }
 
 /**
- * What these parts lack to be whole runs.
+ * What these parts lack to be complete runs.
  * @returns `shards` that are not there; `scenarios` that no shard has; `leftOut`: scenarios that a
  *   host could not run, unless another one ran them on the same servers with the same settings
  */

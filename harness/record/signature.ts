@@ -7,7 +7,7 @@ import { WrongInput } from '../lib/wrong-input.ts'
 /**
  * A signed run has a list of the hashes of all its files, in the format of `sha256sum`. The
  * operator and the approver sign this list with `ssh-keygen`, each with a key of their own and in a
- * namespace of their role, so nobody can use one signature in place of the other.
+ * namespace of their role, so one signature cannot replace the other.
  */
 const LIST = 'SHA256SUMS'
 
@@ -79,7 +79,7 @@ function hashFiles(folder: string): ReadonlyMap<string, string> {
   return new Map(files.map((file) => [file, hash('sha256', readFileSync(join(folder, file)))]))
 }
 
-/** Paths of the files in a folder, without what macOS adds when somebody opens or copies it. */
+/** Paths of the files in a folder, without what macOS adds when it is opened or copied. */
 export function filesOf(folder: string): readonly string[] {
   const entries = readdirSync(folder, { recursive: true, withFileTypes: true })
   return entries

@@ -12,7 +12,7 @@ import {
   Span,
 } from './record.ts'
 
-/** No doubt can hide these: the data itself shows them. */
+/** These fail a run even if it is otherwise inconclusive: the data itself shows them. */
 const DATA_REASONS = [
   'damaged-write',
   'deleted-is-back',
@@ -28,7 +28,7 @@ const DATA_REASONS = [
   'wrong-value',
 ] as const
 
-/** Every reason why a run does not pass. `harness/selftest/` has a spoiled record for each. */
+/** Every reason why a run does not pass. `harness/selftest/` has a corrupted record for each. */
 export const Reason = z.enum([
   ...DATA_REASONS,
   ...DOUBTS,
@@ -91,7 +91,7 @@ const SloPhase = z.strictObject({
 })
 export type SloPhase = z.infer<typeof SloPhase>
 
-/** One objective or check, and what was measured. Code reads the numbers; the texts are for people. */
+/** One objective or check, and what was measured. Code reads the numbers; the texts are for display. */
 const ObjectiveResult = z.strictObject({
   id: z.string(),
   /** That of the objective; `check`; or `fault-repaired`: a procedure has undone a fault. */

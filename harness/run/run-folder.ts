@@ -8,17 +8,17 @@ import { WrongInput } from '../lib/wrong-input.ts'
 import type { Plan } from '../record/plan.ts'
 import { readRecord } from '../record/read-record.ts'
 import {
+  type Attempt,
   byScenario,
   describeRun,
   findGaps,
   linkLatest,
   type RunFile,
+  readAttempts,
   readRunFile,
-  readTries,
   runId,
   type State,
   stateOf,
-  type Try,
 } from '../record/run-file.ts'
 import type { RunHeader } from '../record/run-header.ts'
 import { findSecrets } from '../record/secrets.ts'
@@ -33,7 +33,7 @@ export class RunFolder {
   readonly path: string
   readonly #unlock: () => void
   /** The key is the first plan of each scenario. */
-  readonly #tries = new Map<Plan, readonly [Try, ...Try[]]>()
+  readonly #attempts = new Map<Plan, readonly [Attempt, ...Attempt[]]>()
   #leaks: readonly string[] = []
 
   private constructor(path: string) {
@@ -57,7 +57,7 @@ export class RunFolder {
     folderNames(plans).forEach((folder, i) => {
       const place = { number: i + 1, of: plans.length }
       const plan = { ...(plans[i] as Plan), run: { id, ...header, ...place } }
-      run.#tries.set(plan, [run.#write(folder, plan)])
+      run.#attempts.set(plan, [run.#write(folder, plan)])
     })
     run.#sumUp(false)
     linkLatest(run.path)
@@ -74,15 +74,15 @@ export class RunFolder {
     const run = new RunFolder(path)
     try {
       run.#leaks = leaks
-      for (const { folder, outcome } of readTries(path)) {
+      for (const { folder, outcome } of readAttempts(path)) {
         const at = join(path, folder)
         if (outcome !== undefined || !hasBegun(at)) continue
         writeJson(join(at, 'verdict.json'), judgeRun(await readRecord(at)))
       }
-      const tries = readTries(path)
-      const gaps = findGaps(tries)
+      const attempts = readAttempts(path)
+      const gaps = findGaps(attempts)
       if (gaps.length > 0) throw new WrongInput(gaps.join('\n'))
-      for (const same of byScenario(tries)) run.#tries.set(same[0].plan, same)
+      for (const same of byScenario(attempts)) run.#attempts.set(same[0].plan, same)
       return run
     } catch (error) {
       run.#unlock()
@@ -92,30 +92,33 @@ export class RunFolder {
 
   /** One for each scenario, in the order asked for. */
   get plans(): readonly Plan[] {
-    return [...this.#tries.keys()]
+    return [...this.#attempts.keys()]
   }
 
   /** What a scenario still needs. */
-  stateOf = (plan: Plan): State => stateOf(this.#triesOf(plan))
+  stateOf = (plan: Plan): State => stateOf(this.#attemptsOf(plan))
 
   /** Path of the folder for the next attempt of a scenario, on this host. Its plan is in it. */
   begin(plan: Plan, host: RunHeader['host']): string {
-    const tries = this.#triesOf(plan)
-    const [{ folder: first, plan: planned }] = tries
+    const attempts = this.#attemptsOf(plan)
+    const [{ folder: first, plan: planned }] = attempts
     const isTaken = (name: string) => hasBegun(join(this.path, name))
     const folder = isTaken(first) ? firstFree(`${first}-again`, isTaken) : first
     const begun = this.#write(folder, { ...planned, run: { ...planned.run, host } })
-    const before = tries.filter((each) => each.folder !== folder)
-    this.#tries.set(plan, [...before, begun] as readonly Try[] as [Try, ...Try[]])
+    const before = attempts.filter((each) => each.folder !== folder)
+    this.#attempts.set(plan, [...before, begun] as readonly Attempt[] as [Attempt, ...Attempt[]])
     return join(this.path, folder)
   }
 
   /** Stores the verdict of the newest attempt. */
   end(plan: Plan, outcome: Verdict): void {
-    const tries = this.#triesOf(plan)
-    const last = { ...(tries.at(-1) as Try), outcome }
+    const attempts = this.#attemptsOf(plan)
+    const last = { ...(attempts.at(-1) as Attempt), outcome }
     writeJson(join(this.path, last.folder, 'verdict.json'), outcome)
-    this.#tries.set(plan, [...tries.slice(0, -1), last] as readonly Try[] as [Try, ...Try[]])
+    this.#attempts.set(plan, [...attempts.slice(0, -1), last] as readonly Attempt[] as [
+      Attempt,
+      ...Attempt[],
+    ])
     this.#sumUp(false)
   }
 
@@ -129,13 +132,13 @@ export class RunFolder {
     }
   }
 
-  #triesOf(plan: Plan): readonly [Try, ...Try[]] {
-    const tries = this.#tries.get(plan)
-    if (tries === undefined) throw new RangeError(`${plan.name} is no scenario of ${this.path}`)
-    return tries
+  #attemptsOf(plan: Plan): readonly [Attempt, ...Attempt[]] {
+    const attempts = this.#attempts.get(plan)
+    if (attempts === undefined) throw new RangeError(`${plan.name} is no scenario of ${this.path}`)
+    return attempts
   }
 
-  #write(folder: string, plan: Try['plan']): Try {
+  #write(folder: string, plan: Attempt['plan']): Attempt {
     mkdirSync(join(this.path, folder), { recursive: true })
     writeJson(join(this.path, folder, 'plan.json'), plan)
     return { folder, plan }
@@ -143,7 +146,7 @@ export class RunFolder {
 
   #sumUp(isOver: boolean): RunFile {
     const leaks = this.#leaks.length > 0 && { leaks: this.#leaks }
-    const file = { ...describeRun([...this.#tries.values()].flat(), isOver), ...leaks }
+    const file = { ...describeRun([...this.#attempts.values()].flat(), isOver), ...leaks }
     writeJson(join(this.path, 'run.json'), file)
     return file
   }

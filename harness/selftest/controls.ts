@@ -332,7 +332,7 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
     edits: [],
     failsWith: [{ objective: 'failover', reason: 'slow-recovery' }],
   },
-  'cut-off-pod-kept': {
+  'partitioned-pod-kept': {
     scenario: 'leader-partitioned',
     edits: [
       ['runbook/host-lost.md', '--grace-period=0', '--grace-period=0 --dry-run=client'],

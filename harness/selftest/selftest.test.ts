@@ -69,7 +69,7 @@ const between = journal.find(({ call }) => call > faultOf(crash) + 8000)?.key
 const loseBetween = operations(({ lane, key }) =>
   lane === 'read-back' && key === between ? { value: null } : undefined,
 )
-const fewAnswers = operations(({ lane }, after) =>
+const fewResponses = operations(({ lane }, after) =>
   lane === 'register' && after < 0 ? { outcome: 'unknown' } : undefined,
 )
 const refusesSlowly = operations(({ lane, key, call }, after) =>
@@ -77,7 +77,7 @@ const refusesSlowly = operations(({ lane, key, call }, after) =>
     ? { outcome: 'refused', end: call + 600 }
     : undefined,
 )
-const hardlyAnyAnswers = operations(({ lane, id }, after) =>
+const hardlyAnyResponses = operations(({ lane, id }, after) =>
   lane === 'register' && after < 0 && id % 20 > 0 ? { outcome: 'unknown' } : undefined,
 )
 const blocked = operations(({ lane, id }, after) =>
@@ -85,7 +85,7 @@ const blocked = operations(({ lane, id }, after) =>
     ? { outcome: 'unknown' }
     : undefined,
 )
-const slowAnswers = (from: number, to: number) =>
+const slowResponses = (from: number, to: number) =>
   operations((operation, after) =>
     isService(operation) && after >= from && after < to ? { end: operation.call + 900 } : undefined,
   )
@@ -172,7 +172,7 @@ const toRegion = (after: number): Spoil =>
   )
 const dns = { type: 'dns', region: 'west', nodes: ['vault-1', 'vault-2', 'vault-3'] } as const
 const promptDns = withObjectives(objectives.dnsFailover(1000, { source }))
-const claim = objectives.noOutage({ source, informational: true })
+const informational = objectives.noOutage({ source, informational: true })
 const fiveWrites: Spoil = (run) => {
   const few = run.history.filter(({ lane }) => lane === 'write').slice(-5)
   const keys = new Set(few.map(keyOf))
@@ -212,7 +212,7 @@ const onlyClaimed = withObjectives(objectives.consistency({ source, informationa
 const paused = event(0, {
   type: 'doubt',
   kind: 'interference',
-  text: 'somebody else paused vault-2',
+  text: 'another process paused vault-2',
 })
 const edited = event(0, { type: 'doubt', kind: 'input-changed', text: 'team/ has changed' })
 const doubt = (kind: EventOf<'doubt'>['kind']) => event(0, { type: 'doubt', kind, text: '' })
@@ -239,7 +239,7 @@ const DEFECTS: readonly Defect[] = [
   ['lost-write', 'a write is missing', readBack({ value: null })],
   [
     'lost-write',
-    'a write is missing, and the scenario only claims that none is',
+    'a write is missing, and the objective is informational',
     withObjectives(objectives.noLostWrites({ source, informational: true })),
     readBack({ value: null }),
   ],
@@ -270,7 +270,7 @@ const DEFECTS: readonly Defect[] = [
   ],
   ['damaged-write', 'a write has another value', readBack({ value: '?' })],
   ['not-read-back', 'a write was not read back', readBack('drop')],
-  ['not-read-back', 'nobody read any data back', notReadBack('')],
+  ['not-read-back', 'no data was read back', notReadBack('')],
   ['not-read-back', 'no shared secret was read back', notReadBack('register', 'deleted')],
   [
     'not-read-back',
@@ -283,7 +283,7 @@ const DEFECTS: readonly Defect[] = [
   ],
   ['foreign-snapshot', 'another file was restored than the run had saved', inRestored, otherFile],
   ['foreign-snapshot', 'only the log of a server tells of a restore', inRestored, seenInLog],
-  ['not-read-back', 'nobody compared the disks of the nodes', without('copies')],
+  ['not-read-back', 'the disks of the nodes were not compared', without('copies')],
   ['different-copies', 'one node lacks a write on its disk', without('copies'), oneLacks],
   ['refused-write', 'a refused write took effect', refused],
   ['refused-write', 'only the read-back shows that it took effect', refused, notReadByClients],
@@ -340,7 +340,7 @@ const DEFECTS: readonly Defect[] = [
   ['few-writes', 'there were fewer writes than planned before the fault', clients({ burst: 200 })],
   [
     'nothing',
-    'clients wrote little when a KMS was cut off, which loses no write',
+    'clients wrote little when a KMS was unreachable, which loses no write',
     clients({ burst: 200 }),
     (run) => ({
       ...run,
@@ -396,19 +396,19 @@ const DEFECTS: readonly Defect[] = [
   ],
   ['stale-write', 'an old version is written after a newer one', secret(wrote(2), wrote(1))],
   ['two-writers', 'two writes become the same version', secret(wrote(1), wrote(1, 'other'))],
-  ['unknown-version', 'there is a version that nobody wrote', secret(wrote(1), wrote(3))],
+  ['unknown-version', 'there is a version that no client wrote', secret(wrote(1), wrote(3))],
   ['wrong-condition', 'a write ignores its condition', secret(wrote(1), { ...wrote(2), cas: 0 })],
-  ['wrong-value', 'a read returns what nobody wrote', secret(wrote(1), read(1, '?'))],
+  ['wrong-value', 'a read returns what no client wrote', secret(wrote(1), read(1, '?'))],
   ['deleted-is-back', 'a deleted secret is returned', secret(wrote(1), { f: 'delete' }, read(1))],
-  ['few-responses', 'nobody used shared secrets before the fault', fewAnswers],
-  ['few-responses', 'hardly anybody used shared secrets before the fault', hardlyAnyAnswers],
+  ['few-responses', 'no client used shared secrets before the fault', fewResponses],
+  ['few-responses', 'hardly any client used shared secrets before the fault', hardlyAnyResponses],
   ['nothing', 'most clients of shared secrets were blocked for 5 s after the outage', blocked],
 
   ['slow-recovery', 'clients are served again after the limit', recovery(1000)],
   ['slow-recovery', 'there is a relapse after the limit', bad(6000, 6500)],
   ['slow-recovery', 'there is a relapse during the repair', inUsualCrash, bad(5500, 6000)],
   ['busy-host', 'the limit is missed on a busy host', recovery(1000), busy],
-  ['limit-inside', 'nobody asked when the limit was reached', recovery(2500)],
+  ['limit-inside', 'no request was sent when the limit was reached', recovery(2500)],
   ['no-recovery', 'clients are never served again', bad(0, 60_000)],
   ['short-watch', 'the clients stopped soon after the healing', silent(17_000, 60_000)],
   [
@@ -420,10 +420,10 @@ const DEFECTS: readonly Defect[] = [
   ],
   [
     'nothing',
-    'they stopped late enough, and the first good answer after the outage was slow',
+    'they stopped late enough, and the first good response after the outage was slow',
     holding(2000),
     bad(15_500, 16_500),
-    slowAnswers(16_500, 16_700),
+    slowResponses(16_500, 16_700),
     silent(18_700, 60_000),
   ],
   ['no-fault', 'there was no fault', inCalm, recovery(5000), without('fault'), wasWell],
@@ -445,14 +445,14 @@ const DEFECTS: readonly Defect[] = [
     const defect = `all requests fail for 50 ms, ${3000 + ms} ms after the fault`
     return ['outage', defect, inUsualCalm, bad(3000 + ms, 3050 + ms)]
   }),
-  ['hole', 'nobody asked for a fifth of each second', inUsualCalm, blinking],
-  ['hole', 'nobody asked for half a second', inCalm, silent(3000, 3500)],
-  ['hole', 'nobody wrote for a second in the outage', silent(1000, 2000, 'write')],
-  ['hole', 'nobody looked at the nodes for some seconds', silent(6000, 9000, 'health')],
-  ['hole', 'nobody read for some seconds', withObjectives(), silent(6000, 9000, 'read')],
+  ['hole', 'no request was sent for a fifth of each second', inUsualCalm, blinking],
+  ['hole', 'no request was sent for half a second', inCalm, silent(3000, 3500)],
+  ['hole', 'no client wrote for a second in the outage', silent(1000, 2000, 'write')],
+  ['hole', 'no health check was sent for some seconds', silent(6000, 9000, 'health')],
+  ['hole', 'no client read for some seconds', withObjectives(), silent(6000, 9000, 'read')],
   [
     'hole',
-    'nobody made a new connection for some seconds',
+    'no client made a new connection for some seconds',
     withObjectives(),
     silent(6000, 9000, 'fresh'),
   ],
@@ -499,7 +499,12 @@ const DEFECTS: readonly Defect[] = [
   ['false-alert', 'it is so on a busy host too', noAlert, alert, busy],
   ['check', 'a check does not hold', event(9000, check)],
   ['slow-recovery', 'the procedure needed too long', inRestored, repairWithin(60_000)],
-  ['no-witness', 'nobody saw that the procedure repaired it', inRestored, repairWithin(600_000)],
+  [
+    'no-witness',
+    'no witness saw that the procedure repaired it',
+    inRestored,
+    repairWithin(600_000),
+  ],
   ['not-repaired', 'a fault was in force after the procedure', event(14_000, notRepaired)],
   [
     'not-repaired',
@@ -585,7 +590,7 @@ const DEFECTS: readonly Defect[] = [
     toRegion(60_000),
   ],
 
-  ['no-witness', 'nobody saw the fault', without('witnessed')],
+  ['no-witness', 'no witness saw the fault', without('witnessed')],
   ['not-healed', 'healing left something behind', without('healed'), event(14_500, rest)],
   [
     'not-healed',
@@ -594,16 +599,16 @@ const DEFECTS: readonly Defect[] = [
     fault(3000, 'latency', 'vault-2', false),
     slower('read', 14_700, 30),
   ],
-  ['interference', 'somebody else changed the cluster', paused],
-  ['input-changed', 'somebody edited a procedure', edited],
+  ['interference', 'another process changed the cluster', paused],
+  ['input-changed', 'a procedure was edited', edited],
   ['fault-ended', 'a fault was over before it was healed', doubt('fault-ended')],
   ['step-skipped', 'a step of a sequence was impossible', doubt('step-skipped')],
   ['not-tested', 'a key was missing', doubt('not-tested')],
   ['doubt', 'the scenario says that it shows nothing', doubt('doubt')],
-  ['early-outage', 'clients had bad answers before the fault', bad(-1900, -1500)],
-  ['early-outage', 'clients had bad answers just before the fault', bad(-500, 0)],
-  ['nothing', 'a busy host kept some answers back before the fault', busy, bad(-600, -200)],
-  ['busy-host', 'a busy host kept all answers back before the fault', busy, bad(-1900, 0)],
+  ['early-outage', 'clients had bad responses before the fault', bad(-1900, -1500)],
+  ['early-outage', 'clients had bad responses just before the fault', bad(-500, 0)],
+  ['nothing', 'a busy host delayed some responses before the fault', busy, bad(-600, -200)],
+  ['busy-host', 'a busy host delayed all responses before the fault', busy, bad(-1900, 0)],
   ['early-outage', 'it was so before a standby was killed', inCalm, bad(-1900, -1500)],
   [
     'nothing',
@@ -616,8 +621,8 @@ const DEFECTS: readonly Defect[] = [
     }),
     bad(-5000, -4000),
   ],
-  ['early-election', 'somebody moved the lead before the fault', health('vault-2', 'leader')],
-  ['node-down', 'somebody restarted another node', health('vault-3', undefined)],
+  ['early-election', 'the leader changed before the fault', health('vault-2', 'leader')],
+  ['node-down', 'another node was restarted', health('vault-3', undefined)],
   ['nothing', 'a node refuses only after a while, as on a busy host', refusesSlowly],
   ['slow-network', 'reads are slower after the run', slower('read', 14_700, 30)],
   ['slow-network', 'only writes are slower after the run', slower('write', 14_700, 60)],
@@ -665,7 +670,7 @@ const DEFECTS: readonly Defect[] = [
   ],
   [
     'busy-host',
-    'there is one on a busy host, so nobody else is suspected',
+    'there is one on a busy host, so no interference is suspected',
     busy,
     holding(2000),
     healedEarly,
@@ -675,13 +680,19 @@ const DEFECTS: readonly Defect[] = [
   ['cluster-error', 'a step of a procedure failed', error('cluster')],
   ['harness-error', 'LocalStack died', error('host')],
   ['harness-error', 'a command of ours was too slow on a busy host', busy, tooSlow],
-  ['stopped', 'somebody stopped the run', error('stopped')],
+  ['stopped', 'the run was stopped', error('stopped')],
   ['bad-start', 'the cluster was never well', error('cluster', -20_000)],
   ['token-refused', "the clients' token was revoked", withObjectives(), bad(15_000, 60_000, 403)],
   ['clients-silent', 'the clients died unnoticed', without('phase', 'read-back'), lateReadBack],
   ['no-end', 'the harness died', without('phase', 'end')],
   ['no-objective', 'there is no objective', inCalm, withObjectives(), noClients],
-  ['no-objective', 'all objectives are informational', inCalm, withObjectives(claim), noClients],
+  [
+    'no-objective',
+    'all objectives are informational',
+    inCalm,
+    withObjectives(informational),
+    noClients,
+  ],
 ]
 
 test.each(DEFECTS.map(([reason, defect, ...spoils]) => ({ reason, defect, spoils })))(
@@ -711,7 +722,7 @@ test('when no alert comes, the verdict has the reason of the objective', () => {
   })
 })
 
-/** It is no failure of the cluster when somebody else or a busy host disturbs it. */
+/** It is no failure of the cluster when another process or a busy host disturbs it. */
 test.each<[Verdict['result'], string, readonly Spoil[]]>([
   ['error', 'Docker was too slow for a check', [busy, tooSlow, event(5100, check)]],
   [
@@ -754,11 +765,15 @@ test.each<[Verdict['result'], string, readonly Spoil[]]>([
       event(18_000, { type: 'unresponsive', node: 'vault-2', from: faultOf(crash) + 8000 }),
     ],
   ],
-  ['inconclusive', 'somebody pauses a node, and a step fails', [paused, error('cluster')]],
-  ['inconclusive', 'somebody pauses a node, and the limit is missed', [paused, recovery(1000)]],
+  ['inconclusive', 'another process pauses a node, and a step fails', [paused, error('cluster')]],
+  [
+    'inconclusive',
+    'another process pauses a node, and the limit is missed',
+    [paused, recovery(1000)],
+  ],
   ['inconclusive', 'a procedure is edited', [edited]],
   ['failed', 'a procedure is edited, and the limit is missed', [edited, recovery(1000)]],
-  ['inconclusive', 'clients lose service after the procedure, and nobody knows why', lateOutage],
+  ['inconclusive', 'clients lose service after the procedure, without a known cause', lateOutage],
   [
     'failed',
     'clients lose service after the procedure, when a server ends by itself',

@@ -16,7 +16,7 @@ const calm = onIdleHost('standby-loss')
 /** All nodes are lost with their disks, and come back from a backup. */
 const restored = onIdleHost('full-restore')
 
-/** Spoils the record of a good run in one way. The judge has to notice it. */
+/** Corrupts the record of a good run in one way. The judge has to notice it. */
 export type Spoil = (run: RunRecord) => RunRecord
 export const inCalm: Spoil = () => calm
 /** The same two with today's schedule of requests, which decides what short trouble they meet. */
@@ -148,15 +148,15 @@ export const slower = (lane: string, from: number, ms: number) =>
     operation.lane === lane && after > from ? { end: (operation.end ?? 0) + ms } : undefined,
   )
 
-/** Adds a shared secret that clients write and read before the fault, with these answers. */
+/** Adds a shared secret that clients write and read before the fault, with these responses. */
 export const secret =
-  (...answers: readonly Partial<Operation>[]): Spoil =>
+  (...responses: readonly Partial<Operation>[]): Spoil =>
   (run) => {
-    const added = answers.map((answer, i): Operation => {
+    const added = responses.map((response, i): Operation => {
       const call = faultOf(run) - 2000 + 20 * i
       const times = { due: call, call, end: call + 10 }
       const who = { id: 0, client: 'one', lane: 'register', via: 'balancer' } as const
-      return { ...who, key: 'register/new', f: 'write', ...times, outcome: 'ok', ...answer }
+      return { ...who, key: 'register/new', f: 'write', ...times, outcome: 'ok', ...response }
     })
     return { ...run, history: [...run.history, ...added].sort((a, b) => a.call - b.call) }
   }

@@ -19,7 +19,7 @@ const kept = (name: string, day: string): RunRecord => startedAt(`${day}T02:00Z`
  */
 export async function writeQuarter(out: string, keys: readonly [string, string]): Promise<void> {
   const slow = 'made-recovery-too-slow'
-  const tested = kept('made-rehearsal', '2026-10-14')
+  const tested = kept('made-snapshot-test', '2026-10-14')
   const runs: readonly (readonly [RunRecord, string?])[] = [
     [kept('full-restore', '2026-10-05')],
     [kept('leader-crash', '2026-10-06')],
