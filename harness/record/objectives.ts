@@ -9,7 +9,7 @@ const kind = <const Kind extends string, Shape extends z.ZodRawShape>(name: Kind
     kind: z.literal(name),
     id: z.string(),
     source: z.string().optional(),
-    /** A number of the documents that is reported as held or not held, and fails no run. */
+    /** It is measured and reported, and fails no run. */
     isInformational: z.boolean().optional(),
     ...shape,
   })
@@ -23,26 +23,26 @@ export const Objective = z.discriminatedUnion('kind', [
   /** From the fault until clients are served again without a break. */
   kind('recovery', {
     withinMs: Limit,
-    /** Whether the time that people are assumed to take is added. */
+    /** Whether the time assumed for manual steps is added. */
     includesManualSteps: z.boolean(),
     /** Another node takes over, without a person. Only the label depends on it. */
     isFailover: z.literal(true).optional(),
     /** Counts from the alert, where one was delivered, instead of from the fault. */
     from: z.literal('alert').optional(),
   }),
-  /** From the first fault until a procedure was typed to its end. Clients may be served all the time. */
+  /** From the first fault until a procedure has ended. Clients may be served all the time. */
   kind('repair', { withinMs: Limit }),
   /** No acknowledged write is missing or damaged. */
   kind('no-lost-writes', {}),
-  /** All answers agree with a single copy of the data. Judged in every run, objective or not. */
+  /** All responses agree with a single copy of the data. Judged in every run, listed or not. */
   kind('consistency', {}),
-  /** Old answers are accepted, but no write to a shared secret is lost. */
+  /** Stale reads are accepted, but no write to a shared secret is lost. */
   kind('shared-writes', {}),
   /** In the end all nodes have the same data on disk. */
   kind('same-data', {}),
   /**
    * After a restore: how far back the lost writes reach. With `backupEveryMs` a disaster just before
-   * the next scheduled backup has to keep the limit too. Without a restore, no write may be lost,
+   * the next scheduled backup must meet the limit too. Without a restore, no write may be lost,
    * unless most nodes have lost their disks.
    */
   kind('rpo', { withinMs: Limit, backupEveryMs: Limit.optional() }),

@@ -16,7 +16,7 @@ export type RunRecord = {
 }
 
 /**
- * Reads a run from its folder. A write is in the history twice, before it is sent and after it was
+ * Reads a run from its folder. A write is in the history twice, before it is sent and after it has
  * completed; the later line counts.
  * @throws {WrongInput} with file, line and field for a malformed or foreign file
  */

@@ -222,7 +222,7 @@ export const Operation = z.strictObject({
   id: z.number(),
   /** Sequential: a client has at most one operation at a time. */
   client: z.string(),
-  /** The task of the client; see `traffic/clients.ts`. */
+  /** The workload of the client; see `traffic/clients.ts`. */
   lane: Lane,
   f: z.enum(['write', 'read', 'delete', 'health']),
   /** Path below `secret/data/`, or the node's name for `health`. */
