@@ -52,3 +52,17 @@ test("a user's scenario is recorded as theirs, also under a name of ours", async
   expect(userScenarios).toContain('snapshot-test')
   expect(userScenarios).not.toContain('leader-crash')
 })
+
+test('a log beside the project file is no input, and a procedure there is one', async () => {
+  const project = join(home, 'vault-drill.yaml')
+  const procedure = join(home, 'DR.md')
+  writeFileSync(procedure, '# Start\n\n```sh\nvault status\n```\n')
+  writeFileSync(
+    project,
+    'objectives: { rto: 1h, rpo: 1h }\nrunbook: { procedures: { start-nodes: DR.md } }',
+  )
+  const before = await headerOf({ project })
+  writeFileSync(join(home, 'drill.log'), 'cluster started')
+  expect((await headerOf({ project })).inputs).toEqual(before.inputs)
+  expect(before.inputs).toHaveProperty([relative('.', procedure)])
+})

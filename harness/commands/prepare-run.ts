@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import { existsSync, readFileSync } from 'node:fs'
+import { dirname, resolve } from 'node:path'
 import type { Command } from 'commander'
 import { explainRefusal, titleOf } from '../backup/upgrade.ts'
 import { connectEngine, type Engine, EngineMissing } from '../docker/engine.ts'
@@ -92,8 +93,10 @@ export function describeWhole(
   const files = { project: project.file, config, policies, runbook, alerts, values, chart }
   // A procedure may be outside the runbook's folder.
   const procedurePaths = Object.values(procedures).map(({ path }) => path)
+  // The project's own folder also holds what changes during a run, such as the log of this command.
+  const isProjectFolder = (path: string) => resolve(path) === resolve(dirname(project.file ?? '/'))
   const paths = [...Object.values(files), ...procedurePaths].flatMap((path) =>
-    path && existsSync(path) ? path : [],
+    path && existsSync(path) && !isProjectFolder(path) ? path : [],
   )
   const inputs = [OURS, PROCEDURES, IMAGES, ...project.scenarios, ...filesIn(names), ...paths]
   const limit = Object.entries(options.limit).sort().join(' ')
