@@ -123,8 +123,8 @@ test('its texts name the installed command, and have no dead links', () => {
 test('init writes a project with its schema and runbook, and run uses it', () => {
   const cwd = join(folder, 'project')
   mkdirSync(cwd)
-  const drill = (args: string) =>
-    execSync(`../node_modules/.bin/vault-drill ${args}`, { cwd, encoding: 'utf8' })
+  const command = join(folder, 'node_modules/.bin/vault-drill')
+  const drill = (args: string) => execFileSync(command, args.split(' '), { cwd, encoding: 'utf8' })
   drill('init --rto 10min --rpo 15min')
   drill('init --runbook')
   const [, schema = ''] =
