@@ -76,7 +76,7 @@ export type ContainerSpec = {
   /** Turns seccomp off. */
   readonly isUnconfined?: true
   /** It runs nested containers. */
-  readonly isMachine?: true
+  readonly isKubernetesHost?: true
   /** Relative CPU weight; the default is 1024. */
   readonly cpuShares?: number
   /** Sysctls of its network namespace. */
@@ -272,7 +272,7 @@ export class Container {
 }
 
 /** What nested containers need, in addition to capabilities. */
-const MACHINE: Dockerode.HostConfig & { readonly CgroupnsMode: string } = {
+const KUBERNETES_HOST: Dockerode.HostConfig & { readonly CgroupnsMode: string } = {
   SecurityOpt: ['seccomp=unconfined', 'apparmor=unconfined', 'label=disable'],
   MaskedPaths: [],
   ReadonlyPaths: [],
@@ -315,7 +315,7 @@ export async function createContainer(docker: Dockerode, spec: ContainerSpec): P
       // The binary in some Vault images, such as 2.0.1, does not start without it.
       CapAdd: ['IPC_LOCK', ...(spec.capabilities ?? [])],
       ...(spec.isUnconfined && { SecurityOpt: ['seccomp=unconfined'] }),
-      ...(spec.isMachine && MACHINE),
+      ...(spec.isKubernetesHost && KUBERNETES_HOST),
       ...(spec.cpuShares && { CpuShares: spec.cpuShares }),
       ...(spec.sysctls && { Sysctls: { ...spec.sysctls } }),
       LogConfig: { Type: 'json-file', Config: { 'max-size': '50m' } },

@@ -14,17 +14,17 @@ const HOST_LOST: FaultKind<KubernetesCluster> = {
   name: 'host-lost',
   description: 'powers off the host of a node; Kubernetes still lists its pod',
   selectors: ['leader', 'standby'],
-  prepare: (cluster, { on }) => ofEach(on, (node) => cluster.machineOf(node)),
+  prepare: (cluster, { on }) => ofEach(on, (node) => cluster.workerOf(node)),
   inject: ({ kubernetes }, fault) =>
-    each(hostsOf(fault), (host) => kubernetes.machine(host).kill('SIGKILL')),
+    each(hostsOf(fault), (host) => kubernetes.host(host).kill('SIGKILL')),
   witness: (cluster, { on, found }) =>
     on.map((node) => async () => {
-      const state = await cluster.kubernetes.machine(String(found[node])).state()
+      const state = await cluster.kubernetes.host(String(found[node])).state()
       if (state?.running) throw new NotYet(`${found[node]} is running`)
       await checkUnreachable(cluster, node)
       return `host ${found[node]} is powered off, and ${node} is unreachable`
     }),
-  heal: ({ kubernetes }, fault) => each(hostsOf(fault), (host) => kubernetes.machine(host).start()),
+  heal: ({ kubernetes }, fault) => each(hostsOf(fault), (host) => kubernetes.host(host).start()),
 }
 
 const SERVER_CRASHED: FaultKind<KubernetesCluster> = {
@@ -125,7 +125,7 @@ const DRAINED: FaultKind<KubernetesCluster> = {
   async prepare(cluster, { on }) {
     const pod = await cluster.pod(on[0])
     return {
-      ...(await ofEach(on, (node) => cluster.machineOf(node))),
+      ...(await ofEach(on, (node) => cluster.workerOf(node))),
       pod: pod?.metadata.uid ?? '',
       graceSeconds: pod?.spec.terminationGracePeriodSeconds ?? 30,
     }

@@ -1,6 +1,6 @@
 #!/bin/bash
 # The control plane of Kubernetes as ordinary processes: etcd, API server, controller manager, scheduler,
-# name server. It runs no pods. $own is its address, $machines are those of the workers.
+# name server. It runs no pods. $own is its address, $workers are those of the worker hosts.
 # shellcheck disable=SC2154,SC2086 # These variables come from the environment, and are single words or lists.
 set -eu
 # shellcheck source=common.sh
@@ -9,7 +9,7 @@ pki=/etc/kubernetes/pki config=/run/kubeadm.yaml
 mkdir -p /run/log
 
 # kubeadm makes the certificates. It needs no images for that.
-for name in control $(seq -f machine-%g "$(wc -w <<< "$machines")"); do
+for name in control $(seq -f worker-%g "$(wc -w <<< "$workers")"); do
   cat > $config <<Y
 apiVersion: kubeadm.k8s.io/v1beta4
 kind: InitConfiguration
@@ -85,9 +85,9 @@ done > /run/log/service.log 2> /dev/null &
 
 # External clients reach Services here, so they survive the loss of any worker. The routes lead to pods.
 number=0
-for machine in $machines; do ip route replace 10.88.$((++number)).0/24 via "$machine"; done
-until_ok kubectl get node machine-1
-run_proxy machine-1
+for worker in $workers; do ip route replace 10.88.$((++number)).0/24 via "$worker"; done
+until_ok kubectl get node worker-1
+run_proxy worker-1
 # shellcheck disable=SC2016 # The inner shell expands it at each attempt.
 until_ok sh -c '[ "$(kubectl get nodes --no-headers | grep -cw Ready)" = '$number' ]'
 until_ok kubectl -n default get serviceaccount default

@@ -74,16 +74,16 @@ export class KubernetesCluster extends Cluster {
   #pods = () => Promise.all(this.nodes.map((node) => this.pod(node)))
 
   /** The host on which a node was last scheduled. */
-  async machineOf(node: string): Promise<string> {
-    const machine = (await this.pod(node))?.spec.nodeName
-    if (machine === undefined) throw new Error(`${node} is not scheduled on a host`)
-    return machine
+  async workerOf(node: string): Promise<string> {
+    const worker = (await this.pod(node))?.spec.nodeName
+    if (worker === undefined) throw new Error(`${node} is not scheduled on a host`)
+    return worker
   }
 
   /** Whether a host is unschedulable. */
-  async isCordoned(machine: string): Promise<boolean> {
-    type Machine = { readonly spec: { readonly unschedulable?: boolean } }
-    const seen = await this.kubernetes.get<Machine>(`/api/v1/nodes/${machine}`)
+  async isCordoned(worker: string): Promise<boolean> {
+    type Worker = { readonly spec: { readonly unschedulable?: boolean } }
+    const seen = await this.kubernetes.get<Worker>(`/api/v1/nodes/${worker}`)
     return seen?.spec.unschedulable === true
   }
 
@@ -97,8 +97,8 @@ export class KubernetesCluster extends Cluster {
   async inNetworkOf(node: string, script: string): Promise<void> {
     const id = await this.containerOf(node)
     const pid = `$(ctr -n k8s.io task ls | awk '$1 == "${id}" { print $2 }')`
-    const machine = this.kubernetes.machine(await this.machineOf(node))
-    await machine.script(`nsenter --net=/proc/${pid}/ns/net sh -c '${script}'`)
+    const worker = this.kubernetes.host(await this.workerOf(node))
+    await worker.script(`nsenter --net=/proc/${pid}/ns/net sh -c '${script}'`)
   }
 
   /** Id of the container of a node's server; empty while there is none. */
@@ -113,20 +113,20 @@ export class KubernetesCluster extends Cluster {
       state: async () => {
         const pod = await this.pod(node)
         const { state, lastState } = pod?.status.containerStatuses?.[0] ?? {}
-        const machine = await this.kubernetes.machine(pod?.spec.nodeName ?? '').state()
-        const isRunning = state?.running !== undefined && machine?.running === true
+        const worker = await this.kubernetes.host(pod?.spec.nodeName ?? '').state()
+        const isRunning = state?.running !== undefined && worker?.running === true
         // A server that has exited restarts within seconds, unless it is in a crash loop.
-        const isLost = machine?.running === false || state?.waiting?.reason === 'CrashLoopBackOff'
+        const isLost = worker?.running === false || state?.waiting?.reason === 'CrashLoopBackOff'
         if (!isRunning && !isLost) return undefined
         const startedAt = state?.running?.startedAt ?? ''
-        const ended = machine?.running === false ? machine : lastState?.terminated
+        const ended = worker?.running === false ? worker : lastState?.terminated
         return { running: isRunning, paused: false, exitCode: ended?.exitCode ?? 0, startedAt }
       },
       kill: async (signal) => {
         this.touched.add(node)
         const id = await this.containerOf(node)
-        const machine = this.kubernetes.machine(await this.machineOf(node))
-        await machine.script(`ctr -n k8s.io task kill --signal ${signal} ${id}`)
+        const worker = this.kubernetes.host(await this.workerOf(node))
+        await worker.script(`ctr -n k8s.io task kill --signal ${signal} ${id}`)
       },
       start: async () => {}, // Kubernetes does it
       restart: async () => {

@@ -28,7 +28,7 @@ const TOKEN = '/run/token'
 
 /** A real Kubernetes in containers: one for the control plane, and one for each worker host. */
 export class Kubernetes {
-  readonly machines = ['machine-1', 'machine-2', 'machine-3'] as const
+  readonly workers = ['worker-1', 'worker-2', 'worker-3'] as const
   readonly #docker: Dockerode
   readonly #run: string
   #api: Promise<{ readonly http: HttpClient; readonly authorization: string }> | undefined
@@ -39,10 +39,10 @@ export class Kubernetes {
   }
 
   /** Killing it simulates a power failure. */
-  machine = (name: string): Container => new Container(this.#docker, `drill-${this.#run}-${name}`)
+  host = (name: string): Container => new Container(this.#docker, `drill-${this.#run}-${name}`)
 
   get control(): Container {
-    return this.machine('control')
+    return this.host('control')
   }
 
   /**
@@ -112,9 +112,9 @@ export async function startKubernetes(
   const { docker } = engine
   const labels = labelsOf(run)
   const kubernetes = new Kubernetes(docker, run)
-  const { control, machines } = kubernetes
+  const { control, workers } = kubernetes
   const controlIp = network.address(CONTROL)
-  const addresses = machines.map((_, i) => network.address(CONTROL + 1 + i))
+  const addresses = workers.map((_, i) => network.address(CONTROL + 1 + i))
   const volume = async (name: string) => {
     await docker.createVolume({ Name: `drill-${run}-${name}`, Labels: { ...labels } })
     return `drill-${run}-${name}`
@@ -122,7 +122,7 @@ export async function startKubernetes(
   const shared = await volume('shared')
   const start = async (name: string, ip: string, more: Partial<ContainerSpec>) => {
     const container = await createContainer(docker, {
-      name: kubernetes.machine(name).name,
+      name: kubernetes.host(name).name,
       image,
       hostname: name,
       labels,
@@ -131,7 +131,7 @@ export async function startKubernetes(
       env: {
         PATH: '/opt/kubernetes:/usr/sbin:/usr/bin:/sbin:/bin',
         own: ip,
-        machines: addresses.join(' '),
+        workers: addresses.join(' '),
         ...more.env,
       },
       files: ['common.sh', `${name.replace(/-\d/, '')}.sh`].map(scriptOf),
@@ -146,20 +146,20 @@ export async function startKubernetes(
       capabilities: ['NET_ADMIN'],
       ...(!engine.isLocal && { publish: [API_PORT, ...Object.values(NODE_PORTS).flat()] }),
     }),
-    ...machines.map(async (name, i) =>
+    ...workers.map(async (name, i) =>
       start(name, addresses[i] ?? '', {
-        command: ['/opt/drill/machine.sh'],
+        command: ['/opt/drill/worker.sh'],
         env: { KUBECONFIG: '/shared/super-admin.conf', control: controlIp, number: String(i + 1) },
         capabilities: CAPABILITIES,
-        isMachine: true,
-        volumes: { [await volume(name)]: '/var/lib/machine', ...PROGRAMS },
+        isKubernetesHost: true,
+        volumes: { [await volume(name)]: '/var/lib/worker', ...PROGRAMS },
       }),
     ),
   ]
   // Wait for all, even if one fails: a container created after the clean-up would be left behind.
   await Promise.allSettled(starts)
   await Promise.all(starts)
-  const all = ['control', ...machines].map(kubernetes.machine)
+  const all = ['control', ...workers].map(kubernetes.host)
   const ended = await until(
     'Kubernetes is ready',
     async () => {

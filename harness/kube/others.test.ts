@@ -8,7 +8,7 @@ type Change = {
   readonly reason?: string
 }
 
-const pod = (i: number, change: Change = {}, machine = i): Pod => {
+const pod = (i: number, change: Change = {}, worker = i): Pod => {
   const { uid = `${i}`, restarts = 0, exitCode = 137, reason = 'Error' } = change
   const status = {
     restartCount: restarts,
@@ -17,7 +17,7 @@ const pod = (i: number, change: Change = {}, machine = i): Pod => {
   }
   return {
     metadata: { name: `vault-${i}`, uid },
-    spec: { nodeName: `machine-${machine}` },
+    spec: { nodeName: `worker-${worker}` },
     status: { containerStatuses: [status] },
   }
 }

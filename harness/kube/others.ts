@@ -40,11 +40,11 @@ type Seen = {
  */
 export function actsOfOthers({ before, after, events, touched }: Seen): readonly string[] {
   // With some values two pods share a host, and a host failure kills both.
-  const machines = before
+  const workers = before
     .filter((pod) => touched.has(pod?.metadata.name ?? ''))
     .map((pod) => pod?.spec.nodeName)
   return before.flatMap((pod, i) => {
-    if (pod === undefined || machines.includes(pod.spec.nodeName)) return []
+    if (pod === undefined || workers.includes(pod.spec.nodeName)) return []
     const { name, uid } = pod.metadata
     // Deleting a pod takes an exec in a container, which Docker reports.
     if (after[i]?.metadata.uid !== uid) return []

@@ -34,7 +34,7 @@ export async function startKubernetesCluster(
     (stop) => startAws({ ...options, signal: stop }, network.own),
     (stop) => startKubernetes(engine, { run, network, image, signal: stop }),
   ])
-  const viewer = kubernetes.machine('machine-1')
+  const viewer = kubernetes.host('worker-1')
   const { path } = await provideProgram(docker, run, images, viewer)
   const aws = `drill-${run}-aws`
   const { chart, ca } = await installVault(kubernetes, {

@@ -170,7 +170,7 @@ describe('the values of a chart', () => {
       'a text',
       '"nodeAffinity:\\n  required: [pool]\\n\\npodAntiAffinity:\\n  preferred: [apart]\\n"',
     ],
-  ])('lose rules for the machines of the user that are %s', (_, affinity) => {
+  ])("lose rules for the user's hosts that are %s", (_, affinity) => {
     const adapted = adaptValues(`server: { ${SMALLEST}, affinity: ${affinity} }`)
     expect(adapted.config.leftOut).toEqual(['server.affinity (nodeAffinity)'])
     const kept = parse(parse(adapted.kubernetes.values).server.affinity)

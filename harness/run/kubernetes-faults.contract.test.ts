@@ -79,7 +79,7 @@ test.for(TESTED_FAULTS.kubernetes)('%s is seen, ends, and leaves nothing', async
   expect(events.filter(({ type }) => type === 'doubt')).toEqual([])
   await waitForRecovery()
   for (const node of cluster.nodes) {
-    expect(await cluster.isCordoned(await cluster.machineOf(node))).toBe(false)
+    expect(await cluster.isCordoned(await cluster.workerOf(node))).toBe(false)
   }
 })
 

@@ -1,5 +1,5 @@
 {{- /*
-For places where nobody can get the official chart of a product: the same names, labels, Services, rights,
+For hosts that cannot get the official chart of a product: the same names, labels, Services, rights,
 probes and rules for pods. The name of the release is that of the product.
 */}}
 {{- define "yaml" }}{{ kindIs "string" .value | ternary (tpl (toString .value) .all) (toJson .value) }}{{ end }}

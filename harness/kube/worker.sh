@@ -1,11 +1,11 @@
 #!/bin/bash
 # One worker host: containerd, kubelet, kube-proxy. It can lose its power and start again. $own is
-# its address, $control that of the control plane, $machines are those of all workers, $number says which it is.
+# its address, $control that of the control plane, $workers are those of all workers, $number says which it is.
 # shellcheck disable=SC2154,SC2086 # These variables come from the environment, and are single words or lists.
 set -eu
 # shellcheck source=common.sh
 . /opt/drill/common.sh
-name=machine-$number disk=/var/lib/machine
+name=worker-$number disk=/var/lib/worker
 
 mount -t tmpfs tmpfs /run                      # as after each boot
 mkdir -p /run/log /run/settings /etc/cni/net.d
@@ -14,8 +14,8 @@ mount -o remount,bind,rw /sys
 if [ -e /sys/fs/cgroup/cgroup.controllers ]; then
   # cgroup v2 enables controllers only in a group without processes.
   mount -o remount,rw /sys/fs/cgroup
-  mkdir -p /sys/fs/cgroup/machine
-  xargs -rn1 < /sys/fs/cgroup/cgroup.procs > /sys/fs/cgroup/machine/cgroup.procs || true
+  mkdir -p /sys/fs/cgroup/worker
+  xargs -rn1 < /sys/fs/cgroup/cgroup.procs > /sys/fs/cgroup/worker/cgroup.procs || true
   sed 's/ / +/g; s/^/+/' < /sys/fs/cgroup/cgroup.controllers > /sys/fs/cgroup/cgroup.subtree_control
 else
   # shellcheck disable=SC2013 # /proc/mounts escapes spaces.
@@ -33,8 +33,8 @@ for setting in vm/overcommit_memory=1 vm/panic_on_oom=0 kernel/panic=10 kernel/p
 done
 sysctl -qw net.bridge.bridge-nf-call-iptables=1 || true
 other=0
-for machine in $machines; do
-  [ $((++other)) = "$number" ] || ip route replace 10.88.$other.0/24 via "$machine"
+for worker in $workers; do
+  [ $((++other)) = "$number" ] || ip route replace 10.88.$other.0/24 via "$worker"
 done
 # Procedures run commands in pods too. They must never reach anything outside the stack.
 ip route del default || true
