@@ -99,7 +99,7 @@ async function logInFromPod({ cluster }: Drill): Promise<readonly string[]> {
   return auth.token_policies
 }
 
-/** Half, 99 % and 99.9 % of the answers come within so many milliseconds. */
+/** Half, 99 % and 99.9 % of the responses come within so many milliseconds. */
 const TARGETS = { read: [10, 20, 50], write: [20, 50, 100], list: [50, 100, 200] } as const
 const targets = (['read', 'write', 'list'] as const).flatMap((operation) =>
   [50, 99, 99.9].map((percentile, i) => {
