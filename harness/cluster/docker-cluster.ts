@@ -116,7 +116,7 @@ export class DockerCluster extends Cluster {
   }
 
   /** Nodes of all regions. */
-  get machines(): readonly string[] {
+  get allNodes(): readonly string[] {
     const { secondRegion, nodes } = this.data.options
     return [...firstRegion(nodes).nodes, ...(secondRegion ? SECOND_REGION.nodes : [])]
   }
@@ -155,8 +155,8 @@ export class DockerCluster extends Cluster {
   }
 
   #known(node: string): string {
-    if (!this.machines.includes(node)) {
-      throw new RangeError(`there is no node "${node}", only ${this.machines.join(', ')}`)
+    if (!this.allNodes.includes(node)) {
+      throw new RangeError(`there is no node "${node}", only ${this.allNodes.join(', ')}`)
     }
     return node
   }
@@ -186,7 +186,7 @@ export class DockerCluster extends Cluster {
     if (state?.running) return container
     if (state !== undefined) await container.remove()
     const { toolbox } = this.data.images
-    const spec = this.machines.includes(netns)
+    const spec = this.allNodes.includes(netns)
       ? this.operatorSpec({ ...PROGRAMS, ...this.#disksOf(netns) }, netns)
       : { image: toolbox, network: { of: this.netns(netns).name } }
     await this.create({
@@ -263,14 +263,14 @@ export class DockerCluster extends Cluster {
    * @param version its number, `current` or `previous`
    * @throws {ImageMissing} with the available versions
    */
-  async install(machine: string, version: string): Promise<void> {
+  async install(host: string, version: string): Promise<void> {
     const { product } = this.data
     const images = await resolveImages(await connectEngine(), [product], { version })
-    const container = machine === 'operator' ? await this.operator() : this.server(machine)
+    const container = host === 'operator' ? await this.operator() : this.server(host)
     const { id } = await this.#link(container, images[product])
-    if (machine === 'operator') return
-    this.#installed.set(machine, id)
-    await this.#link(await this.tools(machine), images[product])
+    if (host === 'operator') return
+    this.#installed.set(host, id)
+    await this.#link(await this.tools(host), images[product])
   }
 
   override get wasChanged(): boolean {
@@ -278,7 +278,7 @@ export class DockerCluster extends Cluster {
   }
 
   /** Whether all servers have their original configuration. Procedures can change it. */
-  async hasOwnConfig(): Promise<boolean> {
+  async hasUserConfig(): Promise<boolean> {
     const { product, version } = this.data
     const plugin = await kmsPluginOf(product, version)
     const lines = (text: string) => text.split(/\n\s*/).join('\n').trim()
@@ -294,7 +294,7 @@ export class DockerCluster extends Cluster {
     const { run, images, product } = this.data
     const wanted = { ...images, server: image }
     const { id, path: program } = await provideProgram(this.docker, run, wanted, container)
-    const isServer = this.machines.some((node) => this.server(node).name === container.name)
+    const isServer = this.allNodes.some((node) => this.server(node).name === container.name)
     const path = isServer ? images.server.entrypoint[0] : `${CLI}/${products[product].program}`
     await container.link(path ?? '', program)
     return { id }
@@ -477,7 +477,7 @@ export class DockerCluster extends Cluster {
   #oldLogOf = (node: string): string => this.#oldLogs.get(node) ?? ''
 
   async logs(): Promise<Readonly<Record<string, string>>> {
-    const all = [...this.machines, 'balancer'].map(async (name) => {
+    const all = [...this.allNodes, 'balancer'].map(async (name) => {
       const container = this.container(this.#placeOf(name))
       const log = await container.logs().catch((error) => `no log: ${messageOf(error)}\n`)
       return [name, this.#oldLogOf(name) + log] as const

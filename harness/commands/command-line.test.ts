@@ -34,7 +34,7 @@ test("the first help has headings and the field's terms, and no command for cont
 })
 
 /** What a Vault operator tried first, without reading anything. */
-test.each<[line: string, status: number, answer: RegExp]>([
+test.each<[line: string, status: number, output: RegExp]>([
   ['run failover --dry-run', 64, /leader-crash|region:failover/],
   ['run snapshot-restore --dry-run', 64, /full-restore/],
   ['run partition --dry-run', 64, /network:/],
@@ -47,9 +47,9 @@ test.each<[line: string, status: number, answer: RegExp]>([
   ['list snapshot', 0, /^ {2}full-restore /m],
   ['list --suite smoke', 0, /^ {2}leader-crash /m],
   ['restore', 64, /"\.\/drill snapshot test" or "\.\/drill run full-restore"/],
-])('the guess "%s" works, or names the right command', async (line, status, answer) => {
+])('the guess "%s" works, or names the right command', async (line, status, output) => {
   const called = await drill(line)
-  expect(called.stdout + called.stderr).toMatch(answer)
+  expect(called.stdout + called.stderr).toMatch(output)
   expect(called.status).toBe(status)
 })
 

@@ -15,7 +15,7 @@ function newFolder(): string {
 
 const newRun = (inputs = {}) => writeRun(newFolder(), [readKeptRun('leader-crash')], { inputs })
 
-/** Docker is looked for only when nothing else speaks against the run. */
+/** Docker is checked last, after all input is valid. */
 const resume = (run: string, ...more: readonly string[]) =>
   callDrill(['run', '--resume', run, ...more], { DOCKER_HOST: 'unix:///nowhere' })
 

@@ -23,9 +23,9 @@ test.for<[string, object, string[]]>([
   ['a container that exits is not an external disconnect', { 'drill-a': {} }, []],
   ['another process has disconnected one that left', {}, ['disconnected vault-1 from the network']],
 ])('%s', async ([, Networks, acts]) => {
-  const server = createServer(({ url = '' }, answer) => {
-    if (url.startsWith('/events')) answer.write(EVENTS.join(''))
-    else answer.end(JSON.stringify({ Name: '/drill-a-vault-1', NetworkSettings: { Networks } }))
+  const server = createServer(({ url = '' }, response) => {
+    if (url.startsWith('/events')) response.write(EVENTS.join(''))
+    else response.end(JSON.stringify({ Name: '/drill-a-vault-1', NetworkSettings: { Networks } }))
   })
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
   onTestFinished(() => server.close().closeAllConnections())
@@ -33,10 +33,10 @@ test.for<[string, object, string[]]>([
   const reported: string[] = []
   const docker = new Dockerode({ protocol: 'http', host: '127.0.0.1', port })
   const endWatch = await watchExternalChanges(docker, 'a', (act) => reported.push(act))
-  const look = () => {
+  const check = () => {
     if (!reported.includes('another process paused vault-2')) throw new NotYet(reported.join(', '))
   }
-  await until('the last event is reported', look, { withinMs: 10_000 })
+  await until('the last event is reported', check, { withinMs: 10_000 })
   endWatch()
   expect(reported).toEqual([...acts, 'paused vault-2'].map((act) => `another process ${act}`))
 })

@@ -43,7 +43,10 @@ export function rememberRequests(docker: Dockerode): void {
   expectedBy.set(docker, expected)
   const { modem } = docker
   const dial = modem.dial.bind(modem)
-  modem.dial = (request: { path: string; method: string }, answer: (...of: unknown[]) => void) => {
+  modem.dial = (
+    request: { path: string; method: string },
+    callback: (...of: unknown[]) => void,
+  ) => {
     const [, container = '', verb = request.method] =
       /^\/containers\/([^/?]+)(?:\/(\w+))?/.exec(request.path) ?? []
     const events = request.method === 'GET' ? [] : (EVENTS[verb] ?? [])
@@ -51,7 +54,7 @@ export function rememberRequests(docker: Dockerode): void {
     expected.push(...ours)
     dial(request, (...of: unknown[]) => {
       for (const each of ours) each.until = performance.now() + LATE_MS
-      answer(...of)
+      callback(...of)
     })
   }
 }

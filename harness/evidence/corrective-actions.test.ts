@@ -231,7 +231,7 @@ describe('a drill', () => {
     ],
     ['played by a pipe', TRAINING, game({ isTerminal: false })],
     ['played with hints', TRAINING, game({ hints: 1 })],
-    ['repaired by "perform"', TRAINING, game({ performed: 1 })],
+    ['repaired by "runbook"', TRAINING, game({ performed: 1 })],
     ['without any command', TRAINING, game({ commands: 0 })],
     ['that failed', TRAINING, game({}, false)],
     ['with a built-in procedure', 'SOC 2, A1.3', step({ origin: 'built-in' })],

@@ -11,7 +11,7 @@ import type { Product } from '../record/plan.ts'
 import type { Verdict } from '../record/verdict.ts'
 import { readRun } from '../report/read-run.ts'
 import { writeReport } from '../report/report.ts'
-import { Clusters, parallelByMachine } from '../run/clusters.ts'
+import { Clusters, defaultParallelism } from '../run/clusters.ts'
 import { runAll } from '../run/run.ts'
 import { drawSteps, type Kind, shrink } from '../run/sequence.ts'
 import { readRounds } from './findings.ts'
@@ -64,7 +64,7 @@ export function openSearch(
   signal: AbortSignal,
 ) {
   const { seed, steps, kinds, procedures = false, product } = options
-  const parallel = options.parallel ?? parallelByMachine(engine)
+  const parallel = options.parallel ?? defaultParallelism(engine)
   const folder = join('reports', `explore-${seed}-${product}-${version}`)
   const [json, text] = [join(folder, 'summary.json'), join(folder, 'summary.txt')]
   mkdirSync(folder, { recursive: true })

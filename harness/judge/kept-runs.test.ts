@@ -93,7 +93,7 @@ test('a run with an operator is not run again', () => {
 
 test('a stale read is reported with the leaders of that moment', () => {
   const { because } = judgeRun(readKeptRun('frozen-leader-reads-old-data'))
-  expect(because).toMatch(/ was known, while vault-3 and vault-1 both said that they lead\.$/)
+  expect(because).toMatch(/ was known, while vault-3 and vault-1 both reported being the leader\.$/)
 })
 
 test.each([
@@ -144,13 +144,13 @@ test.each([
 test.each([
   [['start-nodes'], 'start-nodes'],
   [['renew-certificate', 'start-nodes'], 'renew-certificate and start-nodes'],
-  [['operator', 'start-nodes'], 'the operator'],
+  [['the operator', 'start-nodes'], 'the operator'],
 ])('after %j, the repair is credited to %s', (procedures, says) => {
   const run = readKeptRun('leader-crash')
   const { at = 0, fault = 0 } = ofType(run.events, 'witnessed')[0] ?? {}
   const steps = procedures.map((procedure, i) => {
     const time = { at: at + i + 1, from: at + i, to: at + i + 1 }
-    const origin = procedure === 'operator' ? 'shell' : 'built-in'
+    const origin = procedure === 'the operator' ? 'shell' : 'built-in'
     return {
       ...time,
       type: 'step',

@@ -45,8 +45,8 @@ export function judgeRepairs(facts: Facts): readonly ObjectiveResult[] {
     return { ...about, result: 'missed', reason: 'not-repaired', measured: 'not repaired', because }
   })
   // An aborted scenario says nothing of what would have come.
-  const isWhole = ofType(events, 'error').length === 0
-  const cleanUp = (isWhole ? startOf(timeline, 'heal') : undefined) ?? Number.POSITIVE_INFINITY
+  const isComplete = ofType(events, 'error').length === 0
+  const cleanUp = (isComplete ? startOf(timeline, 'heal') : undefined) ?? Number.POSITIVE_INFINITY
   const late = faults.flatMap(
     ({ fault, kind, nodes, issued, healed = 0 }): readonly ObjectiveResult[] => {
       const what = `"${faultName({ kind, nodes })}"`

@@ -34,7 +34,7 @@ function newRun(plans = [crash.plan]): RunFolder {
 }
 
 /** Runs the first scenario. `isKilled`: before it has a verdict. */
-function perform(run: RunFolder, record: RunRecord, isKilled = false): void {
+function attempt(run: RunFolder, record: RunRecord, isKilled = false): void {
   const plan = run.plans[0] as RunRecord['plan']
   writeRecord(run.begin(plan, HOST), record)
   if (!isKilled) run.end(plan, judgeRun({ ...record, plan }))
@@ -50,24 +50,24 @@ function killed({ path }: RunFolder): string {
 describe('a run that is resumed', () => {
   test.each<[what: string, done: (run: RunFolder) => void, state: string, next: string]>([
     ['runs what had not begun', () => {}, 'open', 'leader-crash'],
-    ['runs what was stopped', (run) => perform(run, stopped), 'open', 'leader-crash-again'],
-    ['runs what was killed', (run) => perform(run, half, true), 'open', 'leader-crash-again'],
-    ['does not repeat what passed', (run) => perform(run, crash), 'done', 'leader-crash-again'],
+    ['runs what was stopped', (run) => attempt(run, stopped), 'open', 'leader-crash-again'],
+    ['runs what was killed', (run) => attempt(run, half, true), 'open', 'leader-crash-again'],
+    ['does not repeat what passed', (run) => attempt(run, crash), 'done', 'leader-crash-again'],
     [
       'does not repeat what failed',
-      (run) => perform(run, readKeptRun('made-recovery-too-slow')),
+      (run) => attempt(run, readKeptRun('made-recovery-too-slow')),
       'done',
       'leader-crash-again',
     ],
     [
       'does not repeat what had lost data before its process died',
-      (run) => perform(run, lostAndDied),
+      (run) => attempt(run, lostAndDied),
       'done',
       'leader-crash-again',
     ],
     [
       'runs alone what a busy host has made inconclusive',
-      (run) => perform(run, readKeptRun('vault-leader-crash-overloaded')),
+      (run) => attempt(run, readKeptRun('vault-leader-crash-overloaded')),
       'again-alone',
       'leader-crash-again',
     ],
@@ -84,14 +84,14 @@ describe('a run that is resumed', () => {
 
 test('a record that was truncated anywhere stays, and the scenario runs again', async () => {
   const run = newRun()
-  perform(run, crash, true)
+  attempt(run, crash, true)
   const events = readFileSync(join(run.path, 'leader-crash/events.jsonl'))
   const end = events.indexOf('"end"') / events.length
   for (let part = 0; part < end; part += 0.05) {
     const left = killed(run)
     writeFileSync(join(left, 'leader-crash/events.jsonl'), events.subarray(0, part * events.length))
     const resumed = await RunFolder.resume(left)
-    perform(resumed, crash)
+    attempt(resumed, crash)
     const { scenarios, exitCode } = resumed.close([])
     expect(exitCode).toBe(0)
     const all = scenarios.map(({ attempts }) => attempts?.map(({ result }) => result))

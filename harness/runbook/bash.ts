@@ -13,7 +13,7 @@ export type Script = {
   readonly problem?: { readonly line: number; readonly why: string } | undefined
   /** It has comments at most. */
   readonly isEmpty: boolean
-  readonly commands: readonly TypedCommand[]
+  readonly commands: readonly ShellCommand[]
   readonly functions: ReadonlySet<string>
   /** Variables that need a value: `$name`, and not `${name:-other}`. */
   readonly used: ReadonlySet<string>
@@ -29,15 +29,15 @@ export type Variable = {
   readonly values: readonly string[]
 }
 
-export type TypedCommand = {
+export type ShellCommand = {
   readonly name: string
   /** What follows the name, without quotes; `$x` stays as it is. */
   readonly words: readonly string[]
-  /** As it stands in the block. */
+  /** As written in the block. */
   readonly text: string
   /** Line of the block, from 1. */
   readonly line: number
-  /** A pipe or a file that it reads; `loop`: it stands in a loop or a group that has one. */
+  /** A pipe or a file that it reads; `loop`: it is in a loop or a group that has one. */
   readonly input?: 'own' | 'loop' | undefined
   /** It writes to a file. */
   readonly writes: boolean
@@ -56,7 +56,7 @@ export function readBash(text: string): Script {
 }
 
 function parseBash(text: string): Script {
-  const commands: TypedCommand[] = []
+  const commands: ShellCommand[] = []
   const functions = new Set<string>()
   const used = new Set<string>()
   const assigned: Variable[] = []
@@ -66,7 +66,7 @@ function parseBash(text: string): Script {
     const values = words.flatMap(({ value }) => (/[`(]/.test(value) ? [] : value.split(/\s+/)))
     assigned.push({ name, line: lineAt(pos), values })
   }
-  const visit = (node: SyntaxNode, outer: TypedCommand['input']): void => {
+  const visit = (node: SyntaxNode, outer: ShellCommand['input']): void => {
     const input = 'redirects' in node && node.redirects.some(isInput) ? 'own' : outer
     switch (node.type) {
       case 'Command': {
@@ -77,8 +77,8 @@ function parseBash(text: string): Script {
         }
         if (name === undefined) break
         const writes = node.redirects.some(isOutput)
-        const typed = { name: name.value, words, text: text.slice(pos, end), line: lineAt(pos) }
-        commands.push({ ...typed, input, writes })
+        const parsed = { name: name.value, words, text: text.slice(pos, end), line: lineAt(pos) }
+        commands.push({ ...parsed, input, writes })
         break
       }
       case 'Assignment':
@@ -161,7 +161,7 @@ function readSsh(words: readonly string[]): readonly [host: string, command: str
  * What runs in the end: of `ssh vault-1 sudo systemctl status vault` it is `systemctl status vault`.
  * Nothing for what opens a shell, such as `sudo -i` or `ssh vault-1`.
  */
-export function innermost(command: TypedCommand): readonly TypedCommand[] {
+export function innermost(command: ShellCommand): readonly ShellCommand[] {
   const { name, words } = command
   switch (name) {
     case 'bash':
@@ -197,17 +197,17 @@ export function innermost(command: TypedCommand): readonly TypedCommand[] {
 }
 
 const withoutRunner = (
-  command: TypedCommand,
+  command: ShellCommand,
   [name, ...words]: readonly string[],
-): readonly TypedCommand[] => (name === undefined ? [] : innermost({ ...command, name, words }))
+): readonly ShellCommand[] => (name === undefined ? [] : innermost({ ...command, name, words }))
 
-const inside = ({ line, text, host }: TypedCommand, script: string): readonly TypedCommand[] =>
+const inside = ({ line, text, host }: ShellCommand, script: string): readonly ShellCommand[] =>
   readBash(script)
     .commands.flatMap(innermost)
     .map((each) => ({ ...each, host: each.host ?? host, line, text }))
 
 /** The host on which a command opens a shell: '' for `sudo -i`. For a pod, the command itself. */
-export function shellOf(command: TypedCommand): string | undefined {
+export function shellOf(command: ShellCommand): string | undefined {
   const { name, words, input } = command
   if (input === 'own') return undefined
   if (name === 'ssh') {
@@ -222,12 +222,12 @@ export function shellOf(command: TypedCommand): string | undefined {
   return isShell && /^(sudo|su|docker|podman|bash|sh)$/.test(name) ? '' : undefined
 }
 
-// --- commands that only look -----------------------------------------------------------------------
+// --- read-only commands ----------------------------------------------------------------------------
 
 const OF_VAULT =
   /^(status|version|read|list|kv (get|list)|(secrets|auth|audit|policy) list|policy read|token lookup|operator (members|key-status|raft (list-peers|autopilot (state|get-config))))\b/
 /** By program: the words behind it with which it changes nothing. */
-const LOOKS: Readonly<Record<string, RegExp>> = {
+const READ_ONLY_ARGUMENTS: Readonly<Record<string, RegExp>> = {
   vault: OF_VAULT,
   bao: OF_VAULT,
   systemctl: /^(?!.*(-q\b|--quiet))(status|is-|show|cat|list-)/,
@@ -243,29 +243,32 @@ const LOOKS: Readonly<Record<string, RegExp>> = {
   aws: /^\S+ (describe-|list-|ls\b|head-|get-(?!object\b))/,
   sed: /^(?!.*(^| )-\w*i)/,
 }
-const ONLY_LOOK =
+const ALWAYS_READ_ONLY =
   /^(journalctl|ps|pgrep|top|htop|ss|netstat|lsof|nc|ncat|telnet|ping6?|traceroute|tracepath|mtr|dig|nslookup|host|df|du|free|uptime|vmstat|iostat|dmesg|last|who|w|id|whoami|hostname|date|git|timedatectl|chronyc|ntpq|ls|cat|head|tail|less|more|stat|file|wc|sort|uniq|cut|tr|column|awk|jq|yq|echo|printf|openssl|nproc|ip)$/
 
 /** It shows something, and changes nothing. */
-export function onlyLooks(command: TypedCommand): boolean {
+export function isReadOnly(command: ShellCommand): boolean {
   const inner = innermost(command)
   return (
     !command.writes &&
     inner.length > 0 &&
     inner.every(({ name, words, writes }) => {
-      return !writes && (ONLY_LOOK.test(name) || LOOKS[name]?.test(words.join(' ')) === true)
+      return (
+        !writes &&
+        (ALWAYS_READ_ONLY.test(name) || READ_ONLY_ARGUMENTS[name]?.test(words.join(' ')) === true)
+      )
     })
   )
 }
 
 /**
- * Adds `|| looked` to the commands that end a statement and only look, unless their answer decides
+ * Adds `|| ignore_failure` to read-only commands that end a statement, unless their status decides
  * something. A script ends on its own, also with `exit` and `set -e`.
  * @returns the text with the same lines
  */
-export function asTyped(block: string): string {
+export function asInteractive(block: string): string {
   const text = /^\s*#!/.test(block) ? `${block.replace(/#!.*/, '(')}\n)` : block
-  return looksIn(text, 'looked')
+  return additionsIn(text, 'ignore_failure')
     .toSorted(([a], [b]) => b - a)
     .reduce((all, [at, more]) => all.slice(0, at) + more + all.slice(at), text)
 }
@@ -273,16 +276,16 @@ export function asTyped(block: string): string {
 type Addition = readonly [at: number, text: string]
 
 /** @param forgive the command that runs when they fail */
-function looksIn(text: string, forgive: string): readonly Addition[] {
+function additionsIn(text: string, forgive: string): readonly Addition[] {
   const added: Addition[] = []
   const visit = (node: SyntaxNode): void => {
-    const start = node.type === 'Statement' ? startOfLooks(node, text) : undefined
+    const start = node.type === 'Statement' ? startOfReadOnly(node, text) : undefined
     if (start === node.pos) {
       added.push([node.end, ` || ${forgive}`])
       return
     }
     if (start !== undefined) added.push([start, '{ '], [node.end, ` || ${forgive}; }`])
-    if (node.type === 'Command') added.push(...looksInQuotes(node))
+    if (node.type === 'Command') added.push(...additionsInQuotes(node))
     else if (!/^(TestCommand|Word)$/.test(node.type)) {
       forEachChild(node, (child) => ('clause' in node && child === node.clause) || visit(child))
     }
@@ -291,19 +294,19 @@ function looksIn(text: string, forgive: string): readonly Addition[] {
   return added
 }
 
-/** Where the commands begin that only look, up to the end of a statement. */
-function startOfLooks({ command, background }: Statement, text: string): number | undefined {
+/** Where the read-only commands begin, up to the end of a statement. */
+function startOfReadOnly({ command, background }: Statement, text: string): number | undefined {
   if (background || !/^(Command|Pipeline|AndOr)$/.test(command.type)) return undefined
   const { commands, operators } =
     command.type === 'AndOr' ? command : { commands: [command], operators: [] }
   const last = commands.findLastIndex(({ pos, end }) => {
-    return !readBash(text.slice(pos, end)).commands.every(onlyLooks)
+    return !readBash(text.slice(pos, end)).commands.every(isReadOnly)
   })
   return commands.find((_, i) => i > last && (i === 0 || operators[i - 1] === '&&'))?.pos
 }
 
-/** Another shell reads `ssh vault-1 "…; vault status"`. It does not have the function `looked`. */
-const looksInQuotes = ({ name, args }: Command): readonly Addition[] =>
+/** Another shell reads `ssh vault-1 "…; vault status"`. It does not have the function `ignore_failure`. */
+const additionsInQuotes = ({ name, args }: Command): readonly Addition[] =>
   args
     .filter(({ text }) => {
       const isShell = /^(ssh|sudo|su|bash|sh|docker|kubectl)$/.test(name?.value ?? '')
@@ -311,5 +314,5 @@ const looksInQuotes = ({ name, args }: Command): readonly Addition[] =>
       return isShell && !/\\["']/.test(text) && /^(["']).*[;&\n].*\1$/s.test(text)
     })
     .flatMap(({ text, pos }) =>
-      looksIn(text.slice(1, -1), 'true').map(([at, more]): Addition => [pos + 1 + at, more]),
+      additionsIn(text.slice(1, -1), 'true').map(([at, more]): Addition => [pos + 1 + at, more]),
     )

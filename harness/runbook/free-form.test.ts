@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { parse, stringify } from 'yaml'
 import { loadProject } from '../project/project.ts'
-import { asTyped } from './bash.ts'
+import { asInteractive } from './bash.ts'
 import { findProcedure } from './find-procedure.ts'
 import { substitute, type Values } from './substitutions.ts'
 import { runbookOf } from './user-runbook.ts'
@@ -169,12 +169,12 @@ test.each([
     'VAULT_ADDR=http://vault-1:8200',
     'VAULT_ADDR=https://vault-1:8200',
   ],
-])('%s runs', (_, language, block, typed = block) => {
+])('%s runs', (_, language, block, commands = block) => {
   const { steps } = read(
     `# A\n\`\`\`${language}\n${block}\n\`\`\``,
     withSettings({ hosts: 'vault-1' }),
   )
-  expect(steps[0]?.blocks[0]?.replace(/\n\n*$/, '')).toBe(typed)
+  expect(steps[0]?.blocks[0]?.replace(/\n\n*$/, '')).toBe(commands)
 })
 
 test.each([undefined, 'kubernetes'] as const)(
@@ -204,9 +204,9 @@ test.each([
   ['export KUBECONFIG=$(pwd)/prod', 'export KUBECONFIG='],
   ['export KUBECONFIG="$HOME/my prod"', 'export KUBECONFIG='],
   ["alias k='kubectl --kubeconfig ~/.kube/prod'", "alias k='kubectl'"],
-])('in Kubernetes, "%s" runs with addresses that are there', (block, typed = block) => {
+])('in Kubernetes, "%s" runs with addresses that are there', (block, commands = block) => {
   const { steps } = read(`# A\n\`\`\`sh\n${block}\n\`\`\``, {}, 'kubernetes')
-  expect(steps[0]?.blocks[0]?.trim()).toBe(typed)
+  expect(steps[0]?.blocks[0]?.trim()).toBe(commands)
 })
 
 test.each([
@@ -335,30 +335,30 @@ test.each([
   ],
   ['ssh vault-1 sudo systemctl restart vault', 'ssh=true'],
   ['sudo systemctl restart vault', 'systemctl=true'],
-])('in Kubernetes, "%s" is refused until the substitution %s', (typed, add) => {
-  const procedure = `# On each node\n\`\`\`sh\n${typed}\n\`\`\``
+])('in Kubernetes, "%s" is refused until the substitution %s', (commands, add) => {
+  const procedure = `# On each node\n\`\`\`sh\n${commands}\n\`\`\``
   const { proposed } = refusalOf(procedure, 'kubernetes')
   expect(Object.entries(proposed.substitutions ?? {})).toContainEqual(add.split('='))
   expect(read(procedure, proposed, 'kubernetes').steps[0]?.host).toBeUndefined()
 })
 
 test.each([
-  ['kubectl exec vault-0 -- vault operator raft list-peers', ' || looked'],
+  ['kubectl exec vault-0 -- vault operator raft list-peers', ' || ignore_failure'],
   ['kubectl exec vault-0 -- vault operator step-down', ''],
-  ['kubectl -n vault get pods', ' || looked'],
+  ['kubectl -n vault get pods', ' || ignore_failure'],
   ['kubectl delete $(kubectl get pods -o name)', ''],
   ['vault status && systemctl restart vault', ''],
   ['systemctl restart vault || vault status', ''],
   ['ssh vault-1 "echo \\"A=1; B=2\\" | sudo tee -a vault.env"', ''],
-])('what may fail of "%s", because it is read-only: "%s"', (typed, added) => {
-  expect(asTyped(typed)).toBe(typed + added)
+])('what may fail of "%s", because it is read-only: "%s"', (commands, added) => {
+  expect(asInteractive(commands)).toBe(commands + added)
 })
 
 test.each([
-  ['cd /tmp && vault status', 'cd /tmp && { vault status || looked; }'],
+  ['cd /tmp && vault status', 'cd /tmp && { vault status || ignore_failure; }'],
   ["ssh vault-1 'reboot; vault status'", "ssh vault-1 'reboot; vault status || true'"],
-])('a read-only command at the end of "%s" may fail', (typed, forgiven) => {
-  expect(asTyped(typed)).toBe(forgiven)
+])('a read-only command at the end of "%s" may fail', (commands, forgiven) => {
+  expect(asInteractive(commands)).toBe(forgiven)
 })
 
 test.each([
@@ -379,14 +379,14 @@ test.each([
     'cd /no/where && echo on',
     'the sandbox has no folder /no/where\non',
   ],
-])('the shell of a free-form procedure %s', (_, typed, printed) => {
+])('the shell of a free-form procedure %s', (_, commands, printed) => {
   const programs = mkdtempSync(join(tmpdir(), 'drill-programs-'))
   onTestFinished(() => rmSync(programs, { recursive: true }))
   symlinkSync(join(import.meta.dirname, 'bin/endless'), join(programs, 'tail'))
   symlinkSync(join(import.meta.dirname, 'bin/sudo'), join(programs, 'sudo'))
   const habits = readFileSync(join(import.meta.dirname, 'habits.sh'), 'utf8')
   const limit = 'timeout() { echo at most "$@"; }; export -f timeout'
-  const script = `PATH=${programs}:$PATH\n${habits}\n${limit}\n${typed}`
+  const script = `PATH=${programs}:$PATH\n${habits}\n${limit}\n${commands}`
   expect(execFileSync('bash', ['-c', script], { encoding: 'utf8' }).trim()).toBe(printed)
 })
 

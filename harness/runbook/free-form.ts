@@ -16,8 +16,8 @@ import {
   type Step,
   section,
 } from './procedure.ts'
+import { isTable, looksLikeCommand, readPrompts } from './prompts.ts'
 import { exportsOf, substitute, type Values } from './substitutions.ts'
-import { isTable, looksTyped, readPrompts } from './typed-commands.ts'
 
 /**
  * Reads a procedure from any Markdown file. Each block of commands is a step; its heading is the
@@ -216,8 +216,8 @@ class Reader {
         return { text, line, host: HOSTS.includes(host ?? '') ? host : undefined }
       })
     }
-    const isTyped = isShell ? !isTable(text) : looksTyped(text)
-    return isTyped ? [{ text, line }] : []
+    const hasCommands = isShell ? !isTable(text) : looksLikeCommand(text)
+    return hasCommands ? [{ text, line }] : []
   }
 }
 
@@ -313,8 +313,8 @@ const adapt = (text: string, on: 'kubernetes' | undefined, hasOwnServer: boolean
         // A server that the procedure starts itself needs its keys.
         .replaceAll(
           new RegExp(`(?<=vault |bao )(?:operator unseal|login)\\b${WORDS}`, 'g'),
-          (typed, at: number, procedure: string) =>
-            hasOwnServer && !TO_ANOTHER_HOST.test(procedure.slice(0, at)) ? typed : 'status',
+          (matched, at: number, procedure: string) =>
+            hasOwnServer && !TO_ANOTHER_HOST.test(procedure.slice(0, at)) ? matched : 'status',
         )
   )
     .replaceAll(/'(\$VAULT_ADDR[^\s"'$]*)'/g, '"$1"') // it has no value in single quotes

@@ -1,7 +1,7 @@
 # What an operator does without being told. Free-form procedures run with these functions.
 
 # A read-only command may fail, unless the token is refused (403).
-looked() { [[ $(vault token lookup 2>&1) != *'Code: 403'* ]]; }
+ignore_failure() { [[ $(vault token lookup 2>&1) != *'Code: 403'* ]]; }
 
 # These print once, not again and again.
 top() { command top -b -n 1; }

@@ -7,17 +7,17 @@ import { PROJECT_FILE } from '../project/project.ts'
 import type { SiteNames, UserProcedure } from '../record/plan.ts'
 import {
   innermost,
-  onlyLooks,
+  isReadOnly,
   readBash,
   type Script,
-  type TypedCommand,
+  type ShellCommand,
   type Variable,
 } from './bash.ts'
 import { ENVIRONMENT } from './lint.ts'
 import { addressesOf } from './names.ts'
 import type { Procedure, Step } from './procedure.ts'
+import { missingOn, PROGRAMS } from './prompts.ts'
 import { exportsOf, type Values } from './substitutions.ts'
-import { missingOn, PROGRAMS } from './typed-commands.ts'
 import type { UserRunbook } from './user-runbook.ts'
 
 /** What a step needs and the sandbox lacks, with the entry of the project file that helps. */
@@ -169,20 +169,20 @@ function needsOfValues(text: string, { used, problem }: Script, known: Known): r
 }
 
 /** A program that the sandbox does not have, or one whose node is not named. */
-function needsOfCommand(command: TypedCommand, step: Step, known: Known): readonly Need[] {
+function needsOfCommand(command: ShellCommand, step: Step, known: Known): readonly Need[] {
   const { name, line, host = step.host, words } = command
   const needs: Need[] = []
   if (known.on === undefined && host === undefined && NODE_PROGRAM.test(name)) {
     const says = `"${name}" runs on a node. Name it in "hosts": vault-2, or "down" for each node that does not serve`
     needs.push({ line, says, needsHosts: true })
   }
-  const [typed = name] = NOT_IN_DOCKER.exec([name, ...words].join(' ')) ?? []
+  const [given = name] = NOT_IN_DOCKER.exec([name, ...words].join(' ')) ?? []
   // New hosts have all that they need. Only another version can be installed.
   const isOutside = /^apt(-get)?$/.test(name) && !/\b(vault|openbao)=/.test(words.join(' '))
-  if (isOutside || !(known.programs.has(typed) || /[$/]/.test(name) || onlyLooks(command))) {
+  if (isOutside || !(known.programs.has(given) || /[$/]/.test(name) || isReadOnly(command))) {
     const there = /^(kubectl|helm)$/.test(name) ? ' It is there with --on kubernetes.' : ''
-    const says = `the sandbox has no "${typed}".${there} Substitute another command; "true" skips it`
-    needs.push({ line, says, add: [typed, 'true'] })
+    const says = `the sandbox has no "${given}".${there} Substitute another command; "true" skips it`
+    needs.push({ line, says, add: [given, 'true'] })
   }
   return needs
 }
@@ -193,13 +193,13 @@ const TAKES_POD = /^(exec|logs|cp|port-forward|attach|debug|po|pods?|pvc|persist
 const POD = /^(?:\w+\/)?(data-)?([a-z][a-z\d-]*)-(\d+|\$\{?\w+\}?|\{.+\})(?::.*)?$/
 
 /** Namespaces, pods and their disks that only the Kubernetes of the user has. */
-function needsOfKubectl({ name, line, words }: TypedCommand, known: Known): readonly Need[] {
+function needsOfKubectl({ name, line, words }: ShellCommand, known: Known): readonly Need[] {
   if (known.on === undefined || !/^(kubectl|helm)$/.test(name)) return []
   const end = words.indexOf('--') // the rest runs in a pod
   const own = end < 0 ? words : words.slice(0, end)
   const namespaces = own.flatMap((word, i) => {
-    const [, flag, typed = own[i + 1] ?? ''] = NAMESPACE.exec(word) ?? []
-    const unknown = wordsOf(typed, line, known).filter((each) => !/^(vault|kube-.+)$/.test(each))
+    const [, flag, given = own[i + 1] ?? ''] = NAMESPACE.exec(word) ?? []
+    const unknown = wordsOf(given, line, known).filter((each) => !/^(vault|kube-.+)$/.test(each))
     return (flag === undefined ? [] : unknown).map((each) => {
       const add: Substitution =
         each === own[i + 1] ? [`${flag} ${each}`, '-n vault'] : [each, 'vault']

@@ -1,9 +1,9 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
-import { readBash, type Script, type TypedCommand } from './bash.ts'
+import { readBash, type Script, type ShellCommand } from './bash.ts'
 import { isCheckable } from './expected.ts'
 import type { GoOn, Procedure, Step } from './procedure.ts'
-import { missingOn } from './typed-commands.ts'
+import { missingOn } from './prompts.ts'
 
 /**
  * Finds what would stop an operator who pastes this procedure: one sentence each, with file and line.
@@ -58,7 +58,7 @@ function lintStep({ blocks, expected, minutes }: Step): readonly string[] {
 const FORMS =
   '`word`, no `word`, two `word`, `a` or `b`, `word` in each line, nothing, or exit status 2'
 
-const WAITING: readonly (readonly [(command: TypedCommand) => boolean, advice: string])[] = [
+const WAITING: readonly (readonly [(command: ShellCommand) => boolean, advice: string])[] = [
   [
     ({ name, words, input }) =>
       name === 'ssh' && input !== 'own' && !words.some((word) => /^-\w*n$/.test(word)),

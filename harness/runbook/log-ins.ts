@@ -62,9 +62,9 @@ export class LogIns {
         own = named
       }
       last = end
-      const [typed] = command.type === 'Command' ? readBash(text.slice(pos, end)).commands : []
-      const isExit = /^(exit|logout)$/.test(typed?.name ?? '') && typed?.words.length === 0
-      const shell = typed && shellOf(typed)
+      const [first] = command.type === 'Command' ? readBash(text.slice(pos, end)).commands : []
+      const isExit = /^(exit|logout)$/.test(first?.name ?? '') && first?.words.length === 0
+      const shell = first && shellOf(first)
       if (!isExit && shell === undefined) continue
       cut(pos, end)
       own = undefined

@@ -200,7 +200,7 @@ export class Stubs {
 
   /** The container for a shell on a node, with the stubs. @throws {HostUnreachable} with the message of ssh */
   async logIn(host: string): Promise<Container> {
-    if (!this.#docker.machines.includes(host)) {
+    if (!this.#docker.allNodes.includes(host)) {
       throw new HostUnreachable(
         `ssh: Could not resolve hostname ${host}: Name or service not known`,
       )
@@ -333,7 +333,7 @@ export class Stubs {
 
   async #nodesToProvision(args: readonly string[]): Promise<readonly string[]> {
     const names = (words: readonly string[]) =>
-      this.#docker.machines.filter((node) => words.some((word) => word.includes(`"${node}"`)))
+      this.#docker.allNodes.filter((node) => words.some((word) => word.includes(`"${node}"`)))
     const replaced = names([...args.filter((arg) => arg.startsWith('-replace=')), ...this.#tainted])
     if (replaced.length > 0) return replaced
     const { nodes } = this.#docker
@@ -343,7 +343,7 @@ export class Stubs {
 
   /** `aws ec2 describe-instances`: one line for each host, whatever the query. */
   async #instances(): Promise<Ran> {
-    const states = this.#docker.machines.map(async (node) => {
+    const states = this.#docker.allNodes.map(async (node) => {
       return `${node}\t${(await this.#docker.isThere(node)) ? 'running' : 'terminated'}\ti-${node}\n`
     })
     return done((await Promise.all(states)).join(''))

@@ -46,6 +46,7 @@ const BEYOND_THE_DOCUMENTS = [
   'gameday',
   'interrupted',
   'known-bug',
+  'load-slo:limits',
   'monitoring:disk-hangs',
   'monitoring:quiet',
   'old-backup:in-place',

@@ -208,7 +208,7 @@ const later = operations(({ key, due, call, end = 0 }) =>
 /** Another server is killed 9 s after the fault, when clients had been served for 6 s. */
 const killedLater: Spoil = (run) =>
   bad(9000, 10_000)(fault(9000, 'kill', 'vault-3')(clients({ burst: 10 })(run)))
-const onlyClaimed = withObjectives(objectives.consistency({ source, informational: true }))
+const onlyInformational = withObjectives(objectives.consistency({ source, informational: true }))
 const paused = event(0, {
   type: 'doubt',
   kind: 'interference',
@@ -385,13 +385,13 @@ const DEFECTS: readonly Defect[] = [
   [
     'nothing',
     'a read returns what was overwritten, and only an informational objective says that none does',
-    onlyClaimed,
+    onlyInformational,
     secret(wrote(1), wrote(2), read(1), { ...read(2), lane: 'read-back' }),
   ],
   [
     'stale-read',
     'a shared write is lost, and only an informational objective says that none is',
-    onlyClaimed,
+    onlyInformational,
     secret(wrote(1), wrote(2), { ...read(1), lane: 'read-back' }),
   ],
   ['stale-write', 'an old version is written after a newer one', secret(wrote(2), wrote(1))],

@@ -25,7 +25,7 @@ test('every entry of a file is read, and nothing that was removed', () => {
 test.each([
   ['is empty', Buffer.alloc(0)],
   ['has only zeros', Buffer.alloc(file.length)],
-  ['is cut off', file.subarray(0, 20_000)],
+  ['is truncated', file.subarray(0, 20_000)],
 ])('a file that %s is refused', (_, damaged) => {
   expect(() => readBolt(damaged)).toThrow()
 })

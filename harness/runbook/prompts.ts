@@ -11,7 +11,7 @@ const PROMPT =
 /** `# `, `/ # `. A comment begins like this, too. */
 const ROOT_PROMPT = /^\s*([~/][\w/]* )?#\s+(?=[a-z])/
 
-/** A command without a prompt, and no answer such as "vault is running". */
+/** A command without a prompt, and no output such as "vault is running". */
 const BARE = /^(?!\w+ (is|was|has) )(vault|bao|kubectl|sudo|systemctl|ssh|aws|curl|export) [\w-]/
 
 /** Commands behind prompts, by host. What is printed below them becomes an empty line. */
@@ -23,38 +23,38 @@ export function readPrompts(text: string, mayBeRoot: boolean): readonly Prompted
     const found = PROMPT.exec(line)
     if (found !== null) return { length: found[0].length, host: found.groups?.host }
     const [{ length } = '', folder] = ROOT_PROMPT.exec(line) ?? []
-    const typed = line.slice(length)
+    const input = line.slice(length)
     // A comment, such as "# find it (on any node)".
-    const isText = readBash(typed.replaceAll(/<[^<>]+>/g, 'a')).problem !== undefined
+    const isText = readBash(input.replaceAll(/<[^<>]+>/g, 'a')).problem !== undefined
     // The next line has the prompt `>`, so the command goes on there.
     const goesOn = /^\s*> /.test(lines[i + 1] ?? '')
-    const isCommand = goesOn || (!isText && looksTyped(typed))
+    const isCommand = goesOn || (!isText && looksLikeCommand(input))
     return length > 0 && (folder ?? (mayBeRoot && !isBare)) && isCommand
       ? { length, host: undefined }
       : undefined
   }
-  const found: { host: string | undefined; typed: string[] }[] = []
+  const found: { host: string | undefined; input: string[] }[] = []
   for (let i = 0; i < lines.length; i++) {
     const prompt = promptOf(lines[i] as string, i)
     if (prompt === undefined) continue
     let length = 1
-    const typed = () =>
+    const input = () =>
       [lines[i]?.slice(prompt.length), ...lines.slice(i + 1, i + length)]
         .map((line, j) => (j > 0 ? line?.replace(/^> ?/, '') : line))
         .join('\n')
     const next = lines.findIndex((line, j) => j > i && promptOf(line, j) !== undefined)
     const most = (next === -1 ? lines.length : next) - i
-    while (length < most && isUnfinished(typed())) length++
-    if (isUnfinished(typed())) length = 1
+    while (length < most && isUnfinished(input())) length++
+    if (isUnfinished(input())) length = 1
     let last = found.at(-1)
     if (last === undefined || last.host !== prompt.host) {
-      last = { host: prompt.host, typed: lines.map(() => '') }
+      last = { host: prompt.host, input: lines.map(() => '') }
       found.push(last)
     }
-    last.typed.splice(i, length, ...typed().split('\n'))
+    last.input.splice(i, length, ...input().split('\n'))
     i += length - 1
   }
-  return found.map(({ host, typed }) => ({ host, text: typed.join('\n') }))
+  return found.map(({ host, input }) => ({ host, text: input.join('\n') }))
 }
 
 const isUnfinished = (text: string): boolean =>
@@ -80,7 +80,7 @@ const OTHERS =
   /^(oc|consul|nomad|gcloud|gsutil|az|ansible|ansible-playbook|git|make|wget|yum|dnf|vim?|nano|python|pip3?|npm|juju|terragrunt|podman-compose)$/
 
 /** A block without a language may also be what a program prints. */
-export function looksTyped(text: string): boolean {
+export function looksLikeCommand(text: string): boolean {
   const { commands, assigned } = readBash(text)
   const [first] = commands
   if (isTable(text)) return false
