@@ -385,7 +385,8 @@
 
 - title: "1,000 writes and 10,000 reads a second"
   source: HLD, scalability
-  not-tested: "`load-slo:limits` sends up to 1,440 requests a second"
+  not-tested: it sends up to 1,440 requests a second
+  scenarios: [load-slo:limits]
 
 - title: A recovered key works at the exchange
   source: RB 6.3

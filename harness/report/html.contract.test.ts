@@ -7,6 +7,8 @@ import type { AxeResults } from 'axe-core'
 import { type Browser, chromium, type Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, onTestFinished, type TestContext, test } from 'vitest'
 import { writeExampleRun } from '../test-support/example-run.ts'
+import { readKeptRun } from '../test-support/kept-run.ts'
+import { writeRun } from '../test-support/write-run.ts'
 import { readRun } from './read-run.ts'
 import { writeReport } from './report.ts'
 
@@ -106,7 +108,10 @@ test('the filter of the logs leaves the lines of one source that have all its wo
 })
 
 test('informational objectives are collapsed until they are opened', async (context) => {
-  const details = (await openReport(context)).locator('#full-restore .informational')
+  const run = writeRun(join(folder, 'informational'), [readKeptRun('vault-leader-crash')])
+  const url = pathToFileURL(await writeReport(readRun(run))).href
+  const details = (await openReport(context, { url })).locator('.informational')
+  expect(await details.count()).toBe(1)
   expect(await details.locator('table').isVisible()).toBe(false)
   await details.locator('summary').click()
   expect(await details.locator('table').isVisible()).toBe(true)
