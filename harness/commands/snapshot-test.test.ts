@@ -186,6 +186,27 @@ test("without a location, it tests the project's, and never the example bucket",
   })
 })
 
+test("it warns when the project's latest snapshot is older than the RPO", async () => {
+  const project = join(newFolder(), 'vault-drill.yaml')
+  const testWith = async (rpo: string) => {
+    writeFileSync(project, `objectives: { rto: 1h, rpo: ${rpo} }\nbackups: { location: ${backup} }`)
+    const keys = ['--shares-fd', String(descriptorOf(''))]
+    const args = ['snapshot', 'test', '--project', project, '--out', newFolder(), ...keys]
+    return (await callDrill(args, NO_AWS)).stderr
+  }
+  expect(await testWith('1s')).toContain('older than the RPO of 1 s')
+  expect(await testWith('999999h')).not.toContain('RPO')
+})
+
+test("it never reads the bucket of the checkout's project, which may be a stranger's", async () => {
+  const project = join(import.meta.dirname, '../..')
+  const args = ['snapshot', 'test', '--project', project, '--out', newFolder()]
+  expect(await callDrill(args, NO_AWS)).toMatchObject({
+    status: 64,
+    stderr: expect.stringContaining('is only an example'),
+  })
+})
+
 test('a snapshot test leaves a record that can be signed, verified, and found again', async () => {
   const folder = newFolder()
   const cut = fileWith(readFileSync(backup).subarray(0, 15_000))

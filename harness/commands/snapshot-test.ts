@@ -2,10 +2,10 @@ import { Command, Option } from 'commander'
 import { findBackup } from '../backup/find-backup.ts'
 import { type Checks, testSnapshot } from '../backup/snapshot-test.ts'
 import { inNewFolder } from '../backup/unpack.ts'
-import { Clock } from '../lib/time.ts'
+import { Clock, formatMs } from '../lib/time.ts'
 import { isBug, messageOf } from '../lib/until.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
-import { DEFAULT_PROJECT, loadProject, type Project } from '../project/project.ts'
+import { DEFAULT_PROJECT, isExample, loadProject, type Project } from '../project/project.ts'
 import type { Product } from '../record/plan.ts'
 import { exitCodeOf } from '../record/run-file.ts'
 import { readRun } from '../report/read-run.ts'
@@ -91,6 +91,7 @@ async function run(named: string | undefined, options: Options): Promise<void> {
     for (const { name, is } of backup.skipped) {
       process.stderr.write(`skipped ${name}: ${is}\n`)
     }
+    if (named === undefined) warnIfOld(backup.snapshot.savedAt, project)
     const { folder, verdict } = await testSnapshot({
       backup,
       location: place,
@@ -122,13 +123,28 @@ async function run(named: string | undefined, options: Options): Promise<void> {
   })
 }
 
-/** @throws {WrongInput} for the default: that example bucket may belong to a stranger */
-function locationOf({ backups: { location }, placeOf }: Project): string {
+/** @throws {WrongInput} for the default and the example project: those buckets may be a stranger's */
+function locationOf(project: Project): string {
+  const { location } = project.backups
+  const place = project.placeOf(['backups', 'location'])
+  if (isExample(project)) {
+    throw new WrongInput(`${place}: ${location} is only an example; name ${PLACE}`)
+  }
   if (location === DEFAULT_PROJECT.backups.location) {
     throw new WrongInput(`name ${PLACE}; or set backups.location in vault-drill.yaml`)
   }
-  process.stderr.write(`testing ${location} (${placeOf(['backups', 'location'])})\n`)
+  process.stderr.write(`testing ${location} (${place})\n`)
   return location
+}
+
+/** The verdict is only about the restore, so a backup job that has stopped would go unnoticed. */
+function warnIfOld(savedAt: string | undefined, { objectives: { rpo } }: Project): void {
+  if (savedAt === undefined) return
+  const ageMs = Date.now() - Date.parse(savedAt)
+  if (ageMs <= rpo.limit) return
+  process.stderr.write(
+    `warning: the latest snapshot was saved ${formatMs(ageMs)} ago, so it is older than the RPO of ${formatMs(rpo.limit)}. This test does not judge its age; check your backup job\n`,
+  )
 }
 
 /**

@@ -1,4 +1,4 @@
-import { existsSync, globSync, statSync } from 'node:fs'
+import { existsSync, globSync, realpathSync, statSync } from 'node:fs'
 import { dirname, isAbsolute, join, relative, resolve } from 'node:path'
 import { formatMs } from '../lib/time.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
@@ -34,18 +34,19 @@ export const DEFAULT_PROJECT: Project = {
   placeOf: (keys) => keys.join('.'),
 }
 
-/** A checkout has a project of its own. The package has none. */
-const OF_CHECKOUT = join(import.meta.dirname, '../..', PROJECT_FILE)
+/** Whether this is the example project of a checkout. The package has none. */
+export const isExample = ({ file }: Project): boolean =>
+  file !== undefined && realpathSync(file) === join(import.meta.dirname, '../..', PROJECT_FILE)
 
 /**
  * Reads the project: the named file, or else `vault-drill.yaml` in the working directory or the nearest
- * one above it, or else that of this checkout. Without any, the defaults apply.
+ * one above it. Without any, the defaults apply.
  * @param named a project file, or its folder
  * @throws {WrongInput} with file, line, key and reason
  */
 export function loadProject(named?: string): Project {
   if (named === undefined) {
-    const found = [...candidatesFrom(resolve('.')), OF_CHECKOUT].find(existsSync)
+    const found = candidatesFrom(resolve('.')).find(existsSync)
     return found === undefined ? DEFAULT_PROJECT : readProject(fromHere(found))
   }
   const isFolder = statSync(named, { throwIfNoEntry: false })?.isDirectory()
@@ -68,9 +69,9 @@ function readProject(file: string): Project {
     isAbsolute(path) ? path : fromHere(resolve(dirname(file), path))
   /** @param kind missing: both are allowed */
   const existing = (path: string, keys: KeyPath, kind?: 'file' | 'folder') => {
-    const found = statSync(locate(path), { throwIfNoEntry: false })
-    if (found === undefined) throw new WrongInput(`${placeOf(keys)}: there is no ${locate(path)}`)
-    if (kind !== undefined && found.isDirectory() !== (kind === 'folder')) {
+    if (!existsSync(locate(path)))
+      throw new WrongInput(`${placeOf(keys)}: there is no ${locate(path)}`)
+    if (kind !== undefined && statSync(locate(path)).isDirectory() !== (kind === 'folder')) {
       throw new WrongInput(`${placeOf(keys)}: ${locate(path)} must be a ${kind}`)
     }
     return locate(path)
