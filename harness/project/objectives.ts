@@ -47,10 +47,12 @@ export function objectivesOf(
     .filter(({ scenarios }) => scenarios.some((name) => isNamed(scenario, name)))
     .map((entry) => (entry['backup-every'] ? { rpo: objectives.rpo, ...entry } : entry))
   const isPlanned = listed.some((each) => each.kind === 'project' && each.isPlanned)
+  const rto =
+    entries.findLast((entry) => entry.rto && !isInformational(entry.rto))?.rto ?? objectives.rto
   const resolve = (name: Name, entry: Partial<Entry>): readonly Objective[] => {
     const source = project.file ?? 'default'
     if (name === 'latency') return sloOf(entry.latency, source)
-    const { limit, ...about }: Limit = entry[name] ?? objectives.rto
+    const { limit, ...about }: Limit = entry[name] ?? rto
     if (name === 'failover' && isPlanned) {
       return [{ id: name, kind: 'no-outage', ignoreBelowMs: limit, ...aboutOf(about, source) }]
     }
@@ -68,13 +70,16 @@ export function objectivesOf(
       return resolve(name, entry).filter(({ id }) => name !== 'latency' || isStated(id, entry))
     }),
   )
-  const alert = entries.findLast((entry) => entry.alert)?.alert ?? objectives.alert
-  return specific.reduce(addObjective, general).map((objective) => {
-    if (objective.kind !== 'alert' || alert === undefined) return objective
-    const { limit, ...about } = alert
-    return { ...objective, withinMs: limit, ...aboutOf(about, project.file ?? '') }
-  })
+  const forAlert = (objective: Objective, alert: Limit | undefined): readonly Objective[] => {
+    if (objective.kind !== 'alert' || alert === undefined) return []
+    return [{ ...objective, withinMs: alert.limit, ...aboutOf(alert, project.file ?? '') }]
+  }
+  const alerts = entries.flatMap(({ alert }) => general.flatMap((each) => forAlert(each, alert)))
+  const limited = general.map((each) => forAlert(each, objectives.alert)[0] ?? each)
+  return [...specific, ...alerts].reduce(addObjective, limited)
 }
+
+const isInformational = ({ informational }: Limit): boolean => informational === true
 
 const NAMES = [...Object.keys(TIMED), 'latency'] as readonly Name[]
 

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { beforeEach, describe, expect, test } from 'vitest'
 import { objectivesOf } from './objectives.ts'
-import { findContradictions, loadProject, siteNamesOf } from './project.ts'
+import { DEFAULT_PROJECT, findContradictions, loadProject, siteNamesOf } from './project.ts'
 
 beforeEach(() => {
   const [before, folder] = [process.cwd(), mkdtempSync(join(tmpdir(), 'project-'))]
@@ -45,9 +45,22 @@ describe('loadProject', () => {
     ['a duplicate key', '  rto: 1h', /:4: .*unique/],
     ['a path that does not exist', 'alerts: none.yml', ':4: alerts: there is no none.yml'],
     ['a folder in place of a file', 'server: { config: . }', 'server.config: . must be a file'],
+    ['a path that cannot be read', `alerts: ${'a'.repeat(300)}`, ':4: alerts: there is no aaa'],
+    ['a second document', '---\nalerts: x', ':4: expected one YAML document'],
+    ['an alias without an anchor', 'alerts: *s3cret', /:4: put a value .* in quotes$/],
+    ['a tag, which would empty the value', 'alerts: !s3cret\n', /:4: put a value .* in quotes$/],
     ['two mistakes at once', 'bakups: {}\nalerts: 1', /:5: alerts.*\n.*:4: bakups/],
   ])('refuses %s', (_, more, message) => {
     expect(() => load(more)).toThrow(message)
+  })
+
+  test("outside the checkout, the defaults apply, and not the checkout's project", () => {
+    expect(loadProject()).toBe(DEFAULT_PROJECT)
+  })
+
+  test('keeps a substitution as it is written', () => {
+    const { runbook } = load('runbook: { substitutions: { ID: 012345678901, V: 1.20, N: 3 } }')
+    expect(runbook.substitutions).toEqual({ ID: '012345678901', V: '1.20', N: '3' })
   })
 
   test('refuses an empty file', () => {
@@ -99,6 +112,12 @@ describe('objectivesOf', () => {
     ],
     ['the RTO for a failover without a limit', 'failover', '', [{ withinMs: 600_000 }]],
     ['the limit of its group', 'rto', entry('scenarios: [region], rto: 1s'), [{ withinMs: 1000 }]],
+    [
+      'its own RTO for a time without a limit',
+      'dns',
+      entry('scenarios: [region], rto: 2h'),
+      [{ id: 'dns', withinMs: 7_200_000 }, { id: 'rto' }],
+    ],
     ['no limit of another scenario', 'rto', entry('scenarios: [reg], rto: 1s'), [rto]],
     ['a further limit', 'rto', entry('scenarios: [region], dns: 1s'), [rto, { id: 'dns' }]],
     [
@@ -116,6 +135,14 @@ describe('objectivesOf', () => {
   ] as const)('gives a scenario %s', (_, name, more, expected) => {
     const listed = [{ kind: 'project', name }] as const
     expect(objectivesOf('region:failover', listed, load(more))).toMatchObject(expected)
+  })
+
+  test('an informational limit for alerts leaves the enforced one in force', () => {
+    const listed = [{ kind: 'alert', id: 'alert-A', alert: 'A', withinMs: 1 }] as const
+    const more = entry('scenarios: [a], alert: { limit: 1s, informational: true }')
+    const all = objectivesOf('a', listed, load(`  alert: 1min\n${more}`))
+    expect(all.map((each) => each.isInformational ?? false)).toEqual([false, true])
+    expect(all).toMatchObject([{ withinMs: 60_000 }, { withinMs: 1000 }])
   })
 
   test('enforces only the numbers of the SLO that the project states', () => {

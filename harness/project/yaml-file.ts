@@ -1,5 +1,14 @@
 import { readFileSync } from 'node:fs'
-import { isMap, isNode, isScalar, isSeq, LineCounter, parseDocument } from 'yaml'
+import {
+  type Document,
+  isMap,
+  isNode,
+  isScalar,
+  isSeq,
+  LineCounter,
+  parseDocument,
+  visit,
+} from 'yaml'
 import { z } from 'zod'
 import { nearest } from '../lib/nearest.ts'
 import { messageOf } from '../lib/until.ts'
@@ -23,7 +32,16 @@ export function readYamlFile<Value>(path: string, schema: z.ZodType<Value>): Yam
   const document = parseDocument(readText(path), { lineCounter, prettyErrors: false })
   const lineAt = (offset = 0) => `${path}:${lineCounter.linePos(offset).line}`
   const [error] = document.errors
-  if (error !== undefined) throw new WrongInput(`${lineAt(error.pos[0])}: ${error.message}`)
+  if (error !== undefined) {
+    const why = error.code === 'MULTIPLE_DOCS' ? 'expected one YAML document' : error.message
+    throw new WrongInput(`${lineAt(error.pos[0])}: ${why}`)
+  }
+  const unquoted = findUnquoted(document)
+  if (unquoted !== undefined) {
+    // It may be a secret, so the message does not repeat it.
+    throw new WrongInput(`${lineAt(unquoted)}: put a value that begins with * or ! in quotes`)
+  }
+  keepNumbersAsWritten(document)
   const placeOf = (keys: KeyPath) => {
     const line = lineAt(offsetOf(document.contents, keys))
     return keys.length === 0 ? line : `${line}: ${z.core.toDotPath([...keys])}`
@@ -32,7 +50,7 @@ export function readYamlFile<Value>(path: string, schema: z.ZodType<Value>): Yam
   try {
     content = document.toJS({ reviver: omitEmpty }) ?? {}
   } catch (cause) {
-    throw new WrongInput(`${path}: ${messageOf(cause)}`, { cause }) // an alias without an anchor
+    throw new WrongInput(`${path}: ${messageOf(cause)}`, { cause }) // too many aliases
   }
   const parsed = schema.safeParse(content, { reportInput: true })
   if (parsed.success) return { value: parsed.data, placeOf }
@@ -48,6 +66,27 @@ export function readText(path: string): string {
   } catch (cause) {
     throw new WrongInput(`${path} cannot be read: ${messageOf(cause)}`, { cause })
   }
+}
+
+/** The offset of a value that YAML reads as an alias without an anchor, or as an unknown tag. */
+function findUnquoted(document: Document): number | undefined {
+  let offset = document.warnings.find(({ code }) => code === 'TAG_RESOLVE_FAILED')?.pos[0]
+  visit(document, {
+    Alias(_, alias) {
+      if (alias.resolve(document) === undefined) offset ??= alias.range?.[0]
+    },
+  })
+  return offset
+}
+
+/** As numbers, the account 012345678901 and the version 1.20 would lose a digit. */
+function keepNumbersAsWritten(document: Document): void {
+  visit(document, {
+    Scalar(_, scalar) {
+      const { value, source } = scalar
+      if (typeof value === 'number' && String(value) !== source) scalar.value = source
+    },
+  })
 }
 
 /** A section whose keys are all commented out is `null` in YAML. It counts as missing. */
