@@ -83,6 +83,16 @@ test.each([
   )
 })
 
+test.each([
+  ['alert: 1min', 'alert: "leader-crash" waits for no alert'],
+  ['latency: { p99: 9ms }', 'latency: "leader-crash" has no load'],
+])('a limit that its scenario would not judge is refused: %s', async (limit, message) => {
+  const entry = (name: string) =>
+    projectWith(`  per-scenario: [{ scenarios: [${name}], ${limit} }]`)
+  await expect(readCatalogue([], entry('leader-crash'))).rejects.toThrow(message)
+  await readCatalogue([], entry(limit.startsWith('alert') ? 'monitoring' : 'load-slo'))
+})
+
 const known = await readCatalogue()
 
 test.each([

@@ -78,6 +78,7 @@ export async function readCatalogue(
     }
   }
   checkNames(project, { scenarios, broken })
+  checkEntries(project, scenarios)
   return { scenarios, suites: suitesOf(scenarios, project), userScenarios, broken }
 }
 
@@ -100,6 +101,23 @@ function checkNames(
       const isBroken = broken.some(({ file }) => isNamed(name, baseOf(file)))
       if (isBroken || namedBy(name, scenarios).length > 0) continue
       throw new WrongInput(`${project.placeOf([...keys, i])}: ${describeUnknown(name, scenarios)}`)
+    }
+  }
+}
+
+/** A limit for an alert or for latency needs a scenario that measures it. */
+function checkEntries({ objectives, placeOf }: Project, scenarios: Catalogue['scenarios']): void {
+  for (const [i, entry] of objectives['per-scenario'].entries()) {
+    for (const name of entry.scenarios) {
+      const named = namedBy(name, scenarios).flatMap((each) => scenarios.get(each) ?? [])
+      if (named.length === 0) continue // its file is unreadable
+      const refuse = (key: string, why: string): never => {
+        const place = placeOf(['objectives', 'per-scenario', i, key])
+        throw new WrongInput(`${place}: "${name}" ${why}, so nothing would judge this limit`)
+      }
+      const hasAlert = named.some((each) => each.objectives.some(({ kind }) => kind === 'alert'))
+      if (entry.alert && !hasAlert) refuse('alert', 'waits for no alert')
+      if (entry.latency && !named.some(({ load }) => load)) refuse('latency', 'has no load')
     }
   }
 }
