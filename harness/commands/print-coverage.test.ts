@@ -51,6 +51,13 @@ const coverageOf = (reports: string, project = projectOf()) =>
 const resultOf = (lines: readonly string[], title: string) =>
   lines[lines.findIndex((line) => line.startsWith(title)) + 1]?.trim()
 
+test('an informational objective is listed as not tested, and not left out', async () => {
+  const file = join(newFolder(), 'vault-drill.yaml')
+  writeFileSync(file, 'objectives: { rto: { limit: 10min, informational: true }, rpo: 1h }')
+  const lines = await coverageOf(newFolder(), loadProject(file))
+  expect(resultOf(lines, 'RTO: 10 min')).toMatch(/^not tested: .*informational/)
+})
+
 test('a project gets its own objectives and dates, and nothing else', async () => {
   const lines = await coverageOf(newFolder(), projectOf('site: { keys-rotated: 2025-09-28 }'))
   expect(lines.filter((line) => /^\S/.test(line)).slice(1)).toEqual([

@@ -14,7 +14,7 @@ import { type Drill, isInvalid } from './verify.ts'
 /** What a project wants to be tested, and the scenarios that test it. */
 export type Coverage = {
   readonly project: Project
-  /** The enforced objectives that the project file states. */
+  /** The objectives that the project file states; of those per scenario, only the enforced ones. */
   readonly objectives: readonly CoverageRow[]
   /** Those of its requirements file. */
   readonly requirements: readonly CoverageRow[]
@@ -61,9 +61,21 @@ export async function readCoverage(project: Project): Promise<Coverage> {
   })
   return {
     project,
-    objectives: objectiveRows(stated),
+    objectives: [...objectiveRows(stated), ...informationalRows(project)],
     requirements: readRequirements(project).map((each) => requirementRow(each, tests)),
   }
+}
+
+/** No run is evidence for these. Without a row, a report would look complete without its RTO. */
+function informationalRows({ objectives, file = '' }: Project): readonly CoverageRow[] {
+  const { rto, rpo, failover, alert, latency } = objectives
+  const all = { RTO: rto, RPO: rpo, Failover: failover, 'Time to alert': alert, SLO: latency }
+  const notTested = 'it is informational in the project file, so no run enforces it'
+  return Object.entries(all).flatMap(([title, stated]) => {
+    if (!(stated && 'informational' in stated && stated.informational)) return []
+    const target = 'limit' in stated ? formatMs(stated.limit) : undefined
+    return { title, target, source: stated.source ?? file, tests: [], notTested }
+  })
 }
 
 /** A time limit that the project omits falls back to the RTO. That makes it no objective of theirs. */
