@@ -39,7 +39,8 @@ export type FindOptions = {
 export function findProcedure(name: string, options: FindOptions = {}): Procedure {
   const { runbook, values = {}, on } = options
   const source = findUserProcedure(name, runbook)
-  if (source !== undefined) return withSecrets(readUserProcedure(name, source, options), runbook)
+  if (source !== undefined)
+    return withSecrets(() => readUserProcedure(name, source, options), runbook)
   if (!procedureNames().includes(name)) {
     throw new WrongInput(`there is no procedure "${name}"; ${suggest(name, procedureNames())}`)
   }
@@ -95,13 +96,19 @@ function setValues(procedure: Procedure, values: Values): Procedure {
   return { ...procedure, before }
 }
 
-/** Titles are recorded, and a step without a heading has its first command as its title. */
-function withSecrets(procedure: Procedure, runbook: UserRunbook | undefined): Procedure {
+/** Masks what may quote a command: an error, and the title of a step without a heading. */
+function withSecrets(read: () => Procedure, runbook: UserRunbook | undefined): Procedure {
   const secrets = secretsIn(runbook?.substitutions ?? {})
-  const steps = procedure.steps.map((step) => {
-    return { ...step, title: maskSecrets(step.title, secrets) }
-  })
-  return { ...procedure, steps, secrets }
+  try {
+    const procedure = read()
+    const steps = procedure.steps.map((step) => {
+      return { ...step, title: maskSecrets(step.title, secrets) }
+    })
+    return { ...procedure, steps, secrets }
+  } catch (error) {
+    if (!(error instanceof WrongInput) || secrets.length === 0) throw error
+    throw new WrongInput(maskSecrets(error.message, secrets))
+  }
 }
 
 /** Larger files are not copied: a snapshot may be in the folder of a procedure. */

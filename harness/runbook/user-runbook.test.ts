@@ -94,6 +94,12 @@ test('the value of a substitution reaches the commands, and not the plan, a titl
   )
 })
 
+test('a message about a procedure does not repeat the value of a secret', () => {
+  const files = { 'backup.md': '```sh\nvault status; <passphrase>\n```' }
+  const runbook = runbookWith('folder: .\nsubstitutions: { passphrase: sesame }', files)
+  expect(() => findProcedure('backup', { runbook })).toThrow(/^(?!.*sesame).*no "\[secret\]"/s)
+})
+
 test.each([
   ['ROOT_TOKEN', 'abc', true],
   ['role-id', '3f2a9c1e-77aa-4b1c-9d10-0a1b2c3d4e5f', true],
