@@ -1,7 +1,7 @@
 import { minutes, noLostWrites, noOutage, scenario, secretsDeleted } from 'vault-drill'
 import { secretsBelow } from '../harness/faults/data.ts'
 
-const SECRET = 'tenants/drill/exchanges/binance/trading'
+const SECRET = 'tenants/drill/services/payments/api-key'
 const data = { api_key: 'drill-key', secret: 'drill-secret' }
 
 export default {

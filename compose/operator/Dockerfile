@@ -2,7 +2,7 @@
 ARG BASE=base
 FROM ${BASE}
 # cron wants a program that systemd has. The small package has it too.
-# redis-server and the packages for Python serve the applications of docs/deficiencies/.
+# redis-server and the packages for Python serve the applications of source-documents/.
 RUN echo 'path-exclude=/usr/lib/python3/dist-packages/awscli/examples/*' > /etc/dpkg/dpkg.cfg.d/awscli \
  && apt-get update && apt-get install -y --no-install-recommends \
     awscli bind9-dnsutils cron curl gpg gpg-agent iputils-ping jq less netcat-openbsd \

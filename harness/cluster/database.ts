@@ -7,8 +7,8 @@ CREATE TABLE tenants (id UUID PRIMARY KEY);
 CREATE TABLE tenant_credentials (
   id UUID PRIMARY KEY DEFAULT gen_random_uuid(),
   tenant_id UUID NOT NULL REFERENCES tenants(id) ON DELETE CASCADE,
-  exchange VARCHAR(50) NOT NULL,
-  credential_type VARCHAR(20) NOT NULL CHECK (credential_type IN ('readonly', 'trading')),
+  service VARCHAR(50) NOT NULL,
+  credential_type VARCHAR(20) NOT NULL CHECK (credential_type IN ('read', 'write')),
   vault_path TEXT NOT NULL,
   status VARCHAR(20) NOT NULL DEFAULT 'active' CHECK (status IN ('active', 'rotating', 'revoked', 'expired')),
   last_validated_at TIMESTAMP,
@@ -16,7 +16,7 @@ CREATE TABLE tenant_credentials (
   created_at TIMESTAMP NOT NULL DEFAULT NOW(),
   updated_at TIMESTAMP NOT NULL DEFAULT NOW(),
   expires_at TIMESTAMP,
-  UNIQUE(tenant_id, exchange, credential_type)
+  UNIQUE(tenant_id, service, credential_type)
 );`
 
 /**

@@ -8,7 +8,7 @@ import type { Plan } from '../record/plan.ts'
 import { readProcedures } from '../run/procedures.ts'
 import type { Job } from '../run/run.ts'
 import { describeStep } from '../runbook/describe-procedure.ts'
-import { type Procedure, pathFromHere } from '../runbook/procedure.ts'
+import type { Procedure } from '../runbook/procedure.ts'
 import { loadRunbook } from '../runbook/user-runbook.ts'
 import { products } from '../vault/products.ts'
 import { align } from './print.ts'
@@ -64,10 +64,10 @@ function describeCluster({ product, version, upgradeTo, cluster }: Plan): string
 
 /** A free-form procedure is shown with its steps, because they were inferred from its text. */
 function describeProcedure(procedure: Procedure): readonly string[] {
-  const { name, origin, path, isFreeForm, steps } = procedure
+  const { name, origin, isFreeForm, steps } = procedure
   const lines = isFreeForm ? steps.flatMap((step) => describeStep(step, procedure)) : []
   return [
-    `${name} (${origin === 'user' ? pathFromHere(path) : 'built-in'})`,
+    `${name} (${origin})`,
     ...lines.flatMap((text) => text.split('\n')).map((line) => `  ${line}`),
   ]
 }

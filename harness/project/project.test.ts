@@ -25,6 +25,7 @@ function load(more: string, start = OBJECTIVES) {
 describe('loadProject', () => {
   test.each([
     ['an unknown key', 'bakups: {}', ':4: bakups: unknown key; did you mean "backups"?'],
+    ['an unknown key without a value', 'bakups:', ':4: bakups: unknown key'],
     ['an unknown inner key', 'server:\n  verison: 2.0.1', /:5: server.verison: .* "version"/],
     ['a key that is like no other', 'backups: { cron: x }', 'valid keys: location, every'],
     [

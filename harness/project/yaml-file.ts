@@ -48,7 +48,7 @@ export function readYamlFile<Value>(path: string, schema: z.ZodType<Value>): Yam
   }
   let content: unknown
   try {
-    content = document.toJS({ reviver: omitEmpty }) ?? {}
+    content = withoutNull(document.toJS()) ?? {}
   } catch (cause) {
     throw new WrongInput(`${path}: ${messageOf(cause)}`, { cause }) // too many aliases
   }
@@ -89,8 +89,15 @@ function keepNumbersAsWritten(document: Document): void {
   })
 }
 
-/** A section whose keys are all commented out is `null` in YAML. It counts as missing. */
-const omitEmpty = (_: unknown, value: unknown): unknown => value ?? undefined
+/**
+ * A section whose keys are all commented out is `null` in YAML. It counts as missing, and its key stays,
+ * so that a misspelled one is still refused.
+ */
+function withoutNull(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(withoutNull)
+  if (typeof value !== 'object' || value === null) return value ?? undefined
+  return Object.fromEntries(Object.entries(value).map(([key, each]) => [key, withoutNull(each)]))
+}
 
 /** Where the innermost of these keys is that the file has. */
 function offsetOf(node: unknown, [key, ...rest]: KeyPath): number | undefined {

@@ -73,12 +73,12 @@ application() {
 
 put_secret() { call secret/data/$1 -d '{ "data": { "api_key": "'$2'" } }'; }
 id_of() { echo 00000000-0000-0000-0000-00000000000$1; }
-path_of() { echo tenants/$(id_of $1)/exchanges/binance/trading; }
+path_of() { echo tenants/$(id_of $1)/services/payments/api-key; }
 # The key of a tenant, and its row in the table of the application.
 add_tenant() {
   [ -z "$db" ] || sql "INSERT INTO tenants VALUES ('$(id_of $1)');
-    INSERT INTO tenant_credentials (tenant_id, exchange, credential_type, vault_path)
-    VALUES ('$(id_of $1)', 'binance', 'trading', 'secret/data/$(path_of $1)')"
+    INSERT INTO tenant_credentials (tenant_id, service, credential_type, vault_path)
+    VALUES ('$(id_of $1)', 'payments', 'write', 'secret/data/$(path_of $1)')"
   put_secret $(path_of $1) $1
 }
 # Tenant $1 reads the key of tenant $2.
