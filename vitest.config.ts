@@ -1,3 +1,4 @@
+import { availableParallelism } from 'node:os'
 import { defineConfig } from 'vitest/config'
 
 /** Builds of images, browsers, all kinds of snapshot tests: CONTRIBUTING says when to run them. */
@@ -44,6 +45,7 @@ export default defineConfig({
           ...NATIVE,
           // Files share their workers, so the libraries are loaded once.
           isolate: false,
+          maxWorkers: availableParallelism(), // by default one core stays idle: half of a CI runner
           testTimeout: 300_000, // for a busy host; no test waits on purpose
           hookTimeout: 300_000,
         },
