@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
+import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from 'vitest'
 import type { DockerCluster } from '../cluster/docker-cluster.ts'
 import { startCluster } from '../cluster/start.ts'
 import { connectEngine } from '../docker/engine.ts'
@@ -70,6 +70,11 @@ beforeEach(async () => {
   events.length = 0
 })
 
+// A test that fails must not leave its faults to the next one.
+afterEach(async () => {
+  await drill.heal()
+})
+
 /** Writes a procedure with these commands, and returns its path. */
 function writeProcedure(name: string, commands: string): string {
   const path = join(folder, `${name}.md`)
@@ -134,7 +139,7 @@ test('a procedure that changes nothing gets no credit', async () => {
   await drill.checkRepairs(signal)
   expect(events.at(-1)).toMatchObject({
     type: 'repair',
-    left: expect.stringContaining('ended with exit code 137'),
+    left: expect.stringContaining('exited with code 137'),
   })
   expect(await drill.heal()).toEqual([])
 })
@@ -166,7 +171,7 @@ on ${node} systemctl reload vault`,
   expect(left).toEqual([
     '1 of 2 secrets below secret/tenants are gone, such as tenants/2',
     expect.stringContaining('self-signed certificate'),
-    'AWS says that the KMS key is Disabled',
+    'the state of the KMS key is Disabled',
   ])
   expect(await drill.heal()).toEqual([])
 })
@@ -216,7 +221,7 @@ test('a sequence with a step that was skipped is inconclusive, and lets each nod
     started: Promise.resolve({ cluster, bootMs: 0 }),
     signal,
   })
-  const because = expect.stringContaining('Skipped "kill vault-2": vault-2 does not run')
+  const because = expect.stringContaining('Skipped "kill vault-2": vault-2 is not running')
   expect(verdict).toMatchObject({ result: 'inconclusive', because })
   expect(new Set(verdict.timeline.leaders.map(({ node }) => node)).size).toBe(3)
 })

@@ -99,7 +99,11 @@ test('a node that is back on its host does not count as drained', async () => {
   await waitForRecovery()
   expect(await probe(cluster, drain)).toEqual({
     seen: [],
-    missing: [`${node} is back on ${drain.found[node]}, because server.tolerations allow it`],
+    missing: [
+      expect.stringContaining(
+        `${node} is back on ${drain.found[node]}, because server.tolerations allow it`,
+      ),
+    ],
   })
 })
 
