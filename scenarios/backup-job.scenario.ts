@@ -25,11 +25,12 @@ const backups = (drill: Drill) => run(drill, `bash -c '. ~/runbook/lib.sh check;
 
 /** Lets a real cron run the line of the procedure once. Returns the exit status of the job. */
 async function runByCron(drill: Drill): Promise<string> {
-  // Every minute instead of every half hour. Cron knows neither the PATH nor the AWS of the drill.
+  // Every minute instead of every half hour. Cron has neither the PATH nor the variables of the drill.
   const line = `grep -o '0,30 .*job.sh backup' ~/runbook/backup.md | sed 's/0,30/*/; s/$/; echo $? >> status/'`
+  const variables = `env | grep -E '^(AWS|VAULT_(BACKUP_BUCKET|HOSTNAME|KMS_ALIAS|NODES)=)'`
   await run(
     drill,
-    `ln -s /opt/drill/bin/* /usr/local/bin; cron; (env | grep ^AWS; ${line}) | crontab -`,
+    `ln -s /opt/drill/bin/* /usr/local/bin; cron; (${variables}; ${line}) | crontab -`,
   )
   const readStatus = async () => {
     const status = (await run(drill, 'head -n 1 ~/status 2> /dev/null')).trim()
