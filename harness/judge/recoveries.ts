@@ -11,6 +11,8 @@ export type Recovery = {
   /** When the fault was issued, or when the first bad request was sent, if that was earlier. */
   readonly from: number
   readonly to: number
+  /** The end of the last outage that a busy host does not explain. */
+  readonly certainTo: number
   /** Clients were watched for `holdMs` afterwards, and served. */
   readonly isOver: boolean
   /** Clients were certainly not served for this long. */
@@ -100,6 +102,7 @@ function measure({ cause, outages }: Incident, record: RunRecord, timeline: Time
     cause: cause?.what,
     from,
     to,
+    certainTo: endOf(certain),
     isOver: timeline.watched.to - calm > HELD * record.plan.holdMs,
     low: Math.max(0, lastBad - isSureFrom),
     high: to - from,
