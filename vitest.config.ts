@@ -55,6 +55,7 @@ export default defineConfig({
           name: 'contract',
           include: ['harness/**/*.contract.test.ts'],
           exclude: [...SLOW, KNOWN_BUGS, CONTROLS, FAULTS, KUBERNETES],
+          ...NATIVE,
           ...WITH_CLUSTERS,
         },
       },
