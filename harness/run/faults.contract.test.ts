@@ -160,7 +160,7 @@ test('a procedure gets no credit for half a repair, nor for what was healed befo
   const procedure = writeProcedure(
     'half',
     `${WRITE_BACK}
-id=$(aws kms describe-key --key-id $VAULT_KMS_ALIAS --query KeyMetadata.KeyId --output text)
+id=$(aws kms describe-key --key-id ${cluster.names.kmsAlias} --query KeyMetadata.KeyId --output text)
 aws kms cancel-key-deletion --key-id $id
 on ${node} 'cd /etc/vault.d/tls && openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=${node} -keyout key.pem -out cert.pem'
 on ${node} systemctl reload vault`,
@@ -221,7 +221,9 @@ test('a sequence with a step that was skipped is inconclusive, and lets each nod
     started: Promise.resolve({ cluster, bootMs: 0 }),
     signal,
   })
-  const because = expect.stringContaining('Skipped "kill vault-2": vault-2 is not running')
+  const because = expect.stringContaining(
+    'Skipped "kill vault-2": cannot inject "kill": vault-2 is not running',
+  )
   expect(verdict).toMatchObject({ result: 'inconclusive', because })
   expect(new Set(verdict.timeline.leaders.map(({ node }) => node)).size).toBe(3)
 })
