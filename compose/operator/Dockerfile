@@ -1,8 +1,8 @@
-# What the commands of a runbook page call, and what people find on a node.
+# The programs that procedures call, and that an operator finds on a node.
 ARG BASE=base
 FROM ${BASE}
 # cron wants a program that systemd has. The small package has it too.
-# redis-server and the packages for Python serve the applications of source-documents/.
+# redis-server and the packages for Python are for scenarios that run a client application.
 RUN echo 'path-exclude=/usr/lib/python3/dist-packages/awscli/examples/*' > /etc/dpkg/dpkg.cfg.d/awscli \
  && apt-get update && apt-get install -y --no-install-recommends \
     awscli bind9-dnsutils cron curl gpg gpg-agent iputils-ping jq less netcat-openbsd \
