@@ -55,21 +55,25 @@ const SLOW = {
   slow: [vitest('slow')],
   'known-bugs': [vitest('known-bugs')],
   controls: [vitest('controls')],
+  cases: [vitest('cases')],
 }
+
+/** These parts take the names of the tests to run. */
+const WITH_NAMES = ['controls', 'cases']
 
 export const testCommand = (): Command =>
   new Command('test')
     .description('run the tests of vault-drill itself, as its CI does')
     .addOption(new Option('--only <part>').choices(Object.keys({ ...PARTS, ...SLOW })))
-    .argument('[control...]', 'with --only controls: the negative controls to run (default: all)')
-    .action(async (controls: readonly string[], { only }: { only?: string }) => {
+    .argument('[name...]', `with --only ${WITH_NAMES.join('|')}: the tests to run (default: all)`)
+    .action(async (names: readonly string[], { only }: { only?: string }) => {
       if (!existsSync(join(ROOT, 'vitest.config.ts'))) {
         throw new WrongInput('the tests are in the repository of vault-drill, not in its package')
       }
-      if (controls.length > 0 && only !== 'controls') {
-        throw new WrongInput(`to run "${controls[0]}" as a negative control, add --only controls`)
+      if (names.length > 0 && !WITH_NAMES.includes(only ?? '')) {
+        throw new WrongInput(`to run only "${names[0]}", add --only ${WITH_NAMES.join('|')}`)
       }
-      process.env.DRILL_CONTROLS = controls.join(' ') // read by controls.contract.test.ts
+      process.env.DRILL_TEST_NAMES = names.join(' ') // read by the test files of those parts
       const parts = only === undefined ? PARTS : { ...PARTS, ...SLOW }
       const wanted = Object.entries(parts).filter(([name]) => only === undefined || only === name)
       process.exitCode = (await runParts(wanted)) ? 0 : 1

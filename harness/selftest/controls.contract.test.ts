@@ -22,7 +22,7 @@ const PARTS = [
 ]
 
 const { scenarios } = await readCatalogue([], loadProject(ROOT))
-const wanted = process.env.DRILL_CONTROLS?.split(' ').filter(Boolean) ?? []
+const wanted = process.env.DRILL_TEST_NAMES?.split(' ').filter(Boolean) ?? []
 
 for (const name of wanted.length > 0 ? wanted : Object.keys(CONTROLS)) {
   test(name, () => {

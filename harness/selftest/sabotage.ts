@@ -14,7 +14,7 @@ export function sabotage(root: string, edits: readonly Edit[]): ReadonlyMap<stri
     const parts = (texts.get(file) ?? readFileSync(join(root, file), 'utf8')).split(from)
     if (parts.length !== 2) {
       throw new Error(
-        `${file} has ${JSON.stringify(from)} ${parts.length - 1} times instead of once: update harness/selftest/controls.ts`,
+        `${file} has ${JSON.stringify(from)} ${parts.length - 1} times instead of once: update the edit`,
       )
     }
     texts.set(file, parts.join(to))
