@@ -23,6 +23,7 @@ const Percentage = z
   .meta({ title: 'percentage' })
 
 const Text = z.string().min(1, 'expected a text')
+const Scalar = z.union([z.string(), z.number(), z.boolean()]).transform(String)
 const Path = Text.meta({ title: 'path' })
 const Day = z.iso.date('expected a date such as 2026-10-02').meta({ title: 'date' })
 
@@ -180,10 +181,28 @@ export const ProjectFile = z.strictObject({
           'Which file replaces which built-in procedure: `restore-cluster: "DR.md#Everything is gone"`.',
         ),
       substitutions: z
-        .record(Text, z.union([z.string(), z.number(), z.boolean()]).transform(String))
+        .record(Text, Scalar)
         .default({})
         .describe(
-          'A name, a placeholder, a variable or a command of your procedures, and what takes its place in the sandbox.',
+          'A literal text of your procedures, and what runs in its place: `"<root token>": $(drill-secret root-token)`. The verdict lists those that were applied.',
+        ),
+      environment: z
+        .record(z.string().regex(/^[A-Za-z_]\w*$/, 'expected the name of a variable'), Scalar)
+        .default({})
+        .describe(
+          "Variables that an operator's shell has at your site. A value is expanded as in double quotes. Each counts as a substitution.",
+        ),
+      'logged-in': z
+        .boolean()
+        .default(false)
+        .describe(
+          "Your procedures assume that the operator has logged in before. `~/.vault-token` on the operator's host then starts with the root token of the original cluster. It counts as a substitution.",
+        ),
+      'may-fail': z
+        .record(Text, z.array(z.int().min(1).max(255)).min(1).meta({ title: 'exit statuses' }))
+        .default({})
+        .describe(
+          'Harmless failures, by the first words of the command: `vault status: [2]`. Each one that occurs counts as a substitution.',
         ),
       reviewed: Day.optional().describe('When the runbook was last reviewed.'),
     })

@@ -53,3 +53,42 @@ export function substitute(text: string, values: Values, procedure = text): stri
     return values[found] ?? values[found.slice(1, -1)] ?? found
   })
 }
+
+/** A text of a procedure, and what runs in its place. */
+export type Substitution = { readonly written: string; readonly executed: string }
+
+/**
+ * Replaces each declared text, in one pass. It is literal, and is not found inside a longer word:
+ * `vault-a` is not in `vault-ab`. Where two begin at the same place, the longer one wins.
+ * @returns the text for the shell, and each substitution that was applied, once
+ */
+export function applySubstitutions(
+  written: string,
+  substitutions: Values,
+): { readonly executed: string; readonly applied: readonly Substitution[] } {
+  const patterns = Object.keys(substitutions)
+    .toSorted((a, b) => b.length - a.length)
+    .map((text) => {
+      const before = /^\w/.test(text) ? '(?<![\\w-])' : ''
+      const after = /\w$/.test(text) ? '(?![\\w-])' : ''
+      return before + RegExp.escape(text) + after
+    })
+  if (patterns.length === 0) return { executed: written, applied: [] }
+  const applied = new Map<string, Substitution>()
+  const executed = written.replace(new RegExp(patterns.join('|'), 'g'), (found) => {
+    const replacement = substitutions[found] ?? found
+    applied.set(found, { written: found, executed: replacement })
+    return replacement
+  })
+  return { executed, applied: [...applied.values()] }
+}
+
+/** What `drill-secret NAME` prints on every host. `N` counts from 1. */
+export const DRILL_SECRETS = {
+  'root-token': 'the root token of the original cluster',
+  'key-share-N': 'an unseal or recovery key of the original cluster',
+  'next-key-share': 'another of these keys at each call, for a prompt in a loop',
+  'new-root-token': 'the root token that the procedure has printed last',
+  'new-key-share-N': 'one of the keys that the procedure has printed last',
+  'next-new-key-share': 'another of these keys at each call',
+} as const
