@@ -6,7 +6,7 @@ import { WrongInput } from '../lib/wrong-input.ts'
 import type { EventLog } from '../record/record.ts'
 import { RUNBOOK } from '../runbook/built-in.ts'
 import { openShell } from '../runbook/shell.ts'
-import type { Tool } from '../runbook/stubs.ts'
+import type { Tool } from '../runbook/stubs/stubs.ts'
 
 /** Reports each command to the harness: exit code, milliseconds, and its line in the history. */
 const SETUP = `PS1='\\w \\$ ' HISTCONTROL= HISTFILE= IGNOREEOF=1

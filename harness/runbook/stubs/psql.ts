@@ -1,0 +1,14 @@
+import { STEP_LIMIT_MS } from '../terminal.ts'
+import { failed, type Stub } from './stub.ts'
+
+/** The real client of PostgreSQL. It runs beside the server, and connects as the procedure says. */
+export const psql: Stub<readonly string[]> = {
+  names: ['psql'],
+  parse: (args) => args,
+  readsInput: () => true,
+  async run(args, { docker: { container, data }, input }) {
+    if (!data.options.database) return failed('psql: command not found', 127)
+    const options = { withinMs: 2 * STEP_LIMIT_MS, input, encoding: 'latin1' } as const
+    return container('database').exec(['psql', ...args], options)
+  },
+}

@@ -1,0 +1,88 @@
+import type { Cluster } from '../../cluster/cluster.ts'
+import type { DockerCluster } from '../../cluster/docker-cluster.ts'
+import type { Container } from '../../docker/containers.ts'
+import type { SiteNames } from '../../record/plan.ts'
+import type { EventLog } from '../../record/record.ts'
+
+/**
+ * A program that the sandbox imitates. Its one parser is used twice: before a run on the text of a
+ * procedure, and during the run on the real arguments.
+ * @template Call what the parser makes of the arguments
+ */
+export type Stub<Call = unknown> = {
+  /** Names under which it is called. */
+  readonly names: readonly string[]
+  /** @throws {Unsupported} for a verb, an option or a name that is not on its lists */
+  parse(args: readonly string[], place: Place, name: string): Call
+  /** The command that this call runs, as `ssh` and `sudo` do. It is checked in turn. */
+  nested?(call: Call): Nested | undefined
+  /** Whether this call reads its standard input to the end. */
+  readsInput?(call: Call): boolean
+  run(call: Call, context: Context): Promise<Response>
+}
+
+/** Where a stub is called. */
+export type Place = {
+  readonly site: SiteNames
+  /** `unknown`: before the run, behind `ssh "$host"`. */
+  readonly host: 'operator' | 'node' | 'balancer' | 'unknown'
+  /** Whether only the run can tell the value of a word, such as `$node`. Never during the run. */
+  readonly isVariable: (word: string) => boolean
+}
+
+/** A script or the words of one command. `host`: as written; missing for the same host. */
+export type Nested = { readonly command: string | readonly string[]; readonly host?: string }
+
+/** Who calls a stub during a run, and what the stub can act on. */
+export type Context = {
+  readonly cluster: Cluster
+  /** @throws unless the cluster is in Docker: only that has hosts to log in to */
+  readonly docker: DockerCluster
+  readonly events: EventLog
+  /** The node on whose host it is called. Missing on other hosts. */
+  readonly node: string | undefined
+  readonly uid: number
+  /** The caller's working directory. */
+  readonly cwd: string
+  /** The caller's container. */
+  readonly container: Container
+  /** Empty unless {@link Stub.readsInput}. */
+  readonly input: Buffer
+  /** Installs the stubs in a further container. `host`: a node, or `balancer`. */
+  install(container: Container, host: string): Promise<void>
+  /** The value of `create` for this operator: what a stub keeps between its calls. */
+  state<State>(create: (cluster: Cluster) => State): State
+}
+
+/** `output` and `errors` (standard error) are Latin-1: a character for each byte. */
+export type Response =
+  | { readonly exitCode: number; readonly output: string; readonly errors?: string }
+  /** The caller's process becomes this command, with the same standard streams. */
+  | { readonly exec: readonly string[] }
+
+/** A call is outside the lists of its stub. The sandbox cannot tell what the real program would do. */
+export class Unsupported extends Error {
+  override readonly name = 'Unsupported'
+  /** The argument that is not on the lists. Missing: the call as a whole. */
+  readonly word: string | undefined
+  /** Lines for the project file that declare it. Missing: the way out is a substitution. */
+  readonly declaration: string | undefined
+
+  constructor(why: string, { word, declaration }: Partial<Omit<Unsupported, keyof Error>> = {}) {
+    super(why)
+    this.word = word
+    this.declaration = declaration
+  }
+}
+
+const bytes = (text: string): string => Buffer.from(text).toString('latin1')
+
+/** Success, with this on standard output. */
+export const done = (output = '', exitCode = 0): Response => ({ exitCode, output: bytes(output) })
+
+/** A failure, with this line on standard error. */
+export const failed = (message: string, exitCode: number): Response => ({
+  exitCode,
+  output: '',
+  errors: bytes(`${message}\n`),
+})

@@ -1,0 +1,125 @@
+import { createInterface } from 'node:readline'
+import type { Cluster } from '../../cluster/cluster.ts'
+import { asDocker } from '../../cluster/docker-cluster.ts'
+import { type Container, isOfDocker } from '../../docker/containers.ts'
+import { maskSecrets, type Secret } from '../../lib/secret.ts'
+import { isBug, messageOf } from '../../lib/until.ts'
+import type { EventLog } from '../../record/record.ts'
+import { BIN, type OpenProcess, openProcess } from '../terminal.ts'
+import { knownKeys } from './keys.ts'
+import { logIn } from './ssh.ts'
+import { type Context, done, failed, type Place, type Response } from './stub.ts'
+import { filesOf, PROGRAMS, stubOf } from './table.ts'
+
+/** What `bin/relay` sends. `input` is Latin-1, and missing until the stub has asked for it. */
+type Request = {
+  readonly tool: string
+  readonly args: readonly string[]
+  readonly uid: number
+  readonly cwd: string
+  readonly input?: string
+}
+
+/** A program of the operator's shell. It gets its arguments, and returns what it prints. */
+export type Tool = (args: readonly string[]) => Promise<string>
+
+/** Serves the calls of the stubs in the containers in which procedures run. */
+export class Stubs {
+  readonly #cluster: Cluster
+  readonly #events: EventLog
+  readonly #tools: Readonly<Record<string, Tool>>
+  /** Relays by the container in which they run. */
+  readonly #relays = new Map<string, OpenProcess>()
+  readonly #states = new Map<unknown, unknown>()
+
+  constructor(cluster: Cluster, events: EventLog, tools: Readonly<Record<string, Tool>> = {}) {
+    this.#cluster = cluster
+    this.#events = events
+    this.#tools = tools
+  }
+
+  /**
+   * Installs the stubs in a container and serves their calls.
+   * @param host `operator`, `balancer` or a node
+   */
+  async install(container: Container, host = 'operator'): Promise<void> {
+    const { pid = 0 } = (await container.state()) ?? {}
+    const key = `${container.name} ${pid}`
+    if (this.#relays.has(key)) return
+    await container.put(Object.keys(PROGRAMS).flatMap(filesOf))
+    const relay = await openProcess(container, [`${BIN}/relay`])
+    const lines = createInterface({ input: relay.output })
+    await new Promise<void>((resolve, reject) => {
+      lines.on('line', (line) => {
+        if (line === 'ready') return resolve()
+        const [, number, json] = /^(\d+) (\{.*)$/.exec(line) ?? []
+        if (json === undefined) return reject(new Error(`${container.name}: ${line}`))
+        const request = JSON.parse(json) as Request
+        this.#handle(request, container, host)
+          .catch((error) => this.#fail(request, error))
+          .then((response) => relay.stream.write(`${number} ${JSON.stringify(response)}\n`))
+          .catch(reject)
+      })
+      lines.on('close', () => reject(new Error(`the stubs in ${container.name} have ended`)))
+    })
+    this.#relays.set(key, relay)
+  }
+
+  /** The operator's token. */
+  get token(): Secret {
+    return this.#state(knownKeys).now.rootToken
+  }
+
+  /** The container for a shell on a node, with the stubs. @throws {HostUnreachable} with the message of ssh */
+  logIn = (host: string): Promise<Container> => logIn(host, this.#shared())
+
+  close(): void {
+    for (const { stream } of this.#relays.values()) stream.end()
+  }
+
+  async #handle(
+    { tool, args, uid, cwd, input }: Request,
+    container: Container,
+    host: string,
+  ): Promise<Response | { readonly needsInput: true }> {
+    const stub = stubOf(tool)
+    if (stub === undefined) {
+      return this.#tools[tool]?.(args).then(done) ?? failed(`${tool}: command not found`, 127)
+    }
+    const kind = host === 'operator' || host === 'balancer' ? host : 'node'
+    const place: Place = { site: this.#cluster.names, host: kind, isVariable: () => false }
+    const call = stub.parse(args, place, tool)
+    if (input === undefined && stub.readsInput?.(call)) return { needsInput: true }
+    const node = kind === 'node' ? host : undefined
+    const caller = { node, uid, cwd, container, input: Buffer.from(input ?? '', 'latin1') }
+    return stub.run(call, Object.assign(this.#shared(), caller))
+  }
+
+  /** The part of a stub's context that is the same for all callers. */
+  #shared(): Pick<Context, 'cluster' | 'docker' | 'events' | 'install' | 'state'> {
+    return {
+      cluster: this.#cluster,
+      get docker() {
+        return asDocker(this.cluster)
+      },
+      events: this.#events,
+      install: (container, host) => this.install(container, host),
+      state: (create) => this.#state(create),
+    }
+  }
+
+  #state<State>(create: (cluster: Cluster) => State): State {
+    if (!this.#states.has(create)) this.#states.set(create, create(this.#cluster))
+    return this.#states.get(create) as State
+  }
+
+  /** The procedure sees a failed command. An error of the harness is also recorded as one. */
+  #fail({ tool }: Request, error: unknown): Response {
+    const why = maskSecrets(messageOf(error), this.#cluster.secrets)
+    if (isOfDocker(error) || isBug(error)) {
+      const message = `vault-drill could not run the command ${tool} of a procedure: ${why}`
+      this.#events.add({ type: 'error', blame: 'harness', kind: 'other', message })
+    }
+    return failed(why, 1)
+  }
+}
