@@ -6,7 +6,10 @@ FROM ${BASE}
 RUN echo 'path-exclude=/usr/lib/python3/dist-packages/awscli/examples/*' > /etc/dpkg/dpkg.cfg.d/awscli \
  && apt-get update && apt-get install -y --no-install-recommends \
     awscli bind9-dnsutils cron curl gpg gpg-agent iputils-ping jq less netcat-openbsd \
+    openssh-client openssh-sftp-server rsync sudo \
     python3-cachetools python3-hvac python3-loguru python3-pytest python3-redis redis-server \
     rsyslog-relp systemd-standalone-sysusers unzip \
  && rm -rf /var/lib/apt/lists/* /var/cache/apt/*
+# Stubs take the place of these programs in /usr/bin, and call them here.
+RUN mkdir -p /opt/drill/real && cd /usr/bin && cp aws curl rsync scp /opt/drill/real/
 ENTRYPOINT ["/usr/bin/sleep", "infinity"]
