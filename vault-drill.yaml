@@ -4,7 +4,7 @@
 # runbook (RB) and a high-availability design (HLD). For your own system: ./drill init
 
 site:
-  hostname: vault.alphapulse.io
+  address: https://vault.alphapulse.io:8200
   kms-alias: alias/alphapulse-vault-unseal
   incident-commander: Engineering Manager, by phone
   operator: DevOps rotation, by PagerDuty

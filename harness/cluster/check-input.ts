@@ -4,10 +4,10 @@ import type { Engine } from '../docker/engine.ts'
 import { labelsOf } from '../docker/sweep.ts'
 import type { ImageRef } from '../images/images.ts'
 import { createAuthority, issueCertificate } from '../lib/certificates.ts'
+import { readHcl, scalarsIn, textOf } from '../lib/hcl.ts'
 import { messageOf, NotYet, until } from '../lib/until.ts'
 import type { ClusterOptions, Product } from '../record/plan.ts'
 import { serverConfig } from '../vault/config.ts'
-import { readHcl, scalarsIn, textOf } from '../vault/hcl.ts'
 
 /** Why a server rejects the configuration, or the named policy. */
 export type Refusal = { readonly policy?: string; readonly says: string }

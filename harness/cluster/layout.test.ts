@@ -7,7 +7,12 @@ import { DEFAULT_NAMES, type SiteNames } from '../record/plan.ts'
 import { environmentOf } from './cluster.ts'
 import { balancerNameOf, layoutOf, SECOND_REGION, zoneOf } from './layout.ts'
 
-const ACME = { hostname: 'secrets.eu.acme.io', kmsAlias: 'alias/acme', bucket: 'a'.repeat(63) }
+const ACME = {
+  ...DEFAULT_NAMES,
+  hostname: 'secrets.eu.acme.io',
+  kmsAlias: 'alias/acme',
+  bucket: 'a'.repeat(63),
+}
 
 test.each<[string, SiteNames, Record<string, string>]>([
   ['by default', DEFAULT_NAMES, {}],

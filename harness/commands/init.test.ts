@@ -96,7 +96,7 @@ test('it takes size, host name and KMS alias from a server configuration', async
   expect((await init('--vault-config a.hcl')).stdout).toContain('server.nodes: 5 (retry_join)')
   expect(loadProject()).toMatchObject({
     server: { nodes: 5, config: 'a.hcl' },
-    site: { hostname: 'secrets.acme.io', 'kms-alias': 'alias/acme' },
+    site: { address: 'https://secrets.acme.io:8200', 'kms-alias': 'alias/acme' },
   })
 })
 
@@ -110,7 +110,7 @@ test.each([
   const { status, stdout } = await init('--vault-config a.hcl')
   expect(status).toBe(0)
   expect(stdout).toContain('not taken')
-  expect(written()).not.toMatch(/^ *(nodes|hostname|kms-alias):/m)
+  expect(written()).not.toMatch(/^ *(nodes|address|kms-alias):/m)
 })
 
 test('it takes product, version, size and host name from Helm values', async () => {
@@ -123,7 +123,7 @@ test('it takes product, version, size and host name from Helm values', async () 
   await init('--helm-values #values.yaml')
   expect(loadProject()).toMatchObject({
     server: { product: 'openbao', version: '2.6.2', nodes: 5 },
-    site: { hostname: 'bao.acme.io', 'kms-alias': 'alias/bao' },
+    site: { address: 'https://bao.acme.io', 'kms-alias': 'alias/bao' },
     targets: { kubernetes: { values: '#values.yaml' } },
   })
 })

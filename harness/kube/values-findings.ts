@@ -3,7 +3,7 @@ import { findingsInConfig, kmsFinding } from '../vault/config-findings.ts'
 import { readValues } from './values.ts'
 
 /**
- * What Helm values say about the cluster: product, version, size, public host name and KMS key.
+ * What Helm values say about the cluster: product, version, size, public address and KMS key.
  * The values are not validated. Of two findings with the same key, the first is the more reliable.
  * @throws {WrongInput} for a text that is not YAML
  */
@@ -11,6 +11,7 @@ export function findingsInValues(text: string): readonly Finding[] {
   const { image, ha, ingress, route, extraEnvironmentVars } = readValues(text).server ?? {}
   const finding = (key: string, from: string, value?: string | number) =>
     value ? [{ key, value, from: `server.${from}` }] : []
+  const urlOf = (host?: string) => host && `https://${host}`
   const product = /openbao/.exec(image?.repository) ?? /vault/.exec(image?.repository)
   const version = /^v?(\d+\.\d+\.\d+)/.exec(image?.tag)?.[1] ?? image?.tag
   const keyId = extraEnvironmentVars?.VAULT_AWSKMS_SEAL_KEY_ID
@@ -19,8 +20,12 @@ export function findingsInValues(text: string): readonly Finding[] {
     ...finding('server.product', 'image.repository', product?.[0]),
     ...finding('server.version', 'image.tag', version),
     ...finding('server.nodes', 'ha.replicas', ha?.replicas),
-    ...finding('site.hostname', 'ingress.hosts', ingress?.enabled && ingress.hosts?.[0]?.host),
-    ...finding('site.hostname', 'route.host', route?.enabled && route.host),
+    ...finding(
+      'site.address',
+      'ingress.hosts',
+      ingress?.enabled && urlOf(ingress.hosts?.[0]?.host),
+    ),
+    ...finding('site.address', 'route.host', route?.enabled && urlOf(route.host)),
     ...(keyId ? [kmsFinding(String(keyId), 'VAULT_AWSKMS_SEAL_KEY_ID')] : []),
     ...findingsInConfig(typeof config === 'string' ? config : JSON.stringify(config)),
   ]

@@ -73,7 +73,7 @@ describe('loadProject', () => {
   })
 
   test('reads a section whose keys are all commented out', () => {
-    expect(load('site:\n  # hostname: a.b.c').site.hostname).toBe('vault.example.com')
+    expect(load('site:\n  # balancer: edge').site.balancer).toBe('lb')
   })
 
   test('finds the file in a parent folder, and resolves paths against the file', () => {
@@ -155,8 +155,10 @@ describe('objectivesOf', () => {
 
 describe('siteNamesOf', () => {
   test('takes the names from the project', () => {
-    const site = 'site: { hostname: secrets.eu.acme.io, kms-alias: alias/acme }'
-    expect(siteNamesOf(load(`${site}\nbackups: { location: "s3://acme.dr-1/raft/" }`))).toEqual({
+    const site = 'site: { address: "https://secrets.eu.acme.io", kms-alias: alias/acme }'
+    expect(
+      siteNamesOf(load(`${site}\nbackups: { location: "s3://acme.dr-1/raft/" }`)),
+    ).toMatchObject({
       hostname: 'secrets.eu.acme.io',
       kmsAlias: 'alias/acme',
       bucket: 'acme.dr-1',

@@ -3,6 +3,7 @@ import { dirname, isAbsolute, join, relative, resolve } from 'node:path'
 import { formatMs } from '../lib/time.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { DEFAULT_NAMES, type SiteNames } from '../record/plan.ts'
+import { networkOf } from './network.ts'
 import { ProjectFile } from './schema.ts'
 import { type KeyPath, readYamlFile } from './yaml-file.ts'
 
@@ -47,12 +48,18 @@ export const isExample = ({ file }: Project): boolean =>
 export function loadProject(named?: string): Project {
   if (named === undefined) {
     const found = candidatesFrom(resolve('.')).find(existsSync)
-    return found === undefined ? DEFAULT_PROJECT : readProject(fromHere(found))
+    return found === undefined ? DEFAULT_PROJECT : checkSite(readProject(fromHere(found)))
   }
   const isFolder = statSync(named, { throwIfNoEntry: false })?.isDirectory()
   const file = isFolder ? join(named, PROJECT_FILE) : named
   if (!existsSync(file)) throw new WrongInput(`there is no ${file}; "./drill init" writes one`)
-  return readProject(file)
+  return checkSite(readProject(file))
+}
+
+/** Every command reports names that contradict each other, also one that starts no cluster. */
+function checkSite(project: Project): Project {
+  siteNamesOf(project)
+  return project
 }
 
 const candidatesFrom = (folder: string): readonly string[] => [
@@ -85,6 +92,7 @@ function readProject(file: string): Project {
     placeOf,
     server: {
       ...server,
+      nodes: server.nodes ?? (value.site.hosts?.length as 3 | 5 | undefined),
       config: server.config && existing(server.config, ['server', 'config'], 'file'),
       policies: server.policies && existing(server.policies, ['server', 'policies']),
     },
@@ -123,7 +131,7 @@ const bucketOf = ({ backups }: Project): string =>
 
 /** The names that the project's clusters use: `ClusterOptions.names`. */
 export const siteNamesOf = (project: Project): SiteNames => ({
-  hostname: project.site.hostname,
+  ...networkOf(project),
   kmsAlias: project.site['kms-alias'],
   bucket: bucketOf(project),
 })

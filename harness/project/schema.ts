@@ -37,6 +37,28 @@ const Location = Text.refine(
   'expected s3://BUCKET/PREFIX; a bucket name has 3 to 63 lower-case letters, digits, dots and hyphens, and begins and ends with a letter or digit',
 )
 
+/** Lower-case DNS labels. The last one is no number, so an IP address is no host name. */
+const HOST = /(?:[a-z0-9](?:[a-z0-9-]*[a-z0-9])?\.)*[a-z](?:[a-z0-9-]*[a-z0-9])?/.source
+const A_HOST =
+  'expected a host name in lower case, such as kv-a or kv-a.example.com; map an IP address to it in runbook.substitutions'
+const HostName = z
+  .string(A_HOST)
+  .regex(new RegExp(`^${HOST}$`), A_HOST)
+  .max(63, 'expected at most 63 characters')
+
+const AN_ADDRESS =
+  'expected an address such as https://vault.example.com:8200, with a host name in lower case that has a domain, and no path'
+const Address = z
+  .string(AN_ADDRESS)
+  .regex(new RegExp(`^https?://(?=.*\\.)${HOST}(:[1-9]\\d*)?/?$`), {
+    error: AN_ADDRESS,
+    abort: true,
+  })
+  .refine(URL.canParse, AN_ADDRESS)
+
+const A_PORT = 'expected a port from 1 to 65534'
+const Port = z.int(A_PORT).min(1, A_PORT).max(65_534, A_PORT)
+
 const ABOUT_OBJECTIVE = {
   source: Text.optional().describe('Where the number comes from. Reports quote it.'),
   informational: z.boolean().optional().describe('Measure and report it, and fail no run.'),
@@ -129,7 +151,10 @@ export const ProjectFile = z.strictObject({
     .strictObject({
       product: Product.optional().describe('Default: Vault where it is available, else OpenBao.'),
       version: Version.optional().describe('Default: the newest release that vault-drill pins.'),
-      nodes: z.literal([3, 5]).optional().describe('Size of the Raft cluster. Default: 3.'),
+      nodes: z
+        .literal([3, 5])
+        .optional()
+        .describe('Size of the Raft cluster. Default: the number of `site.hosts`, else 3.'),
       config: Path.optional().describe('Your server configuration, HCL or JSON.'),
       policies: Path.optional().describe('A folder with one `NAME.hcl` for each ACL policy.'),
     })
@@ -137,11 +162,31 @@ export const ProjectFile = z.strictObject({
     .describe('The cluster that each scenario starts.'),
   site: z
     .strictObject({
-      hostname: z
-        .hostname('expected a host name such as vault.example.com')
-        .regex(/^[a-z0-9-]+(\.[a-z0-9-]+){2,}$/, 'expected a host name such as vault.example.com')
-        .default(DEFAULT_NAMES.hostname)
-        .describe('The name at which clients reach the load balancer.'),
+      hosts: z
+        .array(HostName)
+        .refine(({ length }) => length === 3 || length === 5, 'expected 3 or 5 host names')
+        .optional()
+        .describe(
+          'The nodes, short or fully qualified. Each name is also the Raft `node_id`. Default: `vault-1`, `vault-2` and so on.',
+        ),
+      address: Address.optional().describe(
+        'Where clients reach the load balancer, such as `https://secrets.example.com:8443`. Default: `vault.example.com`, with the scheme and the port of the nodes.',
+      ),
+      balancer: HostName.default(DEFAULT_NAMES.balancerHost).describe(
+        "The load balancer's host, for `ssh`.",
+      ),
+      port: Port.optional().describe(
+        'The API port of the nodes. Default: that of the listener in `server.config`, else 8200.',
+      ),
+      'cluster-port': Port.optional().describe(
+        'The port for Raft and request forwarding. Default: that of the listener, else the API port plus 1.',
+      ),
+      tls: z
+        .boolean('expected true or false')
+        .optional()
+        .describe(
+          'Whether the API of the nodes has TLS. Default: as in the listener, else as in `address`. Where it differs from `address`, the load balancer terminates or adds TLS.',
+        ),
       'kms-alias': z
         .string()
         .regex(/^alias\/(?!aws\/)[\w/-]+$/, 'expected an alias such as alias/vault-unseal')

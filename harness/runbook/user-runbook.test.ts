@@ -72,7 +72,7 @@ test('the plan names each built-in procedure that runs because the runbook lacks
 
 test("a procedure may name the project's bucket and host name", () => {
   const files = { 'backup.md': '```sh\naws s3 ls s3://acme/\ncurl https://kv.acme.io:8200/v1\n```' }
-  const site = 'site: { hostname: kv.acme.io }\nbackups: { location: "s3://acme/" }'
+  const site = 'site: { address: "https://kv.acme.io:8200" }\nbackups: { location: "s3://acme/" }'
   const find = (more: string) =>
     findProcedure('backup', { runbook: runbookWith('folder: .', files, more) })
   expect(find(site).steps).toHaveLength(1)

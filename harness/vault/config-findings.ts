@@ -1,8 +1,8 @@
+import { isBlock, NotHcl, readHcl, type Setting, textOf } from '../lib/hcl.ts'
 import type { Finding } from '../project/init.ts'
-import { isBlock, NotHcl, readHcl, type Setting, textOf } from './hcl.ts'
 
 /**
- * What a server configuration says about the cluster: its size, public host name and KMS key.
+ * What a server configuration says about the cluster: its size, public address and KMS key.
  * The values are not validated. A text that is neither HCL nor JSON has no findings.
  */
 export function findingsInConfig(text: string): readonly Finding[] {
@@ -14,12 +14,12 @@ export function findingsInConfig(text: string): readonly Finding[] {
   )
   const nodeHosts = [...peers, ...valuesAt(settings, 'cluster_addr')].map(hostOf)
   // Often `api_addr` is the address of the node itself, which clients do not use.
-  const publicHosts = valuesAt(settings, 'api_addr')
-    .map(hostOf)
-    .filter((host) => !nodeHosts.includes(host) && !/^[\d.]*$/.test(host))
+  const addresses = valuesAt(settings, 'api_addr').filter(
+    (address) => !nodeHosts.includes(hostOf(address)) && isName(hostOf(address)),
+  )
   return [
     ...(peers.size > 0 ? [{ key: 'server.nodes', value: peers.size, from: 'retry_join' }] : []),
-    ...publicHosts.map((value) => ({ key: 'site.hostname', value, from: 'api_addr' })),
+    ...addresses.map((value) => ({ key: 'site.address', value, from: 'api_addr' })),
     ...valuesAt(settings, 'seal', 'awskms', 'kms_key_id').map((id) => kmsFinding(id, 'kms_key_id')),
   ]
 }
@@ -49,5 +49,7 @@ function valuesAt(settings: readonly Setting[], ...[name, ...rest]: string[]): s
       return rest.length === 0 && typeof value === 'string' ? textOf(value) : []
     })
 }
+
+const isName = (host: string): boolean => !/^[\d.]*$/.test(host)
 
 const hostOf = (address: string): string => URL.parse(address)?.hostname ?? ''

@@ -1,5 +1,3 @@
-import { WrongInput } from '../lib/wrong-input.ts'
-import type { UserConfig } from '../record/plan.ts'
 import {
   type Block,
   isBlock,
@@ -10,7 +8,9 @@ import {
   textOf,
   type Value,
   writeHcl,
-} from './hcl.ts'
+} from '../lib/hcl.ts'
+import { WrongInput } from '../lib/wrong-input.ts'
+import type { UserConfig } from '../record/plan.ts'
 
 /** The user's server configuration, adapted to the sandbox. */
 export type AdaptedConfig = {

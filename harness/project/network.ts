@@ -1,0 +1,186 @@
+import { isBlock, NotHcl, readHcl, type Setting, textOf, type Value } from '../lib/hcl.ts'
+import { WrongInput } from '../lib/wrong-input.ts'
+import { DEFAULT_NAMES, type NetworkNames } from '../record/plan.ts'
+import type { ProjectFile } from './schema.ts'
+import { readText, type YamlFile } from './yaml-file.ts'
+
+type Parts = Pick<ProjectFile, 'server' | 'site'> & Pick<YamlFile<unknown>, 'placeOf'>
+
+/**
+ * The host names, the public address, the ports and TLS of a project. A key that `site` lacks comes
+ * from the listener of `server.config`, else from the defaults.
+ * @throws {WrongInput} with file and line, when two settings contradict each other
+ */
+export function networkOf(project: Parts): NetworkNames {
+  const { site, server, placeOf } = project
+  const listener = server.config === undefined ? undefined : readListener(server.config)
+  const choose = <Key extends keyof Listener>(key: Key) => {
+    const [wanted, found] = [site[key], listener?.[key]]
+    if (wanted !== undefined && found !== undefined && wanted !== found.value) {
+      throw new WrongInput(
+        `${placeOf(['site', key])}: it is ${wanted}, but ${found.value} in the listener at ${server.config}:${found.line}; correct one of them, or remove this key`,
+      )
+    }
+    return (wanted ?? found?.value) as Parts['site'][Key]
+  }
+  const address = site.address === undefined ? undefined : new URL(site.address)
+  const tls = choose('tls') ?? address?.protocol !== 'http:'
+  const port = choose('port') ?? DEFAULT_NAMES.port
+  const publicTls = address === undefined ? tls : address.protocol === 'https:'
+  const network = {
+    hosts: site.hosts ?? DEFAULT_NAMES.hosts,
+    port,
+    clusterPort: choose('cluster-port') ?? port + 1,
+    tls,
+    hostname: address?.hostname ?? DEFAULT_NAMES.hostname,
+    publicPort: address === undefined ? port : Number(address.port || (publicTls ? 443 : 80)),
+    publicTls,
+    balancerHost: site.balancer,
+  }
+  checkPorts(network, project)
+  checkHosts(network, project)
+  return network
+}
+
+/** Toxiproxy listens there on each host. */
+const RESERVED_PORT = 8474
+
+function checkPorts({ port, clusterPort, publicPort }: NetworkNames, { placeOf }: Parts): void {
+  if (port === clusterPort) {
+    throw new WrongInput(
+      `${placeOf(['site', 'cluster-port'])}: the API has the port ${port} too; choose another one`,
+    )
+  }
+  const ports = { port, 'cluster-port': clusterPort, address: publicPort }
+  const [key] = Object.entries(ports).find(([, each]) => each === RESERVED_PORT) ?? []
+  if (key === undefined) return
+  throw new WrongInput(
+    `${placeOf(['site', key])}: the sandbox needs the port ${RESERVED_PORT} itself; choose another one`,
+  )
+}
+
+/** The sandbox's other hosts, and the words that select nodes in a fault. */
+const RESERVED_NAME =
+  /^(localhost|operator|balancer|dns|database|aws|aws-west|west-([123]|balancer)|prometheus|alertmanager|pushgateway|receiver|leader|standbys?|all|down|first|second|third)$/
+
+function checkHosts({ hosts, hostname, balancerHost }: NetworkNames, project: Parts): void {
+  const refuse = (keys: readonly (string | number)[], why: string) => {
+    throw new WrongInput(`${project.placeOf(['site', ...keys])}: ${why}`)
+  }
+  const { nodes = hosts.length } = project.server
+  if (project.site.hosts !== undefined && nodes !== hosts.length) {
+    refuse(['hosts'], `it has ${hosts.length} names, but server.nodes is ${nodes}; remove that key`)
+  }
+  for (const [i, host] of hosts.entries()) {
+    if (hosts.indexOf(host) < i) refuse(['hosts', i], `${host} is in the list twice`)
+    if (host === balancerHost) refuse(['balancer'], `${host} is a node; name another host`)
+    if (host === hostname) {
+      refuse(['address'], `${host} is a node; name the load balancer, or remove this key`)
+    }
+    if (RESERVED_NAME.test(host)) refuse(['hosts', i], reserved(host))
+  }
+  if (balancerHost !== 'balancer' && RESERVED_NAME.test(balancerHost)) {
+    refuse(['balancer'], reserved(balancerHost))
+  }
+}
+
+const reserved = (host: string): string =>
+  `the sandbox uses the name "${host}" itself; write the fully qualified name`
+
+/**
+ * The names at which a host is reached: its own, and its first label, as with a DNS search domain.
+ * A first label that another host has too is left out.
+ * @example aliasesOf('kv-a.acme.internal', names) // ['kv-a.acme.internal', 'kv-a']
+ */
+export function aliasesOf(host: string, { hosts, balancerHost }: NetworkNames): readonly string[] {
+  const short = shortNameOf(host)
+  const isTaken =
+    RESERVED_NAME.test(short) ||
+    [...hosts, balancerHost].some((other) => other !== host && shortNameOf(other) === short)
+  return short === host || isTaken ? [host] : [host, short]
+}
+
+/** The node with this name or alias. */
+export const findNode = (name: string, names: NetworkNames): string | undefined =>
+  names.hosts.find((host) => aliasesOf(host, names).includes(name))
+
+/** The URL of the load balancer, without a port that is the scheme's default. */
+export const addressOf = ({ publicTls, hostname, publicPort }: NetworkNames): string =>
+  new URL(`${schemeOf(publicTls)}://${hostname}:${publicPort}`).origin
+
+/** The URL of a node's API, such as `https://vault-1:8200`. */
+export const nodeAddressOf = (host: string, { tls, port }: NetworkNames): string =>
+  `${schemeOf(tls)}://${host}:${port}`
+
+export const schemeOf = (hasTls: boolean): 'https' | 'http' => (hasTls ? 'https' : 'http')
+
+const shortNameOf = (host: string): string => host.replace(/\..*/, '')
+
+type Found<T> = { readonly value: T; readonly line: number } | undefined
+
+/** By the keys of `site`. `undefined`: the value is a template. */
+type Listener = {
+  readonly port: Found<number>
+  readonly 'cluster-port': Found<number>
+  readonly tls: Found<boolean>
+}
+
+/** What the listener for clients says, also by leaving a setting out. */
+function readListener(file: string): Listener | undefined {
+  const listener = clientListenerOf(readOrNothing(readText(file)))
+  if (listener === undefined) return undefined
+  const read = <T>(name: string, usual: T | undefined, parse: (text: string) => T | undefined) => {
+    const setting = settingOf(listener.value, name)
+    const value = setting === undefined ? usual : parse(textOf(String(setting.value)))
+    return value === undefined ? undefined : { value, line: (setting ?? listener).line }
+  }
+  const port = read('address', DEFAULT_NAMES.port, portOf)
+  return {
+    port,
+    'cluster-port': read('cluster_address', port && port.value + 1, portOf),
+    tls: read('tls_disable', true, (text) => TLS_BY_DISABLE[text.toLowerCase()]),
+  }
+}
+
+const TLS_BY_DISABLE: Readonly<Record<string, boolean>> = {
+  true: false,
+  t: false,
+  1: false,
+  false: true,
+  f: true,
+  0: true,
+}
+
+/** Whoever uses the whole configuration reports its mistakes. */
+function readOrNothing(text: string): readonly Setting[] {
+  try {
+    return readHcl(text)
+  } catch (error) {
+    if (error instanceof NotHcl) return []
+    throw error
+  }
+}
+
+/**
+ * The `tcp` block of the listener that clients use: not one for metrics, on the port of `api_addr`,
+ * and not only on loopback.
+ */
+export function clientListenerOf(config: readonly Setting[]): Setting | undefined {
+  const textAt = (block: Value, name: string) => textOf(String(settingOf(block, name)?.value ?? ''))
+  const apiPort = portOf(textAt({ settings: config }, 'api_addr')) ?? DEFAULT_NAMES.port
+  const rankOf = ({ value }: Setting) =>
+    (/metrics/.test(textAt(value, 'role') + textAt(value, 'purpose')) ? 4 : 0) +
+    ((portOf(textAt(value, 'address')) ?? DEFAULT_NAMES.port) === apiPort ? 0 : 2) +
+    (/127\.|localhost|::1/.test(textAt(value, 'address')) ? 1 : 0)
+  return config
+    .filter(({ name }) => name === 'listener')
+    .flatMap(({ value }) => (isBlock(value) ? value.settings : []))
+    .filter(({ name }) => name === 'tcp')
+    .toSorted((a, b) => rankOf(a) - rankOf(b))[0]
+}
+
+const settingOf = (block: Value, wanted: string): Setting | undefined =>
+  isBlock(block) ? block.settings.find(({ name }) => name === wanted) : undefined
+
+const portOf = (address: string): number | undefined =>
+  Number(/:(\d+)\/?$/.exec(address)?.[1]) || undefined
