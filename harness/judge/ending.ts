@@ -61,7 +61,9 @@ export function endingOf(facts: Facts): Ending | undefined {
   if (error !== undefined) {
     const { at, kind, message } = error
     const { faults, steps, restarts } = timeline
-    if (kind === 'assertion') return { result: 'failed', reason: 'check', kind, because: message }
+    if (kind === 'assertion' || kind === 'postcondition') {
+      return { result: 'failed', reason: 'check', kind, because: message }
+    }
     const isTried =
       kind === 'step-failed' ||
       faults.some(({ issued }) => issued < at) ||

@@ -175,6 +175,14 @@ export const Event = z.discriminatedUnion('type', [
     found: z.string(),
     holds: z.boolean(),
   }),
+  /** A condition was checked after a procedure. `unchecked`: it was impossible, and `saw` says why. */
+  event('postcondition', {
+    procedure: z.string(),
+    id: z.string(),
+    title: z.string(),
+    outcome: z.enum(['met', 'missed', 'unchecked']),
+    saw: z.string(),
+  }),
   /** A restore has undone or broken something that had changed since the backup. */
   event('came-back', {
     what: z.string(),
@@ -194,7 +202,7 @@ export const Event = z.discriminatedUnion('type', [
   /** What ended a phase early. `assertion`: an `assert` in the code of the scenario failed. */
   event('error', {
     blame: Blame,
-    kind: z.enum(['timeout', 'step-failed', 'assertion', 'other']),
+    kind: z.enum(['timeout', 'step-failed', 'postcondition', 'assertion', 'other']),
     message: z.string(),
   }),
 ])

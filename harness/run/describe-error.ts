@@ -6,6 +6,7 @@ import { isBug, messageOf, TimedOut } from '../lib/until.ts'
 import type { Blame, EventBody } from '../record/record.ts'
 import { StepFailed } from '../runbook/operator.ts'
 import { ProcessFailed } from '../traffic/child-process.ts'
+import { PostconditionMissed } from './postconditions/postconditions.ts'
 
 /**
  * Turns what a phase threw into its event. The judge reads only `blame` and `kind`.
@@ -16,6 +17,9 @@ export function errorEvent(blame: Blame, error: unknown): EventBody {
   if (place !== undefined && (error as Error).name === 'AssertionError') {
     const message = `${place}: ${messageOf(error).replaceAll(/\s+/g, ' ').trim()}`
     return { type: 'error', blame: 'cluster', kind: 'assertion', message }
+  }
+  if (error instanceof PostconditionMissed) {
+    return { type: 'error', blame: 'cluster', kind: 'postcondition', message: error.message }
   }
   const isHarness = error instanceof ProcessFailed || isBug(error) || isOfDocker(error)
   return {

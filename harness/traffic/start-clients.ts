@@ -80,7 +80,12 @@ export class Clients {
    * run's clock), without a failure in between.
    * @throws {NeverHappened} after `withinMs`
    */
-  async served(sinceMs: number, holdMs: number, withinMs: number): Promise<void> {
+  async served(
+    sinceMs: number,
+    holdMs: number,
+    withinMs: number,
+    signal?: AbortSignal,
+  ): Promise<void> {
     await this.#until(
       `clients are served for ${formatMs(holdMs)}`,
       () =>
@@ -88,6 +93,7 @@ export class Clients {
           .filter(({ lane }) => lane === 'write' || lane === 'read' || lane === 'fresh')
           .map((lane) => wasGoodFor(holdMs, lane, sinceMs)),
       withinMs,
+      signal,
     )
   }
 
@@ -104,8 +110,9 @@ export class Clients {
     this.#child.process.send(message, () => {}) // `died` reports a closed channel
   }
 
-  async #until(what: string, probe: () => unknown, withinMs: number): Promise<void> {
-    await until(what, probe, { withinMs, signal: this.#waits })
+  async #until(what: string, probe: () => unknown, withinMs: number, also?: AbortSignal) {
+    const signal = also === undefined ? this.#waits : AbortSignal.any([this.#waits, also])
+    await until(what, probe, { withinMs, signal })
   }
 }
 

@@ -1,0 +1,51 @@
+import type { Cluster } from '../../cluster/cluster.ts'
+import type { EventLog } from '../../record/record.ts'
+import type { Values } from '../../runbook/substitutions.ts'
+
+/** One row of the table: what has to be true after a procedure, whoever wrote it. */
+export type Postcondition = {
+  /** Checked in this order. The first one that is missed ends the scenario. */
+  readonly conditions: readonly Condition[]
+}
+
+/** A fact about the cluster or its account. It never depends on the commands of a procedure. */
+export type Condition = {
+  /** Stable: reports, controls and requirements name it. */
+  readonly id: string
+  /** A statement: `the barrier key is new`. */
+  readonly title: string
+  /**
+   * Its check restarts a node or takes seconds. After a repair it waits until no further procedure
+   * follows: until the next fault, the healing or the end of the scenario.
+   */
+  readonly isDisruptive?: true
+  /**
+   * Called before the first step. It samples what the check compares with. Before a repair, its
+   * time counts into the recovery, so it must not wait for anything there.
+   * @returns `undefined`: the condition does not apply to this cluster
+   */
+  readonly prepare: (context: Context) => Promise<Check | undefined> | Check | undefined
+}
+
+/**
+ * Called once after the last step. It returns what it saw, for the record.
+ * @throws {Unchecked} if it cannot tell. Any other error says what was not done.
+ */
+export type Check = (signal: AbortSignal) => Promise<string>
+
+export type Context = {
+  readonly cluster: Cluster
+  readonly events: EventLog
+  /** The name of the procedure, and the variables that it is run with. */
+  readonly procedure: string
+  readonly values: Values
+  /** A fault was injected, and is not known to be gone. Clients may have no service. */
+  readonly isRepair: boolean
+  /** Whether a fault that no procedure can repair, such as a partition, keeps a node away. */
+  readonly mayBeUnreachable: (node: string) => boolean
+}
+
+/** A condition can be neither confirmed nor refuted. The verdict says so. */
+export class Unchecked extends Error {
+  override readonly name = 'Unchecked'
+}
