@@ -439,10 +439,10 @@ close_sandbox() {
 
 # --- Key shares ---
 
-# Prints three key shares: of AWSCURRENT, or from the time of a backup, such as generation-3.
+# Prints three key shares, or as many as the stored `threshold`: of AWSCURRENT, or from the time of a backup, such as generation-3.
 three_shares() {
   aws secretsmanager get-secret-value --secret-id vault-recovery-keys --version-stage "$1" \
-    --query SecretString --output text | jq -r '.shares[:3][]'
+    --query SecretString --output text | jq -r '.shares[:.threshold // 3][]'
 }
 
 # Unseals a node through the API, because `vault operator unseal` reads no key from a pipe.

@@ -6,6 +6,7 @@ import {
   noLostWrites,
   pause,
   rpo,
+  type Scenario,
   StepFailed,
   scenario,
 } from 'vault-drill'
@@ -97,5 +98,8 @@ export default {
   'rotate-recovery-keys': interrupted('rotate-recovery-keys'),
   'rotate-barrier-key': interrupted('rotate-barrier-key'),
   'rotate-kms-key': interrupted('rotate-kms-key'),
-  'migrate-seal': interrupted('migrate-seal', { values: { seal: 'shamir' } }),
+  'migrate-seal': {
+    ...interrupted('migrate-seal', { values: { seal: 'shamir' } }),
+    cluster: { seal: 'awskms' },
+  } satisfies Scenario,
 }

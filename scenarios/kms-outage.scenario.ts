@@ -11,10 +11,13 @@ import {
   seconds,
 } from 'vault-drill'
 
+const cluster = { seal: 'awskms' } as const
+
 export default {
   // A running server asks its KMS once in 10 min, so a slow KMS or a disabled key shows the same.
   refused: scenario('The KMS refuses connections for 5 s, and an unsealed cluster keeps serving', {
     suites: ['smoke', 'nightly'],
+    cluster,
     fault: awsUnreachable('all'),
     lastsMs: seconds(5),
     objectives: [noOutage(), noLostWrites()],
@@ -22,6 +25,7 @@ export default {
 
   restart: scenario('A node restarts during a KMS outage, and cannot auto-unseal until it ends', {
     suites: ['nightly'],
+    cluster,
     objectives: [noOutage(), noLostWrites()],
     async body(drill) {
       const [node = ''] = await drill.cluster.standbys()
@@ -39,6 +43,7 @@ export default {
   // A new leader asks the KMS before it serves. A KMS that never responds costs about 10 s more.
   failover: scenario('Failover during a KMS outage: the leader is killed', {
     suites: ['nightly'],
+    cluster,
     fault: [awsUnreachable('all'), kill('leader')],
     lastsMs: seconds(30),
     objectives: [failover(), noLostWrites()],
@@ -48,6 +53,7 @@ export default {
     'Auto-unseal fails: all servers restart while the KMS key is pending deletion',
     {
       suites: ['nightly'],
+      cluster,
       objectives: [rto(), noLostWrites()],
       procedures: { 'restore-key': {} },
       async body(drill) {

@@ -43,6 +43,7 @@ export default {
     suites: ['nightly'],
     cluster,
     fault: seal(),
+    procedures: { 'start-nodes': {} },
     repair: procedureOfAlert('VaultSealedOrDown'),
     objectives: [fires('VaultSealedOrDown', minutes(1)), noLostWrites()],
   }),
@@ -52,6 +53,7 @@ export default {
     suites,
     cluster: { monitoring: 'real-time' },
     fault: kill('all'),
+    procedures: { 'start-nodes': {} },
     repair: procedureOfAlert('VaultNoLeader'),
     objectives: [
       alertWithin('VaultNoLeader', minutes(1) + seconds(15 + 15 + 10), { source: 'the rule' }),

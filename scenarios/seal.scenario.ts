@@ -21,7 +21,10 @@ const prepareOne = async (drill: Drill) => {
   await drill.runProcedure('migrate-seal', { lastStep: 1 })
   const [node = ''] = await cluster.standbys()
   const unseal = async () => {
-    for (const share of cluster.data.keys.slice(0, 3)) {
+    for (const share of cluster.data.keys.slice(
+      0,
+      cluster.data.options.keyShares?.threshold ?? 3,
+    )) {
       const body = { key: share.reveal(), migrate: true }
       await cluster.vault(node).call('PUT', 'sys/unseal', { body })
     }
@@ -44,6 +47,7 @@ export default {
 
   'to-shamir': scenario('Seal migration to Shamir, and then all nodes crash', {
     ...common,
+    cluster: { seal: 'awskms' },
     before: runbook('migrate-seal', { seal: 'shamir' }),
     fault: kill('all'),
     repair: runbook('unseal-nodes'),

@@ -11,10 +11,10 @@ export async function firstLeader(
   node: string,
   signal: AbortSignal | undefined,
 ): Promise<Initialized> {
-  const seal = cluster.data.options.seal ?? 'awskms'
+  const { seal = 'awskms', keyShares } = cluster.data.options
   const api = cluster.vault(node)
   await nodeIs(cluster, node, 'uninitialized', signal)
-  const initialized = await initialize(api.withToken(undefined), seal, signal)
+  const initialized = await initialize(api.withToken(undefined), seal, signal, keyShares)
   if (seal === 'shamir') await unseal(api, initialized.keys, signal)
   await nodeIs(cluster, node, 'leader', signal)
   return initialized
@@ -60,13 +60,16 @@ export async function clusterServes(
   )
 }
 
-async function unseal(
+/** Gives a node key shares until it has as many as its threshold. */
+export async function unseal(
   api: VaultApi,
   keys: readonly Secret[],
   signal?: AbortSignal | undefined,
 ): Promise<void> {
-  for (const key of keys.slice(0, 3)) {
-    await api.call('PUT', 'sys/unseal', { body: { key: key.reveal() }, signal })
+  for (const key of keys) {
+    const body = { key: key.reveal() }
+    const { progress } = await api.call<{ progress: number }>('PUT', 'sys/unseal', { body, signal })
+    if (progress === 0) return
   }
 }
 

@@ -5,6 +5,8 @@ import { findContradictions, loadProject, type Project } from '../project/projec
 import type { UserAlerts } from '../record/plan.ts'
 import { type Catalogue, readCatalogue, select } from '../run/catalogue.ts'
 import { readProcedures } from '../run/procedures.ts'
+import type { Scenario } from '../run/scenario.ts'
+import { whySealDoesNotFit } from '../run/seal.ts'
 import {
   isAboutOtherAlerts,
   readUserInputs,
@@ -50,7 +52,8 @@ export async function readWanted(names: readonly string[], options: Options): Pr
   const [part, parts] = options.shard
   const selected = select(catalogue, { names: names.map(withoutPath), suite })
   const here = onThisTarget(selected, catalogue, options.on)
-  const all = alerts ? withAlerts(here, catalogue, alerts) : here
+  const fitting = withSeal(here, catalogue, project, names)
+  const all = alerts ? withAlerts(fitting, catalogue, alerts) : fitting
   const chosen = all.filter((_, i) => i % parts === part - 1)
   if (chosen.length === 0) {
     throw new WrongInput(`more shards than scenarios: use at most --shard N/${all.length}`)
@@ -95,6 +98,27 @@ function onThisTarget(
   if (elsewhere.length === names.length) throw new WrongInput(`${notHere}. ${wayOut}`)
   process.stdout.write(`${notHere}\n`)
   return names.filter((name) => !elsewhere.includes(name))
+}
+
+/**
+ * Leaves out scenarios that cannot run with the project's seal, each with its reason.
+ * @throws {WrongInput} when the user has named one of them, or none is left
+ */
+function withSeal(
+  chosen: readonly string[],
+  { scenarios }: Catalogue,
+  project: Project,
+  named: readonly string[],
+): readonly string[] {
+  const misfits = chosen.flatMap((name) => {
+    const why = whySealDoesNotFit(scenarios.get(name) as Scenario, project)
+    return why === undefined ? [] : { name, says: `${name} ${why}` }
+  })
+  const fitting = chosen.filter((name) => !misfits.some((misfit) => misfit.name === name))
+  const refused = misfits.filter(({ name }) => fitting.length === 0 || named.includes(name))
+  if (refused.length > 0) throw new WrongInput(refused.map(({ says }) => says).join('\n'))
+  for (const { says } of misfits) process.stdout.write(`Left out: ${says}\n`)
+  return fitting
 }
 
 /** Leaves out scenarios that only test other alerts than the user's. */

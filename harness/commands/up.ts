@@ -9,7 +9,7 @@ import { composeFolder } from '../images/recipe.ts'
 import { describeUserInputs } from '../judge/user-inputs.ts'
 import { Clock } from '../lib/time.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
-import { loadProject, siteNamesOf } from '../project/project.ts'
+import { loadProject, seededSecretsOf, siteNamesOf } from '../project/project.ts'
 import type { ClusterOptions, Product } from '../record/plan.ts'
 import { EventLog } from '../record/record.ts'
 import {
@@ -19,6 +19,7 @@ import {
   resolveClusterImages,
   startAnyCluster,
 } from '../run/clusters.ts'
+import { sealOptionsOf } from '../run/seal.ts'
 import { readUserInputs, type Setup, setupOf } from '../run/user-inputs.ts'
 import { openOperator } from '../runbook/operator.ts'
 import { align, print, printResultAsJson } from './print.ts'
@@ -66,11 +67,16 @@ async function up(options: UpOptions) {
   if (kubernetes && (monitoring || compose !== undefined)) {
     throw new WrongInput('--monitoring and --compose do not work with --on kubernetes')
   }
+  if (project.server.seal === 'shamir' && (kubernetes || compose !== undefined)) {
+    throw new WrongInput('a Shamir seal does not work with --compose or --on kubernetes')
+  }
   // `quick` suits only the built-in rules and telemetry.
   const pace = alerts || config?.config.telemetry ? 'real-time' : 'quick'
   const cluster: ClusterOptions = {
     ...(kubernetes ? { kubernetes } : { dataMiB: 256, auditMiB: 64, nodes: project.server.nodes }),
     ...(monitoring && { monitoring: pace, alerts }),
+    ...sealOptionsOf(project),
+    ...seededSecretsOf(project),
     names: siteNamesOf(project),
     config: config?.config,
     policies,

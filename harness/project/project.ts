@@ -2,7 +2,7 @@ import { existsSync, globSync, realpathSync, statSync } from 'node:fs'
 import { dirname, isAbsolute, join, relative, resolve } from 'node:path'
 import { formatMs } from '../lib/time.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
-import { DEFAULT_NAMES, type SiteNames } from '../record/plan.ts'
+import { type ClusterOptions, DEFAULT_NAMES, type SiteNames } from '../record/plan.ts'
 import { networkOf } from './network.ts'
 import { ProjectFile } from './schema.ts'
 import { type KeyPath, readYamlFile } from './yaml-file.ts'
@@ -135,6 +135,12 @@ export const siteNamesOf = (project: Project): SiteNames => ({
   kmsAlias: project.site['kms-alias'],
   bucket: bucketOf(project),
 })
+
+/** `ClusterOptions.secrets`: where `server.secrets` are, without their values. */
+export function seededSecretsOf({ file, server }: Project): Pick<ClusterOptions, 'secrets'> {
+  const paths = Object.keys(server.secrets ?? {})
+  return file === undefined || paths.length === 0 ? {} : { secrets: { project: file, paths } }
+}
 
 /** General objectives that contradict other numbers of the project, each with its line. */
 export function findContradictions({ objectives, backups, site, placeOf }: Project): string[] {

@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { DURATION, parseMs } from '../lib/time.ts'
-import { BACKUP_KEY, DEFAULT_NAMES, Product } from '../record/plan.ts'
+import { BACKUP_KEY, DEFAULT_NAMES, Product, Seal } from '../record/plan.ts'
 
 /**
  * The schema of `vault-drill.yaml`. `vault-drill.schema.json` and `docs/project-file.md` are generated
@@ -26,6 +26,14 @@ const Text = z.string().min(1, 'expected a text')
 const Scalar = z.union([z.string(), z.number(), z.boolean()]).transform(String)
 const Path = Text.meta({ title: 'path' })
 const Day = z.iso.date('expected a date such as 2026-10-02').meta({ title: 'date' })
+
+const KeyCount = z.int().min(1).max(255)
+const SecretPath = z
+  .string()
+  .regex(
+    /^(?!(sys|auth|identity|cubbyhole)\/)[\w-]+(\/[\w@-][\w.@-]*)+$/,
+    'expected MOUNT/PATH of a KV engine, such as secret/heartbeat',
+  )
 
 const A_VERSION = 'expected all three numbers, such as 2.0.1'
 const Version = z.string(A_VERSION).regex(/^(\d+\.\d+\.\d+[\w.-]*|previous|current)$/, A_VERSION)
@@ -155,6 +163,19 @@ export const ProjectFile = z.strictObject({
         .literal([3, 5])
         .optional()
         .describe('Size of the Raft cluster. Default: the number of `site.hosts`, else 3.'),
+      seal: Seal.optional().describe(
+        'How your servers unseal. A scenario that needs the other seal is refused. Default: `awskms`, except in scenarios about key shares.',
+      ),
+      'key-shares': KeyCount.optional().describe(
+        'Number of unseal keys with `shamir`. Default: 5.',
+      ),
+      'key-threshold': KeyCount.optional().describe('How many of them unseal a node. Default: 3.'),
+      secrets: z
+        .record(SecretPath, z.record(Text, z.union([z.string(), z.number(), z.boolean()])))
+        .optional()
+        .describe(
+          'KV version 2 secrets that your procedures read: `secret/heartbeat: { at: today }`. They are written before any procedure runs. Use test values.',
+        ),
       config: Path.optional().describe('Your server configuration, HCL or JSON.'),
       policies: Path.optional().describe('A folder with one `NAME.hcl` for each ACL policy.'),
     })

@@ -5,7 +5,7 @@ import { loadProject } from '../project/project.ts'
 import { findProcedure } from '../runbook/find-procedure.ts'
 import { runbookOf } from '../runbook/user-runbook.ts'
 import { readCatalogue } from './catalogue.ts'
-import { proceduresOf, readProcedures, sealOf } from './procedures.ts'
+import { proceduresOf, readProcedures } from './procedures.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
 const { scenarios } = await readCatalogue([])
@@ -100,14 +100,4 @@ test('commands that run on a node need its name', () => {
   expect(() => readProcedures(scenario('leader-crash'), runbook('local'))).toThrow(
     /start-nodes\.md:5: "systemctl" runs on a node.*\n.*local\/vault-drill\.yaml.*\nrunbook:\n(.*\n)+ *hosts: down$/,
   )
-})
-
-test('a procedure that unseals with key shares gets a Shamir seal', () => {
-  expect(sealOf(readProcedures(scenario('full-restore'), runbook('tutorial')))).toEqual({
-    seal: 'shamir',
-  })
-  expect(sealOf(readProcedures(scenario('full-restore'), runbook('northwind')))).toEqual({})
-  expect(
-    sealOf(readProcedures(scenario('runbook:rotate-recovery-keys'), runbook('rekey'))),
-  ).toEqual({})
 })

@@ -1,4 +1,3 @@
-import type { ClusterOptions } from '../record/plan.ts'
 import { findProcedure } from '../runbook/find-procedure.ts'
 import type { Procedure } from '../runbook/procedure.ts'
 import type { Values } from '../runbook/substitutions.ts'
@@ -22,12 +21,3 @@ export const readProcedures = (scenario: Scenario, runbook?: UserRunbook): reado
   Object.entries(proceduresOf(scenario)).map(([name, values]) =>
     findProcedure(name, { runbook, values, on: scenario.on }),
   )
-
-/** A procedure that unseals with key shares needs a cluster with a Shamir seal. */
-export function sealOf(procedures: readonly Procedure[]): Pick<ClusterOptions, 'seal'> {
-  const steps = procedures.filter(({ isFreeForm }) => isFreeForm).flatMap(({ steps }) => steps)
-  const needsShares = steps.some(({ blocks }) =>
-    /operator unseal|^(?!.*-target=recovery).*-key-shares/m.test(blocks.join()),
-  )
-  return needsShares ? { seal: 'shamir' } : {}
-}

@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { secretsClient } from '../aws/aws.ts'
 import type { Cluster } from '../cluster/cluster.ts'
+import { seedSecrets } from '../cluster/seed-secrets.ts'
 import { type Container, type File, HOME } from '../docker/containers.ts'
 import { Secret } from '../lib/secret.ts'
 import { until } from '../lib/until.ts'
@@ -10,7 +11,7 @@ import { PATH } from './terminal.ts'
 
 /**
  * Creates tokens for the operator and for the backup job, and stores the key shares in Secrets
- * Manager. It needs a healthy cluster.
+ * Manager. It also writes the project's secrets. It needs a healthy cluster.
  */
 export async function prepareHost(cluster: Cluster, container: Container): Promise<void> {
   const tokens = { oncall: `${HOME}/.vault-token`, backup: '/etc/vault.d/backup-token' }
@@ -22,7 +23,7 @@ export async function prepareHost(cluster: Cluster, container: Container): Promi
     cluster.secrets.push(token)
     return { path, content: token.reveal(), mode: 0o600 }
   })
-  const [all] = await Promise.all([Promise.all(files), keepShares(cluster)])
+  const [all] = await Promise.all([Promise.all(files), keepShares(cluster), seedSecrets(cluster)])
   await container.put([
     ...all,
     { path: `${HOME}/runbook/staging`, content: 'This cluster may be destroyed.\n' },
@@ -54,7 +55,11 @@ async function keepShares({ data }: Cluster): Promise<void> {
     await aws.send(
       new PutSecretValueCommand({
         SecretId: 'vault-recovery-keys',
-        SecretString: JSON.stringify({ generation: 1, shares }),
+        SecretString: JSON.stringify({
+          generation: 1,
+          shares,
+          threshold: data.options.keyShares?.threshold,
+        }),
         VersionStages: ['AWSCURRENT', 'generation-1'],
       }),
     )

@@ -46,7 +46,7 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
   },
   'two-key-shares': {
     scenario: 'manual-unseal',
-    edits: [['runbook/lib.sh', '.shares[:3][]', '.shares[:2][]']],
+    edits: [['runbook/lib.sh', '.shares[:.threshold // 3][]', '.shares[:2][]']],
     failsWith: [{ procedure: 'unseal-nodes', step: 3 }],
   },
   'slow-restore-of-daily-backup': {

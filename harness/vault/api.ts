@@ -2,6 +2,7 @@ import type nodeVault from 'node-vault'
 import type { HttpClient } from '../lib/http.ts'
 import { Secret } from '../lib/secret.ts'
 import { NotYet } from '../lib/until.ts'
+import { DEFAULT_KEY_SHARES } from '../record/plan.ts'
 import { HEALTH, type Health } from './health.ts'
 
 type CallOptions = {
@@ -112,7 +113,7 @@ export async function initialize(
   api: VaultApi,
   seal: 'awskms' | 'shamir',
   signal?: AbortSignal,
-  { shares, threshold } = { shares: 5, threshold: 3 },
+  { shares, threshold } = DEFAULT_KEY_SHARES,
 ): Promise<Initialized> {
   const kind = seal === 'awskms' ? 'recovery' : 'secret'
   const response = await api.call<{

@@ -1,0 +1,67 @@
+import { WrongInput } from '../lib/wrong-input.ts'
+import type { Project } from '../project/project.ts'
+import type { ClusterOptions, Seal } from '../record/plan.ts'
+import { runbookOf } from '../runbook/user-runbook.ts'
+import { proceduresOf } from './procedures.ts'
+import type { Scenario } from './scenario.ts'
+
+/** Built-in procedures that work with one seal only. */
+const SEAL_OF_PROCEDURE: Readonly<Record<string, Seal>> = {
+  'audit-key-custody': 'awskms',
+  'monthly-drill': 'awskms',
+  'recover-secrets': 'awskms',
+  'region-failback': 'awskms',
+  'region-failover': 'awskms',
+  'restore-cluster': 'awskms',
+  'restore-in-place': 'awskms',
+  'restore-key': 'awskms',
+  'rotate-kms-key': 'awskms',
+  'rotate-recovery-keys': 'awskms',
+  'start-nodes': 'awskms',
+  'verify-backup': 'awskms',
+}
+
+const TITLES = { awskms: 'KMS auto-unseal', shamir: 'a Shamir seal' } as const
+
+/**
+ * Why a scenario cannot run with the seal that the project declares, as the end of a sentence that begins
+ * with its name. `undefined`: it can, or the project declares no seal.
+ */
+export function whySealDoesNotFit(scenario: Scenario, project: Project): string | undefined {
+  const { seal } = project.server
+  if (seal === undefined) return undefined
+  const yours = `your servers have ${TITLES[seal]} (${project.placeOf(['server', 'seal'])})`
+  const needed = scenario.cluster?.seal ?? seal
+  if (needed !== seal) return `needs ${TITLES[needed]}, and ${yours}`
+  const { procedures } = runbookOf(project)
+  const unfit = Object.keys(proceduresOf(scenario)).find(
+    (name) => !Object.hasOwn(procedures, name) && (SEAL_OF_PROCEDURE[name] ?? seal) !== seal,
+  )
+  return (
+    unfit &&
+    `runs the built-in procedure ${unfit}, which needs ${TITLES[SEAL_OF_PROCEDURE[unfit] ?? seal]}, and ${yours}. Add your own to runbook.procedures: "${unfit}: FILE.md"`
+  )
+}
+
+/**
+ * The seal of a cluster: the project's, or else the one that a scenario needs. Auto-unseal is left out,
+ * because it is the default and equal options share a cluster.
+ * @throws {WrongInput} for key shares that the seal does not have
+ */
+export function sealOptionsOf(
+  { server, placeOf }: Project,
+  needed?: Seal,
+): Pick<ClusterOptions, 'seal' | 'keyShares'> {
+  const { seal = needed, 'key-shares': shares, 'key-threshold': threshold } = server
+  if ((shares ?? threshold) === undefined) return seal === 'shamir' ? { seal } : {}
+  const place = placeOf(['server', shares === undefined ? 'key-threshold' : 'key-shares'])
+  if (server.seal !== 'shamir') throw new WrongInput(`${place}: this needs "seal: shamir"`)
+  if (shares === undefined || threshold === undefined) {
+    throw new WrongInput(`${place}: set both key-shares and key-threshold`)
+  }
+  if (threshold > shares || (threshold === 1 && shares > 1)) {
+    const range = shares === 1 ? '1' : `2 to ${shares}`
+    throw new WrongInput(`${place}: with key-shares: ${shares}, key-threshold must be ${range}`)
+  }
+  return { seal: 'shamir', keyShares: { shares, threshold } }
+}
