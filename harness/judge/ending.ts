@@ -23,6 +23,10 @@ const SILENCE_MS = 10_000
 export function endingOf(facts: Facts): Ending | undefined {
   const { plan, events, history, timeline, dataLosses } = facts
   const all = ofType(events, 'error')
+  const ofInput = all.find(({ blame }) => blame === 'input')
+  if (ofInput !== undefined) {
+    return { result: 'error', reason: 'wrong-input', because: ofInput.message }
+  }
   const errors = all.filter(({ blame }) => blame !== 'stopped')
   const stop = all.find(({ blame }) => blame === 'stopped')
   // Stopping a run does not take back a failure that came before.

@@ -132,6 +132,10 @@ const bucketOf = ({ backups }: Project): string =>
 /** The names that the project's clusters use: `ClusterOptions.names`. */
 export const siteNamesOf = (project: Project): SiteNames => ({
   ...networkOf(project),
+  unit: project.site.unit,
+  otherUnits: project.site['other-units'],
+  ...(project.site.container && { container: project.site.container }),
+  terraformAddress: project.site['terraform-address'],
   kmsAlias: project.site['kms-alias'],
   bucket: bucketOf(project),
 })

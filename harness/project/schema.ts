@@ -67,6 +67,11 @@ const Address = z
 const A_PORT = 'expected a port from 1 to 65534'
 const Port = z.int(A_PORT).min(1, A_PORT).max(65_534, A_PORT)
 
+const Unit = z
+  .string()
+  .regex(/^\w[\w@:.-]*$/, 'expected the name of a systemd unit, such as vault')
+  .transform((name) => name.replace(/\.service$/, ''))
+
 const ABOUT_OBJECTIVE = {
   source: Text.optional().describe('Where the number comes from. Reports quote it.'),
   informational: z.boolean().optional().describe('Measure and report it, and fail no run.'),
@@ -207,6 +212,38 @@ export const ProjectFile = z.strictObject({
         .optional()
         .describe(
           'Whether the API of the nodes has TLS. Default: as in the listener, else as in `address`. Where it differs from `address`, the load balancer terminates or adds TLS.',
+        ),
+      unit: Unit.default(DEFAULT_NAMES.unit).describe(
+        'The systemd unit of the server, for `systemctl`, `service` and `journalctl`.',
+      ),
+      'other-units': z
+        .array(Unit)
+        .default([])
+        .meta({ title: 'list of units' })
+        .describe(
+          'Further units that your procedures start or stop, such as `node_exporter`. In the sandbox they have a state and no process.',
+        ),
+      container: z
+        .union([
+          Text.transform((name) => ({ name, service: name })),
+          z.strictObject({
+            name: Text.describe('The name of the container.'),
+            service: Text.describe('The name of its service in Compose, if that is another one.'),
+          }),
+        ])
+        .optional()
+        .describe(
+          'The container in which the server runs on each node. Without it, procedures cannot call `docker` or `podman`.',
+        ),
+      'terraform-address': z
+        .string()
+        .regex(
+          /^[^\s*?]*\{(host|index)\}[^\s*?]*$/,
+          'expected an address with {host} or {index}, such as aws_instance.vault[{index}]',
+        )
+        .default(DEFAULT_NAMES.terraformAddress)
+        .describe(
+          "The Terraform resource of a node's host. `{host}` is its name, and `{index}` its position in `hosts`, from 0.",
         ),
       'kms-alias': z
         .string()

@@ -91,8 +91,8 @@ export const DeliveredAlert = z.strictObject({
   receiver: z.string(),
 })
 
-/** Whose fault an error was. */
-const Blame = z.enum(['cluster', 'harness', 'host', 'stopped'])
+/** Whose fault an error was. `input`: a procedure asks for something that the sandbox cannot do. */
+const Blame = z.enum(['cluster', 'harness', 'host', 'input', 'stopped'])
 export type Blame = z.infer<typeof Blame>
 
 /** Why a run may not show what it seems to show. */

@@ -22,6 +22,8 @@ const AttemptEntry = z.strictObject({
   /** Name of the scenario's folder, below that of the run. */
   folder: z.string(),
   ...Verdict.pick({ result: true, because: true }).shape,
+  /** Its result is `error` because of one of the user's files. */
+  isInputWrong: z.literal(true).optional(),
 })
 
 const ScenarioEntry = z.strictObject({
@@ -170,9 +172,13 @@ export const partsOf = (attempts: readonly Attempt[]): readonly Part[] =>
   })
 
 function entryOf(attempts: readonly Attempt[]): readonly ScenarioEntry[] {
-  const ended = attempts.flatMap(({ folder, outcome }): readonly AttemptEntry[] =>
-    outcome === undefined ? [] : [{ folder, result: outcome.result, because: outcome.because }],
-  )
+  const ended = attempts.flatMap(({ folder, outcome }): readonly AttemptEntry[] => {
+    if (outcome === undefined) return []
+    const { result, because, reasons } = outcome
+    return [
+      { folder, result, because, ...(reasons.includes('wrong-input') && { isInputWrong: true }) },
+    ]
+  })
   const last = ended.at(-1)
   if (last === undefined) return []
   return [
@@ -210,13 +216,14 @@ function productsOf(attempts: readonly Attempt[]): RunFile['products'] {
   }))
 }
 
-/** 0 all passed · 1 an objective was missed · 2 inconclusive · 10 harness or host failed. */
+/** 0 all passed · 1 an objective was missed · 2 inconclusive · 10 harness or host failed · 64 wrong input. */
 export function exitCodeOf(
-  results: readonly { readonly result: AttemptEntry['result'] }[],
+  results: readonly Pick<AttemptEntry, 'result' | 'isInputWrong'>[],
   asked: number,
 ): number {
   const has = (wanted: AttemptEntry['result']) => results.some(({ result }) => result === wanted)
   if (has('failed')) return 1
+  if (results.some(({ isInputWrong }) => isInputWrong)) return 64
   if (has('error')) return 10
   return has('inconclusive') || results.length < asked ? 2 : 0
 }

@@ -54,6 +54,7 @@ export const Reason = z.enum([
   'no-end',
   'no-recovery',
   'no-witness',
+  'wrong-input',
   'not-healed',
   'not-read-back',
   'not-repaired',

@@ -39,6 +39,10 @@ export type ShellCommand = {
   readonly line: number
   /** A pipe or a file that it reads; `loop`: it is in a loop or a group that has one. */
   readonly input?: 'own' | 'loop' | undefined
+  /** The here-document or here-string that it reads, or the name of the file. */
+  readonly stdin?: { readonly text: string } | { readonly file: string } | undefined
+  /** The function in whose body it is. */
+  readonly inFunction?: string | undefined
   /** It writes to a file. */
   readonly writes: boolean
   /** Where `ssh` runs it. */
@@ -66,7 +70,7 @@ function parseBash(text: string): Script {
     const values = words.flatMap(({ value }) => (/[`(]/.test(value) ? [] : value.split(/\s+/)))
     assigned.push({ name, line: lineAt(pos), values })
   }
-  const visit = (node: SyntaxNode, outer: ShellCommand['input']): void => {
+  const visit = (node: SyntaxNode, outer: ShellCommand['input'], inFunction?: string): void => {
     const input = 'redirects' in node && node.redirects.some(isInput) ? 'own' : outer
     switch (node.type) {
       case 'Command': {
@@ -78,7 +82,7 @@ function parseBash(text: string): Script {
         if (name === undefined) break
         const writes = node.redirects.some(isOutput)
         const parsed = { name: name.value, words, text: text.slice(pos, end), line: lineAt(pos) }
-        commands.push({ ...parsed, input, writes })
+        commands.push({ ...parsed, input, stdin: stdinOf(node), inFunction, writes })
         break
       }
       case 'Assignment':
@@ -106,7 +110,11 @@ function parseBash(text: string): Script {
     const inner = node.type === 'Command' ? undefined : input && 'loop'
     const piped = node.type === 'Pipeline' ? node.commands.slice(1) : []
     forEachChild(node, (child) =>
-      visit(child, piped.some((each) => each === child) ? 'own' : inner),
+      visit(
+        child,
+        piped.some((each) => each === child) ? 'own' : inner,
+        node.type === 'Function' ? node.name.value : inFunction,
+      ),
     )
   }
   const script = parse(text)
@@ -125,6 +133,14 @@ function parseBash(text: string): Script {
 
 const wordsOf = ({ args }: Command): readonly string[] =>
   args.map((arg) => ('value' in arg && typeof arg.value === 'string' ? arg.value : arg.text))
+
+function stdinOf({ redirects }: Command): ShellCommand['stdin'] {
+  const last = redirects.findLast(isInput)
+  if (last === undefined) return undefined
+  if (last.type === 'HereDoc') return { text: last.body.text }
+  const value = last.target?.value ?? ''
+  return last.operator === '<<<' ? { text: value } : { file: value }
+}
 
 type Redirection = Command['redirects'][number]
 const isInput = ({ operator }: Redirection): boolean => operator.startsWith('<')

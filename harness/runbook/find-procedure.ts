@@ -16,6 +16,7 @@ import {
   readMarkdown,
   readProcedure,
 } from './procedure.ts'
+import { checkStubCalls } from './stubs/check.ts'
 import { secretsIn, type Values } from './substitutions.ts'
 import { splitHeading, suggest, type UserRunbook } from './user-runbook.ts'
 
@@ -37,14 +38,18 @@ export type FindOptions = {
  * @throws {WrongInput} with file, line and the way out
  */
 export function findProcedure(name: string, options: FindOptions = {}): Procedure {
-  const { runbook, values = {}, on } = options
+  const { runbook, values = {}, on, names = runbook?.names ?? DEFAULT_NAMES } = options
   const source = findUserProcedure(name, runbook)
+  const checked = (procedure: Procedure) => {
+    checkStubCalls(procedure, names, name)
+    return procedure
+  }
   if (source !== undefined)
-    return withSecrets(() => readUserProcedure(name, source, options), runbook)
+    return withSecrets(() => checked(readUserProcedure(name, source, options)), runbook)
   if (!procedureNames().includes(name)) {
     throw new WrongInput(`there is no procedure "${name}"; ${suggest(name, procedureNames())}`)
   }
-  return setValues(linted(readProcedure(join(RUNBOOK, `${name}.md`)), on), values)
+  return checked(setValues(linted(readProcedure(join(RUNBOOK, `${name}.md`)), on), values))
 }
 
 /** The user's file that a name or path means. `undefined`: the built-in procedure runs. */

@@ -16,8 +16,8 @@ export type Stub<Call = unknown> = {
   parse(args: readonly string[], place: Place, name: string): Call
   /** The command that this call runs, as `ssh` and `sudo` do. It is checked in turn. */
   nested?(call: Call): Nested | undefined
-  /** Whether this call reads its standard input to the end. */
-  readsInput?(call: Call): boolean
+  /** Whether this call reads its standard input to the end, or one line of it. */
+  readsInput?(call: Call): boolean | 'line'
   run(call: Call, context: Context): Promise<Response>
 }
 
@@ -28,6 +28,8 @@ export type Place = {
   readonly host: 'operator' | 'node' | 'balancer' | 'unknown'
   /** Whether only the run can tell the value of a word, such as `$node`. Never during the run. */
   readonly isVariable: (word: string) => boolean
+  /** Before the run: no pipe or file feeds the call, so a prompt would wait for a person. */
+  readonly lacksInput?: boolean
 }
 
 /** A script or the words of one command. `host`: as written; missing for the same host. */
@@ -65,13 +67,22 @@ export class Unsupported extends Error {
   override readonly name = 'Unsupported'
   /** The argument that is not on the lists. Missing: the call as a whole. */
   readonly word: string | undefined
-  /** Lines for the project file that declare it. Missing: the way out is a substitution. */
+  /** Lines for the project file that declare it: `site:\n  unit: kv`. Missing: it needs a substitution. */
   readonly declaration: string | undefined
 
   constructor(why: string, { word, declaration }: Partial<Omit<Unsupported, keyof Error>> = {}) {
     super(why)
     this.word = word
     this.declaration = declaration
+  }
+}
+
+/** The call needs the server's host, and is made on the operator's. */
+export class NotOnNode extends Unsupported {
+  constructor(program: string) {
+    super(`"${program}" runs on a node, and this step runs on the operator's host`, {
+      word: program,
+    })
   }
 }
 

@@ -8,7 +8,7 @@ import type { EventLog } from '../../record/record.ts'
 import { BIN, type OpenProcess, openProcess } from '../terminal.ts'
 import { knownKeys } from './keys.ts'
 import { logIn } from './ssh.ts'
-import { type Context, done, failed, type Place, type Response } from './stub.ts'
+import { type Context, done, failed, type Place, type Response, Unsupported } from './stub.ts'
 import { filesOf, PROGRAMS, stubOf } from './table.ts'
 
 /** What `bin/relay` sends. `input` is Latin-1, and missing until the stub has asked for it. */
@@ -23,6 +23,9 @@ type Request = {
 /** A program of the operator's shell. It gets its arguments, and returns what it prints. */
 export type Tool = (args: readonly string[]) => Promise<string>
 
+/** @param words the program and its arguments */
+type Listener = (words: readonly string[], error: Unsupported) => void
+
 /** Serves the calls of the stubs in the containers in which procedures run. */
 export class Stubs {
   readonly #cluster: Cluster
@@ -30,6 +33,7 @@ export class Stubs {
   readonly #tools: Readonly<Record<string, Tool>>
   /** Relays by the container in which they run. */
   readonly #relays = new Map<string, OpenProcess>()
+  readonly #listeners = new Set<Listener>()
   readonly #states = new Map<unknown, unknown>()
 
   constructor(cluster: Cluster, events: EventLog, tools: Readonly<Record<string, Tool>> = {}) {
@@ -73,6 +77,12 @@ export class Stubs {
   /** The container for a shell on a node, with the stubs. @throws {HostUnreachable} with the message of ssh */
   logIn = (host: string): Promise<Container> => logIn(host, this.#shared())
 
+  /** Reports each call that no stub supports, until it is disposed. */
+  onUnsupported(listener: Listener): Disposable {
+    this.#listeners.add(listener)
+    return { [Symbol.dispose]: () => void this.#listeners.delete(listener) }
+  }
+
   close(): void {
     for (const { stream } of this.#relays.values()) stream.end()
   }
@@ -81,7 +91,7 @@ export class Stubs {
     { tool, args, uid, cwd, input }: Request,
     container: Container,
     host: string,
-  ): Promise<Response | { readonly needsInput: true }> {
+  ): Promise<Response | { readonly needsInput: true | 'line' }> {
     const stub = stubOf(tool)
     if (stub === undefined) {
       return this.#tools[tool]?.(args).then(done) ?? failed(`${tool}: command not found`, 127)
@@ -89,7 +99,8 @@ export class Stubs {
     const kind = host === 'operator' || host === 'balancer' ? host : 'node'
     const place: Place = { site: this.#cluster.names, host: kind, isVariable: () => false }
     const call = stub.parse(args, place, tool)
-    if (input === undefined && stub.readsInput?.(call)) return { needsInput: true }
+    const needsInput = input === undefined && stub.readsInput?.(call)
+    if (needsInput) return { needsInput }
     const node = kind === 'node' ? host : undefined
     const caller = { node, uid, cwd, container, input: Buffer.from(input ?? '', 'latin1') }
     return stub.run(call, Object.assign(this.#shared(), caller))
@@ -114,8 +125,12 @@ export class Stubs {
   }
 
   /** The procedure sees a failed command. An error of the harness is also recorded as one. */
-  #fail({ tool }: Request, error: unknown): Response {
+  #fail({ tool, args }: Request, error: unknown): Response {
     const why = maskSecrets(messageOf(error), this.#cluster.secrets)
+    if (error instanceof Unsupported) {
+      for (const listener of this.#listeners) listener([tool, ...args], error)
+      return failed(`vault-drill: ${why}`, 64)
+    }
     if (isOfDocker(error) || isBug(error)) {
       const message = `vault-drill could not run the command ${tool} of a procedure: ${why}`
       this.#events.add({ type: 'error', blame: 'harness', kind: 'other', message })

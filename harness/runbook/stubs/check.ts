@@ -1,0 +1,245 @@
+import { readFileSync, statSync } from 'node:fs'
+import { dirname, join, parse } from 'node:path'
+import { WrongInput } from '../../lib/wrong-input.ts'
+import type { SiteNames } from '../../record/plan.ts'
+import { readBash, type ShellCommand } from '../bash.ts'
+import { type Procedure, pathFromHere, type Step } from '../procedure.ts'
+import { readOptions } from './options.ts'
+import { type Nested, NotOnNode, type Place, Unsupported } from './stub.ts'
+import { stubOf } from './table.ts'
+
+/** A call in a procedure, or in a script beside it, that is outside the lists of its stub. */
+export type UnsupportedCall = {
+  readonly path: string
+  readonly line: number
+  /** The command as it is written there. */
+  readonly text: string
+  readonly error: Unsupported
+}
+
+/**
+ * Checks the calls of stubs without running anything.
+ * @param entry the procedure's key below `runbook.procedures`
+ * @throws {WrongInput} with file, line and the lines to add to the project file, for each call
+ */
+export function checkStubCalls(procedure: Procedure, site: SiteNames, entry?: string): void {
+  const calls = findUnsupportedCalls(procedure, site)
+  if (calls.length === 0) return
+  throw new WrongInput(calls.map((call) => describeUnsupported(call, entry)).join('\n\n'))
+}
+
+/** Where the call is, why it cannot run, and the lines for the project file. */
+export function describeUnsupported(
+  { path, line, text, error }: UnsupportedCall,
+  entry = path,
+): string {
+  const hosts = `runbook:\n  procedures:\n    ${parse(entry).name}:\n      hosts: down # or the names of nodes`
+  const declaration = error instanceof NotOnNode ? hosts : error.declaration
+  const substitution = `runbook:\n  substitutions:\n    ${JSON.stringify(text)}: COMMAND`
+  const wayOut =
+    declaration === undefined
+      ? `Say in the project file what runs in its place ("true" skips it):\n${substitution}`
+      : `If the procedure is right, add to the project file:\n${declaration}`
+  return `${pathFromHere(path)}:${line}: ${error.message}\n${wayOut}`
+}
+
+/**
+ * Follows `ssh`, `sudo`, `bash -c` and the like, the functions that are called, and the scripts in the
+ * procedure's folder. A word with a `$variable` is left to the run.
+ */
+export function findUnsupportedCalls(
+  { path, before, steps }: Procedure,
+  site: SiteNames,
+): readonly UnsupportedCall[] {
+  const walk = new Walk(dirname(path), site)
+  for (const block of before) walk.script(block, 'operator', ({ text }) => locate(path, 1, text))
+  for (const { blocks, host, line } of steps) {
+    for (const block of blocks) {
+      walk.script(block, host ? 'node' : 'operator', ({ text }) => locate(path, line, text))
+    }
+  }
+  return [...walk.found.values()]
+}
+
+/**
+ * Where a step has made a call during the run: the one command that names its program, or else the step.
+ * @param words the program and its arguments
+ */
+export function sourceOf(path: string, step: Step | undefined, words: readonly string[]): Source {
+  const program = new RegExp(`\\b${RegExp.escape(words[0] ?? '')}\\b`)
+  const { commands } = readBash(step?.blocks.join('\n') ?? '')
+  const [only, second] = commands.filter(({ text }) => program.test(text))
+  return locate(path, step?.line ?? 1, only && !second ? only.text : words.join(' '))
+}
+
+/** The first line from `start` on that has this text. A substituted command has the line of its step. */
+function locate(path: string, start: number, text: string): Source {
+  const [first = ''] = text.split('\n')
+  const lines = readFileSync(path, 'utf8').split('\n')
+  const index = lines.findIndex((line, i) => i + 1 >= start && line.includes(first.trim()))
+  return { path, line: index === -1 ? start : index + 1, text }
+}
+
+type Source = Omit<UnsupportedCall, 'error'>
+type Host = Place['host']
+type Call = Pick<ShellCommand, 'input' | 'stdin'> & {
+  readonly words: readonly string[]
+  readonly source: () => Source
+}
+
+const isVariable = (word: string): boolean => /[$`*]|\{.*(,|\.\.).*\}/.test(word)
+
+/** Programs that run the command behind their options. */
+const RUNNERS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+  command: {},
+  exec: {},
+  nohup: {},
+  time: { flag: '-p' },
+  nice: { value: '-n=' },
+  env: { flag: '-i', value: '-u=' },
+  timeout: { flag: '--foreground --preserve-status', value: '-k -s --kill-after --signal=' },
+}
+
+class Walk {
+  /** By file and line, with the reason. */
+  readonly found = new Map<string, UnsupportedCall>()
+  readonly #folder: string
+  readonly #site: SiteNames
+  readonly #functions = new Map<string, readonly Call[]>()
+  /** Functions and scripts that are being followed. They may call themselves. */
+  readonly #open = new Set<string>()
+
+  constructor(folder: string, site: SiteNames) {
+    this.#folder = folder
+    this.#site = site
+  }
+
+  /** @param input that of the whole script */
+  script(
+    text: string,
+    host: Host,
+    sourceOf: (command: ShellCommand) => Source,
+    input?: Call['input'],
+  ): void {
+    const { commands, functions } = readBash(text)
+    const callsIn = (name: string | undefined) =>
+      commands
+        .filter(({ inFunction }) => inFunction === name)
+        .map((command) => ({
+          words: [command.name, ...command.words],
+          // The caller of a function may feed it.
+          input: command.input ?? input ?? (name === undefined ? undefined : ('loop' as const)),
+          stdin: command.stdin,
+          source: () => sourceOf(command),
+        }))
+    for (const name of functions) this.#functions.set(name, callsIn(name))
+    for (const call of callsIn(undefined)) this.#call(call, host)
+  }
+
+  #call(call: Call, host: Host): void {
+    const [path = '', ...args] = call.words
+    const body = this.#functions.get(path)
+    if (body !== undefined) {
+      this.#function(body, call, host)
+      return
+    }
+    const name = path.replace(/^(\/usr)?\/s?bin\//, '')
+    if (Object.hasOwn(RUNNERS, name)) this.#runner(name, call, host)
+    else if (/^(bash|sh)$/.test(name)) this.#shell(call, host)
+    else if (/^(\.|source)$/.test(name)) this.#file(args[0] ?? '', call, host)
+    else if (name === 'eval') this.#nested({ command: args.join(' ') }, call, host)
+    else if (name.includes('/')) this.#file(path, call, host)
+    else this.#stub(name, call, host)
+  }
+
+  /** `"$@"` stands for the arguments, as in `on() { ssh -n "$@"; }`, unless the function changes them. */
+  #function(body: readonly Call[], { words: [name = '', ...args] }: Call, host: Host): void {
+    const isKept = !body.some(({ words: [first] }) => first === 'shift' || first === 'set')
+    this.#once(name, () => {
+      for (const call of body) {
+        const words = call.words.flatMap((word) => (isKept && word === '$@' ? args : word))
+        this.#call({ ...call, words }, host)
+      }
+    })
+  }
+
+  #stub(name: string, call: Call, host: Host): void {
+    const stub = stubOf(name)
+    const args = call.words.slice(1)
+    const place = { site: this.#site, host, isVariable, lacksInput: call.input === undefined }
+    try {
+      const parsed = stub?.parse(args, place, name)
+      const nested = stub?.nested?.(parsed)
+      if (nested !== undefined) this.#nested(nested, call, host)
+    } catch (error) {
+      if (!(error instanceof Unsupported)) throw error
+      if (isVariable(error.word ?? args.join(' '))) return
+      const source = call.source()
+      this.found.set(`${source.path}:${source.line} ${error.message}`, { ...source, error })
+    }
+  }
+
+  #nested({ command, host: target }: Nested, call: Call, from: Host): void {
+    const host = target === undefined ? from : this.#kindOf(target)
+    // Without a command, `ssh` and `sudo -i` start a shell that reads their input.
+    if (command.length === 0) this.#shell({ ...call, words: ['bash'] }, host)
+    else if (typeof command !== 'string') this.#call({ ...call, words: command }, host)
+    else {
+      const [only, second] = readBash(command).commands
+      if (only !== undefined && second === undefined && only.input === undefined) {
+        this.#call({ ...call, words: [only.name, ...only.words] }, host)
+      } else this.script(command, host, call.source, call.input)
+    }
+  }
+
+  #kindOf(target: string): Host {
+    if (isVariable(target)) return 'unknown'
+    const isNode = this.#site.hosts.some((host) => host.split('.')[0] === target.split('.')[0])
+    if (target === this.#site.balancerHost) return 'balancer'
+    return isNode ? 'node' : 'unknown'
+  }
+
+  #runner(name: string, call: Call, host: Host): void {
+    try {
+      const { operands } = readOptions(name, call.words.slice(1), RUNNERS[name] ?? {}, 'operand')
+      const start = operands.findIndex((word) => !/^\w+=/.test(word))
+      const words = operands.slice(name === 'timeout' ? start + 1 : start)
+      if (start !== -1) this.#call({ ...call, words }, host)
+    } catch (error) {
+      // The program is real, and knows more options. `command -v` runs nothing.
+      if (!(error instanceof Unsupported)) throw error
+    }
+  }
+
+  #shell(call: Call, host: Host): void {
+    const args = call.words.slice(1)
+    const has = (letter: string) => args.some((arg) => new RegExp(`^-[a-z]*${letter}`).test(arg))
+    const operand = args.find(
+      (arg, i) => !arg.startsWith('-') && !/^-\w*o$/.test(args[i - 1] ?? ''),
+    )
+    const { stdin } = call
+    if (operand !== undefined && !has('s')) {
+      if (has('c')) this.script(operand, host, call.source, call.input)
+      else this.#file(operand, call, host)
+    } else if (stdin !== undefined && 'file' in stdin) this.#file(stdin.file, call, host)
+    else if (stdin !== undefined) this.script(stdin.text, host, call.source, 'loop')
+  }
+
+  /** A script beside the procedure: `./restore.sh`, `~/runbook/lib.sh` or `$(dirname "$0")/lib.sh`. */
+  #file(written: string, { input }: Call, host: Host): void {
+    const path = join(this.#folder, written.replace(/^(\S*\/runbook|\$\(dirname .*\))\//, ''))
+    if (!statSync(path, { throwIfNoEntry: false })?.isFile()) return
+    const text = readFileSync(path, 'utf8')
+    if (text.includes('\0') || /^#!(?!.*\b(ba|da)?sh\b)/.test(text)) return
+    this.#once(path, () =>
+      this.script(text, host, ({ line, text }) => ({ path, line, text }), input),
+    )
+  }
+
+  #once(name: string, follow: () => void): void {
+    if (this.#open.has(name)) return
+    this.#open.add(name)
+    follow()
+    this.#open.delete(name)
+  }
+}
