@@ -5,7 +5,7 @@ import type { ObjectiveResult } from '../record/verdict.ts'
 import { excuseSlowness, hostDelay } from './busy-host.ts'
 import type { Facts } from './facts.ts'
 import { duration, faultName, type Judgement, NO_FAULT } from './judgement.ts'
-import { describeSum, statedTimes, sumOf } from './recovery.ts'
+import { describeSum, statedTimes, sumOf, unlessUntimed } from './recovery.ts'
 import { ofType, startOf } from './timeline.ts'
 
 /** A response that was on its way when the healing began may be bad because of it. */
@@ -112,7 +112,9 @@ export function judgeRepairTime({ withinMs }: ObjectiveOf<'repair'>, facts: Fact
     const because = `no witness confirmed that ${last.procedure} repaired the fault`
     return { result: 'inconclusive', reason: 'no-witness', ...about, because }
   }
-  if (value <= withinMs) return { result: 'met', ...about }
+  if (value <= withinMs) {
+    return unlessUntimed({ result: 'met', ...about }, facts, { from, to: last.to })
+  }
   const because = `${last.procedure} ended only ${formatMs(value)} after the fault; the target is ${formatMs(withinMs)}`
   const missed: Judgement = { result: 'missed', reason: 'slow-recovery', ...about, because }
   return excuseSlowness(missed, value - withinMs, hostDelay(facts, { from, to: last.to }))

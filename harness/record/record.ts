@@ -68,6 +68,8 @@ export const PerformedStep = z.strictObject({
   outcome: z.enum(['done', 'failed', 'skipped', 'manual', 'interrupted']),
   /** Assumed duration of a manual step; it did not pass in the run. */
   manualMs: Ms.optional(),
+  /** A skipped manual step whose duration neither the procedure nor the project states. */
+  lacksDuration: z.literal(true).optional(),
   /** Who has to do a manual step, where the project names them. */
   asked: z.string().optional(),
   /** Who did it. Missing: it was skipped. */

@@ -51,6 +51,7 @@ export const Reason = z.enum([
   'hole',
   'late-alert',
   'limit-inside',
+  'no-duration',
   'no-end',
   'no-recovery',
   'no-witness',

@@ -26,6 +26,12 @@ export const ADVICE: readonly Advice[] = [
     action: 'Run it again with --repeat 5.',
   },
   {
+    reasons: ['no-duration'],
+    cause: 'A manual step has no duration, so the time that includes it is unknown.',
+    action:
+      'State the duration in the procedure, or in the project file below runbook.procedures.NAME: steps: { TITLE: { takes: 10min } }. 0 is allowed.',
+  },
+  {
     reasons: ['too-few-requests'],
     cause: 'The target is shorter than the time between two requests.',
     action: 'Choose a longer target, such as 1 s.',

@@ -409,6 +409,22 @@ const DEFECTS: readonly Defect[] = [
   ['slow-recovery', 'there is a relapse during the repair', inUsualCrash, bad(5500, 6000)],
   ['busy-host', 'the limit is missed on a busy host', recovery(1000), busy],
   ['limit-inside', 'no request was sent when the limit was reached', recovery(2500)],
+  [
+    'no-duration',
+    'a manual step during the outage has no duration',
+    withObjectives(objectives.rto(60_000, { source })),
+    event(1000, {
+      type: 'step',
+      origin: 'user',
+      procedure: 'DR.md',
+      number: 1,
+      title: 'Get the approval',
+      from: faultOf(crash) + 1000,
+      to: faultOf(crash) + 1000,
+      outcome: 'manual',
+      lacksDuration: true,
+    }),
+  ],
   ['no-recovery', 'clients are never served again', bad(0, 60_000)],
   ['short-watch', 'the clients stopped soon after the healing', silent(17_000, 60_000)],
   [
