@@ -19,7 +19,13 @@ terraform_dir=~/vault-infrastructure   # the Terraform configuration of the host
 replaced=aws_instance.vault            # Terraform resources of a node; add aws_ebs_volume.vault if the data has its own volume
 follows=                               # dependent resources, such as aws_route53_record.vault aws_volume_attachment.vault
 unit=vault                             # systemd service on the nodes
-data=/opt/vault/data                   # `path` of the storage stanza in vault.hcl
+service_user=${VAULT_SERVICE_USER:-vault}
+data=${VAULT_DATA_DIR:-/opt/vault/data}   # `path` of the storage stanza
+server_config=${VAULT_SERVER_CONFIG:-/etc/vault.d/vault.hcl}
+cert_file=${VAULT_CERT_FILE:-/etc/vault.d/tls/cert.pem}
+key_file=${VAULT_KEY_FILE:-/etc/vault.d/tls/key.pem}
+audit_log=${VAULT_AUDIT_LOG:-/var/log/vault/audit.log}
+program=${VAULT_PROGRAM:-}             # path of the CLI, if it is not `vault` in the PATH
 gateway=http://pushgateway:9091        # the Pushgateway for the success metrics of jobs
 copies=/var/vault/backups              # local copies of recent backups
 audit=/var/vault/audit                 # the audit logs that the nodes forward to this host
@@ -27,7 +33,7 @@ db=${db:-}                             # psql URL of the database with dynamic c
 db_admin=vault                         # the database user with which Vault creates credentials
 db_config=database/config/app          # Vault's connection to that database
 restorers=                             # GPG recipient who may restore; empty: backups are not encrypted with GPG
-export VAULT_CACERT=/etc/vault.d/tls/ca.pem
+export VAULT_CACERT=${VAULT_CA_FILE:-/etc/vault.d/tls/ca.pem}
 zone=${public_name#*.}                 # the Route 53 hosted zone
 zone_id=                               # its ID, if another zone has the same name
 slow=1                                 # multiplies all timeouts; use 10 for snapshots of several gigabytes
@@ -50,6 +56,7 @@ use_region() {
 set -o pipefail
 umask 077
 mkdir -p ~/runbook/"${1:-shell}" $copies
+[ -z "$program" ] || { mkdir -p ~/runbook/.bin && ln -sf $program ~/runbook/.bin/vault && PATH=~/runbook/.bin:$PATH; }
 cd ~/runbook/"${1:-shell}" || return
 find . -type f -mmin +720 -delete      # files of an earlier incident
 
@@ -214,7 +221,7 @@ write_peers() {
     on $node "sudo systemctl stop $unit
       [ -e $data.copy ] || { sudo rm -rf $data.part && sudo cp -a $data $data.part && sudo mv $data.part $data.copy; } ||
         { sudo rm -rf $data.part; echo 'STOP: $node has no room for a copy of $data. Free some space, and repeat the step'; exit 1; }
-      echo '$peers' | sudo -u $unit tee $data/raft/peers.json" || return
+      echo '$peers' | sudo -u $service_user tee $data/raft/peers.json" || return
   done
 }
 join_node() {
@@ -410,7 +417,7 @@ sandbox_is() { [ "$(sandbox_status)" = "$1" ]; }
 open_sandbox() {
   can_read "$(vault version | grep -oE '[0-9]+\.[0-9]+\.[0-9]+' | head -n 1)" 'this host' || return
   # The backup has the audit device of the nodes. A server that cannot write its audit log seals itself.
-  [ -w /var/log/vault ] || sudo install -d -o "$(id -un)" /var/log/vault || return
+  [ -w "${audit_log%/*}" ] || sudo install -d -o "$(id -un)" "${audit_log%/*}" || return
   close_sandbox && mkdir sandbox && use_leader && {
     echo 'disable_mlock = true
       enable_unauthenticated_access = ["generate-root"]
@@ -422,7 +429,7 @@ open_sandbox() {
       tls_disable = true
       http_read_timeout = "1h"
       disable_unauthed_generate_root_endpoints = false }'
-    on "$leader" "sudo sed -n '/^plugin_directory/p; /^\(seal\|plugin\) /,/^}/p' /etc/vault.d/vault.hcl"
+    on "$leader" "sudo sed -n '/^plugin_directory/p; /^\(seal\|plugin\) /,/^}/p' $server_config"
   } > sandbox.hcl || return
   vault server -config=sandbox.hcl > sandbox.log 2>&1 & echo $! > sandbox.pid
   wait_for 30 sandbox_is 501 &&

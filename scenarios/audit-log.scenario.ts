@@ -1,4 +1,5 @@
 import { type Drill, failover, kill, minutes, noLostWrites, scenario, seconds } from 'vault-drill'
+import { disksOf } from '../harness/cluster/disks.ts'
 import { secretsBelow } from '../harness/faults/data.ts'
 import {
   COLLECT_LOGS,
@@ -65,7 +66,7 @@ async function findReadable({ cluster }: Drill): Promise<readonly string[]> {
     )
     return found.trim()
   }
-  const disk = 'find /opt/vault/data /var/log/vault /etc/vault.d -type f | xargs cat'
+  const disk = `find ${[...disksOf(cluster.paths).keys()].join(' ')} -type f | xargs cat`
   return Promise.all([
     ...cluster.nodes.map((node) => search(cluster.tools(node), disk)),
     search(cluster.operator(), 'tar -xzOf /var/vault/backups/*.snap'),

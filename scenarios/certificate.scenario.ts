@@ -15,16 +15,16 @@ async function askWithCertificate(drill: Drill): Promise<readonly string[]> {
   const [node = ''] = await cluster.standbys()
   const listener = `listener "tcp" {
     address = "${cluster.ip(node)}:8210"
-    tls_cert_file = "/etc/vault.d/tls/cert.pem"
-    tls_key_file = "/etc/vault.d/tls/key.pem"
-    tls_client_ca_file = "/etc/vault.d/tls/ca.pem"
+    tls_cert_file = "${cluster.paths.cert}"
+    tls_key_file = "${cluster.paths.key}"
+    tls_client_ca_file = "${cluster.paths.ca}"
     tls_require_and_verify_client_cert = true
   }`
-  await (await cluster.tools(node)).script(`echo '${listener}' >> /etc/vault.d/vault.hcl`)
+  await (await cluster.tools(node)).script(`echo '${listener}' >> ${cluster.paths.config}`)
   await drill.restart(node)
   const host = await cluster.operator()
   await host.put(await cluster.certificateFor('operator', '/tmp/client'))
-  const ask = `curl -s -o /dev/null -w '%{http_code} ' --cacert /etc/vault.d/tls/ca.pem https://${cluster.ip(node)}:8210/v1/sys/health`
+  const ask = `curl -s -o /dev/null -w '%{http_code} ' --cacert ${cluster.paths.ca} https://${cluster.ip(node)}:8210/v1/sys/health`
   const statuses = await host.script(
     `${ask}; ${ask} --cert /tmp/client/cert.pem --key /tmp/client/key.pem`,
   )

@@ -25,7 +25,7 @@ const ROUTINE = [
 const suites = ['weekly'] as const
 
 /** A file on the data disk of a node. It is gone only when the disk is. */
-const DISK_MARK = '/opt/vault/data/old-disk'
+const DISK_MARK = 'old-disk'
 
 type Sample = (cluster: Drill['cluster']) => Promise<readonly string[]>
 
@@ -36,7 +36,7 @@ type Sample = (cluster: Drill['cluster']) => Promise<readonly string[]>
 const CHANGES: Readonly<Record<string, Sample>> = {
   // With any program: the leader logs each request in its audit log.
   async backup(cluster) {
-    const count = `grep -hs '/raft/snapshot"' /var/log/vault/*.log | grep '"type":"response"' | grep -vc '"error"' || true`
+    const count = `grep -hs '/raft/snapshot"' ${cluster.paths.audit} | grep '"type":"response"' | grep -vc '"error"' || true`
     const counts = cluster.nodes.map(async (node) => (await cluster.tools(node)).script(count))
     const sum = (await Promise.all(counts)).reduce((all, each) => all + Number(each), 0)
     return [`the cluster has served ${sum} snapshots`]
@@ -119,10 +119,10 @@ export default {
       const { cluster } = drill
       const onEachNode = (script: string) =>
         Promise.all(cluster.nodes.map(async (node) => (await cluster.tools(node)).script(script)))
-      await onEachNode(`touch ${DISK_MARK}`)
+      await onEachNode(`touch ${cluster.paths.data}/${DISK_MARK}`)
       await drill.runProcedure('monthly-drill')
       const findOldDisks = async () => {
-        const marks = await onEachNode(`[ ! -e ${DISK_MARK} ] || echo marked`)
+        const marks = await onEachNode(`[ ! -e ${cluster.paths.data}/${DISK_MARK} ] || echo marked`)
         return cluster.nodes.filter((_, i) => marks[i]?.includes('marked'))
       }
       await drill.check(

@@ -125,7 +125,7 @@ export default {
     async body(drill) {
       for (const node of drill.cluster.nodes) {
         const host = await drill.cluster.tools(node)
-        await host.script(`sed -i '/^plugin "kms"/,/^}/d' /etc/vault.d/vault.hcl`)
+        await host.script(`sed -i '/^plugin "kms"/,/^}/d' ${drill.cluster.paths.config}`)
       }
       await upgradeAndRollBack(drill, 3)
     },
@@ -142,7 +142,7 @@ export default {
     procedures: { backup, upgrade: {}, 'undo-upgrade': {} },
     async body(drill) {
       const vault = drill.cluster.vault('balancer')
-      const options = { file_path: '/var/log/vault/shipped.log', mode: '0755' }
+      const options = { file_path: `${drill.cluster.paths.audit}.shipped`, mode: '0755' }
       await vault.call('PUT', 'sys/audit/shipped', { body: { type: 'file', options } })
       await vault.call('DELETE', 'sys/audit/file')
       await upgradeAndRollBack(drill, 4)

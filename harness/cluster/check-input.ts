@@ -6,7 +6,7 @@ import type { ImageRef } from '../images/images.ts'
 import { createAuthority, issueCertificate } from '../lib/certificates.ts'
 import { readHcl, scalarsIn, textOf } from '../lib/hcl.ts'
 import { messageOf, NotYet, until } from '../lib/until.ts'
-import type { ClusterOptions, Product } from '../record/plan.ts'
+import { type ClusterOptions, DEFAULT_PATHS, type Product } from '../record/plan.ts'
 import { serverConfig } from '../vault/config.ts'
 
 /** Why a server rejects the configuration, or the named policy. */
@@ -28,6 +28,7 @@ export async function checkServerInput(
     clusterName: 'check',
     node: 'localhost',
     ip: '127.0.0.1',
+    paths: DEFAULT_PATHS,
     raftMultiplier: 1,
     audit: {},
     user: config,

@@ -2,7 +2,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { connectEngine } from '../docker/engine.ts'
 import { removeRun } from '../docker/sweep.ts'
 import { resolveImages } from '../images/images.ts'
-import { DISK } from './cluster.ts'
+import { DEFAULT_PATHS } from '../record/plan.ts'
 import { compareCopies } from './copies.ts'
 import type { DockerCluster } from './docker-cluster.ts'
 import { startCluster } from './start.ts'
@@ -55,7 +55,7 @@ test('a value that was changed on one disk is found', async () => {
   // The encrypted policy lies behind its name; older pages have it too.
   const change = `
 import re
-file = open('${DISK}/vault.db', 'r+b')
+file = open('${DEFAULT_PATHS.data}/vault.db', 'r+b')
 data = file.read()
 for name in re.finditer(b'sys/policy/tenant-access', data):
     file.seek(name.end() + 60)

@@ -4,7 +4,7 @@ import { minutes, seconds } from '../lib/time.ts'
 import { messageOf, NotYet, until } from '../lib/until.ts'
 import type { EventOf } from '../record/record.ts'
 import { readBolt } from '../vault/bolt.ts'
-import { type Cluster, DISK } from './cluster.ts'
+import type { Cluster } from './cluster.ts'
 
 type Copy = ReadonlyMap<string, Buffer>
 
@@ -56,7 +56,7 @@ function isUnlikeMost(i: number, values: readonly (Buffer | undefined)[]): boole
  * unchanged afterwards.
  */
 async function copyOf(cluster: Cluster, node: string): Promise<Copy> {
-  const file = `${DISK}/vault.db`
+  const file = `${cluster.paths.data}/vault.db`
   const script = `cp ${file} /tmp/copy && cmp ${file} /tmp/copy && gzip -1c /tmp/copy | base64 -w 0`
   const printed = await (await cluster.tools(node)).script(script, minutes(1))
   try {

@@ -1,3 +1,4 @@
+import { dirname } from 'node:path/posix'
 import type Dockerode from 'dockerode'
 import { CREDENTIALS, REGION, replicaOf } from '../aws/aws.ts'
 import {
@@ -16,9 +17,10 @@ import type { Endpoint } from '../lib/http.ts'
 import type { Secret } from '../lib/secret.ts'
 import { messageOf } from '../lib/until.ts'
 import type { EventBody } from '../record/record.ts'
-import { AUDIT_FOLDER, CA_FILE, CONFIG_FILE, serverConfig, TLS_FOLDER } from '../vault/config.ts'
+import { serverConfig } from '../vault/config.ts'
 import { products } from '../vault/products.ts'
-import { Cluster, type ClusterData, DISK, environmentOf } from './cluster.ts'
+import { Cluster, type ClusterData, environmentOf } from './cluster.ts'
+import { disksOf, SERVICE_UID, serviceFoldersOf } from './disks.ts'
 import {
   API_PORT,
   AWS_PORT,
@@ -169,7 +171,7 @@ export class DockerCluster extends Cluster {
 
   /**
    * A shell with iptables in a host's network namespace. For a node it is the SSH login, whether
-   * the server runs or not: it has the data at /opt/vault/data, the audit logs, the configuration
+   * the server runs or not: it has the data, the audit logs, the configuration
    * and the programs of the operator's host.
    */
   tools(netns: string): Promise<Container> {
@@ -224,15 +226,13 @@ export class DockerCluster extends Cluster {
     return image
   }
 
-  volume = (node: string, what: 'data' | 'audit' | 'config'): string =>
-    `drill-${this.data.run}-${node}-${what}`
+  volume = (node: string, what: string): string => `drill-${this.data.run}-${node}-${what}`
 
   /** A node's volumes and their mount points. */
-  #disksOf = (node: string, dataFolder = DISK): Readonly<Record<string, string>> => ({
-    [this.volume(node, 'data')]: dataFolder,
-    [this.volume(node, 'audit')]: AUDIT_FOLDER,
-    [this.volume(node, 'config')]: '/etc/vault.d',
-  })
+  #disksOf = (node: string): Readonly<Record<string, string>> =>
+    Object.fromEntries(
+      [...disksOf(this.paths)].map(([folder, what]) => [this.volume(node, what), folder]),
+    )
 
   /** Whether the node's host exists; its server may be down. */
   isThere = async (node: string): Promise<boolean> =>
@@ -283,7 +283,7 @@ export class DockerCluster extends Cluster {
     const plugin = await kmsPluginOf(product, version)
     const lines = (text: string) => text.split(/\n\s*/).join('\n').trim()
     const same = this.nodes.map(async (node) => {
-      const now = String(await this.server(node).read(CONFIG_FILE))
+      const now = String(await this.server(node).read(this.paths.config))
       return lines(now) === lines(this.#serverConfig(node, plugin))
     })
     return (await Promise.all(same)).every(Boolean)
@@ -303,19 +303,39 @@ export class DockerCluster extends Cluster {
   /** Creates a node's disks and its server, without starting it. */
   async createServer(node: string): Promise<void> {
     const { options } = this.data
-    const sizes = { data: options.dataMiB, audit: options.auditMiB, config: undefined }
-    for (const [what, mib] of Object.entries(sizes)) {
+    const sizes: Record<string, number | undefined> = {
+      data: options.dataMiB,
+      audit: options.auditMiB,
+    }
+    for (const what of disksOf(this.paths).values()) {
+      const mib = sizes[what]
       await this.docker.createVolume({
-        Name: this.volume(node, what as 'data'),
+        Name: this.volume(node, what),
         Labels: labelsOf(this.data.run),
         ...(mib && { DriverOpts: { type: 'tmpfs', device: 'tmpfs', o: `size=${mib}m` } }),
       })
     }
     if (this.#installed.has(node)) this.#installed.set(node, undefined)
-    const spec = await this.serverSpec(node)
-    await createContainer(this.docker, { ...spec, volumes: { ...spec.volumes, ...PROGRAMS } })
     // A tmpfs volume keeps its data only while a running container mounts it.
     if (options.dataMiB || options.auditMiB) await this.tools(node)
+    const spec = await this.serverSpec(node)
+    await createContainer(this.docker, { ...spec, volumes: { ...spec.volumes, ...PROGRAMS } })
+  }
+
+  /** A node's files for TLS, with a new certificate. A site may keep several in one file. */
+  async tlsFilesOf(node: string, lifetimeMs?: number): Promise<readonly File[]> {
+    const [cert, key] = await this.certificateFor(node, '', lifetimeMs)
+    const parts = [
+      { path: this.paths.cert, content: cert.content },
+      { path: this.paths.key, content: key.content },
+      { path: this.paths.ca, content: this.data.authority.ca },
+    ]
+    return [...Map.groupBy(parts, ({ path }) => path)].map(([path, same]) => ({
+      path,
+      content: same.map(({ content }) => `${String(content).trimEnd()}\n`).join(''),
+      mode: path === this.paths.key ? 0o600 : 0o644,
+      owner: SERVICE_UID,
+    }))
   }
 
   /** A new certificate for a node, valid for 30 days: `cert.pem` and `key.pem` in `folder`. */
@@ -323,7 +343,7 @@ export class DockerCluster extends Cluster {
     node: string,
     folder: string,
     lifetimeMs?: number,
-  ): Promise<readonly File[]> {
+  ): Promise<readonly [File, File]> {
     const { cert, key } = await issueCertificate(this.data.authority, {
       names: [
         node,
@@ -342,22 +362,23 @@ export class DockerCluster extends Cluster {
   }
 
   async serverSpec(node: string): Promise<ContainerSpec> {
-    const { product, version, images, authority } = this.data
+    const { product, version, images } = this.data
     const plugin = await kmsPluginOf(product, version)
     return {
       name: this.server(node).name,
       image: images.server,
-      command: ['server', `-config=${CONFIG_FILE}`],
+      command: ['server', `-config=${this.paths.config}`],
       // Nodes trust the stack's CA, as they would trust a company's private CA.
-      env: { SSL_CERT_FILE: CA_FILE, ...ROLE },
+      env: { SSL_CERT_FILE: this.paths.ca, ...ROLE },
       labels: labelsOf(this.data.run),
       network: { of: this.netns(node).name },
-      volumes: this.#disksOf(node, products[product].dataFolder),
+      user: this.names.user === 'root' ? 0 : SERVICE_UID,
+      volumes: this.#disksOf(node),
+      folders: serviceFoldersOf(this.paths),
       files: [
-        { path: CONFIG_FILE, content: this.#serverConfig(node, plugin) },
+        { path: this.paths.config, content: this.#serverConfig(node, plugin), owner: SERVICE_UID },
         ...(plugin === undefined ? [] : [plugin]),
-        { path: CA_FILE, content: authority.ca },
-        ...(await this.certificateFor(node, TLS_FOLDER)),
+        ...(await this.tlsFilesOf(node)),
       ],
     }
   }
@@ -369,6 +390,7 @@ export class DockerCluster extends Cluster {
       clusterName: `drill-${run}`,
       node,
       ip: this.ip(node),
+      paths: this.paths,
       raftMultiplier: options.raftMultiplier ?? 1,
       audit: this.auditFiles,
       user: options.config,
@@ -386,9 +408,11 @@ export class DockerCluster extends Cluster {
   /** Audit devices: name → file on each node. */
   get auditFiles(): Readonly<Record<string, string>> {
     return {
-      file: `${AUDIT_FOLDER}/audit.log`,
+      file: this.paths.audit,
       // Not on the audit disk, so that a fault of that disk leaves this device working.
-      ...(this.data.options.secondAudit && { second: '/etc/vault.d/second-audit.log' }),
+      ...(this.data.options.secondAudit && {
+        second: `${dirname(this.paths.config)}/second-audit.log`,
+      }),
     }
   }
 
@@ -441,12 +465,13 @@ export class DockerCluster extends Cluster {
         }),
         ...(netns !== 'operator' && {
           VAULT_ADDR: `https://127.0.0.1:${API_PORT}`,
-          VAULT_CACERT: CA_FILE,
+          VAULT_CACERT: this.paths.ca,
         }),
       },
       volumes,
       files: [
-        { path: CA_FILE, content: authority.ca },
+        // A node has it on a disk.
+        ...(netns === 'operator' ? [{ path: this.paths.ca, content: authority.ca }] : []),
         ...['vault', 'bao'].map((name) => ({
           path: `/usr/bin/${name}`,
           content: `#!/bin/sh\nexec ${CLI}/${program} "$@"\n`,

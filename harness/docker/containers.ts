@@ -10,7 +10,12 @@ export type File = {
   readonly content: string | Buffer
   /** 0o644 unless given. */
   readonly mode?: number
+  /** ID of its user and group. Root unless given. */
+  readonly owner?: number
 }
+
+/** A folder with the mode 0o755. */
+export type Folder = Pick<File, 'path' | 'owner'>
 
 const HEADER_BYTES = 8
 
@@ -72,6 +77,9 @@ export type ContainerSpec = {
   /** Ports that are published on the host's loopback address. */
   readonly publish?: readonly number[]
   readonly files?: readonly File[]
+  readonly folders?: readonly Folder[]
+  /** ID of the user and group of its processes. Root unless given. */
+  readonly user?: number
   readonly capabilities?: readonly string[]
   /** Turns seccomp off. */
   readonly isUnconfined?: true
@@ -201,10 +209,13 @@ export class Container {
     throw new Error(`"${script.slice(0, 120)}" in ${this.name} ended with ${exitCode}: ${last}`)
   }
 
-  async put(files: readonly File[]): Promise<void> {
+  async put(files: readonly File[], folders: readonly Folder[] = []): Promise<void> {
     const pack = tar.pack()
-    for (const { path, content, mode = 0o644 } of files) {
-      pack.entry({ name: path.replace(/^\//, ''), mode }, content)
+    for (const { path, owner = 0 } of folders) {
+      pack.entry({ name: path.slice(1), type: 'directory', mode: 0o755, uid: owner, gid: owner })
+    }
+    for (const { path, content, mode = 0o644, owner = 0 } of files) {
+      pack.entry({ name: path.replace(/^\//, ''), mode, uid: owner, gid: owner }, content)
     }
     pack.finalize()
     await this.raw.putArchive(pack as unknown as NodeJS.ReadableStream, { path: '/' })
@@ -290,7 +301,7 @@ export async function createContainer(docker: Dockerode, spec: ContainerSpec): P
     Entrypoint: [...(spec.entrypoint ?? spec.image.entrypoint)],
     ...(spec.command && { Cmd: [...spec.command] }),
     // New volumes belong to root, whichever user the image has.
-    User: '0:0',
+    User: `${spec.user ?? 0}:${spec.user ?? 0}`,
     // As systemd does. With the soft stop of HAProxy's public image, connections would stay open.
     StopSignal: 'SIGTERM',
     Env: Object.entries(spec.env ?? {}).map(([name, value]) => `${name}=${value}`),
@@ -329,7 +340,7 @@ export async function createContainer(docker: Dockerode, spec: ContainerSpec): P
         }),
   })
   const container = new Container(docker, spec.name)
-  if (spec.files !== undefined) await container.put(spec.files)
+  if (spec.files !== undefined) await container.put(spec.files, spec.folders)
   return container
 }
 

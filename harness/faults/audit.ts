@@ -1,7 +1,6 @@
 import type { DockerCluster } from '../cluster/docker-cluster.ts'
 import { NotYet } from '../lib/until.ts'
 import { health, VaultError } from '../vault/api.ts'
-import { CONFIG_FILE } from '../vault/config.ts'
 import { products } from '../vault/products.ts'
 import { aim, type Fault, type FaultKind } from './fault.ts'
 import { cutting, deleteRules } from './network.ts'
@@ -40,7 +39,7 @@ const AUDIT_BLOCKED: FaultKind<DockerCluster> = {
     }
     const lines = Object.entries(options).map(([name, value]) => `    ${name} = "${value}"`)
     const stanza = `audit "socket" "${PATH}" {\n  options {\n${lines.join('\n')}\n  }\n}`
-    await configure(cluster, `cat >> ${CONFIG_FILE} << 'END'\n${stanza}\nEND`)
+    await configure(cluster, `cat >> ${cluster.paths.config} << 'END'\n${stanza}\nEND`)
   },
   witness: (cluster) => [
     async () => {
@@ -66,7 +65,7 @@ const AUDIT_BLOCKED: FaultKind<DockerCluster> = {
     await deleteRules(cluster, fault.on, `dport ${LOG_PORT}`)
     if (products[cluster.product].auditBy === 'api') {
       await cluster.vault('balancer').call('DELETE', `sys/audit/${PATH}`, { withinMs: 30_000 })
-    } else await configure(cluster, `sed -i '/^audit "socket"/,/^}/d' ${CONFIG_FILE}`)
+    } else await configure(cluster, `sed -i '/^audit "socket"/,/^}/d' ${cluster.paths.config}`)
   },
 }
 

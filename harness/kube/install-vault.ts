@@ -7,7 +7,8 @@ import { AWS_PORT } from '../cluster/layout.ts'
 import type { File } from '../docker/containers.ts'
 import { createAuthority, issueCertificate } from '../lib/certificates.ts'
 import type { ClusterOptions, Product } from '../record/plan.ts'
-import { auditStanzas, CA_FILE, FORWARD_READS, pluginStanza, TLS_FOLDER } from '../vault/config.ts'
+import { DEFAULT_PATHS } from '../record/plan.ts'
+import { auditStanzas, FORWARD_READS, pluginStanza } from '../vault/config.ts'
 import { products } from '../vault/products.ts'
 import { type Kubernetes, NODE_PORTS, nodesOf } from './kubernetes.ts'
 import { isAddress } from './values.ts'
@@ -57,7 +58,7 @@ export async function installVault(
     AWS_KMS_ENDPOINT: `http://${aws}:${AWS_PORT}`,
     AWS_ACCESS_KEY_ID: CREDENTIALS.accessKeyId,
     AWS_SECRET_ACCESS_KEY: CREDENTIALS.secretAccessKey,
-    ...(hasTls && { VAULT_CACERT: CA_FILE }),
+    ...(hasTls && { VAULT_CACERT: DEFAULT_PATHS.ca }),
   })
   set(
     'volumes',
@@ -83,7 +84,7 @@ export async function installVault(
   await kubernetes.kubectl(['apply', '--filename=-'], nodeServices(product))
   return {
     chart: chart && packed.trim().replace('.tgz', ''),
-    ca: certificates.find(({ path }) => path === CA_FILE)?.content,
+    ca: certificates.find(({ path }) => path === DEFAULT_PATHS.ca)?.content,
   }
 }
 
@@ -98,9 +99,9 @@ async function certificatesFor(product: Product, host: string) {
     ips: ['127.0.0.1'],
   })
   return [
-    { path: CA_FILE, content: authority.ca },
-    { path: `${TLS_FOLDER}/cert.pem`, content: cert },
-    { path: `${TLS_FOLDER}/key.pem`, content: key.reveal() },
+    { path: DEFAULT_PATHS.ca, content: authority.ca },
+    { path: DEFAULT_PATHS.cert, content: cert },
+    { path: DEFAULT_PATHS.key, content: key.reveal() },
   ]
 }
 
@@ -137,11 +138,11 @@ export function configOf(
   const { config, raftMultiplier = 1 } = options
   const peers = nodesOf(product).map((node) => {
     const url = `${hasTls ? 'https' : 'http'}://${node}.${product}-internal:8200`
-    const trusts = hasTls ? `\n    leader_ca_cert_file = "${CA_FILE}"` : ''
+    const trusts = hasTls ? `\n    leader_ca_cert_file = "${DEFAULT_PATHS.ca}"` : ''
     return `  retry_join {\n    leader_api_addr = "${url}"${trusts}\n  }\n`
   })
   const tls = hasTls
-    ? `tls_cert_file   = "${TLS_FOLDER}/cert.pem"\n  tls_key_file    = "${TLS_FOLDER}/key.pem"`
+    ? `tls_cert_file   = "${DEFAULT_PATHS.cert}"\n  tls_key_file    = "${DEFAULT_PATHS.key}"`
     : 'tls_disable     = 1'
   const isForwarding = product === 'vault' || /\bdisable_standby_reads\b/.test(config?.top ?? '')
   return `

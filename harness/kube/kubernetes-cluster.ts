@@ -3,7 +3,6 @@ import type Dockerode from 'dockerode'
 import {
   Cluster,
   type ClusterData,
-  DISK,
   environmentOf,
   type Server,
   type Shell,
@@ -17,7 +16,6 @@ import type { Endpoint } from '../lib/http.ts'
 import { Secret } from '../lib/secret.ts'
 import { messageOf } from '../lib/until.ts'
 import type { EventBody } from '../record/record.ts'
-import { CA_FILE } from '../vault/config.ts'
 import { explainOutage } from './explain-outage.ts'
 import { CHART, filesOf } from './install-vault.ts'
 import { Kubernetes, nodesOf } from './kubernetes.ts'
@@ -173,7 +171,9 @@ export class KubernetesCluster extends Cluster {
     )
     const path = volume?.spec.hostPath.path ?? ''
     const disk = path.replace('/tmp/hostpath_pv', '/shared/disks')
-    await container.script(`mkdir -p $(dirname ${DISK}) && ln -sfn ${disk} ${DISK}`)
+    await container.script(
+      `mkdir -p $(dirname ${this.paths.data}) && ln -sfn ${disk} ${this.paths.data}`,
+    )
     return container
   }
 
@@ -197,13 +197,13 @@ export class KubernetesCluster extends Cluster {
       env: {
         ...environmentOf(this.names),
         VAULT_ADDR: address,
-        ...(ca && { VAULT_CACERT: CA_FILE, CURL_CA_BUNDLE: CA_FILE }),
+        ...(ca && { VAULT_CACERT: this.paths.ca, CURL_CA_BUNDLE: this.paths.ca }),
       },
       volumes: PROGRAMS,
       capabilities: ['NET_ADMIN'],
       files: [
         { path: `${HOME}/.kube/config`, content: config },
-        ...(ca === undefined ? [] : [{ path: CA_FILE, content: ca }]),
+        ...(ca === undefined ? [] : [{ path: this.paths.ca, content: ca }]),
         ...filesOf(WRAPPERS, '/usr/bin').map((file) => ({ ...file, mode: 0o755 })),
         ...(await Promise.all(
           [CHART, '/opt/kubernetes/kubectl', '/opt/kubernetes/helm'].map(async (path) => {

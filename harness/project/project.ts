@@ -5,6 +5,7 @@ import { WrongInput } from '../lib/wrong-input.ts'
 import { type ClusterOptions, DEFAULT_NAMES, type SiteNames } from '../record/plan.ts'
 import { networkOf } from './network.ts'
 import { ProjectFile } from './schema.ts'
+import { sitePathsOf } from './site-paths.ts'
 import { type KeyPath, readYamlFile } from './yaml-file.ts'
 
 export const PROJECT_FILE = 'vault-drill.yaml'
@@ -138,6 +139,10 @@ export const siteNamesOf = (project: Project): SiteNames => ({
   terraformAddress: project.site['terraform-address'],
   kmsAlias: project.site['kms-alias'],
   bucket: bucketOf(project),
+  user: project.site.user,
+  login: project.site.login,
+  paths: sitePathsOf(project),
+  ...(project.site.environment && { environment: project.site.environment }),
 })
 
 /** `ClusterOptions.secrets`: where `server.secrets` are, without their values. */

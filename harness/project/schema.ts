@@ -1,6 +1,14 @@
+import { dirname, normalize } from 'node:path/posix'
 import { z } from 'zod'
 import { DURATION, parseMs } from '../lib/time.ts'
-import { BACKUP_KEY, DEFAULT_NAMES, Product, Seal } from '../record/plan.ts'
+import {
+  BACKUP_KEY,
+  DEFAULT_NAMES,
+  DEFAULT_PATHS,
+  isSystemFolder,
+  Product,
+  Seal,
+} from '../record/plan.ts'
 
 /**
  * The schema of `vault-drill.yaml`. `vault-drill.schema.json` and `docs/project-file.md` are generated
@@ -71,6 +79,47 @@ const Unit = z
   .string()
   .regex(/^\w[\w@:.-]*$/, 'expected the name of a systemd unit, such as vault')
   .transform((name) => name.replace(/\.service$/, ''))
+
+const A_USER = 'expected a user name such as svc-vault'
+const User = z.string(A_USER).regex(/^[a-z_][a-z0-9_.-]{0,31}$/, A_USER)
+
+const ON_NODE = 'expected an absolute path of letters, digits and . _ - /'
+const NodePath = z
+  .string(ON_NODE)
+  .regex(/^\/[\w./-]+$/, { error: ON_NODE, abort: true })
+  .overwrite((path) => normalize(path).replace(/\/$/, ''))
+const OWN_FOLDER =
+  "a node's server and its shell cannot share a system folder such as /etc; use a folder below it, and a substitution for the path"
+const NodeFile = NodePath.refine((path) => !isSystemFolder(dirname(path)), OWN_FOLDER)
+const nodeFile = (description: string) =>
+  NodeFile.meta({ title: 'path' }).optional().describe(description)
+
+/** `site.paths`. */
+export const ProjectPaths = z.strictObject({
+  data: NodePath.refine((path) => !isSystemFolder(path), OWN_FOLDER)
+    .meta({ title: 'path' })
+    .optional()
+    .describe(
+      `The folder of the Raft data. Default: that of \`server.config\`, else \`${DEFAULT_PATHS.data}\`.`,
+    ),
+  config: nodeFile(`The server's configuration file. Default: \`${DEFAULT_PATHS.config}\`.`),
+  ca: nodeFile(
+    `The CA certificate, also on the operator's host. Default: that of \`server.config\`, else \`${DEFAULT_PATHS.ca}\`.`,
+  ),
+  cert: nodeFile(
+    `The node's certificate. Default: that of \`server.config\`, else \`${DEFAULT_PATHS.cert}\`.`,
+  ),
+  key: nodeFile(
+    `Its private key. Default: that of \`server.config\`, else \`${DEFAULT_PATHS.key}\`.`,
+  ),
+  audit: nodeFile(`The audit log. Default: \`${DEFAULT_PATHS.audit}\`.`),
+  program: NodePath.regex(/\/(vault|bao)$/, 'expected a path that ends in /vault or /bao')
+    .meta({ title: 'path' })
+    .optional()
+    .describe(
+      "The CLI, also on the operator's host. Default: `/usr/bin/vault` and `/usr/bin/bao`.",
+    ),
+})
 
 const ABOUT_OBJECTIVE = {
   source: Text.optional().describe('Where the number comes from. Reports quote it.'),
@@ -251,6 +300,19 @@ export const ProjectFile = z.strictObject({
         .refine((alias) => alias !== BACKUP_KEY, 'the built-in runbook uses this alias for backups')
         .default(DEFAULT_NAMES.kmsAlias)
         .describe('Alias of the KMS key for auto-unseal.'),
+      user: User.default(DEFAULT_NAMES.user).describe(
+        'The service user. It runs the server, and owns its data, configuration and certificates.',
+      ),
+      login: User.default(DEFAULT_NAMES.login).describe(
+        'The user of `ssh HOST`. It may use `sudo` without a password. `root` is allowed.',
+      ),
+      paths: ProjectPaths.prefault({}).describe('Where the files are on a node.'),
+      environment: z
+        .record(z.string().regex(/^[A-Za-z_]\w*$/, 'expected the name of a variable'), z.string())
+        .optional()
+        .describe(
+          'The variables that a login on a node has, as in `/etc/environment`. Default: `VAULT_ADDR` for that node, and `VAULT_CACERT`.',
+        ),
       'provisioning-time': Duration.optional().describe(
         'How long a new host takes. It is added to the RTO, because a container takes only seconds.',
       ),

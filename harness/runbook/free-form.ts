@@ -4,7 +4,7 @@ import { marked, type Token, type Tokens } from 'marked'
 import { API_PORT } from '../cluster/layout.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import type { UserProcedure } from '../record/plan.ts'
-import { CA_FILE } from '../vault/config.ts'
+import { DEFAULT_PATHS } from '../record/plan.ts'
 import { innermost, quoted, readBash } from './bash.ts'
 import { type Commands, LogIns } from './log-ins.ts'
 import { HOSTS } from './names.ts'
@@ -318,7 +318,10 @@ const adapt = (text: string, on: 'kubernetes' | undefined, hasOwnServer: boolean
         )
   )
     .replaceAll(/'(\$VAULT_ADDR[^\s"'$]*)'/g, '"$1"') // it has no value in single quotes
-    .replaceAll(/((?:VAULT_CACERT|-ca-cert|--cacert)[= ]["']?@?)[\w./~${}-]+/g, `$1${CA_FILE}`)
+    .replaceAll(
+      /((?:VAULT_CACERT|-ca-cert|--cacert)[= ]["']?@?)[\w./~${}-]+/g,
+      `$1${DEFAULT_PATHS.ca}`,
+    )
     .replaceAll(/^(?=\s*(?:[\d*][\d*/,-]*\s+){5}\S)/gm, '# ') // a line for cron
     .replaceAll(/(?<![\w.!])\/(?:usr\/)?(?:local\/)?s?bin\/(?=\w)/g, '')
     // The stubs supply the key shares and the token.
@@ -337,7 +340,7 @@ const adapt = (text: string, on: 'kubernetes' | undefined, hasOwnServer: boolean
 const preamble = (values: Values, usesToken: boolean): string =>
   [
     `export VAULT_ADDR="\${VAULT_ADDR:-https://$VAULT_HOSTNAME:${API_PORT}}"`,
-    `[ ! -e ${CA_FILE} ] || export VAULT_CACERT=${CA_FILE}`,
+    `[ ! -e ${DEFAULT_PATHS.ca} ] || export VAULT_CACERT=${DEFAULT_PATHS.ca}`,
     ...(usesToken ? [`export VAULT_TOKEN="\${VAULT_TOKEN:-$(vault print token)}"`] : []),
     ...exportsOf(values).map(([name, value]) => `export ${name}=${quoted(value)}`),
     'cd ~/runbook',

@@ -2,11 +2,9 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { CREDENTIALS, REGION } from '../aws/aws.ts'
-import { DISK } from '../cluster/cluster.ts'
 import { API_PORT, AWS_PORT, FIRST_REGION } from '../cluster/layout.ts'
 import { nodesOf } from '../kube/kubernetes.ts'
 import { BACKUP_KEY, DEFAULT_NAMES } from '../record/plan.ts'
-import { AUDIT_FOLDER, CA_FILE, CONFIG_FILE, TLS_FOLDER } from '../vault/config.ts'
 
 const page = readFileSync(join(import.meta.dirname, '../../docs/names.md'), 'utf8')
 
@@ -21,11 +19,9 @@ test.each([
   REGION,
   CREDENTIALS.accessKeyId,
   nodesOf('vault').join(' '),
-  CONFIG_FILE,
-  DISK,
-  `${AUDIT_FOLDER}/audit.log`,
-  TLS_FOLDER,
-  CA_FILE,
+  DEFAULT_NAMES.user,
+  DEFAULT_NAMES.login,
+  ...Object.values(DEFAULT_NAMES.paths),
 ])('docs/names.md has the name %s', (name) => {
   expect(page).toContain(`| \`${name}\` |`)
 })

@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto'
 import { basename, dirname } from 'node:path'
-import type { Product, UserConfig } from '../record/plan.ts'
+import type { Product, SitePaths, UserConfig } from '../record/plan.ts'
 import { products } from './products.ts'
 
 type KmsSeal = { readonly keyId: string; readonly region: string }
@@ -12,6 +12,7 @@ type ServerConfig = {
   readonly node: string
   /** The node's address. Not `0.0.0.0`: its links listen on the other addresses. */
   readonly ip: string
+  readonly paths: SitePaths
   readonly raftMultiplier: number
   /** Missing: a Shamir seal. */
   readonly seal?: KmsSeal | undefined
@@ -23,17 +24,11 @@ type ServerConfig = {
   readonly user?: UserConfig | undefined
 }
 
-/** Files in a node's container. */
-export const CONFIG_FILE = '/etc/vault.d/vault.hcl'
-export const TLS_FOLDER = '/etc/vault.d/tls'
-/** The CA certificate for all servers. */
-export const CA_FILE = `${TLS_FOLDER}/ca.pem`
-export const AUDIT_FOLDER = '/var/log/vault'
 export const KMS_PLUGIN = '/etc/vault.d/plugins/openbao-plugin-kms-aws'
 
 /** The configuration of one server. The names of peers resolve to its links. */
 export function serverConfig(config: ServerConfig): string {
-  const { product, node, ip, seal, plugin, audit, user } = config
+  const { product, paths, node, ip, seal, plugin, audit, user } = config
   const has = (text: string | undefined, name: string) =>
     new RegExp(`\\b${name}\\b`).test(text ?? '')
   const isForwarding = product === 'vault' || has(user?.top, 'disable_standby_reads')
@@ -45,7 +40,7 @@ log_level     = "info"
 log_format    = "json"
 ${isForwarding ? '' : FORWARD_READS}
 storage "raft" {
-  path                         = "${products[product].dataFolder}"
+  path                         = "${paths.data}"
   node_id                      = "${node}"
   performance_multiplier       = ${config.raftMultiplier}
   # A new node becomes a voter sooner than with the default 10 s and 2 s.
@@ -56,8 +51,8 @@ ${user?.storage ?? ''}}
 listener "tcp" {
   address         = "${ip}:8200"
   cluster_address = "${ip}:8201"
-  tls_cert_file   = "${TLS_FOLDER}/cert.pem"
-  tls_key_file    = "${TLS_FOLDER}/key.pem"
+  tls_cert_file   = "${paths.cert}"
+  tls_key_file    = "${paths.key}"
   tls_min_version = "tls13"
   telemetry {
     unauthenticated_metrics_access = ${!user?.hidesMetrics}

@@ -7,8 +7,6 @@ type ProductFacts = {
   readonly title: string
   /** The binary, which is both server and CLI. */
   readonly program: string
-  /** The only folder that its public image prepares for data. */
-  readonly dataFolder: string
   /** `config`: audit devices are declared in the configuration, and the API cannot create them. */
   readonly auditBy: 'api' | 'config'
 }
@@ -17,13 +15,11 @@ export const products: Readonly<Record<Product, ProductFacts>> = {
   vault: {
     title: 'HashiCorp Vault',
     program: 'vault',
-    dataFolder: '/vault/file',
     auditBy: 'api',
   },
   openbao: {
     title: 'OpenBao',
     program: 'bao',
-    dataFolder: '/openbao/file',
     auditBy: 'config',
   },
 }

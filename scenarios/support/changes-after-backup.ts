@@ -298,7 +298,7 @@ export async function shipAuditLogs(drill: Drill): Promise<void> {
   await run(drill, COLLECT_LOGS)
   const content = await run(
     drill,
-    `sed "s/OPERATOR/$(hostname -I | cut -d" " -f1)/" ~/runbook/audit-sender.conf`,
+    `sed "s/OPERATOR/$(hostname -I | cut -d" " -f1)/; s,/var/log/vault/audit.log,$VAULT_AUDIT_LOG," ~/runbook/audit-sender.conf`,
   )
   for (const node of drill.cluster.nodes) {
     const host = await drill.cluster.tools(node)

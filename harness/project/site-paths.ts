@@ -1,0 +1,65 @@
+import { isBlock, NotHcl, readHcl, type Setting, scalarsIn, textOf } from '../lib/hcl.ts'
+import { WrongInput } from '../lib/wrong-input.ts'
+import { DEFAULT_PATHS, type SitePaths } from '../record/plan.ts'
+import { type ProjectFile, ProjectPaths } from './schema.ts'
+import { readText, type YamlFile } from './yaml-file.ts'
+
+type Parts = Pick<ProjectFile, 'server' | 'site'> & Pick<YamlFile<unknown>, 'placeOf'>
+
+/** The paths that a server configuration names, each with its block and its setting. */
+const IN_CONFIG = [
+  ['data', 'storage', 'path'],
+  ['ca', 'storage', 'leader_ca_cert_file'],
+  ['cert', 'listener', 'tls_cert_file'],
+  ['key', 'listener', 'tls_key_file'],
+] as const
+
+/**
+ * The paths on a project's nodes: those of `site.paths`, else of `server.config`, else the defaults.
+ * @throws {WrongInput} with both lines, where the two files contradict each other
+ */
+export function sitePathsOf({ site, server, placeOf }: Parts): SitePaths {
+  const { data, config, ca, cert, key, audit, program } = site.paths
+  const settings = server.config === undefined ? [] : settingsIn(server.config)
+  const found: Partial<Record<keyof SitePaths, string>> = {}
+  for (const [name, block, setting] of IN_CONFIG) {
+    const written = settings
+      .flatMap((each) =>
+        each.name === block && isBlock(each.value) ? scalarsIn(each.value.settings) : [],
+      )
+      .filter((each) => each.name === setting)
+      .flatMap(({ value, line }) => {
+        // A relative path or a template says nothing about the node.
+        const path = ProjectPaths.shape[name].safeParse(textOf(String(value))).data
+        return path === undefined ? [] : [{ path, line }]
+      })
+    const [first] = written
+    if (first === undefined) continue
+    const declared = site.paths[name]
+    if (declared !== undefined && !written.some(({ path }) => path === declared)) {
+      throw new WrongInput(
+        `${placeOf(['site', 'paths', name])}: it is ${declared}, but ${server.config}:${first.line} has ${setting} = "${first.path}"; correct one of them, or remove this key`,
+      )
+    }
+    found[name] = first.path
+  }
+  return {
+    data: data ?? found.data ?? DEFAULT_PATHS.data,
+    config: config ?? DEFAULT_PATHS.config,
+    ca: ca ?? found.ca ?? DEFAULT_PATHS.ca,
+    cert: cert ?? found.cert ?? DEFAULT_PATHS.cert,
+    key: key ?? found.key ?? DEFAULT_PATHS.key,
+    audit: audit ?? DEFAULT_PATHS.audit,
+    ...(program !== undefined && { program }),
+  }
+}
+
+/** Empty for a file that is not HCL. The check of the configuration reports that. */
+function settingsIn(file: string): readonly Setting[] {
+  try {
+    return readHcl(readText(file))
+  } catch (error) {
+    if (error instanceof NotHcl) return []
+    throw error
+  }
+}
