@@ -5,7 +5,8 @@
 # shellcheck source=lib.sh
 . ~/runbook/lib.sh
 VAULT_TOKEN=$(cat /etc/vault.d/canary-token) || exit
-export VAULT_ADDR=https://$balancer:8200 VAULT_TOKEN
+VAULT_ADDR=$(url_of "$balancer")
+export VAULT_ADDR VAULT_TOKEN
 while true; do
   timeout 5 vault write secret/data/canary - <<< '{ "data": {} }' > /dev/null && report_success canary
   [ -z "$db" ] || sql "SELECT 'vault_orphaned_credentials ' || count(*) FROM pg_stat_activity JOIN pg_roles ON rolname = usename WHERE $orphaned" |

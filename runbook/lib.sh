@@ -7,10 +7,13 @@
 
 # Site settings: change these lines.
 nodes=${VAULT_NODES:-vault-1 vault-2 vault-3}
+first_nodes=$nodes second_nodes='west-1 west-2 west-3'  # with two regions
+scheme=${VAULT_NODE_SCHEME:-https}     # of the nodes; http with tls_disable
+port=${VAULT_NODE_PORT:-8200}
+cluster_port=${VAULT_CLUSTER_PORT:-8201}
+public_address=${VAULT_PUBLIC_ADDR:-https://vault.example.com:8200}
+lb=${VAULT_BALANCER_HOST:-lb}          # SSH host name of the load balancer
 region=us-east-1
-public_name=${VAULT_HOSTNAME:-vault.example.com}
-balancer=$public_name
-lb=lb                                  # SSH host name of the load balancer
 bucket=${VAULT_BACKUP_BUCKET:-example-vault-backups}
 first_bucket=$bucket second_bucket=${bucket:0:60}-dr   # with two regions
 seal_key=${VAULT_KMS_ALIAS:-alias/vault-unseal}
@@ -34,9 +37,19 @@ db_admin=vault                         # the database user with which Vault crea
 db_config=database/config/app          # Vault's connection to that database
 restorers=                             # GPG recipient who may restore; empty: backups are not encrypted with GPG
 export VAULT_CACERT=${VAULT_CA_FILE:-/etc/vault.d/tls/ca.pem}
-zone=${public_name#*.}                 # the Route 53 hosted zone
+zone=                                  # the Route 53 hosted zone; empty: the domain of the public address
 zone_id=                               # its ID, if another zone has the same name
 slow=1                                 # multiplies all timeouts; use 10 for snapshots of several gigabytes
+
+public_name=${public_address#*://} public_name=${public_name%%[:/]*} balancer=$public_name
+[ -n "$zone" ] || case $public_name in *.*.*) zone=${public_name#*.} ;; *) zone=$public_name ;; esac
+[[ $scheme$public_address = *https* ]] || unset VAULT_CACERT
+
+# The URL of a node or of $balancer.
+url_of() { if [ "$1" = "$balancer" ]; then echo "${public_address/$public_name/$1}"; else echo "$scheme://$1:$port"; fi; }
+ask_vault() { curl -s ${VAULT_CACERT:+--cacert "$VAULT_CACERT"} "$@"; }
+# An API request without a token. Options of curl may follow: api vault-1 sys/health -o /dev/null
+api() { ask_vault -m 3 "$(url_of "$1")/v1/$2" "${@:3}"; }
 
 # An earlier procedure may have selected another region. The AWS CLI prefers AWS_REGION.
 export AWS_REGION=$region AWS_DEFAULT_REGION=$region VAULT_CLIENT_TIMEOUT=$((60 * slow))s
@@ -46,8 +59,8 @@ use_region() {
   export AWS_REGION=$1 AWS_DEFAULT_REGION=$1
   region=$1 lb=lb.$1.$zone balancer=lb.$1.$zone
   case $1 in
-    us-east-1) nodes='vault-1 vault-2 vault-3' bucket=$first_bucket terraform_dir=~/vault-infrastructure ;;
-    us-west-2) nodes='west-1 west-2 west-3' bucket=$second_bucket terraform_dir=~/vault-dr ;;
+    us-east-1) nodes=$first_nodes bucket=$first_bucket terraform_dir=~/vault-infrastructure ;;
+    us-west-2) nodes=$second_nodes bucket=$second_bucket terraform_dir=~/vault-dr ;;
   esac
 }
 # After a failover, procedures and jobs use the active region.
@@ -63,7 +76,7 @@ find . -type f -mmin +720 -delete      # files of an earlier incident
 # The state of a node, from sys/health: leader, standby, sealed, uninitialized, removed, failing or
 # unreachable. For a TLS error (curl exits with 60): expired or untrusted.
 state() {
-  case $(curl -s -m 3 -o /dev/null -w '%{http_code} %{ssl_verify_result}' --cacert "$VAULT_CACERT" "https://$1:8200/v1/sys/health" || echo " $?") in
+  case $(api "$1" sys/health -o /dev/null -w '%{http_code} %{ssl_verify_result}' || echo " $?") in
     200*) echo leader ;; 429* | 47?*) echo standby ;; 503*) echo sealed ;; 501*) echo uninitialized ;;
     530*) echo removed ;; '000 10 '*) echo expired ;; *' 60') echo untrusted ;; 000*) echo unreachable ;; *) echo failing ;;
   esac
@@ -80,8 +93,9 @@ wait_for() {
   done
 }
 
-# Points VAULT_ADDR at the leader.
-use_leader() { wait_for 60 find_leader && export VAULT_ADDR=https://$leader:8200 && echo "$leader leads"; }
+# Points VAULT_ADDR at a node, or at the leader.
+use_node() { VAULT_ADDR=$(url_of $1); export VAULT_ADDR; }
+use_leader() { wait_for 60 find_leader && use_node $leader && echo "$leader leads"; }
 find_leader() { for leader in $nodes; do ! is "$leader" leader || return 0; done; return 1; }
 # Transfers leadership to another node. Sets $old to the previous leader.
 step_down() { old=$leader; vault operator step-down; wait_for 60 another_leads && use_leader; }
@@ -134,7 +148,7 @@ install_version() {
     "$@" sudo apt-get -qq install -y --allow-downgrades -oDpkg::Options::=--force-confold $package=$version
 }
 version_of() { seal_status $1 .version; }
-seal_status() { curl -s -m 3 --cacert "$VAULT_CACERT" "https://$1:8200/v1/sys/seal-status" | jq -r "$2"; }
+seal_status() { api $1 sys/seal-status | jq -r "$2"; }
 
 write() { timeout 3 vault write secret/data/canary - <<< '{ "data": {} }' > /dev/null; }
 # The log host on which a node blocks, such as 10.0.0.7:514. The log may name one that has recovered,
@@ -216,7 +230,7 @@ replace_hosts() {
 # Stops these nodes, copies their data, and writes a peers.json with only them. They elect a leader on start.
 write_peers() {
   local node peers
-  peers=$(jq -nc '[$ARGS.positional[] | { id: ., address: "\(.):8201", non_voter: false }]' --args "$@")
+  peers=$(jq -nc --arg port $cluster_port '[$ARGS.positional[] | { id: ., address: "\(.):\($port)", non_voter: false }]' --args "$@")
   for node; do
     on $node "sudo systemctl stop $unit
       [ -e $data.copy ] || { sudo rm -rf $data.part && sudo cp -a $data $data.part && sudo mv $data.part $data.copy; } ||
@@ -225,7 +239,7 @@ write_peers() {
   done
 }
 join_node() {
-  VAULT_ADDR=https://$1:8200 vault operator raft join -leader-ca-cert=@"$VAULT_CACERT" "https://$leader:8200" > /dev/null || return
+  VAULT_ADDR=$(url_of $1) vault operator raft join ${VAULT_CACERT:+"-leader-ca-cert=@$VAULT_CACERT"} "$(url_of $leader)" > /dev/null || return
   [ "$(seal_status $1 .type)" != shamir ] || unseal $1
 }
 
@@ -233,7 +247,7 @@ join_node() {
 # a reload, clients could still write through open connections.
 close_balancer() {
   on $lb 'cd /etc/haproxy && { [ -e open.cfg ] || sudo cp -p haproxy.cfg open.cfg; } &&
-    sudo sed -i "/^\s*server .*:8200/{/ disabled/!s/$/ disabled/}" haproxy.cfg' && on $lb sudo systemctl restart haproxy &&
+    sudo sed -i "/^\s*server .*:'$port'\b/{/ disabled/!s/$/ disabled/}" haproxy.cfg' && on $lb sudo systemctl restart haproxy &&
     wait_for 30 eight_times is $balancer unreachable && echo "$balancer is closed"
 }
 open_balancer() {
@@ -250,7 +264,7 @@ is_gone() (
   use_region "$1"
   known=$(getent hosts $nodes $balancer) ||
     { echo "STOP: write the addresses of $nodes $balancer into /etc/hosts. This host knows only these:" $known; return 1; }
-  alive=$(for node in $nodes $balancer; do ! curl -sk -m 3 -o /dev/null "https://$node:8200/v1/sys/health" || echo $node & done; wait)
+  alive=$(for node in $nodes $balancer; do ! api $node sys/health -k -o /dev/null || echo $node & done; wait)
   [ -z "$alive" ] && echo "$1 is gone" || { echo "STOP: $1 is alive:" $alive; return 1; }
 )
 address_of() {
@@ -272,7 +286,7 @@ resolves_to() { [ "$(address_of $public_name)" = "$1" ]; }
 # Replaces all hosts of this region, and restores backup.snap. This destroys their disks.
 rebuild_nodes() {
   local first=${nodes%% *} node
-  replace_hosts $nodes && export VAULT_ADDR=https://$first:8200 &&
+  replace_hosts $nodes && use_node $first &&
     vault operator init -recovery-shares=1 -recovery-threshold=1 -format=json > init.json &&
     wait_for 60 is $first leader && nodes_can_read &&
     VAULT_TOKEN=$(jq -r .root_token init.json) vault operator raft snapshot restore backup.snap &&
@@ -455,7 +469,7 @@ three_shares() {
 # Unseals a node through the API, because `vault operator unseal` reads no key from a pipe.
 unseal() {
   local node=$1 share migrate
-  call() { curl -s -m 10 --cacert "$VAULT_CACERT" -X PUT "https://$node:8200/v1/sys/unseal" -d @-; }
+  call() { api $node sys/unseal -m 10 -X PUT -d @-; }
   migrate=$(seal_status $node '.migration // false')
   call <<< '{ "reset": true }' > /dev/null
   for share in $(three_shares AWSCURRENT); do
@@ -466,7 +480,7 @@ unseal() {
 # Prints a new root token. Uses the API, because the OpenBao CLI needs a token for this.
 make_root_token() {
   local begun made share
-  call() { curl -s -m 10 --cacert "$VAULT_CACERT" -X "$1" "$VAULT_ADDR/v1/sys/generate-root/$2" -d @-; }
+  call() { ask_vault -m 10 -X "$1" "$VAULT_ADDR/v1/sys/generate-root/$2" -d @-; }
   call DELETE attempt < /dev/null
   begun=$(call PUT attempt <<< '{}')
   for share in $(three_shares "$1"); do

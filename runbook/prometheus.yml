@@ -1,4 +1,4 @@
-# The scrape configuration for alerts.yml. The drills use this file unchanged.
+# The scrape configuration for alerts.yml. The drills use this file, with the hosts of the site.
 global:
   scrape_interval: 15s
   evaluation_interval: 15s

@@ -13,8 +13,9 @@ import { bringCertificate } from './support/certificate.ts'
 async function askWithCertificate(drill: Drill): Promise<readonly string[]> {
   const { docker: cluster } = drill
   const [node = ''] = await cluster.standbys()
+  const port = Math.max(cluster.names.port, cluster.names.clusterPort) + 10
   const listener = `listener "tcp" {
-    address = "${cluster.ip(node)}:8210"
+    address = "${cluster.ip(node)}:${port}"
     tls_cert_file = "${cluster.paths.cert}"
     tls_key_file = "${cluster.paths.key}"
     tls_client_ca_file = "${cluster.paths.ca}"
@@ -24,15 +25,12 @@ async function askWithCertificate(drill: Drill): Promise<readonly string[]> {
   await drill.restart(node)
   const host = await cluster.operator()
   await host.put(await cluster.certificateFor('operator', '/tmp/client'))
-  const ask = `curl -s -o /dev/null -w '%{http_code} ' --cacert ${cluster.paths.ca} https://${cluster.ip(node)}:8210/v1/sys/health`
+  const ask = `curl -s -o /dev/null -w '%{http_code} ' --cacert ${cluster.paths.ca} https://${cluster.ip(node)}:${port}/v1/sys/health`
   const statuses = await host.script(
     `${ask}; ${ask} --cert /tmp/client/cert.pem --key /tmp/client/key.pem`,
   )
   return statuses.trim().split(' ')
 }
-
-/** No setting covers it: on Vault 2.0.1, the leader's cluster port accepts TLS 1.2. */
-const CLUSTER_PORT = '8201'
 
 /** `vault-1:8200 tls1_3`: each other port that a node listens on, with the TLS versions it accepts. */
 async function findTlsVersions({ docker: cluster }: Drill): Promise<readonly string[]> {
@@ -42,7 +40,8 @@ async function findTlsVersions({ docker: cluster }: Drill): Promise<readonly str
     // Without the loopback addresses: the node's proxies listen there.
     const sockets = await (await cluster.tools(node)).script(`ss -Hltn src ${cluster.ip(node)}`)
     const ports = sockets.match(/(?<=\d:)\d+/g) ?? []
-    for (const port of ports.filter((each) => each !== CLUSTER_PORT)) {
+    // No setting covers the cluster port: on Vault 2.0.1, that of the leader accepts TLS 1.2.
+    for (const port of ports.filter((each) => Number(each) !== cluster.names.clusterPort)) {
       // At its usual security level, OpenSSL itself refuses TLS 1.1.
       const connect = `openssl s_client -connect ${node}:${port} -cipher DEFAULT@SECLEVEL=0`
       const versions = await host.script(
@@ -60,15 +59,18 @@ async function findTlsVersions({ docker: cluster }: Drill): Promise<readonly str
 export default {
   renewed: scenario('The TLS certificate of a node is renewed without an outage', {
     suites: ['weekly'],
+    needsTls: true,
     objectives: [noOutage(), noLostWrites()],
-    procedures: { 'renew-certificate': { node: 'vault-3' } },
+    procedures: { 'renew-certificate': {} },
     async body(drill) {
+      const { nodes, names } = drill.cluster
+      const last = nodes.at(-1) ?? ''
       await drill.operator()
-      await bringCertificate(drill, 'vault-3')
-      await drill.runProcedure('renew-certificate')
+      await bringCertificate(drill, last)
+      await drill.runProcedure('renew-certificate', { values: { node: last } })
       await drill.check(
         { id: 'tls-versions', title: 'ports of the nodes, and their TLS versions' },
-        drill.cluster.nodes.map((node) => `${node}:8200 tls1_3`),
+        nodes.map((node) => `${node}:${names.port} tls1_3`),
         () => findTlsVersions(drill),
       )
       await drill.check(
@@ -82,6 +84,7 @@ export default {
   // All nodes are healthy, and the load balancer sends clients to a leader that they do not trust.
   expired: scenario('The TLS certificate of the leader expires, and new connections fail', {
     suites: ['nightly'],
+    needsTls: true,
     objectives: [rto(), noLostWrites()],
     procedures: { 'renew-certificate': {} },
     async body(drill) {

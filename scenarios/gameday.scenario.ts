@@ -53,7 +53,13 @@ const level = (
       disasters.flatMap(([, ...procedures]) => procedures.map((procedure) => [procedure, {}])),
     ),
     async body(drill) {
-      const [faults, ...procedures] = drill.choose('disaster', disasters)
+      const { tls, publicTls } = drill.cluster.names
+      // The first disaster of each level needs no TLS.
+      const [first, ...others] = disasters
+      const possible = others.filter(
+        ([, ...procedures]) => (tls && publicTls) || !procedures.includes('renew-certificate'),
+      )
+      const [faults, ...procedures] = drill.choose('disaster', [first, ...possible])
       await drill.operator()
       // Always, so that the file does not reveal the fault.
       await bringCertificate(drill, await drill.cluster.waitForLeader())

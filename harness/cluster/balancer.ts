@@ -1,7 +1,10 @@
-import { API_PORT } from './layout.ts'
+import type { NetworkNames } from '../record/plan.ts'
+import { linkIpOf } from './layout.ts'
 
 /** In the load balancer's container. */
 export const BALANCER_CONFIG = '/etc/haproxy/haproxy.cfg'
+/** Certificate and key, where the load balancer terminates TLS. */
+export const BALANCER_CERTIFICATE = '/etc/haproxy/tls.pem'
 const BALANCER_STATES = '/etc/haproxy/servers.state'
 const BALANCER_STATS_PORT = 9999
 
@@ -19,7 +22,13 @@ kill -USR2 1`
  * It keeps the server states over a reload. Otherwise it routes to any node until the first health
  * check, and some requests fail.
  */
-export const balancerConfig = (ip: string, nodes: readonly string[]): string => `global
+export function balancerConfig(ip: string, nodes: readonly string[], names: NetworkNames): string {
+  const { tls, publicTls, port, publicPort } = names
+  const toNodes = tls ? ` ${publicTls ? 'check-ssl' : 'ssl'} verify none` : ''
+  const servers = nodes.map(
+    (node, i) => `    server ${node} ${linkIpOf(i)}:${port}${tls ? ` check-sni ${node}` : ''}`,
+  )
+  return `global
     log stdout format raw local0 notice
     maxconn 4000
     stats socket ipv4@127.0.0.1:${BALANCER_STATS_PORT} level admin
@@ -34,15 +43,19 @@ defaults
     timeout check 900ms
     timeout client 1m
     timeout server 1m
-    default-server check inter 500ms fastinter 200ms downinter 100ms fall 2 rise 1 on-marked-down shutdown-sessions check-ssl verify none
+    default-server check inter 500ms fastinter 200ms downinter 100ms fall 2 rise 1 on-marked-down shutdown-sessions${toNodes}
 
 frontend vault
-    bind ${ip}:${API_PORT}
+    bind ${ip}:${publicPort}${terminatesTls(names) ? ` ssl crt ${BALANCER_CERTIFICATE}` : ''}
     default_backend leader
 
 backend leader
     option httpchk
     http-check send meth GET uri /v1/sys/health
     http-check expect status 200
-${nodes.map((node, i) => `    server ${node} 127.0.1.${i + 1}:${API_PORT} check-sni ${node}`).join('\n')}
+${servers.join('\n')}
 `
+}
+
+/** Clients use TLS, and the nodes have none. */
+export const terminatesTls = ({ tls, publicTls }: NetworkNames): boolean => publicTls && !tls

@@ -6,7 +6,7 @@ import type { ImageRef } from '../images/images.ts'
 import { createAuthority, issueCertificate } from '../lib/certificates.ts'
 import { readHcl, scalarsIn, textOf } from '../lib/hcl.ts'
 import { messageOf, NotYet, until } from '../lib/until.ts'
-import { type ClusterOptions, DEFAULT_PATHS, type Product } from '../record/plan.ts'
+import { type ClusterOptions, DEFAULT_NAMES, DEFAULT_PATHS, type Product } from '../record/plan.ts'
 import { serverConfig } from '../vault/config.ts'
 
 /** Why a server rejects the configuration, or the named policy. */
@@ -24,6 +24,7 @@ export async function checkServerInput(
   signal?: AbortSignal,
 ): Promise<Refusal | undefined> {
   const content = serverConfig({
+    network: DEFAULT_NAMES,
     product,
     clusterName: 'check',
     node: 'localhost',

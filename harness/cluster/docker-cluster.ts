@@ -16,18 +16,18 @@ import { type Authority, issueCertificate } from '../lib/certificates.ts'
 import type { Endpoint } from '../lib/http.ts'
 import type { Secret } from '../lib/secret.ts'
 import { messageOf } from '../lib/until.ts'
+import { aliasesOf, nodeAddressOf } from '../project/network.ts'
 import type { EventBody } from '../record/record.ts'
 import { serverConfig } from '../vault/config.ts'
 import { products } from '../vault/products.ts'
-import { Cluster, type ClusterData, environmentOf } from './cluster.ts'
+import { Cluster, type ClusterData, environmentOf, networkEnvironmentOf } from './cluster.ts'
 import { disksOf, SERVICE_UID, serviceFoldersOf } from './disks.ts'
 import {
-  API_PORT,
   AWS_PORT,
   balancerNameOf,
   FIRST_REGION,
-  firstRegion,
   type NetnsLayout,
+  nodesIn,
   type Region,
   regionOf,
   SECOND_REGION,
@@ -98,16 +98,12 @@ export class DockerCluster extends Cluster {
   /** Tool containers that are starting, by host. */
   readonly #starting = new Map<string, Promise<Container>>()
 
-  constructor(
-    docker: Dockerode,
-    data: DockerClusterData,
-    region = firstRegion(data.options.nodes),
-  ) {
+  constructor(docker: Dockerode, data: DockerClusterData, region = FIRST_REGION) {
     super()
     this.docker = docker
     this.data = data
     this.region = region
-    this.nodes = region.nodes
+    this.nodes = nodesIn(region, this.names)
     const { rootToken, clientsToken, keys, authority } = data
     this.secrets = [rootToken, clientsToken, ...keys, authority.key]
   }
@@ -119,8 +115,8 @@ export class DockerCluster extends Cluster {
 
   /** Nodes of all regions. */
   get allNodes(): readonly string[] {
-    const { secondRegion, nodes } = this.data.options
-    return [...firstRegion(nodes).nodes, ...(secondRegion ? SECOND_REGION.nodes : [])]
+    const regions = this.data.options.secondRegion ? [FIRST_REGION, SECOND_REGION] : [FIRST_REGION]
+    return regions.flatMap((region) => nodesIn(region, this.names))
   }
 
   // --- containers ----------------------------------------------------------------------------
@@ -346,7 +342,7 @@ export class DockerCluster extends Cluster {
   ): Promise<readonly [File, File]> {
     const { cert, key } = await issueCertificate(this.data.authority, {
       names: [
-        node,
+        ...aliasesOf(node, this.names),
         'balancer',
         balancerNameOf(regionOf(node), this.names),
         this.names.hostname,
@@ -391,6 +387,7 @@ export class DockerCluster extends Cluster {
       node,
       ip: this.ip(node),
       paths: this.paths,
+      network: this.names,
       raftMultiplier: options.raftMultiplier ?? 1,
       audit: this.auditFiles,
       user: options.config,
@@ -459,12 +456,12 @@ export class DockerCluster extends Cluster {
         ...ROLE,
         ...environmentOf(this.names),
         BUCKET: this.names.bucket,
-        ...(options.nodes && { VAULT_NODES: this.nodes.join(' ') }),
+        ...networkEnvironmentOf(this.names),
         ...(options.database && {
           db: `postgresql://${DATABASE_ADMIN.join(':')}@${this.container('database').name}/app`,
         }),
         ...(netns !== 'operator' && {
-          VAULT_ADDR: `https://127.0.0.1:${API_PORT}`,
+          VAULT_ADDR: nodeAddressOf('127.0.0.1', this.names),
           VAULT_CACERT: this.paths.ca,
         }),
       },
@@ -484,7 +481,9 @@ export class DockerCluster extends Cluster {
   // --- queries -------------------------------------------------------------------------------
 
   endpoint(name: string): Endpoint {
-    return { ...this.#address(name, 'api'), ca: this.data.authority.ca, servername: name }
+    const hasTls = this.allNodes.includes(name) ? this.names.tls : this.names.publicTls
+    const address = this.#address(name, 'api')
+    return hasTls ? { ...address, ca: this.data.authority.ca, servername: name } : address
   }
 
   /** Whether this host can reach a host of the stack. */

@@ -1,9 +1,9 @@
 import type { Secret } from '../lib/secret.ts'
 import { NotYet, until } from '../lib/until.ts'
+import { nodeAddressOf } from '../project/network.ts'
 import { type Initialized, initialize, type VaultApi } from '../vault/api.ts'
 import type { Cluster } from './cluster.ts'
 import type { DockerCluster } from './docker-cluster.ts'
-import { API_PORT, FIRST_REGION } from './layout.ts'
 
 /** Initializes the first node, whose server is running. Returns when it is the leader. */
 export async function firstLeader(
@@ -82,7 +82,7 @@ export async function joinLeader(
   const api = cluster.vault(node)
   const isShamir = cluster.data.options.seal === 'shamir'
   const body = {
-    leader_api_addr: `https://${FIRST_REGION.nodes[0]}:${API_PORT}`,
+    leader_api_addr: nodeAddressOf(cluster.nodes[0] ?? '', cluster.names),
     leader_ca_cert: cluster.data.authority.ca,
   }
   await until(

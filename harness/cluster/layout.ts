@@ -1,5 +1,6 @@
 import { REGION, SECOND_REGION as WEST } from '../aws/aws.ts'
-import type { SiteNames } from '../record/plan.ts'
+import { aliasesOf } from '../project/network.ts'
+import type { NetworkNames } from '../record/plan.ts'
 import type { Link } from './links.ts'
 
 /**
@@ -10,6 +11,8 @@ import type { Link } from './links.ts'
 export type NetnsLayout = {
   readonly name: string
   readonly ip: string
+  /** Where it serves the API, if it does. */
+  readonly port: number
   /** Entries of /etc/hosts: names resolve to the host's links. */
   readonly hosts: readonly string[]
   readonly links: readonly Link[]
@@ -17,45 +20,31 @@ export type NetnsLayout = {
   readonly dns?: string
 }
 
-export const API_PORT = 8200
-export const RAFT_PORT = 8201
 export const AWS_PORT = 4566
 export const TOXIPROXY_PORT = 8474
 export const GATEWAY_PORT = 9091
 
-/** The hosts of a region. Their names are unique in the stack. */
-export type Region = {
-  readonly name: typeof REGION | typeof WEST
-  readonly nodes: readonly string[]
-  readonly balancer: string
-}
+/** A region and its load balancer's container. Host names are unique in the stack. */
+export type Region = { readonly name: typeof REGION | typeof WEST; readonly balancer: string }
 
-export const FIRST_REGION: Region = {
-  name: REGION,
-  nodes: ['vault-1', 'vault-2', 'vault-3'],
-  balancer: 'balancer',
-}
+export const FIRST_REGION: Region = { name: REGION, balancer: 'balancer' }
+export const SECOND_REGION: Region = { name: WEST, balancer: 'west-balancer' }
 
-export const SECOND_REGION: Region = {
-  name: WEST,
-  nodes: ['west-1', 'west-2', 'west-3'],
-  balancer: 'west-balancer',
-}
+const WEST_NODES: readonly string[] = ['west-1', 'west-2', 'west-3']
 
-/** The first region with the given number of nodes. */
-export const firstRegion = (nodes: 3 | 5 = 3): Region =>
-  nodes === 3
-    ? FIRST_REGION
-    : { ...FIRST_REGION, nodes: [...FIRST_REGION.nodes, 'vault-4', 'vault-5'] }
+/** The nodes of a region. The first region has the hosts of the site. */
+export const nodesIn = (region: Region, { hosts }: NetworkNames): readonly string[] =>
+  region === SECOND_REGION ? WEST_NODES : hosts
 
 export const regionOf = (netns: string): Region =>
-  netns.startsWith('west-') ? SECOND_REGION : FIRST_REGION
+  [...WEST_NODES, SECOND_REGION.balancer].includes(netns) ? SECOND_REGION : FIRST_REGION
 
-/** The DNS zone: `example.com` for `vault.example.com`. */
-export const zoneOf = ({ hostname }: SiteNames): string => hostname.slice(hostname.indexOf('.') + 1)
+/** The DNS zone: `example.com` for `vault.example.com`, and for `example.com` itself. */
+export const zoneOf = ({ hostname }: NetworkNames): string =>
+  hostname.replace(/^[^.]+\.(?=.*\.)/, '')
 
 /** The DNS name of a region's load balancer, such as `lb.us-east-1.example.com`. */
-export const balancerNameOf = (region: Region, names: SiteNames): string =>
+export const balancerNameOf = (region: Region, names: NetworkNames): string =>
   `lb.${region.name}.${zoneOf(names)}`
 
 /** The link of a node to itself. */
@@ -65,11 +54,8 @@ const GATEWAY_LINK = '127.0.2.2'
 const SECOND_AWS_LINK = '127.0.2.3'
 const BALANCER_LINK = '127.0.1.100'
 
-/** A node's address, as the hosts of its region see it. */
-const linkIp = (node: string) => `127.0.1.${node.at(-1)}`
-/** The operator's host reaches both regions. */
-const operatorLinkIp = (node: string) =>
-  regionOf(node) === SECOND_REGION ? linkIp(node).replace('127.0.1', '127.0.3') : linkIp(node)
+/** The address of a region's node, as the other hosts of that region see it. `index` counts from 0. */
+export const linkIpOf = (index: number): string => `127.0.1.${index + 1}`
 
 type LayoutOptions = {
   /** The n-th address of the stack's network. */
@@ -78,83 +64,99 @@ type LayoutOptions = {
   readonly aws: string
   /** The same for the Pushgateway. Without one, its name resolves to a closed port. */
   readonly gateway: string | undefined
-  /** The public name of the cluster. */
-  readonly hostname: string
+  readonly names: NetworkNames
   readonly hasSecondRegion: boolean
-  readonly nodes?: 3 | 5 | undefined
 }
+
+/** Docker assigns the lowest addresses to containers without a static one. */
+const FIRST_ADDRESS = 1000
 
 /** All hosts, beginning with the first node. */
 export function layoutOf(options: LayoutOptions): readonly NetnsLayout[] {
-  const { address, aws, gateway, hostname, hasSecondRegion } = options
-  const region = firstRegion(options.nodes)
-  const ips = new Map(ORDER.map((name, i) => [name, address(FIRST + i)]))
-  const ipOf = (name: string) => ips.get(name) ?? ''
+  const { address, aws, gateway, names, hasSecondRegion } = options
+  const { port, clusterPort, hostname, publicPort } = names
+  const regions = hasSecondRegion ? [FIRST_REGION, SECOND_REGION] : [FIRST_REGION]
+  const allNodes = regions.flatMap((region) => nodesIn(region, names))
+  const order = [...regions.map(({ balancer }) => balancer), ...allNodes, 'operator', 'dns']
+  const ipOf = (name: string) => address(FIRST_ADDRESS + order.indexOf(name))
+  const linkIp = (node: string) => linkIpOf(nodesIn(regionOf(node), names).indexOf(node))
+  // The operator's host reaches both regions.
+  const operatorLinkIp = (node: string) => linkIpOf(allNodes.indexOf(node))
   const toNode = (node: string, ip: string): Link => ({
     name: `api-${node}`,
-    listen: `${ip}:${API_PORT}`,
-    upstream: `${ipOf(node)}:${API_PORT}`,
+    listen: `${ip}:${port}`,
+    upstream: `${ipOf(node)}:${port}`,
   })
   const toAws = (name: string, ip: string): Link => ({
     name,
     listen: `${ip}:${AWS_PORT}`,
     upstream: aws,
   })
-  // The public name is that of the user's real cluster, so no host may resolve it outside the stack.
-  // With one region it is in each hosts file. With two, each host asks the stack's DNS server.
+  // The names are those of the user's real cluster, so no host may resolve them outside the stack.
+  const entriesOf = (node: string, ip: string) =>
+    aliasesOf(node, names).map((alias) => `${alias}:${ip}`)
+  // With one region the public name is in each hosts file. With two, each host asks the DNS server.
   const publicName = (ip: string) => (hasSecondRegion ? [] : [`${hostname}:${ip}`])
   const resolver = hasSecondRegion && { dns: ipOf('dns') }
-  const namespacesOf = ({ nodes, balancer }: Region): readonly NetnsLayout[] => [
-    ...nodes.map((name) => {
-      const others = nodes.filter((other) => other !== name)
-      return {
-        name,
-        ip: ipOf(name),
+  const namespacesOf = (region: Region): readonly NetnsLayout[] => {
+    const nodes = nodesIn(region, names)
+    const { balancer } = region
+    return [
+      ...nodes.map((name) => {
+        const others = nodes.filter((other) => other !== name)
+        return {
+          name,
+          ip: ipOf(name),
+          port,
+          ...resolver,
+          hosts: [
+            ...entriesOf(name, ipOf(name)),
+            ...others.flatMap((other) => entriesOf(other, linkIp(other))),
+            `aws:${AWS_LINK}`,
+            ...publicName(ipOf(balancer)),
+          ],
+          links: [
+            ...others.map((other) => toNode(other, linkIp(other))),
+            ...others.map((other) => ({
+              name: `raft-${other}`,
+              listen: `${linkIp(other)}:${clusterPort}`,
+              upstream: `${ipOf(other)}:${clusterPort}`,
+            })),
+            toAws('aws', AWS_LINK),
+            // The server listens only on the node's address, but operators on a node use localhost.
+            { ...toNode(name, '127.0.0.1'), name: OWN_LINK },
+          ],
+        }
+      }),
+      {
+        name: balancer,
+        ip: ipOf(balancer),
+        port: publicPort,
         ...resolver,
         hosts: [
-          `${name}:${ipOf(name)}`,
-          ...others.map((other) => `${other}:${linkIp(other)}`),
-          `aws:${AWS_LINK}`,
+          ...nodes.flatMap((node) => entriesOf(node, linkIp(node))),
           ...publicName(ipOf(balancer)),
         ],
-        links: [
-          ...others.map((other) => toNode(other, linkIp(other))),
-          ...others.map((other) => ({
-            name: `raft-${other}`,
-            listen: `${linkIp(other)}:${RAFT_PORT}`,
-            upstream: `${ipOf(other)}:${RAFT_PORT}`,
-          })),
-          toAws('aws', AWS_LINK),
-          // The server listens only on the node's address, but operators on a node use localhost.
-          { ...toNode(name, '127.0.0.1'), name: OWN_LINK },
-        ],
-      }
-    }),
-    {
-      name: balancer,
-      ip: ipOf(balancer),
-      ...resolver,
-      hosts: publicName(ipOf(balancer)),
-      links: nodes.map((node) => toNode(node, linkIp(node))),
-    },
-  ]
-  const regions = hasSecondRegion ? [region, SECOND_REGION] : [region]
-  const nodes = regions.flatMap((region) => region.nodes)
+        links: nodes.map((node) => toNode(node, linkIp(node))),
+      },
+    ]
+  }
   return [
     ...regions.flatMap(namespacesOf),
     {
       name: 'operator',
       ip: ipOf('operator'),
+      port,
       ...resolver,
       hosts: [
-        ...nodes.map((node) => `${node}:${operatorLinkIp(node)}`),
+        ...allNodes.flatMap((node) => entriesOf(node, operatorLinkIp(node))),
         ...publicName(BALANCER_LINK),
         ...(hasSecondRegion ? [`aws-west:${SECOND_AWS_LINK}`] : []),
         `aws:${AWS_LINK}`,
         `pushgateway:${GATEWAY_LINK}`,
       ],
       links: [
-        ...nodes.map((node) => toNode(node, operatorLinkIp(node))),
+        ...allNodes.map((node) => toNode(node, operatorLinkIp(node))),
         ...(gateway === undefined
           ? []
           : [
@@ -166,8 +168,8 @@ export function layoutOf(options: LayoutOptions): readonly NetnsLayout[] {
             ]),
         {
           name: 'balancer',
-          listen: `${BALANCER_LINK}:${API_PORT}`,
-          upstream: `${ipOf(FIRST_REGION.balancer)}:${API_PORT}`,
+          listen: `${BALANCER_LINK}:${publicPort}`,
+          upstream: `${ipOf(FIRST_REGION.balancer)}:${publicPort}`,
         },
         toAws('aws', AWS_LINK),
         ...(hasSecondRegion ? [toAws('aws-west', SECOND_AWS_LINK)] : []),
@@ -175,15 +177,3 @@ export function layoutOf(options: LayoutOptions): readonly NetnsLayout[] {
     },
   ]
 }
-
-/** Docker assigns the lowest addresses to containers without a static one. */
-const FIRST = 1000
-const ORDER = [
-  FIRST_REGION.balancer,
-  ...FIRST_REGION.nodes,
-  'operator',
-  SECOND_REGION.balancer,
-  ...SECOND_REGION.nodes,
-  'dns',
-  ...firstRegion(5).nodes.slice(3),
-]

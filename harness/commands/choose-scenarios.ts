@@ -1,7 +1,8 @@
 import { basename, resolve } from 'node:path'
 import chalk from 'chalk'
 import { WrongInput } from '../lib/wrong-input.ts'
-import { findContradictions, loadProject, type Project } from '../project/project.ts'
+import { whyNoTls } from '../project/network.ts'
+import { findContradictions, loadProject, type Project, siteNamesOf } from '../project/project.ts'
 import type { UserAlerts } from '../record/plan.ts'
 import { type Catalogue, readCatalogue, select } from '../run/catalogue.ts'
 import { readProcedures } from '../run/procedures.ts'
@@ -51,7 +52,7 @@ export async function readWanted(names: readonly string[], options: Options): Pr
   for (const line of lines) process.stderr.write(`${line}\n`)
   const [part, parts] = options.shard
   const selected = select(catalogue, { names: names.map(withoutPath), suite })
-  const here = onThisTarget(selected, catalogue, options.on)
+  const here = onThisSite(onThisTarget(selected, catalogue, options.on), catalogue, project)
   const fitting = withSeal(here, catalogue, project, names)
   const all = alerts ? withAlerts(fitting, catalogue, alerts) : fitting
   const chosen = all.filter((_, i) => i % parts === part - 1)
@@ -119,6 +120,21 @@ function withSeal(
   if (refused.length > 0) throw new WrongInput(refused.map(({ says }) => says).join('\n'))
   for (const { says } of misfits) process.stdout.write(`Left out: ${says}\n`)
   return fitting
+}
+
+/** Names those that need TLS where the site has none, and leaves them out. */
+function onThisSite(
+  names: readonly string[],
+  { scenarios }: Catalogue,
+  project: Project,
+): readonly string[] {
+  const lacking = whyNoTls(siteNamesOf(project))
+  const leftOut = names.filter((name) => scenarios.get(name)?.needsTls)
+  if (lacking === undefined || leftOut.length === 0) return names
+  const says = `these need TLS, and ${lacking}: ${leftOut.join(', ')}`
+  if (leftOut.length === names.length) throw new WrongInput(says)
+  process.stdout.write(`Left out, because ${says}\n`)
+  return names.filter((name) => !leftOut.includes(name))
 }
 
 /** Leaves out scenarios that only test other alerts than the user's. */

@@ -147,7 +147,7 @@ function printAccess(cluster: Cluster) {
   const tokenCommand = `jq -r .rootToken.secret '${SAVED}'`
   const [fault, procedure, tools] =
     cluster instanceof DockerCluster
-      ? ['host-destroyed standby', 'replace-node', 'vault, aws, ssh vault-1']
+      ? ['host-destroyed standby', 'replace-node', `vault, aws, ssh ${nodes[0]}`]
       : ['host-lost leader', 'host-lost', 'vault, kubectl, helm']
   print(
     `${product} ${version} is up: ${nodes.join(', ')}; snapshots are in s3://${names.bucket}`,

@@ -4,9 +4,10 @@ import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import type { Cluster } from '../cluster/cluster.ts'
 import { Clock } from '../lib/time.ts'
+import { DEFAULT_NAMES } from '../record/plan.ts'
 import { EventLog } from '../record/record.ts'
 import { faultKind } from './catalogue.ts'
-import { aim, healFaults, type PlannedFault } from './fault.ts'
+import { aim, checkSelector, healFaults, type PlannedFault } from './fault.ts'
 import { latencyAdded } from './network.ts'
 import { kill } from './processes.ts'
 
@@ -21,16 +22,23 @@ test.each<[string, string, string, Readonly<Record<string, string>>, string]>([
     { how: 'slowly' },
     'how of aws-unreachable is refused or timeout or reset, not "slowly"',
   ],
-  ['an unknown node', 'kill', 'leader, vault-9', {}, 'unknown selector "vault-9"'],
 ])('a fault rejects %s', (_, kind, selector, settings, message) => {
   expect(() => aim(faultKind(kind), selector, settings)).toThrow(message)
 })
 
+const SITE = { ...DEFAULT_NAMES, hosts: ['kv-a.acme.io', 'kv-b.acme.io', 'kv-c.acme.io'] }
+const check = ({ selector }: { selector: string }) => checkSelector(selector, SITE)
+
+test('a selector has the node names of the site, and no others', () => {
+  expect(() => check(kill('first, kv-b, kv-c.acme.io'))).not.toThrow()
+  expect(() => check(kill('leader, vault-1'))).toThrow(/unknown selector "vault-1".*kv-a.acme.io/)
+})
+
 test('a misspelled selector or setting does not compile, and is rejected at run time', () => {
   // @ts-expect-error
-  expect(() => kill('laeder')).toThrow('unknown selector "laeder"; did you mean leader?')
+  expect(() => check(kill('laeder'))).toThrow('unknown selector "laeder"; did you mean leader?')
   // @ts-expect-error
-  expect(() => kill('leader,standy')).toThrow('unknown selector "standy"')
+  expect(() => check(kill('leader,standy'))).toThrow('unknown selector "standy"')
   // @ts-expect-error
   expect(() => latencyAdded('all', { mss: 1 })).toThrow('latency has no setting "mss"')
 })
@@ -44,10 +52,6 @@ test('a selector may be a list, or a node name that is known only at run time', 
     'vault-2',
     'vault-2,standby',
   ])
-})
-
-test.each(['vault-0', 'openbao-2'])('a fault can select %s, a pod in Kubernetes', (node) => {
-  expect(aim(faultKind('pod-deleted'), node).selector).toBe(node)
 })
 
 test('a fault takes the given settings, and defaults for the rest', () => {

@@ -184,7 +184,6 @@ export const KUBERNETES_FAULTS = [HOST_LOST, SERVER_CRASHED, POD_DELETED, POD_PA
 
 /**
  * Powers off the host of a node; by default of the leader. Kubernetes only.
- * @throws {WrongInput} for an unknown selector
  * @example fault: hostLost('leader')
  */
 export const hostLost = <const S extends string>(selector?: Selector<S>): Fault =>
@@ -192,7 +191,6 @@ export const hostLost = <const S extends string>(selector?: Selector<S>): Fault 
 
 /**
  * Kills a server with SIGKILL; by default the leader. Its container is restarted. Kubernetes only.
- * @throws {WrongInput} for an unknown selector
  * @example fault: serverCrashed('leader')
  */
 export const serverCrashed = <const S extends string>(selector?: Selector<S>): Fault =>
@@ -200,7 +198,6 @@ export const serverCrashed = <const S extends string>(selector?: Selector<S>): F
 
 /**
  * Force-deletes the pod of a node; by default of the leader. Its PVC stays. Kubernetes only.
- * @throws {WrongInput} for an unknown selector
  * @example fault: podDeleted('leader')
  */
 export const podDeleted = <const S extends string>(selector?: Selector<S>): Fault =>
@@ -208,7 +205,6 @@ export const podDeleted = <const S extends string>(selector?: Selector<S>): Faul
 
 /**
  * Force-deletes the pod of a node, and its PVC. Kubernetes only.
- * @throws {WrongInput} for an unknown selector
  * @example fault: podAndDiskDeleted('standby')
  */
 export const podAndDiskDeleted = <const S extends string>(selector: Selector<S>): Fault =>
@@ -216,7 +212,6 @@ export const podAndDiskDeleted = <const S extends string>(selector: Selector<S>)
 
 /**
  * Drops all packets of a pod; by default of the leader. Kubernetes only.
- * @throws {WrongInput} for an unknown selector
  * @example fault: podPartitioned('leader')
  */
 export const podPartitioned = <const S extends string>(selector?: Selector<S>): Fault =>
@@ -224,7 +219,6 @@ export const podPartitioned = <const S extends string>(selector?: Selector<S>): 
 
 /**
  * Drains the hosts of nodes one by one; by default of the leader and one standby. Kubernetes only.
- * @throws {WrongInput} for an unknown selector
  * @example fault: drained('leader,standby')
  */
 export const drained = <const S extends string>(selector?: Selector<S>): Fault =>

@@ -1,5 +1,5 @@
 import { DockerCluster } from '../cluster/docker-cluster.ts'
-import { API_PORT, AWS_PORT, OWN_LINK, RAFT_PORT, TOXIPROXY_PORT } from '../cluster/layout.ts'
+import { AWS_PORT, linkIpOf, OWN_LINK, TOXIPROXY_PORT } from '../cluster/layout.ts'
 import type { Links, Toxic } from '../cluster/links.ts'
 import { NotYet } from '../lib/until.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
@@ -157,7 +157,7 @@ const ONE_WAY = cutting({
       othersOf(cluster, on).map((other) => ({
         host,
         chain: 'OUTPUT' as const,
-        condition: `-p tcp -m multiport --dports ${API_PORT},${RAFT_PORT},${TOXIPROXY_PORT} -d ${cluster.ip(other)}`,
+        condition: `-p tcp -m multiport --dports ${cluster.names.port},${cluster.names.clusterPort},${TOXIPROXY_PORT} -d ${cluster.ip(other)}`,
       })),
     ),
   proof: toOthers,
@@ -297,7 +297,7 @@ const BANDWIDTH = slow({
     },
   },
   toxic: ({ kbPerSecond }) => ({ type: 'bandwidth', attributes: { rate: Number(kbPerSecond) } }),
-  // The witness measures a TLS handshake of about 1 KB.
+  // The witness measures a TLS handshake, or HTTP responses, of about 1 KB.
   leastMs: ({ kbPerSecond }) => Math.floor(800 / Number(kbPerSecond)),
 })
 
@@ -314,7 +314,6 @@ export const NETWORK_FAULTS = [
 
 /**
  * Partitions a node from all other hosts and from AWS; by default the leader. Docker only.
- * @throws {WrongInput} for an unknown selector
  * @example fault: isolated('leader')
  */
 export const isolated = <const S extends string>(selector?: Selector<S>): Fault =>
@@ -322,7 +321,6 @@ export const isolated = <const S extends string>(selector?: Selector<S>): Fault 
 
 /**
  * Partitions nodes from the other nodes; by default the leader. Clients still reach them. Docker only.
- * @throws {WrongInput} for an unknown selector
  * @example fault: partition('leader')
  */
 export const partition = <const S extends string>(selector?: Selector<S>): Fault =>
@@ -330,7 +328,6 @@ export const partition = <const S extends string>(selector?: Selector<S>): Fault
 
 /**
  * A partial partition between two nodes; by default the leader and one standby. Docker only.
- * @throws {WrongInput} for an unknown selector
  * @example fault: linkCut('leader,standby')
  */
 export const linkCut = <const S extends string>(selector?: Selector<S>): Fault =>
@@ -339,7 +336,6 @@ export const linkCut = <const S extends string>(selector?: Selector<S>): Fault =
 /**
  * An asymmetric partition: a node accepts connections from the other nodes, but cannot connect to
  * them; by default the leader. Docker only.
- * @throws {WrongInput} for an unknown selector
  * @example fault: oneWay('leader')
  */
 export const oneWay = <const S extends string>(selector?: Selector<S>): Fault =>
@@ -347,7 +343,6 @@ export const oneWay = <const S extends string>(selector?: Selector<S>): Fault =>
 
 /**
  * Partitions a node from the load balancer; by default the leader. Docker only.
- * @throws {WrongInput} for an unknown selector
  * @example fault: clientsCut('leader')
  */
 export const clientsCut = <const S extends string>(selector?: Selector<S>): Fault =>
@@ -356,7 +351,7 @@ export const clientsCut = <const S extends string>(selector?: Selector<S>): Faul
 /**
  * Drops inbound TCP packets of a node at random. Docker only.
  * @param percent from 1 to 99
- * @throws {WrongInput} for an unknown selector, or a percentage out of bounds
+ * @throws {WrongInput} for a percentage out of bounds
  * @example fault: packetLoss('leader', 30)
  */
 export const packetLoss = <const S extends string>(selector: Selector<S>, percent: number): Fault =>
@@ -368,7 +363,7 @@ type Destination = { readonly to?: 'nodes' | 'aws' }
 /**
  * Adds latency to the links of a host. Docker only.
  * @param settings `ms`: 1 to 5000 milliseconds, 100 by default; `jitterMs`: 0 to 5000, 0 by default
- * @throws {WrongInput} for an unknown selector or setting, or a value out of bounds
+ * @throws {WrongInput} for an unknown setting, or a value out of bounds
  * @example fault: latencyAdded('operator', { to: 'aws', ms: 500 })
  */
 export const latencyAdded = <const S extends string>(
@@ -379,7 +374,7 @@ export const latencyAdded = <const S extends string>(
 /**
  * Limits the bandwidth of the links of a host. Docker only.
  * @param settings `kbPerSecond`: kilobytes per second, 32 by default
- * @throws {WrongInput} for an unknown selector or setting, or a value out of bounds
+ * @throws {WrongInput} for an unknown setting, or a value out of bounds
  * @example fault: bandwidthLimited('all', { kbPerSecond: 32 })
  */
 export const bandwidthLimited = <const S extends string>(
@@ -398,22 +393,31 @@ async function connects(cluster: DockerCluster, from: string, to: string): Promi
 }
 
 /**
- * The response time through a host's links, in milliseconds: a TLS handshake with a node, or an HTTP
- * request to AWS. The minimum of up to ten samples, because a busy Docker host delays some.
+ * The response time through a host's links, in milliseconds: a TLS handshake with a node, or HTTP
+ * requests where there is no TLS. The minimum of up to ten samples, because a busy Docker host delays some.
  * @throws if there is no response
  */
 async function responseMs(cluster: DockerCluster, host: string, to: string): Promise<number> {
-  const toNodes = cluster.nodes.flatMap((node, i) => (node === host ? [] : `127.0.1.${i + 1}`))
+  const { port, tls } = cluster.names
+  const toNodes = cluster.nodes.flatMap((node, i) => (node === host ? [] : [[linkIpOf(i), port]]))
+  const get = (path: string, connection: string) =>
+    `GET ${path} HTTP/1.1\r\nHost: drill\r\nConnection: ${connection}\r\n\r\n`
+  // Pipelined: one round trip, with responses that are no smaller than a TLS handshake.
+  const requests =
+    to === 'aws'
+      ? get('/_localstack/health', 'close')
+      : get('/v1/sys/health', 'keep-alive').repeat(2) + get('/v1/sys/health', 'close')
   const code = `import socket, ssl, time
 tls = ssl.create_default_context(); tls.check_hostname = False; tls.verify_mode = ssl.CERT_NONE
+def send(connection):
+    connection.sendall(b${JSON.stringify(requests)})
+    if not connection.makefile("rb").read(${to === 'aws' ? 100 : 1000}): raise OSError("no response")
 def ask(address):
     start = time.monotonic()
-    connection = socket.create_connection(address, 10)
-    if address[1] == ${API_PORT}: tls.wrap_socket(connection)
-    else: connection.sendall(b"GET /_localstack/health HTTP/1.0\\r\\n\\r\\n"); connection.recv(100)
+    ${to !== 'aws' && tls ? 'tls.wrap_socket' : 'send'}(socket.create_connection(address, 10))
     return time.monotonic() - start
 def first_response():
-    for address in ${JSON.stringify(to === 'aws' ? [['127.0.2.1', AWS_PORT]] : toNodes.map((ip) => [ip, API_PORT]))}:
+    for address in ${JSON.stringify(to === 'aws' ? [['127.0.2.1', AWS_PORT]] : toNodes)}:
         try: return ask(tuple(address))
         except OSError as error: failure = error
     raise failure

@@ -155,21 +155,18 @@ export const PROCESS_FAULTS = [KILL, STOP, FREEZE, HOST_DESTROYED, STEP_DOWN, SE
 
 /**
  * Kills a server with SIGKILL; by default the leader. Its disk stays intact. Docker only.
- * @throws {WrongInput} for an unknown selector
  * @example fault: kill('leader')
  */
 export const kill = <const S extends string>(selector?: Selector<S>): Fault => aim(KILL, selector)
 
 /**
  * Stops a server gracefully with SIGTERM; by default the leader. Docker only.
- * @throws {WrongInput} for an unknown selector
  * @example fault: stop('standbys')
  */
 export const stop = <const S extends string>(selector?: Selector<S>): Fault => aim(STOP, selector)
 
 /**
  * Freezes a server; by default the leader. It accepts connections, and never responds. Docker only.
- * @throws {WrongInput} for an unknown selector
  * @example fault: freeze('leader')
  */
 export const freeze = <const S extends string>(selector?: Selector<S>): Fault =>
@@ -178,7 +175,6 @@ export const freeze = <const S extends string>(selector?: Selector<S>): Fault =>
 /**
  * Destroys the host of a node with its disks; by default of one standby. Only a procedure can repair
  * it. Docker only.
- * @throws {WrongInput} for an unknown selector
  * @example fault: hostDestroyed('all')
  */
 export const hostDestroyed = <const S extends string>(selector?: Selector<S>): Fault =>

@@ -28,7 +28,7 @@ export function networkOf(project: Parts): NetworkNames {
   const port = choose('port') ?? DEFAULT_NAMES.port
   const publicTls = address === undefined ? tls : address.protocol === 'https:'
   const network = {
-    hosts: site.hosts ?? DEFAULT_NAMES.hosts,
+    hosts: site.hosts ?? fitHosts(DEFAULT_NAMES.hosts, server.nodes),
     port,
     clusterPort: choose('cluster-port') ?? port + 1,
     tls,
@@ -41,6 +41,10 @@ export function networkOf(project: Parts): NetworkNames {
   checkHosts(network, project)
   return network
 }
+
+/** The names for a cluster of `count` nodes. A scenario may need more nodes than the site has. */
+export const fitHosts = (hosts: readonly string[], count: 3 | 5 = 3): readonly string[] =>
+  [...new Set([...hosts, ...[4, 5, 6, 7, 8].map((n) => `vault-${n}`)])].slice(0, count)
 
 /** Toxiproxy listens there on each host. */
 const RESERVED_PORT = 8474
@@ -61,7 +65,7 @@ function checkPorts({ port, clusterPort, publicPort }: NetworkNames, { placeOf }
 
 /** The sandbox's other hosts, and the words that select nodes in a fault. */
 const RESERVED_NAME =
-  /^(localhost|operator|balancer|dns|database|aws|aws-west|west-([123]|balancer)|prometheus|alertmanager|pushgateway|receiver|leader|standbys?|all|down|first|second|third)$/
+  /^(localhost|operator|balancer|dns|database|aws|aws-west|west-([123]|balancer)|prometheus|alertmanager|pushgateway|receiver|k6|leader|standbys?|all|down|first|second|third)$/
 
 function checkHosts({ hosts, hostname, balancerHost }: NetworkNames, project: Parts): void {
   const refuse = (keys: readonly (string | number)[], why: string) => {
@@ -92,7 +96,10 @@ const reserved = (host: string): string =>
  * A first label that another host has too is left out.
  * @example aliasesOf('kv-a.acme.internal', names) // ['kv-a.acme.internal', 'kv-a']
  */
-export function aliasesOf(host: string, { hosts, balancerHost }: NetworkNames): readonly string[] {
+export function aliasesOf(
+  host: string,
+  { hosts, balancerHost }: NetworkNames,
+): readonly [string, ...string[]] {
   const short = shortNameOf(host)
   const isTaken =
     RESERVED_NAME.test(short) ||
@@ -111,6 +118,12 @@ export const addressOf = ({ publicTls, hostname, publicPort }: NetworkNames): st
 /** The URL of a node's API, such as `https://vault-1:8200`. */
 export const nodeAddressOf = (host: string, { tls, port }: NetworkNames): string =>
   `${schemeOf(tls)}://${host}:${port}`
+
+/** Why clients do not see the certificates of the nodes. `undefined`: they do. */
+export function whyNoTls({ tls, publicTls }: NetworkNames): string | undefined {
+  if (!tls) return 'the nodes of this site have none'
+  return publicTls ? undefined : 'site.address has none'
+}
 
 export const schemeOf = (hasTls: boolean): 'https' | 'http' => (hasTls ? 'https' : 'http')
 

@@ -105,13 +105,14 @@ function barsOf(timeline: Timeline, end: number): Readonly<Record<string, readon
     joined(outages.filter((outage) => outage.lane === lane)).map(({ from, to }) =>
       bar(from, to, formatMs(to - from), 'bad'),
     )
+  const nodes = [...new Set(leaders.map(({ node }) => node))]
   return {
     Faults: faults.map((fault) => bar(fault.issued, endOf(fault), faultName(fault), 'fault')),
     Runbook: steps.map(({ number, title, from, to, outcome }) =>
       bar(from, to, `${number} ${title}`, outcome === 'failed' ? 'bad' : 'step'),
     ),
     Leader: leaders.map(({ node, from, to }) =>
-      bar(from, to, node, `node-${Number(node.at(-1)) % 3}`),
+      bar(from, to, node, `node-${nodes.indexOf(node) % 3}`),
     ),
     Region: regions.map(({ text, from, to }) =>
       bar(from, to, text, text === regions[0]?.text ? 'node-0' : 'node-1'),

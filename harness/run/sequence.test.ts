@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { readProcedures } from './procedures.ts'
+import { resolvePlan } from './resolve-plan.ts'
 import { drawSteps, KINDS, parseFaults, sequence, shrink, timeWithoutLeader } from './sequence.ts'
 
 const draw = (seed: string) => drawSteps(seed, { steps: 8, kinds: KINDS, procedures: true })
@@ -11,7 +11,7 @@ test('the same seed draws the same steps, and another one draws others', () => {
 
 test('every step that is drawn can be done', () => {
   const steps = new Set(Array.from({ length: 300 }, (_, i) => draw(`${i}`)).flat())
-  expect(() => readProcedures(sequence('', [...steps]))).not.toThrow()
+  expect(() => resolvePlan(sequence('', [...steps]), PLAN)).not.toThrow()
   const faults = [...steps].filter((step) => !/^(wait|heal|run)/.test(step))
   expect(faults.length).toBeGreaterThan(50)
   // A leader that is frozen cannot be sealed.
@@ -49,9 +49,15 @@ test.each([
   expect(await shrink(round, async (fewer) => needs.test(fewer.join()))).toEqual(kept)
 })
 
+const PLAN = { name: 'a', product: 'vault', version: '2.0.1', seed: '1', limits: {} } as const
+
+test('a sequence with valid steps is planned', () => {
+  expect(resolvePlan(sequence('', ['kill first', 'wait 1s']), PLAN).isSequence).toBe(true)
+})
+
 test.each(['isolate standby', 'isolated standbye', 'wait long', 'run start-node', 'run'])(
   'a sequence with the step "%s" is refused, because it would only be skipped',
-  (step) => expect(() => readProcedures(sequence('', ['kill leader', step]))).toThrow(),
+  (step) => expect(() => resolvePlan(sequence('', ['kill leader', step]), PLAN)).toThrow(),
 )
 
 test.each([

@@ -29,13 +29,14 @@ export const sequence = (
   steps: readonly string[],
   { maySkip = false }: { readonly maySkip?: boolean } = {},
 ): Scenario => {
-  for (const step of steps) checkStep(step)
+  const selectors = steps.flatMap(faultsOf).map(({ selector }) => selector)
   const procedures = steps
     .filter((step) => /^run\b/.test(step))
     .map((step) => step.slice('run '.length))
   return scenario(title, {
     objectives: [noLostWrites(), consistency()],
     procedures: Object.fromEntries(procedures.map((procedure) => [procedure, {}])),
+    selectors,
     isSequence: true,
     cluster: { nodes: 3 }, // `letLead` needs that
     deadlineMs: minutes(10) + steps.length * seconds(20),
@@ -75,10 +76,11 @@ export const sequence = (
   })
 }
 
-function checkStep(step: string): void {
+/** @throws {WrongInput} for a step of any kind that is invalid */
+function faultsOf(step: string): readonly Fault[] {
   const [verb, value = ''] = step.split(' ')
   if (verb === 'wait') parseMs(value)
-  else if (verb !== 'heal' && verb !== 'run') parseFaults(step)
+  return ['wait', 'heal', 'run'].includes(verb ?? '') ? [] : parseFaults(step)
 }
 
 async function tryStep(drill: Drill, step: string, maySkip: boolean): Promise<void> {

@@ -1,7 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { marked, type Token, type Tokens } from 'marked'
-import { API_PORT } from '../cluster/layout.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import type { UserProcedure } from '../record/plan.ts'
 import { DEFAULT_PATHS } from '../record/plan.ts'
@@ -339,7 +338,7 @@ const adapt = (text: string, on: 'kubernetes' | undefined, hasOwnServer: boolean
 /** The initial variables of the shell, and the functions of `habits.sh`. */
 const preamble = (values: Values, usesToken: boolean): string =>
   [
-    `export VAULT_ADDR="\${VAULT_ADDR:-https://$VAULT_HOSTNAME:${API_PORT}}"`,
+    `export VAULT_ADDR="\${VAULT_ADDR:-$VAULT_PUBLIC_ADDR}"`,
     `[ ! -e ${DEFAULT_PATHS.ca} ] || export VAULT_CACERT=${DEFAULT_PATHS.ca}`,
     ...(usesToken ? [`export VAULT_TOKEN="\${VAULT_TOKEN:-$(vault print token)}"`] : []),
     ...exportsOf(values).map(([name, value]) => `export ${name}=${quoted(value)}`),

@@ -177,7 +177,7 @@ test('a node without room for a copy of its data keeps it as it is', async () =>
 test.each([
   [
     'a region is alive, though its certificates are wrong',
-    `getent() { :; }; curl() { [[ $* = *-sk* ]] || { echo '000 1'; return 60; }; }`,
+    `getent() { :; }; curl() { [[ $* = *' -k '* ]] || { echo '000 1'; return 60; }; }`,
     'is_gone us-east-1',
     'STOP: us-east-1 is alive: ',
   ],

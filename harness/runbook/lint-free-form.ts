@@ -1,10 +1,10 @@
 import { basename, dirname, relative } from 'node:path'
 import { stringify } from 'yaml'
 import { replicaOf } from '../aws/aws.ts'
-import { FIRST_REGION } from '../cluster/layout.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { PROJECT_FILE } from '../project/project.ts'
 import type { SiteNames, UserProcedure } from '../record/plan.ts'
+import { DEFAULT_NAMES } from '../record/plan.ts'
 import {
   innermost,
   isReadOnly,
@@ -241,7 +241,7 @@ function needsOfHost(name: string, line: number, known: Known): readonly Need[] 
   if (known.on !== undefined) return [] // it is the name of a Service
   const isHost = (each: string) => ['', 'down', ...addressesOf(known.names)].includes(each)
   const numbers = ({ length }: readonly string[]) =>
-    `{1..${Math.min(length, FIRST_REGION.nodes.length)}}`
+    `{1..${Math.min(length, DEFAULT_NAMES.hosts.length)}}`
   const [, start, variable = '', domain] = COMPOSED.exec(name) ?? []
   if (start === undefined) {
     const names = expand(name)
@@ -314,5 +314,5 @@ function guessHost(host: string, { nodes, names }: Known): string {
     end === undefined
       ? nodes.indexOf(host) + 1
       : Number(end) || end.toLowerCase().charCodeAt(1) - 96
-  return FIRST_REGION.nodes[number - 1] ?? 'vault-1'
+  return DEFAULT_NAMES.hosts[number - 1] ?? 'vault-1'
 }

@@ -1,5 +1,5 @@
 import { parse } from 'unbash'
-import { FIRST_REGION } from '../cluster/layout.ts'
+import { DEFAULT_NAMES } from '../record/plan.ts'
 import { readBash, shellOf } from './bash.ts'
 import { HOSTS } from './names.ts'
 
@@ -14,7 +14,7 @@ export type Commands = {
   readonly pod?: string | undefined
 }
 
-const NODES = FIRST_REGION.nodes
+const NODES = DEFAULT_NAMES.hosts
 
 /** Follows from block to block on which host the commands run. */
 export class LogIns {

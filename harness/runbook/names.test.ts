@@ -2,16 +2,17 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { CREDENTIALS, REGION } from '../aws/aws.ts'
-import { API_PORT, AWS_PORT, FIRST_REGION } from '../cluster/layout.ts'
+import { AWS_PORT } from '../cluster/layout.ts'
 import { nodesOf } from '../kube/kubernetes.ts'
+import { addressOf, nodeAddressOf } from '../project/network.ts'
 import { BACKUP_KEY, DEFAULT_NAMES } from '../record/plan.ts'
 
 const page = readFileSync(join(import.meta.dirname, '../../docs/names.md'), 'utf8')
 
 test.each([
-  FIRST_REGION.nodes.join(' '),
-  `https://${DEFAULT_NAMES.hostname}:${API_PORT}`,
-  `https://127.0.0.1:${API_PORT}`,
+  DEFAULT_NAMES.hosts.join(' '),
+  addressOf(DEFAULT_NAMES),
+  nodeAddressOf('127.0.0.1', DEFAULT_NAMES),
   `http://aws:${AWS_PORT}`,
   DEFAULT_NAMES.bucket,
   DEFAULT_NAMES.kmsAlias,

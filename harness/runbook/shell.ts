@@ -1,11 +1,10 @@
-import { API_PORT } from '../cluster/layout.ts'
 import { type Container, HOME } from '../docker/containers.ts'
 import { PATH, STEP_LIMIT_MS } from './terminal.ts'
 
 const SETUP = '/opt/drill/shell.sh'
 const PID = '/opt/drill/shell.pid'
 const ENVIRONMENT = `. ~/.bashrc
-[ -n "$VAULT_ADDR" ] || export VAULT_ADDR=https://$VAULT_HOSTNAME:${API_PORT} VAULT_CACERT=$VAULT_CA_FILE`
+[ -n "$VAULT_ADDR" ] || export VAULT_ADDR=$VAULT_PUBLIC_ADDR VAULT_CACERT=$VAULT_CA_FILE`
 
 /**
  * Opens an interactive shell on the operator's host, in the terminal of this process. It returns when the

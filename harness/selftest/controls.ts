@@ -280,7 +280,7 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
   'weak-listeners': {
     scenario: 'certificate:renewed',
     edits: [
-      ['harness/vault/config.ts', '"tls13"', `"\${node === 'vault-1' ? 'tls12' : 'tls13'}"`],
+      ['harness/vault/config.ts', '"tls13"', '"tls12"'],
       ['scenarios/certificate.scenario.ts', 'client_cert = true', 'client_cert = false'],
     ],
     failsWith: [{ check: 'tls-versions' }, { check: 'client-certificate' }],

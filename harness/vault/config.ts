@@ -1,6 +1,7 @@
 import { hash } from 'node:crypto'
 import { basename, dirname } from 'node:path'
-import type { Product, SitePaths, UserConfig } from '../record/plan.ts'
+import { nodeAddressOf } from '../project/network.ts'
+import type { NetworkNames, Product, SitePaths, UserConfig } from '../record/plan.ts'
 import { products } from './products.ts'
 
 type KmsSeal = { readonly keyId: string; readonly region: string }
@@ -13,6 +14,7 @@ type ServerConfig = {
   /** The node's address. Not `0.0.0.0`: its links listen on the other addresses. */
   readonly ip: string
   readonly paths: SitePaths
+  readonly network: NetworkNames
   readonly raftMultiplier: number
   /** Missing: a Shamir seal. */
   readonly seal?: KmsSeal | undefined
@@ -28,14 +30,14 @@ export const KMS_PLUGIN = '/etc/vault.d/plugins/openbao-plugin-kms-aws'
 
 /** The configuration of one server. The names of peers resolve to its links. */
 export function serverConfig(config: ServerConfig): string {
-  const { product, paths, node, ip, seal, plugin, audit, user } = config
+  const { product, paths, node, ip, network, seal, plugin, audit, user } = config
   const has = (text: string | undefined, name: string) =>
     new RegExp(`\\b${name}\\b`).test(text ?? '')
   const isForwarding = product === 'vault' || has(user?.top, 'disable_standby_reads')
   return `cluster_name  = "${config.clusterName}"
 disable_mlock = true
-api_addr      = "https://${node}:8200"
-cluster_addr  = "https://${node}:8201"
+api_addr      = "${nodeAddressOf(node, network)}"
+cluster_addr  = "https://${node}:${network.clusterPort}"
 log_level     = "info"
 log_format    = "json"
 ${isForwarding ? '' : FORWARD_READS}
@@ -49,11 +51,9 @@ storage "raft" {
 ${user?.storage ?? ''}}
 
 listener "tcp" {
-  address         = "${ip}:8200"
-  cluster_address = "${ip}:8201"
-  tls_cert_file   = "${paths.cert}"
-  tls_key_file    = "${paths.key}"
-  tls_min_version = "tls13"
+  address         = "${ip}:${network.port}"
+  cluster_address = "${ip}:${network.clusterPort}"
+${network.tls ? listenerTls(paths) : '  tls_disable     = true'}
   telemetry {
     unauthenticated_metrics_access = ${!user?.hidesMetrics}
   }
@@ -65,6 +65,10 @@ ${user?.telemetry ?? ''}}
 ${product === 'vault' && user === undefined ? GENERATE_ROOT : ''}${user?.top ?? ''}
 ${seal === undefined ? '' : sealStanza(seal)}${plugin === undefined ? '' : pluginStanza(plugin)}${auditStanzas(product, audit)}`
 }
+
+const listenerTls = ({ cert, key }: SitePaths): string => `  tls_cert_file   = "${cert}"
+  tls_key_file    = "${key}"
+  tls_min_version = "tls13"`
 
 const GENERATE_ROOT = `
 # Lets recovery keys generate a root token. Vault 2 denies that by default.

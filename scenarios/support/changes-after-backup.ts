@@ -30,10 +30,10 @@ export const LEASE_MS = seconds(30)
 
 const FUNCTIONS = String.raw`
 . ~/.bashrc; . ~/runbook/lib.sh changes
-VAULT_ADDR=https://$balancer:8200
+VAULT_ADDR=$(url_of $balancer)
 wrong() { echo "$*"; exit 1; }
 # The Vault CLI takes 0.2 s of a core for each call, and curl takes 0.01 s.
-ask() { curl -s --cacert $VAULT_CACERT -H "X-Vault-Token: $VAULT_TOKEN" "$VAULT_ADDR/v1/$@"; }
+ask() { ask_vault -H "X-Vault-Token: $VAULT_TOKEN" "$VAULT_ADDR/v1/$@"; }
 call() {
   local response
   response=$(ask "$@" -m 20 --retry 5 --retry-all-errors) && echo "$response" && [[ $response != '{"errors"'* ]]

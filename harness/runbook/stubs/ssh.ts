@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import { RELOAD_BALANCER } from '../../cluster/balancer.ts'
 import type { DockerCluster } from '../../cluster/docker-cluster.ts'
 import type { Container, File } from '../../docker/containers.ts'
+import { aliasesOf, findNode } from '../../project/network.ts'
 import { BIN, PATH, STEP_LIMIT_MS } from '../terminal.ts'
 import { knownKeys, tokenFile } from './keys.ts'
 import { type Context, done, failed, type Response, type Stub } from './stub.ts'
@@ -18,7 +19,9 @@ export const ssh: Stub<readonly string[]> = {
     const options = { withinMs: SSH_LIMIT_MS, env: { PATH }, input, encoding: 'latin1' } as const
     const { secondRegion } = docker
     const cluster = host === secondRegion.balancerName ? secondRegion : docker
-    if (['lb', cluster.balancerName].includes(host)) {
+    if (
+      [...aliasesOf(docker.names.balancerHost, docker.names), cluster.balancerName].includes(host)
+    ) {
       if (await isPartitioned(cluster, 'balancer')) return failed(timedOut(host), 255)
       return sshToBalancer(cluster.balancer, command, options)
     }
@@ -35,9 +38,10 @@ export const ssh: Stub<readonly string[]> = {
 
 /** The container for a shell on a node, with the stubs. @throws {HostUnreachable} with the message of ssh */
 export async function logIn(
-  host: string,
+  name: string,
   { docker, install }: Pick<Context, 'docker' | 'install'>,
 ): Promise<Container> {
+  const host = findNode(name, docker.names) ?? name
   if (!docker.allNodes.includes(host)) {
     throw new HostUnreachable(`ssh: Could not resolve hostname ${host}: Name or service not known`)
   }
