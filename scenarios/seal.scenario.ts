@@ -40,6 +40,10 @@ export default {
     procedures: { 'migrate-seal': {} },
     async body(drill) {
       await drill.runProcedure('migrate-seal')
+      await drill.check('the seal', 'awskms', async () => {
+        const vault = drill.cluster.vault('balancer')
+        return (await vault.call<{ type: string }>('GET', 'sys/seal-status')).type
+      })
       // They auto-unseal, or this fails.
       for (const node of await drill.cluster.standbys()) await drill.restart(node)
     },

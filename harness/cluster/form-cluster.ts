@@ -1,7 +1,7 @@
 import type { Secret } from '../lib/secret.ts'
-import { NotYet, until } from '../lib/until.ts'
+import { NotYet, until, type Wait } from '../lib/until.ts'
 import { nodeAddressOf } from '../project/network.ts'
-import { type Initialized, initialize, type VaultApi } from '../vault/api.ts'
+import { health, type Initialized, initialize, type VaultApi } from '../vault/api.ts'
 import type { Cluster } from './cluster.ts'
 import type { DockerCluster } from './docker-cluster.ts'
 
@@ -60,8 +60,28 @@ export async function clusterServes(
   )
 }
 
+/**
+ * Restarts the server of a node, and waits until it serves. With a Shamir seal, it gets the cluster's key
+ * shares. A node that waits for a seal migration does not.
+ */
+export async function restartNode(cluster: Cluster, node: string, wait: Wait): Promise<void> {
+  const api = cluster.vault(node)
+  await cluster.server(node).restart()
+  const serves = async () => {
+    const state = await health(api)
+    if (state === 'leader' || state === 'standby') return
+    type Status = { readonly type: string; readonly migration?: boolean }
+    const { type, migration } = await api.call<Status>('GET', 'sys/seal-status')
+    if (state === 'sealed' && type === 'shamir' && !migration) {
+      await unseal(api, cluster.data.keys, wait.signal)
+    }
+    throw new NotYet(`it is ${state}`)
+  }
+  await until(`${node} serves again`, serves, wait)
+}
+
 /** Gives a node key shares until it has as many as its threshold. */
-export async function unseal(
+async function unseal(
   api: VaultApi,
   keys: readonly Secret[],
   signal?: AbortSignal | undefined,

@@ -25,6 +25,7 @@ const AUDIT_BLOCKED: FaultKind<DockerCluster> = {
     'blocks a socket audit device: the leader reports healthy, and every request waits for seconds',
   isRepairable: true,
   keepsWrites: true,
+  changes: () => [`adds audit-devices ${PATH}/`, `removes audit-devices ${PATH}/`],
   async inject(cluster, fault) {
     await LOG_HOST.inject(cluster, fault)
     const options = {

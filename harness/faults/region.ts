@@ -1,4 +1,4 @@
-import { copyBackups } from '../aws/aws.ts'
+import { copyBackups, replicaOf } from '../aws/aws.ts'
 import type { DockerCluster } from '../cluster/docker-cluster.ts'
 import { NotYet } from '../lib/until.ts'
 import { probeAws } from './aws.ts'
@@ -28,6 +28,8 @@ const LOST: FaultKind<DockerCluster> = {
       description: 'replication lag of backups to the second region, in milliseconds',
     },
   },
+  // It stands in for S3 replication.
+  changes: ({ names }) => [`adds backups ${replicaOf(names.bucket)}/*`],
   async prepare(cluster, fault) {
     const until = Date.now() - Number(fault.settings.lagMs)
     await HOSTS.prepare?.(cluster, fault)

@@ -1,6 +1,7 @@
 import { dirname, normalize } from 'node:path/posix'
 import { z } from 'zod'
 import { DURATION, parseMs } from '../lib/time.ts'
+import { CHANGE_RULE, Part } from '../record/changes.ts'
 import {
   BACKUP_KEY,
   DEFAULT_NAMES,
@@ -34,6 +35,13 @@ const Text = z.string().min(1, 'expected a text')
 const Scalar = z.union([z.string(), z.number(), z.boolean()]).transform(String)
 const Path = Text.meta({ title: 'path' })
 const Day = z.iso.date('expected a date such as 2026-10-02').meta({ title: 'date' })
+
+const ChangeRule = z
+  .string()
+  .regex(
+    CHANGE_RULE,
+    `expected "adds", "changes" or "removes", a part, and optionally a name, such as "adds policies app-*"; the parts are ${Part.options.join(', ')}`,
+  )
 
 const KeyCount = z.int().min(1).max(255)
 const SecretPath = z
@@ -368,6 +376,12 @@ export const ProjectFile = z.strictObject({
         .default({})
         .describe(
           'Harmless failures, by the first words of the command: `vault status: [2]`. Each one that occurs counts as a substitution.',
+        ),
+      'side-effects': z
+        .record(Text, z.array(ChangeRule).min(1).meta({ title: 'list of changes' }))
+        .optional()
+        .describe(
+          'By procedure, the changes that it may make besides its job: `backup: [removes backups]`. The verdict lists those that it made.',
         ),
       reviewed: Day.optional().describe('When the runbook was last reviewed.'),
     })

@@ -3,6 +3,7 @@ import { closeSync, openSync, readFileSync, writeSync } from 'node:fs'
 import { join } from 'node:path'
 import { z } from 'zod'
 import type { Clock } from '../lib/time.ts'
+import { Change, Part } from './changes.ts'
 import { Format, list, Ms } from './files.ts'
 
 /**
@@ -185,6 +186,15 @@ export const Event = z.discriminatedUnion('type', [
     outcome: z.enum(['met', 'missed', 'unchecked']),
     saw: z.string(),
   }),
+  /**
+   * What differs after these procedures. `meant`: it is their `job`, or `declared` in the project file.
+   * `unread`: parts that could not be compared.
+   */
+  event('side-effects', {
+    procedures: list(z.string()),
+    changes: list(Change.extend({ meant: z.enum(['job', 'declared', 'no']) })),
+    unread: list(z.strictObject({ part: Part, why: z.string() })),
+  }),
   /** A restore has undone or broken something that had changed since the backup. */
   event('came-back', {
     what: z.string(),
@@ -326,6 +336,7 @@ export const checkOf = (about: CheckTitle): Pick<EventOf<'check'>, 'id' | 'title
 /** The events of a run: kept on disk, and told to `listen` as they happen. */
 export class EventLog {
   readonly clock: Clock
+  readonly #all: Event[] = []
   readonly #lines: JsonLines<Event>
   readonly #listen: (event: Event) => void
 
@@ -335,8 +346,14 @@ export class EventLog {
     this.#listen = listen
   }
 
+  /** All events so far. */
+  get all(): readonly Event[] {
+    return this.#all
+  }
+
   add(body: EventBody): void {
     const event: Event = { at: this.clock.now(), ...body }
+    this.#all.push(event)
     this.#lines.append(event)
     this.#listen(event)
   }

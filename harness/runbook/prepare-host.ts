@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { secretsClient } from '../aws/aws.ts'
+import { KEY_SHARES_SECRET, secretsClient } from '../aws/aws.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import { seedSecrets } from '../cluster/seed-secrets.ts'
 import { type Container, type File, HOME } from '../docker/containers.ts'
@@ -51,10 +51,10 @@ async function keepShares({ data }: Cluster): Promise<void> {
   using aws = await secretsClient(data.awsUrl)
   const shares = data.keys.map((key) => key.reveal())
   try {
-    await aws.send(new CreateSecretCommand({ Name: 'vault-recovery-keys' }))
+    await aws.send(new CreateSecretCommand({ Name: KEY_SHARES_SECRET }))
     await aws.send(
       new PutSecretValueCommand({
-        SecretId: 'vault-recovery-keys',
+        SecretId: KEY_SHARES_SECRET,
         SecretString: JSON.stringify({
           generation: 1,
           shares,

@@ -1,4 +1,5 @@
 import type { Cluster } from '../../cluster/cluster.ts'
+import type { ChangeRule } from '../../record/changes.ts'
 import type { EventLog } from '../../record/record.ts'
 import type { Values } from '../../runbook/substitutions.ts'
 
@@ -6,6 +7,8 @@ import type { Values } from '../../runbook/substitutions.ts'
 export type Postcondition = {
   /** Checked in this order. The first one that is missed ends the scenario. */
   readonly conditions: readonly Condition[]
+  /** What it is meant to change. Any other change is a side effect, and fails the run. */
+  readonly changes?: readonly ChangeRule[]
 }
 
 /** A fact about the cluster or its account. It never depends on the commands of a procedure. */

@@ -1,0 +1,43 @@
+import { z } from 'zod'
+
+/** What is compared before and after a procedure, and the name of one item of each part. */
+export const PARTS = {
+  'audit-devices': 'audit device',
+  policies: 'policy',
+  'secrets-engines': 'secrets engine',
+  'auth-methods': 'auth method',
+  'raft-peers': 'Raft peer',
+  autopilot: 'autopilot setting',
+  backups: 'backup',
+  buckets: 'bucket',
+  'kms-keys': 'KMS key',
+  'kms-aliases': 'KMS alias',
+  'key-shares': 'stored key shares',
+} as const
+export type Part = keyof typeof PARTS
+export const Part = z.enum(Object.keys(PARTS) as Part[])
+
+const Verb = z.enum(['adds', 'changes', 'removes'])
+
+/** A difference between before and after. */
+export const Change = z.strictObject({
+  verb: Verb,
+  part: Part,
+  name: z.string(),
+  /** For display: `PendingDeletion, was Enabled`. Never the text of a policy. */
+  detail: z.string().optional(),
+})
+export type Change = z.infer<typeof Change>
+
+/** Changes that a procedure is meant to make: `removes backups`, or by name: `adds policies app-*`. */
+export type ChangeRule = `${Change['verb']} ${Part}${'' | ` ${string}`}`
+export const CHANGE_RULE = new RegExp(
+  `^(${Verb.options.join('|')}) (${Part.options.join('|')})(?: (.+))?$`,
+)
+
+/** Whether a rule covers a change. `*` in its name matches any text. */
+export function covers(rule: string, { verb, part, name }: Change): boolean {
+  const [, ruleVerb, rulePart, pattern = '*'] = CHANGE_RULE.exec(rule) ?? []
+  const names = new RegExp(`^${pattern.split('*').map(RegExp.escape).join('.*')}$`)
+  return ruleVerb === verb && rulePart === part && names.test(name)
+}

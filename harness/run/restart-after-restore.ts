@@ -1,0 +1,82 @@
+import type { Cluster } from '../cluster/cluster.ts'
+import { restartNode } from '../cluster/form-cluster.ts'
+import { isOfDocker } from '../docker/containers.ts'
+import { ofType } from '../judge/timeline.ts'
+import { formatMs, minutes, seconds } from '../lib/time.ts'
+import { isBug, lastSeen, NotYet, until } from '../lib/until.ts'
+import type { EventLog } from '../record/record.ts'
+
+/** A standby that applies nothing for this long is cut off. No busy host explains that. */
+const PROGRESS_WITHIN_MS = seconds(20)
+
+/**
+ * If the record has a restore: restarts a standby, and records whether it catches up. A restore can
+ * leave old cluster certificates in the memory of the nodes. All is healthy then, until a node restarts
+ * and is cut off (hashicorp/vault #31742). Call it on a healthy cluster, after the clients have stopped.
+ * @returns `false`: the standby did not catch up
+ */
+export async function checkRestartAfterRestore(
+  cluster: Cluster,
+  events: EventLog,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const restore = ofType(events.all, 'restore').at(-1)
+  if (restore === undefined) return true
+  const step = ofType(events.all, 'step').find(({ to }) => to >= restore.to)
+  const about = {
+    type: 'postcondition',
+    procedure: step?.procedure ?? 'that restored the snapshot',
+    id: 'restarted-standby',
+    title: 'a restarted standby catches up',
+  } as const
+  const node = await longestRunningStandby(cluster)
+  const from = events.clock.now()
+  try {
+    await restartNode(cluster, node, { withinMs: minutes(1), signal })
+    await waitUntilCaughtUp(cluster, node, signal)
+    const saw = `${node} caught up within ${formatMs(events.clock.now() - from)}`
+    events.add({ ...about, outcome: 'met', saw })
+    return true
+  } catch (error) {
+    signal.throwIfAborted()
+    if (isBug(error) || isOfDocker(error)) throw error
+    const saw = `${node} did not: ${lastSeen(error)}. After a restore, restart each node that was running during it`
+    events.add({ ...about, outcome: 'missed', saw })
+    return false
+  }
+}
+
+/** A standby that the procedure has restarted would prove less. */
+async function longestRunningStandby(cluster: Cluster): Promise<string> {
+  const starts = (await cluster.standbys()).map(async (node) => {
+    return { node, at: Date.parse((await cluster.server(node).state())?.startedAt ?? '') }
+  })
+  return (await Promise.all(starts)).toSorted((a, b) => a.at - b.at)[0]?.node ?? ''
+}
+
+/** Waits until a node has applied a write that was made after its restart, as long as it makes progress. */
+async function waitUntilCaughtUp(cluster: Cluster, node: string, signal: AbortSignal) {
+  const wait = { withinMs: PROGRESS_WITHIN_MS, everyMs: 100, signal }
+  const appliedBy = async (name: string) => {
+    type Status = { readonly raft_applied_index?: number }
+    return (await cluster.vault(name).call<Status>('GET', 'sys/leader')).raft_applied_index ?? 0
+  }
+  /** Returns the leader's index afterwards. */
+  const write = async () => {
+    const leader = await cluster.waitForLeader(signal)
+    await cluster.vault(leader).call('POST', 'secret/data/drill/ready', { body: { data: {} } })
+    return appliedBy(leader)
+  }
+  const target = await until('the leader acknowledges a write', write, wait)
+  let applied = await until(`${node} reports its index`, () => appliedBy(node), wait)
+  while (applied < target) {
+    const advance = async () => {
+      const [ofLeader, now] = [await write(), await appliedBy(node)]
+      if (now > applied) return now
+      throw new NotYet(
+        `it stayed at Raft index ${now} for ${formatMs(PROGRESS_WITHIN_MS)}, while the leader went on to ${ofLeader}`,
+      )
+    }
+    applied = await until(`${node} applies a write`, advance, wait)
+  }
+}
