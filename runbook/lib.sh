@@ -7,6 +7,7 @@
 
 # Site settings: change these lines.
 nodes=${VAULT_NODES:-vault-1 vault-2 vault-3}
+node_ids=${VAULT_NODE_IDS:-}           # where node_id is not the host name: vault-1=node1 vault-2=node2
 first_nodes=$nodes second_nodes='west-1 west-2 west-3'  # with two regions
 scheme=${VAULT_NODE_SCHEME:-https}     # of the nodes; http with tls_disable
 port=${VAULT_NODE_PORT:-8200}
@@ -45,6 +46,8 @@ public_name=${public_address#*://} public_name=${public_name%%[:/]*} balancer=$p
 [ -n "$zone" ] || case $public_name in *.*.*) zone=${public_name#*.} ;; *) zone=$public_name ;; esac
 [[ $scheme$public_address = *https* ]] || unset VAULT_CACERT
 
+# The Raft ID of a node.
+raft_id() { local each; for each in $node_ids $1=$1; do [ "${each%=*}" != "$1" ] || break; done; echo "${each#*=}"; }
 # The URL of a node or of $balancer.
 url_of() { if [ "$1" = "$balancer" ]; then echo "${public_address/$public_name/$1}"; else echo "$scheme://$1:$port"; fi; }
 ask_vault() { curl -s ${VAULT_CACERT:+--cacert "$VAULT_CACERT"} "$@"; }
@@ -230,7 +233,7 @@ replace_hosts() {
 # Stops these nodes, copies their data, and writes a peers.json with only them. They elect a leader on start.
 write_peers() {
   local node peers
-  peers=$(jq -nc --arg port $cluster_port '[$ARGS.positional[] | { id: ., address: "\(.):\($port)", non_voter: false }]' --args "$@")
+  peers=$(for node; do jq -n --arg id $(raft_id $node) --arg address $node:$cluster_port '{ $id, $address, non_voter: false }'; done | jq -sc .)
   for node; do
     on $node "sudo systemctl stop $unit
       [ -e $data.copy ] || { sudo rm -rf $data.part && sudo cp -a $data $data.part && sudo mv $data.part $data.copy; } ||

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { replicaOf } from '../aws/aws.ts'
-import { addressOf, nodeAddressOf } from '../project/network.ts'
+import { addressOf, nodeAddressOf, nodeIdOf } from '../project/network.ts'
 import { DEFAULT_NAMES, type SiteNames } from '../record/plan.ts'
 import { environmentOf, networkEnvironmentOf } from './cluster.ts'
 import { balancerNameOf, layoutOf, SECOND_REGION, zoneOf } from './layout.ts'
@@ -11,6 +11,7 @@ import { balancerNameOf, layoutOf, SECOND_REGION, zoneOf } from './layout.ts'
 const ACME = {
   ...DEFAULT_NAMES,
   hosts: ['kv-a.acme.internal', 'kv-b.acme.internal', 'kv-c'],
+  nodeIds: ['1', '2', '3'],
   port: 8300,
   clusterPort: 9300,
   tls: false,
@@ -38,13 +39,15 @@ test.each<[string, SiteNames, Record<string, string>]>([
   const script = `${settings}
     echo $lb $(url_of $balancer) $(url_of a) $cluster_port
     use_region us-west-2; echo $balancer $(url_of $balancer) $bucket
-    use_region us-east-1; echo $public_name $zone $seal_key $bucket $nodes`
+    use_region us-east-1; echo $public_name $zone $seal_key $bucket $nodes
+    for node in $nodes west-1; do raft_id $node; done`
   const west = balancerNameOf(SECOND_REGION, names)
   const options = { env: { PATH: process.env.PATH, ...env }, encoding: 'utf8' } as const
   expect(execFileSync('bash', ['-c', script], options).trim().split(/\s/)).toEqual([
     ...[names.balancerHost, addressOf(names), nodeAddressOf('a', names), `${names.clusterPort}`],
     ...[west, addressOf({ ...names, hostname: west }), replicaOf(names.bucket)],
     ...[names.hostname, zoneOf(names), names.kmsAlias, names.bucket, ...names.hosts],
+    ...[...names.hosts, 'west-1'].map((host) => nodeIdOf(host, names)),
   ])
 })
 

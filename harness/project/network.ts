@@ -29,6 +29,7 @@ export function networkOf(project: Parts): NetworkNames {
   const publicTls = address === undefined ? tls : address.protocol === 'https:'
   const network = {
     hosts: site.hosts ?? fitHosts(DEFAULT_NAMES.hosts, server.nodes),
+    nodeIds: site['node-ids'] ?? [],
     port,
     clusterPort: choose('cluster-port') ?? port + 1,
     tls,
@@ -75,6 +76,10 @@ function checkHosts({ hosts, hostname, balancerHost }: NetworkNames, project: Pa
   if (project.site.hosts !== undefined && nodes !== hosts.length) {
     refuse(['hosts'], `it has ${hosts.length} names, but server.nodes is ${nodes}; remove that key`)
   }
+  const ids = project.site['node-ids']
+  if (ids !== undefined && (ids.length !== hosts.length || new Set(ids).size !== ids.length)) {
+    refuse(['node-ids'], `expected ${hosts.length} different IDs, one for each host`)
+  }
   for (const [i, host] of hosts.entries()) {
     if (hosts.indexOf(host) < i) refuse(['hosts', i], `${host} is in the list twice`)
     if (host === balancerHost) refuse(['balancer'], `${host} is a node; name another host`)
@@ -110,6 +115,14 @@ export function aliasesOf(
 /** The node with this name or alias. */
 export const findNode = (name: string, names: NetworkNames): string | undefined =>
   names.hosts.find((host) => aliasesOf(host, names).includes(name))
+
+/** The Raft `node_id` of a node. */
+export const nodeIdOf = (host: string, { hosts, nodeIds }: NetworkNames): string =>
+  nodeIds[hosts.indexOf(host)] ?? host
+
+/** The node with this Raft `node_id`, or else the ID itself. */
+export const nodeWithId = (id: string, { hosts, nodeIds }: NetworkNames): string =>
+  hosts[nodeIds.indexOf(id)] ?? id
 
 /** The URL of the load balancer, without a port that is the scheme's default. */
 export const addressOf = ({ publicTls, hostname, publicPort }: NetworkNames): string =>

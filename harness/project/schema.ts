@@ -80,6 +80,8 @@ const Address = z
   })
   .refine(URL.canParse, AN_ADDRESS)
 
+const AN_ID = 'expected an ID such as node1; put a number in quotes'
+
 const A_PORT = 'expected a port from 1 to 65534'
 const Port = z.int(A_PORT).min(1, A_PORT).max(65_534, A_PORT)
 
@@ -249,9 +251,11 @@ export const ProjectFile = z.strictObject({
         .array(HostName)
         .refine(({ length }) => length === 3 || length === 5, 'expected 3 or 5 host names')
         .optional()
-        .describe(
-          'The nodes, short or fully qualified. Each name is also the Raft `node_id`. Default: `vault-1`, `vault-2` and so on.',
-        ),
+        .describe('The nodes, short or fully qualified. Default: `vault-1`, `vault-2` and so on.'),
+      'node-ids': z
+        .array(z.string(AN_ID).regex(/^[\w.-]+$/, AN_ID))
+        .optional()
+        .describe('The Raft `node_id` of each host, in their order. Default: the host names.'),
       address: Address.optional().describe(
         'Where clients reach the load balancer, such as `https://secrets.example.com:8443`. Default: `vault.example.com`, with the scheme and the port of the nodes.',
       ),

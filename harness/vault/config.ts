@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto'
 import { basename, dirname } from 'node:path'
-import { nodeAddressOf } from '../project/network.ts'
+import { nodeAddressOf, nodeIdOf } from '../project/network.ts'
 import type { NetworkNames, Product, SitePaths, UserConfig } from '../record/plan.ts'
 import { products } from './products.ts'
 
@@ -9,7 +9,7 @@ type KmsSeal = { readonly keyId: string; readonly region: string }
 type ServerConfig = {
   readonly product: Product
   readonly clusterName: string
-  /** Equal to its Raft `node_id` and its host name. */
+  /** Its host name. */
   readonly node: string
   /** The node's address. Not `0.0.0.0`: its links listen on the other addresses. */
   readonly ip: string
@@ -43,7 +43,7 @@ log_format    = "json"
 ${isForwarding ? '' : FORWARD_READS}
 storage "raft" {
   path                         = "${paths.data}"
-  node_id                      = "${node}"
+  node_id                      = "${nodeIdOf(node, network)}"
   performance_multiplier       = ${config.raftMultiplier}
   # A new node becomes a voter sooner than with the default 10 s and 2 s.
   autopilot_reconcile_interval = "500ms"

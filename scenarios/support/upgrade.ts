@@ -4,10 +4,11 @@ import { type Drill, NotYet } from 'vault-drill'
 export const letNewNodeLead = async (drill: Drill) => {
   const { docker: cluster } = drill
   const vault = cluster.vault(await cluster.waitForLeader())
-  type Response = { data: { config: { servers: { node_id: string; leader: boolean }[] } } }
+  type Response = { data: { config: { servers: { address: string; leader: boolean }[] } } }
   const { data } = await vault.call<Response>('GET', 'sys/storage/raft/configuration')
   // A step-down transfers leadership to the first other node in this list, if it is up to date.
-  const first = data.config.servers.find(({ leader }) => !leader)?.node_id ?? ''
+  const first =
+    data.config.servers.find(({ leader }) => !leader)?.address.replace(/:\d+$/, '') ?? ''
   await cluster.install(first, drill.upgrade.version)
   await drill.restart(first)
   await cluster.waitUntilHealthy()
