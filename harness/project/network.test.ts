@@ -37,7 +37,7 @@ test.each([
 test.each([
   ['port: 8200', /:2: site.port: it is 8200, but 8300 in the listener at .*vault.hcl:2;/],
   ['tls: true', /:2: site.tls: it is true, but false in the listener at .*vault.hcl:3;/],
-  ['cluster-port: 8201', /:2: site.cluster-port: it is 8201, but 8301 .*vault.hcl:1;/],
+  ['cluster-port: 8201', /:2: site\["cluster-port"\]: it is 8201, but 8301 .*vault.hcl:1;/],
 ])('{ %s } must not contradict the listener', (site, message) => {
   expect(() => load(site, { listener: PLAIN })).toThrow(message)
 })
@@ -50,12 +50,12 @@ test.each([
   ['hosts: [a, b, operator]', 'site.hosts[2]: the sandbox uses the name "operator" itself'],
   ['hosts: [a, b, lb]', 'site.balancer: lb is a node'],
   ['hosts: [a, b, c.io], address: "https://c.io"', 'site.address: c.io is a node'],
-  ['node-ids: [a, b]', 'site.node-ids: expected 3 different IDs'],
-  ['node-ids: [a, b, a]', 'site.node-ids: expected 3 different IDs'],
+  ['node-ids: [a, b]', 'site["node-ids"]: expected 3 different IDs'],
+  ['node-ids: [a, b, a]', 'site["node-ids"]: expected 3 different IDs'],
   ['address: kv.acme.io', 'site.address: expected an address'],
   ['address: "https://kv.acme.io/v1"', 'site.address: expected an address'],
   ['address: "https://kv.acme.io:99999"', 'site.address: expected an address'],
-  ['port: 8201, cluster-port: 8201', 'site.cluster-port: the API has the port 8201 too'],
+  ['port: 8201, cluster-port: 8201', 'site["cluster-port"]: the API has the port 8201 too'],
   ['port: 8474', 'site.port: the sandbox needs the port 8474 itself'],
 ])('{ %s } is refused', (site, message) => {
   expect(() => load(site)).toThrow(`:2: ${message}`)
