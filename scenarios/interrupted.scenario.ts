@@ -75,10 +75,6 @@ const interrupted = (
       if (fault !== undefined) await drill.inject(fault)
       await runInterrupted(drill, procedure)
       await drill.served()
-      const { cluster } = drill
-      await drill.check('all nodes vote', cluster.nodes.length, async () => {
-        return (await cluster.voters()).length
-      })
     },
   })
 }

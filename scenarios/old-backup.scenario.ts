@@ -18,6 +18,7 @@ import {
   databaseLogins,
   find,
   LEASE_MS,
+  revokedToken,
   run,
   shipAuditLogs,
 } from './support/changes-after-backup.ts'
@@ -123,13 +124,13 @@ export default {
     'An outdated snapshot is restored into a running cluster',
     'restore-in-place',
     secretsDeleted('drill'),
-    [databaseLogins, applications],
+    [databaseLogins, applications, revokedToken],
   ),
   'region-lost': restored(
     'A second region takes over with an outdated snapshot, followed by a failback',
     'region-failover',
     regionLost(),
-    [databaseLogins],
+    [databaseLogins, revokedToken],
     { cluster: { database: true, secondRegion: true }, deadlineMs: minutes(15) },
   ),
 }

@@ -12,10 +12,6 @@ const disksLost = scenario('Quorum loss: most nodes are lost with their disks', 
     await drill.operator()
     await drill.inject(hostDestroyed(lost.join(',')))
     await drill.runProcedure('recover-quorum')
-    await drill.check('nodes that were left and do not vote', [], async () => {
-      const voters = await cluster.voters()
-      return left.filter((node) => !voters.includes(node))
-    })
   },
 })
 

@@ -1,14 +1,14 @@
 import {
-  type Drill,
   minutes,
   noLostWrites,
   plannedFailover,
   rpo,
   rto,
+  runbook,
   scenario,
   secretsDeleted,
 } from 'vault-drill'
-import { secretsBelow } from '../harness/faults/data.ts'
+import { checkRestore } from './support/restore-backup.ts'
 
 /** Procedures for a healthy cluster. The others repair something, and have their own scenarios. */
 const ROUTINE = [
@@ -24,67 +24,27 @@ const ROUTINE = [
 
 const suites = ['weekly'] as const
 
-/** A file on the data disk of a node. It is gone only when the disk is. */
-const DISK_MARK = 'old-disk'
+/** With two backups, it matters which one a procedure reads. */
+const READ_BACKUPS = ['verify-backup', 'audit-key-custody']
 
-type Sample = (cluster: Drill['cluster']) => Promise<readonly string[]>
-
-/**
- * Changes that each procedure has to make, also the user's: none of these sentences may be true
- * afterwards. Other procedures are read-only, or leave nothing in the cluster.
- */
-const CHANGES: Readonly<Record<string, Sample>> = {
-  // With any program: the leader logs each request in its audit log.
-  async backup(cluster) {
-    const count = `grep -hs '/raft/snapshot"' ${cluster.paths.audit} | grep '"type":"response"' | grep -vc '"error"' || true`
-    const counts = cluster.nodes.map(async (node) => (await cluster.tools(node)).script(count))
-    const sum = (await Promise.all(counts)).reduce((all, each) => all + Number(each), 0)
-    return [`the cluster has served ${sum} snapshots`]
-  },
-  async 'rotate-barrier-key'(cluster) {
-    type Status = { readonly data: { readonly term: number } }
-    const { data } = await cluster.vault('balancer').call<Status>('GET', 'sys/key-status')
-    return [`new data is encrypted with key ${data.term}`]
-  },
-  'rolling-restart': (cluster) =>
-    Promise.all(
-      cluster.nodes.map(async (node) => {
-        return `${node} was started at ${(await cluster.server(node).state())?.startedAt}`
-      }),
-    ),
-}
-
-const routine = ROUTINE.map((procedure) => [
-  procedure,
-  scenario(`The procedure ${procedure} runs while clients write`, {
-    suites,
-    objectives: [plannedFailover(), noLostWrites()],
-    deadlineMs: minutes(8),
-    procedures: { [procedure]: {} },
-    async body(drill) {
-      if (procedure === 'verify-backup' || procedure === 'audit-key-custody')
-        await drill.runProcedure('backup')
-      const { cluster } = drill
-      const sample = CHANGES[procedure] ?? (async () => [])
-      const before = await sample(cluster)
-      await drill.runProcedure(procedure)
-      if (before.length > 0) {
-        const findUnchanged = async () => {
-          const now = await sample(cluster)
-          return before.filter((each) => now.includes(each))
-        }
-        await drill.check(
-          { id: 'changed', title: `what is still as it was before ${procedure}` },
-          [],
-          findUnchanged,
-        )
-      }
-      await drill.check('all nodes vote', cluster.nodes.length, async () => {
-        return (await cluster.voters()).length
-      })
-    },
-  }),
-])
+// The postcondition of each procedure says whether it has done its job.
+const routine = ROUTINE.map((procedure) => {
+  const backups = READ_BACKUPS.includes(procedure) ? ['backup', 'backup'] : []
+  const procedures = [...backups, procedure]
+  return [
+    procedure,
+    scenario(`The procedure ${procedure} runs while clients write`, {
+      suites,
+      objectives: [plannedFailover(), noLostWrites()],
+      deadlineMs: minutes(8),
+      procedures: Object.fromEntries(procedures.map((each) => [each, {}])),
+      async body(drill) {
+        for (const each of procedures) await drill.runProcedure(each)
+        if (procedure === 'backup') await checkRestore(drill)
+      },
+    }),
+  ]
+})
 
 export default {
   ...Object.fromEntries(routine),
@@ -99,13 +59,9 @@ export default {
       async body(drill) {
         const vault = drill.cluster.vault('balancer')
         await vault.call('POST', 'secret/data/tenants/drill/key', { body: { data: { a: 'b' } } })
-        const before = await secretsBelow(drill.cluster, 'tenants')
         await drill.runProcedure('backup')
         await drill.inject(secretsDeleted('tenants'))
         await drill.runProcedure('restore-in-place')
-        await drill.check('the secrets are back', before, () =>
-          secretsBelow(drill.cluster, 'tenants'),
-        )
       },
     },
   ),
@@ -114,22 +70,6 @@ export default {
     // The procedure itself destroys the cluster, and compares the time with 30 min.
     objectives: [rpo()],
     deadlineMs: minutes(10),
-    procedures: { 'monthly-drill': {} },
-    async body(drill) {
-      const { cluster } = drill
-      const onEachNode = (script: string) =>
-        Promise.all(cluster.nodes.map(async (node) => (await cluster.tools(node)).script(script)))
-      await onEachNode(`touch ${cluster.paths.data}/${DISK_MARK}`)
-      await drill.runProcedure('monthly-drill')
-      const findOldDisks = async () => {
-        const marks = await onEachNode(`[ ! -e ${cluster.paths.data}/${DISK_MARK} ] || echo marked`)
-        return cluster.nodes.filter((_, i) => marks[i]?.includes('marked'))
-      }
-      await drill.check(
-        { id: 'new-disks', title: 'nodes that still have their old disk' },
-        [],
-        findOldDisks,
-      )
-    },
+    body: runbook('monthly-drill'),
   }),
 }

@@ -25,10 +25,7 @@ const restored = [repaired, rpo()]
 /** The backup job never deletes it. */
 const backup = { name: 'manual/vault-manual' }
 
-const runUpgrade = async (drill: Drill) => {
-  await drill.runProcedure('upgrade', { values: drill.upgrade })
-  await checkVersions(drill, drill.upgrade.version)
-}
+const runUpgrade = (drill: Drill) => drill.runProcedure('upgrade', { values: drill.upgrade })
 
 const upgrade = async (drill: Drill) => {
   await drill.runProcedure('backup')
@@ -47,7 +44,6 @@ const upgradeAndRollBack = async (drill: Drill, step: number) => {
     failedStepOf(drill.runProcedure('upgrade', { values: drill.upgrade })),
   )
   await undo(drill)
-  await checkVersions(drill, drill.cluster.data.version)
 }
 
 const checkVersions = (drill: Drill, wanted: string) =>

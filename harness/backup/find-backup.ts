@@ -3,9 +3,17 @@ import { createReadStream, globSync, statSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import { WrongInput } from '../lib/wrong-input.ts'
-import { PACK_AGAIN } from './file-kinds.ts'
-import { noSnapshot, readSnapshot, type Snapshot } from './snapshot.ts'
-import { type Item, isOfSystem, peek, type Source, save, savedAtOf, unpack } from './unpack.ts'
+import { PACK_AGAIN } from '../snapshot/file-kinds.ts'
+import { noSnapshot, readSnapshot, type Snapshot } from '../snapshot/snapshot.ts'
+import {
+  type Item,
+  isOfSystem,
+  peek,
+  type Source,
+  save,
+  savedAtOf,
+  unpack,
+} from '../snapshot/unpack.ts'
 
 export type Backup = {
   /** A path, `s3://bucket/key`, or `backup.zip: vault.db` for a file in an archive. */

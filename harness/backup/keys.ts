@@ -2,8 +2,8 @@ import { readFileSync } from 'node:fs'
 import { createInterface } from 'node:readline'
 import { Writable } from 'node:stream'
 import { Secret } from '../lib/secret.ts'
+import type { Seal } from '../snapshot/snapshot.ts'
 import { keysIn, rootTokenIn, wordsIn } from '../vault/init-output.ts'
-import type { Seal } from './snapshot.ts'
 
 export type Keys = {
   /** Unseal keys under Shamir, else recovery keys or none. */

@@ -1,7 +1,7 @@
 import { seconds } from '../lib/time.ts'
+import type { Snapshot } from '../snapshot/snapshot.ts'
 import { type VaultApi, VaultError } from '../vault/api.ts'
 import { RestoreFailed } from './restore.ts'
-import type { Snapshot } from './snapshot.ts'
 
 /** What is mounted at a path. Only a KV has secrets. */
 export type Mount = {

@@ -1,11 +1,11 @@
 import { createReadStream } from 'node:fs'
-import { Secret } from '../lib/secret.ts'
+import type { Secret } from '../lib/secret.ts'
 import { minutes } from '../lib/time.ts'
 import { isBug, messageOf, NotYet, pause, until } from '../lib/until.ts'
+import type { Seal, Snapshot } from '../snapshot/snapshot.ts'
 import { health, initialize, type VaultApi, VaultError } from '../vault/api.ts'
 import { compareVersions } from '../vault/products.ts'
 import { type IsolatedServer, ServerFailed } from './isolated-server.ts'
-import type { Seal, Snapshot } from './snapshot.ts'
 
 /** Enough for a restore of many GB. */
 const RESTORE_MS = minutes(15)
@@ -122,21 +122,4 @@ export async function acceptsToken(api: VaultApi): Promise<boolean> {
     if (error instanceof VaultError && error.status === 403) return false
     throw error
   }
-}
-
-/** Generates a root token from key shares. `undefined`: there are none. */
-export async function generateRootToken(
-  api: VaultApi,
-  shares: readonly Secret[],
-): Promise<Secret | undefined> {
-  if (shares.length === 0) return undefined
-  type Attempt = { readonly nonce: string; readonly otp: string; readonly encoded_token: string }
-  const { nonce, otp } = await api.call<Attempt>('PUT', 'sys/generate-root/attempt', { body: {} })
-  let encoded = ''
-  for (const share of shares) {
-    const body = { key: share.reveal(), nonce }
-    encoded = (await api.call<Attempt>('PUT', 'sys/generate-root/update', { body })).encoded_token
-  }
-  const root = Buffer.from(encoded, 'base64').map((byte, i) => byte ^ otp.charCodeAt(i))
-  return new Secret(Buffer.from(root).toString())
 }

@@ -5,12 +5,12 @@ import { readHcl } from '../lib/hcl.ts'
 import type { Secret } from '../lib/secret.ts'
 import type { Product } from '../record/plan.ts'
 import type { EventLog } from '../record/record.ts'
+import type { Seal } from '../snapshot/snapshot.ts'
 import { type VaultApi, VaultError } from '../vault/api.ts'
 import { compareVersions, products } from '../vault/products.ts'
 import { adaptConfig } from '../vault/user-config.ts'
 import { type IsolatedServer, ServerFailed } from './isolated-server.ts'
 import { resumeAfterRestart } from './restore.ts'
-import type { Seal } from './snapshot.ts'
 
 /** What to do about the obstacles that the upgrade guides name. */
 const WAYS_OUT: readonly (readonly [RegExp, string])[] = [

@@ -9,8 +9,8 @@ import {
 } from '@aws-sdk/client-s3'
 import { Secret } from '../lib/secret.ts'
 import { messageOf } from '../lib/until.ts'
+import type { Source } from '../snapshot/unpack.ts'
 import type { KmsAccess } from './isolated-server.ts'
-import type { Source } from './unpack.ts'
 
 /** Client settings for the user's AWS account: what works for the `aws` command works here. */
 function settings() {

@@ -4,6 +4,7 @@ import { Command, InvalidArgumentError, Option } from 'commander'
 import { maskSecrets } from '../lib/secret.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { loadProject } from '../project/project.ts'
+import { Postconditions } from '../run/postconditions/postconditions.ts'
 import { describeStep } from '../runbook/describe-procedure.ts'
 import { findProcedure } from '../runbook/find-procedure.ts'
 import { openOperator } from '../runbook/operator.ts'
@@ -73,10 +74,20 @@ async function runProcedure(
   if (origin === 'built-in' && runbook.folder !== undefined) {
     print(`Your runbook has no procedure for ${name}, so the built-in one runs`)
   }
-  const operator = await openOperator(cluster, eventLog())
+  const events = eventLog()
+  const operator = await openOperator(cluster, events)
   const terminal = createInterface({ input: process.stdin, output: process.stdout })
-  try {
-    await operator.run(name, {
+  const context = {
+    cluster,
+    events,
+    procedure: name,
+    values,
+    isRepair: false, // no client measures a recovery here
+    mayBeUnreachable: () => false,
+    runAgain: () => operator.run(name, { runbook, values }),
+  }
+  const run = () =>
+    operator.run(name, {
       runbook,
       values,
       lastStep,
@@ -86,6 +97,8 @@ async function runProcedure(
         if (options.step || isManual) await terminal.question('Enter continues, Ctrl-C stops: ')
       },
     })
+  try {
+    await new Postconditions(new AbortController().signal).around(context, { lastStep }, run)
     print('done')
   } finally {
     terminal.close()

@@ -5,13 +5,18 @@ import { ofType } from './timeline.ts'
 
 type Checked = EventOf<'postcondition'>
 
-/** The conditions that were checked after each procedure. Their ids begin with `postcondition:`. */
-export const judgePostconditions = ({ events }: Facts): readonly ObjectiveResult[] =>
-  ofType(events, 'postcondition')
-    .filter(({ outcome }) => outcome !== 'unchecked')
-    .map(judgeOne)
+/**
+ * The conditions that were checked after each procedure. Their ids begin with `postcondition:`. One that
+ * could not be checked keeps the run from passing, unless its procedure only prepares another one,
+ * as a backup does before a restore or an upgrade.
+ */
+export function judgePostconditions({ events }: Facts): readonly ObjectiveResult[] {
+  const steps = ofType(events, 'step')
+  const isPreparation = ({ at }: Checked) => steps.some(({ from }) => from > at)
+  return ofType(events, 'postcondition').map((each) => judgeOne(each, isPreparation(each)))
+}
 
-function judgeOne(checked: Checked): ObjectiveResult {
+function judgeOne(checked: Checked, isPreparation: boolean): ObjectiveResult {
   const { procedure, id, title, outcome, saw } = checked
   const about = {
     id: `postcondition:${id}`,
@@ -22,17 +27,28 @@ function judgeOne(checked: Checked): ObjectiveResult {
     measured: saw,
   } as const
   if (outcome === 'met') return { ...about, result: 'met' }
+  if (outcome === 'unchecked') {
+    const open = {
+      result: 'inconclusive',
+      reason: 'not-tested',
+      isInformational: isPreparation,
+    } as const
+    return { ...about, ...open, measured: `not checked: ${saw}`, because: describeOpen(checked) }
+  }
   return { ...about, result: 'missed', reason: 'check', because: describeMissed(checked) }
 }
 
 export const describeMissed = (missed: Pick<Checked, 'procedure' | 'title' | 'saw'>): string =>
   `the procedure ${missed.procedure} did not do its job: expected that ${missed.title}, but ${missed.saw}`
 
+const describeOpen = ({ procedure, title, saw }: Checked): string =>
+  `after ${procedure}, it could not be checked that ${title}: ${saw}`
+
 /** For the limitations of a verdict. */
 export const describeUnchecked = ({ events }: Facts): readonly string[] => [
   ...new Set(
     ofType(events, 'postcondition')
       .filter(({ outcome }) => outcome === 'unchecked')
-      .map(({ procedure, title, saw }) => `not checked after ${procedure}: that ${title} (${saw})`),
+      .map(describeOpen),
   ),
 ]

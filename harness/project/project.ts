@@ -139,6 +139,7 @@ export const siteNamesOf = (project: Project): SiteNames => ({
   terraformAddress: project.site['terraform-address'],
   kmsAlias: project.site['kms-alias'],
   bucket: bucketOf(project),
+  ...(!isUrl(project.backups.location) && { backupFolder: project.backups.location }),
   user: project.site.user,
   login: project.site.login,
   paths: sitePathsOf(project),

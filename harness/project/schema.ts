@@ -338,7 +338,7 @@ export const ProjectFile = z.strictObject({
   backups: z
     .strictObject({
       location: Location.default(`s3://${DEFAULT_NAMES.bucket}/`).describe(
-        'Where your Raft snapshots are: `s3://BUCKET/PREFIX`, or a folder. `snapshot test` reads it. Scenarios use a bucket of the same name in LocalStack, never yours.',
+        'Where your Raft snapshots are: `s3://BUCKET/PREFIX`, or a folder. `snapshot test` reads it. Scenarios use a bucket of the same name in LocalStack, or a folder of the same path in their containers, never yours.',
       ),
       every: Duration.optional().describe(
         'The time between two backups. A disaster can come just before the next one, so it is added to the RPO.',

@@ -171,12 +171,12 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
       ['runbook/rotate-barrier-key.md', '   vault operator rotate\n', ''],
       ['runbook/rotate-barrier-key.md', '-gt $before', '-ge $before'],
     ],
-    failsWith: [{ check: 'changed' }],
+    failsWith: [{ check: 'postcondition:barrier-key-new' }],
   },
   'old-leader-not-restarted': {
     scenario: 'runbook:rolling-restart',
     edits: [['runbook/rolling-restart.md', 'restart_node $old && sleep 10 && ', '']],
-    failsWith: [{ check: 'changed' }],
+    failsWith: [{ check: 'postcondition:nodes-restarted' }],
   },
   'secret-stays-deleted': {
     scenario: 'deleted-secrets:soft-delete',
@@ -188,7 +188,7 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
       ],
       ['runbook/undelete-secret.md', "jq -e '.data.data != null'", 'jq .data.data'],
     ],
-    failsWith: [{ check: 'secret-is-back' }],
+    failsWith: [{ check: 'postcondition:secret-undeleted' }],
   },
   'balancer-takes-standbys': {
     scenario: 'balancer-lost',
@@ -324,7 +324,7 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
       ['runbook/monthly-drill.md', 'replace_hosts $nodes; states', 'echo uninitialized'],
       ['runbook/monthly-drill.md', '~/runbook/job.sh restore-cluster; ', ''],
     ],
-    failsWith: [{ check: 'new-disks' }],
+    failsWith: [{ check: 'postcondition:new-disks' }],
   },
   // The chart's default is the sabotage: publishNotReadyAddresses is true (HLD-23).
   'service-keeps-lost-pod': {

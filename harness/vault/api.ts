@@ -102,6 +102,16 @@ export async function health(api: VaultApi): Promise<Health> {
   return HEALTH[status] ?? 'failing'
 }
 
+/** `LIST` of a path below `/v1/`. Folders end with a slash. An empty or missing path has no keys. */
+export async function listKeys(api: VaultApi, path: string): Promise<readonly string[]> {
+  try {
+    return (await api.call<{ data: { keys?: readonly string[] } }>('LIST', path)).data.keys ?? []
+  } catch (error) {
+    if (error instanceof VaultError && error.status === 404) return []
+    throw error
+  }
+}
+
 export type Initialized = {
   readonly rootToken: Secret
   /** With auto-unseal these are recovery keys: they can generate a root token, but not unseal. */

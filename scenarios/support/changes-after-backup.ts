@@ -173,6 +173,19 @@ export const tenantAccess: Change = {
   survives: true,
 }
 
+export const revokedToken: Change = {
+  what: 'token',
+  planted: 'revoked',
+  setUp:
+    'for name in a b; do write auth/token/create-orphan ttl=24h | jq .auth > token.$name; done',
+  change: 'write auth/token/revoke-accessor accessor=$(jq -r .accessor token.$it)',
+  check:
+    '[ $(status $(jq -r .client_token token.$it) auth/token/lookup-self) = 403 ] || wrong it works again',
+  advice: 'after-restore, step 2',
+  named: 'jq -r .accessor token.$it',
+  isFixed: true,
+}
+
 export const CHANGES: readonly Change[] = [
   databaseLogins,
   {
@@ -183,18 +196,7 @@ export const CHANGES: readonly Change[] = [
     advice: 'after-restore, step 7: restart the applications today',
   },
   applications,
-  {
-    what: 'token',
-    planted: 'revoked',
-    setUp:
-      'for name in a b; do write auth/token/create-orphan ttl=24h | jq .auth > token.$name; done',
-    change: 'write auth/token/revoke-accessor accessor=$(jq -r .accessor token.$it)',
-    check:
-      '[ $(status $(jq -r .client_token token.$it) auth/token/lookup-self) = 403 ] || wrong it works again',
-    advice: 'after-restore, step 2',
-    named: 'jq -r .accessor token.$it',
-    isFixed: true,
-  },
+  revokedToken,
   {
     what: 'secret-id of an AppRole',
     planted: 'destroyed',

@@ -1,4 +1,5 @@
 import type { Cluster } from '../../cluster/cluster.ts'
+import { isBug, lastSeen } from '../../lib/until.ts'
 import type { ChangeRule } from '../../record/changes.ts'
 import type { EventLog } from '../../record/record.ts'
 import type { Values } from '../../runbook/substitutions.ts'
@@ -46,9 +47,27 @@ export type Context = {
   readonly isRepair: boolean
   /** Whether a fault that no procedure can repair, such as a partition, keeps a node away. */
   readonly mayBeUnreachable: (node: string) => boolean
+  /** Runs the procedure once more, unattended and unchecked. @throws {StepFailed} */
+  readonly runAgain: () => Promise<void>
 }
 
 /** A condition can be neither confirmed nor refuted. The verdict says so. */
 export class Unchecked extends Error {
   override readonly name = 'Unchecked'
+}
+
+/**
+ * Takes a sample while the procedure starts, so that it delays no repair. It needs milliseconds, and
+ * a shell takes longer to open.
+ * @returns a function for the check. It throws {@link Unchecked} if the sample has failed.
+ */
+export function sampleInBackground<T>(sample: Promise<T>): () => Promise<T> {
+  sample.catch(() => {}) // thrown by the check
+  return () => sample.catch(noSample)
+}
+
+/** Without a sample the procedure still runs: it may be one that has to refuse. */
+export function noSample(cause: unknown): never {
+  if (isBug(cause)) throw cause
+  throw new Unchecked(`there is no sample from before it: ${lastSeen(cause)}`, { cause })
 }

@@ -2,7 +2,7 @@ import { isOfDocker } from '../../docker/containers.ts'
 import { describeMissed } from '../../judge/postconditions.ts'
 import { isBug, lastSeen } from '../../lib/until.ts'
 import type { ProcedureOptions } from '../../runbook/operator.ts'
-import { type Check, type Condition, type Context, Unchecked } from './condition.ts'
+import { type Check, type Condition, type Context, noSample, Unchecked } from './condition.ts'
 import { conditionsOf } from './table.ts'
 
 type Prepared = { readonly context: Context; readonly condition: Condition; readonly check: Check }
@@ -39,12 +39,13 @@ export class Postconditions {
     { interrupt, lastStep }: Pick<ProcedureOptions, 'interrupt' | 'lastStep'>,
     run: () => Promise<void>,
   ): Promise<void> {
-    const { procedure, isRepair } = context
-    const prepared = this.#unfinished.get(procedure) ?? (await prepare(context))
-    this.#unfinished.set(procedure, prepared)
+    const { procedure, values, isRepair } = context
+    const job = JSON.stringify([procedure, values])
+    const prepared = this.#unfinished.get(job) ?? (await prepare(context))
+    this.#unfinished.set(job, prepared)
     await run()
     if (interrupt !== undefined || lastStep !== undefined) return
-    this.#unfinished.delete(procedure)
+    this.#unfinished.delete(job)
     this.#running.push(this.#checkAll(prepared.filter(({ condition }) => !condition.isDisruptive)))
     this.#deferred.push(...prepared.filter(({ condition }) => condition.isDisruptive))
     if (!isRepair) await this.settle()
@@ -72,11 +73,9 @@ export class Postconditions {
 
 async function prepare(context: Context): Promise<readonly Prepared[]> {
   const all = conditionsOf(context.procedure).map(async (condition) => {
-    // Without a sample the procedure still runs: it may be the one that has to refuse.
-    const check = await Promise.try(condition.prepare, context).catch((error): Check => {
-      if (isBug(error)) throw error
-      return () => Promise.reject(new Unchecked(`no sample before it: ${lastSeen(error)}`))
-    })
+    const check = await Promise.try(condition.prepare, context).catch(
+      (error) => async () => noSample(error),
+    )
     return check === undefined ? [] : [{ context, condition, check }]
   })
   return (await Promise.all(all)).flat()

@@ -1,24 +1,94 @@
+import { BACKUP_STORED, EVERY_BACKUP_TESTED, NEWEST_BACKUP_TESTED } from './backups.ts'
 import type { Condition, Postcondition } from './condition.ts'
+import {
+  BARRIER_KEY_NEW,
+  KMS_KEY_ENABLED,
+  KMS_KEY_REPLACED,
+  ROOT_TOKEN_GENERATED,
+  SHARES_ROTATED,
+} from './keys.ts'
+import {
+  ALL_DISKS_NEW,
+  CERTIFICATE_RENEWED,
+  DOWNGRADED,
+  NAMED_DISKS_NEW,
+  NODES_RESTARTED,
+  SEAL_MIGRATED,
+  UPGRADED,
+} from './nodes.ts'
+import {
+  ORPHANS_DROPPED,
+  REVOCATIONS_REPEATED,
+  SECRET_UNDELETED,
+  SECRETS_RECOVERED,
+} from './secrets.ts'
+import {
+  ALL_NODES_VOTE,
+  DATA_REPLACED,
+  FIRST_REGION_SERVES,
+  NODES_STARTED,
+  SECOND_REGION_CLOSED,
+  SECOND_REGION_SERVES,
+  writesSucceed,
+} from './service.ts'
+
+/** The clients' token exists only in this cluster's data. So an empty cluster does not pass. */
+const SERVES = [ALL_NODES_VOTE, writesSucceed()]
 
 /** By the name of the procedure, so that a row also holds for the user's procedure of that name. */
 export const POSTCONDITIONS: Readonly<Record<string, Postcondition>> = {
-  backup: { conditions: [], changes: ['adds backups'] },
-  'generate-root-token': { conditions: [], changes: ['changes policies oncall'] },
-  'monthly-drill': { conditions: [], changes: ['adds backups'] },
-  'region-failback': { conditions: [], changes: ['adds raft-peers', 'removes raft-peers'] },
-  'region-failover': { conditions: [], changes: ['adds raft-peers', 'removes raft-peers'] },
+  'after-restore': { conditions: [REVOCATIONS_REPEATED] },
+  'audit-blocked': { conditions: [writesSucceed()] },
+  'audit-key-custody': { conditions: [EVERY_BACKUP_TESTED] },
+  backup: { conditions: [BACKUP_STORED], changes: ['adds backups'] },
+  'generate-root-token': {
+    conditions: [ROOT_TOKEN_GENERATED],
+    changes: ['changes policies oncall'],
+  },
+  'host-lost': { conditions: [writesSucceed(20)] },
+  'migrate-seal': { conditions: [SEAL_MIGRATED, ALL_NODES_VOTE] },
+  'monthly-drill': { conditions: [ALL_DISKS_NEW, ...SERVES], changes: ['adds backups'] },
+  'recover-quorum': { conditions: SERVES },
+  'recover-secrets': { conditions: [SECRETS_RECOVERED] },
+  'region-failback': {
+    conditions: [FIRST_REGION_SERVES, ...SERVES, SECOND_REGION_CLOSED],
+    changes: ['adds raft-peers', 'removes raft-peers'],
+  },
+  'region-failover': {
+    conditions: [SECOND_REGION_SERVES, ...SERVES],
+    changes: ['adds raft-peers', 'removes raft-peers'],
+  },
+  'renew-certificate': { conditions: [CERTIFICATE_RENEWED] },
+  'replace-disk': { conditions: [ALL_NODES_VOTE, NAMED_DISKS_NEW] },
+  'replace-node': { conditions: [ALL_NODES_VOTE, NAMED_DISKS_NEW] },
+  'restart-balancer': { conditions: [writesSucceed()] },
+  'restore-cluster': { conditions: SERVES },
+  'restore-in-place': { conditions: [DATA_REPLACED, ...SERVES] },
+  'restore-key': { conditions: [KMS_KEY_ENABLED, NODES_STARTED] },
+  'revoke-orphaned-credentials': { conditions: [ORPHANS_DROPPED] },
+  'rolling-restart': { conditions: [NODES_RESTARTED, NODES_STARTED] },
+  'rotate-barrier-key': { conditions: [BARRIER_KEY_NEW] },
   'rotate-kms-key': {
-    conditions: [],
+    conditions: [NODES_STARTED, KMS_KEY_REPLACED],
     changes: ['adds kms-keys', 'changes kms-aliases', 'adds backups'],
   },
   'rotate-recovery-keys': {
-    conditions: [],
+    conditions: [SHARES_ROTATED],
     changes: ['adds key-shares', 'changes key-shares', 'removes key-shares AWSPENDING'],
   },
+  'start-nodes': { conditions: [NODES_STARTED] },
+  'undelete-secret': { conditions: [SECRET_UNDELETED] },
+  'undo-upgrade': { conditions: [DOWNGRADED, ALL_NODES_VOTE] },
+  'unseal-nodes': { conditions: [NODES_STARTED] },
   // A new release may bring mounts and policies of its own.
-  upgrade: { conditions: [], changes: ['adds backups', 'adds secrets-engines', 'adds policies'] },
+  upgrade: {
+    conditions: [UPGRADED, ALL_NODES_VOTE],
+    changes: ['adds backups', 'adds secrets-engines', 'adds policies'],
+  },
+  'verify-backup': { conditions: [NEWEST_BACKUP_TESTED] },
+  'writes-fail': { conditions: [writesSucceed()] },
 }
 
-/** The conditions of a procedure. One with a name of the user's own has none. */
+/** The conditions of a procedure. A file that is run by its path has none. */
 export const conditionsOf = (procedure: string): readonly Condition[] =>
   POSTCONDITIONS[procedure]?.conditions ?? []

@@ -1,0 +1,230 @@
+import { hash } from 'node:crypto'
+import { Readable } from 'node:stream'
+import { s3Client } from '../../aws/aws.ts'
+import type { Cluster } from '../../cluster/cluster.ts'
+import { DockerCluster } from '../../cluster/docker-cluster.ts'
+import { timeInContainers } from '../../docker/engine.ts'
+import { StepFailed } from '../../runbook/operator.ts'
+import { readSnapshot, type Snapshot } from '../../snapshot/snapshot.ts'
+import { inNewFolder, unpack } from '../../snapshot/unpack.ts'
+import { type Condition, type Context, Unchecked } from './condition.ts'
+import { stateOfKey } from './keys.ts'
+import { inServingRegion, observe } from './service.ts'
+
+/** An object in the bucket, or a file in the project's backup folder. */
+export type Stored = {
+  /** Its URL, or `host:path`. */
+  readonly name: string
+  /** When it was written, in seconds since 1970. */
+  readonly atSeconds: number
+  readonly bytes: number
+  readonly read: () => Promise<Buffer>
+  /** Overwrites it, and returns the function that undoes this. */
+  readonly replace: (content: Buffer) => Promise<() => Promise<unknown>>
+}
+
+/** The snapshot of an empty cluster has about 20 KiB. Checksums and logs are smaller than this. */
+const SMALLEST_BYTES = 4096
+
+export const BACKUP_STORED: Condition = {
+  id: 'backup-stored',
+  title: 'a new, valid snapshot of this cluster is stored',
+  prepare({ cluster }) {
+    // Archives and S3 have whole seconds.
+    const begunSeconds = Math.floor(timeInContainers() / 1000)
+    return (signal) =>
+      inServingRegion(cluster, async (serving) => {
+        const added = (await listStored(serving)).filter((each) => each.atSeconds >= begunSeconds)
+        if (added.length === 0) throw new Error(`nothing new is in ${placeOf(serving)}`)
+        const source = await observe(serving, signal, () => identify(serving))
+        const findProblem = (snapshot: Snapshot) => whyUseless(snapshot, source, begunSeconds)
+        const found: Finding[] = []
+        for (const stored of added) found.push(...(await examine(stored, findProblem)))
+        const good = found.find(({ is }) => is === undefined)
+        if (good) return good.name
+        const describe = (all: Finding[]) =>
+          all.map(({ name, is }) => `${name} is ${is}`).join('; ')
+        const locked = found.filter(({ isLocked }) => isLocked)
+        if (locked.length > 0) throw new Unchecked(describe(locked))
+        throw new Error(describe(found) || `${added[0]?.name} is an empty archive`)
+      })
+  },
+}
+
+/** `is`: what a file is instead of a usable backup. `isLocked`: only the team can tell. */
+type Finding = {
+  readonly name: string
+  readonly is?: string | undefined
+  readonly isLocked?: boolean
+}
+
+async function examine(
+  stored: Stored,
+  findProblem: (snapshot: Snapshot) => Promise<string | undefined>,
+): Promise<readonly Finding[]> {
+  const content = Readable.from([await stored.read()])
+  return inNewFolder(async (folder) => {
+    const found: Finding[] = []
+    for await (const item of unpack(stored.name, content, folder)) {
+      const { name } = item
+      if (item.content)
+        found.push({ name, is: await findProblem(await readSnapshot(item.content)) })
+      else if (!item.isLocked || stored.bytes >= SMALLEST_BYTES) found.push(item)
+      else found.push({ name, is: `too small for a snapshot: ${stored.bytes} bytes` })
+    }
+    return found
+  })
+}
+
+type Source = {
+  readonly cluster: Cluster
+  readonly mount?: string | undefined
+  readonly seal: string
+}
+
+/** The cluster's ID is encrypted in a snapshot. The random ID of a mount is not. */
+async function identify(cluster: Cluster): Promise<Source> {
+  const vault = cluster.vault('balancer')
+  type Mounts = { readonly data: Readonly<Record<string, { readonly uuid: string }>> }
+  const { data } = await vault.call<Mounts>('GET', 'sys/mounts')
+  const { type } = await vault.call<{ readonly type: string }>('GET', 'sys/seal-status')
+  return { cluster, mount: data['secret/']?.uuid, seal: type }
+}
+
+async function whyUseless(
+  { problem, mounts, savedAt = '', seal }: Snapshot,
+  source: Source,
+  begunSeconds: number,
+): Promise<string | undefined> {
+  if (problem !== undefined) return problem
+  if (!mounts.some(({ id }) => id === source.mount)) return 'a snapshot of another cluster'
+  if (!(Date.parse(savedAt) >= begunSeconds * 1000)) return `an old snapshot, saved at ${savedAt}`
+  if (seal?.type !== source.seal) return `a snapshot for the seal ${seal?.type}, not ${source.seal}`
+  for (const key of seal.type === 'awskms' ? seal.keyIds : []) {
+    const state = await stateOfKey(source.cluster, key)
+    if (state !== 'Enabled') return `a snapshot whose KMS key is ${state}`
+  }
+  return undefined
+}
+
+/**
+ * A procedure that only reads leaves no trace. It does its job if it can tell a good backup from a
+ * damaged one. So it is run again with a damaged one, and once more without: it may fail on any rerun.
+ */
+const noticesDamage = (which: 'newest' | 'oldest'): Condition => ({
+  id: 'damage-noticed',
+  title: `it fails when the ${which} backup is damaged`,
+  isDisruptive: true,
+  prepare: (context) => () =>
+    inServingRegion(context.cluster, async (serving) => {
+      const stored = (await listBackups(serving)).at(which === 'newest' ? -1 : 0)
+      if (stored === undefined) throw new Error(`it passed with no backup in ${placeOf(serving)}`)
+      const damaged = Buffer.from(await stored.read())
+      damaged.fill(0, damaged.length >> 1, (damaged.length >> 1) + 512)
+      const undo = await stored.replace(damaged)
+      const step = await rerun(context, `with ${stored.name} damaged`).finally(undo)
+      if (step === undefined) throw new Error(`it passed with ${stored.name} damaged`)
+      if ((await rerun(context, 'with the backup intact')) !== undefined) {
+        throw new Unchecked('it fails on a rerun even when the backup is intact')
+      }
+      return `it stopped at step ${step}`
+    }),
+})
+
+export const NEWEST_BACKUP_TESTED = noticesDamage('newest')
+export const EVERY_BACKUP_TESTED = noticesDamage('oldest')
+
+/** Returns the number of the step that failed. */
+async function rerun({ events, procedure, runAgain }: Context, how: string) {
+  events.add({ type: 'note', text: `${procedure} is run again, ${how}` })
+  try {
+    await runAgain()
+    return undefined
+  } catch (error) {
+    if (error instanceof StepFailed) return error.number
+    throw error
+  }
+}
+
+const bucketOf = (cluster: Cluster): string =>
+  cluster instanceof DockerCluster ? cluster.bucket : cluster.names.bucket
+
+const placeOf = (cluster: Cluster): string =>
+  [`s3://${bucketOf(cluster)}`, cluster.names.backupFolder].filter(Boolean).join(' or ')
+
+/** What is stored and large enough for a snapshot, the newest last. */
+export const listBackups = async (cluster: Cluster): Promise<readonly Stored[]> =>
+  (await listStored(cluster)).filter(({ bytes }) => bytes >= SMALLEST_BYTES)
+
+const listStored = async (cluster: Cluster): Promise<readonly Stored[]> =>
+  [...(await listObjects(cluster)), ...(await listFiles(cluster))].sort(
+    (a, b) => a.atSeconds - b.atSeconds,
+  )
+
+async function listObjects(cluster: Cluster): Promise<readonly Stored[]> {
+  const sdk = await import('@aws-sdk/client-s3')
+  const region = cluster instanceof DockerCluster ? cluster.region.name : undefined
+  const connect = () => s3Client(cluster.data.awsUrl, region)
+  const Bucket = bucketOf(cluster)
+  const get = async (Key: string) => {
+    using s3 = await connect()
+    const { Body, Metadata = {} } = await s3.send(new sdk.GetObjectCommand({ Bucket, Key }))
+    return { content: Buffer.from((await Body?.transformToByteArray()) ?? []), Metadata }
+  }
+  const replace = async (Key: string, Body: Buffer) => {
+    const old = await get(Key)
+    // As if the job had uploaded a bad file: a checksum in the metadata is that of the new content.
+    const [oldSum, newSum] = [hash('sha256', old.content), hash('sha256', Body)]
+    const Metadata = JSON.parse(JSON.stringify(old.Metadata).replaceAll(oldSum, newSum))
+    using s3 = await connect()
+    const { VersionId } = await s3.send(new sdk.PutObjectCommand({ Bucket, Key, Body, Metadata }))
+    return async () => {
+      using again = await connect()
+      await again.send(new sdk.DeleteObjectCommand({ Bucket, Key, VersionId }))
+    }
+  }
+  using client = await connect()
+  const pages = await Array.fromAsync(sdk.paginateListObjectsV2({ client }, { Bucket }))
+  return pages
+    .flatMap(({ Contents = [] }) => Contents)
+    .map(({ Key = '', LastModified, Size = 0 }) => ({
+      name: `s3://${Bucket}/${Key}`,
+      atSeconds: Number(LastModified) / 1000,
+      bytes: Size,
+      read: async () => (await get(Key)).content,
+      replace: (content) => replace(Key, content),
+    }))
+}
+
+/** The folder may be on the operator's host or on a node. */
+async function listFiles(cluster: Cluster): Promise<readonly Stored[]> {
+  const folder = cluster.names.backupFolder
+  if (folder === undefined) return []
+  const hosts = ['operator', ...cluster.nodes].map(async (host) => {
+    const shell = await (host === 'operator' ? cluster.operator() : cluster.tools(host))
+    const find = ['find', folder, '-type', 'f', '-printf', String.raw`%T@ %s %p\n`]
+    const { output } = await shell.exec(find, { withinMs: 15_000 })
+    return [...output.matchAll(/^([\d.]+) (\d+) (.+)$/gm)].map(
+      ([, at, bytes, path = '']): Stored => {
+        // In place, so that the file keeps its owner and its time.
+        const overwrite = async (content: Buffer) => {
+          await shell.put([{ path: '/tmp/replacement', content }])
+          const script = 'cat /tmp/replacement > "$0" && touch -d "@$1" "$0" && rm /tmp/replacement'
+          await shell.exec(['sh', '-c', script, path, String(at)], { withinMs: 15_000 })
+        }
+        return {
+          name: `${host}:${path}`,
+          atSeconds: Number(at),
+          bytes: Number(bytes),
+          read: () => shell.read(path),
+          async replace(content) {
+            const old = await shell.read(path)
+            await overwrite(content)
+            return () => overwrite(old)
+          },
+        }
+      },
+    )
+  })
+  return (await Promise.all(hosts)).flat()
+}

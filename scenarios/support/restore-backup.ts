@@ -1,0 +1,64 @@
+import { createReadStream } from 'node:fs'
+import { Readable } from 'node:stream'
+import type { Drill } from 'vault-drill'
+import { CREDENTIALS, REGION } from '../../harness/aws/aws.ts'
+import { type KmsAccess, startIsolatedServer } from '../../harness/backup/isolated-server.ts'
+import { compareSecrets, readSecrets } from '../../harness/backup/read-secrets.ts'
+import { restore } from '../../harness/backup/restore.ts'
+import type { DockerCluster } from '../../harness/cluster/docker-cluster.ts'
+import { connectEngine } from '../../harness/docker/engine.ts'
+import { removeRun } from '../../harness/docker/sweep.ts'
+import { resolveImages } from '../../harness/images/images.ts'
+import { Secret } from '../../harness/lib/secret.ts'
+import { listBackups } from '../../harness/run/postconditions/backups.ts'
+import { readSnapshot } from '../../harness/snapshot/snapshot.ts'
+import { inNewFolder, save, unpack } from '../../harness/snapshot/unpack.ts'
+
+/**
+ * Restores the newest stored snapshot into an isolated server, and reads its secrets. The postcondition
+ * of `backup` only inspects the file, because a restore takes 10 s.
+ */
+export const checkRestore = (drill: Drill): Promise<void> =>
+  inNewFolder(async (folder) => {
+    const found = await findNewest(drill.docker, folder)
+    // It is encrypted, and the postcondition has said so.
+    if (found === undefined) return
+    const title = 'an isolated server restores the backup, and reads all its secrets'
+    await drill.check({ id: 'backup-restores', title }, 'yes', () => restoreAndRead(drill, found))
+  })
+
+async function findNewest(cluster: DockerCluster, folder: string): Promise<string | undefined> {
+  for (const { name, read } of (await listBackups(cluster)).toReversed()) {
+    for await (const { content } of unpack(name, Readable.from([await read()]), folder)) {
+      if (content !== undefined) return save(content, folder)
+    }
+  }
+  return undefined
+}
+
+async function restoreAndRead({ docker: cluster, signal }: Drill, path: string): Promise<string> {
+  const { product, version, keys, rootToken, awsUrl } = cluster.data
+  const { seal, ...snapshot } = await readSnapshot(createReadStream(path))
+  if (seal === undefined) return `it is ${snapshot.problem}`
+  const engine = await connectEngine()
+  const images = await resolveImages(engine, [product, 'toolbox'], { version, signal })
+  const kms: KmsAccess = {
+    keyId: seal.keyIds[0] ?? '',
+    region: REGION,
+    endpoint: new URL(awsUrl),
+    accessKeyId: CREDENTIALS.accessKeyId,
+    secretAccessKey: new Secret(CREDENTIALS.secretAccessKey),
+    sessionToken: undefined,
+  }
+  const run = `${cluster.data.run}-restore`
+  try {
+    const parts = { server: images[product], toolbox: images.toolbox }
+    const access = seal.type === 'shamir' ? undefined : kms
+    const server = await startIsolatedServer(engine, run, parts, access, signal)
+    await restore(server, path, { ...snapshot, seal }, keys)
+    const { check } = compareSecrets(await readSecrets(server.api.withToken(rootToken), snapshot))
+    return check?.holds ? 'yes' : `it reads ${check?.found ?? 'nothing'}`
+  } finally {
+    await removeRun(engine.docker, run)
+  }
+}
