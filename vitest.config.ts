@@ -22,6 +22,9 @@ const KNOWN_BUGS = 'harness/run/known-bugs.contract.test.ts'
 /** Sabotage that each tested objective has to notice. */
 const CONTROLS = 'harness/selftest/controls.contract.test.ts'
 
+/** Each scenario with `true` in the place of one of its procedures. */
+const IDLE = 'harness/selftest/idle.contract.test.ts'
+
 /** Small projects, and the answer that each has to get. */
 const CASES = 'harness/selftest/cases.contract.test.ts'
 
@@ -57,7 +60,7 @@ export default defineConfig({
         test: {
           name: 'contract',
           include: ['harness/**/*.contract.test.ts'],
-          exclude: [...SLOW, KNOWN_BUGS, CONTROLS, CASES, FAULTS, KUBERNETES],
+          exclude: [...SLOW, KNOWN_BUGS, CONTROLS, IDLE, CASES, FAULTS, KUBERNETES],
           ...NATIVE,
           ...WITH_CLUSTERS,
         },
@@ -67,6 +70,15 @@ export default defineConfig({
       { test: { name: 'slow', include: SLOW, ...WITH_CLUSTERS } },
       { test: { name: 'known-bugs', include: [KNOWN_BUGS], testTimeout: 900_000 } },
       { test: { name: 'controls', include: [CONTROLS], ...NATIVE, testTimeout: 1_800_000 } },
+      {
+        test: {
+          name: 'idle',
+          include: [IDLE],
+          ...NATIVE,
+          testTimeout: 1_800_000,
+          maxConcurrency: 2,
+        },
+      },
       { test: { name: 'cases', include: [CASES], ...NATIVE, testTimeout: 1_800_000 } },
     ],
   },

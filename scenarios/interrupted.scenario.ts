@@ -68,7 +68,7 @@ const interrupted = (
     suites: [suite],
     objectives: [isRestore ? rpo() : noLostWrites()],
     deadlineMs: minutes(10),
-    procedures: { backup: {}, [procedure]: values },
+    procedures: { ...(isRestore && { backup: {} }), [procedure]: values },
     async body(drill) {
       if (isRestore) await drill.runProcedure('backup')
       await drill.operator()

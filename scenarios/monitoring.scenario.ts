@@ -82,6 +82,7 @@ export default {
     suites,
     cluster,
     fault: jobFails('backup', 26),
+    procedures: { backup: {} },
     repair: procedureOfAlert('VaultBackupTooOld'),
     objectives: [fires('VaultBackupTooOld', minutes(5)), noOutage()],
   }),
@@ -106,7 +107,7 @@ export default {
     suites,
     cluster,
     objectives: [fires('VaultWritesFail', minutes(1), seconds(15)), rto(), noLostWrites()],
-    procedures: { 'start-nodes': {} },
+    procedures: { 'writes-fail': {}, 'start-nodes': {} },
     async body(drill) {
       await drill.operator()
       await drill.inject(diskHangs())
@@ -120,6 +121,7 @@ export default {
     suites,
     cluster,
     objectives: [fires('VaultSealedOrDown', minutes(1)), noLostWrites()],
+    procedures: { 'start-nodes': {} },
     async body(drill) {
       await drill.operator()
       await drill.inject(seal())

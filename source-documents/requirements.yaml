@@ -183,6 +183,11 @@
   scenarios: [runbook:rotate-barrier-key, runbook:rolling-restart]
   controls: [barrier-key-kept, old-leader-not-restarted]
 
+- title: Recovery keys and the KMS key are rotated, and a root token is generated
+  source: RB 5.3
+  scenarios: [runbook:rotate-recovery-keys, runbook:rotate-kms-key, runbook:generate-root-token]
+  controls: [new-shares-not-activated, kms-alias-not-moved, no-root-token]
+
 - title: A deleted secret is recovered
   source: RB 6.3
   scenarios: [deleted-secrets:soft-delete, deleted-secrets:tenant]
@@ -204,6 +209,11 @@
   source: RB 3.1
   scenarios: [backup-job, runbook:backup]
   controls: [careless-backup-job]
+
+- title: The newest backup is verified
+  source: RB 3.3
+  scenarios: [runbook:verify-backup]
+  controls: [oldest-backup-verified]
 
 - title: Cron makes the backups
   source: RB 3.1
@@ -305,20 +315,10 @@
 
 # Not tested.
 
-- title: Recovery keys and the KMS key are rotated, and a root token is generated
-  source: RB 5.3
-  not-tested: the procedures run, but nothing checks their result
-  scenarios: [runbook:rotate-recovery-keys, runbook:rotate-kms-key, runbook:generate-root-token]
-
 - title: Key shares are stored in AWS Secrets Manager
   source: RB 9.1
   not-tested: vault-drill stores them there itself
   scenarios: [runbook:audit-key-custody]
-
-- title: The newest backup is verified each week
-  source: RB 3.3
-  not-tested: the procedure runs once, and nothing checks its result
-  scenarios: [runbook:verify-backup]
 
 - title: An alert fires when a standby lags behind
   source: RB 7.1

@@ -55,11 +55,12 @@ const SLOW = {
   slow: [vitest('slow')],
   'known-bugs': [vitest('known-bugs')],
   controls: [vitest('controls')],
+  idle: [vitest('idle')],
   cases: [vitest('cases')],
 }
 
 /** These parts take the names of the tests to run. */
-const WITH_NAMES = ['controls', 'cases']
+const WITH_NAMES = ['controls', 'idle', 'cases']
 
 export const testCommand = (): Command =>
   new Command('test')

@@ -173,6 +173,44 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
     ],
     failsWith: [{ check: 'postcondition:barrier-key-new' }],
   },
+  'new-shares-not-activated': {
+    scenario: 'runbook:rotate-recovery-keys',
+    edits: [
+      ['runbook/rotate-recovery-keys.md', 'give AWSPENDING', 'echo verification successful'],
+      [
+        'runbook/rotate-recovery-keys.md',
+        'make_root_token AWSCURRENT',
+        'make_root_token AWSPREVIOUS',
+      ],
+    ],
+    failsWith: [{ check: 'postcondition:old-shares-refused' }],
+  },
+  'kms-alias-not-moved': {
+    scenario: 'runbook:rotate-kms-key',
+    edits: [
+      ['runbook/rotate-kms-key.md', 'aws kms update-alias', ': aws kms update-alias'],
+      ['runbook/rotate-kms-key.md', 'grep -aFf new-key', 'cat'],
+    ],
+    failsWith: [{ check: 'postcondition:kms-key-new' }],
+  },
+  'no-root-token': {
+    scenario: 'runbook:generate-root-token',
+    edits: [
+      [
+        'runbook/generate-root-token.md',
+        'if root=$(make_root_token $generation); then',
+        'echo Revoked token; if false; then',
+      ],
+    ],
+    failsWith: [{ check: 'postcondition:root-token-generated' }],
+  },
+  'oldest-backup-verified': {
+    scenario: 'runbook:verify-backup',
+    edits: [
+      ['runbook/verify-backup.md', '$(list_backups | tail -n 1)', '$(list_backups | sed -n 1p)'],
+    ],
+    failsWith: [{ check: 'postcondition:damage-noticed' }],
+  },
   'old-leader-not-restarted': {
     scenario: 'runbook:rolling-restart',
     edits: [['runbook/rolling-restart.md', 'restart_node $old && sleep 10 && ', '']],
