@@ -1,5 +1,6 @@
 import type { Cluster } from '../../cluster/cluster.ts'
-import { isBug, lastSeen } from '../../lib/until.ts'
+import { seconds } from '../../lib/time.ts'
+import { isBug, lastSeen, until } from '../../lib/until.ts'
 import type { ChangeRule } from '../../record/changes.ts'
 import type { EventLog } from '../../record/record.ts'
 import type { Values } from '../../runbook/substitutions.ts'
@@ -24,8 +25,7 @@ export type Condition = {
    */
   readonly isDisruptive?: true
   /**
-   * Called before the first step. It samples what the check compares with. Before a repair, its
-   * time counts into the recovery, so it must not wait for anything there.
+   * Called before the first step. It reads the cluster only through {@link takeSample}.
    * @returns `undefined`: the condition does not apply to this cluster
    */
   readonly prepare: (context: Context) => Promise<Check | undefined> | Check | undefined
@@ -57,17 +57,20 @@ export class Unchecked extends Error {
 }
 
 /**
- * Takes a sample while the procedure starts, so that it delays no repair. It needs milliseconds, and
- * a shell takes longer to open.
- * @returns a function for the check. It throws {@link Unchecked} if the sample has failed.
+ * Reads what a check compares with. Before a repair it reads once, while the procedure starts, so that
+ * it delays nothing. Without a sample the procedure still runs: it may be one that has to refuse.
+ * @returns a function for the check. It throws {@link Unchecked} if there is no sample.
  */
-export function sampleInBackground<T>(sample: Promise<T>): () => Promise<T> {
-  sample.catch(() => {}) // thrown by the check
-  return () => sample.catch(noSample)
-}
-
-/** Without a sample the procedure still runs: it may be one that has to refuse. */
-export function noSample(cause: unknown): never {
-  if (isBug(cause)) throw cause
-  throw new Unchecked(`there is no sample from before it: ${lastSeen(cause)}`, { cause })
+export async function takeSample<T>(
+  { isRepair }: Context,
+  read: () => Promise<T>,
+): Promise<() => Promise<T>> {
+  const wait = { withinMs: isRepair ? 0 : seconds(20), everyMs: 250 }
+  const sample = until('there is a sample', read, wait).catch((cause) => {
+    if (isBug(cause)) throw cause
+    throw new Unchecked(`there is no sample from before it: ${lastSeen(cause)}`, { cause })
+  })
+  const ended = sample.catch(() => {}) // thrown by the check
+  if (!isRepair) await ended
+  return () => sample
 }

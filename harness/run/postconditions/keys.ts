@@ -8,18 +8,20 @@ import { NotYet } from '../../lib/until.ts'
 import { readSnapshot } from '../../snapshot/snapshot.ts'
 import { VaultError } from '../../vault/api.ts'
 import { generateRootToken } from '../../vault/root-token.ts'
-import { type Condition, type Context, Unchecked } from './condition.ts'
+import { type Condition, type Context, takeSample, Unchecked } from './condition.ts'
 import { observe } from './service.ts'
 
 export const BARRIER_KEY_NEW: Condition = {
   id: 'barrier-key-new',
   title: 'the barrier key is new',
-  async prepare({ cluster }) {
+  async prepare(context) {
+    const { cluster } = context
     type Status = { readonly data: { readonly term: number } }
     const findTerm = async () =>
       (await cluster.vault('balancer').call<Status>('GET', 'sys/key-status')).data.term
-    const before = await findTerm()
+    const sample = await takeSample(context, findTerm)
     return async (signal) => {
+      const before = await sample()
       const term = await observe(cluster, signal, findTerm)
       if (term <= before) throw new Error(`new data is still encrypted with key ${term}`)
       return `key ${term} has replaced key ${before}`
@@ -30,14 +32,18 @@ export const BARRIER_KEY_NEW: Condition = {
 export const SHARES_ROTATED: Condition = {
   id: 'old-shares-refused',
   title: 'the old key shares are refused, and the stored ones are accepted',
-  async prepare({ cluster }) {
-    const stored = await readStoredShares(cluster)
-    // An earlier rotation on this cluster has replaced the first ones, and may have stored its own.
-    const old = (await areAccepted(cluster, stored)) ? stored : cluster.data.keys
-    if (old !== stored && !(await areAccepted(cluster, old))) {
+  async prepare(context) {
+    const { cluster } = context
+    const sample = await takeSample(context, async () => {
+      const stored = await readStoredShares(cluster)
+      // An earlier rotation on this cluster has replaced the first ones, and may have stored its own.
+      for (const old of [stored, cluster.data.keys]) {
+        if (await areAccepted(cluster, old)) return { stored, old }
+      }
       throw new Error('an earlier rotation has not stored its shares')
-    }
+    })
     return async (signal) => {
+      const { stored, old } = await sample()
       const accepts = (shares: readonly Secret[]) =>
         observe(cluster, signal, () => areAccepted(cluster, shares))
       if (await accepts(old)) throw new Error('the old shares still generate a root token')
@@ -81,8 +87,9 @@ export const KMS_KEY_REPLACED: Condition = {
   isDisruptive: true,
   async prepare(context) {
     const { cluster } = context
-    const before = await findSealKeys(cluster)
+    const sample = await takeSample(context, () => findSealKeys(cluster))
     return async (signal) => {
+      const before = await sample()
       const now = await observe(cluster, signal, () => findSealKeys(cluster))
       if (now.length === 0) throw new Error('the seal has no KMS key')
       const kept = now.find((key) => before.includes(key))
@@ -155,11 +162,13 @@ export const KMS_KEY_ENABLED: Condition = {
 export const ROOT_TOKEN_GENERATED: Condition = {
   id: 'root-token-generated',
   title: 'key shares have generated a root token',
-  async prepare({ cluster }) {
+  async prepare(context) {
+    const { cluster } = context
     const readLogs = async () => Object.values(await cluster.logs()).join('\n')
     const count = (log: string) => log.match(/\broot generation finished\b/g)?.length ?? 0
-    const before = count(await readLogs())
+    const sample = await takeSample(context, readLogs)
     return async () => {
+      const before = count(await sample())
       const log = await readLogs()
       if (count(log) > before) return 'the leader has logged it'
       if (!/\[INFO\]|"@level":"info"/.test(log)) throw new Unchecked('it needs log_level "info"')

@@ -4,7 +4,7 @@ import type { Cluster } from '../../cluster/cluster.ts'
 import { timeInContainers } from '../../docker/engine.ts'
 import { NotYet } from '../../lib/until.ts'
 import { compareVersions } from '../../vault/products.ts'
-import { type Condition, type Context, sampleInBackground, Unchecked } from './condition.ts'
+import { type Condition, type Context, takeSample, Unchecked } from './condition.ts'
 import { eventually, inServingRegion } from './service.ts'
 
 /** One fact of each node. */
@@ -64,12 +64,13 @@ export const NAMED_DISKS_NEW = disksAreNew(
 const versionIs = (title: string, direction: 1 | -1): Condition => ({
   id: 'version-installed',
   title,
-  prepare({ cluster, values }) {
+  async prepare(context) {
+    const { cluster, values } = context
     const findVersions = () =>
       ofNodes(cluster.nodes, async (node) => (await cluster.runningOn(node)).version)
     // A package has a revision: 2.0.1-1.
     const wanted = values.version?.replace(/-\d+$/, '')
-    const sample = wanted ? undefined : sampleInBackground(findVersions())
+    const sample = wanted ? undefined : await takeSample(context, findVersions)
     return async (signal) => {
       const before = [...((await sample?.())?.values() ?? [])]
       return eventually(cluster, signal, async () => {
@@ -91,10 +92,11 @@ export const DOWNGRADED = versionIs('all nodes run the old version', -1)
 export const SEAL_MIGRATED: Condition = {
   id: 'seal-migrated',
   title: 'all nodes have the new seal',
-  prepare({ cluster, values }) {
+  async prepare(context) {
+    const { cluster, values } = context
     type Status = { readonly type: string; readonly migration: boolean }
     const statusOf = (name: string) => cluster.vault(name).call<Status>('GET', 'sys/seal-status')
-    const sample = values.seal ? undefined : sampleInBackground(statusOf('balancer'))
+    const sample = values.seal ? undefined : await takeSample(context, () => statusOf('balancer'))
     return async (signal) => {
       const wanted = values.seal || ((await sample?.())?.type === 'shamir' ? 'awskms' : 'shamir')
       return eventually(cluster, signal, async () => {
@@ -111,10 +113,11 @@ export const SEAL_MIGRATED: Condition = {
 export const CERTIFICATE_RENEWED: Condition = {
   id: 'certificate-renewed',
   title: 'the node presents a new certificate that clients trust',
-  prepare({ cluster, values: { node: named } }) {
-    const nodes = named ? [named] : cluster.nodes
+  async prepare(context) {
+    const { cluster, values } = context
+    const nodes = values.node ? [values.node] : cluster.nodes
     const findAll = () => ofNodes(nodes, (node) => certificateOf(cluster, node))
-    const sample = sampleInBackground(findAll())
+    const sample = await takeSample(context, findAll)
     return async (signal) => {
       const before = await sample()
       return eventually(cluster, signal, async () => {

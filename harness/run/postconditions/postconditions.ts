@@ -2,7 +2,7 @@ import { isOfDocker } from '../../docker/containers.ts'
 import { describeMissed } from '../../judge/postconditions.ts'
 import { isBug, lastSeen } from '../../lib/until.ts'
 import type { ProcedureOptions } from '../../runbook/operator.ts'
-import { type Check, type Condition, type Context, noSample, Unchecked } from './condition.ts'
+import { type Check, type Condition, type Context, Unchecked } from './condition.ts'
 import { conditionsOf } from './table.ts'
 
 type Prepared = { readonly context: Context; readonly condition: Condition; readonly check: Check }
@@ -73,9 +73,7 @@ export class Postconditions {
 
 async function prepare(context: Context): Promise<readonly Prepared[]> {
   const all = conditionsOf(context.procedure).map(async (condition) => {
-    const check = await Promise.try(condition.prepare, context).catch(
-      (error) => async () => noSample(error),
-    )
+    const check = await condition.prepare(context)
     return check === undefined ? [] : [{ context, condition, check }]
   })
   return (await Promise.all(all)).flat()

@@ -3,7 +3,7 @@ import { asDocker } from '../../cluster/docker-cluster.ts'
 import { fingerprintsBelow } from '../../faults/data.ts'
 import { NotYet } from '../../lib/until.ts'
 import { listKeys, VaultError } from '../../vault/api.ts'
-import { type Condition, sampleInBackground, Unchecked } from './condition.ts'
+import { type Condition, takeSample, Unchecked } from './condition.ts'
 import { eventually, inServingRegion, PROBES } from './service.ts'
 
 /** Folders of `secret/` that change during any procedure: see `traffic/clients.ts`. */
@@ -13,9 +13,11 @@ const BUSY = ['journal', 'register', 'deleted', PROBES]
 export const SECRETS_RECOVERED: Condition = {
   id: 'secrets-recovered',
   title: 'a lost secret is back, and the others are unchanged',
-  prepare({ cluster, values: { under: path = '' } }) {
+  async prepare(context) {
+    const { cluster, values } = context
+    const path = values.under ?? ''
     const read = () => fingerprintsBelow(cluster, path, BUSY)
-    const sample = sampleInBackground(read())
+    const sample = await takeSample(context, read)
     return async (signal) => {
       const before = await sample()
       const now = await eventually(cluster, signal, read)
@@ -37,8 +39,9 @@ export const SECRET_UNDELETED: Condition = {
     type Response = { readonly data: { readonly data: unknown; readonly current_version: number } }
     const get = async (path: string) =>
       (await cluster.vault('balancer').call<Response>('GET', `secret/${path}`)).data
-    const { current_version: version } = await get(`metadata/${values.path}`)
+    const sample = await takeSample(context, () => get(`metadata/${values.path}`))
     return async () => {
+      const { current_version: version } = await sample()
       const readValue = async (query: string) => {
         const { data } = await get(`data/${values.path}${query}`).catch(orNothing)
         return JSON.stringify(data)

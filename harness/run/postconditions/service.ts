@@ -7,7 +7,7 @@ import { HttpClient } from '../../lib/http.ts'
 import { seconds } from '../../lib/time.ts'
 import { lastSeen, NeverHappened, NotYet, until } from '../../lib/until.ts'
 import { VaultApi, VaultError } from '../../vault/api.ts'
-import { type Condition, sampleInBackground, Unchecked } from './condition.ts'
+import { type Condition, takeSample, Unchecked } from './condition.ts'
 
 /** The folder of `secret/` to which checks write. No client uses it. */
 export const PROBES = 'postconditions'
@@ -137,11 +137,12 @@ export const SECOND_REGION_CLOSED: Condition = {
 export const DATA_REPLACED: Condition = {
   id: 'data-replaced',
   title: 'the data is that of a backup',
-  prepare({ cluster }) {
+  async prepare(context) {
+    const { cluster } = context
     const path = `secret/data/${PROBES}/${randomUUID()}`
     const call = (method: string, body?: object) =>
       inServingRegion(cluster, (each) => each.vault('balancer').call(method, path, { body }))
-    const written = sampleInBackground(call('POST', { data: {} }))
+    const written = await takeSample(context, () => call('POST', { data: {} }))
     return async (signal) => {
       await written()
       return eventually(cluster, signal, async () => {
