@@ -88,10 +88,14 @@ type Mount = {
   readonly config?: object
 }
 
+/** Nobody can disable these engines, and a new release may add or tune them. */
+const BUILT_IN = /^(system|identity|cubbyhole|agent[_-]registry)$/
+
 /** A mount that was disabled and enabled again has lost its data. Only its accessor shows that. */
 async function readMounts(api: VaultApi, path: string): Promise<Items> {
   const mounts = await get<Record<string, Mount> | null>(api, path)
-  return mapValues(mounts ?? {}, ({ type, accessor, options, config }) => {
+  const ofUsers = Object.entries(mounts ?? {}).filter(([, { type }]) => !BUILT_IN.test(type))
+  return mapValues(Object.fromEntries(ofUsers), ({ type, accessor, options, config }) => {
     return { type, accessor, ...options, ...config }
   })
 }
