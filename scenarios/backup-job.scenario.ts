@@ -10,6 +10,7 @@ import {
   scenario,
 } from 'vault-drill'
 import { HOME } from '../harness/docker/containers.ts'
+import { PATH } from '../harness/runbook/terminal.ts'
 import { failedStepOf } from './support/failed-step.ts'
 
 const JOB = `${HOME}/runbook/job.sh backup`
@@ -18,7 +19,7 @@ const COPIES = '/var/vault/backups'
 /** Runs a command on the operator's host as cron does, and returns its output. */
 async function run({ cluster }: Drill, command: string): Promise<string> {
   const host = await cluster.operator()
-  return host.script(`PATH=/opt/drill/bin:$PATH; { ${command}; } 2>&1 || true`, minutes(3))
+  return host.script(`PATH=${PATH}; { ${command}; } 2>&1 || true`, minutes(3))
 }
 
 const backups = (drill: Drill) => run(drill, `bash -c '. ~/runbook/lib.sh check; list_backups'`)
@@ -27,11 +28,8 @@ const backups = (drill: Drill) => run(drill, `bash -c '. ~/runbook/lib.sh check;
 async function runByCron(drill: Drill): Promise<string> {
   // Every minute instead of every half hour. Cron has neither the PATH nor the variables of the drill.
   const line = `grep -o '0,30 .*job.sh backup' ~/runbook/backup.md | sed 's/0,30/*/; s/$/; echo $? >> status/'`
-  const variables = `env | grep -E '^(AWS|VAULT_(BACKUP_BUCKET|HOSTNAME|KMS_ALIAS|NODES)=)'`
-  await run(
-    drill,
-    `ln -s /opt/drill/bin/* /usr/local/bin; cron; (${variables}; ${line}) | crontab -`,
-  )
+  const variables = `env | grep -E '^VAULT_'`
+  await run(drill, `cron; (${variables}; ${line}) | crontab -`)
   const readStatus = async () => {
     const status = (await run(drill, 'head -n 1 ~/status 2> /dev/null')).trim()
     if (status === '') throw new NotYet('no job has ended')

@@ -11,5 +11,6 @@ RUN echo 'path-exclude=/usr/lib/python3/dist-packages/awscli/examples/*' > /etc/
     rsyslog-relp systemd-standalone-sysusers unzip \
  && rm -rf /var/lib/apt/lists/* /var/cache/apt/*
 # Stubs take the place of these programs in /usr/bin, and call them here.
-RUN mkdir -p /opt/drill/real && cd /usr/bin && cp aws curl rsync scp /opt/drill/real/
+RUN mkdir -p /opt/drill/real && cd /usr/bin && cp aws curl /opt/drill/real/
+ENV PATH=/opt/drill/real:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 ENTRYPOINT ["/usr/bin/sleep", "infinity"]

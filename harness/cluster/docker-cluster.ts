@@ -20,6 +20,7 @@ import { aliasesOf, nodeAddressOf } from '../project/network.ts'
 import type { EventBody } from '../record/record.ts'
 import { serverConfig } from '../vault/config.ts'
 import { products } from '../vault/products.ts'
+import { BALANCER_CONFIG } from './balancer.ts'
 import { Cluster, type ClusterData, environmentOf, networkEnvironmentOf } from './cluster.ts'
 import { disksOf, SERVICE_UID, serviceFoldersOf } from './disks.ts'
 import {
@@ -33,7 +34,7 @@ import {
   SECOND_REGION,
 } from './layout.ts'
 import { Links } from './links.ts'
-import { kmsPluginOf, PROGRAMS, provideProgram } from './programs.ts'
+import { kmsPluginOf, PROGRAMS, provideProgram, REAL_PROGRAMS } from './programs.ts'
 
 /** Everything needed to use the cluster, also from another process. */
 export type DockerClusterData = ClusterData & {
@@ -74,6 +75,20 @@ const ROLE = {
   AWS_KMS_ENDPOINT: `http://aws:${AWS_PORT}`,
   AWS_ACCESS_KEY_ID: CREDENTIALS.accessKeyId,
   AWS_SECRET_ACCESS_KEY: CREDENTIALS.secretAccessKey,
+}
+
+const CLI_ROLE = {
+  AWS_ENDPOINT_URL: `http://aws:${AWS_PORT}`,
+  AWS_DEFAULT_REGION: FIRST_REGION.name,
+  ...ROLE,
+}
+
+/** `bin/aws` reads it. */
+const ROLE_FILE: File = {
+  path: '/opt/drill/role',
+  content: Object.entries(CLI_ROLE)
+    .map(([name, value]) => `export ${name}="\${${name}:-${value}}"\n`)
+    .join(''),
 }
 
 /**
@@ -166,7 +181,7 @@ export class DockerCluster extends Cluster {
   }
 
   /**
-   * A shell with iptables in a host's network namespace. For a node it is the SSH login, whether
+   * A shell with iptables in a host's network namespace. For a node or a load balancer it is the SSH login, whether
    * the server runs or not: it has the data, the audit logs, the configuration
    * and the programs of the operator's host.
    */
@@ -183,10 +198,11 @@ export class DockerCluster extends Cluster {
     const state = await container.state()
     if (state?.running) return container
     if (state !== undefined) await container.remove()
-    const { toolbox } = this.data.images
-    const spec = this.allNodes.includes(netns)
-      ? this.operatorSpec({ ...PROGRAMS, ...this.#disksOf(netns) }, netns)
-      : { image: toolbox, network: { of: this.netns(netns).name } }
+    const disks = this.#disksOf(this.#placeOf(netns))
+    const spec =
+      Object.keys(disks).length > 0
+        ? this.operatorSpec({ ...PROGRAMS, ...(await this.#sshSockets()), ...disks }, netns)
+        : { image: this.data.images.toolbox, network: { of: this.netns(netns).name } }
     await this.create({
       ...spec,
       name: container.name,
@@ -195,6 +211,13 @@ export class DockerCluster extends Cluster {
     }).catch(ignore(409)) // created concurrently
     await container.start()
     return container
+  }
+
+  /** The volume through which `ssh` reaches the hosts, with its mount point. */
+  async #sshSockets(): Promise<Readonly<Record<string, string>>> {
+    const Name = this.volume('ssh', 'sockets')
+    await this.docker.createVolume({ Name, Labels: labelsOf(this.data.run) })
+    return { [Name]: '/run/drill-ssh' }
   }
 
   /** A node's tools together with the Vault CLI, as an operator finds them after logging in. */
@@ -224,11 +247,13 @@ export class DockerCluster extends Cluster {
 
   volume = (node: string, what: string): string => `drill-${this.data.run}-${node}-${what}`
 
-  /** A node's volumes and their mount points. */
-  #disksOf = (node: string): Readonly<Record<string, string>> =>
-    Object.fromEntries(
-      [...disksOf(this.paths)].map(([folder, what]) => [this.volume(node, what), folder]),
-    )
+  /** The volumes of a node or a load balancer, and their mount points. Other hosts have none. */
+  #disksOf(host: string): Readonly<Record<string, string>> {
+    if (host === regionOf(host).balancer)
+      return { [this.volume(host, 'config')]: dirname(BALANCER_CONFIG) }
+    const disks = this.allNodes.includes(host) ? [...disksOf(this.paths)] : []
+    return Object.fromEntries(disks.map(([folder, what]) => [this.volume(host, what), folder]))
+  }
 
   /** Whether the node's host exists; its server may be down. */
   isThere = async (node: string): Promise<boolean> =>
@@ -427,7 +452,10 @@ export class DockerCluster extends Cluster {
     const container = this.container('operator')
     if ((await container.state())?.running) return container
     await container.remove()
-    await createContainer(this.docker, this.operatorSpec(PROGRAMS))
+    await createContainer(
+      this.docker,
+      this.operatorSpec({ ...PROGRAMS, ...(await this.#sshSockets()) }),
+    )
     await this.#link(container, this.data.images.server)
     // Snapshots are test-restored on this host, so it needs the KMS plugin too.
     const plugin = await kmsPluginOf(this.product, this.data.version)
@@ -451,9 +479,7 @@ export class DockerCluster extends Cluster {
       labels: labelsOf(this.data.run),
       network: { of: this.netns(netns).name },
       env: {
-        AWS_ENDPOINT_URL: `http://aws:${AWS_PORT}`,
-        AWS_DEFAULT_REGION: FIRST_REGION.name,
-        ...ROLE,
+        ...CLI_ROLE,
         ...environmentOf(this.names),
         BUCKET: this.names.bucket,
         ...networkEnvironmentOf(this.names),
@@ -467,10 +493,11 @@ export class DockerCluster extends Cluster {
       },
       volumes,
       files: [
+        ROLE_FILE,
         // A node has it on a disk.
         ...(netns === 'operator' ? [{ path: this.paths.ca, content: authority.ca }] : []),
         ...['vault', 'bao'].map((name) => ({
-          path: `/usr/bin/${name}`,
+          path: `${REAL_PROGRAMS}/${name}`,
           content: `#!/bin/sh\nexec ${CLI}/${program} "$@"\n`,
           mode: 0o755,
         })),

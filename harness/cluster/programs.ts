@@ -17,6 +17,12 @@ const FOLDER = '/opt/programs'
 export const PROGRAMS = { [VOLUME]: FOLDER }
 
 /**
+ * In the operator's image: the programs whose usual paths the stubs take. The harness's own scripts
+ * have it in their PATH, and procedures do not.
+ */
+export const REAL_PROGRAMS = '/opt/drill/real'
+
+/**
  * Copies the binary of a server image into the volume, unless it is there.
  * @param viewer any container that mounts the volume; it need not run
  * @returns the ID of the image, and the path of the binary in each container

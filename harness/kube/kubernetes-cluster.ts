@@ -7,7 +7,7 @@ import {
   type Server,
   type Shell,
 } from '../cluster/cluster.ts'
-import { PROGRAMS, provideProgram } from '../cluster/programs.ts'
+import { PROGRAMS, provideProgram, REAL_PROGRAMS } from '../cluster/programs.ts'
 import { Container, createContainer, HOME, ignore, NO_DNS } from '../docker/containers.ts'
 import { watchExternalChanges } from '../docker/external-changes.ts'
 import { labelsOf } from '../docker/sweep.ts'
@@ -213,7 +213,7 @@ export class KubernetesCluster extends Cluster {
       ],
     })
     const { path } = await provideProgram(this.#docker, run, images, container)
-    for (const name of ['vault', 'bao']) await container.link(`/usr/bin/${name}`, path)
+    for (const name of ['vault', 'bao']) await container.link(`${REAL_PROGRAMS}/${name}`, path)
     await container.start()
     // A procedure must never reach anything outside the stack.
     await container.script('ip route del default')

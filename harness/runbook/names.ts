@@ -2,14 +2,20 @@ import { balancerNameOf, FIRST_REGION, nodesIn, SECOND_REGION } from '../cluster
 import { aliasesOf } from '../project/network.ts'
 import { DEFAULT_NAMES, type SiteNames } from '../record/plan.ts'
 
-/** Every name of a host that `ssh` reaches in the sandbox of a project. */
-export const hostsOf = (names: SiteNames): readonly string[] => [
-  ...[...names.hosts, ...nodesIn(SECOND_REGION, names), names.balancerHost].flatMap((host) =>
-    aliasesOf(host, names),
-  ),
-  balancerNameOf(FIRST_REGION, names),
-  balancerNameOf(SECOND_REGION, names),
-]
+/** The hosts that `ssh` reaches in the sandbox of a project: each name → a node, or a region's balancer. */
+export function sshHostsOf(names: SiteNames): ReadonlyMap<string, string> {
+  const regions = [FIRST_REGION, SECOND_REGION]
+  const named = (host: string, place = host) =>
+    aliasesOf(host, names).map((alias) => [alias, place] as const)
+  return new Map([
+    ...regions.flatMap((region) => nodesIn(region, names)).flatMap((node) => named(node)),
+    ...named(names.balancerHost, FIRST_REGION.balancer),
+    ...regions.map((region) => [balancerNameOf(region, names), region.balancer] as const),
+  ])
+}
+
+/** All their names. */
+export const hostsOf = (names: SiteNames): readonly string[] => [...sshHostsOf(names).keys()]
 
 export const HOSTS = hostsOf(DEFAULT_NAMES)
 

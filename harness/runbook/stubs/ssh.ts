@@ -1,111 +1,157 @@
-import { readFileSync } from 'node:fs'
-import { join } from 'node:path'
-import { RELOAD_BALANCER } from '../../cluster/balancer.ts'
-import type { DockerCluster } from '../../cluster/docker-cluster.ts'
-import type { Container, File } from '../../docker/containers.ts'
-import { aliasesOf, findNode } from '../../project/network.ts'
-import { BIN, PATH, STEP_LIMIT_MS } from '../terminal.ts'
-import { knownKeys, tokenFile } from './keys.ts'
-import { type Context, done, failed, type Response, type Stub } from './stub.ts'
+import { sshHostsOf } from '../names.ts'
+import { HostUnreachable, logIn, SESSION } from './login.ts'
+import { type Arguments, readOptions } from './options.ts'
+import { failed, type Place, type Stub, Unsupported } from './stub.ts'
 
-/** Longer than the limit of a step, so that the step times out first. */
-const SSH_LIMIT_MS = 2 * STEP_LIMIT_MS
+type Session = {
+  readonly host: string
+  /** As ssh joins its words. Empty: a login shell reads the input. */
+  readonly command: string
+  readonly hasInput: boolean
+  /** The value of `RequestTTY`. */
+  readonly tty: string
+}
 
-export const ssh: Stub<readonly string[]> = {
+/** What `ssh` and `scp` have in common. Every key is accepted. */
+const CONNECTION = { setting: '-o=', key: '-i=', harmless: '-q -C -4 -A' }
+
+const SSH = {
+  ...CONNECTION,
+  user: '-l=',
+  port: '-p=',
+  noInput: '-n',
+  tty: '-t',
+  noTty: '-T',
+  subsystem: '-s',
+  noForwarding: '-x -a',
+}
+
+/** Settings of `-o` that change nothing between hosts that know and trust each other. */
+const HARMLESS = [
+  ...['BatchMode', 'CheckHostIP', 'ClearAllForwardings', 'Compression', 'ConnectionAttempts'],
+  ...['ConnectTimeout', 'ControlMaster', 'ControlPath', 'ControlPersist', 'ForwardAgent'],
+  ...['IdentitiesOnly', 'IdentityFile', 'LogLevel', 'PasswordAuthentication', 'PermitLocalCommand'],
+  ...['ServerAliveCountMax', 'ServerAliveInterval', 'StrictHostKeyChecking', 'UserKnownHostsFile'],
+]
+const SETTINGS = [...HARMLESS, 'Port', 'RequestTTY', 'User']
+
+export const ssh: Stub<Session> = {
   names: ['ssh'],
-  parse: (args) => args,
-  async run([host = '', command = ''], context) {
-    const { docker, input, state } = context
-    const options = { withinMs: SSH_LIMIT_MS, env: { PATH }, input, encoding: 'latin1' } as const
-    const { secondRegion } = docker
-    const cluster = host === secondRegion.balancerName ? secondRegion : docker
-    if (
-      [...aliasesOf(docker.names.balancerHost, docker.names), cluster.balancerName].includes(host)
-    ) {
-      if (await isPartitioned(cluster, 'balancer')) return failed(timedOut(host), 255)
-      return sshToBalancer(cluster.balancer, command, options)
+  parse(args, place) {
+    const before = readOptions('ssh', args, SSH, 'operand')
+    const [destination, ...rest] = before.operands
+    if (destination === undefined) throw new Unsupported('"ssh" needs a host')
+    // Options may also stand behind the host.
+    const words = [...args.slice(0, args.length - before.operands.length), ...rest]
+    const { options, operands } = readOptions('ssh', words, SSH, 'operand')
+    const settings = checkConnection('ssh', options, place)
+    const host = checkDestination(destination, place)
+    const command = operands.join(' ')
+    if (options.subsystem && command !== 'sftp') {
+      throw new Unsupported(`"ssh -s ${command}" is not supported; the only subsystem is sftp`)
     }
-    const shell = await logIn(host, context).catch((error: unknown) => {
-      if (error instanceof HostUnreachable) return error
+    if (command === '' && place.lacksInput) {
+      throw new Unsupported(
+        `"ssh" without a command opens an interactive shell, and the following lines would not run on ${host}`,
+        { word: 'ssh' },
+      )
+    }
+    const byOption = options.noTty
+      ? 'no'
+      : options.tty && (options.tty.length > 1 ? 'force' : 'yes')
+    return {
+      host,
+      command: options.subsystem ? '/usr/lib/openssh/sftp-server' : command,
+      hasInput: options.noInput === undefined,
+      tty: byOption ?? settings.get('RequestTTY') ?? 'auto',
+    }
+  },
+  nested: ({ host, command }) => ({ host, command }),
+  async run({ host, command, hasInput, tty }, context) {
+    try {
+      await logIn(host, context)
+    } catch (error) {
+      if (error instanceof HostUnreachable) return failed(error.message, 255)
       throw error
-    })
-    if (shell instanceof HostUnreachable) return failed(shell.message, 255)
-    if (/\b(vault|bao)\b/.test(command))
-      await shell.put([tokenFile(state(knownKeys).now.rootToken)])
-    return shell.exec(['bash', '-c', command], options)
+    }
+    const { names } = context.cluster
+    const session = [sshHostsOf(names).get(host) ?? host, names.login, tty, hasInput ? 'yes' : 'no']
+    return { exec: [SESSION, 'open', ...session, ...(command === '' ? [] : [command])] }
   },
 }
 
-/** The container for a shell on a node, with the stubs. @throws {HostUnreachable} with the message of ssh */
-export async function logIn(
-  name: string,
-  { docker, install }: Pick<Context, 'docker' | 'install'>,
-): Promise<Container> {
-  const host = findNode(name, docker.names) ?? name
-  if (!docker.allNodes.includes(host)) {
-    throw new HostUnreachable(`ssh: Could not resolve hostname ${host}: Name or service not known`)
-  }
-  if (await isPartitioned(docker, host)) throw new HostUnreachable(timedOut(host))
-  if (!(await docker.isThere(host))) {
-    throw new HostUnreachable(`ssh: connect to host ${host} port 22: No route to host`)
-  }
-  const shell = await docker.shellOn(host)
-  // As from the operator's host, nothing outside of the cluster can be reached.
-  await shell.script(
-    'ip route del default 2> /dev/null || true; id vault > /dev/null 2>&1 || useradd -r vault',
-  )
-  await install(shell, host)
-  return shell
+/** `scp` and `rsync` are the real programs, and call `ssh`. Their hosts are checked before the run. */
+export const scp: Stub<void> = {
+  names: ['scp'],
+  parse(args, place) {
+    const list = { ...CONNECTION, port: '-P=', limit: '-l=', copy: '-r -p -B -O -T -3' }
+    const { options, operands } = readOptions('scp', args, list, 'operand')
+    checkConnection('scp', options, place)
+    checkRemoteFiles(operands, place)
+  },
 }
 
-/** Only a region can be partitioned. Elsewhere, a slow response may only mean that this host is busy. */
-export const isPartitioned = async (cluster: DockerCluster, name: string): Promise<boolean> =>
-  cluster.data.dns !== undefined && !(await cluster.isReachable(name))
-
-/** The load balancer has no second container: while HAProxy is down, only `systemctl` works there. */
-async function sshToBalancer(
-  balancer: Container,
-  command: string,
-  options: Parameters<Container['exec']>[1],
-): Promise<Response> {
-  const [, verb] = /^(?:sudo )?systemctl (start|stop|restart) haproxy$/.exec(command) ?? []
-  if (verb !== undefined) {
-    await balancer[verb as 'start' | 'stop' | 'restart']()
-    return done('')
-  }
-  if (!(await balancer.state())?.running) {
-    return failed(
-      'HAProxy is down; until it runs, the sandbox supports only "systemctl start haproxy"',
-      1,
-    )
-  }
-  await balancer.put([
-    {
-      path: `${BIN}/sudo`,
-      content: readFileSync(join(import.meta.dirname, '../bin/sudo')),
-      mode: 0o755,
-    },
-    BALANCER_SYSTEMCTL,
-  ])
-  return balancer.exec(['bash', '-c', command], options)
+export const rsync: Stub<void> = {
+  names: ['rsync'],
+  // The value of an option such as `--chown vault:vault` looks like a remote file.
+  parse: (args, place) =>
+    checkRemoteFiles(
+      args.filter((_, i) => !/^--(chown|usermap|groupmap|filter)$/.test(args[i - 1] ?? '')),
+      place,
+    ),
 }
 
-/** A host cannot be reached. */
-export class HostUnreachable extends Error {
-  override readonly name = 'HostUnreachable'
+function checkRemoteFiles(words: readonly string[], place: Place): void {
+  for (const word of words) {
+    const [, destination] = /^(\w[\w@.-]*):/.exec(word) ?? []
+    if (destination !== undefined) checkDestination(destination, place)
+  }
 }
 
-const timedOut = (host: string): string =>
-  `ssh: connect to host ${host} port 22: Connection timed out`
+/** Returns the settings of `-o`. @throws {Unsupported} for another setting, port or user */
+function checkConnection(
+  program: string,
+  options: Arguments<'setting' | 'port' | 'user'>['options'],
+  place: Place,
+): ReadonlyMap<string, string> {
+  const settings = new Map<string, string>()
+  // scp passes this one.
+  for (const word of options.setting?.filter((each) => each !== 'RemoteCommand=none') ?? []) {
+    const [written = '', value = ''] = word.split(/[= ]+/)
+    const name = SETTINGS.find((each) => each.toLowerCase() === written.toLowerCase())
+    if (name !== undefined) settings.set(name, settings.get(name) ?? value)
+    else if (!place.isVariable(written)) {
+      const why = `"${program} -o ${written}" is not supported; it takes only ${SETTINGS.join(', ')}`
+      throw new Unsupported(why, { word: written })
+    }
+  }
+  const port = options.port?.[0] ?? settings.get('Port') ?? '22'
+  if (port !== '22' && !place.isVariable(port)) {
+    throw new Unsupported(`the hosts accept ssh only at port 22, not at ${port}`, { word: port })
+  }
+  checkUser(options.user?.[0] ?? settings.get('User'), place)
+  return settings
+}
 
-const BALANCER_SYSTEMCTL: File = {
-  path: `${BIN}/systemctl`,
-  content: `#!/bin/bash
-case $1 in
-  reload) ${RELOAD_BALANCER} ;;
-  is-active) echo active ;;
-  *) exit 1 ;;
-esac
-`,
-  mode: 0o755,
+/** Returns the host of `[USER@]HOST`. @throws {Unsupported} unless the project has both */
+function checkDestination(destination: string, place: Place): string {
+  const [, user, host = ''] = /^(?:(.*)@)?(.*)$/s.exec(destination) ?? []
+  const { site, isVariable } = place
+  if (!isVariable(host) && !sshHostsOf(site).has(host)) {
+    const known = [...site.hosts, site.balancerHost].join(', ')
+    throw new Unsupported(`the project has no host ${host}, only ${known}`, {
+      word: host,
+      declaration: `site:\n  hosts: [${host}, …] # all nodes; for the load balancer, write "balancer: ${host}"`,
+    })
+  }
+  checkUser(user, place)
+  return host
+}
+
+function checkUser(user: string | undefined, { site, isVariable }: Place): void {
+  if (user === undefined || user === site.login || isVariable(user)) return
+  throw new Unsupported(`the login user of the hosts is ${site.login}, not ${user}`, {
+    word: user,
+    declaration: `site:\n  login: ${user}`,
+  })
 }

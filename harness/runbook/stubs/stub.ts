@@ -18,7 +18,8 @@ export type Stub<Call = unknown> = {
   nested?(call: Call): Nested | undefined
   /** Whether this call reads its standard input to the end, or one line of it. */
   readsInput?(call: Call): boolean | 'line'
-  run(call: Call, context: Context): Promise<Response>
+  /** Missing: the real program runs, and its calls are only checked before the run. */
+  run?(call: Call, context: Context): Promise<Response>
 }
 
 /** Where a stub is called. */
@@ -43,6 +44,8 @@ export type Context = {
   readonly events: EventLog
   /** The node on whose host it is called. Missing on other hosts. */
   readonly node: string | undefined
+  /** HAProxy, if it is called on the host of a load balancer. */
+  readonly balancer: Container | undefined
   readonly uid: number
   /** The caller's working directory. */
   readonly cwd: string
@@ -50,7 +53,7 @@ export type Context = {
   readonly container: Container
   /** Empty unless {@link Stub.readsInput}. */
   readonly input: Buffer
-  /** Installs the stubs in a further container. `host`: a node, or `balancer`. */
+  /** Installs the stubs in a further container. `host`: a node, or a region's balancer. */
   install(container: Container, host: string): Promise<void>
   /** The value of `create` for this operator: what a stub keeps between its calls. */
   state<State>(create: (cluster: Cluster) => State): State

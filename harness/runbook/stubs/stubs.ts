@@ -1,15 +1,16 @@
 import { createInterface } from 'node:readline'
 import type { Cluster } from '../../cluster/cluster.ts'
 import { asDocker } from '../../cluster/docker-cluster.ts'
+import { regionOf } from '../../cluster/layout.ts'
 import { type Container, isOfDocker } from '../../docker/containers.ts'
 import { maskSecrets, type Secret } from '../../lib/secret.ts'
 import { isBug, messageOf } from '../../lib/until.ts'
 import type { EventLog } from '../../record/record.ts'
 import { BIN, type OpenProcess, openProcess } from '../terminal.ts'
 import { knownKeys } from './keys.ts'
-import { logIn } from './ssh.ts'
+import { type Login, logIn } from './login.ts'
 import { type Context, done, failed, type Place, type Response, Unsupported } from './stub.ts'
-import { filesOf, PROGRAMS, stubOf } from './table.ts'
+import { installedFiles, stubOf } from './table.ts'
 
 /** What `bin/relay` sends. `input` is Latin-1, and missing until the stub has asked for it. */
 type Request = {
@@ -44,13 +45,13 @@ export class Stubs {
 
   /**
    * Installs the stubs in a container and serves their calls.
-   * @param host `operator`, `balancer` or a node
+   * @param host `operator`, a node, or a region's balancer
    */
   async install(container: Container, host = 'operator'): Promise<void> {
     const { pid = 0 } = (await container.state()) ?? {}
     const key = `${container.name} ${pid}`
     if (this.#relays.has(key)) return
-    await container.put(Object.keys(PROGRAMS).flatMap(filesOf))
+    await container.put(installedFiles(this.#cluster.paths))
     const relay = await openProcess(container, [`${BIN}/relay`])
     const lines = createInterface({ input: relay.output })
     await new Promise<void>((resolve, reject) => {
@@ -74,8 +75,8 @@ export class Stubs {
     return this.#state(knownKeys).now.rootToken
   }
 
-  /** The container for a shell on a node, with the stubs. @throws {HostUnreachable} with the message of ssh */
-  logIn = (host: string): Promise<Container> => logIn(host, this.#shared())
+  /** Logs in to a node. @throws {HostUnreachable} with the message of ssh */
+  logIn = (host: string): Promise<Login> => logIn(host, this.#shared())
 
   /** Reports each call that no stub supports, until it is disposed. */
   onUnsupported(listener: Listener): Disposable {
@@ -93,16 +94,24 @@ export class Stubs {
     host: string,
   ): Promise<Response | { readonly needsInput: true | 'line' }> {
     const stub = stubOf(tool)
-    if (stub === undefined) {
+    if (stub?.run === undefined) {
       return this.#tools[tool]?.(args).then(done) ?? failed(`${tool}: command not found`, 127)
     }
-    const kind = host === 'operator' || host === 'balancer' ? host : 'node'
+    const kind = host === 'operator' ? host : host === regionOf(host).balancer ? 'balancer' : 'node'
     const place: Place = { site: this.#cluster.names, host: kind, isVariable: () => false }
     const call = stub.parse(args, place, tool)
     const needsInput = input === undefined && stub.readsInput?.(call)
     if (needsInput) return { needsInput }
     const node = kind === 'node' ? host : undefined
-    const caller = { node, uid, cwd, container, input: Buffer.from(input ?? '', 'latin1') }
+    const balancer = kind === 'balancer' ? asDocker(this.#cluster).container(host) : undefined
+    const caller = {
+      node,
+      balancer,
+      uid,
+      cwd,
+      container,
+      input: Buffer.from(input ?? '', 'latin1'),
+    }
     return stub.run(call, Object.assign(this.#shared(), caller))
   }
 

@@ -1,3 +1,4 @@
+import { RELOAD_BALANCER } from '../../cluster/balancer.ts'
 import { done, failed, type Stub } from './stub.ts'
 
 const NO_NODE = failed(
@@ -8,14 +9,14 @@ const NO_NODE = failed(
 export const systemctl: Stub<readonly string[]> = {
   names: ['systemctl'],
   parse: (args) => args,
-  async run(args, { docker, node }) {
-    if (node === undefined) return NO_NODE
-    const server = docker.server(node)
+  async run(args, { docker, node, balancer }) {
+    const server = node === undefined ? balancer : docker.server(node)
+    if (server === undefined) return NO_NODE
     const [written = '', ...units] = args.filter((arg) => !arg.startsWith('-'))
     const verb = args.includes('--now')
       ? written.replace('enable', 'start').replace('disable', 'stop')
       : written.replace(/^.*-(?=restart$)/, '') // `reload-or-restart`, `try-restart`
-    const unknown = units.find((unit) => !/^(vault|openbao)(\.service)?$/.test(unit))
+    const unknown = units.find((unit) => !/^(vault|openbao|haproxy)(\.service)?$/.test(unit))
     // Here, the service is always enabled.
     const isDone = /^(daemon-reload|reset-failed|enable|unmask)$/.test(verb)
     if (unknown !== undefined || (units.length === 0 && !isDone)) {
@@ -29,7 +30,8 @@ export const systemctl: Stub<readonly string[]> = {
         await server[verb]()
         return done('')
       case 'reload':
-        await server.kill('SIGHUP')
+        if (balancer === undefined) await server.kill('SIGHUP')
+        else await balancer.exec(['bash', '-c', RELOAD_BALANCER], { withinMs: 60_000 })
         return done('')
       case 'is-active':
       case 'status': {

@@ -1,14 +1,16 @@
 import { readFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { basename, join } from 'node:path'
 import type { File } from '../../docker/containers.ts'
-import { BIN } from '../terminal.ts'
+import type { SitePaths } from '../../record/plan.ts'
+import { BIN, PATH } from '../terminal.ts'
 import { aptGet } from './apt-get.ts'
 import { ec2, route53 } from './aws.ts'
 import { keys } from './keys.ts'
 import { psql } from './psql.ts'
 import { snapshot } from './snapshot.ts'
-import { ssh } from './ssh.ts'
+import { rsync, scp, ssh } from './ssh.ts'
 import type { Stub } from './stub.ts'
+import { su, sudo } from './sudo.ts'
 import { journalctl, systemctl } from './systemctl.ts'
 import { terraform } from './terraform.ts'
 
@@ -20,8 +22,12 @@ const STUBS: readonly Stub[] = [
   keys,
   psql,
   route53,
+  rsync,
+  scp,
   snapshot,
   ssh,
+  su,
+  sudo,
   systemctl,
   terraform,
 ]
@@ -33,25 +39,52 @@ export const stubOf = (name: string): Stub | undefined =>
 /** Programs of `bin/` by the names under which procedures call them. */
 export const PROGRAMS: Readonly<Record<string, readonly string[]>> = {
   relay: [
-    ...STUBS.flatMap(({ names }) => names),
+    ...STUBS.flatMap(({ names, run }) => (run ? names : [])),
     ...['relay', 'curl-snapshot'],
     ...['with-keys'],
-    ...['scp', 'rsync'],
     ...['runbook', 'hint', 'typed'],
   ],
-  vault: ['vault', 'bao'],
   docker: ['docker', 'docker-compose', 'podman'],
   aws: ['aws'],
   curl: ['curl'],
   service: ['service'],
-  su: ['su'],
-  sudo: ['sudo'],
+  session: ['session'],
   endless: ['tail', 'ping'],
 }
 
+/** Where Debian's packages install the programs that have a stub. A procedure may use these paths. */
+const PACKAGED = [
+  ...['apt', 'apt-get', 'aws', 'curl', 'docker', 'docker-compose', 'journalctl', 'podman', 'psql'],
+  ...['ssh', 'systemctl', 'terraform'],
+].map((name) => `/usr/bin/${name}`)
+
+/** All stubs as files for a container. The CLI of Vault is only where the site has it. */
+export function installedFiles({ program }: SitePaths): readonly File[] {
+  const stubs = Object.keys(PROGRAMS).flatMap(filesOf)
+  const packaged = [...PACKAGED, '/usr/sbin/service'].flatMap((path) =>
+    stubs
+      .filter((stub) => basename(stub.path) === basename(path))
+      .map((stub) => ({ ...stub, path })),
+  )
+  const clis = (program === undefined ? ['/usr/bin/vault', '/usr/bin/bao'] : [program]).map(
+    (path) => ({ path, content: contentOf('vault'), mode: 0o755 }),
+  )
+  // No name server knows the host's own name, and a terminal of sudo's own would outlive its shell.
+  const sudoers = `Defaults !fqdn, !use_pty, secure_path="${PATH}"\n`
+  return [
+    ...stubs,
+    ...packaged,
+    ...clis,
+    { path: '/etc/sudoers.d/stubs', content: sudoers, mode: 0o440 },
+  ]
+}
+
+const contentOf = (program: string): Buffer =>
+  readFileSync(join(import.meta.dirname, '../bin', program))
+
 /** A program of `bin/` as files for a container, one for each of its names in `PROGRAMS`. */
 export const filesOf = (program: string): readonly File[] => {
-  const content = readFileSync(join(import.meta.dirname, '../bin', program))
+  const content = contentOf(program)
   const names = PROGRAMS[program] ?? []
   return names.map((name) => ({ path: `${BIN}/${name}`, content, mode: 0o755 }))
 }

@@ -1,6 +1,6 @@
 import type { DockerCluster } from '../../cluster/docker-cluster.ts'
 import { regionOf } from '../../cluster/layout.ts'
-import { isPartitioned } from './ssh.ts'
+import { isPartitioned } from './login.ts'
 import { done, failed, type Stub } from './stub.ts'
 
 const terraformState = () => ({

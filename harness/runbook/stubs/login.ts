@@ -1,0 +1,120 @@
+import { dirname } from 'node:path/posix'
+import { SERVICE_UID } from '../../cluster/disks.ts'
+import type { DockerCluster } from '../../cluster/docker-cluster.ts'
+import { type Container, type File, HOME } from '../../docker/containers.ts'
+import { nodeAddressOf } from '../../project/network.ts'
+import type { SiteNames } from '../../record/plan.ts'
+import { sshHostsOf } from '../names.ts'
+import { BIN, PATH } from '../terminal.ts'
+import type { Context } from './stub.ts'
+
+/** `bin/session`, which carries the streams of `ssh`. */
+export const SESSION = `${BIN}/session`
+const LOGIN_UID = 1000
+
+/** A host on which a user is logged in. */
+export type Login = {
+  readonly container: Container
+  /** Put before a command, it runs that as the user, in their home and with their environment. */
+  readonly enter: readonly string[]
+  /** Gives files to the user. Those below `HOME` go to the user's own home. */
+  readonly put: (files: readonly File[]) => Promise<void>
+}
+
+/** The operator's host, where procedures run as root. */
+export const loginAsRoot = (container: Container): Login => ({
+  container,
+  enter: [],
+  put: (files) => container.put(files),
+})
+
+/**
+ * Logs in to a node or a load balancer as `site.login`. The first login creates the users there, and
+ * installs the stubs.
+ * @throws {HostUnreachable} with the message of ssh
+ */
+export async function logIn(
+  name: string,
+  { docker, install, state }: Pick<Context, 'docker' | 'install' | 'state'>,
+): Promise<Login> {
+  const { names } = docker
+  const host = sshHostsOf(names).get(name) ?? ''
+  if (!docker.data.namespaces.some((netns) => netns.name === host)) {
+    throw new HostUnreachable(`ssh: Could not resolve hostname ${name}: Name or service not known`)
+  }
+  const refuse = (why: string) =>
+    new HostUnreachable(`ssh: connect to host ${name} port 22: ${why}`)
+  const isNode = docker.allNodes.includes(host)
+  if (await isPartitioned(docker, host)) throw refuse('Connection timed out')
+  if (isNode && !(await docker.isThere(host))) throw refuse('No route to host')
+  const container = await (isNode ? docker.shellOn(host) : docker.tools(host))
+  const prepare = async () => {
+    await install(container, host)
+    await container.put([environmentFile(names, isNode)])
+    await container.script(`${usersOf(names, isNode)}\n${START_SESSIONS} ${host}`, 60_000)
+  }
+  // A replaced host has the same name and another process.
+  const key = `${host} ${(await container.state())?.pid}`
+  const known = state(preparations)
+  known.set(key, known.get(key) ?? prepare())
+  await known.get(key)
+  return names.login === 'root'
+    ? { ...loginAsRoot(container), enter: [SESSION, 'enter', 'root'] }
+    : loginAs(names, container)
+}
+
+const preparations = () => new Map<string, Promise<void>>()
+
+function loginAs({ login, user }: SiteNames, container: Container): Login {
+  const home = `/home/${login}`
+  const owner = login === user ? SERVICE_UID : LOGIN_UID
+  const foldersOf = (path: string): readonly string[] =>
+    path.startsWith(`${home}/`) ? [...foldersOf(dirname(path)), dirname(path)] : []
+  const put = (files: readonly File[]) => {
+    const own = files.map((file) => {
+      return { ...file, owner, path: file.path.replace(new RegExp(`^${HOME}/`), `${home}/`) }
+    })
+    const folders = new Set(own.flatMap(({ path }) => foldersOf(path)))
+    return container.put(
+      own,
+      [...folders].map((path) => ({ path, owner })),
+    )
+  }
+  return { container, enter: [SESSION, 'enter', login], put }
+}
+
+function environmentFile(site: SiteNames, isNode: boolean): File {
+  const { environment, paths, tls } = site
+  const ofNode = environment ?? {
+    VAULT_ADDR: nodeAddressOf('127.0.0.1', site),
+    ...(tls && { VAULT_CACERT: paths.ca }),
+  }
+  const variables = Object.entries({ PATH, ...(isNode && ofNode) })
+  return {
+    path: '/etc/environment',
+    content: variables.map(([name, value]) => `${name}="${value}"\n`).join(''),
+  }
+}
+
+/** The service user is that of the official packages. The login user is that of a cloud image. */
+function usersOf({ user, login }: SiteNames, isNode: boolean): string {
+  const add = (name: string, id: number, options: string) =>
+    `id ${name} > /dev/null 2>&1 || { groupadd -f -g ${id} ${name} && useradd -u ${id} -g ${name} ${options} ${name}; }`
+  return `set -e
+${add(login, login === user ? SERVICE_UID : LOGIN_UID, '-m -s /bin/bash -G adm')}
+${isNode ? add(user, SERVICE_UID, '-r -s /bin/false') : ''}
+echo '${login} ALL=(ALL:ALL) NOPASSWD: ALL' > /etc/sudoers.d/login`
+}
+
+/** As from the operator's host, nothing outside of the cluster can be reached. */
+const START_SESSIONS = `ip route del default 2> /dev/null || true
+pgrep -f '^[^ ]*python3 .*/session serve' > /dev/null || > /dev/null 2>&1 ${SESSION} serve`
+
+/** Only a region can be partitioned. Elsewhere, a slow response may only mean that this host is busy. */
+export const isPartitioned = async (cluster: DockerCluster, name: string): Promise<boolean> =>
+  cluster.data.dns !== undefined && !(await cluster.isReachable(name))
+
+/** A host cannot be reached. */
+export class HostUnreachable extends Error {
+  override readonly name = 'HostUnreachable'
+}
