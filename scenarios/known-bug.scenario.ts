@@ -12,8 +12,6 @@ import {
 } from 'vault-drill'
 import { letNewNodeLead } from './support/upgrade.ts'
 
-const NOTHING = { top: '', storage: '', listener: '', telemetry: '' }
-
 const bug = (title: string, parts: Pick<Scenario, 'product' | 'cluster' | 'body'>) =>
   scenario(title, { objectives: [noLostWrites()], ...parts })
 
@@ -21,7 +19,7 @@ const bug = (title: string, parts: Pick<Scenario, 'product' | 'cluster' | 'body'
 const atStandby = (title: string, body: NonNullable<Scenario['body']>) =>
   bug(title, {
     product: 'openbao',
-    cluster: { config: { ...NOTHING, top: 'disable_standby_reads = false\n' } },
+    cluster: { settings: { standbysServeReads: true } },
     body,
   })
 
@@ -108,7 +106,7 @@ export default {
 
   'root-token-canceled': bug('An unauthenticated client cancels the generation of a root token', {
     product: 'vault',
-    cluster: { config: NOTHING }, // usually the drill allows it, for the procedure generate-root-token
+    cluster: { settings: { generateRootNeedsToken: true } },
     body: (drill) => cancelWithoutToken(drill, 'sys/generate-root/attempt', {}),
   }),
 

@@ -182,13 +182,8 @@ export default {
     suites,
     cluster: {
       monitoring: 'real-time',
-      alerts: readAlerts(`${rulesIn('runbook')}---\n${rulesIn('source-documents')}`),
-      config: {
-        top: '',
-        storage: '',
-        listener: '',
-        telemetry: 'prometheus_retention_time = "30s"\n',
-      },
+      alerts: readAlerts(`${rulesIn('runbook')}---\n${rulesIn('source-documents')}`, 'RB 7').alerts,
+      settings: { metricsRetention: '30s' },
     },
     objectives: [
       alertWithin('VaultSealedOrDown', minutes(1) + seconds(40), { source: 'RB 7' }),

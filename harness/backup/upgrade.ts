@@ -8,7 +8,7 @@ import type { EventLog } from '../record/record.ts'
 import type { Seal } from '../snapshot/snapshot.ts'
 import { type VaultApi, VaultError } from '../vault/api.ts'
 import { compareVersions, products } from '../vault/products.ts'
-import { adaptConfig } from '../vault/user-config.ts'
+import { readUserConfig } from '../vault/user-config.ts'
 import { type IsolatedServer, ServerFailed } from './isolated-server.ts'
 import { resumeAfterRestart } from './restore.ts'
 
@@ -47,11 +47,11 @@ export async function explainRefusal(
   newer: Image,
   userConfig: string,
 ): Promise<string | undefined> {
-  const { config } = adaptConfig(userConfig)
+  const input = { config: readUserConfig(userConfig, 'your configuration'), isComplete: false }
   const refusal =
     (await obstacleIn(engine, old, newer, userConfig)) ??
     // An error about what this host lacks can hide other errors. The adapted file has none.
-    (await checkServerInput(engine, newer.name as Product, newer, { config }))?.says
+    (await checkServerInput(engine, newer.name as Product, newer, input))?.says
   return refusal && withWayOut(refusal)
 }
 

@@ -1,7 +1,7 @@
 import { beforeAll, expect, test } from 'vitest'
 import { connectEngine, type Engine } from '../docker/engine.ts'
 import { type Image, resolveImages } from '../images/images.ts'
-import { adaptConfig } from '../vault/user-config.ts'
+import { readUserConfig } from '../vault/user-config.ts'
 import { checkServerInput } from './check-input.ts'
 
 let engine: Engine
@@ -13,17 +13,28 @@ beforeAll(async () => {
   image = images.openbao
 })
 
+const SERVER = `api_addr = "http://10.0.0.1:8300"
+storage "raft" { path = "/opt/vault/data" }
+listener "tcp" { address = "0.0.0.0:8300" tls_disable = true }`
+const ADDRESS = 'cluster_addr = "https://10.0.0.1:8301"'
+
 test.for([
-  ['a timeout that is no time', 'default_lease_ttl = "24x"', '', 'unknown unit "x" in duration'],
+  [
+    'a timeout that is no time',
+    `${ADDRESS}\ndefault_lease_ttl = "24x"`,
+    '',
+    'unknown unit "x" in duration',
+  ],
   [
     'a policy with a wrong word',
-    'ui = true',
+    ADDRESS,
     'path "a" { capabilities = ["raed"] }',
     'invalid capability "raed"',
   ],
-  ['nothing else', 'default_lease_ttl = "24h"', 'path "a" { capabilities = ["read"] }', undefined],
+  ['a file without cluster_addr', '', '', 'Cluster address must be set'],
+  ['nothing else', ADDRESS, 'path "a" { capabilities = ["read"] }', undefined],
 ])('a server refuses %s', async ([, setting, policy = '', says]) => {
-  const { config } = adaptConfig(`storage "raft" {}\n${setting}`)
+  const config = readUserConfig(`${SERVER}\n${setting}`, 'vault.hcl')
   const input = { config, policies: { app: policy } }
   const refusal = await checkServerInput(engine, 'openbao', image, input)
   if (says === undefined) expect(refusal).toBeUndefined()

@@ -2,15 +2,30 @@ import { dirname } from 'node:path'
 import { type Container, createContainer, type File } from '../docker/containers.ts'
 import type { Engine } from '../docker/engine.ts'
 import { labelsOf } from '../docker/sweep.ts'
-import type { ImageRef } from '../images/images.ts'
+import type { Image, ImageRef } from '../images/images.ts'
 import { createAuthority, issueCertificate } from '../lib/certificates.ts'
 import { readHcl, scalarsIn, textOf } from '../lib/hcl.ts'
 import { messageOf, NotYet, until } from '../lib/until.ts'
 import { type ClusterOptions, DEFAULT_NAMES, DEFAULT_PATHS, type Product } from '../record/plan.ts'
 import { serverConfig } from '../vault/config.ts'
+import { listenersOf } from '../vault/user-config.ts'
 
 /** Why a server rejects the configuration, or the named policy. */
 export type Refusal = { readonly policy?: string; readonly says: string }
+
+type ServerInput = Pick<ClusterOptions, 'config' | 'policies'> & {
+  /** `false`: the server's environment has its addresses and its node ID, as in a Helm chart. */
+  readonly isComplete?: boolean
+}
+
+const USUAL_LISTENER = { port: 8200, clusterPort: 8201, hasTls: true }
+
+/** These are often set in the service's environment instead of the file. */
+const ENVIRONMENT = {
+  VAULT_API_ADDR: 'https://127.0.0.1:8200',
+  VAULT_CLUSTER_ADDR: 'https://127.0.0.1:8201',
+  VAULT_RAFT_NODE_ID: 'a',
+}
 
 /**
  * Starts one server without a network, with the user's settings, and has it parse the policies.
@@ -19,27 +34,36 @@ export type Refusal = { readonly policy?: string; readonly says: string }
 export async function checkServerInput(
   engine: Engine,
   product: Product,
-  image: ImageRef,
-  { config, policies = {} }: Pick<ClusterOptions, 'config' | 'policies'>,
+  image: Image,
+  { config, policies = {}, isComplete = true }: ServerInput,
   signal?: AbortSignal,
 ): Promise<Refusal | undefined> {
+  const { port, clusterPort, hasTls: tls } = (config && listenersOf(config)[0]) ?? USUAL_LISTENER
   const content = serverConfig({
-    network: DEFAULT_NAMES,
     product,
+    version: image.version,
     clusterName: 'check',
+    network: { ...DEFAULT_NAMES, port, clusterPort, tls },
+    peers: DEFAULT_NAMES.hosts,
     node: 'localhost',
     ip: '127.0.0.1',
     paths: DEFAULT_PATHS,
-    raftMultiplier: 1,
     audit: {},
-    user: config,
+    options: { config },
   })
   const files = Object.entries(policies).map(([name, policy]) => {
     return { path: `/policies/${name}.hcl`, content: policy }
   })
-  await using server = await createServer(engine, image, content, files)
+  await using server = await createServer(
+    engine,
+    image,
+    content,
+    isComplete ? {} : ENVIRONMENT,
+    files,
+  )
   await server.start()
-  const says = config && (await refusalOfConfig(server, image, signal))
+  const address = `${tls ? 'https' : 'http'}://127.0.0.1:${port}`
+  const says = config && (await refusalOfConfig(server, image, address, signal))
   if (says !== undefined) return { says }
   for (const name of Object.keys(policies)) {
     const command = [...image.entrypoint, 'policy', 'fmt', `/policies/${name}.hcl`]
@@ -55,7 +79,7 @@ export async function refusalOf(
   image: ImageRef,
   config: string,
 ): Promise<string | undefined> {
-  await using server = await createServer(engine, image, config)
+  await using server = await createServer(engine, image, config, ENVIRONMENT)
   await server.start()
   const probe = async () => {
     const isRunning = (await server.state())?.running
@@ -72,6 +96,7 @@ async function createServer(
   engine: Engine,
   image: ImageRef,
   config: string,
+  env: Readonly<Record<string, string>>,
   files: readonly File[] = [],
 ): Promise<Container> {
   const run = `check-config-${process.pid}`
@@ -80,12 +105,7 @@ async function createServer(
     name: `drill-${run}`,
     image,
     command: ['server', `-config=${path}`],
-    // These are often set in the service's environment instead of the file.
-    env: {
-      VAULT_API_ADDR: 'https://127.0.0.1:8200',
-      VAULT_CLUSTER_ADDR: 'https://127.0.0.1:8201',
-      VAULT_RAFT_NODE_ID: 'a',
-    },
+    env,
     labels: labelsOf(run),
     network: { name: 'none' },
     files: [{ path, content: config }, ...(await filesFor(config)), ...files],
@@ -133,12 +153,18 @@ export async function checkRules(
 const refusalOfConfig = (
   server: Container,
   { entrypoint }: ImageRef,
+  address: string,
   signal: AbortSignal | undefined,
 ): Promise<string | undefined> =>
   until(
     'a server starts with your configuration',
     async () => {
-      const options = ['-key-shares=1', '-key-threshold=1', '-tls-skip-verify']
+      const options = [
+        '-key-shares=1',
+        '-key-threshold=1',
+        '-tls-skip-verify',
+        `-address=${address}`,
+      ]
       const command = [...entrypoint, 'operator', 'init', ...options]
       const init = await server.exec(command, { withinMs: 30_000 }).catch(messageOf)
       if (!(await server.state())?.running) return exitMessage(await server.logs())

@@ -1,4 +1,3 @@
-import { dirname } from 'node:path/posix'
 import type Dockerode from 'dockerode'
 import { CREDENTIALS, REGION, replicaOf } from '../aws/aws.ts'
 import {
@@ -18,7 +17,7 @@ import type { Secret } from '../lib/secret.ts'
 import { messageOf } from '../lib/until.ts'
 import { aliasesOf, nodeAddressOf } from '../project/network.ts'
 import type { EventBody } from '../record/record.ts'
-import { serverConfig } from '../vault/config.ts'
+import { auditFilesOf, serverConfig } from '../vault/config.ts'
 import { products } from '../vault/products.ts'
 import { BALANCER_CONFIG } from './balancer.ts'
 import { Cluster, type ClusterData, environmentOf, networkEnvironmentOf } from './cluster.ts'
@@ -390,7 +389,8 @@ export class DockerCluster extends Cluster {
       image: images.server,
       command: ['server', `-config=${this.paths.config}`],
       // Nodes trust the stack's CA, as they would trust a company's private CA.
-      env: { SSL_CERT_FILE: this.paths.ca, ...ROLE },
+      // A seal without `region` would ask the instance metadata.
+      env: { SSL_CERT_FILE: this.paths.ca, AWS_REGION: regionOf(node).name, ...ROLE },
       labels: labelsOf(this.data.run),
       network: { of: this.netns(node).name },
       user: this.names.user === 'root' ? 0 : SERVICE_UID,
@@ -405,17 +405,18 @@ export class DockerCluster extends Cluster {
   }
 
   #serverConfig(node: string, plugin: File | undefined): string {
-    const { run, product, options, sealKeyId } = this.data
+    const { run, product, version, options, sealKeyId } = this.data
     return serverConfig({
       product,
       clusterName: `drill-${run}`,
       node,
       ip: this.ip(node),
       paths: this.paths,
+      version,
       network: this.names,
-      raftMultiplier: options.raftMultiplier ?? 1,
+      peers: this.allNodes.filter((each) => regionOf(each).name === regionOf(node).name),
       audit: this.auditFiles,
-      user: options.config,
+      options,
       ...(options.seal !== 'shamir' && {
         seal: {
           // By alias, so that the key can be replaced. The second region uses the key's ID.
@@ -429,13 +430,7 @@ export class DockerCluster extends Cluster {
 
   /** Audit devices: name → file on each node. */
   get auditFiles(): Readonly<Record<string, string>> {
-    return {
-      file: this.paths.audit,
-      // Not on the audit disk, so that a fault of that disk leaves this device working.
-      ...(this.data.options.secondAudit && {
-        second: `${dirname(this.paths.config)}/second-audit.log`,
-      }),
-    }
+    return auditFilesOf(this.paths, this.data.options)
   }
 
   /** A host's IP address in the stack's network. */

@@ -72,7 +72,7 @@ let plugin: Promise<File> | undefined
  * since 2.6 and requires it since 2.7. It is read once, from its image.
  */
 export async function kmsPluginOf(product: string, version: string): Promise<File | undefined> {
-  if (product !== 'openbao' || compareVersions(version, '2.6') < 0) return undefined
+  if (!needsKmsPlugin(product, version)) return undefined
   const read = async (): Promise<File> => {
     const engine = await connectEngine()
     const { awskms } = await resolveImages(engine, ['awskms'])
@@ -86,3 +86,7 @@ export async function kmsPluginOf(product: string, version: string): Promise<Fil
   plugin ??= read()
   return plugin
 }
+
+/** Whether the servers of a release get the AWS KMS seal as a plugin. */
+export const needsKmsPlugin = (product: string, version: string): boolean =>
+  product === 'openbao' && compareVersions(version, '2.6') >= 0

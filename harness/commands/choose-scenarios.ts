@@ -3,18 +3,11 @@ import chalk from 'chalk'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { whyNoTls } from '../project/network.ts'
 import { findContradictions, loadProject, type Project, siteNamesOf } from '../project/project.ts'
-import type { UserAlerts } from '../record/plan.ts'
 import { type Catalogue, readCatalogue, select } from '../run/catalogue.ts'
 import { readProcedures } from '../run/procedures.ts'
 import type { Scenario } from '../run/scenario.ts'
-import { whySealDoesNotFit } from '../run/seal.ts'
-import {
-  isAboutOtherAlerts,
-  readUserInputs,
-  type Setup,
-  setupOf,
-  type UserInputs,
-} from '../run/user-inputs.ts'
+import { checkAlertEntries, whyScenarioDoesNotFit } from '../run/scenario-fit.ts'
+import { readUserInputs, type Setup, setupOf, type UserInputs } from '../run/user-inputs.ts'
 import { runbookOf } from '../runbook/user-runbook.ts'
 import type { Options } from './run-options.ts'
 
@@ -53,8 +46,8 @@ export async function readWanted(names: readonly string[], options: Options): Pr
   const [part, parts] = options.shard
   const selected = select(catalogue, { names: names.map(withoutPath), suite })
   const here = onThisSite(onThisTarget(selected, catalogue, options.on), catalogue, project)
-  const fitting = withSeal(here, catalogue, project, names)
-  const all = alerts ? withAlerts(fitting, catalogue, alerts) : fitting
+  if (alerts) checkAlertEntries(project, [...catalogue.scenarios.keys()], alerts)
+  const all = thatFit(here, catalogue, project, { ...inputs, alerts }, names)
   const chosen = all.filter((_, i) => i % parts === part - 1)
   if (chosen.length === 0) {
     throw new WrongInput(`more shards than scenarios: use at most --shard N/${all.length}`)
@@ -102,17 +95,18 @@ function onThisTarget(
 }
 
 /**
- * Leaves out scenarios that cannot run with the project's seal, each with its reason.
+ * Leaves out scenarios that cannot run with the project's seal or files, each with its reason.
  * @throws {WrongInput} when the user has named one of them, or none is left
  */
-function withSeal(
+function thatFit(
   chosen: readonly string[],
   { scenarios }: Catalogue,
   project: Project,
+  inputs: UserInputs,
   named: readonly string[],
 ): readonly string[] {
   const misfits = chosen.flatMap((name) => {
-    const why = whySealDoesNotFit(scenarios.get(name) as Scenario, project)
+    const why = whyScenarioDoesNotFit(name, scenarios.get(name) as Scenario, project, inputs)
     return why === undefined ? [] : { name, says: `${name} ${why}` }
   })
   const fitting = chosen.filter((name) => !misfits.some((misfit) => misfit.name === name))
@@ -135,20 +129,6 @@ function onThisSite(
   if (leftOut.length === names.length) throw new WrongInput(says)
   process.stdout.write(`Left out, because ${says}\n`)
   return names.filter((name) => !leftOut.includes(name))
-}
-
-/** Leaves out scenarios that only test other alerts than the user's. */
-function withAlerts(
-  chosen: readonly string[],
-  { scenarios }: Catalogue,
-  alerts: UserAlerts,
-): readonly string[] {
-  const leftOut = chosen.filter((name) => isAboutOtherAlerts(scenarios.get(name), alerts))
-  const tested = chosen.filter((name) => !leftOut.includes(name))
-  const says = `these test no rule of your "alerts" file: ${leftOut.join(', ')}`
-  if (tested.length === 0) throw new WrongInput(`${says}. Try monitoring:sealed`)
-  if (leftOut.length > 0) process.stdout.write(`Left out, because ${says}\n`)
-  return tested
 }
 
 /** A user's scenarios are named by their file: `my.scenario.ts`, `my.scenario.ts:one`. */

@@ -87,6 +87,7 @@ test.each([
 const config = (apiHost: string, key: string, peers = ['a', 'b', 'c', 'd', 'e']) => `
 api_addr = "https://${apiHost}:8200"
 seal "awskms" { kms_key_id = "${key}" }
+listener "tcp" { address = "0.0.0.0:8200" }
 storage "raft" {
   ${peers.map((peer) => `retry_join { leader_api_addr = "https://${peer}.acme.io:8200" }`).join('\n')}
 }`

@@ -12,7 +12,7 @@ import { ProjectFile } from '../project/schema.ts'
 import { readText, readYamlFile } from '../project/yaml-file.ts'
 import { RUNBOOK } from '../runbook/built-in.ts'
 import { findingsInConfig } from '../vault/config-findings.ts'
-import { adaptConfig } from '../vault/user-config.ts'
+import { readUserConfig } from '../vault/user-config.ts'
 import { print } from './print.ts'
 
 type Options = {
@@ -68,7 +68,7 @@ function init({ runbook, ...options }: Options): void {
 function writeProject(options: Options, hasRunbook = false): void {
   const settings: Settings = {
     // Helm values come last and win: `replicas` is more reliable than `retry_join`.
-    ...takeFrom(options.vaultConfig, 'server.config', findingsInConfig, adaptConfig),
+    ...takeFrom(options.vaultConfig, 'server.config', findingsInConfig, readUserConfig),
     ...takeFrom(options.helmValues, 'targets.kubernetes.values', findingsInValues, adaptValues),
     'objectives.rto': options.rto,
     'objectives.rpo': options.rpo,
@@ -97,7 +97,7 @@ function takeFrom(
   file: string | undefined,
   pathKey: string,
   findingsIn: typeof findingsInConfig,
-  validate: (text: string) => unknown,
+  validate: (text: string, file: string) => unknown,
 ): Settings {
   if (file === undefined) return {}
   const text = readText(file)
@@ -113,7 +113,7 @@ function takeFrom(
         why ? `  not taken: ${key}: ${value} (${from}): ${why}` : `  ${key}: ${value} (${from})`,
       )
     }
-    validate(text)
+    validate(text, file)
     taken[pathKey] = path.startsWith('..') ? file : path
     print(`  ${pathKey}: ${taken[pathKey]}`)
   } catch (error) {

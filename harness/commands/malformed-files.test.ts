@@ -47,7 +47,7 @@ test.each([
   ['a: &a\n  b: *a', 'line 2: *a is inside its own anchor'],
 ])('the alerts %j', async (text, problem) => {
   const file = fileWith('alerts.yml', text)
-  expect(await refusalOf('monitoring:sealed', ...project({ alerts: file }))).toBe(
+  expect(await refusalOf('monitoring:sealed', ...project({ alerts: { rules: file } }))).toBe(
     `${file}: ${problem}`,
   )
 })

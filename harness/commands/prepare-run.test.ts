@@ -36,7 +36,10 @@ test('a shard records its limits, and the content of its configuration', async (
     'server: { config: vault.hcl, nodes: 5 }\nobjectives: { rto: 1h, rpo: 1h }',
   )
   const withUi = (ui: boolean) => {
-    writeFileSync(config, `ui = ${ui}\nstorage "raft" {}\nlistener "tcp" {}\n`)
+    writeFileSync(
+      config,
+      `ui = ${ui}\nstorage "raft" {}\nlistener "tcp" { address = ":8200" }\nseal "awskms" {}`,
+    )
     return headerOf({ project, limit: { failover: '9s' } })
   }
   const [first, second] = [await withUi(true), await withUi(false)]

@@ -3,6 +3,7 @@ import { formatMs } from '../lib/time.ts'
 import type { ObjectiveResult, Verdict } from '../record/verdict.ts'
 import { adviceFor } from '../report/advice.ts'
 import { missingIn, type Run } from '../report/read-run.ts'
+import { describeReplacements } from '../report/replacements.ts'
 import { products } from '../vault/products.ts'
 import { align } from './print.ts'
 
@@ -37,6 +38,7 @@ export function describeVerdict(name: string, verdict: Verdict, isFinal = true):
     ...(result === 'passed' ? [] : [because]),
     ...[...objectives, ...checks].flatMap((each, i) => [rows[i], ...explain(each, verdict)]),
     ...(procedures === undefined ? [] : [`Procedures: ${procedures || 'none'}`]),
+    ...describeReplacements(verdict.replacements),
     ...(next === undefined ? [] : [`Next: ${next}`]),
   ]
   return [`${wordOf(result)} ${chalk.bold(name)}${server}`, ...body.map((line) => `  ${line}`)]

@@ -46,7 +46,7 @@ const PROJECT_KEYS: Readonly<Record<string, string>> = {
   '--nodes': 'server.nodes',
   '--policies': 'server.policies',
   '--runbook': 'runbook.folder',
-  '--alerts': 'alerts',
+  '--alerts': 'alerts.rules',
   '--values': 'targets.kubernetes.values',
   '--chart': 'targets.kubernetes.chart',
   '--bucket': 'backups.location',

@@ -12,6 +12,7 @@ import { WrongInput } from '../lib/wrong-input.ts'
 import { loadProject, seededSecretsOf, siteNamesOf } from '../project/project.ts'
 import type { ClusterOptions, Product } from '../record/plan.ts'
 import { EventLog } from '../record/record.ts'
+import { describeReplacements } from '../report/replacements.ts'
 import {
   chooseProduct,
   imagesOf,
@@ -19,9 +20,11 @@ import {
   resolveClusterImages,
   startAnyCluster,
 } from '../run/clusters.ts'
-import { sealOptionsOf } from '../run/seal.ts'
+import { replacementsOf } from '../run/replacements.ts'
+import { sealOptionsOf, withSealOf } from '../run/seal.ts'
 import { readUserInputs, type Setup, setupOf } from '../run/user-inputs.ts'
 import { openOperator } from '../runbook/operator.ts'
+import { multiplierOf } from '../vault/user-config.ts'
 import { align, print, printResultAsJson } from './print.ts'
 import { PROJECT, VERSION } from './run-options.ts'
 import { CA, FOLDER, findCluster, keepCluster, SAVED } from './sandbox.ts'
@@ -60,9 +63,11 @@ export const upCommand = (): Command =>
 
 /** @returns the output of `--json` */
 async function up(options: UpOptions) {
-  const project = loadProject(options.project)
-  const setup = setupOf(project, options)
-  const { kubernetes, config, policies, alerts } = readUserInputs(setup)
+  const written = loadProject(options.project)
+  const setup = setupOf(written, options)
+  const inputs = readUserInputs(setup)
+  const { kubernetes, config, policies, alerts } = inputs
+  const project = withSealOf(config, written)
   const { monitoring, compose } = options
   if (kubernetes && (monitoring || compose !== undefined)) {
     throw new WrongInput('--monitoring and --compose do not work with --on kubernetes')
@@ -71,18 +76,18 @@ async function up(options: UpOptions) {
     throw new WrongInput('a Shamir seal does not work with --compose or --on kubernetes')
   }
   // `quick` suits only the built-in rules and telemetry.
-  const pace = alerts || config?.config.telemetry ? 'real-time' : 'quick'
+  const pace = alerts || config ? 'real-time' : 'quick'
   const cluster: ClusterOptions = {
     ...(kubernetes ? { kubernetes } : { dataMiB: 256, auditMiB: 64, nodes: project.server.nodes }),
     ...(monitoring && { monitoring: pace, alerts }),
     ...sealOptionsOf(project),
     ...seededSecretsOf(project),
     names: siteNamesOf(project),
-    config: config?.config,
+    config,
     policies,
-    raftMultiplier: config?.raftMultiplier ?? 1,
+    raftMultiplier: config ? multiplierOf(config) : 1,
   }
-  for (const line of describeUserInputs({ ...config, cluster })) print(line)
+  for (const line of describeUserInputs({ cluster })) print(line)
   const signal = stopSignal()
   const engine = await connectEngine()
   const obstacle = obstacleFor(engine, cluster)
@@ -98,8 +103,10 @@ async function up(options: UpOptions) {
     print('It was up already. For a new one: ./drill down, then ./drill up')
     return printAccess(present)
   }
+  const parts = await chooseParts(engine, { ...options, ...setup }, cluster, signal)
+  for (const line of describeReplacements(replacementsOf(cluster, parts, inputs))) print(line)
   const started = await startAnyCluster(engine, {
-    ...(await chooseParts(engine, { ...options, ...setup }, cluster, signal)),
+    ...parts,
     run: `up-${Date.now().toString(36)}`,
     cluster,
     signal,

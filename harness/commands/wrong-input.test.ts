@@ -121,12 +121,15 @@ test.each<[string, () => readonly string[], RegExp]>([
 const namesIn = (plan: string) => plan.match(/^\S+(?= {2})/gm)
 
 test('a project may have a configuration, Helm values and alerts that a scenario does not use', async () => {
-  const config = fileWith('vault.hcl', 'storage "raft" {}')
+  const config = fileWith(
+    'vault.hcl',
+    'storage "raft" {}\nlistener "tcp" { address = ":8200" }\nseal "awskms" {}',
+  )
   const values = fileWith(
     'values.yaml',
-    'server: { ha: { enabled: true, raft: { enabled: true } } }',
+    'server: { ha: { enabled: true, raft: { enabled: true } }, extraEnvironmentVars: { VAULT_SEAL_TYPE: awskms } }',
   )
-  const alerts = join(ROOT, 'fixtures/alerts/alerts.yml')
+  const alerts = { rules: join(ROOT, 'fixtures/alerts/alerts.yml') }
   const all = project({ server: { config }, alerts, targets: { kubernetes: { values } } })
   for (const args of [['leader-crash'], ['host-lost', '--on', 'kubernetes']]) {
     const run = ['run', '--dry-run', ...args, ...all]

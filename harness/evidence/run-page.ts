@@ -4,6 +4,7 @@ import type { RunFile } from '../record/run-file.ts'
 import { backupFacts } from '../report/backup-facts.ts'
 import { manualStepsOf, overviewOf } from '../report/overview.ts'
 import type { Run } from '../report/read-run.ts'
+import { REPLACEMENT_COLUMNS, replacementRows } from '../report/replacements.ts'
 import { openCorrectiveActions } from './corrective-actions.ts'
 import {
   actionTable,
@@ -54,6 +55,8 @@ ${table(
 ${table(['Scenario', 'Objective', 'Measured', 'Target', 'Result', 'Source'], resultsOf(run))}
 
 ${facts.length > 0 ? `## Snapshot\n\n${table(['', ''], facts)}` : ''}
+
+${describeReplacements(run)}
 
 ## Corrective actions
 
@@ -115,4 +118,11 @@ function describeSteps({ scenarios }: Run): string {
   return rows.length === 0
     ? 'The procedures had no manual step.'
     : table(['Scenario', 'Step', 'Responsible', 'Status'], rows)
+}
+
+/** How the tested system differs from the user's configuration, Helm values and alert rules. */
+function describeReplacements({ scenarios }: Run): string {
+  const rows = replacementRows(scenarios.flatMap(({ verdict }) => verdict.replacements ?? []))
+  const cells = rows.map((row) => row.map(text))
+  return rows.length === 0 ? '' : `## Replacements\n\n${table(REPLACEMENT_COLUMNS, cells)}`
 }

@@ -1,19 +1,14 @@
 import { expect, test } from 'vitest'
-import type { UserConfig } from '../record/plan.ts'
+import { readUserConfig } from '../vault/user-config.ts'
 import { judgeAlert } from './alerts.ts'
 import type { Facts } from './facts.ts'
 import { describeMeasurement } from './judgement.ts'
 
 test.each([
-  ['the first that fires', ['Sealed', 'Down'], 'met', '2 s (fired: Sealed; not tested: Down)'],
-  [
-    'none that was active before the fault',
-    ['NoLeader', 'Down'],
-    'missed',
-    'more than 9 s (active before the fault: NoLeader; not tested: Down)',
-  ],
-  ['no other alert', ['NoLeader'], 'missed', 'too early'],
-])("of a user's alerts, %s counts", (_, alert, result, measured) => {
+  ['is delivered', 'Sealed', 'met', '2 s'],
+  ['stays silent while others fire', 'Down', 'missed', 'more than 9 s'],
+  ['was active before the fault', 'NoLeader', 'missed', 'too early'],
+])('an alert that %s is judged alone', (_, alert, result, measured) => {
   const alerts = [
     { name: 'NoLeader', status: 'pending', receiver: '', at: 500 },
     { name: 'NoLeader', status: 'firing', receiver: '', at: 1500 },
@@ -26,10 +21,12 @@ test.each([
   expect([judged.result, describeMeasurement(judged)]).toEqual([result, measured])
 })
 
-test.each<[string, Partial<UserConfig>, string]>([
-  ['no metrics', { hidesMetrics: true }, 'telemetry { unauthenticated_metrics_access = true }'],
-  ['old ones', { telemetry: '"prometheus_retention_time" = "30s"' }, 'for only 30s after'],
-])('an alert that stays silent, because a sealed server shows %s, says so', (_, config, says) => {
+test.each([
+  ['no metrics', '', 'telemetry { unauthenticated_metrics_access = true }'],
+  ['old ones', 'telemetry { prometheus_retention_time = "30s" }', 'for only 30s after'],
+  ['other names', '', 'without disable_hostname = true'],
+])('an alert that stays silent, because a sealed server shows %s, says so', (_, text, says) => {
+  const config = readUserConfig(`storage "raft" {}\nlistener "tcp" {}\n${text}`, 'vault.hcl')
   const timeline = { alerts: [], faults: [{ issued: 1000 }], phases: [{ to: 10_000 }] }
   const facts = {
     host: [],

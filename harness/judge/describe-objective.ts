@@ -47,7 +47,7 @@ function labelOf(objective: Objective): string {
     case 'errors':
       return 'Error rate'
     case 'alert':
-      return typeof objective.alert === 'string' ? `Alert ${objective.alert}` : 'First alert'
+      return `Alert ${objective.alert}`
     case 'no-alert':
       return 'False alerts'
     case 'restore':

@@ -3,34 +3,23 @@ import type { Plan } from '../record/plan.ts'
 /** A sentence for each file that a user brought to a run, and for each part that was not tested. */
 export function describeUserInputs({
   cluster,
-  replaced,
-  leftOut = [],
   runbook,
-}: Pick<Plan, 'cluster' | 'replaced' | 'leftOut' | 'runbook'>): readonly string[] {
+}: Pick<Plan, 'cluster' | 'runbook'>): readonly string[] {
   const { config, alerts, kubernetes } = cluster
   const policies = Object.keys(cluster.policies ?? {})
-  const hasSeal = replaced?.some((name) => /^seal(?! "shamir")/.test(name))
   return [
     ...(runbook?.builtIn ?? []).map(
       (name) =>
         `your runbook has no procedure for ${name}, so the built-in one runs. To test yours, add "${name}: FILE.md" to runbook.procedures in ${runbook?.project}`,
     ),
-    replaced?.length && `your configuration: the drill replaces ${replaced.join(', ')}`,
-    leftOut.length > 0 && `your configuration: not used in the drill: ${leftOut.join(', ')}`,
     kubernetes !== undefined &&
       kubernetes.chart === undefined &&
       'the chart is a small one of vault-drill; for the official one, set targets.kubernetes.chart',
     kubernetes !== undefined &&
       config === undefined &&
       'a new leader takes about 3 s here. With the usual performance_multiplier of 5, it takes 13 s; to test yours, set targets.kubernetes.values',
-    // Some scenarios have a configuration of their own, and replace nothing in it.
-    hasSeal === false &&
-      cluster.seal !== 'shamir' &&
-      'your configuration has no auto-unseal: here each server has it, and yours may wait for key shares',
     policies.length > 0 &&
       `your policies: the servers accept ${policies.join(', ')}, but no client of the drill uses them`,
-    alerts?.leftOut?.length &&
-      `your alerts: not used in the drill, because they read no metrics of Vault: ${alerts.leftOut.join(', ')}`,
     alerts !== undefined &&
       config === undefined &&
       'your alerts: the servers have the telemetry of the drill; for yours, set server.config',

@@ -16,14 +16,14 @@ test.each([
   ['vault', 'gets its audit log by the API', false],
 ] as const)('in Kubernetes, %s %s', (product, _, isThere) => {
   const stanza = /^audit "file" "file" {\n {2}options {\n {4}file_path = "stdout"\n/m
-  expect(stanza.test(configOf(product, {}, {}))).toBe(isThere)
+  expect(stanza.test(configOf({ product, version: '2.0.1' }, {}, {}))).toBe(isThere)
 })
 
 test.each([
   [true, 'https'],
   [false, 'http'],
 ])('with TLS %s, the nodes find each other by %s', (hasTls, scheme) => {
-  const config = configOf('vault', {}, { hasTls })
+  const config = configOf({ product: 'vault', version: '2.0.1' }, {}, { hasTls })
   expect(config).toContain(`leader_api_addr = "${scheme}://vault-0.vault-internal:8200"`)
   expect(config.includes('tls_disable')).toBe(!hasTls)
 })

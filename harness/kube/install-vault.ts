@@ -8,8 +8,10 @@ import type { File } from '../docker/containers.ts'
 import { createAuthority, issueCertificate } from '../lib/certificates.ts'
 import type { ClusterOptions, Product } from '../record/plan.ts'
 import { DEFAULT_PATHS } from '../record/plan.ts'
-import { auditStanzas, FORWARD_READS, pluginStanza } from '../vault/config.ts'
+import { adaptConfig, type Sandbox } from '../vault/adapt-config.ts'
+import { auditStanzas, FORWARD_READS, pluginOf, pluginStanza } from '../vault/config.ts'
 import { products } from '../vault/products.ts'
+import { listenersOf } from '../vault/user-config.ts'
 import { type Kubernetes, NODE_PORTS, nodesOf } from './kubernetes.ts'
 import { isAddress } from './values.ts'
 
@@ -19,8 +21,7 @@ export const AUDIT = { file: 'stdout' }
 /** The chart that was installed, on the control plane and on the operator's host. */
 export const CHART = '/opt/chart.tgz'
 
-type InstallOptions = {
-  readonly product: Product
+type InstallOptions = Release & {
   readonly options: ClusterOptions
   /** OpenBao's KMS plugin. */
   readonly plugin?: File | undefined
@@ -37,7 +38,7 @@ type InstallOptions = {
  */
 export async function installVault(
   kubernetes: Kubernetes,
-  { product, options, plugin, program, aws }: InstallOptions,
+  { product, version, options, plugin, program, aws }: InstallOptions,
 ): Promise<{ readonly chart?: string | undefined; readonly ca?: string | undefined }> {
   const { control } = kubernetes
   const { values: yaml = '', chart } = options.kubernetes ?? {}
@@ -52,13 +53,13 @@ export async function installVault(
     [program, `/bin/${products[product].program}`] as const,
     ...files.map(({ path }) => [`/shared${path}`, path] as const),
   ]
-  set('ha.raft.config', configOf(product, options, { hasTls, plugin }))
+  set('ha.raft.config', configOf({ product, version }, options, { hasTls, plugin }))
   set('service.activeNodePort', NODE_PORTS.balancer)
   set('extraEnvironmentVars', {
     AWS_KMS_ENDPOINT: `http://${aws}:${AWS_PORT}`,
     AWS_ACCESS_KEY_ID: CREDENTIALS.accessKeyId,
     AWS_SECRET_ACCESS_KEY: CREDENTIALS.secretAccessKey,
-    ...(hasTls && { VAULT_CACERT: DEFAULT_PATHS.ca }),
+    ...(hasTls && { VAULT_CACERT: DEFAULT_PATHS.ca, SSL_CERT_FILE: DEFAULT_PATHS.ca }),
   })
   set(
     'volumes',
@@ -129,13 +130,16 @@ export const filesOf = (folder: string, target: string): readonly File[] =>
       return { path: join(target, relative(folder, path)), content: readFileSync(path) }
     })
 
-/** The user's settings with the sandbox's addresses, storage path and seal. */
+/** The configuration of all pods: the user's or the built-in one. */
 export function configOf(
-  product: Product,
+  { product, version }: Release,
   options: ClusterOptions,
   { hasTls = false, plugin }: { readonly hasTls?: boolean; readonly plugin?: File | undefined },
 ): string {
   const { config, raftMultiplier = 1 } = options
+  if (config !== undefined) {
+    return adaptConfig(config, podSandboxOf({ product, version }, options, plugin?.content)).text
+  }
   const peers = nodesOf(product).map((node) => {
     const url = `${hasTls ? 'https' : 'http'}://${node}.${product}-internal:8200`
     const trusts = hasTls ? `\n    leader_ca_cert_file = "${DEFAULT_PATHS.ca}"` : ''
@@ -144,26 +148,58 @@ export function configOf(
   const tls = hasTls
     ? `tls_cert_file   = "${DEFAULT_PATHS.cert}"\n  tls_key_file    = "${DEFAULT_PATHS.key}"`
     : 'tls_disable     = 1'
-  const isForwarding = product === 'vault' || /\bdisable_standby_reads\b/.test(config?.top ?? '')
   return `
 listener "tcp" {
   ${tls}
   address         = "[::]:8200"
   cluster_address = "[::]:8201"
-${config?.listener ?? ''}}
+}
 storage "raft" {
   path                         = "/vault/data"
   performance_multiplier       = ${raftMultiplier}
   autopilot_reconcile_interval = "500ms"
   autopilot_update_interval    = "500ms"
-${peers.join('')}${config?.storage ?? ''}}
+${peers.join('')}}
 seal "awskms" {
   region     = "${REGION}"
   kms_key_id = "${namesOf(options).kmsAlias}"
 }
-telemetry {
-${config?.telemetry ?? ''}}
+telemetry {}
 disable_mlock = true
-${isForwarding ? '' : FORWARD_READS}service_registration "kubernetes" {}
-${config?.top ?? ''}${plugin === undefined ? '' : pluginStanza(plugin.content)}${auditStanzas(product, AUDIT)}`
+${product === 'vault' ? '' : FORWARD_READS}service_registration "kubernetes" {}
+${plugin === undefined ? '' : pluginStanza(plugin.content)}${auditStanzas(product, AUDIT)}`
+}
+
+type Release = { readonly product: Product; readonly version: string }
+
+/** What may take the place of the user's values in a pod. The chart fills in `HOSTNAME`. */
+export function podSandboxOf(
+  { product, version }: Release,
+  options: ClusterOptions,
+  plugin: string | Buffer | undefined,
+): Sandbox {
+  const internal = `${product}-internal`
+  const [listener] = options.config === undefined ? [] : listenersOf(options.config)
+  return {
+    product,
+    version,
+    isKubernetes: true,
+    host: `HOSTNAME.${internal}`,
+    ip: '[::]',
+    port: 8200,
+    clusterPort: 8201,
+    hasTls: listener?.hasTls ?? false,
+    files: { ...DEFAULT_PATHS, data: '/vault/data' },
+    peers: nodesOf(product).map((node) => `${node}.${internal}`),
+    nameOf: (host) => {
+      const [, release, ordinal] = /^([^.]+)-(\d+)\.\1-internal(\.|$)/.exec(host) ?? []
+      if (release !== undefined) return `${product}-${ordinal}.${internal}`
+      if (/^[^.]+-active(\.|$)/.test(host)) return `${product}-active`
+      // A pod has no other name in any cluster, so this one stays wrong.
+      return /^[\w-]+-\d+(\.[\w-]+)?$/.test(host) ? host : undefined
+    },
+    seal: { keyId: namesOf(options).kmsAlias, region: REGION },
+    plugin: pluginOf(plugin),
+    audit: AUDIT,
+  }
 }

@@ -6,6 +6,7 @@ import type { Engine } from '../docker/engine.ts'
 import type { Image } from '../images/images.ts'
 import { allOrNone } from '../lib/all-or-none.ts'
 import { Secret } from '../lib/secret.ts'
+import { until } from '../lib/until.ts'
 import { AUDIT, installVault } from './install-vault.ts'
 import { NODE_PORTS, startKubernetes } from './kubernetes.ts'
 import { KubernetesCluster } from './kubernetes-cluster.ts'
@@ -39,6 +40,7 @@ export async function startKubernetesCluster(
   const aws = `drill-${run}-aws`
   const { chart, ca } = await installVault(kubernetes, {
     product,
+    version,
     options: options.cluster,
     plugin: await kmsPluginOf(product, version),
     program: path,
@@ -67,7 +69,27 @@ export async function startKubernetesCluster(
   const clientsToken = await prepareVault(root, { product, policies, audit: AUDIT }, signal)
   uninitialized.close()
   const cluster = new KubernetesCluster(docker, { ...data, ...initialized, clientsToken })
-  await Promise.all(cluster.nodes.slice(1).map((node) => nodeIs(cluster, node, 'standby', signal)))
+  const joining = cluster.nodes.slice(1).map(async (node) => {
+    if (options.cluster.config !== undefined) await joinByHand(cluster, node, signal)
+    await nodeIs(cluster, node, 'standby', signal)
+  })
+  await Promise.all(joining)
   await clusterServes(cluster, signal)
   return cluster
+}
+
+/**
+ * Joins a node as an operator does at the installation. The user's `retry_join` may be missing or
+ * wrong; a later fault shows that. For a node that has joined already, the request does nothing.
+ */
+async function joinByHand(
+  cluster: KubernetesCluster,
+  node: string,
+  signal: AbortSignal | undefined,
+): Promise<void> {
+  const { ca } = cluster.endpoint(node)
+  const leader = `${cluster.nodes[0]}.${cluster.product}-internal:8200`
+  const body = { leader_api_addr: `${ca ? 'https' : 'http'}://${leader}`, leader_ca_cert: ca }
+  const join = () => cluster.vault(node).call('POST', 'sys/storage/raft/join', { body, signal })
+  await until(`${node} joins`, join, { withinMs: 60_000, everyMs: 500, signal })
 }

@@ -2,7 +2,9 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { parse, parseDocument, stringify } from 'yaml'
-import { adaptValues, KEPT } from './values.ts'
+import { explainNoJoin } from '../vault/user-config.ts'
+import { configOf } from './install-vault.ts'
+import { adaptValues, builtInValues, KEPT } from './values.ts'
 
 const PRODUCTION = `
 global: { tlsDisable: false } # password: planted-secret
@@ -26,6 +28,7 @@ server:
           path = "/vault/data"
           performance_multiplier = 3
         }
+        listener "tcp" { address = "[::]:8200" }
         seal "awskms" {
           kms_key_id = "alias/production"
           secret_key = "planted-secret"
@@ -34,23 +37,54 @@ server:
         service_registration "kubernetes" {}
 `
 const REGISTRATION = 'service_registration "kubernetes" {}'
+const LISTENER = 'listener "tcp" { address = ":8200" tls_disable = 1 }'
+const adapt = (text: string) => adaptValues(text, 'values.yaml')
+/** The paths that are replaced or left out, of those that the user has. */
+const listedFor = (text: string) =>
+  adapt(text).replacements.flatMap(({ setting, written }) => (written ? setting : []))
+const withConfig = (config: unknown, server = {}, raft = {}) =>
+  stringify({
+    server: { ...server, ha: { enabled: true, raft: { enabled: true, config, ...raft } } },
+  })
+const configFor = (text: string) =>
+  configOf({ product: 'vault', version: '2.0.1' }, { config: adapt(text).config }, {})
 const SMALLEST = 'ha: { enabled: true, raft: { enabled: true } }'
 
 describe('the values of a chart', () => {
-  const { kubernetes, config } = adaptValues(PRODUCTION)
+  const { kubernetes, config, replacements } = adapt(PRODUCTION)
 
-  test('lose what only the cloud of the user has, and each such setting is named', () => {
-    expect(config.replaced).toEqual([
-      ...[
-        'server.image (to test 1.21.4, set server.version in vault-drill.yaml)',
-        'server.dataStorage',
-      ],
+  test('lose what only the cloud of the user has, and each such setting is listed', () => {
+    expect(listedFor(PRODUCTION).sort()).toEqual([
+      'injector',
+      'server.dataStorage',
+      'server.extraSecretEnvironmentVars',
       'server.ha.replicas',
-      ...['storage.path', 'seal "awskms"'],
+      'server.image',
+      'server.ingress',
+      'server.nodeSelector',
     ])
-    expect(config.leftOut).toEqual([
-      ...['injector', 'server.extraSecretEnvironmentVars', 'server.ingress', 'server.nodeSelector'],
-    ])
+    expect(replacements).toContainEqual({
+      file: 'values.yaml',
+      setting: 'server.ha.replicas',
+      written: 'replicas: 5',
+      used: 'replicas: 3',
+      reason: 'sandbox',
+    })
+  })
+
+  test('reach the chart as written, except for listed replacements and its own defaults', () => {
+    const leaves = (value: unknown, path = ''): string[] =>
+      value instanceof Object
+        ? Object.entries(value).flatMap(([key, each]) => leaves(each, `${path}${key}.`))
+        : [`${path}=${value}`]
+    const unlisted = (text: string) =>
+      leaves(parse(text)).filter(
+        (leaf) => !replacements.some(({ setting }) => leaf.startsWith(`${setting}.`)),
+      )
+    const expected = [...unlisted(PRODUCTION), ...unlisted(builtInValues())].filter(
+      (leaf) => !leaf.startsWith('server.ha.raft.config.'),
+    )
+    expect(new Set(unlisted(kubernetes.values))).toEqual(new Set(expected))
   })
 
   test('keep what decides how Vault behaves in Kubernetes', () => {
@@ -61,10 +95,7 @@ describe('the values of a chart', () => {
         service: { publishNotReadyAddresses: false, type: 'NodePort' },
       },
     })
-    expect(config).toMatchObject({
-      raftMultiplier: 3,
-      config: { top: expect.stringContaining('"48h"') },
-    })
+    expect(configFor(PRODUCTION)).toMatch(/performance_multiplier = 3.*max_lease_ttl = "48h"/s)
   })
 
   test('are all known to the built-in chart', () => {
@@ -73,7 +104,7 @@ describe('the values of a chart', () => {
   })
 
   test('keep no secret', () => {
-    expect(JSON.stringify({ kubernetes, config })).not.toContain('planted-secret')
+    expect(JSON.stringify({ kubernetes, config, replacements })).not.toContain('planted-secret')
   })
 
   test.each([
@@ -84,8 +115,12 @@ describe('the values of a chart', () => {
   ])('keep no secret of %s', (_, text) => {
     const own = parse(text)
     const { server } = parse(PRODUCTION)
-    const all = stringify({ ...own, server: { ...server, ...own.server } })
-    expect(JSON.stringify(adaptValues(all))).not.toContain('planted-secret')
+    const all = stringify({
+      global: { tlsDisable: false },
+      ...own,
+      server: { ...server, ...own.server },
+    })
+    expect(JSON.stringify(adapt(all))).not.toContain('planted-secret')
   })
 
   test.each([
@@ -104,12 +139,13 @@ describe('the values of a chart', () => {
       'enabled: "-", service: { port: 8200, active: { enabled: true } }, serviceAccount: { create: true }',
     ],
   ])('name no settings that %s', (_, text) => {
-    const { replaced, leftOut } = adaptValues(`server: { ${SMALLEST}, ${text} }`).config
-    expect([...replaced, ...leftOut]).toEqual([])
+    expect(listedFor(`server: { ${SMALLEST}, ${text} }`)).toEqual([])
   })
 
   const global = 'global: { tlsDisable: false }'
-  const server = `server: { ${SMALLEST}, preStopSleepSeconds: 9 }`
+  const withTls = JSON.stringify(`storage "raft" {} listener "tcp" {} ${REGISTRATION}`)
+  const ha = `ha: { enabled: true, raft: { enabled: true, config: ${withTls} } }`
+  const server = `server: { ${ha}, preStopSleepSeconds: 9 }`
   test.each([
     [
       'a larger chart, below another part with a server',
@@ -120,26 +156,27 @@ describe('the values of a chart', () => {
     ['the second document of a file', `kind: Namespace\n---\n${global}\n${server}`],
     [
       'several documents, which Helm merges',
-      `server: { ${SMALLEST}, preStopSleepSeconds: 5 }\n---\n${global}\n---\nserver: { preStopSleepSeconds: 9 }\n---\n`,
+      `server: { ${ha}, preStopSleepSeconds: 5 }\n---\n${global}\n---\nserver: { preStopSleepSeconds: 9 }\n---\n`,
     ],
   ])('are found in %s', (_, text) => {
-    const { values } = adaptValues(text).kubernetes
+    const { values } = adapt(text).kubernetes
     expect(parse(values)).toMatchObject({
       global: { tlsDisable: false },
       server: { preStopSleepSeconds: 9 },
     })
   })
 
-  test('name a seal that is a variable', () => {
-    const own = `server: { ${SMALLEST}, extraEnvironmentVars: { VAULT_SEAL_TYPE: gcpckms } }`
-    expect(adaptValues(own).config.replaced).toEqual(['seal "gcpckms"'])
+  test.each([
+    { VAULT_SEAL_TYPE: 'gcpckms' },
+    { VAULT_SEAL_TYPE: 'awskms', VAULT_AWSKMS_SEAL_KEY_ID: 'ours' },
+  ])("get the sandbox's KMS for a seal in the variables %j", (extraEnvironmentVars) => {
+    expect(configFor(withConfig('', { extraEnvironmentVars }))).toContain('"alias/vault-unseal"')
+    expect(configFor(withConfig(''))).not.toContain('seal')
   })
 
   test('name a configuration that the chart does not read', () => {
     const ha = `enabled: true, raft: { enabled: true }, config: 'storage "raft" {}'`
-    expect(adaptValues(`server: { ha: { ${ha} } }`).config.leftOut).toEqual([
-      'server.ha.config (with Raft, the chart reads only server.ha.raft.config)',
-    ])
+    expect(listedFor(`server: { ha: { ${ha} } }`)).toEqual(['server.ha.config'])
   })
 
   test.each([
@@ -151,16 +188,15 @@ describe('the values of a chart', () => {
       'serviceAccount: { serviceDiscovery: { enabled: false } }',
     ],
   ])('name %s, which the drill has, and the user has switched off', (path, text) => {
-    const { replaced } = adaptValues(`server: { ${SMALLEST}, ${text} }`).config
-    expect(replaced).toEqual([path])
+    expect(listedFor(`server: { ${SMALLEST}, ${text} }`)).toEqual([path])
   })
 
   test('keep what an anchor stands for', () => {
     const values = `
       probe: &probe { livenessProbe: { enabled: true } }
       server: { <<: *probe, ${SMALLEST} }`
-    const adapted = adaptValues(values)
-    expect(adapted.config.leftOut).toEqual(['probe'])
+    const adapted = adapt(values)
+    expect(listedFor(values)).toEqual(['probe'])
     expect(parse(adapted.kubernetes.values).server.livenessProbe).toEqual({ enabled: true })
   })
 
@@ -171,8 +207,8 @@ describe('the values of a chart', () => {
       '"nodeAffinity:\\n  required: [pool]\\n\\npodAntiAffinity:\\n  preferred: [apart]\\n"',
     ],
   ])("lose rules for the user's hosts that are %s", (_, affinity) => {
-    const adapted = adaptValues(`server: { ${SMALLEST}, affinity: ${affinity} }`)
-    expect(adapted.config.leftOut).toEqual(['server.affinity (nodeAffinity)'])
+    const adapted = adapt(`server: { ${SMALLEST}, affinity: ${affinity} }`)
+    expect(adapted.replacements.at(-1)?.written).toMatch(/^affinity: nodeAffinity/)
     const kept = parse(parse(adapted.kubernetes.values).server.affinity)
     expect(kept).toEqual({ podAntiAffinity: { preferred: ['apart'] } })
   })
@@ -184,8 +220,8 @@ describe('the values of a chart', () => {
     ],
     ['preStop', '[/scripts/stop.sh], volumeMounts: [{ mountPath: /scripts }]'],
   ])('lose a %s that needs a file of a volume', (name, text) => {
-    const { kubernetes, config } = adaptValues(`server: { ${SMALLEST}, ${name}: ${text} }`)
-    expect(config.leftOut).toContain(`server.${name}`)
+    const { kubernetes, replacements } = adapt(`server: { ${SMALLEST}, ${name}: ${text} }`)
+    expect(replacements.at(-1)?.setting).toBe(`server.${name}`)
     expect(parse(kubernetes.values).server).not.toHaveProperty(name)
   })
 
@@ -199,7 +235,9 @@ describe('the values of a chart', () => {
     const own = { ...parse(PRODUCTION).server, affinity, topologySpreadConstraints: [term] }
     const template = stringify(affinity).replaceAll('vault-prod', '{{ template "vault.name" . }}')
     for (const text of [own, { ...own, affinity: template }]) {
-      const { values } = adaptValues(stringify({ server: text })).kubernetes
+      const { values } = adapt(
+        stringify({ global: { tlsDisable: false }, server: text }),
+      ).kubernetes
       expect(values.match(/vault-prod|\{\{ .Release.Name \}\}/g)).toEqual(
         Array(4).fill('{{ .Release.Name }}'),
       )
@@ -209,92 +247,100 @@ describe('the values of a chart', () => {
   test('lose templates that only the official charts have', () => {
     const affinity = 'podAntiAffinity: { app: {{ template "vault.name" . }} }'
     const own = stringify({ server: { ...parse(`{ ${SMALLEST} }`), affinity } })
-    expect(adaptValues(own).kubernetes.values).toContain('{ app: {{ .Release.Name }} }')
+    expect(adapt(own).kubernetes.values).toContain('{ app: {{ .Release.Name }} }')
   })
 
   test('lose topology spread over what only the hosts of the user have', () => {
     const keys = ['kubernetes.io/hostname', 'karpenter.sh/capacity-type']
     const rules = keys.map((topologyKey) => ({ maxSkew: 1, topologyKey }))
     const own = `topologySpreadConstraints: ${JSON.stringify(rules)}`
-    const { kubernetes, config } = adaptValues(`server: { ${SMALLEST}, ${own} }`)
-    const foreign = 'server.topologySpreadConstraints (karpenter.sh/capacity-type)'
-    expect(config.leftOut).toEqual([foreign])
+    const { kubernetes, replacements } = adapt(`server: { ${SMALLEST}, ${own} }`)
+    expect(replacements.at(-1)?.written).toContain('karpenter.sh/capacity-type')
     const kept = parse(parse(kubernetes.values).server.topologySpreadConstraints)
     expect(kept).toEqual(rules.slice(0, 1))
   })
 
-  test('lose the port of a listener that the drill does not have', () => {
-    const probe =
-      'readinessProbe: { path: /v1/sys/health, port: 8300 }, livenessProbe: { port: http }'
-    const { kubernetes, config } = adaptValues(`server: { ${SMALLEST}, ${probe} }`)
-    expect(config.replaced).toEqual(['server.readinessProbe.port'])
-    expect(parse(kubernetes.values).server).toMatchObject({
-      readinessProbe: { path: '/v1/sys/health' },
-      livenessProbe: { port: 'http' },
-    })
-    expect(kubernetes.values).not.toContain('8300')
+  test("lose the port of the clients' listener, and keep a wrong one", () => {
+    const hcl = `storage "raft" {} ${LISTENER.replace('8200', '8300')} ${REGISTRATION}`
+    const text = withConfig(hcl, { readinessProbe: { port: 8300 }, livenessProbe: { port: 9999 } })
+    expect(listedFor(text)).toEqual(['server.readinessProbe.port'])
+    expect(adapt(text).kubernetes.values.match(/8300|9999/g)).toEqual(['9999'])
   })
 
-  test.each([
-    ['the user does not', '', undefined],
-    ['the values do', 'setNodeId: true', true],
-    [
-      'the configuration does',
-      `config: 'storage "raft" { node_id = "HOSTNAME" } ${REGISTRATION}'`,
-      true,
-    ],
-  ])('name Raft nodes after their pods, or not, as the user: %s', (_, raft, expected) => {
-    const ha = `{ enabled: true, raft: { enabled: true, ${raft} } }`
-    const { values } = adaptValues(`server: { ha: ${ha} }`).kubernetes
-    expect(parse(values).server.ha.raft.setNodeId).toBe(expected)
+  test('get no node IDs, and are refused when all pods have the same one', () => {
+    const withId = (id: string, raft = {}) =>
+      withConfig(`storage "raft" { node_id = "${id}" } ${LISTENER} ${REGISTRATION}`, {}, raft)
+    expect(adapt(withId('HOSTNAME')).kubernetes.values).not.toContain('setNodeId')
+    expect(configFor(withId('HOSTNAME'))).toContain('node_id = "HOSTNAME"')
+    expect(() => adapt(withId('a'))).toThrow('all pods get this node_id')
+    expect(() => adapt(withId('a', { setNodeId: true }))).not.toThrow()
+  })
+
+  test('keep a misplaced retry_join, with its line in the file', () => {
+    const file = join(import.meta.dirname, '../../fixtures/cases/retry-join-misplaced/values.yaml')
+    const text = readFileSync(file, 'utf8')
+    expect(configFor(text).match(/^ *retry_join/gm)).toEqual(['retry_join'])
+    expect(explainNoJoin(adapt(text).config)).toContain('line 17 of values.yaml')
+  })
+
+  test('are refused when the listener and global.tlsDisable disagree', () => {
+    expect(() => adapt(`global: { tlsDisable: false }\nserver: { ${SMALLEST} }`)).toThrow(
+      'the listener has no TLS, but global.tlsDisable is false',
+    )
   })
 
   test('are read as Helm reads them, where yes is true', () => {
     const own = 'ha: { enabled: yes, raft: { enabled: on } }, extraLabels: { audited: "yes" }'
-    const { values } = adaptValues(`server: { ${own} }`).kubernetes
+    const { values } = adapt(`server: { ${own} }`).kubernetes
     expect(parse(values, { version: '1.1' }).server.extraLabels).toEqual({ audited: 'yes' })
   })
 
   test('lose a disruption budget for more nodes', () => {
     const ha = 'enabled: true, raft: { enabled: true }, disruptionBudget: { maxUnavailable: 2 }'
     const budget = 'server.ha.disruptionBudget.maxUnavailable'
-    const five = adaptValues(`server: { ha: { ${ha}, replicas: 5 } }`)
-    expect(five.config.replaced).toEqual(['server.ha.replicas', budget])
+    const five = adapt(`server: { ha: { ${ha}, replicas: 5 } }`)
+    expect(listedFor(`server: { ha: { ${ha}, replicas: 5 } }`)).toEqual([
+      'server.ha.replicas',
+      budget,
+    ])
     expect(five.kubernetes.values).not.toContain('maxUnavailable')
-    expect(adaptValues(`server: { ha: { ${ha} } }`).kubernetes.values).toContain('maxUnavailable')
+    expect(adapt(`server: { ha: { ${ha} } }`).kubernetes.values).toContain('maxUnavailable')
   })
 
   test('are refused when no Service could find the leader', () => {
-    const ha = (config: string) =>
-      `server: { ha: { enabled: true, raft: { enabled: true, config: ${config} } } }`
-    expect(() => adaptValues(ha(`'storage "raft" {}'`))).toThrow('no Service can find the leader')
-    const storage = '{ storage: { raft: {} }, service_registration: { kubernetes: {} } }'
-    expect(adaptValues(ha(storage)).config.leftOut).toEqual([])
+    const text = withConfig(`storage "raft" {} ${LISTENER}`)
+    expect(() => adapt(text)).toThrow('no Service can find the leader')
   })
 
-  test('may have templates in settings that the drill replaces, and nowhere else', () => {
-    const adapt = (more: string) => {
-      const config = `storage "raft" {
-        {{- range $i := until 3 }}
-        retry_join { leader_api_addr = "https://{{ include "vault.fullname" $ }}-{{ $i }}:8200" }
-        {{- end }}
-      }
-      ${REGISTRATION}
-      ${more}`
-      const ha = { enabled: true, raft: { enabled: true, config } }
-      return adaptValues(stringify({ server: { ha } })).config
+  test.each([
+    [
+      '{{ include "vault.fullname" $ }}-{{ $i }}.{{ .Release.Name }}-internal',
+      'vault-0.vault-internal vault-1.vault-internal vault-2.vault-internal',
+    ],
+    ['{{ .Release.Name }}-1.{{ .Release.Name }}-internal', 'vault-1.vault-internal'],
+    ['prod-2.prod-internal.security.svc.cluster.local', 'vault-2.vault-internal'],
+    ['prod-active', 'vault-active'],
+    ['vault-0', 'vault-0'],
+  ])('may join %s', (host, expected) => {
+    const hcl = `storage "raft" {
+      {{- range $i := until 3 }}
+      retry_join { leader_api_addr = "http://${host}:8200" }
+      {{- end }}
     }
-    expect(adapt('').replaced).toEqual(['storage.retry_join'])
-    const says = 'line 7 of server.ha.raft.config: this is a template; use the text'
-    expect(() => adapt('max_lease_ttl = "{{ .Values.ttl }}"')).toThrow(says)
+    ${LISTENER} ${REGISTRATION}`
+    expect(
+      configFor(withConfig(hcl))
+        .match(/(?<=http:\/\/)[^:]+/g)
+        ?.join(' '),
+    ).toBe(expected)
   })
 
   test('are refused when there is only one node, or no YAML', () => {
-    expect(() => adaptValues('server: {}')).toThrow(/^server\.ha\.enabled is not true.*: helm get/)
-    expect(() => adaptValues('server: { ha: { enabled: no } }')).toThrow('set it to true')
-    expect(() => adaptValues('server: [')).toThrow(/at line 1, column \d+\. Is it a template/)
+    expect(() => adapt('server: {}')).toThrow(/^server\.ha\.enabled is not true.*: helm get/)
+    expect(() => adapt('server: { ha: { enabled: no } }')).toThrow('set it to true')
+    expect(() => adapt('server: [')).toThrow(/at line 1, column \d+\. Is it a template/)
     const inPods = `server: { ${SMALLEST}, dataStorage: { enabled: false } }`
-    expect(() => adaptValues(inPods)).toThrow('server.dataStorage.enabled is not true')
+    expect(() => adapt(inPods)).toThrow('server.dataStorage.enabled is not true')
   })
 })
 
@@ -302,11 +348,11 @@ test('a budget for five nodes is replaced when it was left out already', () => {
   const ha = 'enabled: true, raft: { enabled: true }, replicas: 5'
   const budget = 'disruptionBudget: { maxUnavailable: 2, note: /tls }'
   const text = `server: { volumeMounts: [{ mountPath: /tls }], ha: { ${ha}, ${budget} } }`
-  expect(adaptValues(text).kubernetes.values).not.toContain('maxUnavailable')
+  expect(adapt(text).kubernetes.values).not.toContain('maxUnavailable')
 })
 
 test('empty values of another kind count as missing, as in the charts', () => {
   const empty = 'extraEnvironmentVars: [], volumeMounts: "", extraVolumes: {}'
   const text = `server: { ${empty}, ha: { enabled: true, raft: { enabled: true } } }`
-  expect(adaptValues(text).config.leftOut).toEqual([])
+  expect(listedFor(text)).toEqual([])
 })

@@ -3,8 +3,17 @@ import { z } from 'zod'
 import { checkShape, Scalar } from '../lib/check-shape.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { plainValueOf } from '../lib/yaml.ts'
-import type { KubernetesOptions } from '../record/plan.ts'
-import { type AdaptedConfig, BadConfig, sortSettings } from '../vault/user-config.ts'
+import type { KubernetesOptions, Replacement, UserConfig } from '../record/plan.ts'
+import { block, scalar } from '../vault/adapt-config.ts'
+import {
+  autoUnsealOf,
+  BadConfig,
+  listenersOf,
+  readUserConfig,
+  settingsAt,
+  storageOf,
+  valueAt,
+} from '../vault/user-config.ts'
 
 /**
  * The values that decide how Vault behaves in Kubernetes. They are stored in each run's plan, so
@@ -27,7 +36,7 @@ export const KEPT = [
   'server.topologySpreadConstraints',
 ]
 
-/** Values that the sandbox sets for every chart. */
+/** Values that the sandbox sets. Except for `ADDED`, they are the defaults of the official charts. */
 const SANDBOX_VALUES: Readonly<Record<string, unknown>> = {
   csi: { enabled: false },
   'global.enabled': true,
@@ -52,6 +61,16 @@ const SANDBOX_VALUES: Readonly<Record<string, unknown>> = {
   'server.updateStrategyType': 'OnDelete',
 }
 
+const ADDED = ['injector', 'server.dataStorage', 'server.image', 'server.service.type']
+
+/** Values that `installVault` sets, and what they hold. */
+const SET_AT_INSTALL: Readonly<Record<string, string>> = {
+  'server.extraEnvironmentVars': '<KMS endpoint and credentials; with TLS, the CA file>',
+  'server.service.activeNodePort': '<port of the clients>',
+  'server.volumeMounts': '<server binary, certificates, KMS plugin>',
+  'server.volumes': '<server binary, certificates, KMS plugin>',
+}
+
 /** Dev, standalone and non-Raft settings: the chart ignores them in Raft mode. */
 const UNUSED = ['server.dev', 'server.ha.config', 'server.standalone']
 
@@ -67,8 +86,15 @@ const REGISTRATION = 'service_registration "kubernetes"'
 /** Helm merges several files, and what `--set` adds. Argo CD leaves no release that Helm knows. */
 const HELM_GOT =
   'helm get values vault -n vault > all.yaml (with Argo CD: your files in one, with a line --- between them)'
-const DEFAULT_VALUES = 'server: { ha: { enabled: true, raft: { enabled: true } } }'
-const DEFAULT_CONFIG = `storage "raft" {}\n${REGISTRATION} {}`
+/** That of the official charts, for values without one. */
+const DEFAULT_CONFIG = `ui = true
+listener "tcp" {
+  tls_disable     = 1
+  address         = "[::]:8200"
+  cluster_address = "[::]:8201"
+}
+storage "raft" { path = "/vault/data" }
+${REGISTRATION} {}`
 
 /** Helm reads YAML 1.1, where `yes` is true. So a text "yes" has to keep its quotes. */
 const AS_HELM = { version: '1.1' } as const
@@ -104,6 +130,7 @@ const Values = z.object({
     image: mapOf({ tag: Scalar }),
     volumeMounts: itemsOf({ mountPath: Scalar }),
     extraVolumes: itemsOf({ name: Scalar, path: Scalar }),
+    extraSecretEnvironmentVars: itemsOf({ envName: Scalar }),
     extraEnvironmentVars: mapOf({ VAULT_SEAL_TYPE: Scalar, BAO_SEAL_TYPE: Scalar }),
     readinessProbe: mapOf({ port: Scalar }),
     livenessProbe: mapOf({ port: Scalar }),
@@ -133,16 +160,34 @@ export function readValues(text: string): Yaml {
   return user
 }
 
+/** The values for a project that has none. */
+export const builtInValues = (): string => String(sandboxValues())
+
+function sandboxValues(): Document {
+  const values = new Document({}, FOR_HELM)
+  for (const [path, value] of Object.entries(SANDBOX_VALUES)) setValue(values, path, value)
+  return values
+}
+
+/** Without aliases: their anchor may be in a part that is left out. */
+const setValue = (values: Document, path: string, value: unknown): void =>
+  values.setIn(path.split('.'), values.createNode(value, { aliasDuplicateObjects: false }))
+
 /**
  * Adapts chart values to the sandbox's Kubernetes.
- * @param text YAML, as `helm install --values` reads it. Default: the chart's defaults in HA mode
+ * @param text YAML, as `helm install --values` reads it
+ * @param file its name in messages
+ * @returns also the servers' configuration, unchanged, and each difference from the other values
  * @throws {WrongInput} for invalid YAML, and for a Vault without HA, integrated storage or service
  *   registration
  */
-export function adaptValues(text = DEFAULT_VALUES): {
+export function adaptValues(
+  text: string,
+  file: string,
+): {
   readonly kubernetes: KubernetesOptions
-  /** The configuration of the servers that is in the values. */
-  readonly config: AdaptedConfig
+  readonly config: UserConfig
+  readonly replacements: readonly Replacement[]
 } {
   const user = readValues(text)
   const get = (path: string) => path.split('.').reduce<Yaml>((value, name) => value?.[name], user)
@@ -156,84 +201,95 @@ export function adaptValues(text = DEFAULT_VALUES): {
       `${path} is not true: the drill needs three nodes with integrated storage on disks. ${wayOut}`,
     )
   }
-  const raft = get(CONFIG) ?? DEFAULT_CONFIG
-  const config = adaptRaftConfig(typeof raft === 'string' ? raft : JSON.stringify(raft))
+  const config = configIn(user, text, file)
 
-  const values = new Document({}, FOR_HELM)
-  const set = (path: string, value: unknown) =>
-    // No aliases: their anchor may be in a part that is left out.
-    values.setIn(path.split('.'), values.createNode(value, { aliasDuplicateObjects: false }))
-  for (const [path, value] of Object.entries(SANDBOX_VALUES)) set(path, value)
-  // Without its script, a probe would put each server into a crash loop.
-  const folders = foldersOf(user.server)
-  const needsVolume = (path: string) => {
-    const text = isOff(get(path)) ? '' : JSON.stringify(get(path))
-    return folders.some((folder) => text.includes(folder))
+  const values = sandboxValues()
+  const replacements: Replacement[] = []
+  const list = (
+    setting: string,
+    reason: Replacement['reason'],
+    written?: string,
+    used?: string,
+  ) => {
+    const name = setting.split('.').at(-1)
+    replacements.push({
+      file,
+      setting,
+      ...(written !== undefined && { written: `${name}: ${written}` }),
+      ...(used !== undefined && { used: `${name}: ${used}` }),
+      reason,
+    })
   }
-  for (const path of KEPT) {
-    if (get(path) !== undefined && !needsVolume(path)) set(path, get(path))
+  for (const [path, used] of Object.entries(SANDBOX_VALUES)) {
+    // A chart replaces `-` with its default.
+    const written = get(path) === '-' ? undefined : (get(path) ?? undefined)
+    const isSame = show(written) === show(used) || (isOff(used) && written?.enabled === false)
+    if (written === undefined ? !ADDED.includes(path) : isSame) continue
+    // The settings of other components may hold secrets.
+    const isPlain = written === undefined || path.startsWith('server.') || !(used instanceof Object)
+    list(path, 'sandbox', isPlain ? show(written) : HIDDEN, show(used))
   }
-  const others = settingsIn(user).filter((path) => ![...KEPT, ...UNUSED, CONFIG].includes(path))
-  const isReplaced = (path: string) => !isOff(SANDBOX_VALUES[path])
-  const isSwitchedOn = (path: string) =>
-    SANDBOX_VALUES[path] === true && String(get(path)) === 'false'
-  const replaced = [
-    ...others.filter(isReplaced),
-    ...Object.keys(SANDBOX_VALUES).filter(isSwitchedOn),
+  for (const [path, used] of Object.entries(SET_AT_INSTALL)) {
+    list(path, 'sandbox', isOff(get(path)) ? undefined : HIDDEN, used)
+  }
+  const handled = [
+    ...KEPT,
+    ...UNUSED,
+    CONFIG,
+    ...Object.keys({ ...SANDBOX_VALUES, ...SET_AT_INSTALL }),
   ]
-  const replace = (path: string) => {
-    if (values.hasIn(path.split('.'))) values.deleteIn(path.split('.'))
-    replaced.push(path)
+  for (const path of settingsIn(user).filter((each) => !handled.includes(each))) {
+    list(path, 'outside-service', HIDDEN)
   }
-  const leftOut = [...KEPT.filter(needsVolume), ...others.filter((path) => !isReplaced(path))]
   // A frequent mistake. No chart warns of it.
   if (!get(CONFIG) && /^\s*storage +"raft"/m.test(get('server.ha.config'))) {
-    leftOut.push(`server.ha.config (with Raft, the chart reads only ${CONFIG})`)
+    list('server.ha.config', 'unread', HIDDEN)
   }
-  const variables = get('server.extraEnvironmentVars') ?? {}
-  const seal = variables.VAULT_SEAL_TYPE ?? variables.BAO_SEAL_TYPE
-  if (seal !== undefined) replaced.push(`seal "${seal}"`)
+
+  // Without its script, a probe would put each server into a crash loop.
+  const folders = foldersOf(user.server)
+  for (const path of KEPT.filter((each) => get(each) !== undefined)) {
+    const needsVolume = !isOff(get(path)) && folders.some((each) => show(get(path)).includes(each))
+    if (needsVolume) list(path, 'outside-service', HIDDEN)
+    else setValue(values, path, get(path))
+  }
+  const leaveOut = (path: string) => {
+    if (!values.hasIn(path.split('.'))) return
+    values.deleteIn(path.split('.'))
+    list(path, 'sandbox', show(get(path)))
+  }
   // A disruption budget for five replicas would allow evicting two of three.
   const budget = 'server.ha.disruptionBudget.maxUnavailable'
-  if (replaced.includes('server.ha.replicas') && (get(budget) ?? '') !== '') replace(budget)
-  // Only the client listener exists here. With a probe of another port, no pod would be ready.
+  if (String(get('server.ha.replicas') ?? 3) !== '3' && (get(budget) ?? '') !== '') leaveOut(budget)
+  // The client listener has the port 8200 here. With a probe of another port, no pod would be ready.
+  const [{ port: clientPort } = { port: 8200 }] = listenersOf(config)
   for (const port of ['server.readinessProbe.port', 'server.livenessProbe.port']) {
-    const isOther = !['8200', 'http', 'https'].includes(String(get(port) ?? 8200))
-    if (isOther && values.hasIn(port.split('.'))) replace(port)
+    if (clientPort !== 8200 && String(get(port)) === String(clientPort)) leaveOut(port)
   }
-  // The configuration can name nodes after their pods, too.
-  if (config.replaced.includes('storage.node_id')) set('server.ha.raft.setNodeId', true)
   for (const [path, foreign] of Object.entries(FOREIGN)) {
     if (get(path) === undefined) continue
-    const kept = rulesOf(get(path)).replace(/^\S.*\n?(?:[ \t].*\n?|\n)*/gm, (rule) => {
-      const [, what] = foreign.exec(rule) ?? []
-      if (what === undefined) return rule
-      leftOut.push(`${path} (${what})`)
-      return ''
-    })
-    set(path, kept)
+    const written = typeof get(path) === 'string' ? get(path) : stringify(get(path), FOR_HELM)
+    const used = withReleaseName(written).replace(/^\S.*\n?(?:[ \t].*\n?|\n)*/gm, (rule) =>
+      foreign.test(rule) ? '' : rule,
+    )
+    setValue(values, path, used)
+    const oneLine = (rules: string) => rules.replaceAll(/\s+/g, ' ').trim()
+    if (used !== written) list(path, 'sandbox', oneLine(written), oneLine(used) || '""')
   }
-  const [release] = /^\d+\.\d+\.\d+/.exec(get('server.image.tag')) ?? []
-  return {
-    kubernetes: { values: String(values) },
-    config: {
-      ...config,
-      replaced: [...replaced, ...config.replaced].map((each) =>
-        each === 'server.image' && release
-          ? `${each} (to test ${release}, set server.version in vault-drill.yaml)`
-          : each,
-      ),
-      leftOut: [...leftOut, ...config.leftOut],
-    },
-  }
+  return { kubernetes: { values: String(values) }, config, replacements }
 }
+
+/** In place of a value that may be a secret. */
+const HIDDEN = '…'
+
+const show = (value: unknown): string => (typeof value === 'string' ? value : JSON.stringify(value))
 
 /**
  * Scheduling rules as a Helm template. Here the release and chart are named after the product, so a
  * rule with another name would match no pod.
  */
-const rulesOf = (rules: Yaml): string =>
-  (typeof rules === 'string' ? rules : stringify(rules, FOR_HELM))
+const withReleaseName = (rules: string): string =>
+  rules
     .replace(
       /(app\.kubernetes\.io\/(?:name|instance)["']?(?::|\s+operator: In\s+values:\s*[-[]) *)["']?(?:\{\{.*?\}\}|[\w.-]+)["']?/g,
       '$1"{{ .Release.Name }}"',
@@ -276,26 +332,76 @@ function readText(text: string): Yaml {
 }
 
 /**
- * Most Helm templates are in `retry_join`, which the sandbox replaces. Line numbers in errors are
- * those of the setting, not of the file.
+ * The servers' configuration in the values, with the line numbers of the file where it is a block of
+ * text there. Helm templates become `{{}}`; most are in `retry_join`.
  */
-function adaptRaftConfig(text: string): AdaptedConfig {
-  const plain = text
+function configIn({ server, global }: Yaml, text: string, file: string): UserConfig {
+  const raft = server.ha.raft.config || DEFAULT_CONFIG
+  const hcl: string = typeof raft === 'string' ? raft : JSON.stringify(raft)
+  const offset = offsetOf(hcl, text)
+  const place = raft === DEFAULT_CONFIG ? `the chart's default of ${CONFIG}` : CONFIG
+  const refuse = (line: number | undefined, problem: string): never => {
+    const where = [line && `line ${line}`, (!line || offset === undefined) && place]
+    throw new WrongInput(`${where.filter(Boolean).join(' of ')}: ${problem}`)
+  }
+  const plain = hcl
     .replace(/^[ \t]*\{\{-? *(range|end)\b.*\}\}[ \t]*$/gm, '')
     .replace(/\{\{.*?\}\}/g, '{{}}')
+  let config: UserConfig
   try {
-    const config = sortSettings(plain)
-    const leftOut = config.leftOut
-      .filter(({ title }) => title !== REGISTRATION)
-      .map(({ title, line }) => `${title} (line ${line} of ${CONFIG})`)
-    if (leftOut.length < config.leftOut.length) return { ...config, leftOut }
+    const name = offset === undefined ? `${place} in ${file}` : file
+    config = readUserConfig('\n'.repeat(offset ?? 0) + plain, name)
   } catch (error) {
-    if (!(error instanceof BadConfig)) throw error
-    throw new WrongInput(`line ${error.line} of ${CONFIG}: ${error.problem}`)
+    if (error instanceof BadConfig) return refuse(error.line, error.problem)
+    if (error instanceof WrongInput) return refuse(undefined, error.message)
+    throw error
   }
-  throw new WrongInput(
-    `${CONFIG} has no ${REGISTRATION} {}, so no Service can find the leader; add it`,
-  )
+  if (
+    !settingsAt(config, 'service_registration').some(({ labels }) => labels[0] === 'kubernetes')
+  ) {
+    refuse(undefined, `it has no ${REGISTRATION} {}, so no Service can find the leader; add it`)
+  }
+  const [listener] = listenersOf(config)
+  const tlsDisable = String(global?.tlsDisable ?? true)
+  if (listener?.hasTls === (tlsDisable === 'true')) {
+    refuse(
+      listener.block.line,
+      `the listener has ${listener.hasTls ? '' : 'no '}TLS, but global.tlsDisable is ${tlsDisable}; correct one of them`,
+    )
+  }
+  const [nodeId] = settingsAt(storageOf(config), 'node_id')
+  const isFixed = nodeId !== undefined && !/HOSTNAME|POD_IP/.test(nodeId.value ?? '')
+  if (isFixed && String(server.ha.raft.setNodeId) !== 'true') {
+    refuse(nodeId?.line, 'all pods get this node_id; remove it, and set server.ha.raft.setNodeId')
+  }
+  return withSealVariables(config, server)
+}
+
+/** How many lines of `text` are above `part`, which is indented there. */
+function offsetOf(part: string, text: string): number | undefined {
+  const linesOf = (each: string) => each.split('\n').map((line) => line.trim())
+  const [wanted, lines] = [linesOf(part.trimEnd()), linesOf(text)]
+  const at = lines.findLastIndex((_, i) => wanted.every((line, j) => lines[i + j] === line))
+  return at < 0 ? undefined : at
+}
+
+/** The sandbox replaces the pods' variables. So what they say about the seal goes into its block. */
+function withSealVariables(config: UserConfig, server: Yaml): UserConfig {
+  const { VAULT_SEAL_TYPE, BAO_SEAL_TYPE, ...others } = server.extraEnvironmentVars || {}
+  const type = VAULT_SEAL_TYPE ?? BAO_SEAL_TYPE
+  const secrets: readonly Yaml[] = Object.values(server.extraSecretEnvironmentVars || {})
+  const names = [...Object.keys(others), ...secrets.map(({ envName }) => envName)]
+  const keyName = names.find((name) => /^(VAULT|BAO)_AWSKMS_SEAL_KEY_ID$/.test(name))
+  const written = autoUnsealOf(config)
+  const seal = written ?? (type === undefined ? undefined : block('seal', [String(type)], []))
+  if (seal === undefined) return config
+  const hasKey = keyName === undefined || valueAt(seal, 'kms_key_id') !== undefined
+  const settings = [
+    ...(seal.settings ?? []),
+    ...(hasKey ? [] : [scalar('kms_key_id', `$${keyName}`)]),
+  ]
+  const rest = config.settings.filter((each) => each !== written)
+  return { ...config, settings: [...rest, { ...seal, settings }] }
 }
 
 type Mounts = readonly { readonly [name: string]: string }[] | null
@@ -308,9 +414,7 @@ const foldersOf = ({ volumeMounts, extraVolumes }: Readonly<Record<string, Mount
 
 /** The paths of all settings that do something, such as `server.ingress`. */
 function settingsIn(value: unknown, path = ''): readonly string[] {
-  // A chart replaces `-` with its default.
-  const isSame = value === '-' || JSON.stringify(value) === JSON.stringify(SANDBOX_VALUES[path])
-  if (isSame || (isOff(value) && isOff(SANDBOX_VALUES[path]))) return []
+  if (isOff(value)) return []
   const start = path === '' ? '' : `${path}.`
   const isGroup = [...KEPT, CONFIG, ...Object.keys(SANDBOX_VALUES)].some((name) =>
     name.startsWith(start),

@@ -132,22 +132,12 @@ export const isBlock = (value: Value): value is Block =>
 export const scalarsIn = (settings: readonly Setting[]): readonly Setting[] =>
   settings.flatMap((each) => (isBlock(each.value) ? scalarsIn(each.value.settings) : [each]))
 
-/** The same in HCL, each setting on a line. A block that has only blocks is written as labels. */
-export const writeHcl = (settings: readonly Setting[], labels = ''): string =>
-  settings
-    .map(({ name, value }) => {
-      const key = `${labels}${JSON.stringify(name)}`
-      if (!isBlock(value)) return `  ${key} = ${write(value)}\n`
-      return value.settings.length > 0 && value.settings.every((each) => isBlock(each.value))
-        ? writeHcl(value.settings, `${key} `)
-        : `  ${key} ${write(value)}\n`
-    })
-    .join('')
-
-const write = (value: Value): string => {
+/** A value in HCL, on one line unless it is a heredoc. */
+export function writeValue(value: Value): string {
   if (typeof value === 'string') return value
-  if (isBlock(value)) return `{\n${writeHcl(value.settings)}  }`
-  return `[${value.map(write).join(', ')}]`
+  if (!isBlock(value)) return `[${value.map(writeValue).join(', ')}]`
+  const settings = value.settings.map((each) => `"${each.name}" = ${writeValue(each.value)}`)
+  return `{ ${settings.join(', ')} }`
 }
 
 export class NotHcl extends Error {

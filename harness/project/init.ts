@@ -30,7 +30,7 @@ const KEYS: readonly (readonly [key: string, example: string, comment: string])[
   ['site.kms-alias', 'alias/vault-unseal', 'key for auto-unseal'],
   ['site.provisioning-time', '4min', 'of a new host; added to the measured RTO'],
   ['runbook.folder', 'runbook/', 'your procedures; "init --runbook" copies the built-in ones'],
-  ['alerts', 'alerts.yml', 'your Prometheus rules'],
+  ['alerts.rules', 'alerts.yml', 'your Prometheus rules'],
   ['targets.kubernetes.values', 'vault-values.yaml', 'of the Helm chart'],
 ]
 

@@ -196,8 +196,8 @@ export function clientListenerOf(config: readonly Setting[]): Setting | undefine
   const apiPort = portOf(textAt({ settings: config }, 'api_addr')) ?? DEFAULT_NAMES.port
   const rankOf = ({ value }: Setting) =>
     (/metrics/.test(textAt(value, 'role') + textAt(value, 'purpose')) ? 4 : 0) +
-    ((portOf(textAt(value, 'address')) ?? DEFAULT_NAMES.port) === apiPort ? 0 : 2) +
-    (/127\.|localhost|::1/.test(textAt(value, 'address')) ? 1 : 0)
+    ((portOf(textAt(value, 'address')) ?? DEFAULT_NAMES.port) === apiPort ? 0 : 1) +
+    (/127\.|localhost|::1/.test(textAt(value, 'address')) ? 2 : 0)
   return config
     .filter(({ name }) => name === 'listener')
     .flatMap(({ value }) => (isBlock(value) ? value.settings : []))

@@ -102,7 +102,7 @@ function readProject(file: string): Project {
       location: isUrl(backups.location) ? backups.location : locate(backups.location),
     },
     runbook: { ...runbook, folder: folder && existing(folder, ['runbook', 'folder'], 'folder') },
-    alerts: alerts && existing(alerts, ['alerts'], 'file'),
+    alerts: alerts && { ...alerts, rules: existing(alerts.rules, ['alerts', 'rules'], 'file') },
     targets: {
       kubernetes: {
         values: values && existing(values, ['targets', 'kubernetes', 'values'], 'file'),

@@ -391,9 +391,27 @@ export const ProjectFile = z.strictObject({
     })
     .prefault({})
     .describe('Your runbook. Where it has no procedure, the built-in one runs.'),
-  alerts: Path.optional().describe(
-    'Your Prometheus alert rules. They replace the built-in ones in scenarios with monitoring.',
-  ),
+  alerts: z
+    .strictObject(
+      {
+        rules: Path.describe('Your Prometheus alert rules.'),
+        scenarios: z
+          .record(Text, Text)
+          .default({})
+          .describe(
+            'The alert that has to fire in each scenario: `"monitoring:sealed": VaultSealed`. No other alert counts.',
+          ),
+        labels: z
+          .record(z.string().regex(/^[a-z]\w*$/i, 'expected the name of a label'), z.string())
+          .default({})
+          .describe(
+            'The labels that your Prometheus gives to each server, such as `namespace: security`. Default: `job: vault`.',
+          ),
+      },
+      { error: ({ code }) => (code === 'invalid_type' ? 'expected { rules: FILE }' : undefined) },
+    )
+    .optional()
+    .describe('Your alerts. They replace the built-in ones in scenarios with monitoring.'),
   targets: z
     .strictObject({
       kubernetes: z

@@ -1,5 +1,4 @@
 import { z } from 'zod'
-import { list } from './files.ts'
 
 /** A duration in milliseconds. */
 const Limit = z.number().nonnegative()
@@ -58,9 +57,9 @@ export const Objective = z.discriminatedUnion('kind', [
   }),
   /** Share of k6's requests that failed. */
   kind('errors', { atMost: z.number().min(0).max(1) }),
-  /** From the fault until the alert of this name is delivered, or the first one of several. */
+  /** From the fault until the alert of this name is delivered. */
   kind('alert', {
-    alert: z.union([z.string(), list(z.string())]),
+    alert: z.string(),
     withinMs: Limit,
     /** The part of it until a metric shows the fault. It is the same at each pace. */
     lateMs: Limit.optional(),

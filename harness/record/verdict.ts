@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { Format, list, Ms } from './files.ts'
 import { Objective } from './objectives.ts'
-import { Product } from './plan.ts'
+import { Product, Replacement } from './plan.ts'
 import {
   DeliveredAlert,
   DOUBTS,
@@ -220,7 +220,9 @@ export const Verdict = z.strictObject({
   gameDay: GameDay.optional(),
   /** What makes the measurement doubtful, in sentences. */
   doubts: list(z.string()),
-  /** What the run did not test or count, such as settings of the user's configuration. */
+  /** All differences from the user's configuration, Helm values and alert rules. */
+  replacements: list(Replacement).optional(),
+  /** What the run did not test or count, such as the user's policies. */
   limitations: list(z.string()),
   /** The attempt was stopped, or its process died. It shows nothing, so the scenario runs again. */
   wasInterrupted: z.boolean(),

@@ -207,6 +207,8 @@ function rowOf(scenario: ScenarioRun, { file: { inputs }, before }: Run): Overvi
   const more = [
     adviceFor(verdict),
     verdict.procedures ? `Procedures: ${verdict.procedures}.` : undefined,
+    verdict.replacements &&
+      `With ${count(verdict.replacements.length, 'replacement')} in your files.`,
   ].filter((text) => text !== undefined)
   return {
     scenario,

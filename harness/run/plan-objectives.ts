@@ -42,17 +42,17 @@ export const hasUserAlertLimit = (
   objectives.some(({ kind }) => kind === 'alert') &&
   ('alert' in limits || hasAlertLimit(name, project))
 
-/** With the user's rules, one of them has to fire instead of the built-in one. */
+/** The alert that the project names has to fire instead of the scenario's. */
 function adaptAlert(
   objective: ScenarioObjective,
-  { alerts, isSlower }: Options,
+  { name, project, alerts, isSlower }: Options,
 ): ScenarioObjective {
-  if (objective.kind !== 'alert' || alerts?.names.includes(String(objective.alert))) {
-    return objective
-  }
+  if (objective.kind !== 'alert') return objective
   if (alerts) {
-    const { names: alert, withinMs } = alerts
-    return { ...objective, id: 'user-alerts', source: 'your rules', alert, withinMs }
+    const alert = project.alerts?.scenarios[name]
+    const withinMs = alert === undefined ? undefined : alerts.withinMs[alert]
+    if (alert === undefined || withinMs === undefined) return objective
+    return { ...objective, id: `alert-${alert}`, source: 'your rule', alert, withinMs }
   }
   const { withinMs, lateMs = 0 } = objective
   return isSlower ? { ...objective, withinMs: lateMs + 10 * (withinMs - lateMs) } : objective

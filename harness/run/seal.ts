@@ -1,7 +1,8 @@
 import { WrongInput } from '../lib/wrong-input.ts'
 import type { Project } from '../project/project.ts'
-import type { ClusterOptions, Seal } from '../record/plan.ts'
+import type { ClusterOptions, Seal, UserConfig } from '../record/plan.ts'
 import { runbookOf } from '../runbook/user-runbook.ts'
+import { autoUnsealOf } from '../vault/user-config.ts'
 import { proceduresOf } from './procedures.ts'
 import type { Scenario } from './scenario.ts'
 
@@ -64,4 +65,27 @@ export function sealOptionsOf(
     throw new WrongInput(`${place}: with key-shares: ${shares}, key-threshold must be ${range}`)
   }
   return { seal: 'shamir', keyShares: { shares, threshold } }
+}
+
+/**
+ * The project with the seal of its configuration: key shares without a seal stanza, else auto-unseal.
+ * @throws {WrongInput} when `server.seal` says otherwise
+ */
+export function withSealOf(config: UserConfig | undefined, project: Project): Project {
+  if (config === undefined) return project
+  const stanza = autoUnsealOf(config)
+  const seal = stanza === undefined ? 'shamir' : 'awskms'
+  const place = stanza ? `${config.file}:${stanza.line}` : `${config.file} has no seal stanza`
+  const { server, placeOf } = project
+  if (server.seal === seal) return project
+  if (server.seal !== undefined) {
+    throw new WrongInput(
+      `${placeOf(['server', 'seal'])}: it is ${server.seal}, but your servers have ${TITLES[seal]} (${place}); correct one of them, or remove this key`,
+    )
+  }
+  return {
+    ...project,
+    server: { ...server, seal },
+    placeOf: (keys) => (keys.join('.') === 'server.seal' ? place : placeOf(keys)),
+  }
 }

@@ -5,21 +5,29 @@ import { checkRules, checkServerInput, type Refusal } from '../cluster/check-inp
 import { readAlerts } from '../cluster/user-alerts.ts'
 import type { Engine } from '../docker/engine.ts'
 import type { Image, ImageRef } from '../images/images.ts'
-import { adaptValues, isAddress } from '../kube/values.ts'
+import { adaptValues, builtInValues, isAddress } from '../kube/values.ts'
 import { seconds } from '../lib/time.ts'
 import { isBug, messageOf } from '../lib/until.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import type { Project } from '../project/project.ts'
-import type { KubernetesOptions, Product, UserAlerts } from '../record/plan.ts'
+import type {
+  KubernetesOptions,
+  Product,
+  Replacement,
+  UserAlerts,
+  UserConfig,
+} from '../record/plan.ts'
+import { NO_MLOCK } from '../vault/adapt-config.ts'
 import { products } from '../vault/products.ts'
-import { type AdaptedConfig, adaptConfig, settingIn } from '../vault/user-config.ts'
-import type { Scenario } from './scenario.ts'
+import { readUserConfig, settingIn, settingsAt } from '../vault/user-config.ts'
 
 /** The user's files that a run uses. */
 export type UserPaths = {
   readonly config?: string | undefined
   readonly policies?: string | undefined
   readonly alerts?: string | undefined
+  /** `alerts.labels` of the project. */
+  readonly labels?: UserAlerts['labels'] | undefined
   readonly on?: 'kubernetes' | undefined
   readonly values?: string | undefined
   readonly chart?: string | undefined
@@ -29,11 +37,13 @@ export type UserPaths = {
 
 /** The contents of the user's files. */
 export type UserInputs = {
-  readonly config?: AdaptedConfig | undefined
+  readonly config?: UserConfig | undefined
   /** By name. */
   readonly policies?: Readonly<Record<string, string>> | undefined
   readonly alerts?: UserAlerts | undefined
   readonly kubernetes?: KubernetesOptions | undefined
+  /** What was changed in reading them. A configuration changes only when its cluster is known. */
+  readonly replacements?: Readonly<Record<'values' | 'alerts', readonly Replacement[] | undefined>>
 }
 
 /** What a project chooses for one command, with the options that override the file. */
@@ -59,7 +69,9 @@ export function setupOf(
     product,
     version: vaultVersion ?? (isSameProduct ? server.version : undefined),
     policies: server.policies,
-    ...(on === undefined ? { config: server.config, alerts } : { on, ...targets.kubernetes }),
+    ...(on === undefined
+      ? { config: server.config, alerts: alerts?.rules, labels: alerts?.labels }
+      : { on, ...targets.kubernetes }),
   }
 }
 
@@ -82,13 +94,16 @@ export function readUserInputs(paths: UserPaths): UserInputs {
     )
   }
   if (chart !== undefined && !isAddress(chart)) checkChart(chart, product)
-  const adapted = on && (values === undefined ? adaptValues() : readFile(values, adaptValues))
-  const ofValues = values === undefined ? undefined : adapted?.config
+  const adapted = on && values ? readFile(values, adaptValues) : undefined
+  const rules = alerts
+    ? readFile(alerts, (text) => readAlerts(text, alerts, paths.labels))
+    : undefined
   return {
-    ...(adapted && { kubernetes: { ...adapted.kubernetes, chart } }),
-    config: config ? readFile(config, adaptConfig) : ofValues,
+    ...(on && { kubernetes: { values: adapted?.kubernetes.values ?? builtInValues(), chart } }),
+    config: config ? readFile(config, readUserConfig) : adapted?.config,
     policies: policies === undefined ? undefined : readPolicies(policies),
-    alerts: alerts === undefined ? undefined : readFile(alerts, readAlerts),
+    alerts: rules?.alerts,
+    replacements: { values: adapted?.replacements, alerts: rules?.replacements },
   }
 }
 
@@ -129,11 +144,11 @@ export async function checkRepository(
   )
 }
 
-function readFile<T>(path: string, read: (text: string) => T): T {
+function readFile<T>(path: string, read: (text: string, path: string) => T): T {
   if (!existsSync(path)) throw new WrongInput(`there is no ${path}`)
   if (statSync(path).isDirectory()) throw new WrongInput(`${path} is a folder; name a file`)
   try {
-    return read(readFileSync(path, 'utf8'))
+    return read(readFileSync(path, 'utf8'), path)
   } catch (error) {
     if (isBug(error)) throw error
     throw new WrongInput(`${path}: ${messageOf(error)}`)
@@ -175,10 +190,14 @@ export async function checkUserInputs(
   for (const product of ['vault', 'openbao'] as const) {
     const image = images.servers.find(({ name }) => name === product)
     if (image === undefined) continue
-    const input = { config: inputs.config?.config, policies: inputs.policies }
+    const { config, policies, kubernetes } = inputs
+    const input =
+      kubernetes && config
+        ? { config: asInChart(config), policies, isComplete: false }
+        : { config, policies }
     const refusal = await checkServerInput(engine, product, image, input, signal)
     if (refusal !== undefined) {
-      const what = nameRefused(refusal, inputs, paths)
+      const what = nameRefused(refusal, config)
       throw new WrongInput(`${products[product].title} refuses ${what}: ${refusal.says}`)
     }
   }
@@ -191,22 +210,15 @@ function refusedAlerts(says: string, file: string): WrongInput {
   return new WrongInput(`Prometheus refuses ${line ? `line ${line} of ` : ''}${file}: ${says}`)
 }
 
-/** `line 12 of vault.hcl, max_lease_ttl`, or `the policy trading`. */
-function nameRefused({ policy, says }: Refusal, { config }: UserInputs, paths: UserPaths): string {
-  if (policy !== undefined) return `the policy ${policy}`
-  const file = paths.config ?? `server.ha.raft.config in ${paths.values}`
-  const setting = config && settingIn(config, says)
-  return setting === undefined ? file : `line ${setting.line} of ${file}, ${setting.name}`
-}
+/** The charts add `disable_mlock` to a configuration that lacks it. */
+const asInChart = (config: UserConfig): UserConfig =>
+  settingsAt(config, NO_MLOCK.name).length > 0
+    ? config
+    : { ...config, settings: [...config.settings, NO_MLOCK] }
 
-/** The scenario has rules of its own, or breaks a job whose metric the user's rules do not read. */
-export function isAboutOtherAlerts(scenario: Scenario | undefined, { rules }: UserAlerts): boolean {
-  const faults = [scenario?.fault ?? []].flat()
-  const jobs = faults
-    .filter(({ kind }) => kind.name === 'job-fails')
-    .map(({ settings }) => settings.job)
-  return (
-    scenario?.cluster?.alerts !== undefined ||
-    jobs.some((job) => !rules.includes(`vault_${job}_success_timestamp`))
-  )
+/** `line 12 of vault.hcl, max_lease_ttl`, or `the policy trading`. */
+function nameRefused({ policy, says }: Refusal, config: UserConfig | undefined): string {
+  if (policy !== undefined || config === undefined) return `the policy ${policy}`
+  const setting = settingIn(config, says)
+  return setting?.line ? `line ${setting.line} of ${config.file}, ${setting.name}` : config.file
 }

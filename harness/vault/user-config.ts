@@ -1,199 +1,205 @@
-import {
-  type Block,
-  isBlock,
-  NotHcl,
-  readHcl,
-  type Setting,
-  scalarsIn,
-  textOf,
-  type Value,
-  writeHcl,
-} from '../lib/hcl.ts'
+import { isBlock, NotHcl, readHcl, type Setting, textOf, writeValue } from '../lib/hcl.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
-import type { UserConfig } from '../record/plan.ts'
+import type { ConfigSetting, UserConfig } from '../record/plan.ts'
 
-/** The user's server configuration, adapted to the sandbox. */
-export type AdaptedConfig = {
-  readonly config: UserConfig
-  /** `performance_multiplier`; 5 where the file has none, as in the products. */
-  readonly raftMultiplier: number
-  /** Settings that the sandbox replaces: `api_addr`, `storage.path`, `seal "awskms"`. */
-  readonly replaced: readonly string[]
-  /** Settings that make sense only where the user's servers run. */
-  readonly leftOut: readonly string[]
-  /** Settings that are kept. */
-  readonly kept: readonly Setting[]
-}
-
-type Place = 'top' | 'storage' | 'listener' | 'telemetry'
-
-/** The sandbox sets names, addresses, storage paths, certificates, seal and logs. */
-const REPLACED: Readonly<Record<Place, RegExp>> = {
-  top: /^(api_addr|audit|cluster_(addr|name)|disable_mlock|log_(file|format|level|rotate_.*)|pid_file|seal)$/,
-  storage: /^(path|node_id|retry_join|autopilot_(reconcile|update)_interval)$/,
-  listener: /^(address|cluster_address|disable_unauthed_generate_root_endpoints|telemetry|tls_.*)$/,
-  telemetry: /^disable_hostname$/,
-}
-
-/** Settings that need other hosts, files or a licence, or that would lock out the test clients. */
-const LEFT_OUT: Readonly<Record<Place, RegExp>> = {
-  top: /^(cloud|disable_clustering|entropy|ha_storage|hcp|initialize|kms_library|license_.*|performance_multiplier|plugin.*|replication|reporting|sentinel|service_registration)$/,
-  storage: /^(autopilot_(redundancy_zone|upgrade_version)|retry_join_as_non_voter)$/,
-  listener:
-    /^(agent_api|chroot_namespace|proxy_.*|purpose|redact_.*|require_request_header|role|socket_.*|x_forwarded_for_.*)$/,
-  telemetry: /^(circonus|dogstatsd|stackdriver|statsd|statsite)_/,
-}
-
-/** Blocks that are handled separately, and what `multiplierOf` reads. */
-const ELSEWHERE = /^(storage|backend|listener|telemetry|performance_multiplier)$/
-
-/** A path, a URL or an address with a port refers to production. */
-const REFERS_TO_PRODUCTION = /^\/|:\/\/|^[\w.[\]:-]+:\d{2,5}$/
+/** Reads the user's server configuration, and answers questions about it. It changes no setting. */
 
 /**
- * Adapts the user's configuration to the sandbox. Timeouts, limits, telemetry and Raft settings are
- * kept.
+ * Parses a configuration, without the values of secrets: each plan stores the result.
  * @param text HCL or JSON, as the server reads it
- * @throws {WrongInput} for other input, and for a configuration that the sandbox cannot run
+ * @param file its name in messages
+ * @throws {BadConfig} for a mistake in a line
+ * @throws {WrongInput} for other input, and unless it has integrated storage and a TCP listener
  */
-export function adaptConfig(text: string): AdaptedConfig {
-  const sorted = sortSettings(text)
-  return { ...sorted, leftOut: sorted.leftOut.map(({ title, line }) => `${title} (line ${line})`) }
+export function readUserConfig(text: string, file: string): UserConfig {
+  const config = { file, settings: read(text).flatMap((each) => settingsOf(each)) }
+  checkStorage(config)
+  multiplierOf(config)
+  if (listenersOf(config).length === 0) {
+    throw new WrongInput(`it has no listener "tcp", so no client can reach the server; ${JOIN}`)
+  }
+  return config
 }
 
-/** `title` is written as in HCL: `listener "tcp"`, `telemetry.statsd_address`. */
-type LeftOut = { readonly title: string; readonly line: number }
+/** How many labels the blocks have that have any. */
+const LABELS: readonly (readonly [RegExp, number])[] = [
+  [/^(audit|plugin)$/, 2],
+  [/^(backend|entropy|ha_storage|initialize|kms_library|listener|seal|storage)$/, 1],
+  [/^(service_registration|user_lockout)$/, 1],
+]
 
-/**
- * As `adaptConfig`, for a caller that names the lines itself.
- * @throws {BadConfig} for a mistake in a line, else {WrongInput}
- */
-export function sortSettings(
-  text: string,
-): Omit<AdaptedConfig, 'leftOut'> & { readonly leftOut: readonly LeftOut[] } {
-  const settings = read(text)
-  const replaced: string[] = []
-  const leftOut: LeftOut[] = []
-  const allKept: Setting[] = []
-  const keep = (place: Place, all: readonly Setting[]): string => {
-    const fates = Map.groupBy(all, (each) => fateOf(place, each))
-    const titleIn = ({ name, value }: Setting) =>
-      place === 'top' ? titleOf(name, value) : `${place}.${name}`
-    replaced.push(...(fates.get('replaced') ?? []).map(titleIn))
-    leftOut.push(
-      ...(fates.get('left out') ?? []).map((each) => ({ title: titleIn(each), line: each.line })),
-    )
-    const kept = fates.get('kept') ?? []
-    refuseTemplates(kept)
-    allKept.push(...kept)
-    return writeHcl(kept)
-  }
+/** Blocks about services that the sandbox does not have. Any value in them may be a secret. */
+const OPAQUE =
+  /^(cloud|entropy|ha_storage|hcp|initialize|kms_library|replication|audit "(?!file")|plugin "(?!kms" "awskms")|seal "(?!awskms"|shamir")|service_registration "(?!kubernetes"))/
 
-  const storage = storageOf(settings)
-  const listeners = blocksOf(settings, 'listener')
-  const port = portOf(settings.find(({ name }) => name === 'api_addr')?.value)
-  const [listener, ...others] = listeners.toSorted((a, b) => rankOf(a, port) - rankOf(b, port))
-  leftOut.push(...others.map(({ type, line }) => ({ title: `listener "${type}"`, line })))
-  const multiplier = storage.settings.find(({ name }) => name === 'performance_multiplier')
-  const telemetry = settings
-    .filter(({ name }) => name === 'telemetry')
-    .flatMap(({ value }) => inside(value))
-  const showsMetrics = scalarsIn(listeners.flatMap((each) => each.settings)).some(
-    ({ name, value }) =>
-      name === 'unauthenticated_metrics_access' && /^"?(true|1)/.test(String(value)),
-  )
-  return {
-    config: {
-      storage: keep('storage', storage.settings),
-      listener: keep('listener', listener?.settings ?? []),
-      telemetry: keep('telemetry', telemetry),
-      top: keep('top', settings),
-      hidesMetrics: listeners.length > 0 && !showsMetrics,
-    },
-    raftMultiplier: multiplierOf(multiplier),
-    replaced: [...new Set(replaced)],
-    leftOut,
-    kept: allKept,
+const SECRET = /(^|_)(token|secret|password|passphrase|pin)$|(access|api|client|secret)_key$/
+const HAS_SECRET = /:\/\/[^/\s]*@|PRIVATE KEY|(key|token|secret|password)=/i
+
+function settingsOf(
+  { name, value, line }: Setting,
+  labels: readonly string[] = [],
+): readonly ConfigSetting[] {
+  if (!isBlock(value)) {
+    const text = writeValue(value)
+    // `tag_key=` of `auto_join` names a tag.
+    const isSecret = SECRET.test(name) || HAS_SECRET.test(text.replaceAll('tag_key=', ''))
+    return [{ name, labels, line, ...(!isSecret && { value: text }) }]
   }
+  const [, count = 0] = LABELS.find(([names]) => names.test(name)) ?? []
+  const hasLabel = value.settings.length > 0 && value.settings.every((each) => isBlock(each.value))
+  if (labels.length < count && hasLabel) {
+    return value.settings.flatMap((each) => settingsOf({ ...each, name }, [...labels, each.name]))
+  }
+  const block = { name, labels, line }
+  const isRead = (each: Setting) => !isOpaque(block) || each.name === 'disabled'
+  return [{ ...block, settings: value.settings.filter(isRead).flatMap((each) => settingsOf(each)) }]
 }
 
-/** Whether a setting is replaced, left out or kept. */
-function fateOf(place: Place, { name, value }: Setting) {
-  if (REPLACED[place].test(name)) return 'replaced'
-  const text = typeof value === 'string' ? textOf(value) : ''
-  const hasNoMetrics = name === 'prometheus_retention_time' && Number.parseInt(text, 10) === 0
-  if (LEFT_OUT[place].test(name) || REFERS_TO_PRODUCTION.test(text) || hasNoMetrics)
-    return 'left out'
-  return ELSEWHERE.test(name) ? 'elsewhere' : 'kept'
+/** Whether the content of a block is not recorded. */
+export const isOpaque = (block: ConfigSetting): boolean =>
+  block.value === undefined && OPAQUE.test(titleOf(block))
+
+/** `seal "awskms"`, `api_addr`. */
+export const titleOf = ({ name, labels }: ConfigSetting): string =>
+  [/^[a-z_]\w*$/i.test(name) ? name : `"${name}"`, ...labels.map((each) => `"${each}"`)].join(' ')
+
+type Parent = { readonly settings?: readonly ConfigSetting[] | undefined } | undefined
+
+/** The settings at a path of names, such as `telemetry`, `disable_hostname`. */
+export const settingsAt = (parent: Parent, ...[name, ...rest]: string[]): ConfigSetting[] =>
+  (parent?.settings ?? [])
+    .filter((each) => each.name === name)
+    .flatMap((each) => (rest.length === 0 ? [each] : settingsAt(each, ...rest)))
+
+/** The value at a path of names, without its quotes. */
+export function valueAt(parent: Parent, ...path: string[]): string | undefined {
+  const value = settingsAt(parent, ...path).at(-1)?.value
+  return value && textOf(value)
 }
 
-/** @throws {WrongInput} unless there is one storage block, and it is that of Raft. */
-function storageOf(settings: readonly Setting[]): Labelled {
-  const [storage, secondStorage] = blocksOf(settings, 'storage', 'backend')
-  if (storage === undefined) {
-    throw new WrongInput(
-      'it has no storage block, so it is only a part of a configuration; join the parts: cat /etc/vault.d/*.hcl > all.hcl',
-    )
-  }
-  if (secondStorage !== undefined) throw new BadConfig(secondStorage.line, 'a second storage block')
-  if (storage.type !== 'raft') {
+/** As the servers read a boolean. */
+export const isTrue = (value = ''): boolean => /^(1|t|true)$/i.test(value)
+
+/** All settings at any depth. */
+export const allIn = (parent: Parent): readonly ConfigSetting[] =>
+  (parent?.settings ?? []).flatMap((each) => [each, ...allIn(each)])
+
+const storagesOf = (config: UserConfig) =>
+  ['storage', 'backend'].flatMap((name) => settingsAt(config, name))
+
+/** The block `storage "raft"`. */
+export const storageOf = (config: UserConfig): ConfigSetting | undefined => storagesOf(config)[0]
+
+const JOIN = 'if the configuration has several files, join them: cat /etc/vault.d/*.hcl > all.hcl'
+
+function checkStorage(config: UserConfig): void {
+  const [storage, second] = storagesOf(config)
+  if (storage === undefined) throw new WrongInput(`it has no storage block; ${JOIN}`)
+  if (second !== undefined) throw new BadConfig(second.line, 'a second storage block')
+  if (storage.labels[0] !== 'raft') {
     throw new BadConfig(
       storage.line,
-      `the storage backend is "${storage.type}", and vault-drill supports only integrated storage. To test the other settings, write here: storage "raft" {}`,
+      `the storage backend is "${storage.labels[0]}", and vault-drill supports only integrated storage. To test the other settings, write here: storage "raft" { path = "/opt/vault/data" }`,
     )
   }
-  return storage
 }
 
-function multiplierOf(setting: Setting | undefined): number {
+/** `performance_multiplier`; 5 where the file has none, as in the products. */
+export function multiplierOf(config: UserConfig): number {
+  const [setting] = settingsAt(storageOf(config), 'performance_multiplier')
   if (setting === undefined) return 5
-  refuseTemplates([setting])
-  const multiplier = Number(textOf(String(setting.value)))
+  if (TEMPLATE.test(setting.value ?? '')) throw new BadConfig(setting.line, IS_TEMPLATE)
+  const multiplier = Number(textOf(setting.value ?? ''))
   if (Number.isInteger(multiplier) && multiplier >= 1 && multiplier <= 10) return multiplier
   throw new BadConfig(setting.line, 'performance_multiplier must be a whole number from 1 to 10')
 }
 
+export type Listener = {
+  readonly block: ConfigSetting
+  readonly port: number
+  readonly clusterPort: number
+  readonly hasTls: boolean
+  readonly isLoopback: boolean
+  /** It serves metrics without a token, and so also while the server is sealed. */
+  readonly showsMetrics: boolean
+}
+
+/** The TCP listeners. That of the clients is first: not on loopback, and on the port of `api_addr`. */
+export function listenersOf(config: UserConfig): readonly Listener[] {
+  const apiPort = portOf(valueAt(config, 'api_addr')) ?? 8200
+  const rankOf = ({ block, port, isLoopback }: Listener) =>
+    (/metrics/.test(valueAt(block, 'role') ?? valueAt(block, 'purpose') ?? '') ? 4 : 0) +
+    (isLoopback ? 2 : 0) +
+    (port === apiPort ? 0 : 1)
+  return settingsAt(config, 'listener')
+    .filter(({ labels }) => labels[0] === 'tcp')
+    .map((block) => {
+      const address = valueAt(block, 'address') ?? '127.0.0.1:8200'
+      const port = portOf(address) ?? 8200
+      return {
+        block,
+        port,
+        clusterPort: portOf(valueAt(block, 'cluster_address')) ?? port + 1,
+        hasTls: !isTrue(valueAt(block, 'tls_disable')),
+        isLoopback: LOOPBACK.test(address),
+        showsMetrics: isTrue(valueAt(block, 'telemetry', 'unauthenticated_metrics_access')),
+      }
+    })
+    .toSorted((a, b) => rankOf(a) - rankOf(b))
+}
+
+/** An address or a URL on the loopback interface. */
+export const LOOPBACK = /^(\w+:\/\/)?(127\.|localhost\b|\[::1\])/
+
+function portOf(address = ''): number | undefined {
+  const [, port] = /:(\d+)\/?$/.exec(address) ?? []
+  return port === undefined ? undefined : Number(port)
+}
+
+/** The listener at which another host gets metrics without a token. */
+export const metricsListenerOf = (config: UserConfig | undefined): Listener | undefined =>
+  config && listenersOf(config).find((each) => each.showsMetrics && !each.isLoopback)
+
+/** Whether the servers show metrics only to a token. A sealed one then shows none. */
+export const hidesMetrics = (config: UserConfig | undefined): boolean =>
+  config !== undefined && metricsListenerOf(config) === undefined
+
+/** Whether the servers keep metrics for Prometheus. */
+export const hasMetrics = (config: UserConfig): boolean =>
+  settingsAt(config, 'telemetry').length > 0 &&
+  Number.parseFloat(valueAt(config, 'telemetry', 'prometheus_retention_time') ?? '24h') !== 0
+
+/** The block of the auto-unseal that is in use. `undefined`: the servers need key shares. */
+export const autoUnsealOf = (config: UserConfig): ConfigSetting | undefined =>
+  settingsAt(config, 'seal').find(
+    (seal) => seal.labels[0] !== 'shamir' && !isTrue(valueAt(seal, 'disabled')),
+  )
+
+/** Why a node with an empty disk may not join by itself, with the line and the way out. */
+export function explainNoJoin(config: UserConfig): string {
+  const { file } = config
+  const storage = storageOf(config)
+  const [join] = settingsAt(storage, 'retry_join')
+  if (join !== undefined) {
+    return `no retry_join has reached the leader: check the scheme, host, port and CA from line ${join.line} of ${file}`
+  }
+  const where = `the block storage "raft" in line ${storage?.line}`
+  const misplaced = allIn(config).find(({ name }) => name === 'retry_join')
+  return misplaced === undefined
+    ? `${file} has no retry_join, so no node joins by itself: add one for each node to ${where}`
+    : `the server ignores retry_join in line ${misplaced.line} of ${file}, so no node joins by itself: move it into ${where}`
+}
+
 /** The setting that a server's message is about, by its name or its value. */
-export function settingIn({ kept }: AdaptedConfig, message: string): Setting | undefined {
-  return scalarsIn(kept).findLast(
+export const settingIn = (config: UserConfig, message: string): ConfigSetting | undefined =>
+  allIn(config).findLast(
     ({ name, value }) =>
-      new RegExp(`\\b${RegExp.escape(name)}\\b`).test(message) ||
-      message.includes(`"${textOf(String(value))}"`),
+      value !== undefined &&
+      (new RegExp(`\\b${RegExp.escape(name)}\\b`).test(message) ||
+        message.includes(`"${textOf(value)}"`)),
   )
-}
 
-type Labelled = Block & { readonly type: string; readonly line: number }
-
-/** Blocks with a label, such as `storage "raft"`. */
-const blocksOf = (settings: readonly Setting[], ...names: readonly string[]): readonly Labelled[] =>
-  settings
-    .filter(({ name }) => names.includes(name))
-    .flatMap(({ value }) => inside(value))
-    .map(({ name: type, line, value }) => ({ type, line, settings: inside(value) }))
-
-const inside = (value: Value): readonly Setting[] => (isBlock(value) ? value.settings : [])
-
-const titleOf = (name: string, value: Value): string => {
-  const [label] = inside(value)
-  return label !== undefined && isBlock(label.value) ? `${name} "${label.name}"` : name
-}
-
-/** 8200 where an address names none, as in the products. */
-const portOf = (address: Value = ''): string => /:(\d+)"?$/.exec(String(address))?.[1] ?? '8200'
-
-/** The client listener ranks first: on the port of `api_addr`, and not only on loopback. */
-function rankOf({ type, settings }: Labelled, port: string): number {
-  const settingOf = (wanted: string) => settings.find(({ name }) => name === wanted)?.value
-  const address = String(settingOf('address') ?? '')
-  return (
-    (type === 'tcp' ? 0 : 8) +
-    (/metrics/.test(String(settingOf('role') ?? settingOf('purpose') ?? '')) ? 4 : 0) +
-    (portOf(address) === port ? 0 : 2) +
-    (/127\.|localhost|::1/.test(address) ? 1 : 0)
-  )
-}
-
-const TEMPLATE = /\$\{|%\{|\{\{|\{%|<%/
+export const TEMPLATE = /\$\{|%\{|\{\{|\{%|<%/
 
 function read(text: string): readonly Setting[] {
   try {
@@ -221,15 +227,7 @@ function read(text: string): readonly Setting[] {
 
 const RENDERED =
   "use the text that was rendered from it: /etc/vault.d/vault.hcl on a server, or in Kubernetes: kubectl -n vault get configmap vault-config -o jsonpath='{.data.*}' > vault.hcl"
-const IS_TEMPLATE = `this is a template; ${RENDERED}`
-
-/** A template is harmless in a setting that the sandbox replaces. */
-function refuseTemplates(settings: readonly Setting[]): void {
-  for (const { value, line } of settings) {
-    if (isBlock(value)) refuseTemplates(value.settings)
-    else if (TEMPLATE.test(String(value))) throw new BadConfig(line, IS_TEMPLATE)
-  }
-}
+export const IS_TEMPLATE = `this is a template; ${RENDERED}`
 
 /** Why a line of a configuration cannot be used, and how to fix it. */
 export class BadConfig extends WrongInput {

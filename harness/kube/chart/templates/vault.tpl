@@ -35,7 +35,9 @@ subjects: [{ kind: ServiceAccount, name: {{ $name }}, namespace: {{ .Release.Nam
 apiVersion: v1
 kind: ConfigMap
 metadata: { name: {{ $name }}-config }
-data: { extraconfig-from-values.hcl: {{ toJson $server.ha.raft.config }} }
+{{- /* The official charts add this setting too. */}}
+{{- $mlock := ternary "" "\ndisable_mlock = true\n" (contains "disable_mlock" $server.ha.raft.config) }}
+data: { extraconfig-from-values.hcl: {{ toJson (print $server.ha.raft.config $mlock) }} }
 ---
 {{- range $part, $active := dict "" "" "-active" "true" "-standby" "false" "-internal" "" }}
 apiVersion: v1
@@ -89,7 +91,10 @@ spec:
         - name: {{ $name }}
           image: vault-drill/pod:1
           command: [/bin/sh, -ec]
-          args: [/usr/local/bin/docker-entrypoint.sh {{ $program }} server -config=/vault/config/extraconfig-from-values.hcl]
+          args:
+            - >-
+              sed "s|POD_IP|$POD_IP|g; s|HOSTNAME|$HOSTNAME|g" /vault/config/extraconfig-from-values.hcl > /home/vault/config.hcl;
+              exec /usr/local/bin/docker-entrypoint.sh {{ $program }} server -config=/home/vault/config.hcl
           securityContext: { allowPrivilegeEscalation: false }
           env:
             - { name: POD_IP, valueFrom: { fieldRef: { fieldPath: status.podIP } } }
