@@ -14,6 +14,7 @@ const SLOW = [
   'package',
   'report/html',
   'runbook/backup-job',
+  'runbook/stubs/stubs',
 ].map((file) => `harness/${file}.contract.test.ts`)
 
 /** Known bugs: ./drill run has to notice each. */

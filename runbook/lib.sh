@@ -20,9 +20,10 @@ first_bucket=$bucket second_bucket=${bucket:0:60}-dr   # with two regions
 seal_key=${VAULT_KMS_ALIAS:-alias/vault-unseal}
 backup_key=alias/vault-backup-key
 terraform_dir=~/vault-infrastructure   # the Terraform configuration of the hosts
-replaced=aws_instance.vault            # Terraform resources of a node; add aws_ebs_volume.vault if the data has its own volume
-follows=                               # dependent resources, such as aws_route53_record.vault aws_volume_attachment.vault
-unit=vault                             # systemd service on the nodes
+# Terraform resources of a node. {host} is its name, and {index} its position among all nodes, from 0.
+replaced=${VAULT_TERRAFORM_ADDRESS:-'aws_instance.vault["{host}"]'}   # add its volume, if the data has its own
+follows=                               # dependent resources, such as 'aws_route53_record.vault["{host}"]'
+unit=${VAULT_UNIT:-vault}              # systemd service on the nodes
 service_user=${VAULT_SERVICE_USER:-vault}
 data=${VAULT_DATA_DIR:-/opt/vault/data}   # `path` of the storage stanza
 server_config=${VAULT_SERVER_CONFIG:-/etc/vault.d/vault.hcl}
@@ -211,17 +212,22 @@ find_left() {
 are_few() {
   [ $(($# * 2)) -lt $(wc -w <<< "$nodes") ] || { echo 'STOP: most nodes still have their data. See start-nodes.md'; return 1; }
 }
+# The Terraform addresses of a node, one in each line: `resources vault-1 "$replaced"`.
+resources() {
+  local index; index=$(($(xargs -n 1 <<< "$first_nodes $second_nodes" | grep -nxF "$1" | cut -d : -f 1) - 1))
+  tr ' ' '\n' <<< "$2" | sed "/^$/d; s/{host}/$1/; s/{index}/$index/"
+}
 # Replaces the hosts of these nodes with new ones. This destroys their disks.
 replace_hosts() {
   local node each plan others targets=()
   [ $# != 0 ] || { echo 'no host has to be replaced'; return 1; }
   for node; do
-    for each in $replaced; do targets+=("-replace=${each}[\"$node\"]"); done
-    for each in $replaced $follows; do targets+=("-target=${each}[\"$node\"]"); done
+    while read -r each; do targets+=("-replace=$each"); done < <(resources "$node" "$replaced")
+    while read -r each; do targets+=("-target=$each"); done < <(resources "$node" "$replaced $follows")
   done
   plan=$(terraform -chdir="$terraform_dir" plan -no-color -input=false -out=replace.plan "${targets[@]}") || { echo "$plan"; return 1; }
   # Each change has a line, such as `# aws_instance.vault["vault-1"] will be replaced, as requested`.
-  others=$(grep -E '^ *# .* (updated|replaced|destroyed)' <<< "$plan" | grep -vF "$(printf '["%s"]\n' "$@")") || :
+  others=$(grep -E '^ *# .* (updated|replaced|destroyed)' <<< "$plan" | grep -vF "$(for node; do resources "$node" '["{host}"] [{index}]'" $replaced $follows"; done)") || :
   [ -z "$others" ] && grep '^Plan: [1-9]' <<< "$plan" ||
     { echo "${others:-$plan}"; echo "STOP: terraform must replace $*, and nothing else. Nothing was changed. Ask the owner of $terraform_dir to apply or undo the other changes first"; return 1; }
   terraform -chdir="$terraform_dir" apply replace.plan || return

@@ -229,6 +229,23 @@ export class DockerCluster extends Cluster {
     return shell
   }
 
+  /**
+   * What `docker exec` enters where a site runs its servers in containers: the node's disks and the
+   * Vault CLI, and no other file of its host. The server's own image may lack a shell.
+   */
+  async insideOf(node: string): Promise<Container> {
+    const container = this.container(`${node}-inside`)
+    if ((await container.state())?.running) return container
+    await container.remove()
+    const volumes = { ...PROGRAMS, ...(await this.#sshSockets()), ...this.#disksOf(node) }
+    await this.create({ ...this.operatorSpec(volumes, node), name: container.name })
+    await this.#link(container, this.data.images.server)
+    await container.start()
+    return container
+  }
+
+  removeInside = (node: string): Promise<void> => this.container(`${node}-inside`).remove()
+
   /** Creates a further container of this cluster, in its network unless `spec` has another one. */
   create = (
     spec: Omit<ContainerSpec, 'labels' | 'network'> & Partial<Pick<ContainerSpec, 'network'>>,
@@ -264,7 +281,11 @@ export class DockerCluster extends Cluster {
     await server.kill('SIGKILL').catch(ignore(404, 409)) // 409: it has already exited
     const log = await server.logs().catch(ignore(404))
     if (log !== undefined) this.#oldLogs.set(node, this.#oldLogOf(node) + log)
-    await Promise.all([server.remove(), this.container(`${node}-tools`).remove()])
+    await Promise.all([
+      server.remove(),
+      this.container(`${node}-tools`).remove(),
+      this.removeInside(node),
+    ])
     for (const volume of Object.keys(this.#disksOf(node))) {
       await this.docker.getVolume(volume).remove({ force: true }).catch(ignore(404))
     }

@@ -64,14 +64,6 @@ const WAITING: readonly (readonly [(command: ShellCommand) => boolean, advice: s
       name === 'ssh' && input !== 'own' && !words.some((word) => /^-\w*n$/.test(word)),
     'ssh reads the next pasted lines: write ssh -n',
   ],
-  [
-    ({ name, words }) =>
-      name === 'terraform' &&
-      /(^| )(apply|destroy)$/.test(
-        words.filter((word) => !/^-(?!auto-approve)/.test(word)).join(' '),
-      ),
-    'terraform asks for a "yes"',
-  ],
   [({ name, input }) => name === 'read' && input === undefined, 'read waits for a line'],
   [
     ({ name, words }) => name === 'vault' && words.join(' ') === 'operator unseal',
@@ -79,8 +71,7 @@ const WAITING: readonly (readonly [(command: ShellCommand) => boolean, advice: s
   ],
   [({ name, words }) => name === 'vault' && words.join() === 'login', 'it asks for a token'],
   [
-    ({ name, words }) =>
-      /^(tail|journalctl)$/.test(name) && words.some((word) => /^-\w*f\w*$/.test(word)),
+    ({ name, words }) => name === 'tail' && words.some((word) => /^-\w*f\w*$/.test(word)),
     'it never ends',
   ],
   [({ name }) => /^(less|more|vi|vim|nano|top|watch|passwd)$/.test(name), 'it is interactive'],

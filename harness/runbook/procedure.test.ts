@@ -72,12 +72,7 @@ test.each([
   ],
   ['a block that bash cannot read', `1. A${block('if true')}`, 'bash cannot read it: line'],
   ['ssh without -n', `1. A${block('ssh vault-1 uptime')}`, 'write ssh -n'],
-  [
-    'terraform that asks',
-    `1. A${block('terraform apply -replace=x')}`,
-    'terraform asks for a "yes"',
-  ],
-  ['a log that is followed', `1. A${block('journalctl -u vault -f')}`, 'it never ends'],
+  ['a log that is followed', `1. A${block('tail -f audit.log')}`, 'it never ends'],
 ])('%s is a problem', (_, steps, problem) => {
   expect(lintProcedure(procedure(steps)).join('\n')).toContain(problem)
 })

@@ -1,17 +1,69 @@
-import { done, failed, type Stub } from './stub.ts'
+import { REAL_PROGRAMS } from '../../cluster/programs.ts'
+import { compareVersions } from '../../vault/products.ts'
+import { readOptions, readVerb } from './options.ts'
+import { done, failed, type Stub, Unsupported } from './stub.ts'
 
-export const aptGet: Stub<readonly string[]> = {
-  names: ['apt-get'],
-  parse: (args) => args,
-  async run(args, { docker, node: host = 'operator' }) {
-    const [verb, ...packages] = args.filter((arg) => !arg.startsWith('-'))
-    if (verb === 'update') return done('')
-    const [name = '', version = ''] = packages[0]?.split('=') ?? []
-    if (verb !== 'install' || packages.length !== 1 || name !== docker.product || !version) {
-      const known = `apt-get install ${docker.product}=VERSION`
-      return failed(`E: the sandbox supports only: ${known}`, 100)
+const OPTIONS = {
+  yes: '-y --yes --assume-yes',
+  downgrades: '--allow-downgrades',
+  // The package has no dependencies and no configuration file here, and is never held.
+  plain: '-q --quiet --no-install-recommends --allow-change-held-packages --only-upgrade',
+  option: '-o --option=',
+}
+
+type Call =
+  | { readonly verb: 'update' }
+  | {
+      readonly verb: 'install'
+      readonly name: string
+      readonly version: string
+      /** With `-y`, apt refuses an older version unless it is allowed. */
+      readonly refusesDowngrade: boolean
     }
-    await docker.install(host, version.replace(/-\d+$/, ''))
+
+/** Installs a version of the server's package. It restarts nothing, as the official package does not. */
+export const aptGet: Stub<Call> = {
+  names: ['apt-get', 'apt'],
+  parse(args, { host }, program) {
+    const { options, operands } = readOptions(program, args, OPTIONS)
+    const [word, ...packages] = operands
+    const verb = readVerb(program, word, ['update', 'install'])
+    if (verb === 'update' && packages.length === 0) return { verb }
+    const [, name, version] =
+      /^(vault|openbao)=(\d+\.\d+\.\d+)(-\d+)?$/.exec(packages.join(' ')) ?? []
+    if (verb === 'update' || name === undefined || version === undefined || host === 'balancer') {
+      const known =
+        'it installs only vault=VERSION or openbao=VERSION, and not on the load balancer'
+      throw new Unsupported(`"${program} ${operands.join(' ')}" is not supported; ${known}`)
+    }
+    return { verb, name, version, refusesDowngrade: 'yes' in options && !options.downgrades }
+  },
+  async run(call, { docker, node, uid, container }) {
+    if (uid !== 0) {
+      return failed(
+        'E: Could not open lock file /var/lib/dpkg/lock-frontend - open (13: Permission denied)',
+        100,
+      )
+    }
+    if (call.verb === 'update') return done()
+    const { name, version } = call
+    if (name !== docker.product) {
+      const declaration = `server:\n  product: ${name}`
+      throw new Unsupported(`the servers run ${docker.product}, not ${name}`, { declaration })
+    }
+    if (call.refusesDowngrade) {
+      const { output } = await container.exec([`${REAL_PROGRAMS}/vault`, 'version'], {
+        withinMs: 60_000,
+      })
+      const [installed = version] = /\d+\.\d+\.\d+/.exec(output) ?? []
+      if (compareVersions(version, installed) < 0) {
+        return failed(
+          'E: Packages were downgraded and -y was used without --allow-downgrades.',
+          100,
+        )
+      }
+    }
+    await docker.install(node ?? 'operator', version)
     return done(`Setting up ${name} (${version}) ...\n`)
   },
 }

@@ -63,6 +63,33 @@ export async function logIn(
     : loginAs(names, container)
 }
 
+/**
+ * Prepares the server's container on the caller's node for `docker exec`.
+ * @returns its name for `session open`
+ */
+export async function enterContainer({
+  docker,
+  node = '',
+  install,
+  state,
+}: Context): Promise<string> {
+  const { names } = docker
+  const name = `${node}-inside`
+  const container = await docker.insideOf(node)
+  const prepare = async () => {
+    await install(container, node)
+    await container.put([environmentFile(names, true)])
+    // The service user gets a shell, because `docker exec -u` needs none.
+    const users = usersOf({ ...names, login: names.user }, true)
+    await container.script(`${users}\n${START_SESSIONS} ${name}`, 60_000)
+  }
+  const key = `${name} ${(await container.state())?.pid}`
+  const known = state(preparations)
+  known.set(key, known.get(key) ?? prepare())
+  await known.get(key)
+  return name
+}
+
 const preparations = () => new Map<string, Promise<void>>()
 
 function loginAs({ login, user }: SiteNames, container: Container): Login {

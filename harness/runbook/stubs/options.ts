@@ -62,7 +62,7 @@ function spellingsOf<Name extends string>(list: OptionList<Name>) {
 }
 
 /**
- * A verb, if it is on the list.
+ * A verb or the value of an option, if it is on the list.
  * @throws {Unsupported} with the list
  */
 export function readVerb<Verb extends string>(
@@ -73,5 +73,12 @@ export function readVerb<Verb extends string>(
   const verb = verbs.find((each) => each === word)
   if (verb !== undefined) return verb
   const what = word === undefined ? `"${program}" without a command` : `"${program} ${word}"`
-  throw new Unsupported(`${what} is not supported; the commands are ${verbs.join(', ')}`, { word })
+  throw new Unsupported(`${what} is not supported, only ${verbs.join(', ')}`, { word })
+}
+
+/** A number of lines or seconds. `undefined` for none and for `all`. @throws {Unsupported} */
+export function readCount(word: string | undefined): number | undefined {
+  if (word === undefined || word === 'all') return undefined
+  if (/^\d+$/.test(word)) return Number(word)
+  throw new Unsupported(`expected a number, found "${word}"`, { word })
 }

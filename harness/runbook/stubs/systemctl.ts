@@ -1,59 +1,215 @@
-import { RELOAD_BALANCER } from '../../cluster/balancer.ts'
-import { done, failed, type Stub } from './stub.ts'
+import { formatJournal } from './journalctl.ts'
+import { readCount, readOptions, readVerb } from './options.ts'
+import {
+  type Context,
+  done,
+  failed,
+  NotOnNode,
+  type Place,
+  type Response,
+  type Stub,
+  Unsupported,
+} from './stub.ts'
+import { readSignal, readUnit, type Unit, unitOf } from './units.ts'
 
-const NO_NODE = failed(
-  'this host is not a node; run the command on one: ssh vault-1 systemctl status vault',
-  4,
-)
+const OPTIONS = {
+  quiet: '-q --quiet',
+  now: '--now',
+  noBlock: '--no-block',
+  signal: '-s --signal=',
+  property: '-p --property=',
+  value: '--value',
+  lines: '-n --lines=',
+  // These change nothing where there is no terminal.
+  plain: '-l --full --no-pager --no-legend --no-ask-password --plain --system',
+}
 
-export const systemctl: Stub<readonly string[]> = {
-  names: ['systemctl'],
-  parse: (args) => args,
-  async run(args, { docker, node, balancer }) {
-    const server = node === undefined ? balancer : docker.server(node)
-    if (server === undefined) return NO_NODE
-    const [written = '', ...units] = args.filter((arg) => !arg.startsWith('-'))
-    const verb = args.includes('--now')
-      ? written.replace('enable', 'start').replace('disable', 'stop')
-      : written.replace(/^.*-(?=restart$)/, '') // `reload-or-restart`, `try-restart`
-    const unknown = units.find((unit) => !/^(vault|openbao|haproxy)(\.service)?$/.test(unit))
-    // Here, the service is always enabled.
-    const isDone = /^(daemon-reload|reset-failed|enable|unmask)$/.test(verb)
-    if (unknown !== undefined || (units.length === 0 && !isDone)) {
-      return failed(`Unit ${unknown ?? ''} not found.`, 5)
+const PROPERTIES = ['Id', 'LoadState', 'ActiveState', 'SubState', 'UnitFileState'] as const
+type Property = (typeof PROPERTIES)[number]
+
+type Call = {
+  readonly verb: keyof typeof CHANGES | keyof typeof QUERIES
+  readonly units: readonly string[]
+  readonly signal: string
+  readonly properties: readonly Property[]
+  readonly lines: number
+  readonly has: (option: keyof typeof OPTIONS) => boolean
+}
+
+/** `systemctl` and `service`, for the server's unit, HAProxy and `site.other-units`. */
+export const systemctl: Stub<Call> = {
+  names: ['systemctl', 'service'],
+  parse(args, place, name) {
+    if (name === 'systemctl') return parse(name, args, place)
+    const [unit = '', verb, ...rest] = args
+    const verbs = ['start', 'stop', 'restart', 'try-restart', 'reload', 'status']
+    return parse(name, [readVerb(`service ${unit}`, verb, verbs), unit, ...rest], place)
+  },
+  async run(call, context) {
+    const units = await Promise.all(call.units.map((name) => unitOf(context, name)))
+    const { verb } = call
+    if (verb in QUERIES) return query(QUERIES[verb as keyof typeof QUERIES], units, call, context)
+    if (context.uid !== 0) {
+      const what = units.length === 0 ? 'reload daemon' : `${verb} ${units[0]?.name}.service`
+      return failed(`Failed to ${what}: Interactive authentication required.`, 1)
     }
-    if (isDone) return done('')
-    switch (verb) {
-      case 'start':
-      case 'stop':
-      case 'restart':
-        await server[verb]()
-        return done('')
-      case 'reload':
-        if (balancer === undefined) await server.kill('SIGHUP')
-        else await balancer.exec(['bash', '-c', RELOAD_BALANCER], { withinMs: 60_000 })
-        return done('')
-      case 'is-active':
-      case 'status': {
-        const isActive = (await server.state())?.running
-        const state = isActive ? 'active' : 'inactive'
-        const more = isActive ? 'active (running)' : 'inactive (dead)'
-        const output = verb === 'status' ? `vault.service\n     Active: ${more}\n` : `${state}\n`
-        return { exitCode: isActive ? 0 : 3, output }
-      }
-      default:
-        return failed(`Unknown command verb ${written}.`, 1)
-    }
+    const change = CHANGES[verb as keyof typeof CHANGES]
+    const problems = await Promise.all(units.map((unit) => change(unit, call)))
+    const errors = problems.filter((problem) => typeof problem === 'string')
+    return errors.length === 0 ? done() : failed(errors.join('\n'), 1)
   },
 }
 
-export const journalctl: Stub<readonly string[]> = {
-  names: ['journalctl'],
-  parse: (args) => args,
-  async run(args, { cluster, node }) {
-    if (node === undefined) return NO_NODE
-    return done(
-      await cluster.server(node).logs(Number(/-n ?(\d+)/.exec(args.join(' '))?.[1] ?? 200)),
-    )
+function parse(program: string, args: readonly string[], place: Place): Call {
+  const { options, operands } = readOptions(program, args, OPTIONS)
+  const [word, ...names] = operands
+  const verbs = [...Object.keys(CHANGES), ...Object.keys(QUERIES)] as Call['verb'][]
+  const verb = readVerb(program, word, verbs)
+  if (names.length === 0 && place.host === 'operator') throw new NotOnNode(program)
+  if (verb === 'daemon-reload' ? names.length > 0 : names.length === 0 && verb !== 'reset-failed') {
+    const needs = names.length === 0 ? 'only with' : 'only without'
+    throw new Unsupported(`"${program} ${verb}" is supported ${needs} a unit`)
+  }
+  const everyUnit = [
+    place.host === 'balancer' ? 'haproxy' : place.site.unit,
+    ...place.site.otherUnits,
+  ]
+  const units = names.map((name) => readUnit(program, name, place))
+  const asked = options.property?.flatMap((list) => list.split(',')) ?? PROPERTIES
+  return {
+    verb,
+    units: verb === 'reset-failed' && units.length === 0 ? everyUnit : units,
+    signal: readSignal(options.signal?.at(-1) ?? 'TERM'),
+    properties: asked.map((property) => readVerb(`${program} show -p`, property, PROPERTIES)),
+    lines: readCount(options.lines?.at(-1)) ?? 10,
+    has: (option) => option in options,
+  }
+}
+
+/** Gives the error message, if it fails. */
+type Change = (unit: Unit, call: Call) => Promise<unknown>
+
+const isActive = async (unit: Unit): Promise<boolean> => (await unit.state()) === 'active'
+const masked = (verb: string, { name }: Unit): string =>
+  `Failed to ${verb} ${name}.service: Unit ${name}.service is masked.`
+
+const start: Change = async (unit, { has }) => {
+  if (unit.isMasked) return masked('start', unit)
+  if (await isActive(unit)) return undefined
+  await unit.start()
+  if (has('noBlock') || (await unit.becomesReady())) return undefined
+  return `Job for ${unit.name}.service failed because the control process exited with error code.
+See "systemctl status ${unit.name}.service" and "journalctl -xeu ${unit.name}.service" for details.`
+}
+
+const restart: Change = async (unit, call) => {
+  if (unit.isMasked) return masked('restart', unit)
+  await unit.stop()
+  return start(unit, call)
+}
+
+const reload: Change = async (unit) => {
+  if (!(await isActive(unit))) return `${unit.name}.service is not active, cannot reload.`
+  return (await unit.reload()) ? undefined : `Job for ${unit.name}.service failed.`
+}
+
+const CHANGES = {
+  start,
+  stop: (unit) => unit.stop(),
+  restart,
+  'try-restart': async (unit, call) => (await isActive(unit)) && restart(unit, call),
+  reload,
+  'reload-or-restart': async (unit, call) => ((await isActive(unit)) ? reload : start)(unit, call),
+  'try-reload-or-restart': async (unit, call) => (await isActive(unit)) && reload(unit, call),
+  kill: (unit, { signal }) => unit.kill(signal),
+  async enable(unit, call) {
+    if (unit.isMasked) return masked('enable', unit)
+    unit.isEnabled = true
+    return call.has('now') && start(unit, call)
   },
+  async disable(unit, { has }) {
+    unit.isEnabled = false
+    return has('now') && unit.stop()
+  },
+  async mask(unit, { has }) {
+    unit.isMasked = true
+    return has('now') && unit.stop()
+  },
+  async unmask(unit) {
+    unit.isMasked = false
+  },
+  'reset-failed': (unit) => unit.resetFailed(),
+  // It has no unit. The sandbox has no unit files either.
+  'daemon-reload': async () => undefined,
+} satisfies Record<string, Change>
+
+type Properties = Readonly<Record<Property, string>>
+
+type Query = {
+  text(properties: Properties, call: Call, journal: () => Promise<string>): string | Promise<string>
+  exitCode(all: readonly Properties[]): number
+}
+
+const some =
+  (property: Property, value: string, otherwise: number) => (all: readonly Properties[]) =>
+    all.some((each) => each[property] === value) ? 0 : otherwise
+
+const QUERIES = {
+  'is-active': {
+    text: (unit) => `${unit.ActiveState}\n`,
+    exitCode: some('ActiveState', 'active', 3),
+  },
+  'is-failed': {
+    text: (unit) => `${unit.ActiveState}\n`,
+    exitCode: some('ActiveState', 'failed', 1),
+  },
+  'is-enabled': {
+    text: (unit) => `${unit.UnitFileState}\n`,
+    exitCode: some('UnitFileState', 'enabled', 1),
+  },
+  status: {
+    async text({ Id, LoadState, ActiveState, SubState, UnitFileState }, _, journal) {
+      const dot = { active: '●', failed: '×' }[ActiveState] ?? '○'
+      const detail = ActiveState === 'failed' ? 'Result: exit-code' : SubState
+      const log = await journal()
+      return `${dot} ${Id}
+     Loaded: ${LoadState} (/usr/lib/systemd/system/${Id}; ${UnitFileState}; preset: enabled)
+     Active: ${ActiveState} (${detail})\n${log && `\n${log}`}`
+    },
+    exitCode: (all) => (all.every(({ ActiveState }) => ActiveState === 'active') ? 0 : 3),
+  },
+  show: {
+    text: (unit, { properties, has }) =>
+      properties.map((name) => `${has('value') ? '' : `${name}=`}${unit[name]}\n`).join(''),
+    exitCode: () => 0,
+  },
+} satisfies Record<string, Query>
+
+async function query(
+  { text, exitCode }: Query,
+  units: readonly Unit[],
+  call: Call,
+  context: Context,
+): Promise<Response> {
+  const seen = await Promise.all(
+    units.map(async (unit) => {
+      const properties = await propertiesOf(unit)
+      const journal = async () => formatJournal(await unit.log({ tail: call.lines }), unit, context)
+      return { properties, text: await text(properties, call, journal) }
+    }),
+  )
+  const isQuiet = call.has('quiet') && call.verb.startsWith('is-')
+  const output = isQuiet ? '' : seen.map(({ text }) => text).join('')
+  return done(output, exitCode(seen.map(({ properties }) => properties)))
+}
+
+async function propertiesOf(unit: Unit): Promise<Properties> {
+  const state = await unit.state()
+  return {
+    Id: `${unit.name}.service`,
+    LoadState: unit.isMasked ? 'masked' : 'loaded',
+    ActiveState: state,
+    SubState: { active: 'running', inactive: 'dead', failed: 'failed' }[state],
+    UnitFileState: unit.isMasked ? 'masked' : unit.isEnabled ? 'enabled' : 'disabled',
+  }
 }

@@ -4,22 +4,27 @@ import type { File } from '../../docker/containers.ts'
 import type { SitePaths } from '../../record/plan.ts'
 import { BIN, PATH } from '../terminal.ts'
 import { aptGet } from './apt-get.ts'
-import { ec2, route53 } from './aws.ts'
+import { aws, route53 } from './aws.ts'
+import { docker } from './docker.ts'
+import { journalctl } from './journalctl.ts'
 import { keys } from './keys.ts'
+import { processes } from './processes.ts'
 import { psql } from './psql.ts'
 import { snapshot } from './snapshot.ts'
 import { rsync, scp, ssh } from './ssh.ts'
 import type { Stub } from './stub.ts'
 import { su, sudo } from './sudo.ts'
-import { journalctl, systemctl } from './systemctl.ts'
+import { systemctl } from './systemctl.ts'
 import { terraform } from './terraform.ts'
 
 /** All stubs. Their names are installed as `bin/relay`, which passes each call to the harness. */
 const STUBS: readonly Stub[] = [
   aptGet,
-  ec2,
+  aws,
+  docker,
   journalctl,
   keys,
+  processes,
   psql,
   route53,
   rsync,
@@ -39,15 +44,15 @@ export const stubOf = (name: string): Stub | undefined =>
 /** Programs of `bin/` by the names under which procedures call them. */
 export const PROGRAMS: Readonly<Record<string, readonly string[]>> = {
   relay: [
-    ...STUBS.flatMap(({ names, run }) => (run ? names : [])),
+    ...STUBS.flatMap((stub) => (stub.run && stub !== aws ? stub.names : [])),
+    'relayed/aws', // `bin/aws` calls it for what the real CLI cannot do
     ...['relay', 'curl-snapshot'],
     ...['with-keys'],
     ...['runbook', 'hint', 'typed'],
   ],
-  docker: ['docker', 'docker-compose', 'podman'],
   aws: ['aws'],
+  'aws-output': ['aws-output'],
   curl: ['curl'],
-  service: ['service'],
   session: ['session'],
   endless: ['tail', 'ping'],
 }
@@ -63,7 +68,7 @@ export function installedFiles({ program }: SitePaths): readonly File[] {
   const stubs = Object.keys(PROGRAMS).flatMap(filesOf)
   const packaged = [...PACKAGED, '/usr/sbin/service'].flatMap((path) =>
     stubs
-      .filter((stub) => basename(stub.path) === basename(path))
+      .filter((stub) => stub.path === `${BIN}/${basename(path)}`)
       .map((stub) => ({ ...stub, path })),
   )
   const clis = (program === undefined ? ['/usr/bin/vault', '/usr/bin/bao'] : [program]).map(

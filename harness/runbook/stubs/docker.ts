@@ -1,0 +1,273 @@
+import { createHash } from 'node:crypto'
+import { posix } from 'node:path'
+import { quoted } from '../bash.ts'
+import { neverEnds, plainLog, readSince } from './journalctl.ts'
+import { enterContainer, SESSION } from './login.ts'
+import { readCount, readOptions, readVerb } from './options.ts'
+import {
+  type Context,
+  done,
+  failed,
+  NotOnNode,
+  type Place,
+  type Response,
+  type Stub,
+  Unsupported,
+} from './stub.ts'
+import { readSignal, type Unit, unitOf } from './units.ts'
+
+const TIMEOUT = { timeout: '-t --time --timeout=' }
+const EXEC = { env: '-e --env=', user: '-u --user=', folder: '-w --workdir=' }
+const COMMON = {
+  start: {},
+  stop: TIMEOUT,
+  restart: TIMEOUT,
+  kill: { signal: '-s --signal=' },
+  logs: { tail: '-n --tail=', since: '--since=', follow: '-f --follow' },
+  cp: {},
+}
+const LIST = { all: '-a --all', quiet: '-q --quiet' }
+const DOCKER = {
+  ...COMMON,
+  ps: { ...LIST, filter: '-f --filter=', format: '--format=' },
+  inspect: { format: '-f --format=' },
+  exec: { ...EXEC, input: '-i --interactive', tty: '-t --tty' },
+}
+const COMPOSE = {
+  ...COMMON,
+  ps: LIST,
+  exec: { ...EXEC, plain: '-T --no-TTY -i --interactive' },
+  up: { detach: '-d --detach', plain: '--no-deps' },
+  down: TIMEOUT,
+}
+/** The Compose project is always that of the server. */
+const PROJECT = { project: '-f --file -p --project-name --project-directory --env-file=' }
+
+type Verb = keyof typeof DOCKER | keyof typeof COMPOSE
+
+type Call = {
+  readonly verb: Verb
+  readonly isCompose: boolean
+  readonly options: Readonly<Partial<Record<string, readonly string[]>>>
+  /** For `exec`, the command. For `cp`, source and target; the path in the container begins with `:`. */
+  readonly words: readonly string[]
+}
+
+/** What `--format` may have, by verb. */
+const FIELDS: Readonly<Partial<Record<Verb, readonly string[]>>> = {
+  ps: ['{{.ID}}', '{{.Names}}', '{{.State}}', '{{.Status}}'],
+  inspect: ['{{.State.Running}}', '{{.State.Status}}'],
+}
+const FIELD = /\{\{.*?\}\}/g
+
+/** Docker, Compose and Podman on a node whose server runs in the container `site.container`. */
+export const docker: Stub<Call> = {
+  names: ['docker', 'docker-compose', 'podman'],
+  parse(args, place, name) {
+    const isCompose = name === 'docker-compose' || args[0] === 'compose'
+    const own = args.slice(/^(compose|container)$/.test(args[0] ?? '') ? 1 : 0)
+    const program = isCompose ? 'docker compose' : name
+    const [word, ...rest] = readOptions<string>(
+      program,
+      own,
+      isCompose ? PROJECT : {},
+      'operand',
+    ).operands
+    const lists: Readonly<Partial<Record<Verb, Record<string, string>>>> = isCompose
+      ? COMPOSE
+      : DOCKER
+    const verb = readVerb(program, word, Object.keys(lists) as Verb[])
+    const until = verb === 'exec' ? 'operand' : 'end'
+    const { options, operands } = readOptions(`${program} ${verb}`, rest, lists[verb] ?? {}, until)
+    const { names, words } = splitOperands(verb, operands)
+    if (names.length === 0 && verb !== 'ps' && (!isCompose || verb === 'exec')) {
+      throw new Unsupported(`"${program} ${verb}" needs a container`)
+    }
+    checkNames(program, names, isCompose, place)
+    const call = { verb, isCompose, options, words }
+    checkOptions(program, call, place)
+    return call
+  },
+  nested: ({ verb, words }) => (verb === 'exec' ? { command: words } : undefined),
+  async run(call, context) {
+    const unit = await unitOf(context)
+    const removed = context.state(removedContainers)
+    const name = context.docker.names.container?.name ?? ''
+    const isRunning = (await unit.state()) === 'active'
+    const { verb, options, isCompose } = call
+    if (verb === 'ps') return list(call, removed.has(unit) ? undefined : fieldsOf(name, isRunning))
+    if (removed.has(unit) && verb !== 'up') {
+      if (isCompose && /^(down|stop|restart|logs)$/.test(verb)) return done()
+      return failed(`Error response from daemon: No such container: ${name}`, 1)
+    }
+    if (!isRunning && (verb === 'exec' || verb === 'kill')) {
+      return failed(`Error response from daemon: container ${name} is not running`, 1)
+    }
+    switch (verb) {
+      case 'exec':
+        return exec(call, context)
+      case 'cp':
+        return copy(call, context)
+      case 'inspect':
+        return done(fill(options.format?.at(-1) ?? '', fieldsOf(name, isRunning)))
+      case 'logs': {
+        const range = {
+          tail: readCount(options.tail?.at(-1)),
+          since: readSince(options.since?.at(-1)),
+        }
+        return done(plainLog(await unit.log(range)))
+      }
+      case 'kill':
+        await unit.kill(readSignal(options.signal?.at(-1) ?? 'KILL'))
+        break
+      default:
+        if (verb !== 'start' && verb !== 'up') await unit.stop()
+        if (verb !== 'stop' && verb !== 'down') await unit.start()
+    }
+    if (verb === 'up') removed.delete(unit)
+    if (verb === 'down') {
+      removed.add(unit)
+      await context.docker.removeInside(context.node ?? '')
+    }
+    return done(isCompose ? '' : `${name}\n`)
+  },
+}
+
+/** After `docker compose down`. */
+const removedContainers = () => new Set<Unit>()
+
+function splitOperands(verb: Verb, operands: readonly string[]) {
+  if (verb === 'exec') {
+    if (operands.length < 2) throw new Unsupported('"docker exec" needs a container and a command')
+    return { names: operands.slice(0, 1), words: operands.slice(1) }
+  }
+  if (verb !== 'cp') return { names: operands, words: [] }
+  const names = operands.flatMap((word) => /^[^/.][^/:]*(?=:)/.exec(word) ?? [])
+  if (operands.length !== 2 || names.length !== 1 || operands.includes('-')) {
+    throw new Unsupported('"docker cp" needs one path of the host and one CONTAINER:PATH')
+  }
+  return { names, words: operands.map((word) => word.replace(/^[^/.][^/:]*:/, ':')) }
+}
+
+function checkNames(
+  program: string,
+  names: readonly string[],
+  isCompose: boolean,
+  place: Place,
+): void {
+  const { container } = place.site
+  const [first = 'NAME'] = names
+  if (container === undefined) {
+    throw new Unsupported(`the project does not say that the server runs in a container`, {
+      word: program,
+      declaration: `site:\n  container: ${place.isVariable(first) ? 'NAME' : first}`,
+    })
+  }
+  if (place.host === 'operator') throw new NotOnNode(program)
+  if (place.host === 'balancer') {
+    throw new Unsupported('the load balancer runs in no container', { word: program })
+  }
+  const { name, service } = container
+  const word = names.find((each) => !(isCompose ? [service] : [name, idOf(name)]).includes(each))
+  if (word === undefined) return
+  const what = isCompose ? `service is "${service}"` : `container is "${name}"`
+  const declared = isCompose
+    ? `name: ${name}, service: ${word}`
+    : `name: ${word}, service: ${service}`
+  throw new Unsupported(`the server's ${what}, and the sandbox has no "${word}"`, {
+    word,
+    declaration: `site:\n  container: { ${declared} }`,
+  })
+}
+
+function checkOptions(program: string, { verb, options, words }: Call, place: Place): void {
+  const { follow, detach, tail, since, signal, format, filter, user, env } = options
+  if (follow) throw neverEnds(`${program} logs`)
+  if (verb === 'up' && !detach) throw new Unsupported(`"${program} up" never ends without -d`)
+  if (verb === 'inspect' && !format) throw new Unsupported(`"${program} inspect" needs --format`)
+  if (verb === 'exec' && /^(ba|a)?sh$/.test(posix.basename(words.join(' '))) && place.lacksInput) {
+    const why = 'opens an interactive shell, and the following lines would not run in it'
+    throw new Unsupported(`"${program} exec" ${why}`, { word: program })
+  }
+  readCount(tail?.at(-1))
+  readSince(since?.at(-1))
+  readSignal(signal?.at(-1) ?? 'KILL')
+  readVerb(`${program} exec -u`, user?.at(-1) ?? 'root', ['root', '0', place.site.user])
+  for (const field of format?.at(-1)?.match(FIELD) ?? []) {
+    readVerb(`${program} ${verb} --format`, field.replaceAll(' ', ''), FIELDS[verb] ?? [])
+  }
+  const word =
+    filter?.find((each) => !/^name=[\w.^$/-]+$/.test(each)) ??
+    env?.find((each) => !/^[A-Za-z_]\w*(=|$)/.test(each))
+  if (word !== undefined)
+    throw new Unsupported(`"${program} ${verb}" does not support ${word}`, { word })
+}
+
+const idOf = (name: string): string => createHash('sha256').update(name).digest('hex').slice(0, 12)
+
+type Fields = Readonly<Record<string, string>>
+
+const fieldsOf = (name: string, isRunning: boolean): Fields => ({
+  ID: idOf(name),
+  Names: name,
+  State: isRunning ? 'running' : 'exited',
+  Status: isRunning ? 'Up' : 'Exited',
+  'State.Running': String(isRunning),
+  'State.Status': isRunning ? 'running' : 'exited',
+})
+
+const fill = (format: string, fields: Fields): string =>
+  `${format
+    .replace(/^table /, '')
+    .replaceAll('\\t', '\t')
+    .replace(FIELD, (field) => fields[field.replace(/^\{\{ *\.| *\}\}$/g, '')] ?? '')}\n`
+
+function list({ options: { all, quiet, filter, format } }: Call, fields?: Fields): Response {
+  const matches = (each: string) =>
+    new RegExp(each.replace(/^name=(\^?)\/?/, '$1')).test(fields?.Names ?? '')
+  const isShown = fields && (all || fields.State === 'running') && (filter?.some(matches) ?? true)
+  const template = quiet ? '{{.ID}}' : format?.at(-1)
+  const header = template === undefined ? 'CONTAINER ID   STATUS   NAMES\n' : ''
+  return done(
+    header + (isShown ? fill(template ?? '{{.ID}}   {{.Status}}   {{.Names}}', fields) : ''),
+  )
+}
+
+/** The command gets none of the caller's variables without `-e`, and no input without `-i`. */
+async function exec({ options, words, isCompose }: Call, context: Context): Promise<Response> {
+  const { env = [], user = [], folder = [], input, tty } = options
+  const name = user.at(-1)?.replace(/^0$/, 'root') ?? 'root'
+  const session = await sessionOf(
+    context,
+    name,
+    tty ? 'force' : 'no',
+    isCompose || input !== undefined,
+  )
+  const variables = env.map((each) =>
+    each.includes('=') ? quoted(each) : `\${${each}+"${each}=$${each}"}`,
+  )
+  const needsTerminal = `[ -c /dev/stdin ] || { echo 'the input device is not a TTY' >&2; exit 1; }`
+  const script = `${tty && input ? needsTerminal : ''}
+exec ${session} "cd $(printf %q "$0") && exec env $(printf '%q ' ${variables.join(' ')} "$@")"`
+  return { exec: ['bash', '-c', script, folder.at(-1) ?? '/', ...words] }
+}
+
+/** The copy belongs to root in the container, and to the caller on the host. */
+async function copy({ words: [from = '', to = ''] }: Call, context: Context): Promise<Response> {
+  const session = await sessionOf(context, 'root', 'no', to.startsWith(':'))
+  const on = (word: string, script: (path: string) => string) =>
+    word.startsWith(':')
+      ? `${session} ${quoted(script(`/${word.slice(1)}`))}`
+      : `{ ${script(word)}; }`
+  const name = quoted(posix.basename(from.replace(/^:/, '')))
+  const pack = (path: string) => `tar -c -C ${quoted(posix.dirname(path))} ${name}`
+  const unpack = (path: string) =>
+    `part=$(mktemp -d) && tar -xp --no-same-owner -C $part && cp -r --preserve=mode $part/${name} ${quoted(path)} && rm -rf $part`
+  return {
+    exec: ['bash', '-c', `set -o pipefail; ${on(from, pack)} | ${on(to, unpack)} || exit 1`],
+  }
+}
+
+/** The start of a command line. Behind it comes a script, which runs in the server's container. */
+const sessionOf = async (context: Context, user: string, tty: string, hasInput: boolean) =>
+  `${SESSION} open ${await enterContainer(context)} ${user} ${tty} ${hasInput ? 'yes' : 'no'}`

@@ -1,0 +1,169 @@
+import { createHash } from 'node:crypto'
+import { FIRST_REGION, nodesIn, regionOf, SECOND_REGION } from '../../cluster/layout.ts'
+import { BIN } from '../terminal.ts'
+import { readOptions, readVerb } from './options.ts'
+import { type Context, done, failed, type Place, type Response, Unsupported } from './stub.ts'
+import { unitOf } from './units.ts'
+
+/** A host cannot be stopped: the sandbox knows only hosts that run and hosts that are gone. */
+const VERBS = [
+  'describe-instances',
+  'start-instances',
+  'reboot-instances',
+  'terminate-instances',
+  'wait instance-running',
+  'wait instance-terminated',
+] as const
+
+const OPTIONS = {
+  ids: '--instance-ids=',
+  filters: '--filters --filter=',
+  query: '--query=',
+  output: '--output=',
+  region: '--region=',
+  plain: '--no-cli-pager --no-paginate',
+}
+
+type Instance = ReturnType<typeof instanceOf>
+
+const FILTERS = {
+  'tag:Name': ({ Tags }: Instance) => Tags[0]?.Value ?? '',
+  'instance-id': ({ InstanceId }: Instance) => InstanceId,
+  'instance-state-name': ({ State }: Instance) => State.Name,
+}
+
+export type Ec2Call = {
+  readonly verb: (typeof VERBS)[number]
+  readonly region: string
+  readonly ids: readonly string[] | undefined
+  readonly filters: readonly ((instance: Instance) => boolean)[]
+  readonly query: string
+  readonly output: string
+}
+
+/** Reads the arguments of `aws ec2`. @throws {Unsupported} */
+export function parseEc2(args: readonly string[], { site }: Place): Ec2Call {
+  const { options, operands } = readOptions('aws ec2', repeatListOptions(args), OPTIONS)
+  const verb = readVerb('aws ec2', operands.join(' '), VERBS)
+  const regions = [FIRST_REGION.name, SECOND_REGION.name]
+  const known = [...site.hosts, ...nodesIn(SECOND_REGION, site)].map(idOf)
+  const word = options.ids?.find((id) => !known.includes(id))
+  if (word !== undefined) {
+    const lookUp = 'find it with "aws ec2 describe-instances --filters Name=tag:Name,Values=HOST"'
+    throw new Unsupported(`the sandbox has no instance ${word}; ${lookUp}`, { word })
+  }
+  if (verb.endsWith('-instances') && verb !== 'describe-instances' && !options.ids) {
+    throw new Unsupported(`"aws ec2 ${verb}" needs --instance-ids`)
+  }
+  return {
+    verb,
+    region: readVerb('aws ec2 --region', options.region?.at(-1) ?? FIRST_REGION.name, regions),
+    ids: options.ids,
+    filters: options.filters?.map(readFilter) ?? [],
+    query: options.query?.at(-1) ?? '',
+    output: readVerb('aws ec2 --output', options.output?.at(-1) ?? 'json', [
+      'json',
+      'text',
+      'table',
+      'yaml',
+    ]),
+  }
+}
+
+/** `--instance-ids a b` becomes `--instance-ids a --instance-ids b`. */
+const repeatListOptions = (args: readonly string[]): readonly string[] =>
+  args.flatMap((arg, i) => {
+    const option = args.slice(0, i + 1).findLast((each) => each.startsWith('--')) ?? ''
+    const isFurther =
+      /^--(instance-ids|filters?)$/.test(option) && ![arg, args[i - 1]].includes(option)
+    return isFurther ? [option, arg] : [arg]
+  })
+
+function readFilter(word: string): (instance: Instance) => boolean {
+  const [, name = '', values = ''] = /^Name=([^,]+),Values=(.*)$/.exec(word) ?? []
+  if (!Object.hasOwn(FILTERS, name)) {
+    const known = `Name=NAME,Values=VALUES with ${Object.keys(FILTERS).join(', ')}`
+    // The values may have wildcards, which are no variables.
+    throw new Unsupported(`the filter ${word} is not supported, only ${known}`, {
+      word: name || word,
+    })
+  }
+  const patterns = values
+    .replace(/^\[(.*)\]$/, '$1')
+    .split(',')
+    .map((value) => RegExp.escape(value.replace(/^(["'])(.*)\1$/, '$2')))
+    .map((value) => value.replaceAll('\\*', '.*').replaceAll('\\?', '.'))
+  const pattern = new RegExp(`^(${patterns.join('|')})$`)
+  return (instance) => pattern.test(FILTERS[name as keyof typeof FILTERS](instance))
+}
+
+/** Each node's host is an instance, with the node's name in the tag `Name`. */
+export async function runEc2(call: Ec2Call, context: Context): Promise<Response> {
+  const { docker } = context
+  const nodes = docker.allNodes.filter((node) => regionOf(node).name === call.region)
+  const unknown = call.ids?.find((id) => !nodes.map(idOf).includes(id))
+  if (unknown !== undefined) {
+    return apiError('InvalidInstanceID.NotFound', `The instance ID '${unknown}' does not exist`)
+  }
+  const all = await Promise.all(
+    nodes.map(async (node) => {
+      return { node, instance: instanceOf(node, docker.ip(node), await docker.isThere(node)) }
+    }),
+  )
+  const selected = all.filter(({ instance }) => {
+    const isNamed = call.ids?.includes(instance.InstanceId) ?? true
+    return isNamed && call.filters.every((matches) => matches(instance))
+  })
+  const instances = selected.map(({ instance }) => instance)
+  const gone = instances.filter(({ State }) => State === TERMINATED)
+  const print = (result: unknown): Response => ({
+    exec: [`${BIN}/aws-output`, call.verb, JSON.stringify(result), call.query, call.output],
+  })
+  const changesTo = (CurrentState: Instance['State']) =>
+    instances.map(({ InstanceId, State }) => ({ InstanceId, CurrentState, PreviousState: State }))
+  if (gone.length > 0 && /^(start|reboot)/.test(call.verb)) {
+    return apiError('IncorrectInstanceState', `The instance '${gone[0]?.InstanceId}' is terminated`)
+  }
+  switch (call.verb) {
+    case 'describe-instances':
+      return print({ Reservations: instances.map((instance) => ({ Instances: [instance] })) })
+    case 'start-instances':
+      return print({ StartingInstances: changesTo(RUNNING) })
+    case 'terminate-instances':
+      await Promise.all(selected.map(({ node }) => docker.destroyNode(node)))
+      return print({ TerminatingInstances: changesTo(TERMINATED) })
+    case 'reboot-instances':
+      await Promise.all(
+        selected.map(({ node }) => reboot({ ...context, node, balancer: undefined })),
+      )
+      return done()
+    default: {
+      // No state changes by itself here, so waiting longer would not help.
+      const wanted = call.verb === 'wait instance-running' ? 0 : instances.length
+      if (instances.length > 0 && gone.length === wanted) return done()
+      return failed('Waiter failed: the instances did not reach that state', 255)
+    }
+  }
+}
+
+async function reboot(host: Context): Promise<void> {
+  const unit = await unitOf(host)
+  await unit.stop()
+  if (unit.isEnabled && !unit.isMasked) await unit.start()
+}
+
+const RUNNING = { Code: 16, Name: 'running' }
+const TERMINATED = { Code: 48, Name: 'terminated' }
+
+const idOf = (node: string): string =>
+  `i-${createHash('sha256').update(node).digest('hex').slice(0, 17)}`
+
+const instanceOf = (node: string, ip: string, isThere: boolean) => ({
+  InstanceId: idOf(node),
+  State: isThere ? RUNNING : TERMINATED,
+  ...(isThere && { PrivateDnsName: node, PrivateIpAddress: ip }),
+  Tags: [{ Key: 'Name', Value: node }],
+})
+
+const apiError = (code: string, message: string): Response =>
+  failed(`\nAn error occurred (${code}) when calling the operation: ${message}`, 254)

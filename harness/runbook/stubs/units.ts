@@ -1,0 +1,187 @@
+import { buffer } from 'node:stream/consumers'
+import { BALANCER_CONFIG, RELOAD_BALANCER } from '../../cluster/balancer.ts'
+import { type Container, ignore, unframe } from '../../docker/containers.ts'
+import { seconds } from '../../lib/time.ts'
+import { NotYet, TimedOut, until } from '../../lib/until.ts'
+import { type Context, NotOnNode, type Place, Unsupported } from './stub.ts'
+
+const BALANCER_UNIT = 'haproxy'
+
+/** systemd's default of `TimeoutStartSec`. */
+const START_LIMIT_MS = seconds(90)
+
+export type ActiveState = 'active' | 'inactive' | 'failed'
+export type LogLine = { readonly at: Date; readonly text: string }
+
+/** A systemd unit of one host. */
+export type Unit = {
+  readonly name: string
+  isEnabled: boolean
+  isMasked: boolean
+  state(): Promise<ActiveState>
+  start(): Promise<void>
+  /** Whether it has reported that it is ready after a start, as `Type=notify` waits for. */
+  becomesReady(): Promise<boolean>
+  stop(): Promise<void>
+  /** `false`: the new configuration was refused. */
+  reload(): Promise<boolean>
+  kill(signal: string): Promise<void>
+  resetFailed(): Promise<void>
+  log(range: LogRange): Promise<readonly LogLine[]>
+}
+
+/** @param since in milliseconds since 1970 */
+export type LogRange = { readonly tail?: number | undefined; readonly since?: number | undefined }
+
+/**
+ * The name of a unit that this host has, without `.service`.
+ * @throws {Unsupported} with the declaration for the project file
+ */
+export function readUnit(program: string, word: string, { site, host }: Place): string {
+  const name = word.replace(/\.service$/, '')
+  const own = {
+    node: [site.unit],
+    balancer: [BALANCER_UNIT],
+    unknown: [site.unit, BALANCER_UNIT],
+    operator: [],
+  }[host]
+  if ([...own, ...site.otherUnits].includes(name)) return name
+  if (host === 'operator' && name === site.unit) throw new NotOnNode(program)
+  const known = [...own, ...site.otherUnits].join(', ') || 'none'
+  const asServer = host === 'balancer' ? '' : ` # if it is the server's, write "unit: ${name}"`
+  throw new Unsupported(`the project declares no unit "${name}" on this host, which has ${known}`, {
+    word,
+    declaration: `site:\n  other-units: [${[...site.otherUnits, name].join(', ')}]${asServer}`,
+  })
+}
+
+const SIGNALS = { HUP: 1, INT: 2, QUIT: 3, KILL: 9, USR1: 10, USR2: 12, TERM: 15 }
+
+/** `SIGHUP` for `HUP`, `SIGHUP` and `1`. @throws {Unsupported} */
+export function readSignal(word: string): string {
+  const found = Object.entries(SIGNALS).find(([name, number]) =>
+    [name, `SIG${name}`, String(number)].includes(word.toUpperCase()),
+  )
+  if (found !== undefined) return `SIG${found[0]}`
+  const known = Object.keys(SIGNALS).join(', ')
+  throw new Unsupported(`the signal ${word} is not supported; the signals are ${known}`, { word })
+}
+
+/** By the ID of a host's container and the unit's name, so that a replaced host has new units. */
+const knownUnits = () => new Map<string, Unit>()
+
+/** A unit of the caller's host. @param name from {@link readUnit}. Default: the host's main unit. */
+export async function unitOf(context: Context, name?: string): Promise<Unit> {
+  const { cluster, node, balancer, container, state } = context
+  const main = node === undefined ? balancer : context.docker.server(node)
+  const [mainName, program] = balancer ? [BALANCER_UNIT, HAPROXY] : [cluster.names.unit, SERVER]
+  const wanted = name ?? mainName
+  const key = `${(await (main ?? container).raw.inspect()).Id} ${wanted}`
+  const unit =
+    state(knownUnits).get(key) ??
+    (main && wanted === mainName ? processUnit(wanted, main, program) : plainUnit(wanted))
+  state(knownUnits).set(key, unit)
+  return unit
+}
+
+type Program = {
+  /** What it logs where it notifies systemd. */
+  readonly ready: RegExp
+  reload(container: Container): Promise<boolean>
+}
+
+const SERVER: Program = {
+  ready: /server started!/,
+  reload: (container) => container.kill('SIGHUP').then(() => true),
+}
+
+const HAPROXY: Program = {
+  ready: /Loading success/,
+  async reload(container) {
+    const script = `haproxy -c -q -f ${BALANCER_CONFIG} || exit\n${RELOAD_BALANCER}`
+    return (await container.exec(['bash', '-c', script], { withinMs: 60_000 })).exitCode === 0
+  },
+}
+
+/** A normal end, and the ends by SIGHUP, SIGINT and SIGTERM, which systemd counts as clean. */
+const CLEAN_EXIT_CODES = [0, 129, 130, 143]
+
+function processUnit(name: string, container: Container, program: Program): Unit {
+  /** The start after which a failure was reset. */
+  let resetStart: string | undefined
+  return {
+    name,
+    isEnabled: true,
+    isMasked: false,
+    async state() {
+      const { running, exitCode = 0, startedAt } = (await container.state()) ?? {}
+      if (running) return 'active'
+      return CLEAN_EXIT_CODES.includes(exitCode) || startedAt === resetStart ? 'inactive' : 'failed'
+    },
+    start: () => container.start(),
+    async becomesReady() {
+      const probe = async () => {
+        const { Running, FinishedAt } = (await container.raw.inspect()).State
+        if (!Running) return false
+        const lines = await readLog(container, { since: Date.parse(FinishedAt) })
+        if (lines.some(({ text }) => program.ready.test(text))) return true
+        throw new NotYet('it is starting')
+      }
+      try {
+        return await until(`${name} is ready`, probe, { withinMs: START_LIMIT_MS })
+      } catch (error) {
+        if (!(error instanceof TimedOut)) throw error
+        await container.stop()
+        return false
+      }
+    },
+    stop: () => container.stop(),
+    reload: () => program.reload(container),
+    async kill(signal) {
+      await container.kill(signal).catch(ignore(409)) // it does not run
+    },
+    async resetFailed() {
+      const now = await container.state()
+      if (!now?.running) resetStart = now?.startedAt
+    },
+    log: (range) => readLog(container, range),
+  }
+}
+
+async function readLog({ raw }: Container, { tail, since = 0 }: LogRange) {
+  const framed = await raw.logs({
+    stdout: true,
+    stderr: true,
+    timestamps: true,
+    ...(since > 0 && { since: (since / 1000).toFixed(3) }),
+    ...(tail !== undefined && { tail }),
+  })
+  const text = String(await buffer(unframe([framed])))
+  return [...text.matchAll(/^(\S+) (.*)$/gm)].map(([, at = '', text = '']) => {
+    return { at: new Date(at), text }
+  })
+}
+
+/** A unit of `site.other-units`. It has a state and no process, and runs at first. */
+function plainUnit(name: string): Unit {
+  let state: ActiveState = 'active'
+  const become = async (next: ActiveState) => {
+    state = next
+  }
+  return {
+    name,
+    isEnabled: true,
+    isMasked: false,
+    state: async () => state,
+    start: () => become('active'),
+    becomesReady: async () => true,
+    stop: () => become('inactive'),
+    reload: async () => true,
+    async kill(signal) {
+      if (state !== 'active' || /HUP|USR/.test(signal)) return
+      await become(/KILL|QUIT/.test(signal) ? 'failed' : 'inactive')
+    },
+    resetFailed: () => become(state === 'failed' ? 'inactive' : state),
+    log: async () => [],
+  }
+}
