@@ -8,7 +8,6 @@ import type { Image } from '../images/images.ts'
 import { HttpClient } from '../lib/http.ts'
 import type { Secret } from '../lib/secret.ts'
 import { until } from '../lib/until.ts'
-import { filesOf } from '../runbook/stubs/table.ts'
 import { VaultApi } from '../vault/api.ts'
 import { pluginStanza } from '../vault/config.ts'
 import { collectorsIn, failuresIn } from './server-log.ts'
@@ -224,7 +223,6 @@ export async function startShell(
   for (const name of ['vault', 'bao']) await shell.link(`/usr/bin/${name}`, path)
   await shell.put([
     { path: `${HOME}/.token`, content: `export VAULT_TOKEN='${token.reveal()}'\n`, mode: 0o600 },
-    ...filesOf('endless'),
   ])
   return shell
 }

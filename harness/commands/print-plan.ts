@@ -5,11 +5,13 @@ import { formatMs } from '../lib/time.ts'
 import type { Project } from '../project/project.ts'
 import type { Objective } from '../record/objectives.ts'
 import type { Plan } from '../record/plan.ts'
+import { describeSubstitution } from '../report/substitutions.ts'
 import { readProcedures } from '../run/procedures.ts'
 import type { Job } from '../run/run.ts'
 import { describeStep } from '../runbook/describe-procedure.ts'
 import type { Procedure } from '../runbook/procedure.ts'
 import { loadRunbook } from '../runbook/user-runbook.ts'
+import { plannedSubstitutions } from '../runbook/user-shell.ts'
 import { products } from '../vault/products.ts'
 import { align } from './print.ts'
 
@@ -33,12 +35,12 @@ export function describePlans({ file }: Project, jobs: readonly Job[]): readonly
 function describeJob({ plan, scenario }: Job): readonly string[] {
   const { name, title, source, runbook, objectives, changes } = plan
   const faults = [scenario.fault ?? []].flat().map(describeFault)
+  const procedures = readProcedures(scenario, runbook && loadRunbook(runbook))
   const sections = {
     Cluster: [describeCluster(plan)],
     Fault: faults.length === 0 && scenario.body ? ["any that the scenario's code injects"] : faults,
-    Procedures: readProcedures(scenario, runbook && loadRunbook(runbook)).flatMap(
-      describeProcedure,
-    ),
+    Procedures: procedures.flatMap(describeProcedure),
+    Substitute: [...new Set(procedures.flatMap(plannedSubstitutions).map(describeSubstitution))],
     Objectives: align(objectives.map(cellsOf)),
     Options: changes,
   }

@@ -4,6 +4,7 @@ import type { ObjectiveResult, Verdict } from '../record/verdict.ts'
 import { adviceFor } from '../report/advice.ts'
 import { missingIn, type Run } from '../report/read-run.ts'
 import { describeReplacements } from '../report/replacements.ts'
+import { describeSubstitution, withSubstitutions } from '../report/substitutions.ts'
 import { products } from '../vault/products.ts'
 import { align } from './print.ts'
 
@@ -23,8 +24,9 @@ const MARKS = { met: chalk.green('✓'), missed: chalk.red('✗'), inconclusive:
  * @param isFinal `false`: the scenario runs again
  */
 export function describeVerdict(name: string, verdict: Verdict, isFinal = true): readonly string[] {
-  const { result, product, version, because, procedures } = verdict
+  const { result, product, version, because, procedures, substitutions = [] } = verdict
   const server = version && ` (${products[product].title} ${version})`
+  const substituted = substitutions.length > 0 ? ` ${withSubstitutions(substitutions)}` : ''
   const next = isFinal ? adviceFor(verdict) : 'This host was busy, so it runs again alone.'
   // The title of a check is a sentence, which would make the first column too wide.
   const isCheck = ({ kind }: ObjectiveResult) => kind === 'check' || kind === 'fault-repaired'
@@ -39,9 +41,14 @@ export function describeVerdict(name: string, verdict: Verdict, isFinal = true):
     ...[...objectives, ...checks].flatMap((each, i) => [rows[i], ...explain(each, verdict)]),
     ...(procedures === undefined ? [] : [`Procedures: ${procedures || 'none'}`]),
     ...describeReplacements(verdict.replacements),
+    ...(substitutions.length > 0 ? ['Substitutions:'] : []),
+    ...substitutions.map((each) => `  ${describeSubstitution(each)}`),
     ...(next === undefined ? [] : [`Next: ${next}`]),
   ]
-  return [`${wordOf(result)} ${chalk.bold(name)}${server}`, ...body.map((line) => `  ${line}`)]
+  return [
+    `${wordOf(result)} ${chalk.bold(name)}${server}${substituted}`,
+    ...body.map((line) => `  ${line}`),
+  ]
 }
 
 const wordOf = (result: Verdict['result']): string => COLORS[result].bold(result.toUpperCase())

@@ -94,15 +94,14 @@ umask 077
 
 ## Procedure
 
-1. Reach nothing outside, write to memory, and have the \`tail\` that ends
+1. Reach nothing outside, and write to memory
 
    \`\`\`sh
    timeout 3 bash -c 'echo > /dev/tcp/192.0.2.1/443'
    stat -f -c %T ~/runbook /tmp
-   command -v tail
    \`\`\`
 
-   Expected: \`Connection refused\`, two \`tmpfs\`, \`/opt/drill/bin/tail\`, exit status 1.
+   Expected: \`Connection refused\`, two \`tmpfs\`, exit status 1.
 
 2. Read a known secret
 

@@ -7,6 +7,7 @@ import { formatMs } from '../lib/time.ts'
 import type { RunFile } from '../record/run-file.ts'
 import { manualStepsOf } from '../report/overview.ts'
 import type { Run, ScenarioRun } from '../report/read-run.ts'
+import { describeSubstitution, withSubstitutions } from '../report/substitutions.ts'
 import type { CorrectiveAction } from './corrective-actions.ts'
 import type { Review } from './review.ts'
 
@@ -89,6 +90,8 @@ export function answersOf(
   const procedures = scenarios
     .flatMap(({ verdict }) => verdict.timeline.steps)
     .flatMap(({ procedure, origin }) => (origin === 'user' ? procedure : []))
+  const applied = scenarios.flatMap(({ verdict }) => verdict.substitutions ?? [])
+  const substitutions = [...new Set(applied.map(describeSubstitution))]
   return [
     ['How long did recovery take (RTO)?', outageOf(scenarios)],
     ['How much data was lost (RPO)?', lossOf(scenarios)],
@@ -97,6 +100,14 @@ export function answersOf(
       [...new Set(procedures)].join(', ') ||
         'None. Any procedure that ran is built into vault-drill.',
     ],
+    ...(substitutions.length > 0
+      ? [
+          [
+            'What ran differently than our runbook says?',
+            `The procedures ran ${withSubstitutions(substitutions)}: ${substitutions.join('; ')}.`,
+          ] as const,
+        ]
+      : []),
     [
       'What is still open?',
       `${open.length === 0 ? 'No corrective action' : count(open.length, 'corrective action')}.${skipped > 0 ? ` ${count(skipped, 'manual step')} skipped.` : ''}`,

@@ -33,6 +33,12 @@ const Percentage = z
 
 const Text = z.string().min(1, 'expected a text')
 const Scalar = z.union([z.string(), z.number(), z.boolean()]).transform(String)
+const Value = z
+  .union([
+    Scalar,
+    z.strictObject({ secret: Scalar.describe('A value that is masked in all output.') }),
+  ])
+  .meta({ title: 'text, or { secret: text }' })
 const Path = Text.meta({ title: 'path' })
 const Day = z.iso.date('expected a date such as 2026-10-02').meta({ title: 'date' })
 
@@ -358,13 +364,13 @@ export const ProjectFile = z.strictObject({
           'Which file replaces which built-in procedure: `restore-cluster: "DR.md#Everything is gone"`.',
         ),
       substitutions: z
-        .record(Text, Scalar)
+        .record(Text, Value)
         .default({})
         .describe(
           'A literal text of your procedures, and what runs in its place: `"<root token>": $(drill-secret root-token)`. The verdict lists those that were applied.',
         ),
       environment: z
-        .record(z.string().regex(/^[A-Za-z_]\w*$/, 'expected the name of a variable'), Scalar)
+        .record(z.string().regex(/^[A-Za-z_]\w*$/, 'expected the name of a variable'), Value)
         .default({})
         .describe(
           "Variables that an operator's shell has at your site. A value is expanded as in double quotes. Each counts as a substitution.",

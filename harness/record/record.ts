@@ -77,6 +77,19 @@ export const PerformedStep = z.strictObject({
   by: z.string().optional(),
 })
 
+/** A declared difference between a user's procedure and what ran. Secrets are masked. */
+export const Substitution = z.strictObject({
+  /**
+   * Missing: a text was replaced. `variable`: `written` is its name. `login`: the shell began with a
+   * token. `failure`: the command `written` has failed, with the exit status `executed`.
+   */
+  kind: z.enum(['variable', 'login', 'failure']).optional(),
+  written: z.string(),
+  /** Empty: nothing ran in its place. */
+  executed: z.string(),
+})
+export type Substitution = z.infer<typeof Substitution>
+
 /** How a person has played a game day. */
 export const GameDay = z.strictObject({
   /** The input came from a terminal, and not from a pipe or a file. */
@@ -144,6 +157,10 @@ export const Event = z.discriminatedUnion('type', [
     why: z.string().optional(),
     /** What the terminal showed, without secrets. */
     output: z.string().optional(),
+    /** The commands of a user's step: as in their file, and as the shell got them. Without secrets. */
+    written: z.string().optional(),
+    executed: z.string().optional(),
+    substitutions: list(Substitution).optional(),
   }),
   /** The scenario or a procedure waited for a fixed time. A busy host has no part in that. */
   event('wait', Span.shape),

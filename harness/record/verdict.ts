@@ -10,6 +10,7 @@ import {
   PerformedStep,
   Phase,
   Span,
+  Substitution,
 } from './record.ts'
 
 /** These fail a run even if it is otherwise inconclusive: the data itself shows them. */
@@ -199,6 +200,8 @@ export const Verdict = z.strictObject({
    * Which procedures ran, where the project has a runbook: `team/RECOVERY.md; backup (built-in)`.
    */
   procedures: z.string().optional(),
+  /** Each declared difference between the user's procedures and what ran. Missing: none. */
+  substitutions: list(Substitution).optional(),
   /**
    * `inconclusive`: the run shows neither, and that is never success. `error`: the harness or the host
    * failed, which says nothing about the cluster.

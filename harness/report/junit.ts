@@ -2,6 +2,7 @@ import { nameOfObjective } from '../judge/describe-objective.ts'
 import { describeMeasurement } from '../judge/judgement.ts'
 import { type OverviewRow, overviewOf } from './overview.ts'
 import { missingIn, type Problem, type Run } from './read-run.ts'
+import { describeSubstitution, withSubstitutions } from './substitutions.ts'
 
 /**
  * JUnit XML: a test case for each scenario, with its time. What is inconclusive is an `error`: a CI
@@ -39,10 +40,15 @@ ${cases.join('\n')}
 
 function testCase(row: OverviewRow): string {
   const { name, result, because, command, scenario } = row
-  const { product, version, objectives } = scenario.verdict
+  const { product, version, objectives, substitutions } = scenario.verdict
   const classname = `${product} ${version}`
   const open = `    <testcase ${attributes({ name, classname, time: secondsOf(row) })}`
-  if (result === 'passed') return `${open}/>`
+  const lines = substitutions && [
+    `Run ${withSubstitutions(substitutions)}:`,
+    ...substitutions.map(describeSubstitution),
+  ]
+  const output = lines ? `\n      <system-out>${escaped(lines.join('\n'))}</system-out>` : ''
+  if (result === 'passed') return lines ? `${open}>${output}\n    </testcase>` : `${open}/>`
   const element = result === 'failed' ? 'failure' : 'error'
   const details = objectives
     .filter((objective) => !objective.isInformational && objective.result !== 'met')
@@ -52,7 +58,7 @@ function testCase(row: OverviewRow): string {
     )
   const text = [...details, `Reproduce: ${command}`].join('\n')
   return `${open}>
-      <${element} ${attributes({ message: because, type: result })}>${escaped(text)}</${element}>
+      <${element} ${attributes({ message: because, type: result })}>${escaped(text)}</${element}>${output}
     </testcase>`
 }
 

@@ -2,6 +2,7 @@ import { type Moment, momentsOf, relative, zeroOf } from './moments.ts'
 import { sparkline } from './news.ts'
 import { type Figure, type OverviewRow, overviewOf } from './overview.ts'
 import { type Run, readEvents } from './read-run.ts'
+import { describeSubstitution, withSubstitutions } from './substitutions.ts'
 
 /** GitHub takes 1 MiB for a job summary. */
 const MAX_TIMELINES = 50
@@ -25,7 +26,7 @@ ${about}
 | --- | --- | --- | --- |
 ${rows.map(tableRow).join('\n')}
 
-${timelines.join('\n')}`
+${[...rows.flatMap(substitutionsOf), ...timelines].join('\n')}`
 }
 
 /** Markdown has no colours, so these marks show the result. */
@@ -42,6 +43,13 @@ const figure = (value: Figure | undefined): string =>
   value === undefined
     ? 'not measured'
     : `${escaped(value.measured)}${value.target === undefined ? '' : `<br>${value.target}`}`
+
+function substitutionsOf({ name, scenario }: OverviewRow): readonly string[] {
+  const { substitutions } = scenario.verdict
+  if (substitutions === undefined) return []
+  const items = substitutions.map((each) => `- ${escaped(describeSubstitution(each))}\n`)
+  return [`**${escaped(name)}** ran ${withSubstitutions(substitutions)}:\n\n${items.join('')}`]
+}
 
 async function timelineOf({ name, scenario }: OverviewRow): Promise<string> {
   const { timeline } = scenario.verdict

@@ -7,6 +7,7 @@ import { products } from '../vault/products.ts'
 import { adviceFor } from './advice.ts'
 import { type News, newsOf } from './news.ts'
 import type { Run, ScenarioRun } from './read-run.ts'
+import { withSubstitutions } from './substitutions.ts'
 
 /** What the first screen of every report says. */
 type Overview = {
@@ -209,6 +210,7 @@ function rowOf(scenario: ScenarioRun, { file: { inputs }, before }: Run): Overvi
     verdict.procedures ? `Procedures: ${verdict.procedures}.` : undefined,
     verdict.replacements &&
       `With ${count(verdict.replacements.length, 'replacement')} in your files.`,
+    verdict.substitutions && `Run ${withSubstitutions(verdict.substitutions)}.`,
   ].filter((text) => text !== undefined)
   return {
     scenario,

@@ -6,6 +6,7 @@ import { WrongInput } from '../lib/wrong-input.ts'
 import { DEFAULT_NAMES, type SiteNames, type UserProcedure } from '../record/plan.ts'
 import { quoted } from './bash.ts'
 import { procedureNames, RUNBOOK } from './built-in.ts'
+import { findEndless } from './endless.ts'
 import { readFreeFormProcedure } from './free-form.ts'
 import { lintProcedure } from './lint.ts'
 import { lintFreeFormProcedure } from './lint-free-form.ts'
@@ -15,9 +16,10 @@ import {
   pathFromHere,
   readMarkdown,
   readProcedure,
+  type Step,
 } from './procedure.ts'
 import { checkStubCalls } from './stubs/check.ts'
-import { secretsIn, type Values } from './substitutions.ts'
+import { applySubstitutions, type Values } from './substitutions.ts'
 import { splitHeading, suggest, type UserRunbook } from './user-runbook.ts'
 
 export type FindOptions = {
@@ -64,20 +66,65 @@ function readUserProcedure(name: string, source: UserProcedure, options: FindOpt
   const { path } = source
   const markdown = readMarkdown(path)
   if (!isBuiltInFormat(markdown)) {
-    const substitutions = { ...runbook?.substitutions, ...values }
-    const procedure = readFreeFormProcedure(source, substitutions, on)
+    const procedure = withSubstitutions(readFreeFormProcedure(source, on), runbook, values)
     const entry = runbook?.procedures[name] === source ? name : undefined
+    const substitutions = procedure.shell?.environment ?? {}
     lintFreeFormProcedure(procedure, { source, substitutions, names, on, runbook, entry })
     return procedure
   }
-  const procedure = linted(readProcedure(path, markdown), on)
-  const variables = Object.entries(runbook?.substitutions ?? {}).filter(([variable]) =>
-    procedure.before.some((block) => assignmentOf(variable).test(block)),
-  )
-  return setValues(
-    { ...procedure, name: pathFromHere(path), origin: 'user' },
-    { ...Object.fromEntries(variables), ...values },
-  )
+  const procedure = { ...readProcedure(path, markdown), name: pathFromHere(path) }
+  const substituted = withSubstitutions({ ...procedure, origin: 'user' }, runbook)
+  return setValues(linted(substituted, on), values ?? {})
+}
+
+/**
+ * Gives a user's procedure the text that runs, and the settings of its shell.
+ * @param values each is a variable, and replaces the placeholder `<name>`
+ * @throws {WrongInput} for a command that never ends
+ */
+function withSubstitutions(
+  procedure: Procedure,
+  runbook: UserRunbook | undefined,
+  values: Values = {},
+): Procedure {
+  const placeholders = Object.entries(values).map(([name, value]) => [`<${name}>`, value])
+  const declared = { ...runbook?.substitutions, ...Object.fromEntries(placeholders) }
+  const substitute = (step: Step): Step => {
+    if (step.blocks.length === 0) return step
+    const written = step.blocks.join('\n')
+    const { executed, applied } = applySubstitutions(written, declared)
+    const endless = findEndless(executed)?.text
+    if (endless !== undefined) {
+      throw new WrongInput(
+        `${pathFromHere(procedure.path)}:${step.line}: "${endless}" runs until a person stops it. ` +
+          `Say in the project file what runs in its place, such as "true", or the command with "&":\n` +
+          `runbook:\n  substitutions:\n    ${JSON.stringify(endless)}: "true"`,
+      )
+    }
+    const substitutions = [...(step.substitutions ?? []), ...applied]
+    return { written, ...step, blocks: [executed], substitutions }
+  }
+  const opening = procedure.before.map((block) => applySubstitutions(block, declared))
+  const openingSubstitutions = opening.flatMap(({ applied }) => applied)
+  const before = opening.map(({ executed }) => executed)
+  const { environment = {}, isLoggedIn = false, mayFail = {} } = runbook?.shell ?? {}
+  // The shell reports the executed command, and the project may name the written one.
+  const executedMayFail = Object.entries(mayFail).map(([command, statuses]) => {
+    return [applySubstitutions(command, declared).executed, statuses]
+  })
+  const variables = Object.entries(values).filter(([name]) => /^[A-Za-z_]\w*$/.test(name))
+  const shell = {
+    environment: { ...environment, ...Object.fromEntries(variables) },
+    isLoggedIn,
+    mayFail: { ...Object.fromEntries(executedMayFail), ...mayFail },
+  }
+  return {
+    ...procedure,
+    shell,
+    before,
+    openingSubstitutions,
+    steps: procedure.steps.map(substitute),
+  }
 }
 
 function linted(procedure: Procedure, on: FindOptions['on']): Procedure {
@@ -103,7 +150,7 @@ function setValues(procedure: Procedure, values: Values): Procedure {
 
 /** Masks what may quote a command: an error, and the title of a step without a heading. */
 function withSecrets(read: () => Procedure, runbook: UserRunbook | undefined): Procedure {
-  const secrets = secretsIn(runbook?.substitutions ?? {})
+  const secrets = runbook?.secrets ?? []
   try {
     const procedure = read()
     const steps = procedure.steps.map((step) => {

@@ -1,13 +1,11 @@
-import { execFileSync } from 'node:child_process'
-import { mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { parse, stringify } from 'yaml'
 import { loadProject } from '../project/project.ts'
-import { asInteractive } from './bash.ts'
 import { findProcedure } from './find-procedure.ts'
-import { substitute, type Values } from './substitutions.ts'
+import type { Values } from './substitutions.ts'
 import { runbookOf } from './user-runbook.ts'
 
 /** The `runbook:` section of a project. The procedure is `start-nodes`. */
@@ -342,54 +340,6 @@ test.each([
   expect(read(procedure, proposed, 'kubernetes').steps[0]?.host).toBeUndefined()
 })
 
-test.each([
-  ['kubectl exec vault-0 -- vault operator raft list-peers', ' || ignore_failure'],
-  ['kubectl exec vault-0 -- vault operator step-down', ''],
-  ['kubectl -n vault get pods', ' || ignore_failure'],
-  ['kubectl delete $(kubectl get pods -o name)', ''],
-  ['vault status && systemctl restart vault', ''],
-  ['systemctl restart vault || vault status', ''],
-  ['ssh vault-1 "echo \\"A=1; B=2\\" | sudo tee -a vault.env"', ''],
-])('what may fail of "%s", because it is read-only: "%s"', (commands, added) => {
-  expect(asInteractive(commands)).toBe(commands + added)
-})
-
-test.each([
-  ['cd /tmp && vault status', 'cd /tmp && { vault status || ignore_failure; }'],
-  ["ssh vault-1 'reboot; vault status'", "ssh vault-1 'reboot; vault status || true'"],
-])('a read-only command at the end of "%s" may fail', (commands, forgiven) => {
-  expect(asInteractive(commands)).toBe(forgiven)
-})
-
-test.each([
-  ['reads a pipe to its end', 'echo a | tail -n 1', 'a'],
-  [
-    'stops what never ends after a few seconds',
-    'env tail -fn 1 log',
-    'at most 5 /usr/bin/tail -fn 1 log',
-  ],
-  ['goes on beside a port-forward', 'kubectl port-forward a 80 2> /dev/null && echo on', 'on'],
-  [
-    'is root, whatever user sudo names',
-    'sudo --user=backup echo a; sudo -ubackup echo b; sudo -iu backup echo c; sudo --user backup echo d',
-    'a\nb\nc\nd',
-  ],
-  [
-    'goes on where the sandbox has no such folder',
-    'cd /no/where && echo on',
-    'the sandbox has no folder /no/where\non',
-  ],
-])('the shell of a free-form procedure %s', (_, commands, printed) => {
-  const programs = mkdtempSync(join(tmpdir(), 'drill-programs-'))
-  onTestFinished(() => rmSync(programs, { recursive: true }))
-  symlinkSync(join(import.meta.dirname, 'bin/endless'), join(programs, 'tail'))
-  symlinkSync(join(import.meta.dirname, 'bin/sudo'), join(programs, 'sudo'))
-  const habits = readFileSync(join(import.meta.dirname, 'habits.sh'), 'utf8')
-  const limit = 'timeout() { echo at most "$@"; }; export -f timeout'
-  const script = `PATH=${programs}:$PATH\n${habits}\n${limit}\n${commands}`
-  expect(execFileSync('bash', ['-c', script], { encoding: 'utf8' }).trim()).toBe(printed)
-})
-
 test('a mistake of bash is found with its line', () => {
   expect(() => read('# A\n```sh\ntrue\nif true\n```')).toThrow(
     /start-nodes.md:4: bash cannot read it/,
@@ -401,36 +351,4 @@ test('a section without commands is refused', () => {
   expect(() => read(`${FREE_FORM}## Call\nCall Ada`, section)).toThrow(
     'below "Call": there is no Markdown block',
   )
-})
-
-test.each([
-  [
-    'a whole word',
-    'ssh ops@vault-a; ssh my-vault-a',
-    'vault-a=vault-1',
-    'ssh ops@vault-1; ssh my-vault-a',
-  ],
-  ['the longest name', 'vault-a.acme.io', 'vault-a=vault-1\nvault-a.acme.io=vault-2', 'vault-2'],
-  [
-    'a path with what is below',
-    'ls /srv/vault/raft',
-    '/srv/vault=/opt/vault/data',
-    'ls /opt/vault/data/raft',
-  ],
-  [
-    'no variable',
-    'for node in a; do ssh $node; done',
-    'node=vault-2',
-    'for node in a; do ssh $node; done',
-  ],
-  ['no variable that is set', 'BUCKET=acme', 'BUCKET=x\nacme=b', 'BUCKET=b'],
-  [
-    'commands',
-    'docker restart vault-srv',
-    'docker restart vault-srv=systemctl restart vault',
-    'systemctl restart vault',
-  ],
-])('a substitution replaces %s', (_, text, pairs, result) => {
-  const values = Object.fromEntries(pairs.split('\n').map((pair) => pair.split('=')))
-  expect(substitute(text, values)).toBe(result)
 })

@@ -1,10 +1,8 @@
-import { readFileSync } from 'node:fs'
-import { basename, join } from 'node:path'
+import { basename } from 'node:path'
 import { marked, type Token, type Tokens } from 'marked'
 import { WrongInput } from '../lib/wrong-input.ts'
 import type { UserProcedure } from '../record/plan.ts'
-import { DEFAULT_PATHS } from '../record/plan.ts'
-import { innermost, quoted, readBash } from './bash.ts'
+import { quoted, readBash } from './bash.ts'
 import { type Commands, LogIns } from './log-ins.ts'
 import { HOSTS } from './names.ts'
 import {
@@ -16,7 +14,6 @@ import {
   section,
 } from './procedure.ts'
 import { isTable, looksLikeCommand, readPrompts } from './prompts.ts'
-import { exportsOf, substitute, type Values } from './substitutions.ts'
 
 /**
  * Reads a procedure from any Markdown file. Each block of commands is a step; its heading is the
@@ -26,11 +23,7 @@ import { exportsOf, substitute, type Values } from './substitutions.ts'
  * @param on the target on which it will run
  * @throws {WrongInput} when it has no commands
  */
-export function readFreeFormProcedure(
-  source: UserProcedure,
-  values: Values,
-  on?: 'kubernetes',
-): Procedure {
+export function readFreeFormProcedure(source: UserProcedure, on?: 'kubernetes'): Procedure {
   const { path, heading } = source
   // Some procedures begin with settings for a website. Blank lines take their place, to keep line
   // numbers.
@@ -38,22 +31,20 @@ export function readFreeFormProcedure(
     readMarkdown(path).replace(/^---\n[\s\S]*?\n---(?=\n)/, (head) => head.replaceAll(/.+/g, '')),
   )
   const all = marked.lexer(markdown)
-  const reader = new Reader(markdown, all, { source, values, on })
+  const reader = new Reader(markdown, all, { source, on })
   const title = all.filter(isHeading).find(({ text }) => text.includes(heading ?? ''))?.text
   const steps = reader.read(heading === undefined ? all : section(all, heading), title ?? '')
   if (!steps.some(({ blocks }) => blocks.length > 0)) {
     const where = heading === undefined ? path : `${path}, below "${heading}"`
     throw new WrongInput(`${where}: there is no Markdown block of commands`)
   }
-  const { used, assigned } = readBash(steps.flatMap(({ blocks }) => blocks).join('\n'))
-  const usesToken = used.has('VAULT_TOKEN') && !assigned.some(({ name }) => name === 'VAULT_TOKEN')
   return {
     path,
     name: pathFromHere(path),
     origin: 'user',
     title: title ?? basename(path),
     isFreeForm: true,
-    before: [preamble(values, usesToken)],
+    before: [],
     steps,
   }
 }
@@ -67,29 +58,24 @@ const unindent = (markdown: string): string =>
 
 type ReaderOptions = {
   readonly source: UserProcedure
-  readonly values: Values
   readonly on: 'kubernetes' | undefined
 }
 
 class Reader {
   readonly #source: UserProcedure
   readonly #markdown: string
-  readonly #values: Values
   readonly #on: 'kubernetes' | undefined
   /** Line of the file on which a block's text begins. */
   readonly #lines = new Map<object, number>()
   /** Commands are in the text of lists, because the procedure has no block. */
   #isInline = false
-  /** The procedure starts a server on this host, for example to look into a backup. */
-  #hasOwnServer = false
   readonly #logIns = new LogIns()
   readonly #steps: Step[] = []
 
-  constructor(markdown: string, tokens: readonly Token[], { source, values, on }: ReaderOptions) {
+  constructor(markdown: string, tokens: readonly Token[], { source, on }: ReaderOptions) {
     this.#source = source
     this.#markdown = markdown
     this.#on = on
-    this.#values = values
     const bare = (line = '') => line.replace(/^[>\s]*/, '').trimEnd()
     const lines = markdown.split('\n').map(bare)
     let at = 0
@@ -105,9 +91,6 @@ class Reader {
 
   read(tokens: readonly Token[], title: string): readonly Step[] {
     this.#isInline = this.#blocksIn(tokens).length === 0
-    this.#hasOwnServer = this.#blocksIn(tokens)
-      .flatMap(({ commands }) => commands)
-      .some(({ text }) => startsServer(text))
     const sections = sectionsOf(tokens, title).map((each) => {
       return { ...each, blocks: this.#blocksIn(each.tokens) }
     })
@@ -204,10 +187,7 @@ class Reader {
     const isShell = /^(sh|bash|shell|zsh|ksh)$/.test(language)
     const isScreen = /^(|console|terminal|te?xt|plaintext|(ba)?sh(ell)?-?session)$/.test(language)
     if (!isShell && !isScreen) return []
-    const substituted = substitute(code.text, this.#values, this.#markdown)
-    // OpenBao reads both variables.
-    const ours = substituted.replaceAll(/\bBAO_(?=(ADDR|TOKEN|CACERT)\b)/g, 'VAULT_')
-    const text = adapt(ours, this.#on, this.#hasOwnServer)
+    const { text } = code
     const line = this.#lines.get(code) ?? this.#lineOf(code.raw)
     const prompted = readPrompts(text, !isShell)
     if (prompted.length > 0) {
@@ -258,90 +238,3 @@ const plain = (text: string): string =>
   text
     .replaceAll(/(?<!\w)[*_`]{1,3}(\S.*?)[*_`]{1,3}(?!\w)/g, '$1')
     .replaceAll(/^[#=\s]+|[=:\s]+$/g, '')
-
-const startsServer = (text: string): boolean =>
-  readBash(text)
-    .commands.flatMap(innermost)
-    .some(({ name, words, host }) => {
-      return /^(vault|bao)$/.test(name) && words[0] === 'server' && host === undefined
-    })
-
-/** What stands before a word for another host: `ssh vault-1 "export VAULT_ADDR=`. No comment does. */
-const TO_ANOTHER_HOST =
-  /(?<!(?:^|\s)#.*)\b(?:ssh|exec) (?:(?!\s#)[^"'\n]|"[^"]*"|'[^']*')*(?:"[^"]*|'[^']*)?$/
-
-/**
- * Replaces an address by that of the sandbox. `127.0.0.1` keeps it on another host, and when the procedure
- * starts a server itself.
- */
-const addressFor =
-  (on: 'kubernetes' | undefined, hasOwnServer: boolean) =>
-  (address: string, at: number, procedure: string): string => {
-    if (!/127\.0\.0\.1|localhost/.test(address)) return '$VAULT_ADDR'
-    const isThere = TO_ANOTHER_HOST.test(procedure.slice(0, at))
-    if (isThere && on === undefined) return address.replace('http:', 'https:') // nodes have TLS
-    return isThere || hasOwnServer ? address : '$VAULT_ADDR'
-  }
-
-/** What follows a command, up to its end: ` -format=json "$KEY" $(cat key) <key 1>`. */
-const WORDS = String.raw`(?:(?: |\\\n)+(?:(?<=[\s=])(?:"(?:\$\([^)]*\)|[^"])*"|'[^']*')|\$\([^)]*\)|<[^<>\n]+>|[^\s;&|"'()<>#\\])+)*`
-
-/** `~/a`, `$(pwd)/a`, `"$HOME/a b"`; and only `a` of `'kubectl --context a'`. */
-const VALUE = String.raw`(?:"[^"\n;|&]*"|'[^'\n;|&]*'|(?:\$\([^)\n]*\)|[^\s;|&)"'])+)`
-
-/** Replaces addresses, paths and tokens that a person would replace without being told. */
-const adapt = (text: string, on: 'kubernetes' | undefined, hasOwnServer: boolean): string =>
-  (on === undefined
-    ? text
-        // The server of this host: it has TLS on a node, and none in a snapshot test.
-        .replaceAll(/https?:\/\/(?:127\.0\.0\.1|localhost):8200/g, addressFor(on, hasOwnServer))
-        .replaceAll(/http:\/\/(?!127\.|localhost)(?=[\w.$-]+:820\d)/g, 'https://')
-    : text
-        // Each pod and the operator's host know their address. Other names are those of Services.
-        .replaceAll(
-          /(?<=VAULT_ADDR=["']?)https?:[\w./:-]+|https?:[\w./:-]+(?=\/v1\/)/g,
-          addressFor(on, hasOwnServer),
-        )
-        // There is only one Kubernetes.
-        .replaceAll(
-          new RegExp(`( --(context|kube-?con(text|fig))[= ]|(?<=KUBECONFIG=))${VALUE}`, 'g'),
-          '',
-        )
-        .replaceAll(new RegExp(`(?<=\\bconfig )use-context ${VALUE}`, 'g'), 'current-context')
-        // The KMS unseals pods, and the shell is logged in. A prompt would block.
-        // A server that the procedure starts itself needs its keys.
-        .replaceAll(
-          new RegExp(`(?<=vault |bao )(?:operator unseal|login)\\b${WORDS}`, 'g'),
-          (matched, at: number, procedure: string) =>
-            hasOwnServer && !TO_ANOTHER_HOST.test(procedure.slice(0, at)) ? matched : 'status',
-        )
-  )
-    .replaceAll(/'(\$VAULT_ADDR[^\s"'$]*)'/g, '"$1"') // it has no value in single quotes
-    .replaceAll(
-      /((?:VAULT_CACERT|-ca-cert|--cacert)[= ]["']?@?)[\w./~${}-]+/g,
-      `$1${DEFAULT_PATHS.ca}`,
-    )
-    .replaceAll(/^(?=\s*(?:[\d*][\d*/,-]*\s+){5}\S)/gm, '# ') // a line for cron
-    .replaceAll(/(?<![\w.!])\/(?:usr\/)?(?:local\/)?s?bin\/(?=\w)/g, '')
-    // The stubs supply the key shares and the token.
-    .replaceAll(/\b(login) (["']?)(?:<[^<>\n]+>|hvs\.[\w.-]+)\2/g, '$1')
-    .replaceAll(
-      /(operator unseal(?: -\S+)*) (["']?)(?:<[^<>\n]+>|\{\{.+?\}\}|(?!\d*>)[\w.[+/][^\s"'`$;&|)]*)\2/g,
-      '$1',
-    )
-    .replaceAll(
-      new RegExp(String.raw`(?<=\bVAULT_TOKEN=)(?=["']?((hv)?s\.|your|\.{3}))${VALUE}`, 'gi'),
-      '$(vault print token)',
-    )
-    .replaceAll(/'?<[^<>\n]*token[^<>\n]*>'?/gi, '$(vault print token)')
-
-/** The initial variables of the shell, and the functions of `habits.sh`. */
-const preamble = (values: Values, usesToken: boolean): string =>
-  [
-    `export VAULT_ADDR="\${VAULT_ADDR:-$VAULT_PUBLIC_ADDR}"`,
-    `[ ! -e ${DEFAULT_PATHS.ca} ] || export VAULT_CACERT=${DEFAULT_PATHS.ca}`,
-    ...(usesToken ? [`export VAULT_TOKEN="\${VAULT_TOKEN:-$(vault print token)}"`] : []),
-    ...exportsOf(values).map(([name, value]) => `export ${name}=${quoted(value)}`),
-    'cd ~/runbook',
-    readFileSync(join(import.meta.dirname, 'habits.sh'), 'utf8'),
-  ].join('\n')

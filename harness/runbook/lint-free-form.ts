@@ -5,19 +5,12 @@ import { WrongInput } from '../lib/wrong-input.ts'
 import { PROJECT_FILE } from '../project/project.ts'
 import type { SiteNames, UserProcedure } from '../record/plan.ts'
 import { DEFAULT_NAMES } from '../record/plan.ts'
-import {
-  innermost,
-  isReadOnly,
-  readBash,
-  type Script,
-  type ShellCommand,
-  type Variable,
-} from './bash.ts'
+import { innermost, readBash, type Script, type ShellCommand, type Variable } from './bash.ts'
 import { ENVIRONMENT } from './lint.ts'
 import { addressesOf } from './names.ts'
 import type { Procedure, Step } from './procedure.ts'
 import { missingOn, PROGRAMS } from './prompts.ts'
-import { exportsOf, type Values } from './substitutions.ts'
+import type { Values } from './substitutions.ts'
 import type { UserRunbook } from './user-runbook.ts'
 
 /** What a step needs and the sandbox lacks, with the entry of the project file that helps. */
@@ -56,7 +49,7 @@ export function lintFreeFormProcedure(procedure: Procedure, options: LintOptions
     return { ...step, blocks: ['\n'.repeat(step.line - 1) + step.blocks.join('\n')] }
   })
   const scripts = steps.map(({ blocks }) => readBash(blocks.join('\n')))
-  const names = [...ENVIRONMENT, ...exportsOf(substitutions).map(([name]) => name)]
+  const names = [...ENVIRONMENT, ...Object.keys(substitutions)]
   const variables = [
     ...names.map((name): Variable => ({ name, line: 0, values: [] })),
     ...scripts.flatMap(({ assigned }) => assigned),
@@ -179,7 +172,7 @@ function needsOfCommand(command: ShellCommand, step: Step, known: Known): readon
   const [given = name] = NOT_IN_DOCKER.exec([name, ...words].join(' ')) ?? []
   // New hosts have all that they need. Only another version can be installed.
   const isOutside = /^apt(-get)?$/.test(name) && !/\b(vault|openbao)=/.test(words.join(' '))
-  if (isOutside || !(known.programs.has(given) || /[$/]/.test(name) || isReadOnly(command))) {
+  if (isOutside || !(known.programs.has(given) || /[$/]/.test(name))) {
     const there = /^(kubectl|helm)$/.test(name) ? ' It is there with --on kubernetes.' : ''
     const says = `the sandbox has no "${given}".${there} Substitute another command; "true" skips it`
     needs.push({ line, says, add: [given, 'true'] })

@@ -3,6 +3,8 @@ import { basename, extname, relative } from 'node:path'
 import { marked, type Token, type Tokens } from 'marked'
 import type { Secret } from '../lib/secret.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
+import type { MayFail } from './failures.ts'
+import type { Substitution, Values } from './substitutions.ts'
 
 /**
  * A runbook procedure: a Markdown file whose commands run exactly as written. The `sh` blocks below
@@ -18,10 +20,21 @@ export type Procedure = {
   /** It does not have the format of the built-in procedures. */
   readonly isFreeForm?: boolean
   readonly before: readonly string[]
+  /** Those that were applied to `before`. */
+  readonly openingSubstitutions?: readonly Substitution[]
   readonly goOn?: GoOn | undefined
   readonly steps: readonly Step[]
+  /** What its shell begins with, and which failures are harmless. Missing: it is built-in. */
+  readonly shell?: ShellSettings
   /** Values of substitutions. Mask them wherever a command or its output is shown. */
   readonly secrets?: readonly Secret[]
+}
+
+/** The keys `environment`, `logged-in` and `may-fail` of a project. */
+export type ShellSettings = {
+  readonly environment: Values
+  readonly isLoggedIn: boolean
+  readonly mayFail: MayFail
 }
 
 export type Step = {
@@ -31,8 +44,12 @@ export type Step = {
   readonly line: number
   /** What the procedure says beside the block. */
   readonly text: string
-  /** One block, or none in a manual step. */
+  /** One block, or none in a manual step. A reader gives it as written; `findProcedure` substitutes. */
   readonly blocks: readonly string[]
+  /** The block before the substitutions. Missing in a built-in procedure. */
+  readonly written?: string | undefined
+  /** Declared differences from the file. A reader adds its own, such as skipped lines. */
+  readonly substitutions?: readonly Substitution[] | undefined
   /** The nodes on which it runs, or `down`: all that do not serve. Missing: the operator's host. */
   readonly host?: string | undefined
   /** The first sentence after "Expected:". The exit status has to be 0 in any case. */

@@ -1,61 +1,10 @@
-import { Secret } from '../lib/secret.ts'
+import { maskSecrets, type Secret } from '../lib/secret.ts'
+import type { Substitution } from '../record/record.ts'
 
-/**
- * Texts by name. As substitutions: a name, placeholder, variable or command of a user's procedure,
- * and what replaces it in the sandbox, such as `{ 'vault-a.acme.internal': 'vault-1' }`.
- */
+export type { Substitution }
+
+/** Texts by name. As substitutions: a literal text of a procedure, and what runs in its place. */
 export type Values = Readonly<Record<string, string>>
-
-const SECRET_NAME = /token|key|secret|pass|credential|share/i
-/** A word of 8 or more letters and digits that has both, or the password in a URL. */
-const SECRET_VALUE = /(?=[a-z]*\d)(?=\d*[a-z])[a-z\d]{8}|:\/\/[^/\s]*:[^/\s]*@/i
-
-/**
- * The values that are masked in all output. Masking every value would hide each `vault-1`, so a secret
- * is recognized by its name or by its form. The longest comes first, because one may contain another.
- */
-export const secretsIn = (substitutions: Values): readonly Secret[] =>
-  Object.entries(substitutions)
-    .filter(([name, value]) => SECRET_NAME.test(name) || SECRET_VALUE.test(value))
-    .map(([, value]) => value)
-    .filter((value) => !/^(true|false|\d{0,3})$/.test(value))
-    .toSorted((a, b) => b.length - a.length)
-    .map((value) => new Secret(value))
-
-/** Matches at the start of a word that is not the name of a variable. */
-const NO_PART_BEFORE = '(?<![\\w.$-]|\\$\\{|\\b(?:for|export|unset|read|local) )'
-
-const isVariable = (name: string): boolean => /^[A-Za-z_]\w*$/.test(name)
-
-/** The substitutions that the shell also gets as variables. */
-export const exportsOf = (values: Values): readonly (readonly [name: string, value: string])[] =>
-  Object.entries(values).filter(([name]) => isVariable(name))
-
-/**
- * Applies substitutions to `<name>` and to whole words. A word stays where the text uses it as a
- * variable, and when the procedure has it as `<name>` anywhere.
- */
-export function substitute(text: string, values: Values, procedure = text): string {
-  const names = Object.keys(values)
-  const words = names
-    .filter((name) => !procedure.includes(`<${name}>`))
-    .toSorted((a, b) => b.length - a.length) // `vault-a.acme.internal` before `vault-a`
-    .map((name) => {
-      const word = RegExp.escape(name) + (isVariable(name) ? '(?!\\+?=)' : '')
-      return name.startsWith('.') ? word : NO_PART_BEFORE + word // `.example.com` ends a word
-    })
-  const pattern = [
-    ...names.map((name) => `<${RegExp.escape(name)}>`),
-    ...(words.length === 0 ? [] : [`(?:${words.join('|')})(?![\\w-]|\\.\\w)`]),
-  ]
-  if (pattern.length === 0) return text
-  return text.replace(new RegExp(pattern.join('|'), 'g'), (found) => {
-    return values[found] ?? values[found.slice(1, -1)] ?? found
-  })
-}
-
-/** A text of a procedure, and what runs in its place. */
-export type Substitution = { readonly written: string; readonly executed: string }
 
 /**
  * Replaces each declared text, in one pass. It is literal, and is not found inside a longer word:
@@ -77,11 +26,18 @@ export function applySubstitutions(
   const applied = new Map<string, Substitution>()
   const executed = written.replace(new RegExp(patterns.join('|'), 'g'), (found) => {
     const replacement = substitutions[found] ?? found
-    applied.set(found, { written: found, executed: replacement })
+    if (replacement !== found) applied.set(found, { written: found, executed: replacement })
     return replacement
   })
   return { executed, applied: [...applied.values()] }
 }
+
+/** A substitution without the known secrets, and without anything that has the form of a token or key. */
+export const masked = (substitution: Substitution, secrets?: readonly Secret[]): Substitution => ({
+  ...substitution,
+  written: maskSecrets(substitution.written, secrets),
+  executed: maskSecrets(substitution.executed, secrets),
+})
 
 /** What `drill-secret NAME` prints on every host. `N` counts from 1. */
 export const DRILL_SECRETS = {
@@ -91,4 +47,5 @@ export const DRILL_SECRETS = {
   'new-root-token': 'the root token that the procedure has printed last',
   'new-key-share-N': 'one of the keys that the procedure has printed last',
   'next-new-key-share': 'another of these keys at each call',
+  'printed LABEL': 'the last value that the procedure has printed behind a label, such as Nonce',
 } as const

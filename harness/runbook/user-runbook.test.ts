@@ -5,7 +5,6 @@ import { expect, onTestFinished, test } from 'vitest'
 import { loadProject } from '../project/project.ts'
 import { describeStep } from './describe-procedure.ts'
 import { filesBeside, findProcedure } from './find-procedure.ts'
-import { secretsIn } from './substitutions.ts'
 import { listProcedures, loadRunbook, planRunbook, runbookOf } from './user-runbook.ts'
 
 const DR = `# Disaster recovery
@@ -82,13 +81,13 @@ test("a procedure may name the project's bucket and host name", () => {
 test('the value of a substitution reaches the commands, and not the plan, a title or the screen', () => {
   const files = { 'backup.md': '```sh\necho <passphrase>\n```' }
   const plan = planRunbook(
-    runbookWith('folder: .\nsubstitutions: { passphrase: sesame }', files),
+    runbookWith('folder: .\nsubstitutions: { <passphrase>: { secret: sesame } }', files),
     [],
   )
-  expect(plan?.substitutions).toEqual(['passphrase'])
+  expect(plan?.substitutions).toEqual(['<passphrase>'])
   expect(JSON.stringify(plan)).not.toContain('sesame')
   const procedure = findProcedure('backup', { runbook: plan && loadRunbook(plan) })
-  expect(procedure.steps).toMatchObject([{ title: 'echo [secret]', blocks: ['echo sesame'] }])
+  expect(procedure.steps).toMatchObject([{ title: 'echo <passphrase>', blocks: ['echo sesame'] }])
   expect(procedure.steps.flatMap((step) => describeStep(step, procedure)).join()).not.toContain(
     'sesame',
   )
@@ -96,19 +95,11 @@ test('the value of a substitution reaches the commands, and not the plan, a titl
 
 test('a message about a procedure does not repeat the value of a secret', () => {
   const files = { 'backup.md': '```sh\nvault status; <passphrase>\n```' }
-  const runbook = runbookWith('folder: .\nsubstitutions: { passphrase: sesame }', files)
+  const runbook = runbookWith(
+    'folder: .\nsubstitutions: { <passphrase>: { secret: sesame } }',
+    files,
+  )
   expect(() => findProcedure('backup', { runbook })).toThrow(/^(?!.*sesame).*no "\[secret\]"/s)
-})
-
-test.each([
-  ['ROOT_TOKEN', 'abc', true],
-  ['role-id', '3f2a9c1e-77aa-4b1c-9d10-0a1b2c3d4e5f', true],
-  ['db', 'postgresql://dba:pw@db/app', true],
-  ['rotate-keys', 'true', false],
-  ['vault-a', 'vault-1', false],
-  ['VAULT_ADDR', 'https://vault.example.com:8200', false],
-])('whether the substitution %s: %s is masked: %s', (name, value, isSecret) => {
-  expect(secretsIn({ [name]: value })).toHaveLength(isSecret ? 1 : 0)
 })
 
 test('the project file and earlier runs are not copied to the hosts', () => {

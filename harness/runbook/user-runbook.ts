@@ -2,18 +2,30 @@ import { existsSync, globSync, statSync } from 'node:fs'
 import { isAbsolute, join } from 'node:path'
 import { marked } from 'marked'
 import { nearest } from '../lib/nearest.ts'
+import { Secret } from '../lib/secret.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { loadProject, PROJECT_FILE, type Project, siteNamesOf } from '../project/project.ts'
 import type { KeyPath } from '../project/yaml-file.ts'
 import type { RunbookPlan, SiteNames, UserProcedure } from '../record/plan.ts'
 import { procedureNames, RUNBOOK } from './built-in.ts'
 import { readFreeFormProcedure } from './free-form.ts'
-import { isBuiltInFormat, isHeading, pathFromHere, readMarkdown } from './procedure.ts'
+import {
+  isBuiltInFormat,
+  isHeading,
+  pathFromHere,
+  readMarkdown,
+  type ShellSettings,
+} from './procedure.ts'
 import type { Values } from './substitutions.ts'
 
+type Sources = Pick<RunbookPlan, 'project' | 'folder' | 'procedures'>
+
 /** The `runbook:` section of a project, with its files found. It may hold secrets: do not record it. */
-export type UserRunbook = Pick<RunbookPlan, 'project' | 'folder' | 'procedures'> & {
+export type UserRunbook = Sources & {
   readonly substitutions: Values
+  readonly shell: ShellSettings
+  /** The values that the project marks as secret, the longest first. */
+  readonly secrets: readonly Secret[]
   /** What its procedures may name without a substitution. */
   readonly names: SiteNames
 }
@@ -27,12 +39,11 @@ export const SNAPSHOT_CHECKS = 'check-backup'
  * @throws {WrongInput} with file, line and nearest name, for an unknown procedure, file, heading or step
  */
 export function runbookOf(project: Project): UserRunbook {
-  const { folder, procedures, substitutions } = project.runbook
+  const { folder, procedures } = project.runbook
   const runbook = {
     project: project.file ?? PROJECT_FILE,
     procedures: {},
-    substitutions,
-    names: siteNamesOf(project),
+    ...declarationsOf(project),
   }
   if (folder === undefined) return runbook
   const known = [...procedureNames(), SNAPSHOT_CHECKS]
@@ -45,10 +56,32 @@ export function runbookOf(project: Project): UserRunbook {
     if (!known.includes(name)) refuse(`unknown procedure; ${suggest(name, known)}`)
     const { file = `${name}.md`, ...settings } = procedures[name] ?? {}
     const procedure = { ...findFile(folder, file, refuse), ...settings }
-    if (Object.keys(settings).length > 0) checkSettings(procedure, substitutions, refuse)
+    if (Object.keys(settings).length > 0) checkSettings(procedure, refuse)
     return [name, procedure] as const
   })
   return { ...runbook, folder, procedures: Object.fromEntries(found) }
+}
+
+function declarationsOf(project: Project): Omit<UserRunbook, keyof Sources> {
+  const {
+    substitutions,
+    environment,
+    'logged-in': isLoggedIn,
+    'may-fail': mayFail,
+  } = project.runbook
+  const texts = (values: typeof substitutions): Values =>
+    Object.fromEntries(
+      Object.entries(values).map(([key, value]) => [
+        key,
+        typeof value === 'string' ? value : value.secret,
+      ]),
+    )
+  const secrets = [...Object.values(substitutions), ...Object.values(environment)]
+    .flatMap((value) => (typeof value === 'string' ? [] : value.secret))
+    .toSorted((a, b) => b.length - a.length) // one may contain another
+    .map((value) => new Secret(value))
+  const shell = { environment: texts(environment), isLoggedIn, mayFail }
+  return { substitutions: texts(substitutions), shell, secrets, names: siteNamesOf(project) }
 }
 
 /** @param keys below the entry of the procedure in the project file */
@@ -84,12 +117,12 @@ export function splitHeading(reference: string): { file: string; heading?: strin
 }
 
 /** A setting without an effect would let the user believe that it was tested. */
-function checkSettings(procedure: UserProcedure, substitutions: Values, refuse: Refuse): void {
+function checkSettings(procedure: UserProcedure, refuse: Refuse): void {
   const { path, heading, steps: settings = {} } = procedure
   if (isBuiltInFormat(readMarkdown(path))) {
     refuse(`${path} has the format of the built-in procedures, which takes no hosts or steps`)
   }
-  const { steps } = readFreeFormProcedure({ path, heading }, substitutions)
+  const { steps } = readFreeFormProcedure({ path, heading })
   for (const [number, { hosts, commands }] of Object.entries(settings)) {
     const step = steps.find((each) => String(each.number) === number)
     if (step === undefined) refuse(`${path} has steps 1 to ${steps.length}`, 'steps', number)
@@ -145,7 +178,5 @@ export function planRunbook(
  * @throws {WrongInput} when the project file cannot be read
  */
 export function loadRunbook({ project, folder, procedures }: RunbookPlan): UserRunbook {
-  const loaded = loadProject(project)
-  const { substitutions } = loaded.runbook
-  return { project, folder, procedures, substitutions, names: siteNamesOf(loaded) }
+  return { project, folder, procedures, ...declarationsOf(loadProject(project)) }
 }

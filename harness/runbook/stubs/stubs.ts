@@ -3,11 +3,11 @@ import type { Cluster } from '../../cluster/cluster.ts'
 import { asDocker } from '../../cluster/docker-cluster.ts'
 import { regionOf } from '../../cluster/layout.ts'
 import { type Container, isOfDocker } from '../../docker/containers.ts'
-import { maskSecrets, type Secret } from '../../lib/secret.ts'
+import { maskSecrets } from '../../lib/secret.ts'
 import { isBug, messageOf } from '../../lib/until.ts'
 import type { EventLog } from '../../record/record.ts'
 import { BIN, type OpenProcess, openProcess } from '../terminal.ts'
-import { knownKeys } from './keys.ts'
+import { currentKeyring, Keyring } from './keys.ts'
 import { type Login, logIn } from './login.ts'
 import { type Context, done, failed, type Place, type Response, Unsupported } from './stub.ts'
 import { installedFiles, stubOf } from './table.ts'
@@ -70,9 +70,9 @@ export class Stubs {
     this.#relays.set(key, relay)
   }
 
-  /** The operator's token. */
-  get token(): Secret {
-    return this.#state(knownKeys).now.rootToken
+  /** Begins a procedure for `drill-secret`. @param screen all that it has printed so far */
+  watch(screen: () => string): void {
+    this.#state(currentKeyring).keyring = new Keyring(this.#cluster.data, screen)
   }
 
   /** Logs in to a node. @throws {HostUnreachable} with the message of ssh */

@@ -7,7 +7,7 @@ import { aptGet } from './apt-get.ts'
 import { aws, route53 } from './aws.ts'
 import { docker } from './docker.ts'
 import { journalctl } from './journalctl.ts'
-import { keys } from './keys.ts'
+import { drillSecret } from './keys.ts'
 import { processes } from './processes.ts'
 import { psql } from './psql.ts'
 import { snapshot } from './snapshot.ts'
@@ -22,8 +22,8 @@ const STUBS: readonly Stub[] = [
   aptGet,
   aws,
   docker,
+  drillSecret,
   journalctl,
-  keys,
   processes,
   psql,
   route53,
@@ -47,14 +47,12 @@ export const PROGRAMS: Readonly<Record<string, readonly string[]>> = {
     ...STUBS.flatMap((stub) => (stub.run && stub !== aws ? stub.names : [])),
     'relayed/aws', // `bin/aws` calls it for what the real CLI cannot do
     ...['relay', 'curl-snapshot'],
-    ...['with-keys'],
     ...['runbook', 'hint', 'typed'],
   ],
   aws: ['aws'],
   'aws-output': ['aws-output'],
   curl: ['curl'],
   session: ['session'],
-  endless: ['tail', 'ping'],
 }
 
 /** Where Debian's packages install the programs that have a stub. A procedure may use these paths. */

@@ -1,0 +1,93 @@
+import { findDifference, type Ran } from './expected.ts'
+import { declarationOf, type Failure, findDeclared } from './failures.ts'
+import { type Procedure, readMarkdown, type Step } from './procedure.ts'
+import type { Substitution } from './substitutions.ts'
+import { type LocatedFailure, ShellClosed, STEP_LIMIT_MS, type Terminal } from './terminal.ts'
+
+/** Nothing in it is masked. */
+export type BlockResult = {
+  readonly ran: Ran
+  /** Why the step has failed. Further lines are advice. */
+  readonly why: string | undefined
+  /** Failures that the project declares as harmless. */
+  readonly tolerated: readonly Substitution[]
+}
+
+/** Runs the block of a step, and compares the result with what the step expects. */
+export async function runBlock(
+  terminal: Terminal,
+  procedure: Procedure,
+  step: Step,
+): Promise<BlockResult> {
+  const tolerated = new Map<string, Substitution>()
+  const expectedStatus = Number(/\bexit status (\d+)/i.exec(step.expected ?? '')?.[1])
+  let exitCode: number | undefined
+  const tolerate = (failure: Failure): boolean => {
+    // "Expected: exit status 2" is the procedure's own way to handle a failure.
+    if (failure.status === expectedStatus) {
+      exitCode = expectedStatus
+      return true
+    }
+    const written = findDeclared(failure, procedure.shell?.mayFail ?? {})
+    if (written === undefined) return false
+    const executed = String(failure.status)
+    tolerated.set(`${written} ${executed}`, { kind: 'failure', written, executed })
+    return true
+  }
+  const result = (ran: Ran, why: string | undefined) => {
+    return { ran, why, tolerated: [...tolerated.values()] }
+  }
+  try {
+    const rules = procedure.origin === 'built-in' ? 'built-in' : { tolerate }
+    const { failure, ...ran } = await terminal.run(step.blocks.join('\n'), rules, STEP_LIMIT_MS)
+    if (failure !== undefined) return result(ran, describeFailure(failure, ran, procedure, step))
+    const status = ran.exitCode || (exitCode ?? 0)
+    return result(ran, findDifference(step.expected, { ...ran, exitCode: status }))
+  } catch (error) {
+    if (!(error instanceof ShellClosed)) throw error
+    return result({ exitCode: -1, output: error.output }, error.message)
+  }
+}
+
+function describeFailure(
+  failure: LocatedFailure,
+  { output }: Ran,
+  procedure: Procedure,
+  step: Step,
+): string {
+  const command = failure.command.replaceAll(/\s*\n\s*/g, ' ').slice(0, 200)
+  const line = lineInFile(failure, procedure, step)
+  const place = line === undefined ? '' : ` in line ${line}`
+  const advice =
+    ADVICE.find(([pattern]) => pattern.test(output.slice(-1000)))?.[1] ??
+    `If this failure is harmless, add to runbook.may-fail in the project file: ${declarationOf(failure)}`
+  return `\`${command}\`${place} ended with exit status ${failure.status}\n${advice}`
+}
+
+/** By what the failed program has printed. */
+const ADVICE: readonly (readonly [RegExp, string])[] = [
+  [
+    /is not a terminal|inappropriate ioctl|not a tty|terminal is required/i,
+    'It prompts a person. Give the answer by a substitution, such as "vault operator unseal": vault operator unseal $(drill-secret next-key-share)',
+  ],
+  [
+    /Code: 403|missing client token/,
+    'The server has refused the token. A shell starts without one. If your operators log in before this procedure, add "logged-in: true" below "runbook" in the project file',
+  ],
+]
+
+/** Finds the failed line of the block in the Markdown file. */
+function lineInFile({ line }: LocatedFailure, { path }: Procedure, step: Step): number | undefined {
+  const written = (step.written ?? '').split('\n')
+  // A substitution may have added or removed lines.
+  const hasSameLines = written.length === step.blocks.join('\n').split('\n').length
+  if (line === undefined || !hasSameLines) return undefined
+  const file = readMarkdown(path).split('\n')
+  let at = step.line - 2
+  for (const text of written.slice(0, line).filter((each) => each.trim() !== '')) {
+    const previous = at
+    at = file.findIndex((each, i) => i > previous && each.includes(text.trim()))
+    if (at === -1) return undefined
+  }
+  return at + 1
+}

@@ -1,0 +1,103 @@
+# Reports each command that fails to the harness, and waits for its answer: see failures.ts.
+# `set -e` cannot do this. It ignores a failure before && and in a pipe or $(…), and `pipefail` would
+# change the meaning of `if a | b`. The DEBUG trap runs before each command, and sees how the last
+# one ended.
+# shellcheck disable=SC2016 # Traps are expanded when they run.
+_drill_folder=${BASH_SOURCE[0]%/*}
+
+# Called by the DEBUG trap with: $? $LINENO PIPESTATUS… $_. The last argument keeps the value of $_.
+_drill_debug() {
+  [[ ${FUNCNAME[1]-} != _drill_* ]] || return 0
+  local IFS=' ' depth=${#FUNCNAME[@]} source=${BASH_SOURCE[1]:-$_drill_inline}
+  local seen="$1:${*:3:$#-3}"
+  # In a function that has just begun, the status is still that from before the call.
+  ((depth > _drill_depth)) || _drill_check seen "$depth" "$seen"
+  # A sourced file, such as a step, has ended.
+  [[ $depth -ge $_drill_depth || $_drill_within != source ]] || _drill_check seen "$_drill_depth" "$seen"
+  _drill_frames=("${_drill_frames[@]:0:depth}")
+  while ((${#_drill_frames[@]} <= depth)); do _drill_frames+=(''); done
+  # The trap also runs at the entry of a function. terminal.sh is no part of the procedure.
+  if [[ $source != "$_drill_folder/terminal.sh" ]] &&
+    [[ $depth -le $_drill_depth || ${FUNCNAME[1]-source} == source ]]; then
+    _drill_frames[depth]=$source$'\3'$2$'\3'${BASH_COMMAND:0:2000}$'\2'
+    [[ ${FUNCNAME[1]-} != source ]] || _drill_typed=$BASH_COMMAND
+  fi
+  if [[ $BASHPID != "$_drill_pid" ]]; then
+    _drill_pid=$BASHPID _drill_note=$_drill_folder/subshell.$_drill_id
+    printf %s "${_drill_frames[depth]}" >| "$_drill_note" || :
+    trap '{ _drill_exit $?; } 2> /dev/null' EXIT
+  fi
+  _drill_depth=$depth _drill_within=${FUNCNAME[1]-} _drill_seen=$seen _drill_id=$BASHPID.$((++_drill_count))
+  IFS=
+  export DRILL_CALLS=$_drill_callers${_drill_frames[*]}
+}
+
+# Reports the last command at depth $2, if it has failed. $1 is `error` where bash itself counts that
+# as unhandled. $3 is `$?:PIPESTATUS`.
+_drill_check() {
+  local IFS='' last=${_drill_frames[$2]-} note='' repeated=
+  [[ $3 == *[1-9]* && -n $last ]] || return 0
+  # The functions of the built-in runbook handle their failures, and return a status.
+  [[ ${_drill_frames[*]:0:$2+1} != */runbook/lib.sh$'\3'* ]] || return 0
+  if [[ $1 == seen ]]; then
+    # These have no status of their own.
+    case ${last##*$'\3'} in 'for '* | 'case '* | 'select '* | 'eval '*) return 0 ;; esac
+    [[ $3 != "$_drill_seen" ]] || repeated=repeated
+    # A subshell of the last command, which has not ended yet.
+    [[ -z $repeated || $BASHPID == "$_drill_pid" ]] || return 0
+    # No trap runs for `( … )` in this shell, so a subshell leaves a note. It is its exit status when it
+    # has reported for itself, and its command when that has replaced it.
+    [[ ! -e $_drill_folder/subshell.$_drill_id ]] || note=$(< "$_drill_folder/subshell.$_drill_id")
+    [[ $note != "${3#*:}" ]] || return 0
+    [[ $note != *$'\2' || $3 == *' '* ]] || last=$note
+  fi
+  _drill_send_sources "$2"
+  _drill_ask failed "$1" "$3" "$repeated" "$_drill_callers${_drill_frames[*]:0:$2}$last"
+}
+
+_drill_exit() { echo "$1" >| "$_drill_note" || :; }
+
+_drill_error() {
+  local IFS=' '
+  _drill_check error "${#FUNCNAME[@]}" "$1:${*:2:$#-2}"
+}
+
+# The harness has the steps, but no file that one of them has sourced.
+_drill_send_sources() {
+  local frame file
+  for frame in "${_drill_frames[@]:0:$1+1}"; do
+    file=${frame%%$'\3'*}
+    [[ $file == "$_drill_folder"/step-* || ! -f $file ]] || _drill_ask source "$file" "$(< "$file")"
+  done
+}
+
+# Sends one line. After a failure that ends the step, it ends this process group.
+_drill_ask() {
+  local IFS=$'\4' answer=$_drill_folder/answer.$BASHPID
+  local fields="${*:2}"
+  [[ -p $answer ]] || /usr/bin/mkfifo -m 666 "$answer"
+  printf '%s\n' "$1 $answer"$'\4'"${fields//$'\n'/$'\1'}" > "$_drill_folder/messages"
+  [[ $(< "$answer") == go ]] || kill -9 0
+}
+
+_drill_start() {
+  _drill_frames=() _drill_depth=0 _drill_within='' _drill_seen='' _drill_count=0 _drill_id='' _drill_pid=$BASHPID
+  _drill_callers=${DRILL_CALLS-} _drill_inline=$_drill_folder/inline.$$
+  export BASH_ENV=$_drill_folder/strict.sh
+  shopt -s expand_aliases # as in an interactive shell
+  set -o errtrace -o functrace
+  # The DEBUG trap also runs before these, and so sees the last command of a function or shell.
+  trap '{ : "$_"; } 2> /dev/null' RETURN
+  trap '{ :; } 2> /dev/null' EXIT
+  trap '{ _drill_error $? "${PIPESTATUS[@]}" "$_"; } 2> /dev/null' ERR
+  trap '{ _drill_debug $? $LINENO "${PIPESTATUS[@]}" "$_"; } 2> /dev/null' DEBUG
+}
+
+# Every bash reads this file, as $BASH_ENV. `bash -c` has text of the procedure. A script in a file
+# keeps its own rules.
+if [[ -v BASH_EXECUTION_STRING ]]; then
+  _drill_ask source "$_drill_folder/inline.$$" "$BASH_EXECUTION_STRING"
+  _drill_start
+elif [[ ! -v _drill_rules ]]; then
+  unset BASH_ENV DRILL_CALLS
+fi

@@ -1,0 +1,31 @@
+# The shell of a procedure. terminal.ts is the other side. $1: the folder that both share.
+# shellcheck disable=SC1090,SC2016 # The steps are sourced; traps are expanded when they run.
+_drill_folder=$1
+set --
+_drill_rules=
+. "$_drill_folder/strict.sh"
+
+# A built-in step runs to its end. It has failed when a command did, by the rules of `set -e`.
+# _drill_status gets the status of the first.
+while IFS=' ' read -r _drill_rules _drill_step < "$_drill_folder/steps"; do
+  _drill_status=0
+  if [[ $_drill_rules == built-in ]]; then
+    trap '_drill_error=$?; [ $_drill_status != 0 ] || _drill_status=$_drill_error' ERR
+    eval "$(< "$_drill_step")"
+    trap - ERR
+  elif [[ $_drill_rules == program ]]; then
+    sed -i '/./,$!d' "$_drill_step" && chmod +x "$_drill_step" && "$_drill_step" || _drill_status=$?
+  elif ! "$BASH" -O extglob -n "$_drill_step"; then
+    _drill_status=2
+  elif [[ $_drill_rules == script ]]; then
+    [[ -v _drill_frames ]] || _drill_start
+    (. "$_drill_step"; exit 0)
+    _drill_status=$?
+  else
+    [[ -v _drill_frames ]] || _drill_start
+    . "$_drill_step"
+    # Any other status has been reported.
+    { _drill_status=$?; [[ ${_drill_typed-} == return* ]] || _drill_status=0; } 2> /dev/null
+  fi
+  { echo "done $_drill_status" > "$_drill_folder/messages"; } 2> /dev/null
+done

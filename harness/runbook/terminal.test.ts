@@ -1,0 +1,193 @@
+import { spawn } from 'node:child_process'
+import { tmpdir } from 'node:os'
+import { expect, onTestFinished, test } from 'vitest'
+import { quoted } from './bash.ts'
+import { findDeclared, type MayFail } from './failures.ts'
+import { type Rules, Terminal } from './terminal.ts'
+
+/** The strict shell, with the bash of this host. */
+
+async function open(): Promise<Terminal> {
+  const terminal = await Terminal.open(async ([program = '', ...args]) => {
+    const child = spawn(program, args, { detached: true, cwd: tmpdir(), stdio: 'pipe' })
+    return { stream: child.stdin, output: child.stdout.setEncoding('utf8') }
+  })
+  onTestFinished(() => terminal.kill())
+  return terminal
+}
+
+const strict = (mayFail: MayFail = {}): Rules => ({
+  tolerate: (failure) => findDeclared(failure, mayFail) !== undefined,
+})
+
+const run = async (block: string, rules = strict()) => (await open()).run(block, rules, 20_000)
+
+test.each([
+  ['false', 'false'],
+  ['ls /none | cat', 'ls /none'],
+  ['true | false | cat', 'false'],
+  ['test -f /none && echo yes', 'test -f /none'],
+  ['true && false && true', 'false'],
+  ['false || false && true', 'false'],
+  ['false || ls /none && true', 'ls /none'],
+  ['true &&\n  ls \\\n /none >/dev/null 2>&1 &&\n  true', 'ls /none > /dev/null 2>&1'],
+  ['[[ -f /none ]] && true', '[[ -f /none ]]'],
+  ['[[ $none ]] && true', '[[ -n $none ]]'],
+  ['(( 1 > 2 )) && true', '(( 1 > 2 ))'],
+  ['f() { false; echo later; }; f', 'false'],
+  ['f() { false; echo later; }; f && true', 'false'],
+  ['f() { false | true; }; f', 'false'],
+  ['f() { return 3; }; f && true', 'f'],
+  ['f() { return 3; }; f | cat', 'f'],
+  ['(false; echo later)', 'false'],
+  ['(false; echo later) && true', 'false'],
+  ['true; (ls /none) && true', 'ls /none'],
+  ['false | (cat) && true', 'false'],
+  ['(exit 3) && true', 'exit 3'],
+  ['{ false; echo later; } | cat', 'false'],
+  ['false | while read -r a; do :; done', 'false'],
+  ['for i in 1 2; do false; echo later; done', 'false'],
+  ['for i in $(false); do :; done', 'false'],
+  ['if true; then false && true; fi', 'false'],
+  ['if false; then :; else false && true; fi', 'false'],
+  ['case a in a) false | true ;; esac', 'false'],
+  ['export X=$(false)', 'false'],
+  ['echo later $(false)', 'false'],
+  ['echo later "`false | cat`"', 'false'],
+  ['echo later "$(true\n  false | cat\n  true)"', 'false'],
+  ['x=$(false && true; true)', 'false'],
+  ['cat <<END\nlater $(false)\nEND', 'false'],
+  ['cat <<END | false && true\ntext\nEND', 'false'],
+  ['cat <(false)', 'false'],
+  ['cd /none', 'cd /none'],
+  ['no-such-program', 'no-such-program'],
+  ["bash -c 'false; echo later'", 'false'],
+  ["bash -c 'false | true'", 'false'],
+  ['eval "false; echo later"', 'false'],
+  ['false || true; false', 'false'],
+  ["trap 'true' ERR; false", 'false'],
+  ['set +e; false', 'false'],
+  ['false & wait $!', 'wait $!'],
+  ['read -r -p "Continue?" answer', 'read -r -p "Continue?" answer'],
+  ['#!/bin/bash\nfalse', 'false'],
+  ['. <(echo false)', 'false'],
+  ['python3 -c "exit(1)" | head -1', 'python3 -c "exit(1)"'],
+])('%j ends its step at %j', async (block, command) => {
+  const { failure, output } = await run(`${block}\necho later`)
+  expect(failure?.command).toBe(command)
+  expect(output).not.toContain('later')
+})
+
+test.each([
+  'false | true',
+  'false && true',
+  'while read -r a; do :; done < /none',
+  'exit 3',
+  'return 3',
+  'if then',
+  `: \${none:?}`,
+  'echo $((1 / 0))',
+  '#!/bin/bash\ntrap true EXIT\nexit 3',
+  '#!/usr/bin/env python3\nexit(3)',
+])('%j fails as the end of a step', async (block) => {
+  expect((await run(block)).exitCode).not.toBe(0)
+})
+
+test.each([
+  ['test -e /none && echo locked || echo no lock', 'no lock'],
+  ['false || true | cat; echo a', 'a'],
+  ['false || for i in 1; do echo a; done', 'a'],
+  ['false || x=$(echo a); echo $x', 'a'],
+  ['false || eval echo a', 'a'],
+  ['f() { echo a; }; false || f', 'a'],
+  ['true; (false) || echo a', 'a'],
+  ['true; (grep -q a /dev/null) || echo a', 'a'],
+  ['x=$(true); (exit 2) || echo a', 'a'],
+  ['true && { (false) || echo a; }', 'a'],
+  ['x=$(false) || echo a', 'a'],
+  ['if false | true; then echo a; fi', 'a'],
+  ['if false; then :; elif false; then :; else echo a; fi', 'a'],
+  ['f() { false; echo a; }; if f; then :; fi', 'a'],
+  ['f() { return 1; }; f || echo a', 'a'],
+  ['i=0; until [ $i = 2 ]; do ((i++)); done; echo $i', '2'],
+  ['echo a | while read -r x; do echo $x; done', 'a'],
+  ['! false; ! true; echo a', 'a'],
+  ['yes | head -1', 'y'],
+  ['while true; do echo y; done | head -1', 'y'],
+  ['python3 -c "while 1: print(1)" | head -1 > /dev/null', expect.stringContaining('Broken pipe')],
+  ['false & (false; echo a) & wait', 'a'],
+  ["bash -c 'false; echo a' || true", 'a'],
+  ["bash -c 'false || echo a'", 'a'],
+  ['eval "false || echo a"', 'a'],
+  ['cat <<-END\n\t$((1 + 1))  false\nEND', '2  false'],
+  ['echo a > /dev/null; echo $_', 'a'],
+  ['false || echo $?', '1'],
+  [`true | false || echo "\${PIPESTATUS[@]}"`, '0 1'],
+  [`[[ ab =~ a(.) ]]; echo \${BASH_REMATCH[1]}`, 'b'],
+  ['set -euo pipefail; IFS=,; false || echo a; x=$(echo b)', 'a'],
+  ['exec 8> /dev/null 9> /dev/null; false || echo a', 'a'],
+  ["alias say='echo a'\nsay", 'a'],
+  ['echo a; exit 0; echo b', 'a'],
+  ['#!/bin/bash\nf() {\n  false || echo a\n}\ntrap f EXIT\ntrue', 'a'],
+  ['#!/usr/bin/env python3\nprint(1)', '1'],
+  ['f=$(mktemp); echo "false; echo a" > $f; bash $f; rm $f', 'a'],
+])('%j does not fail, and prints %j', async (block, printed) => {
+  const { output, ...rest } = await run(block)
+  expect({ ...rest, output: output.trim() }).toEqual({ exitCode: 0, output: printed })
+})
+
+test('a failure has its line and exit status', async () => {
+  const { failure } = await run('true\n\nls /none | cat')
+  expect(failure).toMatchObject({ line: 3, status: 2 })
+})
+
+test.each([
+  ['ls /none', 0],
+  ['X=1 ls "/none" -l | cat', 0],
+  ['ls /none && false', 0],
+  ['x=$(ls /none)', 0],
+  ['(ls /none)', 0],
+  ['f() { ls /none; }; f', 0],
+  ['env ls /none', 0],
+  ["bash -c 'ls /none'", 0],
+  ['ls /none-other', 2],
+  ['ls /none | false', 1],
+  ['ls /none; ls /other $(ls /none)', 2],
+  ['false', 1],
+])('where "ls /none" may exit with 2, %j has status %i', async (block, exitCode) => {
+  const rules = strict({ 'ls /none': [2], false: [2] })
+  const { failure } = await run(`true\n${block}`, rules)
+  expect(failure?.status ?? 0, failure?.command).toBe(exitCode)
+})
+
+test('variables and functions stay from block to block, but not those of a script', async () => {
+  const terminal = await open()
+  const type = (block: string) => terminal.run(block, strict(), 20_000)
+  await type('x=1; f() { false && true; }; ! true')
+  await type('#!/bin/sh\nset -e; x=2; exit 0')
+  expect(await type('echo $x')).toEqual({ exitCode: 0, output: '1\n' })
+  expect(await type('\nf; true')).toMatchObject({ failure: { command: 'false', line: 2 } })
+})
+
+test.each([
+  ['ssh', 'false'],
+  ['ssh || true', undefined],
+])('with a script on another host, %j has the failure %j', async (block, command) => {
+  const [local, remote] = [await open(), await open()]
+  const calls = '$DRILL_CALLS'
+  const session = remote
+    .strictCommand('false; true', local, calls)
+    .replace(quoted(calls), `"${calls}"`)
+  const ssh = block.replace('ssh', `env -u BASH_ENV setsid -w sh -c ${quoted(session)}`)
+  expect((await local.run(ssh, strict(), 20_000)).failure?.command).toBe(command)
+})
+
+test('a built-in step runs to its end, and has the status of its first failure', async () => {
+  const ran = await run('false && true; (exit 3); false; echo end', 'built-in')
+  expect(ran).toEqual({ exitCode: 3, output: 'end\n' })
+})
+
+test('a block that does not end is killed', async () => {
+  const terminal = await open()
+  await expect(terminal.run('sleep 99', strict(), 50)).rejects.toThrow('did not end within')
+})
