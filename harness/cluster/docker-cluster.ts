@@ -1,3 +1,4 @@
+import { dirname } from 'node:path/posix'
 import type Dockerode from 'dockerode'
 import { CREDENTIALS, REGION, replicaOf } from '../aws/aws.ts'
 import {

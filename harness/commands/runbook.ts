@@ -13,13 +13,15 @@ import type { Values } from '../runbook/substitutions.ts'
 import { listProcedures, runbookOf } from '../runbook/user-runbook.ts'
 import { print } from './print.ts'
 import { PROJECT, pairs } from './run-options.ts'
+import { importCommand } from './runbook-import.ts'
 import { eventLog, open } from './sandbox.ts'
 
 type Options = { readonly project?: string; readonly set: Values }
 
 export const runbookCommand = (): Command =>
   new Command('runbook')
-    .description('list, show and run the procedures of the runbook')
+    .description('import, list, show and run the procedures of the runbook')
+    .addCommand(importCommand())
     .addCommand(listCommand())
     .addCommand(showCommand())
     .addCommand(runCommand())

@@ -202,8 +202,25 @@ const Objectives = z
   })
 
 const Hosts = Text.describe(
-  'The nodes on which commands without `ssh` run, such as `vault-1 vault-2`. `down` is each node that does not serve.',
+  "The nodes on which commands without `ssh` run, such as `vault-1 vault-2`. `down` is each node that does not serve, and `operator` is the operator's host.",
 )
+
+const StepEntry = z
+  .strictObject({
+    hosts: Hosts.optional(),
+    commands: Text.optional().describe(
+      'Run these in place of the step. It counts as a substitution.',
+    ),
+    takes: z
+      .union([z.string(A_DURATION).regex(DURATION, A_DURATION), z.literal(0)], A_DURATION)
+      .meta({ title: 'duration' })
+      .optional()
+      .describe('How long a manual step takes. It is added to the RTO. 0 is allowed.'),
+  })
+  .transform(({ takes, ...entry }) => {
+    if (takes === undefined) return entry
+    return { ...entry, takesMs: Number.parseFloat(String(takes)) && parseMs(String(takes)) }
+  })
 
 const Procedure = z.union([
   Path.transform((file) => ({ file })),
@@ -211,15 +228,15 @@ const Procedure = z.union([
     file: Path.optional().describe('Default: the name of the procedure, with `.md`.'),
     hosts: Hosts.optional(),
     steps: z
-      .record(
-        z.string().regex(/^\d+$/, 'expected the number of a step'),
-        z.strictObject({
-          hosts: Hosts.optional(),
-          commands: Text.optional().describe('Run these where the text has a manual step.'),
-        }),
-      )
+      .record(Text, StepEntry)
       .optional()
-      .describe('Settings of single steps, by the number that `runbook show` prints.'),
+      .describe('Settings of single steps, by the title that `runbook import` prints.'),
+    lines: z
+      .record(Text, z.enum(['run', 'output', 'prose', 'skip']))
+      .optional()
+      .describe(
+        'What a line is that `runbook import` does not understand, by its text: `run`, `output`, `prose` or `skip`. A skipped command counts as a substitution.',
+      ),
   }),
 ])
 

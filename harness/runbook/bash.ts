@@ -215,18 +215,17 @@ const inside = ({ line, text, host }: ShellCommand, script: string): readonly Sh
     .commands.flatMap(innermost)
     .map((each) => ({ ...each, host: each.host ?? host, line, text }))
 
-/** The host on which a command opens a shell: '' for `sudo -i`. For a pod, the command itself. */
-export function shellOf(command: ShellCommand): string | undefined {
+/** The shell that a command opens for the lines after it: `ssh vault-1`, `sudo -i`, `su - vault`. */
+export function shellOf(command: ShellCommand): { host?: string; user?: string } | undefined {
   const { name, words, input } = command
   if (input === 'own') return undefined
   if (name === 'ssh') {
     const [host, script] = readSsh(words)
-    return script === '' ? host : undefined
+    return script === '' ? { host } : undefined
   }
-  const [, session] = /^ssm start-session .*--target[= ](\S+)/.exec(words.join(' ')) ?? []
-  if (name === 'aws' && session !== undefined) return session
-  const inner = innermost(command)
-  const isShell = inner.every((each) => /^(ba|a)?sh$/.test(each.name) && each.words.length === 0)
-  if (isShell && name === 'kubectl') return command.text
-  return isShell && /^(sudo|su|docker|podman|bash|sh)$/.test(name) ? '' : undefined
+  const [found, first, second] = OPENS_SHELL.exec([name, ...words].join(' ')) ?? []
+  return found === undefined ? undefined : { user: second ?? first ?? 'root' }
 }
+
+const OPENS_SHELL =
+  /^(?:sudo(?: -[isEH]+| -[isEH]*u (\S+))+|sudo(?= su| bash))(?: bash)?$|^(?:sudo )?su(?: -l?)?(?: (\w\S*))?$/

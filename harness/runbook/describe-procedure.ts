@@ -1,5 +1,6 @@
 import chalk from 'chalk'
 import { maskSecrets } from '../lib/secret.ts'
+import { formatMs, minutes } from '../lib/time.ts'
 import type { Procedure, Step } from './procedure.ts'
 
 /** The lines of a step for a terminal: number, title, hosts, and its commands as they run. */
@@ -16,8 +17,11 @@ export function describeStep(step: Step, { secrets }: Procedure): readonly strin
   ]
 }
 
-function noteOn({ blocks, host, minutes }: Step): string {
-  if (blocks.length === 0) return minutes ? ` (manual step, ${minutes} min)` : ' (manual step)'
-  if (host === 'down') return ' (on each node that is down)'
-  return host ? ` (on ${host})` : ''
+/** ` (manual step, 2 min)`, ` (on vault-1, as root)`; nothing for the operator's host. */
+export function noteOn({ blocks, host, user, minutes: count }: Step): string {
+  const duration = count === undefined ? 'no duration' : formatMs(minutes(count))
+  if (blocks.length === 0) return ` (manual step, ${duration})`
+  const nodes = host === 'down' ? 'each node that is down' : host
+  const notes = [nodes && `on ${nodes}`, user && `as ${user}`].filter(Boolean)
+  return notes.length === 0 ? '' : ` (${notes.join(', ')})`
 }

@@ -3,13 +3,18 @@ import { basename, join } from 'node:path'
 import { type File, HOME } from '../docker/containers.ts'
 import { maskSecrets } from '../lib/secret.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
+import { DEFAULT_PROJECT } from '../project/project.ts'
 import { DEFAULT_NAMES, type SiteNames, type UserProcedure } from '../record/plan.ts'
 import { quoted } from './bash.ts'
 import { procedureNames, RUNBOOK } from './built-in.ts'
 import { findEndless } from './endless.ts'
-import { readFreeFormProcedure } from './free-form.ts'
+import {
+  checkBuiltInFormat,
+  importProcedure,
+  refuseToRun,
+  requireSection,
+} from './import/import.ts'
 import { lintProcedure } from './lint.ts'
-import { lintFreeFormProcedure } from './lint-free-form.ts'
 import {
   isBuiltInFormat,
   type Procedure,
@@ -20,7 +25,7 @@ import {
 } from './procedure.ts'
 import { checkStubCalls } from './stubs/check.ts'
 import { applySubstitutions, type Values } from './substitutions.ts'
-import { splitHeading, suggest, type UserRunbook } from './user-runbook.ts'
+import { runbookOf, splitHeading, suggest, type UserRunbook } from './user-runbook.ts'
 
 export type FindOptions = {
   /** Its procedures replace the built-in ones. Its substitutions apply to each file of the user. */
@@ -43,7 +48,7 @@ export function findProcedure(name: string, options: FindOptions = {}): Procedur
   const { runbook, values = {}, on, names = runbook?.names ?? DEFAULT_NAMES } = options
   const source = findUserProcedure(name, runbook)
   const checked = (procedure: Procedure) => {
-    checkStubCalls(procedure, names, name)
+    checkStubCalls(withLogins(procedure), names, name)
     return procedure
   }
   if (source !== undefined)
@@ -62,19 +67,28 @@ function findUserProcedure(name: string, runbook?: UserRunbook): UserProcedure |
 }
 
 function readUserProcedure(name: string, source: UserProcedure, options: FindOptions): Procedure {
-  const { runbook, values, on, names = runbook?.names ?? DEFAULT_NAMES } = options
+  const { runbook = runbookOf(DEFAULT_PROJECT), values = {}, on, names = runbook.names } = options
   const { path } = source
   const markdown = readMarkdown(path)
-  if (!isBuiltInFormat(markdown)) {
-    const procedure = withSubstitutions(readFreeFormProcedure(source, on), runbook, values)
-    const entry = runbook?.procedures[name] === source ? name : undefined
-    const substitutions = procedure.shell?.environment ?? {}
-    lintFreeFormProcedure(procedure, { source, substitutions, names, on, runbook, entry })
-    return procedure
+  const placeholders = Object.entries(values).map(([variable, value]) => [`<${variable}>`, value])
+  const substitutions = { ...runbook.substitutions, ...Object.fromEntries(placeholders) }
+  const environment = { ...runbook.shell.environment, ...values }
+  const context = {
+    source,
+    name: runbook.procedures[name] === source ? name : undefined,
+    runbook: { ...runbook, names, substitutions, shell: { ...runbook.shell, environment } },
+    on,
   }
-  const procedure = { ...readProcedure(path, markdown), name: pathFromHere(path) }
-  const substituted = withSubstitutions({ ...procedure, origin: 'user' }, runbook)
-  return setValues(linted(substituted, on), values ?? {})
+  if (!isBuiltInFormat(markdown)) {
+    requireSection(context)
+    const { procedure, findings } = importProcedure(context)
+    refuseToRun(findings, context)
+    return withSubstitutions(procedure, runbook, values)
+  }
+  const procedure = readProcedure(path, markdown)
+  checkBuiltInFormat(procedure, context)
+  const user = { ...procedure, name: pathFromHere(path), origin: 'user' } as const
+  return setValues(linted(withSubstitutions(user, runbook), on), values)
 }
 
 /**
@@ -84,11 +98,11 @@ function readUserProcedure(name: string, source: UserProcedure, options: FindOpt
  */
 function withSubstitutions(
   procedure: Procedure,
-  runbook: UserRunbook | undefined,
+  runbook: UserRunbook,
   values: Values = {},
 ): Procedure {
   const placeholders = Object.entries(values).map(([name, value]) => [`<${name}>`, value])
-  const declared = { ...runbook?.substitutions, ...Object.fromEntries(placeholders) }
+  const declared = { ...runbook.substitutions, ...Object.fromEntries(placeholders) }
   const substitute = (step: Step): Step => {
     if (step.blocks.length === 0) return step
     const written = step.blocks.join('\n')
@@ -107,7 +121,7 @@ function withSubstitutions(
   const opening = procedure.before.map((block) => applySubstitutions(block, declared))
   const openingSubstitutions = opening.flatMap(({ applied }) => applied)
   const before = opening.map(({ executed }) => executed)
-  const { environment = {}, isLoggedIn = false, mayFail = {} } = runbook?.shell ?? {}
+  const { environment, isLoggedIn, mayFail } = runbook.shell
   // The shell reports the executed command, and the project may name the written one.
   const executedMayFail = Object.entries(mayFail).map(([command, statuses]) => {
     return [applySubstitutions(command, declared).executed, statuses]
@@ -125,6 +139,17 @@ function withSubstitutions(
     openingSubstitutions,
     steps: procedure.steps.map(substitute),
   }
+}
+
+/** What the stubs will get: the steps, and the login before each. */
+function withLogins(procedure: Procedure): Procedure {
+  const steps = procedure.steps.flatMap(({ login, ...step }) => [
+    ...(login
+      ? [{ ...step, host: undefined, line: login.line, blocks: [`${login.text} true`] }]
+      : []),
+    step,
+  ])
+  return { ...procedure, steps }
 }
 
 function linted(procedure: Procedure, on: FindOptions['on']): Procedure {

@@ -3,7 +3,7 @@ import { basename, dirname, join } from 'node:path'
 import { readBash, type Script, type ShellCommand } from './bash.ts'
 import { isCheckable } from './expected.ts'
 import type { GoOn, Procedure, Step } from './procedure.ts'
-import { missingOn } from './prompts.ts'
+import { missingOn } from './programs.ts'
 
 /**
  * Finds what would stop an operator who pastes this procedure: one sentence each, with file and line.

@@ -1,6 +1,6 @@
 import { balancerNameOf, FIRST_REGION, nodesIn, SECOND_REGION } from '../cluster/layout.ts'
 import { aliasesOf } from '../project/network.ts'
-import { DEFAULT_NAMES, type SiteNames } from '../record/plan.ts'
+import type { SiteNames } from '../record/plan.ts'
 
 /** The hosts that `ssh` reaches in the sandbox of a project: each name → a node, or a region's balancer. */
 export function sshHostsOf(names: SiteNames): ReadonlyMap<string, string> {
@@ -16,8 +16,6 @@ export function sshHostsOf(names: SiteNames): ReadonlyMap<string, string> {
 
 /** All their names. */
 export const hostsOf = (names: SiteNames): readonly string[] => [...sshHostsOf(names).keys()]
-
-export const HOSTS = hostsOf(DEFAULT_NAMES)
 
 /** Every host name that resolves in the sandbox of a project. */
 export const addressesOf = (names: SiteNames): readonly string[] => [

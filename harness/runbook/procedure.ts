@@ -57,6 +57,10 @@ export type Step = {
   readonly goOn?: GoOn | undefined
   /** The assumed duration of a manual step. */
   readonly minutes?: number | undefined
+  /** The user of its shell, after a line such as `sudo -i`. Missing: the login user. */
+  readonly user?: string | undefined
+  /** The line with which the operator has logged in to `host`, such as `ssh ops@vault-1`. */
+  readonly login?: { readonly line: number; readonly text: string } | undefined
 }
 
 /**
@@ -127,10 +131,10 @@ function readStep(item: Tokens.ListItem, number: number, line: number): Step {
   }
 }
 
-export const isHeading = (token: Token): token is Tokens.Heading => token.type === 'heading'
+const isHeading = (token: Token): token is Tokens.Heading => token.type === 'heading'
 
 /** The tokens between a heading and the next one of its level or above. */
-export function section(tokens: readonly Token[], text: string): readonly Token[] {
+function section(tokens: readonly Token[], text: string): readonly Token[] {
   const heading = tokens.filter(isHeading).find((each) => each.text.includes(text))
   if (heading === undefined) return []
   const rest = tokens.slice(tokens.indexOf(heading) + 1)

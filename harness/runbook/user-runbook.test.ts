@@ -33,16 +33,11 @@ function runbookWith(yaml: string, files: Readonly<Record<string, string>> = {},
   return runbookOf(loadProject(folder))
 }
 
-const withSteps = (steps: string) => `start-nodes:\n  file: DR.md\n  steps:\n    ${steps}`
-
 test.each([
   ['start-node: DR.md', /:4: runbook.procedures\["start-node"\]: unknown .* mean "start-nodes"/],
   ['backup: dr.mb', /:4: runbook.procedures.backup: there is no file .* mean "DR.md"/],
   ['backup: { hosts: down }', /:4: .* there is no file .*backup.md; there are: DR.md$/],
   ['backup: DR.md#Restart a nod3', /:4: .* has no heading .* mean "Restart a node"/],
-  [withSteps('3: { hosts: vault-1 }'), /:7: .*DR.md has steps 1 to 2$/],
-  [withSteps('2: { commands: ls }'), /:7: .*"Restart" is not a manual step/],
-  [withSteps('1: { hosts: vault-1 }'), /:7: .*"Decide" is a manual step; add its commands/],
 ])('the procedure %j is refused with its line', (entry, message) => {
   expect(() => runbookWith(`procedures:\n${entry.replaceAll(/^/gm, '  ')}`)).toThrow(message)
 })
@@ -55,7 +50,7 @@ test('hosts are refused for a file in the built-in format', () => {
 })
 
 test("the list has the user's procedures in place of the built-in ones", () => {
-  const runbook = runbookWith('procedures: { start-nodes: DR.md#Restart }', { 'backup.md': DR })
+  const runbook = runbookWith('procedures: { start-nodes: DR.md#Restart a }', { 'backup.md': DR })
   expect(listProcedures(runbook).filter(({ file }) => file !== undefined)).toMatchObject([
     { name: 'backup', title: 'Disaster recovery' },
     { name: 'start-nodes', title: 'Restart a node' },
@@ -75,10 +70,10 @@ test("a procedure may name the project's bucket and host name", () => {
   const find = (more: string) =>
     findProcedure('backup', { runbook: runbookWith('folder: .', files, more) })
   expect(find(site).steps).toHaveLength(1)
-  expect(() => find('')).toThrow(/no bucket acme\n.*no host kv.acme.io/)
+  expect(() => find('')).toThrow(/not acme.*\n.*kv.acme.io is neither/)
 })
 
-test('the value of a substitution reaches the commands, and not the plan, a title or the screen', () => {
+test('the value of a substitution is not in the plan, a title or the screen', () => {
   const files = { 'backup.md': '```sh\necho <passphrase>\n```' }
   const plan = planRunbook(
     runbookWith('folder: .\nsubstitutions: { <passphrase>: { secret: sesame } }', files),

@@ -1,21 +1,13 @@
 import { existsSync, globSync, statSync } from 'node:fs'
 import { isAbsolute, join } from 'node:path'
-import { marked } from 'marked'
 import { nearest } from '../lib/nearest.ts'
 import { Secret } from '../lib/secret.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { loadProject, PROJECT_FILE, type Project, siteNamesOf } from '../project/project.ts'
-import type { KeyPath } from '../project/yaml-file.ts'
 import type { RunbookPlan, SiteNames, UserProcedure } from '../record/plan.ts'
 import { procedureNames, RUNBOOK } from './built-in.ts'
-import { readFreeFormProcedure } from './free-form.ts'
-import {
-  isBuiltInFormat,
-  isHeading,
-  pathFromHere,
-  readMarkdown,
-  type ShellSettings,
-} from './procedure.ts'
+import { findSection, readParts } from './import/markdown.ts'
+import { isBuiltInFormat, pathFromHere, readMarkdown, type ShellSettings } from './procedure.ts'
 import type { Values } from './substitutions.ts'
 
 type Sources = Pick<RunbookPlan, 'project' | 'folder' | 'procedures'>
@@ -28,6 +20,9 @@ export type UserRunbook = Sources & {
   readonly secrets: readonly Secret[]
   /** What its procedures may name without a substitution. */
   readonly names: SiteNames
+  /** The paths of `server.secrets`. */
+  readonly seededPaths: readonly string[]
+  readonly placeOf: Project['placeOf']
 }
 
 /** The user's checks of a restored snapshot. `snapshot test` runs it, and there is no built-in one. */
@@ -36,7 +31,7 @@ export const SNAPSHOT_CHECKS = 'check-backup'
 /**
  * Finds the procedures of a project: those that `runbook.procedures` names, and the files of
  * `runbook.folder` that have the name of a built-in procedure.
- * @throws {WrongInput} with file, line and nearest name, for an unknown procedure, file, heading or step
+ * @throws {WrongInput} with file, line and nearest name, for an unknown procedure, file or heading
  */
 export function runbookOf(project: Project): UserRunbook {
   const { folder, procedures } = project.runbook
@@ -49,14 +44,18 @@ export function runbookOf(project: Project): UserRunbook {
   const known = [...procedureNames(), SNAPSHOT_CHECKS]
   const inFolder = known.filter((name) => existsSync(join(folder, `${name}.md`)))
   const found = [...new Set([...inFolder, ...Object.keys(procedures)])].map((name) => {
-    const refuse: Refuse = (why, ...keys) => {
-      const place = project.placeOf(['runbook', 'procedures', name, ...keys])
+    const refuse: Refuse = (why) => {
+      const place = project.placeOf(['runbook', 'procedures', name])
       throw new WrongInput(`${place}: ${why}`)
     }
     if (!known.includes(name)) refuse(`unknown procedure; ${suggest(name, known)}`)
     const { file = `${name}.md`, ...settings } = procedures[name] ?? {}
     const procedure = { ...findFile(folder, file, refuse), ...settings }
-    if (Object.keys(settings).length > 0) checkSettings(procedure, refuse)
+    if ((procedure.hosts ?? procedure.steps) && isBuiltInFormat(readMarkdown(procedure.path))) {
+      refuse(
+        `${procedure.path} has the format of the built-in procedures, which takes no hosts or steps`,
+      )
+    }
     return [name, procedure] as const
   })
   return { ...runbook, folder, procedures: Object.fromEntries(found) }
@@ -81,11 +80,17 @@ function declarationsOf(project: Project): Omit<UserRunbook, keyof Sources> {
     .toSorted((a, b) => b.length - a.length) // one may contain another
     .map((value) => new Secret(value))
   const shell = { environment: texts(environment), isLoggedIn, mayFail }
-  return { substitutions: texts(substitutions), shell, secrets, names: siteNamesOf(project) }
+  return {
+    substitutions: texts(substitutions),
+    shell,
+    secrets,
+    names: siteNamesOf(project),
+    seededPaths: Object.keys(project.server.secrets ?? {}),
+    placeOf: project.placeOf,
+  }
 }
 
-/** @param keys below the entry of the procedure in the project file */
-type Refuse = (why: string, ...keys: KeyPath) => never
+type Refuse = (why: string) => never
 
 /** @param reference `DR.md`, or `DR.md#Everything is gone` for one section */
 function findFile(folder: string, reference: string, refuse: Refuse): UserProcedure {
@@ -97,44 +102,22 @@ function findFile(folder: string, reference: string, refuse: Refuse): UserProced
     refuse(`there is no file ${path}; ${advice}`)
   }
   if (heading === undefined) return { path }
-  const headings = headingsOf(path)
-  if (!headings.some((text) => text.includes(heading))) {
-    refuse(`${path} has no heading "${heading}"; ${suggest(heading, headings)}`)
+  try {
+    titleOf({ path, heading })
+  } catch (error) {
+    if (error instanceof WrongInput) refuse(error.message)
+    throw error
   }
   return { path, heading }
 }
 
-const headingsOf = (path: string): readonly string[] =>
-  marked
-    .lexer(readMarkdown(path))
-    .filter(isHeading)
-    .map(({ text }) => text)
+const titleOf = ({ path, heading }: UserProcedure): string =>
+  findSection(path, readParts(readMarkdown(path)), heading).title
 
 /** Splits `DR.md#Everything is gone` at the first `#`. */
 export function splitHeading(reference: string): { file: string; heading?: string } {
   const [file = '', ...rest] = reference.split('#')
   return rest.length === 0 ? { file } : { file, heading: rest.join('#') }
-}
-
-/** A setting without an effect would let the user believe that it was tested. */
-function checkSettings(procedure: UserProcedure, refuse: Refuse): void {
-  const { path, heading, steps: settings = {} } = procedure
-  if (isBuiltInFormat(readMarkdown(path))) {
-    refuse(`${path} has the format of the built-in procedures, which takes no hosts or steps`)
-  }
-  const { steps } = readFreeFormProcedure({ path, heading })
-  for (const [number, { hosts, commands }] of Object.entries(settings)) {
-    const step = steps.find((each) => String(each.number) === number)
-    if (step === undefined) refuse(`${path} has steps 1 to ${steps.length}`, 'steps', number)
-    const isManual = step.blocks.length === 0
-    if (commands !== undefined && !isManual) {
-      const why = `"${step.title}" is not a manual step; replace its commands by substitutions`
-      refuse(why, 'steps', number, 'commands')
-    }
-    if (hosts !== undefined && commands === undefined && isManual) {
-      refuse(`"${step.title}" is a manual step; add its commands`, 'steps', number, 'hosts')
-    }
-  }
 }
 
 /** `did you mean "start-nodes"?`, or all valid names when none is near. */
@@ -150,9 +133,8 @@ export function listProcedures(
   const names = new Set([...procedureNames(), ...Object.keys(runbook?.procedures ?? {})])
   return [...names].sort().map((name) => {
     const source = runbook?.procedures[name]
-    const { path = join(RUNBOOK, `${name}.md`), heading = '' } = source ?? {}
-    const title = headingsOf(path).find((text) => text.includes(heading)) ?? ''
-    return { name, title, ...(source && { file: pathFromHere(path) }) }
+    const title = titleOf(source ?? { path: join(RUNBOOK, `${name}.md`) })
+    return { name, title, ...(source && { file: pathFromHere(source.path) }) }
   })
 }
 

@@ -1,0 +1,130 @@
+import { readFileSync, writeFileSync } from 'node:fs'
+import chalk from 'chalk'
+import { Command, Option } from 'commander'
+import { WrongInput } from '../lib/wrong-input.ts'
+import { isExample, loadProject, PROJECT_FILE, type Project } from '../project/project.ts'
+import { procedureNames } from '../runbook/built-in.ts'
+import { noteOn } from '../runbook/describe-procedure.ts'
+import { mergeInto, yamlOf } from '../runbook/import/findings.ts'
+import { type FileImport, importFile } from '../runbook/import/import-file.ts'
+import { isBuiltInFormat, readMarkdown } from '../runbook/procedure.ts'
+import { SNAPSHOT_CHECKS, splitHeading, suggest } from '../runbook/user-runbook.ts'
+import { align, print, printJson } from './print.ts'
+import { PROJECT } from './run-options.ts'
+
+type Options = {
+  readonly project?: string
+  readonly as?: string
+  readonly on?: 'kubernetes'
+  readonly write?: true
+  readonly json?: true
+}
+
+export const importCommand = (): Command =>
+  new Command('import')
+    .description('say what each line of your Markdown is, and propose entries for the project file')
+    .argument('<file>', 'FILE, or FILE#HEADING for one procedure')
+    .addOption(PROJECT)
+    .option('--as <procedure>', 'the built-in procedure that it replaces')
+    .addOption(new Option('--on <target>', 'where it would run').choices(['kubernetes']))
+    .option('--write', 'add the proposals to the project file; its values and comments stay')
+    .option('--json', 'print JSON')
+    .action(runImport)
+
+function runImport(reference: string, options: Options): void {
+  const known = [...procedureNames(), SNAPSHOT_CHECKS]
+  if (options.as !== undefined && !known.includes(options.as)) {
+    throw new WrongInput(
+      `--as: there is no procedure "${options.as}"; ${suggest(options.as, known)}`,
+    )
+  }
+  const { file } = splitHeading(reference)
+  if (isBuiltInFormat(readMarkdown(file))) {
+    throw new WrongInput(
+      `${file} has the format of the built-in procedures; "./drill runbook show ${file}" checks it`,
+    )
+  }
+  const project = loadProject(options.project)
+  const imported = importFile(reference, project, options)
+  const { lines, sections, findings, needsSection, procedure } = imported
+  if (options.write) write(imported, project)
+  if (options.json) {
+    printJson({ lines, steps: procedure.steps, sections, needsSection, findings })
+    return
+  }
+  printLines(imported)
+  print('', chalk.bold('Sections with commands, and the procedure that each may replace'))
+  const rows = sections.map(({ title, line, depth, replaces = '' }) => {
+    return [`${line}`.padStart(5), '  '.repeat(Math.min(depth, 5) - 1) + title, replaces]
+  })
+  print(...(rows.length > 0 ? align(rows) : ['  none']))
+  if (needsSection) {
+    print(
+      '',
+      `Choose one procedure: ./drill runbook import "${file}#TITLE". If all sections are steps of one, write "${file}#*".`,
+    )
+  } else printFindings(imported, project, options)
+}
+
+const COLORS = {
+  command: chalk.green,
+  output: chalk.dim,
+  manual: chalk.yellow,
+  prose: chalk.dim,
+  skipped: chalk.yellow,
+  'not understood': chalk.red,
+}
+
+/** Each command has a row. Other lines of one kind share a row. */
+function printLines({ lines, procedure: { steps } }: FileImport): void {
+  const shown = lines.filter(({ rule }) => rule !== 'markup')
+  const rows = shown.filter(({ kind, line }, i) => {
+    const isSame = /^(output|manual|prose)$/.test(kind) && shown[i - 1]?.kind === kind
+    return !isSame || steps.some((step) => step.line === line)
+  })
+  for (const [i, row] of rows.entries()) {
+    for (const step of steps.filter(({ line }) => line === row.line)) {
+      print(chalk.cyan(`Step ${step.number} "${step.title}"${noteOn(step)}`))
+    }
+    const last = shown.findLast(({ line }) => line < (rows[i + 1]?.line ?? Infinity))?.line
+    const range = last === row.line ? `${last}` : `${row.line}-${last}`
+    const text = row.text.trim().replace(/^(.{70}).{3,}/, '$1 …')
+    print(`${range.padStart(9)}  ${COLORS[row.kind](row.kind.padEnd(14))}  ${text}`)
+  }
+  const counts = [...Map.groupBy(lines, ({ kind }) => kind)].map(
+    ([kind, all]) => `${all.length} ${kind}`,
+  )
+  print(`${lines.length} lines: ${counts.join(', ')}`)
+}
+
+function printFindings(
+  { findings }: FileImport,
+  { file = PROJECT_FILE }: Project,
+  options: Options,
+): void {
+  const section = (title: string, lines: readonly string[]) => {
+    if (lines.length > 0) print('', chalk.bold(title), ...lines)
+  }
+  const listed = (stops: boolean) =>
+    findings
+      .filter((each) => (stops ? each.stops : !each.stops && each.entry === undefined))
+      .map(({ line, says }) => `  line ${line}: ${says}`)
+  section('No run starts because of', listed(true))
+  section('Check', listed(false))
+  const title = options.write
+    ? `Added to ${file}, except`
+    : `Proposed for ${file}. --write adds all but`
+  section(`${title} the entries that are comments: these need your value`, yamlOf(findings))
+  if (findings.length === 0) print('', `${file} needs no further entry.`)
+}
+
+function write({ findings, needsSection }: FileImport, project: Project): void {
+  const { file } = project
+  if (file === undefined || isExample(project)) {
+    throw new WrongInput('--write needs a project file of your own; "./drill init" writes one')
+  }
+  if (findings.some(({ entry }) => entry?.keys[2] === 'NAME')) {
+    throw new WrongInput('--write needs --as, with a name from "./drill runbook list"')
+  }
+  if (!needsSection) writeFileSync(file, mergeInto(readFileSync(file, 'utf8'), findings))
+}

@@ -1,0 +1,96 @@
+import { isDeepStrictEqual } from 'node:util'
+import { type Document, isMap, isScalar, parseDocument, stringify } from 'yaml'
+import type { UserProcedure } from '../../record/plan.ts'
+import type { UserRunbook } from '../user-runbook.ts'
+
+/** Which procedure is read, and for which project. */
+export type Context = {
+  readonly source: UserProcedure
+  /** The built-in procedure that it replaces. Missing: it is run by its path. */
+  readonly name: string | undefined
+  readonly runbook: UserRunbook
+  readonly on?: 'kubernetes' | undefined
+}
+
+/** Something that a procedure needs, with the entry of the project file that provides it. */
+export type Finding = {
+  /** In the Markdown file. */
+  readonly line: number
+  readonly says: string
+  /** No run starts while it is there. Otherwise only `runbook import` reports it. */
+  readonly stops?: boolean
+  readonly entry?: Entry
+}
+
+type Entry = {
+  /** From the root of the project file. */
+  readonly keys: readonly string[]
+  readonly value: unknown
+  /** Only the user knows the value. `value` shows its form, and the entry is printed as a comment. */
+  readonly isOpen?: boolean
+}
+
+/** The keys of a procedure's entry in the project file, with these below it. */
+export const keysOf = (
+  { name = 'NAME' }: Context,
+  ...keys: readonly string[]
+): readonly string[] => ['runbook', 'procedures', name, ...keys]
+
+/** The first finding for each entry, or message. Where lines need different values, the user decides. */
+export function distinct(findings: readonly Finding[]): readonly Finding[] {
+  const groups = Map.groupBy(findings, ({ entry, says }) => entry?.keys.join('\0') ?? says)
+  return [...groups.values()].flatMap(([first, ...rest]) => {
+    if (first?.entry === undefined) return first ?? []
+    const stops = [first, ...rest].some((each) => each.stops)
+    const other = rest.find(
+      ({ entry }) => !entry?.isOpen && !isDeepStrictEqual(entry?.value, first.entry?.value),
+    )
+    if (other === undefined) return { ...first, stops }
+    const says = `${first.says}. Line ${other.line} needs another value: correct the text, or give that step "commands"`
+    return { ...first, says, stops, entry: { ...first.entry, isOpen: true } }
+  })
+}
+
+/** The entries as YAML, each with its reason as a comment. */
+export function yamlOf(findings: readonly Finding[], depth = 0): readonly string[] {
+  const inline = (value: unknown) =>
+    stringify(value, { collectionStyle: 'flow', lineWidth: 0, blockQuote: false }).trim()
+  const groups = Map.groupBy(findings, ({ entry }) => entry?.keys[depth])
+  return [...groups].flatMap(([key, group]) => {
+    const [{ line, says, entry } = { line: 0, says: '' }] = group
+    if (entry === undefined) return []
+    if (entry.keys.length === depth + 1) {
+      const text = `${entry.isOpen ? '# ' : ''}${inline(key)}: ${inline(entry.value)}`
+      return [`# Line ${line}: ${says.replaceAll('\n', ' ')}`, text]
+    }
+    return [`${inline(key)}:`, ...yamlOf(group, depth + 1).map((each) => `  ${each}`)]
+  })
+}
+
+/** Adds the entries that are not open to the text of a project file. Its values and comments stay. */
+export function mergeInto(yaml: string, findings: readonly Finding[]): string {
+  const document: Document = parseDocument(yaml)
+  for (const { line, says, entry } of findings) {
+    if (entry === undefined || entry.isOpen) continue
+    let parent: unknown = document.contents
+    for (const [i, name] of entry.keys.entries()) {
+      if (!isMap(parent)) break
+      const isLast = i === entry.keys.length - 1
+      const old: unknown = parent.get(name)
+      if (isLast && !parent.has(name)) {
+        const pair = document.createPair(name, entry.value, { flow: true })
+        if (isScalar(pair.key))
+          pair.key.commentBefore = ` Line ${line}: ${says.replaceAll('\n', ' ')}`
+        parent.add(pair)
+        parent.flow = false
+      } else if (!isLast) {
+        // `backup: DR.md` is short for `backup: { file: DR.md }`.
+        if (!isMap(old))
+          parent.set(name, document.createNode(typeof old === 'string' ? { file: old } : {}))
+        parent.flow = false
+        parent = parent.get(name)
+      }
+    }
+  }
+  return document.toString({ lineWidth: 0 })
+}

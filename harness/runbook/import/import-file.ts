@@ -1,0 +1,68 @@
+import { basename, resolve } from 'node:path'
+import type { Project } from '../../project/project.ts'
+import { procedureNames } from '../built-in.ts'
+import { readMarkdown } from '../procedure.ts'
+import { runbookOf, splitHeading } from '../user-runbook.ts'
+import { type Context, distinct, type Finding } from './findings.ts'
+import { fileEntryOf, type Imported, importProcedure, proceduresIn, rivalsIn } from './import.ts'
+import { findSection, readParts } from './markdown.ts'
+import { propose } from './propose.ts'
+import { TITLES } from './rules.ts'
+
+export type FileImport = Imported & {
+  /** The sections with commands, and the built-in procedure that each may replace. */
+  readonly sections: readonly {
+    title: string
+    line: number
+    depth: number
+    replaces: string | undefined
+  }[]
+  /** The file may have several procedures, and none is chosen. So nothing is proposed. */
+  readonly needsSection: boolean
+}
+
+type Options = { readonly as?: string | undefined; readonly on?: 'kubernetes' | undefined }
+
+/**
+ * Reads a file for `runbook import`, with the entries that the project has for it, and proposes the others.
+ * @param reference `FILE` or `FILE#HEADING`
+ * @param options `as`: the built-in procedure that it replaces. Default: by the project, the file or the title
+ * @throws {WrongInput} when the file or the heading does not exist
+ */
+export function importFile(
+  reference: string,
+  project: Project,
+  { as, on }: Options = {},
+): FileImport {
+  const { file: path, heading } = splitHeading(reference)
+  const runbook = runbookOf(project)
+  const parts = readParts(readMarkdown(path))
+  const chosen = findSection(path, parts, heading)
+  const [listed, settings] =
+    Object.entries(runbook.procedures).find(([name, each]) => {
+      const isSame = resolve(each.path) === resolve(path) && (as ?? name) === name
+      return isSame && findSection(path, parts, each.heading).parts[0] === chosen.parts[0]
+    }) ?? []
+  const byFile = procedureNames().find((each) => `${each}.md` === basename(path))
+  const byTitle = TITLES.find(([title]) => title.test(chosen.title))?.[1]
+  const name = as ?? listed ?? (heading ? (byTitle ?? byFile) : (byFile ?? byTitle))
+  const source = { ...settings, path, heading: heading ?? settings?.heading }
+  const context: Context = { source, name, runbook, on }
+  const imported = importProcedure(context)
+  const sections = proceduresIn(parts).map(({ title, parts: [first], replaces }) => {
+    return { title, line: first?.line ?? 1, depth: first?.depth ?? 1, replaces }
+  })
+  if (source.heading === undefined && rivalsIn(path, name).length > 0) {
+    return { ...imported, findings: [], sections, needsSection: true }
+  }
+  const says = name
+    ? `this text seems to replace ${name}; --as names another procedure`
+    : 'NAME is the procedure that this text replaces; give it with --as'
+  const own = [...propose(imported, context, project), ...imported.findings]
+  const needsFile = listed === undefined || !Object.hasOwn(project.runbook.procedures, listed)
+  const findings: readonly Finding[] = distinct([
+    ...(needsFile ? [fileEntryOf(context, says, chosen.parts[0]?.line)] : []),
+    ...own,
+  ])
+  return { ...imported, findings, sections, needsSection: false }
+}

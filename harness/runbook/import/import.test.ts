@@ -1,0 +1,314 @@
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { describe, expect, onTestFinished, test } from 'vitest'
+import { parse, stringify } from 'yaml'
+import { loadProject } from '../../project/project.ts'
+import { procedureNames, RUNBOOK } from '../built-in.ts'
+import { findProcedure } from '../find-procedure.ts'
+import { runbookOf } from '../user-runbook.ts'
+import { mergeInto, yamlOf } from './findings.ts'
+import { importFile } from './import-file.ts'
+import { PROPOSALS } from './propose.ts'
+import { durationIn, hostsIn, LINE_RULES, MANUAL_RULES } from './rules.ts'
+
+const sh = (text: string, language = 'sh') => `\`\`\`${language}\n${text}\n\`\`\`\n`
+
+/** A project whose `start-nodes.md` is this text. `entry`: that procedure's in the project file. */
+function projectWith(markdown: string, entry: object = {}, runbook: object = {}) {
+  const folder = mkdtempSync(join(tmpdir(), 'drill-import-'))
+  onTestFinished(() => rmSync(folder, { recursive: true }))
+  const [path, file] = [join(folder, 'start-nodes.md'), join(folder, 'vault-drill.yaml')]
+  const procedures = { 'start-nodes': entry }
+  writeFileSync(path, markdown)
+  writeFileSync(
+    file,
+    stringify({ objectives: { rto: '1h', rpo: '1h' }, runbook: { procedures, ...runbook } }),
+  )
+  return {
+    file,
+    import: (heading = '') => importFile(path + heading, loadProject(folder)),
+    /** As before a run. */
+    steps: () => findProcedure('start-nodes', { runbook: runbookOf(loadProject(folder)) }).steps,
+  }
+}
+
+describe('the example of the rule', () => {
+  test.each([...LINE_RULES, ...Object.values(MANUAL_RULES)])(
+    '$name is $kind',
+    ({ name, kind, example }) => {
+      expect(projectWith(example).import().lines).toContainEqual(
+        expect.objectContaining({ rule: name, kind }),
+      )
+    },
+  )
+
+  test.each(PROPOSALS)(
+    '$name gets an entry that the project file accepts',
+    ({ example, reason }) => {
+      const project = projectWith(sh(example))
+      const found = project.import().findings.filter(({ says }) => says === reason)
+      const [{ entry } = {}] = found
+      expect(entry).toBeDefined()
+      writeFileSync(project.file, mergeInto(readFileSync(project.file, 'utf8'), found))
+      expect(project.import().findings.some(({ says }) => says === reason)).toBe(entry?.isOpen)
+    },
+  )
+})
+
+test.each([
+  ['a prompt, with output below', sh('$ vault status\nSealed  false', 'console'), 'vault status'],
+  ['a prompt with a folder', sh('~/infra $ vault status\nok', ''), 'vault status'],
+  ['a prompt of root', sh('# vault status\nvault is up', 'console'), 'vault status'],
+  ['two prompts', sh('$ date\nToday\n$ id'), 'date\n\nid'],
+  ['a continued line', sh('$ vault kv \\\n    list a\nKeys'), 'vault kv \\\n    list a'],
+  ['a here-document', sh('$ cat > a <<EOF\n> b\n> EOF\ndone'), 'cat > a <<EOF\nb\nEOF'],
+  ['a prompt in a here-document', sh('cat <<EOF\n$ id\nEOF'), 'cat <<EOF\n$ id\nEOF'],
+  ['a comment like a command', sh('# wait until it is up\nid', 'sh'), '# wait until it is up\nid'],
+  ['an indented block', 'Do it:\n\n    vault status\n', 'vault status'],
+  ['an indented block in a list', '1. Do it:\n\n       $ vault status\n', 'vault status'],
+  ['a block in a quote', '> ```sh\n> vault status\n> ```', 'vault status'],
+  [
+    'a note of MkDocs',
+    '!!! note\n    Do it:\n\n    ```sh\n    vault status\n    ```',
+    'vault status',
+  ],
+  ['a block below a comment that has one', `<!--\n${sh('id')}-->\n${sh('date')}`, 'date'],
+])('%s runs', (_, markdown, block) => {
+  expect(
+    projectWith(markdown)
+      .steps()
+      .flatMap(({ blocks }) => blocks),
+  ).toEqual([block])
+})
+
+test('no command is changed', () => {
+  const block = `#!/bin/bash
+export BAO_ADDR=http://127.0.0.1:8200   VAULT_CACERT=/no/ca.pem VAULT_TOKEN=hvs.old
+
+main() {
+\t/usr/local/sbin/vault login hvs.old ||
+    exit
+}
+main "$@"
+exit`
+  expect(projectWith(sh(block)).steps()).toMatchObject([{ line: 2, blocks: [block] }])
+})
+
+describe('a line that looks like a command', () => {
+  const WIPE = 'rm -rf /opt/vault/data/*'
+  test.each([
+    ['in an unknown fence', sh(WIPE, 'shellscript'), WIPE],
+    ['in a block of data', sh(WIPE, 'yaml'), WIPE],
+    ['in a sentence', `Now run \`${WIPE}\` too.\n`, `\`${WIPE}\``],
+    ['over two lines of a sentence', 'Now run `rm -rf\n/opt/vault/data/*` too.\n', `\`${WIPE}\``],
+    ['in a bullet', `- Once more: \`${WIPE}\`\n`, `\`${WIPE}\``],
+    ['in a table', `| a | \`${WIPE}\` |\n`, `\`${WIPE}\``],
+    ['without any markup', `${WIPE}\n`, WIPE],
+    ['between two prompts', sh(`$ date\n${WIPE}\n$ date`), WIPE],
+    ['behind a lone #', sh(`# ${WIPE}`), `# ${WIPE}`],
+  ])('%s stops the run until it is declared', (_, text, key) => {
+    const markdown = `${text}\n${sh('id')}`
+    expect(projectWith(markdown).steps).toThrow(/start-nodes\.md:\d: not understood: .*rm -rf/)
+    const declared = (as: string) => projectWith(markdown, { lines: { [key]: as } }).steps()
+    expect(
+      declared('run')
+        .flatMap(({ blocks }) => blocks)
+        .join(),
+    ).toContain(WIPE)
+    expect(
+      declared('prose')
+        .flatMap(({ blocks }) => blocks)
+        .join(),
+    ).not.toContain(WIPE)
+    expect(
+      declared('skip')
+        .flatMap(({ blocks }) => blocks)
+        .join(),
+    ).not.toContain(WIPE)
+    expect(declared('skip').flatMap(({ substitutions = [] }) => substitutions)).toHaveLength(1)
+  })
+
+  test('is a substitution when the project calls a command output', () => {
+    const [step] = projectWith(sh('id\ndate'), { lines: { date: 'output' } }).steps()
+    expect(step).toMatchObject({ blocks: ['id'], substitutions: [{ written: 'date' }] })
+  })
+
+  test('needs a new entry when a second sentence has it', () => {
+    const markdown = `Never run \`vault operator init\`.\n\nRun \`vault operator init\`.\n${sh('id')}`
+    const { steps } = projectWith(markdown, { lines: { '`vault operator init`': 'prose' } })
+    expect(steps).toThrow(/matches nothing.*md:3: not understood/s)
+  })
+
+  const builtIn = `# A\n## Before you start\n## Procedure\n1. Look\n\n   \`\`\`sh\n   id\n   \`\`\`\n`
+  test.each([sh(WIPE), sh(`$ ${WIPE}`, 'console'), `\nThen run \`${WIPE}\`.`])(
+    'stops a file in the built-in format: %j',
+    (more) => {
+      expect(projectWith(builtIn).steps()).toHaveLength(1)
+      expect(projectWith(builtIn + more).steps).toThrow(/start-nodes\.md:10: not understood/)
+    },
+  )
+
+  test.each(procedureNames())('is not in a copy of the built-in %s', (name) => {
+    const on = /host-lost|replace-disk/.test(name) ? 'kubernetes' : undefined
+    expect(() => findProcedure(join(RUNBOOK, `${name}.md`), { on })).not.toThrow()
+  })
+})
+
+const TWO_STEPS = `## Decide\nCall Ada.\n## Start\n${sh('id')}`
+
+test.each([
+  [{ lines: { uptime: 'skip' } }, /vault-drill\.yaml:\d+: .*lines\.uptime matches nothing/],
+  [{ steps: { Decid: { takes: 0 } } }, /matches nothing here; did you mean "Decide"/],
+  [{ steps: { Decide: { hosts: 'vault-1' } } }, /"Decide" is a manual step/],
+  [{ steps: { Start: { takes: '1min' } } }, /"Start" has commands/],
+])('the entry %j is refused', (entry, message) => {
+  expect(projectWith(TWO_STEPS, entry).steps).toThrow(message)
+})
+
+test.each([
+  [{}, { blocks: [] }],
+  [{ takes: 0 }, { minutes: 0 }],
+  [{ takes: '2h' }, { minutes: 120 }],
+  [
+    { commands: 'date', hosts: 'vault-3' },
+    { blocks: ['date'], host: 'vault-3', substitutions: [{ executed: 'date' }] },
+  ],
+])('a manual step with the entry %j is %j', (Decide, step) => {
+  const [first] = projectWith(TWO_STEPS, { steps: { Decide } }).steps()
+  expect(first).toMatchObject(step)
+  expect(first?.minutes === undefined).toBe(!('takes' in Decide))
+})
+
+test.each([
+  ['That takes 2 hours.', 120],
+  ['Drive there, 45 min.', 45],
+  ['10-15 minutes', 15],
+  ['about 1h30m', 90],
+  ['Wait half an hour, then 30 seconds.', 30.5],
+  ['Allow two business days.', 2880],
+  ['If it takes 9 min, call, 3 min.', 3],
+  ['The job runs every 30 min.', undefined],
+  ['Ask a second person about `ttl=1h` and k8s.', undefined],
+])('"%s" states %s minutes', (text, count) => {
+  expect(durationIn(text)).toBe(count && count * 60_000)
+})
+
+test.each([
+  ['On each node:', 'kv-a.io kv-b.io'],
+  ['Run it on kv-b.', 'kv-b.io'],
+  ['On each of the remaining nodes', 'unclear'],
+  ['On the leader:', 'unclear'],
+  ['on all nodes except kv-a', 'unclear'],
+  ['It depends on the weather. On each node:', 'kv-a.io kv-b.io'],
+  ['On the bastion:', undefined],
+])('"%s" names the nodes %s', (text, hosts) => {
+  expect(hostsIn(text, ['kv-a.io', 'kv-b.io'])).toBe(hosts)
+})
+
+test('what follows "ssh HOST" and "sudo -i" runs in that shell, until "exit"', () => {
+  const markdown = sh('ssh <node>\nsudo -i\nid\nexit') + sh('uptime\nexit\ndate')
+  const { steps } = projectWith(markdown, {}, { substitutions: { '<node>': 'vault-2' } })
+  expect(steps().map(({ line, host, user, blocks }) => [line, host, user, ...blocks])).toEqual([
+    [4, 'vault-2', 'root', 'id'],
+    [8, 'vault-2', undefined, 'uptime'],
+    [10, undefined, undefined, 'date'],
+  ])
+})
+
+test('a prompt says on which host a command runs', () => {
+  const session = 'a@jump:~$ ssh vault-1\na@vault-1:~$ id\na@jump:~$ date\na@vault-3:~$ uptime'
+  const hosts = projectWith(sh(session))
+    .steps()
+    .map(({ host }) => host)
+  expect(hosts).toEqual(['vault-1', undefined, 'vault-3'])
+})
+
+test.each([
+  ['a placeholder', sh('ls <path>'), 'md:2: <path> has no value'],
+  ['a host that is a placeholder', sh('ssh <node>\nid'), 'md:2: <node> has no value'],
+  ['a date', sh('ls a-YYYYMMDD'), 'a-YYYYMMDD has no value'],
+  ['a variable', sh('id\nls $FOLDER'), 'md:3: $FOLDER is not set'],
+  ['a program', sh('sudo acme-restore now'), 'the sandbox has no "acme-restore"'],
+  ['a script', sh('bash scripts/restore.sh'), 'there is no script scripts/restore.sh'],
+  ['a secret', sh('vault kv get -mount=kv -field at beat'), 'no secret kv/beat'],
+  ['a bucket', sh('b=acme; aws s3api list-objects --bucket "$b"'), 'not acme'],
+  ['a syntax error', sh('true\nif true'), 'md:3: bash cannot read it'],
+  ['unclear nodes', `On the leader:\n${sh('id')}`, 'only a person can tell on which nodes'],
+  ['no nodes to unseal', sh('vault operator unseal a'), 'which nodes it unseals'],
+  ['no commands', '# Start\nAsk Ada.', '# Start: { commands: COMMANDS }'],
+  [
+    'another procedure',
+    `# A\n## Start\n${sh('id')}## Emergency Seal\n${sh('id')}`,
+    'several procedures',
+  ],
+])('a procedure with %s is refused', (_, markdown, message) => {
+  expect(projectWith(markdown).steps).toThrow(message)
+})
+
+test('a skipped program is not proposed as "true"', () => {
+  const { findings } = projectWith(sh('helm install vault\nacme-restore now')).import()
+  expect(findings).toHaveLength(2)
+  expect(parse(yamlOf(findings).join('\n'))).toEqual({ runbook: { substitutions: null } })
+})
+
+test('one text for two sets of keys is left to the user', () => {
+  const unseal = 'vault operator unseal'
+  const markdown = sh(
+    `vault operator init\n${unseal}\nvault operator raft snapshot restore a\n${unseal}`,
+  )
+  const finding = projectWith(markdown)
+    .import()
+    .findings.find(({ entry }) => entry?.keys[2] === unseal)
+  expect(finding).toMatchObject({
+    says: expect.stringContaining('Line 5'),
+    entry: { isOpen: true },
+  })
+})
+
+describe('the section', () => {
+  const markdown = `# DR\n## One node\n### Verify\n${sh('id')}## All nodes\n### Verify\n${sh('date')}\n**By hand:**\n\n${sh('uptime')}`
+  const stepsOf = (heading: string) =>
+    projectWith(markdown, { file: `start-nodes.md#${heading}` }).steps()
+
+  test.each([
+    ['One', ['id']],
+    ['All nodes#Verify', ['date', 'uptime']],
+    ['By hand', ['uptime']],
+    ['*', ['id', 'date', 'uptime']],
+  ])('"%s" has the commands %j', (heading, blocks) => {
+    expect(stepsOf(heading).flatMap((step) => step.blocks)).toEqual(blocks)
+  })
+
+  test.each([
+    ['Verify', /several headings.*"Verify" \(line 3\), "Verify" \(line 8\)/],
+    ['Restore', /no heading "Restore".*"One node" \(line 2\)/],
+  ])('"%s" is refused with those that exist', (heading, message) => {
+    expect(() => stepsOf(heading)).toThrow(message)
+  })
+})
+
+test("the proposals make a procedure run with its own names, and keep the file's comments", () => {
+  const project = projectWith(
+    sh(`export VAULT_ADDR=https://secrets.acme.io:8443
+for n in kv-a kv-b kv-c; do ssh $n.acme.internal sudo systemctl start secrets; done
+curl https://kv-a.acme.internal:8300/v1/sys/health
+aws s3 ls s3://acme-backups/
+vault login <root token>`),
+  )
+  expect(project.steps).toThrow()
+  const { findings } = project.import()
+  writeFileSync(project.file, mergeInto(`# Ours\n${readFileSync(project.file, 'utf8')}`, findings))
+  expect(project.steps()).toHaveLength(1)
+  expect(project.import().findings).toEqual([])
+  const merged = readFileSync(project.file, 'utf8')
+  expect(merged).toMatch(/^# Ours\n/)
+  expect(parse(merged)).toMatchObject(parse(yamlOf(findings).join('\n')))
+  expect(parse(merged).site).toEqual({
+    hosts: ['kv-a.acme.internal', 'kv-b.acme.internal', 'kv-c.acme.internal'],
+    address: 'https://secrets.acme.io:8443',
+    port: 8300,
+    unit: 'secrets',
+  })
+  expect(Object.keys(parse(merged).runbook.substitutions)).toEqual(['<root token>'])
+})

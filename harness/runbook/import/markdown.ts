@@ -1,0 +1,142 @@
+import { nearest } from '../../lib/nearest.ts'
+import { WrongInput } from '../../lib/wrong-input.ts'
+
+/**
+ * A heading, a code block, a paragraph or a list item. A Markdown library would not do: it loses line
+ * numbers, and does not know the indented notes of MkDocs.
+ */
+export type Part = {
+  readonly type: 'heading' | 'code' | 'paragraph' | 'bullet' | 'numbered'
+  /** Of its first line in the file, from 1. A fence is not a line of its block. */
+  readonly line: number
+  /** Without the indentation and the markers of lists and quotes. */
+  readonly lines: string[]
+  /** Of a heading: 1 to 6, and 7 for a bold title. Otherwise the indentation. */
+  readonly depth: number
+  /** Of a code block, in lower case. */
+  readonly language?: string
+}
+
+/** A heading with all that is below it, subsections included. */
+export type Section = { readonly title: string; readonly parts: readonly Part[] }
+
+const FENCE = /^([>\s]*(?:(?:[-*+]|\d+[.)]) +)?)(`{3,}|~{3,})[\s{.]*([\w-]*)[^`]*$/
+const MARKER = /^\s*(?:(?<bullet>[-*+])|(?<number>\d+[.)])|!!!|\?\?\?\+?|===) +/
+const BOLD_TITLE = /^(\*\*|__)(?!(?:note|warning|important|example|expected|output)\b)([^*]+)\1:?$/i
+/** Front matter and comments, which a reader does not see. */
+const HIDDEN = /^---\n[\s\S]*?\n---(?=\n)|(?<=^|\n)<!--[\s\S]*?-->/g
+
+/** Splits Markdown into its parts. Lines that are in none of them are empty, or markup. */
+export function readParts(markdown: string): readonly Part[] {
+  const lines = markdown.split('\n')
+  const visible = markdown.replaceAll(HIDDEN, (text) => text.replaceAll(/.+/g, '')).split('\n')
+  const parts: Part[] = []
+  let margin = 0 // where the text of the current list item begins
+  for (let i = 0; i < lines.length; i++) {
+    const text = (visible[i] ?? '').replace(/^(\s*> ?)+/, '').replace(/^\t/, '    ')
+    const depth = text.search(/\S/)
+    if (depth === -1) continue
+    const last = parts.at(-1)
+    const open = last?.type !== 'code' && last?.type !== 'heading' && endOf(last) === i
+    const [, before = '', fence, language = ''] = FENCE.exec(visible[i] ?? '') ?? []
+    const [, hashes, title = ''] = /^ {0,3}(#{1,6}) +(.*?)[ #]*$/.exec(text) ?? []
+    const [, , bold] = (!open && BOLD_TITLE.exec(text.trimEnd())) || []
+    const marker = MARKER.exec(text)
+    const line = i + 1
+    if (fence !== undefined) {
+      const indentation = new RegExp(`^[${before.includes('>') ? '>' : ''}\\s]{0,${before.length}}`)
+      const rest = lines.slice(line).map((each) => each.replace(indentation, ''))
+      const end = rest.findIndex((each) => new RegExp(`^\\s*${fence}+\\s*$`).test(each))
+      const code = end === -1 ? rest : rest.slice(0, end)
+      parts.push({
+        type: 'code',
+        line: line + 1,
+        lines: code,
+        depth,
+        language: language.toLowerCase(),
+      })
+      i += code.length + 1
+    } else if (hashes !== undefined || bold !== undefined) {
+      parts.push({ type: 'heading', line, lines: [bold ?? title], depth: hashes?.length ?? 7 })
+      margin = 0
+    } else if (/^(=+|-{3,})\s*$/.test(text)) {
+      const level = text.startsWith('=') ? 1 : 2
+      if (open && last?.type === 'paragraph')
+        parts.splice(-1, 1, { ...last, type: 'heading', depth: level })
+    } else if (!open && depth >= margin + 4) {
+      const [indentation = ''] = /^[>\s]*/.exec(lines[i] ?? '') ?? []
+      const end = lines.findIndex(
+        (each, j) => j > i && each !== '' && !each.startsWith(indentation),
+      )
+      const code = lines
+        .slice(i, end === -1 ? undefined : end)
+        .map((each) => each.slice(indentation.length))
+      parts.push({ type: 'code', line, lines: code, depth, language: '' })
+      i += code.length - 1
+    } else if (marker !== null) {
+      const { bullet, number } = marker.groups ?? {}
+      const type = number ? 'numbered' : bullet ? 'bullet' : 'paragraph'
+      parts.push({ type, line, lines: [text.slice(marker[0].length)], depth })
+      margin = marker[0].length
+    } else if (open) {
+      last?.lines.push(text.trim())
+    } else {
+      parts.push({ type: 'paragraph', line, lines: [text.trim()], depth })
+      margin = Math.min(margin, depth)
+    }
+  }
+  return parts
+}
+
+/** The number of a part's last line. */
+export const endOf = (part?: Part): number => (part ? part.line + part.lines.length - 1 : -1)
+
+/** The text of a part in one line, without emphasis, links and a final colon. */
+export const titleOf = ({ lines }: Pick<Part, 'lines'>): string =>
+  lines
+    .join(' ')
+    .replaceAll(/\[([^\]]*)\]\([^)]*\)/g, '$1')
+    .replaceAll(/(?<!\w)[*_`]{1,3}(\S.*?)[*_`]{1,3}(?!\w)/g, '$1')
+    .replaceAll(/^[#=\s]+|[=:\s]+$/g, '')
+
+/** A section for each heading and each bold title. */
+export const sectionsOf = (parts: readonly Part[]): readonly Section[] =>
+  parts.flatMap((heading, i) => {
+    if (heading.type !== 'heading') return []
+    const end = parts.findIndex(({ type, depth }, j) => {
+      return j > i && type === 'heading' && depth <= heading.depth
+    })
+    return { title: titleOf(heading), parts: parts.slice(i, end === -1 ? undefined : end) }
+  })
+
+/**
+ * The section that a reference means.
+ * @param reference a title, or a part of only one title; `Parent#Child`; `*` for the whole file
+ * @throws {WrongInput} with the titles that exist, when none or several match
+ */
+export function findSection(path: string, parts: readonly Part[], reference = '*'): Section {
+  let chosen: Section = { title: sectionsOf(parts)[0]?.title ?? path, parts }
+  for (const wanted of reference === '*' ? [] : reference.split(/(?<=\S)#/)) {
+    const all = sectionsOf(chosen.parts)
+    const exact = all.filter(({ title }) => title === titleOf({ lines: [wanted] }))
+    const found = exact.length > 0 ? exact : all.filter(({ title }) => title.includes(wanted))
+    if (found.length > 1) {
+      const advice = 'write the whole title, or PARENT#TITLE'
+      throw new WrongInput(`${path} has several headings "${wanted}"; ${advice}: ${listOf(found)}`)
+    }
+    if (found[0] === undefined) {
+      const [near] = nearest(
+        wanted,
+        all.map(({ title }) => title),
+      )
+      const advice = `${near ? `Did you mean "${near}"? ` : ''}It has: ${listOf(all) || 'none'}`
+      throw new WrongInput(`${path} has no heading "${wanted}". ${advice}`)
+    }
+    chosen = found[0]
+  }
+  return chosen
+}
+
+/** `"Restore" (line 3), "Verify" (line 9)`. */
+export const listOf = (sections: readonly Section[]): string =>
+  sections.map(({ title, parts }) => `"${title}" (line ${parts[0]?.line})`).join(', ')
