@@ -42,7 +42,7 @@ test.each<[string, string, readonly string[]]>([
       'Declare the incident (manual)',
       'Create new instances',
       'Get the newest snapshot',
-      'Restore it into the first node: sudo systemctl status vault',
+      'Restore it into the first node: sudo systemctl status secrets',
       'Restore it into the first node: export VAULT_TOKEN=<root token …',
       'Add the other nodes',
       'Close the incident (manual)',
