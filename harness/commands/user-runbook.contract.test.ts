@@ -53,6 +53,6 @@ test.each([
 
 test('a procedure that ends well and saves no backup fails', () => {
   const verdict = runWith('no-backup', 'runbook:backup')
-  expect(verdict?.because).toMatch(/^What is still as it was before backup: .* snapshots/)
+  expect(verdict?.because).toMatch(/backup did not do its job: .* nothing new is in s3:/)
   expect(verdict?.result).toBe('failed')
 })
