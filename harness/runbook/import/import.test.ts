@@ -27,7 +27,8 @@ function projectWith(markdown: string, entry: object = {}, runbook: object = {})
   )
   return {
     file,
-    import: (heading = '') => importFile(path + heading, loadProject(folder)),
+    import: (heading = '', on?: 'kubernetes') =>
+      importFile(path + heading, loadProject(folder), { on }),
     /** As before a run. */
     steps: () => findProcedure('start-nodes', { runbook: runbookOf(loadProject(folder)) }).steps,
   }
@@ -189,6 +190,7 @@ test.each([
   ['Allow two business days.', 2880],
   ['If it takes 9 min, call, 3 min.', 3],
   ['The job runs every 30 min.', undefined],
+  ['Limit the URL to 10 min.', undefined],
   ['Ask a second person about `ttl=1h` and k8s.', undefined],
 ])('"%s" states %s minutes', (text, count) => {
   expect(durationIn(text)).toBe(count && count * 60_000)
@@ -311,4 +313,19 @@ vault login <root token>`),
     unit: 'secrets',
   })
   expect(Object.keys(parse(merged).runbook.substitutions)).toEqual(['<root token>'])
+})
+
+test.each([
+  ['site', 'vault operator raft join http://kv-0.internal:8200'],
+  ['server', 'vault operator unseal "$1"'],
+])('an entry of %s is proposed only for Docker', (section, command) => {
+  const project = projectWith(sh(command))
+  const isProposed = (on?: 'kubernetes') =>
+    project.import('', on).findings.some(({ entry }) => entry?.keys[0] === section)
+  expect([isProposed(), isProposed('kubernetes')]).toEqual([true, false])
+})
+
+test('a file that jq reads is missing', () => {
+  const { findings } = projectWith(sh("key=$(jq -r '.keys[0]' ~/keys.json)")).import()
+  expect(findings.map(({ says }) => says).join()).toContain('makes ~/keys.json')
 })

@@ -169,7 +169,7 @@ function findProgram(
     return [substitute(line, says, script, `~/runbook/${basename(script)}`)]
   }
   if (PROGRAMS.has(name) && !missingOn(on).includes(name)) return []
-  const there = /^(kubectl|helm)$/.test(name) ? '. It is there with --on kubernetes' : ''
+  const there = PROGRAMS.has(name) ? `. It is there ${on ? 'without' : 'with'} --on kubernetes` : ''
   return [substitute(line, `the sandbox has no "${name}"${there}`, text)]
 }
 

@@ -107,6 +107,14 @@ export const PROPOSALS: readonly Proposal[] = [
     isOpen: true,
   },
   {
+    name: 'key-share',
+    pattern: /^(?:vault|bao) operator unseal ([\w+/=]{40,})$/,
+    reason: 'a key share of your cluster. The sandbox has other ones',
+    example: `vault operator unseal ${'0'.repeat(64)}`,
+    entry: ['runbook substitutions $1', '$(drill-secret next-$AGEkey-share)'],
+    isOpen: true,
+  },
+  {
     name: 'editor',
     pattern: /^(?:vim?|nano|emacs|sudoedit) /,
     reason: 'an editor needs a person. Name a command that makes the same change',
@@ -210,7 +218,17 @@ export function propose(
     ...proposeHosts(calls, context),
     ...proposeLogin(calls, context),
     ...findFiles(calls, context),
-  ].filter(({ entry }) => entry === undefined || !isIn(project, entry.keys, entry.value))
+  ]
+    .flatMap((finding) => (context.on === undefined ? finding : inKubernetes(finding)))
+    .filter(({ entry }) => entry === undefined || !isIn(project, entry.keys, entry.value))
+}
+
+/** The keys of `site` apply to Docker, and `seal: shamir` would rule out every scenario. */
+function inKubernetes(finding: Finding): readonly Finding[] {
+  const { line, says, entry } = finding
+  if (entry?.keys[0] === 'site') return []
+  if (entry?.keys.join('.') !== 'server.seal') return [finding]
+  return [{ line, says: `${says}, but in Kubernetes the drill has only KMS auto-unseal` }]
 }
 
 const isIn = (project: Project, keys: readonly string[], value: unknown): boolean => {
@@ -309,14 +327,17 @@ function proposeLogin(calls: readonly Call[], { runbook }: Context): readonly Fi
   return [{ line: first.line, says, entry }]
 }
 
+const READS_FILE =
+  /^(?:cd|cat|jq .*(?= \S*\w\.json$)|.* snapshot restore(?: -\S+)*) ([\w~./][\w./-]*)$/
+
 /** Files and folders that a command reads, and that no earlier one names. */
 const findFiles = (calls: readonly Call[], { source }: Context): readonly Finding[] =>
   calls.flatMap(({ all, line }, i) => {
-    const [, path] = /^(?:cd|cat|.* snapshot restore(?: -\S+)*) ([\w~./][\w./-]*)$/.exec(all) ?? []
+    const [, path] = READS_FILE.exec(all) ?? []
     if (
       path === undefined ||
       /^(\/tmp|~|~\/runbook|\.\.)\/?$/.test(path) ||
-      existsSync(join(dirname(source.path), path))
+      existsSync(join(dirname(source.path), path.replace('~/runbook/', '')))
     )
       return []
     const isMade = calls

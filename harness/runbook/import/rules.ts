@@ -247,7 +247,7 @@ const DURATION = new RegExp(
 )
 /** What makes a time a limit, a schedule or an age: "if it is down after 5 min", "every hour". */
 const NO_EFFORT =
-  /\b(if|every|each|once|per|within|older|last|past|expires?|valid|RTO|RPO|TTL|timeout|retention)\b[^.,;]*$/i
+  /\b(if|every|each|once|per|within|older|last|past|expires?|valid|RTO|RPO|TTL|timeout|limit|retention)\b[^.,;]*$/i
 const UNITS_MS = { s: seconds(1), m: minutes(1), h: hours(1), w: hours(168) }
 
 /** The sum of the durations that a text states, in milliseconds. Of a range, the upper end counts. */
