@@ -58,7 +58,7 @@ test.each<[line: string, status: number, prints: RegExp]>([
   [
     `runbook run ${badProcedure}`,
     1,
-    /bad\.md, step 1 "Fail" \(line 5\): a command ended with exit status 1$/m,
+    /bad\.md, step 1 "Fail" \(line 5\): `false` in line 7 ended with exit status 1$/m,
   ],
   ['down', 0, /^removed$/m],
   ['status', 1, /^no cluster is up/m],
