@@ -145,7 +145,15 @@ function withSubstitutions(
 function withLogins(procedure: Procedure): Procedure {
   const steps = procedure.steps.flatMap(({ login, ...step }) => [
     ...(login
-      ? [{ ...step, host: undefined, line: login.line, blocks: [`${login.text} true`] }]
+      ? [
+          {
+            ...step,
+            host: undefined,
+            user: undefined,
+            line: login.line,
+            blocks: [`${login.text} true`],
+          },
+        ]
       : []),
     step,
   ])

@@ -13,12 +13,17 @@ const folder = mkdtempSync(join(tmpdir(), 'drill-stubs-'))
 afterAll(() => rmSync(folder, { recursive: true }))
 
 /** The message for a procedure whose commands begin on line 6. Empty: it may run. */
-function check(commands: string, site: Partial<SiteNames> = {}, host?: string): string {
+function check(
+  commands: string,
+  site: Partial<SiteNames> = {},
+  host?: string,
+  user?: string,
+): string {
   const path = join(folder, 'fix.md')
   const block = `\`\`\`sh\n${commands}\n\`\`\``.replaceAll(/^/gm, '   ')
   writeFileSync(path, `# Fix\n## Before you start\n## Procedure\n1. Step\n${block}\n`)
   const procedure = readProcedure(path)
-  const steps = procedure.steps.map((step) => ({ ...step, host }))
+  const steps = procedure.steps.map((step) => ({ ...step, host, user }))
   try {
     checkStubCalls({ ...procedure, steps }, { ...DEFAULT_NAMES, ...site })
     return ''
@@ -170,4 +175,13 @@ test.each([
   ['2026-10-02 13:05', '2026-10-02T13:05:00Z'],
 ])('--since %s is %s', (word, time) => {
   expect(readSince(word, Date.parse('2026-10-02T14:00:00Z'))).toBe(Date.parse(time))
+})
+
+test.each([
+  ['vault-1', 'vault', /^$/],
+  ['vault-1', 'svc', /runs as svc.*user: svc/s],
+  [undefined, 'root', /^$/],
+  [undefined, 'vault', /"su vault" runs on a node/],
+])('on the node %s, a step in a shell of %s gets the answer %s', (host, user, message) => {
+  expect(check('id', {}, host, user)).toMatch(message)
 })

@@ -58,7 +58,24 @@ export function findUnsupportedCalls(
       walk.script(block, host ? 'node' : 'operator', ({ text }) => locate(path, line, text))
     }
   }
-  return [...walk.found.values()]
+  const strangers = steps.flatMap((step) => findUnknownUser(path, step, site) ?? [])
+  return [...strangers, ...walk.found.values()]
+}
+
+/** A step after `su - NAME` runs as that user, so its host has to have one. */
+function findUnknownUser(
+  path: string,
+  { user, host, line }: Step,
+  site: SiteNames,
+): UnsupportedCall | undefined {
+  const users = host ? ['root', site.login, site.user] : ['root']
+  if (user === undefined || users.includes(user)) return undefined
+  const error = host
+    ? new Unsupported(`this step runs as ${user}, and the nodes have only ${users.join(', ')}`, {
+        declaration: `site:\n  user: ${user}`,
+      })
+    : new NotOnNode(`su ${user}`)
+  return { path, line, text: user, error }
 }
 
 /**

@@ -31,11 +31,13 @@ export const loginAsRoot = (container: Container): Login => ({
 /**
  * Logs in to a node or a load balancer as `site.login`. The first login creates the users there, and
  * installs the stubs.
+ * @param user whose shell it is after `sudo -i` or `su`: root, the login user or the service user
  * @throws {HostUnreachable} with the message of ssh
  */
 export async function logIn(
   name: string,
   { docker, install, state }: Pick<Context, 'docker' | 'install' | 'state'>,
+  user = docker.names.login,
 ): Promise<Login> {
   const { names } = docker
   const host = sshHostsOf(names).get(name) ?? ''
@@ -58,9 +60,9 @@ export async function logIn(
   const known = state(preparations)
   known.set(key, known.get(key) ?? prepare())
   await known.get(key)
-  return names.login === 'root'
+  return user === 'root'
     ? { ...loginAsRoot(container), enter: [SESSION, 'enter', 'root'] }
-    : loginAs(names, container)
+    : loginAs(user, names, container)
 }
 
 /**
@@ -92,7 +94,7 @@ export async function enterContainer({
 
 const preparations = () => new Map<string, Promise<void>>()
 
-function loginAs({ login, user }: SiteNames, container: Container): Login {
+function loginAs(login: string, { user }: SiteNames, container: Container): Login {
   const home = `/home/${login}`
   const owner = login === user ? SERVICE_UID : LOGIN_UID
   const foldersOf = (path: string): readonly string[] =>
@@ -129,7 +131,7 @@ function usersOf({ user, login }: SiteNames, isNode: boolean): string {
     `id ${name} > /dev/null 2>&1 || { groupadd -f -g ${id} ${name} && useradd -u ${id} -g ${name} ${options} ${name}; }`
   return `set -e
 ${add(login, login === user ? SERVICE_UID : LOGIN_UID, '-m -s /bin/bash -G adm')}
-${isNode ? add(user, SERVICE_UID, '-r -s /bin/false') : ''}
+${isNode ? add(user, SERVICE_UID, '-r -m -s /bin/false') : ''}
 echo '${login} ALL=(ALL:ALL) NOPASSWD: ALL' > /etc/sudoers.d/login`
 }
 

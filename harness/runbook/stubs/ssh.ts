@@ -68,15 +68,20 @@ export const ssh: Stub<Session> = {
   },
   nested: ({ host, command }) => ({ host, command }),
   async run({ host, command, hasInput, tty }, context) {
+    let script: string
     try {
-      await logIn(host, context)
+      const { container } = await logIn(host, context)
+      // The exit status says all about a single command. A shell around it would be found by `pgrep -f`.
+      script = /[;&|(`\n]/.test(command)
+        ? await context.withCallersRules(command, container)
+        : command
     } catch (error) {
       if (error instanceof HostUnreachable) return failed(error.message, 255)
       throw error
     }
     const { names } = context.cluster
     const session = [sshHostsOf(names).get(host) ?? host, names.login, tty, hasInput ? 'yes' : 'no']
-    return { exec: [SESSION, 'open', ...session, ...(command === '' ? [] : [command])] }
+    return { exec: [SESSION, 'open', ...session, ...(script === '' ? [] : [script])] }
   },
 }
 

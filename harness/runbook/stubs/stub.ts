@@ -53,6 +53,8 @@ export type Context = {
   readonly container: Container
   /** Empty unless {@link Stub.readsInput}. */
   readonly input: Buffer
+  /** A command that runs `script` in `container` under the rules of the caller's step. */
+  withCallersRules(script: string, container: Container): Promise<string>
   /** Installs the stubs in a further container. `host`: a node, or a region's balancer. */
   install(container: Container, host: string): Promise<void>
   /** The value of `create` for this operator: what a stub keeps between its calls. */

@@ -6,7 +6,7 @@ import { type Container, isOfDocker } from '../../docker/containers.ts'
 import { maskSecrets } from '../../lib/secret.ts'
 import { isBug, messageOf } from '../../lib/until.ts'
 import type { EventLog } from '../../record/record.ts'
-import { BIN, type OpenProcess, openProcess } from '../terminal.ts'
+import { BIN, type OpenProcess, openProcess, Terminal } from '../terminal.ts'
 import { currentKeyring, Keyring } from './keys.ts'
 import { type Login, logIn } from './login.ts'
 import { type Context, done, failed, type Place, type Response, Unsupported } from './stub.ts'
@@ -19,6 +19,8 @@ type Request = {
   readonly uid: number
   readonly cwd: string
   readonly input?: string
+  /** `$DRILL_CALLS`, if the caller is a strict shell. */
+  readonly calls?: string
 }
 
 /** A program of the operator's shell. It gets its arguments, and returns what it prints. */
@@ -34,6 +36,9 @@ export class Stubs {
   readonly #tools: Readonly<Record<string, Tool>>
   /** Relays by the container in which they run. */
   readonly #relays = new Map<string, OpenProcess>()
+  /** By container: what reports the failures of `ssh HOST 'a; b'` to the step that is running. */
+  readonly #reporters = new Map<string, Promise<Terminal>>()
+  #typing: () => Terminal | undefined = () => undefined
   readonly #listeners = new Set<Listener>()
   readonly #states = new Map<unknown, unknown>()
 
@@ -70,13 +75,25 @@ export class Stubs {
     this.#relays.set(key, relay)
   }
 
-  /** Begins a procedure for `drill-secret`. @param screen all that it has printed so far */
-  watch(screen: () => string): void {
+  /**
+   * Begins a procedure.
+   * @param screen all that it has printed so far, for `drill-secret`
+   * @param typing the terminal in which a block is running
+   */
+  watch(screen: () => string, typing: () => Terminal | undefined): void {
+    this.#typing = typing
     this.#state(currentKeyring).keyring = new Keyring(this.#cluster.data, screen)
   }
 
+  /** Ends a procedure, with the commands behind `ssh` that have failed and wait for an answer. */
+  async endSessions(): Promise<void> {
+    const open = [...this.#reporters.values()]
+    this.#reporters.clear()
+    await Promise.allSettled(open.map(async (reporter) => (await reporter).kill()))
+  }
+
   /** Logs in to a node. @throws {HostUnreachable} with the message of ssh */
-  logIn = (host: string): Promise<Login> => logIn(host, this.#shared())
+  logIn = (host: string, user?: string): Promise<Login> => logIn(host, this.#shared(), user)
 
   /** Reports each call that no stub supports, until it is disposed. */
   onUnsupported(listener: Listener): Disposable {
@@ -89,7 +106,7 @@ export class Stubs {
   }
 
   async #handle(
-    { tool, args, uid, cwd, input }: Request,
+    { tool, args, uid, cwd, input, calls }: Request,
     container: Container,
     host: string,
   ): Promise<Response | { readonly needsInput: true | 'line' }> {
@@ -111,8 +128,21 @@ export class Stubs {
       cwd,
       container,
       input: Buffer.from(input ?? '', 'latin1'),
+      withCallersRules: (script: string, target: Container) =>
+        this.#withRules(script, target, calls),
     }
     return stub.run(call, Object.assign(this.#shared(), caller))
+  }
+
+  async #withRules(script: string, container: Container, calls?: string): Promise<string> {
+    const caller = this.#typing()
+    // The functions of the built-in runbook handle their failures.
+    if (!caller || !calls || calls.includes('/runbook/lib.sh\x03')) return script
+    const key = `${container.name} ${(await container.state())?.pid}`
+    const reporter =
+      this.#reporters.get(key) ?? Terminal.open((command) => openProcess(container, command))
+    this.#reporters.set(key, reporter)
+    return (await reporter).strictCommand(script, caller, calls)
   }
 
   /** The part of a stub's context that is the same for all callers. */
