@@ -45,7 +45,16 @@ const EXAMPLES: Readonly<Record<string, readonly Example[]>> = {
     ['snapshot inspect vault.snap', 'version, seal, peers, policies and mounts'],
     ['snapshot inspect s3://my-backups/', 'one line for each snapshot'],
   ],
-  runbook: [['runbook list'], ['runbook show restore-cluster'], ['runbook run replace-node']],
+  runbook: [
+    ['runbook import DR.md'],
+    ['runbook list'],
+    ['runbook show restore-cluster'],
+    ['runbook run replace-node'],
+  ],
+  'runbook import': [
+    ['runbook import DR.md', 'list its procedures'],
+    ['runbook import "DR.md#Everything is gone" --as restore-cluster --write'],
+  ],
   'runbook list': [['runbook list'], ['runbook list --project staging/']],
   'runbook show': [['runbook show restore-cluster'], ['runbook show "DR.md#Everything is gone"']],
   'runbook run': [

@@ -19,7 +19,7 @@ test.each<[string, Pick<Verdict, 'result' | 'reasons'>, boolean]>([
 test('ShellCheck gets scripts with and without a #! line, and no Python', () => {
   const scripts = shellScripts()
   expect(scripts).toEqual(
-    expect.arrayContaining(['drill', '.ci/run', 'runbook/lib.sh', 'harness/runbook/bin/sudo']),
+    expect.arrayContaining(['drill', '.ci/run', 'runbook/lib.sh', 'harness/runbook/bin/curl']),
   )
   expect(scripts).not.toContain('harness/runbook/bin/relay')
 })

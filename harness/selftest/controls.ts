@@ -383,8 +383,8 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
     edits: [
       [
         'harness/kube/chart/templates/vault.tpl',
-        'args: [/usr/local/bin/',
-        'args: [test ! -e /vault/data/vault.db || sleep 30; /usr/local/bin/',
+        'exec /usr/local/bin/',
+        'test ! -e /vault/data/vault.db || sleep 30; exec /usr/local/bin/',
       ],
     ],
     failsWith: [{ objective: 'failover', reason: 'slow-recovery' }],
