@@ -162,8 +162,8 @@ test('a procedure gets no credit for half a repair, nor for what was healed befo
     `${WRITE_BACK}
 id=$(aws kms describe-key --key-id ${cluster.names.kmsAlias} --query KeyMetadata.KeyId --output text)
 aws kms cancel-key-deletion --key-id $id
-on ${node} 'cd /etc/vault.d/tls && openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=${node} -keyout key.pem -out cert.pem'
-on ${node} systemctl reload vault`,
+on ${node} sudo openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=${node} -keyout ${cluster.paths.key} -out ${cluster.paths.cert}
+on ${node} sudo systemctl reload vault`,
   )
   await drill.runProcedure(procedure)
   await drill.checkRepairs(signal)
