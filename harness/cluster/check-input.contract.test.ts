@@ -31,7 +31,7 @@ test.for([
     'path "a" { capabilities = ["raed"] }',
     'invalid capability "raed"',
   ],
-  ['a file without cluster_addr', '', '', 'Cluster address must be set'],
+  ['a file without cluster_addr', '', '', 'cluster address must be set'],
   ['nothing else', ADDRESS, 'path "a" { capabilities = ["read"] }', undefined],
 ])('a server refuses %s', async ([, setting, policy = '', says]) => {
   const config = readUserConfig(`${SERVER}\n${setting}`, 'vault.hcl')

@@ -137,10 +137,9 @@ test('a procedure that changes nothing gets no credit', async () => {
   await drill.inject(kill('standby'))
   await drill.runProcedure(writeProcedure('nothing', 'true'))
   await drill.checkRepairs(signal)
-  expect(events.at(-1)).toMatchObject({
-    type: 'repair',
-    left: expect.stringContaining('exited with code 137'),
-  })
+  expect(events.filter(({ type }) => type === 'repair')).toMatchObject([
+    { left: expect.stringContaining('exited with code 137') },
+  ])
   expect(await drill.heal()).toEqual([])
 })
 
