@@ -7,6 +7,8 @@ import { isNamed } from '../project/objectives.ts'
 import { loadProject } from '../project/project.ts'
 import { readRequirements } from '../project/requirements.ts'
 import { readCatalogue } from '../run/catalogue.ts'
+import { findProcedure } from '../runbook/find-procedure.ts'
+import { runbookOf } from '../runbook/user-runbook.ts'
 import { CONTROLS } from './controls.ts'
 import { sabotage } from './sabotage.ts'
 
@@ -75,6 +77,14 @@ test('each control belongs to a requirement', () => {
   const used = tested.flatMap(({ controls }) => controls)
   expect(Object.keys(CONTROLS).filter((name) => !used.includes(name))).toEqual([])
 })
+
+test.for(globSync('source-documents/deficiencies/*.md', { cwd: ROOT, exclude: ['**/README.md'] }))(
+  '%s can run',
+  (file) => {
+    const on = file.endsWith('kubernetes.md') ? 'kubernetes' : undefined
+    expect(() => findProcedure(join(ROOT, file), { runbook: runbookOf(project), on })).not.toThrow()
+  },
+)
 
 test.for(Object.entries(CONTROLS))('the sabotage %s still applies', ([, { edits }]) => {
   expect(() => sabotage(ROOT, edits)).not.toThrow()
