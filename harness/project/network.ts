@@ -191,7 +191,7 @@ function readOrNothing(text: string): readonly Setting[] {
  * The `tcp` block of the listener that clients use: not one for metrics, on the port of `api_addr`,
  * and not only on loopback.
  */
-export function clientListenerOf(config: readonly Setting[]): Setting | undefined {
+function clientListenerOf(config: readonly Setting[]): Setting | undefined {
   const textAt = (block: Value, name: string) => textOf(String(settingOf(block, name)?.value ?? ''))
   const apiPort = portOf(textAt({ settings: config }, 'api_addr')) ?? DEFAULT_NAMES.port
   const rankOf = ({ value }: Setting) =>

@@ -5,7 +5,7 @@ import { innermost, readBash } from './bash.ts'
 export type MayFail = Readonly<Record<string, readonly number[]>>
 
 /** A command that is running, as bash prints it. `source`: the text in which it stands. */
-export type Call = { readonly source: string; readonly line: number; readonly command: string }
+type Call = { readonly source: string; readonly line: number; readonly command: string }
 
 /** What `strict.sh` has seen after a command. */
 export type Sighting = {

@@ -15,7 +15,7 @@ export function sshHostsOf(names: SiteNames): ReadonlyMap<string, string> {
 }
 
 /** All their names. */
-export const hostsOf = (names: SiteNames): readonly string[] => [...sshHostsOf(names).keys()]
+const hostsOf = (names: SiteNames): readonly string[] => [...sshHostsOf(names).keys()]
 
 /** Every host name that resolves in the sandbox of a project. */
 export const addressesOf = (names: SiteNames): readonly string[] => [

@@ -1,5 +1,6 @@
 # The shell of a procedure. terminal.ts is the other side. $1: the folder that both share.
 # shellcheck disable=SC1090,SC2016 # The steps are sourced; traps are expanded when they run.
+# shellcheck disable=SC2154 # The ERR trap assigns _drill_error itself.
 _drill_folder=$1
 set --
 _drill_rules=

@@ -13,7 +13,7 @@ import { type Draft, isCommand, readSteps } from './read-steps.ts'
 import { ALTERNATIVE, type Kind, TITLES } from './rules.ts'
 
 /** One line of the file, and what it is. */
-export type Line = {
+type Line = {
   readonly line: number
   readonly text: string
   readonly kind: Kind

@@ -89,7 +89,7 @@ export function readParts(markdown: string): readonly Part[] {
 }
 
 /** The number of a part's last line. */
-export const endOf = (part?: Part): number => (part ? part.line + part.lines.length - 1 : -1)
+const endOf = (part?: Part): number => (part ? part.line + part.lines.length - 1 : -1)
 
 /** The text of a part in one line, without emphasis, links and a final colon. */
 export const titleOf = ({ lines }: Pick<Part, 'lines'>): string =>

@@ -47,7 +47,7 @@ export function describeUnsupported(
  * Follows `ssh`, `sudo`, `bash -c` and the like, the functions that are called, and the scripts in the
  * procedure's folder. A word with a `$variable` is left to the run.
  */
-export function findUnsupportedCalls(
+function findUnsupportedCalls(
   { path, before, steps }: Procedure,
   site: SiteNames,
 ): readonly UnsupportedCall[] {

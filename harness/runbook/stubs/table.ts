@@ -42,7 +42,7 @@ export const stubOf = (name: string): Stub | undefined =>
   STUBS.find(({ names }) => names.includes(name))
 
 /** Programs of `bin/` by the names under which procedures call them. */
-export const PROGRAMS: Readonly<Record<string, readonly string[]>> = {
+const PROGRAMS: Readonly<Record<string, readonly string[]>> = {
   relay: [
     ...STUBS.flatMap((stub) => (stub.run && stub !== aws ? stub.names : [])),
     'relayed/aws', // `bin/aws` calls it for what the real CLI cannot do
@@ -86,7 +86,7 @@ const contentOf = (program: string): Buffer =>
   readFileSync(join(import.meta.dirname, '../bin', program))
 
 /** A program of `bin/` as files for a container, one for each of its names in `PROGRAMS`. */
-export const filesOf = (program: string): readonly File[] => {
+const filesOf = (program: string): readonly File[] => {
   const content = contentOf(program)
   const names = PROGRAMS[program] ?? []
   return names.map((name) => ({ path: `${BIN}/${name}`, content, mode: 0o755 }))

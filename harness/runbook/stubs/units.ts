@@ -10,7 +10,7 @@ const BALANCER_UNIT = 'haproxy'
 /** systemd's default of `TimeoutStartSec`. */
 const START_LIMIT_MS = seconds(90)
 
-export type ActiveState = 'active' | 'inactive' | 'failed'
+type ActiveState = 'active' | 'inactive' | 'failed'
 export type LogLine = { readonly at: Date; readonly text: string }
 
 /** A systemd unit of one host. */
