@@ -66,6 +66,7 @@ test.each([
   ['a here-document', sh('$ cat > a <<EOF\n> b\n> EOF\ndone'), 'cat > a <<EOF\nb\nEOF'],
   ['a prompt in a here-document', sh('cat <<EOF\n$ id\nEOF'), 'cat <<EOF\n$ id\nEOF'],
   ['a comment like a command', sh('# wait until it is up\nid', 'sh'), '# wait until it is up\nid'],
+  ['a path before a comment', sh('/bin/date # now\nsync'), '/bin/date # now\nsync'],
   ['an indented block', 'Do it:\n\n    vault status\n', 'vault status'],
   ['an indented block in a list', '1. Do it:\n\n       $ vault status\n', 'vault status'],
   ['a block in a quote', '> ```sh\n> vault status\n> ```', 'vault status'],
@@ -105,6 +106,7 @@ describe('a line that looks like a command', () => {
     ['over two lines of a sentence', 'Now run `rm -rf\n/opt/vault/data/*` too.\n', `\`${WIPE}\``],
     ['in a bullet', `- Once more: \`${WIPE}\`\n`, `\`${WIPE}\``],
     ['in a table', `| a | \`${WIPE}\` |\n`, `\`${WIPE}\``],
+    ['behind a check box', `- [ ] ${WIPE}\n`, WIPE],
     ['without any markup', `${WIPE}\n`, WIPE],
     ['between two prompts', sh(`$ date\n${WIPE}\n$ date`), WIPE],
     ['behind a lone #', sh(`# ${WIPE}`), `# ${WIPE}`],
@@ -128,6 +130,16 @@ describe('a line that looks like a command', () => {
         .join(),
     ).not.toContain(WIPE)
     expect(declared('skip').flatMap(({ substitutions = [] }) => substitutions)).toHaveLength(1)
+  })
+
+  test.each([
+    '$VAULT operator step-down',
+    '/opt/acme/restore latest',
+    `(${WIPE})`,
+    'sync    # flush',
+    '$ date\n/srv # ls',
+  ])('%j is not taken for output in a block without a language', (text) => {
+    expect(projectWith(sh(text, '') + sh('id')).steps).toThrow(/md:\d: not understood: /)
   })
 
   test('is a substitution when the project calls a command output', () => {

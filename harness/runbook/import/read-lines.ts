@@ -67,7 +67,7 @@ function decide(part: Part, line: number, text: string, place: Place): Piece {
 function readText(part: Part): readonly Piece[] {
   const text = part.lines.join('\n')
   const sentences = part.lines.map((each, i) => {
-    return decide(part, part.line + i, each.replace(/^(<\w+>)*(\$ )?/, ''), 'sentence')
+    return decide(part, part.line + i, each.replace(/^(\[[ xX]\] )?(<\w+>)*(\$ )?/, ''), 'sentence')
   })
   const spans = [...text.matchAll(/(`+)([^`]+)\1|<code>([^<]+)<\/code>/g)].map((match) => {
     const code = (match[2] ?? match[3] ?? '').replaceAll('\n', ' ').trim().replace(/^\$ /, '')

@@ -110,6 +110,16 @@ export const LINE_RULES: readonly LineRule[] = [
     test: (text) => looksLikeCommand(text),
   },
   {
+    name: 'shell-syntax',
+    kind: 'not understood',
+    reason: 'it begins with a variable, "(" or "!", or ends with a comment',
+    example: fenced('', '$VAULT operator step-down'),
+    places: ['plain', 'session', 'unknown-fence'],
+    test: (text) =>
+      /^"?\$[{a-zA-Z_]\S* \S|^[a-z~/][^:]*\s# \S/.test(text) ||
+      (/^[(!]/.test(text) && looksLikeCommand(text.slice(1))),
+  },
+  {
     name: 'below-prompt',
     kind: 'output',
     reason: 'it has no prompt, in a block with prompts',
@@ -122,6 +132,14 @@ export const LINE_RULES: readonly LineRule[] = [
     reason: 'it is the content of a file',
     example: fenced('hcl', 'ui = true'),
     places: ['listing'],
+  },
+  {
+    name: 'path',
+    kind: 'not understood',
+    reason: 'it may be a program or the name of a file',
+    example: fenced('', '/opt/acme/restore latest'),
+    places: ['plain', 'unknown-fence'],
+    test: (text) => /^~?\/[\w./-]*\w( \S|$)/.test(text),
   },
   {
     name: 'message',
@@ -189,9 +207,12 @@ export const REFERENCE =
 export const ALTERNATIVE =
   /^[\d. ]*((scenario|option|method|case|procedure) \w+\b[:.]|alternative|emergency|roll ?back|troubleshoot|if )/i
 
-/** `$ `, `% `, `❯ `, `~/folder $ `, `/ # `, `host:~$ `, `user@host:~$ `, `[root@host ~]# `. */
+/**
+ * `$ `, `% `, `❯ `, `~/folder $ `, `/ # `, `host:~$ `, `user@host:~$ `, `[root@host ~]# `.
+ * Not `/some/path # `: that may be a program and a comment.
+ */
 export const PROMPT =
-  /^\s*(?:\[?[\w.-]+@(?<host>[\w.-]+)[^$#%\n]{0,60}[$#%]|(?<host>[\w.-]+)(?::\S*)?[$#]|[~/]\S* [$#]|[$%❯])\s+(?=\S)/
+  /^\s*(?:\[?[\w.-]+@(?<host>[\w.-]+)[^$#%\n]{0,60}[$#%]|(?<host>[\w.-]+)(?::\S*)?[$#]|[~/]\S* \$|[~/] #|[$%❯])\s+(?=\S)/
 
 /** `<node>`, `{{ node }}`, and `vault-YYYYMMDD.snap`. */
 export const PLACEHOLDER =
