@@ -1,5 +1,5 @@
 import { forEachChild, parse, type SyntaxNode } from 'unbash'
-import { innermost, readBash } from './bash.ts'
+import { innermost, readBash, type ShellCommand } from './bash.ts'
 
 /** Exit statuses that are harmless, by the first words of a command: `{ 'vault status': [2] }`. */
 export type MayFail = Readonly<Record<string, readonly number[]>>
@@ -76,10 +76,20 @@ function runsOthers(command: string, sources: readonly string[]): boolean {
   const [statement] = parse(command).commands
   const name = statement?.command.type === 'Command' ? statement.command.name?.value : ''
   if (name === undefined) return true // x=$(…)
-  const isShell = readBash(command)
-    .commands.flatMap(({ name, words }) => [name, ...words])
-    .some((word) => /^(bash|ssh|eval|source|\.)$/.test(word))
-  return isShell || sources.some((source) => readBash(source).functions.has(name))
+  return (
+    readBash(command).commands.some(isStrictShell) ||
+    sources.some((source) => readBash(source).functions.has(name))
+  )
+}
+
+/** A shell that reads a file or its input reports no failure inside. So its status is its own. */
+function isStrictShell(command: ShellCommand): boolean {
+  if (/^(eval|source|\.)$/.test(command.name)) return true
+  const inner = innermost(command)
+  const readsScript = ({ name, words }: ShellCommand) =>
+    /^(ba)?sh$/.test(name) && !words.some((word) => /^-[a-z]*c$/.test(word))
+  const isShell = [command.name, ...command.words].some((word) => /^(bash|ssh)$/.test(word))
+  return isShell && inner.length > 0 && !inner.some(readsScript)
 }
 
 /** The entry of `mayFail` that declares a failure. */

@@ -1,10 +1,11 @@
+import { maskSecrets } from '../lib/secret.ts'
 import { findDifference, type Ran } from './expected.ts'
 import { declarationOf, type Failure, findDeclared } from './failures.ts'
 import { type Procedure, readMarkdown, type Step } from './procedure.ts'
 import type { Substitution } from './substitutions.ts'
 import { type LocatedFailure, ShellClosed, STEP_LIMIT_MS, type Terminal } from './terminal.ts'
 
-/** Nothing in it is masked. */
+/** The caller has to mask it. */
 export type BlockResult = {
   readonly ran: Ran
   /** Why the step has failed. Further lines are advice. */
@@ -55,12 +56,14 @@ function describeFailure(
   procedure: Procedure,
   step: Step,
 ): string {
-  const command = failure.command.replaceAll(/\s*\n\s*/g, ' ').slice(0, 200)
+  // A secret is no longer found once it is cut, joined or quoted.
+  const masked = maskSecrets(failure.command, procedure.secrets)
+  const command = masked.replaceAll(/\s*\n\s*/g, ' ').slice(0, 200)
   const line = lineInFile(failure, procedure, step)
   const place = line === undefined ? '' : ` in line ${line}`
   const advice =
     ADVICE.find(([pattern]) => pattern.test(output.slice(-1000)))?.[1] ??
-    `If this failure is harmless, add to runbook.may-fail in the project file: ${declarationOf(failure)}`
+    `If this failure is harmless, add to runbook.may-fail in the project file: ${declarationOf({ ...failure, command: masked })}`
   return `\`${command}\`${place} ended with exit status ${failure.status}\n${advice}`
 }
 

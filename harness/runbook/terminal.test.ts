@@ -1,8 +1,11 @@
 import { spawn } from 'node:child_process'
 import { tmpdir } from 'node:os'
 import { expect, onTestFinished, test } from 'vitest'
+import { maskSecrets, Secret } from '../lib/secret.ts'
 import { quoted } from './bash.ts'
 import { findDeclared, type MayFail } from './failures.ts'
+import { findProcedure } from './find-procedure.ts'
+import { runBlock } from './run-block.ts'
 import { type Rules, Terminal } from './terminal.ts'
 
 /** The strict shell, with the bash of this host. */
@@ -150,6 +153,11 @@ test.each([
   ['f() { ls /none; }; f', 0],
   ['env ls /none', 0],
   ["bash -c 'ls /none'", 0],
+  ["bash -ec 'ls /none'", 0],
+  ['eval ls /none', 0],
+  ['ls /none; ls /other .', 2],
+  ['ls /none; bash <(echo exit 2)', 2],
+  ["ls /none; bash -s <<< 'exit 2'", 2],
   ['ls /none-other', 2],
   ['ls /none | false', 1],
   ['ls /none; ls /other $(ls /none)', 2],
@@ -158,6 +166,19 @@ test.each([
   const rules = strict({ 'ls /none': [2], false: [2] })
   const { failure } = await run(`true\n${block}`, rules)
   expect(failure?.status ?? 0, failure?.command).toBe(exitCode)
+})
+
+test.each([
+  ['is cut with the command', 'x'.repeat(180), 'sesame-opens-the-door'],
+  ['has quotes', 'x', 'sesame"opens'],
+  ['has several lines', 'x', 'sesame\nopens'],
+])('the reason of a failure does not show a secret that %s', async (_, word, secret) => {
+  const secrets = [new Secret(secret)]
+  const procedure = { ...findProcedure('backup'), origin: 'user', secrets } as const
+  const step = { number: 1, title: '', line: 1, text: '', blocks: [`false ${word} '${secret}'`] }
+  const { why = '' } = await runBlock(await open(), procedure, step)
+  expect(why).toContain('ended with exit status 1')
+  expect(maskSecrets(why, secrets)).not.toContain('sesame')
 })
 
 test('variables and functions stay from block to block, but not those of a script', async () => {
