@@ -88,6 +88,11 @@ test('the value of a substitution is not in the plan, a title or the screen', ()
   )
 })
 
+test('a token that a substitution replaces is not in the plan', () => {
+  const runbook = runbookWith(`folder: .\nsubstitutions: { hvs.${'a'.repeat(24)}: $TOKEN }`)
+  expect(planRunbook(runbook, [])?.substitutions).toEqual(['[secret]'])
+})
+
 test('a message about a procedure does not repeat the value of a secret', () => {
   const files = { 'backup.md': '```sh\nvault status; <passphrase>\n```' }
   const runbook = runbookWith(

@@ -1,7 +1,7 @@
 import { existsSync, globSync, statSync } from 'node:fs'
 import { isAbsolute, join } from 'node:path'
 import { nearest } from '../lib/nearest.ts'
-import { Secret } from '../lib/secret.ts'
+import { maskSecrets, Secret } from '../lib/secret.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { loadProject, PROJECT_FILE, type Project, siteNamesOf } from '../project/project.ts'
 import type { RunbookPlan, SiteNames, UserProcedure } from '../record/plan.ts'
@@ -144,14 +144,16 @@ export function listProcedures(
  * @returns `undefined` when the project has no runbook
  */
 export function planRunbook(
-  { project, folder, procedures, substitutions }: UserRunbook,
+  { project, folder, procedures, substitutions, secrets }: UserRunbook,
   needed: readonly string[],
 ): RunbookPlan | undefined {
   if (folder === undefined) return undefined
   const builtIn = needed.filter(
     (name) => procedureNames().includes(name) && !Object.hasOwn(procedures, name),
   )
-  return { project, folder, procedures, substitutions: Object.keys(substitutions), builtIn }
+  // A name may be a token that the runbook has in its text.
+  const names = Object.keys(substitutions).map((name) => maskSecrets(name, secrets))
+  return { project, folder, procedures, substitutions: names, builtIn }
 }
 
 /**
