@@ -107,8 +107,9 @@ async function run(named: string | undefined, options: Options): Promise<void> {
       options: process.argv.slice(2),
       signal,
       onEvent: (event) => {
-        // The verdict has all the rest.
-        if (json || (event.type !== 'step' && event.type !== 'note')) return
+        // The verdict has all the rest, but not the last lines of a failed step.
+        const isFailedStep = event.type === 'error' && event.kind === 'step-failed'
+        if (json || (event.type !== 'step' && event.type !== 'note' && !isFailedStep)) return
         const text = describeEvent(event)
         if (text !== undefined) print(`${timeOf(event.at)}  ${text}`)
       },

@@ -74,7 +74,8 @@ const ADVICE: readonly (readonly [RegExp, string])[] = [
     'It prompts a person. Give the answer by a substitution, such as "vault operator unseal": vault operator unseal $(drill-secret next-key-share)',
   ],
   [
-    /Code: 403|missing client token/,
+    // The preflight check of `vault kv` fails so for a valid token, when the mount does not exist.
+    /Code: 403(?!.*\s+\* preflight)|missing client token/,
     'The server has refused the token. A shell starts without one. If your operators log in before this procedure, add "logged-in: true" below "runbook" in the project file',
   ],
 ]
