@@ -75,6 +75,8 @@ test.each([
     '!!! note\n    Do it:\n\n    ```sh\n    vault status\n    ```',
     'vault status',
   ],
+  ['a block between two rules', `---\n${sh('id')}---\n`, 'id'],
+  ['a block below front matter', `---\ntitle: DR\ntags:\n  - vault\n---\n${sh('id')}`, 'id'],
   ['a block below a comment that has one', `<!--\n${sh('id')}-->\n${sh('date')}`, 'date'],
 ])('%s runs', (_, markdown, block) => {
   expect(
@@ -340,4 +342,8 @@ test.each([
 test('a file that jq reads is missing', () => {
   const { findings } = projectWith(sh("key=$(jq -r '.keys[0]' ~/keys.json)")).import()
   expect(findings.map(({ says }) => says).join()).toContain('makes ~/keys.json')
+})
+
+test('a sentence that rules a node out does not choose it', () => {
+  expect(hostsIn('Do not run this on vault-2:', ['vault-1', 'vault-2'])).toBe('unclear')
 })

@@ -24,7 +24,7 @@ const FENCE = /^([>\s]*(?:(?:[-*+]|\d+[.)]) +)?)(`{3,}|~{3,})[\s{.]*([\w-]*)[^`]
 const MARKER = /^\s*(?:(?<bullet>[-*+])|(?<number>\d+[.)])|!!!|\?\?\?\+?|===) +/
 const BOLD_TITLE = /^(\*\*|__)(?!(?:note|warning|important|example|expected|output)\b)([^*]+)\1:?$/i
 /** Front matter and comments, which a reader does not see. */
-const HIDDEN = /^---\n[\s\S]*?\n---(?=\n)|(?<=^|\n)<!--[\s\S]*?-->/g
+const HIDDEN = /^---\n(?:(?:[\w-]+:|[ -]) ?[^`\n]*\n)+?---(?=\n)|(?<=^|\n)<!--[\s\S]*?-->/g
 
 /** Splits Markdown into its parts. Lines that are in none of them are empty, or markup. */
 export function readParts(markdown: string): readonly Part[] {

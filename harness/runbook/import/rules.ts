@@ -110,6 +110,26 @@ export const LINE_RULES: readonly LineRule[] = [
     test: (text) => looksLikeCommand(text),
   },
   {
+    name: 'script-name',
+    kind: 'not understood',
+    reason: 'it names a script',
+    example: 'Then run `restore.sh`.',
+    places: ['span'],
+    test: (text) => /^[\w./~-]+\.(sh|py)$/.test(text),
+  },
+  {
+    name: 'inner-command',
+    kind: 'not understood',
+    reason: 'what follows ":" or "|" looks like a command',
+    example: 'And then: vault operator step-down',
+    places: ['sentence'],
+    test: (text) =>
+      text
+        .replaceAll(/`[^`]*`/g, '')
+        .split(/: |\|/)
+        .some((part) => /\S+ \S+ \S/.test(part) && looksLikeCommand(part)),
+  },
+  {
     name: 'shell-syntax',
     kind: 'not understood',
     reason: 'it begins with a variable, "(" or "!", or ends with a comment',
@@ -292,8 +312,10 @@ export function durationIn(markdown: string): number | undefined {
  */
 export const hostsIn = (text: string, nodes: readonly string[]): string | undefined =>
   [...text.matchAll(/\bon ((?:[\w-]+(?:\.[\w-]+)* ?){1,6})/gi)]
-    .map(([, phrase = '']) => {
+    .map(({ 1: phrase = '', index }) => {
       const named = nodes.filter((node) => phrase.split(' ').some((word) => isNameOf(node, word)))
+      const isNegated = /(\b(not|never)|n['’]t)\b[^.,;]*$/i.test(text.slice(0, index))
+      if (isNegated && (named.length > 0 || NODE.test(phrase))) return 'unclear'
       if (named.length > 0)
         return /\b(except|but|or|other)\b/i.test(phrase) ? 'unclear' : named.join(' ')
       if (!NODE.test(phrase)) return undefined
