@@ -106,3 +106,12 @@ test('the project file and earlier runs are not copied to the hosts', () => {
   const { folder = '' } = runbookWith('folder: .', { 'reports/20260101T000000Z-a/plan.json': '{}' })
   expect(filesBeside(folder).map(({ path }) => basename(path))).toEqual(['DR.md'])
 })
+
+test('the entries of a procedure apply to a run, and are not in its plan', () => {
+  const files = { 'backup.md': '```sh\necho sesame\ndate\n```' }
+  const entries = 'folder: .\nprocedures: { backup: { lines: { echo sesame: skip } } }'
+  const plan = planRunbook(runbookWith(entries, files), [])
+  expect(JSON.stringify(plan)).not.toContain('sesame')
+  const { steps } = findProcedure('backup', { runbook: plan && loadRunbook(plan) })
+  expect(steps.flatMap(({ blocks }) => blocks).join()).not.toContain('sesame')
+})

@@ -153,14 +153,26 @@ export function planRunbook(
   )
   // A name may be a token that the runbook has in its text.
   const names = Object.keys(substitutions).map((name) => maskSecrets(name, secrets))
-  return { project, folder, procedures, substitutions: names, builtIn }
+  // So may a line or a command of an entry.
+  const sources = mapValues(procedures, ({ lines, steps, ...source }) => source)
+  return { project, folder, procedures: sources, substitutions: names, builtIn }
 }
 
 /**
- * The runbook of a plan. The values of its substitutions are read from the project file again. That
+ * The runbook of a plan. Its entries and substitutions are read from the project file again. That
  * file is an input of the run, so a change since the plan was made is noticed.
  * @throws {WrongInput} when the project file cannot be read
  */
 export function loadRunbook({ project, folder, procedures }: RunbookPlan): UserRunbook {
-  return { project, folder, procedures, ...declarationsOf(loadProject(project)) }
+  const loaded = runbookOf(loadProject(project))
+  const withEntries = mapValues(procedures, (source, name) => {
+    return { ...loaded.procedures[name], ...source }
+  })
+  return { ...loaded, project, folder, procedures: withEntries }
 }
+
+const mapValues = (
+  procedures: RunbookPlan['procedures'],
+  map: (source: UserProcedure, name: string) => UserProcedure,
+): RunbookPlan['procedures'] =>
+  Object.fromEntries(Object.entries(procedures).map(([name, each]) => [name, map(each, name)]))
