@@ -48,8 +48,12 @@ export const SHARES_ROTATED: Condition = {
         observe(cluster, signal, () => areAccepted(cluster, shares))
       if (await accepts(old)) throw new Error('the old shares still generate a root token')
       const now = await readStoredShares(cluster)
-      // A team may hand its shares to people, and store none.
-      if (now[0]?.reveal() === stored[0]?.reveal()) return 'refused; no new ones were stored'
+      // They may be with people, or lost.
+      if (now[0]?.reveal() === stored[0]?.reveal()) {
+        throw new Unchecked(
+          `the old shares are refused, but ${KEY_SHARES_SECRET} in Secrets Manager has no new ones to try`,
+        )
+      }
       if (!(await accepts(now)))
         throw new Error(`the new shares in ${KEY_SHARES_SECRET} are refused`)
       return 'refused; the new ones generate a root token'
