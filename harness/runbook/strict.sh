@@ -98,6 +98,8 @@ _drill_start() {
 if [[ -v BASH_EXECUTION_STRING ]]; then
   _drill_ask source "$_drill_folder/inline.$$" "$BASH_EXECUTION_STRING"
   _drill_start
+elif [[ ${0##*/} == bash && ! -v _drill_rules ]]; then
+  _drill_start # It reads its standard input, so the harness does not have the text.
 elif [[ ! -v _drill_rules ]]; then
   unset BASH_ENV DRILL_CALLS
 fi

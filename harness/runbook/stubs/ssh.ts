@@ -72,9 +72,10 @@ export const ssh: Stub<Session> = {
     try {
       const { container } = await logIn(host, context)
       // The exit status says all about a single command. A shell around it would be found by `pgrep -f`.
-      script = /[;&|(`\n]/.test(command)
-        ? await context.withCallersRules(command, container)
-        : command
+      const text = command || 'bash -l'
+      const isScript = /[;&|(`\n]|^bash\b/.test(text)
+      const strict = isScript ? await context.withCallersRules(text, container) : text
+      script = strict === text ? command : strict
     } catch (error) {
       if (error instanceof HostUnreachable) return failed(error.message, 255)
       throw error
