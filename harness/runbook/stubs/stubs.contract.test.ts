@@ -81,8 +81,12 @@ async function expectOn(host: string, rows: readonly Row[]): Promise<void> {
   )
 }
 
+const COUNT_STARTS =
+  'journalctl -u secrets --since "1 hour ago" | grep -c "secrets.*server started"'
+
 test('systemctl changes the state of the server as systemd does', () =>
   expectOn('vault-3', [
+    [`${COUNT_STARTS} > /tmp/starts`, 0], // the cluster's setup restarts its nodes
     ['sudo -u nobody systemctl stop secrets', 1, /authentication required/],
     ['systemctl is-active secrets', 0, 'active'],
     ['sudo systemctl stop secrets.service', 0],
@@ -100,7 +104,7 @@ test('systemctl changes the state of the server as systemd does', () =>
       0,
       'running',
     ],
-    ['journalctl -u secrets --since "10 min ago" | grep -c "secrets.*server started"', 0, '2'],
+    [`echo $(($(${COUNT_STARTS}) - $(cat /tmp/starts)))`, 0, '1'],
     ['journalctl -u secrets -n 3 | wc -l', 0, '3'],
     ['sudo systemctl kill -s KILL secrets; until systemctl -q is-failed secrets; do :; done', 0],
     ['sudo systemctl reset-failed; systemctl is-failed secrets', 1, 'inactive'],
