@@ -177,7 +177,7 @@ const TLS_BY_DISABLE: Readonly<Record<string, boolean>> = {
   0: true,
 }
 
-/** Whoever uses the whole configuration reports its mistakes. */
+/** Syntax errors are reported where the whole configuration is read. */
 function readOrNothing(text: string): readonly Setting[] {
   try {
     return readHcl(text)

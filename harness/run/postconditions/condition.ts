@@ -5,7 +5,7 @@ import type { ChangeRule } from '../../record/changes.ts'
 import type { EventLog } from '../../record/record.ts'
 import type { Values } from '../../runbook/substitutions.ts'
 
-/** One row of the table: what has to be true after a procedure, whoever wrote it. */
+/** One row of the table: what has to be true after a procedure, built-in or the user's. */
 export type Postcondition = {
   /** Checked in this order. The first one that is missed ends the scenario. */
   readonly conditions: readonly Condition[]
