@@ -85,7 +85,9 @@ function findUnknownUser(
 export function sourceOf(path: string, step: Step | undefined, words: readonly string[]): Source {
   const program = new RegExp(`\\b${RegExp.escape(words[0] ?? '')}\\b`)
   const { commands } = readBash(step?.blocks.join('\n') ?? '')
-  const [only, second] = commands.filter(({ text }) => program.test(text))
+  const calls = commands.filter(({ text }) => program.test(text))
+  const withAllWords = calls.filter(({ text }) => words.every((word) => text.includes(word)))
+  const [only, second] = calls.length > 1 ? withAllWords : calls
   return locate(path, step?.line ?? 1, only && !second ? only.text : words.join(' '))
 }
 
