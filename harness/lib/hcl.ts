@@ -148,3 +148,13 @@ export class NotHcl extends Error {
     this.line = line
   }
 }
+
+/** As {@link readHcl}, but a syntax error gives no settings. For callers that do not report it. */
+export function readHclOrNothing(text: string): readonly Setting[] {
+  try {
+    return readHcl(text)
+  } catch (error) {
+    if (error instanceof NotHcl) return []
+    throw error
+  }
+}

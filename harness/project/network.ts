@@ -1,4 +1,4 @@
-import { isBlock, NotHcl, readHcl, type Setting, textOf, type Value } from '../lib/hcl.ts'
+import { isBlock, readHclOrNothing, type Setting, textOf, type Value } from '../lib/hcl.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { DEFAULT_NAMES, type NetworkNames } from '../record/plan.ts'
 import type { ProjectFile } from './schema.ts'
@@ -153,7 +153,7 @@ type Listener = {
 
 /** What the listener for clients says, also by leaving a setting out. */
 function readListener(file: string): Listener | undefined {
-  const listener = clientListenerOf(readOrNothing(readText(file)))
+  const listener = clientListenerOf(readHclOrNothing(readText(file)))
   if (listener === undefined) return undefined
   const read = <T>(name: string, usual: T | undefined, parse: (text: string) => T | undefined) => {
     const setting = settingOf(listener.value, name)
@@ -175,16 +175,6 @@ const TLS_BY_DISABLE: Readonly<Record<string, boolean>> = {
   false: true,
   f: true,
   0: true,
-}
-
-/** Syntax errors are reported where the whole configuration is read. */
-function readOrNothing(text: string): readonly Setting[] {
-  try {
-    return readHcl(text)
-  } catch (error) {
-    if (error instanceof NotHcl) return []
-    throw error
-  }
 }
 
 /**

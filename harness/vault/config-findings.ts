@@ -1,4 +1,4 @@
-import { isBlock, NotHcl, readHcl, type Setting, textOf } from '../lib/hcl.ts'
+import { isBlock, readHclOrNothing, type Setting, textOf } from '../lib/hcl.ts'
 import type { Finding } from '../project/init.ts'
 
 /**
@@ -6,7 +6,7 @@ import type { Finding } from '../project/init.ts'
  * The values are not validated. A text that is neither HCL nor JSON has no findings.
  */
 export function findingsInConfig(text: string): readonly Finding[] {
-  const settings = readOrNothing(text)
+  const settings = readHclOrNothing(text)
   const peers = new Set(
     ['storage', 'backend'].flatMap((name) =>
       valuesAt(settings, name, 'raft', 'retry_join', 'leader_api_addr'),
@@ -30,15 +30,6 @@ export const kmsFinding = (id: string, from: string): Finding => ({
   value: id.replace(/^arn:.*:/, ''),
   from,
 })
-
-function readOrNothing(text: string): readonly Setting[] {
-  try {
-    return readHcl(text)
-  } catch (error) {
-    if (error instanceof NotHcl) return []
-    throw error
-  }
-}
 
 /** The texts at a path of blocks and labels. */
 function valuesAt(settings: readonly Setting[], ...[name, ...rest]: string[]): string[] {
