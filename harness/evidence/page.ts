@@ -91,7 +91,7 @@ export function answersOf(
     .flatMap(({ verdict }) => verdict.timeline.steps)
     .flatMap(({ procedure, origin }) => (origin === 'user' ? procedure : []))
   const applied = scenarios.flatMap(({ verdict }) => verdict.substitutions ?? [])
-  const substitutions = [...new Set(applied.map(describeSubstitution))]
+  const substitutions = new Map(applied.map((each) => [describeSubstitution(each), each]))
   return [
     ['How long did recovery take (RTO)?', outageOf(scenarios)],
     ['How much data was lost (RPO)?', lossOf(scenarios)],
@@ -100,11 +100,11 @@ export function answersOf(
       [...new Set(procedures)].join(', ') ||
         'None. Any procedure that ran is built into vault-drill.',
     ],
-    ...(substitutions.length > 0
+    ...(substitutions.size > 0
       ? [
           [
             'What ran differently than our runbook says?',
-            `The procedures ran ${withSubstitutions(substitutions)}: ${substitutions.join('; ')}.`,
+            `The procedures ran ${withSubstitutions([...substitutions.values()])}: ${[...substitutions.keys()].join('; ')}.`,
           ] as const,
         ]
       : []),

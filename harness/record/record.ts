@@ -82,8 +82,9 @@ export const Substitution = z.strictObject({
   /**
    * Missing: a text was replaced. `variable`: `written` is its name. `login`: the shell began with a
    * token. `failure`: the command `written` has failed, with the exit status `executed`.
+   * `unchecked`: the command `written` runs a script in which a failure would not be seen.
    */
-  kind: z.enum(['variable', 'login', 'failure']).optional(),
+  kind: z.enum(['variable', 'login', 'failure', 'unchecked']).optional(),
   written: z.string(),
   /** Empty: nothing ran in its place. */
   executed: z.string(),

@@ -1,8 +1,16 @@
 import type { Substitution } from '../record/record.ts'
 
-/** `with 3 substitutions` */
-export const withSubstitutions = ({ length }: readonly unknown[]): string =>
-  `with ${length} ${length === 1 ? 'substitution' : 'substitutions'}`
+/** `with 3 substitutions`, or `with 3 substitutions and 1 unchecked script` */
+export function withSubstitutions(all: readonly Substitution[]): string {
+  const unchecked = all.filter(({ kind }) => kind === 'unchecked').length
+  const counted = (count: number, noun: string) =>
+    count === 0 ? [] : [`${count} ${noun}${count === 1 ? '' : 's'}`]
+  const parts = [
+    ...counted(all.length - unchecked, 'substitution'),
+    ...counted(unchecked, 'unchecked script'),
+  ]
+  return `with ${parts.join(' and ')}`
+}
 
 /** One line, such as `<root token> → $(drill-secret root-token)`. */
 export function describeSubstitution({ kind, written, executed }: Substitution): string {
@@ -16,6 +24,8 @@ export function describeSubstitution({ kind, written, executed }: Substitution):
       return `the shell starts with the root token in ${before}`
     case 'failure':
       return `${before} may exit with status ${after}`
+    case 'unchecked':
+      return `not checked: a failure inside ${before}`
     default:
       return `${before || '(nothing)'} → ${after || '(nothing)'}`
   }

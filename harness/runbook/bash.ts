@@ -160,7 +160,7 @@ function operands(words: readonly string[], letters: string): readonly string[] 
 }
 
 /** Host and command of `ssh`. Its options may also stand behind the host. */
-function readSsh(words: readonly string[]): readonly [host: string, command: string] {
+export function readSsh(words: readonly string[]): readonly [host: string, command: string] {
   const letters = 'bcDEeFIiJLlmOopQRSWw'
   const [host = '', ...rest] = operands(words, letters)
   return [host.replace(/^.*@/, ''), operands(rest, letters).join(' ')]

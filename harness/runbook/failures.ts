@@ -187,7 +187,8 @@ function placesIn(source: string): readonly Place[] {
   return places
 }
 
-function contextOf(child: SyntaxNode, parent: SyntaxNode, outer: Context): Context {
+/** Whether the text handles a failure of `child`. `outer`: the context of `parent`. */
+export function contextOf(child: SyntaxNode, parent: SyntaxNode, outer: Context): Context {
   if (parent.type === 'Function') return 'plain' // its caller decides
   if (outer === 'handled') return outer
   if ('clause' in parent && child === parent.clause) return 'handled'

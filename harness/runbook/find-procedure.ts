@@ -1,5 +1,5 @@
 import { globSync, readFileSync, statSync } from 'node:fs'
-import { basename, join } from 'node:path'
+import { basename, dirname, join } from 'node:path'
 import { type File, HOME } from '../docker/containers.ts'
 import { maskSecrets } from '../lib/secret.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
@@ -25,6 +25,7 @@ import {
 } from './procedure.ts'
 import { checkStubCalls } from './stubs/check.ts'
 import { applySubstitutions, type Values } from './substitutions.ts'
+import { findUnchecked } from './unchecked.ts'
 import { runbookOf, splitHeading, suggest, type UserRunbook } from './user-runbook.ts'
 
 export type FindOptions = {
@@ -92,7 +93,8 @@ function readUserProcedure(name: string, source: UserProcedure, options: FindOpt
 }
 
 /**
- * Gives a user's procedure the text that runs, and the settings of its shell.
+ * Gives a user's procedure the text that runs, and the settings of its shell. It also names the
+ * scripts in which a failure would not be seen.
  * @param values each is a variable, and replaces the placeholder `<name>`
  * @throws {WrongInput} for a command that never ends
  */
@@ -103,6 +105,10 @@ function withSubstitutions(
 ): Procedure {
   const placeholders = Object.entries(values).map(([name, value]) => [`<${name}>`, value])
   const declared = { ...runbook.substitutions, ...Object.fromEntries(placeholders) }
+  const uncheckedIn = (executed: string) =>
+    findUnchecked(executed, dirname(procedure.path)).map((written) => {
+      return { kind: 'unchecked' as const, written, executed: written }
+    })
   const substitute = (step: Step): Step => {
     if (step.blocks.length === 0) return step
     const written = step.blocks.join('\n')
@@ -115,11 +121,14 @@ function withSubstitutions(
           `runbook:\n  substitutions:\n    ${JSON.stringify(endless)}: "true"`,
       )
     }
-    const substitutions = [...(step.substitutions ?? []), ...applied]
+    const substitutions = [...(step.substitutions ?? []), ...applied, ...uncheckedIn(executed)]
     return { written, ...step, blocks: [executed], substitutions }
   }
   const opening = procedure.before.map((block) => applySubstitutions(block, declared))
-  const openingSubstitutions = opening.flatMap(({ applied }) => applied)
+  const openingSubstitutions = opening.flatMap(({ applied, executed }) => [
+    ...applied,
+    ...uncheckedIn(executed),
+  ])
   const before = opening.map(({ executed }) => executed)
   const { environment, isLoggedIn, mayFail } = runbook.shell
   // The shell reports the executed command, and the project may name the written one.

@@ -1,9 +1,10 @@
 import { readFileSync, statSync } from 'node:fs'
-import { dirname, join, parse } from 'node:path'
+import { dirname, parse } from 'node:path'
 import { WrongInput } from '../../lib/wrong-input.ts'
 import type { SiteNames } from '../../record/plan.ts'
 import { readBash, type ShellCommand } from '../bash.ts'
 import { type Procedure, pathFromHere, type Step } from '../procedure.ts'
+import { pathBeside } from '../unchecked.ts'
 import { readOptions } from './options.ts'
 import { type Nested, NotOnNode, type Place, Unsupported } from './stub.ts'
 import { stubOf } from './table.ts'
@@ -244,9 +245,8 @@ class Walk {
     else if (stdin !== undefined) this.script(stdin.text, host, call.source, 'loop')
   }
 
-  /** A script beside the procedure: `./restore.sh`, `~/runbook/lib.sh` or `$(dirname "$0")/lib.sh`. */
   #file(written: string, { input }: Call, host: Host): void {
-    const path = join(this.#folder, written.replace(/^(\S*\/runbook|\$\(dirname .*\))\//, ''))
+    const path = pathBeside(this.#folder, written)
     if (!statSync(path, { throwIfNoEntry: false })?.isFile()) return
     const text = readFileSync(path, 'utf8')
     if (text.includes('\0') || /^#!(?!.*\b(ba|da)?sh\b)/.test(text)) return

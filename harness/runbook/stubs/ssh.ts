@@ -73,7 +73,7 @@ export const ssh: Stub<Session> = {
       const { container } = await logIn(host, context)
       // The exit status says all about a single command. A shell around it would be found by `pgrep -f`.
       const text = command || 'bash -l'
-      const isScript = /[;&|(`\n]|^bash\b/.test(text)
+      const isScript = /[;&|(`\n]|\bbash\b/.test(text)
       const strict = isScript ? await context.withCallersRules(text, container) : text
       script = strict === text ? command : strict
     } catch (error) {

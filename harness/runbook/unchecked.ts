@@ -1,0 +1,250 @@
+import { readFileSync, statSync } from 'node:fs'
+import { basename, join } from 'node:path'
+import { forEachChild, parse, type SyntaxNode } from 'unbash'
+import { readBash, readSsh, type ShellCommand, shellOf } from './bash.ts'
+import { contextOf } from './failures.ts'
+
+/**
+ * The commands of a block that run a script in which a failure can go unseen, because `strict.sh` does
+ * not follow into it and its exit status does not show it. A script whose text only a run can tell
+ * counts too.
+ * @param folder that of the procedure, with the scripts that it may call
+ * @returns each command as it is written
+ */
+export function findUnchecked(block: string, folder: string): readonly string[] {
+  const scope: Scope = { sight: 'all', folder, files: [] }
+  const { commands } = readBash(block)
+  return [...new Set(commands.filter((each) => hides(each, scope)).map(({ text }) => text))]
+}
+
+type Scope = {
+  /** What `strict.sh` sees in this shell. `errors`: only what would end it with `set -e`. */
+  readonly sight: 'all' | 'errors' | 'nothing'
+  readonly folder: string
+  /** Those that are being read. A script may call itself. */
+  readonly files: readonly string[]
+}
+
+const SHELL = /^(\/\S*\/)?(ba|da|a|z|k)?sh$/
+const INLINE = /^(-[a-z]*c[a-z]*|--command)$/
+/** Words before a command that keep the environment, and with it `strict.sh`. */
+const TRANSPARENT = /^(timeout|nohup|nice|time|command|exec|env|\d[\d.]*[smh]?|\w+=.*)$/
+/** Words that a command may follow. */
+const RUNNER = /^(timeout|nohup|nice|time|exec|env|sudo|doas|sshpass|xargs|--)$/
+
+/** Whether a command runs a script that can hide a failure. */
+function hides(command: ShellCommand, outer: Scope): boolean {
+  const words = [command.name, ...command.words]
+  // Any program may run a shell: `find -exec sh -c`, or a function around `kubectl exec`.
+  const start = words.findIndex((word, i) => {
+    const isProgram = i === 0 || words.slice(0, i).some((each) => RUNNER.test(each))
+    if (SHELL.test(word)) return isProgram || INLINE.test(words[i + 1] ?? '')
+    const isFile = i === 0 ? word.includes('/') : /\/.*\.sh$/.test(word) && isRun(words, i)
+    return isFile || (isProgram && /^(ssh|su|runuser)$/.test(basename(word)))
+  })
+  const isFollowed = words.slice(0, Math.max(start, 0)).every((word) => TRANSPARENT.test(word))
+  const scope = isFollowed ? outer : blind(outer)
+  const [program = '', ...args] = words.slice(Math.max(start, 0))
+  if (command.input === 'own' && shellOf({ ...command, input: undefined })?.user !== undefined) {
+    return hidesInInput(command, blind(outer))
+  }
+  if (SHELL.test(program)) {
+    return hidesInShell(args, command, program.endsWith('bash') ? scope : blind(scope))
+  }
+  switch (basename(program)) {
+    case 'ssh': {
+      const [host, script] = readSsh(args)
+      if (script !== '') return hidesInScript(script, scope, [], command)
+      return host !== '' && hidesInInput(command, scope)
+    }
+    case 'su':
+    case 'runuser': {
+      const at = args.findIndex((word) => INLINE.test(word))
+      if (at === -1) return hidesInInput(command, blind(scope))
+      return hidesInScript(args[at + 1] ?? '', blind(scope), [], command)
+    }
+    case '.':
+    case 'source': {
+      const file = readScript(args[0] ?? '', scope)
+      return file !== undefined && hidesInScript(file.text, file.scope)
+    }
+    case 'eval':
+      return hidesInScript(args.join(' '), withoutText(scope))
+    case 'trap':
+      return hidesInScript(args[0] ?? '', withoutText(scope))
+    case 'alias':
+      return args.some((word) =>
+        hidesInScript(word.replace(/^.*?=(['"]?)(.*)\1$/s, '$2'), withoutText(scope)),
+      )
+    case 'echo':
+    case 'printf':
+      return false
+  }
+  if (start !== -1) return hidesInProgram(program, scope)
+  // A function may pass its argument to ssh: `on vault-1 "sudo sh -c '…'"`.
+  return args.some((word) => /sh -/.test(word) && hidesInScript(word, scope))
+}
+
+/** `sudo -u vault ./restore.sh` runs the file, and `sudo chmod +x ./restore.sh` does not. */
+const isRun = (words: readonly string[], at: number): boolean =>
+  words.slice(0, at).every((word, i) => {
+    const isOption = word.startsWith('-') || /^-\w*[ug]$/.test(words[i - 1] ?? '')
+    return isOption || RUNNER.test(word) || TRANSPARENT.test(word)
+  }) || words[at - 1] === '--'
+
+const blind = (scope: Scope): Scope => ({ ...scope, sight: 'nothing' })
+
+/** Without the text, the harness cannot tell whether it handles a failure. Only bash can. */
+const withoutText = (scope: Scope): Scope =>
+  scope.sight === 'all' ? { ...scope, sight: 'errors' } : scope
+
+function hidesInShell(args: readonly string[], command: ShellCommand, scope: Scope): boolean {
+  const at = args.findIndex((arg, i) => !/^[-+]/.test(arg) && !/^-\w*o$/.test(args[i - 1] ?? ''))
+  const options = at === -1 ? args : args.slice(0, at)
+  const operand = args[at]
+  if (operand === undefined || hasOption(options, 's')) return hidesInInput(command, scope, options)
+  if (hasOption(options, 'c')) return hidesInScript(operand, scope, options, command)
+  return hidesInFile(operand, blind(scope), options)
+}
+
+const hasOption = (options: readonly string[], letter: string): boolean =>
+  options.some((option) => /^-[a-z]+$/i.test(option) && option.includes(letter))
+
+function hidesInInput(
+  { input, stdin }: ShellCommand,
+  scope: Scope,
+  options: readonly string[] = [],
+): boolean {
+  if (stdin === undefined) return input !== undefined
+  if ('file' in stdin) return hidesInFile(stdin.file, withoutText(scope), options)
+  return hidesInScript(stdin.text, withoutText(scope), options)
+}
+
+function hidesInFile(written: string, scope: Scope, options: readonly string[]): boolean {
+  const file = readScript(written, scope)
+  return file === undefined || hidesInScript(file.text, file.scope, options)
+}
+
+/** A file that is not beside the procedure is a script if its name says so. */
+function hidesInProgram(written: string, scope: Scope): boolean {
+  const file = readScript(written, blind(scope))
+  if (file === undefined) return written.endsWith('.sh')
+  if (file.text.includes('\0') || /^#!(?!.*\b(ba|da|a|z|k)?sh\b)/.test(file.text)) return false
+  return hidesInScript(file.text, file.scope, /^#!.*/.exec(file.text)?.[0].split(' '))
+}
+
+function readScript(written: string, scope: Scope): { text: string; scope: Scope } | undefined {
+  const path = pathBeside(scope.folder, written)
+  if (!statSync(path, { throwIfNoEntry: false })?.isFile()) return undefined
+  const text = scope.files.includes(path) ? '' : readFileSync(path, 'utf8')
+  return { text, scope: { ...scope, files: [...scope.files, path] } }
+}
+
+/** A script beside the procedure: `./restore.sh`, `~/runbook/lib.sh` or `$(dirname "$0")/lib.sh`. */
+export const pathBeside = (folder: string, written: string): string =>
+  join(folder, written.replace(/^(\S*\/runbook|\$\(dirname .*\))\//, ''))
+
+/**
+ * @param options of the shell, such as `-e`
+ * @param caller its input is that of the script
+ */
+function hidesInScript(
+  script: string,
+  scope: Scope,
+  options: readonly string[] = [],
+  caller?: ShellCommand,
+): boolean {
+  const { commands } = readBash(script)
+  const fed = (command: ShellCommand) =>
+    command.input === undefined
+      ? { ...command, input: caller?.input, stdin: caller?.stdin }
+      : command
+  if (commands.some((command) => hides(fed(command), scope))) return true
+  if (scope.sight === 'all') return false
+  if (commands.length === 1 && /^[$`]/.test(commands[0]?.name ?? '')) return true // sh -c "$script"
+  if (/^(\$\(|`)/.test(script)) return true
+  const isSet = ({ name }: ShellCommand) => name === 'set'
+  const firstOther = commands.findIndex((command) => !isSet(command))
+  const set = [...options, ...commands.slice(0, firstOther).flatMap(({ words }) => words)]
+  const isUnset = commands.some((each) => isSet(each) && /(^| )\+/.test(each.words.join(' ')))
+  const errexit = !isUnset && (hasOption(set, 'e') || set.includes('errexit'))
+  const reach = {
+    isLast: true,
+    stops: errexit || scope.sight === 'errors',
+    pipefail: !isUnset && set.includes('pipefail'),
+  }
+  return losesStatus(parse(script), reach, new Map())
+}
+
+/** How the failure of a command can become known. */
+type Reach = {
+  /** Its exit status becomes that of the script. */
+  readonly isLast: boolean
+  /** It ends the script, as with `set -e`. */
+  readonly stops: boolean
+  readonly pipefail: boolean
+}
+
+/** They do not fail, unless a redirection does. */
+const INFALLIBLE = /^(echo|printf|set|export|local|true|:|sleep|exit|return|trap|umask)$/
+
+/**
+ * Whether a command below `node` can fail without being handled or seen.
+ * @param functions the bodies of those that are defined so far. It adds to them.
+ */
+function losesStatus(node: SyntaxNode, reach: Reach, functions: Map<string, SyntaxNode>): boolean {
+  if (node.type === 'Function') functions.set(node.name.value, node.body)
+  // The place of a call decides whether `set -e` holds in the function.
+  const body = node.type === 'Command' && functions.get(node.name?.value ?? '')
+  const others = () => new Map([...functions].filter(([, other]) => other !== body))
+  if (body && losesStatus(body, reach, others())) return true
+  const canFail =
+    node.type === 'Command'
+      ? !INFALLIBLE.test(node.name?.value ?? ':') || node.redirects.some(isToFile)
+      : node.type === 'TestCommand' || node.type === 'ArithmeticCommand'
+  if (canFail && !reach.isLast && !reach.stops) return true
+  return childrenOf(node).some((child) => {
+    if (contextOf(child, node, 'plain') === 'handled') return false
+    return losesStatus(child, reachOf(child, node, reach), functions)
+  })
+}
+
+const isToFile = ({ operator }: { readonly operator: string }): boolean =>
+  /^&?>[>|]?$/.test(operator)
+
+function childrenOf(node: SyntaxNode): readonly SyntaxNode[] {
+  const children: SyntaxNode[] = []
+  forEachChild(node, (child) => void children.push(child))
+  return children
+}
+
+function reachOf(child: SyntaxNode, parent: SyntaxNode, outer: Reach): Reach {
+  const isLastChild = child === childrenOf(parent).at(-1)
+  const lost = { ...outer, isLast: false, stops: false }
+  // A subshell may not inherit `set -e`, but its own exit status counts.
+  const byStatus = { ...lost, isLast: outer.isLast || outer.stops }
+  switch (parent.type) {
+    case 'Script':
+    case 'CompoundList':
+      return isLastChild ? outer : { ...outer, isLast: false }
+    case 'AndOr':
+      return isLastChild ? outer : { ...outer, stops: false }
+    case 'Pipeline':
+      return isLastChild || outer.pipefail ? outer : lost
+    case 'Command':
+      return parent.name === undefined && isLastChild ? byStatus : lost // x=$(…)
+    case 'Case':
+      return child === parent.word ? lost : outer
+    case 'For':
+    case 'ArithmeticFor':
+    case 'While':
+      return isLastChild ? { ...outer, isLast: false } : lost
+    case 'Function':
+      return { ...outer, isLast: true }
+    case 'TestCommand':
+    case 'ArithmeticCommand':
+      return lost
+    default:
+      return outer
+  }
+}
