@@ -116,7 +116,10 @@ function printFindings(
     : `Proposed for ${file}. --write adds all but`
   section(`${title} the entries that are comments: these need your value`, yamlOf(findings))
   if (findings.length === 0) print('', `Nothing is proposed for ${file}.`)
-  print('', 'Next: "./drill run SCENARIO --dry-run" also checks the calls of stubs.')
+  print(
+    '',
+    'Next: "./drill run SCENARIO --dry-run" also checks hosts, units and other calls of stubs.',
+  )
 }
 
 function write({ findings, needsSection }: FileImport, project: Project): void {

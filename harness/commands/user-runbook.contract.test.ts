@@ -41,7 +41,7 @@ test.each([
     'northwind',
     'full-restore',
     'fixtures/runbooks/northwind/VAULT_DR.md',
-    [done, manual, done, done, done, done, done, manual],
+    [done, manual, manual, done, done, manual, done, done, done, manual],
   ],
 ])("a user's runbook %s, run as written", (_, runbook, scenario, procedure, steps) => {
   const verdict = runWith(runbook, scenario)

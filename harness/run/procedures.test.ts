@@ -39,9 +39,11 @@ test.each<[string, string, readonly string[]]>([
     'full-restore',
     [
       'Hourly backup',
+      'Everything is gone (manual)',
       'Declare the incident (manual)',
       'Create new instances',
       'Get the newest snapshot',
+      'Log in, and initialise the empty server. The keys … (manual)',
       'Restore it into the first node: sudo systemctl status secrets',
       'Restore it into the first node: export VAULT_TOKEN=<root token …',
       'Add the other nodes',

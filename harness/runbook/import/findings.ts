@@ -1,4 +1,3 @@
-import { isDeepStrictEqual } from 'node:util'
 import { type Document, isMap, isScalar, parseDocument, stringify } from 'yaml'
 import type { UserProcedure } from '../../record/plan.ts'
 import type { UserRunbook } from '../user-runbook.ts'
@@ -36,22 +35,18 @@ export const keysOf = (
   ...keys: readonly string[]
 ): readonly string[] => ['runbook', 'procedures', name, ...keys]
 
-/** The first finding for each entry, or message. Where lines need different values, the user decides. */
-export function distinct(findings: readonly Finding[]): readonly Finding[] {
-  const groups = Map.groupBy(findings, ({ entry, says }) => entry?.keys.join('\0') ?? says)
-  return [...groups.values()].flatMap(([first, ...rest]) => {
-    if (first?.entry === undefined) return first ?? []
-    const stops = [first, ...rest].some((each) => each.stops)
-    const other = rest.find(
-      ({ entry }) => !entry?.isOpen && !isDeepStrictEqual(entry?.value, first.entry?.value),
-    )
-    if (other === undefined) return { ...first, stops }
-    const says = `${first.says}. Line ${other.line} needs another value: correct the text, or give that step "commands"`
-    return { ...first, says, stops, entry: { ...first.entry, isOpen: true } }
-  })
-}
+export const openEntry = (keys: Entry['keys'], value: unknown): Entry => ({
+  keys,
+  value,
+  isOpen: true,
+})
 
-/** The entries as YAML, each with its reason as a comment. */
+/** Without repetitions of a message in a line. */
+export const distinct = (findings: readonly Finding[]): readonly Finding[] => [
+  ...new Map(findings.map((each) => [`${each.line} ${each.says}`, each])).values(),
+]
+
+/** The entries as YAML, each with its reason as a comment. Of two with one key, the first counts. */
 export function yamlOf(findings: readonly Finding[], depth = 0): readonly string[] {
   const inline = (value: unknown) =>
     stringify(value, { collectionStyle: 'flow', lineWidth: 0, blockQuote: false }).trim()

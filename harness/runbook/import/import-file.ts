@@ -7,7 +7,7 @@ import { type Context, distinct, type Finding } from './findings.ts'
 import { fileEntryOf, type Imported, importProcedure, proceduresIn, rivalsIn } from './import.ts'
 import { findSection, readParts } from './markdown.ts'
 import { propose } from './propose.ts'
-import { TITLES } from './rules.ts'
+import { replacedBy } from './rules.ts'
 
 export type FileImport = Imported & {
   /** The sections with commands, and the built-in procedure that each may replace. */
@@ -44,13 +44,13 @@ export function importFile(
       return isSame && findSection(path, parts, each.heading).parts[0] === chosen.parts[0]
     }) ?? []
   const byFile = procedureNames().find((each) => `${each}.md` === basename(path))
-  const byTitle = TITLES.find(([title]) => title.test(chosen.title))?.[1]
+  const byTitle = replacedBy(chosen.title)
   const name = as ?? listed ?? (heading ? (byTitle ?? byFile) : (byFile ?? byTitle))
   const source = { ...settings, path, heading: heading ?? settings?.heading }
   const context: Context = { source, name, runbook, on }
   const imported = importProcedure(context)
-  const sections = proceduresIn(parts).map(({ title, parts: [first], replaces }) => {
-    return { title, line: first?.line ?? 1, depth: first?.depth ?? 1, replaces }
+  const sections = proceduresIn(parts).map(({ title, parts: [first] }) => {
+    return { title, line: first?.line ?? 1, depth: first?.depth ?? 1, replaces: replacedBy(title) }
   })
   if (source.heading === undefined && rivalsIn(path, name).length > 0) {
     return { ...imported, findings: [], sections, needsSection: true }
@@ -58,7 +58,7 @@ export function importFile(
   const says = name
     ? `this text seems to replace ${name}; --as names another procedure`
     : 'NAME is the procedure that this text replaces; give it with --as'
-  const own = [...propose(imported, context, project), ...imported.findings]
+  const own = [...propose(imported.procedure.steps, context, project), ...imported.findings]
   const needsFile = listed === undefined || !Object.hasOwn(project.runbook.procedures, listed)
   const findings: readonly Finding[] = distinct([
     ...(needsFile ? [fileEntryOf(context, says, chosen.parts[0]?.line)] : []),

@@ -10,7 +10,7 @@ import { runbookOf } from '../user-runbook.ts'
 import { mergeInto, yamlOf } from './findings.ts'
 import { importFile } from './import-file.ts'
 import { PROPOSALS } from './propose.ts'
-import { durationIn, hostsIn, LINE_RULES, MANUAL_RULES } from './rules.ts'
+import { durationIn, hostsIn, LINE_RULES } from './rules.ts'
 
 const sh = (text: string, language = 'sh') => `\`\`\`${language}\n${text}\n\`\`\`\n`
 
@@ -35,14 +35,11 @@ function projectWith(markdown: string, entry: object = {}, runbook: object = {})
 }
 
 describe('the example of the rule', () => {
-  test.each([...LINE_RULES, ...Object.values(MANUAL_RULES)])(
-    '$name is $kind',
-    ({ name, kind, example }) => {
-      expect(projectWith(example).import().lines).toContainEqual(
-        expect.objectContaining({ rule: name, kind }),
-      )
-    },
-  )
+  test.each(LINE_RULES)('$name is $kind', ({ name, kind, example }) => {
+    expect(projectWith(example).import().lines).toContainEqual(
+      expect.objectContaining({ rule: name, kind }),
+    )
+  })
 
   test.each(PROPOSALS)(
     '$name gets an entry that the project file accepts',
@@ -59,11 +56,10 @@ describe('the example of the rule', () => {
 
 test.each([
   ['a prompt, with output below', sh('$ vault status\nSealed  false', 'console'), 'vault status'],
-  ['a prompt with a folder', sh('~/infra $ vault status\nok', ''), 'vault status'],
-  ['a prompt of root', sh('# vault status\nvault is up', 'console'), 'vault status'],
+  ['a prompt with a folder', sh('~/infra $ vault status\nOK', ''), 'vault status'],
   ['two prompts', sh('$ date\nToday\n$ id'), 'date\n\nid'],
   ['a continued line', sh('$ vault kv \\\n    list a\nKeys'), 'vault kv \\\n    list a'],
-  ['a here-document', sh('$ cat > a <<EOF\n> b\n> EOF\ndone'), 'cat > a <<EOF\nb\nEOF'],
+  ['a here-document', sh('$ cat > a <<EOF\n> b\n> EOF\nDone'), 'cat > a <<EOF\nb\nEOF'],
   ['a prompt in a here-document', sh('cat <<EOF\n$ id\nEOF'), 'cat <<EOF\n$ id\nEOF'],
   ['a comment like a command', sh('# wait until it is up\nid', 'sh'), '# wait until it is up\nid'],
   ['a path before a comment', sh('/bin/date # now\nsync'), '/bin/date # now\nsync'],
@@ -144,6 +140,23 @@ describe('a line that looks like a command', () => {
     expect(projectWith(sh(text, '') + sh('id')).steps).toThrow(/md:\d: not understood: /)
   })
 
+  test.each([
+    'acme-restore now',
+    'acme-restore',
+    '# acme-restore now',
+    'Restore.sh now',
+    'a=1 acme',
+  ])('%j is not taken for output in a block with prompts', (text) => {
+    const markdown = sh(`$ date\n${text}\n$ id`)
+    expect(projectWith(markdown).steps).toThrow('md:3: not understood: ')
+    expect(projectWith(markdown, { lines: { [text]: 'output' } }).steps()).toHaveLength(1)
+  })
+
+  test('behind the prompt of root is not taken for a comment', () => {
+    const { steps } = projectWith(sh('# vault status\nSealed false', 'console') + sh('id'))
+    expect(steps).toThrow('md:2: not understood: ')
+  })
+
   test('is a substitution when the project calls a command output', () => {
     const [step] = projectWith(sh('id\ndate'), { lines: { date: 'output' } }).steps()
     expect(step).toMatchObject({ blocks: ['id'], substitutions: [{ written: 'date' }] })
@@ -196,13 +209,36 @@ test.each([
 })
 
 test.each([
+  [`Drive to the data centre.\n${sh('id')}`, ['manual', 'id']],
+  [`Call Ada, and then run:\n${sh('id')}`, ['manual', 'id']],
+  [`Once the board has agreed:\n${sh('id')}`, ['manual', 'id']],
+  [`${sh('id')}Swap the disk.\n\nStart it:\n${sh('date')}`, ['id', 'manual', 'date']],
+  [`1. Call Ada.\n2. Start it.\n${sh('id')}`, ['manual', 'id']],
+  [`Create peers.json:\n${sh('[]', 'json')}${sh('id')}`, ['manual', 'id']],
+  [`Click "Restore":\n${sh('Restored', 'text')}${sh('id')}`, ['manual', 'id']],
+  [sh('# STEP 1: Call Ada\n# STEP 2\nid'), ['manual', '# STEP 2\nid']],
+  [`Start it:\n${sh('id')}Expected output:\n${sh('Done', 'text')}`, ['id']],
+  [`## Overview\nThree hosts.\n## Start\n${sh('id')}`, ['id']],
+])('%j has the steps %j, none with a duration', (markdown, expected) => {
+  const steps = projectWith(markdown).steps()
+  expect(steps.map(({ blocks }) => blocks[0] ?? 'manual')).toEqual(expected)
+  expect(steps.filter(({ minutes }) => minutes !== undefined)).toEqual([])
+})
+
+test('a paragraph that the project calls prose is no step', () => {
+  const { steps } = projectWith(`It is safe.\n${sh('id')}`, { lines: { 'It is safe.': 'prose' } })
+  expect(steps()).toHaveLength(1)
+})
+
+test.each([
   ['That takes 2 hours.', 120],
   ['Drive there, 45 min.', 45],
   ['10-15 minutes', 15],
-  ['about 1h30m', 90],
-  ['Wait half an hour, then 30 seconds.', 30.5],
-  ['Allow two business days.', 2880],
-  ['If it takes 9 min, call, 3 min.', 3],
+  ['Call, 3 min. Wait 30 seconds.', 3.5],
+  ['about 1h30m', undefined],
+  ['Wait half an hour, then 30 seconds.', undefined],
+  ['Call, 3 min. Allow 2 business days.', undefined],
+  ['If it takes 9 min, call, 3 min.', undefined],
   ['The job runs every 30 min.', undefined],
   ['Limit the URL to 10 min.', undefined],
   ['Ask a second person about `ttl=1h` and k8s.', undefined],
@@ -268,19 +304,15 @@ test('a skipped program is not proposed as "true"', () => {
   expect(parse(yamlOf(findings).join('\n'))).toEqual({ runbook: { substitutions: null } })
 })
 
-test('one text for two sets of keys is left to the user', () => {
-  const unseal = 'vault operator unseal'
-  const markdown = sh(
-    `vault operator init\n${unseal}\nvault operator raft snapshot restore a\n${unseal}`,
-  )
-  const finding = projectWith(markdown)
-    .import()
-    .findings.find(({ entry }) => entry?.keys[2] === unseal)
-  expect(finding).toMatchObject({
-    says: expect.stringContaining('Line 5'),
-    entry: { isOpen: true },
-  })
-})
+test.each(['vault operator unseal', 'vault operator unseal <key>', 'vault login <root token>'])(
+  'the user says which secret "%s" gets',
+  (command) => {
+    const { findings } = projectWith(sh(command)).import()
+    expect(findings.filter(({ entry }) => entry?.keys[1] === 'substitutions')).toMatchObject([
+      { entry: { value: expect.stringContaining('drill-secret'), isOpen: true } },
+    ])
+  },
+)
 
 describe('the section', () => {
   const markdown = `# DR\n## One node\n### Verify\n${sh('id')}## All nodes\n### Verify\n${sh('date')}\n**By hand:**\n\n${sh('uptime')}`
@@ -304,44 +336,30 @@ describe('the section', () => {
   })
 })
 
-test("the proposals make a procedure run with its own names, and keep the file's comments", () => {
-  const project = projectWith(
-    sh(`export VAULT_ADDR=https://secrets.acme.io:8443
-for n in kv-a kv-b kv-c; do ssh $n.acme.internal sudo systemctl start secrets; done
-curl https://kv-a.acme.internal:8300/v1/sys/health
-aws s3 ls s3://acme-backups/
-vault login <root token>`),
-  )
+test('the proposals are added to the project file, and its comments stay', () => {
+  const project = projectWith(sh('sudo systemctl start vault\nvault status\nvault secrets list'))
   expect(project.steps).toThrow()
   const { findings } = project.import()
   writeFileSync(project.file, mergeInto(`# Ours\n${readFileSync(project.file, 'utf8')}`, findings))
-  expect(project.steps()).toHaveLength(1)
-  expect(project.import().findings).toEqual([])
   const merged = readFileSync(project.file, 'utf8')
   expect(merged).toMatch(/^# Ours\n/)
   expect(parse(merged)).toMatchObject(parse(yamlOf(findings).join('\n')))
-  expect(parse(merged).site).toEqual({
-    hosts: ['kv-a.acme.internal', 'kv-b.acme.internal', 'kv-c.acme.internal'],
-    address: 'https://secrets.acme.io:8443',
-    port: 8300,
-    unit: 'secrets',
-  })
-  expect(Object.keys(parse(merged).runbook.substitutions)).toEqual(['<root token>'])
+  expect(parse(merged).runbook).toMatchObject({ 'may-fail': { 'vault status': [2] } })
+  expect(project.steps()).toMatchObject([{ host: 'down' }])
 })
 
-test.each([
-  ['site', 'vault operator raft join http://kv-0.internal:8200'],
-  ['server', 'vault operator unseal "$1"'],
-])('an entry of %s is proposed only for Docker', (section, command) => {
-  const project = projectWith(sh(command))
+test('no name of the site is copied from the procedure', () => {
+  const project = projectWith(sh('curl https://kv.acme.io/v1/sys/health\naws s3 ls s3://acme/'))
+  const before = readFileSync(project.file, 'utf8')
+  expect(project.steps).toThrow(/# address: https:..kv.acme.io.*# location: s3:..acme/s)
+  expect(mergeInto(before, project.import().findings)).toBe(before)
+})
+
+test('key shares are proposed only for Docker', () => {
+  const project = projectWith(sh('vault operator unseal "$1"'))
   const isProposed = (on?: 'kubernetes') =>
-    project.import('', on).findings.some(({ entry }) => entry?.keys[0] === section)
+    project.import('', on).findings.some(({ entry }) => entry?.keys[0] === 'server')
   expect([isProposed(), isProposed('kubernetes')]).toEqual([true, false])
-})
-
-test('a file that jq reads is missing', () => {
-  const { findings } = projectWith(sh("key=$(jq -r '.keys[0]' ~/keys.json)")).import()
-  expect(findings.map(({ says }) => says).join()).toContain('makes ~/keys.json')
 })
 
 test('a sentence that rules a node out does not choose it', () => {

@@ -5,12 +5,12 @@ import { minutes } from '../../lib/time.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
 import { RUNBOOK } from '../built-in.ts'
 import { type Procedure, pathFromHere, readMarkdown, type Step } from '../procedure.ts'
-import { type Context, distinct, type Finding, keysOf, yamlOf } from './findings.ts'
+import { type Context, distinct, type Finding, keysOf, openEntry, yamlOf } from './findings.ts'
 import { findSection, listOf, type Part, readParts, type Section, sectionsOf } from './markdown.ts'
 import { findNeeds } from './needs.ts'
-import { type Piece, readPieces } from './read-lines.ts'
-import { type Draft, isCommand, readSteps } from './read-steps.ts'
-import { ALTERNATIVE, type Kind, TITLES } from './rules.ts'
+import { isCommand, type Piece, readPieces } from './read-lines.ts'
+import { type Draft, readSteps } from './read-steps.ts'
+import { ALTERNATIVE, type Kind, replacedBy } from './rules.ts'
 
 /** One line of the file, and what it is. */
 type Line = {
@@ -37,7 +37,7 @@ export function importProcedure(context: Context): Imported {
   const markdown = readMarkdown(path)
   const { title, parts } = findSection(path, readParts(markdown), heading)
   const pieces = readPieces(parts, source.lines)
-  const drafts = readSteps(parts, pieces, {
+  const drafts = readSteps(pieces, {
     nodes: runbook.names.hosts,
     substitutions: runbook.substitutions,
   })
@@ -60,7 +60,7 @@ export function importProcedure(context: Context): Imported {
       before: [],
       steps,
     },
-    lines: accountOf(markdown, parts, pieces, drafts),
+    lines: accountOf(markdown, parts, pieces),
     findings: distinct(findings).toSorted((a, b) => a.line - b.line),
   }
 }
@@ -93,38 +93,24 @@ export function refuseToRun(findings: readonly Finding[], context: Context): voi
   throw new WrongInput([...places, ...(yaml.length > 0 ? advice : []), more].join('\n'))
 }
 
-/** The sections with commands, each with the built-in procedure that it may replace. */
-export function proceduresIn(
-  parts: readonly Part[],
-): readonly (Section & { readonly replaces: string | undefined })[] {
-  const pieces = readPieces(parts).filter(
-    (piece) => isCommand(piece) || piece.kind === 'not understood',
-  )
-  return sectionsOf(parts)
-    .filter((section) => pieces.some(({ part }) => section.parts.includes(part)))
-    .map((section) => ({
-      ...section,
-      replaces: TITLES.find(([title]) => title.test(section.title))?.[1],
-    }))
+/** The sections with commands. */
+export function proceduresIn(parts: readonly Part[]): readonly Section[] {
+  const pieces = readPieces(parts).filter(({ kind }) => /command|not understood/.test(kind))
+  return sectionsOf(parts).filter((each) => pieces.some(({ part }) => each.parts.includes(part)))
 }
 
 /**
  * The sections of a file that may have several procedures; none if it has one. Sections are the steps of
- * one procedure only in a file with its name, such as `backup.md`, or with titles such as "Step 1".
+ * one procedure only in a file with its name, such as `backup.md`.
  */
 export function rivalsIn(path: string, name: string | undefined): readonly Section[] {
   const all = proceduresIn(readParts(readMarkdown(path)))
-  const leaves = all.filter(
-    ({ parts }) =>
-      !all.some((each) => each.parts[0] !== parts[0] && parts.includes(each.parts[0] as Part)),
-  )
-  const jobs = new Set(leaves.map(({ replaces }) => replaces))
+  const leaves = all.filter(({ parts }, i) => !parts.some((part) => part === all[i + 1]?.parts[0]))
+  const jobs = leaves.map(({ title }) => replacedBy(title))
   const isMixed =
     all.slice(1).some(({ title }) => ALTERNATIVE.test(title)) ||
-    (jobs.has('backup') && jobs.has('restore-cluster'))
-  const areSteps =
-    basename(path) === `${name}.md` || leaves.every(({ title }) => /^step \d/i.test(title))
-  return leaves.length > 1 && (isMixed || !areSteps) ? all : []
+    (jobs.includes('backup') && jobs.includes('restore-cluster'))
+  return leaves.length > 1 && (isMixed || basename(path) !== `${name}.md`) ? all : []
 }
 
 /** @throws {WrongInput} with the sections, when a file with several procedures is named without one */
@@ -162,7 +148,8 @@ export function checkBuiltInFormat({ path, before, steps }: Procedure, context: 
         part.type === 'code' || !ours.includes(part.lines[line - part.line] ?? ''),
     )
     .map((piece): Piece => {
-      const isRead = piece.rule === 'project' ? !isCommand(piece) : /output|prose/.test(piece.kind)
+      const isRead =
+        piece.rule === 'project' ? !isCommand(piece) : /output|prose|manual/.test(piece.kind)
       return isRead ? piece : { ...piece, kind: 'not understood', reason }
     })
   refuseToRun(findUnaccounted(pieces, context), context)
@@ -172,17 +159,10 @@ export function checkBuiltInFormat({ path, before, steps }: Procedure, context: 
 function findUnaccounted(pieces: readonly Piece[], context: Context): readonly Finding[] {
   const keys = pieces.map(({ key }) => key)
   const open = pieces.filter(({ kind }) => kind === 'not understood')
-  const unknown = [...Map.groupBy(open, ({ key }) => key)].flatMap(([key, same]) =>
-    same.map(({ line, reason }, i): Finding => {
-      const entry = {
-        keys: keysOf(context, 'lines', key),
-        value: 'run | output | prose | skip',
-        isOpen: true,
-      }
-      const says = `not understood: ${key} (${reason}${i === 0 ? '' : `; as in line ${same[0]?.line}`})`
-      return { line, says, stops: true, ...(i === 0 && { entry }) }
-    }),
-  )
+  const unknown = open.map(({ line, key, reason }): Finding => {
+    const entry = openEntry(keysOf(context, 'lines', key), 'run | output | prose | skip')
+    return { line, says: `not understood: ${key} (${reason})`, stops: true, entry }
+  })
   const unused = Object.keys(context.source.lines ?? {}).filter((key) => !keys.includes(key))
   return [...unknown, ...unused.map((key) => matchesNothing(context, 'lines', key, keys))]
 }
@@ -193,7 +173,7 @@ function findUnusedSteps(drafts: readonly Draft[], context: Context): readonly F
     ([title, { hosts, commands, takesMs }]) => {
       const draft = drafts.find((each) => each.title === title)
       if (draft === undefined) return matchesNothing(context, 'steps', title, titles)
-      const isManual = draft.manual !== undefined && commands === undefined
+      const isManual = draft.blocks.length === 0 && commands === undefined
       if ((isManual ? hosts : takesMs) === undefined) return []
       const says = isManual
         ? 'is a manual step, so "hosts" needs "commands"'
@@ -221,7 +201,8 @@ function matchesNothing(
 
 /** A step with the project's entries for it. */
 function withEntries(draft: Draft, number: number, { source, on }: Context): Step {
-  const { pieces, manual, isHostUnclear, host: named, ...step } = draft
+  const { pieces, isHostUnclear, host: named, ...step } = draft
+  const manual = step.blocks.length === 0
   const { hosts = named ?? source.hosts, commands, takesMs } = source.steps?.[draft.title] ?? {}
   // The hosts of Kubernetes have no ssh.
   const hasHost = on === undefined && hosts !== 'operator' && (!manual || commands !== undefined)
@@ -247,11 +228,9 @@ function findOpenStep(
   context: Context,
 ): readonly Finding[] {
   const { title, line } = draft
-  const open = (says: string, value: object, stops = true) => {
-    return [
-      { line, says, stops, entry: { keys: keysOf(context, 'steps', title), value, isOpen: true } },
-    ]
-  }
+  const open = (says: string, value: object, stops = true) => [
+    { line, says, stops, entry: openEntry(keysOf(context, 'steps', title), value) },
+  ]
   if (steps.every(({ blocks }) => blocks.join('').trim() === '')) {
     return open(`the procedure has no commands; name those that do "${title}"`, {
       commands: 'COMMANDS',
@@ -259,7 +238,7 @@ function findOpenStep(
   }
   const step = steps[index]
   if (step?.blocks.length === 0 && step.minutes === undefined) {
-    const says = `the manual step "${title}" has no duration. Before the recovery, it makes the RTO inconclusive`
+    const says = `the manual step "${title}" has no duration. Before the recovery, it makes the RTO inconclusive. Write 0 if it asks for no action`
     return open(says, { takes: 'DURATION' }, false)
   }
   const isDeclared = context.source.steps?.[title]?.hosts ?? context.source.hosts ?? context.on
@@ -277,20 +256,13 @@ function accountOf(
   markdown: string,
   parts: readonly Part[],
   pieces: readonly Piece[],
-  drafts: readonly Draft[],
 ): readonly Line[] {
-  const decided = pieces.map((piece) => {
-    const { manual } = drafts.find((draft) => draft.pieces.includes(piece)) ?? {}
-    return manual && piece.kind === 'prose'
-      ? { ...piece, kind: manual.kind, rule: manual.name }
-      : piece
-  })
   const last = parts.at(-1)
   const lines = markdown.split('\n').map((text, i) => ({ line: i + 1, text }))
   return lines
     .slice((parts[0]?.line ?? 1) - 1, last && last.line + last.lines.length)
     .map(({ line, text }) => {
-      const [{ kind, rule } = { kind: 'prose' as const, rule: 'markup' }] = decided
+      const [{ kind, rule } = { kind: 'prose' as const, rule: 'markup' }] = pieces
         .filter((each) => line >= each.line && line < each.line + each.text.split('\n').length)
         .toSorted((a, b) => KINDS.indexOf(a.kind) - KINDS.indexOf(b.kind))
       return { line, text, kind, rule }

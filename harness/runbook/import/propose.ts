@@ -1,11 +1,7 @@
-import { existsSync } from 'node:fs'
-import { basename, dirname, join } from 'node:path'
 import type { Project } from '../../project/project.ts'
-import { DEFAULT_PATHS } from '../../record/plan.ts'
+import type { Step } from '../procedure.ts'
 import { type Context, type Finding, keysOf } from './findings.ts'
-import type { Imported } from './import.ts'
-import { type Call, expand, isAfterInit, readCalls, urlsIn } from './needs.ts'
-import { isNameOf } from './rules.ts'
+import { type Call, readCalls } from './needs.ts'
 
 /** A command that needs an entry in the project file. */
 type Proposal = {
@@ -16,65 +12,16 @@ type Proposal = {
   readonly reason: string
   /** A command that gets this proposal. A test reads each. */
   readonly example: string
-  /** `$1` is the first group of the pattern, `$0` the command as written, `$AGE` is `new-` after an `init`. */
+  /** `$1` is the first group of the pattern, `$0` the command as written. */
   readonly entry: readonly [keys: string, value: unknown]
   readonly isOpen?: true
 }
 
-const CHECK =
-  'Check it against your site: a wrong name here hides the same mistake in the procedure'
-
-/** For each command, all that match. */
+/**
+ * For each command, all that match. None proposes a name of the site, such as a port or a path: a wrong
+ * one, copied from the procedure, would hide that mistake.
+ */
 export const PROPOSALS: readonly Proposal[] = [
-  {
-    name: 'unit',
-    pattern: /^systemctl (?:-\S+ )*(?:start|stop|restart) ([\w@-]+)/,
-    reason: `the unit. ${CHECK}`,
-    example: 'systemctl start secrets',
-    entry: ['site unit', '$1'],
-  },
-  {
-    name: 'container',
-    pattern: /^(?:docker|podman) (?:start|stop|restart) ([\w-]+)$/,
-    reason: `the container. ${CHECK}`,
-    example: 'docker restart kv',
-    entry: ['site container', '$1'],
-  },
-  {
-    name: 'service-user',
-    pattern: /^chown (?:-\S+ )*(?!root\b)([\w-]+)[: ]/,
-    reason: `the service user. ${CHECK}`,
-    example: 'chown -R svc:svc /srv/kv',
-    entry: ['site user', '$1'],
-  },
-  {
-    name: 'data',
-    pattern: / (\/[\w./-]+?)\/(?:raft\/(?:peers\.json|raft\.db)|vault\.db|(?<=data\/|raft\/)\*)/,
-    reason: `the Raft data. ${CHECK}`,
-    example: 'rm /srv/kv/vault.db',
-    entry: ['site paths data', '$1'],
-  },
-  {
-    name: 'config',
-    pattern: /[ =](\/etc\/[\w./-]+\/(?:vault|config|server|openbao)\.hcl)\b/,
-    reason: `the configuration. ${CHECK}`,
-    example: 'cat /etc/kv/server.hcl',
-    entry: ['site paths config', '$1'],
-  },
-  {
-    name: 'ca',
-    pattern: /(?:CACERT|-ca-?cert)[= ](\/[\w./-]+)/,
-    reason: `the CA certificate. ${CHECK}`,
-    example: 'export VAULT_CACERT=/etc/kv/ca.crt',
-    entry: ['site paths ca', '$1'],
-  },
-  {
-    name: 'program',
-    pattern: /^(\/[\w./-]+\/(?:vault|bao)) /,
-    reason: `the CLI. ${CHECK}`,
-    example: '/opt/bin/vault version',
-    entry: ['site paths program', '$1'],
-  },
   {
     name: 'seal',
     pattern: /^(?:vault|bao) operator (?:unseal(?!.* -migrate)|init .*-key-shares)/,
@@ -85,9 +32,10 @@ export const PROPOSALS: readonly Proposal[] = [
   {
     name: 'key-prompt',
     pattern: /^(?:vault|bao) operator (?:unseal|rekey)(?: -(?!init|status|cancel|reset)\S+)*$/,
-    reason: 'it asks for a key share. Check that these are the keys that the text means',
+    reason: 'it asks for a key share. After an "init", the text may mean next-new-key-share',
     example: 'vault operator unseal',
-    entry: ['runbook substitutions $0', '$0 $(drill-secret next-$AGEkey-share)'],
+    entry: ['runbook substitutions $0', '$0 $(drill-secret next-key-share)'],
+    isOpen: true,
   },
   {
     name: 'login',
@@ -95,7 +43,8 @@ export const PROPOSALS: readonly Proposal[] = [
     reason:
       'it asks for credentials. The root token hides a missing permission, and a login method that does not work',
     example: 'vault login -method=oidc',
-    entry: ['runbook substitutions $0', 'vault login $(drill-secret $AGEroot-token)'],
+    entry: ['runbook substitutions $0', 'vault login $(drill-secret root-token)'],
+    isOpen: true,
   },
   {
     name: 'token',
@@ -107,27 +56,10 @@ export const PROPOSALS: readonly Proposal[] = [
     isOpen: true,
   },
   {
-    name: 'key-share',
-    pattern: /^(?:vault|bao) operator unseal ([\w+/=]{40,})$/,
-    reason: 'a key share of your cluster. The sandbox has other ones',
-    example: `vault operator unseal ${'0'.repeat(64)}`,
-    entry: ['runbook substitutions $1', '$(drill-secret next-$AGEkey-share)'],
-    isOpen: true,
-  },
-  {
     name: 'editor',
     pattern: /^(?:vim?|nano|emacs|sudoedit) /,
     reason: 'an editor needs a person. Name a command that makes the same change',
     example: 'vi /etc/hosts',
-    entry: ['runbook substitutions $0', 'COMMAND'],
-    isOpen: true,
-  },
-  {
-    name: 'endless',
-    pattern:
-      /^(?:watch |top\b|(?:tail|journalctl|(?:docker|kubectl) .*logs)\b.* (?:-[a-z]*f|--follow)\b)/,
-    reason: 'it never ends. Name a command that waits for the same thing',
-    example: 'tail -f /var/log/syslog',
     entry: ['runbook substitutions $0', 'COMMAND'],
     isOpen: true,
   },
@@ -159,150 +91,42 @@ export const PROPOSALS: readonly Proposal[] = [
 
 /** Entries that a run does not require, but probably needs. Those that the project has are left out. */
 export function propose(
-  { procedure }: Imported,
+  steps: readonly Step[],
   context: Context,
   project: Project,
 ): readonly Finding[] {
-  const { calls, scripts, variables } = readCalls(procedure.steps, context)
-  // `watch` is not among the innermost commands.
-  const outer = scripts.flatMap(({ step, commands }) =>
-    commands
-      .filter(({ name }) => name === 'watch')
-      .map((each) => ({ ...each, step, all: each.text })),
-  )
-  const findings = [...calls, ...outer].flatMap((call) =>
-    PROPOSALS.flatMap(
-      ({ pattern, reason, entry: [keys, value], isOpen = false }): readonly Finding[] => {
-        const [found, group = ''] = pattern.exec(call.all) ?? []
-        if (found === undefined) return []
-        const known: Record<string, string> = {
-          $0: call.text,
-          $1: group,
-          $AGE: isAfterInit(call.line, calls) ? 'new-' : '',
-        }
-        const fill = (text: string) => text.replaceAll(/\$(0|1|AGE)/g, (name) => known[name] ?? '')
-        const entry = {
-          keys: keys.split(' ').map(fill),
-          value: typeof value === 'string' ? fill(value) : value,
-          isOpen,
-        }
-        return [{ line: call.line, says: reason, entry }]
-      },
-    ),
-  )
-  const logins = procedure.steps.flatMap(({ login, host = '' }) =>
-    login ? { line: login.line, name: host } : [],
-  )
-  const users = [
-    ...procedure.steps.flatMap(({ login }) => login ?? []),
-    ...scripts.flatMap(({ commands }) => commands),
-  ].flatMap(({ line, text }) => {
-    const [, user] = /^(?:ssh|scp|rsync) (?:.*? )?([a-z_][\w-]*)@/.exec(text) ?? []
-    return user
-      ? { line, says: `the login user. ${CHECK}`, entry: { keys: ['site', 'login'], value: user } }
-      : []
-  })
-  const named = calls.flatMap(({ host, line, all }) => {
-    const [, other] =
-      /^(?:scp|rsync) .*?(?:\w+@)?([\w.-]+):|raft join .*?https?:\/\/([\w.-]+)/
-        .exec(all)
-        ?.filter(Boolean) ?? []
-    return [...(host ? expand(host, line, variables) : []), ...(other ? [other] : [])].map(
-      (name) => ({ line, name }),
-    )
-  })
-  return [
-    ...proposeNetwork([...logins, ...named], calls, context),
-    ...users,
-    ...findings,
-    ...proposeHosts(calls, context),
-    ...proposeLogin(calls, context),
-    ...findFiles(calls, context),
-  ]
-    .flatMap((finding) => (context.on === undefined ? finding : inKubernetes(finding)))
-    .filter(({ entry }) => entry === undefined || !isIn(project, entry.keys, entry.value))
-}
-
-/** The keys of `site` apply to Docker, and `seal: shamir` would rule out every scenario. */
-function inKubernetes(finding: Finding): readonly Finding[] {
-  const { line, says, entry } = finding
-  if (entry?.keys[0] === 'site') return []
-  if (entry?.keys.join('.') !== 'server.seal') return [finding]
-  return [{ line, says: `${says}, but in Kubernetes the drill has only KMS auto-unseal` }]
-}
-
-const isIn = (project: Project, keys: readonly string[], value: unknown): boolean => {
-  const own = keys.reduce<unknown>(
-    (parent, key) => (parent as Record<string, unknown>)?.[key],
-    project,
-  )
-  const fallback = keys[1] === 'paths' ? DEFAULT_PATHS[keys[2] as 'data'] : undefined
-  return keys[0] === 'runbook' || keys[1] === 'container'
-    ? Boolean(own)
-    : JSON.stringify(own ?? fallback) === JSON.stringify(value)
-}
-
-type Host = { readonly line: number; readonly name: string }
-
-/** The nodes are the hosts to which the procedure logs in. Another address of Vault is the load balancer's. */
-function proposeNetwork(
-  logins: readonly Host[],
-  calls: readonly Call[],
-  { runbook: { names } }: Context,
-): readonly Finding[] {
-  const urls = calls.flatMap((call) =>
-    urlsIn(call).map((url) => ({ line: call.line, url, name: url.hostname })),
-  )
-  const isLocal = (name: string) => /^(localhost|127\.0\.0\.1)$/.test(name)
-  const all = [
-    ...logins,
-    ...urls.filter(({ name }) => !isLocal(name) && /^[^.]*(\d|-[a-e])(\.|$)/.test(name)),
-  ].filter(({ name }) => !/[$<{]/.test(name) && name !== names.balancerHost)
-  const hosts = [...new Set(all.map(({ name }) => name))]
-    .filter((name, _, others) => !others.some((each) => each !== name && isNameOf(each, name)))
-    .sort()
-  const site = (
-    line: number,
-    what: string,
-    key: string,
-    value: unknown,
-    isOpen = false,
-  ): Finding => {
-    return { line, says: `${what}. ${CHECK}`, entry: { keys: ['site', key], value, isOpen } }
-  }
-  const isKnown = hosts.every((name) => names.hosts.some((node) => isNameOf(node, name)))
-  const isComplete = [3, 5].includes(hosts.length) && hosts.every((name) => /^[a-z]/.test(name))
-  return [
-    ...(isKnown
-      ? []
-      : [site(all[0]?.line ?? 1, 'the names of all 3 or 5 nodes', 'hosts', hosts, !isComplete)]),
-    ...urls.flatMap(({ line, url, name }) => {
-      const hasTls = url.protocol === 'https:'
-      const port = Number(url.port || (hasTls ? 443 : 80))
-      if (!isLocal(name) && !all.some((each) => each.name === name)) {
-        const isSame =
-          name === names.hostname && port === names.publicPort && hasTls === names.publicTls
-        return isSame ? [] : [site(line, 'the address of the load balancer', 'address', url.origin)]
+  const { calls } = readCalls(steps, context)
+  const findings = calls.flatMap(({ all, text, line }) =>
+    PROPOSALS.flatMap(({ pattern, reason, entry: [keys, value], isOpen = false }) => {
+      const [found, group = ''] = pattern.exec(all) ?? []
+      // In Kubernetes, the drill has only KMS auto-unseal.
+      if (found === undefined || (context.on && keys === 'server seal')) return []
+      const fill = (each: string) =>
+        each.replaceAll(/\$[01]/g, (name) => (name === '$0' ? text : group))
+      const filled = typeof value === 'string' ? fill(value) : value
+      return {
+        line,
+        says: reason,
+        entry: { keys: keys.split(' ').map(fill), value: filled, isOpen },
       }
-      return [
-        ...(port === names.port ? [] : [site(line, 'the port of the nodes', 'port', port)]),
-        ...(hasTls === names.tls ? [] : [site(line, 'whether the nodes have TLS', 'tls', hasTls)]),
-      ]
     }),
-  ]
+  )
+  return [...findings, ...proposeHosts(calls, context), ...proposeLogin(calls, context)].filter(
+    ({ entry }) => entry === undefined || !isIn(project, entry.keys, entry.value),
+  )
 }
 
-function proposeHosts(calls: readonly Call[], context: Context): readonly Finding[] {
-  return calls
-    .filter(
-      ({ name, host, step }) =>
-        /^(systemctl|service|journalctl|docker|podman)$/.test(name) && !(host ?? step.host),
-    )
-    .map(({ line, name }) => {
-      const says = `"${name}" runs on a node, and the text names none. "down" is each node that does not serve: the drill finds it for the operator`
-      return { line, says, entry: { keys: keysOf(context, 'hosts'), value: 'down' } }
-    })
+function isIn(project: Project, keys: readonly string[], value: unknown): boolean {
+  const own = keys.reduce<unknown>((parent, key) => Object(parent)[key], project)
+  return keys[0] === 'runbook' ? Boolean(own) : own === value
 }
+
+const proposeHosts = (calls: readonly Call[], context: Context): readonly Finding[] =>
+  calls.flatMap(({ name, host, step, line }) => {
+    if (!/^(systemctl|service|journalctl|docker|podman)$/.test(name) || host || step.host) return []
+    const says = `"${name}" runs on a node, and the text names none. "down" is each node that does not serve: the drill finds it for the operator`
+    return { line, says, entry: { keys: keysOf(context, 'hosts'), value: 'down' } }
+  })
 
 const NEEDS_TOKEN =
   /^(vault|bao) (?!status|version|server|login|operator (init|unseal|rekey|generate-root|raft (join|snapshot inspect)))/
@@ -326,24 +150,3 @@ function proposeLogin(calls: readonly Call[], { runbook }: Context): readonly Fi
       : { keys: ['runbook', 'logged-in'], value: true }
   return [{ line: first.line, says, entry }]
 }
-
-const READS_FILE =
-  /^(?:cd|cat|jq .*(?= \S*\w\.json$)|.* snapshot restore(?: -\S+)*) ([\w~./][\w./-]*)$/
-
-/** Files and folders that a command reads, and that no earlier one names. */
-const findFiles = (calls: readonly Call[], { source }: Context): readonly Finding[] =>
-  calls.flatMap(({ all, line }, i) => {
-    const [, path] = READS_FILE.exec(all) ?? []
-    if (
-      path === undefined ||
-      /^(\/tmp|~|~\/runbook|\.\.)\/?$/.test(path) ||
-      existsSync(join(dirname(source.path), path.replace('~/runbook/', '')))
-    )
-      return []
-    const isMade = calls
-      .slice(0, i)
-      .some(({ text, all }) => `${text} ${all}`.includes(basename(path)))
-    return isMade
-      ? []
-      : { line, says: `nothing before this line makes ${path}, and it is not beside the procedure` }
-  })

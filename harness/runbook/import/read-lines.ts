@@ -1,15 +1,7 @@
 import type { UserProcedure } from '../../record/plan.ts'
 import { readBash } from '../bash.ts'
-import type { Part } from './markdown.ts'
-import {
-  type Kind,
-  LINE_RULES,
-  looksLikeCommand,
-  PLACEHOLDER,
-  type Place,
-  PROMPT,
-  placeOf,
-} from './rules.ts'
+import { type Part, titleOf } from './markdown.ts'
+import * as rules from './rules.ts'
 
 /** A statement or another line of a block, a line of text, or `code` in a sentence. */
 export type Piece = {
@@ -20,7 +12,7 @@ export type Piece = {
   readonly text: string
   /** Its name in `lines` of the project file. */
   readonly key: string
-  readonly kind: Kind
+  readonly kind: rules.Kind
   /** The name of the rule that has decided, or `project`. */
   readonly rule: string
   readonly reason: string
@@ -34,7 +26,10 @@ const DECLARED = { run: 'command', output: 'output', prose: 'prose', skip: 'skip
 
 /** Decides what each line of these parts is: by the project's entries, and else by the rules. */
 export function readPieces(parts: readonly Part[], entries: Entries = {}): readonly Piece[] {
-  const found = parts.flatMap((part) => (part.type === 'code' ? readCode(part) : readText(part)))
+  const found = parts.flatMap((part, i) => {
+    if (part.type === 'code') return readCode(part)
+    return readText(part, isCaption(part, parts.slice(0, i), parts[i + 1]) ? 'caption' : 'text')
+  })
   // The same `code` may be a command in one sentence and a name in another. Its line tells them apart.
   const pieces = found.map((piece) => {
     const { key, part, line } = piece
@@ -55,19 +50,34 @@ export function readPieces(parts: readonly Part[], entries: Entries = {}): reado
   })
 }
 
-function decide(part: Part, line: number, text: string, place: Place): Piece {
+export const isCommand = ({ kind }: Piece): boolean => kind === 'command' || kind === 'skipped'
+
+/** Text is a manual step unless it is sure that it asks for nothing but the commands that follow. */
+function isCaption(part: Part, before: readonly Part[], next?: Part): boolean {
+  const text = titleOf(part)
+  if (part.type === 'heading') return true
+  if (rules.TIME.test(text)) return false
+  const heading = before.findLast(({ type }) => type === 'heading')
+  if (heading && rules.REFERENCE.test(titleOf(heading))) return true
+  const leads = part.type === 'numbered' || /:\W*$/.test(part.lines.join(' '))
+  if (!leads || next?.type !== 'code' || !rules.CAPTION.test(text)) return false
+  const hasCommands = readCode(next).some(({ kind }) => /command|not understood/.test(kind))
+  return hasCommands || rules.OUTPUT_CAPTION.test(text)
+}
+
+function decide(part: Part, line: number, text: string, place: rules.Place): Piece {
   const [key = ''] = text.trim().split('\n')
-  const rule = LINE_RULES.find(({ places, test }) => {
+  const rule = rules.LINE_RULES.find(({ places, test }) => {
     return (places?.includes(place) ?? true) && (test?.(key) ?? true)
   })
   if (rule === undefined) throw new TypeError('the last rule has to apply to every line')
   return { part, line, text, key, kind: rule.kind, rule: rule.name, reason: rule.reason }
 }
 
-function readText(part: Part): readonly Piece[] {
+function readText(part: Part, place: rules.Place): readonly Piece[] {
   const text = part.lines.join('\n')
   const sentences = part.lines.map((each, i) => {
-    return decide(part, part.line + i, each.replace(/^(\[[ xX]\] )?(<\w+>)*(\$ )?/, ''), 'sentence')
+    return decide(part, part.line + i, each.replace(/^(\[[ xX]\] )?(<\w+>)*(\$ )?/, ''), place)
   })
   const spans = [...text.matchAll(/(`+)([^`]+)\1|<code>([^<]+)<\/code>/g)].map((match) => {
     const code = (match[2] ?? match[3] ?? '').replaceAll('\n', ' ').trim().replace(/^\$ /, '')
@@ -80,15 +90,19 @@ function readText(part: Part): readonly Piece[] {
 }
 
 function readCode(part: Part): readonly Piece[] {
-  const own = placeOf(part.language ?? '')
-  const prompt = own === 'output' || own === 'listing' ? undefined : promptOf(part.lines, own)
+  const own = placeOfBlock(part)
+  const prompt = own === 'mixed' ? rules.PROMPT : undefined
   const pieces: Piece[] = []
   for (let i = 0; i < part.lines.length; i++) {
     const [first = '', ...rest] = part.lines.slice(i)
     if (first.trim() === '') continue
     const match = prompt?.exec(first)
-    const place = match ? 'prompt' : prompt ? 'session' : own
-    const piece = decide(part, part.line + i, first.slice(match?.[0].length), place)
+    const piece = decide(
+      part,
+      part.line + i,
+      first.slice(match?.[0].length),
+      match ? 'prompt' : own,
+    )
     const more = match ? rest.map((each) => each.replace(/^>( |$)/, '')) : rest
     const mayRun = piece.kind === 'command' || piece.kind === 'not understood'
     const lines = mayRun ? statementOf(piece.text, more, prompt) : [piece.text]
@@ -98,18 +112,14 @@ function readCode(part: Part): readonly Piece[] {
   return pieces
 }
 
-/** The prompt of a block, if it has one. `# ` is one only where nothing else is a command. */
-function promptOf(lines: readonly string[], place: Place): RegExp | undefined {
-  const first = lines.find((line) => PROMPT.test(line) || looksLikeCommand(line))
+function placeOfBlock({ language = '', lines }: Part): rules.Place {
+  const place = rules.placeOf(language)
+  if (place !== 'script' && place !== 'plain') return place
   // A script may write a prompt into a file.
-  const hasHereDocument = place === 'script' && /<</.test(first ?? '') && !PROMPT.test(first ?? '')
-  if (lines.some((line) => PROMPT.test(line)) && !hasHereDocument) return PROMPT
-  const asRoot = lines.filter(
-    (line) => /^\s*# /.test(line) && looksLikeCommand(line.trim().slice(2)),
-  )
-  if (first !== undefined || asRoot.length === 0) return undefined
-  if (place === 'plain') return /^\s*# (?=[a-z./]|[A-Z_]+=)/
-  return lines.every((line) => /^\s*(#|$)/.test(line)) ? PROMPT : undefined
+  const first = lines.find((line) => rules.PROMPT.test(line) || /<<-?\s*['"]?\w/.test(line))
+  // Where all lines begin with "#", that may be the prompt of root.
+  const isRoot = lines.every((line) => /^\s*(#|$)/.test(line))
+  return isRoot || rules.PROMPT.test(first ?? '') ? 'mixed' : place
 }
 
 /** The lines that bash reads before it runs the first one. Only that one, if they never end. */
@@ -129,4 +139,4 @@ function isComplete(lines: readonly string[]): boolean {
 
 /** Bash would read `<node>` as two redirections. */
 export const withoutPlaceholders = (text: string): string =>
-  text.replaceAll(PLACEHOLDER, () => '$0')
+  text.replaceAll(rules.PLACEHOLDER, () => '$0')

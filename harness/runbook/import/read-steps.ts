@@ -2,23 +2,13 @@ import { minutes } from '../../lib/time.ts'
 import { innermost, readBash, shellOf } from '../bash.ts'
 import type { Step } from '../procedure.ts'
 import { applySubstitutions, type Values } from '../substitutions.ts'
-import { type Part, sectionsOf, titleOf } from './markdown.ts'
-import { type Piece, withoutPlaceholders } from './read-lines.ts'
-import {
-  durationIn,
-  hostsIn,
-  isNameOf,
-  MANUAL_RULES,
-  REFERENCE,
-  type Rule,
-  WRITES_FILE,
-} from './rules.ts'
+import { titleOf } from './markdown.ts'
+import { isCommand, type Piece, withoutPlaceholders } from './read-lines.ts'
+import { durationIn, hostsIn, isNameOf } from './rules.ts'
 
 /** A step before the project's entries apply. */
 export type Draft = Omit<Step, 'number'> & {
   readonly pieces: readonly Piece[]
-  /** Why it is a manual step. */
-  readonly manual?: Rule
   /** The text names its nodes in a way that only a person can follow: "on the leader". */
   readonly isHostUnclear?: boolean
 }
@@ -38,56 +28,40 @@ const STEP_COMMENT = /^\s*# (?:=+ )?STEP\b/
 
 /**
  * Makes steps of the lines. A block of commands is a step; a comment `# STEP` and a change of the host
- * begin another one. `MANUAL_RULES` say which text is a manual step.
+ * begin another one. The text between two blocks is a manual step, and so is each numbered item there.
  */
-export function readSteps(
-  parts: readonly Part[],
-  pieces: readonly Piece[],
-  site: Site,
-): readonly Draft[] {
-  const piecesOf = (some: readonly Part[]) => pieces.filter(({ part }) => some.includes(part))
-  const hasCommands = (some: readonly Part[]) => piecesOf(some).some(isCommand)
-  const manual = (rule: Rule, title: string, some: readonly Part[]) =>
-    manualStep(rule, title, piecesOf(some))
+export function readSteps(pieces: readonly Piece[], site: Site): readonly Draft[] {
   const shells: Shell[] = []
+  const parts = [...new Set(pieces.map(({ part }) => part))]
+  const isBlock = ({ part }: Piece) =>
+    pieces.some((each) => each.part === part && (isCommand(each) || isComment(each)))
+  const beginsStep = (piece: Piece, first: Piece) =>
+    piece.part === first.part
+      ? STEP_COMMENT.test(piece.text)
+      : isBlock(piece) || isBlock(first) || piece.part.type === 'numbered'
 
-  /** A numbered item with what belongs to it, or any other part. */
-  const readUnit = (unit: readonly Part[], heading: string): readonly Draft[] => {
-    const item = unit[0]?.type === 'numbered' ? titleOf({ lines: unit[0].lines.slice(0, 1) }) : ''
-    if (item && !hasCommands(unit) && hasText(unit)) return [manual(MANUAL_RULES.item, item, unit)]
-    return unit.flatMap((part) => {
-      const before = parts[parts.indexOf(part) - 1]
-      const lead =
-        part.type !== 'code'
-          ? titleOf(part)
-          : before?.type === 'code' || !before
-            ? ''
-            : titleOf(before)
-      const own = piecesOf([part])
-      if (own.some(({ rule }) => rule === 'listing') && WRITES_FILE.test(lead)) {
-        return [manual(MANUAL_RULES.file, shorten(lead), [part])]
-      }
-      const isText = part.type !== 'code' && part.type !== 'heading'
-      const waits = isText && durationIn(part.lines.join(' ')) !== undefined
-      const sentences = own.filter(({ kind }) => kind === 'prose')
-      const hint = [lead, item, heading].map((text) => hostsIn(text, site.nodes)).find(Boolean)
-      const lines = part.type === 'code' ? own : own.filter(isCommand)
+  const drafts = splitBefore(pieces, ({ part }) => part.type === 'heading').flatMap((section) => {
+    const heading = section[0].part.type === 'heading' ? titleOf(section[0].part) : ''
+    if (!section.some(isBlock)) return manualStep(section.filter(isManual), heading)
+    return splitBefore(section, beginsStep).flatMap((group) => {
+      const [{ part, text }] = group
+      const above = parts.filter(({ line }) => line <= part.line)
+      const lead = above.slice(-2).findLast(({ type }) => type !== 'code')
+      const top = above.findLast(
+        ({ type, depth }) => type !== 'code' && (depth < 2 || type === 'heading'),
+      )
+      const item = top?.type === 'numbered' ? titleOf({ lines: top.lines.slice(0, 1) }) : ''
+      const hint = [lead ? titleOf(lead) : '', item, heading].map((each) =>
+        hostsIn(each, site.nodes),
+      )
+      const title = STEP_COMMENT.test(text) ? titleOf({ lines: [text] }) : item || heading
+      if (group.every(isComment)) return manualStep(group, title)
+      const lines = group.filter((each) => isCommand(each) || isComment(each))
       return [
-        ...(waits ? [manualStep(MANUAL_RULES.duration, shorten(lead), sentences)] : []),
-        ...splitBefore(lines, ({ text }) => STEP_COMMENT.test(text)).flatMap((some) => {
-          return readCommands(some, item || heading || shorten(lead), hint, shells, site)
-        }),
+        ...manualStep(group.filter(isManual)),
+        ...readCommands(lines, title, hint.find(Boolean), shells, site),
       ]
     })
-  }
-
-  const drafts = splitBefore(parts, ({ type }) => type === 'heading').flatMap((own) => {
-    const section = sectionsOf(parts).find((each) => each.parts[0] === own[0])
-    const heading = section?.title ?? ''
-    if (hasCommands(section?.parts ?? parts))
-      return unitsOf(own).flatMap((unit) => readUnit(unit, heading))
-    const isAction = hasText(own) && !REFERENCE.test(heading)
-    return isAction ? [manual(MANUAL_RULES.section, heading || 'Introduction', own)] : []
   })
   // The project file names a step by its title.
   return drafts.map((draft) => {
@@ -98,66 +72,46 @@ export function readSteps(
   })
 }
 
-export const isCommand = ({ kind }: Piece): boolean => kind === 'command' || kind === 'skipped'
-
-const hasText = (parts: readonly Part[]): boolean =>
-  parts
-    .filter(({ type }) => type !== 'heading' && type !== 'code')
-    .some(({ lines }) => /\p{L}/u.test(lines.join().replaceAll(/\[[^\]]*\]\(#[^)]*\)/g, '')))
+const isManual = ({ kind }: Piece): boolean => kind === 'manual'
+const isComment = ({ part, key, kind }: Piece): boolean =>
+  part.type === 'code' && key.startsWith('#') && (kind === 'prose' || kind === 'output')
 
 const shorten = (text: string): string => text.replace(/^(.{20,48}\S) .{10,}$/, '$1 …')
 
-const splitBefore = <Item>(
-  items: readonly Item[],
-  isFirst: (item: Item, group: readonly Item[]) => boolean,
-) =>
-  items.reduce<Item[][]>((groups, item) => {
+type Group<Item> = [Item, ...Item[]]
+
+const splitBefore = <Item>(items: readonly Item[], begins: (item: Item, first: Item) => boolean) =>
+  items.reduce<Group<Item>[]>((groups, item) => {
     const last = groups.at(-1)
-    if (last === undefined || isFirst(item, last)) groups.push([item])
+    if (last === undefined || begins(item, last[0])) groups.push([item])
     else last.push(item)
     return groups
   }, [])
 
-/** An item keeps what is indented below it, and a block that follows it. */
-const unitsOf = (parts: readonly Part[]) =>
-  splitBefore(parts, ({ type, depth }, [first]) => {
-    return first?.type !== 'numbered' || (type !== 'code' && depth <= first.depth)
-  })
-
-function manualStep(manual: Rule, title: string, pieces: readonly Piece[]): Draft {
-  const lines = pieces.filter(({ key, rule }) => !key.startsWith('`') || rule === 'prose')
-  const text = lines.map((piece) => piece.text).join('\n')
-  const ms = manual === MANUAL_RULES.file ? undefined : durationIn(text.replaceAll('\n', ' '))
-  const line = pieces[0]?.line ?? 1
-  return {
-    title,
-    line,
-    text,
-    blocks: [],
-    pieces,
-    manual,
-    ...(ms !== undefined && { minutes: ms / minutes(1) }),
-  }
+/** None without pieces. A time in the content of a file is not that of the step. */
+function manualStep(pieces: readonly Piece[], heading = ''): readonly Draft[] {
+  const [first] = pieces
+  if (first === undefined) return []
+  const title = heading || shorten(titleOf({ lines: [first.text] }))
+  const text = pieces.map((piece) => piece.text).join('\n')
+  const hasFile = pieces.some((piece) => piece.part.type === 'code' && isManual(piece))
+  const ms = hasFile ? undefined : durationIn(`${heading}. ${text.replaceAll('\n', ' ')}`)
+  return [{ title, line: first.line, text, blocks: [], pieces, minutes: ms && ms / minutes(1) }]
 }
 
 /** @param shells those that are open, the latest last. A login adds one, and `exit` removes one. */
 function readCommands(
   pieces: readonly Piece[],
-  heading: string,
+  title: string,
   hint: string | undefined,
   shells: Shell[],
   { nodes, substitutions }: Site,
 ): readonly Draft[] {
-  const [first] = pieces
-  const title = first && STEP_COMMENT.test(first.text) ? titleOf({ lines: [first.text] }) : heading
-  if (pieces.every(({ rule }) => rule === 'comment'))
-    return [manualStep(MANUAL_RULES.comments, title, pieces)]
-  const isScript = first?.text.startsWith('#!')
+  const isScript = pieces[0]?.text.startsWith('#!')
   let named = hint
   const placed = pieces.flatMap((piece): readonly Placed[] => {
-    const { promptHost, kind, rule, text } = piece
-    if (rule === 'comment' && !isScript) named = hostsIn(text, nodes) ?? named
-    if (rule !== 'comment' && !isCommand(piece)) return []
+    const { promptHost, kind, text } = piece
+    if (isComment(piece) && !isScript) named = hostsIn(text, nodes) ?? named
     // The prompt is again that of the host from which the operator logged in.
     const left = shells.findIndex(({ from }) => from !== undefined && from === promptHost)
     if (left !== -1) shells.length = left
@@ -185,13 +139,10 @@ function readCommands(
       : [{ piece, host, user, login, named, logsIn }]
   })
   const where = ({ host, user, named, isLogin }: Placed) => [host ?? named, user, isLogin].join()
-  return splitBefore(
-    placed,
-    (each, [start]) => start !== undefined && where(each) !== where(start),
-  ).flatMap((group) => {
+  return splitBefore(placed, (each, start) => where(each) !== where(start)).flatMap((group) => {
     const own = group.map(({ piece }) => piece)
     const [start] = group
-    if (start === undefined || start.isLogin || !own.some(isCommand)) return []
+    if (start.isLogin || !own.some(isCommand)) return []
     // "On each node" above a loop with ssh describes the loop.
     const host = start.host ?? (group.some(({ logsIn }) => logsIn) ? undefined : start.named)
     const substitutions = own

@@ -5,32 +5,25 @@ import { PROGRAMS } from '../programs.ts'
 
 export type Kind = 'command' | 'output' | 'manual' | 'prose' | 'skipped' | 'not understood'
 
-/**
- * Where a text stands. `script`: a shell block without prompts. `prompt`: behind a prompt. `session`:
- * another line of a block with prompts. `plain`: a block without a language. `listing`: a block of data,
- * such as HCL. `span`: `code` in a sentence. `sentence`: a line outside of blocks.
- */
+/** Where a text stands. */
 export type Place =
-  | 'script'
-  | 'prompt'
-  | 'session'
-  | 'plain'
+  | 'script' // a shell block without prompts
+  | 'prompt' // behind a prompt
+  | 'plain' // a block without a language
+  | 'mixed' // another line of a block with prompts, or a block in an unknown language
   | 'output'
-  | 'listing'
-  | 'unknown-fence'
-  | 'span'
-  | 'sentence'
+  | 'span' // `code` in a sentence
+  | 'caption' // a heading, a `CAPTION`, or a `REFERENCE` section
+  | 'text' // any other line outside of blocks
+  | 'listing' // a block of data, such as HCL
 
-export type Rule = {
+type Rule = {
   readonly name: string
   readonly kind: Kind
   readonly reason: string
   /** Markdown in which the rule decides a line. A test reads each. */
   readonly example: string
-}
-
-/** A rule of `LINE_RULES`. Without `places` or `test`, it applies to all. */
-type LineRule = Rule & {
+  /** Without `places` or `test`, it applies to all. */
   readonly places?: readonly Place[]
   readonly test?: (text: string) => boolean
 }
@@ -38,7 +31,7 @@ type LineRule = Rule & {
 const fenced = (language: string, text: string) => `\`\`\`${language}\n${text}\n\`\`\``
 
 /** The first one that applies decides. */
-export const LINE_RULES: readonly LineRule[] = [
+export const LINE_RULES: readonly Rule[] = [
   {
     name: 'container-shell',
     kind: 'not understood',
@@ -56,28 +49,12 @@ export const LINE_RULES: readonly LineRule[] = [
     places: ['prompt'],
   },
   {
-    name: 'root-prompt-or-comment',
-    kind: 'not understood',
-    reason: '"#" may be the prompt of root, or begin a comment',
-    example: fenced('console', '$ vault status\n# systemctl restart vault'),
-    places: ['session'],
-    test: (text) => text.startsWith('# ') && looksLikeCommand(text.slice(2)),
-  },
-  {
     name: 'comment',
     kind: 'prose',
     reason: 'it is a comment',
     example: fenced('sh', '# Is it up?\nvault status'),
-    places: ['script', 'plain', 'unknown-fence'],
-    test: (text) => text.startsWith('#'),
-  },
-  {
-    name: 'table',
-    kind: 'output',
-    reason: 'it is a row of a table',
-    example: fenced('sh', 'vault status\nSealed    false'),
     places: ['script'],
-    test: (text) => /^([A-Z][\w ]*? {3,}\S|---)/.test(text),
+    test: (text) => text.startsWith('#'),
   },
   {
     name: 'shell-block',
@@ -107,22 +84,14 @@ export const LINE_RULES: readonly LineRule[] = [
     kind: 'not understood',
     reason: 'it looks like a command',
     example: 'Now run `sudo systemctl start vault`.',
-    test: (text) => looksLikeCommand(text),
-  },
-  {
-    name: 'script-name',
-    kind: 'not understood',
-    reason: 'it names a script',
-    example: 'Then run `restore.sh`.',
-    places: ['span'],
-    test: (text) => /^[\w./~-]+\.(sh|py)$/.test(text),
+    test: (text) => looksLikeCommand(text) || /^[\w./~-]+\.(sh|py)$/.test(text),
   },
   {
     name: 'inner-command',
     kind: 'not understood',
     reason: 'what follows ":" or "|" looks like a command',
     example: 'And then: vault operator step-down',
-    places: ['sentence'],
+    places: ['caption', 'text'],
     test: (text) =>
       text
         .replaceAll(/`[^`]*`/g, '')
@@ -130,51 +99,26 @@ export const LINE_RULES: readonly LineRule[] = [
         .some((part) => /\S+ \S+ \S/.test(part) && looksLikeCommand(part)),
   },
   {
-    name: 'shell-syntax',
-    kind: 'not understood',
-    reason: 'it begins with a variable, "(" or "!", or ends with a comment',
-    example: fenced('', '$VAULT operator step-down'),
-    places: ['plain', 'session', 'unknown-fence'],
-    test: (text) =>
-      /^"?\$[{a-zA-Z_]\S* \S|^[a-z~/][^:]*\s# \S/.test(text) ||
-      (/^[(!]/.test(text) && looksLikeCommand(text.slice(1))),
-  },
-  {
-    name: 'below-prompt',
-    kind: 'output',
-    reason: 'it has no prompt, in a block with prompts',
-    example: fenced('sh', '$ systemctl is-active vault\nactive'),
-    places: ['session'],
-  },
-  {
-    name: 'listing',
-    kind: 'prose',
-    reason: 'it is the content of a file',
-    example: fenced('hcl', 'ui = true'),
-    places: ['listing'],
-  },
-  {
-    name: 'path',
-    kind: 'not understood',
-    reason: 'it may be a program or the name of a file',
-    example: fenced('', '/opt/acme/restore latest'),
-    places: ['plain', 'unknown-fence'],
-    test: (text) => /^~?\/[\w./-]*\w( \S|$)/.test(text),
-  },
-  {
     name: 'message',
     kind: 'output',
-    reason: 'no command begins like this, or has such columns',
-    example: fenced('', 'Error: connection refused'),
-    places: ['plain', 'unknown-fence'],
-    test: (text) => /^[^a-z]|^[\w.-]+:|^\S+ +[=:{]|\S {3,}\S|-->/.test(text),
+    reason: 'no command has this form',
+    example: fenced('sh', '$ vault status\nError: connection refused'),
+    places: ['plain', 'mixed'],
+    test: (text) => MESSAGES.some((form) => form.test(text)),
   },
   {
-    name: 'prose',
+    name: 'caption',
     kind: 'prose',
-    reason: 'it is text',
-    example: '## Overview\nThe service `vault` runs on three hosts.',
-    places: ['span', 'sentence'],
+    reason: 'it asks for no action of its own',
+    example: `Start it:\n${fenced('sh', 'true')}`,
+    places: ['span', 'caption'],
+  },
+  {
+    name: 'manual',
+    kind: 'manual',
+    reason: 'it may ask a person to act, or to write a file',
+    example: `Call Ada.\n${fenced('sh', 'true')}`,
+    places: ['text', 'listing'],
   },
   {
     name: 'unknown',
@@ -184,42 +128,18 @@ export const LINE_RULES: readonly LineRule[] = [
   },
 ]
 
-/** Text that is a manual step. */
-export const MANUAL_RULES = {
-  section: {
-    name: 'manual-section',
-    kind: 'manual',
-    reason: 'its section has no commands',
-    example: '## Approval\nCall the change board.',
-  },
-  item: {
-    name: 'manual-item',
-    kind: 'manual',
-    reason: 'it is a numbered item without commands',
-    example: `1. Call Ada.\n2. Start it.\n${fenced('sh', 'true')}`,
-  },
-  duration: {
-    name: 'manual-duration',
-    kind: 'manual',
-    reason: 'it states a duration',
-    example: `Drive to the data centre, 45 min.\n${fenced('sh', 'true')}`,
-  },
-  file: {
-    name: 'manual-file',
-    kind: 'manual',
-    reason: 'a person has to write this file',
-    example: `Create peers.json:\n${fenced('json', '[]')}\n${fenced('sh', 'true')}`,
-  },
-  comments: {
-    name: 'manual-comments',
-    kind: 'manual',
-    reason: 'its block, or its "# STEP", has only comments',
-    example: fenced('sh', '# STEP 1: Call Ada\n# STEP 2: Start\ntrue'),
-  },
-} as const satisfies Record<string, Rule>
+/** The forms of output. `active` is none: it could be a program. */
+const MESSAGES = [
+  /^(# )?[A-Z][A-Za-z]*[.,!]?( |$)/, // a sentence
+  /^"?[\w.-]+"?(:| +=)( |$)/, // a key and its value
+  /^[\w./-]+ {3,}[\w[<]/, // columns
+  /^(\d+\b|\[\w|[-=*+|]|\P{ASCII})|^\W+$/u, // a number, a log level, or decoration
+]
 
-/** A sentence before a block of data that tells the reader to write it. */
-export const WRITES_FILE = /\b(create|write|edit|add|save|put|paste|change|update|set)\b/i
+/** One clause that leads to commands: "Start it:", but not "Call Ada, and then start it:". */
+export const CAPTION = /^(?!.*([.!?;] | (and|then)\b|\b(after|before|once|until|when|wait)\b))/i
+/** What leads to a block without commands, and asks for no action. */
+export const OUTPUT_CAPTION = /\b(output|expected|should see)\b/i
 /** The title of a section that asks for no action. */
 export const REFERENCE =
   /^[\d. ]*(overview|architecture|background|purpose|scope|scenario|symptoms|contacts|references|see also|links|(table of )?contents)$/i
@@ -242,11 +162,8 @@ export const PLACEHOLDER =
 export function placeOf(language: string): Place {
   if (/^(sh|bash|shell|zsh|ksh)$/.test(language)) return 'script'
   if (/^(|console|terminal|te?xt|plaintext|(ba)?sh(ell)?-?session)$/.test(language)) return 'plain'
-  if (/^(output|log)$/.test(language)) return 'output'
-  const isData = /^(hcl|tf|terraform|json\w?|ya?ml|toml|ini|conf|systemd|xml|mermaid)$/.test(
-    language,
-  )
-  return isData ? 'listing' : 'unknown-fence'
+  if (/^(output|log|mermaid)$/.test(language)) return 'output'
+  return /^(hcl|tf|json|ya?ml|toml|ini|conf)$/.test(language) ? 'listing' : 'mixed'
 }
 
 /** Programs whose name begins no English sentence, unless a word of `ENGLISH` follows. */
@@ -269,85 +186,64 @@ export function looksLikeCommand(text: string): boolean {
   return PROGRAMS.has(first) && (hasSyntax || isShort)
 }
 
-const COUNTS = [
-  'half an?',
-  'an?|one',
-  'two',
-  'three',
-  'four',
-  'five',
-  'six',
-  'seven',
-  'eight',
-  'nine',
-  'ten',
-]
-const DURATION = new RegExp(
-  String.raw`(?<![\w.=-])(?:\d+ ?(?:-|–|to) ?)?(?:(\d+(?:\.\d+)?)[ -]?|(${COUNTS.join('|')}) )(s|secs?|seconds?|m|mins?|minutes?|h|hrs?|hours?|(?:business |working )?days?|weeks?)(?![a-z])`,
-  'gi',
-)
-/** What makes a time a limit, a schedule or an age: "if it is down after 5 min", "every hour". */
+const DURATION = /(?<![\w.=])(\d+(?:\.\d+)?)[ -]?(s|secs?|seconds?|m|mins?|minutes?|h|hours?)\b/gi
+const UNITS_MS = { s: seconds(1), m: minutes(1), h: hours(1) }
+/** A time in any form: "2 min", "1h30m", "half an hour". */
+export const TIME =
+  /\b(seconds|mins?|minutes?|hrs?|hours?|days?|weeks?|overnight)\b|\d ?(s|secs?|m|min|h|hrs?)(?![a-z])/i
+/** What makes a time a limit, a schedule or an age: "if it is down after 5 min", "every 2 h". */
 const NO_EFFORT =
-  /\b(if|every|each|once|per|within|older|last|past|expires?|valid|RTO|RPO|TTL|timeout|limit|retention)\b[^.,;]*$/i
-const UNITS_MS = { s: seconds(1), m: minutes(1), h: hours(1), w: hours(168) }
+  /\b(if|every|each|once|per|within|older|last|past|expires?|valid|RTO|RPO|TTL|timeout|limit|retention)\b/i
 
-/** The sum of the durations that a text states, in milliseconds. Of a range, the upper end counts. */
+/**
+ * The sum of the durations that a text states, in milliseconds. Of a range, the upper end counts.
+ * @returns `undefined` if it has none, or any time that is not clearly an effort in digits
+ */
 export function durationIn(markdown: string): number | undefined {
-  const text = markdown.replaceAll(/`[^`]*`/g, '').replaceAll(/(?<=\dh)(?=\d)/g, ' ')
-  const found = [...text.matchAll(DURATION)].flatMap(
-    ({ 1: digits, 2: word = '', 3: unit = '', index }) => {
-      if (NO_EFFORT.test(text.slice(0, index)) || (word && /^(second|.)$/i.test(unit))) return []
-      const count =
-        digits ?? (COUNTS.findIndex((each) => new RegExp(`^(${each})$`, 'i').test(word)) || 0.5)
-      const isDay = /day/i.test(unit)
-      return Number(count) * (isDay ? hours(24) : UNITS_MS[unit.charAt(0).toLowerCase() as 's'])
-    },
-  )
-  return found.length === 0 ? undefined : found.reduce((sum, ms) => sum + ms)
+  const text = markdown.replaceAll(/`[^`]*`/g, '')
+  const isUnclear =
+    TIME.test(text.replaceAll(DURATION, '')) ||
+    text.split(/[.;] /).some((sentence) => TIME.test(sentence) && NO_EFFORT.test(sentence))
+  const found = [...text.matchAll(DURATION)].map(([, count, unit = '']) => {
+    return Number(count) * UNITS_MS[unit.charAt(0).toLowerCase() as keyof typeof UNITS_MS]
+  })
+  return isUnclear || found.length === 0 ? undefined : found.reduce((sum, ms) => sum + ms)
 }
+
+const NODE = /\b(node|server|instance|host|machine|VM|leader|standby|follower)s?\b/i
+const ALL_NODES = /^(each|every|all)( vault| openbao| three| five)? (node|server|host)s?$/i
+const DOUBT = /\b(not|never|except|but|or|other)\b|n['’]t\b/i
 
 /**
  * The nodes that a sentence names: "on vault-2", "on each node".
- * @returns `unclear` for nodes that only a person can find: "on the leader", "on the other nodes"
+ * @returns `unclear` for nodes that only a person can find: "on the leader", "not on vault-2"
  */
-export const hostsIn = (text: string, nodes: readonly string[]): string | undefined =>
-  [...text.matchAll(/\bon ((?:[\w-]+(?:\.[\w-]+)* ?){1,6})/gi)]
-    .map(({ 1: phrase = '', index }) => {
-      const named = nodes.filter((node) => phrase.split(' ').some((word) => isNameOf(node, word)))
-      const isNegated = /(\b(not|never)|n['’]t)\b[^.,;]*$/i.test(text.slice(0, index))
-      if (isNegated && (named.length > 0 || NODE.test(phrase))) return 'unclear'
-      if (named.length > 0)
-        return /\b(except|but|or|other)\b/i.test(phrase) ? 'unclear' : named.join(' ')
-      if (!NODE.test(phrase)) return undefined
-      return SOME.test(phrase) ? 'unclear' : /^(each|every|all)\b/i.test(phrase) && nodes.join(' ')
-    })
-    .find((hosts) => typeof hosts === 'string')
-
-const NODE = /\b(node|server|instance|host|machine|VM|leader|standby|follower)s?\b/i
-const SOME =
-  /\b(other|remaining|except|leader|active|standby|follower|failed|surviving|affected|first|new|one|any|sealed)s?\b/i
+export function hostsIn(text: string, nodes: readonly string[]): string | undefined {
+  for (const [, phrase = ''] of text.matchAll(/\bon ((?:[\w-]+(?:\.[\w-]+)* ?){1,6})/gi)) {
+    const named = nodes.filter((node) => phrase.split(' ').some((word) => isNameOf(node, word)))
+    const hosts = ALL_NODES.test(phrase.trim()) ? nodes : named
+    if (hosts.length > 0 && !DOUBT.test(text)) return hosts.join(' ')
+    if (hosts.length > 0 || NODE.test(phrase)) return 'unclear'
+  }
+  return undefined
+}
 
 /** A prompt shows only the first label of a host's name. */
 export const isNameOf = (host: string, name: string): boolean =>
   name === host || name === host.split('.')[0]
 
-/** The built-in procedure that a section may replace, by its title. The first match counts. */
-export const TITLES: readonly (readonly [RegExp, procedure: string])[] = [
-  [/(verif|test|check|validat).*(backup|snapshot)/i, 'verify-backup'],
-  [/quorum|peers\.json/i, 'recover-quorum'],
-  [/restor.*(in.place|running|existing)|roll.?back.*(data|snapshot)|go back/i, 'restore-in-place'],
-  [
-    /restor|rebuild|(total|complete|full).*(loss|failure|recovery)|(everything|all).* (gone|lost)/i,
-    'restore-cluster',
-  ],
-  [/^(?!.*\b(get|fetch|download|copy|find|list)\b).*(back ?up|snapshot)/i, 'backup'],
-  [/unseal|sealed/i, 'unseal-nodes'],
-  [/rekey|recovery keys/i, 'rotate-recovery-keys'],
-  [/root token/i, 'generate-root-token'],
-  [/replac.*(node|server|instance)/i, 'replace-node'],
-  [/rolling/i, 'rolling-restart'],
-  [/upgrad/i, 'upgrade'],
-  [/certificate/i, 'renew-certificate'],
-  [/fail.?over/i, 'region-failover'],
-  [/start|crash|\bdown\b/i, 'start-nodes'],
-]
+const TITLES: Readonly<Record<string, RegExp>> = {
+  'verify-backup': /(verif|test|check|validat).*(backup|snapshot)/i,
+  'recover-quorum': /quorum|peers\.json/i,
+  'restore-in-place': /restor.*(in.place|running|existing)|roll.?back.*(data|snapshot)|go back/i,
+  'restore-cluster': /restor|rebuild|(total|complete|full).*loss|(everything|all).* (gone|lost)/i,
+  backup: /^(?!.*\b(get|fetch|download|copy|find|list)\b).*(back ?up|snapshot)/i,
+  'unseal-nodes': /unseal|sealed/i,
+  'replace-node': /replac.*(node|server|instance)/i,
+  'rolling-restart': /rolling/i,
+  'start-nodes': /start|crash|\bdown\b/i,
+}
+
+/** The built-in procedure that a section with this title may replace. The first match counts. */
+export const replacedBy = (title: string): string | undefined =>
+  Object.keys(TITLES).find((name) => TITLES[name]?.test(title))
