@@ -46,9 +46,10 @@ function runImport(reference: string, options: Options): void {
   }
   const project = loadProject(options.project)
   const imported = importFile(reference, project, options)
-  const { lines, sections, findings, needsSection, procedure } = imported
+  const { pieces, sections, findings, needsSection, procedure } = imported
   if (options.write) write(imported, project)
   if (options.json) {
+    const lines = pieces.map(({ line, text, kind, rule }) => ({ line, text, kind, rule }))
     printJson({ lines, steps: procedure.steps, sections, needsSection, findings })
     return
   }
@@ -75,26 +76,20 @@ const COLORS = {
   'not understood': chalk.red,
 }
 
-/** Each command has a row. Other lines of one kind share a row. */
-function printLines({ lines, procedure: { steps } }: FileImport): void {
-  const shown = lines.filter(({ rule }) => rule !== 'markup')
-  const rows = shown.filter(({ kind, line }, i) => {
-    const isSame = /^(output|manual|prose)$/.test(kind) && shown[i - 1]?.kind === kind
-    return !isSame || steps.some((step) => step.line === line)
-  })
-  for (const [i, row] of rows.entries()) {
-    for (const step of steps.filter(({ line }) => line === row.line)) {
+/** A row for each statement, each other line, and each `command` in a sentence. */
+function printLines({ pieces, procedure: { steps } }: FileImport): void {
+  const waiting = [...steps]
+  for (const { line, kind, text } of pieces) {
+    for (const step of waiting.splice(0, waiting.filter((each) => each.line <= line).length)) {
       print(chalk.cyan(`Step ${step.number} "${step.title}"${noteOn(step)}`))
     }
-    const last = shown.findLast(({ line }) => line < (rows[i + 1]?.line ?? Infinity))?.line
-    const range = last === row.line ? `${last}` : `${row.line}-${last}`
-    const text = row.text.trim().replace(/^(.{70}).{3,}/, '$1 …')
-    print(`${range.padStart(9)}  ${COLORS[row.kind](row.kind.padEnd(14))}  ${text}`)
+    const [first = '', ...more] = text.trim().split('\n')
+    const range = more.length === 0 ? `${line}` : `${line}-${line + more.length}`
+    const short = first.replace(/^(.{70}).{3,}/, '$1 …')
+    print(`${range.padStart(9)}  ${COLORS[kind](kind.padEnd(14))}  ${short}`)
   }
-  const counts = [...Map.groupBy(lines, ({ kind }) => kind)].map(
-    ([kind, all]) => `${all.length} ${kind}`,
-  )
-  print(`${lines.length} lines: ${counts.join(', ')}`)
+  const kinds = [...Map.groupBy(pieces, ({ kind }) => kind)]
+  print(kinds.map(([kind, all]) => `${all.length} ${kind}`).join(', '))
 }
 
 function printFindings(

@@ -1,4 +1,4 @@
-import { type Document, isMap, isScalar, parseDocument, stringify } from 'yaml'
+import { type Document, isMap, parseDocument, stringify } from 'yaml'
 import type { UserProcedure } from '../../record/plan.ts'
 import type { UserRunbook } from '../user-runbook.ts'
 
@@ -35,11 +35,10 @@ export const keysOf = (
   ...keys: readonly string[]
 ): readonly string[] => ['runbook', 'procedures', name, ...keys]
 
-export const openEntry = (keys: Entry['keys'], value: unknown): Entry => ({
-  keys,
-  value,
-  isOpen: true,
-})
+/** Stops a run until the user has written the entry, whose value only they know. */
+export const ask = (line: number, says: string, keys: Entry['keys'], value: unknown): Finding[] => [
+  { line, says, stops: true, entry: { keys, value, isOpen: true } },
+]
 
 /** Without repetitions of a message in a line. */
 export const distinct = (findings: readonly Finding[]): readonly Finding[] => [
@@ -67,25 +66,17 @@ export function mergeInto(yaml: string, findings: readonly Finding[]): string {
   const document: Document = parseDocument(yaml)
   for (const { line, says, entry } of findings) {
     if (entry === undefined || entry.isOpen) continue
-    let parent: unknown = document.contents
-    for (const [i, name] of entry.keys.entries()) {
-      if (!isMap(parent)) break
-      const isLast = i === entry.keys.length - 1
-      const old: unknown = parent.get(name)
-      if (isLast && !parent.has(name)) {
-        const pair = document.createPair(name, entry.value, { flow: true })
-        if (isScalar(pair.key))
-          pair.key.commentBefore = ` Line ${line}: ${says.replaceAll('\n', ' ')}`
-        parent.add(pair)
-        parent.flow = false
-      } else if (!isLast) {
-        // `backup: DR.md` is short for `backup: { file: DR.md }`.
-        if (!isMap(old))
-          parent.set(name, document.createNode(typeof old === 'string' ? { file: old } : {}))
-        parent.flow = false
-        parent = parent.get(name)
-      }
+    const path = entry.keys.slice(0, -1)
+    for (const keys of path.map((_, i) => path.slice(0, i + 1))) {
+      const old: unknown = document.getIn(keys)
+      // `backup: DR.md` is short for `backup: { file: DR.md }`.
+      if (isMap(old)) old.flow = false
+      else document.setIn(keys, document.createNode(typeof old === 'string' ? { file: old } : {}))
     }
+    const key = document.createNode(entry.keys.at(-1))
+    key.commentBefore = ` Line ${line}: ${says.replaceAll('\n', ' ')}`
+    const pair = document.createPair(key, entry.value, { flow: true })
+    if (!document.hasIn(entry.keys)) document.addIn(path, pair)
   }
   return document.toString({ lineWidth: 0 })
 }

@@ -3,7 +3,7 @@ import type { Project } from '../../project/project.ts'
 import { procedureNames } from '../built-in.ts'
 import { readMarkdown } from '../procedure.ts'
 import { runbookOf, splitHeading } from '../user-runbook.ts'
-import { type Context, distinct, type Finding } from './findings.ts'
+import { type Context, distinct } from './findings.ts'
 import { fileEntryOf, type Imported, importProcedure, proceduresIn, rivalsIn } from './import.ts'
 import { findSection, readParts } from './markdown.ts'
 import { propose } from './propose.ts'
@@ -58,11 +58,11 @@ export function importFile(
   const says = name
     ? `this text seems to replace ${name}; --as names another procedure`
     : 'NAME is the procedure that this text replaces; give it with --as'
-  const own = [...propose(imported.procedure.steps, context, project), ...imported.findings]
   const needsFile = listed === undefined || !Object.hasOwn(project.runbook.procedures, listed)
-  const findings: readonly Finding[] = distinct([
+  const findings = distinct([
     ...(needsFile ? [fileEntryOf(context, says, chosen.parts[0]?.line)] : []),
-    ...own,
+    ...propose(imported.procedure.steps, context, project),
+    ...imported.findings,
   ])
   return { ...imported, findings, sections, needsSection: false }
 }

@@ -36,7 +36,7 @@ function projectWith(markdown: string, entry: object = {}, runbook: object = {})
 
 describe('the example of the rule', () => {
   test.each(LINE_RULES)('$name is $kind', ({ name, kind, example }) => {
-    expect(projectWith(example).import().lines).toContainEqual(
+    expect(projectWith(example).import().pieces).toContainEqual(
       expect.objectContaining({ rule: name, kind }),
     )
   })
@@ -223,6 +223,20 @@ test.each([
   const steps = projectWith(markdown).steps()
   expect(steps.map(({ blocks }) => blocks[0] ?? 'manual')).toEqual(expected)
   expect(steps.filter(({ minutes }) => minutes !== undefined)).toEqual([])
+})
+
+test('the duration of one paragraph is not that of the next', () => {
+  const steps = projectWith(`Drive there, 45 min.\n\nSwap the disk.\n${sh('id')}`).steps()
+  expect(steps.map(({ minutes }) => minutes)).toEqual([45, undefined, undefined])
+})
+
+test('a short entry of a procedure keeps its file when another key is added', () => {
+  const entry = { keys: ['runbook', 'procedures', 'backup', 'hosts'], value: 'down' }
+  const merged = mergeInto('runbook: { procedures: { backup: DR.md } }', [
+    { line: 1, says: 'Why', entry },
+  ])
+  expect(merged).toContain('# Line 1: Why')
+  expect(parse(merged).runbook.procedures.backup).toEqual({ file: 'DR.md', hosts: 'down' })
 })
 
 test('a paragraph that the project calls prose is no step', () => {

@@ -5,25 +5,17 @@ import { minutes } from '../../lib/time.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
 import { RUNBOOK } from '../built-in.ts'
 import { type Procedure, pathFromHere, readMarkdown, type Step } from '../procedure.ts'
-import { type Context, distinct, type Finding, keysOf, openEntry, yamlOf } from './findings.ts'
+import { ask, type Context, distinct, type Finding, keysOf, yamlOf } from './findings.ts'
 import { findSection, listOf, type Part, readParts, type Section, sectionsOf } from './markdown.ts'
 import { findNeeds } from './needs.ts'
 import { isCommand, type Piece, readPieces } from './read-lines.ts'
 import { type Draft, readSteps } from './read-steps.ts'
-import { ALTERNATIVE, type Kind, replacedBy } from './rules.ts'
-
-/** One line of the file, and what it is. */
-type Line = {
-  readonly line: number
-  readonly text: string
-  readonly kind: Kind
-  /** The name of a rule in `rules.ts`; `project` for an entry; `markup` for a fence or an empty line. */
-  readonly rule: string
-}
+import { ALTERNATIVE, replacedBy } from './rules.ts'
 
 export type Imported = {
   readonly procedure: Procedure
-  readonly lines: readonly Line[]
+  /** What each line is, in the order of the file. Fences and empty lines have none. */
+  readonly pieces: readonly Piece[]
   readonly findings: readonly Finding[]
 }
 
@@ -32,35 +24,30 @@ export type Imported = {
  * @throws {WrongInput} when the file or the heading does not exist
  */
 export function importProcedure(context: Context): Imported {
-  const { source, runbook } = context
-  const { path, heading } = source
-  const markdown = readMarkdown(path)
-  const { title, parts } = findSection(path, readParts(markdown), heading)
-  const pieces = readPieces(parts, source.lines)
-  const drafts = readSteps(pieces, {
-    nodes: runbook.names.hosts,
-    substitutions: runbook.substitutions,
-  })
+  const { path, heading, lines, steps: entries } = context.source
+  const { title, parts } = findSection(path, readParts(readMarkdown(path)), heading)
+  const pieces = readPieces(parts, lines)
+  const drafts = readSteps(pieces, context.runbook)
   const steps = drafts.map((draft, i) => withEntries(draft, i + 1, context))
+  const titles = steps.map((step) => step.title)
   const findings = [
     ...findUnaccounted(pieces, context),
-    ...findUnusedSteps(drafts, context),
-    ...drafts.flatMap((draft, i) => findOpenStep(draft, steps, i, context)),
+    ...findUnused('steps', entries, titles, context),
+    ...steps.flatMap((step) => checkStep(step, context)),
     ...findNeeds(steps, context),
   ]
-  if (steps.length === 0)
+  const [first] = steps
+  if (first === undefined)
     findings.push({ line: 1, says: `"${title}" has no commands`, stops: true })
+  else if (steps.every(({ blocks }) => blocks.join('').trim() === '')) {
+    const says = `the procedure has no commands; name those that do "${first.title}"`
+    const keys = keysOf(context, 'steps', first.title)
+    findings.unshift(...ask(first.line, says, keys, { commands: 'COMMANDS' }))
+  }
+  const name = pathFromHere(path)
   return {
-    procedure: {
-      path,
-      name: pathFromHere(path),
-      origin: 'user',
-      title,
-      isFreeForm: true,
-      before: [],
-      steps,
-    },
-    lines: accountOf(markdown, parts, pieces),
+    procedure: { path, name, origin: 'user', title, isFreeForm: true, before: [], steps },
+    pieces,
     findings: distinct(findings).toSorted((a, b) => a.line - b.line),
   }
 }
@@ -158,55 +145,40 @@ export function checkBuiltInFormat({ path, before, steps }: Procedure, context: 
 /** Lines that are not understood, and entries of `lines` that match none. */
 function findUnaccounted(pieces: readonly Piece[], context: Context): readonly Finding[] {
   const keys = pieces.map(({ key }) => key)
-  const open = pieces.filter(({ kind }) => kind === 'not understood')
-  const unknown = open.map(({ line, key, reason }): Finding => {
-    const entry = openEntry(keysOf(context, 'lines', key), 'run | output | prose | skip')
-    return { line, says: `not understood: ${key} (${reason})`, stops: true, entry }
+  const unknown = pieces.flatMap(({ kind, line, key, reason }) => {
+    if (kind !== 'not understood') return []
+    const says = `not understood: ${key} (${reason})`
+    return ask(line, says, keysOf(context, 'lines', key), 'run | output | prose | skip')
   })
-  const unused = Object.keys(context.source.lines ?? {}).filter((key) => !keys.includes(key))
-  return [...unknown, ...unused.map((key) => matchesNothing(context, 'lines', key, keys))]
+  return [...unknown, ...findUnused('lines', context.source.lines, keys, context)]
 }
 
-function findUnusedSteps(drafts: readonly Draft[], context: Context): readonly Finding[] {
-  const titles = drafts.map(({ title }) => title)
-  return Object.entries(context.source.steps ?? {}).flatMap(
-    ([title, { hosts, commands, takesMs }]) => {
-      const draft = drafts.find((each) => each.title === title)
-      if (draft === undefined) return matchesNothing(context, 'steps', title, titles)
-      const isManual = draft.blocks.length === 0 && commands === undefined
-      if ((isManual ? hosts : takesMs) === undefined) return []
-      const says = isManual
-        ? 'is a manual step, so "hosts" needs "commands"'
-        : 'has commands, so it cannot have "takes"'
-      return { line: draft.line, says: `"${title}" ${says}`, stops: true }
-    },
-  )
-}
-
-function matchesNothing(
-  context: Context,
+function findUnused(
   kind: 'lines' | 'steps',
-  key: string,
+  entries: object | undefined,
   valid: readonly string[],
-): Finding {
-  const [near] = nearest(
-    key,
-    valid.filter((each) => each.length > 3),
-  )
-  const others = kind === 'steps' ? `the steps are: "${valid.join('", "')}"` : 'remove it'
-  const place = context.runbook.placeOf(keysOf(context, kind, key))
-  const says = `${place} matches nothing here; ${near ? `did you mean "${near}"?` : others}`
-  return { line: 1, says, stops: true }
+  context: Context,
+): readonly Finding[] {
+  return Object.keys(entries ?? {}).flatMap((key) => {
+    if (valid.includes(key)) return []
+    const [near] = nearest(key, valid)
+    const place = context.runbook.placeOf(keysOf(context, kind, key))
+    const says = `${place} matches nothing here; ${near ? `did you mean "${near}"?` : 'remove it'}`
+    return { line: 1, says, stops: true }
+  })
 }
 
 /** A step with the project's entries for it. */
 function withEntries(draft: Draft, number: number, { source, on }: Context): Step {
-  const { pieces, isHostUnclear, host: named, ...step } = draft
-  const manual = step.blocks.length === 0
-  const { hosts = named ?? source.hosts, commands, takesMs } = source.steps?.[draft.title] ?? {}
+  const { pieces, host: named, ...step } = draft
+  const isManual = step.blocks.length === 0
+  const usual = named === 'unclear' ? (source.hosts ?? named) : (named ?? source.hosts)
+  const { hosts = usual, commands, takesMs } = source.steps?.[draft.title] ?? {}
   // The hosts of Kubernetes have no ssh.
-  const hasHost = on === undefined && hosts !== 'operator' && (!manual || commands !== undefined)
-  const written = manual ? `manual step: ${step.title}` : pieces.map(({ text }) => text).join('\n')
+  const hasHost = on === undefined && hosts !== 'operator' && (!isManual || commands !== undefined)
+  const written = isManual
+    ? `manual step: ${step.title}`
+    : pieces.map(({ text }) => text).join('\n')
   return {
     ...step,
     number,
@@ -220,51 +192,23 @@ function withEntries(draft: Draft, number: number, { source, on }: Context): Ste
   }
 }
 
-/** What only the user can say about a step: its commands, its duration, or its nodes. */
-function findOpenStep(
-  draft: Draft,
-  steps: readonly Step[],
-  index: number,
-  context: Context,
-): readonly Finding[] {
-  const { title, line } = draft
-  const open = (says: string, value: object, stops = true) => [
-    { line, says, stops, entry: openEntry(keysOf(context, 'steps', title), value) },
-  ]
-  if (steps.every(({ blocks }) => blocks.join('').trim() === '')) {
-    return open(`the procedure has no commands; name those that do "${title}"`, {
-      commands: 'COMMANDS',
-    })
+/** An entry that does not fit its step, and what only the user can say: its duration, or its nodes. */
+function checkStep(step: Step, context: Context): readonly Finding[] {
+  const { title, line } = step
+  const { hosts, takesMs } = context.source.steps?.[title] ?? {}
+  const keys = keysOf(context, 'steps', title)
+  const isManual = step.blocks.length === 0
+  if ((isManual ? hosts : takesMs) !== undefined) {
+    const why = isManual
+      ? 'is a manual step, so "hosts" needs "commands"'
+      : 'has commands, so it cannot have "takes"'
+    return [{ line, says: `"${title}" ${why}`, stops: true }]
   }
-  const step = steps[index]
-  if (step?.blocks.length === 0 && step.minutes === undefined) {
-    const says = `the manual step "${title}" has no duration. Before the recovery, it makes the RTO inconclusive. Write 0 if it asks for no action`
-    return open(says, { takes: 'DURATION' }, false)
+  if (step.host === 'unclear') {
+    const says = `only a person can tell on which nodes "${title}" runs; name them, or "down", or "operator"`
+    return ask(line, says, keys, { hosts: 'NODES' })
   }
-  const isDeclared = context.source.steps?.[title]?.hosts ?? context.source.hosts ?? context.on
-  if (!draft.isHostUnclear || isDeclared) return []
-  return open(
-    `only a person can tell on which nodes "${title}" runs; name them, or "down", or "operator"`,
-    { hosts: 'NODES' },
-  )
-}
-
-/** Where a line has several pieces, the first of these counts. */
-const KINDS: readonly Kind[] = ['not understood', 'command', 'skipped', 'manual', 'output', 'prose']
-
-function accountOf(
-  markdown: string,
-  parts: readonly Part[],
-  pieces: readonly Piece[],
-): readonly Line[] {
-  const last = parts.at(-1)
-  const lines = markdown.split('\n').map((text, i) => ({ line: i + 1, text }))
-  return lines
-    .slice((parts[0]?.line ?? 1) - 1, last && last.line + last.lines.length)
-    .map(({ line, text }) => {
-      const [{ kind, rule } = { kind: 'prose' as const, rule: 'markup' }] = pieces
-        .filter((each) => line >= each.line && line < each.line + each.text.split('\n').length)
-        .toSorted((a, b) => KINDS.indexOf(a.kind) - KINDS.indexOf(b.kind))
-      return { line, text, kind, rule }
-    })
+  if (!isManual || step.minutes !== undefined) return []
+  const says = `the manual step "${title}" has no duration. Before the recovery, it makes the RTO inconclusive. Write 0 if it asks for no action`
+  return [{ line, says, entry: { keys, value: { takes: 'DURATION' }, isOpen: true } }]
 }

@@ -8,7 +8,7 @@ import { addressesOf } from '../names.ts'
 import type { Step } from '../procedure.ts'
 import { missingOn, PROGRAMS } from '../programs.ts'
 import { applySubstitutions } from '../substitutions.ts'
-import { type Context, type Finding, keysOf, openEntry } from './findings.ts'
+import { ask, type Context, type Finding, keysOf } from './findings.ts'
 import { withoutPlaceholders } from './read-lines.ts'
 import { PLACEHOLDER } from './rules.ts'
 
@@ -45,14 +45,6 @@ function expand(texts: readonly string[], { name, values }: Variable): readonly 
   )
   return [...new Set(expanded)].slice(0, 25)
 }
-
-/** Stops a run until the user has written the entry, whose value only they know. */
-const ask = (
-  line: number,
-  says: string,
-  keys: readonly string[],
-  value: unknown,
-): readonly Finding[] => [{ line, says, stops: true, entry: openEntry(keys, value) }]
 
 /** What the steps need and the sandbox lacks: values, variables, programs, scripts, secrets, names. */
 export function findNeeds(steps: readonly Step[], context: Context): readonly Finding[] {

@@ -1,19 +1,15 @@
 import { minutes } from '../../lib/time.ts'
 import { innermost, readBash, shellOf } from '../bash.ts'
 import type { Step } from '../procedure.ts'
-import { applySubstitutions, type Values } from '../substitutions.ts'
+import { applySubstitutions } from '../substitutions.ts'
+import type { UserRunbook } from '../user-runbook.ts'
 import { titleOf } from './markdown.ts'
 import { isCommand, type Piece, withoutPlaceholders } from './read-lines.ts'
 import { durationIn, hostsIn, isNameOf } from './rules.ts'
 
-/** A step before the project's entries apply. */
-export type Draft = Omit<Step, 'number'> & {
-  readonly pieces: readonly Piece[]
-  /** The text names its nodes in a way that only a person can follow: "on the leader". */
-  readonly isHostUnclear?: boolean
-}
+/** A step before the project's entries apply. Its `host` may be `unclear`: see `hostsIn`. */
+export type Draft = Omit<Step, 'number'> & { readonly pieces: readonly Piece[] }
 
-type Site = { readonly nodes: readonly string[]; readonly substitutions: Values }
 type Shell = Pick<Step, 'host' | 'user' | 'login'> & { readonly from?: string | undefined }
 
 /** A line with its shell. `named`: the nodes that the text names. `logsIn`: it runs a command by `ssh`. */
@@ -28,9 +24,11 @@ const STEP_COMMENT = /^\s*# (?:=+ )?STEP\b/
 
 /**
  * Makes steps of the lines. A block of commands is a step; a comment `# STEP` and a change of the host
- * begin another one. The text between two blocks is a manual step, and so is each numbered item there.
+ * begin another one. A section without commands is a manual step; in another one, each paragraph or
+ * numbered item is, with the bullets and listings that follow it.
  */
-export function readSteps(pieces: readonly Piece[], site: Site): readonly Draft[] {
+export function readSteps(pieces: readonly Piece[], runbook: UserRunbook): readonly Draft[] {
+  const nodes = runbook.names.hosts
   const shells: Shell[] = []
   const parts = [...new Set(pieces.map(({ part }) => part))]
   const isBlock = ({ part }: Piece) =>
@@ -38,7 +36,7 @@ export function readSteps(pieces: readonly Piece[], site: Site): readonly Draft[
   const beginsStep = (piece: Piece, first: Piece) =>
     piece.part === first.part
       ? STEP_COMMENT.test(piece.text)
-      : isBlock(piece) || isBlock(first) || piece.part.type === 'numbered'
+      : isBlock(piece) || isBlock(first) || /numbered|paragraph/.test(piece.part.type)
 
   const drafts = splitBefore(pieces, ({ part }) => part.type === 'heading').flatMap((section) => {
     const heading = section[0].part.type === 'heading' ? titleOf(section[0].part) : ''
@@ -51,15 +49,13 @@ export function readSteps(pieces: readonly Piece[], site: Site): readonly Draft[
         ({ type, depth }) => type !== 'code' && (depth < 2 || type === 'heading'),
       )
       const item = top?.type === 'numbered' ? titleOf({ lines: top.lines.slice(0, 1) }) : ''
-      const hint = [lead ? titleOf(lead) : '', item, heading].map((each) =>
-        hostsIn(each, site.nodes),
-      )
+      const hint = [lead ? titleOf(lead) : '', item, heading].map((each) => hostsIn(each, nodes))
       const title = STEP_COMMENT.test(text) ? titleOf({ lines: [text] }) : item || heading
       if (group.every(isComment)) return manualStep(group, title)
       const lines = group.filter((each) => isCommand(each) || isComment(each))
       return [
         ...manualStep(group.filter(isManual)),
-        ...readCommands(lines, title, hint.find(Boolean), shells, site),
+        ...readCommands(lines, title, hint.find(Boolean), shells, runbook),
       ]
     })
   })
@@ -105,7 +101,7 @@ function readCommands(
   title: string,
   hint: string | undefined,
   shells: Shell[],
-  { nodes, substitutions }: Site,
+  { names: { hosts: nodes }, substitutions }: UserRunbook,
 ): readonly Draft[] {
   const isScript = pieces[0]?.text.startsWith('#!')
   let named = hint
@@ -154,9 +150,9 @@ function readCommands(
       text: '',
       blocks: [textOf(own)],
       pieces: own,
-      ...(host === 'unclear' ? { isHostUnclear: true } : host && { host }),
-      ...(start.user && { user: start.user }),
-      ...(start.login && { login: start.login }),
+      host,
+      user: start.user,
+      login: start.login,
       ...(substitutions.length > 0 && { substitutions }),
     }
   })
