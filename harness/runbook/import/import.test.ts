@@ -142,6 +142,7 @@ describe('a line that looks like a command', () => {
 
   test.each([
     'acme-restore now',
+    '/opt/acme/restore   latest',
     'acme-restore',
     '# acme-restore now',
     'Restore.sh now',

@@ -132,7 +132,7 @@ export const LINE_RULES: readonly Rule[] = [
 const MESSAGES = [
   /^(# )?[A-Z][A-Za-z]*[.,!]?( |$)/, // a sentence
   /^"?[\w.-]+"?(:| +=)( |$)/, // a key and its value
-  /^[\w./-]+ {3,}[\w[<]/, // columns
+  /^\w[\w./-]* {3,}[\w[<]/, // columns
   /^(\d+\b|\[\w|[-=*+|]|\P{ASCII})|^\W+$/u, // a number, a log level, or decoration
 ]
 
