@@ -12,6 +12,7 @@ import { plannedSubstitutions } from './user-shell.ts'
 const folder = mkdtempSync(join(tmpdir(), 'drill-unchecked-'))
 afterAll(() => rmSync(folder, { recursive: true }))
 writeFileSync(join(folder, 'loose.sh'), '#!/bin/bash\na\nb\n')
+writeFileSync(join(folder, 'loose'), 'a\nb\n')
 writeFileSync(join(folder, 'tight.sh'), '#!/bin/bash\nset -euo pipefail\na | b\n./tight.sh\n')
 writeFileSync(join(folder, 'functions.sh'), "f() { sudo sh -c 'a; b'; }\n")
 writeFileSync(join(folder, 'program'), '#!/usr/bin/env python3\na\nb\n')
@@ -30,11 +31,14 @@ test.each([
   'x=$(false); true',
   'x=$(false) y=$(true)',
   '[[ -z $(false) ]]',
+  'x="$(false)$(true)"',
+  'while read -r a; do :; done < <(false)',
+  '{ cat; } <<< $(false)',
   '(false; true)',
   'if true; then false; fi',
   'if true; then false; fi; true',
   'case $(false) in *) true ;; esac',
-  'for i in false true; do $i; done',
+  'for i in a b; do test $i = b; done',
   'f() { false; true; }; f',
   'f() { true && false; }; f',
   'set -e; f() { false; f; }; f',
@@ -48,7 +52,7 @@ test.each([
   'set -e; export x=$(false)',
   'set -e; f() { false; true; }; f && true',
   'set -e; for i in $(false); do true; done',
-  'set -e; for i in false true; do $i; done',
+  'set -e; for i in a b; do test $i = b; done',
   'set -eo pipefail; false | cat; true',
 ])('the script %j is unchecked if, and only if, bash hides its failure', (script) => {
   const isHidden = spawnSync('bash', ['-c', script]).status === 0
@@ -72,6 +76,11 @@ test.each([
   "find . -exec sh -c 'a; b' ';'",
   `on vault-1 "sudo sh -c 'a; b'"`,
   'sh -c "$script"',
+  'sh -c "cd / && $script"',
+  "/usr/bin/sudo sh -c 'a; b'",
+  "flock /tmp/lock sh -x -c 'a; b'",
+  'sudo ./loose',
+  "sh -c '. /tmp/written-by-a-step'",
   'sudo bash <<END\na\nb\nEND',
   'sudo -i <<END\na\nb\nEND',
   'ssh vault-1 <<END\na && b\nc\nEND',

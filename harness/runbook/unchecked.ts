@@ -35,12 +35,13 @@ const RUNNER = /^(timeout|nohup|nice|time|exec|env|sudo|doas|sshpass|xargs|--)$/
 /** Whether a command runs a script that can hide a failure. */
 function hides(command: ShellCommand, outer: Scope): boolean {
   const words = [command.name, ...command.words]
+  const file = words.find((word, i) => word.includes('/') && isRun(words, i))
+  if (file !== undefined && hidesInProgram(file, outer)) return true
   // Any program may run a shell: `find -exec sh -c`, or a function around `kubectl exec`.
   const start = words.findIndex((word, i) => {
-    const isProgram = i === 0 || words.slice(0, i).some((each) => RUNNER.test(each))
-    if (SHELL.test(word)) return isProgram || INLINE.test(words[i + 1] ?? '')
-    const isFile = i === 0 ? word.includes('/') : /\/.*\.sh$/.test(word) && isRun(words, i)
-    return isFile || (isProgram && /^(ssh|su|runuser)$/.test(basename(word)))
+    const isProgram = i === 0 || words.slice(0, i).some((each) => RUNNER.test(basename(each)))
+    if (SHELL.test(word)) return isProgram || words.slice(i).some((each) => INLINE.test(each))
+    return isProgram && /^(ssh|su|runuser)$/.test(basename(word))
   })
   const isFollowed = words.slice(0, Math.max(start, 0)).every((word) => TRANSPARENT.test(word))
   const scope = isFollowed ? outer : blind(outer)
@@ -66,7 +67,7 @@ function hides(command: ShellCommand, outer: Scope): boolean {
     case '.':
     case 'source': {
       const file = readScript(args[0] ?? '', scope)
-      return file !== undefined && hidesInScript(file.text, file.scope)
+      return file === undefined ? scope.sight === 'nothing' : hidesInScript(file.text, file.scope)
     }
     case 'eval':
       return hidesInScript(args.join(' '), withoutText(scope))
@@ -80,7 +81,6 @@ function hides(command: ShellCommand, outer: Scope): boolean {
     case 'printf':
       return false
   }
-  if (start !== -1) return hidesInProgram(program, scope)
   // A function may pass its argument to ssh: `on vault-1 "sudo sh -c '…'"`.
   return args.some((word) => /sh -/.test(word) && hidesInScript(word, scope))
 }
@@ -161,8 +161,9 @@ function hidesInScript(
       : command
   if (commands.some((command) => hides(fed(command), scope))) return true
   if (scope.sight === 'all') return false
-  if (commands.length === 1 && /^[$`]/.test(commands[0]?.name ?? '')) return true // sh -c "$script"
-  if (/^(\$\(|`)/.test(script)) return true
+  // The outer shell may put a whole script there: sh -c "$script"
+  if (commands.some(({ name, words }) => /^(\$[^@]|`)/.test(name) && words.length === 0))
+    return true
   const isSet = ({ name }: ShellCommand) => name === 'set'
   const firstOther = commands.findIndex((command) => !isSet(command))
   const set = [...options, ...commands.slice(0, firstOther).flatMap(({ words }) => words)]
@@ -241,6 +242,12 @@ function reachOf(child: SyntaxNode, parent: SyntaxNode, outer: Reach): Reach {
       return isLastChild ? { ...outer, isLast: false } : lost
     case 'Function':
       return { ...outer, isLast: true }
+    case 'Word':
+    case 'DoubleQuoted':
+      return isLastChild ? outer : lost
+    case 'Redirect':
+    case 'HereDoc':
+    case 'HereString':
     case 'TestCommand':
     case 'ArithmeticCommand':
       return lost
