@@ -161,8 +161,7 @@ waits_for() {
   local host; host=$(on $1 "sudo journalctl -u $unit -n 200" |
     sed -nE 's/.*audit.*dial tcp ([0-9.]+:[0-9]+): (i\/o timeout|operation was canceled).*/\1/p' | tail -n 1)
   [ -n "$host" ] || return 0
-  on $1 "timeout 2 bash -c '< /dev/tcp/${host/://}' 2> /dev/null"
-  [ $? != 124 ] || echo $host
+  on $1 "timeout 2 bash -c '< /dev/tcp/${host/://}' 2> /dev/null" || [ $? != 124 ] || echo $host
 }
 
 logged_in() { vault token lookup > /dev/null 2>&1; }

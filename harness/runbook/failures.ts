@@ -1,5 +1,8 @@
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { forEachChild, parse, type SyntaxNode } from 'unbash'
 import { innermost, readBash, type ShellCommand } from './bash.ts'
+import { RUNBOOK } from './built-in.ts'
 
 /** Exit statuses that are harmless, by the first words of a command: `{ 'vault status': [2] }`. */
 export type MayFail = Readonly<Record<string, readonly number[]>>
@@ -34,7 +37,8 @@ const SIGPIPE = 128 + 13
 
 /**
  * The failures that the text does not handle. `||`, `if`, `while`, `until` and `!` handle those of all
- * commands inside them, also in a function. A background job fails only at `wait`.
+ * commands inside them, also in a function. A background job fails only at `wait`. An unchanged
+ * function of the built-in `lib.sh` handles its own failures, and returns a status.
  * @param sources all texts that the shell has read
  */
 export function unhandledFailures(
@@ -48,6 +52,7 @@ export function unhandledFailures(
   if (!isError && places.includes(undefined)) return []
   const command = calls.at(-1)?.command ?? ''
   const place = places.at(-1)
+  if (place?.isBuiltIn ?? isOnBuiltInLine(calls.at(-1))) return []
   const members = place?.pipeline ?? [{ command, isSimple: !command.startsWith('(') }]
   // `exit`, and a redirection or an expansion that fails, do not set PIPESTATUS.
   const isOwnStatus = isError || (!isRepeated && /\$(\(\(|\{)/.test(command))
@@ -66,6 +71,15 @@ export function unhandledFailures(
     if (status === 0 || status === SIGPIPE || hasLostReader || COUNTS.test(command)) return []
     return [{ command, status, isCompound: !isSimple || runsOthers(command, sources) }]
   })
+}
+
+/** After a function has failed, bash reports the line of its call with the function's last command. */
+function isOnBuiltInLine(call: Call | undefined): boolean {
+  if (call === undefined) return false
+  const found = placesIn(call.source).filter(({ lines: [first, last] }) => {
+    return first <= call.line && call.line <= last
+  })
+  return found.length > 0 && found.every(({ isBuiltIn }) => isBuiltIn)
 }
 
 const STOPS_EARLY = /^(head|grep|sed|awk|read)\b/
@@ -123,6 +137,8 @@ type Place = {
   readonly pipeline: readonly { command: string; isSimple: boolean }[] | undefined
   /** Bash starts another simple command of the pipeline after this one. */
   readonly isPipelineOpen: boolean
+  /** It is in a function that has the same text in the built-in `lib.sh`. A user may edit a copy. */
+  readonly isBuiltIn: boolean
 }
 
 /** `before-and`: unhandled, but the ERR trap does not run. */
@@ -162,7 +178,12 @@ function placesIn(source: string): readonly Place[] {
   if (known !== undefined) return known
   const places: Place[] = []
   const lineAt = (at: number) => source.slice(0, at).split('\n').length
+  const library = readFileSync(join(RUNBOOK, 'lib.sh'), 'utf8')
+  const builtIn: SyntaxNode[] = []
   const visit = (node: SyntaxNode, context: Context, parent?: SyntaxNode, outer?: Place): void => {
+    if (node.type === 'Function' && library.includes(`\n${source.slice(node.pos, node.end)}`)) {
+      builtIn.push(node)
+    }
     let place = outer
     if (SIMPLE.test(node.type)) {
       const members = parent?.type === 'Pipeline' ? parent.commands : undefined
@@ -177,6 +198,7 @@ function placesIn(source: string): readonly Place[] {
         }),
         isPipelineOpen:
           members?.some(({ type, pos }) => pos > node.pos && SIMPLE.test(type)) ?? false,
+        isBuiltIn: builtIn.some(({ pos, end }) => pos <= node.pos && node.end <= end),
       }
       places.push(place)
     }

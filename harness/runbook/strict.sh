@@ -14,6 +14,10 @@ _drill_debug() {
   ((depth > _drill_depth)) || _drill_check seen "$depth" "$seen"
   # A sourced file, such as a step, has ended.
   [[ $depth -ge $_drill_depth || $_drill_within != source ]] || _drill_check seen "$_drill_depth" "$seen"
+  # A sourced file has begun. The harness has only the steps.
+  if [[ $depth -gt $_drill_depth && ${FUNCNAME[1]-} == source && $source != "$_drill_folder"/* && -f $source ]]; then
+    _drill_ask source "$source" "$(< "$source")"
+  fi
   _drill_frames=("${_drill_frames[@]:0:depth}")
   while ((${#_drill_frames[@]} <= depth)); do _drill_frames+=(''); done
   # The trap also runs at the entry of a function. terminal.sh is no part of the procedure.
@@ -37,8 +41,6 @@ _drill_debug() {
 _drill_check() {
   local IFS='' last=${_drill_frames[$2]-} note='' repeated=
   [[ $3 == *[1-9]* && -n $last ]] || return 0
-  # The functions of the built-in runbook handle their failures, and return a status.
-  [[ ${_drill_frames[*]:0:$2+1} != */runbook/lib.sh$'\3'* ]] || return 0
   if [[ $1 == seen ]]; then
     # These have no status of their own.
     case ${last##*$'\3'} in 'for '* | 'case '* | 'select '* | 'eval '*) return 0 ;; esac
@@ -51,7 +53,6 @@ _drill_check() {
     [[ $note != "${3#*:}" ]] || return 0
     [[ $note != *$'\2' || $3 == *' '* ]] || last=$note
   fi
-  _drill_send_sources "$2"
   _drill_ask failed "$1" "$3" "$repeated" "$_drill_callers${_drill_frames[*]:0:$2}$last"
 }
 
@@ -60,15 +61,6 @@ _drill_exit() { echo "$1" >| "$_drill_note" || :; }
 _drill_error() {
   local IFS=' '
   _drill_check error "${#FUNCNAME[@]}" "$1:${*:2:$#-2}"
-}
-
-# The harness has the steps, but no file that one of them has sourced.
-_drill_send_sources() {
-  local frame file
-  for frame in "${_drill_frames[@]:0:$1+1}"; do
-    file=${frame%%$'\3'*}
-    [[ $file == "$_drill_folder"/step-* || ! -f $file ]] || _drill_ask source "$file" "$(< "$file")"
-  done
 }
 
 # Sends one line. After a failure that ends the step, it ends this process group.

@@ -1,8 +1,11 @@
 import { spawn } from 'node:child_process'
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { maskSecrets, Secret } from '../lib/secret.ts'
 import { quoted } from './bash.ts'
+import { RUNBOOK } from './built-in.ts'
 import { findDeclared, type MayFail } from './failures.ts'
 import { findProcedure } from './find-procedure.ts'
 import { runBlock } from './run-block.ts'
@@ -205,6 +208,52 @@ test.each([
     .replace(quoted(calls), `"${calls}"`)
   const ssh = block.replace('ssh', `env -u BASH_ENV setsid -w sh -c ${quoted(session)}`)
   expect((await local.run(ssh, strict(), 20_000)).failure?.command).toBe(command)
+})
+
+/** Sources a copy of `lib.sh` in which `from` is replaced, and runs a block. No node is reachable. */
+async function runWithLibrary(block: string, from = '', to = '') {
+  const home = mkdtempSync(join(tmpdir(), 'drill-library-'))
+  onTestFinished(() => rmSync(home, { recursive: true }))
+  const library = readFileSync(join(RUNBOOK, 'lib.sh'), 'utf8')
+  expect(library).toContain(from)
+  mkdirSync(join(home, 'runbook'))
+  writeFileSync(
+    join(home, 'runbook/lib.sh'),
+    library.replace('=/var/vault/backups', '=~/copies').replace(from, () => to),
+  )
+  const programs = {
+    curl: "case $* in *http_code*) printf '000 0' ;; esac; exit 7",
+    aws: 'exit 9',
+    getent: '',
+  }
+  for (const [name, text] of Object.entries(programs)) {
+    writeFileSync(join(home, name), `#!/bin/sh\n${text}`, { mode: 0o755 })
+  }
+  return run(`HOME=${home} PATH=${home}:$PATH\n. ~/runbook/lib.sh test\n${block}\necho later`)
+}
+
+test.each([
+  ['an unchanged function', 'states; unseal vault-1; is_gone us-west-2', undefined],
+  ['the last status of an unchanged function', 'has_key', 'has_key'],
+  ['the status of an unchanged function', 'has_key && true', 'has_key'],
+  [
+    'the status of an unchanged subshell',
+    'echo > ~/curl; is_gone us-west-2 && true',
+    'is_gone us-west-2',
+  ],
+  ['a function that an unchanged one calls', 'f() { false; true; }; in_sandbox f', 'false'],
+])('with a copy of lib.sh, %s in %j has the failure %j', async (_, block, command) => {
+  expect((await runWithLibrary(block)).failure?.command).toBe(command)
+})
+
+test.each([
+  ['an edited function', 'states() { local node;', 'states() { false | cat; local node;'],
+  ['an edited function below an unchanged one', 'state() {\n', 'state() {\n  false && true\n'],
+  ['a new function', '\nis() {', '\nstates() { false; true; }\nis() {'],
+  ['a new command', 'umask 077', 'false; umask 077'],
+  ['a new command beside a function', '\nis() {', '\nfalse; is() {'],
+])('in a copy of lib.sh, a failure in %s ends the step', async (_, from, to) => {
+  expect((await runWithLibrary('states', from, to)).failure?.command).toBe('false')
 })
 
 test('a built-in step runs to its end, and has the status of its first failure', async () => {

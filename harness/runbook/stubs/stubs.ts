@@ -136,8 +136,7 @@ export class Stubs {
 
   async #withRules(script: string, container: Container, calls?: string): Promise<string> {
     const caller = this.#typing()
-    // The functions of the built-in runbook handle their failures.
-    if (!caller || !calls || calls.includes('/runbook/lib.sh\x03')) return script
+    if (!caller || !calls) return script
     const key = `${container.name} ${(await container.state())?.pid}`
     const reporter =
       this.#reporters.get(key) ?? Terminal.open((command) => openProcess(container, command))
