@@ -17,6 +17,7 @@ import type { Endpoint } from '../lib/http.ts'
 import type { Secret } from '../lib/secret.ts'
 import { messageOf } from '../lib/until.ts'
 import { aliasesOf, nodeAddressOf } from '../project/network.ts'
+import { DEFAULT_PATHS } from '../record/plan.ts'
 import type { EventBody } from '../record/record.ts'
 import { auditFilesOf, serverConfig } from '../vault/config.ts'
 import { products } from '../vault/products.ts'
@@ -364,6 +365,11 @@ export class DockerCluster extends Cluster {
     await createContainer(this.docker, { ...spec, volumes: { ...spec.volumes, ...PROGRAMS } })
   }
 
+  /** A site without TLS has none, unless it names one. A procedure that uses it would fail there. */
+  get #hasCaFile(): boolean {
+    return this.names.tls || this.names.publicTls || this.paths.ca !== DEFAULT_PATHS.ca
+  }
+
   /** A node's files for TLS, with a new certificate. A site may keep several in one file. */
   async tlsFilesOf(node: string, lifetimeMs?: number): Promise<readonly File[]> {
     const [cert, key] = await this.certificateFor(node, '', lifetimeMs)
@@ -406,6 +412,8 @@ export class DockerCluster extends Cluster {
   async serverSpec(node: string): Promise<ContainerSpec> {
     const { product, version, images } = this.data
     const plugin = await kmsPluginOf(product, version)
+    const config = this.#serverConfig(node, plugin)
+    const hasCaFile = this.#hasCaFile || config.includes(this.paths.ca)
     return {
       name: this.server(node).name,
       image: images.server,
@@ -419,9 +427,9 @@ export class DockerCluster extends Cluster {
       volumes: this.#disksOf(node),
       folders: serviceFoldersOf(this.paths),
       files: [
-        { path: this.paths.config, content: this.#serverConfig(node, plugin), owner: SERVICE_UID },
+        { path: this.paths.config, content: config, owner: SERVICE_UID },
         ...(plugin === undefined ? [] : [plugin]),
-        ...(await this.tlsFilesOf(node)),
+        ...(await this.tlsFilesOf(node)).filter(({ path }) => hasCaFile || path !== this.paths.ca),
       ],
     }
   }
@@ -505,14 +513,16 @@ export class DockerCluster extends Cluster {
         }),
         ...(netns !== 'operator' && {
           VAULT_ADDR: nodeAddressOf('127.0.0.1', this.names),
-          VAULT_CACERT: this.paths.ca,
+          ...(this.#hasCaFile && { VAULT_CACERT: this.paths.ca }),
         }),
       },
       volumes,
       files: [
         ROLE_FILE,
         // A node has it on a disk.
-        ...(netns === 'operator' ? [{ path: this.paths.ca, content: authority.ca }] : []),
+        ...(netns === 'operator' && this.#hasCaFile
+          ? [{ path: this.paths.ca, content: authority.ca }]
+          : []),
         ...['vault', 'bao'].map((name) => ({
           path: `${REAL_PROGRAMS}/${name}`,
           content: `#!/bin/sh\nexec ${CLI}/${program} "$@"\n`,

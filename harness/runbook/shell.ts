@@ -4,7 +4,8 @@ import { PATH, STEP_LIMIT_MS } from './terminal.ts'
 const SETUP = '/opt/drill/shell.sh'
 const PID = '/opt/drill/shell.pid'
 const ENVIRONMENT = `. ~/.bashrc
-[ -n "$VAULT_ADDR" ] || export VAULT_ADDR=$VAULT_PUBLIC_ADDR VAULT_CACERT=$VAULT_CA_FILE`
+[ -n "$VAULT_ADDR" ] || export VAULT_ADDR=$VAULT_PUBLIC_ADDR
+[ -n "$VAULT_CACERT" ] || [ ! -e "$VAULT_CA_FILE" ] || export VAULT_CACERT=$VAULT_CA_FILE`
 
 /**
  * Opens an interactive shell on the operator's host, in the terminal of this process. It returns when the
