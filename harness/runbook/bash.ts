@@ -215,8 +215,13 @@ const inside = ({ line, text, host }: ShellCommand, script: string): readonly Sh
     .commands.flatMap(innermost)
     .map((each) => ({ ...each, host: each.host ?? host, line, text }))
 
-/** The shell that a command opens for the lines after it: `ssh vault-1`, `sudo -i`, `su - vault`. */
-export function shellOf(command: ShellCommand): { host?: string; user?: string } | undefined {
+/**
+ * The shell that a command opens for the lines after it: `ssh vault-1`, `sudo -i`, `su - vault`.
+ * `isOfAccount`: it is the shell that `/etc/passwd` names for the user.
+ */
+export function shellOf(
+  command: ShellCommand,
+): { host?: string; user?: string; isOfAccount?: boolean } | undefined {
   const { name, words, input } = command
   if (input === 'own') return undefined
   if (name === 'ssh') {
@@ -224,7 +229,8 @@ export function shellOf(command: ShellCommand): { host?: string; user?: string }
     return script === '' ? { host } : undefined
   }
   const [found, first, second] = OPENS_SHELL.exec([name, ...words].join(' ')) ?? []
-  return found === undefined ? undefined : { user: second ?? first ?? 'root' }
+  if (found === undefined) return undefined
+  return { user: second ?? first ?? 'root', isOfAccount: /^(sudo )?su\b| -\w*i/.test(found) }
 }
 
 const OPENS_SHELL =

@@ -59,6 +59,8 @@ export type Step = {
   readonly minutes?: number | undefined
   /** The user of its shell, after a line such as `sudo -i`. Missing: the login user. */
   readonly user?: string | undefined
+  /** The line that has opened the shell of the account of `user`, such as `su - vault`. */
+  readonly accountShell?: { readonly line: number; readonly text: string } | undefined
   /** The line with which the operator has logged in to `host`, such as `ssh ops@vault-1`. */
   readonly login?: { readonly line: number; readonly text: string } | undefined
 }

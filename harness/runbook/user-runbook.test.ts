@@ -115,3 +115,20 @@ test('the entries of a procedure apply to a run, and are not in its plan', () =>
   const { steps } = findProcedure('backup', { runbook: plan && loadRunbook(plan) })
   expect(steps.flatMap(({ blocks }) => blocks).join()).not.toContain('sesame')
 })
+
+test.each([
+  ['su - vault', true],
+  ['sudo su vault', true],
+  ['sudo -iu vault', true],
+  ['sudo -u vault -s', false],
+  ['sudo -u vault bash', false],
+  ['sudo su -', false],
+])('"%s" on a node needs the shell of the service user: %s', (command, isRefused) => {
+  const files = { 'start-nodes.md': `# Start\n\n\`\`\`sh\nssh vault-1\n${command}\nid\n\`\`\`\n` }
+  const find = (more: string) => () =>
+    findProcedure('start-nodes', { runbook: runbookWith(`folder: .\n${more}`, files) })
+  if (isRefused)
+    expect(find('')).toThrow(/start-nodes\.md:5: .*opens no shell.*sudo -u vault bash$/s)
+  else expect(find('')).not.toThrow()
+  expect(find(`substitutions: { "${command}": sudo -u vault bash }`)).not.toThrow()
+})

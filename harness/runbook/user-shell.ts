@@ -12,16 +12,21 @@ cd ~/runbook`
 
 const LOGIN = { kind: 'login', written: '~/.vault-token', executed: 'root-token' } as const
 
-/**
- * The commands that a new shell runs first. `undefined` for a built-in procedure.
- * @param hasSafe `drill-secret` exists. In a snapshot test it does not, and the shell has the test's token.
- */
+type ShellPlace = {
+  readonly isOperator: boolean
+  /** `drill-secret` exists. In a snapshot test it does not, and the shell has the test's token. */
+  readonly hasSafe: boolean
+  /** `sudo -i` has opened it, so nobody logs in to Vault again. */
+  readonly isAfterSudo?: boolean
+}
+
+/** The commands that a new shell runs first. `undefined` for a built-in procedure. */
 export function beginUserShell(
   { shell, isFreeForm, secrets = [] }: Procedure,
-  { isOperator, hasSafe }: { readonly isOperator: boolean; readonly hasSafe: boolean },
+  { isOperator, hasSafe, isAfterSudo }: ShellPlace,
 ): Pick<Step, 'blocks' | 'substitutions'> | undefined {
   if (shell === undefined) return undefined
-  const logsIn = isFreeForm && shell.isLoggedIn && isOperator && hasSafe
+  const logsIn = isFreeForm && shell.isLoggedIn && isOperator && hasSafe && !isAfterSudo
   const variables = Object.entries(shell.environment).filter(([, value]) => {
     return hasSafe || !value.includes('drill-secret')
   })

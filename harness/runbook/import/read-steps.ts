@@ -10,7 +10,9 @@ import { durationIn, hostsIn, isNameOf } from './rules.ts'
 /** A step before the project's entries apply. Its `host` may be `unclear`: see `hostsIn`. */
 export type Draft = Omit<Step, 'number'> & { readonly pieces: readonly Piece[] }
 
-type Shell = Pick<Step, 'host' | 'user' | 'login'> & { readonly from?: string | undefined }
+type Shell = Pick<Step, 'host' | 'user' | 'accountShell' | 'login'> & {
+  readonly from?: string | undefined
+}
 
 /** A line with its shell. `named`: the nodes that the text names. `logsIn`: it runs a command by `ssh`. */
 type Placed = Shell & {
@@ -112,7 +114,10 @@ function readCommands(
     const left = shells.findIndex(({ from }) => from !== undefined && from === promptHost)
     if (left !== -1) shells.length = left
     const prompted = nodes.find((node) => isNameOf(node, promptHost ?? ''))
-    const { host, user, login } = { ...shells.at(-1), ...(prompted && { host: prompted }) }
+    const { host, user, accountShell, login } = {
+      ...shells.at(-1),
+      ...(prompted && { host: prompted }),
+    }
     const executed = withoutPlaceholders(applySubstitutions(text, substitutions).executed)
     const { commands } = readBash(kind === 'command' ? executed : '')
     const only = isScript
@@ -123,7 +128,10 @@ function readCommands(
     if (isExit) shells.pop()
     // `ssh <node>` stays a command, so that the user is asked for the node.
     if (opened?.host?.includes('$0')) return [{ piece }]
-    if (opened?.user) shells.push({ host, login, user: opened.user })
+    if (opened?.user) {
+      const by = opened.isOfAccount && { accountShell: { line: piece.line, text: text.trim() } }
+      shells.push({ host, login, user: opened.user, ...by })
+    }
     if (only && opened?.host) {
       const node = nodes.find((each) => isNameOf(each, opened.host ?? '')) ?? opened.host
       shells.push({ host: node, login: { line: piece.line, text: only.text }, from: promptHost })
@@ -132,7 +140,7 @@ function readCommands(
     const logsIn = commands.flatMap(innermost).some((each) => each.host !== undefined)
     return opened || isExit
       ? [{ piece, isLogin: true }]
-      : [{ piece, host, user, login, named, logsIn }]
+      : [{ piece, host, user, accountShell, login, named, logsIn }]
   })
   const where = ({ host, user, named, isLogin }: Placed) => [host ?? named, user, isLogin].join()
   return splitBefore(placed, (each, start) => where(each) !== where(start)).flatMap((group) => {
@@ -152,6 +160,7 @@ function readCommands(
       pieces: own,
       host,
       user: start.user,
+      accountShell: start.accountShell,
       login: start.login,
       ...(substitutions.length > 0 && { substitutions }),
     }

@@ -60,7 +60,10 @@ function findUnsupportedCalls(
     }
   }
   const strangers = steps.flatMap((step) => findUnknownUser(path, step, site) ?? [])
-  return [...strangers, ...walk.found.values()]
+  const withoutShell = new Map(
+    steps.flatMap((step) => findMissingShell(path, step, site)).map((call) => [call.line, call]),
+  )
+  return [...strangers, ...withoutShell.values(), ...walk.found.values()]
 }
 
 /** A step after `su - NAME` runs as that user, so its host has to have one. */
@@ -77,6 +80,23 @@ function findUnknownUser(
       })
     : new NotOnNode(`su ${user}`)
   return { path, line, text: user, error }
+}
+
+/** The official packages give the service user `/bin/false`, so `su - vault` ends at once. */
+function findMissingShell(
+  path: string,
+  { user, host, accountShell }: Step,
+  site: SiteNames,
+): readonly UnsupportedCall[] {
+  const hasShell = user !== site.user || user === site.login || user === 'root'
+  if (!host || accountShell === undefined || hasShell) return []
+  const error = new Unsupported(
+    `"${accountShell.text}" opens no shell, because the service user has /bin/false, as in the official packages; "sudo -u ${user} bash" opens one`,
+    {
+      declaration: `runbook:\n  substitutions:\n    ${JSON.stringify(accountShell.text)}: sudo -u ${user} bash`,
+    },
+  )
+  return [{ path, ...accountShell, error }]
 }
 
 /**
