@@ -6,6 +6,7 @@ import { seedSecrets } from '../cluster/seed-secrets.ts'
 import { type Container, type File, HOME } from '../docker/containers.ts'
 import { Secret } from '../lib/secret.ts'
 import { until } from '../lib/until.ts'
+import { quoted } from './bash.ts'
 import { RUNBOOK } from './built-in.ts'
 import { PATH } from './terminal.ts'
 
@@ -24,6 +25,8 @@ export async function prepareHost(cluster: Cluster, container: Container): Promi
     return { path, content: token.reveal(), mode: 0o600 }
   })
   const [all] = await Promise.all([Promise.all(files), keepShares(cluster), seedSecrets(cluster)])
+  const { backupFolder } = cluster.names
+  if (backupFolder) await container.script(`mkdir -p ${quoted(backupFolder)}`, 60_000)
   await container.put([
     ...all,
     { path: `${HOME}/runbook/staging`, content: 'This cluster may be destroyed.\n' },

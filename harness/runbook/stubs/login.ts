@@ -4,6 +4,7 @@ import type { DockerCluster } from '../../cluster/docker-cluster.ts'
 import { type Container, type File, HOME } from '../../docker/containers.ts'
 import { nodeAddressOf } from '../../project/network.ts'
 import type { SiteNames } from '../../record/plan.ts'
+import { quoted } from '../bash.ts'
 import { sshHostsOf } from '../names.ts'
 import { BIN, PATH } from '../terminal.ts'
 import type { Context } from './stub.ts'
@@ -53,7 +54,8 @@ export async function logIn(
   const prepare = async () => {
     await install(container, host)
     await container.put([environmentFile(names, isNode)])
-    await container.script(`${usersOf(names, isNode)}\n${START_SESSIONS} ${host}`, 60_000)
+    const script = [usersOf(names, isNode), backupFolderOf(names), `${START_SESSIONS} ${host}`]
+    await container.script(script.join('\n'), 60_000)
   }
   // A replaced host has the same name and another process.
   const key = `${host} ${(await container.state())?.pid}`
@@ -134,6 +136,12 @@ ${add(login, login === user ? SERVICE_UID : LOGIN_UID, '-m -s /bin/bash -G adm')
 ${isNode ? add(user, SERVICE_UID, '-r -m -s /bin/false') : ''}
 echo '${login} ALL=(ALL:ALL) NOPASSWD: ALL' > /etc/sudoers.d/login`
 }
+
+/** The project says that this folder exists, and not on which host. */
+const backupFolderOf = ({ backupFolder, login }: SiteNames): string =>
+  backupFolder === undefined
+    ? ''
+    : `[ -d ${quoted(backupFolder)} ] || install -d -o ${login} ${quoted(backupFolder)}`
 
 /** As from the operator's host, nothing outside of the cluster can be reached. */
 const START_SESSIONS = `ip route del default 2> /dev/null || true
