@@ -62,22 +62,48 @@ function describeFailure(
   const line = lineInFile(failure, procedure, step)
   const place = line === undefined ? '' : ` in line ${line}`
   const advice =
-    ADVICE.find(([pattern]) => pattern.test(output.slice(-1000)))?.[1] ??
+    adviceFor(failure.command, output) ??
     `If this failure is harmless, add to runbook.may-fail in the project file: ${declarationOf({ ...failure, command: masked })}`
   return `\`${command}\`${place} ended with exit status ${failure.status}\n${advice}`
 }
 
-/** By what the failed program has printed. */
-const ADVICE: readonly (readonly [RegExp, string])[] = [
-  [
-    /is not a terminal|inappropriate ioctl|not a tty|terminal is required/i,
-    'It prompts a person. Give the answer by a substitution, such as "vault operator unseal": vault operator unseal $(drill-secret next-key-share)',
-  ],
-  [
-    // The preflight check of `vault kv` fails so for a valid token, when the mount does not exist.
-    /Code: 403(?!.*\s+\* preflight)|missing client token/,
-    'The server has refused the token. A shell starts without one. If your operators log in before this procedure, add "logged-in: true" below "runbook" in the project file',
-  ],
+/** What to do about a failure that is not harmless. `undefined`: it may be harmless. */
+export const adviceFor = (failed: string, printed: string): string | undefined =>
+  ADVICE.find(({ command = /^/, output = /^/ }) => {
+    return command.test(failed) && output.test(printed.slice(-1000))
+  })?.says
+
+// The preflight check of `vault kv` fails so for a valid token, when the mount does not exist.
+const REFUSED = /Code: 403(?!.*\s+\* preflight)|missing client token/
+
+/** By the failed command and what it has printed. The first that matches counts. */
+const ADVICE: readonly { command?: RegExp; output?: RegExp; says: string }[] = [
+  {
+    command: /^drill-secret /,
+    says: 'A person would not have this secret here. Let an earlier step print it, or name another secret in the project file',
+  },
+  {
+    output: /is not a terminal|inappropriate ioctl|not a tty|terminal is required/i,
+    says: 'It prompts a person. Give the answer by a substitution, such as "vault operator unseal": vault operator unseal $(drill-secret next-key-share)',
+  },
+  {
+    command: /\b(vault|bao) login\b/,
+    output: /Code: 40\d/,
+    says: 'The server has refused the login. After "init", only the new root token works; after a restore, only the old one. The sandbox has none of your auth methods: if yours would work here, substitute "vault login $(drill-secret root-token)"',
+  },
+  {
+    command: /\b(docker|podman)\b.* exec /,
+    output: REFUSED,
+    says: 'The server has refused the token. "exec" passes no variable to the container without -e, such as "-e VAULT_TOKEN"',
+  },
+  {
+    output: REFUSED,
+    says: 'The server has refused the token. A shell starts without one. If your operators log in before this procedure, add "logged-in: true" below "runbook" in the project file. On a node, add "VAULT_TOKEN: $(drill-secret root-token)" below runbook.environment',
+  },
+  {
+    command: /^cd /,
+    says: 'The sandbox has none of your folders. If this one exists at your site, name another for it below runbook.substitutions in the project file',
+  },
 ]
 
 /** Finds the failed line of the block in the Markdown file. */
