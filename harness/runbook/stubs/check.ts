@@ -21,12 +21,19 @@ export type UnsupportedCall = {
 /**
  * Checks the calls of stubs without running anything.
  * @param entry the procedure's key below `runbook.procedures`
- * @throws {WrongInput} with file, line and the lines to add to the project file, for each call
+ * @throws {WrongInput} with file, line and the lines to add to the project file
  */
 export function checkStubCalls(procedure: Procedure, site: SiteNames, entry?: string): void {
   const calls = findUnsupportedCalls(procedure, site)
   if (calls.length === 0) return
-  throw new WrongInput(calls.map((call) => describeUnsupported(call, entry)).join('\n\n'))
+  // One declaration settles all calls with its message. Their proposals may contradict each other.
+  const shown = calls.filter((call) => {
+    const { declaration, message } = call.error
+    return (
+      declaration === undefined || call === calls.find(({ error }) => error.message === message)
+    )
+  })
+  throw new WrongInput(shown.map((call) => describeUnsupported(call, entry)).join('\n\n'))
 }
 
 /** Where the call is, why it cannot run, and the lines for the project file. */
@@ -34,7 +41,7 @@ export function describeUnsupported(
   { path, line, text, error }: UnsupportedCall,
   entry = path,
 ): string {
-  const hosts = `runbook:\n  procedures:\n    ${parse(entry).name}:\n      hosts: down # or the names of nodes`
+  const hosts = `runbook:\n  procedures:\n    ${parse(entry).name}:\n      hosts: down # or survivor, or the names of nodes`
   const declaration = error instanceof NotOnNode ? hosts : error.declaration
   const substitution = `runbook:\n  substitutions:\n    ${JSON.stringify(text)}: COMMAND`
   const wayOut =

@@ -174,9 +174,10 @@ function checkNames(
   const declared = isCompose
     ? `name: ${name}, service: ${word}`
     : `name: ${word}, service: ${service}`
+  // Several names cannot all be the server's. They are applications, and need a substitution.
   throw new Unsupported(`the server's ${what}, and the sandbox has no "${word}"`, {
     word,
-    declaration: `site:\n  container: { ${declared} }`,
+    ...(names.length === 1 && { declaration: `site:\n  container: { ${declared} }` }),
   })
 }
 
