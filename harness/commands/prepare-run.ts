@@ -28,6 +28,7 @@ import {
   type RunImages,
   resolveClusterImages,
 } from '../run/clusters.ts'
+import { scenariosRunning } from '../run/procedures.ts'
 import { planScenarios } from '../run/resolve-plan.ts'
 import { hostOf, type Job } from '../run/run.ts'
 import { RunFolder } from '../run/run-folder.ts'
@@ -177,10 +178,24 @@ async function checkUpgrades(
 export async function planDry(names: readonly string[], options: Options): Promise<readonly Job[]> {
   const wanted = await readWanted(names, options)
   await checkWithoutRun(wanted)
+  nameUntested(wanted)
   const product = wanted.setup.product === 'openbao' ? 'openbao' : 'vault'
   const version = releaseOf(product, wanted.setup.version)
   const plans = planAll(wanted, [{ product, version }], 'any', { ...options, repeat: 1 })
   return jobsOf(plans, wanted.catalogue)
+}
+
+/** A dry run checks only the procedures of its scenarios, so it names the user's other ones. */
+function nameUntested({ project, catalogue: { scenarios }, all }: Wanted): void {
+  const untested = Object.keys(runbookOf(project).procedures).flatMap((procedure) => {
+    const running = scenariosRunning(procedure, scenarios)
+    if (running.length === 0 || running.some((name) => all.includes(name))) return []
+    return `${procedure} (in ${running[0]})`
+  })
+  if (untested.length === 0) return
+  say(
+    `no chosen scenario runs these procedures of yours, so they are not checked: ${untested.join(', ')}`,
+  )
 }
 
 /** Options that may be given with --resume, because they change no result. */

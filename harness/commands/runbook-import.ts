@@ -3,6 +3,8 @@ import chalk from 'chalk'
 import { Command, Option } from 'commander'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { isExample, loadProject, PROJECT_FILE, type Project } from '../project/project.ts'
+import { readCatalogue } from '../run/catalogue.ts'
+import { scenariosRunning } from '../run/procedures.ts'
 import { procedureNames } from '../runbook/built-in.ts'
 import { noteOn } from '../runbook/describe-procedure.ts'
 import { mergeInto, yamlOf } from '../runbook/import/findings.ts'
@@ -31,7 +33,7 @@ export const importCommand = (): Command =>
     .option('--json', 'print JSON')
     .action(runImport)
 
-function runImport(reference: string, options: Options): void {
+async function runImport(reference: string, options: Options): Promise<void> {
   const known = [...procedureNames(), SNAPSHOT_CHECKS]
   if (options.as !== undefined && !known.includes(options.as)) {
     throw new WrongInput(
@@ -64,7 +66,26 @@ function runImport(reference: string, options: Options): void {
       '',
       `Choose one procedure: ./drill runbook import "${file}#TITLE". If all sections are steps of one, write "${file}#*".`,
     )
-  } else printFindings(imported, project, options)
+    return
+  }
+  printFindings(imported, project, options)
+  await printScenarios(imported, project, options)
+}
+
+/** Says how to test the procedure. */
+async function printScenarios({ replaces }: FileImport, project: Project, { on }: Options) {
+  if (replaces === undefined || replaces === SNAPSHOT_CHECKS) return
+  const { scenarios } = await readCatalogue([], project)
+  const [first, ...others] = scenariosRunning(replaces, scenarios).filter((name) => {
+    return scenarios.get(name)?.on === on
+  })
+  if (first === undefined) {
+    print('', `No scenario runs ${replaces}. In a sandbox: ./drill runbook run ${replaces}`)
+    return
+  }
+  const command = `./drill run ${first}${on ? ` --on ${on}` : ''} --dry-run`
+  print('', `Next: "${command}" also checks hosts, units and other calls of stubs.`)
+  if (others.length > 0) print(`Other scenarios with ${replaces}: ${others.slice(0, 5).join(', ')}`)
 }
 
 const COLORS = {
@@ -111,10 +132,6 @@ function printFindings(
     : `Proposed for ${file}. --write adds all but`
   section(`${title} the entries that are comments: these need your value`, yamlOf(findings))
   if (findings.length === 0) print('', `Nothing is proposed for ${file}.`)
-  print(
-    '',
-    'Next: "./drill run SCENARIO --dry-run" also checks hosts, units and other calls of stubs.',
-  )
 }
 
 function write({ findings, needsSection }: FileImport, project: Project): void {

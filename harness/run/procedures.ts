@@ -21,3 +21,17 @@ export const readProcedures = (scenario: Scenario, runbook?: UserRunbook): reado
   Object.entries(proceduresOf(scenario)).map(([name, values]) =>
     findProcedure(name, { runbook, values, on: scenario.on }),
   )
+
+/** The names of the scenarios that run a procedure. The simplest and shortest come first. */
+export const scenariosRunning = (
+  procedure: string,
+  scenarios: ReadonlyMap<string, Scenario>,
+): readonly string[] => {
+  const running = [...scenarios].filter(([, scenario]) => procedure in proceduresOf(scenario))
+  const rank = (scenario: Scenario) => Object.keys(proceduresOf(scenario)).length
+  return running
+    .toSorted(
+      ([, a], [, b]) => rank(a) - rank(b) || (a.takesMs ?? Infinity) - (b.takesMs ?? Infinity),
+    )
+    .map(([name]) => name)
+}

@@ -10,6 +10,8 @@ import { propose } from './propose.ts'
 import { replacedBy } from './rules.ts'
 
 export type FileImport = Imported & {
+  /** The built-in procedure that the chosen text replaces. */
+  readonly replaces?: string | undefined
   /** The sections with commands, and the built-in procedure that each may replace. */
   readonly sections: readonly {
     title: string
@@ -64,5 +66,5 @@ export function importFile(
     ...propose(imported.procedure.steps, context, project),
     ...imported.findings,
   ])
-  return { ...imported, findings, sections, needsSection: false }
+  return { ...imported, findings, sections, replaces: name, needsSection: false }
 }
