@@ -66,7 +66,7 @@ function checkPorts({ port, clusterPort, publicPort }: NetworkNames, { placeOf }
 
 /** The sandbox's other hosts, and the words that select nodes in a fault. */
 const RESERVED_NAME =
-  /^(localhost|operator|balancer|dns|database|aws|aws-west|west-([123]|balancer)|prometheus|alertmanager|pushgateway|receiver|k6|leader|standbys?|all|down|first|second|third)$/
+  /^(localhost|operator|balancer|dns|database|aws|aws-west|west-([123]|balancer)|prometheus|alertmanager|pushgateway|receiver|k6|leader|standbys?|all|down|survivor|first|second|third)$/
 
 function checkHosts({ hosts, hostname, balancerHost }: NetworkNames, project: Parts): void {
   const refuse = (keys: readonly (string | number)[], why: string) => {

@@ -202,7 +202,7 @@ const Objectives = z
   })
 
 const Hosts = Text.describe(
-  "The nodes on which commands without `ssh` run, such as `vault-1 vault-2`. `down` is each node that does not serve, and `operator` is the operator's host.",
+  "The nodes on which commands without `ssh` run, such as `vault-1 vault-2`. `down` is each node that does not serve, `survivor` is the first node that `ssh` reaches when the procedure begins, and `operator` is the operator's host.",
 )
 
 const StepEntry = z

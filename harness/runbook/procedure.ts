@@ -50,7 +50,7 @@ export type Step = {
   readonly written?: string | undefined
   /** Declared differences from the file. A reader adds its own, such as skipped lines. */
   readonly substitutions?: readonly Substitution[] | undefined
-  /** The nodes on which it runs, or `down`: all that do not serve. Missing: the operator's host. */
+  /** The nodes on which it runs, or `down` or `survivor`, as in the project file. Missing: the operator's host. */
   readonly host?: string | undefined
   /** The first sentence after "Expected:". The exit status has to be 0 in any case. */
   readonly expected?: string | undefined

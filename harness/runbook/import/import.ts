@@ -205,7 +205,7 @@ function checkStep(step: Step, context: Context): readonly Finding[] {
     return [{ line, says: `"${title}" ${why}`, stops: true }]
   }
   if (step.host === 'unclear') {
-    const says = `only a person can tell on which nodes "${title}" runs; name them, or "down", or "operator"`
+    const says = `only a person can tell on which nodes "${title}" runs; name them, or "down", "survivor" or "operator"`
     return ask(line, says, keys, { hosts: 'NODES' })
   }
   if (!isManual || step.minutes !== undefined) return []

@@ -124,8 +124,11 @@ function isIn(project: Project, keys: readonly string[], value: unknown): boolea
 const proposeHosts = (calls: readonly Call[], context: Context): readonly Finding[] =>
   calls.flatMap(({ name, host, step, line }) => {
     if (!/^(systemctl|service|journalctl|docker|podman)$/.test(name) || host || step.host) return []
-    const says = `"${name}" runs on a node, and the text names none. "down" is each node that does not serve: the drill finds it for the operator`
-    return { line, says, entry: { keys: keysOf(context, 'hosts'), value: 'down' } }
+    const says = `"${name}" runs on a node, and the text names none. "down" is each node that does not serve, and "survivor" one that is left: the drill finds them for the operator`
+    // In other procedures, no node is down, or the commands are not meant for that one.
+    const isOpen = !/^(start-nodes|unseal-nodes|restore-key)$/.test(context.name ?? '')
+    const value = isOpen ? 'NODES' : 'down'
+    return { line, says, entry: { keys: keysOf(context, 'hosts'), value, isOpen } }
   })
 
 const NEEDS_TOKEN =

@@ -237,7 +237,7 @@ const TITLES: Readonly<Record<string, RegExp>> = {
   'recover-quorum': /quorum|peers\.json/i,
   'restore-in-place': /restor.*(in.place|running|existing)|roll.?back.*(data|snapshot)|go back/i,
   'restore-cluster': /restor|rebuild|(total|complete|full).*loss|(everything|all).* (gone|lost)/i,
-  backup: /^(?!.*\b(get|fetch|download|copy|find|list)\b).*(back ?up|snapshot)/i,
+  backup: /^(?!.*\b(get|fetch|download|load|copy|find|list)\b).*(back ?up|snapshot)/i,
   'unseal-nodes': /unseal|sealed/i,
   'replace-node': /replac.*(node|server|instance)/i,
   'rolling-restart': /rolling/i,
