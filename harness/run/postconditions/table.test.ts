@@ -1,10 +1,20 @@
 import { expect, test } from 'vitest'
+import { covers } from '../../record/changes.ts'
 import { procedureNames } from '../../runbook/built-in.ts'
 import { conditionsOf, POSTCONDITIONS } from './table.ts'
 
 test('each procedure of the runbook has a row with a condition, and no other name has one', () => {
   const rows = Object.keys(POSTCONDITIONS).filter((name) => conditionsOf(name).length > 0)
   expect(rows.toSorted()).toEqual(procedureNames().toSorted())
+})
+
+test.each([
+  ['policies', 'default-ceiling', true],
+  ['policies', 'admin', false],
+  ['secrets-engines', 'scratch/', false],
+] as const)('an upgrade that adds to %s the item %s is meant to: %s', (part, name, isMeant) => {
+  const rules = POSTCONDITIONS.upgrade?.changes ?? []
+  expect(rules.some((rule) => covers(rule, { verb: 'adds', part, name }))).toBe(isMeant)
 })
 
 test('docs/postconditions.md is up to date (vitest --update writes it)', async () => {
@@ -27,9 +37,16 @@ ${rows.join('\n')}
 - A procedure that fails or is interrupted is not checked. Its next attempt is compared with the state before the first.
 - After a repair, the checks run in the background. They add nothing to a recovery time.
 - The injected fault must be gone too. Deleted secrets must have their old values.
+- Your \`backup\` must store below the prefix of \`backups.location\`. The built-in one ignores the prefix.
 - A backup may be compressed or in an archive. \`runbook:backup\` also restores it into an isolated server.
 - A backup that only your team can decrypt cannot be checked, and the verdict says so. The run is INCONCLUSIVE, unless another procedure follows, such as the restore.
 - \`damage-noticed\` runs the procedure twice more: with a damaged backup, and with the intact one.
 - In a game day, only the repair counts: a player may try a procedure that does not fit.
+
+## What is not checked
+
+- \`after-restore\`: only tokens that were revoked by accessor or by themselves are checked. Secret IDs, certificates, leases and the other changes since the snapshot are not.
+- \`audit-key-custody\`: the check damages a backup, and never a key share. A procedure that does not test the shares passes.
+- \`rotate-recovery-keys\`: new shares are tried only if they are in the secret \`vault-recovery-keys\` of Secrets Manager. Otherwise the run is INCONCLUSIVE.
 `).toMatchFileSnapshot('../../../docs/postconditions.md')
 })

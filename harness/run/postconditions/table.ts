@@ -80,10 +80,10 @@ export const POSTCONDITIONS: Readonly<Record<string, Postcondition>> = {
   'undelete-secret': { conditions: [SECRET_UNDELETED] },
   'undo-upgrade': { conditions: [DOWNGRADED, ALL_NODES_VOTE] },
   'unseal-nodes': { conditions: [NODES_STARTED] },
-  // A new release may bring mounts and policies of its own.
+  // Vault 2 brings this policy. Its new secrets engine is built in, and is not compared.
   upgrade: {
     conditions: [UPGRADED, ALL_NODES_VOTE],
-    changes: ['adds backups', 'adds secrets-engines', 'adds policies'],
+    changes: ['adds backups', 'adds policies default-ceiling'],
   },
   'verify-backup': { conditions: [NEWEST_BACKUP_TESTED] },
   'writes-fail': { conditions: [writesSucceed()] },
