@@ -84,6 +84,7 @@ async function runProcedure(
     events,
     procedure: name,
     values,
+    origin,
     isRepair: false, // no client measures a recovery here
     mayBeUnreachable: () => false,
     runAgain: () => operator.run(name, { runbook, values }),

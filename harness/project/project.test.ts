@@ -170,6 +170,7 @@ describe('siteNamesOf', () => {
       hostname: 'secrets.eu.acme.io',
       kmsAlias: 'alias/acme',
       bucket: 'acme.dr-1',
+      backupPrefix: 'raft/',
     })
   })
 

@@ -126,9 +126,15 @@ const scenarioFilesIn = (path: string): readonly string[] =>
         .map((name) => join(path, name))
     : [path]
 
-/** The S3 bucket of a project's backups. Scenarios need one even where the backups are elsewhere. */
-const bucketOf = ({ backups }: Project): string =>
-  /^s3:\/\/([^/]+)/.exec(backups.location)?.[1] ?? DEFAULT_NAMES.bucket
+/** The parts of `backups.location`. Scenarios need a bucket even where the backups are elsewhere. */
+function backupNamesOf({ backups: { location } }: Project) {
+  const [, bucket = DEFAULT_NAMES.bucket, prefix] = /^s3:\/\/([^/]+)\/?(.*)/.exec(location) ?? []
+  return {
+    bucket,
+    ...(prefix && { backupPrefix: prefix }),
+    ...(!isUrl(location) && { backupFolder: location }),
+  }
+}
 
 /** The names that the project's clusters use: `ClusterOptions.names`. */
 export const siteNamesOf = (project: Project): SiteNames => ({
@@ -138,8 +144,7 @@ export const siteNamesOf = (project: Project): SiteNames => ({
   ...(project.site.container && { container: project.site.container }),
   terraformAddress: project.site['terraform-address'],
   kmsAlias: project.site['kms-alias'],
-  bucket: bucketOf(project),
-  ...(!isUrl(project.backups.location) && { backupFolder: project.backups.location }),
+  ...backupNamesOf(project),
   user: project.site.user,
   login: project.site.login,
   paths: sitePathsOf(project),

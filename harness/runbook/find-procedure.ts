@@ -60,6 +60,10 @@ export function findProcedure(name: string, options: FindOptions = {}): Procedur
   return checked(setValues(linted(readProcedure(join(RUNBOOK, `${name}.md`)), on), values))
 }
 
+/** Whose procedure a name or path means. It reads no file. */
+export const originOf = (name: string, runbook?: UserRunbook): Procedure['origin'] =>
+  findUserProcedure(name, runbook) === undefined ? 'built-in' : 'user'
+
 /** The user's file that a name or path means. `undefined`: the built-in procedure runs. */
 function findUserProcedure(name: string, runbook?: UserRunbook): UserProcedure | undefined {
   const { file, heading } = splitHeading(name)

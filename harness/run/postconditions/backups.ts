@@ -29,13 +29,14 @@ const SMALLEST_BYTES = 4096
 export const BACKUP_STORED: Condition = {
   id: 'backup-stored',
   title: 'a new, valid snapshot of this cluster is stored',
-  prepare({ cluster }) {
+  prepare({ cluster, origin }) {
+    // The built-in procedures have their own layout of the bucket.
+    const prefix = origin === 'user' ? cluster.names.backupPrefix : undefined
     // Archives and S3 have whole seconds.
     const begunSeconds = Math.floor(timeInContainers() / 1000)
     return (signal) =>
       inServingRegion(cluster, async (serving) => {
-        const added = (await listStored(serving)).filter((each) => each.atSeconds >= begunSeconds)
-        if (added.length === 0) throw new Error(`nothing new is in ${placeOf(serving)}`)
+        const added = await listAdded(serving, begunSeconds, prefix)
         const source = await observe(serving, signal, () => identify(serving))
         const findProblem = (snapshot: Snapshot) => whyUseless(snapshot, source, begunSeconds)
         const found: Finding[] = []
@@ -49,6 +50,17 @@ export const BACKUP_STORED: Condition = {
         throw new Error(describe(found) || `${added[0]?.name} is an empty archive`)
       })
   },
+}
+
+/** @throws unless something was stored since then, below the prefix if there is one */
+async function listAdded(cluster: Cluster, sinceSeconds: number, prefix: string | undefined) {
+  const added = (await listStored(cluster)).filter(({ atSeconds }) => atSeconds >= sinceSeconds)
+  if (added.length === 0) throw new Error(`nothing new is in ${placeOf(cluster)}`)
+  if (prefix === undefined) return added
+  const location = `s3://${bucketOf(cluster)}/${prefix}`
+  const inside = added.filter(({ name }) => name.startsWith(location))
+  if (inside.length > 0) return inside
+  throw new Error(`${added.at(-1)?.name} is outside backups.location, ${location}`)
 }
 
 /** `is`: what a file is instead of a usable backup. `isLocked`: only the team can tell. */

@@ -3,6 +3,7 @@ import { seconds } from '../../lib/time.ts'
 import { isBug, lastSeen, until } from '../../lib/until.ts'
 import type { ChangeRule } from '../../record/changes.ts'
 import type { EventLog } from '../../record/record.ts'
+import type { Procedure } from '../../runbook/procedure.ts'
 import type { Values } from '../../runbook/substitutions.ts'
 
 /** One row of the table: what has to be true after a procedure, built-in or the user's. */
@@ -43,6 +44,7 @@ export type Context = {
   /** The name of the procedure, and the variables that it is run with. */
   readonly procedure: string
   readonly values: Values
+  readonly origin: Procedure['origin']
   /** A fault was injected, and is not known to be gone. Clients may have no service. */
   readonly isRepair: boolean
   /** Whether a fault that no procedure can repair, such as a partition, keeps a node away. */
