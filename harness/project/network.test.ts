@@ -75,3 +75,8 @@ test('a first label is an alias unless another host has it too', () => {
   const names = { ...DEFAULT_NAMES, hosts: ['kv.a.acme.io', 'kv.b.acme.io', 'spare.c.acme.io'] }
   expect(names.hosts.map((host) => aliasesOf(host, names).slice(1))).toEqual([[], [], ['spare']])
 })
+
+test('a listener without an address is on loopback, and not that of the clients', () => {
+  const listener = '}\nlistener "tcp" { address = "0.0.0.0:8300"'
+  expect(siteNamesOf(load('', { listener })).port).toBe(8300)
+})

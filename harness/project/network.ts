@@ -1,6 +1,7 @@
 import { isBlock, readHclOrNothing, type Setting, textOf, type Value } from '../lib/hcl.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { DEFAULT_NAMES, type NetworkNames } from '../record/plan.ts'
+import { portOf, rankListeners } from './listeners.ts'
 import type { ProjectFile } from './schema.ts'
 import { readText, type YamlFile } from './yaml-file.ts'
 
@@ -177,26 +178,19 @@ const TLS_BY_DISABLE: Readonly<Record<string, boolean>> = {
   0: true,
 }
 
-/**
- * The `tcp` block of the listener that clients use: not one for metrics, on the port of `api_addr`,
- * and not only on loopback.
- */
+/** The `tcp` block of the listener that clients use. */
 function clientListenerOf(config: readonly Setting[]): Setting | undefined {
-  const textAt = (block: Value, name: string) => textOf(String(settingOf(block, name)?.value ?? ''))
-  const apiPort = portOf(textAt({ settings: config }, 'api_addr')) ?? DEFAULT_NAMES.port
-  const rankOf = ({ value }: Setting) =>
-    (/metrics/.test(textAt(value, 'role') + textAt(value, 'purpose')) ? 4 : 0) +
-    ((portOf(textAt(value, 'address')) ?? DEFAULT_NAMES.port) === apiPort ? 0 : 1) +
-    (/127\.|localhost|::1/.test(textAt(value, 'address')) ? 2 : 0)
-  return config
+  const textAt = (block: Value, name: string) => {
+    const setting = settingOf(block, name)
+    return setting && textOf(String(setting.value))
+  }
+  const blocks = config
     .filter(({ name }) => name === 'listener')
     .flatMap(({ value }) => (isBlock(value) ? value.settings : []))
     .filter(({ name }) => name === 'tcp')
-    .toSorted((a, b) => rankOf(a) - rankOf(b))[0]
+  const apiAddress = textAt({ settings: config }, 'api_addr')
+  return rankListeners(blocks, apiAddress, ({ value }, name) => textAt(value, name))[0]
 }
 
 const settingOf = (block: Value, wanted: string): Setting | undefined =>
   isBlock(block) ? block.settings.find(({ name }) => name === wanted) : undefined
-
-const portOf = (address: string): number | undefined =>
-  Number(/:(\d+)\/?$/.exec(address)?.[1]) || undefined

@@ -3,17 +3,11 @@ import { namesOf } from '../cluster/cluster.ts'
 import { needsKmsPlugin } from '../cluster/programs.ts'
 import { podSandboxOf } from '../kube/install-vault.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
+import { LOOPBACK } from '../project/listeners.ts'
 import type { ClusterOptions, Product, Replacement, UserConfig } from '../record/plan.ts'
 import { adaptConfig, type Sandbox } from '../vault/adapt-config.ts'
 import { auditFilesOf, sandboxOf } from '../vault/config.ts'
-import {
-  autoUnsealOf,
-  LOOPBACK,
-  listenersOf,
-  settingsAt,
-  storageOf,
-  valueAt,
-} from '../vault/user-config.ts'
+import { autoUnsealOf, listenersOf, settingsAt, storageOf, valueAt } from '../vault/user-config.ts'
 import type { UserInputs } from './user-inputs.ts'
 
 type Release = { readonly product: Product; readonly version: string }

@@ -1,5 +1,6 @@
 import { textOf } from '../lib/hcl.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
+import { LOOPBACK } from '../project/listeners.ts'
 import type { ConfigSetting, Product, Replacement, UserConfig } from '../record/plan.ts'
 import { compareVersions, products } from './products.ts'
 import {
@@ -8,7 +9,6 @@ import {
   IS_TEMPLATE,
   isOpaque,
   type Listener,
-  LOOPBACK,
   listenersOf,
   settingsAt,
   storageOf,

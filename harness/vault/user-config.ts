@@ -1,5 +1,6 @@
 import { isBlock, NotHcl, readHcl, type Setting, textOf, writeValue } from '../lib/hcl.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
+import { DEFAULT_ADDRESS, LOOPBACK, portOf, rankListeners } from '../project/listeners.ts'
 import type { ConfigSetting, UserConfig } from '../record/plan.ts'
 
 /** Reads the user's server configuration, and answers questions about it. It changes no setting. */
@@ -124,36 +125,21 @@ export type Listener = {
   readonly showsMetrics: boolean
 }
 
-/** The TCP listeners. That of the clients is first: not on loopback, and on the port of `api_addr`. */
+/** The TCP listeners. That of the clients is first. */
 export function listenersOf(config: UserConfig): readonly Listener[] {
-  const apiPort = portOf(valueAt(config, 'api_addr')) ?? 8200
-  const rankOf = ({ block, port, isLoopback }: Listener) =>
-    (/metrics/.test(valueAt(block, 'role') ?? valueAt(block, 'purpose') ?? '') ? 4 : 0) +
-    (isLoopback ? 2 : 0) +
-    (port === apiPort ? 0 : 1)
-  return settingsAt(config, 'listener')
-    .filter(({ labels }) => labels[0] === 'tcp')
-    .map((block) => {
-      const address = valueAt(block, 'address') ?? '127.0.0.1:8200'
-      const port = portOf(address) ?? 8200
-      return {
-        block,
-        port,
-        clusterPort: portOf(valueAt(block, 'cluster_address')) ?? port + 1,
-        hasTls: !isTrue(valueAt(block, 'tls_disable')),
-        isLoopback: LOOPBACK.test(address),
-        showsMetrics: isTrue(valueAt(block, 'telemetry', 'unauthenticated_metrics_access')),
-      }
-    })
-    .toSorted((a, b) => rankOf(a) - rankOf(b))
-}
-
-/** An address or a URL on the loopback interface. */
-export const LOOPBACK = /^(\w+:\/\/)?(127\.|localhost\b|\[::1\])/
-
-function portOf(address = ''): number | undefined {
-  const [, port] = /:(\d+)\/?$/.exec(address) ?? []
-  return port === undefined ? undefined : Number(port)
+  const blocks = settingsAt(config, 'listener').filter(({ labels }) => labels[0] === 'tcp')
+  return rankListeners(blocks, valueAt(config, 'api_addr'), valueAt).map((block) => {
+    const address = valueAt(block, 'address') ?? DEFAULT_ADDRESS
+    const port = portOf(address) ?? 8200
+    return {
+      block,
+      port,
+      clusterPort: portOf(valueAt(block, 'cluster_address')) ?? port + 1,
+      hasTls: !isTrue(valueAt(block, 'tls_disable')),
+      isLoopback: LOOPBACK.test(address),
+      showsMetrics: isTrue(valueAt(block, 'telemetry', 'unauthenticated_metrics_access')),
+    }
+  })
 }
 
 /** The listener at which another host gets metrics without a token. */

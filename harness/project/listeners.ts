@@ -1,0 +1,35 @@
+import { DEFAULT_NAMES } from '../record/plan.ts'
+
+/** Reads a setting of a `listener "tcp"` block, without its quotes. */
+type ReadSetting<Block> = (block: Block, name: string) => string | undefined
+
+/**
+ * Sorts the TCP listeners of a server configuration. That of the clients is first: it is not for
+ * metrics, not on loopback, and on the port of `api_addr`, in this order of importance.
+ */
+export function rankListeners<Block>(
+  blocks: readonly Block[],
+  apiAddress: string | undefined,
+  read: ReadSetting<Block>,
+): readonly Block[] {
+  const apiPort = portOf(apiAddress) ?? DEFAULT_NAMES.port
+  const rankOf = (block: Block) => {
+    const address = read(block, 'address') ?? DEFAULT_ADDRESS
+    return (
+      (/metrics/.test(read(block, 'role') ?? read(block, 'purpose') ?? '') ? 4 : 0) +
+      (LOOPBACK.test(address) ? 2 : 0) +
+      ((portOf(address) ?? DEFAULT_NAMES.port) === apiPort ? 0 : 1)
+    )
+  }
+  return blocks.toSorted((a, b) => rankOf(a) - rankOf(b))
+}
+
+/** Where a listener without `address` listens. */
+export const DEFAULT_ADDRESS = '127.0.0.1:8200'
+
+/** An address or a URL on the loopback interface. */
+export const LOOPBACK = /^(\w+:\/\/)?(127\.|localhost\b|\[::1\])/
+
+/** The port of an address or a URL. `undefined`: it has none, or is a template. */
+export const portOf = (address = ''): number | undefined =>
+  Number(/:(\d+)\/?$/.exec(address)?.[1]) || undefined
