@@ -184,6 +184,7 @@ export function podSandboxOf(
     product,
     version,
     isKubernetes: true,
+    hasBuiltInChart: options.kubernetes?.chart === undefined,
     host: `HOSTNAME.${internal}`,
     ip: '[::]',
     port: 8200,

@@ -106,6 +106,14 @@ test('a configuration that lacks everything gets nothing', () => {
   })
 })
 
+test.each([
+  ['the built-in chart is listed', true, ['disable_mlock = true']],
+  ["the user's chart is left to it", false, []],
+])('disable_mlock for %s', (_, hasBuiltInChart, added) => {
+  const sandbox = { ...SANDBOX, isKubernetes: true, hasBuiltInChart }
+  expect(adapt(withStorage(''), sandbox).replacements.map(({ used }) => used)).toEqual(added)
+})
+
 test('each replacement has its line, both values and a reason', () => {
   const rows = adapt(PRODUCTION).replacements.map(
     ({ line, written, used, reason }) => `${line} ${reason}: ${written} → ${used}`,

@@ -49,6 +49,8 @@ export type Sandbox = {
   /** Audit devices: name → file. The first is the usual one; a scenario asks for the others. */
   readonly audit: Readonly<Record<string, string>>
   readonly isKubernetes?: boolean
+  /** In Kubernetes: the project names no chart. */
+  readonly hasBuiltInChart?: boolean
 }
 
 /**
@@ -161,12 +163,14 @@ const RULES: readonly (readonly [RegExp, Replacement['reason'], Replace])[] = [
 
 /** The only settings that the user's file may lack and a server has. */
 function additionsFor({ config, sandbox }: Context): [Replacement['reason'], ConfigSetting][] {
-  const { product, version, plugin, audit, isKubernetes } = sandbox
+  const { product, version, plugin, audit, isKubernetes, hasBuiltInChart } = sandbox
   const lacks = (name: string) => settingsAt(config, name).length === 0
   const additions: [Replacement['reason'], ConfigSetting][] = []
   // These releases lock memory by default. Later ones refuse a file without the setting.
   const locksByDefault = product === 'vault' && compareVersions(version, '1.20') < 0
-  if (locksByDefault && !isKubernetes && lacks('disable_mlock')) additions.push(['mlock', NO_MLOCK])
+  // What the user's own chart adds is no difference from their site.
+  const addsMlock = isKubernetes ? hasBuiltInChart : locksByDefault
+  if (addsMlock && lacks('disable_mlock')) additions.push(['mlock', NO_MLOCK])
   const type = autoUnsealOf(config)?.labels[0] ?? 'awskms'
   if (plugin !== undefined && sandbox.seal !== undefined && type !== 'awskms') {
     const folder = scalar('plugin_directory', plugin.folder)
