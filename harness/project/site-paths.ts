@@ -1,4 +1,4 @@
-import { isBlock, NotHcl, readHcl, type Setting, scalarsIn, textOf } from '../lib/hcl.ts'
+import { isBlock, readHclOrNothing, scalarsIn, textOf } from '../lib/hcl.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { DEFAULT_PATHS, type SitePaths } from '../record/plan.ts'
 import { type ProjectFile, ProjectPaths } from './schema.ts'
@@ -20,7 +20,7 @@ const IN_CONFIG = [
  */
 export function sitePathsOf({ site, server, placeOf }: Parts): SitePaths {
   const { data, config, ca, cert, key, audit, program } = site.paths
-  const settings = server.config === undefined ? [] : settingsIn(server.config)
+  const settings = server.config === undefined ? [] : readHclOrNothing(readText(server.config))
   const found: Partial<Record<keyof SitePaths, string>> = {}
   for (const [name, block, setting] of IN_CONFIG) {
     const written = settings
@@ -51,15 +51,5 @@ export function sitePathsOf({ site, server, placeOf }: Parts): SitePaths {
     key: key ?? found.key ?? DEFAULT_PATHS.key,
     audit: audit ?? DEFAULT_PATHS.audit,
     ...(program !== undefined && { program }),
-  }
-}
-
-/** Empty for a file that is not HCL. The check of the configuration reports that. */
-function settingsIn(file: string): readonly Setting[] {
-  try {
-    return readHcl(readText(file))
-  } catch (error) {
-    if (error instanceof NotHcl) return []
-    throw error
   }
 }
