@@ -57,11 +57,7 @@ export async function logIn(
     const script = [usersOf(names, isNode), backupFolderOf(names), `${START_SESSIONS} ${host}`]
     await container.script(script.join('\n'), 60_000)
   }
-  // A replaced host has the same name and another process.
-  const key = `${host} ${(await container.state())?.pid}`
-  const known = state(preparations)
-  known.set(key, known.get(key) ?? prepare())
-  await known.get(key)
+  await prepareOnce(state, host, container, prepare)
   return user === 'root'
     ? { ...loginAsRoot(container), enter: [SESSION, 'enter', 'root'] }
     : loginAs(user, names, container)
@@ -87,11 +83,21 @@ export async function enterContainer({
     const users = usersOf({ ...names, login: names.user }, true)
     await container.script(`${users}\n${START_SESSIONS} ${name}`, 60_000)
   }
+  await prepareOnce(state, name, container, prepare)
+  return name
+}
+
+async function prepareOnce(
+  state: Context['state'],
+  name: string,
+  container: Container,
+  prepare: () => Promise<void>,
+): Promise<void> {
+  // A replaced host has the same name and another process.
   const key = `${name} ${(await container.state())?.pid}`
   const known = state(preparations)
   known.set(key, known.get(key) ?? prepare())
   await known.get(key)
-  return name
 }
 
 const preparations = () => new Map<string, Promise<void>>()
