@@ -173,7 +173,7 @@ const ENGLISH =
   /^(is|was|has|will|can|and|or|to|the|an?|in|into|on|with|for|must|should|cluster|nodes?)$/
 
 /** Whether a text has the form of a shell command, and not that of a sentence, a name or output. */
-export function looksLikeCommand(text: string): boolean {
+function looksLikeCommand(text: string): boolean {
   const [first = '', second, ...rest] = text.trim().split(/\s+/)
   if (/^[A-Z_][A-Z\d_]*=|^(\.{1,2}\/[\w./-]*\w|reboot|poweroff)$/.test(first)) return true
   if (second === undefined || /^([=:{]|-+>?$)/.test(second)) return false
