@@ -1,13 +1,17 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { marked } from 'marked'
+import { Marked } from 'marked'
 import { describeMeasurement } from '../judge/judgement.ts'
 import { count } from '../lib/count.ts'
 import { formatMs } from '../lib/time.ts'
 import type { RunFile } from '../record/run-file.ts'
 import { manualStepsOf } from '../report/overview.ts'
 import type { Run, ScenarioRun } from '../report/read-run.ts'
-import { describeSubstitution, withSubstitutions } from '../report/substitutions.ts'
+import {
+  describeSubstitution,
+  substitutionsIn,
+  withSubstitutions,
+} from '../report/substitutions.ts'
 import type { CorrectiveAction } from './corrective-actions.ts'
 import type { Review } from './review.ts'
 
@@ -25,15 +29,19 @@ export const htmlPage = (title: string, markdown: string): string => `<!doctype 
 <style>${readBundled('../report/page.css')}${STYLE}</style>
 </head>
 <body>
-${marked.parse(markdown, { async: false })}</body>
+${MARKDOWN.parse(markdown, { async: false })}</body>
 </html>
 `
+
+/** A bare URL stays text. As a link, it would show the entities that `text` has written into it. */
+const MARKDOWN = new Marked({ tokenizer: { url: () => undefined } })
 
 const STYLE = `h2 { display: block; margin: 2.5rem 0 0.75rem }
 p + p, p + table, table + p { margin-top: 0.75rem }
 li, p { max-width: 52rem }
 td { padding-block: 0.4rem }
 td:first-child { min-width: 10rem }
+td ul { margin: 0.25rem 0 0; padding-left: 1.25rem; overflow-wrap: anywhere }
 td details { width: 20rem }
 @media (max-width: 40rem) { table { display: block; overflow-x: auto } td { padding-right: 0.5rem } }
 @media print { h2 { break-after: avoid } }`
@@ -79,19 +87,30 @@ export function statedIn(drills: readonly Reviewed[], name: 'approver' | 'system
     .join('; ')
 }
 
+/** `items` are listed below the answer. */
+type Answer = readonly [question: string, answer: string, ...items: string[]]
+
+export const answerTable = (answers: readonly Answer[]): string =>
+  table(
+    ['Question', 'Answer'],
+    answers.map(([question, answer, ...items]) => {
+      const list = items.map((item) => `<li><code>${text(item)}</code></li>`).join('')
+      return [text(question), `${text(answer)}${list && `<ul>${list}</ul>`}`]
+    }),
+  )
+
 /** The questions of an auditor, answered from the records. */
 export function answersOf(
   drills: readonly Reviewed[],
   open: readonly unknown[],
-): readonly (readonly [question: string, answer: string])[] {
+): readonly Answer[] {
   const scenarios = drills.flatMap(({ run }) => run.scenarios)
   const skipped = manualStepsOf(scenarios).filter(({ by }) => by === undefined).length
   const backups = new Set(scenarios.flatMap(({ plan }) => plan.backup?.name ?? []))
   const procedures = scenarios
     .flatMap(({ verdict }) => verdict.timeline.steps)
     .flatMap(({ procedure, origin }) => (origin === 'user' ? procedure : []))
-  const applied = scenarios.flatMap(({ verdict }) => verdict.substitutions ?? [])
-  const substitutions = new Map(applied.map((each) => [describeSubstitution(each), each]))
+  const substitutions = substitutionsIn(scenarios)
   return [
     ['How long did recovery take (RTO)?', outageOf(scenarios)],
     ['How much data was lost (RPO)?', lossOf(scenarios)],
@@ -100,11 +119,12 @@ export function answersOf(
       [...new Set(procedures)].join(', ') ||
         'None. Any procedure that ran is built into vault-drill.',
     ],
-    ...(substitutions.size > 0
+    ...(substitutions.length > 0
       ? [
           [
             'What ran differently than our runbook says?',
-            `The procedures ran ${withSubstitutions([...substitutions.values()])}: ${[...substitutions.keys()].join('; ')}.`,
+            `The procedures ran ${withSubstitutions(substitutions)}:`,
+            ...substitutions.map(describeSubstitution),
           ] as const,
         ]
       : []),

@@ -10,6 +10,7 @@ import { counts, hasPassed } from './drills.ts'
 import {
   actionTable,
   answersOf,
+  answerTable,
   describeCode,
   htmlPage,
   quantity,
@@ -69,10 +70,7 @@ export function periodPage(
 
 # <span class="result ${isGood ? 'passed' : ''}">${title}</span> <span>${text(findings)}</span>
 
-${table(
-  ['Question', 'Answer'],
-  answers.map(([question, answer]) => [question, text(answer)]),
-)}
+${answerTable(answers)}
 
 ## Objectives
 

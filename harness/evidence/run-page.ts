@@ -9,6 +9,7 @@ import { openCorrectiveActions } from './corrective-actions.ts'
 import {
   actionTable,
   answersOf,
+  answerTable,
   describeCode,
   htmlPage,
   quantity,
@@ -42,13 +43,7 @@ Operator: **${text(review.operator || 'none')}** · Approver: **${text(review.ap
 \`./drill evidence verify\` checks their signatures. [Report of the run](report.html) ·
 [Review](review.md)
 
-${table(
-  ['Question', 'Answer'],
-  answersOf([drill], openCorrectiveActions([drill])).map(([question, answer]) => [
-    question,
-    text(answer),
-  ]),
-)}
+${answerTable(answersOf([drill], openCorrectiveActions([drill])))}
 
 ## Objectives
 
@@ -124,5 +119,7 @@ function describeSteps({ scenarios }: Run): string {
 function describeReplacements({ scenarios }: Run): string {
   const rows = replacementRows(scenarios.flatMap(({ verdict }) => verdict.replacements ?? []))
   const cells = rows.map((row) => row.map(text))
-  return rows.length === 0 ? '' : `## Replacements\n\n${table(REPLACEMENT_COLUMNS, cells)}`
+  return rows.length === 0
+    ? ''
+    : `## Replacements\n\n<div class="replacements">\n\n${table(REPLACEMENT_COLUMNS, cells)}\n\n</div>`
 }

@@ -7,7 +7,8 @@ import { products } from '../vault/products.ts'
 import { adviceFor } from './advice.ts'
 import { type News, newsOf } from './news.ts'
 import type { Run, ScenarioRun } from './read-run.ts'
-import { withSubstitutions } from './substitutions.ts'
+import { replacementRows } from './replacements.ts'
+import { substitutionsIn, withSubstitutions } from './substitutions.ts'
 
 /** What the first screen of every report says. */
 type Overview = {
@@ -94,6 +95,7 @@ function headlineOf(
   const each = [...results].map(
     ([name, { length }]) => `${length} ${resultNames[name].toLowerCase()}`,
   )
+  const substitutions = substitutionsIn(rows.map(({ scenario }) => scenario))
   const counts = [
     all > 1 && rows.length > 0 && `${all} scenarios: ${each.join(', ')}.`,
     missing > 0 && worst?.result !== 'passed' && `There is no result for ${missing}.`,
@@ -101,6 +103,7 @@ function headlineOf(
     leftOut.length > 0 && `The host could not run ${leftOut.join(', ')}.`,
     skipped > 0 &&
       `Manual steps skipped: ${skipped} of ${steps.length}; --attended prompts for them.`,
+    substitutions.length > 0 && `The procedures ran ${withSubstitutions(substitutions)}.`,
   ]
   const isPartial = result === 'passed' && omissions !== ''
   const headline = {
@@ -209,7 +212,7 @@ function rowOf(scenario: ScenarioRun, { file: { inputs }, before }: Run): Overvi
     adviceFor(verdict),
     verdict.procedures ? `Procedures: ${verdict.procedures}.` : undefined,
     verdict.replacements &&
-      `With ${count(verdict.replacements.length, 'replacement')} in your files.`,
+      `With ${count(replacementRows(verdict.replacements).length, 'replacement')} in your files.`,
     verdict.substitutions && `Run ${withSubstitutions(verdict.substitutions)}.`,
   ].filter((text) => text !== undefined)
   return {

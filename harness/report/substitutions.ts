@@ -1,4 +1,5 @@
 import type { Substitution } from '../record/record.ts'
+import type { Verdict } from '../record/verdict.ts'
 
 /** `with 3 substitutions`, or `with 3 substitutions and 1 unchecked script` */
 export function withSubstitutions(all: readonly Substitution[]): string {
@@ -10,6 +11,14 @@ export function withSubstitutions(all: readonly Substitution[]): string {
     ...counted(unchecked, 'unchecked script'),
   ]
   return `with ${parts.join(' and ')}`
+}
+
+/** The distinct substitutions of these scenarios. */
+export function substitutionsIn(
+  scenarios: readonly { readonly verdict: Verdict }[],
+): readonly Substitution[] {
+  const all = scenarios.flatMap(({ verdict }) => verdict.substitutions ?? [])
+  return [...new Map(all.map((each) => [describeSubstitution(each), each])).values()]
 }
 
 /** One line, such as `<root token> → $(drill-secret root-token)`. */

@@ -1,0 +1,89 @@
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { Secret } from '../lib/secret.ts'
+import { readRun } from '../report/read-run.ts'
+import { writeReport } from '../report/report.ts'
+import { replacementsOf } from '../run/replacements.ts'
+import { masked, type Substitution } from '../runbook/substitutions.ts'
+import { readKeptRun } from '../test-support/kept-run.ts'
+import { writeRun } from '../test-support/write-run.ts'
+import { readUserConfig } from '../vault/user-config.ts'
+import { readReview } from './review.ts'
+import { runPage } from './run-page.ts'
+
+const CONFIG = `api_addr = "https://10.0.0.1:8200"
+storage "raft" { node_id = "<i>one</i>" }
+listener "tcp" { address = "0.0.0.0:8200" }
+telemetry { circonus_api_token = "planted-1" }`
+
+const SUBSTITUTIONS: readonly Substitution[] = [
+  { written: '<b>key</b>', executed: '$(drill-secret key-share-1)' },
+  { written: 'curl https://chat.example/on_call?a=1&b=2 |\n  tee *log*', executed: '' },
+  { kind: 'variable', written: 'PASSWORD', executed: 'planted-2' },
+  { kind: 'variable', written: 'VAULT_TOKEN', executed: `hvs.${'planted'.repeat(4)}` },
+  { kind: 'failure', written: 'vault status', executed: '2' },
+]
+
+const out = mkdtempSync(join(tmpdir(), 'differences-'))
+afterAll(() => rmSync(out, { recursive: true }))
+const pages = { report: '', evidence: '' }
+
+// Each step has all substitutions, so the pages must leave out repetitions.
+beforeAll(async () => {
+  const kept = readKeptRun('full-restore')
+  const config = readUserConfig(CONFIG, 'vault.hcl')
+  const replacements = replacementsOf({ config }, { product: 'vault', version: '2.0.1' }, {})
+  const substitutions = SUBSTITUTIONS.map((each) => masked(each, [new Secret('planted-2')]))
+  const events = kept.events.map((each) =>
+    each.type === 'step' ? { ...each, substitutions } : each,
+  )
+  const record = { ...kept, plan: { ...kept.plan, replacements }, events }
+  const run = readRun(writeRun(out, [record]))
+  pages.report = readFileSync(await writeReport(run), 'utf8')
+  pages.evidence = runPage({ run, review: readReview(run) }, run.file.code)
+})
+
+const ENTITIES: Readonly<Record<string, string>> = { lt: '<', gt: '>', amp: '&', quot: '"' }
+
+/** What a browser shows in each element with this tag. */
+const shownIn = (page: string, tag: string): readonly string[] =>
+  [...page.matchAll(new RegExp(`<${tag}>(.*?)</${tag}>`, 'gs'))].map(([, inside = '']) =>
+    inside
+      .replaceAll(/<[^>]*>/g, '')
+      .replaceAll(/&(?:#(\d+)|(\w+));/g, (all, code, name) =>
+        code ? String.fromCodePoint(Number(code)) : (ENTITIES[name] ?? all),
+      ),
+  )
+
+describe.each([
+  ['report', 'header'],
+  ['evidence', 'h1'],
+] as const)('the page "%s"', (name, headline) => {
+  test('counts the distinct substitutions in its headline', () => {
+    expect(shownIn(pages[name], headline)[0]).toContain('ran with 5 substitutions.')
+  })
+
+  test.each([
+    '<b>key</b> → $(drill-secret key-share-1)',
+    'curl https://chat.example/on_call?a=1&b=2 | ↵ tee *log* → (nothing)',
+    'the shell starts with PASSWORD=[secret]',
+    'vault status may exit with status 2',
+  ])('lists the substitution %s', (line) => {
+    expect(shownIn(pages[name], 'li')).toContain(line)
+  })
+
+  test.each([
+    'api_addr = "https://10.0.0.1:8200"',
+    'node_id = "<i>one</i>"',
+    'node_id = "<host>"',
+    'circonus_api_token = …',
+  ])('lists the replaced setting %s', (cell) => {
+    expect(shownIn(pages[name], 'td')).toContain(cell)
+  })
+
+  test('shows no secret', () => {
+    expect(pages[name]).not.toContain('planted')
+  })
+})
