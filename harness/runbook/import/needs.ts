@@ -53,11 +53,13 @@ export function findNeeds(steps: readonly Step[], context: Context): readonly Fi
   const ofScripts = scripts.flatMap(({ text, problem, used }) => {
     const lines = text.replaceAll(/(?<=^|\s)#.*/g, '').split('\n')
     const placeholders = lines.flatMap((each, i) =>
-      [...each.matchAll(PLACEHOLDER)].flatMap(([found]) => askForValue(found, i + 1)),
+      [...each.matchAll(PLACEHOLDER)].flatMap(([found]) =>
+        askForValue(found, i + 1, 'substitutions'),
+      ),
     )
     const unset = [...used.difference(new Set(known))].flatMap((name) => {
       const line = lines.findIndex((each) => new RegExp(`\\$\\{?${name}\\b`).test(each)) + 1
-      return ask(line || 1, `$${name} is not set`, ['runbook', 'environment', name], 'VALUE')
+      return askForValue(name, line || 1, 'environment')
     })
     const unread = problem && { line: problem.line, says: `bash cannot read it: ${problem.why}` }
     return [...placeholders, ...unset, ...(unread ? [{ ...unread, stops: true }] : [])]
@@ -79,13 +81,14 @@ export function findNeeds(steps: readonly Step[], context: Context): readonly Fi
 }
 
 /** Which keys a text means is never guessed: the wrong ones are a mistake that a drill has to find. */
-function askForValue(placeholder: string, line: number): readonly Finding[] {
-  const keys = ['runbook', 'substitutions', placeholder]
-  if (!/token|key|share/i.test(placeholder))
-    return ask(line, `${placeholder} has no value`, keys, 'VALUE')
-  const name = /token/i.test(placeholder) ? 'root-token' : 'next-key-share'
+function askForValue(text: string, line: number, key: 'substitutions' | 'environment') {
+  const keys = ['runbook', key, text]
+  const lacks = key === 'environment' ? `$${text} is not set` : `${text} has no value`
+  if (!/token|key|share/i.test(text) || /kms|aws|s3/i.test(text))
+    return ask(line, lacks, keys, 'VALUE')
+  const name = /token/i.test(text) ? 'root-token' : 'next-key-share'
   const made = name.replace(/root|key/, 'new-$&')
-  const says = `${placeholder} has no value. ${name} is of the original cluster, ${made} of the procedure's own "init"`
+  const says = `${lacks}. ${name} is of the original cluster, ${made} of the procedure's own "init"`
   return ask(line, says, keys, `$(drill-secret ${name})`)
 }
 
