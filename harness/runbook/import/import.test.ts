@@ -256,6 +256,8 @@ test.each([
   ['If it takes 9 min, call, 3 min.', undefined],
   ['The job runs every 30 min.', undefined],
   ['Limit the URL to 10 min.', undefined],
+  ['A node has been sealed for more than 5 minutes.', undefined],
+  ['Wait for 5 minutes.', 5],
   ['Ask a second person about `ttl=1h` and k8s.', undefined],
 ])('"%s" states %s minutes', (text, count) => {
   expect(durationIn(text)).toBe(count && count * 60_000)

@@ -191,9 +191,9 @@ const UNITS_MS = { s: seconds(1), m: minutes(1), h: hours(1) }
 /** A time in any form: "2 min", "1h30m", "half an hour". */
 export const TIME =
   /\b(seconds|mins?|minutes?|hrs?|hours?|days?|weeks?|overnight)\b|\d ?(s|secs?|m|min|h|hrs?)(?![a-z])/i
-/** What makes a time a limit, a schedule or an age: "if it is down after 5 min", "every 2 h". */
+/** What makes a time a limit, a schedule or an age: "every 2 h", "it is sealed for 5 min". */
 const NO_EFFORT =
-  /\b(if|every|each|once|per|within|older|last|past|expires?|valid|RTO|RPO|TTL|timeout|limit|retention)\b/i
+  /\b(if|every|each|once|per|within|older|last|past|expires?|valid|RTO|RPO|TTL|timeout|limit|retention|ago|since)\b|(?<!\bwait )\bfor (\w+ ){0,2}\d/i
 
 /**
  * The sum of the durations that a text states, in milliseconds. Of a range, the upper end counts.
