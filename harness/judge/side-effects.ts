@@ -24,15 +24,18 @@ export function judgeSideEffects({ events }: Pick<Facts, 'events'>): readonly Ob
     return [{ ...about, result: 'missed', reason: 'check', measured, because }]
   }
   const blind = all.find(({ unread }) => unread.length > 0)
-  if (blind === undefined) return [{ ...about, result: 'met', measured: 'none' }]
+  if (blind === undefined) {
+    const declared = describeDeclared(all).join('; ')
+    return [{ ...about, result: 'met', measured: declared || 'none' }]
+  }
   const parts = blind.unread.map(({ part }) => part).join(', ')
   const because = `it is unknown whether ${whoOf(blind)} changed ${parts}: ${blind.unread[0]?.why}`
   return [{ ...about, result: 'inconclusive', reason: 'not-tested', measured: 'not read', because }]
 }
 
-/** For the limitations of a verdict: the changes that only the project file allows. */
-export const describeDeclaredSideEffects = ({ events }: Pick<Facts, 'events'>): readonly string[] =>
-  ofType(events, 'side-effects').flatMap((compared) => {
+/** The changes that only the project file allows. */
+const describeDeclared = (all: readonly Compared[]): readonly string[] =>
+  all.flatMap((compared) => {
     const changes = changesOf(compared, 'declared')
     return changes.length === 0
       ? []

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { describeDeclaredSideEffects, judgeSideEffects } from '../../judge/side-effects.ts'
+import { judgeSideEffects } from '../../judge/side-effects.ts'
 import { covers } from '../../record/changes.ts'
 import type { EventOf } from '../../record/record.ts'
 import { findChanges } from './compare.ts'
@@ -60,7 +60,7 @@ test('a side effect is named with the entry that declares it', () => {
 
 test('only a declared change is listed beside the verdict', () => {
   const listed = (meant: 'job' | 'declared') =>
-    describeDeclaredSideEffects(recordWith({ changes: [{ ...change, meant }] }))
-  expect(listed('declared')).toEqual([expect.stringContaining('app.read')])
-  expect(listed('job')).toEqual([])
+    judgeSideEffects(recordWith({ changes: [{ ...change, meant }] }))[0]?.measured
+  expect(listed('declared')).toContain('app.read')
+  expect(listed('job')).toBe('none')
 })
