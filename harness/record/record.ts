@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { z } from 'zod'
 import type { Clock } from '../lib/time.ts'
 import { Change, Part } from './changes.ts'
+import { Contents } from './contents.ts'
 import { Format, list, Ms } from './files.ts'
 
 /**
@@ -177,6 +178,8 @@ export const Event = z.discriminatedUnion('type', [
   /** A Raft snapshot was saved or restored; `sha256` ties a restore to the snapshot it used. */
   event('snapshot', { ...Span.shape, sha256: z.string() }),
   event('restore', { ...Span.shape, sha256: z.string() }),
+  /** A snapshot test has read the restored server. With `--upgrade-to`, a second one follows. */
+  event('contents', Contents.shape),
   /** New hosts were provisioned. Here they are containers and take seconds. */
   event('provisioned', { nodes: list(z.string()) }),
   /** DNS leads clients to this region from now on. */
