@@ -1,19 +1,11 @@
 import { createHash } from 'node:crypto'
-import { createReadStream, globSync, statSync } from 'node:fs'
-import { basename, join } from 'node:path'
+import { createReadStream, statSync } from 'node:fs'
+import { basename } from 'node:path'
 import { pipeline } from 'node:stream/promises'
-import { WrongInput } from '../lib/wrong-input.ts'
 import { PACK_AGAIN } from '../snapshot/file-kinds.ts'
 import { noSnapshot, readSnapshot, type Snapshot } from '../snapshot/snapshot.ts'
-import {
-  type Item,
-  isOfSystem,
-  peek,
-  type Source,
-  save,
-  savedAtOf,
-  unpack,
-} from '../snapshot/unpack.ts'
+import { type Item, isOfSystem, type Source, save, unpack } from '../snapshot/unpack.ts'
+import { sourcesOf } from './locations/locations.ts'
 
 export type Backup = {
   /** A path, `s3://bucket/key`, or `backup.zip: vault.db` for a file in an archive. */
@@ -149,42 +141,3 @@ function noBackup(other: OtherFile, skipped: readonly OtherFile[], like?: Backup
     skipped: skipped.filter((each) => each.source !== source),
   }
 }
-
-/**
- * The files of a place, the newest one first.
- * @throws {WrongInput} when there is no such place; otherwise with the way out
- */
-export async function sourcesOf(place: string): Promise<readonly Source[]> {
-  const sources = place.startsWith('s3://')
-    ? await (await import('./user-aws.ts')).filesInBucket(place)
-    : await filesOnDisk(place)
-  return sources
-    .filter(({ name }) => sources.length === 1 || !isCompanion(name))
-    .toSorted((a, b) => b.at - a.at || compareNames(b, a))
-}
-
-const compareNames = (a: Source, b: Source): number =>
-  a.name.localeCompare(b.name, 'en', { numeric: true })
-
-async function filesOnDisk(place: string): Promise<readonly Source[]> {
-  if (place === '-') return [{ name: place, at: 0, open: async () => process.stdin }]
-  const stat = statSync(place, { throwIfNoEntry: false })
-  if (stat === undefined) {
-    const advice = place.includes('://') ? '; pipe it: COMMAND | ./drill snapshot test -' : ''
-    throw new WrongInput(`there is no file or folder ${place}${advice}`)
-  }
-  const open = async () => createReadStream(place)
-  if (!stat.isDirectory())
-    return [{ name: place, at: 0, open, ...(stat.isFile() && { path: place }) }]
-  const files = globSync('**', { cwd: place, withFileTypes: true })
-    .filter((entry) => entry.isFile())
-    .map(({ parentPath, name }) => join(parentPath, name))
-  return Array.fromAsync(files, async (path) => {
-    const [head] = await peek(createReadStream(path, { end: 4096 })).catch(() => [Buffer.alloc(0)])
-    const open = async () => createReadStream(path)
-    return { name: path, path, at: statSync(path).mtimeMs, savedAt: savedAtOf(head), open }
-  })
-}
-
-/** Checksum and signature files. */
-const isCompanion = (name: string): boolean => /\.(sha\d+(sum)?|md5|sig)$/i.test(name)

@@ -1,6 +1,7 @@
 import chalk from 'chalk'
 import { Command } from 'commander'
-import { contentsOf, isNamedLike, sourcesOf } from '../backup/find-backup.ts'
+import { contentsOf, isNamedLike } from '../backup/find-backup.ts'
+import { sourcesOf } from '../backup/locations/locations.ts'
 import { formatMs } from '../lib/time.ts'
 import { describeKeys, noSnapshot, readSnapshot, type Snapshot } from '../snapshot/snapshot.ts'
 import { inNewFolder, type Source } from '../snapshot/unpack.ts'

@@ -20,7 +20,12 @@ export type Source = {
   readonly name: string
   /** When it was written, in milliseconds since 1970. */
   readonly at: number
-  readonly open: () => Promise<Readable>
+  /** Its size. A pipe has none. */
+  readonly bytes: number | undefined
+  /** The ETag or MD5 from the listing of a store. Equal digests mean equal content. */
+  readonly digest?: string | undefined
+  /** With `firstBytes`, no more than these are downloaded. A pipe ignores it. */
+  readonly open: (range?: { readonly firstBytes?: number }) => Promise<Readable>
   /** Path of a file on this host. It needs no copy. */
   readonly path?: string
   /** When its snapshot was saved. Missing when the file is packed or has no snapshot. */

@@ -1,0 +1,67 @@
+import type { Readable } from 'node:stream'
+import {
+  GetObjectCommand,
+  HeadObjectCommand,
+  paginateListObjectsV2,
+  S3Client,
+} from '@aws-sdk/client-s3'
+import { messageOf } from '../../lib/until.ts'
+import type { Source } from '../../snapshot/unpack.ts'
+import { advice, settings } from '../user-aws.ts'
+
+type Listed = {
+  readonly LastModified?: Date | undefined
+  readonly Size?: number | undefined
+  readonly ETag?: string | undefined
+}
+
+/**
+ * The files of `s3://bucket/prefix`, or the one with this name. `?versionId=` chooses an older
+ * version of it.
+ * @param endpoint the URL of an S3-compatible store
+ * @throws when they cannot be read, with the way out.
+ */
+export async function filesInBucket(url: string, endpoint?: string): Promise<readonly Source[]> {
+  const [, Bucket, path = '', VersionId] =
+    /^s3:\/\/([^/]+)\/?(.*?)(?:\?versionId=(.+))?$/.exec(url) ?? []
+  const common = settings()
+  const region = await new S3Client(common).config.region().catch(() => 'us-east-1')
+  const client = new S3Client({
+    ...common,
+    ...(endpoint && { endpoint }),
+    region,
+    followRegionRedirects: true,
+    forcePathStyle: true, // S3-compatible stores seldom have a host name for each bucket
+  })
+  const source = (Key: string, { LastModified, Size = 0, ETag }: Listed): Source => ({
+    name: `s3://${Bucket}/${Key}`,
+    at: Number(LastModified),
+    bytes: Size,
+    digest: ETag?.replaceAll('"', ''),
+    async open({ firstBytes = Infinity } = {}) {
+      // S3 refuses any range of an empty object.
+      const Range = firstBytes < Size ? `bytes=0-${firstBytes - 1}` : undefined
+      const { Body } = await client.send(new GetObjectCommand({ Bucket, Key, VersionId, Range }))
+      return Body as Readable
+    },
+  })
+  try {
+    if (path !== '' && !path.endsWith('/')) {
+      const head = new HeadObjectCommand({ Bucket, Key: path, VersionId })
+      const found = await client.send(head).catch((error) => {
+        if (![403, 404].includes(error.$metadata?.httpStatusCode)) throw error
+      })
+      if (found) return [source(path, { ...found, Size: found.ContentLength })]
+    }
+    const files: Source[] = []
+    for await (const page of paginateListObjectsV2({ client }, { Bucket, Prefix: path })) {
+      for (const { Key = '', ...listed } of page.Contents ?? []) {
+        if (!Key.endsWith('/')) files.push(source(Key, listed))
+      }
+    }
+    return files
+  } catch (cause) {
+    const command = `s3 ls ${url}${endpoint ? ` --endpoint-url ${endpoint}` : ''}`
+    throw new Error(`${url} cannot be read: ${messageOf(cause)}. ${advice(command)}`, { cause })
+  }
+}
