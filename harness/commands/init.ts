@@ -85,7 +85,9 @@ function writeProject(options: Options, hasRunbook = false): void {
     print(`${key} is an example: replace it with yours.`)
   }
   if (options.backupEvery === undefined) {
-    print('Set backups.every: without it, the measured RPO omits the time between two backups.')
+    print(
+      'Set backups.every: without it, the RPO of a drill is unknown, and a restore is INCONCLUSIVE.',
+    )
   }
 }
 

@@ -60,7 +60,7 @@ test('the audit report of a quarter answers the questions of an auditor', async 
   for (const [question, answer] of [
     [
       'How much data was lost (RPO)?',
-      'The writes of the last 14.1–15.3 s (180 of 397 writes), in full-restore.',
+      'The writes of the last 30 min 15 s assumed (with a backup every 30 min; in this run: 14.1–15.3 s, 180 of 397 writes), in full-restore.',
     ],
     [
       'How long did recovery take (RTO)?',
@@ -122,7 +122,7 @@ describe('an auditor reads', () => {
       'of writes that must not be lost, beside those that a restore may',
       [restored, readKeptRun('made-inconsistent-cut')],
       lost,
-      'The writes of the last 14.1–15.3 s (180 of 397 writes), in full-restore. 5 of 97 writes, in leader-crash.',
+      'The writes of the last 30 min 15 s assumed (with a backup every 30 min; in this run: 14.1–15.3 s, 180 of 397 writes), in full-restore. 5 of 97 writes, in leader-crash.',
     ],
     [
       'of an outage that did not end before a longer one that did',

@@ -20,7 +20,7 @@ const KEYS: readonly (readonly [key: string, example: string, comment: string])[
   ['objectives.failover', '{ limit: 15s, source: DR policy 4.2 }', 'when the leader is lost'],
   ['objectives.latency', '{ p99: 50ms, errors: 0.1% }', 'SLO under load'],
   ['backups.location', 's3://example-vault-backups/', 'or a folder; "snapshot test" reads it'],
-  ['backups.every', '10min', 'added to the measured RPO'],
+  ['backups.every', '10min', 'no drill meets the RPO without it'],
   ['server.product', 'vault', 'or openbao'],
   ['server.version', '2.0.1', ''],
   ['server.nodes', '3', 'or 5'],

@@ -28,7 +28,8 @@ export const DEFAULT_PROJECT: Project = {
   ...ProjectFile.parse({
     objectives: {
       rto: { limit: '30min', source },
-      rpo: { limit: '1h', source },
+      // No backup schedule is known, so no drill could meet it.
+      rpo: { limit: '1h', source, informational: true },
       failover: { limit: '15s', source },
       latency: { p99: '50ms', errors: '0.1%', source },
     },

@@ -364,7 +364,7 @@ export const ProjectFile = z.strictObject({
         'Where your Raft snapshots are: `s3://BUCKET/PREFIX`, or a folder. `snapshot test` reads it. Scenarios use a bucket of the same name in LocalStack, or a folder of the same path in their containers, never yours.',
       ),
       every: Duration.optional().describe(
-        'The time between two backups. A disaster can come just before the next one, so it is added to the RPO.',
+        'The time between two backups. A disaster can come just before the next one, so a drill adds it to the RPO, and labels the sum "assumed". Without it, the RPO of a drill is inconclusive.',
       ),
     })
     .prefault({})

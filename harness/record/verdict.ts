@@ -55,6 +55,7 @@ export const Reason = z.enum([
   'no-duration',
   'no-end',
   'no-recovery',
+  'no-schedule',
   'no-witness',
   'wrong-input',
   'not-healed',

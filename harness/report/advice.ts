@@ -32,6 +32,12 @@ export const ADVICE: readonly Advice[] = [
       'State the duration in the procedure, or in the project file below runbook.procedures.NAME: steps: { TITLE: { takes: 10min } }. 0 is allowed.',
   },
   {
+    reasons: ['no-schedule'],
+    cause: 'The project has no backup schedule, so the RPO is unknown.',
+    action:
+      'Add your schedule to vault-drill.yaml, such as backups: { every: 30min }. "./drill init" writes that file.',
+  },
+  {
     reasons: ['too-few-requests'],
     cause: 'The target is shorter than the time between two requests.',
     action: 'Choose a longer target, such as 1 s.',

@@ -22,7 +22,7 @@ const METRICS: readonly Metric[] = [
     help: 'Acknowledged writes that were missing afterwards, more than the scenario allows.',
     read: ({ verdict, lostWrites }) => {
       const { writesLost } = verdict.numbers
-      if (lostWrites?.result === 'met') return 0
+      if (lostWrites?.result === 'met' || lostWrites?.reason === 'no-schedule') return 0
       return writesLost > 0 ? writesLost : undefined
     },
   },

@@ -262,7 +262,7 @@ const DEFECTS: readonly Defect[] = [
   [
     'nothing',
     'each of two restores lost the writes since its snapshot',
-    lossWindow(60_000),
+    lossWindow(60_000, 40_000),
     restoredAt(4000),
     restoredAt(14_000),
     loseFrom(4000, 4510),
@@ -305,6 +305,7 @@ const DEFECTS: readonly Defect[] = [
     readBack('drop'),
   ],
   ['old-loss', 'the next backup would come too late', inRestored, lossWindow(60_000, 50_000)],
+  ['no-schedule', 'nobody says when the next backup comes', inRestored, lossWindow(60_000)],
   ['nothing', 'the next backup would come in time', inRestored, lossWindow(60_000, 40_000)],
   ['limit-inside', 'lost writes reach back 14.1 to 15.3 s', inRestored, lossWindow(14_700)],
   ...MOMENTS.map((ms): Defect => {
