@@ -11,6 +11,11 @@ import { until } from '../lib/until.ts'
 import { VaultApi } from '../vault/api.ts'
 import { pluginStanza } from '../vault/config.ts'
 import { collectorsIn, failuresIn } from './server-log.ts'
+import { type Limits, type Listener, limitsOf, settingsFor } from './upload.ts'
+
+/** Of the listener that has the user's limits. They must not affect our other requests. */
+const UPLOAD_PORT = 8210
+const PORTS = [8200, UPLOAD_PORT]
 
 /** Says where the KMS plugin of OpenBao is. */
 const PLUGIN = '/etc/vault.d/plugin.hcl'
@@ -27,6 +32,7 @@ export type KmsAccess = {
 
 export type IsolatedServer = {
   readonly api: VaultApi
+  readonly listener: Listener
   /** The version that the server reports. */
   readonly version: string
   /** Aborted when the test is stopped, or the server exits. The reason has the end of its log. */
@@ -55,6 +61,7 @@ export async function startIsolatedServer(
   images: { readonly server: Image; readonly toolbox: Image },
   kms: KmsAccess | undefined,
   stopped: AbortSignal,
+  limits = limitsOf(),
 ): Promise<IsolatedServer> {
   const labels = labelsOf(run)
   const memory = await createTmpfs(engine, run, 'memory')
@@ -66,7 +73,7 @@ export async function startIsolatedServer(
     hasInput: true,
     labels,
     network: { name: 'bridge' },
-    publish: (await ownContainer(engine.docker)) ? [] : [8200],
+    publish: (await ownContainer(engine.docker)) ? [] : PORTS,
     volumes: { [memory]: '/memory', [sockets]: '/sockets' },
     capabilities: ['NET_ADMIN'],
     files: [{ path: '/audit.py', content: RECEIVE_AUDIT }],
@@ -80,11 +87,12 @@ export async function startIsolatedServer(
   const joined = await joinNetwork(engine.docker, network)
   const caller = joined ?? Networks[network]?.Gateway ?? ''
   const api = new VaultApi('the isolated server', new HttpClient(await netns.endpoint(8200)))
+  const listener = { http: new HttpClient(await netns.endpoint(UPLOAD_PORT)), limits }
   const route = kms && (await routeTo(kms.endpoint, caller))
   await netns.script(firewall(caller, route))
   await netns.script('nohup python3 /audit.py >/dev/null 2>&1 &')
   const write = ['sh', '-c', 'mkdir /memory/data && cat > /memory/server.json']
-  await netns.exec(write, { input: configuration(kms, route?.url), withinMs: 15_000 })
+  await netns.exec(write, { input: configuration(limits, kms, route?.url), withinMs: 15_000 })
 
   const startServer = async (image: Image): Promise<IsolatedServer> => {
     const plugin = kms && (await kmsPluginOf(image.name, image.version))
@@ -112,6 +120,7 @@ export async function startIsolatedServer(
     })
     return {
       api,
+      listener,
       version,
       signal,
       callOutside: () => callOutside(netns),
@@ -137,7 +146,10 @@ export class ServerFailed extends Error {
 /** A server that cannot become leader retries each second, and only logs the reason. */
 async function watch(server: Container, ended: AbortController): Promise<void> {
   const noticeEnd = async () => {
-    await server.raw.wait()
+    const { StatusCode } = await server.raw.wait()
+    if (StatusCode === 137) {
+      return ended.abort(new Error('the server was killed, probably for lack of memory'))
+    }
     const [, why] = /shutting down core: error="(.+)"$/m.exec(await server.logs()) ?? []
     const says = why?.replaceAll('\\"', '"') ?? (await server.logs(3)).trim()
     ended.abort(new ServerFailed(`the server has exited: ${says}`))
@@ -146,8 +158,7 @@ async function watch(server: Container, ended: AbortController): Promise<void> {
   let attempts = 0
   for await (const line of server.newLines()) {
     if (line.includes('no space left on device')) {
-      const need = 'the snapshot has to fit there twice, unpacked'
-      return ended.abort(new Error(`half of Docker's memory is too small for it: ${need}`))
+      return ended.abort(new Error("its tmpfs, half of Docker's memory, is full: give Docker more"))
     }
     if (line.includes('post-unseal setup failed') && ++attempts === 3) {
       const failures = failuresIn(await server.logs())
@@ -245,8 +256,10 @@ async function routeTo({ protocol, hostname, port }: URL, caller: string): Promi
 const firewall = (caller: string, kms: Route | undefined): string => `set -e
 iptables -A INPUT -i lo -j ACCEPT
 iptables -A OUTPUT -o lo -j ACCEPT
-iptables -A INPUT -s ${caller} -p tcp --dport 8200 -j ACCEPT
-iptables -A OUTPUT -d ${caller} -p tcp --sport 8200 -j ACCEPT
+for port in ${PORTS.join(' ')}; do
+  iptables -A INPUT -s ${caller} -p tcp --dport $port -j ACCEPT
+  iptables -A OUTPUT -d ${caller} -p tcp --sport $port -j ACCEPT
+done
 ${
   kms === undefined
     ? ''
@@ -259,20 +272,16 @@ iptables -P INPUT DROP
 [ ! -e /proc/net/if_inet6 ] || ip6tables -P OUTPUT DROP`
 
 /** Each product ignores the setting that lets the other one generate a root token from key shares. */
-const configuration = (kms: KmsAccess | undefined, endpoint = ''): string =>
+const configuration = (limits: Limits, kms: KmsAccess | undefined, endpoint = ''): string =>
   JSON.stringify({
     disable_mlock: true,
     api_addr: 'http://127.0.0.1:8200',
     cluster_addr: 'http://127.0.0.1:8201',
     storage: { raft: { path: '/memory/data', node_id: 'isolated', performance_multiplier: '1' } },
-    listener: {
-      tcp: {
-        address: '0.0.0.0:8200',
-        tls_disable: true,
-        http_read_timeout: '15m', // a large snapshot takes longer than the usual 30 s
-        disable_unauthed_generate_root_endpoints: false,
-      },
-    },
+    listener: [
+      { address: '0.0.0.0:8200', disable_unauthed_generate_root_endpoints: false },
+      { address: `0.0.0.0:${UPLOAD_PORT}`, ...settingsFor(limits) },
+    ].map((settings) => ({ tcp: { ...settings, tls_disable: true } })),
     enable_unauthenticated_access: ['generate-root'],
     ...(kms && {
       seal: {

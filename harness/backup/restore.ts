@@ -1,4 +1,4 @@
-import { createReadStream } from 'node:fs'
+import type { Progress } from '../lib/progress.ts'
 import type { Secret } from '../lib/secret.ts'
 import { minutes } from '../lib/time.ts'
 import { isBug, messageOf, NotYet, pause, until } from '../lib/until.ts'
@@ -6,6 +6,7 @@ import type { Seal, Snapshot } from '../snapshot/snapshot.ts'
 import { health, initialize, type VaultApi, VaultError } from '../vault/api.ts'
 import { compareVersions } from '../vault/products.ts'
 import { type IsolatedServer, ServerFailed } from './isolated-server.ts'
+import { CutOff, upload } from './upload.ts'
 
 /** Enough for a restore of many GB. */
 const RESTORE_MS = minutes(15)
@@ -19,13 +20,14 @@ export class RestoreFailed extends Error {
  * Restores a snapshot into a new server, which is the leader afterwards.
  * @param path of the snapshot on this host
  * @param shares of its unseal keys. Under another seal the server has what it needs.
- * @throws {RestoreFailed} after the right keys were tried
+ * @throws {RestoreFailed} after the right keys were tried; {CutOff} when a limit ends the upload
  */
 export async function restore(
   server: IsolatedServer,
   path: string,
   { seal, version: needed = '' }: Snapshot & { readonly seal: Seal },
   shares: readonly Secret[],
+  progress: Progress = () => {},
 ): Promise<void> {
   const { api, version, signal } = server
   if (compareVersions(version, needed) < 0) {
@@ -38,19 +40,9 @@ export async function restore(
   await waitFor('leader', server)
   let areKeysRight = !isShamir // the server has just used the KMS key of the snapshot
   try {
-    const { status, body } = await api.http.send({
-      method: 'POST',
-      // Without force the server also compares the checksums that the seal has encrypted.
-      path: `/v1/sys/storage/raft/snapshot${isShamir ? '-force' : ''}`,
-      headers: { 'X-Vault-Token': initial.rootToken.reveal() },
-      body: createReadStream(path),
-      withinMs: RESTORE_MS,
-      signal,
-    })
-    if (status > 299) {
-      if (body.includes('no space left')) areKeysRight = false
-      throw new Error(`the server refuses it: ${body}`)
-    }
+    const token = initial.rootToken
+    await upload(server.listener, { path, token, isForced: isShamir, signal, progress })
+    progress(() => 'the server loads the data')
     // The restore is asynchronous. With other unseal keys, the server then seals itself.
     if (isShamir) {
       await waitFor('sealed', server)
@@ -73,7 +65,8 @@ export async function restore(
     await waitFor('leader', server)
   } catch (error) {
     if (signal.aborted && !(signal.reason instanceof ServerFailed)) throw signal.reason
-    if (!areKeysRight || isBug(error)) throw error
+    const isOfHost = messageOf(error).includes('no space left')
+    if (!areKeysRight || isOfHost || error instanceof CutOff || isBug(error)) throw error
     throw new RestoreFailed(messageOf(error), { cause: error })
   }
 }

@@ -2,12 +2,13 @@ import { randomBytes } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { hostname, platform, userInfo } from 'node:os'
 import { createContainer } from '../docker/containers.ts'
-import { connectEngine, type Engine } from '../docker/engine.ts'
+import { connectEngine, type Engine, memoryFor } from '../docker/engine.ts'
 import { leaveNetwork, ownContainer } from '../docker/own-container.ts'
 import { labelsOf, removeRun, sweep } from '../docker/sweep.ts'
 import { type Image, ImageMissing, resolveImages } from '../images/images.ts'
 import { judgeRun } from '../judge/judge.ts'
 import { codeVersion, fingerprint } from '../lib/code-version.ts'
+import { type Progress, withProgress } from '../lib/progress.ts'
 import type { Secret } from '../lib/secret.ts'
 import type { Clock } from '../lib/time.ts'
 import { isBug, messageOf, NotYet, until } from '../lib/until.ts'
@@ -30,9 +31,11 @@ import { generateRootToken } from '../vault/root-token.ts'
 import type { Backup } from './find-backup.ts'
 import { type KmsAccess, startIsolatedServer, startShell } from './isolated-server.ts'
 import { askForKeys, type KeySource, type Keys } from './keys.ts'
+import { checkMemory } from './memory.ts'
 import { compareSecrets, readSecrets } from './read-secrets.ts'
 import { acceptsToken, RestoreFailed, restore } from './restore.ts'
 import { checkConfig, checkNeeds, checkPolicies, titleOf, tryUpgrade } from './upgrade.ts'
+import { CutOff, describeLimits, type Limits } from './upload.ts'
 
 /** The user's procedure that checks the restored data, and the file that has it. */
 export type Checks = { readonly name: string; readonly path: string; readonly runbook: UserRunbook }
@@ -51,6 +54,8 @@ type SnapshotTest = {
   readonly upgradeTo?: string | undefined
   /** Path of the servers' configuration, for the newer release. */
   readonly config?: string | undefined
+  /** Of the listener in that configuration. */
+  readonly limits: Limits
   readonly keys: KeySource
   readonly procedure?: Checks | undefined
   readonly offline: boolean
@@ -107,12 +112,20 @@ export async function testSnapshot(
     }
     const file = await step('Read the snapshot', read, 0)
     try {
+      // Before anyone is asked for keys.
+      if (!(engine instanceof Error)) {
+        const memory = { available: memoryFor(engine), total: engine.memoryBytes }
+        events.add({ type: 'note', text: checkMemory(backup.snapshot.size, memory) })
+      }
       const access = await getAccess(test)
       secrets = access.secrets
       if (engine instanceof Error) throw engine
       await restoreAndCheck(test, file, access, engine, events, step)
     } catch (error) {
-      const isFinding = error instanceof RestoreFailed || error instanceof StepFailed
+      const isFinding =
+        error instanceof RestoreFailed ||
+        error instanceof StepFailed ||
+        (error instanceof CutOff && !error.isAssumed)
       if (isFinding || signal.aborted || isBug(error)) throw error
       events.add({
         type: 'doubt',
@@ -163,10 +176,14 @@ function planOf({ backup, product = backup.snapshot.product ?? 'vault' }: Snapsh
   }
 }
 
-/** Records how long each step takes. */
+/** Records how long each step takes, and shows the progress of a long one. */
 function stepsIn(events: EventLog) {
   let number = 0
-  return async <T>(title: string, act: () => Promise<T>, from = events.clock.now()): Promise<T> => {
+  return async <T>(
+    title: string,
+    act: (progress: Progress) => Promise<T>,
+    from = events.clock.now(),
+  ): Promise<T> => {
     const step = {
       type: 'step',
       procedure: NAME,
@@ -176,7 +193,7 @@ function stepsIn(events: EventLog) {
       from,
     } as const
     try {
-      const result = await act()
+      const result = await withProgress(title, act)
       events.add({ ...step, to: events.clock.now(), outcome: 'done' })
       return result
     } catch (error) {
@@ -234,7 +251,7 @@ async function restoreAndCheck(
   const container = await ownContainer(engine.docker)
   try {
     const isolated = await step('Start an isolated server', () =>
-      startIsolatedServer(engine, run, images, kms, signal),
+      startIsolatedServer(engine, run, images, kms, signal, test.limits),
     )
     const { api, version } = isolated
     events.add({ type: 'server', node: 'isolated', version, image: images.server.id })
@@ -242,8 +259,8 @@ async function restoreAndCheck(
     events.check({ id: 'isolated', title }, 'Connection refused', await isolated.callOutside())
 
     const from = events.clock.now()
-    await step('Restore the snapshot', () =>
-      restore(isolated, file.path, { ...snapshot, seal }, keys.shares).catch((cause) => {
+    await step('Restore the snapshot', (progress) =>
+      restore(isolated, file.path, { ...snapshot, seal }, keys.shares, progress).catch((cause) => {
         // Another release may refuse good data, and so may a server without Enterprise.
         const isSameRelease = test.image !== undefined || version === snapshot.version
         const isConclusive = isSameRelease && !messageOf(cause).includes('no namespace')
@@ -255,6 +272,8 @@ async function restoreAndCheck(
       }),
     )
     events.add({ type: 'restore', from, to: events.clock.now(), sha256: file.sha256 })
+    const withinLimits = { id: 'listener-limits', title: 'the listener accepts the upload' }
+    events.check(withinLimits, describeLimits(test.limits, file.bytes))
 
     type Status = { readonly cluster_id: string }
     const { cluster_id } = await api.call<Status>('GET', 'sys/seal-status')

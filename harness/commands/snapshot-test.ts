@@ -1,6 +1,8 @@
 import { Command, Option } from 'commander'
 import { findBackup } from '../backup/find-backup.ts'
 import { type Checks, testSnapshot } from '../backup/snapshot-test.ts'
+import { limitsOf } from '../backup/upload.ts'
+import { withProgress } from '../lib/progress.ts'
 import { Clock, formatMs } from '../lib/time.ts'
 import { isBug, messageOf } from '../lib/until.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
@@ -51,10 +53,7 @@ export const snapshotTestCommand = (): Command =>
       'then start this version or image on the same data',
       (text) => (/[:/]/.test(text) ? text : release(text)),
     )
-    .option(
-      '--vault-config <file>',
-      'with --upgrade-to: the configuration that it must accept (default: server.config)',
-    )
+    .option('--vault-config <file>', 'the configuration of your servers (default: server.config)')
     .option('--shares-fd <n>', 'file descriptor with unseal or recovery keys, one per line', Number)
     .option(
       '--token-fd <n>',
@@ -74,16 +73,16 @@ export const snapshotTestCommand = (): Command =>
 async function run(named: string | undefined, options: Options): Promise<void> {
   const { product, image, upgradeTo, sharesFd, tokenFd, offline = false, out } = options
   const { vaultConfig, json } = options
-  if (vaultConfig && !upgradeTo) throw new WrongInput('--vault-config needs --upgrade-to RELEASE')
   const project = loadProject(options.project)
   const place = named ?? locationOf(project)
-  const config = upgradeTo && (vaultConfig ?? project.server.config)
-  if (config !== undefined) readUserInputs({ config }) // it says what is wrong with the file
+  const config = vaultConfig ?? project.server.config
+  const limits = limitsOf(readUserInputs({ config }).config)
   const signal = stopSignal()
   const procedure = findChecks(options.procedure, project)
   const clock = new Clock()
   await inNewFolder(async (temporary) => {
-    const backup = await findBackup(place, temporary).catch((error) => {
+    const find = () => findBackup(place, temporary)
+    const backup = await withProgress('Read the snapshot', find).catch((error) => {
       if (error instanceof WrongInput || isBug(error)) throw error
       const why = `not tested, because ${messageOf(error)}`
       throw Object.assign(new Error(why), { exitCode: 2 }) // inconclusive: a good snapshot may exist
@@ -100,6 +99,7 @@ async function run(named: string | undefined, options: Options): Promise<void> {
       image,
       upgradeTo,
       config,
+      limits,
       keys: { sharesFd, tokenFd },
       procedure,
       offline,

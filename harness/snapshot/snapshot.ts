@@ -24,7 +24,11 @@ export type Snapshot = {
   readonly peers: readonly { readonly id: string; readonly voter: boolean }[]
   readonly mounts: readonly StoredMount[]
   readonly policies: readonly string[]
+  readonly size: StateSize
 }
+
+/** Of the unpacked storage. */
+export type StateSize = { readonly bytes: number; readonly entries: number }
 
 export type Seal = {
   /** `shamir`, `awskms`, `transit`, … */
@@ -46,7 +50,7 @@ type StoredMount = {
 
 /** For a file that is not a snapshot. `problem` says what it is; see `file-kinds.ts`. */
 export const noSnapshot = (problem: string): Snapshot => {
-  return { problem, peers: [], mounts: [], policies: [] }
+  return { problem, peers: [], mounts: [], policies: [], size: { bytes: 0, entries: 0 } }
 }
 
 const FILES = ['meta.json', 'state.bin', 'SHA256SUMS', 'SHA256SUMS.sealed']
@@ -170,14 +174,17 @@ class State {
   readonly #mounts = new Map<string, { entries: number; secrets: number }>()
   /** The entries below `core/` and `sys/policy/`. */
   readonly #system = new Map<string, Buffer>()
+  readonly #size = { bytes: 0, entries: 0 }
 
   push(chunk: Buffer): void {
+    this.#size.bytes += chunk.length
     if (this.#unread.length > LONGEST_ENTRY) return
     this.#unread = Buffer.concat([this.#unread, chunk])
     let at = 0
     for (let entry = bytesAt(this.#unread, at); entry; entry = bytesAt(this.#unread, at)) {
       const [key, value] = [1, 2].map((field) => fieldsOf(entry?.bytes, field)[0])
       this.#add(String(key), value)
+      this.#size.entries++
       at = entry.end
     }
     this.#unread = this.#unread.subarray(at)
@@ -192,7 +199,7 @@ class State {
     } else if (/^(core|sys\/policy)\//.test(key)) this.#system.set(key, Buffer.from(value))
   }
 
-  facts(): Pick<Snapshot, 'product' | 'version' | 'seal' | 'mounts' | 'policies'> {
+  facts(): Pick<Snapshot, 'product' | 'version' | 'seal' | 'mounts' | 'policies' | 'size'> {
     const system = this.#system
     const below = (folder: string) =>
       [...system.keys()]
@@ -221,6 +228,7 @@ class State {
             },
       mounts: [...this.#mounts].map(([id, counts]) => ({ id, ...counts })),
       policies: below('sys/policy/'),
+      size: this.#size,
     }
   }
 }

@@ -1,0 +1,41 @@
+import { formatBytes } from '../lib/bytes.ts'
+import type { StateSize } from '../snapshot/snapshot.ts'
+
+/** In bytes. */
+export type Memory = {
+  /** What containers can get now: the least of host, Docker engine and cgroup. */
+  readonly available: number
+  /** Of the Docker host. A tmpfs can use half of it. */
+  readonly total: number
+}
+
+const MB = 1e6
+
+/**
+ * The peak memory of a snapshot test in bytes, and the part of it that is on tmpfs. The factors
+ * are an upper bound of the measurements in docs/snapshots.md.
+ */
+export function estimateMemory({ bytes, entries }: StateSize) {
+  // The unpacked upload and the database exist at the same time. BoltDB half fills its pages.
+  const tmpfs = 50 * MB + 2.2 * bytes + 800 * entries
+  const server = 150 * MB + 3.5 * bytes
+  const harness = 250 * MB
+  return { tmpfs, peak: tmpfs + server + harness }
+}
+
+/**
+ * Says how much memory the test of a snapshot needs.
+ * @throws when that does not fit, with the way out
+ */
+export function checkMemory(size: StateSize, { available, total }: Memory): string {
+  const { peak, tmpfs } = estimateMemory(size)
+  const data = `${formatBytes(size.bytes)} in ${size.entries.toLocaleString('en')} entries`
+  const needs = `the test needs about ${formatBytes(peak)} of memory for ${data}`
+  const refuse = (limit: string) =>
+    new Error(`${needs}, ${limit}: free some memory, give Docker more, or use a larger host`)
+  if (peak > available) throw refuse(`but only ${formatBytes(available)} is available`)
+  if (tmpfs > total / 2) {
+    throw refuse(`${formatBytes(tmpfs)} of it on a tmpfs that holds only ${formatBytes(total / 2)}`)
+  }
+  return `${needs}; ${formatBytes(available)} is available`
+}

@@ -1,0 +1,170 @@
+import { createReadStream, statSync } from 'node:fs'
+import { formatBandwidth, formatBytes } from '../lib/bytes.ts'
+import { type HttpClient, RequestFailed } from '../lib/http.ts'
+import type { Progress } from '../lib/progress.ts'
+import type { Secret } from '../lib/secret.ts'
+import { formatMs, hours, minutes, seconds } from '../lib/time.ts'
+import { WrongInput } from '../lib/wrong-input.ts'
+import type { ConfigSetting, UserConfig } from '../record/plan.ts'
+import { settingsAt, valueAt } from '../vault/user-config.ts'
+
+/** The limits of the listener that receives a snapshot. */
+export type Limits = {
+  readonly readTimeoutMs: number
+  readonly requestDurationMs: number
+  /** Negative: no limit. */
+  readonly requestBytes: number
+  /** The listener, as `vault.hcl:6`. Missing: there is no configuration, so these are assumed. */
+  readonly source?: string
+}
+
+/** Of both products. They also use them for a value of 0. */
+const DEFAULTS: Limits = {
+  readTimeoutMs: seconds(30),
+  requestDurationMs: seconds(90),
+  requestBytes: 32 * 2 ** 20,
+}
+
+/**
+ * The limits in a configuration. Of several listeners, an operator can choose the one with the
+ * longest `http_read_timeout`.
+ * @throws {WrongInput} with file and line, for a value that is not a duration or a number
+ */
+export function limitsOf(config?: UserConfig): Limits {
+  if (config === undefined) return DEFAULTS
+  const read = (parent: UserConfig | ConfigSetting, name: string, parse = parseDuration) => {
+    const text = valueAt(parent, name) || '0'
+    const value = parse(text)
+    if (!Number.isNaN(value)) return value
+    const line = settingsAt(parent, name).at(-1)?.line
+    const wanted = parse === parseDuration ? 'a duration such as "90s"' : 'a number of bytes'
+    throw new WrongInput(`${config.file}:${line}: ${name} must be ${wanted}, not "${text}"`)
+  }
+  const requestDurationMs = read(config, 'default_max_request_duration')
+  const all = settingsAt(config, 'listener')
+    .filter((listener) => valueAt(listener, 'role') !== 'metrics_only')
+    .map((listener) => ({
+      readTimeoutMs: read(listener, 'http_read_timeout') || DEFAULTS.readTimeoutMs,
+      requestDurationMs:
+        read(listener, 'max_request_duration') || requestDurationMs || DEFAULTS.requestDurationMs,
+      requestBytes: read(listener, 'max_request_size', Number) || DEFAULTS.requestBytes,
+      source: `${config.file}:${listener.line}`,
+    }))
+  return all.sort((a, b) => b.readTimeoutMs - a.readTimeoutMs)[0] ?? DEFAULTS
+}
+
+const UNITS = { ns: 1e-6, us: 1e-3, ms: 1, s: 1000, m: minutes(1), h: hours(1), d: hours(24) }
+const PART = /(\d*\.?\d+)(ns|us|ms|s|m|h|d)/g
+
+/** In ms. Servers take seconds, or a Go duration such as `1h30m`. NaN for anything else. */
+function parseDuration(text: string): number {
+  if (/^\d+$/.test(text)) return seconds(Number(text))
+  if (text.replaceAll(PART, '') !== '') return Number.NaN
+  return [...text.matchAll(PART)].reduce(
+    (ms, [, number, unit]) => ms + Number(number) * UNITS[unit as keyof typeof UNITS],
+    0,
+  )
+}
+
+/** The settings that give a listener these limits. */
+export const settingsFor = ({ readTimeoutMs, requestDurationMs, requestBytes }: Limits) => ({
+  http_read_timeout: `${readTimeoutMs}ms`,
+  max_request_duration: `${requestDurationMs}ms`,
+  max_request_size: requestBytes,
+})
+
+/** A listener of the isolated server. It is used only for the upload. */
+export type Listener = { readonly http: HttpClient; readonly limits: Limits }
+
+/** A limit of the listener has ended the upload. */
+export class CutOff extends Error {
+  override readonly name = 'CutOff'
+  /** The limit is only a default. The user's servers may have another. */
+  readonly isAssumed: boolean
+  constructor(setting: string, bytes: number, { source }: Limits) {
+    const fix = source
+      ? `raise it in the listener at ${source}`
+      : 'that is the default, so name your configuration with --vault-config'
+    super(`${setting} cuts off the upload of ${formatBytes(bytes)}: ${fix}`)
+    this.isAssumed = source === undefined
+  }
+}
+
+type Upload = {
+  readonly path: string
+  readonly token: Secret
+  /** Without force the server also compares the checksums that the seal has encrypted. */
+  readonly isForced: boolean
+  readonly signal: AbortSignal
+  readonly progress: Progress
+}
+
+/**
+ * Sends a snapshot to the restore endpoint. The server itself enforces the limits, because
+ * releases differ in which of them apply to this endpoint.
+ * @throws {CutOff} with the setting to change; any other error when the server refuses the data
+ */
+export async function upload(
+  { http, limits }: Listener,
+  { path, token, isForced, signal, progress }: Upload,
+): Promise<void> {
+  const { size } = statSync(path)
+  const body = createReadStream(path, { highWaterMark: 2 ** 20 })
+  progress(() => `uploaded ${formatBytes(body.bytesRead)} of ${formatBytes(size)}`)
+  const from = performance.now()
+  const response = await http
+    .send({
+      method: 'POST',
+      path: `/v1/sys/storage/raft/snapshot${isForced ? '-force' : ''}`,
+      headers: { 'X-Vault-Token': token.reveal() },
+      body,
+      // After the upload the server writes its database, and only then responds.
+      withinMs: Math.min(limits.readTimeoutMs, hours(24)) + minutes(15),
+      signal,
+    })
+    .catch((error) => {
+      if (error instanceof RequestFailed && !error.isTimeout) return error
+      throw error
+    })
+    .finally(() => body.destroy())
+  const tookMs = performance.now() - from
+  const isBroken = response instanceof RequestFailed
+  if (!isBroken && response.status <= 299) return
+
+  const refusal = isBroken ? undefined : String(response.body)
+  const setting = findCause(limits, { size, tookMs, refusal })
+  if (setting !== undefined) throw new CutOff(setting, size, limits)
+  throw isBroken ? response : new Error(`the server refuses it: ${refusal}`)
+}
+
+/**
+ * The limit that has ended an upload, with its value. A server that stops reading closes the
+ * connection, so its `refusal` may not arrive.
+ */
+export function findCause(
+  { readTimeoutMs, requestDurationMs, requestBytes }: Limits,
+  { size, tookMs, refusal }: { size: number; tookMs: number; refusal: string | undefined },
+): string | undefined {
+  const fits = (pattern: RegExp) => refusal === undefined || pattern.test(refusal)
+  if (tookMs >= readTimeoutMs && fits(/i\/o timeout|context canceled/)) {
+    return `http_read_timeout of ${formatMs(readTimeoutMs)}`
+  }
+  if (tookMs >= requestDurationMs && fits(/deadline exceeded|context canceled/)) {
+    return `max_request_duration of ${formatMs(requestDurationMs)}`
+  }
+  const isTooLarge = requestBytes > 0 && size > requestBytes && refusal?.includes('too large')
+  return isTooLarge ? `max_request_size of ${formatBytes(requestBytes)}` : undefined
+}
+
+/** For the verdict. The upload here is local, so it names the bandwidth that a real one needs. */
+export function describeLimits(limits: Limits, size: number): string {
+  const { readTimeoutMs, requestDurationMs, requestBytes, source } = limits
+  const values = [
+    `http_read_timeout ${formatMs(readTimeoutMs)}`,
+    `max_request_duration ${formatMs(requestDurationMs)}`,
+    `max_request_size ${requestBytes < 0 ? 'off' : formatBytes(requestBytes)}`,
+  ]
+  const origin = source ?? 'assumed defaults, without --vault-config'
+  const bandwidth = formatBandwidth(size, readTimeoutMs)
+  return `${values.join(', ')} (${origin}); over a network, ${formatBytes(size)} needs at least ${bandwidth}`
+}
