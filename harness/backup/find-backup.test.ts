@@ -91,7 +91,7 @@ test.each<[string, string, readonly unknown[]]>([
     '20261223/vault-raft.snap.gpg',
     [
       expect.stringMatching(/^20261223\/manifest.txt: a text/),
-      expect.stringMatching(/^20261223\/vault-keys.gpg: encrypted with GPG, and cannot be read/),
+      expect.stringMatching(/^20261223\/vault-keys.gpg: encrypted with GPG and a passphrase/),
     ],
   ],
   ['snapshot-agent', 'raft-snapshot-2026-12-23T02-00-00Z-0000.snap', []],

@@ -2,10 +2,10 @@ import { createHash } from 'node:crypto'
 import { createReadStream, statSync } from 'node:fs'
 import { basename } from 'node:path'
 import { pipeline } from 'node:stream/promises'
-import { PACK_AGAIN } from '../snapshot/file-kinds.ts'
+import { DATA_FOLDER, isOfDataFolder, PACK_AGAIN } from '../snapshot/file-kinds.ts'
 import { noSnapshot, readSnapshot, type Snapshot } from '../snapshot/snapshot.ts'
 import { type Item, isOfSystem, type Source, save, unpack } from '../snapshot/unpack.ts'
-import { sourcesOf } from './locations/locations.ts'
+import { type LocationOptions, sourcesOf } from './locations/locations.ts'
 
 export type Backup = {
   /** A path, `s3://bucket/key`, or `backup.zip: vault.db` for a file in an archive. */
@@ -34,12 +34,16 @@ const MOST_FILES = 200
 /**
  * Finds the newest snapshot, valid or damaged, also in archives. Other files are skipped. But a
  * newer file with a similar name is a backup that failed.
- * @param place a file, a folder, `s3://bucket/prefix`, or `-` for the standard input
+ * @param place a file, a folder, the URL of a store, or `-` for the standard input
  * @param folder for copies of what is not a plain file on this host
  * @throws when there is no file, or an encrypted one. The message says what to do.
  */
-export async function findBackup(place: string, folder: string): Promise<Backup> {
-  const all = await sourcesOf(place)
+export async function findBackup(
+  place: string,
+  folder: string,
+  options: LocationOptions = {},
+): Promise<Backup> {
+  const all = await sourcesOf(place, options)
   // Copying a folder changes the times of its files. So the times inside the snapshots count.
   const newest = Math.max(...all.map(({ savedAt = 0 }) => savedAt))
   const wanted = all.filter(({ savedAt = newest }) => savedAt === newest)
@@ -70,6 +74,7 @@ export async function findBackup(place: string, folder: string): Promise<Backup>
   }
   const [first] = skipped
   if (first === undefined) throw new Error(`there is no file in ${place}`)
+  if (all.some(({ name }) => isOfDataFolder(name))) throw new Error(`${place} has ${DATA_FOLDER}`)
   const [, is, command] = FOLDERS.find(([file]) => all.some(({ name }) => file.test(name))) ?? []
   if (is !== undefined) throw new Error(`${place} is ${is}: ${command} | ./drill snapshot test -`)
   if (wanted.length > sources.length) {
@@ -92,7 +97,7 @@ const reportTruncated =
 export async function* contentsOf(source: Source, folder: string): AsyncGenerator<Item> {
   const content = await source.open()
   try {
-    yield* unpack(source.name, content, folder)
+    yield* unpack(source.name, content, folder, source.keys)
   } finally {
     content.destroy()
   }

@@ -2,7 +2,13 @@ import { basename, resolve } from 'node:path'
 import chalk from 'chalk'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { whyNoTls } from '../project/network.ts'
-import { findContradictions, loadProject, type Project, siteNamesOf } from '../project/project.ts'
+import {
+  describeMissingStore,
+  findContradictions,
+  loadProject,
+  type Project,
+  siteNamesOf,
+} from '../project/project.ts'
 import { type Catalogue, readCatalogue, select } from '../run/catalogue.ts'
 import { readProcedures } from '../run/procedures.ts'
 import type { Scenario } from '../run/scenario.ts'
@@ -32,6 +38,8 @@ export type Wanted = {
 export async function readWanted(names: readonly string[], options: Options): Promise<Wanted> {
   const project = loadProject(options.project)
   for (const line of findContradictions(project)) warnOnce(line)
+  const missingStore = describeMissingStore(project)
+  if (missingStore !== undefined) warnOnce(missingStore)
   const setup = setupOf(project, options)
   const { alerts, ...inputs } = readUserInputs(setup)
   const suite = options.suite ?? (names.length === 0 ? 'smoke' : undefined)

@@ -143,7 +143,7 @@ describe('the test is inconclusive, and does not blame the snapshot,', () => {
     [
       'when it is encrypted',
       () => [fileWith('age-encryption.org/v1\n')],
-      /\S+a\.snap is encrypted with age: age --decrypt -i KEY FILE \| \.\/drill snapshot test -/,
+      /\S+a\.snap is encrypted with age; give its identity file with --identity-fd 4 4< FILE/,
     ],
   ])('%s', async (_, call, why) => {
     const { stdout, stderr, status } = await testSnapshot(...call())
@@ -159,8 +159,8 @@ test.each<[string, readonly string[], RegExp]>([
   ['a place that is not there', ['/nowhere'], /^there is no file or folder \/nowhere$/],
   [
     'an address of another kind',
-    ['gs://backups'],
-    /pipe it: COMMAND \| \.\/drill snapshot test -$/,
+    ['sftp://backups'],
+    /pipe the file: COMMAND \| \.\/drill snapshot test -$/,
   ],
   ['a procedure that is not there', [backup, '--procedure', 'nowhere.md'], /nowhere\.md/],
 ])('%s is a usage error', async (_, [file = '', ...options], sentence) => {

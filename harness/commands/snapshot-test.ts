@@ -15,13 +15,21 @@ import { readUserInputs } from '../run/user-inputs.ts'
 import { findProcedure } from '../runbook/find-procedure.ts'
 import { runbookOf, SNAPSHOT_CHECKS } from '../runbook/user-runbook.ts'
 import { inNewFolder } from '../snapshot/unpack.ts'
+import {
+  ENDPOINT,
+  IDENTITY_FD,
+  type LocationFlags,
+  locationOptionsOf,
+  PASSPHRASE_FD,
+  PLACE,
+} from './location-options.ts'
 import { print, printJson } from './print.ts'
 import { describeEvent, timeOf } from './print-run.ts'
 import { describeVerdict } from './print-verdict.ts'
 import { PROJECT, release } from './run-options.ts'
 import { stopSignal } from './stop-signal.ts'
 
-type Options = {
+type Options = LocationFlags & {
   readonly product?: Product
   readonly image?: string
   readonly upgradeTo?: string
@@ -34,8 +42,6 @@ type Options = {
   readonly out: string
   readonly json?: true
 }
-
-export const PLACE = 'a file, a folder, s3://bucket/prefix, or - for standard input'
 
 export const snapshotTestCommand = (): Command =>
   new Command('test')
@@ -64,6 +70,9 @@ export const snapshotTestCommand = (): Command =>
       '--procedure <file>',
       `your checks of the restored data (default: ${SNAPSHOT_CHECKS} of the project's runbook)`,
     )
+    .addOption(ENDPOINT)
+    .addOption(PASSPHRASE_FD)
+    .addOption(IDENTITY_FD)
     .option('--offline', 'pull nothing from a container registry')
     .option('--out <folder>', 'where to create the folder of the run', 'reports')
     .addOption(PROJECT)
@@ -77,11 +86,12 @@ async function run(named: string | undefined, options: Options): Promise<void> {
   const place = named ?? locationOf(project)
   const config = vaultConfig ?? project.server.config
   const limits = limitsOf(readUserInputs({ config }).config)
+  const access = locationOptionsOf(place, options, project)
   const signal = stopSignal()
   const procedure = findChecks(options.procedure, project)
   const clock = new Clock()
   await inNewFolder(async (temporary) => {
-    const find = () => findBackup(place, temporary)
+    const find = () => findBackup(place, temporary, access)
     const backup = await withProgress('Read the snapshot', find).catch((error) => {
       if (error instanceof WrongInput || isBug(error)) throw error
       const why = `not tested, because ${messageOf(error)}`

@@ -6,8 +6,16 @@ import { formatMs } from '../lib/time.ts'
 import { describeKeys, noSnapshot, readSnapshot, type Snapshot } from '../snapshot/snapshot.ts'
 import { inNewFolder, type Source } from '../snapshot/unpack.ts'
 import { products } from '../vault/products.ts'
+import {
+  ENDPOINT,
+  IDENTITY_FD,
+  type LocationFlags,
+  locationOptionsOf,
+  PASSPHRASE_FD,
+  PLACE,
+} from './location-options.ts'
 import { print, printJson } from './print.ts'
-import { PLACE, snapshotTestCommand } from './snapshot-test.ts'
+import { snapshotTestCommand } from './snapshot-test.ts'
 
 export const snapshotCommand = (): Command =>
   new Command('snapshot')
@@ -17,13 +25,20 @@ export const snapshotCommand = (): Command =>
       new Command('inspect')
         .description('check that snapshots are valid, and show their contents; needs no keys')
         .argument('<location>', PLACE)
+        .addOption(ENDPOINT)
+        .addOption(PASSPHRASE_FD)
+        .addOption(IDENTITY_FD)
         .option('--json', 'print JSON: a list, or one object for a single file')
         .action(inspect),
     )
 
-async function inspect(place: string, { json }: { readonly json?: true }): Promise<void> {
+async function inspect(
+  place: string,
+  { json, ...flags }: LocationFlags & { readonly json?: true },
+): Promise<void> {
   const all: Seen[] = []
-  const sources = (await sourcesOf(place)).toSorted((a, b) => a.name.localeCompare(b.name))
+  const listed = await sourcesOf(place, locationOptionsOf(place, flags))
+  const sources = listed.toSorted((a, b) => a.name.localeCompare(b.name))
   // A folder may have hundreds of snapshots.
   const describe = sources.length > 1 ? summary : details
   await inNewFolder(async (folder) => {

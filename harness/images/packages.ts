@@ -183,10 +183,14 @@ async function condaPackages(
     const line = known.find((each) => each.includes(`/${platform}/${name}-${version}-`))
     list += `${line ?? (await findPackage(build, platform, name, version))}\n`
   }
-  // A mirror that the host's micromamba uses.
+  await writeFile(join(build.context, 'packages'), await atCondaMirror(list))
+}
+
+/** Points the URLs of conda-forge in a text to the mirror that the host's micromamba uses. */
+export async function atCondaMirror(text: string): Promise<string> {
   const config = await ask('micromamba', ['config', 'list', 'channel_alias']).catch(() => '')
   const [, mirror = CONDA] = /channel_alias: (\S+?)\/?$/m.exec(config) ?? []
-  await writeFile(join(build.context, 'packages'), list.replaceAll(CONDA, mirror))
+  return text.replaceAll(CONDA, mirror)
 }
 
 const CONDA = 'https://conda.anaconda.org'

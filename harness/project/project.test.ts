@@ -27,7 +27,11 @@ describe('loadProject', () => {
     ['an unknown key', 'bakups: {}', ':4: bakups: unknown key; did you mean "backups"?'],
     ['an unknown key without a value', 'bakups:', ':4: bakups: unknown key'],
     ['an unknown inner key', 'server:\n  verison: 2.0.1', /:5: server.verison: .* "version"/],
-    ['a key that is like no other', 'backups: { cron: x }', 'valid keys: location, every'],
+    [
+      'a key that is like no other',
+      'backups: { cron: x }',
+      'valid keys: location, endpoint, every',
+    ],
     [
       'an unknown key of a limit',
       '  failover: { limit: 5s, sorce: x }',

@@ -3,6 +3,7 @@ import { dirname, isAbsolute, join, relative, resolve } from 'node:path'
 import { formatMs } from '../lib/time.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { type ClusterOptions, DEFAULT_NAMES, type SiteNames } from '../record/plan.ts'
+import { storeOf } from './location.ts'
 import { networkOf } from './network.ts'
 import { ProjectFile } from './schema.ts'
 import { sitePathsOf } from './site-paths.ts'
@@ -135,6 +136,13 @@ function backupNamesOf({ backups: { location } }: Project) {
     ...(prefix && { backupPrefix: prefix }),
     ...(!isUrl(location) && { backupFolder: location }),
   }
+}
+
+/** Says what scenarios use in place of a store that they lack. `undefined`: they have its kind. */
+export function describeMissingStore({ backups, placeOf }: Project): string | undefined {
+  const store = storeOf(backups.location)
+  if (store === 's3' || store === 'folder') return undefined
+  return `${placeOf(['backups', 'location'])}: scenarios have no emulator of this store. They keep backups in s3://${DEFAULT_NAMES.bucket}/ in LocalStack, so they do not test uploads to it or downloads from it`
 }
 
 /** The names that the project's clusters use: `ClusterOptions.names`. */

@@ -10,6 +10,7 @@ import {
   Product,
   Seal,
 } from '../record/plan.ts'
+import { problemOfEndpoint, problemOfProjectLocation } from './location.ts'
 
 /**
  * The schema of `vault-drill.yaml`. `vault-drill.schema.json` and `docs/project-file.md` are generated
@@ -60,12 +61,11 @@ const SecretPath = z
 const A_VERSION = 'expected all three numbers, such as 2.0.1'
 const Version = z.string(A_VERSION).regex(/^(\d+\.\d+\.\d+[\w.-]*|previous|current)$/, A_VERSION)
 
-/** The naming rules of S3. A name must not look like an IP address. */
-const S3_URL = /^s3:\/\/(?![^/]*\.\.|(\d+\.){3}\d+(\/|$))[a-z0-9][a-z0-9.-]{1,61}[a-z0-9](\/|$)/
-const Location = Text.refine(
-  (text) => !/^s3:/i.test(text) || S3_URL.test(text),
-  'expected s3://BUCKET/PREFIX; a bucket name has 3 to 63 lower-case letters, digits, dots and hyphens, and begins and ends with a letter or digit',
-)
+const checkedBy = (problemOf: (text: string) => string | undefined) =>
+  Text.refine((text) => problemOf(text) === undefined, {
+    error: ({ input }) => problemOf(String(input)),
+  })
+const Location = checkedBy(problemOfProjectLocation)
 
 /** Lower-case DNS labels. The last one is no number, so an IP address is no host name. */
 const HOST = /(?:[a-z0-9](?:[a-z0-9-]*[a-z0-9])?\.)*[a-z](?:[a-z0-9-]*[a-z0-9])?/.source
@@ -361,8 +361,13 @@ export const ProjectFile = z.strictObject({
   backups: z
     .strictObject({
       location: Location.default(`s3://${DEFAULT_NAMES.bucket}/`).describe(
-        'Where your Raft snapshots are: `s3://BUCKET/PREFIX`, or a folder. `snapshot test` reads it. Scenarios use a bucket of the same name in LocalStack, or a folder of the same path in their containers, never yours.',
+        'Where your Raft snapshots are: a folder, `s3://BUCKET/PREFIX`, `gs://BUCKET/FOLDER`, or `https://ACCOUNT.blob.core.windows.net/CONTAINER/FOLDER`. `snapshot test` reads it. Scenarios never do: they use a bucket of the same name in LocalStack, or a folder of the same path in their containers. In place of any other store, they use the default bucket.',
       ),
+      endpoint: checkedBy(problemOfEndpoint)
+        .optional()
+        .describe(
+          'The URL of the server, if `location` is in an S3-compatible store such as MinIO or Ceph. Scenarios ignore it.',
+        ),
       every: Duration.optional().describe(
         'The time between two backups. A disaster can come just before the next one, so a drill adds it to the RPO, and labels the sum "assumed". Without it, the RPO of a drill is inconclusive.',
       ),

@@ -1,5 +1,5 @@
 import { isUtf8 } from 'node:buffer'
-import { maskSecrets } from '../lib/secret.ts'
+import { maskSecrets, type Secret } from '../lib/secret.ts'
 
 export const PACK_AGAIN = 'tar -czf NEW -C FOLDER meta.json state.bin SHA256SUMS SHA256SUMS.sealed'
 
@@ -11,10 +11,47 @@ export type Kind = {
   readonly command?: string | undefined
   /** It may be a good backup, and only the user can read it: with a key, or with another program. */
   readonly isLocked: boolean
+  /** The key that decrypts it, and the command that reads that key from file descriptor 3. */
+  readonly withKey?: { readonly key: keyof FileKeys; readonly command: string }
+  /** Replaces the error of `command` when that key was not given. */
+  readonly withoutKey?: string
 }
 
-const GPG = { command: 'gpg --batch --quiet --decrypt' }
+/** What decrypts the files of a backup job. */
+export type FileKeys = {
+  /** Of GPG: for the file itself, or for the secret key in the user's keyring. */
+  readonly passphrase?: Secret | undefined
+  /** The content of an identity file of age. */
+  readonly identity?: Secret | undefined
+}
+
 const LOCKED = { isLocked: true }
+const GPG = { command: 'gpg --batch --quiet --decrypt' }
+const GPG_ENCRYPTED = {
+  ...GPG,
+  ...LOCKED,
+  withKey: {
+    key: 'passphrase',
+    command: `${GPG.command} --no-symkey-cache --pinentry-mode loopback --passphrase-fd 3`,
+  },
+} as const
+/** GPG itself says "No secret key", and there is none to look for. */
+const GPG_SYMMETRIC = {
+  ...GPG_ENCRYPTED,
+  withoutKey: 'give it with --passphrase-fd 4 4< FILE',
+}
+const AGE = {
+  ...LOCKED,
+  withKey: { key: 'identity', command: 'age --decrypt --identity' },
+  withoutKey: 'give its identity file with --identity-fd 4 4< FILE',
+} as const
+
+/** Files that each data folder has: of file storage, and of Raft. */
+export const isOfDataFolder = (path: string): boolean =>
+  /(^|\/)(core\/_keyring|raft\/raft\.db)$/.test(path)
+
+export const DATA_FOLDER =
+  "a copy of a server's data folder, and only Raft snapshots can be tested. Test the copy by starting a server on it, or back up with: vault operator raft snapshot save"
 
 type Row = readonly [begins: RegExp, is: string, more?: Partial<Omit<Kind, 'is'>>]
 
@@ -27,7 +64,8 @@ const BINARIES: readonly Row[] = [
   [/^425a68/, 'compressed with bzip2', { command: 'bzip2 -dc' }],
   [/^04224d18/, 'compressed with lz4', { command: 'lz4 -dc' }],
   [/^377abcaf/, 'a 7z archive: 7z x -so FILE MEMBER | ./drill snapshot test -', LOCKED],
-  [/^(84..|85....|c1..|c1....)03|^(8c|c3)..04/, 'encrypted with GPG', { ...GPG, ...LOCKED }],
+  [/^(84..|85....|c1..|c1....)03/, 'encrypted with GPG', GPG_ENCRYPTED],
+  [/^(8c|c3)..0[4-6]/, 'encrypted with GPG and a passphrase', GPG_SYMMETRIC],
   [/^a30[0-3]/, 'signed with GPG', GPG],
   [/^(88..|89....)04/, 'the signature of another file'],
   [
@@ -54,12 +92,19 @@ const BINARIES: readonly Row[] = [
 ]
 
 const TEXTS: readonly Row[] = [
-  [/^-----BEGIN PGP MESSAGE/, 'encrypted with GPG', { ...GPG, ...LOCKED }],
   [
-    /^age-encryption\.org|^-----BEGIN AGE/,
-    'encrypted with age: age --decrypt -i KEY FILE | ./drill snapshot test -',
+    /^-----BEGIN PGP MESSAGE.*?\n\r?\n(j[A-P]|w[w-z0-9])/s, // 8c or c3 in base64
+    'encrypted with GPG and a passphrase',
+    GPG_SYMMETRIC,
+  ],
+  [/^-----BEGIN PGP MESSAGE/, 'encrypted with GPG', GPG_ENCRYPTED],
+  [
+    // age reads a passphrase only from a terminal. The second form is the first one in base64.
+    /^age-encryption\.org\/v1\n-> scrypt|^-----BEGIN AGE.*\sYWdlLWVuY3J5cHRpb24ub3JnL3YxCi0\+IHNjcnlw/,
+    'encrypted with age and a passphrase: age --decrypt FILE | ./drill snapshot test -',
     LOCKED,
   ],
+  [/^age-encryption\.org|^-----BEGIN AGE/, 'encrypted with age', AGE],
   [
     /^-----BEGIN (CMS|PKCS7)|^MIME-Version.*pkcs7-mime/s,
     'encrypted with OpenSSL: openssl cms -decrypt',

@@ -172,7 +172,7 @@ describe('a file that is something else is called by its name', () => {
       /^a text, not a backup: JSON$/,
     ],
     ['a text that is not English', text('Schlüssel fehlt\n'), /"Schlüssel fehlt"$/],
-    ['a GPG file', gpg('binary'), /^encrypted with GPG, and cannot be read: .*decryption failed/],
+    ['a GPG file', gpg('binary'), /^encrypted with GPG and a passphrase; give it/],
     ['an armoured GPG file', gpg('armored'), /^encrypted with GPG/],
     [
       'a base64 file of OpenSSL',

@@ -5,7 +5,7 @@ import { messageOf } from '../lib/until.ts'
 import type { Product } from '../record/plan.ts'
 import { compareVersions } from '../vault/products.ts'
 import { PACK_AGAIN } from './file-kinds.ts'
-import { type Content, peek, run, through } from './unpack.ts'
+import { type Content, isOfSystem, peek, run, through } from './unpack.ts'
 
 /** What can be read in a Raft snapshot without a server. Most of its values are encrypted. */
 export type Snapshot = {
@@ -64,7 +64,7 @@ type Meta = {
   }
 }
 
-/** Reads a snapshot in one pass and in constant memory. */
+/** Reads a snapshot in one pass and in constant memory. @throws when its download breaks off */
 export async function readSnapshot(content: Content): Promise<Snapshot> {
   const [head, all] = await peek(content)
   const files: Files = new Map()
@@ -74,6 +74,7 @@ export async function readSnapshot(content: Content): Promise<Snapshot> {
   try {
     problem = await readArchive(all, files, state)
   } catch (error) {
+    if (isOfSystem(error)) throw error
     if (error instanceof OfConsul) return { ...noSnapshot(error.message), isOfConsul: true }
     const hasMore = messageOf(error).includes('trailing garbage')
     if (hasMore) warning = 'log output of the job at its end: let the job leave out "2>&1"'

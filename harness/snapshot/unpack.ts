@@ -10,8 +10,10 @@ import { text } from 'node:stream/consumers'
 import { constants, createGzip, createZstdDecompress, gunzipSync } from 'node:zlib'
 import tar from 'tar-stream'
 import { openPromise as openZip } from 'yauzl'
+import { hostProgram } from '../images/host-programs.ts'
+import { maskSecrets, Secret } from '../lib/secret.ts'
 import { messageOf } from '../lib/until.ts'
-import { type Kind, kindOf } from './file-kinds.ts'
+import { DATA_FOLDER, type FileKeys, isOfDataFolder, type Kind, kindOf } from './file-kinds.ts'
 
 export type Content = AsyncIterable<Buffer>
 
@@ -26,6 +28,8 @@ export type Source = {
   readonly digest?: string | undefined
   /** With `firstBytes`, no more than these are downloaded. A pipe ignores it. */
   readonly open: (range?: { readonly firstBytes?: number }) => Promise<Readable>
+  /** What decrypts it. */
+  readonly keys?: FileKeys | undefined
   /** Path of a file on this host. It needs no copy. */
   readonly path?: string
   /** When its snapshot was saved. Missing when the file is packed or has no snapshot. */
@@ -51,19 +55,23 @@ export async function* unpack(
   name: string,
   content: Content,
   folder: string,
+  keys: FileKeys = {},
   isPacked = false,
 ): AsyncGenerator<Item> {
   const [head, all] = await peek(content)
   const unpacked = startOfGzip(head)
   const inside = (next: Content, member = '') =>
-    unpack(`${name}${member && `: ${member}`}`, next, folder, true)
+    unpack(`${name}${member && `: ${member}`}`, next, folder, keys, true)
   if (unpacked === 'damaged' || (unpacked && isSnapshot(unpacked))) {
     yield { name, content: all, isPacked }
   } else if (isSnapshot(head)) {
     yield { name, content: through(createGzip(), all), isPacked: true }
   } else if (isTar(head) || isZip(head)) {
     try {
-      yield* isTar(head) ? unpackTar(all, inside) : unpackZip(name, await save(all, folder), inside)
+      const members = isTar(head)
+        ? unpackTar(all, inside)
+        : unpackZip(name, await save(all, folder), inside)
+      yield* withoutDataFiles(name, members)
     } catch (error) {
       if (isOfSystem(error)) throw error
       yield {
@@ -73,13 +81,17 @@ export async function* unpack(
       }
     }
   } else {
-    const { is, command, isLocked } = unpacked ? GZIP : kindOf(head)
-    if (command === undefined) return yield { name, is, isLocked }
-    const output = run(command, all)
+    const { is, isLocked, withKey, withoutKey, ...kind } = unpacked ? GZIP : kindOf(head)
+    const key = withKey && keys[withKey.key]
+    const command = key ? withKey.command : kind.command
+    const keyMissing = !key && withoutKey && `${is}; ${withoutKey}`
+    if (command === undefined) return yield { name, is: keyMissing || is, isLocked }
+    const output = run(command, all, key)
     try {
       yield* inside(output)
     } catch (error) {
-      const why = `${is}, and cannot be read: ${messageOf(error)}`
+      if (isOfSystem(error)) throw error
+      const why = keyMissing || `${is}, and cannot be read: ${messageOf(error)}`
       yield { name, is: why, isLocked: isLocked || error instanceof ProgramMissing }
     } finally {
       await output.return(undefined) // not all of it may be wanted
@@ -88,6 +100,17 @@ export async function* unpack(
 }
 
 const GZIP: Kind = { is: 'compressed', command: 'gzip -dc', isLocked: false }
+
+/** A data folder has thousands of files and no snapshot, and yet may be a good backup. */
+async function* withoutDataFiles(name: string, members: AsyncIterable<Item>): AsyncGenerator<Item> {
+  const others: Item[] = []
+  for await (const member of members) {
+    if (member.content) yield member
+    else others.push(member)
+  }
+  const isData = others.some((other) => isOfDataFolder(other.name.slice(`${name}: `.length)))
+  yield* isData ? [{ name, is: DATA_FOLDER, isLocked: true }] : others
+}
 
 type Inside = (content: Content, member: string) => AsyncGenerator<Item>
 
@@ -194,24 +217,54 @@ export function through<Stream extends Duplex | tar.Extract>(
 /**
  * Sends a content through a program, and yields its output. If it fails, the error comes last.
  * `gzip -dc` gives the whole snapshot in spite of trailing garbage; Node's zlib does not.
+ * @param key the program reads it from file descriptor 3
  */
-export async function* run(command: string, content: Content): AsyncGenerator<Buffer> {
+export async function* run(
+  command: string,
+  content: Content,
+  key?: Secret,
+): AsyncGenerator<Buffer> {
   if (command === 'zstd -dc') return yield* through(createZstdDecompress(), content)
-  const [program = '', ...args] = command.split(' ')
-  const child = spawn(program, args)
+  const [program = '', ...args] = await wordsOf(command)
+  const child = spawn(program, args, { stdio: ['pipe', 'pipe', 'pipe', 'pipe'] })
   await once(child, 'spawn').catch(() => {
     throw new ProgramMissing(`install ${program}`)
   })
   const printed = text(child.stderr)
   const ended = once(child, 'close')
-  pipeline(Readable.from(content), child.stdin, () => {}) // its exit status says more
+  pipeline(Readable.from(key?.reveal() ?? []), child.stdio[3] as Duplex, () => {})
+  // A download that breaks off looks like a truncated file to the program.
+  let ofInput: unknown
+  const input = async function* () {
+    try {
+      for await (const chunk of content) yield chunk
+    } catch (error) {
+      ofInput = error
+    }
+  }
+  pipeline(input, child.stdin, () => {}) // its exit status says more
   try {
     yield* child.stdout
     const [exitCode] = await ended
-    if (exitCode !== 0) throw new Error((await printed).trim().split('\n').at(-1))
+    if (ofInput !== undefined) throw ofInput
+    if (exitCode !== 0) throw new Error(reasonIn(await printed, key))
   } finally {
     child.kill()
   }
+}
+
+/** age opens its identity by name. Node's descriptors are sockets, which have none: Bash relays it. */
+async function wordsOf(command: string): Promise<readonly string[]> {
+  const [program = '', ...args] = command.split(' ')
+  if (program !== 'age') return [program, ...args]
+  return ['bash', '-c', 'exec "$0" "$@" <(cat <&3)', await hostProgram('age'), ...args]
+}
+
+/** The last line of a program's errors. age may quote a line of the key, and ends with a link. */
+function reasonIn(printed: string, key: Secret | undefined): string {
+  const lines = printed.split('\n').filter((line) => line && !line.startsWith('age: report'))
+  const secrets = (key?.reveal().split('\n') ?? []).map((line) => new Secret(line.trim()))
+  return maskSecrets(lines.at(-1) ?? '', secrets)
 }
 
 class ProgramMissing extends Error {

@@ -11,10 +11,7 @@ export async function filesOnDisk(place: string): Promise<readonly Source[]> {
   const pipe = { name: place, at: 0, bytes: undefined }
   if (place === '-') return [{ ...pipe, open: async () => process.stdin }]
   const stat = statSync(place, { throwIfNoEntry: false })
-  if (stat === undefined) {
-    const advice = place.includes('://') ? '; pipe it: COMMAND | ./drill snapshot test -' : ''
-    throw new WrongInput(`there is no file or folder ${place}${advice}`)
-  }
+  if (stat === undefined) throw new WrongInput(`there is no file or folder ${place}`)
   if (stat.isFile()) return [fileAt(place)]
   if (!stat.isDirectory()) return [{ ...pipe, open: async () => createReadStream(place) }]
   const files = globSync('**', { cwd: place, withFileTypes: true })

@@ -1,25 +1,48 @@
+import { WrongInput } from '../../lib/wrong-input.ts'
+import { problemOfEndpoint, problemOfLocation, storeOf } from '../../project/location.ts'
+import type { FileKeys } from '../../snapshot/file-kinds.ts'
 import type { Source } from '../../snapshot/unpack.ts'
 import { filesOnDisk } from './folder.ts'
+import { filesInAzure, filesInGcs } from './rclone.ts'
 
-type LocationOptions = {
+export type LocationOptions = {
   /** The URL of a store that is not the provider's own: MinIO, Ceph, an emulator. */
   readonly endpoint?: string | undefined
+  /** For files that the backup job has encrypted. */
+  readonly keys?: FileKeys | undefined
 }
 
 /**
  * Lists the files of a location, the newest one first. It downloads nothing.
- * @throws {WrongInput} when there is no such place; otherwise with the way out
+ * @throws {WrongInput} when there is no such place, or a URL has credentials; otherwise with the
+ *   way out
  */
 export async function sourcesOf(
   place: string,
-  { endpoint }: LocationOptions = {},
+  { endpoint, keys }: LocationOptions = {},
 ): Promise<readonly Source[]> {
-  const sources = place.startsWith('s3://')
-    ? await (await import('./s3.ts')).filesInBucket(place, endpoint)
-    : await filesOnDisk(place)
+  const sources = await list(place, endpoint)
   return sources
     .filter(({ name }) => sources.length === 1 || !isCompanion(name))
+    .map((source) => ({ ...source, keys }))
     .toSorted((a, b) => b.at - a.at || byName.compare(b.name, a.name))
+}
+
+async function list(place: string, endpoint: string | undefined): Promise<readonly Source[]> {
+  const ofEndpoint = endpoint && problemOfEndpoint(endpoint)
+  if (ofEndpoint) throw new WrongInput(`invalid endpoint: ${ofEndpoint}`)
+  const problem = problemOfLocation(place)
+  if (problem !== undefined) throw new WrongInput(`invalid location: ${problem}`)
+  switch (storeOf(place)) {
+    case 's3':
+      return (await import('./s3.ts')).filesInBucket(place, endpoint) // the SDK loads slowly
+    case 'gcs':
+      return filesInGcs(place, endpoint)
+    case 'azure':
+      return filesInAzure(place, endpoint)
+    default:
+      return filesOnDisk(place)
+  }
 }
 
 const byName = new Intl.Collator('en', { numeric: true })

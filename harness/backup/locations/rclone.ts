@@ -1,0 +1,157 @@
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { Readable } from 'node:stream'
+import { text } from 'node:stream/consumers'
+import { hostProgram } from '../../images/host-programs.ts'
+import { maskSecrets, Secret } from '../../lib/secret.ts'
+import type { Source } from '../../snapshot/unpack.ts'
+
+/** How rclone reaches a bucket or container. */
+type Remote = {
+  /** The location without its path, as the user wrote it. */
+  readonly url: string
+  /** The same for rclone: `:gcs:BUCKET`. */
+  readonly root: string
+  /** Credentials are in the environment, because other users can read arguments. */
+  readonly env: Readonly<Record<string, string | undefined>>
+  readonly secrets: readonly Secret[]
+  readonly advice: string
+}
+
+/**
+ * The files below `gs://BUCKET/FOLDER`, or the one with this name.
+ * @throws when they cannot be read, with the way out
+ */
+export function filesInGcs(place: string, endpoint?: string): Promise<readonly Source[]> {
+  const [, bucket = '', path = ''] = /^gs:\/\/([^/]*)\/?(.*)/.exec(place) ?? []
+  const remote = {
+    url: `gs://${bucket}`,
+    root: `:gcs:${bucket}`,
+    env: {
+      RCLONE_GCS_ENV_AUTH: 'true',
+      RCLONE_GCS_ENDPOINT: endpoint && new URL('/storage/v1/', endpoint).href,
+    },
+    secrets: [],
+    advice:
+      'Check the name, and run "gcloud auth application-default login" or set GOOGLE_APPLICATION_CREDENTIALS',
+  }
+  return list(remote, path)
+}
+
+/**
+ * The files below `https://ACCOUNT.blob.core.windows.net/CONTAINER/FOLDER`, or the one with this
+ * name. The variables for credentials are those of the `az` command.
+ * @throws when they cannot be read, with the way out
+ */
+export function filesInAzure(place: string, endpoint?: string): Promise<readonly Source[]> {
+  const [, origin = '', account, container = '', path = ''] =
+    /^(https:\/\/(\w+)[^/]*)\/?([^/]*)\/?(.*)/.exec(place) ?? []
+  const service = endpoint?.replace(/\/$/, '') ?? origin
+  const key = process.env.AZURE_STORAGE_KEY || undefined
+  const token = process.env.AZURE_STORAGE_SAS_TOKEN?.replace(/^\?/, '')
+  const remote = {
+    url: `${origin}/${container}`,
+    root: `:azureblob:${container}`,
+    env: token
+      ? { RCLONE_AZUREBLOB_SAS_URL: `${service}/${container}?${token}` }
+      : {
+          RCLONE_AZUREBLOB_ACCOUNT: account,
+          RCLONE_AZUREBLOB_ENDPOINT: service,
+          RCLONE_AZUREBLOB_KEY: key,
+          RCLONE_AZUREBLOB_ENV_AUTH: String(key === undefined),
+        },
+    secrets: [key, token].flatMap((value) => (value ? [new Secret(value)] : [])),
+    advice:
+      'Check the name, and run "az login" or set AZURE_STORAGE_SAS_TOKEN or AZURE_STORAGE_KEY',
+  }
+  return list(remote, path)
+}
+
+/** An entry of `rclone lsjson`. */
+type Listed = {
+  readonly Path: string
+  readonly Size: number
+  readonly ModTime: string
+  readonly IsDir: boolean
+  readonly Hashes?: { readonly md5?: string }
+}
+
+/** The time of the upload counts. By default, rclone reports one that the uploader has chosen. */
+const LIST = ['lsjson', '--use-server-modtime', '--no-mimetype', '--hash-type=md5']
+
+async function list(remote: Remote, path: string): Promise<readonly Source[]> {
+  const read = async (...args: readonly string[]) =>
+    JSON.parse(await text(rclone(remote, path, [...LIST, ...args])))
+  const isFolder = path === '' || path.endsWith('/')
+  const one: Listed | undefined = isFolder ? undefined : await read('--stat')
+  if (one && !one.IsDir) return [sourceOf(remote, path, one)]
+  const files: readonly Listed[] = await read('--recursive', '--files-only', '--fast-list')
+  return files.map((file) => sourceOf(remote, `${path}${isFolder ? '' : '/'}${file.Path}`, file))
+}
+
+const sourceOf = (remote: Remote, path: string, { Size, ModTime, Hashes }: Listed): Source => ({
+  name: `${remote.url}/${path}`,
+  at: Date.parse(ModTime),
+  bytes: Size,
+  digest: Hashes?.md5 || undefined,
+  async open({ firstBytes = Infinity } = {}) {
+    const bytes = Math.min(firstBytes, Size)
+    const range = bytes < Size ? [`--head=${bytes}`] : []
+    return Readable.from(download(remote, path, range, bytes), { objectMode: false })
+  },
+})
+
+/** For a file that was deleted after the listing, `rclone cat` prints nothing and succeeds. */
+async function* download(remote: Remote, path: string, range: readonly string[], bytes: number) {
+  let received = 0
+  for await (const chunk of rclone(remote, path, ['cat', ...range])) {
+    received += chunk.length
+    yield chunk
+  }
+  if (received < bytes) {
+    const why = `got ${received} of ${bytes} bytes. If it has just been replaced, run this again`
+    throw new StoreFailed(`${remote.url}/${path} cannot be read: ${why}`)
+  }
+}
+
+/** Without these, rclone retries for minutes when a store is down. */
+const LIMITS = ['--retries=1', '--low-level-retries=2', '--contimeout=15s', '--timeout=1m']
+
+/** Yields the output of rclone. If it fails, the error comes last. */
+async function* rclone(
+  { url, root, env, secrets, advice }: Remote,
+  path: string,
+  args: readonly string[],
+): AsyncGenerator<Buffer> {
+  const options = ['--config=', '--quiet', ...LIMITS]
+  const child = spawn(await hostProgram('rclone'), [...args, ...options, `${root}/${path}`], {
+    env: { ...process.env, ...env },
+    stdio: ['ignore', 'pipe', 'pipe'],
+  })
+  await once(child, 'spawn')
+  const printed = text(child.stderr)
+  const ended = once(child, 'close')
+  try {
+    yield* child.stdout
+    const [exitCode] = await ended
+    if (exitCode === 0) return
+    const why = maskSecrets(reasonIn(await printed), secrets)
+    throw new StoreFailed(`${url}/${path} cannot be read: ${why}. ${advice}`)
+  } finally {
+    child.kill()
+  }
+}
+
+/** The last error in rclone's log. The query of a URL is dropped: it may be a SAS token. */
+function reasonIn(log: string): string {
+  const last = log.split(/^\d{4}\/\d\d\/\d\d [\d:]+ (?:[A-Z]+ ?: )?/m).at(-1) ?? ''
+  const [, code] = /^ERROR CODE: (\w+)/m.exec(last) ?? [] // Azure's errors have many lines
+  const [first = ''] = last.trim().split('\n')
+  return code ?? first.replace(/\?[^\s"]+/g, '').replace(/^Failed to .*?: (last error was: )?/, '')
+}
+
+/** Its code marks it as an error of the system: it says nothing about a backup. */
+class StoreFailed extends Error {
+  override readonly name = 'StoreFailed'
+  readonly code = 'ESTORE'
+}

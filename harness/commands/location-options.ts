@@ -1,0 +1,60 @@
+import { readFileSync } from 'node:fs'
+import { Option } from 'commander'
+import type { LocationOptions } from '../backup/locations/locations.ts'
+import { Secret } from '../lib/secret.ts'
+import { WrongInput } from '../lib/wrong-input.ts'
+import type { Project } from '../project/project.ts'
+
+export const PLACE =
+  'a file, a folder, a URL of S3 (s3://), GCS (gs://) or Azure Blob (https://), or - for standard input'
+
+export const ENDPOINT = new Option(
+  '--endpoint <url>',
+  'the server of an S3-compatible store, or an emulator',
+)
+export const PASSPHRASE_FD = new Option(
+  '--passphrase-fd <n>',
+  'file descriptor with the passphrase of GPG',
+).argParser(Number)
+export const IDENTITY_FD = new Option(
+  '--identity-fd <n>',
+  'file descriptor with an identity file of age',
+).argParser(Number)
+
+export type LocationFlags = {
+  readonly endpoint?: string
+  readonly passphraseFd?: number
+  readonly identityFd?: number
+}
+
+/**
+ * How to read a location. The project's endpoint applies only to its own location, and below it.
+ * @throws {WrongInput} when a file descriptor cannot be read, or is empty
+ */
+export function locationOptionsOf(
+  place: string,
+  { endpoint, passphraseFd, identityFd }: LocationFlags,
+  project?: Project,
+): LocationOptions {
+  const own = project && place.startsWith(project.backups.location) ? project.backups : undefined
+  return {
+    endpoint: endpoint ?? own?.endpoint,
+    keys: {
+      passphrase: readKey('--passphrase-fd', passphraseFd),
+      identity: readKey('--identity-fd', identityFd),
+    },
+  }
+}
+
+function readKey(option: string, fd: number | undefined): Secret | undefined {
+  if (fd === undefined) return undefined
+  const wayOut = `use ${option} 4 4< FILE. npx and Docker pass on only 0: ${option} 0 < FILE`
+  let text: string
+  try {
+    text = readFileSync(fd, 'utf8')
+  } catch {
+    throw new WrongInput(`the file descriptor of ${option} cannot be read; ${wayOut}`)
+  }
+  if (text.trim() === '') throw new WrongInput(`the file of ${option} is empty; ${wayOut}`)
+  return new Secret(text)
+}

@@ -1,0 +1,43 @@
+/** The naming rules of S3. A name must not look like an IP address. */
+const S3_URL = /^s3:\/\/(?![^/]*\.\.|(\d+\.){3}\d+(\/|$))[a-z0-9][a-z0-9.-]{1,61}[a-z0-9](\/|$)/
+const GCS_URL = /^gs:\/\/[a-z0-9][\w.-]+(\/|$)/
+const AZURE_URL = /^https:\/\/[a-z0-9]+\.blob\.core\.[a-z.]+\/[a-z0-9-]+(\/|$)/
+
+const LOCATIONS =
+  'a folder, s3://BUCKET/PREFIX, gs://BUCKET/FOLDER, or https://ACCOUNT.blob.core.windows.net/CONTAINER/FOLDER'
+
+/** Which store has a backup location. `undefined`: a URL that vault-drill cannot read. */
+export function storeOf(location: string): 'folder' | 's3' | 'gcs' | 'azure' | undefined {
+  if (location.startsWith('s3://')) return 's3'
+  if (GCS_URL.test(location)) return 'gcs'
+  if (AZURE_URL.test(location)) return 'azure'
+  return location.includes('://') ? undefined : 'folder'
+}
+
+/** Why a backup location cannot be read. It never quotes the location, which may have a secret. */
+export function problemOfLocation(location: string): string | undefined {
+  if (hasCredentials(location)) return NO_CREDENTIALS
+  if (storeOf(location) !== undefined) return undefined
+  return `expected ${LOCATIONS}. From any other store, pipe the file: COMMAND | ./drill snapshot test -`
+}
+
+/** The same for the project file. It may name any store, because scenarios do not read it. */
+export function problemOfProjectLocation(location: string): string | undefined {
+  if (hasCredentials(location)) return NO_CREDENTIALS
+  if (!/^s3:/i.test(location) || S3_URL.test(location)) return undefined
+  return 'expected s3://BUCKET/PREFIX; a bucket name has 3 to 63 lower-case letters, digits, dots and hyphens, and begins and ends with a letter or digit'
+}
+
+/** Why the endpoint of a store is invalid. It never quotes the endpoint. */
+export function problemOfEndpoint(endpoint: string): string | undefined {
+  if (hasCredentials(endpoint)) return NO_CREDENTIALS
+  const isUrl = /^https?:\/\//.test(endpoint) && URL.canParse(endpoint)
+  return isUrl ? undefined : 'expected a URL such as https://minio.example.com:9000'
+}
+
+/** A user, a password, or a query other than the version of an S3 object. */
+const hasCredentials = (url: string): boolean =>
+  /:\/\/([^/]*@|[^/]*:\D.*@|.*\?(?!versionId=[^&]+$))/.test(url)
+
+const NO_CREDENTIALS =
+  'expected a URL without a password or a query, because it is recorded. Put credentials into the environment, such as a SAS token into AZURE_STORAGE_SAS_TOKEN'
