@@ -9,6 +9,7 @@ const SLOW = [
   'commands/old-disk',
   'commands/gameday',
   'commands/snapshot-test',
+  'commands/snapshot-test-contents',
   'commands/sandbox',
   'images/*',
   'package',

@@ -1,108 +1,126 @@
-import { seconds } from '../lib/time.ts'
-import type { Snapshot } from '../snapshot/snapshot.ts'
+import type { Mount, SecretCounts } from '../record/contents.ts'
 import { type VaultApi, VaultError } from '../vault/api.ts'
-import { RestoreFailed } from './restore.ts'
+import { ask, list, oneLine } from './probes.ts'
 
-/** What is mounted at a path. Only a KV has secrets. */
-export type Mount = {
-  readonly path: string
-  readonly secrets?: {
-    /** Their number in the snapshot. */
-    readonly stored: number
-    /** How many the server lists, and how many of these were read. Missing: permission denied. */
-    readonly listed?: number
-    readonly read?: number
-  }
+/** A KV mount. `url`: its path with the namespace. `stored`: its secrets in the snapshot file. */
+export type Kv = { readonly url: string; readonly hasVersions: boolean; readonly stored: number }
+
+/** One mount while it is read. */
+type Tally = {
+  readonly kv: Kv
+  readonly counts: { -readonly [Key in keyof SecretCounts]: SecretCounts[Key] }
+  readonly names: string[]
+  /** Folders that have not been listed. */
+  open: number
+  /** The first error of the server. */
+  error?: VaultError
 }
 
-/** Limit for each mount: a large snapshot has too many secrets to read them all. */
-const READ_MS = seconds(60)
+const PARALLEL = 16
+
+/** So many secrets of each mount are read first. A sample of all would miss the small mounts. */
+const FIRST = 20
 
 /**
- * Reads the secrets of a restored server.
- * @returns `undefined` when the token may not see what is mounted.
- * @throws {RestoreFailed} for a secret that the server cannot decrypt
+ * Lists the secrets of KV mounts, and reads them in random order until the time is up.
+ * @param budgetMs for all mounts. Reading gets at least half of it, even after a slow listing.
+ * @returns `results`: in the order of `mounts`; `isSample`: the time was up
+ * @throws {RequestFailed} when the server does not respond
  */
-export async function readSecrets(
-  api: VaultApi,
-  { mounts }: Snapshot,
-): Promise<readonly Mount[] | undefined> {
-  type Mounted = { uuid: string; type: string; options: { version?: string } | null }
-  type Response = { data: Record<string, Mounted> }
-  const response = await api.call<Response>('GET', 'sys/mounts').catch(ignoring(403))
-  if (response === undefined) return undefined
-  const found: Mount[] = []
-  for (const [path, { uuid, type, options }] of Object.entries(response.data)) {
-    if (/^(sys|identity|cubbyhole)\/$/.test(path)) continue
-    if (type !== 'kv') {
-      found.push({ path })
-      continue
-    }
-    const inFile = mounts.find(({ id }) => id === uuid)
-    const hasVersions = options?.version === '2'
-    const stored = (hasVersions ? inFile?.secrets : inFile?.entries) ?? 0
-    const counts = await readMount(api, path, hasVersions).catch(ignoring(403))
-    found.push({ path, secrets: { stored, ...counts } })
-  }
-  // The server lists only what is in the namespace of the token.
-  const ids = Object.values(response.data).map(({ uuid }) => uuid)
-  const elsewhere = mounts.filter(({ id }) => !ids.includes(id))
-  const stored = elsewhere.reduce((sum, { secrets }) => sum + secrets, 0)
-  if (stored > 0) found.push({ path: `${stored} secrets in other namespaces`, secrets: { stored } })
-  return found
+export async function readSecrets(api: VaultApi, mounts: readonly Kv[], budgetMs: number) {
+  const start = performance.now()
+  const tallies = mounts.map((kv): Tally => {
+    const none = { returned: 0, deleted: 0, destroyed: 0, unreadable: 0, denied: 0 }
+    return { kv, counts: { stored: kv.stored, ...none }, names: [], open: 1 }
+  })
+  const folders = tallies.map((tally) => ({ tally, folder: '' }))
+  await drain(folders, start + budgetMs / 2, mounts.length, async ({ tally, folder }) => {
+    for (const next of await listFolder(api, tally, folder)) folders.push({ tally, folder: next })
+  })
+  const byMount = tallies.map((tally) => shuffled(tally.names).map((name) => ({ tally, name })))
+  const first = byMount.flatMap((all) => all.slice(0, FIRST))
+  const secrets = byMount.flatMap((all) => all.slice(FIRST))
+  const end = Math.max(start + budgetMs, performance.now() + budgetMs / 2)
+  const read = ({ tally, name }: (typeof first)[number]) => readSecret(api, tally, name)
+  await drain(first, end, PARALLEL, read)
+  await drain(secrets, end, 0, read)
+  const isSample = folders.length + first.length + secrets.length > 0
+  return { results: tallies.map(resultOf), isSample }
 }
 
 /**
- * Compares what was read with what the snapshot has.
- * @param mounts missing: the token may not see them
- * @returns `hidden`: what the token may not read; `check`: missing when no secret could be read
+ * Takes items out of a queue at random, and works on several at once. The work may add items.
+ * @param end by `performance.now()`
+ * @param atLeast so many are taken even after the end
  */
-export function compareSecrets(mounts: readonly Mount[] | undefined) {
-  const isHidden = ({ secrets }: Mount) => secrets !== undefined && secrets.listed === undefined
-  const hidden = mounts?.filter(isHidden).map(({ path }) => path) ?? ['sys/mounts']
-  const seen = mounts?.filter((mount) => !isHidden(mount)) ?? []
-  const list = (describe: (secrets: NonNullable<Mount['secrets']>) => string) =>
-    seen.map(({ path, secrets }) => (secrets ? `${path} ${describe(secrets)}` : path)).join(', ')
-  const check = {
-    expected: list(({ stored }) => `(${stored} secrets)`),
-    found: list(({ listed = 0, read = 0 }) => {
-      return `(${listed} secrets${read < listed ? `, of which ${read} were read` : ''})`
-    }),
-    holds: seen.every(({ secrets }) => secrets?.listed === secrets?.stored),
+async function drain<T>(
+  queue: T[],
+  end: number,
+  atLeast: number,
+  work: (item: T) => Promise<void>,
+) {
+  for (let taken = 0; queue.length > 0 && (taken < atLeast || performance.now() < end); ) {
+    const batch = Array.from({ length: Math.min(PARALLEL, queue.length) }, () => takeRandom(queue))
+    await Promise.all(batch.map(work))
+    taken += batch.length
   }
-  return { hidden, check: seen.some(({ secrets }) => secrets) ? check : undefined }
 }
 
-async function readMount(api: VaultApi, mount: string, hasVersions: boolean) {
-  const [names, values] = hasVersions ? ['metadata/', 'data/'] : ['', '']
-  const call = <T>(path: string) => api.call<T>('GET', `${mount}${path}`).catch(ignoring(404))
-  const secrets: string[] = []
-  const folders = ['']
-  for (const folder of folders) {
-    type List = { data: { keys: readonly string[] } }
-    const list = await call<List>(`${names}${folder}?list=true`)
-    for (const key of list?.data.keys ?? []) {
-      const path = `${folder}${encodeURIComponent(key).replace(/%2F$/, '/')}`
-      if (path.endsWith('/')) folders.push(path)
-      else secrets.push(path)
-    }
-  }
-  const from = performance.now()
-  let read = 0
-  while (read < secrets.length && performance.now() - from < READ_MS) {
-    const some = secrets.slice(read, read + 32)
-    // The newest version may be deleted: the server knows that, and has no value.
-    await Promise.all(some.map((path) => call(`${values}${path}`))).catch((error) => {
-      if (!(error instanceof VaultError) || error.status === 403) throw error
-      throw new RestoreFailed(`a secret in ${mount} cannot be read: ${error.errors.join('; ')}`)
-    })
-    read += some.length
-  }
-  return { listed: secrets.length, read }
+function takeRandom<T>(items: T[]): T {
+  const index = Math.floor(Math.random() * items.length)
+  const item = items[index] as T
+  items[index] = items.at(-1) as T
+  items.pop()
+  return item
 }
 
-/** Turns a response with this status into `undefined`. */
-const ignoring = (status: number) => (error: unknown) => {
-  if (!(error instanceof VaultError) || error.status !== status) throw error
-  return undefined
+function shuffled<T>(items: readonly T[]): readonly T[] {
+  const rest = [...items]
+  return items.map(() => takeRandom(rest))
+}
+
+/** Adds the secrets of a folder to the tally, and returns its folders. */
+async function listFolder(api: VaultApi, tally: Tally, folder: string): Promise<readonly string[]> {
+  const { url, hasVersions } = tally.kv
+  try {
+    const keys = await list(api, `${url}${hasVersions ? 'metadata/' : ''}${folder}`)
+    const paths = keys.map((key) => `${folder}${key}`)
+    for (const path of paths) if (!path.endsWith('/')) tally.names.push(path)
+    const folders = paths.filter((path) => path.endsWith('/'))
+    tally.open += folders.length - 1
+    return folders
+  } catch (error) {
+    if (!(error instanceof VaultError)) throw error
+    if (error.status !== 403) tally.error ??= error
+    return []
+  }
+}
+
+async function readSecret(api: VaultApi, tally: Tally, name: string): Promise<void> {
+  const { url, hasVersions } = tally.kv
+  try {
+    const data = await ask<{ data?: unknown }>(api, `${url}${hasVersions ? 'data/' : ''}${name}`)
+    const value = hasVersions ? data?.data : data
+    tally.counts[value == null ? 'unreadable' : 'returned']++
+  } catch (error) {
+    if (!(error instanceof VaultError)) throw error
+    const outcome = outcomeOf(error, hasVersions)
+    tally.counts[outcome]++
+    if (outcome === 'unreadable') tally.error ??= error
+  }
+}
+
+/** KV version 2 responds with 404 and the metadata when the current version has no value. */
+function outcomeOf({ status, data }: VaultError, hasVersions: boolean) {
+  if (status === 403) return 'denied'
+  if (status !== 404 || !hasVersions) return 'unreadable'
+  const { metadata } = (data ?? {}) as { metadata?: { destroyed: boolean } }
+  return metadata?.destroyed === false ? 'deleted' : 'destroyed'
+}
+
+function resultOf({ counts, names, open, error }: Tally): Pick<Mount, 'secrets' | 'probe'> {
+  return {
+    secrets: { ...counts, ...(open === 0 && { listed: names.length }) },
+    ...(error && { probe: { outcome: 'failed', text: oneLine(error) } }),
+  }
 }

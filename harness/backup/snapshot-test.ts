@@ -32,9 +32,9 @@ import type { Backup } from './find-backup.ts'
 import { type KmsAccess, startIsolatedServer, startShell } from './isolated-server.ts'
 import { askForKeys, type KeySource, type Keys } from './keys.ts'
 import { checkMemory } from './memory.ts'
-import { compareSecrets, readSecrets } from './read-secrets.ts'
+import { type Excuse, readContents } from './read-contents.ts'
 import { acceptsToken, RestoreFailed, restore } from './restore.ts'
-import { checkConfig, checkNeeds, checkPolicies, titleOf, tryUpgrade } from './upgrade.ts'
+import { checkConfig, checkNeeds, titleOf, tryUpgrade } from './upgrade.ts'
 import { CutOff, describeLimits, type Limits } from './upload.ts'
 
 /** The user's procedure that checks the restored data, and the file that has it. */
@@ -275,19 +275,16 @@ async function restoreAndCheck(
     const withinLimits = { id: 'listener-limits', title: 'the listener accepts the upload' }
     events.check(withinLimits, describeLimits(test.limits, file.bytes))
 
-    type Status = { readonly cluster_id: string }
-    const { cluster_id } = await api.call<Status>('GET', 'sys/seal-status')
-    note(`it is a snapshot of the cluster with the id ${cluster_id}`)
-
     const token = await findToken(api, keys, events)
     if (token) secrets.push(token)
-    const read = async (title: string) => {
-      if (token === undefined) return
-      const { hidden, check } = compareSecrets(await readSecrets(api.withToken(token), snapshot))
-      if (hidden.length > 0) note(`not read: ${hidden.join(', ')}`)
-      if (check) events.add({ type: 'check', id: 'secrets-read', title, ...check })
+    const read = async (excuses: readonly Excuse[], upgrade?: string) => {
+      const options = { hasToken: token !== undefined, excuses }
+      const contents = await readContents(api.withToken(token), snapshot, options)
+      events.add({ type: 'contents', ...contents, upgrade })
+      return contents
     }
-    if (token) await step('Read its secrets', () => read('its secrets can be read'))
+    const { clusterId } = await step('Read its data', () => read(excusesOf(test, images.server)))
+    note(`it is a snapshot of the cluster with the id ${clusterId}`)
     const old = {
       version: snapshot.version ?? '0', // before 1.9, no backup had one
       image: images.server === newer ? undefined : images.server,
@@ -301,8 +298,8 @@ async function restoreAndCheck(
         tryUpgrade(isolated, newer, seal, keys.shares, events),
       )
       if (!isLeader) return
-      await read(`${title} reads its secrets`)
-      if (token) await checkPolicies(api.withToken(token), newer, snapshot.policies, events)
+      // `tryUpgrade` has reported the plugins that are missing.
+      await step(`Read its data with ${title}`, () => read(['missing-plugin'], title))
     } else if (newer) {
       for (const failure of await isolated.failures()) {
         const text = `${titleOf(newer)} lacks this, and your servers may have it: ${failure}`
@@ -326,18 +323,22 @@ async function restoreAndCheck(
   }
 }
 
-/** A token for the restored server. When there is none, the record says why. */
+/** Unless the user has named the server, theirs may be another edition or release. */
+function excusesOf({ backup, image, upgradeTo }: SnapshotTest, server: Image): readonly Excuse[] {
+  const { product = 'vault', version } = backup.snapshot
+  if (image !== undefined || server.name !== product) return []
+  const isSubstitute = upgradeTo === undefined && server.version !== version
+  return isSubstitute ? ['missing-plugin', 'refused-policy'] : ['missing-plugin']
+}
+
+/** A token for the restored server: the user's, or a root token from the key shares. */
 async function findToken(
   api: VaultApi,
   { token: given, shares }: Keys,
   events: EventLog,
 ): Promise<Secret | undefined> {
   const token = given ?? (await generateRootToken(api, shares))
-  if (token === undefined) {
-    const text = 'its secrets were not read: that needs a token or the recovery keys'
-    events.add({ type: 'note', text })
-    return undefined
-  }
+  if (token === undefined) return undefined
   if (await acceptsToken(api.withToken(token))) return token
   const text = 'it was restored, but your token is newer than the snapshot, or has expired'
   events.add({ type: 'doubt', kind: 'not-tested', text })

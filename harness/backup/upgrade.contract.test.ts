@@ -122,7 +122,7 @@ test.each<readonly [string, Obstacle]>([
         const policy = 'path "a" {\n  capabilities = ["read"]\n  capabilities = ["list"]\n}'
         return api.call('PUT', 'sys/policies/acl/trading', { body: { policy } })
       },
-      says: 'HashiCorp Vault 2.0.1 can read all policies: trading: ',
+      says: 'HashiCorp Vault 2.0.1 accepts its policies: the policy trading is refused: ',
     },
   ],
   [

@@ -6,7 +6,6 @@ import type { Secret } from '../lib/secret.ts'
 import type { Product } from '../record/plan.ts'
 import type { EventLog } from '../record/record.ts'
 import type { Seal } from '../snapshot/snapshot.ts'
-import { type VaultApi, VaultError } from '../vault/api.ts'
 import { compareVersions, products } from '../vault/products.ts'
 import { readUserConfig } from '../vault/user-config.ts'
 import { type IsolatedServer, ServerFailed } from './isolated-server.ts'
@@ -25,7 +24,8 @@ const WAYS_OUT: readonly (readonly [RegExp, string])[] = [
 /** Releases whose public images start only with this capability. */
 const NEEDS_IPC_LOCK = /^(1\.19\.17|1\.20\.11|1\.21\.6|2\.0\.1)$/
 
-const withWayOut = (obstacle: string): string => {
+/** Adds what to do about an obstacle, where that is known. */
+export const withWayOut = (obstacle: string): string => {
   const way = WAYS_OUT.find(([pattern]) => pattern.test(obstacle))?.[1]
   return way === undefined ? obstacle : `${obstacle} (${way})`
 }
@@ -64,7 +64,14 @@ export async function checkConfig(
   events: EventLog,
 ): Promise<void> {
   const refusal = await explainRefusal(engine, old, newer, userConfig)
-  events.check(`${titleOf(newer)} accepts your configuration`, 'no error', refusal)
+  // An error about what only the user's hosts have is no obstacle, but the rest was then not seen.
+  const stop = refusal === undefined ? await refusalOf(engine, newer, userConfig) : undefined
+  if (stop === undefined) {
+    events.check(`${titleOf(newer)} accepts your configuration`, 'no error', refusal)
+  } else {
+    events.check(`${titleOf(newer)} accepts a copy of your configuration for this host`, 'no error')
+    events.add({ type: 'unchecked', what: 'your unchanged configuration', why: stop })
+  }
   if (!asksForToken(old, newer)) return
   const isSet = readHcl(userConfig).some(
     ({ name, value }) =>
@@ -115,6 +122,7 @@ export async function checkNeeds(
   { type }: Seal,
   events: EventLog,
 ): Promise<void> {
+  events.add({ type: 'unchecked', what: 'your configuration', why: '--vault-config names it' })
   if (asksForToken(old, newer)) {
     const text = `${titleOf(newer)} generates a root token from key shares alone only with the setting ${ROOT_SETTING}`
     events.add({ type: 'note', text })
@@ -128,34 +136,6 @@ export async function checkNeeds(
     const text = `it is unknown whether your servers can use the seal "${type}": ${found}. --vault-config vault.hcl shows it`
     events.add({ type: 'doubt', kind: 'not-tested', text })
   } else events.check(`${titleOf(newer)} has the seal "${type}"`, 'yes', found)
-}
-
-/**
- * Records which policies a newer release cannot read. It refuses every request of a token that has
- * one of them. A root token has none, so nothing else shows it.
- */
-export async function checkPolicies(
-  api: VaultApi,
-  image: Image,
-  names: readonly string[],
-  events: EventLog,
-): Promise<void> {
-  const unread: string[] = []
-  const hidden: string[] = []
-  for (const name of names) {
-    await api.call('GET', `sys/policies/acl/${encodeURIComponent(name)}`).catch((error) => {
-      if (!(error instanceof VaultError)) throw error
-      if (error.status === 403) hidden.push(name)
-      else if (error.status !== 404) unread.push(`${name}: ${error.errors.join('; ')}`)
-    })
-  }
-  if (hidden.length > 0) {
-    const text = `policies not checked, because your token may not read them: ${hidden.join(', ')}`
-    events.add({ type: 'note', text })
-  }
-  if (hidden.length === names.length) return
-  const title = `${titleOf(image)} can read all ${hidden.length > 0 ? 'other ' : ''}policies`
-  events.check(title, 'no error', unread.map(withWayOut).join('; ') || undefined)
 }
 
 /**
@@ -200,6 +180,7 @@ export async function tryUpgrade(
     (failure) => !before.includes(failure) && !failure.includes(' agent-registry/: '),
   )
   const lacks = missing.map(withWayOut).join('; ') || undefined
-  events.check(`${title} has all that the snapshot uses`, 'nothing is missing', lacks)
+  const all = before.length > 0 ? 'all else' : 'all'
+  events.check(`${title} has ${all} that the snapshot uses`, 'nothing is missing', lacks)
   return true
 }

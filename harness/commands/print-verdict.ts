@@ -27,6 +27,7 @@ export function describeVerdict(name: string, verdict: Verdict, isFinal = true):
   const { result, product, version, because, procedures, substitutions = [] } = verdict
   const server = version && ` (${products[product].title} ${version})`
   const substituted = substitutions.length > 0 ? ` ${withSubstitutions(substitutions)}` : ''
+  const gaps = (verdict.notChecked ?? []).map((gap) => `; ${gap}`).join('')
   const next = isFinal ? adviceFor(verdict) : 'This host was busy, so it runs again alone.'
   // The title of a check is a sentence, which would make the first column too wide.
   const isCheck = ({ kind }: ObjectiveResult) => kind === 'check' || kind === 'fault-repaired'
@@ -46,7 +47,7 @@ export function describeVerdict(name: string, verdict: Verdict, isFinal = true):
     ...(next === undefined ? [] : [`Next: ${next}`]),
   ]
   return [
-    `${wordOf(result)} ${chalk.bold(name)}${server}${substituted}`,
+    `${wordOf(result)} ${chalk.bold(name)}${server}${substituted}${gaps}`,
     ...body.map((line) => `  ${line}`),
   ]
 }

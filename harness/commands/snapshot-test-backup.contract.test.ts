@@ -70,6 +70,6 @@ test('the snapshot that the backup procedure stores in S3 is restored and read',
   )
   expect(stdout + stderr).toMatch(/^PASSED s3:.*\.snap/m)
   // a, b, c and one that the start of the cluster wrote
-  expect(stdout).toMatch(/✓ its secrets can be read: .*secret\/ \(4 secrets\)/)
+  expect(stdout).toMatch(/✓ its secrets can be read: 4 of 4 values returned; in .*secret\/ \(4\)/)
   expect(status).toBe(0)
 })

@@ -150,7 +150,7 @@ for (const product of ['openbao', 'vault'] as const satisfies readonly Product[]
       expect(said).toMatch(/^ {2}✓ Restore +\S.* old/m)
       expect(said).toMatch(/✓ the server can reach .*nothing else: Connection refused$/m)
       // a, b, c and one that the start of the cluster wrote
-      expect(said).toMatch(/✓ its secrets can be read: .*secret\/ \(4 secrets\)/)
+      expect(said).toMatch(/✓ its secrets can be read: 4 of 4 values returned; in .*secret\/ \(4\)/)
       expect(exitCode).toBe(0)
     })
 

@@ -18,9 +18,11 @@ const SecretCounts = z.strictObject({
   /** The token may not read them. */
   denied: z.int(),
 })
+export type SecretCounts = z.infer<typeof SecretCounts>
 
 /** One use of an engine or auth method. `text`: what was done, the error, or why it was not tried. */
 const Probe = z.strictObject({ outcome: z.enum(['used', 'failed', 'unchecked']), text: z.string() })
+export type Probe = z.infer<typeof Probe>
 
 /** A secrets engine or an auth method. If no token could see it, it has no path and no type. */
 const Mount = z.strictObject({
@@ -35,9 +37,10 @@ const Mount = z.strictObject({
   entries: z.int(),
   /** Only for KV. */
   secrets: SecretCounts.optional(),
-  /** Missing for a KV mount that the server runs, and for a mount that no token could see. */
+  /** Missing for a KV mount without errors, and for a mount that no token could see. */
   probe: Probe.optional(),
 })
+export type Mount = z.infer<typeof Mount>
 
 /** What a restored server holds, and how much of it was read. */
 export const Contents = z.strictObject({
@@ -56,3 +59,4 @@ export const Contents = z.strictObject({
     refused: list(z.strictObject({ name: z.string(), why: z.string() })),
   }),
 })
+export type Contents = z.infer<typeof Contents>

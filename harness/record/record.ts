@@ -180,6 +180,8 @@ export const Event = z.discriminatedUnion('type', [
   event('restore', { ...Span.shape, sha256: z.string() }),
   /** A snapshot test has read the restored server. With `--upgrade-to`, a second one follows. */
   event('contents', Contents.shape),
+  /** Something else that a snapshot test could not check. The headline names it. */
+  event('unchecked', { what: z.string(), why: z.string() }),
   /** New hosts were provisioned. Here they are containers and take seconds. */
   event('provisioned', { nodes: list(z.string()) }),
   /** DNS leads clients to this region from now on. */

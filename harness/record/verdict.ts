@@ -210,6 +210,8 @@ export const Verdict = z.strictObject({
   result: z.enum(['passed', 'failed', 'inconclusive', 'error']),
   /** One sentence for the first line of a report: why it is not `passed`, or what was shown. */
   because: z.string(),
+  /** What a snapshot test did not read or check, for the headline: `40 of 42 secrets not read`. */
+  notChecked: list(z.string()).optional(),
   /** All reasons why the run did not pass. The first one is that of `because`. */
   reasons: list(Reason),
   objectives: list(ObjectiveResult),

@@ -87,6 +87,7 @@ function headlineOf(
   const omissions = [
     ...(leftOut.length > 0 ? [`${count(leftOut.length, 'scenario')} not run`] : []),
     ...(skipped > 0 ? [`${count(skipped, 'manual step')} skipped`] : []),
+    ...rows.flatMap(({ scenario }) => scenario.verdict.notChecked ?? []),
   ].join(', ')
   const again = rows.filter(({ scenario }) => scenario.entry.attempts !== undefined).length
   const result =

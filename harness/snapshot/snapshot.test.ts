@@ -58,6 +58,7 @@ describe('a valid snapshot tells', () => {
       seal: { type: 'shamir', shares: 5, threshold: 3, keyIds: [] },
       peers: ['vault-1', 'vault-3', 'vault-2'].map((id) => ({ id, voter: true })),
       policies: ['default', 'drill-clients', 'response-wrapping', 'tenant-access'],
+      plugins: [],
     })
     // secret/ with 8 secrets, a KV version 1 with 2, identity and pki
     expect(mounts.map(({ entries, secrets }) => [entries, secrets]).sort()).toEqual([

@@ -24,6 +24,8 @@ export type Snapshot = {
   readonly peers: readonly { readonly id: string; readonly voter: boolean }[]
   readonly mounts: readonly StoredMount[]
   readonly policies: readonly string[]
+  /** Names of the external plugins in its catalog. Their binaries are not in a snapshot. */
+  readonly plugins: readonly string[]
   readonly size: StateSize
 }
 
@@ -50,7 +52,14 @@ type StoredMount = {
 
 /** For a file that is not a snapshot. `problem` says what it is; see `file-kinds.ts`. */
 export const noSnapshot = (problem: string): Snapshot => {
-  return { problem, peers: [], mounts: [], policies: [], size: { bytes: 0, entries: 0 } }
+  return {
+    problem,
+    peers: [],
+    mounts: [],
+    policies: [],
+    plugins: [],
+    size: { bytes: 0, entries: 0 },
+  }
 }
 
 const FILES = ['meta.json', 'state.bin', 'SHA256SUMS', 'SHA256SUMS.sealed']
@@ -192,7 +201,7 @@ class State {
   }
 
   #add(key: string, value: Buffer = Buffer.alloc(0)): void {
-    const [, id] = /^(?:namespaces\/[^/]+\/)?logical\/([^/]+)/.exec(key) ?? []
+    const [, id] = /^(?:namespaces\/[^/]+\/)?(?:logical|auth)\/([^/]+)/.exec(key) ?? []
     if (id !== undefined) {
       const { entries, secrets } = this.#mounts.get(id) ?? { entries: 0, secrets: 0 }
       const isSecret = /\/[0-9a-f-]{36}\/[0-9a-f-]{36}\/metadata\//.test(key)
@@ -200,7 +209,10 @@ class State {
     } else if (/^(core|sys\/policy)\//.test(key)) this.#system.set(key, Buffer.from(value))
   }
 
-  facts(): Pick<Snapshot, 'product' | 'version' | 'seal' | 'mounts' | 'policies' | 'size'> {
+  facts(): Pick<
+    Snapshot,
+    'product' | 'version' | 'seal' | 'mounts' | 'policies' | 'plugins' | 'size'
+  > {
     const system = this.#system
     const below = (folder: string) =>
       [...system.keys()]
@@ -229,6 +241,7 @@ class State {
             },
       mounts: [...this.#mounts].map(([id, counts]) => ({ id, ...counts })),
       policies: below('sys/policy/'),
+      plugins: below('core/plugin-catalog/').map((key) => key.split('/')[1] ?? key),
       size: this.#size,
     }
   }

@@ -114,5 +114,6 @@ const configuration = (seal: Options['seal']): string =>
     cluster_addr: 'http://127.0.0.1:8201',
     storage: { raft: { path: '/raft', node_id: 'one', performance_multiplier: '1' } },
     listener: { tcp: { address: '0.0.0.0:8200', tls_disable: true } },
+    raw_storage_endpoint: true, // lets a test damage an entry
     seal,
   })

@@ -80,11 +80,14 @@ export class VaultError extends Error {
   override readonly name = 'VaultError'
   readonly status: number
   readonly errors: readonly string[]
+  /** `data` of the response, such as the metadata of a deleted secret. */
+  readonly data: unknown
   constructor(node: string, method: string, path: string, status: number, body: unknown) {
     const errors = (body as { errors?: string[] } | undefined)?.errors ?? []
     super(`${node} returned ${status} for ${method} ${path}: ${errors.join('; ') || 'no reason'}`)
     this.status = status
     this.errors = errors
+    this.data = (body as { data?: unknown } | undefined)?.data
   }
 }
 

@@ -3,12 +3,13 @@ import { Readable } from 'node:stream'
 import type { Drill } from 'vault-drill'
 import { CREDENTIALS, REGION } from '../../harness/aws/aws.ts'
 import { type KmsAccess, startIsolatedServer } from '../../harness/backup/isolated-server.ts'
-import { compareSecrets, readSecrets } from '../../harness/backup/read-secrets.ts'
+import { readContents } from '../../harness/backup/read-contents.ts'
 import { restore } from '../../harness/backup/restore.ts'
 import type { DockerCluster } from '../../harness/cluster/docker-cluster.ts'
 import { connectEngine } from '../../harness/docker/engine.ts'
 import { removeRun } from '../../harness/docker/sweep.ts'
 import { resolveImages } from '../../harness/images/images.ts'
+import { judgeContents } from '../../harness/judge/contents.ts'
 import { Secret } from '../../harness/lib/secret.ts'
 import { listBackups } from '../../harness/run/postconditions/backups.ts'
 import { readSnapshot } from '../../harness/snapshot/snapshot.ts'
@@ -56,8 +57,12 @@ async function restoreAndRead({ docker: cluster, signal }: Drill, path: string):
     const access = seal.type === 'shamir' ? undefined : kms
     const server = await startIsolatedServer(engine, run, parts, access, signal)
     await restore(server, path, { ...snapshot, seal }, keys)
-    const { check } = compareSecrets(await readSecrets(server.api.withToken(rootToken), snapshot))
-    return check?.holds ? 'yes' : `it reads ${check?.found ?? 'nothing'}`
+    const api = server.api.withToken(rootToken)
+    const rows = judgeContents(await readContents(api, snapshot, { hasToken: true }))
+    const bad = rows.find(({ id, result }) =>
+      id === 'secrets-read' ? result !== 'met' : result === 'missed',
+    )
+    return bad?.measured ?? 'yes'
   } finally {
     await removeRun(engine.docker, run)
   }

@@ -1,0 +1,135 @@
+import { createReadStream, mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { describeGaps, judgeContents } from '../judge/contents.ts'
+import { Secret } from '../lib/secret.ts'
+import { readSnapshot } from '../snapshot/snapshot.ts'
+import { type OneServer, startOneServer } from '../test-support/one-server.ts'
+import { ask, list } from './probes.ts'
+import { readContents } from './read-contents.ts'
+
+const folder = mkdtempSync(join(tmpdir(), 'read-contents-'))
+afterAll(() => rmSync(folder, { recursive: true }))
+
+// A server that has saved a snapshot holds the same data as one that has restored it.
+describe.each(['vault', 'openbao'] as const)('the contents of %s', (product) => {
+  let server: OneServer
+  const post = <T>(path: string, body: object = {}) => ask<T>(server.api, path, body)
+  const names = Array.from({ length: 40 }, (_, i) => `team ${i % 2}/a#${i}`).map(encodeURIComponent)
+
+  beforeAll(async () => {
+    server = await startOneServer({ product })
+    await server.enableKv2('secret')
+    await Promise.all(names.map((name) => post(`secret/data/${name}`, { data: { a: 'b' } })))
+    await server.api.call('DELETE', `secret/data/${names[0]}`)
+    await post(`secret/destroy/${names[1]}`, { versions: [1] })
+    const engines = { old: 'kv', transit: 'transit', signing: 'transit', pki: 'pki', totp: 'totp' }
+    for (const [path, type] of Object.entries({ ...engines, narrow: 'pki', 'no-ca': 'pki' })) {
+      await post(`sys/mounts/${path}`, { type })
+    }
+    for (const name of ['a', 'b/c']) await post(`old/${name}`, { a: 'b' })
+    await post('transit/keys/a', { type: 'ed25519' })
+    await post('transit/keys/b', { derived: true, convergent_encryption: true })
+    await post('signing/keys/a', { type: 'ecdsa-p256' })
+    await post('totp/keys/a', { generate: true, issuer: 'a', account_name: 'b' })
+    for (const path of ['pki', 'narrow']) {
+      await post(`${path}/root/generate/internal`, { common_name: 'ca', key_type: 'ec' })
+    }
+    const role = { allowed_domains: 'example.com', allow_subdomains: true, key_type: 'ec' }
+    await post('pki/roles/web', role)
+    await post('no-ca/roles/web', role)
+    await post('narrow/roles/none', { allow_localhost: false })
+    await post('sys/auth/approle', { type: 'approle' })
+    await post('auth/approle/role/app', { token_ttl: '1h' })
+  })
+  afterAll(() => server?.[Symbol.asyncDispose]())
+
+  async function read(token: Secret | undefined, budgetMs = 600_000) {
+    const path = join(folder, 'saved.snap')
+    await server.save(path)
+    const snapshot = await readSnapshot(createReadStream(path))
+    const options = { hasToken: token !== undefined, budgetMs }
+    const contents = await readContents(server.api.withToken(token), snapshot, options)
+    const rows = Object.fromEntries(judgeContents(contents).map((row) => [row.id, row]))
+    const mount = (name: string) => contents.mounts.find((each) => each.path === name)
+    return { contents, rows, mount, gaps: describeGaps(contents) }
+  }
+
+  async function tokenWith(policy: string): Promise<Secret> {
+    await post('sys/policies/acl/reader', { policy })
+    type Created = { auth: { client_token: string } }
+    const body = { policies: ['reader'] }
+    const { auth } = await server.api.call<Created>('POST', 'auth/token/create', { body })
+    return new Secret(auth.client_token)
+  }
+
+  test('are counted by value, and each mount is used if its settings allow it', async () => {
+    const { contents, rows, mount, gaps } = await read(server.rootToken)
+    const counts = { stored: 40, listed: 40, returned: 38, deleted: 1, destroyed: 1 }
+    expect(mount('secret/')?.secrets).toMatchObject(counts)
+    expect(mount('old/')?.secrets).toMatchObject({ stored: 2, listed: 2, returned: 2 })
+    const probes = contents.mounts.flatMap(({ path, probe }) =>
+      probe ? [[path, probe.outcome]] : [],
+    )
+    expect(Object.fromEntries(probes)).toEqual({
+      'transit/': 'used',
+      'pki/': 'used',
+      'totp/': 'used',
+      'auth/approle/': 'used',
+      'signing/': 'unchecked',
+      'narrow/': 'unchecked',
+      'no-ca/': 'unchecked',
+    })
+    expect(gaps).toEqual(['3 mounts not checked'])
+    expect(rows['secrets-read']?.result).toBe('met')
+    expect(rows['policies-parsed']?.result).toBe('met')
+  })
+
+  test.each([
+    ['nothing', 'path "none" { capabilities = ["read"] }', '40 of 40 secrets not read'],
+    ['one mount', 'path "old/*" { capabilities = ["read", "list"] }', '40 of 42 secrets not read'],
+    ['names', 'path "secret/*" { capabilities = ["list"] }', '40 of 40 secrets not read'],
+  ])('are not shown by a token that may read %s', async (_, policy, gap) => {
+    const { rows, gaps } = await read(await tokenWith(policy))
+    expect(gaps[0]).toBe(gap)
+    expect(Object.values(rows).filter(({ isInformational }) => !isInformational)).toEqual([])
+  })
+
+  test('are not shown without a token', async () => {
+    const { rows, gaps } = await read(undefined)
+    expect(gaps).toEqual(['40 of 40 secrets not read, and nothing else checked (no token)'])
+    expect(rows['secrets-read']?.result).toBe('inconclusive')
+  })
+
+  test('are a sample when the time is up', async () => {
+    const { contents, gaps } = await read(server.rootToken, 0)
+    expect(contents.isSample).toBe(true)
+    expect(gaps[0]).toBe('41 of 42 secrets not read (a random sample of 1 was read)')
+  })
+
+  test.runIf(product === 'openbao')('include nested namespaces', async () => {
+    await post('sys/namespaces/team')
+    await post('team/sys/namespaces/app')
+    await post('team/app/sys/mounts/inner', { type: 'kv' })
+    await post('team/app/inner/a', { a: 'b' })
+    const { mount, rows, gaps } = await read(server.rootToken)
+    expect(mount('inner/')).toMatchObject({
+      namespace: 'team/app/',
+      secrets: { stored: 1, returned: 1 },
+    })
+    expect(gaps).toEqual(['3 mounts not checked'])
+    expect(rows['secrets-read']?.result).toBe('met')
+  })
+
+  test('fail when a stored secret or role is damaged', async () => {
+    const { mount } = await read(server.rootToken)
+    const damage = (key: string) => post(`sys/raw/logical/${key}`, { value: 'damaged' })
+    await damage(`${mount('old/')?.id}/a`)
+    const roles = `${mount('pki/')?.id}/role/`
+    await damage(`${roles}${await list(server.api, `sys/raw/logical/${roles}`)}`)
+    const { rows } = await read(server.rootToken)
+    expect(rows['secrets-read']?.because).toMatch(/^1 secret in old\/ cannot be read: /)
+    expect(rows['mounts-used']?.because).toMatch(/^pki\/ cannot be used: /)
+  })
+})

@@ -1,0 +1,156 @@
+import { seconds } from '../lib/time.ts'
+import type { Contents, Mount, Probe } from '../record/contents.ts'
+import type { Snapshot } from '../snapshot/snapshot.ts'
+import { type VaultApi, VaultError } from '../vault/api.ts'
+import { ask, encodePath, list, oneLine, probe } from './probes.ts'
+import { type Kv, readSecrets } from './read-secrets.ts'
+import { withWayOut } from './upgrade.ts'
+
+/** A finding that says nothing about the user's servers. It counts as not checked. */
+export type Excuse = 'missing-plugin' | 'refused-policy'
+
+type Options = {
+  /** Without a token, nothing is asked but the cluster ID. */
+  readonly hasToken: boolean
+  readonly excuses?: readonly Excuse[]
+  /** For listing and reading all secrets. */
+  readonly budgetMs?: number
+}
+
+/** A mount as the server lists it. `url`: its path with the namespace, encoded. */
+type Listed = Readonly<Record<'id' | 'namespace' | 'path' | 'type' | 'url', string>> & {
+  readonly hasVersions: boolean
+}
+
+/** Every server or namespace has these. */
+const BUILT_IN = /^(ns_)?(system|identity|cubbyhole|token|agent.registry)$/
+
+/**
+ * Reads a restored server in all namespaces: reads the secrets, uses each other mount once, and lets
+ * it parse the policies. What the token may not see has only the numbers of the snapshot file.
+ * @throws {RequestFailed} when the server does not respond
+ */
+export async function readContents(
+  api: VaultApi,
+  snapshot: Pick<Snapshot, 'mounts' | 'policies' | 'plugins'>,
+  { hasToken, excuses = [], budgetMs = seconds(60) }: Options,
+): Promise<Contents> {
+  const status = await api.call<{ cluster_id: string }>('GET', 'sys/seal-status')
+  const namespaces = hasToken ? await listNamespaces(api) : []
+  const tables = []
+  for (const namespace of namespaces) tables.push(await listMounts(api, namespace))
+  const listed = tables.flatMap(({ mounts }) => mounts)
+  const inFile = new Map(snapshot.mounts.map((mount) => [mount.id, mount]))
+  const describe = ({ id, namespace, path, type }: Listed) => {
+    return { id, namespace, path, type, entries: inFile.get(id)?.entries ?? 0 }
+  }
+
+  const isKv = ({ type }: Listed) => type === 'kv' || type === 'generic'
+  const stores = listed.filter(isKv)
+  const kvOf = ({ id, url, hasVersions }: Listed): Kv => {
+    return { url, hasVersions, stored: inFile.get(id)?.[hasVersions ? 'secrets' : 'entries'] ?? 0 }
+  }
+  const { results, isSample } = await readSecrets(api, stores.map(kvOf), budgetMs)
+  const mounts: Mount[] = stores.map((mount, i) => ({ ...describe(mount), ...results[i] }))
+
+  for (const mount of listed.filter((each) => !isKv(each) && !BUILT_IN.test(each.type))) {
+    const { url, path, type } = mount
+    const found = await probe(api, url, path.startsWith('auth/') ? `auth/${type}` : type)
+    const isExcused = excuses.includes('missing-plugin') || snapshot.plugins.includes(type)
+    const missing: Probe = {
+      outcome: isExcused ? 'unchecked' : 'failed',
+      text: `this server has no plugin "${type}"`,
+    }
+    mounts.push({ ...describe(mount), probe: found === 'missing' ? missing : found })
+  }
+
+  const seen = new Set(listed.map(({ id }) => id))
+  const policies = await parsePolicies(api, namespaces, snapshot.policies)
+  return {
+    clusterId: status.cluster_id,
+    access: !hasToken ? 'none' : tables[0]?.isComplete ? 'mounts' : 'limited',
+    mounts: [...mounts, ...snapshot.mounts.filter(({ id }) => !seen.has(id)).map(unseen)],
+    isSample,
+    policies: excuses.includes('refused-policy') ? { ...policies, refused: [] } : policies,
+  }
+}
+
+/** The file shows which entries are secrets only for KV version 2. */
+function unseen({ id, entries, secrets: stored }: Snapshot['mounts'][number]): Mount {
+  const secrets = { stored, returned: 0, deleted: 0, destroyed: 0, unreadable: 0, denied: 0 }
+  return { id, entries, ...(stored > 0 && { secrets }) }
+}
+
+/** `''`, `team/`, `team/app/`. A server without namespaces refuses the request. */
+async function listNamespaces(api: VaultApi): Promise<readonly string[]> {
+  const namespaces = ['']
+  for (const parent of namespaces) {
+    const children = (await list(api, `${parent}sys/namespaces`).catch(ifRefused)) ?? []
+    namespaces.push(...children.map((child) => `${parent}${child}`))
+  }
+  return namespaces
+}
+
+async function listMounts(api: VaultApi, namespace: string) {
+  type Table = Record<string, { uuid: string; type: string; options: { version?: string } | null }>
+  const get = <T>(path: string) => ask<T>(api, `${namespace}sys/${path}`).catch(ifRefused)
+  const [engines, methods] = [await get<Table>('mounts'), await get<Table>('auth')]
+  const isComplete = engines !== undefined && methods !== undefined
+  // Any token may ask for the mounts on which it has some capability.
+  const own = isComplete
+    ? undefined
+    : await get<{ secret: Table; auth: Table }>('internal/ui/mounts')
+  const mountsOf = (prefix: string, table: Table = {}) =>
+    Object.entries(table).map(([name, { uuid: id, type, options }]): Listed => {
+      const path = `${prefix}${name}`
+      const url = `${namespace}${encodePath(path)}`
+      return { id, namespace, path, type, url, hasVersions: options?.version === '2' }
+    })
+  const mounts = [
+    ...mountsOf('', engines ?? own?.secret),
+    ...mountsOf('auth/', methods ?? own?.auth),
+  ]
+  return { mounts, isComplete }
+}
+
+/**
+ * A server parses a policy when it is read. If it cannot, it refuses every request of a token that has
+ * this policy. A root token has none, so nothing else shows it.
+ * @param ofRoot the policies of the root namespace, from the snapshot file
+ */
+async function parsePolicies(
+  api: VaultApi,
+  namespaces: readonly string[],
+  ofRoot: readonly string[],
+): Promise<Contents['policies']> {
+  const policies = {
+    stored: ofRoot.length,
+    parsed: 0,
+    refused: [] as { name: string; why: string }[],
+  }
+  for (const namespace of namespaces) {
+    const folder = `${namespace}sys/policies/acl`
+    const names = namespace ? await list(api, folder).catch(ifRefused) : ofRoot.map(encodePath)
+    for (const name of names?.filter((each) => each !== 'root') ?? []) {
+      if (namespace) policies.stored++
+      try {
+        await ask(api, `${folder}/${name}`)
+        policies.parsed++
+      } catch (error) {
+        if (!(error instanceof VaultError)) throw error
+        if (error.status === 403 || error.status === 404) continue
+        policies.refused.push({
+          name: decodeURIComponent(namespace + name),
+          why: withWayOut(oneLine(error)),
+        })
+      }
+    }
+  }
+  return policies
+}
+
+/** What the server does not show stays unseen, and counts as not checked. */
+function ifRefused(error: unknown): undefined {
+  if (!(error instanceof VaultError)) throw error
+  return undefined
+}

@@ -1,0 +1,99 @@
+import { closeSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect, onTestFinished, test } from 'vitest'
+import { ask } from '../backup/probes.ts'
+import type { Secret } from '../lib/secret.ts'
+import { saveWithBallast } from '../test-support/ballast.ts'
+import { callDrill } from '../test-support/call-drill.ts'
+import { type OneServer, startOneServer } from '../test-support/one-server.ts'
+
+type Backup = { readonly path: string; readonly share: Secret; readonly token?: string | undefined }
+
+function newPath(): string {
+  const folder = mkdtempSync(join(tmpdir(), 'contents-'))
+  onTestFinished(() => rmSync(folder, { recursive: true }))
+  return join(folder, 'vault.snap')
+}
+
+const names = Array.from({ length: 42 }, (_, i) => `s${i}`)
+
+/** A backup of a Vault with 42 secrets. `plant` changes it, and may return the token for the test. */
+async function save(
+  plant: (server: OneServer) => Promise<string | undefined>,
+  options: Parameters<typeof startOneServer>[0] = {},
+): Promise<Backup> {
+  await using server = await startOneServer({ ...options, keyShares: { shares: 1, threshold: 1 } })
+  await server.enableKv2('secret')
+  for (const name of names) await ask(server.api, `secret/data/${name}`, { data: { name } })
+  const token = await plant(server)
+  const path = newPath()
+  await server.save(path)
+  return { path, share: server.shares[0] as Secret, token }
+}
+
+function testSnapshot({ path, share, token }: Backup, ...options: readonly string[]) {
+  const open = (name: string, text: string) => {
+    writeFileSync(`${path}.${name}`, text)
+    const descriptor = openSync(`${path}.${name}`, 'r')
+    onTestFinished(() => closeSync(descriptor))
+    return [`--${name}-fd`, String(descriptor)]
+  }
+  const keys = [...open('shares', share.reveal()), ...(token ? open('token', token) : [])]
+  return callDrill(['snapshot', 'test', path, ...keys, '--out', `${path}.out`, ...options])
+}
+
+test('a backup whose values are all destroyed fails', async () => {
+  const backup = await save(async ({ api }) => {
+    for (const name of names) await ask(api, `secret/destroy/${name}`, { versions: [1] })
+  })
+  const { stdout, status } = await testSnapshot(backup)
+  expect(stdout).toContain('In secret/, 42 of 42 secrets have no value (42 destroyed')
+  expect(status).toBe(1)
+})
+
+test('a backup of Vault with the engine aws fails on OpenBao', async () => {
+  const backup = await save(({ api }) => ask(api, 'sys/mounts/aws', { type: 'aws' }), {
+    version: '1.21.4',
+  })
+  const { stdout, status } = await testSnapshot(backup, '--product', 'openbao')
+  expect(stdout).toContain('aws/ cannot be used: this server has no plugin "aws"')
+  expect(status).toBe(1)
+})
+
+test('a token that may read nothing passes, and the headline and the report say so', async () => {
+  const backup = await save(async ({ api }) => {
+    const body = { policies: ['default'] }
+    type Created = { auth: { client_token: string } }
+    return (await api.call<Created>('POST', 'auth/token/create', { body })).auth.client_token
+  })
+  const { stdout, status } = await testSnapshot(backup)
+  expect(stdout).toMatch(/^PASSED .*; 42 of 42 secrets not read/m)
+  const report = readFileSync(/^report (.*)/m.exec(stdout)?.[1] ?? '', 'utf8')
+  expect(report).toContain('Passed (42 of 42 secrets not read')
+  expect(status).toBe(0)
+})
+
+test('an upgrade from a release that is not available fails for a refused policy', async () => {
+  const backup = await save(
+    async ({ api }) => {
+      const policy = 'path "a" {\n  capabilities = ["read"]\n  capabilities = ["list"]\n}'
+      await ask(api, 'sys/policies/acl/trading', { policy })
+      const value = JSON.stringify({ Version: '1.21.99', TimestampInstalled: new Date() })
+      await ask(api, 'sys/raw/core/versions/1.21.99', { value })
+    },
+    { version: '1.21.4', env: { VAULT_ALLOW_PENDING_REMOVAL_DUPLICATE_HCL_ATTRIBUTES: 'true' } },
+  )
+  const { stdout, status } = await testSnapshot(backup, '--upgrade-to', '2.0.1', '--offline')
+  expect(stdout).toContain('vault 1.21.99 is not available here')
+  expect(stdout).toMatch(/^FAILED .*; your configuration not checked\n.*policy trading is refused/m)
+  expect(status).toBe(1)
+})
+
+test('a backup with 200,000 secrets in one folder passes', async () => {
+  const path = newPath()
+  const { share } = await saveWithBallast(path, { secrets: 200_000 })
+  const { stdout, status } = await testSnapshot({ path, share })
+  expect(stdout).toMatch(/✓ its secrets can be read: [\d,]+ of 200,000 values returned/)
+  expect(status).toBe(0)
+})

@@ -1,0 +1,115 @@
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterAll, expect, test } from 'vitest'
+import { describeVerdict } from '../commands/print-verdict.ts'
+import { readReview } from '../evidence/review.ts'
+import { isEvidenceFor, STANDARDS } from '../evidence/standards.ts'
+import type { Contents, Mount, SecretCounts } from '../record/contents.ts'
+import { overviewOf } from '../report/overview.ts'
+import { readRun } from '../report/read-run.ts'
+import { checkRecord } from '../test-support/check-record.ts'
+import { writeRun } from '../test-support/write-run.ts'
+import { judgeRun } from './judge.ts'
+
+const home = mkdtempSync(join(tmpdir(), 'contents-'))
+afterAll(() => rmSync(home, { recursive: true }))
+
+const NONE = { returned: 0, deleted: 0, destroyed: 0, unreadable: 0, denied: 0 }
+const kv = (stored: number, counts: Partial<SecretCounts>, path = 'secret/'): Mount => {
+  return { id: path, path, entries: 0, secrets: { stored, listed: stored, ...NONE, ...counts } }
+}
+const unseen: Mount = { id: 'a', entries: 0, secrets: { stored: 40, ...NONE } }
+const good = kv(100, { returned: 100 }, 'good/')
+
+function recordOf(...all: readonly Partial<Contents>[]) {
+  const policies = { stored: 2, parsed: 2, refused: [] }
+  const usual = {
+    clusterId: 'a',
+    access: 'mounts',
+    mounts: [good],
+    isSample: false,
+    policies,
+  } as const
+  const backup = { name: 'a.snap', sha256: 'ab', peers: [], policies: [], skipped: [], by: 'ada' }
+  const events = all.map((contents) => ({ type: 'contents', ...usual, ...contents }) as const)
+  return checkRecord('snapshot-test', { events, plan: { backup } })
+}
+
+test.each<[string, readonly Mount[], string]>([
+  ['all values are destroyed', [kv(3, { destroyed: 3 })], '3 of 3 secrets have no value'],
+  ['most are destroyed', [kv(5, { destroyed: 3, returned: 2 })], '3 of 5 secrets have no value'],
+  ['all are soft-deleted', [kv(5, { deleted: 5 })], '(0 destroyed, 5 soft-deleted)'],
+  ['one large mount is destroyed', [good, kv(40, { destroyed: 40 })], 'In secret/, 40 of 40'],
+  [
+    'one value is unreadable',
+    [kv(9, { returned: 8, unreadable: 1 })],
+    '1 secret in secret/ cannot',
+  ],
+  ['a name is not listed', [kv(4, { listed: 3, returned: 3 })], 'lists 3 of the 4 secrets'],
+])('a snapshot test fails when %s', (_, mounts, because) => {
+  const verdict = judgeRun(recordOf({ mounts }))
+  expect(verdict).toMatchObject({ result: 'failed', because: expect.stringContaining(because) })
+})
+
+test('a sample fails when most of it is destroyed', () => {
+  const mounts = [kv(200_000, { destroyed: 900, returned: 100 })]
+  expect(judgeRun(recordOf({ mounts, isSample: true })).result).toBe('failed')
+})
+
+test('a policy that only the upgrade refuses is named with that release', () => {
+  const policies = { stored: 2, parsed: 1, refused: [{ name: 'app', why: 'twice' }] }
+  const { because } = judgeRun(recordOf({}, { upgrade: 'OpenBao 2.7.2', policies }))
+  expect(because).toBe('OpenBao 2.7.2: the policy app is refused: twice.')
+})
+
+test.each<[string, Partial<Contents>, string, boolean]>([
+  ['everything was read', {}, '', true],
+  ['most secrets are soft-deleted', { mounts: [kv(50, { deleted: 48, returned: 2 })] }, '', true],
+  ['a small mount is retired', { mounts: [good, kv(2, { destroyed: 2 })] }, '', true],
+  ['there is no secret', { mounts: [kv(0, {})] }, '', false],
+  [
+    'a sample was read',
+    { mounts: [kv(200_000, { returned: 5000 })], isSample: true },
+    '195,000 of 200,000 secrets not read (a random sample of 5,000 was read)',
+    true,
+  ],
+  [
+    'a sample was drawn from some folders',
+    { mounts: [kv(90, { returned: 50, listed: undefined })], isSample: true },
+    '40 of 90 secrets not read (a random sample of 50 was read)',
+    false,
+  ],
+  [
+    'the token may read a few',
+    { mounts: [kv(42, { destroyed: 2, denied: 40 })] },
+    '40 of 42 secrets not read',
+    false,
+  ],
+  [
+    'there is no token',
+    { access: 'none', mounts: [unseen] },
+    '40 of 40 secrets not read, and nothing else checked (no token)',
+    false,
+  ],
+  [
+    'a policy is hidden',
+    { policies: { stored: 2, parsed: 1, refused: [] } },
+    '1 of 2 policies not checked',
+    true,
+  ],
+])(
+  'a snapshot test passes, and names what it left out, when %s',
+  (_, contents, gap, isEvidence) => {
+    const record = recordOf(contents)
+    const verdict = judgeRun(record)
+    expect(verdict.notChecked?.join() ?? '').toBe(gap)
+    expect(describeVerdict('a.snap', verdict)[0]).toContain(gap)
+    const run = readRun(writeRun(home, [record]))
+    expect(overviewOf(run).title).toBe(gap ? `Passed (${gap})` : 'Passed')
+    const supported = STANDARDS.filter((each) =>
+      isEvidenceFor(each, { run, review: readReview(run) }),
+    )
+    expect(supported.some(({ name }) => name === 'SOC 2, A1.3, backups')).toBe(isEvidence)
+  },
+)
