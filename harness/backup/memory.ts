@@ -13,7 +13,7 @@ const MB = 1e6
 
 /**
  * The peak memory of a snapshot test in bytes, and the part of it that is on tmpfs. The factors
- * are an upper bound of the measurements in docs/snapshots.md.
+ * are an upper bound of the measurements in memory.test.ts.
  */
 export function estimateMemory({ bytes, entries }: StateSize) {
   // The unpacked upload and the database exist at the same time. BoltDB half fills its pages.

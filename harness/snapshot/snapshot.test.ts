@@ -54,6 +54,7 @@ describe('a valid snapshot tells', () => {
     expect(facts).toEqual({
       savedAt: expect.stringMatching(/^2026-12-18T/),
       product: 'openbao',
+      size: { bytes: 23_367, entries: 60 },
       version: '2.6.2',
       seal: { type: 'shamir', shares: 5, threshold: 3, keyIds: [] },
       peers: ['vault-1', 'vault-3', 'vault-2'].map((id) => ({ id, voter: true })),
