@@ -85,7 +85,7 @@ export class CutOff extends Error {
     const fix = source
       ? `raise it in the listener at ${source}`
       : 'that is the default, so name your configuration with --vault-config'
-    super(`${setting} cuts off the upload of ${formatBytes(bytes)}: ${fix}`)
+    super(`the upload of ${formatBytes(bytes)} is cut off by ${setting}: ${fix}`)
     this.isAssumed = source === undefined
   }
 }
