@@ -1,4 +1,3 @@
-import { lookup } from 'node:dns/promises'
 import { kmsPluginOf, PROGRAMS, provideProgram } from '../cluster/programs.ts'
 import { type Container, createContainer, HOME } from '../docker/containers.ts'
 import type { Engine } from '../docker/engine.ts'
@@ -10,6 +9,7 @@ import type { Secret } from '../lib/secret.ts'
 import { until } from '../lib/until.ts'
 import { VaultApi } from '../vault/api.ts'
 import { pluginStanza } from '../vault/config.ts'
+import { type Route, startRelay } from './seal/relay.ts'
 import { collectorsIn, failuresIn } from './server-log.ts'
 import { type Limits, type Listener, limitsOf, settingsFor } from './upload.ts'
 
@@ -20,14 +20,25 @@ const PORTS = [8200, UPLOAD_PORT]
 /** Says where the KMS plugin of OpenBao is. */
 const PLUGIN = '/etc/vault.d/plugin.hcl'
 
-/** A key of a real KMS, and credentials for it. */
-export type KmsAccess = {
-  readonly keyId: string
-  readonly region: string
-  readonly endpoint: URL
-  readonly accessKeyId: string
-  readonly secretAccessKey: Secret
-  readonly sessionToken: Secret | undefined
+/** The user's auto-unseal, as the isolated server gets it. Settings and files stay on tmpfs. */
+export type SealAccess = {
+  readonly type: string
+  readonly settings: Readonly<Record<string, string>>
+  readonly files: readonly { readonly path: string; readonly content: Buffer }[]
+  /** Has no secrets. */
+  readonly env: Readonly<Record<string, string>>
+  /** All that the server may call. */
+  readonly routes: readonly Route[]
+  /** How the settings differ from the user's stanza. */
+  readonly replacements: readonly string[]
+  readonly secrets: readonly Secret[]
+  /** Otherwise the stanza may name another key than the one that sealed the snapshot. */
+  readonly isKeyOfSnapshot: boolean
+  /**
+   * Asks whether the seal can be used now, and changes nothing there.
+   * @throws {RestoreFailed} when the key is lost or disabled. Any other error means "not tested".
+   */
+  readonly check: () => Promise<void>
 }
 
 export type IsolatedServer = {
@@ -35,6 +46,8 @@ export type IsolatedServer = {
   readonly listener: Listener
   /** The version that the server reports. */
   readonly version: string
+  /** Missing under Shamir. */
+  readonly autoUnseal: SealAccess | undefined
   /** Aborted when the test is stopped, or the server exits. The reason has the end of its log. */
   readonly signal: AbortSignal
   /** What happens when it calls an address outside: `Connection refused`. */
@@ -51,7 +64,7 @@ export type IsolatedServer = {
 }
 
 /**
- * Starts one server that only this host can call, and that can call nothing but the KMS. Its disk
+ * Starts one server that only this host can call, and that can call nothing but its seal. Its disk
  * and its configuration are on tmpfs. `removeRun` removes it. When this process is killed, the
  * server exits too, and its memory is freed.
  */
@@ -59,7 +72,7 @@ export async function startIsolatedServer(
   engine: Engine,
   run: string,
   images: { readonly server: Image; readonly toolbox: Image },
-  kms: KmsAccess | undefined,
+  autoUnseal: SealAccess | undefined,
   stopped: AbortSignal,
   limits = limitsOf(),
 ): Promise<IsolatedServer> {
@@ -88,19 +101,22 @@ export async function startIsolatedServer(
   const caller = joined ?? Networks[network]?.Gateway ?? ''
   const api = new VaultApi('the isolated server', new HttpClient(await netns.endpoint(8200)))
   const listener = { http: new HttpClient(await netns.endpoint(UPLOAD_PORT)), limits }
-  const route = kms && (await routeTo(kms.endpoint, caller))
-  await netns.script(firewall(caller, route))
+  await netns.script(firewall(caller))
+  await startRelay(netns, autoUnseal?.routes ?? [])
   await netns.script('nohup python3 /audit.py >/dev/null 2>&1 &')
-  const write = ['sh', '-c', 'mkdir /memory/data && cat > /memory/server.json']
-  await netns.exec(write, { input: configuration(limits, kms, route?.url), withinMs: 15_000 })
+  await netns.script('mkdir /memory/data /memory/seal')
+  const config = { path: '/memory/server.json', content: configuration(limits, autoUnseal) }
+  for (const { path, content: input } of [config, ...(autoUnseal?.files ?? [])]) {
+    await netns.exec(['sh', '-c', 'cat > "$0"', path], { input, withinMs: 15_000 })
+  }
 
   const startServer = async (image: Image): Promise<IsolatedServer> => {
-    const plugin = kms && (await kmsPluginOf(image.name, image.version))
+    const plugin = autoUnseal?.type === 'awskms' && (await kmsPluginOf(image.name, image.version))
     const server = await createContainer(engine.docker, {
       name: `drill-${run}-server`,
       image,
       command: ['server', '-config=/memory/server.json', ...(plugin ? [`-config=${PLUGIN}`] : [])],
-      env: { TMPDIR: '/memory' }, // an uploaded snapshot is unpacked there
+      env: { ...autoUnseal?.env, TMPDIR: '/memory' }, // an uploaded snapshot is unpacked there
       labels,
       network: { of: netns.name },
       endsWith: netns.name,
@@ -111,7 +127,7 @@ export async function startIsolatedServer(
     })
     await server.start()
     const ended = new AbortController()
-    watch(server, ended).catch(() => {}) // it was removed
+    watch(server, autoUnseal, ended).catch(() => {}) // it was removed
     const signal = AbortSignal.any([stopped, ended.signal])
     const probe = () => api.call<{ version: string }>('GET', 'sys/seal-status')
     const { version } = await until('the isolated server starts', probe, {
@@ -122,6 +138,7 @@ export async function startIsolatedServer(
       api,
       listener,
       version,
+      autoUnseal,
       signal,
       callOutside: () => callOutside(netns),
       failures: async () => failuresIn(await server.logs()),
@@ -143,8 +160,18 @@ export class ServerFailed extends Error {
   override readonly name = 'ServerFailed'
 }
 
+/** After this, a server stays sealed. */
+const SEAL_REFUSES = /(?:failed to get stored keys|fetching stored unseal keys failed): (.+)/
+
 /** A server that cannot become leader retries each second, and only logs the reason. */
-async function watch(server: Container, ended: AbortController): Promise<void> {
+async function watch(
+  server: Container,
+  autoUnseal: SealAccess | undefined,
+  ended: AbortController,
+): Promise<void> {
+  // A seal that has gone is not the fault of the data or of the release.
+  const fail = async (message: string) =>
+    ended.abort((await autoUnseal?.check().catch((error) => error)) ?? new ServerFailed(message))
   const noticeEnd = async () => {
     const { StatusCode } = await server.raw.wait()
     if (StatusCode === 137) {
@@ -152,7 +179,7 @@ async function watch(server: Container, ended: AbortController): Promise<void> {
     }
     const [, why] = /shutting down core: error="(.+)"$/m.exec(await server.logs()) ?? []
     const says = why?.replaceAll('\\"', '"') ?? (await server.logs(3)).trim()
-    ended.abort(new ServerFailed(`the server has exited: ${says}`))
+    await fail(`the server has exited: ${says}`)
   }
   noticeEnd().catch(() => {}) // it was removed
   let attempts = 0
@@ -162,8 +189,10 @@ async function watch(server: Container, ended: AbortController): Promise<void> {
     }
     if (line.includes('post-unseal setup failed') && ++attempts === 3) {
       const failures = failuresIn(await server.logs())
-      return ended.abort(new ServerFailed(`it cannot become leader: ${failures.join('; ')}`))
+      return fail(`it cannot become leader: ${failures.join('; ')}`)
     }
+    const [, refusal] = SEAL_REFUSES.exec(line) ?? []
+    if (refusal) return ended.abort(new Error(`its seal does not decrypt the root key: ${refusal}`))
   }
 }
 
@@ -238,41 +267,23 @@ export async function startShell(
   return shell
 }
 
-type Route = { readonly ip: string; readonly name: string; readonly port: number; url: string }
-
-async function routeTo({ protocol, hostname, port }: URL, caller: string): Promise<Route> {
-  const { address } = await lookup(hostname, { family: 4 })
-  // What listens here, such as LocalStack, has another address for a container.
-  const isHere = address.startsWith('127.')
-  const [ip, name] = isHere ? [caller, 'kms'] : [address, hostname]
-  const number = Number(port) || (protocol === 'https:' ? 443 : 80)
-  return { ip, name, port: number, url: `${protocol}//${name}:${number}` }
-}
-
 /**
  * Refused, not dropped: a restored server calls databases to revoke expired leases.
  * @param caller the address from which this process calls the server
  */
-const firewall = (caller: string, kms: Route | undefined): string => `set -e
+const firewall = (caller: string): string => `set -e
 iptables -A INPUT -i lo -j ACCEPT
 iptables -A OUTPUT -o lo -j ACCEPT
 for port in ${PORTS.join(' ')}; do
   iptables -A INPUT -s ${caller} -p tcp --dport $port -j ACCEPT
   iptables -A OUTPUT -d ${caller} -p tcp --sport $port -j ACCEPT
 done
-${
-  kms === undefined
-    ? ''
-    : `iptables -A OUTPUT -d ${kms.ip} -p tcp --dport ${kms.port} -j ACCEPT
-iptables -A INPUT -s ${kms.ip} -p tcp --sport ${kms.port} -j ACCEPT
-echo "${kms.ip} ${kms.name}" >> /etc/hosts`
-}
 iptables -A OUTPUT -j REJECT
 iptables -P INPUT DROP
 [ ! -e /proc/net/if_inet6 ] || ip6tables -P OUTPUT DROP`
 
 /** Each product ignores the setting that lets the other one generate a root token from key shares. */
-const configuration = (limits: Limits, kms: KmsAccess | undefined, endpoint = ''): string =>
+const configuration = (limits: Limits, autoUnseal: SealAccess | undefined): string =>
   JSON.stringify({
     disable_mlock: true,
     api_addr: 'http://127.0.0.1:8200',
@@ -283,16 +294,5 @@ const configuration = (limits: Limits, kms: KmsAccess | undefined, endpoint = ''
       { address: `0.0.0.0:${UPLOAD_PORT}`, ...settingsFor(limits) },
     ].map((settings) => ({ tcp: { ...settings, tls_disable: true } })),
     enable_unauthenticated_access: ['generate-root'],
-    ...(kms && {
-      seal: {
-        awskms: {
-          kms_key_id: kms.keyId,
-          region: kms.region,
-          endpoint,
-          access_key: kms.accessKeyId,
-          secret_key: kms.secretAccessKey.reveal(),
-          ...(kms.sessionToken && { session_token: kms.sessionToken.reveal() }),
-        },
-      },
-    }),
+    ...(autoUnseal && { seal: { [autoUnseal.type]: autoUnseal.settings } }),
   })

@@ -29,7 +29,7 @@ export async function restore(
   shares: readonly Secret[],
   progress: Progress = () => {},
 ): Promise<void> {
-  const { api, version, signal } = server
+  const { api, version, autoUnseal, signal } = server
   if (compareVersions(version, needed) < 0) {
     throw new Error(`version ${needed} wrote it, and this server has only ${version}: use --image`)
   }
@@ -38,7 +38,7 @@ export async function restore(
   const initial = await initialize(api, isShamir ? 'shamir' : 'awskms', signal, seal)
   if (isShamir) await unseal(api, initial.keys.slice(0, seal.threshold))
   await waitFor('leader', server)
-  let areKeysRight = !isShamir // the server has just used the KMS key of the snapshot
+  let areKeysRight = !isShamir // the server has just used its seal
   try {
     const token = initial.rootToken
     await upload(server.listener, { path, token, isForced: isShamir, signal, progress })
@@ -65,6 +65,11 @@ export async function restore(
     await waitFor('leader', server)
   } catch (error) {
     if (signal.aborted && !(signal.reason instanceof ServerFailed)) throw signal.reason
+    await autoUnseal?.check() // its token may have expired since the start
+    if (messageOf(error).includes('could not verify hash file') && !autoUnseal?.isKeyOfSnapshot) {
+      const question = 'Does the stanza name the key that was in use when it was saved?'
+      throw new Error(`its seal does not decrypt it. ${question}`, { cause: error })
+    }
     const isOfHost = messageOf(error).includes('no space left')
     if (!areKeysRight || isOfHost || error instanceof CutOff || isBug(error)) throw error
     throw new RestoreFailed(messageOf(error), { cause: error })

@@ -29,11 +29,12 @@ import type { VaultApi } from '../vault/api.ts'
 import { compareVersions } from '../vault/products.ts'
 import { generateRootToken } from '../vault/root-token.ts'
 import type { Backup } from './find-backup.ts'
-import { type KmsAccess, startIsolatedServer, startShell } from './isolated-server.ts'
+import { type SealAccess, startIsolatedServer, startShell } from './isolated-server.ts'
 import { askForKeys, type KeySource, type Keys } from './keys.ts'
 import { checkMemory } from './memory.ts'
 import { type Excuse, readContents } from './read-contents.ts'
 import { acceptsToken, RestoreFailed, restore } from './restore.ts'
+import { accessToSeal, withoutSealSecrets } from './seal/seal.ts'
 import { checkConfig, checkNeeds, titleOf, tryUpgrade } from './upgrade.ts'
 import { CutOff, describeLimits, type Limits } from './upload.ts'
 
@@ -52,7 +53,7 @@ type SnapshotTest = {
   readonly image?: string | undefined
   /** A newer release, or its image, that is then started on the same data. */
   readonly upgradeTo?: string | undefined
-  /** Path of the servers' configuration, for the newer release. */
+  /** Path of the servers' configuration, for the seal and the newer release. */
   readonly config?: string | undefined
   /** Of the listener in that configuration. */
   readonly limits: Limits
@@ -117,7 +118,7 @@ export async function testSnapshot(
         const memory = { available: memoryFor(engine), total: engine.memoryBytes }
         events.add({ type: 'note', text: checkMemory(backup.snapshot.size, memory) })
       }
-      const access = await getAccess(test)
+      const access = await getAccess(test, step)
       secrets = access.secrets
       if (engine instanceof Error) throw engine
       await restoreAndCheck(test, file, access, engine, events, step)
@@ -203,41 +204,38 @@ function stepsIn(events: EventLog) {
   }
 }
 
-/** The keys of a backup, and access to its KMS. */
+/** The keys of a backup, and access to its seal. */
 type Access = {
   readonly seal: Seal
   readonly keys: Keys
   /** Missing under Shamir. */
-  readonly kms: KmsAccess | undefined
+  readonly autoUnseal: SealAccess | undefined
   /** All of them, and the token of the restored server. None may appear in the record. */
   readonly secrets: Secret[]
 }
 
 /** @throws when something is missing, with the way out. */
-async function getAccess({
-  backup,
-  keys: source,
-  procedure,
-  signal,
-}: SnapshotTest): Promise<Access> {
+async function getAccess(
+  { backup, config, keys: source, procedure, signal }: SnapshotTest,
+  step: ReturnType<typeof stepsIn>,
+): Promise<Access> {
   const { seal } = backup.snapshot
   if (seal === undefined) throw new Error('it does not say which keys unseal it')
-  if (seal.type !== 'shamir' && seal.type !== 'awskms') {
-    throw new Error(`it needs ${describeKeys(seal)}, and a snapshot test can use Shamir and awskms`)
+  const checkSeal = async () => {
+    const access = await accessToSeal(seal, config ? readFileSync(config, 'utf8') : '')
+    await access?.check()
+    return access
   }
+  const autoUnseal = seal.type === 'shamir' ? undefined : await step('Check its seal', checkSeal)
   const keys = await askForKeys(seal, source, procedure !== undefined, signal)
-  const kms =
-    seal.type === 'awskms'
-      ? await (await import('./user-aws.ts')).accessToKms(seal.keyIds[0] ?? '')
-      : undefined
-  const secrets = [...keys.shares, keys.token, kms?.secretAccessKey, kms?.sessionToken]
-  return { seal, keys, kms, secrets: secrets.filter((secret) => secret !== undefined) }
+  const secrets = [...keys.shares, keys.token, ...(autoUnseal?.secrets ?? [])]
+  return { seal, keys, autoUnseal, secrets: secrets.filter((secret) => secret !== undefined) }
 }
 
 async function restoreAndCheck(
   test: SnapshotTest,
   file: NonNullable<Backup['file']>,
-  { seal, keys, kms, secrets }: Access,
+  { seal, keys, autoUnseal, secrets }: Access,
   engine: Engine,
   events: EventLog,
   step: ReturnType<typeof stepsIn>,
@@ -246,16 +244,20 @@ async function restoreAndCheck(
   const { snapshot } = backup
   await sweep(engine.docker)
   const note = (text: string) => events.add({ type: 'note', text })
-  const { newer, ...images } = await chooseImages(engine, test, kms !== undefined, note)
+  if (autoUnseal?.replacements.length) {
+    note(`seal "${seal.type}": ${autoUnseal.replacements.join('; ')}`)
+  }
+  const { newer, ...images } = await chooseImages(engine, test, seal.type === 'awskms', note)
   const run = `${NAME}-${randomBytes(3).toString('hex')}`
   const container = await ownContainer(engine.docker)
   try {
     const isolated = await step('Start an isolated server', () =>
-      startIsolatedServer(engine, run, images, kms, signal, test.limits),
+      startIsolatedServer(engine, run, images, autoUnseal, signal, test.limits),
     )
     const { api, version } = isolated
     events.add({ type: 'server', node: 'isolated', version, image: images.server.id })
-    const title = `the server can reach ${kms ? 'the KMS and ' : ''}nothing else`
+    const hosts = autoUnseal?.routes.map(({ url }) => url.host).join(', ')
+    const title = `the server can reach ${hosts ? `its seal (${hosts}) and ` : ''}nothing else`
     events.check({ id: 'isolated', title }, 'Connection refused', await isolated.callOutside())
 
     const from = events.clock.now()
@@ -290,7 +292,13 @@ async function restoreAndCheck(
       image: images.server === newer ? undefined : images.server,
     }
     if (newer && config !== undefined) {
-      await checkConfig(engine, old, newer, readFileSync(config, 'utf8'), events)
+      await checkConfig(
+        engine,
+        old,
+        newer,
+        withoutSealSecrets(readFileSync(config, 'utf8')),
+        events,
+      )
     } else if (newer) await checkNeeds(engine, old, newer, seal, events)
     if (newer && newer !== images.server) {
       const title = titleOf(newer)

@@ -137,7 +137,7 @@ describe('the test is inconclusive, and does not blame the snapshot,', () => {
     [
       'under a seal that is not there',
       () => [snapshot('openbao-transit')],
-      /it needs version 1 of a transit key, .* and a snapshot test can use Shamir and awskms/,
+      /it needs version 1 of a transit key, .* gives key_name: name the configuration of your servers with --vault-config FILE/,
     ],
     ['when the folder is empty', () => [newFolder()], /there is no file in /],
     [

@@ -264,7 +264,7 @@ export function describeKeys({ type, threshold, shares, keyIds }: Seal): string 
   if (type === 'shamir') return `${threshold} of ${shares} unseal keys`
   if (type === 'awskms') return `the KMS key ${ids}`
   if (type === 'transit') {
-    return `version ${ids.replace('v', '')} of a transit key, whose name and server are in the old configuration`
+    return `version ${ids.replaceAll(/[^\s,]*v(?=\d+(,|$))/g, '')} of a transit key, whose name and server are in the old configuration`
   }
   return `the ${type} key ${ids}`
 }

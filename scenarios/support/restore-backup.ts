@@ -2,15 +2,15 @@ import { createReadStream } from 'node:fs'
 import { Readable } from 'node:stream'
 import type { Drill } from 'vault-drill'
 import { CREDENTIALS, REGION } from '../../harness/aws/aws.ts'
-import { type KmsAccess, startIsolatedServer } from '../../harness/backup/isolated-server.ts'
+import { startIsolatedServer } from '../../harness/backup/isolated-server.ts'
 import { readContents } from '../../harness/backup/read-contents.ts'
 import { restore } from '../../harness/backup/restore.ts'
+import { accessToSeal } from '../../harness/backup/seal/seal.ts'
 import type { DockerCluster } from '../../harness/cluster/docker-cluster.ts'
 import { connectEngine } from '../../harness/docker/engine.ts'
 import { removeRun } from '../../harness/docker/sweep.ts'
 import { resolveImages } from '../../harness/images/images.ts'
 import { judgeContents } from '../../harness/judge/contents.ts'
-import { Secret } from '../../harness/lib/secret.ts'
 import { listBackups } from '../../harness/run/postconditions/backups.ts'
 import { readSnapshot } from '../../harness/snapshot/snapshot.ts'
 import { inNewFolder, save, unpack } from '../../harness/snapshot/unpack.ts'
@@ -43,18 +43,16 @@ async function restoreAndRead({ docker: cluster, signal }: Drill, path: string):
   if (seal === undefined) return `it is ${snapshot.problem}`
   const engine = await connectEngine()
   const images = await resolveImages(engine, [product, 'toolbox'], { version, signal })
-  const kms: KmsAccess = {
-    keyId: seal.keyIds[0] ?? '',
+  const awskms = {
     region: REGION,
-    endpoint: new URL(awsUrl),
-    accessKeyId: CREDENTIALS.accessKeyId,
-    secretAccessKey: new Secret(CREDENTIALS.secretAccessKey),
-    sessionToken: undefined,
+    endpoint: awsUrl,
+    access_key: CREDENTIALS.accessKeyId,
+    secret_key: CREDENTIALS.secretAccessKey,
   }
   const run = `${cluster.data.run}-restore`
   try {
     const parts = { server: images[product], toolbox: images.toolbox }
-    const access = seal.type === 'shamir' ? undefined : kms
+    const access = await accessToSeal(seal, JSON.stringify({ seal: { awskms } }))
     const server = await startIsolatedServer(engine, run, parts, access, signal)
     await restore(server, path, { ...snapshot, seal }, keys)
     const api = server.api.withToken(rootToken)

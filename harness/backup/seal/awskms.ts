@@ -1,0 +1,107 @@
+import { DescribeKeyCommand, type KeyMetadata, KMSClient } from '@aws-sdk/client-kms'
+import { messageOf } from '../../lib/until.ts'
+import type { Seal } from '../../snapshot/snapshot.ts'
+import { RestoreFailed } from '../restore.ts'
+import { advice, settings } from '../user-aws.ts'
+import { routeTo } from './relay.ts'
+import type { Connection, Stanza } from './stanza.ts'
+
+/** With these, the server would look for credentials in its own files, or call STS. */
+const OF_HOST = /^(role_|web_identity_|shared_creds_)/
+
+/**
+ * The seal is a key of AWS KMS. What the stanza leaves open is found as the `aws` command finds it.
+ * @throws {RestoreFailed} when the key of the snapshot is disabled, pending deletion, or deleted
+ */
+export async function connectKms(stanza: Stanza, { keyIds }: Seal): Promise<Connection> {
+  const [named = ''] = keyIds
+  stanza.fill('region', /^arn:[^:]+:kms:([^:]+)/.exec(named)?.[1], 'the snapshot')
+  // A replica of a multi-Region key decrypts as well.
+  const keyId = named.replace(/(?<=:kms:)[^:]+(?=:\d+:key\/mrk-)/, stanza.get('region'))
+  stanza.fill('kms_key_id', keyId, 'the snapshot')
+  const client = clientOf(stanza)
+  let endpoint = ''
+  // Only a call shows where the KMS is.
+  client.middlewareStack.add(
+    (next) => (args) => {
+      const { protocol, hostname, port } = args.request as URL
+      endpoint = new URL(`${protocol}//${hostname}:${port ?? ''}`).origin
+      return next(args)
+    },
+    { step: 'finalizeRequest' },
+  )
+  const check = () => checkKey(client, keyId)
+  await check()
+
+  const source = 'your AWS settings'
+  if (!stanza.get('access_key')) {
+    const { accessKeyId, secretAccessKey, sessionToken } = await client.config.credentials()
+    stanza.fill('access_key', accessKeyId, source)
+    stanza.fill('secret_key', secretAccessKey, source)
+    stanza.fill('session_token', sessionToken, source)
+  }
+  stanza.fill('region', await client.config.region(), source)
+  stanza.fill('endpoint', endpoint, source)
+  for (const name of stanza.settings.keys()) {
+    if (OF_HOST.test(name)) stanza.remove(name, 'the server can reach only the KMS')
+  }
+  return { routes: [routeTo(endpoint)], check, isKeyOfSnapshot: stanza.get('kms_key_id') === keyId }
+}
+
+function clientOf(stanza: Stanza): KMSClient {
+  const region = stanza.get('region')
+  const endpoint = stanza.get('endpoint')
+  const credentials = {
+    accessKeyId: stanza.get('access_key'),
+    secretAccessKey: stanza.get('secret_key'),
+    sessionToken: stanza.get('session_token'),
+  }
+  return new KMSClient({
+    ...settings(),
+    ...(region && { region }),
+    ...(endpoint && { endpoint: routeTo(endpoint).url.origin }),
+    ...(credentials.accessKeyId && { credentials }),
+  })
+}
+
+async function checkKey(client: KMSClient, keyId: string): Promise<void> {
+  const describe = new DescribeKeyCommand({ KeyId: keyId })
+  const { KeyMetadata: key } = await client.send(describe).catch((cause) => {
+    if (cause.name === 'NotFoundException') {
+      throw new RestoreFailed(
+        `its KMS key ${keyId} does not exist. Check the account and the region with "aws sts get-caller-identity". If the key was deleted, recovery keys cannot open this backup`,
+        { cause },
+      )
+    }
+    const command = `kms describe-key --key-id ${keyId}`
+    throw new Error(
+      `it needs the KMS key ${keyId}, which cannot be used: ${messageOf(cause)}. ${advice(command)}`,
+      { cause },
+    )
+  })
+  if (key?.KeyState === 'Enabled' || key?.KeyState === 'Updating') return
+  const finding =
+    key && findingOf(key, `--key-id ${keyId} --region ${await client.config.region()}`)
+  if (finding) throw new RestoreFailed(`its KMS key ${keyId} ${finding}`)
+  throw new Error(`it needs the KMS key ${keyId}, which is ${key?.KeyState}`)
+}
+
+/** `undefined` for a state that passes by itself, such as `Creating` or `Unavailable`. */
+function findingOf(key: KeyMetadata, options: string): string | undefined {
+  const enable = `aws kms enable-key ${options}`
+  // A key is disabled after its deletion was cancelled.
+  const cancel = `"aws kms cancel-key-deletion ${options} && ${enable}" cancels the deletion`
+  const loss = 'all backups under this key become useless'
+  switch (key.KeyState) {
+    case 'Disabled':
+      return `is disabled, so no backup under this key can be restored. "${enable}" enables it`
+    case 'PendingDeletion':
+      return `is pending deletion: on ${key.DeletionDate?.toISOString().slice(0, 10)} (UTC), ${loss}. ${cancel}`
+    case 'PendingReplicaDeletion':
+      return `is pending deletion: ${key.PendingDeletionWindowInDays} days after its last replica is deleted, ${loss}. ${cancel}`
+    case 'PendingImport':
+      return `has no key material. Import the same material again with "aws kms import-key-material"`
+    default:
+      return undefined
+  }
+}

@@ -1,0 +1,117 @@
+import { readFileSync } from 'node:fs'
+import { isBlock, readHcl, type Setting, textOf, type Value } from '../../lib/hcl.ts'
+import { messageOf } from '../../lib/until.ts'
+import { isTrue } from '../../vault/user-config.ts'
+import type { Route } from './relay.ts'
+
+/** On the tmpfs of the isolated server: the files that its seal reads. */
+const FOLDER = '/memory/seal'
+
+/** The settings of one `seal` stanza, and each change that the isolated server needs. */
+export class Stanza {
+  readonly type: string
+  readonly settings = new Map<string, string>()
+  /** Copies of the user's files, by their path on the server. */
+  readonly files = new Map<string, Buffer>()
+  /** For the record. They name settings and reasons, never values. */
+  readonly replacements: string[] = []
+
+  /**
+   * Takes the stanza of this type. It is empty where the configuration has none.
+   * @param config the text of a server configuration
+   */
+  constructor(type: string, config: string) {
+    this.type = type
+    const all = sealsIn(config).filter(({ name }) => name === type)
+    // During a seal migration, the old seal is still there as a disabled one.
+    const isEnabled = ({ value }: Setting) =>
+      !settingsOf(value).some((each) => each.name === 'disabled' && isTrue(plain(each.value)))
+    const chosen = all.find(isEnabled) ?? all[0]
+    for (const { name, value } of chosen ? settingsOf(chosen.value) : []) {
+      this.settings.set(name, plain(value))
+    }
+    if (isTrue(this.settings.get('disabled')))
+      this.remove('disabled', 'the snapshot needs this seal')
+  }
+
+  /** A value, or the text of its `file://`. Empty where it is not set. */
+  get(name: string): string {
+    const value = this.settings.get(name) ?? ''
+    return value.startsWith('file://') ? String(this.fileOf(name)).trim() : value
+  }
+
+  /** The content of the file that a setting names, after `copyFile`. */
+  fileOf(name: string): Buffer | undefined {
+    return this.files.get(this.settings.get(name)?.replace(/^file:\/\//, '') ?? '')
+  }
+
+  /** @param how ends the sentence that begins with the name of the setting */
+  set(name: string, value: string, how: string): void {
+    if (this.settings.get(name) === value) return
+    this.settings.set(name, value)
+    this.replacements.push(`${name} ${how}`)
+  }
+
+  /** Sets what the stanza leaves open. */
+  fill(name: string, value: string | undefined, source: string): void {
+    if (value && !this.settings.get(name)) this.set(name, value, `comes from ${source}`)
+  }
+
+  remove(name: string, why: string): void {
+    if (this.settings.delete(name)) this.replacements.push(`${name} is left out: ${why}`)
+  }
+
+  /** Points a setting at a copy of its file. @throws when this host cannot read it */
+  copyFile(name: string): void {
+    const [, scheme = '', path = ''] =
+      /^(file:\/\/)?(.*)$/s.exec(this.settings.get(name) ?? '') ?? []
+    const copy = this.addFile(name, this.read(name, path))
+    this.set(name, `${scheme}${copy}`, 'names a copy in memory')
+  }
+
+  /** Returns the path of the file on the server. */
+  addFile(name: string, content: Buffer): string {
+    const path = `${FOLDER}/${name}`
+    this.files.set(path, content)
+    return path
+  }
+
+  /** Reads the file of a setting. @throws with the way out */
+  read(name: string, path: string): Buffer {
+    try {
+      return readFileSync(path)
+    } catch (cause) {
+      // A value that is no path may be the secret itself.
+      const why = /^[\w./~ -]+$/.test(path) ? messageOf(cause) : 'it is not a path'
+      throw new Error(
+        `${name} of the seal "${this.type}" cannot be read: ${why}. Copy the file from a server, or run the test there`,
+      )
+    }
+  }
+}
+
+/** The `seal` stanzas of a configuration. The name of each is its type. */
+export const sealsIn = (config: string): readonly Setting[] =>
+  readHcl(config)
+    .filter(({ name }) => name === 'seal')
+    .flatMap(({ value }) => settingsOf(value))
+
+const settingsOf = (value: Value): readonly Setting[] => (isBlock(value) ? value.settings : [])
+
+/** Servers read each setting of a seal as a string. */
+function plain(value: Value): string {
+  if (typeof value !== 'string') return isBlock(value) ? '' : value.map(plain).join(',')
+  return /^<<.*\n([\s\S]*\n).*$/.exec(value)?.[1] ?? textOf(value)
+}
+
+/** What a type of seal adds to its stanza. */
+export type Connection = {
+  /** All that the server may call. */
+  readonly routes: readonly Route[]
+  /** Asks the seal for the key, and changes nothing there. @throws as `SealAccess.check` */
+  readonly check?: () => Promise<void>
+  /** The server encrypts with the very key that the snapshot names. */
+  readonly isKeyOfSnapshot?: boolean
+  /** For the server's environment, which Docker writes to disk: no secrets. */
+  readonly env?: Readonly<Record<string, string>>
+}
