@@ -10,6 +10,7 @@ const SLOW = [
   'cluster/monitoring',
   'commands/old-disk',
   'commands/gameday',
+  'commands/snapshot-rpo',
   'commands/snapshot-test',
   'commands/snapshot-test-contents',
   'commands/sandbox',

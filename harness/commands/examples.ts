@@ -33,6 +33,7 @@ const EXAMPLES: Readonly<Record<string, readonly Example[]>> = {
   ],
   snapshot: [
     ['snapshot test', 'restore the latest snapshot'],
+    ['snapshot rpo', 'age, gaps, copy and retention of your backups'],
     ['snapshot inspect vault.snap', 'needs no server and no keys'],
   ],
   'snapshot test': [
@@ -40,6 +41,11 @@ const EXAMPLES: Readonly<Record<string, readonly Example[]>> = {
     ['snapshot test s3://my-backups/', 'KMS auto-unseal, with your AWS credentials'],
     ['snapshot test vault.snap --shares-fd 0 < keys.json'],
     ['snapshot test --upgrade-to 2.0.1', 'can the next version use the data?'],
+  ],
+  'snapshot rpo': [
+    ['snapshot rpo', 'backups.location of the project, the last 7 days'],
+    ['snapshot rpo s3://my-backups/ --period 90d'],
+    ['snapshot rpo --metrics rpo.prom', 'each hour'],
   ],
   'snapshot inspect': [
     ['snapshot inspect vault.snap', 'version, seal, peers, policies and mounts'],

@@ -135,7 +135,7 @@ async function run(named: string | undefined, options: Options): Promise<void> {
 }
 
 /** @throws {WrongInput} for the default and the example project: those buckets may be a stranger's */
-function locationOf(project: Project): string {
+export function locationOf(project: Project): string {
   const { location } = project.backups
   const place = project.placeOf(['backups', 'location'])
   if (isExample(project)) {

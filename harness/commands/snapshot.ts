@@ -15,12 +15,16 @@ import {
   PLACE,
 } from './location-options.ts'
 import { print, printJson } from './print.ts'
+import { snapshotRpoCommand } from './snapshot-rpo.ts'
 import { snapshotTestCommand } from './snapshot-test.ts'
 
 export const snapshotCommand = (): Command =>
   new Command('snapshot')
-    .description('restore your Raft snapshots in an isolated server, or inspect them')
+    .description(
+      'restore your Raft snapshots in an isolated server, measure their RPO, or inspect them',
+    )
     .addCommand(snapshotTestCommand())
+    .addCommand(snapshotRpoCommand())
     .addCommand(
       new Command('inspect')
         .description('check that snapshots are valid, and show their contents; needs no keys')

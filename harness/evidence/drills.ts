@@ -1,7 +1,7 @@
 import { isSigned } from '../record/signature.ts'
 import { runFoldersIn } from '../report/history.ts'
 import { overviewOf } from '../report/overview.ts'
-import type { ScenarioRun } from '../report/read-run.ts'
+import { isMeasurement, type ScenarioRun } from '../report/read-run.ts'
 import { type OpenAction, openCorrectiveActions } from './corrective-actions.ts'
 import { type Drill, isInvalid, verifyRun } from './verify.ts'
 
@@ -72,7 +72,9 @@ export function standingOf(
     const asked = file.asked.filter((each) => each === name)
     return problems.length === 0 && passed.length === asked.length
   }
-  const relevant = drills.filter(isAbout)
+  const relevant = drills.filter(
+    (drill) => isAbout(drill) && (name !== undefined || !isMeasurement(drill)),
+  )
   const last = relevant.findLastIndex(
     (drill) =>
       counts(drill) && isGood(drill) && drill.run.scenarios.filter(isWanted).every(isEvidence),

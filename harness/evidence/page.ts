@@ -6,7 +6,7 @@ import { count } from '../lib/count.ts'
 import { formatMs } from '../lib/time.ts'
 import type { RunFile } from '../record/run-file.ts'
 import { manualStepsOf } from '../report/overview.ts'
-import type { Run, ScenarioRun } from '../report/read-run.ts'
+import { measureOf, type Run, type ScenarioRun } from '../report/read-run.ts'
 import {
   describeSubstitution,
   substitutionsIn,
@@ -114,6 +114,7 @@ export function answersOf(
   return [
     ['How long did recovery take (RTO)?', outageOf(scenarios)],
     ['How much data was lost (RPO)?', lossOf(scenarios)],
+    ...measuredRpoOf(scenarios),
     [
       'Which procedures of our runbook were run?',
       [...new Set(procedures)].join(', ') ||
@@ -141,6 +142,21 @@ export function answersOf(
       'Any change to a signed drill is detected: "./drill evidence verify" derives each result again from the raw files. But the holder of an allowed key could sign an invented drill. That is harder when CI runs it.',
     ],
   ]
+}
+
+/** For each location that `snapshot rpo` has measured: how often it passed, and its longest gap. */
+function measuredRpoOf(scenarios: readonly ScenarioRun[]): readonly Answer[] {
+  const measured = scenarios.filter(({ plan }) => plan.location !== undefined)
+  return [...Map.groupBy(measured, ({ plan }) => plan.location)].map(([location, all]) => {
+    const passed = all.filter(({ entry }) => entry.result === 'passed').length
+    const [gap] = all
+      .flatMap((each) => measureOf(each, 'gap') ?? [])
+      .sort((a, b) => (b.value ?? 0) - (a.value ?? 0))
+    return [
+      'What is the RPO of the real backups?',
+      `${location}: ${passed} of ${count(all.length, 'measurement')} passed. Longest gap: ${gap && describeMeasurement(gap)}, target ${gap?.target}.`,
+    ]
+  })
 }
 
 /**

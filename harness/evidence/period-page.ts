@@ -3,7 +3,7 @@ import { codeVersion } from '../lib/code-version.ts'
 import { count } from '../lib/count.ts'
 import { hashOfList, nameOfPerson } from '../record/signature.ts'
 import { manualStepsOf, overviewOf, serversOf } from '../report/overview.ts'
-import type { Run } from '../report/read-run.ts'
+import { isMeasurement, type Run } from '../report/read-run.ts'
 import { openCorrectiveActions } from './corrective-actions.ts'
 import { type Coverage, type CoverageRow, datesOf, lastResultsOf } from './coverage.ts'
 import { counts, hasPassed } from './drills.ts'
@@ -52,13 +52,13 @@ export function periodPage(
   { coverage, folder, signers }: Options,
 ): { readonly html: string; readonly isGood: boolean; readonly summary: string } {
   const audit = auditOf(all, period, coverage)
-  const { drills, open, unsigned, unsignedBad } = audit
+  const { drills, measurements, open, unsigned, unsignedBad } = audit
   const { title, findings, isGood } = headlineOf(audit)
   const when = `${dayOf(period.since)} to ${dayOf(period.until)}`
   const link: Link = ({ run }) =>
     `[${titleOf(run)}](${encodeURI(relative(folder, run.folder))}/evidence.html)`
   const answers = [
-    ...answersOf(drills, open),
+    ...answersOf([...drills, ...measurements], open),
     ['Who approved?', statedIn(drills, 'approver') || 'No approver is named.'] as const,
     ...datesOf(coverage.project).map(([what, day]) => {
       return [what, `${dayOf(day)}, according to the project file.`] as const
@@ -79,6 +79,8 @@ ${coverageTable('Objective', audit.objectives)}
 ## Drills
 
 ${drillTable(drills, link)}
+
+${measurements.length === 0 ? '' : `## Measured RPO\n\n${measurementTable(measurements, link)}`}
 
 ${unsigned.length > 0 ? `Unsigned runs do not count: ${unsigned.length}.` : ''}${unsignedBad.length > 0 ? ' These did not pass:' : ''}
 
@@ -111,7 +113,8 @@ type Link = (drill: Drill) => string
 function auditOf(all: readonly Drill[], period: Period, coverage: Coverage) {
   // The date of an invalid run may be forged too.
   const inPeriod = all.filter((drill) => isInvalid(drill) || isIn(period, drill.run.file.started))
-  const drills = inPeriod.filter(counts)
+  const signed = inPeriod.filter(counts)
+  const drills = signed.filter((drill) => !isMeasurement(drill))
   const unsigned = inPeriod.filter(({ isSigned }) => !isSigned)
   const before = all.filter((drill) => counts(drill) && drill.run.file.started < period.since)
   const conclusive = drills.filter((drill) => conclusiveIn(drill).length > 0)
@@ -120,10 +123,11 @@ function auditOf(all: readonly Drill[], period: Period, coverage: Coverage) {
   }
   return {
     drills,
+    measurements: signed.filter(isMeasurement),
     unsigned,
     unsignedBad: unsigned.filter((drill) => !hasPassed(drill)),
     rejected: inPeriod.filter(({ run }) => run.problems.length > 0),
-    open: openCorrectiveActions([...before, ...drills]),
+    open: openCorrectiveActions([...before, ...signed]),
     months: emptyMonths(period, conclusive),
     objectives: coverage.objectives.map(withResults),
     requirements: coverage.requirements.map(withResults),
@@ -131,7 +135,8 @@ function auditOf(all: readonly Drill[], period: Period, coverage: Coverage) {
 }
 
 function headlineOf({ drills, months, open, unsignedBad, rejected, ...rows }: Audit) {
-  const { objectives, requirements } = rows
+  const { objectives, requirements, measurements } = rows
+  const badMeasurements = measurements.filter((each) => !hasPassed(each)).length
   const passed = drills.filter(hasPassed)
   const drilled = objectives.filter(({ results }) =>
     results.some(({ result }) => result === 'passed' || result === 'failed'),
@@ -147,6 +152,7 @@ function headlineOf({ drills, months, open, unsignedBad, rejected, ...rows }: Au
       `${count(open.length, 'corrective action')} ${open.length === 1 ? 'is' : 'are'} open.`,
     looser.size > 0 &&
       `Passed only against a looser limit than the project's: ${[...looser].join(', ')}.`,
+    badMeasurements > 0 && `${count(badMeasurements, 'RPO measurement')} did not pass.`,
     unsignedBad.length > 0 && `${count(unsignedBad.length, 'unsigned run')} did not pass.`,
     ...rejected.map(({ run }) => `${run.file.id} does not count: ${run.problems[0]?.text}.`),
   ].filter((problem) => problem !== false)
@@ -199,6 +205,22 @@ const drillTable = (drills: readonly Drill[], link: Link): string =>
         steps.length === 0 ? 'none' : `${done} of ${steps.length} done`,
         text(nameOfPerson(drill.review.operator)),
         text(nameOfPerson(drill.review.approver) || 'none'),
+        `<code>${hashOfList(drill.run.folder).slice(0, 10)}…</code>`,
+      ]
+    }),
+  )
+
+const measurementTable = (measurements: readonly Drill[], link: Link): string =>
+  table(
+    ['Date', 'Record', 'Location', 'Result', 'Finding', 'SHA-256'],
+    measurements.map((drill) => {
+      const { result, title, sentence } = overviewOf(drill.run)
+      return [
+        dayOf(drill.run.file.started),
+        link(drill),
+        text(drill.run.scenarios[0]?.plan.location ?? ''),
+        `<span class="${result}">${title}</span>`,
+        text(sentence),
         `<code>${hashOfList(drill.run.folder).slice(0, 10)}…</code>`,
       ]
     }),

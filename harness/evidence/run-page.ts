@@ -3,7 +3,7 @@ import { formatMs } from '../lib/time.ts'
 import type { RunFile } from '../record/run-file.ts'
 import { backupFacts } from '../report/backup-facts.ts'
 import { manualStepsOf, overviewOf } from '../report/overview.ts'
-import type { Run } from '../report/read-run.ts'
+import { isMeasurement, type Run } from '../report/read-run.ts'
 import { REPLACEMENT_COLUMNS, replacementRows } from '../report/replacements.ts'
 import { openCorrectiveActions } from './corrective-actions.ts'
 import {
@@ -57,7 +57,7 @@ ${describeReplacements(run)}
 
 ${review.actions.length === 0 ? 'None.' : actionTable(review.actions)}
 
-${facts.length > 0 ? readBundled('snapshot-test.md') : `## Manual steps\n\n${describeSteps(run)}\n\n${readBundled('drill.md')}`}
+${describeLimits(run)}
 
 ## Evidence for standards and regulations
 
@@ -79,6 +79,16 @@ It is no evidence for ${text(others.map(({ name }) => name).join('; '))}.
 This page: ${describeCode(writer)}.</small>
 `,
   )
+}
+
+/** What this kind of run does not show. */
+function describeLimits(run: Run): string {
+  if (isMeasurement({ run })) {
+    const read = run.scenarios.flatMap(({ verdict }) => verdict.limitations).join(' ')
+    return `## Location\n\n${text(read)}\n\n${readBundled('snapshot-rpo.md')}`
+  }
+  if (run.scenarios.some(({ plan }) => plan.backup)) return readBundled('snapshot-test.md')
+  return `## Manual steps\n\n${describeSteps(run)}\n\n${readBundled('drill.md')}`
 }
 
 const resultsOf = ({ scenarios }: Run): readonly (readonly string[])[] =>

@@ -103,9 +103,12 @@ function factNamed(name: string, standard: string): Fact {
   throw new WrongInput(`standards.md, ${standard}: "${name}" is not one of ${known}`)
 }
 
-/** The scenarios that passed or failed. An error or an inconclusive result is no evidence. */
+/** The scenarios that passed or failed. An error, an inconclusive result or a listing is no drill. */
 export const conclusiveIn = ({ run }: Reviewed): readonly ScenarioRun[] =>
-  run.scenarios.filter(({ entry: { result } }) => result === 'passed' || result === 'failed')
+  run.scenarios.filter(
+    ({ entry: { result }, plan }) =>
+      plan.location === undefined && (result === 'passed' || result === 'failed'),
+  )
 
 /** Whether one scenario shows all facts. That another one has passed shows nothing about it. */
 export const isEvidenceFor = ({ needs }: Standard, drill: Reviewed): boolean =>

@@ -11,6 +11,9 @@ export function describeObjective(objective: Objective): Description {
     const limit = objective.atMost
     return { label, target: `${Number((100 * limit).toPrecision(6))} %`, limit }
   }
+  if (objective.kind === 'location' && objective.measure !== 'files') {
+    return { label, target: formatMs(objective.limitMs), limit: objective.limitMs }
+  }
   if (objective.kind === 'no-outage' && objective.ignoreBelowMs > 0) {
     return { label, target: formatMs(objective.ignoreBelowMs) }
   }
@@ -21,6 +24,14 @@ export function describeObjective(objective: Objective): Description {
 /** `RTO (target 30 min)`, for use in a sentence. */
 export const nameOfObjective = ({ label, target }: Description): string =>
   target === undefined ? label : `${label} (target ${target})`
+
+const MEASURES = {
+  files: 'Backup files',
+  age: 'Newest snapshot',
+  gap: 'Longest gap',
+  'copy-lag': 'Copy lag',
+  retention: 'Retention',
+}
 
 function labelOf(objective: Objective): string {
   switch (objective.kind) {
@@ -52,6 +63,8 @@ function labelOf(objective: Objective): string {
       return 'False alerts'
     case 'restore':
       return 'Restore'
+    case 'location':
+      return MEASURES[objective.measure]
   }
 }
 

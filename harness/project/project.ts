@@ -102,6 +102,7 @@ function readProject(file: string): Project {
     backups: {
       ...backups,
       location: isUrl(backups.location) ? backups.location : locate(backups.location),
+      ...(backups.copy && !isUrl(backups.copy) && { copy: locate(backups.copy) }),
     },
     runbook: { ...runbook, folder: folder && existing(folder, ['runbook', 'folder'], 'folder') },
     alerts: alerts && { ...alerts, rules: existing(alerts.rules, ['alerts', 'rules'], 'file') },

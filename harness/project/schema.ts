@@ -371,6 +371,15 @@ export const ProjectFile = z.strictObject({
       every: Duration.optional().describe(
         'The time between two backups. A disaster can come just before the next one, so a drill adds it to the RPO, and labels the sum "assumed". Without it, the RPO of a drill is inconclusive.',
       ),
+      copy: Location.optional().describe(
+        'Where the snapshots are replicated to, such as a bucket in the second region. `snapshot rpo` measures its lag.',
+      ),
+      'copy-lag': Duration.optional().describe(
+        'How long a snapshot may take to reach the copy. Default: the RPO.',
+      ),
+      retention: Duration.optional().describe(
+        'How far the snapshots must reach back, such as `90d`. `snapshot rpo` checks it.',
+      ),
     })
     .prefault({})
     .describe('Your backups.'),

@@ -68,6 +68,18 @@ export const Objective = z.discriminatedUnion('kind', [
   kind('no-alert', {}),
   /** The snapshot of a snapshot test is restored and unsealed. */
   kind('restore', {}),
+  /** One measure of a real backup location, by `snapshot rpo`. */
+  kind('location', {
+    measure: z.enum(['files', 'age', 'gap', 'copy-lag', 'retention']),
+    /** The least for `retention`, and else the most. For `files`, the RPO. */
+    limitMs: Limit,
+    /** How far back gaps and bad files count. */
+    periodMs: Limit,
+    /** The snapshots must reach back to the start of the period. */
+    isWholePeriod: z.boolean().optional(),
+    /** For `retention`: how far apart snapshots may always be. */
+    rpoMs: Limit.optional(),
+  }),
 ])
 export type Objective = z.infer<typeof Objective>
 

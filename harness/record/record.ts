@@ -6,6 +6,7 @@ import type { Clock } from '../lib/time.ts'
 import { Change, Part } from './changes.ts'
 import { Contents } from './contents.ts'
 import { Format, list, Ms } from './files.ts'
+import { Listing } from './listing.ts'
 
 /**
  * A run of one scenario is a folder:
@@ -182,6 +183,8 @@ export const Event = z.discriminatedUnion('type', [
   event('contents', Contents.shape),
   /** Something else that a snapshot test could not check. The headline names it. */
   event('unchecked', { what: z.string(), why: z.string() }),
+  /** `snapshot rpo` has listed a backup location. */
+  event('listing', Listing.shape),
   /** New hosts were provisioned. Here they are containers and take seconds. */
   event('provisioned', { nodes: list(z.string()) }),
   /** DNS leads clients to this region from now on. */

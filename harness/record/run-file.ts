@@ -203,13 +203,17 @@ function joined(parts: readonly Part[], started: string) {
 }
 
 /** A product that no server has named yet has the version that was planned. */
-function productsOf(attempts: readonly Attempt[]): RunFile['products'] {
+function productsOf(all: readonly Attempt[]): RunFile['products'] {
+  const attempts = all.filter(({ plan }) => plan.location === undefined)
   const seen = attempts.flatMap(({ outcome }) => outcome ?? [])
   const planned = attempts
     .map(({ plan: { product, version } }) => ({ product, version, images: [] }))
     .filter(({ product }) => !seen.some((each) => each.product === product))
-  const all = Map.groupBy([...seen, ...planned], ({ product, version }) => `${product} ${version}`)
-  return [...all.values()].map((same) => ({
+  const byRelease = Map.groupBy(
+    [...seen, ...planned],
+    ({ product, version }) => `${product} ${version}`,
+  )
+  return [...byRelease.values()].map((same) => ({
     product: (same[0] as Verdict).product,
     version: (same[0] as Verdict).version,
     images: [...new Set(same.flatMap(({ images }) => images))],

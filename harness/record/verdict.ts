@@ -29,10 +29,27 @@ const DATA_REASONS = [
   'wrong-value',
 ] as const
 
+/** Why a backup location misses its objectives. `snapshot-rpo.test.ts` plants each. */
+export const LOCATION_REASONS = [
+  'backup-gap',
+  'corrupt-file',
+  'empty-file',
+  'future-file',
+  'job-stopped',
+  'mixed-clusters',
+  'no-snapshot',
+  'not-a-snapshot',
+  'repeated-upload',
+  'short-retention',
+  'stalled-copy',
+  'truncated-file',
+] as const
+
 /** Every reason why a run does not pass. `harness/selftest/` has a corrupted record for each. */
 export const Reason = z.enum([
   ...DATA_REASONS,
   ...DOUBTS,
+  ...LOCATION_REASONS,
   'bad-start',
   'busy-host',
   'check',

@@ -1,10 +1,18 @@
-import { missingIn, type Run, type ScenarioRun } from './read-run.ts'
+import { measureOf, missingIn, type Run, type ScenarioRun } from './read-run.ts'
 
 type Metric = {
   readonly name: string
   readonly help: string
   readonly read: (scenario: ScenarioRun) => number | undefined
 }
+
+/** The durations of `snapshot rpo`: the measure, the name of its metric, and what it is. */
+const MEASURES = [
+  ['age', 'backup_age', 'Age of the newest snapshot at the time of the run.'],
+  ['gap', 'backup_gap', 'Longest time without a snapshot in the period: the measured RPO.'],
+  ['copy-lag', 'backup_copy_lag', 'Age of the oldest snapshot that the copy still waits for.'],
+  ['retention', 'backup_retention', 'How far the snapshots reach back.'],
+] as const
 
 const METRICS: readonly Metric[] = [
   {
@@ -39,7 +47,20 @@ const METRICS: readonly Metric[] = [
   {
     name: 'unread_writes',
     help: 'Acknowledged writes that could not be read back.',
-    read: ({ verdict }) => verdict.numbers.writesUnread,
+    read: ({ plan, verdict }) => (plan.location ? undefined : verdict.numbers.writesUnread),
+  },
+  ...MEASURES.flatMap(([measure, name, help]): readonly Metric[] => [
+    { name: `${name}_seconds`, help, read: (run) => inSeconds(measureOf(run, measure)?.value) },
+    {
+      name: `${name}_target_seconds`,
+      help: `The target for ${name}_seconds.`,
+      read: (run) => inSeconds(measureOf(run, measure)?.limit),
+    },
+  ]),
+  {
+    name: 'backup_bad_files',
+    help: 'Files of the backup job in the period that are no usable snapshot.',
+    read: (run) => measureOf(run, 'files')?.value,
   },
 ]
 
@@ -66,6 +87,9 @@ export function prometheusText(run: Run): string {
       actual: 'missing',
     })),
   ]
+  // node_exporter refuses a series that two of its files have.
+  const location = scenarios[0]?.plan.location
+  const ofRun = location === undefined ? {} : { location }
   const lines = [
     ...header('result', 'How the scenario ended: 1 for its result, 0 for the others.'),
     ...results.flatMap(({ labels, actual }) =>
@@ -81,9 +105,9 @@ export function prometheusText(run: Run): string {
       }),
     ]),
     ...header('run_problems', 'Reasons why the run does not count, such as a missing shard.'),
-    `${seriesOf('run_problems', {})} ${problems.length}`,
+    `${seriesOf('run_problems', ofRun)} ${problems.length}`,
     ...header('run_started_timestamp_seconds', 'When the run started.'),
-    `${seriesOf('run_started_timestamp_seconds', {})} ${Date.parse(file.started) / 1000}`,
+    `${seriesOf('run_started_timestamp_seconds', ofRun)} ${Date.parse(file.started) / 1000}`,
   ]
   return `${lines.join('\n')}\n`
 }
@@ -94,7 +118,7 @@ const RESULTS = ['passed', 'unverified', 'missing', 'inconclusive', 'error', 'fa
 /** Not the version: after an upgrade, alerts and graphs must continue. */
 const labelsOf = ({ entry, plan }: ScenarioRun) => ({
   scenario: entry.name,
-  product: plan.product,
+  ...(plan.location === undefined ? { product: plan.product } : { location: plan.location }),
 })
 
 const header = (name: string, help: string): readonly string[] => [

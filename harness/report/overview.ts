@@ -6,7 +6,7 @@ import type { ObjectiveResult } from '../record/verdict.ts'
 import { products } from '../vault/products.ts'
 import { adviceFor } from './advice.ts'
 import { type News, newsOf } from './news.ts'
-import type { Run, ScenarioRun } from './read-run.ts'
+import { measureOf, type Run, type ScenarioRun } from './read-run.ts'
 import { replacementRows } from './replacements.ts'
 import { substitutionsIn, withSubstitutions } from './substitutions.ts'
 
@@ -224,13 +224,14 @@ function rowOf(scenario: ScenarioRun, { file: { inputs }, before }: Run): Overvi
     news: newsOf(scenario, before),
     because: more.length === 0 ? because : [because.replace(/\.?$/, '.'), ...more].join(' '),
     recovery: figureOf(recovery ?? noOutage, result),
-    lostWrites: figureOf(lostWrites, result),
-    command: plan.backup
-      ? `./drill ${plan.run?.options.join(' ')}`
-      : [
-          `./drill run ${argumentFor(name, inputs)} --product ${plan.product} --seed ${plan.seed}`,
-          ...plan.changes,
-        ].join(' '),
+    lostWrites: figureOf(lostWrites ?? measureOf(scenario, 'gap'), result),
+    command:
+      plan.backup || plan.location
+        ? `./drill ${plan.run?.options.join(' ')}`
+        : [
+            `./drill run ${argumentFor(name, inputs)} --product ${plan.product} --seed ${plan.seed}`,
+            ...plan.changes,
+          ].join(' '),
   }
 }
 

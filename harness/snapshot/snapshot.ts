@@ -13,6 +13,8 @@ export type Snapshot = {
   readonly problem?: string | undefined
   /** Its problem is that Consul or Nomad wrote it. They use the same format. */
   readonly isOfConsul?: true
+  /** Its problem is that it ends too early. */
+  readonly isTruncated?: true
   /** It can be restored, but the user should know this. */
   readonly warning?: string | undefined
   /** ISO 8601. */
@@ -80,6 +82,7 @@ export async function readSnapshot(content: Content): Promise<Snapshot> {
   const state = new State()
   let warning: string | undefined
   let problem: string | undefined
+  let isTruncated = false
   try {
     problem = await readArchive(all, files, state)
   } catch (error) {
@@ -88,6 +91,7 @@ export async function readSnapshot(content: Content): Promise<Snapshot> {
     const hasMore = messageOf(error).includes('trailing garbage')
     if (hasMore) warning = 'log output of the job at its end: let the job leave out "2>&1"'
     else problem = describeDamage(error as Error, head)
+    isTruncated = ENDS_EARLY.test(messageOf(error))
   }
   const { Configuration } = parse<Meta>(files.get('meta.json')?.text)
   const peers = (Configuration?.Servers ?? []).map(({ ID, Suffrage }) => ({
@@ -96,6 +100,7 @@ export async function readSnapshot(content: Content): Promise<Snapshot> {
   }))
   return {
     problem: problem ?? findDamage(files),
+    ...(isTruncated && { isTruncated }),
     warning,
     savedAt: files.get('meta.json')?.at.toISOString(),
     peers,
@@ -158,8 +163,11 @@ function findDamage(files: Files): string | undefined {
   return changed && `a damaged snapshot: ${changed} is not what was saved`
 }
 
+/** What gzip and tar say. */
+const ENDS_EARLY = /unexpected end/i
+
 function describeDamage({ message }: Error, head: Buffer): string {
-  if (/unexpected end/i.test(message)) {
+  if (ENDS_EARLY.test(message)) {
     return 'a snapshot that is truncated. Was the disk full, or did the job time out?'
   }
   // A terminal writes CR LF for each LF.

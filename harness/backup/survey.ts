@@ -1,0 +1,239 @@
+import { basename } from 'node:path'
+import { buffer } from 'node:stream/consumers'
+import { isBug, messageOf } from '../lib/until.ts'
+import {
+  isMisdated,
+  type ListedFile,
+  type Listing,
+  TOLERANCE_MS,
+  timeOfFile,
+} from '../record/listing.ts'
+import { kindOf } from '../snapshot/file-kinds.ts'
+import { readSnapshot, type Snapshot } from '../snapshot/snapshot.ts'
+import { type Source, savedAtOf } from '../snapshot/unpack.ts'
+import { contentsOf, isNamedLike } from './find-backup.ts'
+
+/** Limits for one location. docs/rpo.md states them. */
+const MAX_DOWNLOADS = { full: 20, ranged: 5000 }
+const HEADER_BYTES = 4096
+const SAMPLE = 32
+const SAMPLE_OF_SUSPECTS = 100
+const PARALLEL_READS = 16
+
+/** A file that is smaller than this share of the next snapshot may be truncated. */
+const USUAL_SHARE = 0.9
+
+type Options = {
+  /** The start of the period, in milliseconds since 1970. Missing: only the newest snapshot matters. */
+  readonly since?: number | undefined
+  /** For temporary copies. */
+  readonly folder: string
+  readonly signal: AbortSignal
+}
+
+type File = { -readonly [Key in keyof ListedFile]: ListedFile[Key] } & { readonly source: Source }
+type Found = Pick<ListedFile, 'content' | 'savedAt' | 'is' | 'mounts'>
+
+/**
+ * Finds out what the files of a backup location are, with few downloads. It only collects facts;
+ * `judge/recovery-points.ts` decides which files count.
+ * @param sources the listing of `location`, the newest file first
+ */
+export async function survey(
+  location: string,
+  sources: readonly Source[],
+  { since, folder, signal }: Options,
+): Promise<Omit<Listing, 'role'>> {
+  const reader = new Reader(folder, signal)
+  const all = sources.toReversed().map((source) => fileOf(source, location))
+  const newestOfEachName = new Map(all.map((file) => [file.name.replace(/\d+/g, '#'), file]))
+  await reader.readHeaders(spread([...newestOfEachName.values()], SAMPLE_OF_SUSPECTS))
+  const candidates = filesOfJob(all)
+  if (since !== undefined) await compareTimes(candidates, reader)
+  const newest = await readNewest(candidates, reader)
+  const files = filesOfJob(candidates)
+  if (since !== undefined && newest !== undefined) {
+    const older = newestFirst(files).filter((file) => timeOfFile(file) <= timeOfFile(newest))
+    // The last snapshot before the period ends its first gap.
+    const start = older.findIndex((file) => timeOfFile(file) < since)
+    const inPeriod = start === -1 ? older : older.slice(0, start + 1)
+    // It shows whether the cluster is still the same.
+    await reader.readAll(inPeriod.findLast(mayBeValid) ?? newest)
+    await compareSizes(inPeriod, newest, reader)
+  }
+  return {
+    location,
+    files: files.map(({ source: _, ...file }) => file),
+    ignored: all.length - files.length,
+    downloads: reader.downloads,
+  }
+}
+
+function fileOf(source: Source, location: string): File {
+  const { name, at, bytes = 0, digest, savedAt } = source
+  const below = name.startsWith(location) ? name.slice(location.length).replace(/^\//, '') : ''
+  const file = { source, name: below || basename(name), bytes, digest, listedAt: Math.round(at) }
+  if (bytes === 0) return { ...file, content: 'empty', is: kindOf(Buffer.alloc(0)).is }
+  return savedAt === undefined ? file : { ...file, content: 'header', savedAt }
+}
+
+const mayBeValid = ({ content }: File): boolean =>
+  content === undefined || content === 'header' || content === 'valid'
+
+const newestFirst = (files: readonly File[]): readonly File[] =>
+  files.toReversed().sort((a, b) => timeOfFile(b) - timeOfFile(a))
+
+/** At most `most` items, at even distances, with the first one and the last one. */
+const spread = <T>(items: readonly T[], most: number): readonly T[] =>
+  items.length <= most
+    ? items
+    : Array.from({ length: most }, (_, i) => {
+        return items[Math.round((i * (items.length - 1)) / (most - 1))] as T
+      })
+
+/** Snapshots, and files that are named like one. Logs and other backups must not close a gap. */
+function filesOfJob(files: readonly File[]): readonly File[] {
+  const snapshots = files.filter(({ savedAt }) => savedAt !== undefined)
+  if (snapshots.length === 0) return files
+  const models = spread(snapshots, SAMPLE).map(({ source }) => source)
+  return files.filter(({ source, name, savedAt, content }) => {
+    if (savedAt !== undefined) return true
+    // The job may have begun to compress or encrypt its files.
+    const mayBePacked = content === undefined || content === 'locked'
+    if (mayBePacked && /\.snap(shot)?\./.test(name)) return true
+    return models.some((model) => isNamedLike(model, { name: source.name, source }))
+  })
+}
+
+/**
+ * Reads the headers of a sample, and of files whose size or time is unusual. Where one contradicts the
+ * listing, it reads all headers up to the next ones that agree.
+ */
+async function compareTimes(files: readonly File[], reader: Reader): Promise<void> {
+  const pairs = files.slice(1).map((file, i) => {
+    const before = files[i] as File
+    return { file, before, afterMs: file.listedAt - before.listedAt }
+  })
+  const usualMs = pairs.map(({ afterMs }) => afterMs).sort((a, b) => a - b)[pairs.length >> 1] ?? 0
+  const suspects = [
+    // With SSE-KMS, each upload of the same file gets another ETag.
+    pairs.filter(({ file, before }) => file.bytes === before.bytes),
+    pairs.filter(({ afterMs }) => Math.abs(afterMs - usualMs) > usualMs / 2),
+  ].flatMap((some) => spread(some, SAMPLE_OF_SUSPECTS).map(({ file }) => file))
+  await reader.readHeaders([...spread(files, SAMPLE), ...suspects])
+  const dated = files.flatMap(({ savedAt }, i) => (savedAt === undefined ? [] : i))
+  const unsure = dated.flatMap((index, i) =>
+    isMisdated(files[index] as File) ? files.slice(dated[i - 1] ?? 0, dated[i + 1]) : [],
+  )
+  await reader.readHeaders(unsure.toReversed())
+}
+
+/** Reads files in full until the newest one is valid. A file's place may change when it is read. */
+async function readNewest(files: readonly File[], reader: Reader): Promise<File | undefined> {
+  const isPast = (file: File) => timeOfFile(file) <= Date.now() + TOLERANCE_MS
+  for (;;) {
+    const [newest] = newestFirst(files.filter((file) => mayBeValid(file) && isPast(file)))
+    if (newest === undefined || newest.content === 'valid') return newest
+    if (!(await reader.readAll(newest))) return undefined
+  }
+}
+
+/** Reads each file that is much smaller than the next snapshot. @param files the newest one first */
+async function compareSizes(files: readonly File[], newest: File, reader: Reader): Promise<void> {
+  let usual = newest.bytes
+  for (const file of files) {
+    if (file.bytes < USUAL_SHARE * usual && !(await reader.readAll(file))) file.isSuspect = true
+    // Otherwise one large file would make all older ones suspect.
+    else if (mayBeValid(file))
+      usual = file.content === 'valid' ? file.bytes : Math.min(file.bytes, usual / USUAL_SHARE)
+  }
+}
+
+/** Downloads within the limits, and writes what it finds into each file. */
+class Reader {
+  readonly downloads = { full: 0, ranged: 0 }
+  readonly #headers = new Map<File | string, Promise<Found>>()
+  readonly #contents = new Map<File | string, Found>()
+  readonly #folder: string
+  readonly #signal: AbortSignal
+
+  constructor(folder: string, signal: AbortSignal) {
+    this.#folder = folder
+    this.#signal = signal
+  }
+
+  async readHeaders(files: readonly File[]): Promise<void> {
+    const queue = files.values()
+    const work = async () => {
+      for (const file of queue) await this.#readHeader(file)
+    }
+    await Promise.all(Array.from({ length: PARALLEL_READS }, work))
+  }
+
+  /** Returns whether the content is known now. It is not when the limit is reached. */
+  async readAll(file: File): Promise<boolean> {
+    await this.#readHeader(file)
+    if (!mayBeValid(file) || file.content === 'valid') return true
+    const key = file.digest ?? file
+    if (!this.#contents.has(key)) {
+      if (this.downloads.full === MAX_DOWNLOADS.full) return false
+      this.downloads.full++
+      this.#contents.set(key, await contentOf(file.source, this.#folder).catch(asLocked))
+    }
+    Object.assign(file, this.#contents.get(key))
+    return true
+  }
+
+  async #readHeader(file: File): Promise<void> {
+    this.#signal.throwIfAborted()
+    if (file.content !== undefined) return
+    const key = file.digest ?? file
+    if (!this.#headers.has(key)) {
+      if (this.downloads.ranged === MAX_DOWNLOADS.ranged) return
+      this.downloads.ranged++
+      this.#headers.set(key, headerOf(file.source).catch(asLocked))
+    }
+    Object.assign(file, await this.#headers.get(key))
+  }
+}
+
+/** Finds nothing in a file that is compressed, encrypted or an archive. */
+async function headerOf(source: Source): Promise<Found> {
+  const head = await buffer(await source.open({ firstBytes: HEADER_BYTES }))
+  const savedAt = savedAtOf(head)
+  if (savedAt !== undefined) return { content: 'header', savedAt }
+  const { is, isLocked, command } = kindOf(head)
+  return isLocked || command !== undefined ? {} : { content: 'other', is }
+}
+
+/** Of an archive with several snapshots, the newest one. */
+async function contentOf(source: Source, folder: string): Promise<Found> {
+  const snapshots: Found[] = []
+  const others: Found[] = []
+  for await (const item of contentsOf(source, folder)) {
+    if (item.content === undefined) {
+      others.push({ content: item.isLocked ? 'locked' : 'other', is: item.is })
+      continue
+    }
+    const found = foundIn(await readSnapshot(item.content))
+    ;(found.content === 'other' ? others : snapshots).push(found)
+  }
+  const [newest] = snapshots.sort((a, b) => (b.savedAt ?? 0) - (a.savedAt ?? 0))
+  const locked = others.find(({ content }) => content === 'locked')
+  return newest ?? locked ?? others.at(-1) ?? { content: 'other', is: 'an empty archive' }
+}
+
+function foundIn({ problem, isOfConsul, isTruncated, mounts, ...snapshot }: Snapshot): Found {
+  if (isOfConsul) return { content: 'other', is: problem }
+  const time = snapshot.savedAt !== undefined && { savedAt: Date.parse(snapshot.savedAt) }
+  if (problem !== undefined) {
+    return { content: isTruncated ? 'truncated' : 'corrupt', is: problem, ...time }
+  }
+  return { content: 'valid', mounts: mounts.map(({ id }) => id), ...time }
+}
+
+/** An archived object or a broken connection says nothing about the backup. */
+function asLocked(error: unknown): Found {
+  if (isBug(error)) throw error
+  return { content: 'locked', is: `not readable: ${messageOf(error)}` }
+}

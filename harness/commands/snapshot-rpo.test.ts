@@ -1,0 +1,195 @@
+import { execFileSync } from 'node:child_process'
+import { randomBytes } from 'node:crypto'
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, utimesSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { dirname, join } from 'node:path'
+import { gzipSync } from 'node:zlib'
+import { expect, onTestFinished, test } from 'vitest'
+import { hours, minutes } from '../lib/time.ts'
+import { LOCATION_REASONS, type Reason } from '../record/verdict.ts'
+import { callDrill } from '../test-support/call-drill.ts'
+import { datedSnapshot } from '../test-support/dated-snapshot.ts'
+
+const PROJECT = `objectives: { rto: 30min, rpo: 75min }
+backups: { location: primary, copy: copy, retention: 12h }
+`
+const FILES = 26
+
+/** A job that has saved a snapshot each half hour for 13 h, and its copy. File 0 is the newest. */
+function newJob(pack = (snapshot: Buffer) => snapshot, ending = 'snap') {
+  const root = mkdtempSync(join(tmpdir(), 'rpo-'))
+  onTestFinished(() => rmSync(root, { recursive: true }))
+  const newest = Date.now() - minutes(10)
+  const timeOf = (i: number) => newest - i * minutes(30)
+  const pathOf = (i: number, place = 'primary') => join(root, place, `vault-${100 - i}.${ending}`)
+  const write = (path: string, content: Buffer | string, time: number) => {
+    mkdirSync(dirname(path), { recursive: true })
+    writeFileSync(path, content)
+    utimesSync(path, time / 1000, time / 1000)
+  }
+  const good = (i: number) => pack(datedSnapshot(timeOf(i)))
+  const put = (i: number, content: Buffer | string) => write(pathOf(i), content, timeOf(i))
+  const remove = (files: readonly number[], place?: string) => {
+    for (const i of files) rmSync(pathOf(i, place))
+  }
+  for (const i of range(0, FILES)) {
+    put(i, good(i))
+    write(pathOf(i, 'copy'), good(i), timeOf(i))
+  }
+  const project = join(root, 'vault-drill.yaml')
+  writeFileSync(project, PROJECT)
+  const out = join(root, 'reports')
+  const call = (...more: string[]) =>
+    callDrill(['snapshot', 'rpo', '--project', project, '--out', out, ...more])
+  const measure = async (...more: string[]) => {
+    const { status, stdout } = await call('--json', ...more)
+    return { status, ...JSON.parse(stdout) }
+  }
+  /** As `cp -r` leaves them. */
+  const touchAll = () => execFileSync('find', [root, '-type', 'f', '-exec', 'touch', '{}', '+'])
+  return { root, out, project, timeOf, pathOf, write, good, put, remove, touchAll, call, measure }
+}
+type Job = ReturnType<typeof newJob>
+
+const range = (from: number, to: number) => Array.from({ length: to - from }, (_, i) => from + i)
+const cut = (content: Buffer) => content.subarray(0, content.length / 2)
+const ERROR = '{"errors":["permission denied"]}'
+
+/** Puts something else in the place of three files in a row, which is longer than the RPO. */
+const replaceThree = (job: Job, contentOf: (i: number) => Buffer | string) => {
+  for (const i of range(5, 8)) job.put(i, contentOf(i))
+}
+
+const FAILURES: readonly (readonly [Reason, string, (job: Job) => unknown])[] = [
+  ['job-stopped', 'the job is dead', (job) => job.remove(range(0, 4))],
+  ['backup-gap', 'the job has paused', (job) => job.remove(range(5, 8))],
+  ['repeated-upload', 'the same file is uploaded again', (job) => job.put(0, job.good(1))],
+  ['truncated-file', 'the newest file is cut', (job) => job.put(0, cut(job.good(0)))],
+  ['not-a-snapshot', 'the newest file is an error text', (job) => job.put(0, ERROR)],
+  ['empty-file', 'the newest file is empty', (job) => job.put(0, '')],
+  ['future-file', 'a snapshot is dated tomorrow', (job) => job.put(3, job.good(-48))],
+  ['stalled-copy', 'the copy has stalled', (job) => job.remove(range(0, 4), 'copy')],
+  ['short-retention', 'old files are deleted too early', (job) => job.remove(range(15, FILES))],
+  ['corrupt-file', 'bytes have changed', (job) => job.put(0, job.good(0).fill(7, 9000, 9010))],
+  ['no-snapshot', 'there is no file', (job) => job.remove(range(0, FILES))],
+  [
+    'mixed-clusters',
+    'the job now saves another cluster',
+    (job) => job.put(0, datedSnapshot(job.timeOf(0), 'openbao-shamir')),
+  ],
+  ['repeated-upload', 'repeats fill a gap', (job) => replaceThree(job, () => job.good(8))],
+  ['truncated-file', 'cut files fill a gap', (job) => replaceThree(job, (i) => cut(job.good(i)))],
+  ['not-a-snapshot', 'error texts fill a gap', (job) => replaceThree(job, () => ERROR)],
+  ['empty-file', 'empty files fill a gap', (job) => replaceThree(job, () => '')],
+  [
+    'job-stopped',
+    'the folder of a dead job was copied just now',
+    (job) => [job.remove(range(0, 4)), job.touchAll()],
+  ],
+  [
+    'job-stopped',
+    'a dead job still writes logs',
+    (job) => [job.remove(range(0, 4)), job.write(`${job.root}/primary/job.log`, 'ok', Date.now())],
+  ],
+  [
+    'stalled-copy',
+    'the newest files of the copy are cut',
+    (job) => range(0, 4).map((i) => job.write(job.pathOf(i, 'copy'), cut(job.good(i)), Date.now())),
+  ],
+]
+
+test.each(FAILURES)('it fails with %s when %s', async (reason, _, plant) => {
+  const job = newJob()
+  plant(job)
+  const { status, reasons } = await job.measure()
+  expect({ status, reason: reasons[0] }).toEqual({ status: 1, reason })
+})
+
+test('each reason has a planted failure', () => {
+  expect(new Set(FAILURES.map(([reason]) => reason))).toEqual(new Set(LOCATION_REASONS))
+})
+
+test.each<[string, (job: Job) => unknown]>([
+  ['nothing is wrong', () => {}],
+  ['the folder was copied just now', (job) => job.touchAll()],
+  ['one old file is cut, within the RPO', (job) => job.put(5, cut(job.good(5)))],
+  [
+    'the newest snapshot has a second name',
+    (job) => job.write(`${job.root}/primary/latest.snap`, job.good(0), job.timeOf(0) + 1000),
+  ],
+])('it passes when %s', async (_, change) => {
+  const job = newJob()
+  change(job)
+  expect(await job.measure()).toMatchObject({ status: 0, reasons: [] })
+})
+
+test('one stray old snapshot does not keep the retention', async () => {
+  const job = newJob()
+  job.remove(range(8, FILES - 1))
+  expect(await job.measure('--period', '2h')).toMatchObject({ reasons: ['short-retention'] })
+})
+
+test('a named period that the snapshots do not cover is inconclusive', async () => {
+  expect(await newJob().measure('--period', '3d')).toMatchObject({ status: 2 })
+})
+
+test('a copy that cannot be listed is inconclusive', async () => {
+  const job = newJob()
+  rmSync(join(job.root, 'copy'), { recursive: true })
+  expect(await job.measure()).toMatchObject({ status: 2, reasons: ['not-tested'] })
+})
+
+test('encrypted files never pass, and their upload times can fail', async () => {
+  const job = newJob(() => Buffer.concat([Buffer.from('Salted__'), randomBytes(9000)]), 'snap.enc')
+  const { status, objectives } = await job.measure()
+  expect(status).toBe(2)
+  expect(objectives.filter(({ result }: { result: string }) => result === 'met')).toEqual([])
+  job.remove(range(0, 4))
+  expect((await job.measure()).reasons[0]).toBe('job-stopped')
+})
+
+test('an encrypted file that is newer than a valid snapshot is inconclusive', async () => {
+  const job = newJob()
+  job.write(`${job.pathOf(-1)}.enc`, 'Salted__12345678', Date.now())
+  expect(await job.measure()).toMatchObject({ status: 2 })
+})
+
+test('packed files count with the time of the listing, until an archive contradicts it', async () => {
+  const job = newJob((snapshot) => gzipSync(snapshot), 'snap.gz')
+  expect(await job.measure()).toMatchObject({ status: 0, downloads: { full: 2 } })
+  job.touchAll()
+  expect(await job.measure()).toMatchObject({ status: 2 })
+})
+
+test('the terminal, the report and the metrics show a gap', async () => {
+  const job = newJob()
+  job.remove(range(5, 8))
+  const metrics = join(job.root, 'rpo.prom')
+  const { stdout } = await job.call('--metrics', metrics)
+  expect(stdout).toMatch(/✗ Longest gap +2 h +target 1 h 15 min .* from the archive/)
+  expect(stdout).toMatch(/^ {2}█+_+█+$/m)
+  expect(readFileSync(join(job.out, 'latest/report.html'), 'utf8')).toContain('class="slot-gap"')
+  expect(readFileSync(metrics, 'utf8')).toMatch(
+    new RegExp(`^vault_drill_backup_gap_seconds{.*primary"} ${hours(2) / 1000}$`, 'm'),
+  )
+})
+
+test('a signed record verifies, and is in the audit report, but is no drill', async () => {
+  const { root, out, project, measure } = newJob()
+  const folder = dirname((await measure()).report)
+  const key = join(root, 'key')
+  execFileSync('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', key])
+  const evidence = (...args: string[]) => callDrill(['evidence', ...args])
+  const signed = await evidence('sign', folder, '--key', key, '--operator', 'Ada <ada@example.com>')
+  expect(signed).toMatchObject({ status: 0 })
+  const signers = join(root, 'signers')
+  writeFileSync(signers, `ada@example.com ${readFileSync(`${key}.pub`)}`)
+  expect(await evidence('verify', folder, '--signers', signers)).toMatchObject({ status: 0 })
+
+  const audit = join(root, 'audit.html')
+  const runs = ['--from', out, '--project', project]
+  const { stdout } = await evidence('report', ...runs, '--out', audit)
+  expect(stdout).toContain('0 of 0 drills passed')
+  expect(readFileSync(audit, 'utf8')).toContain('1 of 1 measurement passed. Longest gap: 30 min')
+  expect((await evidence('status', ...runs)).stdout).toContain('there is no signed drill')
+})
