@@ -4,6 +4,7 @@ import { defineConfig } from 'vitest/config'
 /** Builds of images, browsers, all kinds of snapshot tests: CONTRIBUTING says when to run them. */
 const SLOW = [
   'backup/large-snapshot',
+  'backup/locations/locations',
   'backup/seal/seal',
   'backup/upgrade',
   'cluster/compose',

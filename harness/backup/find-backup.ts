@@ -87,9 +87,10 @@ export async function findBackup(
 
 /** A packed file begins like a backup, and then ends too early or is damaged. */
 const reportTruncated =
-  ({ path }: Source) =>
+  ({ bytes }: Source) =>
   (error: Error): Pick<Backup, 'snapshot' | 'file'> => {
-    if (path === undefined || isOfSystem(error)) throw error
+    // A pipe also ends early when its writer fails.
+    if (bytes === undefined || isOfSystem(error)) throw error
     return { snapshot: noSnapshot(`truncated or damaged: ${error.message}`) }
   }
 

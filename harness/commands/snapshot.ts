@@ -47,16 +47,19 @@ async function inspect(
   const describe = sources.length > 1 ? summary : details
   await inNewFolder(async (folder) => {
     for (const source of sources) {
-      for await (const { name, is, content } of contentsOf(source, folder)) {
+      for await (const item of contentsOf(source, folder)) {
+        const { name, is, content } = item
+        const isLocked = content === undefined && item.isLocked
         const snapshot = content === undefined ? noSnapshot(is) : await readSnapshot(content)
-        all.push({ name, source, snapshot, isOther: content === undefined })
+        all.push({ name, source, snapshot, isOther: content === undefined, isLocked })
         if (!json) print(`${name}: ${describe(snapshot)}`)
       }
     }
   })
   const list = all.map(({ name, snapshot }) => ({ file: name, ...snapshot }))
   if (json) printJson(sources[0]?.name === place && list.length === 1 ? list[0] : list)
-  process.exitCode = all.some((each) => isBad(each, all)) ? 1 : 0
+  const bad = all.filter((each) => isBad(each, all))
+  if (bad.length > 0) process.exitCode = bad.every(({ isLocked }) => isLocked) ? 2 : 1
 }
 
 type Seen = {
@@ -64,6 +67,8 @@ type Seen = {
   readonly source: Source
   readonly snapshot: Snapshot
   readonly isOther: boolean
+  /** It may be a good backup that could not be opened. */
+  readonly isLocked: boolean
 }
 
 /** Other files are ignored, unless their names look like those of snapshots. */

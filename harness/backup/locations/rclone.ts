@@ -5,6 +5,7 @@ import { text } from 'node:stream/consumers'
 import { hostProgram } from '../../images/host-programs.ts'
 import { maskSecrets, Secret } from '../../lib/secret.ts'
 import type { Source } from '../../snapshot/unpack.ts'
+import { StoreFailed } from './store-failed.ts'
 
 /** How rclone reaches a bucket or container. */
 type Remote = {
@@ -76,7 +77,10 @@ type Listed = {
   readonly Hashes?: { readonly md5?: string }
 }
 
-/** The time of the upload counts. By default, rclone reports one that the uploader has chosen. */
+/**
+ * The time of the upload counts, not an `mtime` that the uploader has stored with the file. For
+ * GCS, rclone ignores this wish.
+ */
 const LIST = ['lsjson', '--use-server-modtime', '--no-mimetype', '--hash-type=md5']
 
 async function list(remote: Remote, path: string): Promise<readonly Source[]> {
@@ -123,7 +127,7 @@ async function* rclone(
   path: string,
   args: readonly string[],
 ): AsyncGenerator<Buffer> {
-  const options = ['--config=', '--quiet', ...LIMITS]
+  const options = ['--config=', ...LIMITS]
   const child = spawn(await hostProgram('rclone'), [...args, ...options, `${root}/${path}`], {
     env: { ...process.env, ...env },
     stdio: ['ignore', 'pipe', 'pipe'],
@@ -147,11 +151,10 @@ function reasonIn(log: string): string {
   const last = log.split(/^\d{4}\/\d\d\/\d\d [\d:]+ (?:[A-Z]+ ?: )?/m).at(-1) ?? ''
   const [, code] = /^ERROR CODE: (\w+)/m.exec(last) ?? [] // Azure's errors have many lines
   const [first = ''] = last.trim().split('\n')
-  return code ?? first.replace(/\?[^\s"]+/g, '').replace(/^Failed to .*?: (last error was: )?/, '')
-}
-
-/** Its code marks it as an error of the system: it says nothing about a backup. */
-class StoreFailed extends Error {
-  override readonly name = 'StoreFailed'
-  readonly code = 'ESTORE'
+  return (
+    code ??
+    first
+      .replace(/\?[^\s"]+/g, '')
+      .replace(/^Failed to .*?: (last error was: )?(error in ListJSON: )?/, '')
+  )
 }

@@ -1,4 +1,4 @@
-import type { Readable } from 'node:stream'
+import { Readable } from 'node:stream'
 import {
   GetObjectCommand,
   HeadObjectCommand,
@@ -8,6 +8,7 @@ import {
 import { messageOf } from '../../lib/until.ts'
 import type { Source } from '../../snapshot/unpack.ts'
 import { advice, settings } from '../user-aws.ts'
+import { StoreFailed } from './store-failed.ts'
 
 type Listed = {
   readonly LastModified?: Date | undefined
@@ -33,6 +34,19 @@ export async function filesInBucket(url: string, endpoint?: string): Promise<rea
     followRegionRedirects: true,
     forcePathStyle: true, // S3-compatible stores seldom have a host name for each bucket
   })
+  const failure = (verb: 'ls' | 'cp', name: string, cause: unknown) => {
+    const words = ['s3', verb, name, verb === 'cp' && '.', endpoint && `--endpoint-url ${endpoint}`]
+    const wayOut = advice(words.filter(Boolean).join(' '))
+    return new StoreFailed(`${name} cannot be read: ${messageOf(cause)}. ${wayOut}`, { cause })
+  }
+  const download = async function* (Key: string, Range: string | undefined) {
+    try {
+      const { Body } = await client.send(new GetObjectCommand({ Bucket, Key, VersionId, Range }))
+      yield* Body as Readable
+    } catch (cause) {
+      throw failure('cp', `s3://${Bucket}/${Key}`, cause)
+    }
+  }
   const source = (Key: string, { LastModified, Size = 0, ETag }: Listed): Source => ({
     name: `s3://${Bucket}/${Key}`,
     at: Number(LastModified),
@@ -41,8 +55,7 @@ export async function filesInBucket(url: string, endpoint?: string): Promise<rea
     async open({ firstBytes = Infinity } = {}) {
       // S3 refuses any range of an empty object.
       const Range = firstBytes < Size ? `bytes=0-${firstBytes - 1}` : undefined
-      const { Body } = await client.send(new GetObjectCommand({ Bucket, Key, VersionId, Range }))
-      return Body as Readable
+      return Readable.from(download(Key, Range), { objectMode: false })
     },
   })
   try {
@@ -61,7 +74,6 @@ export async function filesInBucket(url: string, endpoint?: string): Promise<rea
     }
     return files
   } catch (cause) {
-    const command = `s3 ls ${url}${endpoint ? ` --endpoint-url ${endpoint}` : ''}`
-    throw new Error(`${url} cannot be read: ${messageOf(cause)}. ${advice(command)}`, { cause })
+    throw failure('ls', url, cause)
   }
 }
