@@ -17,7 +17,7 @@ import { localStackSettings } from '../../cluster/start.ts'
 import { Container, createContainer } from '../../docker/containers.ts'
 import { connectEngine } from '../../docker/engine.ts'
 import { labelsOf, removeRun } from '../../docker/sweep.ts'
-import { resolveImages } from '../../images/images.ts'
+import { releaseOf, resolveImages } from '../../images/images.ts'
 import { createAuthority, issueCertificate } from '../../lib/certificates.ts'
 import { HttpClient } from '../../lib/http.ts'
 import { until } from '../../lib/until.ts'
@@ -54,15 +54,27 @@ async function saveUnder(options: Parameters<typeof startOneServer>[0]): Promise
 }
 
 const configWith = (seal?: object): string =>
-  JSON.stringify({ storage: { raft: { path: '/raft' } }, listener: { tcp: {} }, seal })
+  JSON.stringify({
+    disable_mlock: true,
+    api_addr: 'http://127.0.0.1:8200',
+    cluster_addr: 'http://127.0.0.1:8201',
+    storage: { raft: { path: '/tmp' } },
+    listener: { tcp: { tls_disable: true } },
+    seal,
+  })
 
-async function testSnapshot({ path, shares }: Saved, seal?: object, env: NodeJS.ProcessEnv = {}) {
+async function testSnapshot(
+  { path, shares }: Saved,
+  seal?: object,
+  env: NodeJS.ProcessEnv = {},
+  more: readonly string[] = [],
+) {
   const descriptor = openSync(shares, 'r')
   onTestFinished(() => closeSync(descriptor))
   const options = ['--vault-config', fileWith(configWith(seal)), '--shares-fd', String(descriptor)]
   const out = mkdtempSync(join(folder, 'out-'))
   const { stdout, stderr, status } = await callDrill(
-    ['snapshot', 'test', path, '--offline', '--out', out, ...options],
+    ['snapshot', 'test', path, '--offline', '--out', out, ...options, ...more],
     env,
   )
   return { said: stdout + stderr, status }
@@ -85,6 +97,13 @@ describe('under the static seal of OpenBao', () => {
   test('a snapshot passes with the key in a file', async () => {
     const { said, status } = await testSnapshot(saved, sealWith(`file://${fileWith(key)}`))
     expect(said).toContain('seal "static": current_key names a copy in memory')
+    expect(status, said).toBe(0)
+  })
+
+  test('another release starts on the same data with the same key', async () => {
+    const more = ['--upgrade-to', releaseOf('openbao')]
+    const { said, status } = await testSnapshot(saved, sealWith(key.toString('base64')), {}, more)
+    expect(said).toContain('becomes leader with this data: a leader')
     expect(status, said).toBe(0)
   })
 
