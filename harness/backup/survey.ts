@@ -22,6 +22,8 @@ const PARALLEL_READS = 16
 
 /** A file that is smaller than this share of the next snapshot may be truncated. */
 const USUAL_SHARE = 0.9
+/** So may one below this share of the largest of `width` files on each side. */
+const DIP = { share: 0.99, width: 24, enoughValid: 3 }
 
 type Options = {
   /** The start of the period, in milliseconds since 1970. Missing: only the newest snapshot matters. */
@@ -60,6 +62,7 @@ export async function survey(
     // It shows whether the cluster is still the same.
     await reader.readAll(inPeriod.findLast(mayBeValid) ?? newest)
     await compareSizes(inPeriod, newest, reader)
+    await readDips(inPeriod, reader)
   }
   return {
     location,
@@ -107,7 +110,7 @@ function filesOfJob(files: readonly File[]): readonly File[] {
 
 /**
  * Reads the headers of a sample, and of files whose size or time is unusual. Where one contradicts the
- * listing, it reads all headers up to the next ones that agree.
+ * listing or is no snapshot, it reads all headers up to the next ones that agree.
  */
 async function compareTimes(files: readonly File[], reader: Reader): Promise<void> {
   const pairs = files.slice(1).map((file, i) => {
@@ -122,9 +125,10 @@ async function compareTimes(files: readonly File[], reader: Reader): Promise<voi
   ].flatMap((some) => spread(some, SAMPLE_OF_SUSPECTS).map(({ file }) => file))
   await reader.readHeaders([...spread(files, SAMPLE), ...suspects])
   const dated = files.flatMap(({ savedAt }, i) => (savedAt === undefined ? [] : i))
-  const unsure = dated.flatMap((index, i) =>
-    isMisdated(files[index] as File) ? files.slice(dated[i - 1] ?? 0, dated[i + 1]) : [],
-  )
+  const unsure = [0, ...dated]
+    .map((from, i) => files.slice(from, (dated[i] ?? files.length) + 1))
+    .filter((stretch) => stretch.some((file) => isMisdated(file) || file.content === 'other'))
+    .flat()
   await reader.readHeaders(unsure.toReversed())
 }
 
@@ -146,6 +150,27 @@ async function compareSizes(files: readonly File[], newest: File, reader: Reader
     // Otherwise one large file would make all older ones suspect.
     else if (mayBeValid(file))
       usual = file.content === 'valid' ? file.bytes : Math.min(file.bytes, usual / USUAL_SHARE)
+  }
+}
+
+/**
+ * Reads files that are only a little smaller than those on both sides, the smallest one first. It stops
+ * when some are valid: then the sizes of this cluster vary that much.
+ */
+async function readDips(files: readonly File[], reader: Reader): Promise<void> {
+  const largest = (from: number, to: number) =>
+    Math.max(0, ...files.slice(Math.max(0, from), to).map(({ bytes }) => bytes))
+  const dips = files
+    .map((file, i) => {
+      const around = Math.min(largest(i - DIP.width, i), largest(i + 1, i + 1 + DIP.width))
+      return { file, share: file.bytes / around }
+    })
+    .filter(({ file, share }) => share < DIP.share && mayBeValid(file))
+    .sort((a, b) => a.share - b.share)
+  let valid = 0
+  for (const { file } of dips) {
+    if (!(await reader.readAll(file))) file.isSuspect = true
+    if (file.content === 'valid' && ++valid === DIP.enoughValid) return
   }
 }
 

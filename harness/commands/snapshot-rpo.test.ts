@@ -79,6 +79,11 @@ const FAILURES: readonly (readonly [Reason, string, (job: Job) => unknown])[] = 
   ],
   ['repeated-upload', 'repeats fill a gap', (job) => replaceThree(job, () => job.good(8))],
   ['truncated-file', 'cut files fill a gap', (job) => replaceThree(job, (i) => cut(job.good(i)))],
+  [
+    'truncated-file',
+    'files that lack 3 % fill a gap',
+    (job) => replaceThree(job, (i) => job.good(i).subarray(0, -700)),
+  ],
   ['not-a-snapshot', 'error texts fill a gap', (job) => replaceThree(job, () => ERROR)],
   ['empty-file', 'empty files fill a gap', (job) => replaceThree(job, () => '')],
   [
