@@ -6,6 +6,7 @@ const SLOW = [
   'backup/large-snapshot',
   'backup/locations/locations',
   'backup/seal/seal',
+  'backup/expectations',
   'backup/upgrade',
   'cluster/compose',
   'cluster/monitoring',

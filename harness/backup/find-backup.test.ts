@@ -14,7 +14,7 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
-import { type Backup, findBackup } from './find-backup.ts'
+import { chooseBackup } from './choose-backup.ts'
 
 const fixtures = join(import.meta.dirname, '../../fixtures')
 const snapshot = (name: string) => join(fixtures, 'snapshots', `${name}.snap`)
@@ -27,7 +27,7 @@ function newFolder(): string {
 
 /** What is found, with paths below the place. */
 async function findIn(place: string) {
-  const { name, snapshot, skipped }: Backup = await findBackup(place, newFolder())
+  const { name, snapshot, skipped } = await chooseBackup(place, newFolder())
   const below = (path: string) => path.replace(`${place}/`, '')
   return {
     name: below(name),
@@ -112,7 +112,7 @@ test.runIf(process.platform === 'linux')(
   'a backup that had to be decrypted leaves no file when the command is killed',
   async () => {
     const folder = newFolder()
-    const { file } = await findBackup(outputOf('encrypted'), folder)
+    const { file } = await chooseBackup(outputOf('encrypted'), folder)
     expect(readdirSync(folder)).toEqual([])
     expect(readFileSync(file?.path ?? '')).toEqual(readFileSync(snapshot('vault-awskms')))
   },

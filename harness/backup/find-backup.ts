@@ -5,7 +5,6 @@ import { pipeline } from 'node:stream/promises'
 import { DATA_FOLDER, isOfDataFolder, PACK_AGAIN } from '../snapshot/file-kinds.ts'
 import { noSnapshot, readSnapshot, type Snapshot } from '../snapshot/snapshot.ts'
 import { type Item, isOfSystem, type Source, save, unpack } from '../snapshot/unpack.ts'
-import { type LocationOptions, sourcesOf } from './locations/locations.ts'
 
 export type Backup = {
   /** A path, `s3://bucket/key`, or `backup.zip: vault.db` for a file in an archive. */
@@ -15,7 +14,10 @@ export type Backup = {
   /** The snapshot on this host. Missing when there is none. */
   readonly file?: { readonly path: string; readonly bytes: number; readonly sha256: string }
   /** Files that are not backups, and what they are. */
-  readonly skipped: readonly Other[]
+  readonly skipped: readonly OtherFile[]
+  /** Newer backups that are damaged. */
+  readonly damaged: readonly Other[]
+  readonly source: Source
 }
 
 type Other = { readonly name: string; readonly is: string }
@@ -28,22 +30,24 @@ const FOLDERS: readonly (readonly [file: RegExp, is: string, command: string])[]
   [/\/SHA256SUMS\.sealed$/, 'an unpacked snapshot', PACK_AGAIN.replace('NEW', '-')],
 ]
 
+/** `vault.snap.tmp` is meant to be a snapshot, whatever the other backups are called. */
+const SNAPSHOT_NAME = /\.snap(shot)?(\.(gz|zst|xz|bz2|gpg|age|enc|tmp|part|partial|new))*$/i
+
 /** After this many files without a snapshot, the search ends. */
 const MOST_FILES = 200
 
 /**
  * Finds the newest snapshot, valid or damaged, also in archives. Other files are skipped. But a
  * newer file with a similar name is a backup that failed.
- * @param place a file, a folder, the URL of a store, or `-` for the standard input
+ * @param all the files of `place`, the newest one first
  * @param folder for copies of what is not a plain file on this host
  * @throws when there is no file, or an encrypted one. The message says what to do.
  */
-export async function findBackup(
+export async function findBackupIn(
+  all: readonly Source[],
   place: string,
   folder: string,
-  options: LocationOptions = {},
 ): Promise<Backup> {
-  const all = await sourcesOf(place, options)
   // Copying a folder changes the times of its files. So the times inside the snapshots count.
   const newest = Math.max(...all.map(({ savedAt = 0 }) => savedAt))
   const wanted = all.filter(({ savedAt = newest }) => savedAt === newest)
@@ -60,12 +64,13 @@ export async function findBackup(
           ? await readFile(source.path)
           : await save(item.content, folder).then(readFile).catch(reportTruncated(source))
         if (read.snapshot.isOfConsul) ofConsul ??= item.name
-        else found.push({ name: item.name, ...read, skipped })
+        else found.push({ name: item.name, ...read, skipped, damaged: [], source })
       }
     }
     const [backup] = found.sort((a, b) => savedAt(b) - savedAt(a))
     const failed = backup && skipped.find((other) => isNamedLike(source, other))
-    if (backup) return failed ? noBackup(failed, skipped, backup) : backup
+    if (failed) return noBackup(failed, skipped, backup)
+    if (backup) return { ...backup, damaged: damagedBeside(backup, found) }
   }
   if (ofConsul !== undefined) {
     throw new Error(
@@ -83,6 +88,15 @@ export async function findBackup(
     )
   }
   return noBackup(skipped.find(({ isLocked }) => isLocked) ?? first, skipped)
+}
+
+/** Skipped files that should be snapshots, and members of its archive that may be newer. */
+function damagedBeside(backup: Backup, found: readonly Backup[]): readonly Other[] {
+  const files = backup.skipped.filter(({ name, isLocked }) => !isLocked && SNAPSHOT_NAME.test(name))
+  const members = found.flatMap(({ name, snapshot: { problem, savedAt } }) =>
+    problem && !savedAt && name !== backup.name ? [{ name, is: problem }] : [],
+  )
+  return [...files, ...members].map(({ name, is }) => ({ name, is }))
 }
 
 /** A packed file begins like a backup, and then ends too early or is damaged. */
@@ -145,5 +159,7 @@ function noBackup(other: OtherFile, skipped: readonly OtherFile[], like?: Backup
     name: source.name,
     snapshot: { ...noSnapshot(problem), product: like?.snapshot.product },
     skipped: skipped.filter((each) => each.source !== source),
+    damaged: [],
+    source,
   }
 }

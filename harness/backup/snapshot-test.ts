@@ -28,6 +28,8 @@ import { describeKeys, type Seal } from '../snapshot/snapshot.ts'
 import type { VaultApi } from '../vault/api.ts'
 import { compareVersions } from '../vault/products.ts'
 import { generateRootToken } from '../vault/root-token.ts'
+import type { ChosenBackup } from './choose-backup.ts'
+import type { Expected } from './expectations.ts'
 import type { Backup } from './find-backup.ts'
 import { type SealAccess, startIsolatedServer, startShell } from './isolated-server.ts'
 import { askForKeys, type KeySource, type Keys } from './keys.ts'
@@ -42,7 +44,8 @@ import { CutOff, describeLimits, type Limits } from './upload.ts'
 export type Checks = { readonly name: string; readonly path: string; readonly runbook: UserRunbook }
 
 type SnapshotTest = {
-  readonly backup: Backup
+  readonly backup: ChosenBackup
+  readonly expected: Expected
   /** The file, folder or bucket that the user named. */
   readonly location: string
   /** Started before the search for the backup. */
@@ -142,19 +145,26 @@ export async function testSnapshot(
   return { folder: run.path, verdict }
 }
 
-function planOf({ backup, product = backup.snapshot.product ?? 'vault' }: SnapshotTest): Plan {
-  const { name, file, skipped, snapshot } = backup
+function planOf({
+  backup,
+  expected,
+  product = backup.snapshot.product ?? 'vault',
+}: SnapshotTest): Plan {
+  const { name, file, skipped, damaged, choice, snapshot } = backup
   const { savedAt, problem, warning, version = '', seal, peers, policies } = snapshot
   const { GITHUB_ACTOR, GITLAB_USER_LOGIN } = process.env
   return {
     format: FORMAT,
     name: NAME,
-    title: 'Restore the latest snapshot in an isolated server',
+    title: `Restore ${choice.kind === 'random' ? 'a random older' : 'the latest'} snapshot in an isolated server`,
     source: 'snapshot test',
     product,
     version,
     seed: '',
-    objectives: [{ id: 'recovery', kind: 'restore', source: 'snapshot test' }],
+    objectives: [
+      { id: 'recovery', kind: 'restore', source: 'snapshot test' },
+      ...expected.objectives,
+    ],
     clients: NO_CLIENTS,
     steadyMs: 0,
     holdMs: 0,
@@ -172,6 +182,10 @@ function planOf({ backup, product = backup.snapshot.product ?? 'vault' }: Snapsh
       peers: peers.map(({ id }) => id),
       policies,
       skipped: skipped.map((other) => ({ name: other.name, is: other.is })),
+      damaged,
+      choice,
+      mountsWithData: snapshot.mounts.filter(({ hasData }) => hasData).map(({ id }) => id),
+      ...expected.facts,
       by: `${GITHUB_ACTOR ?? GITLAB_USER_LOGIN ?? userInfo().username}@${hostname()}`,
     },
   }

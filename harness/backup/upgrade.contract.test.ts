@@ -30,6 +30,8 @@ async function save(path: string, product: Product, version: string, plant: Plan
     const { rootToken, keys } = await initialize(server.api, 'shamir', never, seal)
     await resumeAfterRestart(server, seal, keys)
     const api = server.api.withToken(rootToken)
+    await enable('mounts/kept', 'kv')(api)
+    await api.call('POST', 'kept/a', { body: { a: 'b' } }) // an empty snapshot fails
     await plant(api)
     const headers = { 'X-Vault-Token': rootToken.reveal() }
     const request = { method: 'GET', path: '/v1/sys/storage/raft/snapshot', headers } as const

@@ -136,7 +136,7 @@ describe('the test is inconclusive, and does not blame the snapshot,', () => {
     ],
     [
       'under a seal that is not there',
-      () => [snapshot('openbao-transit')],
+      () => [snapshot('openbao-transit'), ['--project', fileWith(MAY_BE_EMPTY)]],
       /it needs version 1 of a transit key, .* gives key_name: name the configuration of your servers with --vault-config FILE/,
     ],
     ['when the folder is empty', () => [newFolder()], /there is no file in /],
@@ -152,6 +152,8 @@ describe('the test is inconclusive, and does not blame the snapshot,', () => {
     expect(status).toBe(2)
   })
 })
+
+const MAY_BE_EMPTY = 'objectives: { rto: 1h, rpo: 1h }\nbackups: { expect: { secrets: 0 } }'
 
 const SOME_CREDENTIALS = { AWS_ACCESS_KEY_ID: 'a', AWS_SECRET_ACCESS_KEY: 'b' }
 
@@ -184,18 +186,6 @@ test("without a location, it tests the project's, and never the example bucket",
     status: 64,
     stderr: expect.stringContaining('set backups.location'),
   })
-})
-
-test("it warns when the project's latest snapshot is older than the RPO", async () => {
-  const project = join(newFolder(), 'vault-drill.yaml')
-  const testWith = async (rpo: string) => {
-    writeFileSync(project, `objectives: { rto: 1h, rpo: ${rpo} }\nbackups: { location: ${backup} }`)
-    const keys = ['--shares-fd', String(descriptorOf(''))]
-    const args = ['snapshot', 'test', '--project', project, '--out', newFolder(), ...keys]
-    return (await callDrill(args, NO_AWS)).stderr
-  }
-  expect(await testWith('1s')).toContain('older than the RPO of 1 s')
-  expect(await testWith('999999h')).not.toContain('RPO')
 })
 
 test("it never reads the bucket of the checkout's project, which may be a stranger's", async () => {

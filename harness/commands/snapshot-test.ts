@@ -1,14 +1,16 @@
 import { Command, Option } from 'commander'
-import { findBackup } from '../backup/find-backup.ts'
+import { chooseBackup } from '../backup/choose-backup.ts'
+import { expectationsOf } from '../backup/expectations.ts'
 import { type Checks, testSnapshot } from '../backup/snapshot-test.ts'
 import { limitsOf } from '../backup/upload.ts'
 import { withProgress } from '../lib/progress.ts'
-import { Clock, formatMs } from '../lib/time.ts'
+import { Clock, parseMs } from '../lib/time.ts'
 import { isBug, messageOf } from '../lib/until.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { DEFAULT_PROJECT, isExample, loadProject, type Project } from '../project/project.ts'
 import type { Product } from '../record/plan.ts'
 import { exitCodeOf } from '../record/run-file.ts'
+import type { Verdict } from '../record/verdict.ts'
 import { readRun } from '../report/read-run.ts'
 import { writeReport } from '../report/report.ts'
 import { readUserInputs } from '../run/user-inputs.ts'
@@ -38,6 +40,9 @@ type Options = LocationFlags & {
   readonly sharesFd?: number
   readonly tokenFd?: number
   readonly procedure?: string
+  readonly maxAge?: number
+  readonly random?: true
+  readonly accept?: string
   readonly offline?: boolean
   readonly out: string
   readonly json?: true
@@ -70,6 +75,13 @@ export const snapshotTestCommand = (): Command =>
       '--procedure <file>',
       `your checks of the restored data (default: ${SNAPSHOT_CHECKS} of the project's runbook)`,
     )
+    .option(
+      '--max-age <duration>',
+      'fail if it is older (default for the newest: the RPO, or 25h)',
+      parseMs,
+    )
+    .option('--random', 'test a random older backup instead of the newest')
+    .option('--accept <run>', 'the changed data that this earlier test found is intended')
     .addOption(ENDPOINT)
     .addOption(PASSPHRASE_FD)
     .addOption(IDENTITY_FD)
@@ -91,7 +103,8 @@ async function run(named: string | undefined, options: Options): Promise<void> {
   const procedure = findChecks(options.procedure, project)
   const clock = new Clock()
   await inNewFolder(async (temporary) => {
-    const find = () => findBackup(place, temporary, access)
+    const how = { ...access, isRandom: options.random ?? false, isNamed: named !== undefined }
+    const find = () => chooseBackup(place, temporary, how)
     const backup = await withProgress('Read the snapshot', find).catch((error) => {
       if (error instanceof WrongInput || isBug(error)) throw error
       const why = `not tested, because ${messageOf(error)}`
@@ -100,9 +113,18 @@ async function run(named: string | undefined, options: Options): Promise<void> {
     for (const { name, is } of backup.skipped) {
       process.stderr.write(`skipped ${name}: ${is}\n`)
     }
-    if (named === undefined) warnIfOld(backup.snapshot.savedAt, project)
+    const expected = await expectationsOf(backup, {
+      place,
+      endpoint: access.endpoint,
+      project,
+      out,
+      maxAgeMs: options.maxAge,
+      accept: options.accept,
+      warn: (text) => process.stderr.write(`warning: ${text}\n`),
+    })
     const { folder, verdict } = await testSnapshot({
       backup,
+      expected,
       location: place,
       clock,
       product,
@@ -129,7 +151,7 @@ async function run(named: string | undefined, options: Options): Promise<void> {
       const { result, because, objectives: checks } = verdict
       const { name: file, snapshot } = backup
       printJson({ file, ...snapshot, result, because, checks, report })
-    } else print(...describeVerdict(backup.name, verdict), '', `report ${report}`)
+    } else print(...describeVerdict(titleOf(backup.name, verdict), verdict), '', `report ${report}`)
     process.exitCode = signal.aborted ? signal.reason.exitCode : exitCodeOf([verdict], 1)
   })
 }
@@ -148,14 +170,10 @@ export function locationOf(project: Project): string {
   return location
 }
 
-/** The verdict is only about the restore, so a backup job that has stopped would go unnoticed. */
-function warnIfOld(savedAt: string | undefined, { objectives: { rpo } }: Project): void {
-  if (savedAt === undefined) return
-  const ageMs = Date.now() - Date.parse(savedAt)
-  if (ageMs <= rpo.limit) return
-  process.stderr.write(
-    `warning: the latest snapshot was saved ${formatMs(ageMs)} ago, so it is older than the RPO of ${formatMs(rpo.limit)}. This test does not judge its age; check your backup job\n`,
-  )
+/** `vault.snap, 200 days old`. */
+function titleOf(name: string, { objectives }: Verdict): string {
+  const age = objectives.find(({ kind }) => kind === 'snapshot-age')
+  return age?.value === undefined ? name : `${name}, ${age.measured} old`
 }
 
 /**

@@ -17,6 +17,9 @@ export function describeObjective(objective: Objective): Description {
   if (objective.kind === 'no-outage' && objective.ignoreBelowMs > 0) {
     return { label, target: formatMs(objective.ignoreBelowMs) }
   }
+  if (objective.kind === 'snapshot-age' && objective.maxAgeMs !== undefined) {
+    return { label, target: formatMs(objective.maxAgeMs), limit: objective.maxAgeMs }
+  }
   if (!('withinMs' in objective) || !Number.isFinite(objective.withinMs)) return { label }
   return { label, target: formatMs(objective.withinMs), limit: objective.withinMs }
 }
@@ -63,6 +66,10 @@ function labelOf(objective: Objective): string {
       return 'False alerts'
     case 'restore':
       return 'Restore'
+    case 'snapshot-age':
+      return 'Snapshot age'
+    case 'expected-data':
+      return 'Data'
     case 'location':
       return MEASURES[objective.measure]
   }

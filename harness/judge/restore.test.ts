@@ -2,7 +2,6 @@ import { describe, expect, test } from 'vitest'
 import type { Plan } from '../record/plan.ts'
 import { NO_CLIENTS } from '../record/rates.ts'
 import type { EventBody } from '../record/record.ts'
-import { readKeptRun } from '../test-support/kept-run.ts'
 import { judgeRun } from './judge.ts'
 
 const plan: Plan = {
@@ -62,7 +61,7 @@ describe('a snapshot test', () => {
       'passes when this very file was restored',
       [restored()],
       'passed',
-      'Restore: 2.5 s (with 3 of 5 unseal keys; it is 7 h old).',
+      'Restore: 2.5 s (with 3 of 5 unseal keys).',
     ],
     [
       'shows nothing when another file was restored',
@@ -107,11 +106,4 @@ describe('a snapshot test', () => {
   ])('%s', (_, events, result, because) => {
     expect(judge(...events)).toMatchObject({ result, because })
   })
-})
-
-test('a backup without a date has no age', () => {
-  const run = readKeptRun('made-snapshot-test')
-  const backup = run.plan.backup && { ...run.plan.backup, savedAt: undefined }
-  const { objectives } = judgeRun({ ...run, plan: { ...run.plan, backup } })
-  expect(objectives[0]?.detail).toBe('with 3 of 5 unseal keys')
 })

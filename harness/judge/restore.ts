@@ -1,4 +1,3 @@
-import { formatMs } from '../lib/time.ts'
 import type { ObjectiveOf } from '../record/objectives.ts'
 import type { Facts } from './facts.ts'
 import { duration, type Judgement } from './judgement.ts'
@@ -6,7 +5,7 @@ import { ofType } from './timeline.ts'
 
 /** Met when a server has restored this exact file and become the leader with its data. */
 export function judgeRestore(_: ObjectiveOf<'restore'>, { plan, events }: Facts): Judgement {
-  const { sha256, savedAt = '', opensWith } = plan.backup ?? {}
+  const { sha256, opensWith } = plan.backup ?? {}
   const restore = ofType(events, 'restore').find((event) => event.sha256 === sha256)
   if (restore === undefined) {
     const error = ofType(events, 'error').find(({ blame }) => blame === 'cluster')
@@ -17,8 +16,6 @@ export function judgeRestore(_: ObjectiveOf<'restore'>, { plan, events }: Facts)
     return { result: 'inconclusive', reason: 'not-tested', measured: 'not tried', because }
   }
   const value = restore.to - restore.from
-  const ageMs = Date.parse(ofType(events, 'clock')[0]?.utc ?? '') - Date.parse(savedAt)
-  const age = Number.isNaN(ageMs) ? '' : `; it is ${formatMs(ageMs)} old`
-  const detail = `with ${opensWith ?? 'its keys'}${age}`
+  const detail = `with ${opensWith ?? 'its keys'}`
   return { result: 'met', ...duration(value), detail }
 }

@@ -380,6 +380,22 @@ export const ProjectFile = z.strictObject({
       retention: Duration.optional().describe(
         'How far the snapshots must reach back, such as `90d`. `snapshot rpo` checks it.',
       ),
+      expect: z
+        .strictObject({
+          'cluster-id': Text.optional().describe('The `Cluster ID` that `vault status` prints.'),
+          mounts: z
+            .array(Text.transform((path) => path.replace(/^\/|\/$/g, '').concat('/')))
+            .meta({ title: 'list of paths' })
+            .optional()
+            .describe('Engines and auth methods that it must have: `[secret/, auth/approle/]`.'),
+          secrets: z
+            .int()
+            .min(0)
+            .optional()
+            .describe('The least number of KV secrets. 0 allows an empty snapshot.'),
+        })
+        .optional()
+        .describe('What `snapshot test` expects of each snapshot.'),
     })
     .prefault({})
     .describe('Your backups.'),

@@ -68,6 +68,10 @@ export const Objective = z.discriminatedUnion('kind', [
   kind('no-alert', {}),
   /** The snapshot of a snapshot test is restored and unsealed. */
   kind('restore', {}),
+  /** It is not older than this, nor dated in the future, and no newer backup is damaged. */
+  kind('snapshot-age', { maxAgeMs: Limit.optional() }),
+  /** It is not empty, and its cluster, mounts and secrets are as `plan.backup.expected` says. */
+  kind('expected-data', {}),
   /** One measure of a real backup location, by `snapshot rpo`. */
   kind('location', {
     measure: z.enum(['files', 'age', 'gap', 'copy-lag', 'retention']),

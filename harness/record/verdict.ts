@@ -13,8 +13,19 @@ import {
   Substitution,
 } from './record.ts'
 
+/** Why a snapshot is not the expected one. `backup/expectations.test.ts` plants each. */
+export const SNAPSHOT_REASONS = [
+  'empty-snapshot',
+  'future-snapshot',
+  'missing-data',
+  'newer-damaged',
+  'old-snapshot',
+  'other-cluster',
+] as const
+
 /** These fail a run even if it is otherwise inconclusive: the data itself shows them. */
 const DATA_REASONS = [
+  ...SNAPSHOT_REASONS,
   'damaged-write',
   'deleted-is-back',
   'different-copies',

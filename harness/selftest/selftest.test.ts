@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { judgeRun } from '../judge/judge.ts'
 import * as objectives from '../project/objective-factories.ts'
 import type { Blame, EventOf, Operation } from '../record/record.ts'
-import { LOCATION_REASONS, Reason, type Verdict } from '../record/verdict.ts'
+import { LOCATION_REASONS, Reason, SNAPSHOT_REASONS, type Verdict } from '../record/verdict.ts'
 import { adviceFor } from '../report/advice.ts'
 
 import {
@@ -848,5 +848,7 @@ test('every reason has a defect that causes it', () => {
   const reasons = new Set(
     DEFECTS.map(([reason]) => reason).filter((reason) => reason !== 'nothing'),
   )
-  expect([...reasons, ...LOCATION_REASONS].sort()).toEqual([...Reason.options].sort())
+  expect([...reasons, ...LOCATION_REASONS, ...SNAPSHOT_REASONS].sort()).toEqual(
+    [...Reason.options].sort(),
+  )
 })

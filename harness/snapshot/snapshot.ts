@@ -50,6 +50,8 @@ type StoredMount = {
   readonly entries: number
   /** Of a KV version 2, soft-deleted ones too. */
   readonly secrets: number
+  /** It has more entries than a server writes by itself. */
+  readonly hasData: boolean
 }
 
 /** For a file that is not a snapshot. `problem` says what it is; see `file-kinds.ts`. */
@@ -183,13 +185,23 @@ const describeForeignFile = (path: string, isInSnapshot: boolean): string =>
     ? `a snapshot that was packed with ${path}, which servers refuse: save it again`
     : `an unpacked snapshot that was packed with its folder: ${PACK_AGAIN}`
 
+/** Entries that are no user's data, by their key within a mount. */
+const SERVER_ENTRIES = [
+  /^[0-9a-f-]{36}\/(archive\/metadata|policy\/metadata|config|salt|upgrading)$/, // a new KV version 2
+  /^(oidc_provider|oidc_tokens|packer\/(buckets|group|local-aliases))\/|^casesensitivity$/, // identity
+  /^[A-Za-z0-9]{24}\/(response|wrapinfo)$/, // a wrapped response in a cubbyhole
+  /^config\/legacyMigrationBundleLog$/, // a new PKI
+]
+
+const isWrittenByServer = (key: string): boolean => SERVER_ENTRIES.some((entry) => entry.test(key))
+
 /** No entry of a good file is longer. */
 const LONGEST_ENTRY = 64 * 1024 * 1024
 
 /** Reads `state.bin`: each key of the storage and its value, as protobuf. Keys are not encrypted. */
 class State {
   #unread: Buffer = Buffer.alloc(0)
-  readonly #mounts = new Map<string, { entries: number; secrets: number }>()
+  readonly #mounts = new Map<string, Omit<StoredMount, 'id'>>()
   /** The entries below `core/` and `sys/policy/`. */
   readonly #system = new Map<string, Buffer>()
   readonly #size = { bytes: 0, entries: 0 }
@@ -211,9 +223,13 @@ class State {
   #add(key: string, value: Buffer = Buffer.alloc(0)): void {
     const [, id] = /^(?:namespaces\/[^/]+\/)?(?:logical|auth)\/([^/]+)/.exec(key) ?? []
     if (id !== undefined) {
-      const { entries, secrets } = this.#mounts.get(id) ?? { entries: 0, secrets: 0 }
+      const { entries = 0, secrets = 0, hasData = false } = this.#mounts.get(id) ?? {}
       const isSecret = /\/[0-9a-f-]{36}\/[0-9a-f-]{36}\/metadata\//.test(key)
-      this.#mounts.set(id, { entries: entries + 1, secrets: secrets + Number(isSecret) })
+      this.#mounts.set(id, {
+        entries: entries + 1,
+        secrets: secrets + Number(isSecret),
+        hasData: hasData || !isWrittenByServer(key.slice(key.indexOf(id) + id.length + 1)),
+      })
     } else if (/^(core|sys\/policy)\//.test(key)) this.#system.set(key, Buffer.from(value))
   }
 

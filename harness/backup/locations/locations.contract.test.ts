@@ -9,7 +9,7 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 
 import { callDrill } from '../../test-support/call-drill.ts'
 import { startOneServer } from '../../test-support/one-server.ts'
 import { type Store, startAzure, startGcs, startS3 } from '../../test-support/store-emulators.ts'
-import { findBackup } from '../find-backup.ts'
+import { chooseBackup } from '../choose-backup.ts'
 import { sourcesOf } from './locations.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'locations-'))
@@ -106,7 +106,7 @@ describe.each([
 
   test('a packed backup that was truncated is damaged', async () => {
     setEnvironment(store.env)
-    const { snapshot } = await findBackup(`${store.url}/cut/`, folder, store)
+    const { snapshot } = await chooseBackup(`${store.url}/cut/`, folder, store)
     expect(snapshot.problem).toMatch(/truncated/)
   })
 

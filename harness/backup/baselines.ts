@@ -1,0 +1,113 @@
+import { globSync } from 'node:fs'
+import { basename, dirname, join } from 'node:path'
+import { inventoryOf, totalOf } from '../judge/expected-data.ts'
+import { hours } from '../lib/time.ts'
+import { WrongInput } from '../lib/wrong-input.ts'
+import type { Baseline, Expectations } from '../record/expectations.ts'
+import { readJson, readLines } from '../record/files.ts'
+import { Plan } from '../record/plan.ts'
+import { Event } from '../record/record.ts'
+import { Verdict } from '../record/verdict.ts'
+
+/** A decline in small steps is measured against the most secrets within this time of the last test. */
+const DECLINE_MS = hours(30 * 24)
+
+/** A test that restored the newest snapshot of a location, or a named file. */
+type EarlierTest = {
+  readonly baseline: Baseline
+  /** Milliseconds since 1970. */
+  readonly started: number
+  readonly savedAt: number
+  /** Its data was as expected. It may have failed for another reason, such as its age. */
+  readonly wasExpected: boolean
+  /** The run that its `--accept` named. */
+  readonly accepted: string | undefined
+}
+
+type Search = {
+  /** The folder with the runs. */
+  readonly out: string
+  /** As in the plan. */
+  readonly location: string
+  /** `--accept`: the name or folder of a run whose data is right. */
+  readonly accept?: string | undefined
+  /** `backups.expect.cluster-id`. Tests of other clusters are then out of date. */
+  readonly clusterId?: string | undefined
+  /** When a random older snapshot was saved. Tests of later snapshots say little about it. */
+  readonly olderSavedAt?: string | undefined
+  /** Called for each record that cannot be read. */
+  readonly warn: (text: string) => void
+}
+
+/**
+ * Chooses the earlier tests that a snapshot is compared with. A test whose data was not as expected
+ * counts only when the user accepts it, and then all tests before it no longer count.
+ * @throws {WrongInput} when `accept` is no test of this location
+ */
+export async function findBaselines(
+  search: Search,
+): Promise<Pick<Expectations, 'baselines' | 'exception' | 'accepted'>> {
+  const { out, location, clusterId, olderSavedAt } = search
+  const all = await readTests(search)
+  const accepted = search.accept && basename(search.accept)
+  if (accepted !== undefined && !all.some(({ baseline }) => baseline.run === accepted)) {
+    throw new WrongInput(
+      `--accept ${accepted}: ${out} has no such test that restored ${location} without --random`,
+    )
+  }
+  const acceptances = new Set([accepted, ...all.map((test) => test.accepted)])
+  const isAccepted = (test?: EarlierTest) =>
+    test !== undefined && acceptances.has(test.baseline.run)
+  const good = all
+    .filter((test) => test.wasExpected || isAccepted(test))
+    .filter(({ baseline }) => baseline.clusterId === (clusterId ?? baseline.clusterId))
+
+  const next = good.find(({ savedAt }) => savedAt > Date.parse(olderSavedAt ?? ''))
+  const earlier = next === undefined ? good : good.slice(0, good.indexOf(next))
+  const isTestedBefore = earlier.at(-1)?.savedAt === Date.parse(olderSavedAt ?? '')
+  if (isAccepted(next) && !isTestedBefore) return { baselines: [], exception: 'changed', accepted }
+  const last = earlier.at(-1)
+  if (last === undefined) {
+    return { baselines: next ? [next.baseline] : [], exception: next && 'older', accepted }
+  }
+  const peak = earlier
+    .slice(Math.max(0, earlier.findLastIndex(isAccepted)))
+    .filter(({ started }) => last.started - started <= DECLINE_MS)
+    .reduceRight((most, test) => (totalOf(test.baseline) > totalOf(most.baseline) ? test : most))
+  return { baselines: [...new Set([last.baseline, peak.baseline])], accepted }
+}
+
+/** The oldest one first. */
+async function readTests({ out, location, warn }: Search): Promise<readonly EarlierTest[]> {
+  const tests: EarlierTest[] = []
+  for (const file of globSync('*-snapshot-test*/*/verdict.json', { cwd: out })) {
+    const folder = join(out, dirname(file))
+    try {
+      const test = await readTest(folder, location)
+      if (test !== undefined) tests.push(test)
+    } catch (error) {
+      if (!(error instanceof WrongInput)) throw error
+      warn(`not compared with ${folder}: ${error.message}`)
+    }
+  }
+  return tests.sort((a, b) => a.started - b.started)
+}
+
+async function readTest(folder: string, location: string): Promise<EarlierTest | undefined> {
+  const plan = readJson(join(folder, 'plan.json'), Plan)
+  const { backup, run } = plan
+  if (backup?.location !== location || backup.choice?.kind === 'random') return undefined
+  const events = await Array.fromAsync(readLines(join(folder, 'events.jsonl'), Event))
+  const inventory = inventoryOf({ plan, events })
+  if (inventory === undefined || run === undefined) return undefined
+  const { started, objectives } = readJson(join(folder, 'verdict.json'), Verdict)
+  return {
+    baseline: { run: run.id, ...inventory },
+    started: Date.parse(started),
+    savedAt: Date.parse(backup.savedAt ?? ''),
+    wasExpected: objectives.some(
+      ({ kind, result }) => kind === 'expected-data' && result === 'met',
+    ),
+    accepted: backup.expected?.accepted,
+  }
+}

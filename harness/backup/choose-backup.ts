@@ -1,0 +1,44 @@
+import { randomInt } from 'node:crypto'
+import type { Choice } from '../record/expectations.ts'
+import type { Source } from '../snapshot/unpack.ts'
+import { type Backup, findBackupIn, isNamedLike } from './find-backup.ts'
+import { type LocationOptions, sourcesOf } from './locations/locations.ts'
+
+export type ChosenBackup = Backup & { readonly choice: Choice }
+
+type Options = LocationOptions & {
+  readonly isRandom?: boolean
+  /** The place is from the command line. A file that the project names is its backup location. */
+  readonly isNamed?: boolean
+}
+
+/**
+ * The backup to test: the newest one of a place, or any other with equal chance.
+ * @param folder for copies of what is not a plain file on this host
+ * @throws when there is none. The message says what to do.
+ */
+export async function chooseBackup(
+  place: string,
+  folder: string,
+  { isRandom, isNamed, ...access }: Options = {},
+): Promise<ChosenBackup> {
+  const all = await sourcesOf(place, access)
+  const newest = await findBackupIn(all, place, folder)
+  const { source: newestSource, snapshot } = newest
+  if (!isRandom) {
+    const kind = isNamed && newestSource.name === place ? 'named' : 'newest'
+    return { ...newest, choice: { kind } }
+  }
+  // An older file of the same job counts even if it is damaged: that is what this test looks for.
+  const isBackup = (source: Source) =>
+    source.savedAt !== undefined || isNamedLike(newestSource, { name: source.name, source })
+  const older = all.filter((source) => source !== newestSource && isBackup(source))
+  if (older.length === 0) throw new Error(`${place} has no older backup for --random`)
+  const chosen = older[randomInt(older.length)] as Source
+  const damaged = snapshot.problem ? [{ name: newest.name, is: snapshot.problem }] : []
+  return {
+    ...(await findBackupIn([chosen], chosen.name, folder)),
+    damaged: [...damaged, ...newest.damaged],
+    choice: { kind: 'random', of: older.length },
+  }
+}

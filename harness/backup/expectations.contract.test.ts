@@ -1,0 +1,48 @@
+import { closeSync, mkdirSync, mkdtempSync, openSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect, onTestFinished, test } from 'vitest'
+import { callDrill } from '../test-support/call-drill.ts'
+import { type OneServer, startOneServer } from '../test-support/one-server.ts'
+
+test('a location that loses data fails until that is accepted, and so does another cluster', async () => {
+  const folder = mkdtempSync(join(tmpdir(), 'expectations-'))
+  onTestFinished(() => rmSync(folder, { recursive: true }))
+  const [backups, keys] = [join(folder, 'backups'), join(folder, 'keys')]
+  mkdirSync(backups)
+  const backUpAndTest = async (server: OneServer, ...options: readonly string[]) => {
+    await server.save(join(backups, 'vault.snap'))
+    writeFileSync(keys, server.shares.map((share) => share.reveal()).join('\n'))
+    const descriptor = openSync(keys, 'r')
+    onTestFinished(() => closeSync(descriptor))
+    const shares = ['--shares-fd', String(descriptor)]
+    return callDrill(['snapshot', 'test', backups, '--out', folder, ...shares, ...options])
+  }
+  await using server = await startOneServer()
+  await server.enableKv2('secret')
+  await server.api.call('POST', 'sys/mounts/team', { body: { type: 'kv' } })
+  await server.api.call('POST', 'team/key', { body: { a: 'b' } })
+  for (const name of 'abcdef') {
+    await server.api.call('POST', `secret/data/${name}`, { body: { data: { name } } })
+  }
+  const first = await backUpAndTest(server)
+  expect(first.stdout).toMatch(/✓ Data +7 secrets +no earlier test/)
+  expect(first.status).toBe(0)
+
+  await server.api.call('DELETE', 'sys/mounts/team')
+  for (const name of 'abc') await server.api.call('DELETE', `secret/metadata/${name}`)
+  const smaller = await backUpAndTest(server)
+  expect(smaller.stdout).toMatch(/secrets fell from 7 to 3, .*the mount team\/ is gone/)
+  expect(smaller.status).toBe(1)
+
+  const [, run = ''] = /--accept (\S+)\./.exec(smaller.stdout) ?? []
+  expect((await backUpAndTest(server, '--accept', run)).status).toBe(0)
+
+  await using other = await startOneServer()
+  await other.enableKv2('secret')
+  const foreign = await backUpAndTest(other)
+  expect(foreign.stdout).toMatch(
+    /The snapshot is empty.*; the snapshot is of cluster \S+, and that/,
+  )
+  expect(foreign.status).toBe(1)
+})

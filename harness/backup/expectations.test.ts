@@ -1,0 +1,245 @@
+import { spawnSync } from 'node:child_process'
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { describe, expect, onTestFinished, test } from 'vitest'
+import { judgeRun } from '../judge/judge.ts'
+import { hours } from '../lib/time.ts'
+import type { Mount } from '../record/contents.ts'
+import type { Expectations } from '../record/expectations.ts'
+import type { Plan } from '../record/plan.ts'
+import type { Verdict } from '../record/verdict.ts'
+import { callDrill } from '../test-support/call-drill.ts'
+import { readKeptRun } from '../test-support/kept-run.ts'
+import { findBaselines } from './baselines.ts'
+
+const checkout = join(import.meta.dirname, '../..')
+const DAY = hours(24)
+
+function newFolder(): string {
+  const folder = mkdtempSync(join(tmpdir(), 'expectations-'))
+  onTestFinished(() => rmSync(folder, { recursive: true }))
+  return folder
+}
+
+/** A real snapshot, packed again with another date. */
+function snapshotOf(ageMs: number, name = 'openbao-shamir'): Buffer {
+  const cwd = newFolder()
+  spawnSync('tar', ['-xzf', join(checkout, `fixtures/snapshots/${name}.snap`)], { cwd })
+  const files = ['meta.json', 'state.bin', 'SHA256SUMS', 'SHA256SUMS.sealed']
+  const date = new Date(Date.now() - ageMs).toISOString()
+  spawnSync('touch', ['-d', date, ...files], { cwd })
+  return spawnSync('tar', ['--format=ustar', '-czf', '-', ...files], { cwd }).stdout
+}
+
+/** Tests a folder with these files, without keys. So no server starts, and none of them passes. */
+async function testFiles(files: Record<string, Buffer | string>, args: string[] = [], file = '') {
+  const [folder, out] = [newFolder(), newFolder()]
+  for (const [name, content] of Object.entries(files)) writeFileSync(join(folder, name), content)
+  const called = await callDrill(['snapshot', 'test', join(folder, file), '--out', out, ...args])
+  const read = (name: string) =>
+    JSON.parse(readFileSync(join(out, `latest/snapshot-test/${name}.json`), 'utf8'))
+  const [plan, { reasons }]: [Plan, Verdict] = [read('plan'), read('verdict')]
+  return { ...called, plan, reason: reasons[0] }
+}
+
+function projectWith(text: string): string[] {
+  const file = join(newFolder(), 'vault-drill.yaml')
+  writeFileSync(file, text)
+  return ['--project', file]
+}
+
+describe('without keys, a snapshot', () => {
+  const rpo = () => projectWith('objectives: { rto: 1h, rpo: 1h }')
+  test.each<[string, number, () => string[], string, string]>([
+    ['that is 200 days old fails', 200 * DAY, () => [], '', 'old-snapshot'],
+    [
+      'is not judged by the example RPO',
+      hours(24),
+      () => ['--project', checkout],
+      '',
+      'not-tested',
+    ],
+    ["older than the project's RPO fails", hours(2), rpo, '', 'old-snapshot'],
+    ['that is named may be old', 200 * DAY, rpo, 'a.snap', 'not-tested'],
+    ['that is named has --max-age', 2 * DAY, () => ['--max-age', '1d'], 'a.snap', 'old-snapshot'],
+    ['from the future fails', -DAY, () => [], 'a.snap', 'future-snapshot'],
+  ])('%s', async (_, ageMs, args, file, reason) => {
+    const found = await testFiles({ 'a.snap': snapshotOf(ageMs) }, args(), file)
+    expect(found).toMatchObject({ reason, status: reason === 'not-tested' ? 2 : 1 })
+    if (ageMs === 200 * DAY) expect(found.stdout).toMatch(/^[A-Z]+ \S+a\.snap, 200 days old/m)
+  })
+
+  test('that is empty fails', async () => {
+    const found = await testFiles({ 'a.snap': snapshotOf(0, 'openbao-transit') })
+    expect(found).toMatchObject({ reason: 'empty-snapshot', status: 1 })
+  })
+
+  test('with a newer damaged file fails, and that file is named', async () => {
+    const found = await testFiles({ 'a.snap': snapshotOf(0), 'b.snap.tmp': '' })
+    expect(found).toMatchObject({ reason: 'newer-damaged', status: 1 })
+    expect(found.stdout).toContain('b.snap.tmp is empty')
+  })
+
+  test('that is chosen at random is an older one, and the choice is recorded', async () => {
+    const files = { 'a.snap': snapshotOf(9 * DAY), 'b.snap': snapshotOf(0), 'job.log': 'done' }
+    const { reason, plan } = await testFiles(files, ['--random'])
+    expect(reason).toBe('not-tested')
+    expect(plan.backup?.name).toMatch(/a\.snap$/)
+    expect(plan.backup?.choice).toEqual({ kind: 'random', of: 1 })
+  })
+})
+
+/** A test on this day that restored so many secrets by mount. */
+type Night = {
+  readonly secrets: Readonly<Record<string, number>>
+  readonly deleted?: number
+  readonly cluster?: string
+  readonly hasToken?: false
+  /** The day of the test that it accepts. */
+  readonly accept?: number
+  /** The day of a random older snapshot. */
+  readonly random?: number
+  readonly stated?: Partial<Expectations>
+}
+
+/** Judges one test a day, and leaves the records that the next one reads. */
+async function judgeNights(nights: readonly Night[]): Promise<readonly Verdict[]> {
+  const out = newFolder()
+  const kept = readKeptRun('made-snapshot-test')
+  const verdicts = []
+  for (const [day, night] of nights.entries()) {
+    const { secrets, deleted = 0, cluster = 'A', hasToken = true, random, stated } = night
+    const dateOf = (days: number) => new Date(days * DAY).toISOString()
+    const savedAt = dateOf(random ?? day)
+    const earlier = await findBaselines({
+      out,
+      location: '/backups',
+      accept: night.accept === undefined ? undefined : `${night.accept}-snapshot-test`,
+      clusterId: stated?.clusterId,
+      olderSavedAt: random === undefined ? undefined : savedAt,
+      warn: (text) => expect.fail(text),
+    })
+    const id = `${day}-snapshot-test`
+    const plan = {
+      ...kept.plan,
+      objectives: [{ id: 'expected-data', kind: 'expected-data' }],
+      run: { ...HEADER, id },
+      backup: {
+        ...kept.plan.backup,
+        savedAt,
+        location: '/backups',
+        choice: random === undefined ? { kind: 'newest' } : { kind: 'random', of: 1 },
+        mountsWithData: Object.keys(secrets),
+        expected: { ...stated, ...earlier },
+      },
+    } as Plan
+    const mounts = Object.entries(secrets).map(([id, stored]): Mount => {
+      const returned = hasToken ? stored - deleted : 0
+      const counts = { stored, returned, deleted, destroyed: 0, unreadable: 0, denied: 0 }
+      return { id, ...(hasToken && { path: `${id}/` }), entries: 2 * stored, secrets: counts }
+    })
+    const contents = {
+      type: 'contents',
+      at: 1,
+      clusterId: cluster,
+      access: hasToken ? 'mounts' : 'none',
+      mounts,
+      isSample: false,
+      policies: { stored: 1, parsed: 1, refused: [] },
+    } as const
+    const events = [
+      { type: 'clock', at: 0, utc: dateOf(day) },
+      { type: 'phase', at: 0, name: 'body' },
+      contents,
+      { type: 'phase', at: 2, name: 'end' },
+    ] as const
+    const verdict = judgeRun({ ...kept, plan, events })
+    const folder = join(out, id, 'snapshot-test')
+    mkdirSync(folder, { recursive: true })
+    writeFileSync(join(folder, 'plan.json'), JSON.stringify(plan))
+    writeFileSync(join(folder, 'verdict.json'), JSON.stringify(verdict))
+    writeFileSync(join(folder, 'events.jsonl'), JSON.stringify(contents))
+    verdicts.push(verdict)
+  }
+  return verdicts
+}
+
+const HEADER = {
+  selection: { scenarios: [], servers: [] },
+  userScenarios: [],
+  options: [],
+  settings: {},
+  seed: '',
+  code: { commit: '', isChanged: false },
+  inputs: {},
+  host: { cores: 1, memoryGiB: 1, os: '', engine: '' },
+  number: 1,
+  of: 1,
+}
+
+const kv = (count: number, more: Partial<Night> = {}): Night => ({
+  secrets: { kv: count },
+  ...more,
+})
+const both: Night = { secrets: { kv: 40, team: 2 } }
+const [OK, MISSING, OTHER] = ['passed', 'missing-data', 'other-cluster']
+
+test.each<[string, readonly Night[], readonly string[]]>([
+  ['small changes pass', [kv(100), kv(90), kv(120)], [OK, OK, OK]],
+  ['a failed test is no baseline', [kv(100), kv(50), kv(50)], [OK, MISSING, MISSING]],
+  ['a small mount that is gone fails', [both, kv(40)], [OK, MISSING]],
+  ['that needs no token', [both, kv(40, { hasToken: false })], [OK, MISSING]],
+  ['deleted values count', [kv(100), kv(100, { deleted: 30 })], [OK, MISSING]],
+  [
+    'but not against a test without token',
+    [kv(9, { hasToken: false }), kv(9, { deleted: 3 })],
+    [OK, OK],
+  ],
+  ['a slow decline fails', [kv(100), kv(88), kv(77)], [OK, OK, MISSING]],
+  [
+    'an accepted change stays',
+    [kv(100), kv(50), kv(50, { accept: 1 }), kv(50)],
+    [OK, MISSING, OK, OK],
+  ],
+  ['and accepts no more', [kv(100), kv(50), kv(20, { accept: 1 })], [OK, MISSING, MISSING]],
+  ['another cluster fails', [kv(9), kv(9, { cluster: 'B' })], [OK, OTHER]],
+  [
+    'unless the project names it',
+    [kv(9), kv(9, { cluster: 'B', stated: { clusterId: 'B' } })],
+    [OK, OK],
+  ],
+  [
+    'an old backup has its own baseline',
+    [kv(10), kv(100), kv(10, { random: 0.5 }), kv(10)],
+    [OK, OK, OK, MISSING],
+  ],
+  [
+    'one before all tests has the same cluster',
+    [kv(99), kv(1, { random: -5 }), kv(1, { random: -5, cluster: 'B' })],
+    [OK, OK, OTHER],
+  ],
+  ["the project's cluster is expected", [kv(9, { stated: { clusterId: 'B' } })], [OTHER]],
+  [
+    'and its secrets',
+    [kv(9, { stated: { secrets: 10 } }), kv(10, { stated: { secrets: 10 } })],
+    [MISSING, OK],
+  ],
+  [
+    'and its mounts',
+    [kv(9, { stated: { mounts: ['pki/'] } }), kv(9, { stated: { mounts: ['kv/'] } })],
+    [MISSING, OK],
+  ],
+  ['which need a token', [kv(9, { hasToken: false, stated: { mounts: ['kv/'] } })], ['not-tested']],
+])('night after night: %s', async (_, nights, expected) => {
+  const verdicts = await judgeNights(nights)
+  expect(verdicts.map(({ result, reasons }) => reasons[0] ?? result)).toEqual(expected)
+})
+
+test('the verdict names the baseline or its absence, the loss, and the way to accept it', async () => {
+  const [first, second] = await judgeNights([both, kv(20)])
+  expect(first?.because).toContain('no earlier test of this location to compare with')
+  expect(second?.because).toBe(
+    'Since the test 0-snapshot-test, secrets fell from 42 to 20, the mount kv/ fell from 40 to 20 secrets, the mount team/ is gone. If this is intended, test again with --accept 1-snapshot-test.',
+  )
+})
