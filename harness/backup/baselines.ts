@@ -1,4 +1,4 @@
-import { globSync } from 'node:fs'
+import { existsSync, globSync, realpathSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { inventoryOf, totalOf } from '../judge/expected-data.ts'
 import { hours } from '../lib/time.ts'
@@ -49,7 +49,7 @@ export async function findBaselines(
 ): Promise<Pick<Expectations, 'baselines' | 'exception' | 'accepted'>> {
   const { out, location, clusterId, olderSavedAt } = search
   const all = await readTests(search)
-  const accepted = search.accept && basename(search.accept)
+  const accepted = search.accept && nameOfRun(search.accept)
   if (accepted !== undefined && !all.some(({ baseline }) => baseline.run === accepted)) {
     throw new WrongInput(
       `--accept ${accepted}: ${out} has no such test that restored ${location} without --random`,
@@ -76,6 +76,9 @@ export async function findBaselines(
     .reduceRight((most, test) => (totalOf(test.baseline) > totalOf(most.baseline) ? test : most))
   return { baselines: [...new Set([last.baseline, peak.baseline])], accepted }
 }
+
+/** `reports/latest` is a link. */
+const nameOfRun = (run: string): string => basename(existsSync(run) ? realpathSync(run) : run)
 
 /** The oldest one first. */
 async function readTests({ out, location, warn }: Search): Promise<readonly EarlierTest[]> {

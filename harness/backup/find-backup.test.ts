@@ -156,6 +156,12 @@ describe('of several files', () => {
       /^empty/,
     ],
     [
+      'a failed backup with a later date in its name is named, even if it was copied first',
+      { 'vault-20270102.snap': ERROR, 'vault-20270101.snap': 'vault-awskms' },
+      'vault-20270102.snap',
+      /token was refused/,
+    ],
+    [
       'an empty mark of the job is skipped',
       { 'vault.snap': 'vault-awskms', SUCCESS: '' },
       'vault.snap',

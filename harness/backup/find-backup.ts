@@ -54,7 +54,7 @@ export async function findBackupIn(
   const sources = wanted.filter(({ savedAt }, i) => savedAt !== undefined || i < MOST_FILES)
   const skipped: OtherFile[] = []
   let ofConsul: string | undefined
-  for (const source of sources) {
+  for (const source of laterNamesFirst(sources)) {
     const found: Backup[] = []
     for await (const item of contentsOf(source, folder)) {
       if (item.content === undefined) skipped.push({ ...item, source })
@@ -88,6 +88,16 @@ export async function findBackupIn(
     )
   }
   return noBackup(skipped.find(({ isLocked }) => isLocked) ?? first, skipped)
+}
+
+/** In a copied folder, only its name may show that a file without a snapshot is the newer one. */
+function laterNamesFirst(sources: readonly Source[]): readonly Source[] {
+  const { name: newest = '' } = sources.find(({ savedAt }) => savedAt !== undefined) ?? {}
+  if (!/20\d\d-?[01]\d-?[0-3]\d/.test(newest)) return sources
+  const pattern = (name: string) => name.replace(/\d/g, '#')
+  const isLater = ({ name, savedAt }: Source) =>
+    savedAt === undefined && pattern(name) === pattern(newest) && name > newest
+  return sources.toSorted((a, b) => Number(isLater(b)) - Number(isLater(a)))
 }
 
 /** Skipped files that should be snapshots, and members of its archive that may be newer. */

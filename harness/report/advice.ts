@@ -35,7 +35,7 @@ export const ADVICE: readonly Advice[] = [
     reasons: ['no-schedule'],
     cause: 'The project has no backup schedule, so the RPO is unknown.',
     action:
-      'Add your schedule to vault-drill.yaml, such as backups: { every: 30min }. "./drill init" writes that file.',
+      'Add your schedule to vault-drill.yaml, such as backups: { every: 30min }. Without that file, run ./drill init --backup-every 30min.',
   },
   {
     reasons: ['too-few-requests'],
