@@ -203,6 +203,11 @@ test.each<[string, readonly Night[], readonly string[]]>([
     [OK, MISSING, OK, OK],
   ],
   ['and accepts no more', [kv(100), kv(50), kv(20, { accept: 1 })], [OK, MISSING, MISSING]],
+  [
+    'a foreign cluster never becomes the baseline',
+    [kv(9), kv(9, { cluster: 'B' }), kv(9, { cluster: 'B' }), kv(9)],
+    [OK, OTHER, OTHER, OK],
+  ],
   ['another cluster fails', [kv(9), kv(9, { cluster: 'B' })], [OK, OTHER]],
   [
     'unless the project names it',
