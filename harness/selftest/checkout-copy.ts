@@ -13,6 +13,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { STATE } from '../lib/state-folder.ts'
+import type { Product } from '../record/plan.ts'
 import type { Verdict } from '../record/verdict.ts'
 import { readRun } from '../report/read-run.ts'
 import { CHECKOUT } from './cases.ts'
@@ -32,6 +33,8 @@ const PARTS = [
 type ChangedRun = {
   readonly scenario: string
   readonly on: 'kubernetes' | undefined
+  /** Missing: Vault. Some sabotage changes settings that OpenBao takes from another place. */
+  readonly product?: Product | undefined
   /** The new text of each changed file, by its path in the checkout. */
   readonly files: ReadonlyMap<string, string>
   /** The folder for the report, below `reports/`. It is emptied first. */
@@ -45,6 +48,7 @@ type ChangedRun = {
 export async function runInChangedCopy({
   scenario,
   on,
+  product = 'vault',
   files,
   ...more
 }: ChangedRun): Promise<{ readonly verdict: Verdict; readonly printed: string }> {
@@ -59,8 +63,7 @@ export async function runInChangedCopy({
   symlinkSync(join(CHECKOUT, 'node_modules'), join(copy, 'node_modules'))
   for (const [file, content] of files) writeFileSync(join(copy, file), content)
   const command = [join(copy, 'harness/cli.ts'), 'run', scenario, '--project', copy, '--out', out]
-  // Some sabotage changes settings that OpenBao takes from another place.
-  const options = ['--product', 'vault', ...(on === undefined ? [] : ['--on', on])]
+  const options = ['--product', product, ...(on === undefined ? [] : ['--on', on])]
   const child = spawn(process.execPath, [...command, ...options])
   const [stdout, stderr] = await Promise.all([
     text(child.stdout),

@@ -25,7 +25,7 @@ for (const procedure of named.procedures ?? procedures) {
     .filter(([, each]) => !each.isGameDay && procedure in proceduresOf(each))
     .filter(([name]) => named.scenarios?.includes(name) ?? true)
     .toSorted(([a], [b]) => costOf(a) - costOf(b))
-  for (const [scenario, { on }] of named.cheapest ? users.slice(0, 1) : users) {
+  for (const [scenario, { on, product }] of named.cheapest ? users.slice(0, 1) : users) {
     test.concurrent(`${scenario} fails when ${procedure} does nothing`, async ({
       expect,
       skip,
@@ -34,6 +34,7 @@ for (const procedure of named.procedures ?? procedures) {
       const { verdict, printed } = await runInChangedCopy({
         scenario,
         on,
+        product,
         files: new Map([[file, makeIdle(readFileSync(join(CHECKOUT, file), 'utf8'))]]),
         out: `idle/${procedure}/${scenario.replace(':', '-')}`,
       })
