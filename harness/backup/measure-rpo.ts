@@ -1,23 +1,16 @@
 import { platform } from 'node:os'
-import { judgeRun } from '../judge/judge.ts'
-import { codeVersion } from '../lib/code-version.ts'
 import { hours } from '../lib/time.ts'
 import { isBug, messageOf } from '../lib/until.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { storeOf } from '../project/location.ts'
 import type { Project } from '../project/project.ts'
-import { FORMAT } from '../record/files.ts'
 import type { Listing } from '../record/listing.ts'
 import type { Objective } from '../record/objectives.ts'
-import type { Plan } from '../record/plan.ts'
-import { NO_CLIENTS } from '../record/rates.ts'
-import { readRecord } from '../record/read-record.ts'
 import { settingsOf } from '../record/run-header.ts'
 import { hostOf } from '../run/run.ts'
-import { RunFolder } from '../run/run-folder.ts'
-import { PhaseLog } from '../run/run-scenario.ts'
 import { inNewFolder, type Source } from '../snapshot/unpack.ts'
 import { sourcesOf } from './locations/locations.ts'
+import { recordRun, type SinglePlan } from './single-run.ts'
 import { survey } from './survey.ts'
 
 type Measurement = {
@@ -45,7 +38,7 @@ const DEFAULT_RPO = { limit: hours(25), source: 'default' }
  * @throws {WrongInput} when the location does not exist
  */
 export async function measureRpo(measurement: Measurement): Promise<string> {
-  const { location, endpoint, project, options, signal } = measurement
+  const { location, endpoint, project, out, options, signal } = measurement
   // The copy and the retention are those of the project's own location.
   const isOwn = withoutSlash(location) === withoutSlash(project.backups.location)
   const backups: Partial<Project['backups']> = isOwn ? project.backups : {}
@@ -56,38 +49,36 @@ export async function measureRpo(measurement: Measurement): Promise<string> {
   const sources = await list(location)
   if (sources instanceof WrongInput) throw sources
 
-  const planned = planOf(objectivesOf(measurement, backups, periodMs), location)
-  const host = { ...hostOf({ os: platform(), version: '' }), engine: 'no containers' }
-  const header = {
-    selection: { scenarios: [NAME], servers: [] },
-    userScenarios: [],
-    options,
+  const run = {
+    plan: planOf(objectivesOf(measurement, backups, periodMs), location),
+    servers: [],
     settings: settingsOf({ location, copy: backups.copy, period: measurement.periodMs }),
-    seed: '',
-    code: codeVersion(),
     inputs: {},
-    host,
+    host: { ...hostOf({ os: platform(), version: '' }), engine: 'no containers' },
   }
-  const run = RunFolder.create(measurement.out, NAME, header, [planned])
-  const [plan] = run.plans as [Plan]
-  const folder = run.begin(plan, host)
-  const log = new PhaseLog({ folder, signal, onEvent: () => {} })
-  const record = async (role: Listing['role'], place: string, listed: Listed, since?: number) => {
-    if (listed instanceof Error) {
-      const text = `not measured, because ${messageOf(listed)}`
-      return log.events.add({ type: 'doubt', kind: 'not-tested', text })
-    }
-    const found = await inNewFolder((folder) => survey(place, listed, { since, folder, signal }))
-    log.events.add({ type: 'listing', role, ...found })
-  }
-  await log.phase('body', 'harness', async () => {
-    await record('primary', location, sources, Date.now() - periodMs)
-    if (backups.copy !== undefined) await record('copy', backups.copy, await list(backups.copy))
-  })
-  log.close()
-  run.end(plan, judgeRun(await readRecord(folder)))
-  run.close([])
-  return run.path
+  const { folder } = await recordRun(
+    { ...run, out, options, signal, blame: 'harness' },
+    async (events) => {
+      const record = async (
+        role: Listing['role'],
+        place: string,
+        listed: Listed,
+        since?: number,
+      ) => {
+        if (listed instanceof Error) {
+          const text = `not measured, because ${messageOf(listed)}`
+          return events.add({ type: 'doubt', kind: 'not-tested', text })
+        }
+        const found = await inNewFolder((folder) =>
+          survey(place, listed, { since, folder, signal }),
+        )
+        events.add({ type: 'listing', role, ...found })
+      }
+      await record('primary', location, sources, Date.now() - periodMs)
+      if (backups.copy !== undefined) await record('copy', backups.copy, await list(backups.copy))
+    },
+  )
+  return folder
 }
 
 type Listed = readonly Source[] | Error
@@ -124,21 +115,13 @@ function objectivesOf(
   return objectives
 }
 
-const planOf = (objectives: readonly Objective[], location: string): Plan => ({
-  format: FORMAT,
+const planOf = (objectives: readonly Objective[], location: string): SinglePlan => ({
   name: NAME,
   title: `Measure the RPO of ${location}`,
   source: 'snapshot rpo',
   // No server runs. Without a version, reports name no product.
   product: 'vault',
   version: '',
-  seed: '',
   objectives,
-  clients: NO_CLIENTS,
-  steadyMs: 0,
-  holdMs: 0,
-  deadlineMs: 0,
-  cluster: {},
-  changes: [],
   location,
 })

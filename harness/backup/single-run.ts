@@ -1,0 +1,99 @@
+import { judgeRun } from '../judge/judge.ts'
+import { codeVersion } from '../lib/code-version.ts'
+import { type Progress, withProgress } from '../lib/progress.ts'
+import type { Secret } from '../lib/secret.ts'
+import type { Clock } from '../lib/time.ts'
+import { messageOf } from '../lib/until.ts'
+import { FORMAT } from '../record/files.ts'
+import type { Plan } from '../record/plan.ts'
+import { NO_CLIENTS } from '../record/rates.ts'
+import { readRecord } from '../record/read-record.ts'
+import type { Blame, Event, EventLog } from '../record/record.ts'
+import type { RunHeader } from '../record/run-header.ts'
+import type { Verdict } from '../record/verdict.ts'
+import { RunFolder } from '../run/run-folder.ts'
+import { PhaseLog } from '../run/run-scenario.ts'
+
+/** What the plan of a run without a cluster, faults and clients has to say. */
+export type SinglePlan = Pick<
+  Plan,
+  'name' | 'title' | 'source' | 'product' | 'version' | 'objectives' | 'backup' | 'location'
+>
+
+type SingleRun = Pick<RunHeader, 'options' | 'settings' | 'inputs' | 'host'> & {
+  readonly plan: SinglePlan
+  readonly servers: RunHeader['selection']['servers']
+  /** Where the folder of the run is created. */
+  readonly out: string
+  /** Who is at fault when the body throws. */
+  readonly blame: Blame
+  readonly signal: AbortSignal
+  readonly onEvent?: (event: Event) => void
+  /** Started when the work began, if that was before this run. */
+  readonly clock?: Clock
+}
+
+const NO_SCENARIO = {
+  format: FORMAT,
+  seed: '',
+  clients: NO_CLIENTS,
+  steadyMs: 0,
+  holdMs: 0,
+  deadlineMs: 0,
+  cluster: {},
+  changes: [],
+} as const
+
+/**
+ * Runs `body`, judges its events, and leaves a record like that of any run. An error of the body is
+ * recorded, not thrown.
+ * @param body adds to `secrets` what must not appear in the record
+ */
+export async function recordRun(
+  { plan: planned, servers, out, blame, signal, onEvent = () => {}, clock, ...about }: SingleRun,
+  body: (events: EventLog, secrets: Secret[]) => Promise<void>,
+): Promise<{ readonly folder: string; readonly verdict: Verdict }> {
+  const selection = { scenarios: [planned.name], servers }
+  const header = { ...about, selection, userScenarios: [], seed: '', code: codeVersion() }
+  const run = RunFolder.create(out, planned.name, header, [{ ...NO_SCENARIO, ...planned }])
+  const [plan] = run.plans as [Plan]
+  const folder = run.begin(plan, about.host)
+  const log = new PhaseLog({ folder, signal, onEvent }, clock)
+  const secrets: Secret[] = []
+  await log.phase('body', blame, () => body(log.events, secrets))
+  log.close()
+  const verdict = judgeRun(await readRecord(folder))
+  run.end(plan, verdict)
+  run.close(secrets)
+  return { folder: run.path, verdict }
+}
+
+/** Runs one step. @param from by the clock of the run, for a step that began earlier */
+export type Step = <T>(
+  title: string,
+  act: (progress: Progress) => Promise<T>,
+  from?: number,
+) => Promise<T>
+
+/** Records how long each step of a procedure takes, and shows the progress of a long one. */
+export function stepsIn(events: EventLog, procedure: string): Step {
+  let number = 0
+  return async (title, act, from = events.clock.now()) => {
+    const step = {
+      type: 'step',
+      procedure,
+      origin: 'built-in',
+      number: ++number,
+      title,
+      from,
+    } as const
+    try {
+      const result = await withProgress(title, act)
+      events.add({ ...step, to: events.clock.now(), outcome: 'done' })
+      return result
+    } catch (error) {
+      events.add({ ...step, to: events.clock.now(), outcome: 'failed', why: messageOf(error) })
+      throw error
+    }
+  }
+}
