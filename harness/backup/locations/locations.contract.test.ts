@@ -64,6 +64,7 @@ describe.each([
   beforeAll(async () => {
     store = await start(stack)
     await store.upload(at('vault.snap'), 'plain/12/vault.snap')
+    await store.upload(at('vault.snap'), 'plain-staging/vault.snap')
     await store.upload(at('vault.snap.gpg'), 'encrypted/vault.snap.gpg')
     await store.upload(at('cut.snap.gz'), 'cut/vault.snap.gz')
   })

@@ -72,7 +72,9 @@ export async function filesInBucket(url: string, endpoint?: string): Promise<rea
         if (!Key.endsWith('/')) files.push(source(Key, listed))
       }
     }
-    return files
+    // `prod` names the folder `prod/` if there is one, as in other stores, and not `prod-old/` too.
+    const inFolder = files.filter(({ name }) => name.startsWith(`s3://${Bucket}/${path}/`))
+    return inFolder.length > 0 ? inFolder : files
   } catch (cause) {
     throw failure('ls', url, cause)
   }
