@@ -1,4 +1,5 @@
 import { readFileSync } from 'node:fs'
+import { seconds } from '../lib/time.ts'
 
 /** Client settings for the user's AWS account: what works for the `aws` command works here. */
 export function settings() {
@@ -7,7 +8,10 @@ export function settings() {
   if (AWS_DEFAULT_REGION) process.env.AWS_REGION ||= AWS_DEFAULT_REGION
   if (AWS_DEFAULT_PROFILE) process.env.AWS_PROFILE ||= AWS_DEFAULT_PROFILE
   const ca = AWS_CA_BUNDLE ? { ca: readFileSync(AWS_CA_BUNDLE) } : {}
-  return { maxAttempts: 2, requestHandler: { httpsAgent: { proxyEnv: process.env, ...ca } } }
+  const httpsAgent = { proxyEnv: process.env, ...ca }
+  // A server that never responds must not stop a scheduled job for ever.
+  const limits = { connectionTimeout: seconds(15), socketTimeout: seconds(60) }
+  return { maxAttempts: 2, requestHandler: { httpsAgent, ...limits } }
 }
 
 /** The way out when the `aws` command has credentials that the SDK does not find. */
