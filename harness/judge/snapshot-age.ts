@@ -1,12 +1,10 @@
-import { formatMs, minutes } from '../lib/time.ts'
+import { formatMs } from '../lib/time.ts'
 import type { Choice } from '../record/expectations.ts'
+import { TOLERANCE_MS } from '../record/listing.ts'
 import type { ObjectiveOf } from '../record/objectives.ts'
 import type { Facts } from './facts.ts'
 import { duration, type Judgement } from './judgement.ts'
 import { ofType } from './timeline.ts'
-
-/** The clocks of two hosts may differ by this much. */
-const CLOCK_SKEW_MS = minutes(5)
 
 /**
  * Judges the time from the date inside a snapshot to the recorded start of its test. A date in the
@@ -22,7 +20,7 @@ export function judgeSnapshotAge(
     const because = 'the age of the snapshot is unknown'
     return { result: 'inconclusive', reason: 'not-tested', measured: 'unknown', because }
   }
-  if (ageMs < -CLOCK_SKEW_MS) {
+  if (ageMs < -TOLERANCE_MS) {
     const measured = `${formatMs(-ageMs)} in the future`
     const because = `the snapshot is dated ${savedAt}, ${measured}, so its age is unknown; check the clocks of the server and of this host`
     return { result: 'missed', reason: 'future-snapshot', measured, because }
