@@ -1,6 +1,5 @@
-import { realpathSync } from 'node:fs'
 import { hours } from '../lib/time.ts'
-import { storeOf } from '../project/location.ts'
+import { normalizeLocation, storeOf } from '../project/location.ts'
 import { isExample, type Project } from '../project/project.ts'
 import type { Choice, Expectations } from '../record/expectations.ts'
 import type { Objective } from '../record/objectives.ts'
@@ -8,7 +7,16 @@ import { findBaselines } from './baselines.ts'
 import type { ChosenBackup } from './choose-backup.ts'
 
 /** A daily backup, and an hour for the job. */
-const DEFAULT_MAX_AGE_MS = hours(25)
+const DEFAULT_RPO = { limit: hours(25), source: 'default; set yours with "./drill init"' }
+
+/** The example project of a checkout describes another system, so it counts as no project. */
+const isUsers = (project: Project): boolean => project.file !== undefined && !isExample(project)
+
+/** How old the newest backup of a real location may be, in milliseconds, and who says so. */
+export const rpoOf = (project: Project): { readonly limit: number; readonly source: string } =>
+  isUsers(project)
+    ? { limit: project.objectives.rpo.limit, source: `the RPO in ${project.file}` }
+    : DEFAULT_RPO
 
 /** What a snapshot test adds to its plan, besides the restore. */
 export type Expected = {
@@ -29,16 +37,15 @@ type Options = {
 }
 
 /**
- * Resolves what is expected of a backup: its greatest age, and its data. The example project of a
- * checkout describes another system, so it counts as no project.
+ * Resolves what is expected of a backup: its greatest age, and its data.
  * @throws {WrongInput} when `accept` is no test of this location
  */
 export async function expectationsOf(backup: ChosenBackup, options: Options): Promise<Expected> {
   const { snapshot, choice, source } = backup
   if (snapshot.problem !== undefined) return { objectives: [], facts: {} }
-  const { project: loaded, maxAgeMs } = options
-  const project = loaded.file === undefined || isExample(loaded) ? undefined : loaded
-  const { 'cluster-id': clusterId, mounts, secrets } = project?.backups.expect ?? {}
+  const { project, maxAgeMs } = options
+  const stated = isUsers(project) ? project.backups.expect : undefined
+  const { 'cluster-id': clusterId, mounts, secrets } = stated ?? {}
   const isPipe = source.bytes === undefined
   const location = isPipe ? '-' : identityOf(options)
   const olderSavedAt = choice.kind === 'random' ? snapshot.savedAt : undefined
@@ -54,16 +61,13 @@ export async function expectationsOf(backup: ChosenBackup, options: Options): Pr
   }
 }
 
-/** The same for each way to write a location. */
-function identityOf({ place, endpoint }: Options): string {
-  if (storeOf(place) === 'folder') return realpathSync(place)
-  return `${place.replace(/\/+$/, '')}${endpoint ? ` at ${endpoint}` : ''}`
-}
+/** Two servers may have a bucket of the same name. */
+const identityOf = ({ place, endpoint }: Options): string =>
+  `${normalizeLocation(place)}${endpoint && storeOf(place) !== 'folder' ? ` at ${endpoint}` : ''}`
 
-function ageLimitOf(choice: Choice, project: Project | undefined, maxAgeMs: number | undefined) {
+function ageLimitOf(choice: Choice, project: Project, maxAgeMs: number | undefined) {
   if (maxAgeMs !== undefined) return { maxAgeMs, source: '--max-age' }
   if (choice.kind !== 'newest') return { source: 'snapshot test' }
-  return project === undefined
-    ? { maxAgeMs: DEFAULT_MAX_AGE_MS, source: 'default; change it with --max-age' }
-    : { maxAgeMs: project.objectives.rpo.limit, source: `the RPO in ${project.file}` }
+  const { limit, source } = rpoOf(project)
+  return { maxAgeMs: limit, source }
 }

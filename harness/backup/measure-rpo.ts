@@ -2,13 +2,14 @@ import { platform } from 'node:os'
 import { hours } from '../lib/time.ts'
 import { isBug, messageOf } from '../lib/until.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
-import { storeOf } from '../project/location.ts'
+import { normalizeLocation, storeOf } from '../project/location.ts'
 import type { Project } from '../project/project.ts'
 import type { Listing } from '../record/listing.ts'
 import type { Objective } from '../record/objectives.ts'
 import { settingsOf } from '../record/run-header.ts'
 import { hostOf } from '../run/run.ts'
 import { inNewFolder, type Source } from '../snapshot/unpack.ts'
+import { rpoOf } from './expectations.ts'
 import { sourcesOf } from './locations/locations.ts'
 import { recordRun, type SinglePlan } from './single-run.ts'
 import { survey } from './survey.ts'
@@ -29,9 +30,6 @@ type Measurement = {
 
 const NAME = 'snapshot-rpo'
 
-/** A daily job, and an hour for it to run. */
-const DEFAULT_RPO = { limit: hours(25), source: 'default' }
-
 /**
  * Lists a backup location and its copy, and judges them against the project's objectives. It needs no
  * keys and no Docker. Returns the folder of the run.
@@ -40,7 +38,7 @@ const DEFAULT_RPO = { limit: hours(25), source: 'default' }
 export async function measureRpo(measurement: Measurement): Promise<string> {
   const { location, endpoint, project, out, options, signal } = measurement
   // The copy and the retention are those of the project's own location.
-  const isOwn = withoutSlash(location) === withoutSlash(project.backups.location)
+  const isOwn = normalizeLocation(location) === normalizeLocation(project.backups.location)
   const backups: Partial<Project['backups']> = isOwn ? project.backups : {}
   const periodMs = measurement.periodMs ?? Math.min(hours(7 * 24), backups.retention ?? Infinity)
   // A copy in the same kind of store is on the same server.
@@ -88,18 +86,14 @@ function asValue(error: Error): Error {
   return error
 }
 
-const withoutSlash = (location: string): string => location.replace(/\/$/, '')
-
 function objectivesOf(
   { project, periodMs: namedPeriodMs }: Measurement,
   { copy, 'copy-lag': lagMs, retention }: Partial<Project['backups']>,
   periodMs: number,
 ): readonly Objective[] {
-  const { file } = project
-  const rpo = { source: file, ...(file === undefined ? DEFAULT_RPO : project.objectives.rpo) }
-  const rpoMs = rpo.limit
-  const about = { kind: 'location', periodMs, source: file } as const
-  const ofRpo = { ...about, limitMs: rpoMs, source: rpo.source }
+  const { limit: rpoMs, source } = rpoOf(project)
+  const about = { kind: 'location', periodMs, source: project.file } as const
+  const ofRpo = { ...about, limitMs: rpoMs, source }
   const objectives: Objective[] = [
     // First, because a bad file is the cause of the age or the gap that follows.
     { ...ofRpo, id: 'files', measure: 'files' },

@@ -3,7 +3,8 @@ import { Option } from 'commander'
 import type { LocationOptions } from '../backup/locations/locations.ts'
 import { Secret } from '../lib/secret.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
-import type { Project } from '../project/project.ts'
+import { endpointOf } from '../project/location.ts'
+import { DEFAULT_PROJECT, isExample, type Project } from '../project/project.ts'
 
 export const PLACE =
   'a file, a folder, a URL of S3 (s3://), GCS (gs://) or Azure Blob (https://), or - for standard input'
@@ -28,7 +29,24 @@ export type LocationFlags = {
 }
 
 /**
- * How to read a location. The project's endpoint applies only to its own location, and below it.
+ * The backup location of a project.
+ * @throws {WrongInput} for the default and the example project: those buckets may be a stranger's
+ */
+export function locationOf(project: Project): string {
+  const { location } = project.backups
+  const place = project.placeOf(['backups', 'location'])
+  if (isExample(project)) {
+    throw new WrongInput(`${place}: ${location} is only an example; name ${PLACE}`)
+  }
+  if (location === DEFAULT_PROJECT.backups.location) {
+    throw new WrongInput(`name ${PLACE}; or set backups.location in vault-drill.yaml`)
+  }
+  process.stderr.write(`testing ${location} (${place})\n`)
+  return location
+}
+
+/**
+ * How to read a location. The project's endpoint applies only to its own buckets.
  * @throws {WrongInput} when a file descriptor cannot be read, or is empty
  */
 export function locationOptionsOf(
@@ -36,9 +54,8 @@ export function locationOptionsOf(
   { endpoint, passphraseFd, identityFd }: LocationFlags,
   project?: Project,
 ): LocationOptions {
-  const own = project && place.startsWith(project.backups.location) ? project.backups : undefined
   return {
-    endpoint: endpoint ?? own?.endpoint,
+    endpoint: endpoint ?? (project && endpointOf(place, project.backups)),
     keys: {
       passphrase: readKey('--passphrase-fd', passphraseFd),
       identity: readKey('--identity-fd', identityFd),

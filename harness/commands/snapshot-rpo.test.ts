@@ -144,6 +144,20 @@ test('a copy that cannot be listed is inconclusive', async () => {
   expect(await job.measure()).toMatchObject({ status: 2, reasons: ['not-tested'] })
 })
 
+test("the copy is judged however the project's location is written", async () => {
+  const job = newJob()
+  job.remove(range(0, 4), 'copy')
+  expect((await job.measure(`${job.root}/copy/../primary`)).reasons).toEqual(['stalled-copy'])
+})
+
+test('the RPO of the example project does not apply', async () => {
+  const job = newJob()
+  job.remove(range(0, 20))
+  const example = ['--project', join(import.meta.dirname, '../..')]
+  const args = [join(job.root, 'primary'), '--out', job.out, ...example]
+  expect(await callDrill(['snapshot', 'rpo', ...args])).toMatchObject({ status: 0 })
+})
+
 test('encrypted files never pass, and their upload times can fail', async () => {
   const job = newJob(() => Buffer.concat([Buffer.from('Salted__'), randomBytes(9000)]), 'snap.enc')
   const { status, objectives } = await job.measure()

@@ -11,11 +11,10 @@ import { type Period, periodOf, slotsOf, TONES } from '../report/location.ts'
 import { prometheusText } from '../report/metrics.ts'
 import { readEvents, readRun, type ScenarioRun } from '../report/read-run.ts'
 import { writeReport } from '../report/report.ts'
-import { ENDPOINT, locationOptionsOf } from './location-options.ts'
+import { ENDPOINT, locationOf, locationOptionsOf } from './location-options.ts'
 import { print, printJson } from './print.ts'
 import { describeVerdict } from './print-verdict.ts'
 import { PROJECT } from './run-options.ts'
-import { locationOf } from './snapshot-test.ts'
 import { stopSignal } from './stop-signal.ts'
 
 type Options = {

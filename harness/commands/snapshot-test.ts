@@ -7,7 +7,7 @@ import { withProgress } from '../lib/progress.ts'
 import { Clock, parseMs } from '../lib/time.ts'
 import { isBug, messageOf } from '../lib/until.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
-import { DEFAULT_PROJECT, isExample, loadProject, type Project } from '../project/project.ts'
+import { loadProject, type Project } from '../project/project.ts'
 import type { Product } from '../record/plan.ts'
 import { exitCodeOf } from '../record/run-file.ts'
 import type { Verdict } from '../record/verdict.ts'
@@ -21,6 +21,7 @@ import {
   ENDPOINT,
   IDENTITY_FD,
   type LocationFlags,
+  locationOf,
   locationOptionsOf,
   PASSPHRASE_FD,
   PLACE,
@@ -154,20 +155,6 @@ async function run(named: string | undefined, options: Options): Promise<void> {
     } else print(...describeVerdict(titleOf(backup.name, verdict), verdict), '', `report ${report}`)
     process.exitCode = signal.aborted ? signal.reason.exitCode : exitCodeOf([verdict], 1)
   })
-}
-
-/** @throws {WrongInput} for the default and the example project: those buckets may be a stranger's */
-export function locationOf(project: Project): string {
-  const { location } = project.backups
-  const place = project.placeOf(['backups', 'location'])
-  if (isExample(project)) {
-    throw new WrongInput(`${place}: ${location} is only an example; name ${PLACE}`)
-  }
-  if (location === DEFAULT_PROJECT.backups.location) {
-    throw new WrongInput(`name ${PLACE}; or set backups.location in vault-drill.yaml`)
-  }
-  process.stderr.write(`testing ${location} (${place})\n`)
-  return location
 }
 
 /** `vault.snap, 200 days old`. */

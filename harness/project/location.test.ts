@@ -29,6 +29,11 @@ test.each(['s3://acme-backups/', '/backups'])('scenarios have a store like %s', 
   expect(describeMissingStore(loadProject(projectWith({ location })))).toBeUndefined()
 })
 
+test('a host that only looks like Azure gets no credentials', async () => {
+  const place = 'https://acme.blob.core.example.com/backups/'
+  expect(await callDrill(['snapshot', 'inspect', place])).toMatchObject({ status: 64 })
+})
+
 test.each<[string, () => readonly string[]]>([
   ['a SAS token', () => [`${AZURE}?sv=2024&sig=hunter2`]],
   ['a presigned URL', () => ['s3://acme/a.snap?versionId=1&X-Amz-Signature=hunter2']],

@@ -1,7 +1,11 @@
+import { existsSync, realpathSync } from 'node:fs'
+
 /** The naming rules of S3. A name must not look like an IP address. */
 const S3_URL = /^s3:\/\/(?![^/]*\.\.|(\d+\.){3}\d+(\/|$))[a-z0-9][a-z0-9.-]{1,61}[a-z0-9](\/|$)/
 const GCS_URL = /^gs:\/\/[a-z0-9][\w.-]+(\/|$)/
-const AZURE_URL = /^https:\/\/[a-z0-9]+\.blob\.core\.[a-z.]+\/[a-z0-9-]+(\/|$)/
+/** Only Azure's own domains, because the host gets the user's credentials. */
+const AZURE_URL =
+  /^https:\/\/[a-z0-9]+\.blob\.core\.(windows\.net|usgovcloudapi\.net|chinacloudapi\.cn)\/[a-z0-9-]+(\/|$)/
 
 const LOCATIONS =
   'a folder, s3://BUCKET/PREFIX, gs://BUCKET/FOLDER, or https://ACCOUNT.blob.core.windows.net/CONTAINER/FOLDER'
@@ -12,6 +16,26 @@ export function storeOf(location: string): 'folder' | 's3' | 'gcs' | 'azure' | u
   if (GCS_URL.test(location)) return 'gcs'
   if (AZURE_URL.test(location)) return 'azure'
   return location.includes('://') ? undefined : 'folder'
+}
+
+/** The same text for each way to write a location. */
+export function normalizeLocation(location: string): string {
+  const isOnDisk = storeOf(location) === 'folder' && existsSync(location)
+  return isOnDisk ? realpathSync(location) : location.replace(/\/+$/, '')
+}
+
+type Backups = { readonly location: string } & Readonly<
+  Partial<Record<'copy' | 'endpoint', string | undefined>>
+>
+
+/** The project's endpoint, for the bucket of its location, and for that of a copy in the same store. */
+export function endpointOf(
+  place: string,
+  { location, copy, endpoint }: Backups,
+): string | undefined {
+  const bucketOf = (url = '') => /^\w+:\/\/[^/]+/.exec(url)?.[0] ?? url
+  const isOwn = [location, copy].map(bucketOf).includes(bucketOf(place))
+  return isOwn && storeOf(place) === storeOf(location) ? endpoint : undefined
 }
 
 /** Why a backup location cannot be read. It never quotes the location, which may have a secret. */
