@@ -10,7 +10,7 @@ import { CREDENTIALS, REGION, s3Client } from '../aws/aws.ts'
 import type { DockerCluster } from '../cluster/docker-cluster.ts'
 import { startCluster } from '../cluster/start.ts'
 import { connectEngine } from '../docker/engine.ts'
-import { removeRun } from '../docker/sweep.ts'
+import { KEPT_BY, removeRun, SANDBOX } from '../docker/sweep.ts'
 import { localImage, releaseOf } from '../images/images.ts'
 import { Secret } from '../lib/secret.ts'
 import { NotYet, until } from '../lib/until.ts'
@@ -36,7 +36,9 @@ function start(
 ) {
   const cli = join(import.meta.dirname, '../cli.ts')
   const command = [...inside, process.execPath, cli, 'snapshot', 'test', backup, '--offline']
-  const [program = '', ...args] = [...command, '--out', folder, ...options]
+  // The records of another cluster would be its baseline.
+  const out = join(folder, cluster.data.run)
+  const [program = '', ...args] = [...command, '--out', out, ...options]
   const child = spawn(program, args, {
     env: {
       ...process.env,
@@ -60,10 +62,13 @@ async function testSnapshot(...how: Parameters<typeof start>) {
   return { said: await text(child.stdout as Readable), exitCode: await ended }
 }
 
+/** Another checkout on this host may be testing a snapshot too. */
+const filters = JSON.stringify({ label: [`${KEPT_BY}=${SANDBOX}`] })
+
 /** Names of the containers and volumes of snapshot tests. */
 async function resources(): Promise<readonly string[]> {
-  const containers = await engine.docker.listContainers({ all: true })
-  const { Volumes } = await engine.docker.listVolumes()
+  const containers = await engine.docker.listContainers({ all: true, filters })
+  const { Volumes } = await engine.docker.listVolumes({ filters })
   const names = containers.flatMap(({ Names }) => Names.map((name) => name.slice(1)))
   const all = [...names, ...Volumes.map(({ Name }) => Name)]
   return all.filter((name) => name.startsWith('drill-snapshot-test-'))
@@ -72,9 +77,10 @@ async function resources(): Promise<readonly string[]> {
 /** Returns when no server runs and the memory with its data is free. Removes what has ended. */
 async function untilNoDataIsLeft() {
   const probe = async () => {
-    const running = (await engine.docker.listContainers()).flatMap(({ Names }) => Names)
-    const left = `${running} ${readFileSync('/proc/mounts')}`.match(/drill-snapshot-test-[\w-]+/g)
-    if (left !== null) throw new NotYet(left.join(', '))
+    const running = (await engine.docker.listContainers({ filters })).flatMap(({ Names }) => Names)
+    const inUse = `${running} ${readFileSync('/proc/mounts')}`
+    const left = (await resources()).filter((name) => inUse.includes(name))
+    if (left.length > 0) throw new NotYet(left.join(', '))
   }
   await until('no data is left', probe, { withinMs: 30_000 })
   const runs = (await resources()).map((name) => /snapshot-test-\w+/.exec(name)?.[0] ?? '')
@@ -235,7 +241,7 @@ for (const product of ['openbao', 'vault'] as const satisfies readonly Product[]
         `s3://${cluster.names.bucket}/cronjob/`,
       )
       expect(said).toMatch(/^PASSED s3:.*vaultsnapshot-2026-12-23-02-00-00\.snap/m)
-      expect(said).toContain('its secrets were not read: that needs a token')
+      expect(said).toContain('4 of 4 secrets not read')
       expect(exitCode).toBe(0)
     })
 
@@ -247,7 +253,7 @@ for (const product of ['openbao', 'vault'] as const satisfies readonly Product[]
         onTestFinished(() => void engine.docker.getImage('our-servers:1').remove())
         const child = start(cluster, backup, ['--image', 'our-servers:1'])
         const server = async () => {
-          const containers = await engine.docker.listContainers()
+          const containers = await engine.docker.listContainers({ filters })
           const found = containers.find(({ Names }) =>
             /snapshot-test-.*-server$/.test(Names[0] ?? ''),
           )

@@ -11,7 +11,7 @@ import { leaveNetwork } from './own-container.ts'
 /** Every resource of a run has these labels, so that it can be found and removed. */
 export const RUN = 'vault-drill.run'
 const OWNER = 'vault-drill.owner'
-const KEPT_BY = 'vault-drill.kept-by'
+export const KEPT_BY = 'vault-drill.kept-by'
 const EXPIRES = 'vault-drill.expires'
 
 /** We cannot see whether a run in another PID namespace is alive. It expires after this time. */
