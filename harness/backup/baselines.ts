@@ -66,15 +66,22 @@ export async function findBaselines(
   const earlier = next === undefined ? good : good.slice(0, good.indexOf(next))
   const isTestedBefore = earlier.at(-1)?.savedAt === Date.parse(olderSavedAt ?? '')
   if (isAccepted(next) && !isTestedBefore) return { baselines: [], exception: 'changed', accepted }
-  const last = earlier.at(-1)
-  if (last === undefined) {
+  if (earlier.length === 0) {
     return { baselines: next ? [next.baseline] : [], exception: next && 'older', accepted }
   }
-  const peak = earlier
-    .slice(Math.max(0, earlier.findLastIndex(isAccepted)))
+  const current = earlier.slice(Math.max(0, earlier.findLastIndex(isAccepted)))
+  // A test without a token sees less, so it must not replace one that had a token.
+  const complete = current.filter(({ baseline }) => baseline.hasAllMounts)
+  return { baselines: [...new Set([current, complete].flatMap(lastAndPeakOf))], accepted }
+}
+
+function lastAndPeakOf(tests: readonly EarlierTest[]): readonly Baseline[] {
+  const last = tests.at(-1)
+  if (last === undefined) return []
+  const peak = tests
     .filter(({ started }) => last.started - started <= DECLINE_MS)
     .reduceRight((most, test) => (totalOf(test.baseline) > totalOf(most.baseline) ? test : most))
-  return { baselines: [...new Set([last.baseline, peak.baseline])], accepted }
+  return [last.baseline, peak.baseline]
 }
 
 /** `reports/latest` is a link. */

@@ -32,7 +32,11 @@ export async function chooseBackup(
   // An older file of the same job counts even if it is damaged: that is what this test looks for.
   const isBackup = (source: Source) =>
     source.savedAt !== undefined || isNamedLike(newestSource, { name: source.name, source })
-  const older = all.filter((source) => source !== newestSource && isBackup(source))
+  const isNewest = (source: Source) =>
+    source === newestSource ||
+    (source.savedAt !== undefined && source.savedAt === newestSource.savedAt) ||
+    (source.digest !== undefined && source.digest === newestSource.digest)
+  const older = all.filter((source) => !isNewest(source) && isBackup(source))
   if (older.length === 0) throw new Error(`${place} has no older backup for --random`)
   const chosen = older[randomInt(older.length)] as Source
   const damaged = snapshot.problem ? [{ name: newest.name, is: snapshot.problem }] : []

@@ -88,6 +88,33 @@ describe('without keys, a snapshot', () => {
     expect(plan.backup?.name).toMatch(/a\.snap$/)
     expect(plan.backup?.choice).toEqual({ kind: 'random', of: 1 })
   })
+
+  test('is not older than itself under a second name', async () => {
+    const folder = newFolder()
+    const snapshot = snapshotOf(0)
+    for (const name of ['a.snap', 'latest.snap']) writeFileSync(join(folder, name), snapshot)
+    const { stderr } = await callDrill([
+      'snapshot',
+      'test',
+      folder,
+      '--random',
+      '--out',
+      newFolder(),
+    ])
+    expect(stderr).toContain('no older backup')
+  })
+
+  test('has a record without the contents of the files beside it', async () => {
+    const key = Buffer.from('c0ffee11'.repeat(8), 'hex')
+    const { plan, stderr } = await testFiles({
+      'a.snap': snapshotOf(0),
+      'job.env': 'export RESTIC_PASSWORD=hunter2\n',
+      'passphrase.txt': 'hunter2 failed horse staple\n',
+      'seal.key': key,
+    })
+    expect(plan.backup?.skipped).toHaveLength(3)
+    expect(JSON.stringify(plan) + stderr).not.toMatch(/hunter2|c0ffee/)
+  })
 })
 
 /** A test on this day that restored so many secrets by mount. */
@@ -195,6 +222,11 @@ test.each<[string, readonly Night[], readonly string[]]>([
     'but not against a test without token',
     [kv(9, { hasToken: false }), kv(9, { deleted: 3 })],
     [OK, OK],
+  ],
+  [
+    'which does not replace one with a token',
+    [kv(100), kv(100, { hasToken: false }), kv(100, { deleted: 90 })],
+    [OK, OK, MISSING],
   ],
   ['a slow decline fails', [kv(100), kv(88), kv(77)], [OK, OK, MISSING]],
   [

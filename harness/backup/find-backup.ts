@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto'
 import { createReadStream, statSync } from 'node:fs'
 import { basename } from 'node:path'
 import { pipeline } from 'node:stream/promises'
-import { DATA_FOLDER, isOfDataFolder, PACK_AGAIN } from '../snapshot/file-kinds.ts'
+import { DATA_FOLDER, isOfDataFolder, PACK_AGAIN, SNAPSHOT_NAME } from '../snapshot/file-kinds.ts'
 import { noSnapshot, readSnapshot, type Snapshot } from '../snapshot/snapshot.ts'
 import { type Item, isOfSystem, type Source, save, unpack } from '../snapshot/unpack.ts'
 
@@ -29,9 +29,6 @@ const FOLDERS: readonly (readonly [file: RegExp, is: string, command: string])[]
   [/\/hints\.\d+$/, 'a repository of borg', 'borg extract --stdout REPOSITORY::ARCHIVE FILE'],
   [/\/SHA256SUMS\.sealed$/, 'an unpacked snapshot', PACK_AGAIN.replace('NEW', '-')],
 ]
-
-/** `vault.snap.tmp` is meant to be a snapshot, whatever the other backups are called. */
-const SNAPSHOT_NAME = /\.snap(shot)?(\.(gz|zst|xz|bz2|gpg|age|enc|tmp|part|partial|new))*$/i
 
 /** After this many files without a snapshot, the search ends. */
 const MOST_FILES = 200

@@ -3,6 +3,9 @@ import { maskSecrets, type Secret } from '../lib/secret.ts'
 
 export const PACK_AGAIN = 'tar -czf NEW -C FOLDER meta.json state.bin SHA256SUMS SHA256SUMS.sealed'
 
+/** `vault.snap.tmp` is meant to be a snapshot, whatever the other backups are called. */
+export const SNAPSHOT_NAME = /\.snap(shot)?(\.(gz|zst|xz|bz2|gpg|age|enc|tmp|part|partial|new))*$/i
+
 /** Says what kind of file it is, when it is not a snapshot. */
 export type Kind = {
   /** As the end of "it is …", with the way out. */
@@ -144,24 +147,26 @@ const TEXTS: readonly Row[] = [
   [/^-----BEGIN PGP SIGNATURE/, 'the signature of another file'],
 ]
 
-/** Says what a file is that is neither a snapshot nor an archive. `head`: its first bytes. */
-export function kindOf(head: Buffer): Kind {
+/**
+ * Says what a file is that is neither a snapshot nor an archive. The result is recorded, and a file
+ * beside the backups may be a key. So it quotes only error messages, and files named as snapshots.
+ * @param head its first bytes
+ */
+export function kindOf(head: Buffer, name = ''): Kind {
   const hex = head.toString('hex')
   const text = head.toString().trim()
   const kind =
     BINARIES.find(([begins]) => begins.test(hex)) ?? TEXTS.find(([begins]) => begins.test(text))
   if (kind !== undefined) return { is: kind[1], isLocked: false, ...kind[2] }
   if (!isUtf8(head) || !/^(0[9ad]|1b|[2-9a-f].)+$/.test(hex)) {
-    return {
-      is: `encrypted, only a part of a backup, or none at all (${hex.slice(0, 16)}…)`,
-      isLocked: true,
-    }
+    return { is: 'encrypted, only a part of a backup, or none at all', isLocked: true }
   }
   // Only a message is quoted: an export of secrets is JSON too.
   const [, message] = /^[[{].*?"message": ?"(.*?[^\\])"/s.exec(text) ?? []
-  const quote = /^[[{]/.test(text) ? message : text.split('\n')[0]
-  return {
-    is: `a text, not a backup: ${quote ? `"${maskSecrets(quote).slice(0, 100)}"` : 'JSON'}`,
-    isLocked: false,
-  }
+  const isJson = /^[[{]/.test(text)
+  const [line = ''] = text.split('\n')
+  const mayQuote = SNAPSHOT_NAME.test(name) || /^(error\b|curl: )/i.test(line)
+  const quote = isJson ? message : mayQuote && line
+  const detail = quote ? `: "${maskSecrets(quote).slice(0, 100)}"` : isJson ? ': JSON' : ''
+  return { is: `a text, not a backup${detail}`, isLocked: false }
 }

@@ -21,7 +21,7 @@ const unpacked = gunzipSync(valid)
 async function read(content: Buffer): Promise<Snapshot> {
   return inNewFolder(async (folder) => {
     const others: string[] = []
-    for await (const item of unpack('a', Readable.from([content]), folder)) {
+    for await (const item of unpack('a.snap', Readable.from([content]), folder)) {
       if (item.content !== undefined) return readSnapshot(item.content)
       others.push(item.is)
     }

@@ -1,5 +1,5 @@
 import { spawn } from 'node:child_process'
-import { randomUUID } from 'node:crypto'
+import { hash, randomUUID } from 'node:crypto'
 import { once } from 'node:events'
 import { existsSync, mkdtempSync, openSync, rmSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'
@@ -81,7 +81,7 @@ export async function* unpack(
       }
     }
   } else {
-    const { is, isLocked, withKey, withoutKey, ...kind } = unpacked ? GZIP : kindOf(head)
+    const { is, isLocked, withKey, withoutKey, ...kind } = unpacked ? GZIP : kindOf(head, name)
     const key = withKey && keys[withKey.key]
     const command = key ? withKey.command : kind.command
     const keyMissing = !key && withoutKey && `${is}; ${withoutKey}`
@@ -177,6 +177,18 @@ export async function peek(content: Content): Promise<[head: Buffer, all: Conten
 
 const isTar = (head: Buffer): boolean => head.toString('latin1', 257, 262) === 'ustar'
 const isZip = (head: Buffer): boolean => head.toString('latin1', 0, 4) === 'PK\x03\x04'
+
+/** How a file is packed or encrypted, and a digest of its first bytes. */
+export type Packing = { readonly format: string; readonly start: string }
+
+/** Ignores the header of gzip, which differs each time that the same file is compressed. */
+export function packingOf(head: Buffer): Packing {
+  const inner = startOfGzip(head)
+  const start = hash('sha256', Buffer.isBuffer(inner) ? inner.subarray(0, 2048) : head)
+  if (inner !== undefined) return { format: inner === 'damaged' ? inner : 'gzip', start }
+  if (isTar(head)) return { format: 'tar', start }
+  return { format: isZip(head) ? 'zip' : kindOf(head).is, start }
+}
 
 /** The network, or a full disk here, says nothing about a backup. */
 export const isOfSystem = (error: unknown): boolean =>
