@@ -33,19 +33,29 @@ const NAME = 'snapshot-rpo'
 /**
  * Lists a backup location and its copy, and judges them against the project's objectives. It needs no
  * keys and no Docker. Returns the folder of the run.
- * @throws {WrongInput} when the location does not exist
+ * @throws {WrongInput} when the location does not exist, is a pipe, or is its own copy
  */
 export async function measureRpo(measurement: Measurement): Promise<string> {
   const { location, endpoint, project, out, options, signal } = measurement
   // The copy and the retention are those of the project's own location.
   const isOwn = normalizeLocation(location) === normalizeLocation(project.backups.location)
   const backups: Partial<Project['backups']> = isOwn ? project.backups : {}
+  if (
+    backups.copy !== undefined &&
+    normalizeLocation(backups.copy) === normalizeLocation(location)
+  ) {
+    const place = project.placeOf(['backups', 'copy'])
+    throw new WrongInput(`${place}: backups.copy is the location itself; name the second location`)
+  }
   const periodMs = measurement.periodMs ?? Math.min(hours(7 * 24), backups.retention ?? Infinity)
   // A copy in the same kind of store is on the same server.
   const list = (place: string) =>
     sourcesOf(place, storeOf(place) === storeOf(location) ? { endpoint } : {}).catch(asValue)
   const sources = await list(location)
   if (sources instanceof WrongInput) throw sources
+  if (!(sources instanceof Error) && sources.some(({ bytes }) => bytes === undefined)) {
+    throw new WrongInput('a pipe has no history; name a folder or a bucket')
+  }
 
   const run = {
     plan: planOf(objectivesOf(measurement, backups, periodMs), location),
@@ -101,7 +111,8 @@ function objectivesOf(
     { ...ofRpo, id: 'gap', measure: 'gap', isWholePeriod: namedPeriodMs !== undefined },
   ]
   if (copy !== undefined) {
-    objectives.push({ ...about, id: 'copy-lag', measure: 'copy-lag', limitMs: lagMs ?? rpoMs })
+    const limitMs = lagMs ?? rpoMs
+    objectives.push({ ...about, id: 'copy-lag', measure: 'copy-lag', limitMs, rpoMs })
   }
   if (retention !== undefined) {
     objectives.push({ ...about, id: 'retention', measure: 'retention', limitMs: retention, rpoMs })

@@ -5,12 +5,13 @@ import {
   isMisdated,
   type ListedFile,
   type Listing,
+  patternOf,
   TOLERANCE_MS,
   timeOfFile,
 } from '../record/listing.ts'
 import { kindOf } from '../snapshot/file-kinds.ts'
 import { readSnapshot, type Snapshot } from '../snapshot/snapshot.ts'
-import { type Source, savedAtOf } from '../snapshot/unpack.ts'
+import { type Packing, packingOf, type Source, savedAtOf } from '../snapshot/unpack.ts'
 import { contentsOf, isNamedLike } from './find-backup.ts'
 
 /** Limits for one location. docs/rpo.md states them. */
@@ -18,6 +19,7 @@ const MAX_DOWNLOADS = { full: 20, ranged: 5000 }
 const HEADER_BYTES = 4096
 const SAMPLE = 32
 const SAMPLE_OF_SUSPECTS = 100
+const SAMPLE_OF_NAMES = 8
 const PARALLEL_READS = 16
 
 /** A file that is smaller than this share of the next snapshot may be truncated. */
@@ -33,8 +35,12 @@ type Options = {
   readonly signal: AbortSignal
 }
 
-type File = { -readonly [Key in keyof ListedFile]: ListedFile[Key] } & { readonly source: Source }
-type Found = Pick<ListedFile, 'content' | 'savedAt' | 'is' | 'mounts'>
+type File = { -readonly [Key in keyof ListedFile]: ListedFile[Key] } & {
+  readonly source: Source
+  /** Of a file whose first bytes hide its content. */
+  packing?: Packing
+}
+type Found = Pick<File, 'content' | 'savedAt' | 'is' | 'mounts' | 'packing'>
 
 /**
  * Finds out what the files of a backup location are, with few downloads. It only collects facts;
@@ -48,8 +54,7 @@ export async function survey(
 ): Promise<Omit<Listing, 'role'>> {
   const reader = new Reader(folder, signal)
   const all = sources.toReversed().map((source) => fileOf(source, location))
-  const newestOfEachName = new Map(all.map((file) => [file.name.replace(/\d+/g, '#'), file]))
-  await reader.readHeaders(spread([...newestOfEachName.values()], SAMPLE_OF_SUSPECTS))
+  await reader.readHeaders(spread(lastOfEachName(all), SAMPLE_OF_SUSPECTS))
   const candidates = filesOfJob(all)
   if (since !== undefined) await compareTimes(candidates, reader)
   const newest = await readNewest(candidates, reader)
@@ -62,11 +67,13 @@ export async function survey(
     // It shows whether the cluster is still the same.
     await reader.readAll(inPeriod.findLast(mayBeValid) ?? newest)
     await compareSizes(inPeriod, newest, reader)
+    await readPacked(inPeriod, newest, reader)
     await readDips(inPeriod, reader)
+    await readOtherJobs(inPeriod, newest, reader)
   }
   return {
     location,
-    files: files.map(({ source: _, ...file }) => file),
+    files: files.map(({ source: _, packing: __, ...file }) => file),
     ignored: all.length - files.length,
     downloads: reader.downloads,
   }
@@ -85,6 +92,10 @@ const mayBeValid = ({ content }: File): boolean =>
 
 const newestFirst = (files: readonly File[]): readonly File[] =>
   files.toReversed().sort((a, b) => timeOfFile(b) - timeOfFile(a))
+
+const lastOfEachName = (files: readonly File[]): readonly File[] => [
+  ...new Map(files.map((file) => [patternOf(file), file])).values(),
+]
 
 /** At most `most` items, at even distances, with the first one and the last one. */
 const spread = <T>(items: readonly T[], most: number): readonly T[] =>
@@ -123,11 +134,14 @@ async function compareTimes(files: readonly File[], reader: Reader): Promise<voi
     pairs.filter(({ file, before }) => file.bytes === before.bytes),
     pairs.filter(({ afterMs }) => Math.abs(afterMs - usualMs) > usualMs / 2),
   ].flatMap((some) => spread(some, SAMPLE_OF_SUSPECTS).map(({ file }) => file))
-  await reader.readHeaders([...spread(files, SAMPLE), ...suspects])
+  const onDisk = files.filter(({ source }) => source.path !== undefined).toReversed()
+  await reader.readHeaders([...spread(files, SAMPLE), ...suspects, ...onDisk])
   const dated = files.flatMap(({ savedAt }, i) => (savedAt === undefined ? [] : i))
+  const isUnusual = (file: File) =>
+    isMisdated(file) || file.content === 'other' || (file.packing !== undefined && dated.length > 0)
   const unsure = [0, ...dated]
     .map((from, i) => files.slice(from, (dated[i] ?? files.length) + 1))
-    .filter((stretch) => stretch.some((file) => isMisdated(file) || file.content === 'other'))
+    .filter((stretch) => stretch.some(isUnusual))
     .flat()
   await reader.readHeaders(unsure.toReversed())
 }
@@ -172,6 +186,29 @@ async function readDips(files: readonly File[], reader: Reader): Promise<void> {
     if (!(await reader.readAll(file))) file.isSuspect = true
     if (file.content === 'valid' && ++valid === DIP.enoughValid) return
   }
+}
+
+/** Reads files that are not packed like the newest snapshot, and those that look like one another. */
+async function readPacked(files: readonly File[], newest: File, reader: Reader): Promise<void> {
+  const read = async (some: readonly File[]) => {
+    for (const file of some) if (!(await reader.readAll(file))) file.isSuspect = true
+  }
+  const packed = files.filter(({ packing }) => packing !== undefined)
+  await read(packed.filter(({ packing }) => packing?.format !== newest.packing?.format))
+  const groups = Map.groupBy(packed, ({ bytes, packing }) => `${bytes} ${packing?.start}`)
+  for (const alike of groups.values().filter(({ length }) => length > 1)) {
+    await read(alike.slice(0, 2))
+    // Archives of different snapshots can begin alike.
+    if (alike[0]?.savedAt === alike[1]?.savedAt) await read(alike)
+  }
+}
+
+/** The job of a second cluster has other names, or other sizes. `compareSizes` reads the smaller. */
+async function readOtherJobs(files: readonly File[], newest: File, reader: Reader): Promise<void> {
+  const [largest = newest] = files.toSorted((a, b) => b.bytes - a.bytes)
+  if (newest.bytes < USUAL_SHARE * largest.bytes) await reader.readAll(largest)
+  const named = lastOfEachName(files.filter(mayBeValid).toReversed())
+  for (const file of spread(named, SAMPLE_OF_NAMES)) await reader.readAll(file)
 }
 
 /** Downloads within the limits, and writes what it finds into each file. */
@@ -222,13 +259,14 @@ class Reader {
   }
 }
 
-/** Finds nothing in a file that is compressed, encrypted or an archive. */
+/** Finds no content in a file that is compressed, encrypted or an archive. */
 async function headerOf(source: Source): Promise<Found> {
   const head = await buffer(await source.open({ firstBytes: HEADER_BYTES }))
   const savedAt = savedAtOf(head)
   if (savedAt !== undefined) return { content: 'header', savedAt }
-  const { is, isLocked, command } = kindOf(head)
-  return isLocked || command !== undefined ? {} : { content: 'other', is }
+  const { is, isLocked, command } = kindOf(head, source.name)
+  if (!isLocked && command === undefined) return { content: 'other', is }
+  return { packing: packingOf(head) }
 }
 
 /** Of an archive with several snapshots, the newest one. */

@@ -1,6 +1,16 @@
 import { execFileSync } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, utimesSync, writeFileSync } from 'node:fs'
+import {
+  appendFileSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  utimesSync,
+  writeFileSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { gzipSync } from 'node:zlib'
@@ -126,6 +136,121 @@ test.each<[string, (job: Job) => unknown]>([
   const job = newJob()
   change(job)
   expect(await job.measure()).toMatchObject({ status: 0, reasons: [] })
+})
+
+test.each<[string, (job: Job) => string]>([
+  ['an absolute path', (job) => `${job.root}/primary`],
+  ['extra slashes and dots', (job) => `${job.root}/./primary//`],
+  [
+    'a link',
+    (job) => {
+      symlinkSync('primary', `${job.root}/link`)
+      return `${job.root}/link`
+    },
+  ],
+])("the project's location has its copy when it is named with %s", async (_, nameOf) => {
+  const job = newJob()
+  job.remove(range(0, 4), 'copy')
+  expect(await job.measure(nameOf(job))).toMatchObject({ reasons: ['stalled-copy'] })
+})
+
+test('a location is not its own copy', async () => {
+  const job = newJob()
+  rmSync(`${job.root}/copy`, { recursive: true })
+  symlinkSync('primary', `${job.root}/copy`)
+  const { status, stderr } = await job.call()
+  expect(status).toBe(64)
+  expect(stderr).toContain('backups.copy')
+})
+
+test('the example project does not set the RPO', async () => {
+  const job = newJob()
+  job.remove(range(0, 20))
+  const checkout = join(import.meta.dirname, '../..')
+  const args = [`${job.root}/primary`, '--project', checkout, '--out', job.out]
+  expect(await callDrill(['snapshot', 'rpo', ...args])).toMatchObject({ status: 0 })
+})
+
+test('a pipe is refused', async () => {
+  expect(await newJob().call('/dev/null')).toMatchObject({ status: 64 })
+})
+
+test('a copy that is older than all snapshots of the location has stalled', async () => {
+  const job = newJob()
+  job.remove(range(1, FILES))
+  job.remove(range(0, 20), 'copy')
+  expect((await job.measure()).reasons).toContain('stalled-copy')
+})
+
+test('bad files before the oldest snapshot are a gap', async () => {
+  const job = newJob()
+  for (const i of range(2, FILES)) job.put(i, ERROR)
+  expect((await job.measure()).reasons.slice(0, 2)).toEqual(['not-a-snapshot', 'backup-gap'])
+})
+
+test('a clock that was fast does not hide a dead job', async () => {
+  const job = newJob()
+  job.remove(range(0, 4))
+  for (const i of range(4, FILES)) job.put(i, job.good(i - 4))
+  expect((await job.measure()).reasons[0]).toBe('future-file')
+})
+
+test("another cluster's job does not hide a dead one", async () => {
+  const job = newJob()
+  // The dead job has the larger files, so none of them looks truncated.
+  for (const i of range(0, FILES)) {
+    const live = datedSnapshot(job.timeOf(i), 'openbao-shamir')
+    job.put(i, live)
+    job.write(job.pathOf(i, 'copy'), live, job.timeOf(i))
+  }
+  for (const i of range(6, 20)) {
+    job.write(`${job.root}/primary/prod/${i}.snap`, job.good(i + 0.5), job.timeOf(i + 0.5))
+  }
+  expect((await job.measure()).reasons[0]).toBe('mixed-clusters')
+})
+
+test.each<[string, (good: Buffer) => Buffer]>([
+  ['encrypted files', (good) => good.fill('Salted__')],
+  ['files with a damaged start', (good) => good.fill(255, 10, 50)],
+])('%s of the usual size close no gap', async (_, spoil) => {
+  const job = newJob()
+  replaceThree(job, (i) => spoil(job.good(i)))
+  expect((await job.measure()).status).toBeOneOf([1, 2])
+})
+
+test('packed repeats close no gap', async () => {
+  const job = newJob((snapshot) => gzipSync(snapshot), 'snap.gz')
+  replaceThree(job, () => job.good(8))
+  expect((await job.measure()).reasons[0]).toBe('repeated-upload')
+})
+
+test('a later copy for another tier is no repeated upload', async () => {
+  const job = newJob()
+  job.write(`${job.root}/primary/daily/vault-100.snap`, job.good(0), Date.now() - minutes(1))
+  expect(await job.measure()).toMatchObject({ status: 0 })
+})
+
+test('links to snapshots count', async () => {
+  const job = newJob()
+  for (const i of range(0, FILES)) {
+    renameSync(job.pathOf(i), `${job.root}/object-${i}`)
+    symlinkSync(`../object-${i}`, job.pathOf(i))
+  }
+  symlinkSync('gone', `${job.root}/primary/latest.snap`)
+  expect(await job.measure()).toMatchObject({ status: 0 })
+})
+
+test('a file that is still being written is left out', async () => {
+  const job = newJob()
+  const content = datedSnapshot(Date.now())
+  let written = 5000
+  writeFileSync(job.pathOf(-1), content.subarray(0, written))
+  const writer = setInterval(
+    () => appendFileSync(job.pathOf(-1), content.subarray(written, ++written)),
+    50,
+  )
+  const result = await job.measure().finally(() => clearInterval(writer))
+  expect(result).toMatchObject({ status: 0 })
 })
 
 test('one stray old snapshot does not keep the retention', async () => {

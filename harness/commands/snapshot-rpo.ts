@@ -4,7 +4,6 @@ import { measureRpo } from '../backup/measure-rpo.ts'
 import { utcOf } from '../judge/recovery-points.ts'
 import { replaceFile } from '../lib/replace-file.ts'
 import { parseMs } from '../lib/time.ts'
-import { WrongInput } from '../lib/wrong-input.ts'
 import { loadProject } from '../project/project.ts'
 import { exitCodeOf } from '../record/run-file.ts'
 import { type Period, periodOf, slotsOf, TONES } from '../report/location.ts'
@@ -40,8 +39,6 @@ export const snapshotRpoCommand = (): Command =>
 
 async function measure(named: string | undefined, options: Options): Promise<void> {
   const { period: periodMs, metrics, out, json } = options
-  if (named === '-')
-    throw new WrongInput('standard input has no history; name a folder or a bucket')
   const project = loadProject(options.project)
   const location = named ?? locationOf(project)
   const { endpoint } = locationOptionsOf(location, options, project)

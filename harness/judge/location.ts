@@ -7,12 +7,15 @@ import type { Reason } from '../record/verdict.ts'
 import type { Facts } from './facts.ts'
 import { duration, type Judgement } from './judgement.ts'
 import {
+  endsOfGaps,
   gapsOf,
   isOfOtherCluster,
+  isUnsure,
   originOf,
   type Point,
   type Points,
   pointsOf,
+  possibleIn,
   utcOf,
 } from './recovery-points.ts'
 import { ofType } from './timeline.ts'
@@ -58,12 +61,6 @@ const missed = (reason: Reason, because: string) => ({ result: 'missed', reason,
 const unknown = (because: string) =>
   ({ result: 'inconclusive', reason: 'not-tested', measured: 'unknown', because }) as const
 
-const isUnsure = ({ status }: Point): boolean => status === 'unproven' || status === 'undated'
-
-/** All that are or may be snapshots. */
-const possibleIn = ({ all }: Points): readonly Point[] =>
-  all.filter((point) => point.status === 'counted' || isUnsure(point))
-
 /** Why the newest of the unproven files is so. */
 function describeUnsure({ all }: Points): string {
   const locked = all.findLast(({ file }) => file.content === 'locked')?.file
@@ -80,7 +77,9 @@ const longest = (gaps: readonly Span[]): Span | undefined =>
 function judgeFiles({ limitMs, periodMs }: Objective, points: Points): Judgement {
   const { all, now, newest } = points
   const since = now - periodMs
-  const gaps = gapsOf(possibleIn(points), since, now).filter((gap) => lengthOf(gap) > limitMs)
+  const gaps = gapsOf(endsOfGaps(points, since), since, now).filter(
+    (gap) => lengthOf(gap) > limitMs,
+  )
   const lastGood = possibleIn(points).at(-1)?.time ?? Number.NEGATIVE_INFINITY
   const isFailure = ({ time, defect }: Point) =>
     time >= lastGood ||
@@ -130,7 +129,7 @@ function judgeGap({ limitMs, periodMs, isWholePeriod }: Objective, points: Point
     return { ...duration(lengthOf(gap)), detail: `${span}, from ${origins}` }
   }
   const lastUndated = all.findLast(({ status }) => status === 'undated')?.time ?? 0
-  const possible = possibleIn(points)
+  const possible = endsOfGaps(points, since)
   const certain = longest(gapsOf(possible, since, now).filter(({ from }) => from >= lastUndated))
   if (certain === undefined) return unknown('there is no valid snapshot')
   if (lengthOf(certain) > limitMs) {
@@ -140,7 +139,11 @@ function judgeGap({ limitMs, periodMs, isWholePeriod }: Objective, points: Point
   const proven = longest(gapsOf(counted, since, now))
   const startOf = ([first]: readonly Point[]) => Math.max(since, first?.time ?? now)
   const start = startOf(counted)
-  if (proven === undefined || lengthOf(proven) > limitMs || start - startOf(possible) > limitMs) {
+  if (
+    proven === undefined ||
+    lengthOf(proven) > limitMs ||
+    start - startOf(possibleIn(points)) > limitMs
+  ) {
     return unknown(describeUnsure(points))
   }
   const met = { result: 'met', ...about(proven, counted) } as const
@@ -150,7 +153,11 @@ function judgeGap({ limitMs, periodMs, isWholePeriod }: Objective, points: Point
 }
 
 /** The lag is the age of the first snapshot that came after the newest one of the copy. */
-function judgeCopy({ limitMs }: Objective, primary: Points, copy: Points | undefined): Judgement {
+function judgeCopy(
+  { limitMs, rpoMs = 0 }: Objective,
+  primary: Points,
+  copy: Points | undefined,
+): Judgement {
   if (copy === undefined) return unknown('the copy was not listed')
   const { location } = copy.listing
   const last = possibleIn(copy).at(-1)
@@ -166,8 +173,12 @@ function judgeCopy({ limitMs }: Objective, primary: Points, copy: Points | undef
     // The original of the copied file may have only the later time of its upload.
     const isOriginal = (point: Point) =>
       point.file.name === file.name && point.file.savedAt === undefined
-    const next = possibleIn(primary).find((point) => point.time > time && !isOriginal(point))
-    return Math.max(0, primary.now - (next?.time ?? primary.now))
+    const possible = possibleIn(primary)
+    const next = possible.find((point) => point.time > time && !isOriginal(point))
+    if (next === undefined) return 0
+    // The location may have deleted the snapshots between. The first one was due within the RPO.
+    const due = next === possible[0] ? Math.min(next.time, time + rpoMs) : next.time
+    return Math.max(0, primary.now - due)
   }
   const about = (point: Point) => ({
     ...duration(lagOf(point)),

@@ -2,6 +2,7 @@ import {
   isMisdated,
   type ListedFile,
   type Listing,
+  patternOf,
   TOLERANCE_MS,
   timeOfFile,
 } from '../record/listing.ts'
@@ -56,8 +57,10 @@ export function pointsOf(events: readonly Event[], role: Listing['role']): Point
     if (original === undefined) {
       return { file, time, status: statusOf(file, [before[i], after[i]], newestFile) }
     }
-    if (file.listedAt - original.listedAt <= TOLERANCE_MS)
+    const isOfSameJob = patternOf(file) === patternOf(original)
+    if (!isOfSameJob || file.listedAt - original.listedAt <= TOLERANCE_MS) {
       return { file, time, status: 'duplicate' }
+    }
     const is = `the same snapshot as ${original.name}, uploaded again`
     return { file, time: file.listedAt, status: 'bad', defect: { reason: 'repeated-upload', is } }
   }
@@ -79,6 +82,10 @@ function defectOf(file: ListedFile, now: number, newest: ListedFile | undefined)
   if (reason !== undefined) return { reason, is: file.is ?? 'no snapshot' }
   if (timeOfFile(file) > now + TOLERANCE_MS) {
     const is = `dated ${utcOf(timeOfFile(file))}, in the future: check the clocks`
+    return { reason: 'future-file', is }
+  }
+  if (timeOfFile(file) > file.listedAt + TOLERANCE_MS) {
+    const is = `dated ${utcOf(timeOfFile(file))}, but was stored at ${utcOf(file.listedAt)}: check the clocks`
     return { reason: 'future-file', is }
   }
   if (newest === undefined || !isOfOtherCluster(file, newest)) return undefined
@@ -125,6 +132,23 @@ function statusOf(
   const isLocked = opened.some(({ content }) => content === 'locked')
   const isNewer = newest === undefined || timeOfFile(file) > timeOfFile(newest)
   return isLocked || isNewer || file.isSuspect ? 'unproven' : 'counted'
+}
+
+export const isUnsure = ({ status }: Point): boolean =>
+  status === 'unproven' || status === 'undated'
+
+/** All that are or may be snapshots. */
+export const possibleIn = ({ all }: Points): readonly Point[] =>
+  all.filter((point) => point.status === 'counted' || isUnsure(point))
+
+/**
+ * All that may be snapshots, after the first bad file since `since` if that is older. A job that keeps
+ * a number of files replaces its last good snapshot with bad ones, and the gap must still show.
+ */
+export function endsOfGaps(points: Points, since: number): readonly Point[] {
+  const possible = possibleIn(points)
+  const bad = points.all.find(({ status, time }) => status === 'bad' && time >= since)
+  return bad && possible[0] && bad.time < possible[0].time ? [bad, ...possible] : possible
 }
 
 /** The times without any of these points that end after `since`. The last one ends `now`. */

@@ -24,7 +24,7 @@ const ListedFile = z.strictObject({
     .optional(),
   /** What it is instead of a valid snapshot, as the end of "it is …". */
   is: z.string().optional(),
-  /** It is much smaller than the next snapshot, and the limit of downloads was reached. */
+  /** Its size or its first bytes are unusual, and the limit of downloads was reached. */
   isSuspect: z.literal(true).optional(),
   /** Of a valid snapshot: the UUIDs of its mounts. A restore keeps them, and no other cluster has them. */
   mounts: list(z.string()).optional(),
@@ -49,6 +49,9 @@ export const TOLERANCE_MS = 5 * 60_000
 
 /** The time inside the archive where it was read, else that of the listing. */
 export const timeOfFile = ({ savedAt, listedAt }: ListedFile): number => savedAt ?? listedAt
+
+/** The name without its numbers. The files of one job mostly have the same. */
+export const patternOf = ({ name }: ListedFile): string => name.replace(/\d+/g, '#')
 
 /** Whether the archive contradicts the time of the listing. */
 export const isMisdated = (file: ListedFile): boolean =>

@@ -81,7 +81,7 @@ export const Objective = z.discriminatedUnion('kind', [
     periodMs: Limit,
     /** The snapshots must reach back to the start of the period. */
     isWholePeriod: z.boolean().optional(),
-    /** For `retention`: how far apart snapshots may always be. */
+    /** For `retention` and `copy-lag`: how far apart snapshots may always be. */
     rpoMs: Limit.optional(),
   }),
 ])

@@ -1,4 +1,11 @@
-import { gapsOf, originOf, type Points, pointsOf, utcOf } from '../judge/recovery-points.ts'
+import {
+  endsOfGaps,
+  gapsOf,
+  originOf,
+  type Points,
+  pointsOf,
+  utcOf,
+} from '../judge/recovery-points.ts'
 import { formatMs } from '../lib/time.ts'
 import type { Plan } from '../record/plan.ts'
 import type { Event, Span } from '../record/record.ts'
@@ -35,7 +42,7 @@ export function slotsOf(
   length: number,
 ): readonly (keyof typeof TONES)[] {
   const { all, counted } = points
-  const possible = all.filter(({ status }) => status !== 'bad' && status !== 'duplicate')
+  const possible = endsOfGaps(points, from)
   const tooLong = (some: Points['all']) =>
     gapsOf(some, from, to).filter((gap) => gap.to - gap.from > rpoMs)
   const [certain, unproven] = [tooLong(possible), tooLong(counted)]

@@ -1,35 +1,59 @@
-import { createReadStream, globSync, statSync } from 'node:fs'
+import { createReadStream, existsSync, globSync, realpathSync, type Stats, statSync } from 'node:fs'
 import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { WrongInput } from '../../lib/wrong-input.ts'
 import { peek, type Source, savedAtOf } from '../../snapshot/unpack.ts'
 
+/** A file that has not grown for this long counts as complete. */
+const QUIET_MS = 1000
+
 /**
- * The files below a folder, one file, a named pipe, or the standard input for `-`.
+ * The files below a folder, one file, a named pipe, or the standard input for `-`. A file that is
+ * still being written is left out, as in the listing of a bucket.
  * @throws {WrongInput} when there is no such file or folder
+ * @throws when its only file is still being written
  */
 export async function filesOnDisk(place: string): Promise<readonly Source[]> {
   const pipe = { name: place, at: 0, bytes: undefined }
   if (place === '-') return [{ ...pipe, open: async () => process.stdin }]
-  const stat = statSync(place, { throwIfNoEntry: false })
+  const stat = statOf(place)
   if (stat === undefined) throw new WrongInput(`there is no file or folder ${place}`)
-  if (stat.isFile()) return [fileAt(place)]
+  if (stat.isFile()) return completeOf(fileAt(place))
   if (!stat.isDirectory()) return [{ ...pipe, open: async () => createReadStream(place) }]
-  const files = globSync('**', { cwd: place, withFileTypes: true })
-    .filter((entry) => entry.isFile())
-    .map(({ parentPath, name }) => fileAt(join(parentPath, name)))
-  return Array.fromAsync(files, async (file) => {
+  return Array.fromAsync(await completeOf(pathsBelow(place).flatMap(fileAt)), async (file) => {
     const [head] = await peek(await file.open({ firstBytes: 4096 })).catch(() => [Buffer.alloc(0)])
     return { ...file, savedAt: savedAtOf(head) }
   })
 }
 
-function fileAt(path: string): Source {
-  const { mtimeMs, size } = statSync(path)
-  return {
-    name: path,
-    path,
-    at: mtimeMs,
-    bytes: size,
-    open: async ({ firstBytes = Infinity } = {}) => createReadStream(path, { end: firstBytes - 1 }),
-  }
+const statOf = (path: string): Stats | undefined => statSync(path, { throwIfNoEntry: false })
+
+/** Files, and links that lead out of the folder. A link such as `latest.snap` adds nothing. */
+function pathsBelow(folder: string): readonly string[] {
+  const inside = join(realpathSync(folder), '/')
+  const leadsOut = (link: string) => existsSync(link) && !realpathSync(link).startsWith(inside)
+  return globSync('**', { cwd: folder, withFileTypes: true }).flatMap((entry) => {
+    const path = join(entry.parentPath, entry.name)
+    return entry.isFile() || (entry.isSymbolicLink() && leadsOut(path)) ? path : []
+  })
+}
+
+async function completeOf(files: readonly Source[]): Promise<readonly Source[]> {
+  const fresh = new Set(files.filter(({ at }) => Math.abs(Date.now() - at) < QUIET_MS))
+  if (fresh.size === 0) return files
+  await sleep(QUIET_MS)
+  const complete = files.filter(
+    (file) => !fresh.has(file) || statOf(file.name)?.size === file.bytes,
+  )
+  if (complete.length > 0) return complete
+  throw new Error(`${files[0]?.name} is still being written: run this again when the job has ended`)
+}
+
+/** None if it is no file, or the job has just deleted it. */
+function fileAt(path: string): readonly Source[] {
+  const stat = statOf(path)
+  if (!stat?.isFile()) return []
+  const open: Source['open'] = async ({ firstBytes = Infinity } = {}) =>
+    createReadStream(path, { end: firstBytes - 1 })
+  return [{ name: path, path, at: stat.mtimeMs, bytes: stat.size, open }]
 }
