@@ -63,7 +63,10 @@ export async function startRelay(netns: Container, routes: readonly Route[]): Pr
     const socket = connect(port, url.hostname)
     socket.on('data', (data) => stream.write(`${id} ${data.toString('base64')}\n`))
     socket.on('error', () => {}) // the server sees the connection close
-    socket.on('close', () => stream.write(`${id} \n`))
+    socket.on('close', () => {
+      sockets.delete(id)
+      stream.write(`${id} \n`)
+    })
     sockets.set(id, socket)
   }
   lines.on('line', (line) => {
@@ -98,21 +101,21 @@ sockets, ids, lock = {}, itertools.count(), threading.Lock()
 def say(*words):
     with lock: print(*words, flush=True)
 def start(target, *args): threading.Thread(target=target, args=args, daemon=True).start()
-def forward(id):
+def forward(id, connection):
     with contextlib.suppress(OSError):
-        while data := sockets[id].recv(65536): say("data", id, base64.b64encode(data).decode())
+        while data := connection.recv(65536): say("data", id, base64.b64encode(data).decode())
     say("end", id)
 def accept(listener, route):
     while True:
         connection, id = listener.accept()[0], str(next(ids))
         sockets[id] = connection
         say("open", id, route)
-        start(forward, id)
+        start(forward, id, connection)
 for route in range(count): start(accept, socket.create_server(("127.0.0.1", first + route)), route)
 say("ready")
 for line in sys.stdin:
     id, data = line.rstrip("\\n").split(" ")
     with contextlib.suppress(OSError):
         if data: sockets[id].sendall(base64.b64decode(data))
-        else: sockets[id].shutdown(socket.SHUT_RDWR)
+        else: sockets.pop(id).shutdown(socket.SHUT_RDWR)
 `
