@@ -17,6 +17,9 @@ import { type Limits, type Listener, limitsOf, settingsFor } from './upload.ts'
 const UPLOAD_PORT = 8210
 const PORTS = [8200, UPLOAD_PORT]
 
+/** The isolated server listens on these, so a seal on loopback cannot have them there. */
+export const OWN_PORTS: readonly number[] = [...PORTS, 8201]
+
 /** Says where the KMS plugin of OpenBao is. */
 const PLUGIN = '/etc/vault.d/plugin.hcl'
 
@@ -76,39 +79,12 @@ export async function startIsolatedServer(
   stopped: AbortSignal,
   limits = limitsOf(),
 ): Promise<IsolatedServer> {
-  const labels = labelsOf(run)
-  const memory = await createTmpfs(engine, run, 'memory')
-  const sockets = await createTmpfs(engine, run, 'sockets')
-  const netns = await createContainer(engine.docker, {
-    name: `drill-${run}-netns`,
-    image: images.toolbox,
-    entrypoint: ['cat'], // it exits when its input closes
-    hasInput: true,
-    labels,
-    network: { name: 'bridge' },
-    publish: (await ownContainer(engine.docker)) ? [] : PORTS,
-    volumes: { [memory]: '/memory', [sockets]: '/sockets' },
-    capabilities: ['NET_ADMIN'],
-    files: [{ path: '/audit.py', content: RECEIVE_AUDIT }],
-  })
-  // Docker closes this connection when our process ends, even by SIGKILL.
-  const input = await netns.raw.attach({ stream: true, stdin: true, hijack: true })
-  input.on('error', () => {}) // the container was removed
-  await netns.start()
-  const { Networks } = (await netns.raw.inspect()).NetworkSettings
-  const [network = ''] = Object.keys(Networks) // Podman does not call it "bridge"
-  const joined = await joinNetwork(engine.docker, network)
-  const caller = joined ?? Networks[network]?.Gateway ?? ''
+  const { netns, memory, sockets } = await startNamespace(engine, run, images.toolbox)
   const api = new VaultApi('the isolated server', new HttpClient(await netns.endpoint(8200)))
   const listener = { http: new HttpClient(await netns.endpoint(UPLOAD_PORT)), limits }
-  await netns.script(firewall(caller))
   await startRelay(netns, autoUnseal?.routes ?? [])
-  await netns.script('nohup python3 /audit.py >/dev/null 2>&1 &')
-  await netns.script('mkdir /memory/data /memory/seal')
   const config = { path: '/memory/server.json', content: configuration(limits, autoUnseal) }
-  for (const { path, content: input } of [config, ...(autoUnseal?.files ?? [])]) {
-    await netns.exec(['sh', '-c', 'cat > "$0"', path], { input, withinMs: 15_000 })
-  }
+  for (const file of [config, ...(autoUnseal?.files ?? [])]) await writeToTmpfs(netns, file)
 
   const startServer = async (image: Image): Promise<IsolatedServer> => {
     const plugin = autoUnseal?.type === 'awskms' && (await kmsPluginOf(image.name, image.version))
@@ -117,7 +93,7 @@ export async function startIsolatedServer(
       image,
       command: ['server', '-config=/memory/server.json', ...(plugin ? [`-config=${PLUGIN}`] : [])],
       env: { ...autoUnseal?.env, TMPDIR: '/memory' }, // an uploaded snapshot is unpacked there
-      labels,
+      labels: labelsOf(run),
       network: { of: netns.name },
       endsWith: netns.name,
       volumes: { [memory]: '/memory', [sockets]: '/var/run' },
@@ -153,6 +129,46 @@ export async function startIsolatedServer(
     }
   }
   return startServer(images.server)
+}
+
+/** Starts the container that holds the network namespace, with its firewall, and the tmpfs volumes. */
+async function startNamespace(engine: Engine, run: string, toolbox: Image) {
+  const memory = await createTmpfs(engine, run, 'memory')
+  const sockets = await createTmpfs(engine, run, 'sockets')
+  const netns = await createContainer(engine.docker, {
+    name: `drill-${run}-netns`,
+    image: toolbox,
+    entrypoint: ['cat'], // it exits when its input closes
+    hasInput: true,
+    labels: labelsOf(run),
+    network: { name: 'bridge' },
+    publish: (await ownContainer(engine.docker)) ? [] : PORTS,
+    volumes: { [memory]: '/memory', [sockets]: '/sockets' },
+    capabilities: ['NET_ADMIN'],
+    files: [{ path: '/audit.py', content: RECEIVE_AUDIT }],
+  })
+  // Docker closes this connection when our process ends, even by SIGKILL.
+  const input = await netns.raw.attach({ stream: true, stdin: true, hijack: true })
+  input.on('error', () => {}) // the container was removed
+  await netns.start()
+  const { Networks } = (await netns.raw.inspect()).NetworkSettings
+  const [network = ''] = Object.keys(Networks) // Podman does not call it "bridge"
+  const joined = await joinNetwork(engine.docker, network)
+  const caller = joined ?? Networks[network]?.Gateway ?? ''
+  await netns.script(firewall(caller))
+  await netns.script('nohup python3 /audit.py >/dev/null 2>&1 &')
+  await netns.script('mkdir /memory/data /memory/seal')
+  return { netns, memory, sockets }
+}
+
+/** Through standard input: Docker writes arguments and the environment to disk. */
+async function writeToTmpfs(
+  netns: Container,
+  { path, content }: { readonly path: string; readonly content: string | Buffer },
+): Promise<void> {
+  const options = { input: content, withinMs: 15_000 }
+  const { exitCode, output } = await netns.exec(['sh', '-c', 'cat > "$0"', path], options)
+  if (exitCode !== 0) throw new Error(`${path} cannot be written: ${output.trim()}`)
 }
 
 /** The server has exited, or cannot become leader with its data. */

@@ -7,12 +7,12 @@ import { checkServerIdentity, type PeerCertificate } from 'node:tls'
 import { messageOf } from '../../lib/until.ts'
 import type { Seal } from '../../snapshot/snapshot.ts'
 import { isTrue } from '../../vault/user-config.ts'
+import { OWN_PORTS } from '../isolated-server.ts'
 import { RestoreFailed } from '../restore.ts'
 import { routeTo } from './relay.ts'
 import type { Connection, Stanza } from './stanza.ts'
 
-/** The isolated server has these addresses itself. */
-const OWN_ADDRESS = /^(localhost|127\.[\d.]+):(8200|8201|8210)$/
+const LOOPBACK = /^(localhost|127\.[\d.]+)$/
 
 /** The seal is a key in the transit engine of another Vault. */
 export function connectTransit(stanza: Stanza, { keyIds }: Seal): Connection {
@@ -21,7 +21,8 @@ export function connectTransit(stanza: Stanza, { keyIds }: Seal): Connection {
   stanza.set('disable_renewal', 'true', 'is true: the test must not extend your token')
   const [version = '1'] = /\d+$/.exec(keyIds[0] ?? '') ?? []
   const check = () => checkKey(stanza, route.url, version)
-  if (!OWN_ADDRESS.test(url.host)) return { routes: [route], check }
+  const isTaken = LOOPBACK.test(url.hostname) && OWN_PORTS.includes(route.port)
+  if (!isTaken) return { routes: [route], check }
   url.port = '18200'
   stanza.set('address', url.origin, 'has another port: the isolated server uses this one')
   return { routes: [{ ...route, portInside: Number(url.port) }], check }
