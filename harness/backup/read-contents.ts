@@ -15,6 +15,7 @@ type Options = {
   readonly excuses?: readonly Excuse[]
   /** For listing and reading all secrets. */
   readonly budgetMs?: number
+  readonly signal?: AbortSignal
 }
 
 /** A mount as the server lists it. `url`: its path with the namespace, encoded. */
@@ -33,7 +34,7 @@ const BUILT_IN = /^(ns_)?(system|identity|cubbyhole|token|agent.registry)$/
 export async function readContents(
   api: VaultApi,
   snapshot: Pick<Snapshot, 'mounts' | 'policies' | 'plugins'>,
-  { hasToken, excuses = [], budgetMs = seconds(60) }: Options,
+  { hasToken, excuses = [], budgetMs = seconds(60), signal }: Options,
 ): Promise<Contents> {
   const status = await api.call<{ cluster_id: string }>('GET', 'sys/seal-status')
   const namespaces = hasToken ? await listNamespaces(api) : []
@@ -50,7 +51,7 @@ export async function readContents(
   const kvOf = ({ id, url, hasVersions }: Listed): Kv => {
     return { url, hasVersions, stored: inFile.get(id)?.[hasVersions ? 'secrets' : 'entries'] ?? 0 }
   }
-  const { results, isSample } = await readSecrets(api, stores.map(kvOf), budgetMs)
+  const { results, isSample } = await readSecrets(api, stores.map(kvOf), budgetMs, signal)
   const mounts: Mount[] = stores.map((mount, i) => ({ ...describe(mount), ...results[i] }))
 
   for (const mount of listed.filter((each) => !isKv(each) && !BUILT_IN.test(each.type))) {

@@ -27,7 +27,12 @@ const FIRST = 20
  * @returns `results`: in the order of `mounts`; `isSample`: the time was up
  * @throws {RequestFailed} when the server does not respond
  */
-export async function readSecrets(api: VaultApi, mounts: readonly Kv[], budgetMs: number) {
+export async function readSecrets(
+  api: VaultApi,
+  mounts: readonly Kv[],
+  budgetMs: number,
+  signal?: AbortSignal,
+) {
   const start = performance.now()
   const tallies = mounts.map((kv): Tally => {
     const none = { returned: 0, deleted: 0, destroyed: 0, unreadable: 0, denied: 0 }
@@ -35,13 +40,17 @@ export async function readSecrets(api: VaultApi, mounts: readonly Kv[], budgetMs
   })
   const folders = tallies.map((tally) => ({ tally, folder: '' }))
   await drain(folders, start + budgetMs / 2, mounts.length, async ({ tally, folder }) => {
+    signal?.throwIfAborted()
     for (const next of await listFolder(api, tally, folder)) folders.push({ tally, folder: next })
   })
   const byMount = tallies.map((tally) => shuffled(tally.names).map((name) => ({ tally, name })))
   const first = byMount.flatMap((all) => all.slice(0, FIRST))
   const secrets = byMount.flatMap((all) => all.slice(FIRST))
   const end = Math.max(start + budgetMs, performance.now() + budgetMs / 2)
-  const read = ({ tally, name }: (typeof first)[number]) => readSecret(api, tally, name)
+  const read = ({ tally, name }: (typeof first)[number]) => {
+    signal?.throwIfAborted()
+    return readSecret(api, tally, name)
+  }
   await drain(first, end, PARALLEL, read)
   await drain(secrets, end, 0, read)
   const isSample = folders.length + first.length + secrets.length > 0

@@ -238,9 +238,9 @@ async function findToken(
 
 /** Reads and records the data of the server that runs now. `upgrade`: the title of a newer one. */
 const readerOf =
-  ({ backup, events }: Sandbox, api: VaultApi, token: Secret | undefined) =>
+  ({ backup, events, signal }: Sandbox, api: VaultApi, token: Secret | undefined) =>
   async (excuses: readonly Excuse[], upgrade?: string) => {
-    const options = { hasToken: token !== undefined, excuses }
+    const options = { hasToken: token !== undefined, excuses, signal }
     const contents = await readContents(api.withToken(token), backup.snapshot, options)
     events.add({ type: 'contents', ...contents, upgrade })
     return contents
