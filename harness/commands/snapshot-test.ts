@@ -1,5 +1,5 @@
 import { Command, Option } from 'commander'
-import { chooseBackup } from '../backup/choose-backup.ts'
+import { type ChosenBackup, chooseBackup } from '../backup/choose-backup.ts'
 import { expectationsOf } from '../backup/expectations.ts'
 import { type Checks, testSnapshot } from '../backup/snapshot-test.ts'
 import { limitsOf } from '../backup/upload.ts'
@@ -9,6 +9,7 @@ import { isBug, messageOf } from '../lib/until.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { loadProject, type Project } from '../project/project.ts'
 import type { Product } from '../record/plan.ts'
+import type { Event } from '../record/record.ts'
 import { exitCodeOf } from '../record/run-file.ts'
 import type { Verdict } from '../record/verdict.ts'
 import { readRun } from '../report/read-run.ts'
@@ -49,6 +50,7 @@ type Options = LocationFlags & {
   readonly json?: true
 }
 
+/** `./drill snapshot test`. */
 export const snapshotTestCommand = (): Command =>
   new Command('test')
     .description('restore the latest snapshot in an isolated server, and read its secrets')
@@ -105,15 +107,7 @@ async function run(named: string | undefined, options: Options): Promise<void> {
   const clock = new Clock()
   await inNewFolder(async (temporary) => {
     const how = { ...access, isRandom: options.random ?? false, isNamed: named !== undefined }
-    const find = () => chooseBackup(place, temporary, how)
-    const backup = await withProgress('Read the snapshot', find).catch((error) => {
-      if (error instanceof WrongInput || isBug(error)) throw error
-      const why = `not tested, because ${messageOf(error)}`
-      throw Object.assign(new Error(why), { exitCode: 2 }) // inconclusive: a good snapshot may exist
-    })
-    for (const { name, is } of backup.skipped) {
-      process.stderr.write(`skipped ${name}: ${is}\n`)
-    }
+    const backup = await findBackup(place, temporary, how)
     const expected = await expectationsOf(backup, {
       place,
       endpoint: access.endpoint,
@@ -139,13 +133,7 @@ async function run(named: string | undefined, options: Options): Promise<void> {
       out,
       options: process.argv.slice(2),
       signal,
-      onEvent: (event) => {
-        // The verdict has all the rest, but not the last lines of a failed step.
-        const isFailedStep = event.type === 'error' && event.kind === 'step-failed'
-        if (json || (event.type !== 'step' && event.type !== 'note' && !isFailedStep)) return
-        const text = describeEvent(event)
-        if (text !== undefined) print(`${timeOf(event.at)}  ${text}`)
-      },
+      onEvent: json ? () => {} : printEvent,
     })
     const report = await writeReport(readRun(folder))
     if (json) {
@@ -155,6 +143,26 @@ async function run(named: string | undefined, options: Options): Promise<void> {
     } else print(...describeVerdict(titleOf(backup.name, verdict), verdict), '', `report ${report}`)
     process.exitCode = signal.aborted ? signal.reason.exitCode : exitCodeOf([verdict], 1)
   })
+}
+
+/** Chooses the backup, and names the files that it skips. Without one, nothing is tested. */
+async function findBackup(...args: Parameters<typeof chooseBackup>): Promise<ChosenBackup> {
+  const find = () => chooseBackup(...args)
+  const backup = await withProgress('Read the snapshot', find).catch((error) => {
+    if (error instanceof WrongInput || isBug(error)) throw error
+    const why = `not tested, because ${messageOf(error)}`
+    throw Object.assign(new Error(why), { exitCode: 2 }) // inconclusive: a good snapshot may exist
+  })
+  for (const { name, is } of backup.skipped) process.stderr.write(`skipped ${name}: ${is}\n`)
+  return backup
+}
+
+/** The verdict has all the rest, but not the last lines of a failed step. */
+function printEvent(event: Event): void {
+  const isFailedStep = event.type === 'error' && event.kind === 'step-failed'
+  if (event.type !== 'step' && event.type !== 'note' && !isFailedStep) return
+  const text = describeEvent(event)
+  if (text !== undefined) print(`${timeOf(event.at)}  ${text}`)
 }
 
 /** `vault.snap, 200 days old`. */
