@@ -10,14 +10,13 @@ import { settingsOf } from '../record/run-header.ts'
 import { hostOf } from '../run/run.ts'
 import { inNewFolder, type Source } from '../snapshot/unpack.ts'
 import { rpoOf } from './expectations.ts'
-import { sourcesOf } from './locations/locations.ts'
+import { type LocationOptions, sourcesOf } from './locations/locations.ts'
 import { recordRun, type SinglePlan } from './single-run.ts'
 import { survey } from './survey.ts'
 
 type Measurement = {
   readonly location: string
-  /** Of the store of the location. */
-  readonly endpoint: string | undefined
+  readonly access: LocationOptions
   readonly project: Project
   /** Missing: the last 7 days, as far as the snapshots reach back. */
   readonly periodMs: number | undefined
@@ -36,7 +35,7 @@ const NAME = 'snapshot-rpo'
  * @throws {WrongInput} when the location does not exist, is a pipe, or is its own copy
  */
 export async function measureRpo(measurement: Measurement): Promise<string> {
-  const { location, endpoint, project, out, options, signal } = measurement
+  const { location, access, project, out, options, signal } = measurement
   // The copy and the retention are those of the project's own location.
   const isOwn = normalizeLocation(location) === normalizeLocation(project.backups.location)
   const backups: Partial<Project['backups']> = isOwn ? project.backups : {}
@@ -50,7 +49,9 @@ export async function measureRpo(measurement: Measurement): Promise<string> {
   const periodMs = measurement.periodMs ?? Math.min(hours(7 * 24), backups.retention ?? Infinity)
   // A copy in the same kind of store is on the same server.
   const list = (place: string) =>
-    sourcesOf(place, storeOf(place) === storeOf(location) ? { endpoint } : {}).catch(asValue)
+    sourcesOf(place, storeOf(place) === storeOf(location) ? access : { keys: access.keys }).catch(
+      asValue,
+    )
   const sources = await list(location)
   if (sources instanceof WrongInput) throw sources
   if (!(sources instanceof Error) && sources.some(({ bytes }) => bytes === undefined)) {

@@ -2,8 +2,10 @@ import { execFileSync } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import {
   appendFileSync,
+  closeSync,
   mkdirSync,
   mkdtempSync,
+  openSync,
   readFileSync,
   renameSync,
   rmSync,
@@ -14,7 +16,7 @@ import {
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { gzipSync } from 'node:zlib'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { hours, minutes } from '../lib/time.ts'
 import { LOCATION_REASONS, type Reason } from '../record/verdict.ts'
 import { callDrill } from '../test-support/call-drill.ts'
@@ -290,6 +292,29 @@ test('encrypted files never pass, and their upload times can fail', async () => 
   expect(objectives.filter(({ result }: { result: string }) => result === 'met')).toEqual([])
   job.remove(range(0, 4))
   expect((await job.measure()).reasons[0]).toBe('job-stopped')
+})
+
+test('an encrypted file passes with the option that the verdict names', async () => {
+  const home = mkdtempSync(join(tmpdir(), 'gpg-'))
+  vi.stubEnv('GNUPGHOME', home)
+  onTestFinished(() => {
+    execFileSync('gpgconf', ['--kill', 'all'])
+    vi.unstubAllEnvs()
+    rmSync(home, { recursive: true })
+  })
+  const gpg =
+    '--batch --quiet --no-symkey-cache --s2k-count 65536 --passphrase example --symmetric'.split(
+      ' ',
+    )
+  const job = newJob()
+  const input = datedSnapshot(Date.now())
+  job.write(`${job.pathOf(-1)}.gpg`, execFileSync('gpg', gpg, { input }), Date.now())
+  const because = expect.stringContaining('--passphrase-fd')
+  expect(await job.measure()).toMatchObject({ status: 2, because })
+  writeFileSync(join(home, 'passphrase'), 'example')
+  const fd = openSync(join(home, 'passphrase'), 'r')
+  onTestFinished(() => closeSync(fd))
+  expect(await job.measure('--passphrase-fd', String(fd))).toMatchObject({ status: 0 })
 })
 
 test('an encrypted file that is newer than a valid snapshot is inconclusive', async () => {

@@ -10,15 +10,21 @@ import { type Period, periodOf, slotsOf, TONES } from '../report/location.ts'
 import { prometheusText } from '../report/metrics.ts'
 import { readEvents, readRun, type ScenarioRun } from '../report/read-run.ts'
 import { writeReport } from '../report/report.ts'
-import { ENDPOINT, locationOf, locationOptionsOf } from './location-options.ts'
+import {
+  ENDPOINT,
+  IDENTITY_FD,
+  type LocationFlags,
+  locationOf,
+  locationOptionsOf,
+  PASSPHRASE_FD,
+} from './location-options.ts'
 import { print, printJson } from './print.ts'
 import { describeVerdict } from './print-verdict.ts'
 import { PROJECT } from './run-options.ts'
 import { stopSignal } from './stop-signal.ts'
 
-type Options = {
+type Options = LocationFlags & {
   readonly period?: number
-  readonly endpoint?: string
   readonly metrics?: string
   readonly project?: string
   readonly out: string
@@ -31,6 +37,8 @@ export const snapshotRpoCommand = (): Command =>
     .argument('[location]', 'a folder or a bucket (default: backups.location of the project)')
     .option('--period <duration>', 'how far back to look for gaps (default: 7d)', parseMs)
     .addOption(ENDPOINT)
+    .addOption(PASSPHRASE_FD)
+    .addOption(IDENTITY_FD)
     .option('--metrics <file>', 'also write Prometheus metrics')
     .option('--out <folder>', 'where to create the folder of the run', 'reports')
     .addOption(PROJECT)
@@ -41,12 +49,12 @@ async function measure(named: string | undefined, options: Options): Promise<voi
   const { period: periodMs, metrics, out, json } = options
   const project = loadProject(options.project)
   const location = named ?? locationOf(project)
-  const { endpoint } = locationOptionsOf(location, options, project)
+  const access = locationOptionsOf(location, options, project)
   const signal = stopSignal()
   const run = readRun(
     await measureRpo({
       location,
-      endpoint,
+      access,
       project,
       periodMs,
       out,
