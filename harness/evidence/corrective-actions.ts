@@ -43,7 +43,11 @@ const missedIn = ({ verdict }: ScenarioRun) =>
 
 function describeFailure(scenario: ScenarioRun): string {
   const { name, because } = scenario.entry
-  const missed = missedIn(scenario).map((each) => `${nameOfObjective(each)}: ${each.measured}`)
+  // In a snapshot test, "Data: 32 secrets" or "Restore: no" does not say what is wrong.
+  const missed = missedIn(scenario).map(
+    (each) =>
+      (scenario.plan.backup && each.because) || `${nameOfObjective(each)}: ${each.measured}`,
+  )
   return `${name}: ${missed.join('; ') || because}`
 }
 

@@ -70,8 +70,7 @@ export const text = (value: string): string =>
 export const quantity = (value = ''): string => text(value).replaceAll(/(?<=\d) /g, '&nbsp;')
 
 /** Reads a file that ships with vault-drill, relative to this folder. */
-export const readBundled = (file: string): string =>
-  readFileSync(join(import.meta.dirname, file), 'utf8')
+const readBundled = (file: string): string => readFileSync(join(import.meta.dirname, file), 'utf8')
 
 export const describeCode = ({ commit, isChanged }: RunFile['code']): string =>
   `vault-drill at commit ${text(commit)}${isChanged ? ', with changes' : ''}`
@@ -166,7 +165,7 @@ function measuredRpoOf(scenarios: readonly ScenarioRun[]): readonly Answer[] {
 function lossOf(scenarios: readonly ScenarioRun[]): string {
   const numbers = scenarios.map(({ verdict }) => verdict.numbers)
   const written = numbers.reduce((sum, { writesAcknowledged }) => sum + writesAcknowledged, 0)
-  if (written === 0) return 'Nothing was written in these drills.'
+  if (written === 0) return 'No drill has measured it.'
   const badIn = ({ verdict: { numbers } }: ScenarioRun) => numbers.writesLost + numbers.writesUnread
   const bad = scenarios
     .filter((scenario) => badIn(scenario) > 0)
@@ -194,4 +193,20 @@ function outageOf(scenarios: readonly ScenarioRun[]): string {
     .toSorted((a, b) => Number(a.hasEnded) - Number(b.hasEnded) || b.value - a.value)
   if (worst === undefined) return 'No drill has measured it.'
   return `${worst.measured}, in ${worst.name}.`
+}
+
+const SIGNATURES = `**Signatures**
+
+- A signature shows who signed these files, and that they have not changed since. It does not show when they were signed, or that the run took place as recorded. A CI log with the hash of \`SHA256SUMS\` shows that the files existed by then.
+`
+
+/** The section on what these runs do not show, as Markdown. Each kind of run has its own list. */
+export function limitationsOf(runs: readonly Run[]): string {
+  const files = runs
+    .flatMap(({ scenarios }) => scenarios)
+    .map(({ plan }) =>
+      plan.location ? 'snapshot-rpo.md' : plan.backup ? 'snapshot-test.md' : 'drill.md',
+    )
+  const lists = [...new Set(files)].sort().map((file) => readBundled(file))
+  return ['## Limitations\n', ...lists, SIGNATURES].join('\n')
 }

@@ -13,8 +13,8 @@ import {
   answerTable,
   describeCode,
   htmlPage,
+  limitationsOf,
   quantity,
-  readBundled,
   statedIn,
   table,
   text,
@@ -98,7 +98,7 @@ ${ABOUT_STANDARDS}
 
 ${standardsTable(drills.filter(hasPassed), link)}
 
-${readBundled('drill.md')}
+${limitationsOf([...drills, ...measurements].map(({ run }) => run))}
 
 <small>This report: ${describeCode(codeVersion())}. It is not signed; the drills are.
 ${signers === undefined ? 'Their keys were not checked against a list of allowed signers.' : `Their keys are in ${text(signers)}.`}</small>

@@ -12,9 +12,9 @@ import {
   answerTable,
   describeCode,
   htmlPage,
+  limitationsOf,
   quantity,
   type Reviewed,
-  readBundled,
   table,
   text,
 } from './page.ts'
@@ -85,10 +85,10 @@ This page: ${describeCode(writer)}.</small>
 function describeLimits(run: Run): string {
   if (isMeasurement({ run })) {
     const read = run.scenarios.flatMap(({ verdict }) => verdict.limitations).join(' ')
-    return `## Location\n\n${text(read)}\n\n${readBundled('snapshot-rpo.md')}`
+    return `## Location\n\n${text(read)}\n\n${limitationsOf([run])}`
   }
-  if (run.scenarios.some(({ plan }) => plan.backup)) return readBundled('snapshot-test.md')
-  return `## Manual steps\n\n${describeSteps(run)}\n\n${readBundled('drill.md')}`
+  if (run.scenarios.some(({ plan }) => plan.backup)) return limitationsOf([run])
+  return `## Manual steps\n\n${describeSteps(run)}\n\n${limitationsOf([run])}`
 }
 
 const resultsOf = ({ scenarios }: Run): readonly (readonly string[])[] =>
