@@ -160,6 +160,7 @@ function sentenceOf(rows: readonly OverviewRow[], all: number): string {
   const { because } = scenario.entry
   const why = all === 1 || fresh.length === 1 ? because : `${name}: ${because}`
   if (fresh.length === 0) return why
+  if (all === 1) return `${why} This is new since ${news.newSince}.`
   const more = fresh.length > 3 ? ` and ${fresh.length - 3} more` : ''
   return `New since ${news.newSince}: ${fresh.slice(0, 3).join(', ')}${more}. ${why}`
 }
@@ -237,12 +238,13 @@ function rowOf(scenario: ScenarioRun, { file: { inputs }, before }: Run): Overvi
 
 function figureOf(objective: ObjectiveResult | undefined, of: Result): Figure | undefined {
   if (objective === undefined) return undefined
-  const { label, measured, target, limit, result } = objective
+  const { kind, label, measured, target, limit, result } = objective
+  const withoutLimit = kind === 'restore' ? 'restore of one server; not an RTO' : undefined
   // Where the harness failed, "no outage" says nothing about the cluster.
   const isMeasured = of !== 'error'
   return {
     measured: isMeasured ? measured : 'not measured',
-    target: limit === undefined ? undefined : `${label} target ${target}`,
+    target: limit === undefined ? withoutLimit : `${label} target ${target}`,
     result: isMeasured ? result : 'inconclusive',
   }
 }
