@@ -132,7 +132,7 @@ async function runSteps(context: Context, engine: Engine | Error): Promise<void>
   const token = await findToken(sandbox, server.api)
   const read = readerOf(sandbox, server.api, token)
   const { clusterId } = await step('Read its data', () => read(excusesOf(context, images.server)))
-  note(`it is a snapshot of the cluster with the id ${clusterId}`)
+  note(`cluster ID: ${clusterId}`)
   const isRunning = await checkUpgrade(sandbox, server, read)
   if (isRunning && token) await runChecks(sandbox, token)
 }
@@ -196,8 +196,11 @@ async function startServer(sandbox: Sandbox): Promise<IsolatedServer> {
   )
   events.add({ type: 'server', node: 'isolated', version: server.version, image: images.server.id })
   const hosts = autoUnseal?.routes.map(({ url }) => url.host).join(', ')
-  const title = `the server can reach ${hosts ? `its seal (${hosts}) and ` : ''}nothing else`
-  events.check({ id: 'isolated', title }, 'Connection refused', await server.callOutside())
+  const title = `the server can reach ${hosts ? `only its seal (${hosts})` : 'no other host'}`
+  const refused = 'a test connection was refused'
+  const outcome = await server.callOutside()
+  const found = outcome === 'Connection refused' ? refused : outcome
+  events.check({ id: 'isolated', title }, refused, found)
   return server
 }
 

@@ -42,7 +42,7 @@ describe('the limits of a configuration', () => {
 
 test('the verdict names assumed limits, and the bandwidth that they require', () => {
   expect(describeLimits(limitsOf(), 3e9)).toMatch(
-    /^http_read_timeout 30 s, .*assumed defaults.*3 GB needs at least 800 Mbit\/s$/,
+    /^http_read_timeout 30 s \(assumed default\); 3 GB needs at least 800 Mbit\/s$/,
   )
 })
 

@@ -157,14 +157,7 @@ export function findCause(
 }
 
 /** For the verdict. The upload here is local, so it names the bandwidth that a real one needs. */
-export function describeLimits(limits: Limits, size: number): string {
-  const { readTimeoutMs, requestDurationMs, requestBytes, source } = limits
-  const values = [
-    `http_read_timeout ${formatMs(readTimeoutMs)}`,
-    `max_request_duration ${formatMs(requestDurationMs)}`,
-    `max_request_size ${requestBytes < 0 ? 'off' : formatBytes(requestBytes)}`,
-  ]
-  const origin = source ?? 'assumed defaults, without --vault-config'
-  const bandwidth = formatBandwidth(size, readTimeoutMs)
-  return `${values.join(', ')} (${origin}); over a network, ${formatBytes(size)} needs at least ${bandwidth}`
+export function describeLimits({ readTimeoutMs, source }: Limits, size: number): string {
+  const timeout = `http_read_timeout ${formatMs(readTimeoutMs)} (${source ?? 'assumed default'})`
+  return `${timeout}; ${formatBytes(size)} needs at least ${formatBandwidth(size, readTimeoutMs)}`
 }

@@ -41,7 +41,7 @@ export function locationOf(project: Project): string {
   if (location === DEFAULT_PROJECT.backups.location) {
     throw new WrongInput(`name ${PLACE}; or set backups.location in vault-drill.yaml`)
   }
-  process.stderr.write(`testing ${location} (${place})\n`)
+  process.stderr.write(`using ${location} (${place})\n`)
   return location
 }
 

@@ -54,8 +54,11 @@ export function describeVerdict(name: string, verdict: Verdict, isFinal = true):
 
 const wordOf = (result: Verdict['result']): string => COLORS[result].bold(result.toUpperCase())
 
-const markOf = ({ result, isInformational }: ObjectiveResult): string =>
-  isInformational ? '·' : MARKS[result]
+function markOf({ kind, result, target, isInformational }: ObjectiveResult): string {
+  // A check mark beside "200 days" would say that this age is good.
+  const isUnjudged = kind === 'snapshot-age' && result === 'met' && target === undefined
+  return isInformational || isUnjudged ? '·' : MARKS[result]
+}
 
 function cellsOf(objective: ObjectiveResult): readonly string[] {
   const { label, measured, target, detail, source, isInformational, result } = objective
@@ -77,12 +80,16 @@ const shortSource = (source: string): string => source.replace(/[;:] .*/, '')
 
 /** Why a row has a `?`, unless the verdict's own reason says it. */
 function explain(
-  { result, isInformational, because, reason }: ObjectiveResult,
+  { kind, result, isInformational, because, reason }: ObjectiveResult,
   verdict: Verdict,
 ): readonly string[] {
   if (result !== 'inconclusive' || isInformational) return []
-  const why = because ?? reason ?? ''
-  return verdict.because.toLowerCase().includes(why.toLowerCase()) ? [] : [`    ${why}`]
+  // Without a restore, all rows are open for one reason. The row of the restore has it.
+  const restore = verdict.objectives.find((each) => each.kind === 'restore')
+  if (kind !== 'restore' && restore !== undefined && restore.result !== 'met') return []
+  return (kind === 'restore' ? verdict.doubts : [because ?? reason ?? ''])
+    .filter((why) => !verdict.because.toLowerCase().includes(why.toLowerCase()))
+    .map((why) => `    ${why}`)
 }
 
 /** The end of a run: each scenario that did not pass, and the counts. */

@@ -67,8 +67,15 @@ export const snapshotTestCommand = (): Command =>
       'then start this version or image on the same data',
       (text) => (/[:/]/.test(text) ? text : release(text)),
     )
-    .option('--vault-config <file>', 'the configuration of your servers (default: server.config)')
-    .option('--shares-fd <n>', 'file descriptor with unseal or recovery keys, one per line', Number)
+    .option(
+      '--vault-config <file>',
+      'the configuration of your servers, for the seal and the listener (default: server.config)',
+    )
+    .option(
+      '--shares-fd <n>',
+      'file descriptor with unseal or recovery keys: one per line, or the output of "operator init"',
+      Number,
+    )
     .option(
       '--token-fd <n>',
       'file descriptor with a token that is older than the snapshot',
@@ -80,11 +87,11 @@ export const snapshotTestCommand = (): Command =>
     )
     .option(
       '--max-age <duration>',
-      'fail if it is older (default for the newest: the RPO, or 25h)',
+      'fail if the snapshot is older (default for the newest: the RPO, or 25h)',
       parseMs,
     )
     .option('--random', 'test a random older backup instead of the newest')
-    .option('--accept <run>', 'the changed data that this earlier test found is intended')
+    .option('--accept <run>', 'accept the change of data that failed this earlier test')
     .addOption(ENDPOINT)
     .addOption(PASSPHRASE_FD)
     .addOption(IDENTITY_FD)

@@ -19,7 +19,7 @@ test('a folder gives one line for each backup, and fails when one is invalid', a
   writeFileSync(join(folder, 'b.snap'), '')
   const { stdout, status } = await drill(['inspect', folder])
   expect(stdout.trim().split('\n')).toEqual([
-    expect.stringMatching(/2026\/a\.snap: valid, saved .* ago, unsealed by 3 of 5 unseal keys$/),
+    expect.stringMatching(/2026\/a\.snap: valid, saved .* ago, needs 3 of 5 unseal keys$/),
     expect.stringMatching(/b\.snap: empty: the backup job failed/),
   ])
   expect(status).toBe(1)
@@ -27,7 +27,7 @@ test('a folder gives one line for each backup, and fails when one is invalid', a
 
 test('a valid snapshot names the keys that unseal it', async () => {
   const { stdout, status } = await drill(['inspect', fixtures])
-  expect([...stdout.matchAll(/unsealed by (.*)/g)].map(([, keys]) => keys)).toEqual([
+  expect([...stdout.matchAll(/ago, needs (.*)/g)].map(([, keys]) => keys)).toEqual([
     '3 of 5 unseal keys',
     'version 1 of a transit key, whose name and server are in the old configuration',
     expect.stringMatching(/^the KMS key arn:aws:kms:/),

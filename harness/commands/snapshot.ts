@@ -2,6 +2,7 @@ import chalk from 'chalk'
 import { Command } from 'commander'
 import { contentsOf, isNamedLike } from '../backup/find-backup.ts'
 import { sourcesOf } from '../backup/locations/locations.ts'
+import { count } from '../lib/count.ts'
 import { formatMs } from '../lib/time.ts'
 import { describeKeys, noSnapshot, readSnapshot, type Snapshot } from '../snapshot/snapshot.ts'
 import { inNewFolder, type Source } from '../snapshot/unpack.ts'
@@ -81,7 +82,7 @@ function isBad(seen: Seen, all: readonly Seen[]): boolean {
 
 function summary({ problem, warning, savedAt, seal }: Snapshot): string {
   if (problem !== undefined) return chalk.red(problem)
-  const facts = `saved ${formatMs(Date.now() - Date.parse(savedAt ?? ''))} ago, unsealed by ${seal ? describeKeys(seal) : 'unknown keys'}`
+  const facts = `saved ${formatMs(Date.now() - Date.parse(savedAt ?? ''))} ago, needs ${seal ? describeKeys(seal) : 'unknown keys'}`
   return `${chalk.green('valid')}, ${facts}${warning ? `. ${chalk.yellow(`But it has ${warning}`)}` : ''}`
 }
 
@@ -89,9 +90,13 @@ function details(snapshot: Snapshot): string {
   const { product, version, peers, mounts, policies } = snapshot
   if (product === undefined) return summary(snapshot)
   const names = peers.map(({ id, voter }) => (voter ? id : `${id} (non-voter)`))
+  const contents = mounts.map(({ id, entries, secrets }) => {
+    const kv = secrets ? `, ${count(secrets, 'KV v2 secret')}` : ''
+    return `\n            ${id}: ${entries} ${entries === 1 ? 'entry' : 'entries'}${kv}`
+  })
   return `${summary(snapshot)}
   server    ${products[product].title} ${version}
   peers     ${names.join(', ')}
   policies  ${policies.join(', ')}
-  mounts    ${mounts.map(({ id, entries, secrets }) => `${id}: ${entries} entries, ${secrets} secrets`).join('\n            ')}`
+  mounts    ${mounts.length}, by UUID: their paths are encrypted${contents.join('')}`
 }

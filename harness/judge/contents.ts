@@ -93,9 +93,9 @@ function judgeSecrets({ access, mounts, isSample }: Contents): Row {
 }
 
 const WHY_NOT = {
-  none: 'that needs a token or the recovery keys',
-  limited: 'the token may not',
-  mounts: 'the token may not',
+  none: 'give a token with --token-fd, or recovery keys with --shares-fd',
+  limited: 'the token lacks permission',
+  mounts: 'the token lacks permission',
 } as const
 
 const isListed = ({ secrets }: Mount): boolean => secrets?.listed !== undefined

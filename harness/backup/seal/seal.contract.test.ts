@@ -82,7 +82,7 @@ async function testSnapshot(
 
 test('a snapshot under key shares passes', async () => {
   const { said, status } = await testSnapshot(await saveUnder({}))
-  expect(said).toContain('the server can reach nothing else')
+  expect(said).toContain('the server can reach no other host')
   expect(status, said).toBe(0)
 })
 
@@ -157,7 +157,7 @@ describe('under a transit seal', () => {
     const seal = sealWith({ address, tls_ca_cert: fileWith(authority.ca) })
 
     const { said, status } = await testSnapshot(saved, seal, { VAULT_TOKEN: token })
-    expect(said).toMatch(/✓ the server can reach its seal \(localhost:\d+\) and nothing else/)
+    expect(said).toMatch(/✓ the server can reach only its seal \(localhost:\d+\)/)
     expect(said).toContain('with version 1 of a transit key')
     expect(said).toContain('token comes from VAULT_TOKEN')
     expect(status, said).toBe(0)
