@@ -9,7 +9,7 @@ import {
   TOLERANCE_MS,
   timeOfFile,
 } from '../record/listing.ts'
-import { kindOf } from '../snapshot/file-kinds.ts'
+import { kindOf, SNAPSHOT_NAME } from '../snapshot/file-kinds.ts'
 import { readSnapshot, type Snapshot } from '../snapshot/snapshot.ts'
 import { type Packing, packingOf, type Source, savedAtOf } from '../snapshot/unpack.ts'
 import { contentsOf, isNamedLike } from './find-backup.ts'
@@ -108,7 +108,7 @@ const spread = <T>(items: readonly T[], most: number): readonly T[] =>
 /** Snapshots, and files that are named like one. Logs and other backups must not close a gap. */
 function filesOfJob(files: readonly File[]): readonly File[] {
   const snapshots = files.filter(({ savedAt }) => savedAt !== undefined)
-  if (snapshots.length === 0) return files
+  if (snapshots.length === 0) return withoutTexts(files)
   const models = spread(snapshots, SAMPLE).map(({ source }) => source)
   return files.filter(({ source, name, savedAt, content }) => {
     if (savedAt !== undefined) return true
@@ -117,6 +117,19 @@ function filesOfJob(files: readonly File[]): readonly File[] {
     if (mayBePacked && /\.snap(shot)?\./.test(name)) return true
     return models.some((model) => isNamedLike(model, { name: source.name, source }))
   })
+}
+
+/** Where no snapshot shows its date: all but the logs and markers beside packed or encrypted files. */
+function withoutTexts(files: readonly File[]): readonly File[] {
+  const packed = files.filter(({ packing, content }) => packing || content === 'locked')
+  if (packed.length === 0) return files
+  const models = spread(packed, SAMPLE).map(({ source }) => source)
+  const isStray = ({ content, name, source }: File) =>
+    (content === 'other' || content === 'empty') &&
+    !SNAPSHOT_NAME.test(name) &&
+    !models.some((model) => isNamedLike(model, { name: source.name, source }))
+  const strayNames = new Set(files.filter(isStray).map(patternOf))
+  return files.filter((file) => !strayNames.has(patternOf(file)))
 }
 
 /**

@@ -287,6 +287,7 @@ test('the RPO of the example project does not apply', async () => {
 
 test('encrypted files never pass, and their upload times can fail', async () => {
   const job = newJob(() => Buffer.concat([Buffer.from('Salted__'), randomBytes(9000)]), 'snap.enc')
+  job.write(`${job.root}/primary/job.log`, 'done', job.timeOf(0) + 1000)
   const { status, objectives } = await job.measure()
   expect(status).toBe(2)
   expect(objectives.filter(({ result }: { result: string }) => result === 'met')).toEqual([])
@@ -315,6 +316,14 @@ test('an encrypted file passes with the option that the verdict names', async ()
   const fd = openSync(join(home, 'passphrase'), 'r')
   onTestFinished(() => closeSync(fd))
   expect(await job.measure('--passphrase-fd', String(fd))).toMatchObject({ status: 0 })
+})
+
+test('an error text among encrypted files fails, and its name keeps its case', async () => {
+  const job = newJob(() => Buffer.concat([Buffer.from('Salted__'), randomBytes(9000)]), 'snap.enc')
+  job.put(0, ERROR)
+  const { reasons, because } = await job.measure()
+  expect(reasons[0]).toBe('not-a-snapshot')
+  expect(because).toContain('vault-100.snap.enc is an error response')
 })
 
 test('an encrypted file that is newer than a valid snapshot is inconclusive', async () => {

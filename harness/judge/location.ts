@@ -92,7 +92,7 @@ function judgeFiles({ limitMs, periodMs }: Objective, points: Points): Judgement
   const numbers = { measured, unit: 'count', value: bad.length } as const
   if (failure?.defect !== undefined) {
     const { reason, is } = failure.defect
-    return { ...numbers, ...missed(reason, `${failure.file.name} is ${is}`) }
+    return { ...numbers, ...missed(reason, `the file ${failure.file.name} is ${is}`) }
   }
   if (all.some((point) => isUnsure(point) && point.time > (newest?.time ?? 0))) {
     return unknown(`the newest file was not verified: ${describeUnsure(points)}`)
