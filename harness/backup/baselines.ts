@@ -35,8 +35,6 @@ type Search = {
   readonly clusterId?: string | undefined
   /** When a random older snapshot was saved. Tests of later snapshots say little about it. */
   readonly olderSavedAt?: string | undefined
-  /** Called for each record that cannot be read. */
-  readonly warn: (text: string) => void
 }
 
 /**
@@ -44,11 +42,15 @@ type Search = {
  * counts only when the user accepts it, and then all tests before it no longer count.
  * @throws {WrongInput} when `accept` is no test of this location
  */
-export async function findBaselines(
-  search: Search,
-): Promise<Pick<Expectations, 'baselines' | 'exception' | 'accepted'>> {
+export async function findBaselines(search: Search): Promise<Chosen> {
+  const { tests, unreadable } = await readTests(search)
+  return { ...choose(tests, search), ...(unreadable.length > 0 && { unreadable }) }
+}
+
+type Chosen = Pick<Expectations, 'baselines' | 'exception' | 'accepted' | 'unreadable'>
+
+function choose(all: readonly EarlierTest[], search: Search): Chosen {
   const { out, location, clusterId, olderSavedAt } = search
-  const all = await readTests(search)
   const accepted = search.accept && nameOfRun(search.accept)
   if (accepted !== undefined && !all.some(({ baseline }) => baseline.run === accepted)) {
     throw new WrongInput(
@@ -87,9 +89,10 @@ function lastAndPeakOf(tests: readonly EarlierTest[]): readonly Baseline[] {
 /** `reports/latest` is a link. */
 const nameOfRun = (run: string): string => basename(existsSync(run) ? realpathSync(run) : run)
 
-/** The oldest one first. */
-async function readTests({ out, location, warn }: Search): Promise<readonly EarlierTest[]> {
+/** The oldest test first. `unreadable`: the runs with an invalid record, of any location. */
+async function readTests({ out, location }: Search) {
   const tests: EarlierTest[] = []
+  const unreadable: string[] = []
   for (const file of globSync('*-snapshot-test*/*/verdict.json', { cwd: out })) {
     const folder = join(out, dirname(file))
     try {
@@ -97,10 +100,10 @@ async function readTests({ out, location, warn }: Search): Promise<readonly Earl
       if (test !== undefined) tests.push(test)
     } catch (error) {
       if (!(error instanceof WrongInput)) throw error
-      warn(`not compared with ${folder}: ${error.message}`)
+      unreadable.push(dirname(dirname(file)))
     }
   }
-  return tests.sort((a, b) => a.started - b.started)
+  return { tests: tests.sort((a, b) => a.started - b.started), unreadable }
 }
 
 async function readTest(folder: string, location: string): Promise<EarlierTest | undefined> {

@@ -128,6 +128,7 @@ type Night = {
   /** The day of a random older snapshot. */
   readonly random?: number
   readonly stated?: Partial<Expectations>
+  readonly isRecordDamaged?: true
 }
 
 /** Judges one test a day, and leaves the records that the next one reads. */
@@ -145,7 +146,6 @@ async function judgeNights(nights: readonly Night[]): Promise<readonly Verdict[]
       accept: night.accept === undefined ? undefined : `${night.accept}-snapshot-test`,
       clusterId: stated?.clusterId,
       olderSavedAt: random === undefined ? undefined : savedAt,
-      warn: (text) => expect.fail(text),
     })
     const id = `${day}-snapshot-test`
     const plan = {
@@ -184,7 +184,7 @@ async function judgeNights(nights: readonly Night[]): Promise<readonly Verdict[]
     const verdict = judgeRun({ ...kept, plan, events })
     const folder = join(out, id, 'snapshot-test')
     mkdirSync(folder, { recursive: true })
-    writeFileSync(join(folder, 'plan.json'), JSON.stringify(plan))
+    writeFileSync(join(folder, 'plan.json'), night.isRecordDamaged ? '{' : JSON.stringify(plan))
     writeFileSync(join(folder, 'verdict.json'), JSON.stringify(verdict))
     writeFileSync(join(folder, 'events.jsonl'), JSON.stringify(contents))
     verdicts.push(verdict)
@@ -279,4 +279,9 @@ test('the verdict names the baseline or its absence, the loss, and the way to ac
   expect(second?.because).toBe(
     'Since the test 0-snapshot-test, secrets fell from 42 to 20, the mount kv/ fell from 40 to 20 secrets, the mount team/ is gone. If this is intended, test again with --accept 1-snapshot-test.',
   )
+})
+
+test('an earlier record that cannot be read is named in the verdict', async () => {
+  const [, verdict] = await judgeNights([kv(40, { isRecordDamaged: true }), kv(4)])
+  expect(verdict?.objectives[0]?.detail).toContain('not compared with 0-snapshot-test')
 })

@@ -33,7 +33,6 @@ type Options = {
   readonly maxAgeMs?: number | undefined
   /** The run whose data is right. */
   readonly accept?: string | undefined
-  readonly warn: (text: string) => void
 }
 
 /**

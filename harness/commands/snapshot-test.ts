@@ -122,7 +122,6 @@ async function run(named: string | undefined, options: Options): Promise<void> {
       out,
       maxAgeMs: options.maxAge,
       accept: options.accept,
-      warn: (text) => process.stderr.write(`warning: ${text}\n`),
     })
     const { folder, verdict } = await testSnapshot({
       backup,

@@ -177,12 +177,18 @@ const EXCEPTIONS = {
   older: 'older than all tested snapshots, so only its cluster ID was compared with them',
 }
 
-function describeComparison({ baselines, exception, accepted, ...stated }: Expectations): string {
+function describeComparison(expected: Expectations): string {
+  const { baselines, exception, accepted, unreadable, ...stated } = expected
   const runs = baselines.map(({ run }) => `${run}${run === accepted ? ' (accepted)' : ''}`)
   const usual =
     runs.length > 0
       ? `compared with the test ${runs.join(' and ')}`
       : 'no earlier test of this location to compare with'
   const hasProject = Object.values(stated).some((value) => value !== undefined)
-  return `${exception ? EXCEPTIONS[exception] : usual}${hasProject ? '; compared with backups.expect' : ''}`
+  const parts = [
+    exception ? EXCEPTIONS[exception] : usual,
+    hasProject && 'compared with backups.expect',
+    unreadable && `not compared with ${unreadable.join(', ')}: the record cannot be read`,
+  ]
+  return parts.filter(Boolean).join('; ')
 }

@@ -48,6 +48,8 @@ export const Expectations = z.strictObject({
   exception: z.enum(['pipe', 'older', 'changed']).optional(),
   /** The run that `--accept` named. */
   accepted: z.string().optional(),
+  /** Earlier runs whose record is invalid. One of them may have been the baseline. */
+  unreadable: list(z.string()).optional(),
 })
 export type Expectations = z.infer<typeof Expectations>
 
