@@ -153,7 +153,7 @@ for (const product of ['openbao', 'vault'] as const satisfies readonly Product[]
 
     test('a snapshot is restored, and its secrets are counted', async () => {
       const { said, exitCode } = await testSnapshot(cluster, backup, SHARES, cluster.data.keys)
-      expect(said).toMatch(/^ {2}✓ Snapshot age +\d/m)
+      expect(said).toMatch(/^ {2}· Snapshot age +\d/m)
       expect(said).toMatch(/✓ the server can reach .*: a test connection was refused$/m)
       // a, b, c and one that the start of the cluster wrote
       expect(said).toMatch(/✓ its secrets can be read: 4 of 4 values returned; in .*secret\/ \(4\)/)
