@@ -1,6 +1,6 @@
 import { randomInt } from 'node:crypto'
 import type { Choice } from '../record/expectations.ts'
-import type { Source } from '../snapshot/unpack.ts'
+import { type Source, withSavedAt } from '../snapshot/unpack.ts'
 import { type Backup, findBackupIn, isNamedLike } from './find-backup.ts'
 import { type LocationOptions, sourcesOf } from './locations/locations.ts'
 
@@ -22,7 +22,7 @@ export async function chooseBackup(
   folder: string,
   { isRandom, isNamed, ...access }: Options = {},
 ): Promise<ChosenBackup> {
-  const all = await sourcesOf(place, access)
+  const all = await dateLastUploads(await sourcesOf(place, access))
   const newest = await findBackupIn(all, place, folder)
   const { source: newestSource, snapshot } = newest
   if (!isRandom) {
@@ -45,4 +45,26 @@ export async function chooseBackup(
     damaged: [...damaged, ...newest.damaged],
     choice: { kind: 'random', of: older.length },
   }
+}
+
+const PARALLEL_READS = 16
+
+/**
+ * Adds `savedAt` to the objects of a store that may be the newest snapshot. The last upload may be a
+ * copy of an old one. No snapshot is uploaded before it is saved, so earlier uploads are not read.
+ * @param sources the last upload first
+ */
+export async function dateLastUploads(sources: readonly Source[]): Promise<readonly Source[]> {
+  const isOfStore = sources.length > 1 && sources.every(({ path }) => path === undefined)
+  if (!isOfStore) return sources
+  const dated: Source[] = []
+  let newest = 0
+  do {
+    const next = sources.slice(dated.length, dated.length + PARALLEL_READS)
+    const read = await Promise.all(next.map(withSavedAt))
+    dated.push(...read)
+    newest = Math.max(newest, ...read.map(({ savedAt = 0 }) => savedAt))
+    // Packed and encrypted files show no date, so only their upload time can count.
+  } while (newest > 0 && (sources[dated.length]?.at ?? 0) > newest)
+  return [...dated, ...sources.slice(dated.length)]
 }

@@ -2,6 +2,7 @@ import { spawnSync } from 'node:child_process'
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { Readable } from 'node:stream'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { judgeRun } from '../judge/judge.ts'
 import { hours } from '../lib/time.ts'
@@ -12,6 +13,8 @@ import type { Verdict } from '../record/verdict.ts'
 import { callDrill } from '../test-support/call-drill.ts'
 import { readKeptRun } from '../test-support/kept-run.ts'
 import { findBaselines } from './baselines.ts'
+import { dateLastUploads } from './choose-backup.ts'
+import { findBackupIn } from './find-backup.ts'
 
 const checkout = join(import.meta.dirname, '../..')
 const DAY = hours(24)
@@ -284,4 +287,26 @@ test('the verdict names the baseline or its absence, the loss, and the way to ac
 test('an earlier record that cannot be read is named in the verdict', async () => {
   const [, verdict] = await judgeNights([kv(40, { isRecordDamaged: true }), kv(4)])
   expect(verdict?.objectives[0]?.detail).toContain('not compared with 0-snapshot-test')
+})
+
+test('in a store, old snapshots that are uploaded again do not hide the newest one', async () => {
+  const [old, fresh] = [snapshotOf(9 * DAY), snapshotOf(hours(1))]
+  const opened = new Set<string>()
+  const upload = (name: string, content: Buffer, ageMs: number) => ({
+    name,
+    at: Date.now() - ageMs,
+    bytes: content.length,
+    async open() {
+      opened.add(name)
+      return Readable.from([content])
+    },
+  })
+  const listed = [
+    ...Array.from({ length: 20 }, (_, i) => upload(`again-${i}.snap`, old, i)),
+    upload('newest.snap', fresh, hours(1)),
+    ...Array.from({ length: 100 }, (_, i) => upload(`earlier-${i}.snap`, old, DAY + i)),
+  ]
+  const { name } = await findBackupIn(await dateLastUploads(listed), 'bucket', newFolder())
+  expect(name).toBe('newest.snap')
+  expect(opened.size).toBeLessThan(40)
 })

@@ -11,12 +11,17 @@ import {
 } from '../record/listing.ts'
 import { kindOf, SNAPSHOT_NAME } from '../snapshot/file-kinds.ts'
 import { readSnapshot, type Snapshot } from '../snapshot/snapshot.ts'
-import { type Packing, packingOf, type Source, savedAtOf } from '../snapshot/unpack.ts'
+import {
+  HEADER_BYTES,
+  type Packing,
+  packingOf,
+  type Source,
+  savedAtOf,
+} from '../snapshot/unpack.ts'
 import { contentsOf, isNamedLike } from './find-backup.ts'
 
 /** Limits for one location. docs/rpo.md states them. */
 const MAX_DOWNLOADS = { full: 20, ranged: 5000 }
-const HEADER_BYTES = 4096
 const SAMPLE = 32
 const SAMPLE_OF_SUSPECTS = 100
 const SAMPLE_OF_NAMES = 8

@@ -6,7 +6,7 @@ import { writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type Duplex, pipeline, Readable } from 'node:stream'
-import { text } from 'node:stream/consumers'
+import { buffer, text } from 'node:stream/consumers'
 import { constants, createGzip, createZstdDecompress, gunzipSync } from 'node:zlib'
 import tar from 'tar-stream'
 import { openPromise as openZip } from 'yauzl'
@@ -197,6 +197,15 @@ export const isOfSystem = (error: unknown): boolean =>
 /** One of its files is among the first ones of the archive. */
 const isSnapshot = (head: Buffer): boolean =>
   isTar(head) && /\b(meta\.json|state\.bin)\0/.test(head.toString('latin1', 0, 4096))
+
+/** The start of a file that is enough for {@link savedAtOf}. */
+export const HEADER_BYTES = 4096
+
+/** Adds `savedAt` from the first bytes of a file. An unreadable file fails later, when it is used. */
+export async function withSavedAt(source: Source): Promise<Source> {
+  const read = source.open({ firstBytes: HEADER_BYTES }).then(buffer)
+  return { ...source, savedAt: savedAtOf(await read.catch(() => Buffer.alloc(0))) }
+}
 
 /** When a snapshot was saved, in milliseconds since 1970. `undefined`: these bytes begin none. */
 export function savedAtOf(head: Buffer): number | undefined {

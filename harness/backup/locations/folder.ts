@@ -2,7 +2,7 @@ import { createReadStream, existsSync, globSync, realpathSync, type Stats, statS
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { WrongInput } from '../../lib/wrong-input.ts'
-import { peek, type Source, savedAtOf } from '../../snapshot/unpack.ts'
+import { type Source, withSavedAt } from '../../snapshot/unpack.ts'
 
 /** A file that has not grown for this long counts as complete. */
 const QUIET_MS = 1000
@@ -20,10 +20,7 @@ export async function filesOnDisk(place: string): Promise<readonly Source[]> {
   if (stat === undefined) throw new WrongInput(`there is no file or folder ${place}`)
   if (stat.isFile()) return completeOf(fileAt(place))
   if (!stat.isDirectory()) return [{ ...pipe, open: async () => createReadStream(place) }]
-  return Array.fromAsync(await completeOf(pathsBelow(place).flatMap(fileAt)), async (file) => {
-    const [head] = await peek(await file.open({ firstBytes: 4096 })).catch(() => [Buffer.alloc(0)])
-    return { ...file, savedAt: savedAtOf(head) }
-  })
+  return Array.fromAsync(await completeOf(pathsBelow(place).flatMap(fileAt)), withSavedAt)
 }
 
 const statOf = (path: string): Stats | undefined => statSync(path, { throwIfNoEntry: false })
