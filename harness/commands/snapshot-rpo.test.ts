@@ -261,6 +261,15 @@ test('one stray old snapshot does not keep the retention', async () => {
   expect(await job.measure('--period', '2h')).toMatchObject({ reasons: ['short-retention'] })
 })
 
+test('a default period that the snapshots do not cover is in the headline', async () => {
+  const job = newJob()
+  expect((await job.call()).stdout).not.toContain('cover only')
+  writeFileSync(job.project, PROJECT.replace(', retention: 12h', ''))
+  expect((await job.call()).stdout).toMatch(
+    /^PASSED .*cover only 12 h 40 min of the period of 7 days/m,
+  )
+})
+
 test('a named period that the snapshots do not cover is inconclusive', async () => {
   expect(await newJob().measure('--period', '3d')).toMatchObject({ status: 2 })
 })

@@ -119,7 +119,8 @@ function judgeAge({ limitMs }: Objective, points: Points): Judgement {
   return { ...about(last), ...missed('job-stopped', because) }
 }
 
-function judgeGap({ limitMs, periodMs, isWholePeriod }: Objective, points: Points): Judgement {
+function judgeGap(objective: Objective, points: Points): Judgement {
+  const { limitMs, periodMs, isWholePeriod } = objective
   const { now, counted, all } = points
   const since = now - periodMs
   const about = (gap: Span, among: readonly Point[]) => {
@@ -146,10 +147,24 @@ function judgeGap({ limitMs, periodMs, isWholePeriod }: Objective, points: Point
   ) {
     return unknown(describeUnsure(points))
   }
-  const met = { result: 'met', ...about(proven, counted) } as const
-  if (start - since <= limitMs) return met
-  const reach = `the snapshots cover only ${formatMs(now - start)} of the period of ${formatMs(periodMs)}`
-  return isWholePeriod ? unknown(reach) : { ...met, detail: `${met.detail}; ${reach}` }
+  const [reach] = describeReach(objective, points)
+  if (isWholePeriod && reach !== undefined) return unknown(reach)
+  return { result: 'met', ...about(proven, counted) }
+}
+
+/** Empty if the snapshots cover the whole period. */
+function describeReach({ limitMs, periodMs }: Objective, { now, counted }: Points): string[] {
+  const coveredMs = Math.max(0, now - (counted[0]?.time ?? Number.NEGATIVE_INFINITY))
+  if (periodMs - coveredMs <= limitMs) return []
+  return [`the snapshots cover only ${formatMs(coveredMs)} of the period of ${formatMs(periodMs)}`]
+}
+
+/** For the headline: the part of its period that `snapshot rpo` has not measured. */
+export function describeUnmeasured({ plan, events }: Facts): readonly string[] {
+  const points = pointsOf(events, 'primary')
+  return plan.objectives.flatMap((each) =>
+    points && each.kind === 'location' && each.measure === 'gap' ? describeReach(each, points) : [],
+  )
 }
 
 /** The lag is the age of the first snapshot that came after the newest one of the copy. */
