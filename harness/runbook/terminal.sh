@@ -8,7 +8,8 @@ _drill_rules=
 
 # A built-in step runs to its end. It has failed when a command did, by the rules of `set -e`.
 # _drill_status gets the status of the first.
-while IFS=' ' read -r _drill_rules _drill_step < "$_drill_folder/steps"; do
+# The pipe is opened for writing too. Otherwise a writer that closes it late would end this loop.
+while IFS=' ' read -r _drill_rules _drill_step <> "$_drill_folder/steps"; do
   _drill_status=0
   if [[ $_drill_rules == built-in ]]; then
     trap '_drill_error=$?; [ $_drill_status != 0 ] || _drill_status=$_drill_error' ERR

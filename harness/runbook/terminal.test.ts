@@ -2,6 +2,7 @@ import { spawn } from 'node:child_process'
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, onTestFinished, test } from 'vitest'
 import { maskSecrets, Secret } from '../lib/secret.ts'
 import { quoted } from './bash.ts'
@@ -264,4 +265,13 @@ test('a built-in step runs to its end, and has the status of its first failure',
 test('a block that does not end is killed', async () => {
   const terminal = await open()
   await expect(terminal.run('sleep 99', strict(), 50)).rejects.toThrow('did not end within')
+})
+
+test('no step is skipped when the writer of the step before closes the pipe late', async () => {
+  const terminal = await open()
+  const holdPipe = '{ sleep 0.2; echo closed > "$_drill_folder/late"; } 3> "$_drill_folder/steps" &'
+  await terminal.run(`${holdPipe} late=$_drill_folder/late`, 'built-in', 20_000)
+  await sleep(1000)
+  const next = await terminal.run('cat "$late"', 'built-in', 20_000)
+  expect(next).toEqual({ exitCode: 0, output: 'closed\n' })
 })
