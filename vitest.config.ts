@@ -8,8 +8,6 @@ const SLOW = [
   'backup/seal/seal',
   'backup/expectations',
   'backup/upgrade',
-  'cluster/compose',
-  'cluster/monitoring',
   'commands/old-disk',
   'commands/gameday',
   'commands/snapshot-rpo',
@@ -21,6 +19,8 @@ const SLOW = [
   'report/html',
   'runbook/backup-job',
   'runbook/stubs/stubs',
+  'targets/docker/compose',
+  'targets/docker/monitoring',
 ].map((file) => `harness/${file}.contract.test.ts`)
 
 /** Known bugs: ./drill run has to notice each. */

@@ -1,8 +1,9 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
+import { REQUIREMENTS } from './cluster/capabilities.ts'
 import { FAULTS } from './faults/catalogue.ts'
-import { type Fault, type FaultKind, whereOf } from './faults/fault.ts'
+import type { Fault, FaultKind } from './faults/fault.ts'
 import * as api from './index.ts'
 import { formatMs } from './lib/time.ts'
 import { readCatalogue } from './run/catalogue.ts'
@@ -56,9 +57,17 @@ Inject a fault into the sandbox with \`vault-drill inject NAME SELECTOR --set KE
 
 A selector is \`leader\`, \`standby\` (one), \`standbys\`, \`all\` (nodes), a node name, \`balancer\`, \`operator\`, or a comma-separated list.
 
-| Fault | Effect | Selectors | Only in | In a scenario |
+| Fault | Effect | Selectors | Needs | In a scenario |
 |---|---|---|---|---|
 ${FAULTS.map(faultRow).join('\n')}
+
+A target offers capabilities. Kubernetes offers \`power\`, \`pods\` and \`drain\`; Docker offers the others.
+
+| Capability | The target has |
+|---|---|
+${Object.entries(REQUIREMENTS)
+  .map(([name, text]) => row(code(name), text))
+  .join('\n')}
 
 | Fault | Setting | Meaning | Default | Values |
 |---|---|---|---|---|
@@ -112,7 +121,13 @@ const FAULT_CALLS = EXPORTS.filter(
 function faultRow(kind: FaultKind): string {
   const calls = FAULT_CALLS.filter((each) => each.kind === kind).map(({ call }) => code(call))
   const selectors = kind.selectors.map(code).join(' ')
-  return row(code(kind.name), kind.description, selectors, whereOf(kind) ?? '', calls.join(' '))
+  return row(
+    code(kind.name),
+    kind.description,
+    selectors,
+    (kind.needs ?? []).map(code).join(' '),
+    calls.join(' '),
+  )
 }
 
 const settingRows = ({ name, settings = {} }: FaultKind): readonly string[] =>

@@ -11,11 +11,12 @@ import { bringCertificate } from './support/certificate.ts'
 
 /** Adds an mTLS listener to a standby. Returns its status without and with a client certificate. */
 async function askWithCertificate(drill: Drill): Promise<readonly string[]> {
-  const { docker: cluster } = drill
+  const { cluster } = drill
+  const { ip } = cluster.need('firewall')
   const [node = ''] = await cluster.standbys()
   const port = Math.max(cluster.names.port, cluster.names.clusterPort) + 10
   const listener = `listener "tcp" {
-    address = "${cluster.ip(node)}:${port}"
+    address = "${ip(node)}:${port}"
     tls_cert_file = "${cluster.paths.cert}"
     tls_key_file = "${cluster.paths.key}"
     tls_client_ca_file = "${cluster.paths.ca}"
@@ -24,8 +25,8 @@ async function askWithCertificate(drill: Drill): Promise<readonly string[]> {
   await (await cluster.tools(node)).script(`echo '${listener}' >> ${cluster.paths.config}`)
   await drill.restart(node)
   const host = await cluster.operator()
-  await host.put(await cluster.certificateFor('operator', '/tmp/client'))
-  const ask = `curl -s -o /dev/null -w '%{http_code} ' --cacert ${cluster.paths.ca} https://${cluster.ip(node)}:${port}/v1/sys/health`
+  await host.put(await cluster.need('certificates').issue('operator', '/tmp/client'))
+  const ask = `curl -s -o /dev/null -w '%{http_code} ' --cacert ${cluster.paths.ca} https://${ip(node)}:${port}/v1/sys/health`
   const statuses = await host.script(
     `${ask}; ${ask} --cert /tmp/client/cert.pem --key /tmp/client/key.pem`,
   )
@@ -33,12 +34,13 @@ async function askWithCertificate(drill: Drill): Promise<readonly string[]> {
 }
 
 /** `vault-1:8200 tls1_3`: each other port that a node listens on, with the TLS versions it accepts. */
-async function findTlsVersions({ docker: cluster }: Drill): Promise<readonly string[]> {
+async function findTlsVersions({ cluster }: Drill): Promise<readonly string[]> {
   const host = await cluster.operator()
+  const { ip } = cluster.need('firewall')
   const found: string[] = []
   for (const node of cluster.nodes) {
     // Without the loopback addresses: the node's proxies listen there.
-    const sockets = await (await cluster.tools(node)).script(`ss -Hltn src ${cluster.ip(node)}`)
+    const sockets = await (await cluster.tools(node)).script(`ss -Hltn src ${ip(node)}`)
     const ports = sockets.match(/(?<=\d:)\d+/g) ?? []
     // No setting covers the cluster port: on Vault 2.0.1, that of the leader accepts TLS 1.2.
     for (const port of ports.filter((each) => Number(each) !== cluster.names.clusterPort)) {

@@ -46,7 +46,7 @@ async function runInterrupted(drill: Drill, procedure: string): Promise<void> {
 
 /** Waits for a leader if there is none. Its server starts again, as systemd would do it. */
 async function crashLeader(drill: Drill): Promise<void> {
-  const { docker: cluster, signal } = drill
+  const { cluster, signal } = drill
   const leader = await cluster.waitForLeader(signal)
   drill.note(`${leader} crashes`)
   await cluster.server(leader).kill('SIGKILL')

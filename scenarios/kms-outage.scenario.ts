@@ -31,7 +31,7 @@ export default {
       const [node = ''] = await drill.cluster.standbys()
       await drill.inject(awsUnreachable('all'))
       await drill.inject(kill(node))
-      await drill.docker.server(node).start()
+      await drill.cluster.server(node).start()
       await drill.wait('the node tries to start', seconds(5))
       await drill.check('the node does not serve', false, async () =>
         ['leader', 'standby'].includes((await drill.cluster.healths()).get(node) ?? 'unreachable'),

@@ -126,7 +126,7 @@ export default {
       await drill.operator()
       await drill.inject(seal())
       const { name, procedure } = await drill.alert('VaultSealedOrDown')
-      await drill.docker.container('alertmanager').restart()
+      await drill.cluster.need('monitoring').restartAlertmanager()
       await drill.runProcedure(procedure)
       await drill.alert(name, 'resolved')
     },

@@ -74,9 +74,9 @@ async function restoreOldBackup(
   await drill.heal()
   await drill.wait('Vault has time to revoke expired leases', restoredMs + minutes(2) - Date.now())
   await drill.check('what is wrong 2 min after the restore', [], () => problemsOf(surviving))
-  const issuesCredentials = (cluster: Drill['docker']) =>
+  const issuesCredentials = (cluster: Drill['cluster']) =>
     drill.check(
-      `Vault in ${cluster.region.name} issues new database credentials`,
+      `Vault in ${cluster.can.regions?.own.name ?? 'its only region'} issues new database credentials`,
       true,
       async () => {
         const login = cluster.vault('balancer').call<object>('GET', 'database/creds/app')
@@ -84,11 +84,11 @@ async function restoreOldBackup(
       },
     )
   if (procedure === 'region-failover') {
-    await issuesCredentials(drill.docker.secondRegion)
+    await issuesCredentials(drill.cluster.need('regions').second())
     await drill.runProcedure('region-failback')
     await drill.check('what is broken in the first region', [], () => problemsOf(surviving))
   }
-  await issuesCredentials(drill.docker)
+  await issuesCredentials(drill.cluster)
   await drill.runProcedure('revoke-orphaned-credentials')
 }
 

@@ -10,6 +10,7 @@ import {
   scenario,
   seconds,
 } from 'vault-drill'
+import { replicaOf } from '../harness/aws/aws.ts'
 
 const objectives = [rto(), dnsFailover(), rpo()]
 const common = {
@@ -58,8 +59,8 @@ export default {
     suites: ['nightly'],
     procedures: { ...common.procedures, 'region-failback': {} },
     async body(drill) {
-      const first = drill.docker
-      const second = first.secondRegion
+      const first = drill.cluster
+      const second = first.need('regions').second()
       await drill.runProcedure('backup')
       await drill.inject(regionLost())
       // The short TTL is for the way back. Until then clients cache the record for 60 s.
@@ -96,7 +97,8 @@ export default {
     suites: ['nightly'],
     objectives: [],
     async body(drill) {
-      const { docker: cluster } = drill
+      const { cluster } = drill
+      const regions = cluster.need('regions')
       const refuses = (reason: string, sentence: string) =>
         drill.check(reason, sentence, async () => {
           const refusal = await drill
@@ -105,7 +107,7 @@ export default {
           return refusal.includes(sentence) ? sentence : refusal
         })
       const host = await drill.operator().then(() => cluster.operator())
-      const replica = cluster.secondRegion.bucket
+      const replica = replicaOf(cluster.names.bucket)
       const inWest = (command: string) =>
         host.script(
           `export AWS_ENDPOINT_URL=http://aws-west:4566 AWS_DEFAULT_REGION=us-west-2
@@ -114,20 +116,20 @@ export default {
         )
       await drill.runProcedure('backup')
       await refuses('the first region is still up', 'STOP: us-east-1 is alive')
-      await cluster.container('dns').pause()
+      await regions.freezeDns()
       await refuses('the DNS server is unreachable', 'STOP: DNS has no address')
-      await cluster.container('dns').unpause()
+      await regions.thawDns()
       await drill.inject(regionLost())
-      await inWest(`aws kms disable-key --key-id ${cluster.data.sealKeyId}`)
+      await inWest(`aws kms disable-key --key-id ${regions.sealKeyId}`)
       await refuses('the KMS key is only in the first region', 'without the KMS key')
-      await inWest(`aws kms enable-key --key-id ${cluster.data.sealKeyId}`)
+      await inWest(`aws kms enable-key --key-id ${regions.sealKeyId}`)
       await inWest('echo bad | aws s3 cp - $bucket/$(aws s3 ls $bucket | cut -c 32-)')
       await refuses('the newest backup is damaged', 'is not the file that was saved')
       await inWest('aws s3 rm --recursive $bucket')
       await refuses('no backup was replicated', `${replica} has no backup`)
       const findHosts = async () => {
-        const { nodes } = cluster.secondRegion
-        const there = await Promise.all(nodes.map(cluster.isThere))
+        const { nodes } = regions.second()
+        const there = await Promise.all(nodes.map(cluster.need('machine').exists))
         return nodes.filter((_, i) => there[i])
       }
       await drill.check(

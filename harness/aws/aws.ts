@@ -183,3 +183,24 @@ async function callRoute53(endpoint: string, path: string, body?: string): Promi
   if (!response.ok) throw new Error(`Route 53 returned ${response.status} for ${path}: ${text}`)
   return text
 }
+
+export const AWS_PORT = 4566
+
+/** The environment of LocalStack's container. */
+export const localStackSettings = ({
+  secondRegion,
+}: {
+  readonly secondRegion?: boolean | undefined
+}) => ({
+  SERVICES: `kms,s3,secretsmanager,sts${secondRegion ? ',route53' : ''}`,
+  EAGER_SERVICE_LOADING: '0',
+  GATEWAY_LISTEN: `0.0.0.0:${AWS_PORT}`,
+  DISABLE_EVENTS: '1',
+  SKIP_SSL_CERT_DOWNLOAD: '1',
+  DNS_ADDRESS: '0',
+  // Validate an object's KMS key, as AWS does.
+  S3_SKIP_KMS_KEY_VALIDATION: '0',
+  // Nothing may leave the stack.
+  API_ENDPOINT: 'http://127.0.0.1:9',
+  ANALYTICS_API: 'http://127.0.0.1:9',
+})

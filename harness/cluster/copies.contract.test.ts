@@ -3,9 +3,9 @@ import { connectEngine } from '../docker/engine.ts'
 import { removeRun } from '../docker/sweep.ts'
 import { resolveImages } from '../images/images.ts'
 import { DEFAULT_PATHS } from '../record/plan.ts'
+import type { DockerCluster } from '../targets/docker/docker-cluster.ts'
+import { startCluster } from '../targets/docker/start.ts'
 import { compareCopies } from './copies.ts'
-import type { DockerCluster } from './docker-cluster.ts'
-import { startCluster } from './start.ts'
 
 const run = `copies-test-${process.pid}`
 const engine = await connectEngine()

@@ -6,7 +6,6 @@ import { explainRefusal, titleOf } from '../backup/upgrade.ts'
 import { connectEngine, type Engine, EngineMissing } from '../docker/engine.ts'
 import { sweep } from '../docker/sweep.ts'
 import { type ImageName, localImage, releaseOf } from '../images/images.ts'
-import { isAddress } from '../kube/values.ts'
 import {
   codeVersion,
   findChanged,
@@ -35,6 +34,7 @@ import { RunFolder } from '../run/run-folder.ts'
 import type { Scenario } from '../run/scenario.ts'
 import { checkRepository, checkUserInputs, type Setup } from '../run/user-inputs.ts'
 import { runbookOf } from '../runbook/user-runbook.ts'
+import { isAddress } from '../targets/index.ts'
 import { filesIn, readWanted, type Wanted } from './choose-scenarios.ts'
 import type { Options } from './run-options.ts'
 

@@ -48,7 +48,7 @@ test.each<[line: string, status: number, prints: RegExp]>([
   ['shell -- false', 1, /^$/],
   ['inject region-lost', 0, /^undo it/m],
   ['heal', 0, /^healed: "region-lost /m],
-  ['inject job-fails', 64, /^there is no monitoring: .*up --monitoring$/m],
+  ['inject job-fails', 64, /^"job-fails" needs .*up --monitoring$/m],
   ['inject step-down', 0, /^.\/drill heal cannot undo it; see what happens/m],
   ['inject host-destroyed standby', 0, /^only a procedure repairs it/m],
   ['status', 0, /^vault-\d +not running .*^active fault: "host-destroyed vault-\d" /ms],

@@ -7,8 +7,6 @@ import { text } from 'node:stream/consumers'
 import { PutObjectCommand } from '@aws-sdk/client-s3'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { CREDENTIALS, REGION, s3Client } from '../aws/aws.ts'
-import type { DockerCluster } from '../cluster/docker-cluster.ts'
-import { startCluster } from '../cluster/start.ts'
 import { connectEngine } from '../docker/engine.ts'
 import { KEPT_BY, removeRun, SANDBOX } from '../docker/sweep.ts'
 import { localImage, releaseOf } from '../images/images.ts'
@@ -16,6 +14,8 @@ import { Secret } from '../lib/secret.ts'
 import { NotYet, until } from '../lib/until.ts'
 import type { Product } from '../record/plan.ts'
 import { imagesOf, resolveClusterImages } from '../run/clusters.ts'
+import type { DockerCluster } from '../targets/docker/docker-cluster.ts'
+import { startCluster } from '../targets/docker/start.ts'
 
 const engine = await connectEngine()
 const folder = mkdtempSync(join(tmpdir(), 'snapshot-test-'))

@@ -1,8 +1,6 @@
 import { Command, Option } from 'commander'
 import { CREDENTIALS, REGION } from '../aws/aws.ts'
 import { type Cluster, namesOf } from '../cluster/cluster.ts'
-import { COMPOSE_USAGE, writeCompose } from '../cluster/compose.ts'
-import { DockerCluster } from '../cluster/docker-cluster.ts'
 import { connectEngine, type Engine, EngineMissing } from '../docker/engine.ts'
 import { releaseOf } from '../images/images.ts'
 import { composeFolder } from '../images/recipe.ts'
@@ -13,17 +11,12 @@ import { loadProject, seededSecretsOf, siteNamesOf } from '../project/project.ts
 import type { ClusterOptions, Product } from '../record/plan.ts'
 import { EventLog } from '../record/record.ts'
 import { describeReplacements } from '../report/replacements.ts'
-import {
-  chooseProduct,
-  imagesOf,
-  obstacleFor,
-  resolveClusterImages,
-  startAnyCluster,
-} from '../run/clusters.ts'
+import { chooseProduct, imagesOf, obstacleFor, resolveClusterImages } from '../run/clusters.ts'
 import { replacementsOf } from '../run/replacements.ts'
 import { sealOptionsOf, withSealOf } from '../run/seal.ts'
 import { readUserInputs, type Setup, setupOf } from '../run/user-inputs.ts'
 import { openOperator } from '../runbook/operator.ts'
+import { COMPOSE_USAGE, startAnyCluster, writeCompose } from '../targets/index.ts'
 import { multiplierOf } from '../vault/user-config.ts'
 import { align, print, printResultAsJson } from './print.ts'
 import { PROJECT, VERSION } from './run-options.ts'
@@ -112,7 +105,7 @@ async function up(options: UpOptions) {
     signal,
   })
   keepCluster(started)
-  if (started instanceof DockerCluster) await storeBackup(started)
+  if (started.can.logins) await storeBackup(started)
   return printAccess(started)
 }
 
@@ -131,7 +124,7 @@ async function chooseParts(
   return { ...release, images: imagesOf(release, images) }
 }
 
-async function storeBackup(cluster: DockerCluster): Promise<void> {
+async function storeBackup(cluster: Cluster): Promise<void> {
   print('saving a snapshot')
   const operator = await openOperator(cluster, new EventLog(FOLDER, new Clock()))
   await operator.run('backup')
@@ -152,10 +145,9 @@ function printAccess(cluster: Cluster) {
     AWS_SECRET_ACCESS_KEY: CREDENTIALS.secretAccessKey,
   }
   const tokenCommand = `jq -r .rootToken.secret '${SAVED}'`
-  const [fault, procedure, tools] =
-    cluster instanceof DockerCluster
-      ? ['host-destroyed standby', 'replace-node', `vault, aws, ssh ${nodes[0]}`]
-      : ['host-lost leader', 'host-lost', 'vault, kubectl, helm']
+  const [fault, procedure, tools] = cluster.can.logins
+    ? ['host-destroyed standby', 'replace-node', `vault, aws, ssh ${nodes[0]}`]
+    : ['host-lost leader', 'host-lost', 'vault, kubectl, helm']
   print(
     `${product} ${version} is up: ${nodes.join(', ')}; snapshots are in s3://${names.bucket}`,
     '',

@@ -1,4 +1,4 @@
-import type { DockerCluster } from '../cluster/docker-cluster.ts'
+import type { Cluster } from '../cluster/cluster.ts'
 import { NotYet } from '../lib/until.ts'
 import { health, VaultError } from '../vault/api.ts'
 import { products } from '../vault/products.ts'
@@ -18,7 +18,7 @@ const LOG_HOST = cutting({
   proof: () => [],
 })
 
-const AUDIT_BLOCKED: FaultKind<DockerCluster> = {
+const AUDIT_BLOCKED: FaultKind<'firewall'> = {
   ...LOG_HOST,
   name: 'audit-blocked',
   description:
@@ -29,7 +29,7 @@ const AUDIT_BLOCKED: FaultKind<DockerCluster> = {
   async inject(cluster, fault) {
     await LOG_HOST.inject(cluster, fault)
     const options = {
-      address: `${cluster.ip('operator')}:${LOG_PORT}`,
+      address: `${cluster.can.firewall.ip('operator')}:${LOG_PORT}`,
       socket_type: 'tcp',
       skip_test: 'true',
     }
@@ -71,7 +71,7 @@ const AUDIT_BLOCKED: FaultKind<DockerCluster> = {
 }
 
 /** Changes the configuration of all nodes, and reloads it. */
-async function configure(cluster: DockerCluster, script: string): Promise<void> {
+async function configure(cluster: Cluster, script: string): Promise<void> {
   for (const node of cluster.nodes) {
     await (await cluster.tools(node)).script(script)
     await cluster.server(node).kill('SIGHUP')

@@ -1,5 +1,4 @@
 import { expect, test } from 'vitest'
-import type { KubernetesCluster } from '../kube/kubernetes-cluster.ts'
 import type { PlannedFault } from './fault.ts'
 import { KUBERNETES_FAULTS } from './kubernetes.ts'
 
@@ -8,7 +7,7 @@ const each = KUBERNETES_FAULTS.filter(({ name }) => name !== 'drained')
 
 test.each(each)('the witness of $name probes each selected node', (kind) => {
   const probesOf = (...on: PlannedFault['on']) =>
-    kind.witness({} as KubernetesCluster, { id: 1, kind, on, settings: {}, found: {} } as never)
+    kind.witness({} as never, { id: 1, kind, on, settings: {}, found: {} } as never)
   expect(probesOf('vault-0')).toHaveLength(1)
   expect(probesOf('vault-0', 'vault-1')).toHaveLength(2)
 })

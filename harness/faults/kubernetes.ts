@@ -1,4 +1,3 @@
-import { KubernetesCluster } from '../kube/kubernetes-cluster.ts'
 import { seconds } from '../lib/time.ts'
 import { NotYet } from '../lib/until.ts'
 import { aim, type Fault, type FaultKind, type PlannedFault, type Selector } from './fault.ts'
@@ -9,34 +8,33 @@ const BUDGET_ADVICE =
 
 /** Faults that exist only in Kubernetes. It repairs most of them itself, so there is little to heal. */
 
-const HOST_LOST: FaultKind<KubernetesCluster> = {
-  needs: KubernetesCluster,
+const HOST_LOST: FaultKind<'power'> = {
+  needs: ['power'],
   name: 'host-lost',
   description: 'powers off the host of a node; Kubernetes still lists its pod',
   selectors: ['leader', 'standby'],
-  prepare: (cluster, { on }) => ofEach(on, (node) => cluster.workerOf(node)),
-  inject: ({ kubernetes }, fault) =>
-    each(hostsOf(fault), (host) => kubernetes.host(host).kill('SIGKILL')),
+  prepare: ({ can }, { on }) => ofEach(on, can.power.machineOf),
+  inject: ({ can }, fault) => each(hostsOf(fault), can.power.turnOff),
   witness: (cluster, { on, found }) =>
     on.map((node) => async () => {
-      const state = await cluster.kubernetes.host(String(found[node])).state()
-      if (state?.running) throw new NotYet(`${found[node]} is running`)
+      if (await cluster.can.power.isOn(String(found[node])))
+        throw new NotYet(`${found[node]} is running`)
       await checkUnreachable(cluster, node)
       return `host ${found[node]} is powered off, and ${node} is unreachable`
     }),
-  heal: ({ kubernetes }, fault) => each(hostsOf(fault), (host) => kubernetes.host(host).start()),
+  heal: ({ can }, fault) => each(hostsOf(fault), can.power.turnOn),
 }
 
-const SERVER_CRASHED: FaultKind<KubernetesCluster> = {
-  needs: KubernetesCluster,
+const SERVER_CRASHED: FaultKind<'pods'> = {
+  needs: ['pods'],
   name: 'server-crashed',
   description: 'kills a server with SIGKILL; Kubernetes restarts its container',
   selectors: ['leader', 'standby'],
-  prepare: (cluster, { on }) => ofEach(on, (node) => cluster.containerOf(node)),
+  prepare: (cluster, { on }) => ofEach(on, (node) => cluster.can.pods.containerOf(node)),
   inject: (cluster, { on }) => each(on, (node) => cluster.server(node).kill('SIGKILL')),
   witness: (cluster, { on, found }) =>
     on.map((node) => async () => {
-      const now = await cluster.containerOf(node)
+      const now = await cluster.can.pods.containerOf(node)
       if (now === '' || now === found[node]) {
         throw new NotYet(`${node} has no new container`)
       }
@@ -44,8 +42,8 @@ const SERVER_CRASHED: FaultKind<KubernetesCluster> = {
     }),
 }
 
-const POD_DELETED: FaultKind<KubernetesCluster> = {
-  needs: KubernetesCluster,
+const POD_DELETED: FaultKind<'pods'> = {
+  needs: ['pods'],
   name: 'pod-deleted',
   description: 'force-deletes the pod of a node; Kubernetes recreates it',
   selectors: ['leader', 'standby'],
@@ -56,16 +54,12 @@ const POD_DELETED: FaultKind<KubernetesCluster> = {
       choices: ['stays', 'lost'],
     },
   },
-  prepare: (cluster, fault) => ofEach(deletedBy(fault), (path) => cluster.idOf(path)),
-  async inject({ kubernetes }, { on, settings }) {
-    const remove = ['delete', '--namespace=vault', '--wait=false']
-    const disks = on.map((node) => `data-${node}`)
-    if (settings.disk === 'lost') await kubernetes.kubectl([...remove, 'pvc', ...disks])
-    await kubernetes.kubectl([...remove, 'pod', ...on, '--force', '--grace-period=0'])
-  },
+  prepare: (cluster, fault) => ofEach(deletedBy(fault), (path) => cluster.can.pods.idOf(path)),
+  inject: ({ can }, { on, settings }) =>
+    can.pods.delete(on, { withDisks: settings.disk === 'lost' }),
   witness: (cluster, fault) =>
     deletedBy(fault).map((path) => async () => {
-      const id = await cluster.idOf(path)
+      const id = await cluster.can.pods.idOf(path)
       const what = path.replace('pods/', 'pod ').replace('persistentvolumeclaims/', 'disk ')
       if (id === fault.found[path]) throw new NotYet(`Kubernetes has the same ${what}`)
       return `Kubernetes has ${id === '' ? 'no' : 'another'} ${what}`
@@ -80,20 +74,20 @@ const deletedBy = ({ on, settings }: PlannedFault): readonly string[] => [
   ...podsOf(on),
 ]
 
-const POD_PARTITIONED: FaultKind<KubernetesCluster> = {
-  needs: KubernetesCluster,
+const POD_PARTITIONED: FaultKind<'pods'> = {
+  needs: ['pods'],
   name: 'pod-partitioned',
   description:
     'partitions a pod by dropping all its packets; its server keeps running, and Kubernetes keeps the pod',
   selectors: ['leader', 'standby'],
   isRepairable: true,
   prepare: async (cluster, { on }) => ({
-    ...(await ofEach(on, (node) => cluster.containerOf(node))),
-    ...(await ofEach(podsOf(on), (path) => cluster.idOf(path))),
+    ...(await ofEach(on, (node) => cluster.can.pods.containerOf(node))),
+    ...(await ofEach(podsOf(on), (path) => cluster.can.pods.idOf(path))),
   }),
   inject: (cluster, { on }) =>
     each(on, (node) =>
-      cluster.inNetworkOf(
+      cluster.can.pods.inNetworkOf(
         node,
         'iptables -I INPUT ! -i lo -j DROP && iptables -I OUTPUT ! -o lo -j DROP',
       ),
@@ -101,68 +95,56 @@ const POD_PARTITIONED: FaultKind<KubernetesCluster> = {
   // The rules belong to the pod, so a server that restarts in it is still partitioned.
   witness: (cluster, { on, found }) =>
     on.map((node) => async () => {
-      const isSame = (await cluster.idOf(`pods/${node}`)) === found[`pods/${node}`]
+      const isSame = (await cluster.can.pods.idOf(`pods/${node}`)) === found[`pods/${node}`]
       if (!isSame) throw new NotYet(`Kubernetes no longer has this pod ${node}`)
       await checkUnreachable(cluster, node)
       return `Kubernetes has the same pod ${node}, and it is unreachable`
     }),
   heal: (cluster, { on, found }) =>
     each(on, async (node) => {
-      if ((await cluster.idOf(`pods/${node}`)) !== found[`pods/${node}`]) return
-      const isSame = (await cluster.containerOf(node)) === found[node]
-      if (isSame) await cluster.inNetworkOf(node, 'iptables -F')
+      if ((await cluster.can.pods.idOf(`pods/${node}`)) !== found[`pods/${node}`]) return
+      const isSame = (await cluster.can.pods.containerOf(node)) === found[node]
+      if (isSame) await cluster.can.pods.inNetworkOf(node, 'iptables -F')
       // Without its KMS, a restarted server is in a crash loop. A new pod has no rules.
       else await cluster.server(node).restart()
     }),
 }
 
-const DRAINED: FaultKind<KubernetesCluster> = {
-  needs: KubernetesCluster,
+const DRAINED: FaultKind<'drain' | 'power'> = {
+  needs: ['drain', 'power'],
   name: 'drained',
   description:
     'drains the hosts of nodes one by one with "kubectl drain", as before a Kubernetes upgrade',
   selectors: ['leader,standby', '<nodes>'],
-  async prepare(cluster, { on }) {
-    const pod = await cluster.pod(on[0])
-    return {
-      ...(await ofEach(on, (node) => cluster.workerOf(node))),
-      pod: pod?.metadata.uid ?? '',
-      graceSeconds: pod?.spec.terminationGracePeriodSeconds ?? 30,
-    }
+  async prepare({ can }, { on }) {
+    const { pod = '', graceSeconds } = await can.drain.placementOf(on[0])
+    return { ...(await ofEach(on, can.power.machineOf)), pod, graceSeconds }
   },
-  async inject({ kubernetes }, fault) {
-    const drain = `kubectl drain ${hostsOf(fault).join(' ')} --ignore-daemonsets --delete-emptydir-data`
-    await kubernetes.control.script(`${drain} > /run/log/drain.log 2>&1 & echo $! > /run/drain.pid`)
-  },
+  inject: ({ can }, fault) => can.drain.start(hostsOf(fault)),
   seenWithinMs: ({ found }) => seconds(30 + Number(found.graceSeconds)),
   // A disruption budget may block the eviction of the other nodes.
-  witness: (cluster, { on: [node], found }) => [
+  witness: ({ can }, { on: [node], found }) => [
     async () => {
       const left = String(found[node])
-      const pod = await cluster.pod(node)
-      const host = pod?.spec.nodeName
+      const { machine: host, pod } = await can.drain.placementOf(node)
       if (host === left) {
-        if (pod?.metadata.uid !== found.pod) {
+        if (pod !== found.pod) {
           throw new NotYet(
             `${node} is back on ${left}, because server.tolerations allow it. Remove the toleration for the taint node.kubernetes.io/unschedulable, or the one for all taints`,
           )
         }
-        const log = await cluster.kubernetes.control.script('tail -n 1 /run/log/drain.log || true')
+        const log = await can.drain.lastMessage()
         const advice = log.includes('disruption budget') ? BUDGET_ADVICE : ''
-        throw new NotYet(`${node} is on ${left}. ${log.trim()} ${advice}`.trim())
+        throw new NotYet(`${node} is on ${left}. ${log} ${advice}`.trim())
       }
       // With some Helm values, Kubernetes finds another host for the node at once.
-      if (host !== undefined && !(await cluster.isCordoned(left))) {
+      if (host !== undefined && !(await can.drain.isCordoned(left))) {
         throw new NotYet(`${left} is not cordoned`)
       }
       return `Kubernetes has evicted ${node} from ${left}, and it is on ${host ?? 'no host'}`
     },
   ],
-  heal: async ({ kubernetes }, fault) => {
-    // Otherwise the drain continues with the next node as soon as the first one is back.
-    await kubernetes.control.script('kill "$(cat /run/drain.pid)" || true')
-    await kubernetes.kubectl(['uncordon', ...hostsOf(fault)])
-  },
+  heal: ({ can }, fault) => can.drain.end(hostsOf(fault)),
 }
 
 /** Maps each name to the result of `find`. */

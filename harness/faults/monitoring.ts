@@ -1,12 +1,10 @@
-import { DockerCluster } from '../cluster/docker-cluster.ts'
 import { askPrometheus, reportSuccess } from '../cluster/monitoring.ts'
 import { hours } from '../lib/time.ts'
 import { NotYet } from '../lib/until.ts'
-import { WrongInput } from '../lib/wrong-input.ts'
 import { aim, type Fault, type FaultKind } from './fault.ts'
 
-const JOB_FAILS: FaultKind<DockerCluster> = {
-  needs: DockerCluster,
+const JOB_FAILS: FaultKind<'monitoring'> = {
+  needs: ['monitoring'],
   name: 'job-fails',
   description: 'backdates or deletes the success metric of a scheduled job in Prometheus',
   keepsWrites: true,
@@ -16,24 +14,14 @@ const JOB_FAILS: FaultKind<DockerCluster> = {
     hours: { default: 26, description: 'hours since its last success; 0 means never' },
   },
   isRepairable: true,
-  async prepare({ data }) {
-    if (data.monitoring === undefined) {
-      throw new WrongInput(
-        'there is no monitoring: restart the sandbox with down, then up --monitoring',
-      )
-    }
-    return {}
-  },
-  async inject({ data: { monitoring } }, { settings }) {
-    if (monitoring === undefined) return
+  async inject({ can: { monitoring } }, { settings }) {
     const job = String(settings.job)
     const ageHours = Number(settings.hours)
     if (ageHours > 0) await reportSuccess(monitoring, job, Date.now() - hours(ageHours))
     else await fetch(`${monitoring.pushgateway}/metrics/job/vault-${job}`, { method: 'DELETE' })
   },
-  witness: ({ data: { monitoring } }, { settings }) => [
+  witness: ({ can: { monitoring } }, { settings }) => [
     async () => {
-      if (monitoring === undefined) throw new NotYet('there is no monitoring')
       const query = `time() - vault_${settings.job}_success_timestamp`
       const [age] = await askPrometheus(monitoring, query)
       if (age === undefined) return 'Prometheus has no successful run'

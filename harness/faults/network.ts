@@ -1,6 +1,5 @@
-import { DockerCluster } from '../cluster/docker-cluster.ts'
-import { AWS_PORT, linkIpOf, OWN_LINK, TOXIPROXY_PORT } from '../cluster/layout.ts'
-import type { Links, Toxic } from '../cluster/links.ts'
+import type { Destination, Shape } from '../cluster/capabilities.ts'
+import type { ClusterWith } from '../cluster/cluster.ts'
 import { NotYet } from '../lib/until.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import {
@@ -10,8 +9,6 @@ import {
   type PlannedFault,
   type Selector,
   type Settings,
-  startTools,
-  toxicOf,
 } from './fault.ts'
 import { each } from './processes.ts'
 
@@ -21,6 +18,8 @@ import { each } from './processes.ts'
  */
 
 // --- dropped packets ---------------------------------------------------------------------------
+
+type Firewalled = ClusterWith<'firewall'>
 
 /** Inbound or outbound packets that a host drops. `condition` is an iptables match. */
 type Cut = {
@@ -35,14 +34,14 @@ type Cutting = Pick<
   FaultKind,
   'name' | 'description' | 'selectors' | 'settings' | 'keepsWrites'
 > & {
-  readonly cuts: (cluster: DockerCluster, fault: PlannedFault) => readonly Cut[]
+  readonly cuts: (cluster: Firewalled, fault: PlannedFault) => readonly Cut[]
   /** Connections that the witness tries. All must fail. */
-  readonly proof: (cluster: DockerCluster, fault: PlannedFault) => readonly Pair[]
+  readonly proof: (cluster: Firewalled, fault: PlannedFault) => readonly Pair[]
 }
 
 /** A fault that drops packets. */
-export function cutting({ cuts, proof, ...facts }: Cutting): FaultKind<DockerCluster> {
-  const hostsOf = (cluster: DockerCluster, fault: PlannedFault) => [
+export function cutting({ cuts, proof, ...facts }: Cutting): FaultKind<'firewall'> {
+  const hostsOf = (cluster: Firewalled, fault: PlannedFault) => [
     ...new Set([
       ...cuts(cluster, fault).map(({ host }) => host),
       ...proof(cluster, fault).map(([from]) => from),
@@ -50,11 +49,11 @@ export function cutting({ cuts, proof, ...facts }: Cutting): FaultKind<DockerClu
   ]
   const chainOf = ({ id }: PlannedFault) => `DRILL-${id}`
   return {
-    needs: DockerCluster,
+    needs: ['firewall'],
     ...facts,
     // Starting a container takes CPU time from the servers, so it is done before the fault.
     async prepare(cluster, fault) {
-      await Promise.all(hostsOf(cluster, fault).map((host) => cluster.tools(host)))
+      await Promise.all(hostsOf(cluster, fault).map((host) => cluster.can.firewall.shell(host)))
       return {}
     },
     async inject(cluster, fault) {
@@ -66,7 +65,7 @@ export function cutting({ cuts, proof, ...facts }: Cutting): FaultKind<DockerClu
             ({ chain: hook, condition }) => `iptables -w -I ${hook} ${condition} -j ${chain}`,
           )
           const script = [`iptables -w -N ${chain}`, `iptables -w -A ${chain} -j DROP`, ...rules]
-          await (await cluster.tools(host)).script(script.join(' && '))
+          await (await cluster.can.firewall.shell(host)).script(script.join(' && '))
         }),
       )
     },
@@ -81,33 +80,33 @@ export function cutting({ cuts, proof, ...facts }: Cutting): FaultKind<DockerClu
 
 /** Deletes the firewall rules and chains that contain `words`. All others stay. */
 export const deleteRules = (
-  cluster: DockerCluster,
+  cluster: Firewalled,
   hosts: readonly string[],
   words: string,
 ): Promise<void> =>
   each(hosts, async (host) => {
     const script = `iptables-save -c -t filter | grep -vwe '${words}' | iptables-restore -w -c`
-    await (await cluster.tools(host)).script(script, 60_000)
+    await (await cluster.can.firewall.shell(host)).script(script, 60_000)
   })
 
-const othersOf = (cluster: DockerCluster, on: readonly string[]): readonly string[] =>
+const othersOf = (cluster: Firewalled, on: readonly string[]): readonly string[] =>
   cluster.nodes.filter((node) => !on.includes(node))
 
 /** All packets between two groups, dropped by the hosts of the first. */
 const between = (
-  cluster: DockerCluster,
+  cluster: Firewalled,
   group: readonly string[],
   others: readonly string[],
 ): readonly Cut[] =>
   group.flatMap((host) =>
     others.flatMap((other): readonly Cut[] => [
-      { host, chain: 'INPUT', condition: `-s ${cluster.ip(other)}` },
-      { host, chain: 'OUTPUT', condition: `-d ${cluster.ip(other)}` },
+      { host, chain: 'INPUT', condition: `-s ${cluster.can.firewall.ip(other)}` },
+      { host, chain: 'OUTPUT', condition: `-d ${cluster.can.firewall.ip(other)}` },
     ]),
   )
 
 /** One pair for each selected node and each other node. */
-const toOthers = (cluster: DockerCluster, { on }: PlannedFault): readonly Pair[] => {
+const toOthers = (cluster: Firewalled, { on }: PlannedFault): readonly Pair[] => {
   const others = othersOf(cluster, on)
   if (others.length === 0) throw new WrongInput('no other node is left; select fewer nodes')
   return on.flatMap((node) => others.map((other) => [node, other] as const))
@@ -118,10 +117,10 @@ const ISOLATED = cutting({
   description: 'partitions a node from everything: other nodes, load balancer, operator and AWS',
   selectors: ['leader', 'standby', '<node>'],
   cuts: (cluster, { on }) => {
-    const { gateway } = cluster.data // the Docker host still polls the node's health
+    const { observerIp } = cluster.can.firewall // the harness still polls the node's health
     return on.flatMap((host): readonly Cut[] => [
-      { host, chain: 'INPUT', condition: `-i eth0 ! -s ${gateway}` },
-      { host, chain: 'OUTPUT', condition: `-o eth0 ! -d ${gateway}` },
+      { host, chain: 'INPUT', condition: `-i eth0 ! -s ${observerIp}` },
+      { host, chain: 'OUTPUT', condition: `-o eth0 ! -d ${observerIp}` },
     ])
   },
   proof: (cluster, fault) =>
@@ -157,7 +156,7 @@ const ONE_WAY = cutting({
       othersOf(cluster, on).map((other) => ({
         host,
         chain: 'OUTPUT' as const,
-        condition: `-p tcp -m multiport --dports ${cluster.names.port},${cluster.names.clusterPort},${TOXIPROXY_PORT} -d ${cluster.ip(other)}`,
+        condition: `-p tcp -m multiport --dports ${cluster.names.port},${cluster.names.clusterPort},${cluster.can.firewall.probePort} -d ${cluster.can.firewall.ip(other)}`,
       })),
     ),
   proof: toOthers,
@@ -172,8 +171,8 @@ const CLIENTS_CUT = cutting({
   proof: (_, { on }) => on.map((node) => ['balancer', node]),
 })
 
-const PACKET_LOSS: FaultKind<DockerCluster> = {
-  needs: DockerCluster,
+const PACKET_LOSS: FaultKind<'firewall'> = {
+  needs: ['firewall'],
   name: 'packet-loss',
   description: 'drops a percentage of the inbound packets of a node',
   keepsWrites: true,
@@ -181,16 +180,21 @@ const PACKET_LOSS: FaultKind<DockerCluster> = {
   settings: {
     percent: { default: 30, description: 'percentage of dropped packets', min: 1, max: 99 },
   },
-  prepare: startTools,
+  async prepare({ can }, { on }) {
+    await each(on, can.firewall.shell)
+    return {}
+  },
   async inject(cluster, { on, settings }) {
     const share = Number(settings.percent) / 100
     const rule = `INPUT -i eth0 -p tcp -m statistic --mode random --probability ${share} -j DROP`
-    await each(on, async (host) => (await cluster.tools(host)).script(`iptables -w -A ${rule}`))
+    await each(on, async (host) =>
+      (await cluster.can.firewall.shell(host)).script(`iptables -w -A ${rule}`),
+    )
   },
   witness: (cluster, { on }) =>
     on.map((host) => async () => {
       const script = `iptables -w -nvxL INPUT | awk '/statistic/ { print $1 }'`
-      const dropped = Number((await (await cluster.tools(host)).script(script)).trim())
+      const dropped = Number((await (await cluster.can.firewall.shell(host)).script(script)).trim())
       if (!(dropped > 0)) throw new NotYet(`${host} has dropped no packet`)
       return `the kernel of ${host} has dropped ${dropped} packets`
     }),
@@ -199,39 +203,17 @@ const PACKET_LOSS: FaultKind<DockerCluster> = {
 
 // --- slow links --------------------------------------------------------------------------------
 
-/** The proxied links of a host: to the nodes, or to AWS. */
-async function linksTo(
-  cluster: DockerCluster,
-  host: string,
-  to: string,
-): Promise<readonly string[]> {
-  const names = Object.keys(await cluster.links(host).all())
-  const links = names.filter((name) => name !== OWN_LINK && (to === 'aws') === (name === 'aws'))
-  if (links.length === 0) throw new WrongInput(`${host} has no link to ${to}`)
-  return links
-}
-
 type Slowing = Pick<FaultKind, 'name' | 'description' | 'settings'> & {
-  readonly toxic: (settings: Settings) => Omit<Toxic, 'name' | 'stream'>
-  /** The minimum response time with this toxic. */
+  readonly shape: (settings: Settings) => Shape
+  /** The minimum response time with this shape. */
   readonly leastMs: (settings: Settings) => number
 }
 
 /** A fault that makes links slow. */
-function slow({ toxic, leastMs, ...facts }: Slowing): FaultKind<DockerCluster> {
-  const onEachLink = async (
-    cluster: DockerCluster,
-    { on, settings }: PlannedFault,
-    act: (links: Links, link: string) => Promise<void>,
-  ) => {
-    for (const host of on) {
-      for (const link of await linksTo(cluster, host, String(settings.to))) {
-        await act(cluster.links(host), link)
-      }
-    }
-  }
+function slow({ shape, leastMs, ...facts }: Slowing): FaultKind<'shaping'> {
+  const toOf = ({ settings }: PlannedFault) => settings.to as Destination
   return {
-    needs: DockerCluster,
+    needs: ['shaping'],
     ...facts,
     keepsWrites: true,
     selectors: ['all', 'leader', 'balancer', 'operator', '<node>'],
@@ -243,27 +225,24 @@ function slow({ toxic, leastMs, ...facts }: Slowing): FaultKind<DockerCluster> {
         choices: ['nodes', 'aws'],
       },
     },
-    async prepare(cluster, fault) {
-      await onEachLink(cluster, fault, async () => {}) // throws where there is no link
-      return startTools(cluster, fault)
+    async prepare({ can }, fault) {
+      await each(fault.on, (host) => can.shaping.prepare(host, toOf(fault)))
+      return {}
     },
-    inject: (cluster, fault) =>
-      onEachLink(cluster, fault, (links, link) =>
-        links.addToxic(link, {
-          ...toxic(fault.settings),
-          name: toxicOf(fault),
-          stream: 'downstream',
-        }),
-      ),
-    witness: (cluster, { on, settings }) =>
-      on.map((host) => async () => {
-        const tookMs = await responseMs(cluster, host, String(settings.to))
-        const least = leastMs(settings)
+    // One after the other, so that none is still being changed when an error ends the injection.
+    async inject({ can }, fault) {
+      for (const host of fault.on)
+        await can.shaping.add(host, toOf(fault), fault.id, shape(fault.settings))
+    },
+    witness: ({ can }, fault) =>
+      fault.on.map((host) => async () => {
+        const tookMs = await can.shaping.responseMs(host, toOf(fault))
+        const least = leastMs(fault.settings)
         if (tookMs < least) throw new NotYet(`a response took ${tookMs} ms at ${host}`)
         return `a response through the links of ${host} took ${tookMs} ms, at least ${least} ms`
       }),
-    heal: (cluster, fault) =>
-      onEachLink(cluster, fault, (links, link) => links.removeToxic(link, toxicOf(fault))),
+    heal: ({ can }, fault) =>
+      each(fault.on, (host) => can.shaping.remove(host, toOf(fault), fault.id)),
   }
 }
 
@@ -278,10 +257,7 @@ const LATENCY = slow({
       max: 5000,
     },
   },
-  toxic: ({ ms, jitterMs }) => ({
-    type: 'latency',
-    attributes: { latency: Number(ms), jitter: Number(jitterMs) },
-  }),
+  shape: ({ ms, jitterMs }) => ({ latencyMs: Number(ms), jitterMs: Number(jitterMs) }),
   leastMs: ({ ms, jitterMs }) => Math.max(1, Number(ms) - Number(jitterMs)),
 })
 
@@ -296,7 +272,7 @@ const BANDWIDTH = slow({
       max: 1_000_000,
     },
   },
-  toxic: ({ kbPerSecond }) => ({ type: 'bandwidth', attributes: { rate: Number(kbPerSecond) } }),
+  shape: ({ kbPerSecond }) => ({ kbPerSecond: Number(kbPerSecond) }),
   // The witness measures a TLS handshake, or HTTP responses, of about 1 KB.
   leastMs: ({ kbPerSecond }) => Math.floor(800 / Number(kbPerSecond)),
 })
@@ -358,7 +334,7 @@ export const packetLoss = <const S extends string>(selector: Selector<S>, percen
   aim(PACKET_LOSS, selector, { percent })
 
 /** Which links of a host are affected; `nodes` by default. */
-type Destination = { readonly to?: 'nodes' | 'aws' }
+type Direction = { readonly to?: Destination }
 
 /**
  * Adds latency to the links of a host. Docker only.
@@ -368,7 +344,7 @@ type Destination = { readonly to?: 'nodes' | 'aws' }
  */
 export const latencyAdded = <const S extends string>(
   selector: Selector<S>,
-  settings: Destination & { readonly ms?: number; readonly jitterMs?: number },
+  settings: Direction & { readonly ms?: number; readonly jitterMs?: number },
 ): Fault => aim(LATENCY, selector, settings)
 
 /**
@@ -379,53 +355,15 @@ export const latencyAdded = <const S extends string>(
  */
 export const bandwidthLimited = <const S extends string>(
   selector: Selector<S>,
-  settings: Destination & { readonly kbPerSecond?: number },
+  settings: Direction & { readonly kbPerSecond?: number },
 ): Fault => aim(BANDWIDTH, selector, settings)
 
 // --- connections from inside a host -------------------------------------------------------------
 
-/** Whether a host can connect to another. It connects to Toxiproxy, because the server may be down. */
-async function connects(cluster: DockerCluster, from: string, to: string): Promise<boolean> {
-  const code = `import socket; socket.create_connection(("${cluster.ip(to)}", ${TOXIPROXY_PORT}), 1)`
-  const tools = await cluster.tools(from)
+/** Whether a host can connect to another. It does not call the server, which may be down. */
+async function connects(cluster: Firewalled, from: string, to: string): Promise<boolean> {
+  const code = `import socket; socket.create_connection(("${cluster.can.firewall.ip(to)}", ${cluster.can.firewall.probePort}), 1)`
+  const tools = await cluster.can.firewall.shell(from)
   const { exitCode } = await tools.exec(['python3', '-c', code], { withinMs: 10_000 })
   return exitCode === 0
-}
-
-/**
- * The response time through a host's links, in milliseconds: a TLS handshake with a node, or HTTP
- * requests where there is no TLS. The minimum of up to ten samples, because a busy Docker host delays some.
- * @throws if there is no response
- */
-async function responseMs(cluster: DockerCluster, host: string, to: string): Promise<number> {
-  const { port, tls } = cluster.names
-  const toNodes = cluster.nodes.flatMap((node, i) => (node === host ? [] : [[linkIpOf(i), port]]))
-  const get = (path: string, connection: string) =>
-    `GET ${path} HTTP/1.1\r\nHost: drill\r\nConnection: ${connection}\r\n\r\n`
-  // Pipelined: one round trip, with responses that are no smaller than a TLS handshake.
-  const requests =
-    to === 'aws'
-      ? get('/_localstack/health', 'close')
-      : get('/v1/sys/health', 'keep-alive').repeat(2) + get('/v1/sys/health', 'close')
-  const code = `import socket, ssl, time
-tls = ssl.create_default_context(); tls.check_hostname = False; tls.verify_mode = ssl.CERT_NONE
-def send(connection):
-    connection.sendall(b${JSON.stringify(requests)})
-    if not connection.makefile("rb").read(${to === 'aws' ? 100 : 1000}): raise OSError("no response")
-def ask(address):
-    start = time.monotonic()
-    ${to !== 'aws' && tls ? 'tls.wrap_socket' : 'send'}(socket.create_connection(address, 10))
-    return time.monotonic() - start
-def first_response():
-    for address in ${JSON.stringify(to === 'aws' ? [['127.0.2.1', AWS_PORT]] : toNodes)}:
-        try: return ask(tuple(address))
-        except OSError as error: failure = error
-    raise failure
-end = time.monotonic() + 1
-best = first_response()
-for _ in range(9):
-    if time.monotonic() < end: best = min(best, first_response())
-print(round(best * 1000))`
-  const tools = await cluster.tools(host)
-  return Number(await tools.script(`python3 -c '${code}'`, 30_000))
 }

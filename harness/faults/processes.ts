@@ -1,5 +1,4 @@
 import type { Cluster } from '../cluster/cluster.ts'
-import { DockerCluster } from '../cluster/docker-cluster.ts'
 import { RequestFailed } from '../lib/http.ts'
 import { NotYet } from '../lib/until.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
@@ -17,7 +16,7 @@ import {
 
 /** The server has exited, and its disk is intact. */
 const EXITED = {
-  needs: DockerCluster, // Kubernetes restarts a server before the witness can probe it
+  needs: ['process'],
   selectors: ['leader', 'standby', 'standbys', 'all', '<node>'],
   isRepairable: true,
   prepare: mustRun,
@@ -25,7 +24,7 @@ const EXITED = {
   heal: startServers,
 } as const
 
-const KILL: FaultKind<DockerCluster> = {
+const KILL: FaultKind<'process'> = {
   ...EXITED,
   name: 'kill',
   description:
@@ -33,43 +32,40 @@ const KILL: FaultKind<DockerCluster> = {
   inject: (cluster, { on }) => each(on, (node) => cluster.server(node).kill('SIGKILL')),
 }
 
-const STOP: FaultKind<DockerCluster> = {
+const STOP: FaultKind<'process'> = {
   ...EXITED,
   name: 'stop',
   description: 'stops a server with SIGTERM: a leader steps down first',
-  inject: (cluster, { on }) => each(on, (node) => cluster.server(node).stop()),
+  inject: ({ can }, { on }) => each(on, can.process.stop),
 }
 
-const FREEZE: FaultKind<DockerCluster> = {
-  needs: DockerCluster, // Kubernetes does not report a frozen server, so there is no witness
+const FREEZE: FaultKind<'process'> = {
+  needs: ['process'],
   name: 'freeze',
   description: 'freezes a server process: it accepts connections, and never responds',
   selectors: ['leader', 'standby', '<node>'],
   isRepairable: true,
   prepare: mustRun,
-  inject: (cluster, { on }) => each(on, (node) => cluster.server(node).pause()),
+  inject: ({ can }, { on }) => each(on, can.process.freeze),
   witness: (cluster, { on }) =>
     on.map((node) => async () => {
       if (!(await cluster.server(node).state())?.paused) throw new NotYet(`${node} is not frozen`)
       await checkUnreachable(cluster, node)
-      return `Docker reports ${node} as paused, and it does not respond`
+      return `${node} is paused, and does not respond`
     }),
-  heal: (cluster, { on }) =>
-    each(on, async (node) => {
-      if ((await cluster.server(node).state())?.paused) await cluster.server(node).unpause()
-    }),
+  heal: ({ can }, { on }) => each(on, can.process.thaw),
 }
 
-const HOST_DESTROYED: FaultKind<DockerCluster> = {
-  needs: DockerCluster,
+const HOST_DESTROYED: FaultKind<'machine'> = {
+  needs: ['machine'],
   name: 'host-destroyed',
   description: 'destroys the host of a node, with its disks',
   selectors: ['standby', 'leader', 'all', '<node>'],
   isRepairable: true,
-  inject: (cluster, { on }) => each(on, (node) => cluster.destroyNode(node)),
+  inject: ({ can }, { on }) => each(on, can.machine.destroy),
   witness: (cluster, { on }) =>
     on.map((node) => async () => {
-      if (await cluster.isThere(node)) throw new NotYet(`${node} still exists`)
+      if (await cluster.can.machine.exists(node)) throw new NotYet(`${node} still exists`)
       await checkUnreachable(cluster, node)
       return `the container of ${node} is gone, and its address is unreachable`
     }),
@@ -134,21 +130,21 @@ const SEAL: FaultKind = {
     }),
 }
 
-const BALANCER_KILLED: FaultKind<DockerCluster> = {
-  needs: DockerCluster,
+const BALANCER_KILLED: FaultKind<'balancer'> = {
+  needs: ['balancer'],
   name: 'balancer-killed',
   description: 'kills the load balancer: the cluster is healthy, and no client can reach it',
   keepsWrites: true,
   selectors: ['balancer'],
   isRepairable: true,
-  inject: (cluster) => cluster.balancer.kill('SIGKILL'),
+  inject: ({ can }) => can.balancer.kill(),
   witness: (cluster) => [
     async () => {
       await checkUnreachable(cluster, 'balancer')
       return 'the load balancer is unreachable'
     },
   ],
-  heal: (cluster) => cluster.balancer.start(),
+  heal: ({ can }) => can.balancer.start(),
 }
 
 export const PROCESS_FAULTS = [KILL, STOP, FREEZE, HOST_DESTROYED, STEP_DOWN, SEAL, BALANCER_KILLED]
@@ -202,7 +198,7 @@ export const each = async (
   nodes: readonly string[],
   act: (node: string) => Promise<unknown>,
 ): Promise<void> => {
-  await Promise.all(nodes.map(act))
+  await Promise.all(nodes.map((node) => act(node)))
 }
 
 async function mustRun(cluster: Cluster, { on, kind }: PlannedFault) {
@@ -232,8 +228,8 @@ export async function checkUnreachable(cluster: Cluster, name: string): Promise<
 }
 
 /** A node that was destroyed in the meantime has no server to start. */
-async function startServers(cluster: DockerCluster, { on }: PlannedFault): Promise<void> {
+async function startServers(cluster: Cluster, { on }: PlannedFault): Promise<void> {
   await each(on, async (node) => {
-    if (await cluster.isThere(node)) await cluster.server(node).start()
+    if ((await cluster.server(node).state()) !== undefined) await cluster.server(node).start()
   })
 }

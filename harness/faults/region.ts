@@ -1,8 +1,6 @@
 import { copyBackups, replicaOf } from '../aws/aws.ts'
-import type { DockerCluster } from '../cluster/docker-cluster.ts'
 import { NotYet } from '../lib/until.ts'
-import { probeAws } from './aws.ts'
-import { aim, type Fault, type FaultKind, toxicOf } from './fault.ts'
+import { aim, type Fault, type FaultKind } from './fault.ts'
 import { cutting } from './network.ts'
 
 const HOSTS = cutting({
@@ -17,8 +15,9 @@ const HOSTS = cutting({
   proof: (_, { on }) => [...on, 'balancer'].map((host) => ['operator', host]),
 })
 
-const LOST: FaultKind<DockerCluster> = {
+const LOST: FaultKind<'firewall' | 'awsLink'> = {
   ...HOSTS,
+  needs: ['firewall', 'awsLink'],
   name: 'region-lost',
   description:
     'makes the primary region unreachable: nodes, load balancer, KMS and S3. Its data stays intact',
@@ -40,16 +39,15 @@ const LOST: FaultKind<DockerCluster> = {
     const { awsUrl, options } = cluster.data
     const until = new Date(Number(fault.found.until))
     if (options.secondRegion) await copyBackups(awsUrl, cluster.names.bucket, until)
-    const blackhole = { type: 'timeout', stream: 'upstream', attributes: { timeout: 0 } } as const
     await Promise.all([
       HOSTS.inject(cluster, fault),
-      cluster.links('operator').addToxic('aws', { name: toxicOf(fault), ...blackhole }),
+      cluster.can.awsLink.block('operator', 'timeout', fault.id),
     ])
   },
   witness: (cluster, fault) => [
     ...HOSTS.witness(cluster, fault),
     async () => {
-      const response = await probeAws(cluster, 'operator')
+      const response = await cluster.can.awsLink.probe('operator')
       if (response.startsWith('HTTP')) throw new NotYet('its KMS and S3 respond')
       return 'operator cannot reach its KMS and S3'
     },
@@ -57,7 +55,7 @@ const LOST: FaultKind<DockerCluster> = {
   async heal(cluster, fault) {
     await Promise.all([
       HOSTS.heal?.(cluster, fault),
-      cluster.links('operator').removeToxic('aws', toxicOf(fault)),
+      cluster.can.awsLink.unblock('operator', 'timeout', fault.id),
     ])
   },
 }

@@ -2,8 +2,6 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from 'vitest'
-import type { DockerCluster } from '../cluster/docker-cluster.ts'
-import { startCluster } from '../cluster/start.ts'
 import { connectEngine } from '../docker/engine.ts'
 import { removeRun } from '../docker/sweep.ts'
 import { kmsKeyPendingDeletion } from '../faults/aws.ts'
@@ -17,6 +15,8 @@ import { resolveImages } from '../images/images.ts'
 import { writeJson } from '../lib/replace-file.ts'
 import { Clock } from '../lib/time.ts'
 import { type Event, EventLog } from '../record/record.ts'
+import type { DockerCluster } from '../targets/docker/docker-cluster.ts'
+import { startCluster } from '../targets/docker/start.ts'
 import { TESTED_FAULTS } from '../test-support/tested-faults.ts'
 import { Drill } from './drill.ts'
 import { resolvePlan } from './resolve-plan.ts'
@@ -130,7 +130,7 @@ async function traces(): Promise<readonly string[]> {
 }
 
 test('a fault of Kubernetes is refused', async () => {
-  await expect(drill.inject(podDeleted())).rejects.toThrow('works only on a cluster in Kubernetes')
+  await expect(drill.inject(podDeleted())).rejects.toThrow('needs the capability "pods"')
 })
 
 test('a procedure that changes nothing gets no credit', async () => {

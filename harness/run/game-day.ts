@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import type { DockerCluster } from '../cluster/docker-cluster.ts'
+import type { Cluster } from '../cluster/cluster.ts'
 import { maskSecrets } from '../lib/secret.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import type { EventLog } from '../record/record.ts'
@@ -25,7 +25,7 @@ runbook() {
 `
 
 type Session = {
-  readonly cluster: DockerCluster
+  readonly cluster: Cluster
   readonly events: EventLog
   /** The name under which the record has the player's commands. */
   readonly player: string
@@ -108,7 +108,7 @@ const readWithoutLinks = (path: string): string =>
     text === procedure ? procedure : `${text} (runbook show ${procedure})`,
   )
 
-const greeting = ({ data: { monitoring, options } }: DockerCluster): string => `
+const greeting = ({ can: { monitoring }, data: { options } }: Cluster): string => `
 Something is broken, and clients keep writing and reading. Find it, and repair it.
 
   runbook list         lists the procedures by symptom

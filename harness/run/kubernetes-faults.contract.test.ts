@@ -10,11 +10,11 @@ import { aim, planFault, probe } from '../faults/fault.ts'
 import { drained, podAndDiskDeleted, podDeleted } from '../faults/kubernetes.ts'
 import { freeze, kill, stop } from '../faults/processes.ts'
 import { releaseOf } from '../images/images.ts'
-import type { KubernetesCluster } from '../kube/kubernetes-cluster.ts'
-import { startKubernetesCluster } from '../kube/start.ts'
 import { Clock, minutes } from '../lib/time.ts'
 import { NotYet, until } from '../lib/until.ts'
 import { type Event, EventLog } from '../record/record.ts'
+import type { KubernetesCluster } from '../targets/kubernetes/kubernetes-cluster.ts'
+import { startKubernetesCluster } from '../targets/kubernetes/start.ts'
 import { TESTED_FAULTS } from '../test-support/tested-faults.ts'
 import { imagesOf, resolveClusterImages } from './clusters.ts'
 import { Drill } from './drill.ts'
@@ -79,7 +79,7 @@ test.for(TESTED_FAULTS.kubernetes)('%s is seen, ends, and leaves nothing', async
   expect(events.filter(({ type }) => type === 'doubt')).toEqual([])
   await waitForRecovery()
   for (const node of cluster.nodes) {
-    expect(await cluster.isCordoned(await cluster.workerOf(node))).toBe(false)
+    expect(await cluster.need('drain').isCordoned(await cluster.workerOf(node))).toBe(false)
   }
 })
 
@@ -108,5 +108,7 @@ test('a node that is back on its host does not count as drained', async () => {
 })
 
 test.for([kill(), stop(), freeze(), dataDiskFull()])('$kind.name is refused', async (fault) => {
-  await expect(drill.inject(fault)).rejects.toThrow('works only on a cluster in Docker')
+  await expect(drill.inject(fault)).rejects.toThrow(
+    `needs the capability "${fault.kind.needs?.[0]}"`,
+  )
 })

@@ -5,7 +5,6 @@ import { checkRules, checkServerInput, type Refusal } from '../cluster/check-inp
 import { readAlerts } from '../cluster/user-alerts.ts'
 import type { Engine } from '../docker/engine.ts'
 import type { Image, ImageRef } from '../images/images.ts'
-import { adaptValues, builtInValues, isAddress } from '../kube/values.ts'
 import { seconds } from '../lib/time.ts'
 import { isBug, messageOf } from '../lib/until.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
@@ -17,6 +16,7 @@ import type {
   UserAlerts,
   UserConfig,
 } from '../record/plan.ts'
+import { adaptValues, builtInValues, isAddress } from '../targets/index.ts'
 import { NO_MLOCK } from '../vault/adapt-config.ts'
 import { products } from '../vault/products.ts'
 import { readUserConfig, settingIn, settingsAt } from '../vault/user-config.ts'

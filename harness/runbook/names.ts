@@ -1,4 +1,4 @@
-import { balancerNameOf, FIRST_REGION, nodesIn, SECOND_REGION } from '../cluster/layout.ts'
+import { balancerNameOf, FIRST_REGION, nodesIn, SECOND_REGION } from '../cluster/regions.ts'
 import { aliasesOf } from '../project/network.ts'
 import type { SiteNames } from '../record/plan.ts'
 

@@ -22,7 +22,7 @@ export type Failure =
   | { readonly procedure: string; readonly step: number }
 
 const VAULT_SETUP = 'harness/cluster/prepare-vault.ts'
-const CHART_VALUES = 'harness/kube/chart/values.yaml'
+const CHART_VALUES = 'harness/targets/kubernetes/chart/values.yaml'
 const ALERTS = 'runbook/alerts.yml'
 
 /** Only k6 uses this path. The limit leaves room to write its secrets first. */
@@ -230,7 +230,7 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
   },
   'balancer-takes-standbys': {
     scenario: 'balancer-lost',
-    edits: [['harness/cluster/balancer.ts', 'expect status 200', 'expect status 200,429']],
+    edits: [['harness/targets/docker/balancer.ts', 'expect status 200', 'expect status 200,429']],
     failsWith: [{ procedure: 'restart-balancer', step: 2 }],
   },
   'balancer-not-restarted': {
@@ -382,7 +382,7 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
     scenario: 'leader-killed',
     edits: [
       [
-        'harness/kube/chart/templates/vault.tpl',
+        'harness/targets/kubernetes/chart/templates/vault.tpl',
         'exec /usr/local/bin/',
         'test ! -e /vault/data/vault.db || sleep 30; exec /usr/local/bin/',
       ],

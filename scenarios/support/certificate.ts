@@ -2,7 +2,7 @@ import type { Drill } from 'vault-drill'
 import { HOME } from '../../harness/docker/containers.ts'
 
 /** Does the first, manual step of `renew-certificate`: it issues a new certificate for a node. */
-export async function bringCertificate({ docker: cluster }: Drill, node: string): Promise<void> {
-  const files = await cluster.certificateFor(node, `${HOME}/runbook/renew-certificate`)
+export async function bringCertificate({ cluster }: Drill, node: string): Promise<void> {
+  const files = await cluster.need('certificates').issue(node, `${HOME}/runbook/renew-certificate`)
   await (await cluster.operator()).put(files)
 }

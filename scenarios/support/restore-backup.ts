@@ -6,7 +6,6 @@ import { startIsolatedServer } from '../../harness/backup/isolated-server.ts'
 import { readContents } from '../../harness/backup/read-contents.ts'
 import { restore } from '../../harness/backup/restore.ts'
 import { accessToSeal } from '../../harness/backup/seal/seal.ts'
-import type { DockerCluster } from '../../harness/cluster/docker-cluster.ts'
 import { connectEngine } from '../../harness/docker/engine.ts'
 import { removeRun } from '../../harness/docker/sweep.ts'
 import { resolveImages } from '../../harness/images/images.ts'
@@ -21,14 +20,14 @@ import { inNewFolder, save, unpack } from '../../harness/snapshot/unpack.ts'
  */
 export const checkRestore = (drill: Drill): Promise<void> =>
   inNewFolder(async (folder) => {
-    const found = await findNewest(drill.docker, folder)
+    const found = await findNewest(drill.cluster, folder)
     // It is encrypted, and the postcondition has said so.
     if (found === undefined) return
     const title = 'an isolated server restores the backup, and reads all its secrets'
     await drill.check({ id: 'backup-restores', title }, 'yes', () => restoreAndRead(drill, found))
   })
 
-async function findNewest(cluster: DockerCluster, folder: string): Promise<string | undefined> {
+async function findNewest(cluster: Drill['cluster'], folder: string): Promise<string | undefined> {
   for (const { name, read } of (await listBackups(cluster)).toReversed()) {
     for await (const { content } of unpack(name, Readable.from([await read()]), folder)) {
       if (content !== undefined) return save(content, folder)
@@ -37,7 +36,7 @@ async function findNewest(cluster: DockerCluster, folder: string): Promise<strin
   return undefined
 }
 
-async function restoreAndRead({ docker: cluster, signal }: Drill, path: string): Promise<string> {
+async function restoreAndRead({ cluster, signal }: Drill, path: string): Promise<string> {
   const { product, version, keys, rootToken, awsUrl } = cluster.data
   const { seal, ...snapshot } = await readSnapshot(createReadStream(path))
   if (seal === undefined) return `it is ${snapshot.problem}`

@@ -2,14 +2,14 @@ import { type Drill, NotYet } from 'vault-drill'
 
 /** Upgrades one node, and makes it the leader. */
 export const letNewNodeLead = async (drill: Drill) => {
-  const { docker: cluster } = drill
+  const { cluster } = drill
   const vault = cluster.vault(await cluster.waitForLeader())
   type Response = { data: { config: { servers: { address: string; leader: boolean }[] } } }
   const { data } = await vault.call<Response>('GET', 'sys/storage/raft/configuration')
   // A step-down transfers leadership to the first other node in this list, if it is up to date.
   const first =
     data.config.servers.find(({ leader }) => !leader)?.address.replace(/:\d+$/, '') ?? ''
-  await cluster.install(first, drill.upgrade.version)
+  await cluster.need('logins').install(first, drill.upgrade.version)
   await drill.restart(first)
   await cluster.waitUntilHealthy()
   await drill.until(`${first} leads`, async () => {

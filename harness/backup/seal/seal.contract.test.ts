@@ -11,9 +11,14 @@ import { Readable } from 'node:stream'
 import { createServer } from 'node:tls'
 import { DisableKeyCommand, ScheduleKeyDeletionCommand } from '@aws-sdk/client-kms'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
-import { CREDENTIALS, kmsClient, prepareAccount, REGION } from '../../aws/aws.ts'
+import {
+  CREDENTIALS,
+  kmsClient,
+  localStackSettings,
+  prepareAccount,
+  REGION,
+} from '../../aws/aws.ts'
 import { namesOf } from '../../cluster/cluster.ts'
-import { localStackSettings } from '../../cluster/start.ts'
 import { Container, createContainer } from '../../docker/containers.ts'
 import { connectEngine } from '../../docker/engine.ts'
 import { labelsOf, removeRun } from '../../docker/sweep.ts'

@@ -1,8 +1,8 @@
 import { hash } from 'node:crypto'
 import { Readable } from 'node:stream'
-import { s3Client } from '../../aws/aws.ts'
+import { replicaOf, s3Client } from '../../aws/aws.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
-import { DockerCluster } from '../../cluster/docker-cluster.ts'
+import { SECOND_REGION } from '../../cluster/regions.ts'
 import { timeInContainers } from '../../docker/engine.ts'
 import { StepFailed } from '../../runbook/operator.ts'
 import { readSnapshot, type Snapshot } from '../../snapshot/snapshot.ts'
@@ -158,8 +158,8 @@ async function rerun({ events, procedure, runAgain }: Context, how: string) {
   }
 }
 
-const bucketOf = (cluster: Cluster): string =>
-  cluster instanceof DockerCluster ? cluster.bucket : cluster.names.bucket
+const bucketOf = ({ can, names }: Cluster): string =>
+  can.regions?.own === SECOND_REGION ? replicaOf(names.bucket) : names.bucket
 
 const placeOf = (cluster: Cluster): string =>
   [`s3://${bucketOf(cluster)}`, cluster.names.backupFolder].filter(Boolean).join(' or ')
@@ -175,7 +175,7 @@ const listStored = async (cluster: Cluster): Promise<readonly Stored[]> =>
 
 async function listObjects(cluster: Cluster): Promise<readonly Stored[]> {
   const sdk = await import('@aws-sdk/client-s3')
-  const region = cluster instanceof DockerCluster ? cluster.region.name : undefined
+  const region = cluster.can.regions?.own.name
   const connect = () => s3Client(cluster.data.awsUrl, region)
   const Bucket = bucketOf(cluster)
   const get = async (Key: string) => {

@@ -1,5 +1,4 @@
 import type { Cluster } from '../../cluster/cluster.ts'
-import { asDocker } from '../../cluster/docker-cluster.ts'
 import { fingerprintsBelow } from '../../faults/data.ts'
 import { NotYet } from '../../lib/until.ts'
 import { listKeys, VaultError } from '../../vault/api.ts'
@@ -111,11 +110,12 @@ export const ORPHANS_DROPPED: Condition = {
   prepare:
     ({ cluster }) =>
     async (signal) => {
-      if (!cluster.data.options.database) throw new Unchecked('this cluster has no database')
+      const { database } = cluster.can
+      if (database === undefined) throw new Unchecked('this cluster has no database')
       const count = `psql -At -h /tmp -U postgres -c "SELECT count(*) FROM pg_roles WHERE rolname LIKE 'v-%'"`
       return inServingRegion(cluster, (serving) =>
         eventually(serving, signal, async () => {
-          const users = Number(await asDocker(cluster).container('database').script(count))
+          const users = Number(await database.shell.script(count))
           const leases = await countLeases(serving, 'database/creds/')
           if (users !== leases) throw new NotYet(`there are ${users} users and ${leases} leases`)
           return `${users} users`

@@ -1,8 +1,6 @@
 import { randomUUID } from 'node:crypto'
 import type { Cluster } from '../../cluster/cluster.ts'
-import { servingRegion } from '../../cluster/dns.ts'
-import { asDocker, DockerCluster } from '../../cluster/docker-cluster.ts'
-import { FIRST_REGION, SECOND_REGION } from '../../cluster/layout.ts'
+import { FIRST_REGION, SECOND_REGION } from '../../cluster/regions.ts'
 import { HttpClient } from '../../lib/http.ts'
 import { seconds } from '../../lib/time.ts'
 import { lastSeen, NeverHappened, NotYet, until } from '../../lib/until.ts'
@@ -37,7 +35,7 @@ export async function inServingRegion<T>(
   cluster: Cluster,
   act: (serving: Cluster) => Promise<T>,
 ): Promise<T> {
-  const serving = cluster instanceof DockerCluster ? await servingRegion(cluster) : cluster
+  const serving = (await cluster.can.regions?.serving()) ?? cluster
   try {
     return await act(serving)
   } finally {
@@ -108,7 +106,7 @@ const dnsLeadsTo = (region: { readonly name: string }, which: string): Condition
     ({ cluster }) =>
     (signal) =>
       eventually(cluster, signal, async () => {
-        const name = await inServingRegion(cluster, async (each) => asDocker(each).region.name)
+        const name = await inServingRegion(cluster, async (each) => each.need('regions').own.name)
         if (name !== region.name) throw new NotYet(`it leads to ${name}`)
         return name
       }),
@@ -124,7 +122,7 @@ export const SECOND_REGION_CLOSED: Condition = {
     ({ cluster }) =>
     (signal) =>
       eventually(cluster, signal, async () => {
-        const isOpen = await write(asDocker(cluster).secondRegion).then(
+        const isOpen = await write(cluster.need('regions').second()).then(
           () => true,
           () => false,
         )

@@ -8,8 +8,6 @@ import {
   secretsClient,
 } from '../../aws/aws.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
-import { servingRegion } from '../../cluster/dns.ts'
-import { asDocker } from '../../cluster/docker-cluster.ts'
 import { isBug, messageOf, NotYet } from '../../lib/until.ts'
 import type { Part } from '../../record/changes.ts'
 import type { VaultApi } from '../../vault/api.ts'
@@ -57,8 +55,7 @@ export async function readInventory(cluster: Cluster): Promise<Inventory> {
         unread[part as Part] = messageOf(error)
       }
     })
-  const { secondRegion } = cluster.data.options
-  const serving = secondRegion ? servingRegion(asDocker(cluster)) : Promise.resolve(cluster)
+  const serving = cluster.can.regions?.serving() ?? Promise.resolve(cluster)
   await Promise.all([
     ...readAll(OF_LEADER, serving.then(leaderOf)),
     ...readAll(OF_ACCOUNT, Promise.resolve(cluster)),

@@ -38,7 +38,7 @@ export const aptGet: Stub<Call> = {
     }
     return { verb, name, version, refusesDowngrade: 'yes' in options && !options.downgrades }
   },
-  async run(call, { docker, node, uid, container }) {
+  async run(call, { cluster, node, uid, container }) {
     if (uid !== 0) {
       return failed(
         'E: Could not open lock file /var/lib/dpkg/lock-frontend - open (13: Permission denied)',
@@ -47,9 +47,9 @@ export const aptGet: Stub<Call> = {
     }
     if (call.verb === 'update') return done()
     const { name, version } = call
-    if (name !== docker.product) {
+    if (name !== cluster.product) {
       const declaration = `server:\n  product: ${name}`
-      throw new Unsupported(`the servers run ${docker.product}, not ${name}`, { declaration })
+      throw new Unsupported(`the servers run ${cluster.product}, not ${name}`, { declaration })
     }
     if (call.refusesDowngrade) {
       const { output } = await container.exec([`${REAL_PROGRAMS}/vault`, 'version'], {
@@ -63,7 +63,7 @@ export const aptGet: Stub<Call> = {
         )
       }
     }
-    await docker.install(node ?? 'operator', version)
+    await cluster.need('logins').install(node ?? 'operator', version)
     return done(`Setting up ${name} (${version}) ...\n`)
   },
 }

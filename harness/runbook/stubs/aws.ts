@@ -1,4 +1,3 @@
-import { serveZone, servingRegion } from '../../cluster/dns.ts'
 import { type Ec2Call, parseEc2, runEc2 } from './ec2.ts'
 import { readVerb } from './options.ts'
 import { done, type Stub } from './stub.ts'
@@ -30,10 +29,11 @@ export const aws: Stub<Ec2Call | undefined> = {
 export const route53: Stub<undefined> = {
   names: ['route53'],
   parse: () => undefined,
-  async run(_, { docker, events }) {
-    await serveZone(docker)
-    const { region, nodes } = await servingRegion(docker)
-    events.add({ type: 'dns', region: region.name, nodes })
+  async run(_, { cluster, events }) {
+    const regions = cluster.need('regions')
+    await regions.publishZone()
+    const serving = await regions.serving()
+    events.add({ type: 'dns', region: serving.need('regions').own.name, nodes: serving.nodes })
     return done()
   },
 }

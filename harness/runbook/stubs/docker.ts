@@ -92,7 +92,7 @@ export const docker: Stub<Call> = {
   async run(call, context) {
     const unit = await unitOf(context)
     const removed = context.state(removedContainers)
-    const name = context.docker.names.container?.name ?? ''
+    const name = context.cluster.names.container?.name ?? ''
     const isRunning = (await unit.state()) === 'active'
     const { verb, options, isCompose } = call
     if (verb === 'ps') return list(call, removed.has(unit) ? undefined : fieldsOf(name, isRunning))
@@ -127,7 +127,7 @@ export const docker: Stub<Call> = {
     if (verb === 'up') removed.delete(unit)
     if (verb === 'down') {
       removed.add(unit)
-      await context.docker.removeInside(context.node ?? '')
+      await context.cluster.need('logins').removeInside(context.node ?? '')
     }
     return done(isCompose ? '' : `${name}\n`)
   },

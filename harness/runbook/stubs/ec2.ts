@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import { FIRST_REGION, nodesIn, regionOf, SECOND_REGION } from '../../cluster/layout.ts'
+import { FIRST_REGION, nodesIn, regionOf, SECOND_REGION } from '../../cluster/regions.ts'
 import { BIN } from '../terminal.ts'
 import { readOptions, readVerb } from './options.ts'
 import { type Context, done, failed, type Place, type Response, Unsupported } from './stub.ts'
@@ -99,15 +99,21 @@ function readFilter(word: string): (instance: Instance) => boolean {
 
 /** Each node's host is an instance, with the node's name in the tag `Name`. */
 export async function runEc2(call: Ec2Call, context: Context): Promise<Response> {
-  const { docker } = context
-  const nodes = docker.allNodes.filter((node) => regionOf(node).name === call.region)
+  const { cluster } = context
+  const machine = cluster.need('machine')
+  const nodes = cluster
+    .need('logins')
+    .allNodes.filter((node) => regionOf(node).name === call.region)
   const unknown = call.ids?.find((id) => !nodes.map(idOf).includes(id))
   if (unknown !== undefined) {
     return apiError('InvalidInstanceID.NotFound', `The instance ID '${unknown}' does not exist`)
   }
   const all = await Promise.all(
     nodes.map(async (node) => {
-      return { node, instance: instanceOf(node, docker.ip(node), await docker.isThere(node)) }
+      return {
+        node,
+        instance: instanceOf(node, cluster.need('firewall').ip(node), await machine.exists(node)),
+      }
     }),
   )
   const selected = all.filter(({ instance }) => {
@@ -130,7 +136,7 @@ export async function runEc2(call: Ec2Call, context: Context): Promise<Response>
     case 'start-instances':
       return print({ StartingInstances: changesTo(RUNNING) })
     case 'terminate-instances':
-      await Promise.all(selected.map(({ node }) => docker.destroyNode(node)))
+      await Promise.all(selected.map(({ node }) => machine.destroy(node)))
       return print({ TerminatingInstances: changesTo(TERMINATED) })
     case 'reboot-instances':
       await Promise.all(

@@ -1,6 +1,5 @@
 import { dirname } from 'node:path/posix'
 import { SERVICE_UID } from '../../cluster/disks.ts'
-import type { DockerCluster } from '../../cluster/docker-cluster.ts'
 import { type Container, type File, HOME } from '../../docker/containers.ts'
 import { nodeAddressOf } from '../../project/network.ts'
 import type { SiteNames } from '../../record/plan.ts'
@@ -37,20 +36,21 @@ export const loginAsRoot = (container: Container): Login => ({
  */
 export async function logIn(
   name: string,
-  { docker, install, state }: Pick<Context, 'docker' | 'install' | 'state'>,
-  user = docker.names.login,
+  { cluster, install, state }: Pick<Context, 'cluster' | 'install' | 'state'>,
+  user = cluster.names.login,
 ): Promise<Login> {
-  const { names } = docker
+  const { names } = cluster
+  const logins = cluster.need('logins')
   const host = sshHostsOf(names).get(name) ?? ''
-  if (!docker.data.namespaces.some((netns) => netns.name === host)) {
+  if (!logins.has(host)) {
     throw new HostUnreachable(`ssh: Could not resolve hostname ${name}: Name or service not known`)
   }
   const refuse = (why: string) =>
     new HostUnreachable(`ssh: connect to host ${name} port 22: ${why}`)
-  const isNode = docker.allNodes.includes(host)
-  if (await isPartitioned(docker, host)) throw refuse('Connection timed out')
-  if (isNode && !(await docker.isThere(host))) throw refuse('No route to host')
-  const container = await (isNode ? docker.shellOn(host) : docker.tools(host))
+  const isNode = logins.allNodes.includes(host)
+  if (await logins.isPartitioned(host)) throw refuse('Connection timed out')
+  if (isNode && !(await cluster.need('machine').exists(host))) throw refuse('No route to host')
+  const container = await logins.enter(host)
   const prepare = async () => {
     await install(container, host)
     await container.put([environmentFile(names, isNode)])
@@ -68,14 +68,14 @@ export async function logIn(
  * @returns its name for `session open`
  */
 export async function enterContainer({
-  docker,
+  cluster,
   node = '',
   install,
   state,
 }: Context): Promise<string> {
-  const { names } = docker
+  const { names } = cluster
   const name = `${node}-inside`
-  const container = await docker.insideOf(node)
+  const container = await cluster.need('logins').insideOf(node)
   const prepare = async () => {
     await install(container, node)
     await container.put([environmentFile(names, true)])
@@ -152,10 +152,6 @@ const backupFolderOf = ({ backupFolder, login }: SiteNames): string =>
 /** As from the operator's host, nothing outside of the cluster can be reached. */
 const START_SESSIONS = `ip route del default 2> /dev/null || true
 pgrep -f '^[^ ]*python3 .*/session serve' > /dev/null || > /dev/null 2>&1 ${SESSION} serve`
-
-/** Only a region can be partitioned. Elsewhere, a slow response may only mean that this host is busy. */
-export const isPartitioned = async (cluster: DockerCluster, name: string): Promise<boolean> =>
-  cluster.data.dns !== undefined && !(await cluster.isReachable(name))
 
 /** A host cannot be reached. */
 export class HostUnreachable extends Error {

@@ -6,9 +6,10 @@ export const psql: Stub<readonly string[]> = {
   names: ['psql'],
   parse: (args) => args,
   readsInput: () => true,
-  async run(args, { docker: { container, data }, input }) {
-    if (!data.options.database) return failed('psql: command not found', 127)
+  async run(args, { cluster, input }) {
+    const { database } = cluster.can
+    if (database === undefined) return failed('psql: command not found', 127)
     const options = { withinMs: 2 * STEP_LIMIT_MS, input, encoding: 'latin1' } as const
-    return container('database').exec(['psql', ...args], options)
+    return database.shell.exec(['psql', ...args], options)
   },
 }

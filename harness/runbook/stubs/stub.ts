@@ -1,5 +1,4 @@
 import type { Cluster } from '../../cluster/cluster.ts'
-import type { DockerCluster } from '../../cluster/docker-cluster.ts'
 import type { Container } from '../../docker/containers.ts'
 import type { SiteNames } from '../../record/plan.ts'
 import type { EventLog } from '../../record/record.ts'
@@ -39,8 +38,6 @@ export type Nested = { readonly command: string | readonly string[]; readonly ho
 /** Who calls a stub during a run, and what the stub can act on. */
 export type Context = {
   readonly cluster: Cluster
-  /** @throws unless the cluster is in Docker: only that has hosts to log in to */
-  readonly docker: DockerCluster
   readonly events: EventLog
   /** The node on whose host it is called. Missing on other hosts. */
   readonly node: string | undefined

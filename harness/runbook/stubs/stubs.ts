@@ -1,7 +1,6 @@
 import { createInterface } from 'node:readline'
 import type { Cluster } from '../../cluster/cluster.ts'
-import { asDocker } from '../../cluster/docker-cluster.ts'
-import { regionOf } from '../../cluster/layout.ts'
+import { regionOf } from '../../cluster/regions.ts'
 import { type Container, isOfDocker } from '../../docker/containers.ts'
 import { maskSecrets } from '../../lib/secret.ts'
 import { isBug, messageOf } from '../../lib/until.ts'
@@ -120,7 +119,7 @@ export class Stubs {
     const needsInput = input === undefined && stub.readsInput?.(call)
     if (needsInput) return { needsInput }
     const node = kind === 'node' ? host : undefined
-    const balancer = kind === 'balancer' ? asDocker(this.#cluster).container(host) : undefined
+    const balancer = kind === 'balancer' ? this.#cluster.need('logins').serviceOf(host) : undefined
     const caller = {
       node,
       balancer,
@@ -145,12 +144,9 @@ export class Stubs {
   }
 
   /** The part of a stub's context that is the same for all callers. */
-  #shared(): Pick<Context, 'cluster' | 'docker' | 'events' | 'install' | 'state'> {
+  #shared(): Pick<Context, 'cluster' | 'events' | 'install' | 'state'> {
     return {
       cluster: this.#cluster,
-      get docker() {
-        return asDocker(this.cluster)
-      },
       events: this.#events,
       install: (container, host) => this.install(container, host),
       state: (create) => this.#state(create),

@@ -1,9 +1,8 @@
 import { posix } from 'node:path'
 import { z } from 'zod'
-import { nodesIn, regionOf, SECOND_REGION } from '../../cluster/layout.ts'
+import { nodesIn, regionOf, SECOND_REGION } from '../../cluster/regions.ts'
 import { ignore } from '../../docker/containers.ts'
 import type { SiteNames } from '../../record/plan.ts'
-import { isPartitioned } from './login.ts'
 import { readOptions, readVerb } from './options.ts'
 import {
   type Context,
@@ -105,7 +104,7 @@ export const terraform: Stub<Call> = {
       case 'validate':
         return done('Success! The configuration is valid.\n')
       case 'state': {
-        const { names, nodes } = context.docker
+        const { names, nodes } = context.cluster
         return done(nodes.map((node) => `${addressOf(node, names)}\n`).join(''))
       }
       case 'taint':
@@ -151,9 +150,9 @@ function nodesAt(address: string, place: Place): readonly string[] {
   return isWhole ? hosts : [nodeAt(address, place)]
 }
 
-async function taint({ verb, targets }: Call, { docker, state }: Context): Promise<Response> {
+async function taint({ verb, targets }: Call, { cluster, state }: Context): Promise<Response> {
   const [node = ''] = targets ?? []
-  const address = addressOf(node, docker.names)
+  const address = addressOf(node, cluster.names)
   const { tainted } = state(terraformState)
   if (verb === 'taint') tainted.add(node)
   else if (!tainted.delete(node)) return failed('Error: Resource instance is not tainted', 1)
@@ -162,7 +161,7 @@ async function taint({ verb, targets }: Call, { docker, state }: Context): Promi
 }
 
 async function planAndApply(call: Call, context: Context): Promise<Response> {
-  const { docker, container, cwd, input, state } = context
+  const { cluster, container, cwd, input, state } = context
   const path = call.file && posix.resolve(cwd, call.folder, call.file)
   const isSaved = call.verb === 'apply' && path !== undefined
   const plan = isSaved ? await loadPlan(path, context) : await makePlan(call, context)
@@ -170,10 +169,10 @@ async function planAndApply(call: Call, context: Context): Promise<Response> {
   if (plan.serial !== state(terraformState).serial) return failed('Error: Saved plan is stale', 1)
   const nodes = [...new Set([...plan.create, ...plan.destroy])]
   for (const node of nodes) {
-    if (!(await isPartitioned(docker, node))) continue
+    if (!(await cluster.need('logins').isPartitioned(node))) continue
     return failed(`Error: the API of EC2 in ${regionOf(node).name} does not respond`, 1)
   }
-  const text = isSaved ? '' : describePlan(plan, call, docker.names)
+  const text = isSaved ? '' : describePlan(plan, call, cluster.names)
   if (call.verb === 'plan') {
     if (path !== undefined) await container.put([{ path, content: JSON.stringify(plan) }])
     return done(text, call.hasDetailedExitCode && nodes.length > 0 ? 2 : 0)
@@ -201,14 +200,16 @@ async function loadPlan(path: string, { container }: Context): Promise<Plan | un
 }
 
 /** Without `-target`, the configuration is the region of the replaced hosts, or else the first one. */
-async function makePlan(call: Call, { docker, state }: Context): Promise<Plan> {
+async function makePlan(call: Call, { cluster, state }: Context): Promise<Plan> {
   const { serial, tainted } = state(terraformState)
   const replaced = [...call.replaced, ...tainted]
   const isWest = replaced.some((node) => regionOf(node).name === SECOND_REGION.name)
-  const scope = [...new Set(call.targets ?? (isWest ? docker.secondRegion : docker).nodes)]
-  const missing = scope.find((node) => !docker.allNodes.includes(node))
+  const scope = [
+    ...new Set(call.targets ?? (isWest ? nodesIn(SECOND_REGION, cluster.names) : cluster.nodes)),
+  ]
+  const missing = scope.find((node) => !cluster.need('logins').allNodes.includes(node))
   if (missing !== undefined) throw new Unsupported(`this cluster has no host ${missing}`)
-  const there = await Promise.all(scope.map(docker.isThere))
+  const there = await Promise.all(scope.map(cluster.need('machine').exists))
   const existing = scope.filter((_, i) => there[i])
   if (call.destroys) return { serial, create: [], destroy: existing }
   const destroy = existing.filter((node) => replaced.includes(node))
@@ -227,12 +228,16 @@ function describePlan({ create, destroy }: Plan, { hasColor }: Call, site: SiteN
   return `${changes.join('')}${title} ${create.length} to add, 0 to change, ${destroy.length} to destroy.\n`
 }
 
-async function apply({ create, destroy }: Plan, { docker, events, state }: Context): Promise<void> {
+async function apply(
+  { create, destroy }: Plan,
+  { cluster, events, state }: Context,
+): Promise<void> {
   const known = state(terraformState)
+  const machine = cluster.need('machine')
   const gone = destroy.filter((node) => !create.includes(node))
   await Promise.all([
-    ...gone.map((node) => docker.destroyNode(node)),
-    ...create.map((node) => docker.provideNode(node)),
+    ...gone.map((node) => machine.destroy(node)),
+    ...create.map((node) => machine.provide(node)),
   ])
   if (create.length > 0) events.add({ type: 'provisioned', nodes: create })
   for (const node of [...create, ...destroy]) known.tainted.delete(node)

@@ -1,5 +1,4 @@
 import { buffer } from 'node:stream/consumers'
-import { BALANCER_CONFIG, RELOAD_BALANCER } from '../../cluster/balancer.ts'
 import { type Container, ignore, unframe } from '../../docker/containers.ts'
 import { seconds } from '../../lib/time.ts'
 import { NotYet, TimedOut, until } from '../../lib/until.ts'
@@ -73,8 +72,10 @@ const knownUnits = () => new Map<string, Unit>()
 /** A unit of the caller's host. @param name from {@link readUnit}. Default: the host's main unit. */
 export async function unitOf(context: Context, name?: string): Promise<Unit> {
   const { cluster, node, balancer, container, state } = context
-  const main = node === undefined ? balancer : context.docker.server(node)
-  const [mainName, program] = balancer ? [BALANCER_UNIT, HAPROXY] : [cluster.names.unit, SERVER]
+  const main = node === undefined ? balancer : cluster.need('logins').serviceOf(node)
+  const [mainName, program] = balancer
+    ? [BALANCER_UNIT, haproxyOf(cluster)]
+    : [cluster.names.unit, SERVER]
   const wanted = name ?? mainName
   const key = `${(await (main ?? container).raw.inspect()).Id} ${wanted}`
   const unit =
@@ -95,13 +96,14 @@ const SERVER: Program = {
   reload: (container) => container.kill('SIGHUP').then(() => true),
 }
 
-const HAPROXY: Program = {
+const haproxyOf = (cluster: Context['cluster']): Program => ({
   ready: /Loading success/,
   async reload(container) {
-    const script = `haproxy -c -q -f ${BALANCER_CONFIG} || exit\n${RELOAD_BALANCER}`
+    const { config, reload } = cluster.need('logins').balancerFiles
+    const script = `haproxy -c -q -f ${config} || exit\n${reload}`
     return (await container.exec(['bash', '-c', script], { withinMs: 60_000 })).exitCode === 0
   },
-}
+})
 
 /** A normal end, and the ends by SIGHUP, SIGINT and SIGTERM, which systemd counts as clean. */
 const CLEAN_EXIT_CODES = [0, 129, 130, 143]

@@ -1,5 +1,5 @@
-import type { Finding } from '../project/init.ts'
-import { findingsInConfig, kmsFinding } from '../vault/config-findings.ts'
+import type { Finding } from '../../project/init.ts'
+import { findingsInConfig, kmsFinding } from '../../vault/config-findings.ts'
 import { readValues } from './values.ts'
 
 /**

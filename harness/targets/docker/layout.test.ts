@@ -2,11 +2,12 @@ import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { replicaOf } from '../aws/aws.ts'
-import { addressOf, nodeAddressOf, nodeIdOf } from '../project/network.ts'
-import { DEFAULT_NAMES, type SiteNames } from '../record/plan.ts'
-import { environmentOf, networkEnvironmentOf } from './cluster.ts'
-import { balancerNameOf, layoutOf, SECOND_REGION, zoneOf } from './layout.ts'
+import { replicaOf } from '../../aws/aws.ts'
+import { environmentOf, networkEnvironmentOf } from '../../cluster/cluster.ts'
+import { balancerNameOf, SECOND_REGION, zoneOf } from '../../cluster/regions.ts'
+import { addressOf, nodeAddressOf, nodeIdOf } from '../../project/network.ts'
+import { DEFAULT_NAMES, type SiteNames } from '../../record/plan.ts'
+import { layoutOf } from './layout.ts'
 
 const ACME = {
   ...DEFAULT_NAMES,
@@ -33,7 +34,7 @@ test.each<[string, SiteNames, Record<string, string>]>([
   ["on the operator's host", ACME, environment(ACME)],
   ['with a public name of two labels', APEX, environment(APEX)],
 ])('runbook/lib.sh has the names of the cluster %s', (_, names, env) => {
-  const lib = readFileSync(join(import.meta.dirname, '../../runbook/lib.sh'), 'utf8')
+  const lib = readFileSync(join(import.meta.dirname, '../../../runbook/lib.sh'), 'utf8')
   // The rest creates folders.
   const [settings] = lib.split('set -o pipefail')
   const script = `${settings}

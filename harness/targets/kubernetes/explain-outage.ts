@@ -1,4 +1,4 @@
-import type { Health } from '../vault/health.ts'
+import type { Health } from '../../vault/health.ts'
 
 type Seen = {
   readonly healths: ReadonlyMap<string, Health | undefined>

@@ -1,4 +1,4 @@
-import type { NetworkNames } from '../record/plan.ts'
+import type { NetworkNames } from '../../record/plan.ts'
 import { linkIpOf } from './layout.ts'
 
 /** In the load balancer's container. */

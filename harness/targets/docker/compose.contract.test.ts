@@ -3,8 +3,8 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { minutes, seconds } from '../lib/time.ts'
-import { until } from '../lib/until.ts'
+import { minutes, seconds } from '../../lib/time.ts'
+import { until } from '../../lib/until.ts'
 
 /** New versions are a part of `docker`, old ones a program of their own. */
 const compose = [['docker', 'compose'], ['docker-compose']].find(
@@ -33,7 +33,7 @@ test('Docker Compose starts the stack, and a secret can be read, also after a re
       { withinMs: minutes(3), everyMs: seconds(2) },
     )
 
-  const cli = join(import.meta.dirname, '../cli.ts')
+  const cli = join(import.meta.dirname, '../../cli.ts')
   run(process.execPath, cli, 'up', '--compose', cwd, '--product', 'openbao', '--offline')
   onTestFinished(() => void call('down', '--volumes', '--timeout', '2'))
   call('up', '--detach')

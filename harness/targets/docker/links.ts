@@ -1,5 +1,5 @@
 import { Toxiproxy } from 'toxiproxy-node-client'
-import { until } from '../lib/until.ts'
+import { until } from '../../lib/until.ts'
 
 /** An address that a host calls, and its target. Each is a proxy in that host's Toxiproxy. */
 export type Link = {
@@ -17,6 +17,9 @@ export type Toxic = {
   /** As Toxiproxy names them: milliseconds, KB/s, bytes. */
   readonly attributes: Readonly<Record<string, number>>
 }
+
+/** The name of a fault's toxic. Several faults may add toxics to one link. */
+export const toxicOf = (id: number): string => `drill-${id}`
 
 type LinkState = Link & { readonly enabled: boolean; readonly toxics: readonly Toxic[] }
 

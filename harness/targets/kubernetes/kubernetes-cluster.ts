@@ -1,21 +1,18 @@
 import { join } from 'node:path'
 import type Dockerode from 'dockerode'
-import {
-  Cluster,
-  type ClusterData,
-  environmentOf,
-  type Server,
-  type Shell,
-} from '../cluster/cluster.ts'
-import { PROGRAMS, provideProgram, REAL_PROGRAMS } from '../cluster/programs.ts'
-import { Container, createContainer, HOME, ignore, NO_DNS } from '../docker/containers.ts'
-import { watchExternalChanges } from '../docker/external-changes.ts'
-import { labelsOf } from '../docker/sweep.ts'
-import type { Image, ImageRef } from '../images/images.ts'
-import type { Endpoint } from '../lib/http.ts'
-import { Secret } from '../lib/secret.ts'
-import { messageOf } from '../lib/until.ts'
-import type { EventBody } from '../record/record.ts'
+import type { Capabilities } from '../../cluster/cluster.ts'
+import { Cluster, type ClusterData, environmentOf, type Server } from '../../cluster/cluster.ts'
+import { PROGRAMS, provideProgram, REAL_PROGRAMS } from '../../cluster/programs.ts'
+import type { Shell } from '../../cluster/shell.ts'
+import { Container, createContainer, HOME, ignore, NO_DNS } from '../../docker/containers.ts'
+import { watchExternalChanges } from '../../docker/external-changes.ts'
+import { labelsOf } from '../../docker/sweep.ts'
+import type { Image, ImageRef } from '../../images/images.ts'
+import type { Endpoint } from '../../lib/http.ts'
+import { Secret } from '../../lib/secret.ts'
+import { messageOf } from '../../lib/until.ts'
+import type { EventBody } from '../../record/record.ts'
+import { capabilitiesOf } from './capabilities.ts'
 import { explainOutage } from './explain-outage.ts'
 import { CHART, filesOf } from './install-vault.ts'
 import { Kubernetes, nodesOf } from './kubernetes.ts'
@@ -38,7 +35,8 @@ const WRAPPERS = join(import.meta.dirname, 'operator')
 
 /**
  * Vault in Kubernetes. A node is a pod of the StatefulSet, and clients use the Service
- * `vault-active`.
+ * `vault-active`. It is never used for a second scenario: a pod that has crashed several times
+ * restarts with a growing back-off.
  */
 export class KubernetesCluster extends Cluster {
   readonly data: KubernetesClusterData
@@ -58,6 +56,15 @@ export class KubernetesCluster extends Cluster {
     this.secrets = [data.rootToken, data.clientsToken, ...data.keys]
   }
 
+  get can(): Partial<Capabilities> {
+    return capabilitiesOf(this)
+  }
+
+  /** An object of Vault's namespace, such as `pods/vault-0`; `undefined` while there is none. */
+  get<T>(path: string): Promise<T | undefined> {
+    return this.kubernetes.get<T>(`${NAMESPACE}/${path}`)
+  }
+
   endpoint(name: string): Endpoint {
     const endpoint = this.data.endpoints[name]
     if (endpoint === undefined) throw new RangeError(`there is no "${name}" in this Kubernetes`)
@@ -66,7 +73,7 @@ export class KubernetesCluster extends Cluster {
 
   /** A node's pod. While its host is off, the status is stale. */
   pod(node: string): Promise<Pod | undefined> {
-    return this.kubernetes.get(`${NAMESPACE}/pods/${node}`)
+    return this.get(`pods/${node}`)
   }
 
   #pods = () => Promise.all(this.nodes.map((node) => this.pod(node)))
@@ -76,27 +83,6 @@ export class KubernetesCluster extends Cluster {
     const worker = (await this.pod(node))?.spec.nodeName
     if (worker === undefined) throw new Error(`${node} is not scheduled on a host`)
     return worker
-  }
-
-  /** Whether a host is unschedulable. */
-  async isCordoned(worker: string): Promise<boolean> {
-    type Worker = { readonly spec: { readonly unschedulable?: boolean } }
-    const seen = await this.kubernetes.get<Worker>(`/api/v1/nodes/${worker}`)
-    return seen?.spec.unschedulable === true
-  }
-
-  /** The UID of an object such as `pods/vault-0`; empty while there is none. */
-  async idOf(path: string): Promise<string> {
-    type Named = { readonly metadata: { readonly uid: string } }
-    return (await this.kubernetes.get<Named>(`${NAMESPACE}/${path}`))?.metadata.uid ?? ''
-  }
-
-  /** Runs a script in a node's network namespace. */
-  async inNetworkOf(node: string, script: string): Promise<void> {
-    const id = await this.containerOf(node)
-    const pid = `$(ctr -n k8s.io task ls | awk '$1 == "${id}" { print $2 }')`
-    const worker = this.kubernetes.host(await this.workerOf(node))
-    await worker.script(`nsenter --net=/proc/${pid}/ns/net sh -c '${script}'`)
   }
 
   /** Id of the container of a node's server; empty while there is none. */

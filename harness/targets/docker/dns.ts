@@ -1,15 +1,15 @@
 import { Resolver } from 'node:dns/promises'
-import { createZone, readZone } from '../aws/aws.ts'
-import { until } from '../lib/until.ts'
-import type { DockerCluster } from './docker-cluster.ts'
-import { balancerNameOf, FIRST_REGION, SECOND_REGION, zoneOf } from './layout.ts'
+import { createZone, readZone } from '../../aws/aws.ts'
+import { balancerNameOf, FIRST_REGION, SECOND_REGION, zoneOf } from '../../cluster/regions.ts'
+import { until } from '../../lib/until.ts'
+import type { DockerStack } from './stack.ts'
 
 /** In seconds. */
 const TTL = 60
 
 /** Starts the DNS server. The public host name points to the first region. */
 export async function startDns(
-  cluster: DockerCluster,
+  cluster: DockerStack,
   signal: AbortSignal | undefined,
 ): Promise<void> {
   const { network, dns, awsUrl } = cluster.data
@@ -33,7 +33,7 @@ export async function startDns(
 }
 
 /** Copies the records to the DNS server: LocalStack's Route 53 serves no queries. */
-export async function serveZone(cluster: DockerCluster): Promise<void> {
+export async function serveZone(cluster: DockerStack): Promise<void> {
   const records = await readZone(cluster.data.awsUrl)
   const commands = records.flatMap(({ name, ttl, address }) => [
     `{ knotc zone-unset . ${name} A || true; }`, // there is none at first
@@ -45,7 +45,7 @@ export async function serveZone(cluster: DockerCluster): Promise<void> {
 }
 
 /** The region to which the public host name points. */
-export async function servingRegion(cluster: DockerCluster): Promise<DockerCluster> {
+export async function servingRegion(cluster: DockerStack): Promise<DockerStack> {
   const { dns, namespaces } = cluster.data
   if (dns === undefined) return cluster
   const resolver = new Resolver({ timeout: 2000 })

@@ -1,10 +1,10 @@
 import { Document, parseAllDocuments, parseDocument, stringify } from 'yaml'
 import { z } from 'zod'
-import { checkShape, Scalar } from '../lib/check-shape.ts'
-import { WrongInput } from '../lib/wrong-input.ts'
-import { plainValueOf } from '../lib/yaml.ts'
-import type { KubernetesOptions, Replacement, UserConfig } from '../record/plan.ts'
-import { block, scalar } from '../vault/adapt-config.ts'
+import { checkShape, Scalar } from '../../lib/check-shape.ts'
+import { WrongInput } from '../../lib/wrong-input.ts'
+import { plainValueOf } from '../../lib/yaml.ts'
+import type { KubernetesOptions, Replacement, UserConfig } from '../../record/plan.ts'
+import { block, scalar } from '../../vault/adapt-config.ts'
 import {
   autoUnsealOf,
   BadConfig,
@@ -13,7 +13,7 @@ import {
   settingsAt,
   storageOf,
   valueAt,
-} from '../vault/user-config.ts'
+} from '../../vault/user-config.ts'
 
 /**
  * The values that decide how Vault behaves in Kubernetes. They are stored in each run's plan, so

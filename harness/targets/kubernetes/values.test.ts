@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { parse, parseDocument, stringify } from 'yaml'
-import { explainNoJoin } from '../vault/user-config.ts'
+import { explainNoJoin } from '../../vault/user-config.ts'
 import { configOf } from './install-vault.ts'
 import { adaptValues, builtInValues, KEPT } from './values.ts'
 
@@ -277,7 +277,10 @@ describe('the values of a chart', () => {
   })
 
   test('keep a misplaced retry_join, with its line in the file', () => {
-    const file = join(import.meta.dirname, '../../fixtures/cases/retry-join-misplaced/values.yaml')
+    const file = join(
+      import.meta.dirname,
+      '../../../fixtures/cases/retry-join-misplaced/values.yaml',
+    )
     const text = readFileSync(file, 'utf8')
     expect(configFor(text).match(/^ *retry_join/gm)).toEqual(['retry_join'])
     expect(explainNoJoin(adapt(text).config)).toContain('line 17 of values.yaml')

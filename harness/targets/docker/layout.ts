@@ -1,6 +1,13 @@
-import { REGION, SECOND_REGION as WEST } from '../aws/aws.ts'
-import { aliasesOf } from '../project/network.ts'
-import type { NetworkNames } from '../record/plan.ts'
+import { AWS_PORT } from '../../aws/aws.ts'
+import {
+  FIRST_REGION,
+  nodesIn,
+  type Region,
+  regionOf,
+  SECOND_REGION,
+} from '../../cluster/regions.ts'
+import { aliasesOf } from '../../project/network.ts'
+import type { NetworkNames } from '../../record/plan.ts'
 import type { Link } from './links.ts'
 
 /**
@@ -20,36 +27,12 @@ export type NetnsLayout = {
   readonly dns?: string
 }
 
-export const AWS_PORT = 4566
 export const TOXIPROXY_PORT = 8474
 export const GATEWAY_PORT = 9091
 
-/** A region and its load balancer's container. Host names are unique in the stack. */
-export type Region = { readonly name: typeof REGION | typeof WEST; readonly balancer: string }
-
-export const FIRST_REGION: Region = { name: REGION, balancer: 'balancer' }
-export const SECOND_REGION: Region = { name: WEST, balancer: 'west-balancer' }
-
-const WEST_NODES: readonly string[] = ['west-1', 'west-2', 'west-3']
-
-/** The nodes of a region. The first region has the hosts of the site. */
-export const nodesIn = (region: Region, { hosts }: NetworkNames): readonly string[] =>
-  region === SECOND_REGION ? WEST_NODES : hosts
-
-export const regionOf = (netns: string): Region =>
-  [...WEST_NODES, SECOND_REGION.balancer].includes(netns) ? SECOND_REGION : FIRST_REGION
-
-/** The DNS zone: `example.com` for `vault.example.com`, and for `example.com` itself. */
-export const zoneOf = ({ hostname }: NetworkNames): string =>
-  hostname.replace(/^[^.]+\.(?=.*\.)/, '')
-
-/** The DNS name of a region's load balancer, such as `lb.us-east-1.example.com`. */
-export const balancerNameOf = (region: Region, names: NetworkNames): string =>
-  `lb.${region.name}.${zoneOf(names)}`
-
 /** The link of a node to itself. */
 export const OWN_LINK = 'own'
-const AWS_LINK = '127.0.2.1'
+export const AWS_LINK = '127.0.2.1'
 const GATEWAY_LINK = '127.0.2.2'
 const SECOND_AWS_LINK = '127.0.2.3'
 const BALANCER_LINK = '127.0.1.100'

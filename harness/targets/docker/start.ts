@@ -1,30 +1,32 @@
 import { randomInt } from 'node:crypto'
 import { dirname } from 'node:path/posix'
 import type Dockerode from 'dockerode'
-import { prepareAccount } from '../aws/aws.ts'
+import { AWS_PORT, localStackSettings, prepareAccount } from '../../aws/aws.ts'
+import { type ClusterData, namesOf } from '../../cluster/cluster.ts'
+import { clusterServes, firstLeader } from '../../cluster/form-cluster.ts'
+import { prepareVault } from '../../cluster/prepare-vault.ts'
 import {
   type ContainerSpec,
   createContainer,
   type File,
   NO_DNS,
   NO_HEALTH_CHECK,
-} from '../docker/containers.ts'
-import type { Engine } from '../docker/engine.ts'
-import { joinNetwork } from '../docker/own-container.ts'
-import { labelsOf } from '../docker/sweep.ts'
-import { type Authority, createAuthority } from '../lib/certificates.ts'
-import { Secret } from '../lib/secret.ts'
-import type { ClusterOptions, Product } from '../record/plan.ts'
+} from '../../docker/containers.ts'
+import type { Engine } from '../../docker/engine.ts'
+import { joinNetwork } from '../../docker/own-container.ts'
+import { labelsOf } from '../../docker/sweep.ts'
+import { type Authority, createAuthority } from '../../lib/certificates.ts'
+import { Secret } from '../../lib/secret.ts'
+import type { ClusterOptions, Product } from '../../record/plan.ts'
 import { BALANCER_CERTIFICATE, BALANCER_CONFIG, balancerConfig, terminatesTls } from './balancer.ts'
-import { type ClusterData, namesOf } from './cluster.ts'
 import { startDatabase } from './database.ts'
 import { startDns } from './dns.ts'
-import { DockerCluster, type DockerClusterData } from './docker-cluster.ts'
-import { clusterServes, firstLeader, joinLeader } from './form-cluster.ts'
-import { AWS_PORT, GATEWAY_PORT, layoutOf, type NetnsLayout, TOXIPROXY_PORT } from './layout.ts'
+import { DockerCluster } from './docker-cluster.ts'
+import { joinLeader } from './join.ts'
+import { GATEWAY_PORT, layoutOf, type NetnsLayout, TOXIPROXY_PORT } from './layout.ts'
 import { Links } from './links.ts'
 import { startMonitoring } from './monitoring.ts'
-import { prepareVault } from './prepare-vault.ts'
+import type { DockerClusterData } from './stack.ts'
 
 export type StartOptions = {
   /** A unique ID for the names and labels of this stack's resources. */
@@ -213,20 +215,6 @@ export async function startAws(
       : `http://${container.getIpAddress(`drill-${run}`)}:${AWS_PORT}`
   return { awsUrl, sealKeyId: await prepareAccount(awsUrl, namesOf(cluster), cluster.secondRegion) }
 }
-
-export const localStackSettings = ({ secondRegion }: ClusterOptions) => ({
-  SERVICES: `kms,s3,secretsmanager,sts${secondRegion ? ',route53' : ''}`,
-  EAGER_SERVICE_LOADING: '0',
-  GATEWAY_LISTEN: `0.0.0.0:${AWS_PORT}`,
-  DISABLE_EVENTS: '1',
-  SKIP_SSL_CERT_DOWNLOAD: '1',
-  DNS_ADDRESS: '0',
-  // Validate an object's KMS key, as AWS does.
-  S3_SKIP_KMS_KEY_VALIDATION: '0',
-  // Nothing may leave the stack.
-  API_ENDPOINT: 'http://127.0.0.1:9',
-  ANALYTICS_API: 'http://127.0.0.1:9',
-})
 
 export const netnsSpec = (
   engine: Engine,

@@ -1,41 +1,45 @@
 import { dirname } from 'node:path/posix'
 import type Dockerode from 'dockerode'
-import { CREDENTIALS, REGION, replicaOf } from '../aws/aws.ts'
+import { AWS_PORT, CREDENTIALS, REGION } from '../../aws/aws.ts'
+import {
+  Cluster,
+  type ClusterData,
+  environmentOf,
+  networkEnvironmentOf,
+} from '../../cluster/cluster.ts'
+import { disksOf, SERVICE_UID, serviceFoldersOf } from '../../cluster/disks.ts'
+import { kmsPluginOf, PROGRAMS, provideProgram, REAL_PROGRAMS } from '../../cluster/programs.ts'
+import {
+  balancerNameOf,
+  FIRST_REGION,
+  nodesIn,
+  type Region,
+  regionOf,
+  SECOND_REGION,
+} from '../../cluster/regions.ts'
 import {
   Container,
   type ContainerSpec,
   createContainer,
   type File,
   ignore,
-} from '../docker/containers.ts'
-import { connectEngine } from '../docker/engine.ts'
-import { watchExternalChanges } from '../docker/external-changes.ts'
-import { labelsOf } from '../docker/sweep.ts'
-import { type ImageRef, resolveImages } from '../images/images.ts'
-import { type Authority, issueCertificate } from '../lib/certificates.ts'
-import type { Endpoint } from '../lib/http.ts'
-import type { Secret } from '../lib/secret.ts'
-import { messageOf } from '../lib/until.ts'
-import { aliasesOf, nodeAddressOf } from '../project/network.ts'
-import { DEFAULT_PATHS } from '../record/plan.ts'
-import type { EventBody } from '../record/record.ts'
-import { auditFilesOf, serverConfig } from '../vault/config.ts'
-import { products } from '../vault/products.ts'
+} from '../../docker/containers.ts'
+import { connectEngine } from '../../docker/engine.ts'
+import { watchExternalChanges } from '../../docker/external-changes.ts'
+import { labelsOf } from '../../docker/sweep.ts'
+import { type ImageRef, resolveImages } from '../../images/images.ts'
+import { type Authority, issueCertificate } from '../../lib/certificates.ts'
+import type { Endpoint } from '../../lib/http.ts'
+import type { Secret } from '../../lib/secret.ts'
+import { messageOf } from '../../lib/until.ts'
+import { aliasesOf, nodeAddressOf } from '../../project/network.ts'
+import { DEFAULT_PATHS } from '../../record/plan.ts'
+import type { EventBody } from '../../record/record.ts'
+import { auditFilesOf, serverConfig } from '../../vault/config.ts'
+import { products } from '../../vault/products.ts'
 import { BALANCER_CONFIG } from './balancer.ts'
-import { Cluster, type ClusterData, environmentOf, networkEnvironmentOf } from './cluster.ts'
-import { disksOf, SERVICE_UID, serviceFoldersOf } from './disks.ts'
-import {
-  AWS_PORT,
-  balancerNameOf,
-  FIRST_REGION,
-  type NetnsLayout,
-  nodesIn,
-  type Region,
-  regionOf,
-  SECOND_REGION,
-} from './layout.ts'
+import type { NetnsLayout } from './layout.ts'
 import { Links } from './links.ts'
-import { kmsPluginOf, PROGRAMS, provideProgram, REAL_PROGRAMS } from './programs.ts'
 
 /** Everything needed to use the cluster, also from another process. */
 export type DockerClusterData = ClusterData & {
@@ -93,12 +97,12 @@ const ROLE_FILE: File = {
 }
 
 /**
- * A cluster in Docker containers, with its load balancer, LocalStack and operator's host.
+ * The containers of a cluster in Docker, with its load balancer, LocalStack and operator's host.
  *
  * `nodes` and `balancer` are those of one region. Methods that take a host name accept those of
  * both regions.
  */
-export class DockerCluster extends Cluster {
+export abstract class DockerStack extends Cluster {
   readonly data: DockerClusterData
   readonly docker: Dockerode
   readonly region: Region
@@ -125,9 +129,7 @@ export class DockerCluster extends Cluster {
   }
 
   /** The same stack, seen from its second region. */
-  get secondRegion(): DockerCluster {
-    return new DockerCluster(this.docker, this.data, SECOND_REGION)
-  }
+  abstract readonly secondRegion: DockerStack
 
   /** Nodes of all regions. */
   get allNodes(): readonly string[] {
@@ -156,11 +158,6 @@ export class DockerCluster extends Cluster {
   /** The DNS name of this region's load balancer. */
   get balancerName(): string {
     return balancerNameOf(this.region, this.names)
-  }
-
-  /** The bucket with this region's backups. */
-  get bucket(): string {
-    return this.region.name === REGION ? this.names.bucket : replicaOf(this.names.bucket)
   }
 
   links(netns: string): Links {
@@ -272,10 +269,6 @@ export class DockerCluster extends Cluster {
     const disks = this.allNodes.includes(host) ? [...disksOf(this.paths)] : []
     return Object.fromEntries(disks.map(([folder, what]) => [this.volume(host, what), folder]))
   }
-
-  /** Whether the node's host exists; its server may be down. */
-  isThere = async (node: string): Promise<boolean> =>
-    (await this.server(node).state()) !== undefined
 
   /** Removes a node's server with its disks. Address and links stay. */
   async destroyNode(node: string): Promise<void> {
@@ -587,10 +580,4 @@ export class DockerCluster extends Cluster {
     ])
     return { version, image: this.#installed.get(node) ?? state?.image ?? '' }
   }
-}
-
-/** For Docker-only features. @throws for any other kind of cluster */
-export function asDocker(cluster: Cluster): DockerCluster {
-  if (cluster instanceof DockerCluster) return cluster
-  throw new Error('this works only on a cluster in Docker containers')
 }

@@ -1,17 +1,18 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { stringify } from 'yaml'
-import { type ContainerSpec, type File, HOME } from '../docker/containers.ts'
-import type { Engine } from '../docker/engine.ts'
-import { createAuthority } from '../lib/certificates.ts'
-import { addressOf, nodeAddressOf } from '../project/network.ts'
-import { BACKUP_KEY, type SiteNames } from '../record/plan.ts'
-import { products } from '../vault/products.ts'
-import { CLI, DockerCluster } from './docker-cluster.ts'
-import { AWS_PORT, layoutOf } from './layout.ts'
+import { AWS_PORT, localStackSettings } from '../../aws/aws.ts'
+import { type ContainerSpec, type File, HOME } from '../../docker/containers.ts'
+import type { Engine } from '../../docker/engine.ts'
+import { createAuthority } from '../../lib/certificates.ts'
+import { addressOf, nodeAddressOf } from '../../project/network.ts'
+import { BACKUP_KEY, type SiteNames } from '../../record/plan.ts'
+import { products } from '../../vault/products.ts'
+import { DockerCluster } from './docker-cluster.ts'
+import { layoutOf } from './layout.ts'
+import { CLI } from './stack.ts'
 import {
   balancerSpec,
-  localStackSettings,
   netnsSpec,
   plannedCluster,
   randomAddresses,

@@ -1,5 +1,5 @@
-import { until } from '../lib/until.ts'
-import { DATABASE_ADMIN, type DockerCluster } from './docker-cluster.ts'
+import { until } from '../../lib/until.ts'
+import { DATABASE_ADMIN, type DockerStack } from './stack.ts'
 
 /** The schema of a sample application that keeps credentials of its tenants in Vault. */
 const TABLES = `
@@ -24,7 +24,7 @@ CREATE TABLE tenant_credentials (
  * secrets engine at `database/`. As in a managed database, the administrator is not a superuser.
  */
 export async function startDatabase(
-  cluster: DockerCluster,
+  cluster: DockerStack,
   signal: AbortSignal | undefined,
 ): Promise<void> {
   const database = cluster.container('database')

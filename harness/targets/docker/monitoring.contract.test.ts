@@ -1,12 +1,12 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { type Container, createContainer } from '../docker/containers.ts'
-import { connectEngine } from '../docker/engine.ts'
-import { labelsOf } from '../docker/sweep.ts'
-import { resolveImages } from '../images/images.ts'
+import { type Container, createContainer } from '../../docker/containers.ts'
+import { connectEngine } from '../../docker/engine.ts'
+import { labelsOf } from '../../docker/sweep.ts'
+import { resolveImages } from '../../images/images.ts'
 
-const root = join(import.meta.dirname, '../..')
+const root = join(import.meta.dirname, '../../..')
 let tools: Container
 
 beforeAll(async () => {

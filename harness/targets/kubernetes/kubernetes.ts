@@ -1,14 +1,19 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type Dockerode from 'dockerode'
-import { PROGRAMS } from '../cluster/programs.ts'
-import { Container, type ContainerSpec, createContainer, type File } from '../docker/containers.ts'
-import type { Engine } from '../docker/engine.ts'
-import { labelsOf } from '../docker/sweep.ts'
-import type { Image } from '../images/images.ts'
-import { type Endpoint, HttpClient } from '../lib/http.ts'
-import { messageOf, NotYet, until } from '../lib/until.ts'
-import type { Product } from '../record/plan.ts'
+import { PROGRAMS } from '../../cluster/programs.ts'
+import {
+  Container,
+  type ContainerSpec,
+  createContainer,
+  type File,
+} from '../../docker/containers.ts'
+import type { Engine } from '../../docker/engine.ts'
+import { labelsOf } from '../../docker/sweep.ts'
+import type { Image } from '../../images/images.ts'
+import { type Endpoint, HttpClient } from '../../lib/http.ts'
+import { messageOf, NotYet, until } from '../../lib/until.ts'
+import type { Product } from '../../record/plan.ts'
 
 /** The NodePorts of our Services. Kubernetes assigns no port below 30086 automatically. */
 export const NODE_PORTS = { balancer: 30010, nodes: [30011, 30012, 30013] }

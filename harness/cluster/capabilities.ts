@@ -1,0 +1,192 @@
+import type { Container, ContainerSpec, File } from '../docker/containers.ts'
+import type { Alert, MonitoringUrls } from './monitoring.ts'
+import type { Region } from './regions.ts'
+import type { Shell } from './shell.ts'
+
+/**
+ * What only some targets can do. Each target implements these in `targets/`, and all other code
+ * asks for a capability, never for a target. A `host` is a node, `balancer` or `operator`. An `id`
+ * is that of a fault, so that several faults can affect one host. Each method that undoes something
+ * is idempotent.
+ */
+export type CapabilitiesOf<Cluster> = {
+  readonly process: {
+    /** With SIGTERM, and with SIGKILL after 10 s. */
+    stop(node: string): Promise<void>
+    freeze(node: string): Promise<void>
+    thaw(node: string): Promise<void>
+  }
+  readonly machine: {
+    /** Whether the host of a node exists. Its server may be down. */
+    exists(node: string): Promise<boolean>
+    /** Removes the host with its disks. Its address stays. */
+    destroy(node: string): Promise<void>
+    /** Replaces the host with one that has empty disks, and starts its server. */
+    provide(node: string): Promise<void>
+  }
+  readonly power: {
+    /** The machine on which a node was last scheduled. Two nodes may share one. */
+    machineOf(node: string): Promise<string>
+    isOn(machine: string): Promise<boolean>
+    turnOff(machine: string): Promise<void>
+    turnOn(machine: string): Promise<void>
+  }
+  readonly firewall: {
+    /** Root in the host's network namespace, with iptables and Python. Its interface is `eth0`. */
+    shell(host: string): Promise<Shell>
+    ip(host: string): string
+    /** The address from which the harness polls the nodes. */
+    readonly observerIp: string
+    /** A port on which each host accepts connections, whether its server runs or not. */
+    readonly probePort: number
+  }
+  readonly shaping: {
+    /** Starts what the witness needs. @throws {WrongInput} if the host has no such link */
+    prepare(host: string, to: Destination): Promise<void>
+    add(host: string, to: Destination, id: number, shape: Shape): Promise<void>
+    remove(host: string, to: Destination, id: number): Promise<void>
+    /** The fastest of several round trips of about 1 KB, in milliseconds. */
+    responseMs(host: string, to: Destination): Promise<number>
+  }
+  readonly awsLink: {
+    block(host: string, how: Blockage, id: number): Promise<void>
+    unblock(host: string, how: Blockage, id: number): Promise<void>
+    /** Every AWS call of these hosts gets this response. */
+    failWith(hosts: readonly string[], error: AwsError, id: number): Promise<void>
+    endFailure(hosts: readonly string[], id: number): Promise<void>
+    /** Calls AWS from a host. Returns the HTTP status line, or the name of the error. */
+    probe(host: string): Promise<string>
+  }
+  readonly disk: {
+    /** Writes to the data disk of a node wait, without an error. */
+    holdWrites(node: string, id: number): Promise<void>
+    /** Why writes are not held although {@link holdWrites} has returned; `undefined`: no known reason. */
+    whyNotHeld(node: string, id: number): Promise<string | undefined>
+    releaseWrites(node: string, id: number): Promise<void>
+  }
+  readonly certificates: {
+    /** A new certificate for a host, valid for 30 days: `cert.pem` and `key.pem` in `folder`. */
+    issue(host: string, folder: string): Promise<readonly File[]>
+    /** Issues a node's certificate, and reloads it. A negative lifetime gives an expired one. */
+    install(node: string, lifetimeMs?: number): Promise<void>
+  }
+  readonly balancer: {
+    kill(): Promise<void>
+    start(): Promise<void>
+  }
+  readonly pods: {
+    /** The ID of the container of a node's server; empty while there is none. */
+    containerOf(node: string): Promise<string>
+    /** The UID of an object such as `pods/vault-0`; empty while there is none. */
+    idOf(path: string): Promise<string>
+    /** Force-deletes pods, and returns at once. */
+    delete(nodes: readonly string[], options: { readonly withDisks: boolean }): Promise<void>
+    /** Runs a script as root in a pod's network namespace. */
+    inNetworkOf(node: string, script: string): Promise<void>
+  }
+  readonly drain: {
+    /** `machine` is missing while the pod is not scheduled, and `pod` while there is none. */
+    placementOf(node: string): Promise<Placement>
+    /** Evicts the pods of one machine after the other, in the background. */
+    start(machines: readonly string[]): Promise<void>
+    /** The last line that the eviction has printed. */
+    lastMessage(): Promise<string>
+    isCordoned(machine: string): Promise<boolean>
+    /** Ends the eviction, and makes the machines schedulable. */
+    end(machines: readonly string[]): Promise<void>
+  }
+  /** What the stubs of `ssh`, `systemctl` and `docker` act on. Names are those of both regions. */
+  readonly logins: {
+    readonly allNodes: readonly string[]
+    has(host: string): boolean
+    /** Whether its region is cut off. A slow response alone is no partition. */
+    isPartitioned(host: string): Promise<boolean>
+    /** What an operator finds after logging in to a node or a load balancer. */
+    enter(host: string): Promise<Container>
+    /** The main process of a node or a load balancer. */
+    serviceOf(host: string): Container
+    /** What `docker exec` enters on a node. */
+    insideOf(node: string): Promise<Container>
+    removeInside(node: string): Promise<void>
+    /** Installs a release on a node or on `operator`. @throws {ImageMissing} */
+    install(host: string, version: string): Promise<void>
+    /** The load balancer's configuration file, and the script that reloads it. */
+    readonly balancerFiles: { readonly config: string; readonly reload: string }
+  }
+  readonly load: {
+    /** The load balancer, as the container of the load reaches it. */
+    readonly balancer: { readonly url: string; readonly ip: string; readonly ca: string }
+    /** Creates that container, without starting it. */
+    create(spec: Pick<ContainerSpec, 'image' | 'command' | 'env' | 'files'>): Promise<Container>
+  }
+  readonly monitoring: MonitoringUrls & {
+    /** Alerts that fire on the healthy cluster. */
+    readonly pending: readonly string[]
+    /** Calls `onAlert` for each new notification, until the cluster is removed. */
+    receiveAlerts(onAlert: (alert: Alert) => void): Promise<void>
+    restartAlertmanager(): Promise<void>
+  }
+  readonly regions: {
+    /** The region of this cluster's nodes. */
+    readonly own: Region
+    /** The ID of the seal's KMS key, which is the same in both regions. */
+    readonly sealKeyId: string
+    /** The DNS server, and the name of the region for each address that it may return. */
+    readonly dns: { readonly server: string; readonly regions: Readonly<Record<string, string>> }
+    /** The second region. The caller closes it. */
+    second(): Cluster
+    /** The region to which DNS leads clients. The caller closes it, unless it is this cluster. */
+    serving(): Promise<Cluster>
+    /** Makes the DNS server serve the records of Route 53. */
+    publishZone(): Promise<void>
+    /** A frozen DNS server does not respond. */
+    freezeDns(): Promise<void>
+    thawDns(): Promise<void>
+  }
+  readonly database: {
+    /** The host of PostgreSQL. */
+    readonly shell: Shell
+  }
+}
+
+export type Capability = keyof CapabilitiesOf<unknown>
+
+/** What a target has to have for each capability, for error messages. */
+export const REQUIREMENTS: Readonly<Record<Capability, string>> = {
+  process: 'a server that stays down or frozen until it is started',
+  machine: 'hosts that can be destroyed and provided',
+  power: 'machines with pods, which can be powered off',
+  firewall: 'iptables on each host',
+  shaping: 'network links that can be slowed down',
+  awsLink: 'a separate link from each host to AWS',
+  disk: 'disks that can be filled or made to hang',
+  certificates: 'TLS certificates that can be replaced',
+  balancer: 'a load balancer on its own host',
+  pods: 'servers in pods',
+  drain: 'machines with pods, which can be drained',
+  logins: 'hosts with an SSH login',
+  load: 'a network that k6 can join',
+  monitoring: 'Prometheus and Alertmanager, as with up --monitoring',
+  regions: 'a second region',
+  database: 'PostgreSQL beside the nodes',
+}
+
+/** The other end of a host's links. */
+export type Destination = 'nodes' | 'aws'
+
+export type Shape =
+  | { readonly latencyMs: number; readonly jitterMs: number }
+  | { readonly kbPerSecond: number }
+
+/** How connections fail. */
+export const BLOCKAGES = ['refused', 'timeout', 'reset'] as const
+export type Blockage = (typeof BLOCKAGES)[number]
+
+export type AwsError = { readonly status: number; readonly type: string }
+
+type Placement = {
+  readonly machine: string | undefined
+  /** Its UID. */
+  readonly pod: string | undefined
+  readonly graceSeconds: number
+}

@@ -1,0 +1,148 @@
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import type { Capabilities } from '../../cluster/cluster.ts'
+import { dataDiskOf } from '../../cluster/disks.ts'
+import { FIRST_REGION, SECOND_REGION } from '../../cluster/regions.ts'
+import { addressOf } from '../../project/network.ts'
+import { awsLinkOf } from './aws-link.ts'
+import { BALANCER_CONFIG, RELOAD_BALANCER } from './balancer.ts'
+import { serveZone, servingRegion } from './dns.ts'
+import { TOXIPROXY_PORT } from './layout.ts'
+import { receiveAlerts } from './monitoring.ts'
+import { resetCluster } from './reset.ts'
+import { shapingOf } from './shaping.ts'
+import { DockerStack } from './stack.ts'
+
+/** A cluster in Docker containers. */
+export class DockerCluster extends DockerStack {
+  get can(): Partial<Capabilities> {
+    return capabilitiesOf(this)
+  }
+
+  get secondRegion(): DockerCluster {
+    return new DockerCluster(this.docker, this.data, SECOND_REGION)
+  }
+
+  override reset({ restart }: { readonly restart: boolean }): Promise<boolean> {
+    return resetCluster(this, restart)
+  }
+}
+
+/** The last three depend on the options of the cluster. */
+function capabilitiesOf(cluster: DockerStack): Partial<Capabilities> {
+  const { gateway, monitoring, dns, options } = cluster.data
+  return {
+    process: {
+      stop: (node) => cluster.server(node).stop(),
+      freeze: (node) => cluster.server(node).pause(),
+      async thaw(node) {
+        if ((await cluster.server(node).state())?.paused) await cluster.server(node).unpause()
+      },
+    },
+    machine: {
+      exists: async (node) => (await cluster.server(node).state()) !== undefined,
+      destroy: (node) => cluster.destroyNode(node),
+      provide: (node) => cluster.provideNode(node),
+    },
+    firewall: {
+      shell: (host) => cluster.tools(host),
+      ip: (host) => cluster.ip(host),
+      observerIp: gateway,
+      probePort: TOXIPROXY_PORT,
+    },
+    shaping: shapingOf(cluster),
+    awsLink: awsLinkOf(cluster),
+    disk: diskOf(cluster),
+    certificates: {
+      issue: (host, folder) => cluster.certificateFor(host, folder),
+      async install(node, lifetimeMs) {
+        await cluster.server(node).put(await cluster.tlsFilesOf(node, lifetimeMs))
+        await cluster.server(node).kill('SIGHUP')
+      },
+    },
+    balancer: {
+      kill: () => cluster.balancer.kill('SIGKILL'),
+      start: () => cluster.balancer.start(),
+    },
+    logins: loginsOf(cluster),
+    load: loadOf(cluster),
+    ...(monitoring && {
+      monitoring: {
+        ...monitoring,
+        receiveAlerts: (onAlert) => receiveAlerts(cluster, onAlert),
+        restartAlertmanager: () => cluster.container('alertmanager').restart(),
+      },
+    }),
+    ...(dns !== undefined && { regions: regionsOf(cluster, dns) }),
+    ...(options.database && { database: { shell: cluster.container('database') } }),
+  }
+}
+
+function diskOf(cluster: DockerStack): Capabilities['disk'] {
+  const holderOf = (node: string, id: number) => cluster.container(`${node}-hangs-${id}`)
+  return {
+    async holdWrites(node, id) {
+      const content = readFileSync(join(import.meta.dirname, 'hang-writes.py'))
+      const container = await cluster.create({
+        name: holderOf(node, id).name,
+        image: cluster.data.images.toolbox,
+        entrypoint: ['python3', '/hang-writes.py', cluster.paths.data],
+        network: { of: cluster.netns(node).name },
+        volumes: { [cluster.volume(node, 'data')]: dataDiskOf(cluster.paths) },
+        capabilities: ['SYS_PTRACE'],
+        isUnconfined: true,
+        files: [{ path: '/hang-writes.py', content }],
+      })
+      await container.start()
+    },
+    // It exits at once on a kernel without userfaultfd.
+    async whyNotHeld(node, id) {
+      const holder = holderOf(node, id)
+      return (await holder.state())?.running === false ? (await holder.logs()).trim() : undefined
+    },
+    releaseWrites: (node, id) => holderOf(node, id).remove(),
+  }
+}
+
+const loginsOf = (cluster: DockerStack): Capabilities['logins'] => ({
+  allNodes: cluster.allNodes,
+  has: (host) => cluster.data.namespaces.some(({ name }) => name === host),
+  isPartitioned: async (host) =>
+    cluster.data.dns !== undefined && !(await cluster.isReachable(host)),
+  enter: (host) => (cluster.allNodes.includes(host) ? cluster.shellOn(host) : cluster.tools(host)),
+  serviceOf: (host) => cluster.container(host),
+  insideOf: (node) => cluster.insideOf(node),
+  removeInside: (node) => cluster.removeInside(node),
+  install: (host, version) => cluster.install(host, version),
+  balancerFiles: { config: BALANCER_CONFIG, reload: RELOAD_BALANCER },
+})
+
+function loadOf(cluster: DockerStack): Capabilities['load'] {
+  const { network, authority } = cluster.data
+  const ip = cluster.ip('balancer')
+  return {
+    balancer: { url: addressOf({ ...cluster.names, hostname: 'balancer' }), ip, ca: authority.ca },
+    create: (spec) =>
+      cluster.create({
+        ...spec,
+        name: cluster.container('k6').name,
+        network: { name: network, ip: ip.replace(/\d+$/, '249') },
+      }),
+  }
+}
+
+function regionsOf(cluster: DockerStack, server: string): Capabilities['regions'] {
+  const ipOf = (balancer: string) =>
+    cluster.data.namespaces.find(({ name }) => name === balancer)?.ip
+  const regions = [FIRST_REGION, SECOND_REGION].map(({ name, balancer }) => [ipOf(balancer), name])
+  return {
+    own: cluster.region,
+    sealKeyId: cluster.data.sealKeyId,
+    dns: { server, regions: Object.fromEntries(regions) },
+    second: () => cluster.secondRegion,
+    serving: () => servingRegion(cluster),
+    publishZone: () => serveZone(cluster),
+    freezeDns: () => cluster.container('dns').pause(),
+    thawDns: () => cluster.container('dns').unpause(),
+  }
+}

@@ -1,0 +1,68 @@
+import { nodeIs, unseal } from '../../cluster/form-cluster.ts'
+import type { Secret } from '../../lib/secret.ts'
+import { NotYet, until } from '../../lib/until.ts'
+import { nodeAddressOf } from '../../project/network.ts'
+import type { Initialized } from '../../vault/api.ts'
+import type { DockerStack } from './stack.ts'
+
+/** Joins a running, empty node to the first one. Returns when it is a standby that knows the leader. */
+export async function joinLeader(
+  cluster: DockerStack,
+  node: string,
+  { keys }: Initialized,
+  signal: AbortSignal | undefined,
+): Promise<void> {
+  const api = cluster.vault(node)
+  const isShamir = cluster.data.options.seal === 'shamir'
+  const body = {
+    leader_api_addr: nodeAddressOf(cluster.nodes[0] ?? '', cluster.names),
+    leader_ca_cert: cluster.data.authority.ca,
+  }
+  await until(
+    `${node} joins`,
+    async () => {
+      await api.call('POST', 'sys/storage/raft/join', { body, signal })
+      if (isShamir) return
+      // If it restarts before it has the seal configuration, it can never join again.
+      const { n = 0 } = await api.call<{ n?: number }>('GET', 'sys/seal-status', { signal })
+      if (n === 0) throw new NotYet('it has no seal configuration yet')
+    },
+    { withinMs: 30_000, everyMs: 20, signal },
+  )
+  if (isShamir) await unsealJoined(cluster, node, keys, signal)
+  else await cluster.server(node).restart()
+  await nodeIs(cluster, node, 'standby', signal)
+  await until(
+    `${node} knows the leader`,
+    async () => {
+      const { leader_address } = await api.call<{ leader_address?: string }>('GET', 'sys/leader', {
+        signal,
+      })
+      if (!leader_address) throw new NotYet('it reports no leader')
+    },
+    { withinMs: 30_000, signal },
+  )
+}
+
+/** With a Shamir seal, unsealing completes the join. Shares that arrive too early are dropped. */
+async function unsealJoined(
+  cluster: DockerStack,
+  node: string,
+  keys: readonly Secret[],
+  signal: AbortSignal | undefined,
+): Promise<void> {
+  await until(
+    `${node} is unsealed with key shares`,
+    async () => {
+      await unseal(cluster.vault(node), keys, signal)
+      await until(
+        `${node} is a standby`,
+        async () => {
+          if ((await cluster.healths()).get(node) !== 'standby') throw new NotYet('it is sealed')
+        },
+        { withinMs: 5000, signal },
+      )
+    },
+    { withinMs: 60_000, signal },
+  )
+}

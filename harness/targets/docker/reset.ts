@@ -1,0 +1,34 @@
+import { s3Client } from '../../aws/aws.ts'
+import { seconds } from '../../lib/time.ts'
+import type { DockerStack } from './stack.ts'
+
+/**
+ * Removes what a scenario left: the operator's host and the backups. `false`: that did not work, or
+ * the servers have another configuration now, such as another seal.
+ */
+export async function resetCluster(cluster: DockerStack, restart: boolean): Promise<boolean> {
+  const { dns, monitoring, options } = cluster.data
+  // An alert, a DNS record or a database user of this scenario could affect the next one.
+  const hasMoreState = dns !== undefined || monitoring !== undefined || options.database === true
+  if (hasMoreState || cluster.wasChanged) return false
+  try {
+    if (!(await cluster.hasUserConfig())) return false
+    if (restart) {
+      // One that starts while others end may lose an election, which a server does not forget.
+      await Promise.all(cluster.nodes.map((node) => cluster.server(node).stop()))
+      await Promise.all(cluster.nodes.map((node) => cluster.server(node).start()))
+    }
+    await cluster.container('operator').remove()
+    const { DeleteObjectCommand, ListObjectVersionsCommand } = await import('@aws-sdk/client-s3')
+    using s3 = await s3Client(cluster.data.awsUrl)
+    const at = { Bucket: cluster.names.bucket }
+    const { Versions = [], DeleteMarkers = [] } = await s3.send(new ListObjectVersionsCommand(at))
+    for (const { Key, VersionId } of [...Versions, ...DeleteMarkers]) {
+      if (Key && VersionId) await s3.send(new DeleteObjectCommand({ ...at, Key, VersionId }))
+    }
+    await cluster.waitUntilHealthy({ withinMs: restart ? seconds(20) : seconds(5) })
+    return (await cluster.findLeftovers()).length === 0
+  } catch {
+    return false // then a new one is started
+  }
+}

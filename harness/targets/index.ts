@@ -1,0 +1,44 @@
+/** Where clusters run. Other folders import only this file, and use clusters by their capabilities. */
+
+import type { Cluster } from '../cluster/cluster.ts'
+import type { Engine } from '../docker/engine.ts'
+import { removeRun } from '../docker/sweep.ts'
+import { Secret } from '../lib/secret.ts'
+import { DockerCluster } from './docker/docker-cluster.ts'
+import { startCluster } from './docker/start.ts'
+import { KubernetesCluster } from './kubernetes/kubernetes-cluster.ts'
+import { type StartOptions, startKubernetesCluster } from './kubernetes/start.ts'
+
+export { COMPOSE_USAGE, writeCompose } from './docker/compose.ts'
+export { podSandboxOf } from './kubernetes/install-vault.ts'
+export { nodesOf } from './kubernetes/kubernetes.ts'
+export { adaptValues, builtInValues, isAddress } from './kubernetes/values.ts'
+export { findingsInValues } from './kubernetes/values-findings.ts'
+
+/** Starts a cluster on the target that its options name. When that fails, everything is removed. */
+export async function startAnyCluster(engine: Engine, options: StartOptions): Promise<Cluster> {
+  const start = options.cluster.kubernetes === undefined ? startCluster : startKubernetesCluster
+  try {
+    return await start(engine, options)
+  } catch (error) {
+    await removeRun(engine.docker, options.run)
+    throw error
+  }
+}
+
+/** The cluster as JSON, secrets in plaintext: for a file that only its user can read. */
+export const saveCluster = ({ data }: Cluster): string =>
+  JSON.stringify(data, function (this: Record<string, unknown>, key, value) {
+    const original = this[key] // `value` is masked already
+    return original instanceof Secret ? { secret: original.reveal() } : value
+  })
+
+/** Connects to the running cluster that {@link saveCluster} has described. */
+export function loadCluster(docker: Engine['docker'], json: string): Cluster {
+  const data = JSON.parse(json, (_, value) =>
+    typeof value?.secret === 'string' ? new Secret(value.secret) : value,
+  )
+  return data.options.kubernetes === undefined
+    ? new DockerCluster(docker, data)
+    : new KubernetesCluster(docker, data)
+}

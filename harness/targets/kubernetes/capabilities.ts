@@ -1,0 +1,73 @@
+import type { Capabilities } from '../../cluster/cluster.ts'
+import type { Kubernetes } from './kubernetes.ts'
+import type { Pod } from './others.ts'
+
+/** Vault's pods, and the Kubernetes that runs them. */
+type Installation = {
+  readonly kubernetes: Kubernetes
+  get<T>(path: string): Promise<T | undefined>
+  pod(node: string): Promise<Pod | undefined>
+  workerOf(node: string): Promise<string>
+  containerOf(node: string): Promise<string>
+}
+
+type Offered = Pick<Capabilities, 'power' | 'pods' | 'drain'>
+
+/** What a cluster in the disposable Kubernetes offers. */
+export const capabilitiesOf = (cluster: Installation): Offered => ({
+  power: powerOf(cluster),
+  pods: podsOf(cluster),
+  drain: drainOf(cluster),
+})
+
+const powerOf = (cluster: Installation): Offered['power'] => ({
+  machineOf: (node) => cluster.workerOf(node),
+  isOn: async (machine) => (await cluster.kubernetes.host(machine).state())?.running === true,
+  turnOff: (machine) => cluster.kubernetes.host(machine).kill('SIGKILL'),
+  turnOn: (machine) => cluster.kubernetes.host(machine).start(),
+})
+
+const podsOf = (cluster: Installation): Offered['pods'] => ({
+  containerOf: (node) => cluster.containerOf(node),
+  async idOf(path) {
+    type Named = { readonly metadata: { readonly uid: string } }
+    return (await cluster.get<Named>(path))?.metadata.uid ?? ''
+  },
+  async delete(nodes, { withDisks }) {
+    const remove = ['delete', '--namespace=vault', '--wait=false']
+    const disks = nodes.map((node) => `data-${node}`)
+    if (withDisks) await cluster.kubernetes.kubectl([...remove, 'pvc', ...disks])
+    await cluster.kubernetes.kubectl([...remove, 'pod', ...nodes, '--force', '--grace-period=0'])
+  },
+  async inNetworkOf(node, script) {
+    const id = await cluster.containerOf(node)
+    const pid = `$(ctr -n k8s.io task ls | awk '$1 == "${id}" { print $2 }')`
+    const worker = cluster.kubernetes.host(await cluster.workerOf(node))
+    await worker.script(`nsenter --net=/proc/${pid}/ns/net sh -c '${script}'`)
+  },
+})
+
+const drainOf = (cluster: Installation): Offered['drain'] => ({
+  async placementOf(node) {
+    const pod = await cluster.pod(node)
+    const graceSeconds = pod?.spec.terminationGracePeriodSeconds ?? 30
+    return { machine: pod?.spec.nodeName, pod: pod?.metadata.uid, graceSeconds }
+  },
+  async start(machines) {
+    const drain = `kubectl drain ${machines.join(' ')} --ignore-daemonsets --delete-emptydir-data`
+    const script = `${drain} > /run/log/drain.log 2>&1 & echo $! > /run/drain.pid`
+    await cluster.kubernetes.control.script(script)
+  },
+  lastMessage: async () =>
+    (await cluster.kubernetes.control.script('tail -n 1 /run/log/drain.log || true')).trim(),
+  async isCordoned(machine) {
+    type Worker = { readonly spec: { readonly unschedulable?: boolean } }
+    const seen = await cluster.kubernetes.get<Worker>(`/api/v1/nodes/${machine}`)
+    return seen?.spec.unschedulable === true
+  },
+  async end(machines) {
+    // Otherwise the drain continues with the next node as soon as the first one is back.
+    await cluster.kubernetes.control.script('kill "$(cat /run/drain.pid)" || true')
+    await cluster.kubernetes.kubectl(['uncordon', ...machines])
+  },
+})
