@@ -8,7 +8,7 @@ import { BACKUP_KEY, type SiteNames } from '../record/plan.ts'
  * environment, so no call can reach a real account.
  */
 export const REGION = 'us-east-1'
-export const SECOND_REGION = 'us-west-2'
+export const REPLICA_REGION = 'us-west-2'
 
 /** LocalStack uses a 12-digit access key as the account ID, and ignores the secret. */
 export const CREDENTIALS = { accessKeyId: '123456789012', secretAccessKey: 'test' }
@@ -65,9 +65,9 @@ export async function prepareAccount(
   const KeyId = KeyMetadata?.KeyId ?? ''
   const regions = [prepareRegion(endpoint, REGION, names, KeyId)]
   if (hasSecondRegion) {
-    await kms.send(new ReplicateKeyCommand({ KeyId, ReplicaRegion: SECOND_REGION }))
+    await kms.send(new ReplicateKeyCommand({ KeyId, ReplicaRegion: REPLICA_REGION }))
     const replica = { ...names, bucket: replicaOf(names.bucket) }
-    regions.push(prepareRegion(endpoint, SECOND_REGION, replica, KeyId))
+    regions.push(prepareRegion(endpoint, REPLICA_REGION, replica, KeyId))
   }
   await Promise.all(regions)
   return KeyId
@@ -106,8 +106,8 @@ async function prepareRegion(
 export async function copyBackups(endpoint: string, bucket: string, until: Date): Promise<void> {
   const { DescribeKeyCommand } = await import('@aws-sdk/client-kms')
   const { CopyObjectCommand, ListObjectsV2Command } = await import('@aws-sdk/client-s3')
-  using kms = await kmsClient(endpoint, SECOND_REGION)
-  using s3 = await s3Client(endpoint, SECOND_REGION)
+  using kms = await kmsClient(endpoint, REPLICA_REGION)
+  using s3 = await s3Client(endpoint, REPLICA_REGION)
   const { KeyMetadata } = await kms.send(new DescribeKeyCommand({ KeyId: BACKUP_KEY }))
   const { Contents = [] } = await s3.send(new ListObjectsV2Command({ Bucket: bucket }))
   for (const { Key, LastModified } of Contents) {

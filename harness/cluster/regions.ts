@@ -1,11 +1,14 @@
-import { REGION, SECOND_REGION as WEST } from '../aws/aws.ts'
+import { REGION, REPLICA_REGION } from '../aws/aws.ts'
 import type { NetworkNames } from '../record/plan.ts'
 
 /** A region and its load balancer's container. Host names are unique in the stack. */
-export type Region = { readonly name: typeof REGION | typeof WEST; readonly balancer: string }
+export type Region = {
+  readonly name: typeof REGION | typeof REPLICA_REGION
+  readonly balancer: string
+}
 
 export const FIRST_REGION: Region = { name: REGION, balancer: 'balancer' }
-export const SECOND_REGION: Region = { name: WEST, balancer: 'west-balancer' }
+export const SECOND_REGION: Region = { name: REPLICA_REGION, balancer: 'west-balancer' }
 
 const WEST_NODES: readonly string[] = ['west-1', 'west-2', 'west-3']
 

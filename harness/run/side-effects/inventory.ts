@@ -3,7 +3,7 @@ import {
   KEY_SHARES_SECRET,
   kmsClient,
   REGION,
-  SECOND_REGION,
+  REPLICA_REGION,
   s3Client,
   secretsClient,
 } from '../../aws/aws.ts'
@@ -154,7 +154,7 @@ type Kms = Awaited<ReturnType<typeof kmsClient>>
 
 /** Names in the second region end with it: `alias/vault-unseal (us-west-2)`. */
 async function inEachRegion({ data }: Cluster, read: Reader<Kms>): Promise<Items> {
-  const regions = data.options.secondRegion ? [REGION, SECOND_REGION] : [REGION]
+  const regions = data.options.secondRegion ? [REGION, REPLICA_REGION] : [REGION]
   const all = regions.map(async (region) => {
     using kms = await kmsClient(data.awsUrl, region)
     return Object.entries(await read(kms)).map(

@@ -56,107 +56,123 @@ const FIRST_ADDRESS = 1000
 
 /** All hosts, beginning with the first node. */
 export function layoutOf(options: LayoutOptions): readonly NetnsLayout[] {
-  const { address, aws, gateway, names, hasSecondRegion } = options
-  const { port, clusterPort, hostname, publicPort } = names
-  const regions = hasSecondRegion ? [FIRST_REGION, SECOND_REGION] : [FIRST_REGION]
-  const allNodes = regions.flatMap((region) => nodesIn(region, names))
-  const order = [...regions.map(({ balancer }) => balancer), ...allNodes, 'operator', 'dns']
-  const ipOf = (name: string) => address(FIRST_ADDRESS + order.indexOf(name))
-  const linkIp = (node: string) => linkIpOf(nodesIn(regionOf(node), names).indexOf(node))
-  // The operator's host reaches both regions.
-  const operatorLinkIp = (node: string) => linkIpOf(allNodes.indexOf(node))
-  const toNode = (node: string, ip: string): Link => ({
-    name: `api-${node}`,
-    listen: `${ip}:${port}`,
-    upstream: `${ipOf(node)}:${port}`,
-  })
-  const toAws = (name: string, ip: string): Link => ({
-    name,
-    listen: `${ip}:${AWS_PORT}`,
-    upstream: aws,
-  })
-  // The names are those of the user's real cluster, so no host may resolve them outside the stack.
-  const entriesOf = (node: string, ip: string) =>
-    aliasesOf(node, names).map((alias) => `${alias}:${ip}`)
-  // With one region the public name is in each hosts file. With two, each host asks the DNS server.
-  const publicName = (ip: string) => (hasSecondRegion ? [] : [`${hostname}:${ip}`])
-  const resolver = hasSecondRegion && { dns: ipOf('dns') }
-  const namespacesOf = (region: Region): readonly NetnsLayout[] => {
-    const nodes = nodesIn(region, names)
-    const { balancer } = region
-    return [
-      ...nodes.map((name) => {
-        const others = nodes.filter((other) => other !== name)
-        return {
-          name,
-          ip: ipOf(name),
-          port,
-          ...resolver,
-          hosts: [
-            ...entriesOf(name, ipOf(name)),
-            ...others.flatMap((other) => entriesOf(other, linkIp(other))),
-            `aws:${AWS_LINK}`,
-            ...publicName(ipOf(balancer)),
-          ],
-          links: [
-            ...others.map((other) => toNode(other, linkIp(other))),
-            ...others.map((other) => ({
-              name: `raft-${other}`,
-              listen: `${linkIp(other)}:${clusterPort}`,
-              upstream: `${ipOf(other)}:${clusterPort}`,
-            })),
-            toAws('aws', AWS_LINK),
-            // The server listens only on the node's address, but operators on a node use localhost.
-            { ...toNode(name, '127.0.0.1'), name: OWN_LINK },
-          ],
-        }
-      }),
-      {
-        name: balancer,
-        ip: ipOf(balancer),
-        port: publicPort,
-        ...resolver,
-        hosts: [
-          ...nodes.flatMap((node) => entriesOf(node, linkIp(node))),
-          ...publicName(ipOf(balancer)),
-        ],
-        links: nodes.map((node) => toNode(node, linkIp(node))),
-      },
-    ]
+  const network = new Network(options)
+  const hostsOf = (region: Region) => [
+    ...nodesIn(region, options.names).map((node) => network.node(node)),
+    network.balancer(region),
+  ]
+  return [...network.regions.flatMap(hostsOf), network.operator()]
+}
+
+/** Assigns the addresses of a stack, and describes each kind of host. */
+class Network {
+  readonly regions: readonly Region[]
+  readonly #options: LayoutOptions
+  readonly #allNodes: readonly string[]
+
+  constructor(options: LayoutOptions) {
+    this.#options = options
+    this.regions = options.hasSecondRegion ? [FIRST_REGION, SECOND_REGION] : [FIRST_REGION]
+    this.#allNodes = this.regions.flatMap((region) => nodesIn(region, options.names))
   }
-  return [
-    ...regions.flatMap(namespacesOf),
-    {
-      name: 'operator',
-      ip: ipOf('operator'),
-      port,
-      ...resolver,
+
+  node(name: string): NetnsLayout {
+    const { port, clusterPort } = this.#options.names
+    const region = regionOf(name)
+    const others = nodesIn(region, this.#options.names).filter((other) => other !== name)
+    return {
+      ...this.#host(name, port),
       hosts: [
-        ...allNodes.flatMap((node) => entriesOf(node, operatorLinkIp(node))),
-        ...publicName(BALANCER_LINK),
+        ...this.#entriesOf(name, this.#ipOf(name)),
+        ...others.flatMap((other) => this.#entriesOf(other, this.#linkIp(other))),
+        `aws:${AWS_LINK}`,
+        ...this.#publicName(this.#ipOf(region.balancer)),
+      ],
+      links: [
+        ...others.map((other) => this.#toNode(other, this.#linkIp(other))),
+        ...others.map((other) => ({
+          name: `raft-${other}`,
+          listen: `${this.#linkIp(other)}:${clusterPort}`,
+          upstream: `${this.#ipOf(other)}:${clusterPort}`,
+        })),
+        this.#toAws('aws', AWS_LINK),
+        // The server listens only on the node's address, but operators on a node use localhost.
+        { ...this.#toNode(name, '127.0.0.1'), name: OWN_LINK },
+      ],
+    }
+  }
+
+  balancer(region: Region): NetnsLayout {
+    const nodes = nodesIn(region, this.#options.names)
+    return {
+      ...this.#host(region.balancer, this.#options.names.publicPort),
+      hosts: [
+        ...nodes.flatMap((node) => this.#entriesOf(node, this.#linkIp(node))),
+        ...this.#publicName(this.#ipOf(region.balancer)),
+      ],
+      links: nodes.map((node) => this.#toNode(node, this.#linkIp(node))),
+    }
+  }
+
+  /** It reaches both regions. */
+  operator(): NetnsLayout {
+    const { gateway, names, hasSecondRegion } = this.#options
+    const toGateway = { name: 'pushgateway', listen: `${GATEWAY_LINK}:${GATEWAY_PORT}` }
+    return {
+      ...this.#host('operator', names.port),
+      hosts: [
+        ...this.#allNodes.flatMap((node, i) => this.#entriesOf(node, linkIpOf(i))),
+        ...this.#publicName(BALANCER_LINK),
         ...(hasSecondRegion ? [`aws-west:${SECOND_AWS_LINK}`] : []),
         `aws:${AWS_LINK}`,
         `pushgateway:${GATEWAY_LINK}`,
       ],
       links: [
-        ...allNodes.map((node) => toNode(node, operatorLinkIp(node))),
-        ...(gateway === undefined
-          ? []
-          : [
-              {
-                name: 'pushgateway',
-                listen: `${GATEWAY_LINK}:${GATEWAY_PORT}`,
-                upstream: gateway,
-              },
-            ]),
+        ...this.#allNodes.map((node, i) => this.#toNode(node, linkIpOf(i))),
+        ...(gateway === undefined ? [] : [{ ...toGateway, upstream: gateway }]),
         {
           name: 'balancer',
-          listen: `${BALANCER_LINK}:${publicPort}`,
-          upstream: `${ipOf(FIRST_REGION.balancer)}:${publicPort}`,
+          listen: `${BALANCER_LINK}:${names.publicPort}`,
+          upstream: `${this.#ipOf(FIRST_REGION.balancer)}:${names.publicPort}`,
         },
-        toAws('aws', AWS_LINK),
-        ...(hasSecondRegion ? [toAws('aws-west', SECOND_AWS_LINK)] : []),
+        this.#toAws('aws', AWS_LINK),
+        ...(hasSecondRegion ? [this.#toAws('aws-west', SECOND_AWS_LINK)] : []),
       ],
-    },
-  ]
+    }
+  }
+
+  #host(name: string, port: number): Omit<NetnsLayout, 'hosts' | 'links'> {
+    const resolver = this.#options.hasSecondRegion && { dns: this.#ipOf('dns') }
+    return { name, ip: this.#ipOf(name), port, ...resolver }
+  }
+
+  #ipOf(name: string): string {
+    const balancers = this.regions.map(({ balancer }) => balancer)
+    const order = [...balancers, ...this.#allNodes, 'operator', 'dns']
+    return this.#options.address(FIRST_ADDRESS + order.indexOf(name))
+  }
+
+  #linkIp(node: string): string {
+    return linkIpOf(nodesIn(regionOf(node), this.#options.names).indexOf(node))
+  }
+
+  #toNode(node: string, ip: string): Link {
+    const { port } = this.#options.names
+    return { name: `api-${node}`, listen: `${ip}:${port}`, upstream: `${this.#ipOf(node)}:${port}` }
+  }
+
+  #toAws(name: string, ip: string): Link {
+    return { name, listen: `${ip}:${AWS_PORT}`, upstream: this.#options.aws }
+  }
+
+  /** The names are those of the user's real cluster, so no host may resolve them outside the stack. */
+  #entriesOf(node: string, ip: string): readonly string[] {
+    return aliasesOf(node, this.#options.names).map((alias) => `${alias}:${ip}`)
+  }
+
+  /** With one region the public name is in each hosts file. With two, each host asks the DNS server. */
+  #publicName(ip: string): readonly string[] {
+    const { hasSecondRegion, names } = this.#options
+    return hasSecondRegion ? [] : [`${names.hostname}:${ip}`]
+  }
 }

@@ -25,47 +25,15 @@ const ROOT = join(import.meta.dirname, '../../..')
 
 /** Starts monitoring for a healthy cluster. Returns when no alert is pending or firing. */
 export async function startMonitoring(
-  { isLocal }: Engine,
+  engine: Engine,
   cluster: DockerStack,
   signal: AbortSignal | undefined,
 ): Promise<NonNullable<DockerClusterData['monitoring']>> {
-  const { options, images, namespaces, authority, clientsToken } = cluster.data
-  const name = (service: string) => cluster.container(service).name
+  const { options, images, namespaces, authority } = cluster.data
   const userAlerts = options.alerts
   const image = cluster.imageOf('monitoring')
-  // Some configurations require a token for metrics.
-  const access = hidesMetrics(options.config)
-    ? `authorization: { credentials: ${clientsToken.reveal()} }`
-    : ''
-  const hasTls = metricsListenerOf(options.config)?.hasTls ?? cluster.names.tls
-  const configuration = (path: string): File => {
-    const text = readFileSync(join(ROOT, path), 'utf8')
-      .replace(
-        /targets: \['vault-1.*/,
-        `targets: ${JSON.stringify(targetsOf(cluster))}\n        labels: ${JSON.stringify(userAlerts?.labels ?? {})}`,
-      )
-      .replace('scheme: https', `scheme: ${schemeOf(hasTls)}\n    ${access}`)
-      .replace('alertmanager:9093', `${name('alertmanager')}:9093`)
-      .replace('pushgateway:9091', `${name('pushgateway')}:9091`)
-      .replace('https://events.pagerduty.com', `http://${name('receiver')}:8080/pagerduty`)
-      .replace('https://hooks.slack.com', `http://${name('receiver')}:8080/slack`)
-    const content = options.monitoring === 'quick' ? tenTimesFaster(text) : text
-    return { path: `/etc/monitoring/${basename(path)}`, content }
-  }
-  /** Returns its URL for this host. `path` returns 200 when it is ready. */
-  const start = async (service: string, port: number, path: string, spec: Spec) => {
-    const publish = isLocal ? [] : [port]
-    const container = await cluster.create({ name: name(service), publish, ...spec })
-    await container.start()
-    const address = await container.endpoint(port)
-    const url = `http://${address.host}:${address.port}`
-    const probe = async () => {
-      const { ok, status } = await fetch(`${url}${path}`)
-      if (!ok) throw new NotYet(`it returns ${status}`)
-    }
-    await until(`${service} is ready`, probe, { withinMs: 60_000, signal })
-    return url
-  }
+  const configuration = (path: string) => configurationOf(cluster, path)
+  const start = starterOf(engine, cluster, signal)
   const resend = options.monitoring === 'quick' ? '6s' : '1m'
   const [prometheus, pushgateway] = await Promise.all([
     start('prometheus', 9090, '/-/ready', {
@@ -116,6 +84,50 @@ export async function startMonitoring(
   await reportSuccess(urls, 'verify', Date.now())
   await startCanary(cluster)
   return { ...urls, pending: await waitForNoAlerts(cluster, urls, signal) }
+}
+
+/** A file of `runbook/`, with the addresses of this cluster. */
+function configurationOf(cluster: DockerStack, path: string): File {
+  const { options, clientsToken } = cluster.data
+  const name = (service: string) => cluster.container(service).name
+  // Some configurations require a token for metrics.
+  const access = hidesMetrics(options.config)
+    ? `authorization: { credentials: ${clientsToken.reveal()} }`
+    : ''
+  const hasTls = metricsListenerOf(options.config)?.hasTls ?? cluster.names.tls
+  const text = readFileSync(join(ROOT, path), 'utf8')
+    .replace(
+      /targets: \['vault-1.*/,
+      `targets: ${JSON.stringify(targetsOf(cluster))}\n        labels: ${JSON.stringify(options.alerts?.labels ?? {})}`,
+    )
+    .replace('scheme: https', `scheme: ${schemeOf(hasTls)}\n    ${access}`)
+    .replace('alertmanager:9093', `${name('alertmanager')}:9093`)
+    .replace('pushgateway:9091', `${name('pushgateway')}:9091`)
+    .replace('https://events.pagerduty.com', `http://${name('receiver')}:8080/pagerduty`)
+    .replace('https://hooks.slack.com', `http://${name('receiver')}:8080/slack`)
+  const content = options.monitoring === 'quick' ? tenTimesFaster(text) : text
+  return { path: `/etc/monitoring/${basename(path)}`, content }
+}
+
+/** Returns a function that starts a service and gives its URL for this host. `path` returns 200 when it is ready. */
+function starterOf({ isLocal }: Engine, cluster: DockerStack, signal: AbortSignal | undefined) {
+  return async (service: string, port: number, path: string, spec: Spec) => {
+    const publish = isLocal ? [] : [port]
+    const container = await cluster.create({
+      name: cluster.container(service).name,
+      publish,
+      ...spec,
+    })
+    await container.start()
+    const address = await container.endpoint(port)
+    const url = `http://${address.host}:${address.port}`
+    const probe = async () => {
+      const { ok, status } = await fetch(`${url}${path}`)
+      if (!ok) throw new NotYet(`it returns ${status}`)
+    }
+    await until(`${service} is ready`, probe, { withinMs: 60_000, signal })
+    return url
+  }
 }
 
 const targetsOf = ({ nodes, names, data }: DockerStack): readonly string[] =>
