@@ -11,6 +11,7 @@ import {
   seconds,
   secretsDeleted,
 } from 'vault-drill'
+import { FIRST_REGION } from '../harness/cluster/regions.ts'
 import {
   applications,
   CHANGES,
@@ -76,7 +77,7 @@ async function restoreOldBackup(
   await drill.check('what is wrong 2 min after the restore', [], () => problemsOf(surviving))
   const issuesCredentials = (cluster: Drill['cluster']) =>
     drill.check(
-      `Vault in ${cluster.can.regions?.own.name ?? 'its only region'} issues new database credentials`,
+      `Vault in ${(cluster.can.regions?.own ?? FIRST_REGION).name} issues new database credentials`,
       true,
       async () => {
         const login = cluster.vault('balancer').call<object>('GET', 'database/creds/app')

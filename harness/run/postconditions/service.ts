@@ -104,12 +104,14 @@ const dnsLeadsTo = (region: { readonly name: string }, which: string): Condition
   title: `DNS leads clients to the ${which} region`,
   prepare:
     ({ cluster }) =>
-    (signal) =>
-      eventually(cluster, signal, async () => {
+    (signal) => {
+      requireTwoRegions(cluster)
+      return eventually(cluster, signal, async () => {
         const name = await inServingRegion(cluster, async (each) => each.need('regions').own.name)
         if (name !== region.name) throw new NotYet(`it leads to ${name}`)
         return name
-      }),
+      })
+    },
 })
 
 export const FIRST_REGION_SERVES = dnsLeadsTo(FIRST_REGION, 'first')
@@ -120,15 +122,17 @@ export const SECOND_REGION_CLOSED: Condition = {
   title: 'the second region accepts no writes',
   prepare:
     ({ cluster }) =>
-    (signal) =>
-      eventually(cluster, signal, async () => {
+    (signal) => {
+      requireTwoRegions(cluster)
+      return eventually(cluster, signal, async () => {
         const isOpen = await write(cluster.need('regions').second()).then(
           () => true,
           () => false,
         )
         if (isOpen) throw new NotYet('it has acknowledged a write')
         return 'a write failed'
-      }),
+      })
+    },
 }
 
 /** No backup has a secret that is written as the procedure begins. So a restore removes it. */
@@ -153,4 +157,8 @@ export const DATA_REPLACED: Condition = {
       })
     }
   },
+}
+
+function requireTwoRegions({ can }: Cluster): void {
+  if (can.regions === undefined) throw new Unchecked('this cluster has only one region')
 }

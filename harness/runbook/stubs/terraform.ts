@@ -98,6 +98,7 @@ export const terraform: Stub<Call> = {
   },
   readsInput: ({ asks }) => asks && 'line',
   async run(call, context) {
+    context.cluster.need('machine')
     switch (call.verb) {
       case 'init':
         return done('Terraform has been successfully initialized!\n')
