@@ -208,6 +208,11 @@ test('when one of two injections fails, the other one is healed all the same', a
 })
 
 test('a sequence with a step that was skipped is inconclusive, and lets each node lead', async () => {
+  // Until it restarts, a server that has lost an election in an earlier test may give up the lead:
+  // known-bug:gives-up-lead.
+  await Promise.all(cluster.nodes.map((node) => cluster.server(node).stop()))
+  await Promise.all(cluster.nodes.map((node) => cluster.server(node).start()))
+  await cluster.waitUntilHealthy()
   const skips = sequence('', ['kill vault-2', 'kill vault-2'])
   const { product, version } = cluster.data
   const plan = resolvePlan(skips, { name: 'skips', product, version, seed: '', limits: {} })
