@@ -34,7 +34,8 @@ describe.each(['vault', 'openbao'] as const)('the contents of %s', (product) => 
     await post('signing/keys/a', { type: 'ecdsa-p256' })
     await post('totp/keys/a', { generate: true, issuer: 'a', account_name: 'b' })
     for (const path of ['pki', 'narrow']) {
-      await post(`${path}/root/generate/internal`, { common_name: 'ca', key_type: 'ec' })
+      const generateCa = 'root/generate/internal'
+      await post(`${path}/${generateCa}`, { common_name: 'ca', key_type: 'ec' })
     }
     const role = { allowed_domains: 'example.com', allow_subdomains: true, key_type: 'ec' }
     await post('pki/roles/web', role)
