@@ -13,8 +13,8 @@ import { releaseOf } from '../images/images.ts'
 import { Clock, minutes } from '../lib/time.ts'
 import { NotYet, until } from '../lib/until.ts'
 import { type Event, EventLog } from '../record/record.ts'
-import type { KubernetesCluster } from '../targets/kubernetes/kubernetes-cluster.ts'
-import { startKubernetesCluster } from '../targets/kubernetes/start.ts'
+import type { LocalCluster } from '../targets/kubernetes/local/local-cluster.ts'
+import { startKubernetesCluster } from '../targets/kubernetes/local/start.ts'
 import { TESTED_FAULTS } from '../test-support/tested-faults.ts'
 import { imagesOf, resolveClusterImages } from './clusters.ts'
 import { Drill } from './drill.ts'
@@ -29,7 +29,7 @@ const folder = mkdtempSync(join(tmpdir(), 'drill-faults-'))
 const engine = await connectEngine()
 const { signal } = new AbortController()
 const events: Event[] = []
-let cluster: KubernetesCluster
+let cluster: LocalCluster
 let drill: Drill
 
 beforeAll(async () => {

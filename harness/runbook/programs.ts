@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 
-/** They reach hosts and AWS. */
+/** They reach hosts. */
 const IN_DOCKER = [
-  ...['ssh', 'scp', 'rsync', 'terraform', 'aws', 'systemctl', 'journalctl', 'service'],
+  ...['ssh', 'scp', 'rsync', 'terraform', 'systemctl', 'journalctl', 'service'],
   ...['docker', 'docker-compose', 'podman'],
 ]
 const IN_KUBERNETES = ['kubectl', 'helm']
@@ -15,5 +15,5 @@ export const missingOn = (on?: 'kubernetes'): readonly string[] =>
 /** All programs of the operator's host, with the words of bash. */
 export const PROGRAMS: ReadonlySet<string> = new Set([
   ...readFileSync(join(import.meta.dirname, 'programs.txt'), 'utf8').split(/\s+/),
-  ...['vault', 'bao', 'sudo', 'drill-secret', ...IN_DOCKER, ...IN_KUBERNETES],
+  ...['vault', 'bao', 'aws', 'sudo', 'drill-secret', ...IN_DOCKER, ...IN_KUBERNETES],
 ])

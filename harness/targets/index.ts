@@ -6,12 +6,12 @@ import { removeRun } from '../docker/sweep.ts'
 import { Secret } from '../lib/secret.ts'
 import { DockerCluster } from './docker/docker-cluster.ts'
 import { startCluster } from './docker/start.ts'
-import { KubernetesCluster } from './kubernetes/kubernetes-cluster.ts'
-import { type StartOptions, startKubernetesCluster } from './kubernetes/start.ts'
+import { LocalCluster } from './kubernetes/local/local-cluster.ts'
+import { type StartOptions, startKubernetesCluster } from './kubernetes/local/start.ts'
 
 export { COMPOSE_USAGE, writeCompose } from './docker/compose.ts'
-export { podSandboxOf } from './kubernetes/install-vault.ts'
-export { nodesOf } from './kubernetes/kubernetes.ts'
+export { nodesOf } from './kubernetes/kubernetes-cluster.ts'
+export { podSandboxOf } from './kubernetes/local/install-vault.ts'
 export { adaptValues, builtInValues, isAddress } from './kubernetes/values.ts'
 export { findingsInValues } from './kubernetes/values-findings.ts'
 
@@ -40,5 +40,5 @@ export function loadCluster(docker: Engine['docker'], json: string): Cluster {
   )
   return data.options.kubernetes === undefined
     ? new DockerCluster(docker, data)
-    : new KubernetesCluster(docker, data)
+    : new LocalCluster(docker, data)
 }

@@ -1,6 +1,7 @@
 import { dirname } from 'node:path/posix'
 import type Dockerode from 'dockerode'
-import { AWS_PORT, CREDENTIALS, REGION } from '../../aws/aws.ts'
+import { REGION } from '../../aws/aws.ts'
+import { instanceRoleOf } from '../../aws/instance-role.ts'
 import {
   Cluster,
   type ClusterData,
@@ -75,26 +76,7 @@ export const CLI = '/opt/cli'
 /** User name and password of the PostgreSQL administrator. */
 export const DATABASE_ADMIN = ['dba', 'drill'] as const
 
-/** AWS access, as an instance role would give it. */
-const ROLE = {
-  AWS_KMS_ENDPOINT: `http://aws:${AWS_PORT}`,
-  AWS_ACCESS_KEY_ID: CREDENTIALS.accessKeyId,
-  AWS_SECRET_ACCESS_KEY: CREDENTIALS.secretAccessKey,
-}
-
-const CLI_ROLE = {
-  AWS_ENDPOINT_URL: `http://aws:${AWS_PORT}`,
-  AWS_DEFAULT_REGION: FIRST_REGION.name,
-  ...ROLE,
-}
-
-/** `bin/aws` reads it. */
-const ROLE_FILE: File = {
-  path: '/opt/drill/role',
-  content: Object.entries(CLI_ROLE)
-    .map(([name, value]) => `export ${name}="\${${name}:-${value}}"\n`)
-    .join(''),
-}
+const ROLE = instanceRoleOf('aws')
 
 /**
  * The containers of a cluster in Docker, with its load balancer, LocalStack and operator's host.
@@ -413,7 +395,7 @@ export abstract class DockerStack extends Cluster {
       command: ['server', `-config=${this.paths.config}`],
       // Nodes trust the stack's CA, as they would trust a company's private CA.
       // A seal without `region` would ask the instance metadata.
-      env: { SSL_CERT_FILE: this.paths.ca, AWS_REGION: regionOf(node).name, ...ROLE },
+      env: { SSL_CERT_FILE: this.paths.ca, AWS_REGION: regionOf(node).name, ...ROLE.server },
       labels: labelsOf(this.data.run),
       network: { of: this.netns(node).name },
       user: this.names.user === 'root' ? 0 : SERVICE_UID,
@@ -497,7 +479,7 @@ export abstract class DockerStack extends Cluster {
       labels: labelsOf(this.data.run),
       network: { of: this.netns(netns).name },
       env: {
-        ...CLI_ROLE,
+        ...ROLE.cli,
         ...environmentOf(this.names),
         BUCKET: this.names.bucket,
         ...networkEnvironmentOf(this.names),
@@ -511,7 +493,7 @@ export abstract class DockerStack extends Cluster {
       },
       volumes,
       files: [
-        ROLE_FILE,
+        ROLE.file,
         // A node has it on a disk.
         ...(netns === 'operator' && this.#hasCaFile
           ? [{ path: this.paths.ca, content: authority.ca }]

@@ -1,68 +1,53 @@
-import { join } from 'node:path'
-import type Dockerode from 'dockerode'
-import type { Capabilities } from '../../cluster/cluster.ts'
-import { Cluster, type ClusterData, environmentOf, type Server } from '../../cluster/cluster.ts'
-import { PROGRAMS, provideProgram, REAL_PROGRAMS } from '../../cluster/programs.ts'
-import type { Shell } from '../../cluster/shell.ts'
-import { Container, createContainer, HOME, ignore, NO_DNS } from '../../docker/containers.ts'
-import { watchExternalChanges } from '../../docker/external-changes.ts'
-import { labelsOf } from '../../docker/sweep.ts'
-import type { Image, ImageRef } from '../../images/images.ts'
+import { Cluster, type ClusterData, type Server } from '../../cluster/cluster.ts'
 import type { Endpoint } from '../../lib/http.ts'
-import { Secret } from '../../lib/secret.ts'
-import { messageOf } from '../../lib/until.ts'
+import type { Secret } from '../../lib/secret.ts'
+import { messageOf, NotYet, until } from '../../lib/until.ts'
+import type { Product } from '../../record/plan.ts'
 import type { EventBody } from '../../record/record.ts'
-import { capabilitiesOf } from './capabilities.ts'
+import type { KubernetesApi } from './api.ts'
 import { explainOutage } from './explain-outage.ts'
-import { CHART, filesOf } from './install-vault.ts'
-import { Kubernetes, nodesOf } from './kubernetes.ts'
 import { actsOfOthers, type Pod, type PodEvent } from './others.ts'
 
-type KubernetesClusterData = ClusterData & {
-  readonly images: Readonly<Record<'server', Image>> &
-    Readonly<Record<'toolbox' | 'operator', ImageRef>>
-  readonly network: string
+export type KubernetesClusterData = ClusterData & {
+  readonly namespace: string
   /** Where this host reaches each node, and the Service of the clients as `balancer`. */
   readonly endpoints: Readonly<Record<string, Endpoint>>
-  /** The same Service for containers. */
-  readonly address: string
 }
 
-const NAMESPACE = '/api/v1/namespaces/vault'
-
-/** Wrappers of `kubectl` and `helm` for the operator's host. */
-const WRAPPERS = join(import.meta.dirname, 'operator')
+/** The pods of the StatefulSet. */
+export const nodesOf = (product: Product): readonly string[] =>
+  [0, 1, 2].map((i) => `${product}-${i}`)
 
 /**
- * Vault in Kubernetes. A node is a pod of the StatefulSet, and clients use the Service
- * `vault-active`. It is never used for a second scenario: a pod that has crashed several times
- * restarts with a growing back-off.
+ * Vault in a namespace of any Kubernetes, seen through the API server. A node is a pod of the
+ * StatefulSet, and clients use the Service `vault-active`. Pods and namespace may be missing at any
+ * time. What needs the machines is in `local/`.
  */
-export class KubernetesCluster extends Cluster {
-  readonly data: KubernetesClusterData
-  readonly kubernetes: Kubernetes
+export abstract class KubernetesCluster extends Cluster {
+  abstract override readonly data: KubernetesClusterData
+  abstract readonly kubernetes: KubernetesApi
   readonly nodes: readonly string[]
+  readonly namespace: string
   readonly secrets: Secret[]
-  readonly #docker: Dockerode
   /** As they were when the run began. */
   #podsBefore: readonly (Pod | undefined)[] = []
 
-  constructor(docker: Dockerode, data: KubernetesClusterData) {
+  constructor(data: KubernetesClusterData) {
     super()
-    this.#docker = docker
-    this.data = data
-    this.kubernetes = new Kubernetes(docker, data.run)
     this.nodes = nodesOf(data.product)
+    this.namespace = data.namespace
     this.secrets = [data.rootToken, data.clientsToken, ...data.keys]
   }
 
-  get can(): Partial<Capabilities> {
-    return capabilitiesOf(this)
-  }
+  /** Sends a signal to a node's server. The API server cannot do that. */
+  protected abstract signal(node: string, name: string): Promise<void>
+
+  /** The API path of objects in Vault's namespace, such as `pods/vault-0`. */
+  pathOf = (path: string): string => `/api/v1/namespaces/${this.namespace}/${path}`
 
   /** An object of Vault's namespace, such as `pods/vault-0`; `undefined` while there is none. */
   get<T>(path: string): Promise<T | undefined> {
-    return this.kubernetes.get<T>(`${NAMESPACE}/${path}`)
+    return this.kubernetes.get<T>(this.pathOf(path))
   }
 
   endpoint(name: string): Endpoint {
@@ -92,119 +77,61 @@ export class KubernetesCluster extends Cluster {
   }
 
   /** The kubelet restarts a server that has exited, on the same host and within seconds. */
-  server = (node: string): Server => {
-    return {
-      state: async () => {
-        const pod = await this.pod(node)
-        const { state, lastState } = pod?.status.containerStatuses?.[0] ?? {}
-        const worker = await this.kubernetes.host(pod?.spec.nodeName ?? '').state()
-        const isRunning = state?.running !== undefined && worker?.running === true
-        // A server that has exited restarts within seconds, unless it is in a crash loop.
-        const isLost = worker?.running === false || state?.waiting?.reason === 'CrashLoopBackOff'
-        if (!isRunning && !isLost) return undefined
-        const startedAt = state?.running?.startedAt ?? ''
-        const ended = worker?.running === false ? worker : lastState?.terminated
-        return { running: isRunning, paused: false, exitCode: ended?.exitCode ?? 0, startedAt }
-      },
-      kill: async (signal) => {
-        this.touched.add(node)
-        const id = await this.containerOf(node)
-        const worker = this.kubernetes.host(await this.workerOf(node))
-        await worker.script(`ctr -n k8s.io task kill --signal ${signal} ${id}`)
-      },
-      start: async () => {}, // Kubernetes does it
-      restart: async () => {
-        this.touched.add(node)
-        await this.kubernetes.kubectl(['delete', 'pod', node, '--namespace=vault'], '', 60_000)
-      },
-      logs: async (tail = -1) => {
-        const log = this.kubernetes.kubectl(['logs', node, '--namespace=vault', `--tail=${tail}`])
-        return (await log.catch(() => '')) || this.#lastWarningOf(node)
-      },
+  server = (node: string): Server => ({
+    state: () => this.#stateOf(node),
+    kill: async (signal) => {
+      this.touched.add(node)
+      await this.signal(node, signal)
+    },
+    start: async () => {}, // Kubernetes does it
+    restart: () => this.#deletePod(node),
+    logs: async (tail) => {
+      const log = await this.#logOf(node, tail === undefined ? '' : `tailLines=${tail}`)
+      return log || this.#lastWarningOf(node)
+    },
+  })
+
+  async #stateOf(node: string): ReturnType<Server['state']> {
+    const pod = await this.pod(node)
+    const machine = pod?.spec.nodeName
+    if (machine === undefined) return undefined
+    const { state, lastState } = pod?.status.containerStatuses?.[0] ?? {}
+    const isOff = (await this.can.power?.isOn(machine)) === false
+    const isRunning = state?.running !== undefined && !isOff
+    // A server that has exited restarts within seconds, unless it is in a crash loop.
+    const isLost = isOff || state?.waiting?.reason === 'CrashLoopBackOff'
+    if (!isRunning && !isLost) return undefined
+    const startedAt = state?.running?.startedAt ?? ''
+    const exitCode = isOff ? KILLED : (lastState?.terminated?.exitCode ?? 0)
+    return { running: isRunning, paused: false, exitCode, startedAt }
+  }
+
+  /** Returns when the pod is gone. The StatefulSet then creates another. */
+  async #deletePod(node: string): Promise<void> {
+    this.touched.add(node)
+    const old = await this.kubernetes.call<Pod>('DELETE', this.pathOf(`pods/${node}`))
+    if (old === undefined) return
+    const isGone = async () => {
+      const now = await this.pod(node)
+      if (now?.metadata.uid === old.metadata.uid) throw new NotYet('it is terminating')
     }
+    await until(`the pod ${node} is deleted`, isGone, { withinMs: 60_000, everyMs: 100 })
+  }
+
+  /** Empty where there is no such log: no pod, no container, or a machine that is off. */
+  async #logOf(node: string, query: string): Promise<string> {
+    const log = this.kubernetes.text(this.pathOf(`pods/${node}/log?${query}`))
+    return (await log.catch(() => undefined)) ?? ''
   }
 
   /** Why a pod does not start. It has no log then. */
   async #lastWarningOf(node: string): Promise<string> {
-    type Events = { readonly items: readonly { readonly message: string }[] }
-    const selector = `fieldSelector=type=Warning,involvedObject.name=${node}`
-    const events = await this.kubernetes.get<Events>(`${NAMESPACE}/events?${selector}`)
+    const events = await this.#events(`fieldSelector=type=Warning,involvedObject.name=${node}`)
     // "Error: ErrImagePull" says less than the warning before it.
-    return events?.items.findLast(({ message }) => !/^Error: \w+$/.test(message))?.message ?? ''
+    return events.findLast(({ message }) => !/^Error: \w+$/.test(message))?.message ?? ''
   }
 
-  async tools(node: string): Promise<Shell> {
-    const { run, images } = this.data
-    const container = new Container(this.#docker, `drill-${run}-${node}-tools`)
-    if (!(await container.state())?.running) {
-      await createContainer(this.#docker, {
-        name: container.name,
-        image: images.toolbox,
-        labels: labelsOf(run),
-        network: { name: this.data.network },
-        volumes: { [`drill-${run}-shared`]: '/shared' },
-      }).catch(ignore(409)) // created concurrently
-      await container.start()
-    }
-    // The volume may have been replaced since the last call.
-    type Claim = { readonly spec: { readonly volumeName: string } }
-    type Volume = { readonly spec: { readonly hostPath: { readonly path: string } } }
-    const claim = await this.kubernetes.get<Claim>(
-      `${NAMESPACE}/persistentvolumeclaims/data-${node}`,
-    )
-    const volume = await this.kubernetes.get<Volume>(
-      `/api/v1/persistentvolumes/${claim?.spec.volumeName}`,
-    )
-    const path = volume?.spec.hostPath.path ?? ''
-    const disk = path.replace('/tmp/hostpath_pv', '/shared/disks')
-    await container.script(
-      `mkdir -p $(dirname ${this.paths.data}) && ln -sfn ${disk} ${this.paths.data}`,
-    )
-    return container
-  }
-
-  async operator(): Promise<Container> {
-    const { run, images, network, address } = this.data
-    const { ca } = this.endpoint('balancer')
-    const container = new Container(this.#docker, `drill-${run}-operator`)
-    if ((await container.state())?.running) return container
-    await container.remove()
-    const { control } = this.kubernetes
-    const config = await control.read('/shared/super-admin.conf')
-    // A procedure can print it.
-    const [, key] = /client-key-data: (\S+)/.exec(String(config)) ?? []
-    if (key !== undefined) this.secrets.push(new Secret(key))
-    await createContainer(this.#docker, {
-      name: container.name,
-      image: images.operator,
-      labels: labelsOf(run),
-      network: { name: network },
-      dns: NO_DNS,
-      env: {
-        ...environmentOf(this.names),
-        VAULT_ADDR: address,
-        ...(ca && { VAULT_CACERT: this.paths.ca, CURL_CA_BUNDLE: this.paths.ca }),
-      },
-      volumes: PROGRAMS,
-      capabilities: ['NET_ADMIN'],
-      files: [
-        { path: `${HOME}/.kube/config`, content: config },
-        ...(ca === undefined ? [] : [{ path: this.paths.ca, content: ca }]),
-        ...filesOf(WRAPPERS, '/usr/bin').map((file) => ({ ...file, mode: 0o755 })),
-        ...(await Promise.all(
-          [CHART, '/opt/kubernetes/kubectl', '/opt/kubernetes/helm'].map(async (path) => {
-            return { path, content: await control.read(path), mode: 0o755 }
-          }),
-        )),
-      ],
-    })
-    const { path } = await provideProgram(this.#docker, run, images, container)
-    for (const name of ['vault', 'bao']) await container.link(`${REAL_PROGRAMS}/${name}`, path)
-    await container.start()
-    // A procedure must never reach anything outside the stack.
-    await container.script('ip route del default')
-    return container
-  }
+  #events = (query = '') => this.kubernetes.list<Event>(this.pathOf(`events?${query}`))
 
   override async reasonOfOutage(): Promise<string | undefined> {
     type Slices = {
@@ -223,7 +150,7 @@ export class KubernetesCluster extends Cluster {
       this.healths(),
       this.#pods(),
       this.kubernetes.get<Slices>(
-        `/apis/discovery.k8s.io/v1/namespaces/vault/endpointslices?${selector}`,
+        `/apis/discovery.k8s.io/v1/namespaces/${this.namespace}/endpointslices?${selector}`,
       ),
     ])
     return explainOutage({
@@ -238,45 +165,25 @@ export class KubernetesCluster extends Cluster {
     })
   }
 
-  async runningOn(node: string): Promise<{ readonly version: string; readonly image: string }> {
-    const { version } = await this.vault(node).call<{ version: string }>('GET', 'sys/seal-status')
-    return { version, image: this.data.images.server.id }
-  }
-
-  isUp = async (): Promise<boolean> => (await this.kubernetes.control.state())?.running === true
-
   async logs(): Promise<Readonly<Record<string, string>>> {
+    const orWhy = (log: Promise<string>) => log.catch((error) => `no log: ${messageOf(error)}\n`)
     const all = this.nodes.map(async (node) => {
-      const previous = ['logs', node, '--namespace=vault', '--previous']
-      const logs = await Promise.all([
-        this.kubernetes.kubectl(previous).catch(() => ''), // it has never restarted
-        this.server(node)
-          .logs()
-          .catch((error) => `no log: ${messageOf(error)}\n`),
-      ])
-      return [node, logs.join('')] as const
+      const logs = [this.#logOf(node, 'previous=true'), orWhy(this.server(node).logs())]
+      return [node, (await Promise.all(logs)).join('')] as const
     })
-    const columns = 'T:.metadata.creationTimestamp,N:.involvedObject.name,M:.message'
-    const kubernetes = this.kubernetes.kubectl([
-      ...['get', 'events', '--namespace=vault', '--no-headers'],
-      ...['--sort-by=.metadata.creationTimestamp', `--output=custom-columns=${columns}`],
-    ])
-    const service = String(await this.kubernetes.control.read('/run/log/service.log'))
-    return { ...Object.fromEntries(await Promise.all(all)), kubernetes: await kubernetes, service }
+    const kubernetes = orWhy(this.#events().then((events) => events.map(lineOf).sort().join('')))
+    return { ...Object.fromEntries(await Promise.all(all)), kubernetes: await kubernetes }
   }
 
-  /** Docker reports changes to the hosts. Changes to pods are detected at the end. */
-  async watch(onAct: (text: string) => void): Promise<() => void> {
+  /** Changes to pods are detected at the end, by {@link findLeftovers}. */
+  async watch(_onAct: (text: string) => void): Promise<() => void> {
     this.#podsBefore = await this.#pods()
-    return watchExternalChanges(this.#docker, this.data.run, onAct)
+    return () => {}
   }
 
   /** A server killed externally, or for lack of memory, says nothing about Vault. */
   override async findLeftovers(): Promise<readonly EventBody[]> {
-    const [pods, { items = [] } = {}] = await Promise.all([
-      this.#pods(),
-      this.kubernetes.get<{ readonly items: readonly PodEvent[] }>(`${NAMESPACE}/events`),
-    ])
+    const [pods, items] = await Promise.all([this.#pods(), this.#events()])
     const killed = this.nodes.filter((_, i) =>
       pods[i]?.status.containerStatuses?.some(
         ({ lastState }) => lastState?.terminated?.reason === 'OOMKilled',
@@ -295,3 +202,14 @@ export class KubernetesCluster extends Cluster {
     return [...doubts, ...(await super.findLeftovers())]
   }
 }
+
+/** The exit status after SIGKILL. */
+const KILLED = 137
+
+type Event = PodEvent & {
+  readonly metadata: { readonly creationTimestamp: string }
+  readonly message: string
+}
+
+const lineOf = ({ metadata, involvedObject, message }: Event): string =>
+  `${metadata.creationTimestamp} ${involvedObject.name} ${message}\n`

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { parse, parseDocument, stringify } from 'yaml'
 import { explainNoJoin } from '../../vault/user-config.ts'
-import { configOf } from './install-vault.ts'
+import { configOf } from './local/install-vault.ts'
 import { adaptValues, builtInValues, KEPT } from './values.ts'
 
 const PRODUCTION = `

@@ -1,15 +1,6 @@
-import type { Capabilities } from '../../cluster/cluster.ts'
-import type { Kubernetes } from './kubernetes.ts'
-import type { Pod } from './others.ts'
-
-/** Vault's pods, and the Kubernetes that runs them. */
-type Installation = {
-  readonly kubernetes: Kubernetes
-  get<T>(path: string): Promise<T | undefined>
-  pod(node: string): Promise<Pod | undefined>
-  workerOf(node: string): Promise<string>
-  containerOf(node: string): Promise<string>
-}
+import type { Capabilities } from '../../../cluster/cluster.ts'
+import type { Installation } from './installation.ts'
+import { NAMESPACE } from './kubernetes.ts'
 
 type Offered = Pick<Capabilities, 'power' | 'pods' | 'drain'>
 
@@ -34,7 +25,7 @@ const podsOf = (cluster: Installation): Offered['pods'] => ({
     return (await cluster.get<Named>(path))?.metadata.uid ?? ''
   },
   async delete(nodes, { withDisks }) {
-    const remove = ['delete', '--namespace=vault', '--wait=false']
+    const remove = ['delete', `--namespace=${NAMESPACE}`, '--wait=false']
     const disks = nodes.map((node) => `data-${node}`)
     if (withDisks) await cluster.kubernetes.kubectl([...remove, 'pvc', ...disks])
     await cluster.kubernetes.kubectl([...remove, 'pod', ...nodes, '--force', '--grace-period=0'])

@@ -1,6 +1,7 @@
 #!/bin/bash
 # The control plane of Kubernetes as ordinary processes: etcd, API server, controller manager, scheduler,
 # name server. It runs no pods. $own is its address, $workers are those of the worker hosts.
+# Each of $pod_ports leads to one of Vault's pods in $namespace, from the address $observer.
 # shellcheck disable=SC2154,SC2086 # These variables come from the environment, and are single words or lists.
 set -eu
 # shellcheck source=common.sh
@@ -31,7 +32,7 @@ Y
   fi
 done
 cp $pki/ca.crt "$KUBECONFIG" /shared/
-kubectl config set-context --current --namespace=vault --kubeconfig=/shared/super-admin.conf > /dev/null
+kubectl config set-context --current --namespace=$namespace --kubeconfig=/shared/super-admin.conf > /dev/null
 touch /shared/certified
 
 run etcd --data-dir /var/lib/etcd --unsafe-no-fsync --listen-client-urls http://127.0.0.1:2379 \
@@ -82,6 +83,31 @@ while sleep 1; do
     --output='custom-columns=N:.endpoints[*].targetRef.name,R:.endpoints[*].conditions.ready' |
     while read -r nodes ready; do echo "$(date -u +%FT%TZ) it leads to $nodes, ready: $ready"; done || true
 done > /run/log/service.log 2> /dev/null &
+
+# Leads one port to each pod. A Service would go with its namespace. The source is an address of its
+# own, so that a fault can cut off the clients and not the harness. Without a pod, the port is closed.
+reach_pods() {
+  local ports port event index ip
+  read -ra ports <<< "$pod_ports"
+  ip address add "$observer/32" dev eth0
+  iptables -t nat -N PODS
+  iptables -t nat -A PREROUTING -d "$own" -j PODS
+  for port in "${ports[@]}"; do
+    iptables -t nat -A PODS
+    iptables -t nat -A POSTROUTING -p tcp -m conntrack --ctstate DNAT --ctorigdstport $port -j SNAT --to-source "$observer"
+  done
+  while true; do
+    kubectl get pods --namespace=$namespace --watch --output-watch-events \
+      --selector='component=server, apps.kubernetes.io/pod-index in (0, 1, 2)' \
+      --output='jsonpath={.type} {.object.metadata.labels.apps\.kubernetes\.io/pod-index} {.object.status.podIP}{"\n"}' |
+      while read -r event index ip; do
+        [ $event != DELETED ] || ip=
+        iptables -t nat -R PODS $((index + 1)) ${ip:+-p tcp --dport ${ports[index]} -j DNAT --to-destination $ip:8200}
+      done || true
+    sleep 0.2
+  done
+}
+run reach_pods
 
 # External clients reach Services here, so they survive the loss of any worker. The routes lead to pods.
 number=0

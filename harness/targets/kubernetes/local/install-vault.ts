@@ -1,18 +1,19 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { join, relative } from 'node:path'
 import { parseDocument } from 'yaml'
-import { AWS_PORT, CREDENTIALS, REGION } from '../../aws/aws.ts'
-import { namesOf } from '../../cluster/cluster.ts'
-import type { File } from '../../docker/containers.ts'
-import { createAuthority, issueCertificate } from '../../lib/certificates.ts'
-import type { ClusterOptions, Product } from '../../record/plan.ts'
-import { DEFAULT_PATHS } from '../../record/plan.ts'
-import { adaptConfig, type Sandbox } from '../../vault/adapt-config.ts'
-import { auditStanzas, FORWARD_READS, pluginOf, pluginStanza } from '../../vault/config.ts'
-import { products } from '../../vault/products.ts'
-import { listenersOf } from '../../vault/user-config.ts'
-import { type Kubernetes, NODE_PORTS, nodesOf } from './kubernetes.ts'
-import { isAddress } from './values.ts'
+import { AWS_PORT, CREDENTIALS, REGION } from '../../../aws/aws.ts'
+import { namesOf } from '../../../cluster/cluster.ts'
+import type { File } from '../../../docker/containers.ts'
+import { createAuthority, issueCertificate } from '../../../lib/certificates.ts'
+import type { ClusterOptions, Product } from '../../../record/plan.ts'
+import { DEFAULT_PATHS } from '../../../record/plan.ts'
+import { adaptConfig, type Sandbox } from '../../../vault/adapt-config.ts'
+import { auditStanzas, FORWARD_READS, pluginOf, pluginStanza } from '../../../vault/config.ts'
+import { products } from '../../../vault/products.ts'
+import { listenersOf } from '../../../vault/user-config.ts'
+import { nodesOf } from '../kubernetes-cluster.ts'
+import { isAddress } from '../values.ts'
+import { type Kubernetes, NAMESPACE, NODE_PORTS } from './kubernetes.ts'
 
 /** Audit to stdout: the chart's defaults have no audit volume. */
 export const AUDIT = { file: 'stdout' }
@@ -76,12 +77,10 @@ export async function installVault(
   const get = isAddress(chart) ? `pull ${product} --repo='${chart}'` : 'package /opt/chart'
   const packed = await control.script(
     `helm ${get} --destination=/opt/packed > /run/log/helm.log && ls /opt/packed &&
-     cp /opt/packed/* ${CHART} && helm install ${product} ${CHART} --namespace=vault \\
+     cp /opt/packed/* ${CHART} && helm install ${product} ${CHART} --namespace=${NAMESPACE} \\
        --create-namespace --values=/opt/values.yaml >> /run/log/helm.log`,
     60_000,
   )
-  // External clients use the same Service as internal ones. Each pod gets one more, for probes.
-  await kubernetes.kubectl(['apply', '--filename=-'], nodeServices(product))
   return {
     chart: chart && packed.trim().replace('.tgz', ''),
     ca: certificates.find(({ path }) => path === DEFAULT_PATHS.ca)?.content,
@@ -89,7 +88,7 @@ export async function installVault(
 }
 
 /** The built-in chart, for when the official one is not available. */
-const BUILT_IN_CHART = join(import.meta.dirname, 'chart')
+const BUILT_IN_CHART = join(import.meta.dirname, '../chart')
 
 /** One certificate for all nodes, under the names that clients and other nodes use. */
 async function certificatesFor(product: Product, host: string) {
@@ -103,21 +102,6 @@ async function certificatesFor(product: Product, host: string) {
     { path: DEFAULT_PATHS.cert, content: cert },
     { path: DEFAULT_PATHS.key, content: key.reveal() },
   ]
-}
-
-function nodeServices(product: Product): string {
-  const items = nodesOf(product).map((name, i) => ({
-    apiVersion: 'v1',
-    kind: 'Service',
-    metadata: { name: `drill-${name}`, namespace: 'vault' },
-    spec: {
-      type: 'NodePort',
-      publishNotReadyAddresses: true,
-      selector: { 'statefulset.kubernetes.io/pod-name': name },
-      ports: [{ port: 8200, nodePort: NODE_PORTS.nodes[i] }],
-    },
-  }))
-  return JSON.stringify({ apiVersion: 'v1', kind: 'List', items })
 }
 
 /** The files of a folder, with their paths below `target`. */

@@ -1,15 +1,15 @@
-import { clusterServes, firstLeader, nodeIs } from '../../cluster/form-cluster.ts'
-import { prepareVault } from '../../cluster/prepare-vault.ts'
-import { kmsPluginOf, provideProgram } from '../../cluster/programs.ts'
-import type { Engine } from '../../docker/engine.ts'
-import type { Image } from '../../images/images.ts'
-import { allOrNone } from '../../lib/all-or-none.ts'
-import { Secret } from '../../lib/secret.ts'
-import { until } from '../../lib/until.ts'
-import { createNetwork, type StartOptions as DockerOptions, startAws } from '../docker/start.ts'
+import { clusterServes, firstLeader, nodeIs } from '../../../cluster/form-cluster.ts'
+import { prepareVault } from '../../../cluster/prepare-vault.ts'
+import { kmsPluginOf, provideProgram } from '../../../cluster/programs.ts'
+import type { Engine } from '../../../docker/engine.ts'
+import type { Image } from '../../../images/images.ts'
+import { allOrNone } from '../../../lib/all-or-none.ts'
+import { Secret } from '../../../lib/secret.ts'
+import { until } from '../../../lib/until.ts'
+import { createNetwork, type StartOptions as DockerOptions, startAws } from '../../docker/start.ts'
 import { AUDIT, installVault } from './install-vault.ts'
-import { NODE_PORTS, startKubernetes } from './kubernetes.ts'
-import { KubernetesCluster } from './kubernetes-cluster.ts'
+import { addressesIn, NAMESPACE, NODE_PORTS, startKubernetes } from './kubernetes.ts'
+import { LocalCluster } from './local-cluster.ts'
 
 export type StartOptions = Omit<DockerOptions, 'images'> & {
   readonly images: DockerOptions['images'] & {
@@ -25,15 +25,17 @@ export type StartOptions = Omit<DockerOptions, 'images'> & {
 export async function startKubernetesCluster(
   engine: Engine,
   options: StartOptions,
-): Promise<KubernetesCluster> {
+): Promise<LocalCluster> {
   const { docker } = engine
   const { run, product, version, images, signal } = options
   const { kubernetes: image } = images
   if (image === undefined) throw new Error('there is no image of kubernetes')
   const network = await createNetwork(docker, run)
+  const addresses = addressesIn(network.address)
   const [{ awsUrl }, kubernetes] = await allOrNone(signal, [
     (stop) => startAws({ ...options, signal: stop }, network.own),
-    (stop) => startKubernetes(engine, { run, network, image, signal: stop }),
+    (stop) =>
+      startKubernetes(engine, { run, network: network.name, addresses, image, signal: stop }),
   ])
   const viewer = kubernetes.host('worker-1')
   const { path } = await provideProgram(docker, run, images, viewer)
@@ -54,6 +56,8 @@ export async function startKubernetesCluster(
     chart,
     images,
     network: network.name,
+    addresses,
+    namespace: NAMESPACE,
     awsUrl,
     endpoints: await kubernetes.endpoints(product, ca),
     address: `${ca === undefined ? 'http' : 'https'}://${kubernetes.control.name}:${NODE_PORTS.balancer}`,
@@ -61,14 +65,14 @@ export async function startKubernetesCluster(
     keys: [],
     clientsToken: new Secret(''),
   }
-  const uninitialized = new KubernetesCluster(docker, data)
+  const uninitialized = new LocalCluster(docker, data)
   const [first = ''] = uninitialized.nodes
   const initialized = await firstLeader(uninitialized, first, signal)
   const root = uninitialized.vault(first).withToken(initialized.rootToken)
   const { policies } = options.cluster
   const clientsToken = await prepareVault(root, { product, policies, audit: AUDIT }, signal)
   uninitialized.close()
-  const cluster = new KubernetesCluster(docker, { ...data, ...initialized, clientsToken })
+  const cluster = new LocalCluster(docker, { ...data, ...initialized, clientsToken })
   const joining = cluster.nodes.slice(1).map(async (node) => {
     if (options.cluster.config !== undefined) await joinByHand(cluster, node, signal)
     await nodeIs(cluster, node, 'standby', signal)
@@ -83,7 +87,7 @@ export async function startKubernetesCluster(
  * wrong; a later fault shows that. For a node that has joined already, the request does nothing.
  */
 async function joinByHand(
-  cluster: KubernetesCluster,
+  cluster: LocalCluster,
   node: string,
   signal: AbortSignal | undefined,
 ): Promise<void> {

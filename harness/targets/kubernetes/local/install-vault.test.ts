@@ -1,8 +1,8 @@
 import { relative } from 'node:path'
 import { expect, test } from 'vitest'
-import type { Engine } from '../../docker/engine.ts'
-import type { ClusterOptions } from '../../record/plan.ts'
-import { resolveClusterImages } from '../../run/clusters.ts'
+import type { Engine } from '../../../docker/engine.ts'
+import type { ClusterOptions } from '../../../record/plan.ts'
+import { resolveClusterImages } from '../../../run/clusters.ts'
 import { configOf, filesOf } from './install-vault.ts'
 
 test.each(['', './', '/'])('a chart in a folder that is given with "%s" comes as it is', (more) => {

@@ -1,0 +1,90 @@
+import type Dockerode from 'dockerode'
+import type { Capabilities } from '../../../cluster/cluster.ts'
+import type { Shell } from '../../../cluster/shell.ts'
+import { Container, createContainer, ignore } from '../../../docker/containers.ts'
+import { watchExternalChanges } from '../../../docker/external-changes.ts'
+import { labelsOf } from '../../../docker/sweep.ts'
+import { KubernetesCluster } from '../kubernetes-cluster.ts'
+import { capabilitiesOf } from './capabilities.ts'
+import type { LocalClusterData } from './installation.ts'
+import { Kubernetes } from './kubernetes.ts'
+import { createOperatorHost } from './operator-host.ts'
+
+/** Vault in the disposable Kubernetes. It adds what needs the machines. */
+export class LocalCluster extends KubernetesCluster {
+  readonly data: LocalClusterData
+  readonly kubernetes: Kubernetes
+  readonly docker: Dockerode
+
+  constructor(docker: Dockerode, data: LocalClusterData) {
+    super(data)
+    this.docker = docker
+    this.data = data
+    this.kubernetes = new Kubernetes(docker, data.run)
+  }
+
+  get can(): Partial<Capabilities> {
+    return capabilitiesOf(this)
+  }
+
+  protected async signal(node: string, name: string): Promise<void> {
+    const id = await this.containerOf(node)
+    const worker = this.kubernetes.host(await this.workerOf(node))
+    await worker.script(`ctr -n k8s.io task kill --signal ${name} ${id}`)
+  }
+
+  async tools(node: string): Promise<Shell> {
+    const { run, images } = this.data
+    const container = new Container(this.docker, `drill-${run}-${node}-tools`)
+    if (!(await container.state())?.running) {
+      await createContainer(this.docker, {
+        name: container.name,
+        image: images.toolbox,
+        labels: labelsOf(run),
+        network: { name: this.data.network },
+        volumes: { [`drill-${run}-shared`]: '/shared' },
+      }).catch(ignore(409)) // created concurrently
+      await container.start()
+    }
+    // The volume may have been replaced since the last call.
+    const { data } = this.paths
+    const disk = (await this.diskOf(node)) ?? '$(mktemp -d)'
+    await container.script(`mkdir -p $(dirname ${data}) && ln -sfn ${disk} ${data}`)
+    return container
+  }
+
+  /** The folder of a node's volume on each host; `undefined` while it has none. */
+  async diskOf(node: string): Promise<string | undefined> {
+    type Claim = { readonly spec: { readonly volumeName?: string } }
+    type Volume = { readonly spec: { readonly hostPath: { readonly path: string } } }
+    const name = (await this.get<Claim>(`persistentvolumeclaims/data-${node}`))?.spec.volumeName
+    if (name === undefined) return undefined
+    const volume = await this.kubernetes.get<Volume>(`/api/v1/persistentvolumes/${name}`)
+    return volume?.spec.hostPath.path.replace('/tmp/hostpath_pv', '/shared/disks')
+  }
+
+  async operator(): Promise<Container> {
+    const container = this.kubernetes.host('operator')
+    if ((await container.state())?.running) return container
+    await container.remove()
+    return createOperatorHost(this)
+  }
+
+  async runningOn(node: string): Promise<{ readonly version: string; readonly image: string }> {
+    const { version } = await this.vault(node).call<{ version: string }>('GET', 'sys/seal-status')
+    return { version, image: this.data.images.server.id }
+  }
+
+  isUp = async (): Promise<boolean> => (await this.kubernetes.control.state())?.running === true
+
+  override async logs(): Promise<Readonly<Record<string, string>>> {
+    const service = this.kubernetes.control.read('/run/log/service.log').catch(() => '')
+    return { ...(await super.logs()), service: String(await service) }
+  }
+
+  /** Docker reports changes to the hosts. */
+  override async watch(onAct: (text: string) => void): Promise<() => void> {
+    await super.watch(onAct)
+    return watchExternalChanges(this.docker, this.data.run, onAct)
+  }
+}

@@ -1,0 +1,94 @@
+import { join } from 'node:path'
+import { instanceRoleOf } from '../../../aws/instance-role.ts'
+import { environmentOf } from '../../../cluster/cluster.ts'
+import { kmsPluginOf, PROGRAMS, provideProgram, REAL_PROGRAMS } from '../../../cluster/programs.ts'
+import {
+  type Container,
+  createContainer,
+  type File,
+  HOME,
+  NO_DNS,
+} from '../../../docker/containers.ts'
+import { labelsOf } from '../../../docker/sweep.ts'
+import { Secret } from '../../../lib/secret.ts'
+import { CHART, filesOf } from './install-vault.ts'
+import type { Installation } from './installation.ts'
+
+/** Wrappers of `kubectl` and `helm`. */
+const WRAPPERS = join(import.meta.dirname, 'operator')
+
+/** The team's Helm values. */
+const VALUES = `${HOME}/vault-values.yaml`
+
+/** The names under which teams know the official charts. */
+const CHART_NAMES = { vault: 'hashicorp/vault', openbao: 'openbao/openbao' }
+
+/** Starts the operator's host, with the Vault CLI, the AWS CLI, `kubectl` and `helm`. */
+export async function createOperatorHost(cluster: Installation): Promise<Container> {
+  const { docker, kubernetes } = cluster
+  const { run, images, network, addresses } = cluster.data
+  const role = instanceRoleOf(kubernetes.host('aws').name)
+  const container = await createContainer(docker, {
+    name: kubernetes.host('operator').name,
+    image: images.operator,
+    labels: labelsOf(run),
+    network: { name: network, ip: addresses.operator },
+    dns: NO_DNS,
+    env: { ...role.cli, ...settingsOf(cluster) },
+    volumes: PROGRAMS,
+    capabilities: ['NET_ADMIN'],
+    files: [role.file, await kubeconfigOf(cluster), ...(await filesFor(cluster))],
+  })
+  const { path } = await provideProgram(docker, run, images, container)
+  for (const name of ['vault', 'bao']) await container.link(`${REAL_PROGRAMS}/${name}`, path)
+  await container.start()
+  // A procedure must never reach anything outside the stack.
+  await container.script('ip route del default')
+  return container
+}
+
+/** The site settings that runbook/lib.sh reads. */
+function settingsOf(cluster: Installation): Readonly<Record<string, string>> {
+  const { names, paths, product, data } = cluster
+  const hasTls = cluster.endpoint('balancer').ca !== undefined
+  return {
+    ...environmentOf(names),
+    BUCKET: names.bucket,
+    VAULT_PLATFORM: 'kubernetes',
+    VAULT_NAMESPACE_K8S: cluster.namespace,
+    VAULT_RELEASE: product,
+    VAULT_CHART: CHART_NAMES[product],
+    VAULT_VALUES: VALUES,
+    VAULT_NODES: cluster.nodes.join(' '),
+    VAULT_NODE_SCHEME: hasTls ? 'https' : 'http',
+    VAULT_PUBLIC_ADDR: data.address,
+    VAULT_ADDR: data.address,
+    ...(hasTls && { VAULT_CACERT: paths.ca, CURL_CA_BUNDLE: paths.ca }),
+  }
+}
+
+/** The administrator's kubeconfig. A rebuilt Kubernetes has another one. */
+async function kubeconfigOf(cluster: Installation): Promise<File> {
+  const content = await cluster.kubernetes.control.read('/shared/super-admin.conf')
+  // A procedure can print it.
+  const [, key] = /client-key-data: (\S+)/.exec(String(content)) ?? []
+  if (key !== undefined) cluster.secrets.push(new Secret(key))
+  return { path: `${HOME}/.kube/config`, content, mode: 0o600 }
+}
+
+async function filesFor(cluster: Installation): Promise<readonly File[]> {
+  const { product, version, options } = cluster.data
+  const { ca } = cluster.endpoint('balancer')
+  // Snapshots are test-restored on this host, so it needs the KMS plugin too.
+  const plugin = await kmsPluginOf(product, version)
+  const copies = [CHART, '/opt/kubernetes/kubectl', '/opt/kubernetes/helm'].map(async (path) => {
+    return { path, content: await cluster.kubernetes.control.read(path), mode: 0o755 }
+  })
+  return [
+    { path: VALUES, content: options.kubernetes?.values ?? '' },
+    ...(ca === undefined ? [] : [{ path: cluster.paths.ca, content: ca }]),
+    ...(plugin === undefined ? [] : [plugin]),
+    ...filesOf(WRAPPERS, '/usr/bin').map((file) => ({ ...file, mode: 0o755 })),
+    ...(await Promise.all(copies)),
+  ]
+}
