@@ -2,6 +2,7 @@
 # Writes a secret every 5 s, as a client does, and reports each acknowledged write.
 # Run it with systemd on a host that is not a node. The policy of its token:
 #   path "secret/data/canary" { capabilities = ["create", "update"] }
+# shellcheck disable=SC2154 # lib/database.sh sets $orphaned.
 # shellcheck source=lib.sh
 . ~/runbook/lib.sh
 VAULT_TOKEN=$(cat /etc/vault.d/canary-token) || exit

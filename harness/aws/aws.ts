@@ -13,7 +13,7 @@ export const REPLICA_REGION = 'us-west-2'
 /** LocalStack uses a 12-digit access key as the account ID, and ignores the secret. */
 export const CREDENTIALS = { accessKeyId: '123456789012', secretAccessKey: 'test' }
 
-/** The secret in Secrets Manager with the key shares. runbook/lib.sh has the same name. */
+/** The secret in Secrets Manager with the key shares. runbook/lib/keys.sh has the same name. */
 export const KEY_SHARES_SECRET = 'vault-recovery-keys'
 
 /** The bucket in the second region to which backups are replicated. S3 allows 63 characters. */

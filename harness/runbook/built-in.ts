@@ -1,4 +1,4 @@
-import { readdirSync } from 'node:fs'
+import { globSync, readdirSync } from 'node:fs'
 import { basename, join } from 'node:path'
 
 /** The folder of the built-in runbook. */
@@ -9,3 +9,7 @@ export const procedureNames = (): readonly string[] =>
   readdirSync(RUNBOOK)
     .filter((file) => /^[a-z-]+\.md$/.test(file))
     .map((file) => basename(file, '.md'))
+
+/** `lib.sh` and the files that it sources on any platform, relative to {@link RUNBOOK}. */
+export const libraryFiles = (): readonly string[] =>
+  globSync(['lib.sh', 'lib/*.sh'], { cwd: RUNBOOK })

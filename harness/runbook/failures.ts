@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { forEachChild, parse, type SyntaxNode } from 'unbash'
 import { innermost, readBash, type ShellCommand } from './bash.ts'
-import { RUNBOOK } from './built-in.ts'
+import { libraryFiles, RUNBOOK } from './built-in.ts'
 
 /** Exit statuses that are harmless, by the first words of a command: `{ 'vault status': [2] }`. */
 export type MayFail = Readonly<Record<string, readonly number[]>>
@@ -38,7 +38,7 @@ const SIGPIPE = 128 + 13
 /**
  * The failures that the text does not handle. `||`, `if`, `while`, `until` and `!` handle those of all
  * commands inside them, also in a function. A background job fails only at `wait`. An unchanged
- * function of the built-in `lib.sh` handles its own failures, and returns a status.
+ * function of the built-in library handles its own failures, and returns a status.
  * @param sources all texts that the shell has read
  */
 export function unhandledFailures(
@@ -137,7 +137,7 @@ type Place = {
   readonly pipeline: readonly { command: string; isSimple: boolean }[] | undefined
   /** Bash starts another simple command of the pipeline after this one. */
   readonly isPipelineOpen: boolean
-  /** It is in a function that has the same text in the built-in `lib.sh`. A user may edit a copy. */
+  /** It is in a function that has the same text in the built-in library. A user may edit a copy. */
   readonly isBuiltIn: boolean
 }
 
@@ -178,7 +178,9 @@ function placesIn(source: string): readonly Place[] {
   if (known !== undefined) return known
   const places: Place[] = []
   const lineAt = (at: number) => source.slice(0, at).split('\n').length
-  const library = readFileSync(join(RUNBOOK, 'lib.sh'), 'utf8')
+  const library = libraryFiles()
+    .map((name) => readFileSync(join(RUNBOOK, name), 'utf8'))
+    .join('\n')
   const builtIn: SyntaxNode[] = []
   const visit = (node: SyntaxNode, context: Context, parent?: SyntaxNode, outer?: Place): void => {
     if (node.type === 'Function' && library.includes(`\n${source.slice(node.pos, node.end)}`)) {

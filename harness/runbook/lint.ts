@@ -1,7 +1,7 @@
-import { existsSync, readFileSync } from 'node:fs'
-import { basename, dirname, join } from 'node:path'
+import { basename } from 'node:path'
 import { readBash, type Script, type ShellCommand } from './bash.ts'
 import { isCheckable } from './expected.ts'
+import { findMissingPrograms, openingOf } from './library.ts'
 import type { GoOn, Procedure, Step } from './procedure.ts'
 import { missingOn } from './programs.ts'
 
@@ -12,14 +12,13 @@ import { missingOn } from './programs.ts'
 export function lintProcedure(procedure: Procedure, on?: 'kubernetes'): readonly string[] {
   const file = basename(procedure.path)
   if (procedure.steps.length === 0) return [`${file}: it has no numbered step below "## Procedure"`]
-  const shared = readBash(procedure.before.join('\n') + sourcedFiles(procedure))
+  const platform = on ?? 'systemd'
+  const shared = readBash(openingOf(procedure, platform))
   const scripts = procedure.steps.map(({ blocks }) => readBash(blocks.join('\n')))
-  const missing = [shared, ...scripts]
-    .flatMap(({ commands }) => commands)
-    .find(({ name }) => missingOn(on).includes(name))
+  const [missing] = findMissingPrograms(procedure, platform, missingOn(on))
   if (missing !== undefined) {
     const target = on === undefined ? 'Docker' : 'Kubernetes'
-    return [`${file} needs "${missing.name}", which the sandbox does not have in ${target}`]
+    return [`${file} needs "${missing}", which the sandbox does not have in ${target}`]
   }
   const problems = procedure.before.flatMap((block) =>
     lintBlock(block).map((problem) => `${file}, "Before you start": ${problem}`),
@@ -103,15 +102,6 @@ function lintVariables(
     })
   })
   return [...new Set(problems)]
-}
-
-/** Files that the procedure reads with `. ~/runbook/lib.sh` are in its folder. */
-function sourcedFiles({ before, path }: Procedure): string {
-  const names = [...before.join('\n').matchAll(/^\. ~\/runbook\/(\S+)/gm)].map(
-    ([, name = '']) => name,
-  )
-  const files = names.map((name) => join(dirname(path), name)).filter((file) => existsSync(file))
-  return files.map((file) => `\n${readFileSync(file, 'utf8')}`).join('')
 }
 
 export const ENVIRONMENT = [

@@ -14,8 +14,11 @@ _drill_debug() {
   ((depth > _drill_depth)) || _drill_check seen "$depth" "$seen"
   # A sourced file, such as a step, has ended.
   [[ $depth -ge $_drill_depth || $_drill_within != source ]] || _drill_check seen "$_drill_depth" "$seen"
-  # A sourced file has begun. The harness has only the steps.
-  if [[ $depth -gt $_drill_depth && ${FUNCNAME[1]-} == source && $source != "$_drill_folder"/* && -f $source ]]; then
+  # The harness has only the steps, so it gets each other file when its first command runs. That may be in
+  # a function: a definition runs no trap. A file that is sourced again may have changed.
+  [[ $BASH_COMMAND != @(.|source)' '* ]] || _drill_sent=
+  if [[ $_drill_sent != *"<$source>"* && $source != "$_drill_folder"/* && -f $source ]]; then
+    _drill_sent+="<$source>"
     _drill_ask source "$source" "$(< "$source")"
   fi
   _drill_frames=("${_drill_frames[@]:0:depth}")
@@ -73,7 +76,7 @@ _drill_ask() {
 }
 
 _drill_start() {
-  _drill_frames=() _drill_depth=0 _drill_within='' _drill_seen='' _drill_count=0 _drill_id='' _drill_pid=$BASHPID
+  _drill_frames=() _drill_depth=0 _drill_within='' _drill_seen='' _drill_count=0 _drill_id='' _drill_sent='' _drill_pid=$BASHPID
   _drill_callers=${DRILL_CALLS-} _drill_inline=$_drill_folder/inline.$$
   export BASH_ENV=$_drill_folder/strict.sh
   shopt -s expand_aliases # as in an interactive shell

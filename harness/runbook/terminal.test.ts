@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, onTestFinished, test } from 'vitest'
 import { maskSecrets, Secret } from '../lib/secret.ts'
 import { quoted } from './bash.ts'
-import { RUNBOOK } from './built-in.ts'
+import { libraryFiles, RUNBOOK } from './built-in.ts'
 import { findDeclared, type MayFail } from './failures.ts'
 import { findProcedure } from './find-procedure.ts'
 import { runBlock } from './run-block.ts'
@@ -215,13 +215,15 @@ test.each([
 async function runWithLibrary(block: string, from = '', to = '') {
   const home = mkdtempSync(join(tmpdir(), 'drill-library-'))
   onTestFinished(() => rmSync(home, { recursive: true }))
-  const library = readFileSync(join(RUNBOOK, 'lib.sh'), 'utf8')
-  expect(library).toContain(from)
-  mkdirSync(join(home, 'runbook'))
-  writeFileSync(
-    join(home, 'runbook/lib.sh'),
-    library.replace('=/var/vault/backups', '=~/copies').replace(from, () => to),
+  const files = libraryFiles().map(
+    (name) => [name, readFileSync(join(RUNBOOK, name), 'utf8')] as const,
   )
+  expect(files.join()).toContain(from)
+  mkdirSync(join(home, 'runbook/lib'), { recursive: true })
+  for (const [name, text] of files) {
+    const edited = text.replace('=/var/vault/backups', '=~/copies').replace(from, () => to)
+    writeFileSync(join(home, 'runbook', name), edited)
+  }
   const programs = {
     curl: "case $* in *http_code*) printf '000 0' ;; esac; exit 7",
     aws: 'exit 9',

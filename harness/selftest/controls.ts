@@ -46,7 +46,7 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
   },
   'two-key-shares': {
     scenario: 'manual-unseal',
-    edits: [['runbook/lib.sh', '.shares[:.threshold // 3][]', '.shares[:2][]']],
+    edits: [['runbook/lib/keys.sh', '.shares[:.threshold // 3][]', '.shares[:2][]']],
     failsWith: [{ procedure: 'unseal-nodes', step: 3 }],
   },
   'slow-restore-of-daily-backup': {
@@ -77,7 +77,7 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
       [
         'runbook/start-nodes.md',
         '   for node in $nodes; do\n',
-        '   for node in $nodes; do on $node sudo systemctl stop $unit; done; sleep 5\n   for node in $nodes; do\n',
+        '   stop_server $nodes; sleep 5\n   for node in $nodes; do\n',
       ],
     ],
     failsWith: [{ objective: 'no-outage', reason: 'outage' }],
@@ -99,7 +99,7 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
   },
   'hanging-leader-kept': {
     scenario: 'leader-hangs:disk',
-    edits: [['runbook/writes-fail.md', 'on $stuck sudo systemctl stop $unit || ', '']],
+    edits: [['runbook/writes-fail.md', 'stop_server $stuck || ', '']],
     failsWith: [{ procedure: 'writes-fail', step: 3 }],
   },
   'dns-not-changed': {
@@ -249,7 +249,7 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
     scenario: 'backup-job',
     edits: [
       ['runbook/backup.md', '* * * * ~/runbook/job.sh', '* * * * ~/job.sh'],
-      ['runbook/lib.sh', 'quarter=$(ago 90)', 'quarter=$(ago 30)'],
+      ['runbook/lib/backups.sh', 'quarter=$(ago 90)', 'quarter=$(ago 30)'],
       ['runbook/backup.md', ' && check_snapshot backup.snap', ' && echo backup.snap is good'],
       ['runbook/backup.md', '$(aws s3 cp "s3://$bucket/$stored" - | sha256sum', '$(echo $sum'],
       ['runbook/backup.md', '-r "$restorers" -e backup.snap', '--store backup.snap'],

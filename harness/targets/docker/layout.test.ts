@@ -38,6 +38,7 @@ test.each<[string, SiteNames, Record<string, string>]>([
   // The rest creates folders.
   const [settings] = lib.split('set -o pipefail')
   const script = `${settings}
+    . ${join(import.meta.dirname, '../../../runbook/lib/systemd.sh')}
     echo $lb $(url_of $balancer) $(url_of a) $cluster_port
     use_region us-west-2; echo $balancer $(url_of $balancer) $bucket
     use_region us-east-1; echo $public_name $zone $seal_key $bucket $nodes

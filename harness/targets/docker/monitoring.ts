@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs'
+import { globSync, readFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import {
   type Alert,
@@ -203,7 +203,9 @@ async function startCanary(cluster: DockerStack): Promise<void> {
     mode,
   })
   await host.put([
-    file('lib.sh', 0o644),
+    ...['lib.sh', ...globSync('lib/*.sh', { cwd: join(ROOT, 'runbook') })].map((name) =>
+      file(name, 0o644),
+    ),
     file('canary.sh', 0o755),
     {
       path: '/etc/vault.d/canary-token',

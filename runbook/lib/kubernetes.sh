@@ -1,0 +1,134 @@
+# The verbs of README.md for the Helm chart of Vault or OpenBao. A node is a pod of the StatefulSet.
+# It needs kubectl, helm and a kubeconfig, and no route to the pods.
+
+# The URL of a pod or of $balancer. The API server forwards requests to the pod.
+url_of() {
+  if [ "$1" = "$balancer" ]; then echo "$public_address"
+  else echo "http://$proxy/api/v1/namespaces/$namespace/pods/$scheme:$1:$port/proxy"; fi
+}
+# The URL at which the other nodes reach it.
+peer_url_of() { echo "$scheme://$1.$release-internal:$port"; }
+# The pod with this host in its api_addr. By default that is its IP address.
+node_at() {
+  if [[ $1 = [0-9]* ]]; then k get pods --field-selector "status.podIP=$1" -o 'jsonpath={.items[0].metadata.name}'
+  else echo "${1%%.*}"; fi
+}
+# If the API server cannot reach the pod, it responds itself: with 400, 404 or 503, which is not "sealed".
+health_status() {
+  local response
+  [ "$1" != "$balancer" ] || { ask_health "$1"; return; }
+  response=$(api "$1" sys/health -w '\n%{http_code}') || :
+  if [[ $response =~ \"(initialized|errors)\" ]]; then echo "${response##*$'\n'}"; else echo 000; fi
+}
+# The Raft ID of a pod, as the leader knows it. By default it is a UUID, and not the name of the pod.
+raft_id() {
+  vault operator raft list-peers -format=json |
+    jq -r --arg pod "$1" 'first(.data.config.servers[] | select(.address | startswith($pod + ".")).node_id) // $pod'
+}
+
+# Kubernetes starts a server by itself, and a StatefulSet cannot leave out a pod. So a stopped server comes back.
+start_server() { local node; for node; do wait_for 120 is $node 'uninitialized|sealed|standby|leader|failing' || return; done; }
+stop_server() { k delete pod "$@" --ignore-not-found --timeout=$((60 * slow))s; }
+restart_server() { stop_server "$@"; }
+# With the update strategy OnDelete, a pod gets the version when it is restarted.
+install_version() { helm_release --set "server.image.tag=${version%-*}"; }
+
+# The last 50 lines of the server's log, or the last $2.
+node_log() { k logs $1 --tail=${2:-50}; }
+# An audit device writes to stdout, or to a volume. Stdout is lost with the pod.
+read_audit_log() { k logs $1; k exec $1 -- sh -c 'cat /vault/audit/*.log /openbao/audit/*.log 2> /dev/null || true'; }
+read_config() { k get configmap $release-config -o 'jsonpath={.data.extraconfig-from-values\.hcl}' | sed "s/HOSTNAME/$1/g"; }
+# The pod gets no response from this address: connection_hangs vault-0 10.0.0.7:514
+connection_hangs() {
+  local status=0
+  k exec $1 -- timeout 2 nc -z ${2/:/ } 2> /dev/null || status=$?
+  [ $status = 124 ] || [ $status = 143 ]   # of GNU, and of BusyBox
+}
+
+# The pods, their PVCs and their hosts. READY means only unsealed, and is stale while a host is down.
+host_states() { k get pods,pvc -o wide && kubectl get nodes; }
+# Sets $left to the pods that may still have their data. An unreachable pod has lost it only if it has
+# no bound PVC, or if it is in $gone.
+find_left() {
+  local bound node
+  bound=$(k get pvc -o 'jsonpath={.items[?(@.status.phase=="Bound")].metadata.name}') && left= || return
+  for node in $nodes; do
+    case $(state $node) in
+      uninitialized) continue ;;
+      unreachable) [[ " $gone " != *" $node "* && " $bound " = *" data-$node "* ]] || continue ;;
+    esac
+    left="$left $node"
+  done
+}
+# Replaces these pods with empty ones. This destroys their volumes.
+replace_hosts() {
+  [ $# != 0 ] || { echo 'no pod has to be replaced'; return 1; }
+  delete_volumes "$@" && start_server "$@"
+}
+# Copies the data of these pods, and writes a peers.json with only them. They elect a leader on restart.
+write_peers() {
+  local node peers path
+  peers=$(for node; do peer_of $node || exit; done | jq -sc .) || return
+  for node; do
+    path=$(setting_of $node path) && k exec $node -- sh -ec "cd $path
+      [ -e copy ] || { mkdir -p part && cp -a vault.db raft part && mv part copy; } ||
+        { rm -rf part; echo 'STOP: $node has no room for a copy of $path. Expand its PVC, and repeat the step'; exit 1; }
+      echo '$peers' | tee raft/peers.json" || return
+  done
+}
+
+# While they are closed, the Services lead to a port on which nobody listens. The pods still reach each other.
+close_balancer() {
+  helm_release --set server.service.targetPort=$closed_port &&
+    wait_for 30 eight_times is $balancer unreachable && echo "$balancer is closed"
+}
+open_balancer() {
+  helm_release --set server.service.targetPort=$port &&
+    wait_for 30 eight_times is $balancer leader && echo "$balancer is open"
+}
+
+# --- Only on this platform ---
+
+k() { kubectl --namespace "$namespace" "$@"; }
+
+# Installs or upgrades the release with your values and these options. Closed Services stay closed.
+closed_port=9
+helm_release() {
+  local target closed=()
+  target=$(k get service $release-active --ignore-not-found -o 'jsonpath={.spec.ports[0].targetPort}') || return
+  [ "$target" != $closed_port ] || closed=(--set "server.service.targetPort=$closed_port")
+  helm upgrade --install $release $chart --namespace "$namespace" --create-namespace -f "$values" "${closed[@]}" "$@" | grep STATUS
+}
+
+# Deletes the PVCs and the pods, also on a host that is down. The StatefulSet creates empty ones.
+delete_volumes() {
+  k delete pvc "${@/#/data-}" --wait=false --ignore-not-found &&
+    k delete pod "$@" --force --grace-period=0 --ignore-not-found 2> /dev/null
+}
+
+# A setting of the storage stanza, such as `setting_of vault-0 path`.
+setting_of() { read_config $1 | sed -nE "/storage +\"raft\"/,\$ s/^\s*$2\s*=\s*\"(.*)\".*/\1/p" | sed -n 1p; }
+# The entry of a pod in peers.json. Without a leader, only the pod knows its ID.
+peer_of() {
+  local id
+  id=$(k exec $1 -- sh -c 'id=${BAO_RAFT_NODE_ID:-${VAULT_RAFT_NODE_ID:-$1}}; echo "${id:-$(cat "$2/node-id")}"' \
+    - "$(setting_of $1 node_id)" "$(setting_of $1 path)") && [ -n "$id" ] &&
+    jq -n --arg id "$id" --arg address $1.$release-internal:$cluster_port '{ $id, $address, non_voter: false }'
+}
+
+# Starts a `kubectl proxy` that reaches only Vault's API, and sets $proxy to its address. It ends with
+# this shell. Call it again after a change of the kubeconfig.
+open_proxy() {
+  local log=~/runbook/.proxy-$$
+  [ -z "$proxy_pid" ] || kill -- -$proxy_pid 2> /dev/null || :
+  : > $log
+  (
+    [ -z "$window" ] || exec {window}>&-   # it must not hold the lock
+    exec < /dev/null >> $log 2>&1
+    setsid -f sh -c 'echo $$; kubectl proxy --port=0 --accept-paths="$1" & while kill -0 $2; do sleep 2; done; kill $!; rm $3' \
+      - "^/api/v1/namespaces/$namespace/pods/[^/]+:$port/proxy/v1/" $$ $log
+  )
+  wait_for 30 grep -q 'Starting to serve' $log || { cat $log; return 1; }
+  proxy_pid=$(head -n 1 $log) proxy=$(sed -n 's/^Starting to serve on //p' $log)
+}
+open_proxy

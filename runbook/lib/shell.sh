@@ -1,0 +1,31 @@
+# Waiting, locking and reporting.
+
+# wait_for 60 is vault-1 leader
+wait_for() {
+  local end=$((SECONDS + $1 * slow))
+  until "${@:2}"; do
+    [ $SECONDS -lt $end ] || { echo "STOP: waited $(($1 * slow)) s for: ${*:2}"; states; return 1; }
+    sleep 0.2
+  done
+}
+# A load balancer may send each request to another node, so one success says little.
+eight_times() { for _ in {1..8}; do "$@" || return; done; }
+
+# Only one session at a time may change the cluster, or run the procedure $1. Prints the files of an
+# earlier attempt, from which a procedure may resume.
+lock() {
+  [ -z "$window" ] || exec {window}>&-   # this session may hold the lock of an earlier procedure
+  exec {window}>> ~/runbook/.lock$1
+  flock -n $window ||
+    { echo "STOP: another session is ${1:+running the procedure }${1:-changing the cluster}: $(cat ~/runbook/.lock$1)"; return 1; }
+  echo "${PWD##*/} since $(date +%R), process $$, $(tty)" > ~/runbook/.lock$1
+  local files; files=$(ls | paste -sd' '); echo "files of an earlier attempt: ${files:-none}"
+}
+
+# Pushes the time of a job's success. An unreachable Pushgateway does not fail the job.
+report_success() {
+  echo "vault_$1_success_timestamp $(date +%s)" | curl -sf -m 5 --data-binary @- "$gateway/metrics/job/vault-$1" ||
+    echo "$gateway is unreachable, so an alert may fire"
+}
+
+on() { ssh -n -o ConnectTimeout=5 -o StrictHostKeyChecking=accept-new "$@"; }      # on vault-1 uptime

@@ -1,0 +1,80 @@
+# The state of the nodes, and what is done to them in the same way on each platform.
+
+ask_vault() { curl -s ${VAULT_CACERT:+--cacert "$VAULT_CACERT"} "$@"; }
+# An API request without a token. Options of curl may follow: api vault-1 sys/health -o /dev/null
+api() { ask_vault -m 3 "$(url_of "$1")/v1/$2" "${@:3}"; }
+
+# The HTTP status of sys/health and curl's result of the TLS check. If curl fails, also its exit status.
+ask_health() { api "$1" sys/health -o /dev/null -w '%{http_code} %{ssl_verify_result}' || echo " $?"; }
+# The state of a node, from sys/health: leader, standby, sealed, uninitialized, removed, failing or
+# unreachable. For a TLS error (curl exits with 60): expired or untrusted.
+state() {
+  case $(health_status "$1") in
+    200*) echo leader ;; 429* | 47?*) echo standby ;; 503*) echo sealed ;; 501*) echo uninitialized ;;
+    530*) echo removed ;; '000 10 '*) echo expired ;; *' 60') echo untrusted ;; 000*) echo unreachable ;; *) echo failing ;;
+  esac
+}
+states() { local node; for node in $nodes; do echo "$node $(state "$node")"; done; }
+is() { [[ "$(state "$1")" =~ ^($2)$ ]]; }
+
+# Points VAULT_ADDR at a node, or at the leader.
+use_node() { VAULT_ADDR=$(url_of $1); export VAULT_ADDR; }
+use_leader() { wait_for 60 find_leader && use_node $leader && echo "$leader leads"; }
+find_leader() { for leader in $nodes; do ! is "$leader" leader || return 0; done; return 1; }
+# Transfers leadership to another node. Sets $old to the previous leader.
+step_down() { old=$leader; vault operator step-down; wait_for 60 another_leads && use_leader; }
+another_leads() { find_leader && [ $leader != $old ]; }
+
+# Autopilot reports healthy, with full failure tolerance: one of three nodes, or two of five.
+healthy() {
+  local most=$((($(wc -w <<< "$nodes") - 1) / 2))
+  [ "$(vault operator raft autopilot state 2>&1 | grep -cE "^(Healthy: +true|Failure Tolerance: +$most)\$")" = 2 ]
+}
+
+# Restarts the server of a node. With a Shamir seal, also unseals it with three key shares.
+restart_node() {
+  restart_server $1 && wait_for 60 is $1 'sealed|standby|leader' || return
+  [ "$(seal_status $1 '.migration or .type == "shamir"')" = false ] || unseal $1
+  wait_for 60 is $1 'standby|leader|failing'
+}
+# A restarted node needs the KMS, unless it has a Shamir seal.
+can_restart() {
+  local node
+  for node in $nodes; do [ "$(seal_status $node .type)" != shamir ] || return 0; done
+  has_key
+}
+join_node() {
+  VAULT_ADDR=$(url_of $1) vault operator raft join ${VAULT_CACERT:+"-leader-ca-cert=@$VAULT_CACERT"} "$(peer_url_of $leader)" > /dev/null || return
+  [ "$(seal_status $1 .type)" != shamir ] || unseal $1
+}
+gone=   # nodes that the operator has declared lost, for find_left
+# These nodes are too few for a quorum.
+are_few() {
+  [ $(($# * 2)) -lt $(wc -w <<< "$nodes") ] || { echo 'STOP: most nodes still have their data. See start-nodes.md'; return 1; }
+}
+
+# Installs $version of $package on a node, restarts it, and waits until the cluster is healthy.
+change_version() {
+  install_version $1 && restart_node $1 && sleep 10 && wait_for 90 healthy || return
+  [ "$(version_of $1)" = "${version%-*}" ] && echo "$1 has $version" || { echo "STOP: $1 has $(version_of $1), not ${version%-*}"; return 1; }
+}
+# `install_package on vault-1` installs on that host, `install_package` on this one. Keeps the configuration.
+install_package() {
+  "$@" sudo apt-get -qq update &&
+    "$@" sudo apt-get -qq install -y --allow-downgrades -oDpkg::Options::=--force-confold $package=$version
+}
+version_of() { seal_status $1 .version; }
+seal_status() { api $1 sys/seal-status | jq -r "$2"; }
+
+write() { timeout 3 vault write secret/data/canary - <<< '{ "data": {} }' > /dev/null; }
+# The log host on which a node blocks, such as 10.0.0.7:514. The log may name one that has recovered,
+# so the connection is tested.
+waits_for() {
+  local host; host=$(node_log $1 200 |
+    sed -nE 's/.*audit.*dial tcp ([0-9.]+:[0-9]+): (i\/o timeout|operation was canceled).*/\1/p' | tail -n 1)
+  [ -z "$host" ] || ! connection_hangs $1 $host || echo $host
+}
+
+logged_in() { vault token lookup > /dev/null 2>&1; }
+# The server rejects this token. Just after a restore it may reject a valid one too, so use eight_times.
+unknown() { [[ $(VAULT_TOKEN=$1 vault token lookup 2>&1) = *'Code: 403'* ]]; }
