@@ -42,7 +42,7 @@ objectives:
       automated-rto: { limit: 90s, source: &guard regression guard }
     - scenarios: [region:failover, region:replication-lag, region:failback]
       automated-rto: { limit: 4min, source: *guard }
-    - scenarios: [audit-blocked, leader-hangs:disk, leader-partitioned, drain:no-budget]
+    - scenarios: [audit-blocked, leader-hangs:disk, drain:no-budget]
       automated-rto: { limit: 1min, source: *guard }
     - scenarios: [balancer-lost]
       automated-rto: { limit: 30s, source: *guard }
@@ -54,7 +54,7 @@ objectives:
     - scenarios:
         [kms-outage:failover, drain:your-values, known-bug:old-cannot-lead, upgrade:cannot-lead]
       failover: { limit: 15s, source: *guard }
-    - scenarios: [leader-killed, pod-deleted]
+    - scenarios: [pod-deleted]
       failover: { limit: 10s, source: *guard }
     - scenarios: [audit-log]
       failover: { limit: 1min, source: *guard }

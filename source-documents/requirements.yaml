@@ -56,18 +56,11 @@
   scenarios: [host-lost]
   controls: [service-keeps-lost-pod]
 
-- title: In Kubernetes, a procedure restores service when the leader is partitioned
-  source: HLD, production environment
-  limit: 1min
-  limit-source: regression guard
-  scenarios: [leader-partitioned]
-  controls: [partitioned-pod-kept]
-
-- title: In Kubernetes, the leader crashes or its pod is deleted, and clients are served
+- title: In Kubernetes, the pod of the leader is deleted, and clients are served
   source: HLD, production environment
   limit: 10s
   limit-source: regression guard
-  scenarios: [leader-killed, pod-deleted]
+  scenarios: [pod-deleted]
   controls: [pod-starts-late]
 
 - title: In Kubernetes, two hosts are drained at once, and clients are served
@@ -76,11 +69,6 @@
   limit-source: regression guard
   scenarios: [drain:your-values]
   controls: [no-disruption-budget]
-
-- title: In Kubernetes, the disk of a standby is lost or damaged, and clients notice nothing
-  source: HLD, production environment
-  scenarios: [disk-lost, disk-damaged]
-  controls: [all-pods-deleted]
 
 - title: Two of five nodes are lost, and the others serve
   source: HLD, scalability; leader failure

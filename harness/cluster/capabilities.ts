@@ -11,6 +11,8 @@ import type { Shell } from './shell.ts'
  */
 export type CapabilitiesOf<Cluster> = {
   readonly process: {
+    /** The server process of a node; `undefined` while there is none. A restart changes its ID. */
+    find(node: string): Promise<{ readonly id: string; readonly isFrozen: boolean } | undefined>
     /** With SIGTERM, and with SIGKILL after 10 s. */
     stop(node: string): Promise<void>
     freeze(node: string): Promise<void>
@@ -19,7 +21,9 @@ export type CapabilitiesOf<Cluster> = {
   readonly machine: {
     /** Whether the host of a node exists. Its server may be down. */
     exists(node: string): Promise<boolean>
-    /** Removes the host with its disks. Its address stays. */
+    /** The ID of a node's data disk; `undefined` while there is none. A new disk has another ID. */
+    diskOf(node: string): Promise<string | undefined>
+    /** Removes the host with its disks. With `Cluster.restartsServers`, an empty one follows. */
     destroy(node: string): Promise<void>
     /** Replaces the host with one that has empty disks, and starts its server. */
     provide(node: string): Promise<void>
@@ -75,14 +79,10 @@ export type CapabilitiesOf<Cluster> = {
     start(): Promise<void>
   }
   readonly pods: {
-    /** The ID of the container of a node's server; empty while there is none. */
-    containerOf(node: string): Promise<string>
-    /** The UID of an object such as `pods/vault-0`; empty while there is none. */
-    idOf(path: string): Promise<string>
-    /** Force-deletes pods, and returns at once. */
-    delete(nodes: readonly string[], options: { readonly withDisks: boolean }): Promise<void>
-    /** Runs a script as root in a pod's network namespace. */
-    inNetworkOf(node: string, script: string): Promise<void>
+    /** The UID of a node's pod; `undefined` while there is none. */
+    idOf(node: string): Promise<string | undefined>
+    /** Force-deletes a pod, and returns at once. Its disk stays. */
+    delete(node: string): Promise<void>
   }
   readonly drain: {
     /** `machine` is missing while the pod is not scheduled, and `pod` while there is none. */
@@ -153,7 +153,7 @@ export type Capability = keyof CapabilitiesOf<unknown>
 
 /** What a target has to have for each capability, for error messages. */
 export const REQUIREMENTS: Readonly<Record<Capability, string>> = {
-  process: 'a server that stays down or frozen until it is started',
+  process: 'server processes that can be killed and frozen',
   machine: 'hosts that can be destroyed and provided',
   power: 'machines with pods, which can be powered off',
   firewall: 'iptables on each host',

@@ -1,6 +1,6 @@
 import chalk from 'chalk'
 import { Command } from 'commander'
-import type { Cluster, Server } from '../cluster/cluster.ts'
+import type { Cluster } from '../cluster/cluster.ts'
 import { inShort, nameOf, probe } from '../faults/fault.ts'
 import { formatMs } from '../lib/time.ts'
 import { messageOf } from '../lib/until.ts'
@@ -23,7 +23,7 @@ export const statusCommand = (): Command =>
 async function readStatus(cluster: Cluster) {
   const nodes = await Array.fromAsync(cluster.nodes, async (name) => ({
     name,
-    process: describeProcess(await cluster.server(name).state()),
+    process: await describeProcess(cluster, name),
     health: await health(cluster.vault(name)).catch(({ cause }) => {
       return `unreachable: ${messageOf(cause)}`
     }),
@@ -40,9 +40,10 @@ async function readStatus(cluster: Cluster) {
   return { nodes, write, raft, faults: faults.filter(({ seen }) => seen.length > 0) }
 }
 
-function describeProcess(state: Awaited<ReturnType<Server['state']>>): string {
+async function describeProcess(cluster: Cluster, node: string): Promise<string> {
+  const state = await cluster.server(node).state()
   if (state === undefined) return 'not running'
-  if (state.paused) return 'frozen'
+  if ((await cluster.can.process?.find(node))?.isFrozen) return 'frozen'
   return state.running ? 'running' : `exited with ${state.exitCode}`
 }
 

@@ -82,7 +82,7 @@ export const AUDIT_FAULTS = [AUDIT_BLOCKED]
 
 /**
  * Adds a socket audit device whose log host drops all packets. Every request waits for seconds,
- * while the health checks pass. Docker only.
+ * while the health checks pass. Needs `firewall`.
  * @example fault: auditBlocked()
  */
 export const auditBlocked = (): Fault => aim(AUDIT_BLOCKED)

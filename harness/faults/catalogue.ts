@@ -3,10 +3,12 @@ import { WrongInput } from '../lib/wrong-input.ts'
 import { AUDIT_FAULTS } from './audit.ts'
 import { AWS_FAULTS } from './aws.ts'
 import { DATA_FAULTS } from './data.ts'
+import { DRAINED } from './drain.ts'
 import type { FaultKind } from './fault.ts'
-import { KUBERNETES_FAULTS } from './kubernetes.ts'
 import { MONITORING_FAULTS } from './monitoring.ts'
 import { NETWORK_FAULTS } from './network.ts'
+import { POD_DELETED } from './pods.ts'
+import { HOST_LOST } from './power.ts'
 import { PROCESS_FAULTS } from './processes.ts'
 import { REGION_FAULTS } from './region.ts'
 
@@ -19,7 +21,9 @@ export const FAULTS: readonly FaultKind[] = [
   ...AUDIT_FAULTS,
   ...REGION_FAULTS,
   ...MONITORING_FAULTS,
-  ...KUBERNETES_FAULTS,
+  POD_DELETED,
+  HOST_LOST,
+  DRAINED,
 ]
 
 /** @throws {WrongInput} for an unknown name, with the nearest names. */

@@ -68,7 +68,7 @@ test('a fault that needs a leader is healed again after the others', async () =>
     on: ['vault-1'],
     settings: {},
     found: {},
-    kind: { ...faultKind('kill'), witness: () => [], heal },
+    kind: { ...faultKind('kill'), remains: () => [], heal },
   })
   const faults = [
     fault(1, async () => {

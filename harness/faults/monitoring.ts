@@ -36,7 +36,7 @@ const JOB_FAILS: FaultKind<'monitoring'> = {
 export const MONITORING_FAULTS = [JOB_FAILS]
 
 /**
- * Makes Prometheus see a scheduled job as failing. Needs `cluster.monitoring`. Docker only.
+ * Makes Prometheus see a scheduled job as failing. Needs `cluster.monitoring`.
  * @param ageHours hours since the last success; 0 means that it never succeeded
  * @throws {WrongInput} for an unknown job or a negative age
  * @example fault: jobFails('backup', 26)

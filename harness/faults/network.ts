@@ -289,21 +289,22 @@ export const NETWORK_FAULTS = [
 ]
 
 /**
- * Partitions a node from all other hosts and from AWS; by default the leader. Docker only.
+ * Partitions a node from all other hosts and from AWS; by default the leader. Needs `firewall`.
  * @example fault: isolated('leader')
  */
 export const isolated = <const S extends string>(selector?: Selector<S>): Fault =>
   aim(ISOLATED, selector)
 
 /**
- * Partitions nodes from the other nodes; by default the leader. Clients still reach them. Docker only.
+ * Partitions nodes from the other nodes; by default the leader. Clients still reach them.
+ * Needs `firewall`.
  * @example fault: partition('leader')
  */
 export const partition = <const S extends string>(selector?: Selector<S>): Fault =>
   aim(PARTITION, selector)
 
 /**
- * A partial partition between two nodes; by default the leader and one standby. Docker only.
+ * A partial partition between two nodes; by default the leader and one standby. Needs `firewall`.
  * @example fault: linkCut('leader,standby')
  */
 export const linkCut = <const S extends string>(selector?: Selector<S>): Fault =>
@@ -311,21 +312,21 @@ export const linkCut = <const S extends string>(selector?: Selector<S>): Fault =
 
 /**
  * An asymmetric partition: a node accepts connections from the other nodes, but cannot connect to
- * them; by default the leader. Docker only.
+ * them; by default the leader. Needs `firewall`.
  * @example fault: oneWay('leader')
  */
 export const oneWay = <const S extends string>(selector?: Selector<S>): Fault =>
   aim(ONE_WAY, selector)
 
 /**
- * Partitions a node from the load balancer; by default the leader. Docker only.
+ * Partitions a node from the load balancer; by default the leader. Needs `firewall`.
  * @example fault: clientsCut('leader')
  */
 export const clientsCut = <const S extends string>(selector?: Selector<S>): Fault =>
   aim(CLIENTS_CUT, selector)
 
 /**
- * Drops inbound TCP packets of a node at random. Docker only.
+ * Drops inbound TCP packets of a node at random. Needs `firewall`.
  * @param percent from 1 to 99
  * @throws {WrongInput} for a percentage out of bounds
  * @example fault: packetLoss('leader', 30)
@@ -337,7 +338,7 @@ export const packetLoss = <const S extends string>(selector: Selector<S>, percen
 type Direction = { readonly to?: Destination }
 
 /**
- * Adds latency to the links of a host. Docker only.
+ * Adds latency to the links of a host. Needs `shaping`.
  * @param settings `ms`: 1 to 5000 milliseconds, 100 by default; `jitterMs`: 0 to 5000, 0 by default
  * @throws {WrongInput} for an unknown setting, or a value out of bounds
  * @example fault: latencyAdded('operator', { to: 'aws', ms: 500 })
@@ -348,7 +349,7 @@ export const latencyAdded = <const S extends string>(
 ): Fault => aim(LATENCY, selector, settings)
 
 /**
- * Limits the bandwidth of the links of a host. Docker only.
+ * Limits the bandwidth of the links of a host. Needs `shaping`.
  * @param settings `kbPerSecond`: kilobytes per second, 32 by default
  * @throws {WrongInput} for an unknown setting, or a value out of bounds
  * @example fault: bandwidthLimited('all', { kbPerSecond: 32 })

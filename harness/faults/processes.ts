@@ -1,4 +1,4 @@
-import type { Cluster } from '../cluster/cluster.ts'
+import type { Cluster, ClusterWith } from '../cluster/cluster.ts'
 import { RequestFailed } from '../lib/http.ts'
 import { NotYet } from '../lib/until.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
@@ -7,20 +7,23 @@ import {
   aim,
   type Fault,
   type FaultKind,
+  findForEach,
   type PlannedFault,
   type Probe,
   type Selector,
 } from './fault.ts'
 
-/** Faults of server processes and their hosts. Addresses and network links stay. */
+/** Faults of server processes and their hosts. Their network links stay. */
 
 /** The server has exited, and its disk is intact. */
 const EXITED = {
   needs: ['process'],
   selectors: ['leader', 'standby', 'standbys', 'all', '<node>'],
   isRepairable: true,
-  prepare: mustRun,
-  witness: hasExited,
+  endsWithRestart: true,
+  prepare: findProcesses,
+  witness: processIsGone,
+  remains: hasNoProcess,
   heal: startServers,
 } as const
 
@@ -45,13 +48,14 @@ const FREEZE: FaultKind<'process'> = {
   description: 'freezes a server process: it accepts connections, and never responds',
   selectors: ['leader', 'standby', '<node>'],
   isRepairable: true,
-  prepare: mustRun,
+  prepare: findProcesses,
   inject: ({ can }, { on }) => each(on, can.process.freeze),
   witness: (cluster, { on }) =>
     on.map((node) => async () => {
-      if (!(await cluster.server(node).state())?.paused) throw new NotYet(`${node} is not frozen`)
+      if (!(await cluster.can.process.find(node))?.isFrozen)
+        throw new NotYet(`${node} is not frozen`)
       await checkUnreachable(cluster, node)
-      return `${node} is paused, and does not respond`
+      return `${node} is frozen, and does not respond`
     }),
   heal: ({ can }, { on }) => each(on, can.process.thaw),
 }
@@ -62,12 +66,20 @@ const HOST_DESTROYED: FaultKind<'machine'> = {
   description: 'destroys the host of a node, with its disks',
   selectors: ['standby', 'leader', 'all', '<node>'],
   isRepairable: true,
+  endsWithRestart: true,
+  prepare: ({ can }, { on }) => findForEach(on, can.machine.diskOf),
   inject: ({ can }, { on }) => each(on, can.machine.destroy),
-  witness: (cluster, { on }) =>
+  witness: (cluster, { on, found }) =>
     on.map((node) => async () => {
-      if (await cluster.can.machine.exists(node)) throw new NotYet(`${node} still exists`)
-      await checkUnreachable(cluster, node)
-      return `the container of ${node} is gone, and its address is unreachable`
+      const disk = await cluster.can.machine.diskOf(node)
+      if (disk === found[node]) throw new NotYet(`${node} still has its disk`)
+      if (disk === undefined) await checkUnreachable(cluster, node)
+      return `the disk ${shortId(found[node])} of ${node} is gone`
+    }),
+  remains: ({ can }, { on }) =>
+    on.map((node) => async () => {
+      if (await can.machine.exists(node)) throw new NotYet(`${node} has a host`)
+      return `${node} has no host`
     }),
 }
 
@@ -150,27 +162,28 @@ const BALANCER_KILLED: FaultKind<'balancer'> = {
 export const PROCESS_FAULTS = [KILL, STOP, FREEZE, HOST_DESTROYED, STEP_DOWN, SEAL, BALANCER_KILLED]
 
 /**
- * Kills a server with SIGKILL; by default the leader. Its disk stays intact. Docker only.
+ * Kills a server with SIGKILL; by default the leader. Its disk stays intact. Needs `process`.
  * @example fault: kill('leader')
  */
 export const kill = <const S extends string>(selector?: Selector<S>): Fault => aim(KILL, selector)
 
 /**
- * Stops a server gracefully with SIGTERM; by default the leader. Docker only.
+ * Stops a server gracefully with SIGTERM; by default the leader. Needs `process`.
  * @example fault: stop('standbys')
  */
 export const stop = <const S extends string>(selector?: Selector<S>): Fault => aim(STOP, selector)
 
 /**
- * Freezes a server; by default the leader. It accepts connections, and never responds. Docker only.
+ * Freezes a server; by default the leader. It accepts connections, and never responds.
+ * Needs `process`.
  * @example fault: freeze('leader')
  */
 export const freeze = <const S extends string>(selector?: Selector<S>): Fault =>
   aim(FREEZE, selector)
 
 /**
- * Destroys the host of a node with its disks; by default of one standby. Only a procedure can repair
- * it. Docker only.
+ * Destroys the host of a node with its disks; by default of one standby. Its data is lost. In
+ * Kubernetes, that is its pod and its claim. Needs `machine`.
  * @example fault: hostDestroyed('all')
  */
 export const hostDestroyed = <const S extends string>(selector?: Selector<S>): Fault =>
@@ -189,7 +202,7 @@ export const stepDown = (): Fault => aim(STEP_DOWN)
 export const seal = (): Fault => aim(SEAL)
 
 /**
- * Kills the load balancer. The cluster stays healthy. Docker only.
+ * Kills the load balancer. The cluster stays healthy. Needs `balancer`.
  * @example fault: balancerKilled()
  */
 export const balancerKilled = (): Fault => aim(BALANCER_KILLED)
@@ -201,25 +214,47 @@ export const each = async (
   await Promise.all(nodes.map((node) => act(node)))
 }
 
-async function mustRun(cluster: Cluster, { on, kind }: PlannedFault) {
-  for (const node of on) {
-    if (!(await cluster.server(node).state())?.running) {
-      throw new WrongInput(`cannot inject "${kind.name}": ${node} is not running`)
-    }
-  }
-  return {}
-}
+type WithProcesses = ClusterWith<'process'>
 
-/** Reports the exit code. Docker kills a server that does not stop within 10 s, which gives 137. */
-function hasExited(cluster: Cluster, { on }: PlannedFault): readonly Probe[] {
-  return on.map((node) => async () => {
-    const state = await cluster.server(node).state()
-    if (state === undefined) throw new NotYet(`${node} does not exist`)
-    if (state.running) throw new NotYet(`${node} is running`)
-    await checkUnreachable(cluster, node)
-    return `${node} exited with code ${state.exitCode}, and is unreachable`
+function findProcesses({ can }: WithProcesses, { on, kind }: PlannedFault) {
+  return findForEach(on, async (node) => {
+    const process = await can.process.find(node)
+    if (process !== undefined) return process.id
+    throw new WrongInput(`cannot inject "${kind.name}": ${node} is not running`)
   })
 }
+
+/** That is true whether or not the platform has started another process since. */
+function processIsGone(cluster: WithProcesses, { on, found }: PlannedFault): readonly Probe[] {
+  return on.map((node) => async () => {
+    const now = await cluster.can.process.find(node)
+    if (now?.id === found[node]) throw new NotYet(`${node} is running`)
+    const gone = `the process ${shortId(found[node])} is gone`
+    if (now !== undefined) return `${gone}, and ${node} has another one`
+    return `${gone}: ${await describeExit(cluster, node)}`
+  })
+}
+
+function hasNoProcess(cluster: WithProcesses, { on }: PlannedFault): readonly Probe[] {
+  return on.map((node) => async () => {
+    if ((await cluster.can.machine?.exists(node)) === false) throw new NotYet(`${node} has no host`)
+    if (await cluster.can.process.find(node)) throw new NotYet(`${node} is running`)
+    return describeExit(cluster, node)
+  })
+}
+
+/**
+ * A server that does not stop within 10 s is killed, which gives the exit code 137.
+ * @throws {NotYet} if the node responds
+ */
+async function describeExit(cluster: Cluster, node: string): Promise<string> {
+  await checkUnreachable(cluster, node)
+  const state = await cluster.server(node).state()
+  const code = state?.running === false ? ` with code ${state.exitCode}` : ''
+  return `${node} exited${code}, and is unreachable`
+}
+
+const shortId = (id: unknown): string => String(id).slice(0, 8)
 
 /** @throws {NotYet} if the host responds */
 export async function checkUnreachable(cluster: Cluster, name: string): Promise<void> {

@@ -63,7 +63,7 @@ const LOST: FaultKind<'firewall' | 'awsLink'> = {
 export const REGION_FAULTS = [LOST]
 
 /**
- * Makes the primary region unreachable: nodes, load balancer, KMS and S3. Docker only.
+ * Makes the primary region unreachable: nodes, load balancer, KMS and S3. Needs `regions`.
  * @param settings `lagMs`: replication lag of backups in milliseconds, 1000 by default. Newer backups
  *   are missing in the second region (`cluster.secondRegion`).
  * @throws {WrongInput} for an unknown setting or a negative lag

@@ -10,10 +10,31 @@ type Checked = EventOf<'postcondition'>
  * could not be checked keeps the run from passing, unless its procedure only prepares another one,
  * as a backup does before a restore or an upgrade.
  */
-export function judgePostconditions({ events }: Facts): readonly ObjectiveResult[] {
+export function judgePostconditions(facts: Facts): readonly ObjectiveResult[] {
+  const { events } = facts
   const steps = ofType(events, 'step')
   const isPreparation = ({ at }: Checked) => steps.some(({ from }) => from > at)
-  return ofType(events, 'postcondition').map((each) => judgeOne(each, isPreparation(each)))
+  return ofType(events, 'postcondition').map((each) => {
+    const judged = judgeOne(each, isPreparation(each))
+    if (judged.result !== 'met' || !needsNoProcedure(each, facts)) return judged
+    const measured = `${judged.measured}; the platform may have done that by itself`
+    return { ...judged, measured, isInformational: true }
+  })
+}
+
+/**
+ * Whether the cluster would have recovered without this procedure: the platform has ended each fault
+ * that the procedure was to repair, the servers unseal themselves, and most disks are left.
+ */
+function needsNoProcedure({ procedure, at }: Checked, { plan, events, timeline }: Facts): boolean {
+  const begun = timeline.steps.findLast((step) => step.procedure === procedure && step.from <= at)
+  const faults = timeline.faults.filter(({ issued, healed = Number.POSITIVE_INFINITY }) => {
+    return begun !== undefined && issued < begun.from && healed > begun.from
+  })
+  if (faults.length === 0 || plan.cluster.seal === 'shamir') return false
+  const destroyed = new Set(faults.flatMap(({ isFinal, nodes }) => (isFinal ? nodes : [])))
+  const nodes = ofType(events, 'cluster').at(-1)?.nodes ?? []
+  return faults.every(({ endsByItself }) => endsByItself) && destroyed.size < nodes.length / 2
 }
 
 function judgeOne(checked: Checked, isPreparation: boolean): ObjectiveResult {

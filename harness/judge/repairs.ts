@@ -14,7 +14,8 @@ const ON_ITS_WAY_MS = 1000
 /**
  * A procedure gets the credit only for what it repaired. What was still broken afterwards, and what came
  * back only when the harness healed its own faults, are missed. Without a procedure, the scenario itself
- * has to heal them: the clean-up at the end shows no recovery.
+ * has to heal them: the clean-up at the end shows no recovery. What the platform repairs by itself is
+ * only reported.
  */
 export function judgeRepairs(facts: Facts): readonly ObjectiveResult[] {
   const { plan, events, timeline } = facts
@@ -28,7 +29,8 @@ export function judgeRepairs(facts: Facts): readonly ObjectiveResult[] {
   } as const
   const procedureBefore = (at: number) => steps.findLast(({ to }) => to <= at)
   const undone = ofType(events, 'repair').map(({ at, fault, left }): ObjectiveResult => {
-    const { kind = '', nodes = [], issued = at } = faults.find((each) => each.fault === fault) ?? {}
+    const injected = faults.find((each) => each.fault === fault)
+    const { kind = '', nodes = [], issued = at, endsByItself } = injected ?? {}
     const what = `"${faultName({ kind, nodes })}"`
     const ran = steps.filter(({ from, to }) => to > issued && from < at)
     // In a game day, the player may run single procedures.
@@ -37,6 +39,10 @@ export function judgeRepairs(facts: Facts): readonly ObjectiveResult[] {
     const who = player ? [player] : [...new Set(ran.map(({ procedure }) => procedure))]
     const procedures = who.join(' and ')
     const about = { ...common, detail: `${what}, by ${procedures}` }
+    if (left === undefined && endsByItself) {
+      const measured = `by the platform, not by ${procedures}`
+      return { ...common, detail: what, result: 'met', isInformational: true, measured }
+    }
     if (left === undefined) {
       const measured = `within ${formatMs(at - issued)}`
       return { ...about, result: 'met', ...duration(at - issued), measured }
@@ -47,8 +53,10 @@ export function judgeRepairs(facts: Facts): readonly ObjectiveResult[] {
   // An aborted scenario says nothing of what would have come.
   const isComplete = ofType(events, 'error').length === 0
   const cleanUp = (isComplete ? startOf(timeline, 'heal') : undefined) ?? Number.POSITIVE_INFINITY
-  const late = faults.flatMap(
-    ({ fault, kind, nodes, issued, healed = 0 }): readonly ObjectiveResult[] => {
+  // Healing does nothing to a fault that the platform has ended.
+  const late = faults
+    .filter(({ endsByItself }) => !endsByItself)
+    .flatMap(({ fault, kind, nodes, issued, healed = 0 }): readonly ObjectiveResult[] => {
       const what = `"${faultName({ kind, nodes })}"`
       const step = procedureBefore(healed)
       const hasProcedure = step !== undefined && step.from >= issued
@@ -72,8 +80,7 @@ export function judgeRepairs(facts: Facts): readonly ObjectiveResult[] {
       const detail = `${what}, by ${step.procedure}`
       const because = `${step.procedure} did not bring clients back: they were served again only when vault-drill had ended ${what}`
       return [{ ...common, detail, result: 'missed', reason: 'not-repaired', measured, because }]
-    },
-  )
+    })
   return [...undone, ...(plan.isSequence ? [] : late.slice(0, 1))]
 }
 

@@ -58,6 +58,8 @@ export const InjectedFault = z.strictObject({
   isFinal: z.boolean(),
   /** It can lose no acknowledged write. */
   keepsWrites: z.boolean().optional(),
+  /** The platform restarts the server, or provides an empty host. That is no work of a procedure. */
+  endsByItself: z.boolean().optional(),
 })
 
 /** One step of a procedure, or one command that a person ran. */

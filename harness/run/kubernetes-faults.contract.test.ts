@@ -6,9 +6,9 @@ import { connectEngine } from '../docker/engine.ts'
 import { removeRun } from '../docker/sweep.ts'
 import { faultKind } from '../faults/catalogue.ts'
 import { dataDiskFull } from '../faults/data.ts'
+import { drained } from '../faults/drain.ts'
 import { aim, planFault, probe } from '../faults/fault.ts'
-import { drained, podAndDiskDeleted, podDeleted } from '../faults/kubernetes.ts'
-import { freeze, kill, stop } from '../faults/processes.ts'
+import { podDeleted } from '../faults/pods.ts'
 import { releaseOf } from '../images/images.ts'
 import { Clock, minutes } from '../lib/time.ts'
 import { NotYet, until } from '../lib/until.ts'
@@ -83,14 +83,6 @@ test.for(TESTED_FAULTS.kubernetes)('%s is seen, ends, and leaves nothing', async
   }
 })
 
-test('a witness of a lost disk names the disk first, and the node joins again', async () => {
-  const [node = ''] = await cluster.standbys()
-  await drill.inject(podAndDiskDeleted(node))
-  const saw = new RegExp(`^Kubernetes has (no|another) disk data-${node}; 1 more`)
-  expect(events.at(-1)).toMatchObject({ type: 'witnessed', saw: expect.stringMatching(saw) })
-  await waitForRecovery()
-})
-
 test('a node that is back on its host does not count as drained', async () => {
   const [node = ''] = await cluster.standbys()
   const drain = await planFault(cluster, drained(node), 0)
@@ -107,7 +99,7 @@ test('a node that is back on its host does not count as drained', async () => {
   })
 })
 
-test.for([kill(), stop(), freeze(), dataDiskFull()])('$kind.name is refused', async (fault) => {
+test.for([dataDiskFull()])('$kind.name is refused', async (fault) => {
   await expect(drill.inject(fault)).rejects.toThrow(
     `needs the capability "${fault.kind.needs?.[0]}"`,
   )

@@ -64,7 +64,8 @@ async function hangs(cluster: Cluster, node: string, signal: AbortSignal): Promi
     if (!(error instanceof RequestFailed && error.isTimeout)) return false
   }
   const state = await cluster.server(node).state()
-  return state?.running === true && !state.paused && Date.parse(state.startedAt) < askedAt
+  const isFrozen = (await cluster.can.process?.find(node))?.isFrozen
+  return state?.running === true && !isFrozen && Date.parse(state.startedAt) < askedAt
 }
 
 /**

@@ -370,16 +370,8 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
     edits: [],
     failsWith: [{ objective: 'failover', reason: 'slow-recovery' }],
   },
-  'partitioned-pod-kept': {
-    scenario: 'leader-partitioned',
-    edits: [
-      ['runbook/host-lost.md', '--grace-period=0', '--grace-period=0 --dry-run=client'],
-      ['runbook/host-lost.md', '{1..200}', '{1..30}'],
-    ],
-    failsWith: [{ procedure: 'host-lost', step: 4 }],
-  },
   'pod-starts-late': {
-    scenario: 'leader-killed',
+    scenario: 'pod-deleted',
     edits: [
       [
         'harness/targets/kubernetes/chart/templates/vault.tpl',
@@ -393,10 +385,5 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
     scenario: 'drain:your-values',
     edits: [[CHART_VALUES, 'enabled: true, maxUnavailable', 'enabled: false, maxUnavailable']],
     failsWith: [{ objective: 'failover', reason: 'slow-recovery' }],
-  },
-  'all-pods-deleted': {
-    scenario: 'disk-damaged',
-    edits: [['runbook/replace-disk.md', 'delete pod $node', 'delete pod -l component=server']],
-    failsWith: [{ objective: 'no-outage', reason: 'outage' }],
   },
 }

@@ -13,12 +13,5 @@ export const TESTED_FAULTS = {
     ...['audit-blocked', 'region-lost', 'job-fails'],
   ],
   // Kubernetes delays the restart of a container that has ended before, so the crash comes first.
-  kubernetes: [
-    'server-crashed',
-    'pod-partitioned',
-    'pod-deleted',
-    'drained',
-    'host-lost',
-    'kms-key-pending-deletion',
-  ],
+  kubernetes: ['kill', 'pod-deleted', 'drained', 'host-lost', 'kms-key-pending-deletion'],
 } as const

@@ -53,7 +53,8 @@ const nodesServe = (id: string, title: string, areLostOnesBack: boolean): Condit
       inServingRegion(cluster, async (serving) => {
         const expected: string[] = []
         for (const node of serving.nodes.filter((each) => !mayBeUnreachable(each))) {
-          if (areLostOnesBack || (await serving.server(node).state())) expected.push(node)
+          const isLost = (await serving.can.machine?.exists(node)) === false
+          if (areLostOnesBack || !isLost) expected.push(node)
         }
         await eventually(serving, signal, () => checkUnsealed(serving, expected))
         const others = serving.nodes.filter((node) => !expected.includes(node))

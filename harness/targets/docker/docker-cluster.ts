@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import type { Capabilities } from '../../cluster/cluster.ts'
 import { dataDiskOf } from '../../cluster/disks.ts'
 import { FIRST_REGION, SECOND_REGION } from '../../cluster/regions.ts'
+import { ignore } from '../../docker/containers.ts'
 import { addressOf } from '../../project/network.ts'
 import { awsLinkOf } from './aws-link.ts'
 import { BALANCER_CONFIG, RELOAD_BALANCER } from './balancer.ts'
@@ -33,6 +34,10 @@ function capabilitiesOf(cluster: DockerStack): Partial<Capabilities> {
   const { gateway, monitoring, dns, options } = cluster.data
   return {
     process: {
+      async find(node) {
+        const state = await cluster.server(node).state()
+        return state?.running ? { id: String(state.pid), isFrozen: state.paused } : undefined
+      },
       stop: (node) => cluster.server(node).stop(),
       freeze: (node) => cluster.server(node).pause(),
       async thaw(node) {
@@ -41,6 +46,8 @@ function capabilitiesOf(cluster: DockerStack): Partial<Capabilities> {
     },
     machine: {
       exists: async (node) => (await cluster.server(node).state()) !== undefined,
+      // The volumes of a node are created and removed with its container.
+      diskOf: async (node) => (await cluster.server(node).raw.inspect().catch(ignore(404)))?.Id,
       destroy: (node) => cluster.destroyNode(node),
       provide: (node) => cluster.provideNode(node),
     },

@@ -29,6 +29,7 @@ export abstract class KubernetesCluster extends Cluster {
   readonly nodes: readonly string[]
   readonly namespace: string
   readonly secrets: Secret[]
+  override readonly restartsServers = true
   /** As they were when the run began. */
   #podsBefore: readonly (Pod | undefined)[] = []
 
@@ -48,6 +49,11 @@ export abstract class KubernetesCluster extends Cluster {
   /** An object of Vault's namespace, such as `pods/vault-0`; `undefined` while there is none. */
   get<T>(path: string): Promise<T | undefined> {
     return this.kubernetes.get<T>(this.pathOf(path))
+  }
+
+  /** Deletes such an object without a grace period, if it exists. It does not wait for finalizers. */
+  async forceDelete(path: string): Promise<void> {
+    await this.kubernetes.call('DELETE', this.pathOf(`${path}?gracePeriodSeconds=0`))
   }
 
   endpoint(name: string): Endpoint {
@@ -70,12 +76,6 @@ export abstract class KubernetesCluster extends Cluster {
     return worker
   }
 
-  /** Id of the container of a node's server; empty while there is none. */
-  async containerOf(node: string): Promise<string> {
-    const [status] = (await this.pod(node))?.status.containerStatuses ?? []
-    return status?.containerID?.replace('containerd://', '') ?? ''
-  }
-
   /** The kubelet restarts a server that has exited, on the same host and within seconds. */
   server = (node: string): Server => ({
     state: () => this.#stateOf(node),
@@ -83,7 +83,11 @@ export abstract class KubernetesCluster extends Cluster {
       this.touched.add(node)
       await this.signal(node, signal)
     },
-    start: async () => {}, // Kubernetes does it
+    // The kubelet does it, but after several crashes it waits for minutes. With a new pod it does not.
+    start: async () => {
+      const [status] = (await this.pod(node))?.status.containerStatuses ?? []
+      if (status?.state.waiting?.reason === 'CrashLoopBackOff') await this.#deletePod(node)
+    },
     restart: () => this.#deletePod(node),
     logs: async (tail) => {
       const log = await this.#logOf(node, tail === undefined ? '' : `tailLines=${tail}`)
@@ -103,7 +107,7 @@ export abstract class KubernetesCluster extends Cluster {
     if (!isRunning && !isLost) return undefined
     const startedAt = state?.running?.startedAt ?? ''
     const exitCode = isOff ? KILLED : (lastState?.terminated?.exitCode ?? 0)
-    return { running: isRunning, paused: false, exitCode, startedAt }
+    return { running: isRunning, exitCode, startedAt }
   }
 
   /** Returns when the pod is gone. The StatefulSet then creates another. */

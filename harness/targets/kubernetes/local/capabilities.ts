@@ -1,11 +1,13 @@
 import type { Capabilities } from '../../../cluster/cluster.ts'
 import type { Installation } from './installation.ts'
-import { NAMESPACE } from './kubernetes.ts'
+import { machineOf, processOf } from './processes.ts'
 
-type Offered = Pick<Capabilities, 'power' | 'pods' | 'drain'>
+type Offered = Pick<Capabilities, 'process' | 'machine' | 'power' | 'pods' | 'drain'>
 
 /** What a cluster in the disposable Kubernetes offers. */
 export const capabilitiesOf = (cluster: Installation): Offered => ({
+  process: processOf(cluster),
+  machine: machineOf(cluster),
   power: powerOf(cluster),
   pods: podsOf(cluster),
   drain: drainOf(cluster),
@@ -19,23 +21,8 @@ const powerOf = (cluster: Installation): Offered['power'] => ({
 })
 
 const podsOf = (cluster: Installation): Offered['pods'] => ({
-  containerOf: (node) => cluster.containerOf(node),
-  async idOf(path) {
-    type Named = { readonly metadata: { readonly uid: string } }
-    return (await cluster.get<Named>(path))?.metadata.uid ?? ''
-  },
-  async delete(nodes, { withDisks }) {
-    const remove = ['delete', `--namespace=${NAMESPACE}`, '--wait=false']
-    const disks = nodes.map((node) => `data-${node}`)
-    if (withDisks) await cluster.kubernetes.kubectl([...remove, 'pvc', ...disks])
-    await cluster.kubernetes.kubectl([...remove, 'pod', ...nodes, '--force', '--grace-period=0'])
-  },
-  async inNetworkOf(node, script) {
-    const id = await cluster.containerOf(node)
-    const pid = `$(ctr -n k8s.io task ls | awk '$1 == "${id}" { print $2 }')`
-    const worker = cluster.kubernetes.host(await cluster.workerOf(node))
-    await worker.script(`nsenter --net=/proc/${pid}/ns/net sh -c '${script}'`)
-  },
+  idOf: async (node) => (await cluster.pod(node))?.metadata.uid,
+  delete: (node) => cluster.forceDelete(`pods/${node}`),
 })
 
 const drainOf = (cluster: Installation): Offered['drain'] => ({

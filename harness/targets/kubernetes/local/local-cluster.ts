@@ -9,6 +9,7 @@ import { capabilitiesOf } from './capabilities.ts'
 import type { LocalClusterData } from './installation.ts'
 import { Kubernetes } from './kubernetes.ts'
 import { createOperatorHost } from './operator-host.ts'
+import { signalServer } from './processes.ts'
 
 /** Vault in the disposable Kubernetes. It adds what needs the machines. */
 export class LocalCluster extends KubernetesCluster {
@@ -27,10 +28,8 @@ export class LocalCluster extends KubernetesCluster {
     return capabilitiesOf(this)
   }
 
-  protected async signal(node: string, name: string): Promise<void> {
-    const id = await this.containerOf(node)
-    const worker = this.kubernetes.host(await this.workerOf(node))
-    await worker.script(`ctr -n k8s.io task kill --signal ${name} ${id}`)
+  protected signal(node: string, name: string): Promise<void> {
+    return signalServer(this, node, name)
   }
 
   async tools(node: string): Promise<Shell> {

@@ -1,0 +1,57 @@
+import { expect, test } from 'vitest'
+import type { EventBody, EventOf } from '../record/record.ts'
+import { checkRecord } from '../test-support/check-record.ts'
+import { judgeRun } from './judge.ts'
+
+type Case = {
+  readonly fault?: Partial<EventOf<'fault'>>
+  readonly seal?: 'shamir'
+  readonly left?: string
+}
+
+/** A fault, and `start-nodes` afterwards. Returns the results of its postcondition and its repair. */
+function judge({ fault, seal, left }: Case): readonly string[] {
+  const procedure = 'start-nodes'
+  const events: readonly EventBody[] = [
+    { type: 'cluster', nodes: ['a', 'b', 'c'], leader: 'a', bootMs: 0 },
+    {
+      type: 'fault',
+      ...{ fault: 1, kind: 'kill', nodes: ['a'], issued: 6, effective: 6, isFinal: false },
+      ...{ endsByItself: true, ...fault },
+    },
+    {
+      type: 'step',
+      procedure,
+      origin: 'built-in',
+      number: 1,
+      title: '',
+      from: 7,
+      to: 7,
+      outcome: 'done',
+    },
+    { type: 'postcondition', procedure, id: 'nodes-started', title: '', outcome: 'met', saw: '' },
+    { type: 'repair', fault: 1, ...(left && { left }) },
+  ]
+  const record = checkRecord('crash', { events })
+  const plan = { ...record.plan, cluster: { ...record.plan.cluster, ...(seal && { seal }) } }
+  const { objectives } = judgeRun({ ...record, plan })
+  return ['postcondition:nodes-started', 'repair'].map((id) => {
+    const found = objectives.find((each) => each.id === id)
+    return found?.isInformational ? 'no credit' : String(found?.result)
+  })
+}
+
+const destroyed = (...nodes: string[]) => ({
+  fault: { kind: 'host-destroyed', isFinal: true, nodes },
+})
+
+test.each<[string, Case, readonly string[]]>([
+  ['nothing restarts the server', { fault: { endsByItself: false } }, ['met', 'met']],
+  ['the platform restarts the server', {}, ['no credit', 'no credit']],
+  ['the restarted server needs key shares', { seal: 'shamir' }, ['met', 'no credit']],
+  ['the platform replaces one host', destroyed('a'), ['no credit', 'no credit']],
+  ['the platform replaces most hosts', destroyed('a', 'b'), ['met', 'no credit']],
+  ['the server stays down all the same', { left: 'a exited' }, ['no credit', 'missed']],
+])('a procedure gets credit only for its own work when %s', (_, given, results) => {
+  expect(judge(given)).toEqual(results)
+})
