@@ -13,6 +13,7 @@ export default scenario(
   'The leader crashes while the log host is down, and no audit entry is lost',
   {
     suites: ['weekly'],
+    needs: ['process', 'logins'],
     procedures: { backup: {}, 'start-nodes': {} },
     objectives: [failover(), noLostWrites()],
     async body(drill) {

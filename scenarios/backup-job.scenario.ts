@@ -97,6 +97,7 @@ const UPLOAD_IS_CUT = jobWith(
 
 export default scenario('The backup job fails in eight ways, and no bad file becomes a backup', {
   suites: ['weekly'],
+  needs: ['awsLink', 'shaping'],
   objectives: [noLostWrites()],
   deadlineMs: minutes(10),
   procedures: { backup: {} },

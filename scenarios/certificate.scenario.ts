@@ -62,6 +62,7 @@ export default {
   renewed: scenario('The TLS certificate of a node is renewed without an outage', {
     suites: ['weekly'],
     needsTls: true,
+    needs: ['certificates', 'firewall'],
     objectives: [noOutage(), noLostWrites()],
     procedures: { 'renew-certificate': {} },
     async body(drill) {
@@ -87,6 +88,7 @@ export default {
   expired: scenario('The TLS certificate of the leader expires, and new connections fail', {
     suites: ['nightly'],
     needsTls: true,
+    needs: ['certificates'],
     objectives: [rto(), noLostWrites()],
     procedures: { 'renew-certificate': {} },
     async body(drill) {

@@ -9,7 +9,7 @@ import {
   seconds,
 } from 'vault-drill'
 
-const common = { suites: ['kubernetes'], on: 'kubernetes' } as const
+const common = { suites: ['nightly'], needs: ['drain', 'power'] } as const
 
 const drainTwoHosts = async (drill: Drill) => {
   await drill.inject(drained('leader,standby'))

@@ -1,8 +1,7 @@
 import { failover, hostLost, noLostWrites, runbook, scenario, seconds } from 'vault-drill'
 
 export default scenario('Failover without an operator: the host of the leader loses power', {
-  suites: ['kubernetes'],
-  on: 'kubernetes',
+  suites: ['nightly'],
   fault: hostLost('leader'),
   aloneMs: seconds(95),
   repair: runbook('host-lost'),

@@ -67,6 +67,7 @@ const interrupted = (
   return scenario(`The procedure ${procedure} is interrupted, and run again`, {
     suites: [suite],
     objectives: [isRestore ? rpo() : noLostWrites()],
+    needs: ['process', ...(fault?.kind.needs ?? [])],
     deadlineMs: minutes(10),
     procedures: { ...(isRestore && { backup: {} }), [procedure]: values },
     async body(drill) {

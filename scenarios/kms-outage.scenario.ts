@@ -27,6 +27,7 @@ export default {
     suites: ['nightly'],
     cluster,
     objectives: [noOutage(), noLostWrites()],
+    needs: ['awsLink', 'process'],
     async body(drill) {
       const [node = ''] = await drill.cluster.standbys()
       await drill.inject(awsUnreachable('all'))
@@ -55,6 +56,7 @@ export default {
       suites: ['nightly'],
       cluster,
       objectives: [rto(), noLostWrites()],
+      needs: ['process'],
       procedures: { 'restore-key': {} },
       async body(drill) {
         await drill.operator()

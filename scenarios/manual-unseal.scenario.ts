@@ -5,6 +5,7 @@ export default scenario('Shamir unseal: all servers restart sealed, and key hold
   suites: ['nightly'],
   cluster: { seal: 'shamir' },
   objectives: [rto(), noLostWrites()],
+  needs: ['process'],
   procedures: { 'unseal-nodes': {} },
   async body(drill) {
     await drill.operator()

@@ -102,6 +102,7 @@ const restored = (
 ) =>
   scenario(title, {
     suites: ['weekly'],
+    needs: ['machine', 'firewall', 'awsLink'],
     cluster: { database: true },
     procedures: {
       ...{ backup: {}, [procedure]: {}, 'after-restore': {}, 'revoke-orphaned-credentials': {} },

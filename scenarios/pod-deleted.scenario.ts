@@ -1,8 +1,7 @@
 import { failover, noLostWrites, podDeleted, scenario } from 'vault-drill'
 
 export default scenario('Failover: the pod of the leader is force-deleted', {
-  suites: ['kubernetes'],
-  on: 'kubernetes',
+  suites: ['nightly'],
   fault: podDeleted('leader'),
   objectives: [failover(), noLostWrites()],
 })

@@ -4,6 +4,7 @@ import { hostDestroyed, kill, noLostWrites, rto, runbook, scenario } from 'vault
 const disksLost = scenario('Quorum loss: most nodes are lost with their disks', {
   suites: ['nightly'],
   objectives: [rto()],
+  needs: ['machine'],
   procedures: { 'recover-quorum': {} },
   async body(drill) {
     const { cluster } = drill

@@ -15,6 +15,7 @@ import { replicaOf } from '../harness/aws/aws.ts'
 const objectives = [rto(), dnsFailover(), rpo()]
 const common = {
   objectives,
+  needs: ['firewall', 'awsLink', 'machine'] as const,
   cluster: { secondRegion: true },
   procedures: { backup: {}, 'region-failover': {} },
   deadlineMs: minutes(12),

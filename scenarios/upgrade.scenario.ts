@@ -147,6 +147,7 @@ export default {
 
   'rolled-back': scenario('The new version has led, so the rollback needs a snapshot restore', {
     ...common,
+    needs: ['machine'],
     objectives: restored,
     procedures: { backup, upgrade: {}, 'undo-upgrade': {}, 'restore-cluster': {} },
     async body(drill) {

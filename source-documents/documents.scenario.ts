@@ -114,6 +114,7 @@ const rulesIn = (folder: string): string =>
 
 export default {
   healthy: scenario('What the documents say of a healthy cluster is still wrong', {
+    needs: ['logins'],
     source: 'RB 3, 4.2, 5, 6; HLD',
     suites,
     cluster,
@@ -125,6 +126,7 @@ export default {
   }),
 
   application: scenario('Two leaders are killed, and applications use the client of the design', {
+    needs: ['process', 'logins'],
     source: 'HLD, Vault client configuration; testing strategy; caching strategy',
     suites,
     cluster,
@@ -135,6 +137,7 @@ export default {
   }),
 
   'lost-cluster': scenario('The restore of the documents still fails as it did', {
+    needs: ['logins'],
     source: 'RB 4.1',
     suites,
     cluster,
@@ -147,8 +150,8 @@ export default {
 
   kubernetes: scenario('The design is still wrong about Kubernetes, and applications log in', {
     source: 'HLD, production environment and authentication methods',
-    suites: ['kubernetes'],
-    on: 'kubernetes',
+    suites,
+    needs: ['pods'],
     product: 'vault', // the procedure names its pods
     objectives: [],
     async body(drill) {
@@ -178,6 +181,7 @@ export default {
 
   // Word for word, with the telemetry of the design: metrics vanish after 30 s.
   alerts: scenario('The alerts of the documents run beside ours, and one of six fires', {
+    needs: ['process', 'shaping'],
     source: 'RB 7',
     suites,
     cluster: {

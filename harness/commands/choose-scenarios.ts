@@ -1,5 +1,6 @@
 import { basename, resolve } from 'node:path'
 import chalk from 'chalk'
+import type { Target } from '../cluster/target.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { whyNoTls } from '../project/network.ts'
 import {
@@ -8,13 +9,16 @@ import {
   loadProject,
   type Project,
   siteNamesOf,
+  withObjectivesOf,
 } from '../project/project.ts'
 import { type Catalogue, readCatalogue, select } from '../run/catalogue.ts'
+import { missingOn } from '../run/needs.ts'
 import { readProcedures } from '../run/procedures.ts'
 import type { Scenario } from '../run/scenario.ts'
 import { checkAlertEntries, whyScenarioDoesNotFit } from '../run/scenario-fit.ts'
 import { readUserInputs, type Setup, setupOf, type UserInputs } from '../run/user-inputs.ts'
-import { runbookOf } from '../runbook/user-runbook.ts'
+import { runbookOf, type UserRunbook } from '../runbook/user-runbook.ts'
+import { TARGETS, targetNamed } from '../targets/index.ts'
 import type { Options } from './run-options.ts'
 
 export type Wanted = {
@@ -36,7 +40,8 @@ export type Wanted = {
  *   read. For a suite that is any scenario: without one of them it would look complete.
  */
 export async function readWanted(names: readonly string[], options: Options): Promise<Wanted> {
-  const project = loadProject(options.project)
+  const target = targetNamed(options.on)
+  const project = withObjectivesOf(target.name, loadProject(options.project))
   for (const line of findContradictions(project)) warnOnce(line)
   const missingStore = describeMissingStore(project)
   if (missingStore !== undefined) warnOnce(missingStore)
@@ -44,7 +49,7 @@ export async function readWanted(names: readonly string[], options: Options): Pr
   const { alerts, ...inputs } = readUserInputs(setup)
   const suite = options.suite ?? (names.length === 0 ? 'smoke' : undefined)
   const files = filesIn(names)
-  const catalogue = await readCatalogue(files, project)
+  const catalogue = await readCatalogue(files, project, target)
   const lines = catalogue.broken.map(({ file, why }) => {
     return `${chalk.yellow('not readable')} ${file}: ${why}`
   })
@@ -53,23 +58,29 @@ export async function readWanted(names: readonly string[], options: Options): Pr
   for (const line of lines) process.stderr.write(`${line}\n`)
   const [part, parts] = options.shard
   const selected = select(catalogue, { names: names.map(withoutPath), suite })
-  const here = onThisSite(onThisTarget(selected, catalogue, options.on), catalogue, project)
+  const runbook = runbookOf(project)
+  const here = onThisSite(
+    onThisTarget(target, selected, catalogue, runbook, names),
+    catalogue,
+    project,
+  )
   if (alerts) checkAlertEntries(project, [...catalogue.scenarios.keys()], alerts)
   const all = thatFit(here, catalogue, project, { ...inputs, alerts }, names)
   const chosen = all.filter((_, i) => i % parts === part - 1)
   if (chosen.length === 0) {
     throw new WrongInput(`more shards than scenarios: use at most --shard N/${all.length}`)
   }
-  if (options.on !== undefined && project.server.nodes === 5) {
-    warnOnce(`${project.placeOf(['server', 'nodes'])}: in Kubernetes, the cluster has 3 nodes`)
+  if ((target.nodes ?? project.server.nodes) !== (project.server.nodes ?? target.nodes)) {
+    warnOnce(
+      `${project.placeOf(['server', 'nodes'])}: in ${target.title}, the cluster has ${target.nodes} nodes`,
+    )
   }
   const scenarios = chosen.flatMap((name) => catalogue.scenarios.get(name) ?? [])
   const userInputs = {
     ...inputs,
     ...(scenarios.some(({ cluster }) => cluster?.monitoring) && { alerts }),
   }
-  const runbook = runbookOf(project)
-  for (const scenario of scenarios) readProcedures(scenario, runbook)
+  for (const scenario of scenarios) readProcedures(scenario, runbook, target.operator)
   return { project, setup, catalogue, suite, all, chosen, userInputs }
 }
 
@@ -81,25 +92,33 @@ function warnOnce(line: string): void {
   warned.add(line)
 }
 
-/** Names those that need another kind of cluster, and leaves them out. */
+/**
+ * Leaves out the scenarios that the target cannot run, and names what it lacks for them.
+ * @throws {WrongInput} when the user has named one of them, or none is left
+ */
 function onThisTarget(
-  names: readonly string[],
+  target: Target,
+  chosen: readonly string[],
   { scenarios }: Catalogue,
-  on: Options['on'],
+  runbook: UserRunbook,
+  named: readonly string[],
 ): readonly string[] {
-  const elsewhere = names.filter((name) => scenarios.get(name)?.on !== on)
-  if (elsewhere.length === 0) return names
-  const [says, wayOut] =
-    on === undefined
-      ? ['these run only in Kubernetes', 'Add --on kubernetes']
-      : [
-          'these do not run in Kubernetes',
-          'Leave out --on kubernetes, or choose --suite kubernetes',
-        ]
-  const notHere = `${says}: ${elsewhere.join(', ')}`
-  if (elsewhere.length === names.length) throw new WrongInput(`${notHere}. ${wayOut}`)
-  process.stdout.write(`${notHere}\n`)
-  return names.filter((name) => !elsewhere.includes(name))
+  const missingFor = (name: string, on = target) =>
+    missingOn(on, scenarios.get(name) as Scenario, runbook)
+  const byMissing = Map.groupBy(chosen, (name) => missingFor(name))
+  const fitting = byMissing.get(undefined) ?? []
+  for (const [missing, names] of byMissing) {
+    if (missing === undefined) continue
+    const refused = names.filter((name) => fitting.length === 0 || named.includes(name))
+    const lacks = `${target.title} lacks ${missing}`
+    if (refused.length > 0) {
+      const other = TARGETS.find((each) => refused.every((name) => !missingFor(name, each)))
+      const wayOut = other ? `. Run it with --on ${other.name}` : ''
+      throw new WrongInput(`${refused.join(', ')} cannot run: ${lacks}${wayOut}`)
+    }
+    process.stdout.write(`Left out, because ${lacks}: ${names.join(', ')}\n`)
+  }
+  return fitting
 }
 
 /**

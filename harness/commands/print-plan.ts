@@ -12,6 +12,7 @@ import { describeStep } from '../runbook/describe-procedure.ts'
 import type { Procedure } from '../runbook/procedure.ts'
 import { loadRunbook } from '../runbook/user-runbook.ts'
 import { plannedSubstitutions } from '../runbook/user-shell.ts'
+import { targetOf } from '../targets/index.ts'
 import { products } from '../vault/products.ts'
 import { align } from './print.ts'
 
@@ -35,7 +36,11 @@ export function describePlans({ file }: Project, jobs: readonly Job[]): readonly
 function describeJob({ plan, scenario }: Job): readonly string[] {
   const { name, title, source, runbook, objectives, changes } = plan
   const faults = [scenario.fault ?? []].flat().map(describeFault)
-  const procedures = readProcedures(scenario, runbook && loadRunbook(runbook))
+  const procedures = readProcedures(
+    scenario,
+    runbook && loadRunbook(runbook),
+    targetOf(plan.cluster).operator,
+  )
   const sections = {
     Cluster: [describeCluster(plan)],
     Fault: faults.length === 0 && scenario.body ? ["any that the scenario's code injects"] : faults,
@@ -53,10 +58,10 @@ function describeJob({ plan, scenario }: Job): readonly string[] {
 }
 
 function describeCluster({ product, version, upgradeTo, cluster }: Plan): string {
-  const { nodes = 3, seal, kubernetes, secondRegion, monitoring, config } = cluster
+  const { nodes = 3, seal, secondRegion, monitoring, config } = cluster
   return [
     `${products[product].title} ${version}${upgradeTo ? ` → ${upgradeTo}` : ''}`,
-    `${nodes} nodes in ${kubernetes ? 'Kubernetes' : 'Docker'}`,
+    `${nodes} nodes in ${targetOf(cluster).title}`,
     seal === 'shamir' ? 'Shamir seal' : 'AWS KMS auto-unseal',
     ...(config ? ['your configuration'] : []),
     ...(secondRegion ? ['second region'] : []),

@@ -1,6 +1,7 @@
 import { Command, InvalidArgumentError, Option } from 'commander'
 import type { Product } from '../record/plan.ts'
 import { suites } from '../run/scenario.ts'
+import { TARGETS } from '../targets/index.ts'
 
 export type Options = {
   readonly project?: string
@@ -23,7 +24,7 @@ export type Options = {
   readonly notify?: true
   readonly shard: readonly [number, number]
   readonly resume?: string
-  readonly on?: 'kubernetes'
+  readonly on?: string
 }
 
 /**
@@ -40,6 +41,11 @@ export const VERSION = new Option(
   '--vault-version <version>',
   'the release of Vault or OpenBao: its number, or "previous" (default: server.version)',
 ).argParser(release)
+
+export const ON = new Option(
+  '--on <target>',
+  `where the clusters run; default: ${TARGETS[0].name}`,
+).choices(TARGETS.map(({ name }) => name))
 
 export const PROJECT = new Option(
   '--project <file>',
@@ -101,11 +107,7 @@ export const commandWithOptions = (): Command =>
       'who is responsible for the run: "Ada Lovelace <ada@example.com>"',
     )
     .option('--attended', 'stop at each manual step, and ask who did it')
-    .addOption(
-      new Option('--on <target>', 'where the clusters run, if not in Docker containers').choices([
-        'kubernetes',
-      ]),
-    )
+    .addOption(ON)
     .addOption(
       new Option('--keep <which>', 'keep the first cluster that fails as the sandbox').choices([
         'failed',

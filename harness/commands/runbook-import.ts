@@ -1,23 +1,26 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import chalk from 'chalk'
-import { Command, Option } from 'commander'
+import { Command } from 'commander'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { isExample, loadProject, PROJECT_FILE, type Project } from '../project/project.ts'
 import { readCatalogue } from '../run/catalogue.ts'
+import { missingOn } from '../run/needs.ts'
 import { scenariosRunning } from '../run/procedures.ts'
+import type { Scenario } from '../run/scenario.ts'
 import { procedureNames } from '../runbook/built-in.ts'
 import { noteOn } from '../runbook/describe-procedure.ts'
 import { mergeInto, yamlOf } from '../runbook/import/findings.ts'
 import { type FileImport, importFile } from '../runbook/import/import-file.ts'
 import { isBuiltInFormat, readMarkdown } from '../runbook/procedure.ts'
-import { SNAPSHOT_CHECKS, splitHeading, suggest } from '../runbook/user-runbook.ts'
+import { runbookOf, SNAPSHOT_CHECKS, splitHeading, suggest } from '../runbook/user-runbook.ts'
+import { targetNamed } from '../targets/index.ts'
 import { align, print, printJson } from './print.ts'
-import { PROJECT } from './run-options.ts'
+import { ON, PROJECT } from './run-options.ts'
 
 type Options = {
   readonly project?: string
   readonly as?: string
-  readonly on?: 'kubernetes'
+  readonly on?: string
   readonly write?: true
   readonly json?: true
 }
@@ -28,7 +31,7 @@ export const importCommand = (): Command =>
     .argument('<file>', 'FILE, or FILE#HEADING for one procedure')
     .addOption(PROJECT)
     .option('--as <procedure>', 'the built-in procedure that it replaces')
-    .addOption(new Option('--on <target>', 'where it would run').choices(['kubernetes']))
+    .addOption(ON)
     .option('--write', 'add the proposals to the project file; its values and comments stay')
     .option('--json', 'print JSON')
     .action(runImport)
@@ -47,7 +50,10 @@ async function runImport(reference: string, options: Options): Promise<void> {
     )
   }
   const project = loadProject(options.project)
-  const imported = importFile(reference, project, options)
+  const imported = importFile(reference, project, {
+    as: options.as,
+    operator: targetNamed(options.on).operator,
+  })
   const { pieces, sections, findings, needsSection, procedure } = imported
   if (options.write) write(imported, project)
   if (options.json) {
@@ -77,7 +83,8 @@ async function printScenarios({ replaces }: FileImport, project: Project, { on }
   if (replaces === undefined || replaces === SNAPSHOT_CHECKS) return
   const { scenarios } = await readCatalogue([], project)
   const [first, ...others] = scenariosRunning(replaces, scenarios).filter((name) => {
-    return scenarios.get(name)?.on === on
+    const scenario = scenarios.get(name) as Scenario
+    return missingOn(targetNamed(on), scenario, runbookOf(project)) === undefined
   })
   if (first === undefined) {
     print('', `No scenario runs ${replaces}. In a sandbox: ./drill runbook run ${replaces}`)

@@ -1,6 +1,6 @@
 import { createInterface } from 'node:readline/promises'
 import chalk from 'chalk'
-import { Command, InvalidArgumentError, Option } from 'commander'
+import { Command, InvalidArgumentError } from 'commander'
 import { maskSecrets } from '../lib/secret.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { loadProject } from '../project/project.ts'
@@ -11,8 +11,9 @@ import { openOperator } from '../runbook/operator.ts'
 import { pathFromHere } from '../runbook/procedure.ts'
 import type { Values } from '../runbook/substitutions.ts'
 import { listProcedures, runbookOf } from '../runbook/user-runbook.ts'
+import { targetNamed } from '../targets/index.ts'
 import { print } from './print.ts'
-import { PROJECT, pairs } from './run-options.ts'
+import { ON, PROJECT, pairs } from './run-options.ts'
 import { importCommand } from './runbook-import.ts'
 import { eventLog, open } from './sandbox.ts'
 
@@ -42,10 +43,14 @@ const listCommand = (): Command =>
 
 const showCommand = (): Command =>
   withProcedure(subcommand('show', 'print the numbered steps of a procedure, as they would run'))
-    .addOption(new Option('--on <target>', 'where it would run').choices(['kubernetes']))
-    .action((name: string, { project, set, on }: Options & { readonly on?: 'kubernetes' }) => {
+    .addOption(ON)
+    .action((name: string, { project, set, on }: Options & { readonly on?: string }) => {
       const runbook = runbookOf(loadProject(project))
-      const procedure = findProcedure(name, { runbook, values: set, on })
+      const procedure = findProcedure(name, {
+        runbook,
+        values: set,
+        operator: targetNamed(on).operator,
+      })
       const { title, origin, path, isFreeForm, before, steps, secrets } = procedure
       print(`${chalk.bold(title)}  ${origin === 'user' ? pathFromHere(path) : 'built-in'}`)
       if (!isFreeForm) {
@@ -68,8 +73,13 @@ async function runProcedure(
   const { lastStep, set: values } = options
   const runbook = runbookOf(loadProject(options.project))
   const cluster = await open()
-  const { on, names } = cluster
-  const { origin, steps } = findProcedure(name, { runbook, values, on, names })
+  const { target, names } = cluster
+  const { origin, steps } = findProcedure(name, {
+    runbook,
+    values,
+    operator: target.operator,
+    names,
+  })
   if (lastStep !== undefined && lastStep > steps.length) {
     throw new WrongInput(`--last-step ${lastStep}: ${name} has steps 1 to ${steps.length}`)
   }

@@ -19,7 +19,7 @@ import { openOperator } from '../runbook/operator.ts'
 import { COMPOSE_USAGE, startAnyCluster, writeCompose } from '../targets/index.ts'
 import { multiplierOf } from '../vault/user-config.ts'
 import { align, print, printResultAsJson } from './print.ts'
-import { PROJECT, VERSION } from './run-options.ts'
+import { ON, PROJECT, VERSION } from './run-options.ts'
 import { CA, FOLDER, findCluster, keepCluster, SAVED } from './sandbox.ts'
 import { stopSignal } from './stop-signal.ts'
 
@@ -31,7 +31,7 @@ type UpOptions = {
   json?: true
   monitoring?: true
   compose?: true | string
-  on?: 'kubernetes'
+  on?: string
 }
 
 export const upCommand = (): Command =>
@@ -47,7 +47,7 @@ export const upCommand = (): Command =>
       'with Prometheus and Alertmanager; built-in alerts fire ten times sooner',
     )
     .option('--compose [folder]', 'start nothing, and write the stack for Docker Compose')
-    .addOption(new Option('--on <target>', 'where it runs').choices(['kubernetes']))
+    .addOption(ON)
     .addOption(PROJECT)
     .addOption(new Option('--json', 'print the addresses as JSON').conflicts('compose'))
     .action(async (options: UpOptions) => {
@@ -71,7 +71,9 @@ async function up(options: UpOptions) {
   // `quick` suits only the built-in rules and telemetry.
   const pace = alerts || config ? 'real-time' : 'quick'
   const cluster: ClusterOptions = {
-    ...(kubernetes ? { kubernetes } : { dataMiB: 256, auditMiB: 64, nodes: project.server.nodes }),
+    ...(kubernetes
+      ? { target: inputs.target, kubernetes }
+      : { dataMiB: 256, auditMiB: 64, nodes: project.server.nodes }),
     ...(monitoring && { monitoring: pace, alerts }),
     ...sealOptionsOf(project),
     ...seededSecretsOf(project),

@@ -17,7 +17,7 @@ export type ProjectObjective = {
 export type ScenarioObjective = Objective | ProjectObjective
 
 type Entry = Project['objectives']['per-scenario'][number]
-type Name = Exclude<keyof Entry, 'scenarios' | 'backup-every' | 'alert'>
+type Name = Exclude<keyof Entry, 'scenarios' | 'target' | 'backup-every' | 'alert'>
 type Limit = { readonly limit: number } & About
 type About = { readonly source?: string | undefined; readonly informational?: boolean | undefined }
 
@@ -43,9 +43,9 @@ export function objectivesOf(
   project: Project,
 ): readonly Objective[] {
   const { objectives, backups } = project
-  const entries = objectives['per-scenario']
-    .filter(({ scenarios }) => scenarios.some((name) => isNamed(scenario, name)))
-    .map((entry) => (entry['backup-every'] ? { rpo: objectives.rpo, ...entry } : entry))
+  const entries = entriesFor(scenario, project).map((entry) =>
+    entry['backup-every'] ? { rpo: objectives.rpo, ...entry } : entry,
+  )
   const isPlanned = listed.some((each) => each.kind === 'project' && each.isPlanned)
   const rto =
     entries.findLast((entry) => entry.rto && !isInformational(entry.rto))?.rto ?? objectives.rto
@@ -84,11 +84,14 @@ const isInformational = ({ informational }: Limit): boolean => informational ===
 const NAMES = [...Object.keys(TIMED), 'latency'] as readonly Name[]
 
 /** Whether a project sets the limit for the alerts of a scenario. */
-export const hasAlertLimit = (scenario: string, { objectives }: Project): boolean =>
-  objectives.alert !== undefined ||
-  objectives['per-scenario'].some(({ alert, scenarios }) => {
-    return alert !== undefined && scenarios.some((name) => isNamed(scenario, name))
-  })
+export const hasAlertLimit = (scenario: string, project: Project): boolean =>
+  [project.objectives, ...entriesFor(scenario, project)].some(({ alert }) => alert !== undefined)
+
+const entriesFor = (scenario: string, project: Project): readonly Entry[] =>
+  project.objectives['per-scenario'].filter(
+    ({ scenarios, target = project.target }) =>
+      target === project.target && scenarios.some((name) => isNamed(scenario, name)),
+  )
 
 /** `region` names `region:failover`, too. */
 export const isNamed = (scenario: string, name: string): boolean =>

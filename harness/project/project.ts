@@ -20,6 +20,8 @@ export type Project = ProjectFile & {
   readonly file?: string
   /** `vault-drill.yaml:12: objectives.rto`, for the start of a message. */
   readonly placeOf: (keys: KeyPath) => string
+  /** The target whose objectives it has: see {@link withObjectivesOf}. */
+  readonly target?: string
 }
 
 const source = 'default; set yours with "./drill init"'
@@ -57,6 +59,12 @@ export function loadProject(named?: string): Project {
   const file = isFolder ? join(named, PROJECT_FILE) : named
   if (!existsSync(file)) throw new WrongInput(`there is no ${file}; "./drill init" writes one`)
   return checkSite(readProject(file))
+}
+
+/** The project with the limits that it sets for one target. */
+export function withObjectivesOf(target: string, project: Project): Project {
+  const { objectives } = project.targets[target as keyof Project['targets']]
+  return { ...project, target, objectives: Object.assign({}, project.objectives, objectives) }
 }
 
 /** Every command reports names that contradict each other, also one that starts no cluster. */
@@ -107,7 +115,9 @@ function readProject(file: string): Project {
     runbook: { ...runbook, folder: folder && existing(folder, ['runbook', 'folder'], 'folder') },
     alerts: alerts && { ...alerts, rules: existing(alerts.rules, ['alerts', 'rules'], 'file') },
     targets: {
+      ...targets,
       kubernetes: {
+        ...targets.kubernetes,
         values: values && existing(values, ['targets', 'kubernetes', 'values'], 'file'),
         chart:
           !chart || isUrl(chart)

@@ -175,6 +175,30 @@ const OBJECTIVES = {
 
 const ScenarioNames = z.array(Text).min(1).meta({ title: 'list of scenarios' })
 
+const TargetObjectives = z
+  .strictObject(OBJECTIVES)
+  .partial()
+  .default({})
+  .describe('Limits that replace the general ones on this target.')
+
+/** The settings of each folder of `harness/targets/`. */
+const TARGETS = {
+  docker: z
+    .strictObject({ objectives: TargetObjectives })
+    .prefault({})
+    .describe('The default target.'),
+  kubernetes: z
+    .strictObject({
+      values: Path.optional().describe('All your values of the Helm chart, in one file.'),
+      chart: Text.optional().describe(
+        'A folder with the official chart, or the address of its repository. Default: a small built-in chart.',
+      ),
+      objectives: TargetObjectives,
+    })
+    .prefault({})
+    .describe('For `--on kubernetes`.'),
+}
+
 const PerScenario = z
   .strictObject({
     ...OBJECTIVES,
@@ -187,6 +211,10 @@ const PerScenario = z
   .partial()
   .extend({
     scenarios: ScenarioNames.describe('Names of scenarios. `region` means each `region:…`.'),
+    target: z
+      .enum(Object.keys(TARGETS))
+      .optional()
+      .describe('The entry applies only on this target.'),
   })
 
 const Objectives = z
@@ -465,20 +493,7 @@ export const ProjectFile = z.strictObject({
     )
     .optional()
     .describe('Your alerts. They replace the built-in ones in scenarios with monitoring.'),
-  targets: z
-    .strictObject({
-      kubernetes: z
-        .strictObject({
-          values: Path.optional().describe('All your values of the Helm chart, in one file.'),
-          chart: Text.optional().describe(
-            'A folder with the official chart, or the address of its repository. Default: a small built-in chart.',
-          ),
-        })
-        .prefault({})
-        .describe('For `--on kubernetes`.'),
-    })
-    .prefault({})
-    .describe('Where clusters run, other than in Docker.'),
+  targets: z.strictObject(TARGETS).prefault({}).describe('Settings for each target of `--on`.'),
   requirements: Path.optional().describe(
     'A YAML file with further requirements of your DR plan, and the scenarios that test each. Coverage and the audit report list them.',
   ),

@@ -2,6 +2,7 @@ import { existsSync, readdirSync } from 'node:fs'
 import { registerHooks } from 'node:module'
 import { basename, join, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
+import type { Target } from '../cluster/target.ts'
 import { nearest } from '../lib/nearest.ts'
 import { messageOf } from '../lib/until.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
@@ -9,7 +10,7 @@ import { isNamed } from '../project/objectives.ts'
 import { DEFAULT_PROJECT, type Project } from '../project/project.ts'
 import { checkScenario } from './check-scenario.ts'
 import { durationOf } from './durations.ts'
-import { type Scenario, suites } from './scenario.ts'
+import { type Scenario, type Suite, suites } from './scenario.ts'
 
 const FOLDER = join(import.meta.dirname, '../../scenarios')
 
@@ -41,6 +42,7 @@ export type Catalogue = {
 export async function readCatalogue(
   more: readonly string[] = [],
   project = DEFAULT_PROJECT,
+  target?: Target,
 ): Promise<Catalogue> {
   const files = readdirSync(FOLDER).filter((file) => /\.scenario\.[jt]s$/.test(file))
   const builtIn = files.map((file) => join(FOLDER, file))
@@ -79,7 +81,7 @@ export async function readCatalogue(
   }
   checkNames(project, { scenarios, broken })
   checkEntries(project, scenarios)
-  return { scenarios, suites: suitesOf(scenarios, project), userScenarios, broken }
+  return { scenarios, suites: suitesOf(scenarios, project, target), userScenarios, broken }
 }
 
 const baseOf = (file: string): string => basename(file).replace(/(\.scenario)?\.[jt]s$/, '')
@@ -125,9 +127,15 @@ function checkEntries({ objectives, placeOf }: Project, scenarios: Catalogue['sc
 const namedBy = (name: string, scenarios: Catalogue['scenarios']): readonly string[] =>
   [...scenarios.keys()].filter((each) => isNamed(each, name))
 
-function suitesOf(scenarios: Catalogue['scenarios'], project: Project): Catalogue['suites'] {
+function suitesOf(
+  scenarios: Catalogue['scenarios'],
+  project: Project,
+  target?: Target,
+): Catalogue['suites'] {
   const builtIn = Object.entries(suites).map(([suite, description]) => {
-    const members = [...scenarios].filter(([, each]) => each.suites?.some((its) => its === suite))
+    const members = [...scenarios].filter(([name, each]) =>
+      suitesOn(target, name, each).some((its) => its === suite),
+    )
     return [suite, { description, scenarios: members.map(([name]) => name) }] as const
   })
   const ofProject = Object.entries(project.suites).map(([suite, names]) => {
@@ -135,6 +143,17 @@ function suitesOf(scenarios: Catalogue['scenarios'], project: Project): Catalogu
     return [suite, { description: `from ${project.file}`, scenarios: members }] as const
   })
   return new Map<string, { description: string; scenarios: string[] }>([...builtIn, ...ofProject])
+}
+
+/** The built-in suites of a scenario. A target may divide `nightly` and `weekly` differently. */
+function suitesOn(
+  target: Target | undefined,
+  name: string,
+  { suites = [] }: Scenario,
+): readonly Suite[] {
+  if (target?.nightly === undefined) return suites
+  const scheduled = target.nightly.includes(name) ? 'nightly' : 'weekly'
+  return suites.map((suite) => (suite === 'smoke' ? suite : scheduled))
 }
 
 /** `line 3: `, where the stack of an error leads through the file. */

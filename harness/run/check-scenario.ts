@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { REQUIREMENTS } from '../cluster/capabilities.ts'
 import { checkShape } from '../lib/check-shape.ts'
 import { messageOf } from '../lib/until.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
@@ -32,16 +33,16 @@ const Shape = z.strictObject({
   isGameDay: z.boolean().optional(),
   isSequence: z.boolean().optional(),
   procedures: z.record(z.string(), z.record(z.string(), z.string())).optional(),
+  needs: z.array(z.enum(Object.keys(REQUIREMENTS))).optional(),
   selectors: z.array(z.string()).optional(),
   objectives: z.array(z.discriminatedUnion('kind', [Objective, OfProject])),
-  cluster: ClusterOptions.omit({ names: true }).optional(),
+  cluster: ClusterOptions.omit({ target: true, names: true }).optional(),
   load: LoadPlan.optional(),
   holdMs: Ms.optional(),
   takesMs: Ms.optional(),
   deadlineMs: Ms.optional(),
   product: Product.optional(),
   needsTls: z.literal(true).optional(),
-  on: z.literal('kubernetes').optional(),
   version: z.string().optional(),
   upgradeTo: z.string().optional(),
 } satisfies Record<keyof Scenario, z.ZodType>)

@@ -33,7 +33,7 @@ let cluster: LocalCluster
 let drill: Drill
 
 beforeAll(async () => {
-  const plan = resolvePlan(scenario('', { source: '', on: 'kubernetes', objectives: [] }), {
+  const plan = resolvePlan(scenario('', { source: '', objectives: [] }), {
     ...{ name: '', product: 'openbao', version: releaseOf('openbao'), seed: '', limits: {} },
     ...readUserInputs({ on: 'kubernetes' }),
   })

@@ -60,12 +60,14 @@ test.each<[string, string, readonly string[]]>([
 test('kubectl is only there in Kubernetes', () => {
   const options = { runbook: runbook('kubernetes') }
   expect(() => findProcedure('host-lost', options)).toThrow('the sandbox has no "kubectl"')
-  expect(findProcedure('host-lost', { ...options, on: 'kubernetes' }).steps).toHaveLength(3)
+  expect(
+    findProcedure('host-lost', { ...options, operator: { platform: 'kubernetes' } }).steps,
+  ).toHaveLength(3)
 })
 
 test.each([
-  ['start-nodes', 'kubernetes', 'which the sandbox does not have in Kubernetes'],
-  ['host-lost', undefined, 'needs "kubectl", which the sandbox does not have in Docker'],
-] as const)('%s is refused where it cannot run', (procedure, on, says) => {
-  expect(() => findProcedure(procedure, { on })).toThrow(says)
+  ['renew-certificate', 'kubernetes', 'which only a target with systemd has'],
+  ['host-lost', 'systemd', 'choose '],
+] as const)('%s is refused where it cannot run', (procedure, platform, says) => {
+  expect(() => findProcedure(procedure, { operator: { platform } })).toThrow(says)
 })

@@ -1,3 +1,4 @@
+import type { OperatorHost } from '../cluster/target.ts'
 import { findProcedure } from '../runbook/find-procedure.ts'
 import type { Procedure } from '../runbook/procedure.ts'
 import type { Values } from '../runbook/substitutions.ts'
@@ -17,9 +18,13 @@ export function proceduresOf(scenario: Scenario): Readonly<Record<string, Values
  * Reads the procedures that a scenario runs: those of the user's runbook, and else the built-in ones.
  * @throws {WrongInput} for a procedure that cannot run
  */
-export const readProcedures = (scenario: Scenario, runbook?: UserRunbook): readonly Procedure[] =>
+export const readProcedures = (
+  scenario: Scenario,
+  runbook?: UserRunbook,
+  operator?: OperatorHost,
+): readonly Procedure[] =>
   Object.entries(proceduresOf(scenario)).map(([name, values]) =>
-    findProcedure(name, { runbook, values, on: scenario.on }),
+    findProcedure(name, { runbook, values, operator }),
   )
 
 /** The names of the scenarios that run a procedure. The simplest and shortest come first. */

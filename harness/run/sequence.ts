@@ -29,14 +29,16 @@ export const sequence = (
   steps: readonly string[],
   { maySkip = false }: { readonly maySkip?: boolean } = {},
 ): Scenario => {
-  const selectors = steps.flatMap(faultsOf).map(({ selector }) => selector)
+  const faults = steps.flatMap(faultsOf)
   const procedures = steps
     .filter((step) => /^run\b/.test(step))
     .map((step) => step.slice('run '.length))
   return scenario(title, {
     objectives: [noLostWrites(), consistency()],
     procedures: Object.fromEntries(procedures.map((procedure) => [procedure, {}])),
-    selectors,
+    selectors: faults.map(({ selector }) => selector),
+    // `letLead` freezes a node.
+    needs: ['process', ...faults.flatMap(({ kind }) => kind.needs ?? [])],
     isSequence: true,
     cluster: { nodes: 3 }, // `letLead` needs that
     deadlineMs: minutes(10) + steps.length * seconds(20),

@@ -16,7 +16,7 @@ import type {
   UserAlerts,
   UserConfig,
 } from '../record/plan.ts'
-import { adaptValues, builtInValues, isAddress } from '../targets/index.ts'
+import { adaptValues, builtInValues, isAddress, TARGETS } from '../targets/index.ts'
 import { NO_MLOCK } from '../vault/adapt-config.ts'
 import { products } from '../vault/products.ts'
 import { readUserConfig, settingIn, settingsAt } from '../vault/user-config.ts'
@@ -28,7 +28,7 @@ export type UserPaths = {
   readonly alerts?: string | undefined
   /** `alerts.labels` of the project. */
   readonly labels?: UserAlerts['labels'] | undefined
-  readonly on?: 'kubernetes' | undefined
+  readonly on?: string | undefined
   readonly values?: string | undefined
   readonly chart?: string | undefined
   /** `auto`: the user has chosen none. */
@@ -37,6 +37,8 @@ export type UserPaths = {
 
 /** The contents of the user's files. */
 export type UserInputs = {
+  /** Missing: the default target. */
+  readonly target?: string | undefined
   readonly config?: UserConfig | undefined
   /** By name. */
   readonly policies?: Readonly<Record<string, string>> | undefined
@@ -58,10 +60,11 @@ export function setupOf(
   options: {
     readonly product?: Setup['product'] | undefined
     readonly vaultVersion?: string | undefined
-    readonly on?: 'kubernetes' | undefined
+    readonly on?: string | undefined
   },
 ): Setup {
-  const { product: asked = 'auto', vaultVersion, on } = options
+  const { product: asked = 'auto', vaultVersion } = options
+  const on = options.on === TARGETS[0].name ? undefined : options.on
   const product = asked === 'auto' ? (server.product ?? asked) : asked
   // The products number their releases independently.
   const isSameProduct = product === (server.product ?? product)
@@ -71,7 +74,7 @@ export function setupOf(
     policies: server.policies,
     ...(on === undefined
       ? { config: server.config, alerts: alerts?.rules, labels: alerts?.labels }
-      : { on, ...targets.kubernetes }),
+      : { on, values: targets.kubernetes.values, chart: targets.kubernetes.chart }),
   }
 }
 
@@ -99,7 +102,10 @@ export function readUserInputs(paths: UserPaths): UserInputs {
     ? readFile(alerts, (text) => readAlerts(text, alerts, paths.labels))
     : undefined
   return {
-    ...(on && { kubernetes: { values: adapted?.kubernetes.values ?? builtInValues(), chart } }),
+    ...(on && {
+      target: on,
+      kubernetes: { values: adapted?.kubernetes.values ?? builtInValues(), chart },
+    }),
     config: config ? readFile(config, readUserConfig) : adapted?.config,
     policies: policies === undefined ? undefined : readPolicies(policies),
     alerts: rules?.alerts,

@@ -1,12 +1,13 @@
 import { globSync, readFileSync, statSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
+import type { OperatorHost } from '../cluster/target.ts'
 import { type File, HOME } from '../docker/containers.ts'
 import { maskSecrets } from '../lib/secret.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { DEFAULT_PROJECT } from '../project/project.ts'
 import { DEFAULT_NAMES, type SiteNames, type UserProcedure } from '../record/plan.ts'
 import { quoted } from './bash.ts'
-import { procedureNames, RUNBOOK } from './built-in.ts'
+import { builtInPath, procedureNames } from './built-in.ts'
 import { findEndless } from './endless.ts'
 import {
   checkBuiltInFormat,
@@ -14,7 +15,7 @@ import {
   refuseToRun,
   requireSection,
 } from './import/import.ts'
-import { lintProcedure } from './lint.ts'
+import { lintProcedure, missingProgram } from './lint.ts'
 import {
   isBuiltInFormat,
   type Procedure,
@@ -23,6 +24,7 @@ import {
   readProcedure,
   type Step,
 } from './procedure.ts'
+import { DEFAULT_HOST } from './programs.ts'
 import { checkStubCalls } from './stubs/check.ts'
 import { applySubstitutions, type Values } from './substitutions.ts'
 import { findUnchecked } from './unchecked.ts'
@@ -35,8 +37,8 @@ export type FindOptions = {
   readonly values?: Values | undefined
   /** Host name and bucket of the cluster. Default: those of the runbook's project. */
   readonly names?: SiteNames | undefined
-  /** The target on which it will run. Missing: Docker. */
-  readonly on?: 'kubernetes' | undefined
+  /** Where it will run. Default: beside hosts with systemd. */
+  readonly operator?: OperatorHost | undefined
 }
 
 /**
@@ -46,7 +48,12 @@ export type FindOptions = {
  * @throws {WrongInput} with file, line and the way out
  */
 export function findProcedure(name: string, options: FindOptions = {}): Procedure {
-  const { runbook, values = {}, on, names = runbook?.names ?? DEFAULT_NAMES } = options
+  const {
+    runbook,
+    values = {},
+    operator = DEFAULT_HOST,
+    names = runbook?.names ?? DEFAULT_NAMES,
+  } = options
   const source = findUserProcedure(name, runbook)
   const checked = (procedure: Procedure) => {
     checkStubCalls(withLogins(procedure), names, name)
@@ -57,7 +64,25 @@ export function findProcedure(name: string, options: FindOptions = {}): Procedur
   if (!procedureNames().includes(name)) {
     throw new WrongInput(`there is no procedure "${name}"; ${suggest(name, procedureNames())}`)
   }
-  return checked(setValues(linted(readProcedure(join(RUNBOOK, `${name}.md`)), on), values))
+  const path = builtInPath(name, operator.platform)
+  if (path === undefined) {
+    throw new WrongInput(
+      `there is no procedure "${name}" for ${operator.platform}; choose another target with --on`,
+    )
+  }
+  return checked(setValues(linted(readProcedure(path), operator), values))
+}
+
+/**
+ * What an operator's host lacks for a built-in procedure, such as `ssh (for the procedure upgrade)`.
+ * `undefined`: nothing, or there is no built-in procedure of this name.
+ */
+export function whyBuiltInCannotRun(name: string, operator: OperatorHost): string | undefined {
+  if (!procedureNames().includes(name)) return undefined
+  const path = builtInPath(name, operator.platform)
+  if (path === undefined) return `the procedure ${name}`
+  const program = missingProgram(readProcedure(path), operator)
+  return program && `${program} (for the procedure ${name})`
 }
 
 /** Whose procedure a name or path means. It reads no file. */
@@ -72,7 +97,12 @@ function findUserProcedure(name: string, runbook?: UserRunbook): UserProcedure |
 }
 
 function readUserProcedure(name: string, source: UserProcedure, options: FindOptions): Procedure {
-  const { runbook = runbookOf(DEFAULT_PROJECT), values = {}, on, names = runbook.names } = options
+  const {
+    runbook = runbookOf(DEFAULT_PROJECT),
+    values = {},
+    operator = DEFAULT_HOST,
+    names = runbook.names,
+  } = options
   const { path } = source
   const markdown = readMarkdown(path)
   const placeholders = Object.entries(values).map(([variable, value]) => [`<${variable}>`, value])
@@ -82,7 +112,7 @@ function readUserProcedure(name: string, source: UserProcedure, options: FindOpt
     source,
     name: runbook.procedures[name] === source ? name : undefined,
     runbook: { ...runbook, names, substitutions, shell: { ...runbook.shell, environment } },
-    on,
+    operator,
   }
   if (!isBuiltInFormat(markdown)) {
     requireSection(context)
@@ -93,7 +123,7 @@ function readUserProcedure(name: string, source: UserProcedure, options: FindOpt
   const procedure = readProcedure(path, markdown)
   checkBuiltInFormat(procedure, context)
   const user = { ...procedure, name: pathFromHere(path), origin: 'user' } as const
-  return setValues(linted(withSubstitutions(user, runbook), on), values)
+  return setValues(linted(withSubstitutions(user, runbook), operator), values)
 }
 
 /**
@@ -173,8 +203,8 @@ function withLogins(procedure: Procedure): Procedure {
   return { ...procedure, steps }
 }
 
-function linted(procedure: Procedure, on: FindOptions['on']): Procedure {
-  const problems = lintProcedure(procedure, on)
+function linted(procedure: Procedure, operator: OperatorHost): Procedure {
+  const problems = lintProcedure(procedure, operator)
   if (problems.length > 0) throw new WrongInput(problems.join('\n'))
   return procedure
 }

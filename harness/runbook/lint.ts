@@ -1,24 +1,25 @@
 import { basename } from 'node:path'
+import type { OperatorHost } from '../cluster/target.ts'
 import { readBash, type Script, type ShellCommand } from './bash.ts'
 import { isCheckable } from './expected.ts'
 import { findMissingPrograms, openingOf } from './library.ts'
 import type { GoOn, Procedure, Step } from './procedure.ts'
-import { missingOn } from './programs.ts'
+import { DEFAULT_HOST, otherPlatformOf, PROGRAMS } from './programs.ts'
 
 /**
  * Finds what would stop an operator who pastes this procedure: one sentence each, with file and line.
- * @param on the target on which it will run
+ * @param host where it will run
  */
-export function lintProcedure(procedure: Procedure, on?: 'kubernetes'): readonly string[] {
+export function lintProcedure(procedure: Procedure, host = DEFAULT_HOST): readonly string[] {
   const file = basename(procedure.path)
   if (procedure.steps.length === 0) return [`${file}: it has no numbered step below "## Procedure"`]
-  const platform = on ?? 'systemd'
-  const shared = readBash(openingOf(procedure, platform))
+  const shared = readBash(openingOf(procedure, host.platform))
   const scripts = procedure.steps.map(({ blocks }) => readBash(blocks.join('\n')))
-  const [missing] = findMissingPrograms(procedure, platform, missingOn(on))
+  const missing = missingProgram(procedure, host)
   if (missing !== undefined) {
-    const target = on === undefined ? 'Docker' : 'Kubernetes'
-    return [`${file} needs "${missing}", which the sandbox does not have in ${target}`]
+    return [
+      `${file} needs "${missing}", which only a target with ${otherPlatformOf(missing, host)} has; choose one with --on`,
+    ]
   }
   const problems = procedure.before.flatMap((block) =>
     lintBlock(block).map((problem) => `${file}, "Before you start": ${problem}`),
@@ -30,6 +31,12 @@ export function lintProcedure(procedure: Procedure, on?: 'kubernetes'): readonly
     )
   }
   return [...problems, ...lintVariables(procedure, shared, scripts)]
+}
+
+/** The first program that a procedure calls, and that only another platform has. */
+export function missingProgram(procedure: Procedure, host: OperatorHost): string | undefined {
+  const lacking = [...PROGRAMS].filter((program) => otherPlatformOf(program, host))
+  return findMissingPrograms(procedure, host.platform, lacking)[0]
 }
 
 function lintBlock(block: string): readonly string[] {

@@ -32,7 +32,8 @@ const PARTS = [
 
 type ChangedRun = {
   readonly scenario: string
-  readonly on: 'kubernetes' | undefined
+  /** Missing: the default target. */
+  readonly on?: string | undefined
   /** Missing: Vault. Some sabotage changes settings that OpenBao takes from another place. */
   readonly product?: Product | undefined
   /** The new text of each changed file, by its path in the checkout. */

@@ -1,12 +1,9 @@
 import { expect, test } from 'vitest'
-import { loadProject } from '../project/project.ts'
-import { readCatalogue } from '../run/catalogue.ts'
 import { CHECKOUT } from './cases.ts'
 import { runInChangedCopy } from './checkout-copy.ts'
 import { CONTROLS } from './controls.ts'
 import { failuresOf, sabotage } from './sabotage.ts'
 
-const { scenarios } = await readCatalogue([], loadProject(CHECKOUT))
 const wanted = process.env.DRILL_TEST_NAMES?.split(' ').filter(Boolean) ?? []
 
 for (const name of wanted.length > 0 ? wanted : Object.keys(CONTROLS)) {
@@ -20,7 +17,7 @@ for (const name of wanted.length > 0 ? wanted : Object.keys(CONTROLS)) {
     const { scenario, edits, failsWith } = control
     const { verdict, printed } = await runInChangedCopy({
       scenario,
-      on: scenarios.get(scenario)?.on,
+      on: control.on,
       files: sabotage(CHECKOUT, edits),
       out: `controls/${name}`,
     })

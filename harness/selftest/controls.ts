@@ -6,6 +6,8 @@ import type { Reason } from '../record/verdict.ts'
  */
 export type Control = {
   readonly scenario: string
+  /** Missing: the default target. */
+  readonly on?: string
   /** They are applied to a copy of the checkout. */
   readonly edits: readonly Edit[]
   /** The verdict has to have all of them. */
@@ -367,11 +369,13 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
   // The chart's default is the sabotage: publishNotReadyAddresses is true (HLD-23).
   'service-keeps-lost-pod': {
     scenario: 'host-lost',
+    on: 'kubernetes',
     edits: [],
     failsWith: [{ objective: 'failover', reason: 'slow-recovery' }],
   },
   'pod-starts-late': {
     scenario: 'pod-deleted',
+    on: 'kubernetes',
     edits: [
       [
         'harness/targets/kubernetes/chart/templates/vault.tpl',
@@ -383,6 +387,7 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
   },
   'no-disruption-budget': {
     scenario: 'drain:your-values',
+    on: 'kubernetes',
     edits: [[CHART_VALUES, 'enabled: true, maxUnavailable', 'enabled: false, maxUnavailable']],
     failsWith: [{ objective: 'failover', reason: 'slow-recovery' }],
   },

@@ -81,8 +81,12 @@ test('each control belongs to a requirement', () => {
 test.for(globSync('source-documents/deficiencies/*.md', { cwd: ROOT, exclude: ['**/README.md'] }))(
   '%s can run',
   (file) => {
-    const on = file.endsWith('kubernetes.md') ? 'kubernetes' : undefined
-    expect(() => findProcedure(join(ROOT, file), { runbook: runbookOf(project), on })).not.toThrow()
+    const operator = {
+      platform: file.endsWith('kubernetes.md') ? 'kubernetes' : 'systemd',
+    } as const
+    expect(() =>
+      findProcedure(join(ROOT, file), { runbook: runbookOf(project), operator }),
+    ).not.toThrow()
   },
 )
 

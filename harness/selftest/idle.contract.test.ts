@@ -1,10 +1,12 @@
 import { readFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { join, relative } from 'node:path'
 import { test } from 'vitest'
 import { loadProject } from '../project/project.ts'
 import { readCatalogue } from '../run/catalogue.ts'
+import { missingOn } from '../run/needs.ts'
 import { proceduresOf } from '../run/procedures.ts'
-import { procedureNames } from '../runbook/built-in.ts'
+import { builtInPath, procedureNames } from '../runbook/built-in.ts'
+import { TARGETS } from '../targets/index.ts'
 import { CHECKOUT } from './cases.ts'
 import { runInChangedCopy } from './checkout-copy.ts'
 
@@ -25,16 +27,17 @@ for (const procedure of named.procedures ?? procedures) {
     .filter(([, each]) => !each.isGameDay && procedure in proceduresOf(each))
     .filter(([name]) => named.scenarios?.includes(name) ?? true)
     .toSorted(([a], [b]) => costOf(a) - costOf(b))
-  for (const [scenario, { on, product }] of named.cheapest ? users.slice(0, 1) : users) {
+  for (const [scenario, each] of named.cheapest ? users.slice(0, 1) : users) {
+    const target = TARGETS.find((one) => missingOn(one, each) === undefined) ?? TARGETS[0]
     test.concurrent(`${scenario} fails when ${procedure} does nothing`, async ({
       expect,
       skip,
     }) => {
-      const file = `runbook/${procedure}.md`
+      const file = relative(CHECKOUT, builtInPath(procedure, target.operator.platform) ?? '')
       const { verdict, printed } = await runInChangedCopy({
         scenario,
-        on,
-        product,
+        on: target.name,
+        product: each.product,
         files: new Map([[file, makeIdle(readFileSync(join(CHECKOUT, file), 'utf8'))]]),
         out: `idle/${procedure}/${scenario.replace(':', '-')}`,
       })

@@ -1,19 +1,35 @@
 /** Where clusters run. Other folders import only this file, and use clusters by their capabilities. */
 
 import type { Cluster } from '../cluster/cluster.ts'
+import type { Target } from '../cluster/target.ts'
 import type { Engine } from '../docker/engine.ts'
 import { removeRun } from '../docker/sweep.ts'
 import { Secret } from '../lib/secret.ts'
+import type { ClusterOptions } from '../record/plan.ts'
 import { DockerCluster } from './docker/docker-cluster.ts'
 import { startCluster } from './docker/start.ts'
+import { DOCKER } from './docker/target.ts'
 import { LocalCluster } from './kubernetes/local/local-cluster.ts'
 import { type StartOptions, startKubernetesCluster } from './kubernetes/local/start.ts'
+import { KUBERNETES } from './kubernetes/target.ts'
 
 export { COMPOSE_USAGE, writeCompose } from './docker/compose.ts'
-export { nodesOf } from './kubernetes/kubernetes-cluster.ts'
 export { podSandboxOf } from './kubernetes/local/install-vault.ts'
 export { adaptValues, builtInValues, isAddress } from './kubernetes/values.ts'
 export { findingsInValues } from './kubernetes/values-findings.ts'
+
+/** All targets. The first is the default. */
+export const TARGETS: readonly [Target, ...Target[]] = [DOCKER, KUBERNETES]
+
+/** The target with this name; by default the first. */
+export function targetNamed(name: string = TARGETS[0].name): Target {
+  const target = TARGETS.find((each) => each.name === name)
+  if (target === undefined) throw new RangeError(`there is no target "${name}"`)
+  return target
+}
+
+/** The target on which a cluster with these options runs. */
+export const targetOf = ({ target }: ClusterOptions): Target => targetNamed(target)
 
 /** Starts a cluster on the target that its options name. When that fails, everything is removed. */
 export async function startAnyCluster(engine: Engine, options: StartOptions): Promise<Cluster> {

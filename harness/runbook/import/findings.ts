@@ -1,4 +1,5 @@
 import { type Document, isMap, parseDocument, stringify } from 'yaml'
+import type { OperatorHost } from '../../cluster/target.ts'
 import type { UserProcedure } from '../../record/plan.ts'
 import type { UserRunbook } from '../user-runbook.ts'
 
@@ -8,7 +9,7 @@ export type Context = {
   /** The built-in procedure that it replaces. Missing: it is run by its path. */
   readonly name: string | undefined
   readonly runbook: UserRunbook
-  readonly on?: 'kubernetes' | undefined
+  readonly operator: OperatorHost
 }
 
 /** Something that a procedure needs, with the entry of the project file that provides it. */

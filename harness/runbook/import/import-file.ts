@@ -1,7 +1,9 @@
 import { basename, resolve } from 'node:path'
+import type { OperatorHost } from '../../cluster/target.ts'
 import type { Project } from '../../project/project.ts'
 import { procedureNames } from '../built-in.ts'
 import { readMarkdown } from '../procedure.ts'
+import { DEFAULT_HOST } from '../programs.ts'
 import { runbookOf, splitHeading } from '../user-runbook.ts'
 import { type Context, distinct } from './findings.ts'
 import { fileEntryOf, type Imported, importProcedure, proceduresIn, rivalsIn } from './import.ts'
@@ -23,7 +25,7 @@ export type FileImport = Imported & {
   readonly needsSection: boolean
 }
 
-type Options = { readonly as?: string | undefined; readonly on?: 'kubernetes' | undefined }
+type Options = { readonly as?: string | undefined; readonly operator?: OperatorHost }
 
 /**
  * Reads a file for `runbook import`, with the entries that the project has for it, and proposes the others.
@@ -34,7 +36,7 @@ type Options = { readonly as?: string | undefined; readonly on?: 'kubernetes' | 
 export function importFile(
   reference: string,
   project: Project,
-  { as, on }: Options = {},
+  { as, operator = DEFAULT_HOST }: Options = {},
 ): FileImport {
   const { file: path, heading } = splitHeading(reference)
   const runbook = runbookOf(project)
@@ -49,7 +51,7 @@ export function importFile(
   const byTitle = replacedBy(chosen.title)
   const name = as ?? listed ?? (heading ? (byTitle ?? byFile) : (byFile ?? byTitle))
   const source = { ...settings, path, heading: heading ?? settings?.heading }
-  const context: Context = { source, name, runbook, on }
+  const context: Context = { source, name, runbook, operator }
   const imported = importProcedure(context)
   const sections = proceduresIn(parts).map(({ title, parts: [first] }) => {
     return { title, line: first?.line ?? 1, depth: first?.depth ?? 1, replaces: replacedBy(title) }

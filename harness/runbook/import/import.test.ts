@@ -3,9 +3,10 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { parse, stringify } from 'yaml'
+import { PLATFORMS, type Platform } from '../../cluster/target.ts'
 import { loadProject } from '../../project/project.ts'
-import { procedureNames, RUNBOOK } from '../built-in.ts'
-import { findProcedure } from '../find-procedure.ts'
+import { builtInPath, procedureNames } from '../built-in.ts'
+import { findProcedure, whyBuiltInCannotRun } from '../find-procedure.ts'
 import { runbookOf } from '../user-runbook.ts'
 import { mergeInto, yamlOf } from './findings.ts'
 import { importFile } from './import-file.ts'
@@ -27,8 +28,8 @@ function projectWith(markdown: string, entry: object = {}, runbook: object = {})
   )
   return {
     file,
-    import: (heading = '', on?: 'kubernetes') =>
-      importFile(path + heading, loadProject(folder), { on }),
+    import: (heading = '', platform: Platform = 'systemd') =>
+      importFile(path + heading, loadProject(folder), { operator: { platform } }),
     /** As before a run. */
     steps: () => findProcedure('start-nodes', { runbook: runbookOf(loadProject(folder)) }).steps,
   }
@@ -179,8 +180,10 @@ describe('a line that looks like a command', () => {
   )
 
   test.each(procedureNames())('is not in a copy of the built-in %s', (name) => {
-    const on = /host-lost|replace-disk/.test(name) ? 'kubernetes' : undefined
-    expect(() => findProcedure(join(RUNBOOK, `${name}.md`), { on })).not.toThrow()
+    const hosts = PLATFORMS.map((platform) => ({ platform }))
+    const operator = hosts.find((each) => whyBuiltInCannotRun(name, each) === undefined)
+    const path = builtInPath(name, operator?.platform ?? 'systemd') ?? ''
+    expect(() => findProcedure(path, { operator })).not.toThrow()
   })
 })
 

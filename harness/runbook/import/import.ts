@@ -5,6 +5,7 @@ import { minutes } from '../../lib/time.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
 import { RUNBOOK } from '../built-in.ts'
 import { type Procedure, pathFromHere, readMarkdown, type Step } from '../procedure.ts'
+import { hasLogins } from '../programs.ts'
 import { ask, type Context, distinct, type Finding, keysOf, yamlOf } from './findings.ts'
 import { findSection, listOf, type Part, readParts, type Section, sectionsOf } from './markdown.ts'
 import { findNeeds } from './needs.ts'
@@ -169,13 +170,13 @@ function findUnused(
 }
 
 /** A step with the project's entries for it. */
-function withEntries(draft: Draft, number: number, { source, on }: Context): Step {
+function withEntries(draft: Draft, number: number, { source, operator }: Context): Step {
   const { pieces, host: named, ...step } = draft
   const isManual = step.blocks.length === 0
   const usual = named === 'unclear' ? (source.hosts ?? named) : (named ?? source.hosts)
   const { hosts = usual, commands, takesMs } = source.steps?.[draft.title] ?? {}
-  // The hosts of Kubernetes have no ssh.
-  const hasHost = on === undefined && hosts !== 'operator' && (!isManual || commands !== undefined)
+  const hasHost =
+    hasLogins(operator) && hosts !== 'operator' && (!isManual || commands !== undefined)
   const written = isManual
     ? `manual step: ${step.title}`
     : pieces.map(({ text }) => text).join('\n')

@@ -6,7 +6,7 @@ import { procedureNames } from '../built-in.ts'
 import { ENVIRONMENT } from '../lint.ts'
 import { addressesOf } from '../names.ts'
 import type { Step } from '../procedure.ts'
-import { missingOn, PROGRAMS } from '../programs.ts'
+import { hasLogins, otherPlatformOf, PROGRAMS } from '../programs.ts'
 import { applySubstitutions } from '../substitutions.ts'
 import { ask, type Context, type Finding, keysOf } from './findings.ts'
 import { withoutPlaceholders } from './read-lines.ts'
@@ -96,7 +96,7 @@ function askForValue(text: string, line: number, key: 'substitutions' | 'environ
 function findProgram(
   { name, words, line, text }: Call,
   procedure: string,
-  { source, on }: Context,
+  { source, operator }: Context,
 ) {
   const [script = name] = /^(bash|sh|source|\.|python3)$/.test(name) ? words.slice(0, 1) : []
   if (/[$`]|^-/.test(script) || (/^kubectl /.test(text) && name !== 'kubectl')) return []
@@ -110,8 +110,9 @@ function findProgram(
     const says = `there is no script ${script}. Files beside the procedure are in ~/runbook`
     return ask(line, says, ['runbook', 'substitutions', script], `~/runbook/${file}`)
   }
-  if (PROGRAMS.has(name) && !missingOn(on).includes(name)) return []
-  const there = PROGRAMS.has(name) ? `. It is there ${on ? 'without' : 'with'} --on kubernetes` : ''
+  const other = otherPlatformOf(name, operator)
+  if (PROGRAMS.has(name) && other === undefined) return []
+  const there = other ? `. A target with ${other} has it; choose one with --on` : ''
   const says = `the sandbox has no "${name}"${there}`
   return ask(line, says, ['runbook', 'substitutions', text], 'COMMAND')
 }
@@ -143,11 +144,11 @@ function findBucket({ all, line }: Call, { runbook: { names } }: Context) {
 const VAULT_URL =
   /(?<=_ADDR=|-address[= ]|join )https?:\/\/([\w.-]+)(:\d+)?(?![\w.:$-])|https?:\/\/([\w.-]+)(:\d+)?(?=\/v1\b)/g
 
-/** In Kubernetes, the names are those of Services. */
-const findAddress = ({ all, line }: Call, { runbook, on }: Context) =>
+/** Where the nodes are no hosts of the site, the platform names them. */
+const findAddress = ({ all, line }: Call, { runbook, operator }: Context) =>
   [...all.matchAll(VAULT_URL)].flatMap(([url]) => {
     const { hostname = '' } = URL.parse(url) ?? {}
-    if (on !== undefined || addressesOf(runbook.names).includes(hostname)) return []
+    if (!hasLogins(operator) || addressesOf(runbook.names).includes(hostname)) return []
     return ask(
       line,
       `${hostname} is neither in site.hosts nor site.address`,
@@ -158,9 +159,14 @@ const findAddress = ({ all, line }: Call, { runbook, on }: Context) =>
 
 /** The load balancer sends no request to a sealed node. */
 function findNode({ all, line, host, step }: Call, context: Context) {
-  const { source, on } = context
-  const isDeclared = host ?? step.host ?? on ?? source.steps?.[step.title]?.hosts ?? source.hosts
-  if (isDeclared || !/^(vault|bao) operator unseal(?!.* -address)/.test(all)) return []
+  const { source, operator } = context
+  const isDeclared = host ?? step.host ?? source.steps?.[step.title]?.hosts ?? source.hosts
+  if (
+    isDeclared ||
+    !hasLogins(operator) ||
+    !/^(vault|bao) operator unseal(?!.* -address)/.test(all)
+  )
+    return []
   const says =
     'the procedure does not say which nodes it unseals. "down" is each node that does not serve'
   return ask(line, says, keysOf(context, 'hosts'), 'down')

@@ -99,8 +99,7 @@ export function propose(
   const findings = calls.flatMap(({ all, text, line }) =>
     PROPOSALS.flatMap(({ pattern, reason, entry: [keys, value], isOpen = false }) => {
       const [found, group = ''] = pattern.exec(all) ?? []
-      // In Kubernetes, the drill has only KMS auto-unseal.
-      if (found === undefined || (context.on && keys === 'server seal')) return []
+      if (found === undefined) return []
       const fill = (each: string) =>
         each.replaceAll(/\$[01]/g, (name) => (name === '$0' ? text : group))
       const filled = typeof value === 'string' ? fill(value) : value

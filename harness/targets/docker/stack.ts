@@ -41,6 +41,7 @@ import { products } from '../../vault/products.ts'
 import { BALANCER_CONFIG } from './balancer.ts'
 import type { NetnsLayout } from './layout.ts'
 import { Links } from './links.ts'
+import { DOCKER } from './target.ts'
 
 /** Everything needed to use the cluster, also from another process. */
 export type DockerClusterData = ClusterData & {
@@ -85,6 +86,7 @@ const ROLE = instanceRoleOf('aws')
  * both regions.
  */
 export abstract class DockerStack extends Cluster {
+  readonly target = DOCKER
   readonly data: DockerClusterData
   readonly docker: Dockerode
   readonly region: Region

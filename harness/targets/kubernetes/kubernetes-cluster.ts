@@ -2,11 +2,11 @@ import { Cluster, type ClusterData, type Server } from '../../cluster/cluster.ts
 import type { Endpoint } from '../../lib/http.ts'
 import type { Secret } from '../../lib/secret.ts'
 import { messageOf, NotYet, until } from '../../lib/until.ts'
-import type { Product } from '../../record/plan.ts'
 import type { EventBody } from '../../record/record.ts'
 import type { KubernetesApi } from './api.ts'
 import { explainOutage } from './explain-outage.ts'
 import { actsOfOthers, type Pod, type PodEvent } from './others.ts'
+import { KUBERNETES, nodesOf } from './target.ts'
 
 export type KubernetesClusterData = ClusterData & {
   readonly namespace: string
@@ -14,16 +14,13 @@ export type KubernetesClusterData = ClusterData & {
   readonly endpoints: Readonly<Record<string, Endpoint>>
 }
 
-/** The pods of the StatefulSet. */
-export const nodesOf = (product: Product): readonly string[] =>
-  [0, 1, 2].map((i) => `${product}-${i}`)
-
 /**
  * Vault in a namespace of any Kubernetes, seen through the API server. A node is a pod of the
  * StatefulSet, and clients use the Service `vault-active`. Pods and namespace may be missing at any
  * time. What needs the machines is in `local/`.
  */
 export abstract class KubernetesCluster extends Cluster {
+  readonly target = KUBERNETES
   abstract override readonly data: KubernetesClusterData
   abstract readonly kubernetes: KubernetesApi
   readonly nodes: readonly string[]

@@ -11,7 +11,7 @@ import { adaptConfig, type Sandbox } from '../../../vault/adapt-config.ts'
 import { auditStanzas, FORWARD_READS, pluginOf, pluginStanza } from '../../../vault/config.ts'
 import { products } from '../../../vault/products.ts'
 import { listenersOf } from '../../../vault/user-config.ts'
-import { nodesOf } from '../kubernetes-cluster.ts'
+import { nodesOf } from '../target.ts'
 import { isAddress } from '../values.ts'
 import { type Kubernetes, NAMESPACE, NODE_PORTS } from './kubernetes.ts'
 

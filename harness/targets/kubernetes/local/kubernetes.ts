@@ -15,7 +15,7 @@ import type { Endpoint } from '../../../lib/http.ts'
 import { messageOf, NotYet, until } from '../../../lib/until.ts'
 import type { Product } from '../../../record/plan.ts'
 import { type Access, KubernetesApi } from '../api.ts'
-import { nodesOf } from '../kubernetes-cluster.ts'
+import { nodesOf } from '../target.ts'
 
 /**
  * Ports of the control host. `balancer` is the NodePort of the clients' Service. The others lead to

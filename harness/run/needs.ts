@@ -1,0 +1,51 @@
+/** What a scenario needs of a target. It follows from the scenario's parts; none names a target. */
+
+import { type Capability, REQUIREMENTS } from '../cluster/capabilities.ts'
+import type { Target } from '../cluster/target.ts'
+import type { ClusterOptions } from '../record/plan.ts'
+import { whyBuiltInCannotRun } from '../runbook/find-procedure.ts'
+import type { UserRunbook } from '../runbook/user-runbook.ts'
+import { proceduresOf } from './procedures.ts'
+import type { Scenario } from './scenario.ts'
+
+/** Cluster options that only a target with this capability has. */
+const OF_OPTION = {
+  secondRegion: 'regions',
+  monitoring: 'monitoring',
+  database: 'database',
+  dataMiB: 'disk',
+  auditMiB: 'disk',
+} as const satisfies Partial<Record<keyof ClusterOptions, Capability>>
+
+/** The capabilities that a scenario needs for its cluster, its faults, its load and its code. */
+export function needsOf(
+  scenario: Pick<Scenario, 'cluster' | 'fault' | 'load' | 'needs'>,
+): readonly Capability[] {
+  const { cluster = {}, fault = [], load, needs = [] } = scenario
+  const ofCluster = Object.entries(OF_OPTION).flatMap(([option, capability]) =>
+    cluster[option as keyof typeof OF_OPTION] ? capability : [],
+  )
+  const ofFaults = [fault].flat().flatMap(({ kind }) => kind.needs ?? [])
+  return [...new Set([...ofCluster, ...ofFaults, ...needs, ...(load ? (['load'] as const) : [])])]
+}
+
+/**
+ * What a target lacks for a scenario, such as `shaping (network links that can be slowed down)`.
+ * `undefined`: it can run there.
+ * @param runbook its procedures replace the built-in ones, and are checked when they are read
+ */
+export function missingOn(
+  target: Target,
+  scenario: Scenario,
+  runbook?: UserRunbook,
+): string | undefined {
+  const capability = needsOf(scenario).find((each) => !target.offers.includes(each))
+  if (capability !== undefined) return `${capability} (${REQUIREMENTS[capability]})`
+  const builtIn = Object.keys(proceduresOf(scenario)).filter(
+    (name) => !Object.hasOwn(runbook?.procedures ?? {}, name),
+  )
+  return (
+    target.lacks(scenario.cluster ?? {}) ??
+    builtIn.map((name) => whyBuiltInCannotRun(name, target.operator)).find(Boolean)
+  )
+}
