@@ -18,7 +18,7 @@ const SLOW = [
   'package',
   'report/html',
   'runbook/backup-job',
-  'runbook/stubs/stubs',
+  'targets/docker/stubs/stubs',
   'targets/docker/compose',
   'targets/docker/monitoring',
 ].map((file) => `harness/${file}.contract.test.ts`)

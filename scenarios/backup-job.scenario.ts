@@ -9,8 +9,8 @@ import {
   noLostWrites,
   scenario,
 } from 'vault-drill'
-import { HOME } from '../harness/docker/containers.ts'
-import { PATH } from '../harness/runbook/terminal.ts'
+import { PATH } from '../harness/cluster/shell.ts'
+import { HOME } from '../harness/lib/files.ts'
 import { failedStepOf } from './support/failed-step.ts'
 
 const JOB = `${HOME}/runbook/job.sh backup`

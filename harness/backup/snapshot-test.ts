@@ -296,7 +296,7 @@ async function runChecks(
   if (procedure === undefined) return
   const server = images.newer ?? images.server
   const shell = await startShell(engine, run, { ...images, server }, token)
-  const operator = new Operator({ container: async () => shell, secrets }, events)
+  const operator = new Operator({ shell: async () => shell, secrets }, events)
   signal.addEventListener('abort', () => operator.close().catch(() => {}))
   await operator.run(procedure.name, {
     runbook: procedure.runbook,

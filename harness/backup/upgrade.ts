@@ -1,5 +1,5 @@
-import { checkServerInput, refusalOf } from '../cluster/check-input.ts'
 import type { Engine } from '../docker/engine.ts'
+import { checkServerInput, refusalOf } from '../images/check-input.ts'
 import type { Image } from '../images/images.ts'
 import { readHcl } from '../lib/hcl.ts'
 import type { Secret } from '../lib/secret.ts'

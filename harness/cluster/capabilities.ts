@@ -1,7 +1,7 @@
-import type { Container, ContainerSpec, File } from '../docker/containers.ts'
+import type { File } from '../lib/files.ts'
 import type { Alert, MonitoringUrls } from './monitoring.ts'
 import type { Region } from './regions.ts'
-import type { Shell } from './shell.ts'
+import type { Login, Shell } from './shell.ts'
 
 /**
  * What only some targets can do. Each target implements these in `targets/`, and all other code
@@ -95,29 +95,21 @@ export type CapabilitiesOf<Cluster> = {
     /** Ends the eviction, and makes the machines schedulable. */
     end(machines: readonly string[]): Promise<void>
   }
-  /** What the stubs of `ssh`, `systemctl` and `docker` act on. Names are those of both regions. */
   readonly logins: {
-    readonly allNodes: readonly string[]
-    has(host: string): boolean
-    /** Whether its region is cut off. A slow response alone is no partition. */
-    isPartitioned(host: string): Promise<boolean>
-    /** What an operator finds after logging in to a node or a load balancer. */
-    enter(host: string): Promise<Container>
-    /** The main process of a node or a load balancer. */
-    serviceOf(host: string): Container
-    /** What `docker exec` enters on a node. */
-    insideOf(node: string): Promise<Container>
-    removeInside(node: string): Promise<void>
+    /**
+     * Logs in to a node or a load balancer as `site.login`, and installs the stubs there.
+     * @param user whose shell it is after `sudo -i` or `su`
+     * @throws {HostUnreachable}
+     */
+    logIn(host: string, context: LoginContext, user?: string): Promise<Login>
     /** Installs a release on a node or on `operator`. @throws {ImageMissing} */
     install(host: string, version: string): Promise<void>
-    /** The load balancer's configuration file, and the script that reloads it. */
-    readonly balancerFiles: { readonly config: string; readonly reload: string }
   }
   readonly load: {
-    /** The load balancer, as the container of the load reaches it. */
+    /** The load balancer, as the load generator reaches it. */
     readonly balancer: { readonly url: string; readonly ip: string; readonly ca: string }
-    /** Creates that container, without starting it. */
-    create(spec: Pick<ContainerSpec, 'image' | 'command' | 'env' | 'files'>): Promise<Container>
+    /** Creates the load generator in the network of the clients, without starting it. */
+    create(spec: LoadSpec): Promise<LoadGenerator>
   }
   readonly monitoring: MonitoringUrls & {
     /** Alerts that fire on the healthy cluster. */
@@ -169,6 +161,32 @@ export const REQUIREMENTS: Readonly<Record<Capability, string>> = {
   monitoring: 'Prometheus and Alertmanager, as with up --monitoring',
   regions: 'a second region',
   database: 'PostgreSQL beside the nodes',
+}
+
+type LoginContext = {
+  /** Installs the stubs on a host, and serves their calls. */
+  install(shell: Shell, host: string): Promise<void>
+  /** The value of `create` for this operator. */
+  state<State>(create: () => State): State
+}
+
+type LoadSpec = {
+  readonly image: { readonly reference: string; readonly entrypoint: readonly string[] }
+  readonly command: readonly string[]
+  readonly env: Readonly<Record<string, string>>
+  readonly files: readonly File[]
+}
+
+type LoadGenerator = {
+  start(): Promise<void>
+  /** Waits for its end. @returns the exit status */
+  wait(): Promise<number>
+  stop(graceSeconds: number): Promise<void>
+  /** @param tail number of lines */
+  logs(tail?: number): Promise<string>
+  /** Reads one of its files, also after its end. */
+  read(path: string): Promise<Buffer>
+  remove(): Promise<void>
 }
 
 /** The other end of a host's links. */

@@ -1,5 +1,5 @@
 import { dirname } from 'node:path/posix'
-import type { Folder } from '../docker/containers.ts'
+import type { Folder } from '../lib/files.ts'
 import { isSystemFolder, type SitePaths } from '../record/plan.ts'
 
 /** User and group ID of the service user, in a node's server and in its shell. */

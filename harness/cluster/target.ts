@@ -1,5 +1,6 @@
 import type { ClusterOptions, Product } from '../record/plan.ts'
 import type { Capability } from './capabilities.ts'
+import type { Stub } from './stubs/stub.ts'
 
 /** What manages the servers. The runbook has the verbs of each in `lib/<platform>.sh`. */
 export const PLATFORMS = ['systemd', 'kubernetes'] as const
@@ -8,6 +9,8 @@ export type Platform = (typeof PLATFORMS)[number]
 /** What a procedure finds on the operator's host. */
 export type OperatorHost = {
   readonly platform: Platform
+  /** The programs that are imitated there, beside those that each target has. */
+  readonly stubs: readonly Stub[]
 }
 
 /** A place where clusters run. This is what is known about it before anything starts. */

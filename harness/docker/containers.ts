@@ -1,21 +1,11 @@
+import { Readable } from 'node:stream'
 import { buffer } from 'node:stream/consumers'
 import type Dockerode from 'dockerode'
 import tar from 'tar-stream'
+import type { File, Folder } from '../lib/files.ts'
 import type { Endpoint } from '../lib/http.ts'
 import { formatMs } from '../lib/time.ts'
 import { NotYet, until } from '../lib/until.ts'
-
-export type File = {
-  readonly path: string
-  readonly content: string | Buffer
-  /** 0o644 unless given. */
-  readonly mode?: number
-  /** ID of its user and group. Root unless given. */
-  readonly owner?: number
-}
-
-/** A folder with the mode 0o755. */
-export type Folder = Pick<File, 'path' | 'owner'>
 
 const HEADER_BYTES = 8
 
@@ -42,9 +32,6 @@ export async function* unframe(
     rest = rest.subarray(from)
   }
 }
-
-/** The home directory in our containers. */
-export const HOME = '/root'
 
 /**
  * A DNS server that never responds. Without it, Docker 28 and newer resolves public names, even for
@@ -109,6 +96,8 @@ type ExecOptions = {
   readonly encoding?: 'utf8' | 'latin1'
 }
 
+type OpenOptions = { readonly env: Readonly<Record<string, string>>; readonly cwd: string }
+
 /**
  * A container, by name. A replacement keeps the name, so this value stays valid, also in another
  * process.
@@ -163,6 +152,16 @@ export class Container {
     }
   }
 
+  /** Changes with each start. */
+  async bootId(): Promise<string> {
+    return `${this.name} ${(await this.state())?.pid ?? 0}`
+  }
+
+  /** Waits for its end. @returns the exit status */
+  async wait(): Promise<number> {
+    return (await this.raw.wait()).StatusCode
+  }
+
   /** Where this host reaches one of its ports. */
   async endpoint(port: number): Promise<Endpoint> {
     const { Ports, Networks } = (await this.raw.inspect()).NetworkSettings
@@ -199,6 +198,22 @@ export class Container {
     } finally {
       clearTimeout(timer)
     }
+  }
+
+  /** Starts a process inside. Its input stays open, and `output` has both streams as text. */
+  async open(command: readonly string[], options: OpenOptions) {
+    const exec = await this.raw.exec(attached(command, options))
+    const stream = await exec.start({ hijack: true, stdin: true })
+    const output = Readable.from(unframe(stream)).setEncoding('utf8')
+    output.on('error', () => {}) // the caller listens for `close`
+    return { stream, output }
+  }
+
+  /** Starts a process inside, in a pseudo-terminal. */
+  async openTty(command: readonly string[], options: OpenOptions) {
+    const exec = await this.raw.exec({ ...attached(command, options), Tty: true })
+    const stream = await exec.start({ hijack: true, stdin: true, Tty: true })
+    return { stream, resize: (w: number, h: number) => void exec.resize({ w, h }) }
   }
 
   /** Runs a shell script inside. @throws {Error} on a non-zero exit status */
@@ -281,6 +296,15 @@ export class Container {
   /** `await using` removes it at the end of a block. */
   [Symbol.asyncDispose] = (): Promise<void> => this.remove()
 }
+
+const attached = (command: readonly string[], { env, cwd }: OpenOptions) => ({
+  Cmd: [...command],
+  Env: Object.entries(env).map(([name, value]) => `${name}=${value}`),
+  WorkingDir: cwd,
+  AttachStdin: true,
+  AttachStdout: true,
+  AttachStderr: true,
+})
 
 /** What nested containers need, in addition to capabilities. */
 const KUBERNETES_HOST: Dockerode.HostConfig & { readonly CgroupnsMode: string } = {

@@ -4,6 +4,7 @@ import { expect, test } from 'vitest'
 import { loadProject } from '../project/project.ts'
 import { findProcedure } from '../runbook/find-procedure.ts'
 import { runbookOf } from '../runbook/user-runbook.ts'
+import { targetNamed } from '../targets/index.ts'
 import { readCatalogue } from './catalogue.ts'
 import { proceduresOf, readProcedures } from './procedures.ts'
 
@@ -61,13 +62,13 @@ test('kubectl is only there in Kubernetes', () => {
   const options = { runbook: runbook('kubernetes') }
   expect(() => findProcedure('host-lost', options)).toThrow('the sandbox has no "kubectl"')
   expect(
-    findProcedure('host-lost', { ...options, operator: { platform: 'kubernetes' } }).steps,
+    findProcedure('host-lost', { ...options, operator: targetNamed('kubernetes').operator }).steps,
   ).toHaveLength(3)
 })
 
 test.each([
   ['renew-certificate', 'kubernetes', 'which only a target with systemd has'],
-  ['host-lost', 'systemd', 'choose '],
-] as const)('%s is refused where it cannot run', (procedure, platform, says) => {
-  expect(() => findProcedure(procedure, { operator: { platform } })).toThrow(says)
+  ['host-lost', 'docker', 'choose '],
+] as const)('%s is refused where it cannot run', (procedure, target, says) => {
+  expect(() => findProcedure(procedure, { operator: targetNamed(target).operator })).toThrow(says)
 })

@@ -1,6 +1,6 @@
 import { REGION } from '../aws/aws.ts'
 import { namesOf } from '../cluster/cluster.ts'
-import { needsKmsPlugin } from '../cluster/programs.ts'
+import { needsKmsPlugin } from '../images/programs.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { LOOPBACK } from '../project/listeners.ts'
 import type { ClusterOptions, Product, Replacement, UserConfig } from '../record/plan.ts'

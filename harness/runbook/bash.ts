@@ -140,8 +140,6 @@ const isInput = ({ operator }: Redirection): boolean => operator.startsWith('<')
 const isOutput = ({ operator, target }: Redirection & { target?: { value: string } | undefined }) =>
   /^&?>/.test(operator) && !/^(\/dev\/.*|\d|-)?$/.test(target?.value ?? '')
 
-export const quoted = (text: string): string => `'${text.replaceAll("'", `'\\''`)}'`
-
 // --- commands that run others --------------------------------------------------------------------
 
 /** Programs that run the command behind their options, with the letters of options that have a value. */

@@ -1,12 +1,12 @@
 import { globSync, readFileSync, statSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import type { OperatorHost } from '../cluster/target.ts'
-import { type File, HOME } from '../docker/containers.ts'
+import { type File, HOME } from '../lib/files.ts'
+import { quoted } from '../lib/quoted.ts'
 import { maskSecrets } from '../lib/secret.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { DEFAULT_PROJECT } from '../project/project.ts'
 import { DEFAULT_NAMES, type SiteNames, type UserProcedure } from '../record/plan.ts'
-import { quoted } from './bash.ts'
 import { builtInPath, procedureNames } from './built-in.ts'
 import { findEndless } from './endless.ts'
 import {
@@ -56,7 +56,7 @@ export function findProcedure(name: string, options: FindOptions = {}): Procedur
   } = options
   const source = findUserProcedure(name, runbook)
   const checked = (procedure: Procedure) => {
-    checkStubCalls(withLogins(procedure), names, name)
+    checkStubCalls(withLogins(procedure), names, operator.stubs, name)
     return procedure
   }
   if (source !== undefined)

@@ -3,18 +3,18 @@ import { join } from 'node:path'
 import { KEY_SHARES_SECRET, secretsClient } from '../aws/aws.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import { seedSecrets } from '../cluster/seed-secrets.ts'
-import { type Container, type File, HOME } from '../docker/containers.ts'
+import { PATH, type Shell } from '../cluster/shell.ts'
+import { type File, HOME } from '../lib/files.ts'
+import { quoted } from '../lib/quoted.ts'
 import { Secret } from '../lib/secret.ts'
 import { until } from '../lib/until.ts'
-import { quoted } from './bash.ts'
 import { RUNBOOK } from './built-in.ts'
-import { PATH } from './terminal.ts'
 
 /**
  * Creates tokens for the operator and for the backup job, and stores the key shares in Secrets
  * Manager. It also writes the project's secrets. It needs a healthy cluster.
  */
-export async function prepareHost(cluster: Cluster, container: Container): Promise<void> {
+export async function prepareHost(cluster: Cluster, shell: Shell): Promise<void> {
   const tokens = { oncall: `${HOME}/.vault-token`, backup: '/etc/vault.d/backup-token' }
   const files = Object.entries(tokens).map(async ([name, path]): Promise<File> => {
     // On a busy host the load balancer may mark a node as down, and close its connections.
@@ -26,8 +26,8 @@ export async function prepareHost(cluster: Cluster, container: Container): Promi
   })
   const [all] = await Promise.all([Promise.all(files), keepShares(cluster), seedSecrets(cluster)])
   const { backupFolder } = cluster.names
-  if (backupFolder) await container.script(`mkdir -p ${quoted(backupFolder)}`, 60_000)
-  await container.put([
+  if (backupFolder) await shell.script(`mkdir -p ${quoted(backupFolder)}`, 60_000)
+  await shell.put([
     ...all,
     { path: `${HOME}/runbook/staging`, content: 'This cluster may be destroyed.\n' },
     { path: `${HOME}/.bashrc`, content: `PATH=${PATH}\n` }, // for interactive shells

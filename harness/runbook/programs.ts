@@ -12,7 +12,7 @@ const OF_PLATFORM: Readonly<Record<Platform, readonly string[]>> = {
 }
 
 /** The operator's host where nobody names a target. */
-export const DEFAULT_HOST: OperatorHost = { platform: 'systemd' }
+export const DEFAULT_HOST: OperatorHost = { platform: 'systemd', stubs: [] }
 
 /** The platform that has a program which this host lacks. `undefined`: there is no such platform. */
 export const otherPlatformOf = (program: string, host: OperatorHost): Platform | undefined =>

@@ -1,9 +1,10 @@
+import { STEP_LIMIT_MS } from '../cluster/shell.ts'
 import { maskSecrets } from '../lib/secret.ts'
 import { findDifference, type Ran } from './expected.ts'
 import { declarationOf, type Failure, findDeclared } from './failures.ts'
 import { type Procedure, readMarkdown, type Step } from './procedure.ts'
 import type { Substitution } from './substitutions.ts'
-import { type LocatedFailure, ShellClosed, STEP_LIMIT_MS, type Terminal } from './terminal.ts'
+import { type LocatedFailure, ShellClosed, type Terminal } from './terminal.ts'
 
 /** The caller has to mask it. */
 export type BlockResult = {

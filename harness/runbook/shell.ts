@@ -1,5 +1,5 @@
-import { type Container, HOME } from '../docker/containers.ts'
-import { PATH, STEP_LIMIT_MS } from './terminal.ts'
+import { PATH, type Shell, STEP_LIMIT_MS } from '../cluster/shell.ts'
+import { HOME } from '../lib/files.ts'
 
 const SETUP = '/opt/drill/shell.sh'
 const PID = '/opt/drill/shell.pid'
@@ -13,27 +13,21 @@ const ENVIRONMENT = `. ~/.bashrc
  * @param setup bash code that the shell begins with
  */
 export async function openShell(
-  container: Container,
+  shell: Shell,
   { setup = '', signal }: { readonly setup?: string; readonly signal?: AbortSignal } = {},
 ): Promise<void> {
   const { stdin, stdout } = process
   const content = `${ENVIRONMENT}\necho $$ > ${PID}\n${setup}`
-  await container.put([{ path: SETUP, content }])
-  const exec = await container.raw.exec({
-    Cmd: ['bash', '--rcfile', SETUP, '-i'],
-    Tty: true,
-    AttachStdin: true,
-    AttachStdout: true,
-    AttachStderr: true,
-    WorkingDir: HOME,
-    Env: [`PATH=${PATH}`, `TERM=${process.env.TERM ?? 'xterm'}`],
+  await shell.put([{ path: SETUP, content }])
+  const { stream, ...tty } = await shell.openTty(['bash', '--rcfile', SETUP, '-i'], {
+    cwd: HOME,
+    env: { PATH, TERM: process.env.TERM ?? 'xterm' },
   })
-  const stream = await exec.start({ hijack: true, stdin: true, Tty: true })
-  const resize = () => void exec.resize({ w: stdout.columns ?? 80, h: stdout.rows ?? 24 })
+  const resize = () => tty.resize(stdout.columns ?? 80, stdout.rows ?? 24)
   const forward = (keys: Buffer) => stream.write(keys)
   const leave = () => stream.write('exit\r') // after the last line of a pipe
   // All that runs in its terminal ends with it.
-  const kill = () => void container.script(`pkill -KILL -s $(cat ${PID}) || true`).catch(() => {})
+  const kill = () => void shell.script(`pkill -KILL -s $(cat ${PID}) || true`).catch(() => {})
   resize()
   stdout.on('resize', resize)
   stdin.setRawMode?.(true)
@@ -49,7 +43,7 @@ export async function openShell(
 }
 
 /** Runs one command in the environment of `openShell`. `output` includes standard error. */
-export const runInShell = (container: Container, command: readonly string[]) =>
-  container.exec(['bash', '-c', `${ENVIRONMENT}\ncd ${HOME}\n"$@"`, 'bash', ...command], {
+export const runInShell = (shell: Shell, command: readonly string[]) =>
+  shell.exec(['bash', '-c', `${ENVIRONMENT}\ncd ${HOME}\n"$@"`, 'bash', ...command], {
     withinMs: STEP_LIMIT_MS,
   })

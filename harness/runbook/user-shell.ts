@@ -1,5 +1,6 @@
-import { type Container, HOME } from '../docker/containers.ts'
-import { quoted } from './bash.ts'
+import type { Shell } from '../cluster/shell.ts'
+import { HOME } from '../lib/files.ts'
+import { quoted } from '../lib/quoted.ts'
 import type { Procedure, Step } from './procedure.ts'
 import { masked, type Substitution } from './substitutions.ts'
 
@@ -62,16 +63,16 @@ export function plannedSubstitutions(procedure: Procedure): readonly Substitutio
 }
 
 /** Takes the token of the built-in runbook away from the operator's host, until it is disposed. */
-export async function hideOnCallToken(container: Container): Promise<AsyncDisposable> {
+export async function hideOnCallToken(shell: Shell): Promise<AsyncDisposable> {
   const [token, hidden] = [`${HOME}/.vault-token`, `${HOME}/.drill-token`]
   // After a run that was killed, it is still hidden.
-  await container.script(
+  await shell.script(
     `[ -e ${hidden} ] || [ ! -e ${token} ] || mv ${token} ${hidden}; rm -f ${token}`,
   )
   return {
     async [Symbol.asyncDispose]() {
-      // A run that is stopped removes the container. `openOperator` replaces a missing token.
-      await container.script(`[ ! -e ${hidden} ] || mv ${hidden} ${token}`).catch(() => {})
+      // A run that is stopped removes the host. `openOperator` replaces a missing token.
+      await shell.script(`[ ! -e ${hidden} ] || mv ${hidden} ${token}`).catch(() => {})
     },
   }
 }

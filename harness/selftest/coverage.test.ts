@@ -9,6 +9,7 @@ import { readRequirements } from '../project/requirements.ts'
 import { readCatalogue } from '../run/catalogue.ts'
 import { findProcedure } from '../runbook/find-procedure.ts'
 import { runbookOf } from '../runbook/user-runbook.ts'
+import { targetNamed } from '../targets/index.ts'
 import { CONTROLS } from './controls.ts'
 import { sabotage } from './sabotage.ts'
 
@@ -81,9 +82,7 @@ test('each control belongs to a requirement', () => {
 test.for(globSync('source-documents/deficiencies/*.md', { cwd: ROOT, exclude: ['**/README.md'] }))(
   '%s can run',
   (file) => {
-    const operator = {
-      platform: file.endsWith('kubernetes.md') ? 'kubernetes' : 'systemd',
-    } as const
+    const { operator } = targetNamed(file.endsWith('kubernetes.md') ? 'kubernetes' : 'docker')
     expect(() =>
       findProcedure(join(ROOT, file), { runbook: runbookOf(project), operator }),
     ).not.toThrow()

@@ -1,5 +1,5 @@
 import type { Drill } from 'vault-drill'
-import { HOME } from '../../harness/docker/containers.ts'
+import { HOME } from '../../harness/lib/files.ts'
 
 /** Does the first, manual step of `renew-certificate`: it issues a new certificate for a node. */
 export async function bringCertificate({ cluster }: Drill, node: string): Promise<void> {

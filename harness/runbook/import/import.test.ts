@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { parse, stringify } from 'yaml'
-import { PLATFORMS, type Platform } from '../../cluster/target.ts'
 import { loadProject } from '../../project/project.ts'
+import { TARGETS, targetNamed } from '../../targets/index.ts'
 import { builtInPath, procedureNames } from '../built-in.ts'
 import { findProcedure, whyBuiltInCannotRun } from '../find-procedure.ts'
 import { runbookOf } from '../user-runbook.ts'
@@ -28,10 +28,14 @@ function projectWith(markdown: string, entry: object = {}, runbook: object = {})
   )
   return {
     file,
-    import: (heading = '', platform: Platform = 'systemd') =>
-      importFile(path + heading, loadProject(folder), { operator: { platform } }),
+    import: (heading = '', target = 'docker') =>
+      importFile(path + heading, loadProject(folder), { operator: targetNamed(target).operator }),
     /** As before a run. */
-    steps: () => findProcedure('start-nodes', { runbook: runbookOf(loadProject(folder)) }).steps,
+    steps: () =>
+      findProcedure('start-nodes', {
+        runbook: runbookOf(loadProject(folder)),
+        operator: targetNamed().operator,
+      }).steps,
   }
 }
 
@@ -180,7 +184,7 @@ describe('a line that looks like a command', () => {
   )
 
   test.each(procedureNames())('is not in a copy of the built-in %s', (name) => {
-    const hosts = PLATFORMS.map((platform) => ({ platform }))
+    const hosts = TARGETS.map(({ operator }) => operator)
     const operator = hosts.find((each) => whyBuiltInCannotRun(name, each) === undefined)
     const path = builtInPath(name, operator?.platform ?? 'systemd') ?? ''
     expect(() => findProcedure(path, { operator })).not.toThrow()

@@ -2,12 +2,13 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, describe, expect, test } from 'vitest'
+import { readOptions } from '../../cluster/stubs/options.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
 import { DEFAULT_NAMES, type SiteNames } from '../../record/plan.ts'
+import { readSince } from '../../targets/docker/stubs/journalctl.ts'
+import { STUBS } from '../../targets/docker/stubs/table.ts'
 import { readProcedure } from '../procedure.ts'
 import { checkStubCalls } from './check.ts'
-import { readSince } from './journalctl.ts'
-import { readOptions } from './options.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'drill-stubs-'))
 afterAll(() => rmSync(folder, { recursive: true }))
@@ -25,7 +26,7 @@ function check(
   const procedure = readProcedure(path)
   const steps = procedure.steps.map((step) => ({ ...step, host, user }))
   try {
-    checkStubCalls({ ...procedure, steps }, { ...DEFAULT_NAMES, ...site })
+    checkStubCalls({ ...procedure, steps }, { ...DEFAULT_NAMES, ...site }, STUBS)
     return ''
   } catch (error) {
     if (error instanceof WrongInput) return error.message

@@ -1,12 +1,18 @@
 import { readFileSync, statSync } from 'node:fs'
 import { dirname, parse } from 'node:path'
+import { readOptions } from '../../cluster/stubs/options.ts'
+import {
+  type Nested,
+  NotOnNode,
+  type Place,
+  type Stub,
+  Unsupported,
+} from '../../cluster/stubs/stub.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
 import type { SiteNames } from '../../record/plan.ts'
 import { readBash, type ShellCommand } from '../bash.ts'
 import { type Procedure, pathFromHere, type Step } from '../procedure.ts'
 import { pathBeside } from '../unchecked.ts'
-import { readOptions } from './options.ts'
-import { type Nested, NotOnNode, type Place, Unsupported } from './stub.ts'
 import { stubOf } from './table.ts'
 
 /** A call in a procedure, or in a script beside it, that is outside the lists of its stub. */
@@ -20,11 +26,17 @@ export type UnsupportedCall = {
 
 /**
  * Checks the calls of stubs without running anything.
+ * @param stubs those of the target
  * @param entry the procedure's key below `runbook.procedures`
  * @throws {WrongInput} with file, line and the lines to add to the project file
  */
-export function checkStubCalls(procedure: Procedure, site: SiteNames, entry?: string): void {
-  const calls = findUnsupportedCalls(procedure, site)
+export function checkStubCalls(
+  procedure: Procedure,
+  site: SiteNames,
+  stubs: readonly Stub[],
+  entry?: string,
+): void {
+  const calls = findUnsupportedCalls(procedure, site, stubs)
   if (calls.length === 0) return
   // One declaration settles all calls with its message. Their proposals may contradict each other.
   const shown = calls.filter((call) => {
@@ -58,8 +70,9 @@ export function describeUnsupported(
 function findUnsupportedCalls(
   { path, before, steps }: Procedure,
   site: SiteNames,
+  stubs: readonly Stub[],
 ): readonly UnsupportedCall[] {
-  const walk = new Walk(dirname(path), site)
+  const walk = new Walk(dirname(path), site, stubs)
   for (const block of before) walk.script(block, 'operator', ({ text }) => locate(path, 1, text))
   for (const { blocks, host, line } of steps) {
     for (const block of blocks) {
@@ -152,13 +165,15 @@ class Walk {
   readonly found = new Map<string, UnsupportedCall>()
   readonly #folder: string
   readonly #site: SiteNames
+  readonly #stubs: readonly Stub[]
   readonly #functions = new Map<string, readonly Call[]>()
   /** Functions and scripts that are being followed. They may call themselves. */
   readonly #open = new Set<string>()
 
-  constructor(folder: string, site: SiteNames) {
+  constructor(folder: string, site: SiteNames, stubs: readonly Stub[]) {
     this.#folder = folder
     this.#site = site
+    this.#stubs = stubs
   }
 
   /** @param input that of the whole script */
@@ -211,7 +226,7 @@ class Walk {
   }
 
   #stub(name: string, call: Call, host: Host): void {
-    const stub = stubOf(name)
+    const stub = stubOf(name, this.#stubs)
     const args = call.words.slice(1)
     const place = { site: this.#site, host, isVariable, lacksInput: call.input === undefined }
     try {

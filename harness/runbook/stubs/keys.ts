@@ -1,8 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { Cluster } from '../../cluster/cluster.ts'
+import { done, failed, type Stub, Unsupported } from '../../cluster/stubs/stub.ts'
 import { Secret } from '../../lib/secret.ts'
 import { DRILL_SECRETS } from '../substitutions.ts'
-import { done, failed, type Stub, Unsupported } from './stub.ts'
 
 type Held = { readonly rootToken: Secret | undefined; readonly keys: readonly Secret[] }
 
@@ -60,7 +59,7 @@ export function printedSecrets(output: string): Held {
 }
 
 /** The keyring of the procedure that is running. Outside of one, nothing is on the screen. */
-export const currentKeyring = ({ data }: Cluster) => ({ keyring: new Keyring(data, () => '') })
+export const currentKeyring = (): { keyring?: Keyring } => ({})
 
 /** The output of the command before travels on another connection. */
 const OUTPUT_DELAY_MS = 200
@@ -76,7 +75,7 @@ export const drillSecret: Stub<readonly [name: string, label?: string | undefine
   async run([name, label], { state }) {
     const isFromScreen = name === 'printed' || name.includes('new-')
     if (isFromScreen) await sleep(OUTPUT_DELAY_MS)
-    const value = state(currentKeyring).keyring.find(name, label)
+    const value = state(currentKeyring).keyring?.find(name, label)
     if (value !== undefined) return done(`${value}\n`)
     const why = isFromScreen ? 'the procedure has not printed it' : 'the cluster has no such share'
     return failed(`drill-secret: a person would not have ${label ?? name}: ${why}`, 1)

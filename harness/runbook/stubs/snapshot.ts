@@ -1,4 +1,4 @@
-import { done, type Stub } from './stub.ts'
+import { done, type Stub } from '../../cluster/stubs/stub.ts'
 
 /** `bin/relay` reports each snapshot that the real CLI or curl has saved or restored. */
 export const snapshot: Stub<readonly string[]> = {

@@ -1,14 +1,20 @@
 import { createInterface } from 'node:readline'
 import type { Cluster } from '../../cluster/cluster.ts'
 import { regionOf } from '../../cluster/regions.ts'
-import { type Container, isOfDocker } from '../../docker/containers.ts'
+import { BIN, type Login, type OpenProcess, type Shell } from '../../cluster/shell.ts'
+import {
+  type Context,
+  done,
+  failed,
+  type Place,
+  type Response,
+  Unsupported,
+} from '../../cluster/stubs/stub.ts'
 import { maskSecrets } from '../../lib/secret.ts'
 import { isBug, messageOf } from '../../lib/until.ts'
 import type { EventLog } from '../../record/record.ts'
-import { BIN, type OpenProcess, openProcess, Terminal } from '../terminal.ts'
+import { openProcess, Terminal } from '../terminal.ts'
 import { currentKeyring, Keyring } from './keys.ts'
-import { type Login, logIn } from './login.ts'
-import { type Context, done, failed, type Place, type Response, Unsupported } from './stub.ts'
 import { installedFiles, stubOf } from './table.ts'
 
 /** What `bin/relay` sends. `input` is Latin-1, and missing until the stub has asked for it. */
@@ -28,14 +34,14 @@ export type Tool = (args: readonly string[]) => Promise<string>
 /** @param words the program and its arguments */
 type Listener = (words: readonly string[], error: Unsupported) => void
 
-/** Serves the calls of the stubs in the containers in which procedures run. */
+/** Serves the calls of the stubs on the hosts on which procedures run. */
 export class Stubs {
   readonly #cluster: Cluster
   readonly #events: EventLog
   readonly #tools: Readonly<Record<string, Tool>>
-  /** Relays by the container in which they run. */
+  /** Relays by the boot ID of their host. */
   readonly #relays = new Map<string, OpenProcess>()
-  /** By container: what reports the failures of `ssh HOST 'a; b'` to the step that is running. */
+  /** By boot ID: what reports the failures of `ssh HOST 'a; b'` to the step that is running. */
   readonly #reporters = new Map<string, Promise<Terminal>>()
   #typing: () => Terminal | undefined = () => undefined
   readonly #listeners = new Set<Listener>()
@@ -45,31 +51,31 @@ export class Stubs {
     this.#cluster = cluster
     this.#events = events
     this.#tools = tools
+    this.#state(currentKeyring).keyring = new Keyring(cluster.data, () => '')
   }
 
   /**
-   * Installs the stubs in a container and serves their calls.
+   * Installs the stubs on a host and serves their calls.
    * @param host `operator`, a node, or a region's balancer
    */
-  async install(container: Container, host = 'operator'): Promise<void> {
-    const { pid = 0 } = (await container.state()) ?? {}
-    const key = `${container.name} ${pid}`
+  async install(shell: Shell, host = 'operator'): Promise<void> {
+    const key = await shell.bootId()
     if (this.#relays.has(key)) return
-    await container.put(installedFiles(this.#cluster.paths))
-    const relay = await openProcess(container, [`${BIN}/relay`])
+    await shell.put(installedFiles(this.#cluster.target.operator.stubs, this.#cluster.paths))
+    const relay = await openProcess(shell, [`${BIN}/relay`])
     const lines = createInterface({ input: relay.output })
     await new Promise<void>((resolve, reject) => {
       lines.on('line', (line) => {
         if (line === 'ready') return resolve()
         const [, number, json] = /^(\d+) (\{.*)$/.exec(line) ?? []
-        if (json === undefined) return reject(new Error(`${container.name}: ${line}`))
+        if (json === undefined) return reject(new Error(`${shell.name}: ${line}`))
         const request = JSON.parse(json) as Request
-        this.#handle(request, container, host)
+        this.#handle(request, shell, host)
           .catch((error) => this.#fail(request, error))
           .then((response) => relay.stream.write(`${number} ${JSON.stringify(response)}\n`))
           .catch(reject)
       })
-      lines.on('close', () => reject(new Error(`the stubs in ${container.name} have ended`)))
+      lines.on('close', () => reject(new Error(`the stubs in ${shell.name} have ended`)))
     })
     this.#relays.set(key, relay)
   }
@@ -92,7 +98,8 @@ export class Stubs {
   }
 
   /** Logs in to a node. @throws {HostUnreachable} with the message of ssh */
-  logIn = (host: string, user?: string): Promise<Login> => logIn(host, this.#shared(), user)
+  logIn = async (host: string, user?: string): Promise<Login> =>
+    this.#cluster.need('logins').logIn(host, this.#shared(), user)
 
   /** Reports each call that no stub supports, until it is disposed. */
   onUnsupported(listener: Listener): Disposable {
@@ -106,10 +113,10 @@ export class Stubs {
 
   async #handle(
     { tool, args, uid, cwd, input, calls }: Request,
-    container: Container,
+    shell: Shell,
     host: string,
   ): Promise<Response | { readonly needsInput: true | 'line' }> {
-    const stub = stubOf(tool)
+    const stub = stubOf(tool, this.#cluster.target.operator.stubs)
     if (stub?.run === undefined) {
       return this.#tools[tool]?.(args).then(done) ?? failed(`${tool}: command not found`, 127)
     }
@@ -119,42 +126,41 @@ export class Stubs {
     const needsInput = input === undefined && stub.readsInput?.(call)
     if (needsInput) return { needsInput }
     const node = kind === 'node' ? host : undefined
-    const balancer = kind === 'balancer' ? this.#cluster.need('logins').serviceOf(host) : undefined
+    const balancer = kind === 'balancer' ? host : undefined
     const caller = {
       node,
       balancer,
       uid,
       cwd,
-      container,
+      shell,
       input: Buffer.from(input ?? '', 'latin1'),
-      withCallersRules: (script: string, target: Container) =>
-        this.#withRules(script, target, calls),
+      withCallersRules: (script: string, target: Shell) => this.#withRules(script, target, calls),
     }
     return stub.run(call, Object.assign(this.#shared(), caller))
   }
 
-  async #withRules(script: string, container: Container, calls?: string): Promise<string> {
+  async #withRules(script: string, shell: Shell, calls?: string): Promise<string> {
     const caller = this.#typing()
     if (!caller || !calls) return script
-    const key = `${container.name} ${(await container.state())?.pid}`
+    const key = await shell.bootId()
     const reporter =
-      this.#reporters.get(key) ?? Terminal.open((command) => openProcess(container, command))
+      this.#reporters.get(key) ?? Terminal.open((command) => openProcess(shell, command))
     this.#reporters.set(key, reporter)
     return (await reporter).strictCommand(script, caller, calls)
   }
 
   /** The part of a stub's context that is the same for all callers. */
-  #shared(): Pick<Context, 'cluster' | 'events' | 'install' | 'state'> {
+  #shared(): Pick<Context<Cluster>, 'cluster' | 'events' | 'install' | 'state'> {
     return {
       cluster: this.#cluster,
       events: this.#events,
-      install: (container, host) => this.install(container, host),
+      install: (shell, host) => this.install(shell, host),
       state: (create) => this.#state(create),
     }
   }
 
-  #state<State>(create: (cluster: Cluster) => State): State {
-    if (!this.#states.has(create)) this.#states.set(create, create(this.#cluster))
+  #state<State>(create: () => State): State {
+    if (!this.#states.has(create)) this.#states.set(create, create())
     return this.#states.get(create) as State
   }
 
@@ -165,7 +171,7 @@ export class Stubs {
       for (const listener of this.#listeners) listener([tool, ...args], error)
       return failed(`vault-drill: ${why}`, 64)
     }
-    if (isOfDocker(error) || isBug(error)) {
+    if (this.#cluster.isPlatformError(error) || isBug(error)) {
       const message = `vault-drill could not run the command ${tool} of a procedure: ${why}`
       this.#events.add({ type: 'error', blame: 'harness', kind: 'other', message })
     }

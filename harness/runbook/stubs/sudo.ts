@@ -1,5 +1,5 @@
-import { readOptions } from './options.ts'
-import { type Nested, type Place, type Stub, Unsupported } from './stub.ts'
+import { readOptions } from '../../cluster/stubs/options.ts'
+import { type Nested, type Place, type Stub, Unsupported } from '../../cluster/stubs/stub.ts'
 
 /** `sudo` and `su` are the real programs. Their calls are read only to check what they run. */
 

@@ -6,16 +6,19 @@ import { FIRST_REGION, SECOND_REGION } from '../../cluster/regions.ts'
 import { ignore } from '../../docker/containers.ts'
 import { addressOf } from '../../project/network.ts'
 import { awsLinkOf } from './aws-link.ts'
-import { BALANCER_CONFIG, RELOAD_BALANCER } from './balancer.ts'
 import { serveZone, servingRegion } from './dns.ts'
 import { TOXIPROXY_PORT } from './layout.ts'
 import { receiveAlerts } from './monitoring.ts'
 import { resetCluster } from './reset.ts'
 import { shapingOf } from './shaping.ts'
 import { DockerStack } from './stack.ts'
+import { logIn } from './stubs/login.ts'
+import { DOCKER } from './target.ts'
 
 /** A cluster in Docker containers. */
 export class DockerCluster extends DockerStack {
+  readonly target = DOCKER
+
   get can(): Partial<Capabilities> {
     return capabilitiesOf(this)
   }
@@ -112,16 +115,8 @@ function diskOf(cluster: DockerStack): Capabilities['disk'] {
 }
 
 const loginsOf = (cluster: DockerStack): Capabilities['logins'] => ({
-  allNodes: cluster.allNodes,
-  has: (host) => cluster.data.namespaces.some(({ name }) => name === host),
-  isPartitioned: async (host) =>
-    cluster.data.dns !== undefined && !(await cluster.isReachable(host)),
-  enter: (host) => (cluster.allNodes.includes(host) ? cluster.shellOn(host) : cluster.tools(host)),
-  serviceOf: (host) => cluster.container(host),
-  insideOf: (node) => cluster.insideOf(node),
-  removeInside: (node) => cluster.removeInside(node),
+  logIn: (host, context, user) => logIn(host, { ...context, cluster }, user),
   install: (host, version) => cluster.install(host, version),
-  balancerFiles: { config: BALANCER_CONFIG, reload: RELOAD_BALANCER },
 })
 
 function loadOf(cluster: DockerStack): Capabilities['load'] {

@@ -6,8 +6,9 @@ import {
   type MonitoringUrls,
   reportSuccess,
 } from '../../cluster/monitoring.ts'
-import { type ContainerSpec, type File, HOME } from '../../docker/containers.ts'
+import type { ContainerSpec } from '../../docker/containers.ts'
 import type { Engine } from '../../docker/engine.ts'
+import { type File, HOME } from '../../lib/files.ts'
 import { parseMs } from '../../lib/time.ts'
 import { NotYet, until } from '../../lib/until.ts'
 import { schemeOf } from '../../project/network.ts'

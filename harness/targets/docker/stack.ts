@@ -9,7 +9,6 @@ import {
   networkEnvironmentOf,
 } from '../../cluster/cluster.ts'
 import { disksOf, SERVICE_UID, serviceFoldersOf } from '../../cluster/disks.ts'
-import { kmsPluginOf, PROGRAMS, provideProgram, REAL_PROGRAMS } from '../../cluster/programs.ts'
 import {
   balancerNameOf,
   FIRST_REGION,
@@ -22,14 +21,16 @@ import {
   Container,
   type ContainerSpec,
   createContainer,
-  type File,
   ignore,
+  isOfDocker,
 } from '../../docker/containers.ts'
-import { connectEngine } from '../../docker/engine.ts'
+import { connectEngine, timeInContainers } from '../../docker/engine.ts'
 import { watchExternalChanges } from '../../docker/external-changes.ts'
 import { labelsOf } from '../../docker/sweep.ts'
 import { type ImageRef, resolveImages } from '../../images/images.ts'
+import { kmsPluginOf, PROGRAMS, provideProgram, REAL_PROGRAMS } from '../../images/programs.ts'
 import { type Authority, issueCertificate } from '../../lib/certificates.ts'
+import type { File } from '../../lib/files.ts'
 import type { Endpoint } from '../../lib/http.ts'
 import type { Secret } from '../../lib/secret.ts'
 import { messageOf } from '../../lib/until.ts'
@@ -41,7 +42,6 @@ import { products } from '../../vault/products.ts'
 import { BALANCER_CONFIG } from './balancer.ts'
 import type { NetnsLayout } from './layout.ts'
 import { Links } from './links.ts'
-import { DOCKER } from './target.ts'
 
 /** Everything needed to use the cluster, also from another process. */
 export type DockerClusterData = ClusterData & {
@@ -86,12 +86,13 @@ const ROLE = instanceRoleOf('aws')
  * both regions.
  */
 export abstract class DockerStack extends Cluster {
-  readonly target = DOCKER
   readonly data: DockerClusterData
   readonly docker: Dockerode
   readonly region: Region
   readonly nodes: readonly string[]
   readonly secrets: Secret[]
+  readonly now = timeInContainers
+  readonly isPlatformError = isOfDocker
   /**
    * Nodes on which another version was installed, with the ID of its image. A replaced host has the
    * original version again.
@@ -526,6 +527,10 @@ export abstract class DockerStack extends Cluster {
       () => false,
     )
   }
+
+  /** Whether a host's region is cut off. A slow response alone is no partition. */
+  isPartitioned = async (host: string): Promise<boolean> =>
+    this.data.dns !== undefined && !(await this.isReachable(host))
 
   isUp = async (): Promise<boolean> => (await this.netns('operator').state())?.running === true
 

@@ -8,7 +8,6 @@ import { prepareVault } from '../../cluster/prepare-vault.ts'
 import {
   type ContainerSpec,
   createContainer,
-  type File,
   NO_DNS,
   NO_HEALTH_CHECK,
 } from '../../docker/containers.ts'
@@ -16,6 +15,7 @@ import type { Engine } from '../../docker/engine.ts'
 import { joinNetwork } from '../../docker/own-container.ts'
 import { labelsOf } from '../../docker/sweep.ts'
 import { type Authority, createAuthority } from '../../lib/certificates.ts'
+import type { File } from '../../lib/files.ts'
 import { Secret } from '../../lib/secret.ts'
 import type { ClusterOptions, Product } from '../../record/plan.ts'
 import { BALANCER_CERTIFICATE, BALANCER_CONFIG, balancerConfig, terminatesTls } from './balancer.ts'

@@ -1,5 +1,6 @@
 import { namesOf } from '../../cluster/cluster.ts'
 import type { Target } from '../../cluster/target.ts'
+import { STUBS } from './stubs/table.ts'
 
 /** Containers that stand for hosts with systemd, behind HAProxy. */
 export const DOCKER: Target = {
@@ -20,7 +21,7 @@ export const DOCKER: Target = {
     'regions',
     'database',
   ],
-  operator: { platform: 'systemd' },
+  operator: { platform: 'systemd', stubs: STUBS },
   nodesOf: (_, options) => namesOf(options).hosts,
   lacks: () => undefined,
   cores: 1,

@@ -10,7 +10,7 @@ export const KUBERNETES: Target = {
   name: 'kubernetes',
   title: 'Kubernetes',
   offers: ['process', 'machine', 'power', 'pods', 'drain'],
-  operator: { platform: 'kubernetes' },
+  operator: { platform: 'kubernetes', stubs: [] },
   nodes: 3,
   nodesOf,
   lacks({ nodes = 3, settings, secondAudit }) {

@@ -1,16 +1,12 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type Dockerode from 'dockerode'
-import { PROGRAMS } from '../../../cluster/programs.ts'
-import {
-  Container,
-  type ContainerSpec,
-  createContainer,
-  type File,
-} from '../../../docker/containers.ts'
+import { Container, type ContainerSpec, createContainer } from '../../../docker/containers.ts'
 import type { Engine } from '../../../docker/engine.ts'
 import { labelsOf } from '../../../docker/sweep.ts'
 import type { Image } from '../../../images/images.ts'
+import { PROGRAMS } from '../../../images/programs.ts'
+import type { File } from '../../../lib/files.ts'
 import type { Endpoint } from '../../../lib/http.ts'
 import { messageOf, NotYet, until } from '../../../lib/until.ts'
 import type { Product } from '../../../record/plan.ts'

@@ -1,7 +1,8 @@
 import type Dockerode from 'dockerode'
 import type { Capabilities } from '../../../cluster/cluster.ts'
 import type { Shell } from '../../../cluster/shell.ts'
-import { Container, createContainer, ignore } from '../../../docker/containers.ts'
+import { Container, createContainer, ignore, isOfDocker } from '../../../docker/containers.ts'
+import { timeInContainers } from '../../../docker/engine.ts'
 import { watchExternalChanges } from '../../../docker/external-changes.ts'
 import { labelsOf } from '../../../docker/sweep.ts'
 import { KubernetesCluster } from '../kubernetes-cluster.ts'
@@ -13,6 +14,8 @@ import { signalServer } from './processes.ts'
 
 /** Vault in the disposable Kubernetes. It adds what needs the machines. */
 export class LocalCluster extends KubernetesCluster {
+  readonly now = timeInContainers
+  readonly isPlatformError = isOfDocker
   readonly data: LocalClusterData
   readonly kubernetes: Kubernetes
   readonly docker: Dockerode

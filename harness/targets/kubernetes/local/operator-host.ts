@@ -1,15 +1,10 @@
 import { join } from 'node:path'
 import { instanceRoleOf } from '../../../aws/instance-role.ts'
 import { environmentOf } from '../../../cluster/cluster.ts'
-import { kmsPluginOf, PROGRAMS, provideProgram, REAL_PROGRAMS } from '../../../cluster/programs.ts'
-import {
-  type Container,
-  createContainer,
-  type File,
-  HOME,
-  NO_DNS,
-} from '../../../docker/containers.ts'
+import { type Container, createContainer, NO_DNS } from '../../../docker/containers.ts'
 import { labelsOf } from '../../../docker/sweep.ts'
+import { kmsPluginOf, PROGRAMS, provideProgram, REAL_PROGRAMS } from '../../../images/programs.ts'
+import { type File, HOME } from '../../../lib/files.ts'
 import { Secret } from '../../../lib/secret.ts'
 import { CHART, filesOf } from './install-vault.ts'
 import type { Installation } from './installation.ts'

@@ -1,5 +1,6 @@
-import { STEP_LIMIT_MS } from '../terminal.ts'
-import { failed, type Stub } from './stub.ts'
+import { STEP_LIMIT_MS } from '../../../cluster/shell.ts'
+import { failed } from '../../../cluster/stubs/stub.ts'
+import type { Stub } from './context.ts'
 
 /** The real client of PostgreSQL. It runs beside the server, and connects as the procedure says. */
 export const psql: Stub<readonly string[]> = {

@@ -1,14 +1,15 @@
 import { dirname } from 'node:path'
-import { type Container, createContainer, type File } from '../docker/containers.ts'
+import { type Container, createContainer } from '../docker/containers.ts'
 import type { Engine } from '../docker/engine.ts'
 import { labelsOf } from '../docker/sweep.ts'
-import type { Image, ImageRef } from '../images/images.ts'
 import { createAuthority, issueCertificate } from '../lib/certificates.ts'
+import type { File } from '../lib/files.ts'
 import { readHcl, scalarsIn, textOf } from '../lib/hcl.ts'
 import { messageOf, NotYet, until } from '../lib/until.ts'
 import { type ClusterOptions, DEFAULT_NAMES, DEFAULT_PATHS, type Product } from '../record/plan.ts'
 import { serverConfig } from '../vault/config.ts'
 import { listenersOf } from '../vault/user-config.ts'
+import type { Image, ImageRef } from './images.ts'
 
 /** Why a server rejects the configuration, or the named policy. */
 export type Refusal = { readonly policy?: string; readonly says: string }

@@ -1,7 +1,9 @@
-import { sshHostsOf } from '../names.ts'
-import { HostUnreachable, logIn, SESSION } from './login.ts'
-import { type Arguments, readOptions } from './options.ts'
-import { failed, type Place, type Stub, Unsupported } from './stub.ts'
+import { sshHostsOf } from '../../../cluster/host-names.ts'
+import { HostUnreachable } from '../../../cluster/shell.ts'
+import { type Arguments, readOptions } from '../../../cluster/stubs/options.ts'
+import { failed, type Place, Unsupported } from '../../../cluster/stubs/stub.ts'
+import { binFile, type Stub } from './context.ts'
+import { logIn, SESSION } from './login.ts'
 
 type Session = {
   readonly host: string
@@ -70,11 +72,11 @@ export const ssh: Stub<Session> = {
   async run({ host, command, hasInput, tty }, context) {
     let script: string
     try {
-      const { container } = await logIn(host, context)
+      const { shell } = await logIn(host, context)
       // The exit status says all about a single command. A shell around it would be found by `pgrep -f`.
       const text = command || 'bash -l'
       const isScript = /[;&|(`\n]|\bbash\b/.test(text)
-      const strict = isScript ? await context.withCallersRules(text, container) : text
+      const strict = isScript ? await context.withCallersRules(text, shell) : text
       script = strict === text ? command : strict
     } catch (error) {
       if (error instanceof HostUnreachable) return failed(error.message, 255)
@@ -84,6 +86,7 @@ export const ssh: Stub<Session> = {
     const session = [sshHostsOf(names).get(host) ?? host, names.login, tty, hasInput ? 'yes' : 'no']
     return { exec: [SESSION, 'open', ...session, ...(script === '' ? [] : [script])] }
   },
+  files: () => [binFile('session')],
 }
 
 /** `scp` and `rsync` are the real programs, and call `ssh`. Their hosts are checked before the run. */

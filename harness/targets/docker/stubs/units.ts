@@ -1,8 +1,10 @@
 import { buffer } from 'node:stream/consumers'
-import { type Container, ignore, unframe } from '../../docker/containers.ts'
-import { seconds } from '../../lib/time.ts'
-import { NotYet, TimedOut, until } from '../../lib/until.ts'
-import { type Context, NotOnNode, type Place, Unsupported } from './stub.ts'
+import { NotOnNode, type Place, Unsupported } from '../../../cluster/stubs/stub.ts'
+import { type Container, ignore, unframe } from '../../../docker/containers.ts'
+import { seconds } from '../../../lib/time.ts'
+import { NotYet, TimedOut, until } from '../../../lib/until.ts'
+import { BALANCER_CONFIG, RELOAD_BALANCER } from '../balancer.ts'
+import type { Context } from './context.ts'
 
 const BALANCER_UNIT = 'haproxy'
 
@@ -71,13 +73,12 @@ const knownUnits = () => new Map<string, Unit>()
 
 /** A unit of the caller's host. @param name from {@link readUnit}. Default: the host's main unit. */
 export async function unitOf(context: Context, name?: string): Promise<Unit> {
-  const { cluster, node, balancer, container, state } = context
-  const main = node === undefined ? balancer : cluster.need('logins').serviceOf(node)
-  const [mainName, program] = balancer
-    ? [BALANCER_UNIT, haproxyOf(cluster)]
-    : [cluster.names.unit, SERVER]
+  const { cluster, node, balancer, state } = context
+  const host = node ?? balancer
+  const main = host === undefined ? undefined : cluster.container(host)
+  const [mainName, program] = balancer ? [BALANCER_UNIT, HAPROXY] : [cluster.names.unit, SERVER]
   const wanted = name ?? mainName
-  const key = `${(await (main ?? container).raw.inspect()).Id} ${wanted}`
+  const key = `${main ? (await main.raw.inspect()).Id : 'operator'} ${wanted}`
   const unit =
     state(knownUnits).get(key) ??
     (main && wanted === mainName ? processUnit(wanted, main, program) : plainUnit(wanted))
@@ -96,14 +97,13 @@ const SERVER: Program = {
   reload: (container) => container.kill('SIGHUP').then(() => true),
 }
 
-const haproxyOf = (cluster: Context['cluster']): Program => ({
+const HAPROXY: Program = {
   ready: /Loading success/,
   async reload(container) {
-    const { config, reload } = cluster.need('logins').balancerFiles
-    const script = `haproxy -c -q -f ${config} || exit\n${reload}`
+    const script = `haproxy -c -q -f ${BALANCER_CONFIG} || exit\n${RELOAD_BALANCER}`
     return (await container.exec(['bash', '-c', script], { withinMs: 60_000 })).exitCode === 0
   },
-})
+}
 
 /** A normal end, and the ends by SIGHUP, SIGINT and SIGTERM, which systemd counts as clean. */
 const CLEAN_EXIT_CODES = [0, 129, 130, 143]

@@ -1,15 +1,14 @@
-import { formatJournal } from './journalctl.ts'
-import { readCount, readOptions, readVerb } from './options.ts'
+import { readCount, readOptions, readVerb } from '../../../cluster/stubs/options.ts'
 import {
-  type Context,
   done,
   failed,
   NotOnNode,
   type Place,
   type Response,
-  type Stub,
   Unsupported,
-} from './stub.ts'
+} from '../../../cluster/stubs/stub.ts'
+import type { Context, Stub } from './context.ts'
+import { formatJournal } from './journalctl.ts'
 import { readSignal, readUnit, type Unit, unitOf } from './units.ts'
 
 const OPTIONS = {

@@ -1,14 +1,15 @@
-import type { Cluster } from '../../cluster/cluster.ts'
-import type { Container } from '../../docker/containers.ts'
+import type { File } from '../../lib/files.ts'
 import type { SiteNames } from '../../record/plan.ts'
 import type { EventLog } from '../../record/record.ts'
+import type { Shell } from '../shell.ts'
 
 /**
  * A program that the sandbox imitates. Its one parser is used twice: before a run on the text of a
  * procedure, and during the run on the real arguments.
  * @template Call what the parser makes of the arguments
+ * @template On the kind of cluster that it acts on
  */
-export type Stub<Call = unknown> = {
+export type Stub<Call = unknown, On = unknown> = {
   /** Names under which it is called. */
   readonly names: readonly string[]
   /** @throws {Unsupported} for a verb, an option or a name that is not on its lists */
@@ -18,7 +19,9 @@ export type Stub<Call = unknown> = {
   /** Whether this call reads its standard input to the end, or one line of it. */
   readsInput?(call: Call): boolean | 'line'
   /** Missing: the real program runs, and its calls are only checked before the run. */
-  run?(call: Call, context: Context): Promise<Response>
+  run?(call: Call, context: Context<On>): Promise<Response>
+  /** Further files that its calls need on a host. */
+  files?(): readonly File[]
 }
 
 /** Where a stub is called. */
@@ -36,26 +39,26 @@ export type Place = {
 export type Nested = { readonly command: string | readonly string[]; readonly host?: string }
 
 /** Who calls a stub during a run, and what the stub can act on. */
-export type Context = {
-  readonly cluster: Cluster
+export type Context<On = unknown> = {
+  readonly cluster: On
   readonly events: EventLog
   /** The node on whose host it is called. Missing on other hosts. */
   readonly node: string | undefined
-  /** HAProxy, if it is called on the host of a load balancer. */
-  readonly balancer: Container | undefined
+  /** The load balancer on whose host it is called. Missing on other hosts. */
+  readonly balancer: string | undefined
   readonly uid: number
   /** The caller's working directory. */
   readonly cwd: string
-  /** The caller's container. */
-  readonly container: Container
+  /** The caller's host. */
+  readonly shell: Shell
   /** Empty unless {@link Stub.readsInput}. */
   readonly input: Buffer
-  /** A command that runs `script` in `container` under the rules of the caller's step. */
-  withCallersRules(script: string, container: Container): Promise<string>
-  /** Installs the stubs in a further container. `host`: a node, or a region's balancer. */
-  install(container: Container, host: string): Promise<void>
+  /** A command that runs `script` in `shell` under the rules of the caller's step. */
+  withCallersRules(script: string, shell: Shell): Promise<string>
+  /** Installs the stubs on a further host. `host`: a node, or a region's balancer. */
+  install(shell: Shell, host: string): Promise<void>
   /** The value of `create` for this operator: what a stub keeps between its calls. */
-  state<State>(create: (cluster: Cluster) => State): State
+  state<State>(create: () => State): State
 }
 
 /** `output` and `errors` (standard error) are Latin-1: a character for each byte. */

@@ -1,18 +1,16 @@
 import { posix } from 'node:path'
 import { z } from 'zod'
-import { nodesIn, regionOf, SECOND_REGION } from '../../cluster/regions.ts'
-import { ignore } from '../../docker/containers.ts'
-import type { SiteNames } from '../../record/plan.ts'
-import { readOptions, readVerb } from './options.ts'
+import { nodesIn, regionOf, SECOND_REGION } from '../../../cluster/regions.ts'
+import { readOptions, readVerb } from '../../../cluster/stubs/options.ts'
 import {
-  type Context,
   done,
   failed,
   type Place,
   type Response,
-  type Stub,
   Unsupported,
-} from './stub.ts'
+} from '../../../cluster/stubs/stub.ts'
+import type { SiteNames } from '../../../record/plan.ts'
+import type { Context, Stub } from './context.ts'
 
 /** Variables, locks and backends select nothing here: the configuration is the hosts of the cluster. */
 const COMMON = {
@@ -162,7 +160,7 @@ async function taint({ verb, targets }: Call, { cluster, state }: Context): Prom
 }
 
 async function planAndApply(call: Call, context: Context): Promise<Response> {
-  const { cluster, container, cwd, input, state } = context
+  const { cluster, shell, cwd, input, state } = context
   const path = call.file && posix.resolve(cwd, call.folder, call.file)
   const isSaved = call.verb === 'apply' && path !== undefined
   const plan = isSaved ? await loadPlan(path, context) : await makePlan(call, context)
@@ -170,12 +168,12 @@ async function planAndApply(call: Call, context: Context): Promise<Response> {
   if (plan.serial !== state(terraformState).serial) return failed('Error: Saved plan is stale', 1)
   const nodes = [...new Set([...plan.create, ...plan.destroy])]
   for (const node of nodes) {
-    if (!(await cluster.need('logins').isPartitioned(node))) continue
+    if (!(await cluster.isPartitioned(node))) continue
     return failed(`Error: the API of EC2 in ${regionOf(node).name} does not respond`, 1)
   }
   const text = isSaved ? '' : describePlan(plan, call, cluster.names)
   if (call.verb === 'plan') {
-    if (path !== undefined) await container.put([{ path, content: JSON.stringify(plan) }])
+    if (path !== undefined) await shell.put([{ path, content: JSON.stringify(plan) }])
     return done(text, call.hasDetailedExitCode && nodes.length > 0 ? 2 : 0)
   }
   if (call.asks && nodes.length > 0) {
@@ -191,8 +189,8 @@ async function planAndApply(call: Call, context: Context): Promise<Response> {
   )
 }
 
-async function loadPlan(path: string, { container }: Context): Promise<Plan | undefined> {
-  const content = await container.read(path).catch(ignore(404))
+async function loadPlan(path: string, { shell }: Context): Promise<Plan | undefined> {
+  const content = (await shell.has(path)) ? await shell.read(path) : undefined
   try {
     return Plan.parse(JSON.parse(String(content)))
   } catch {
@@ -208,7 +206,7 @@ async function makePlan(call: Call, { cluster, state }: Context): Promise<Plan> 
   const scope = [
     ...new Set(call.targets ?? (isWest ? nodesIn(SECOND_REGION, cluster.names) : cluster.nodes)),
   ]
-  const missing = scope.find((node) => !cluster.need('logins').allNodes.includes(node))
+  const missing = scope.find((node) => !cluster.allNodes.includes(node))
   if (missing !== undefined) throw new Unsupported(`this cluster has no host ${missing}`)
   const there = await Promise.all(scope.map(cluster.need('machine').exists))
   const existing = scope.filter((_, i) => there[i])

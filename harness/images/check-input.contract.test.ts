@@ -1,8 +1,8 @@
 import { beforeAll, expect, test } from 'vitest'
 import { connectEngine, type Engine } from '../docker/engine.ts'
-import { type Image, resolveImages } from '../images/images.ts'
 import { readUserConfig } from '../vault/user-config.ts'
 import { checkServerInput } from './check-input.ts'
+import { type Image, resolveImages } from './images.ts'
 
 let engine: Engine
 let image: Image

@@ -1,6 +1,6 @@
-import { balancerNameOf, FIRST_REGION, nodesIn, SECOND_REGION } from '../cluster/regions.ts'
 import { aliasesOf } from '../project/network.ts'
 import type { SiteNames } from '../record/plan.ts'
+import { balancerNameOf, FIRST_REGION, nodesIn, SECOND_REGION } from './regions.ts'
 
 /** The hosts that `ssh` reaches in the sandbox of a project: each name → a node, or a region's balancer. */
 export function sshHostsOf(names: SiteNames): ReadonlyMap<string, string> {

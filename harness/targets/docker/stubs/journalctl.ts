@@ -1,6 +1,7 @@
-import { timeInContainers } from '../../docker/engine.ts'
-import { readCount, readOptions, readVerb } from './options.ts'
-import { type Context, done, NotOnNode, type Stub, Unsupported } from './stub.ts'
+import { readCount, readOptions, readVerb } from '../../../cluster/stubs/options.ts'
+import { done, NotOnNode, Unsupported } from '../../../cluster/stubs/stub.ts'
+import { timeInContainers } from '../../../docker/engine.ts'
+import type { Context, Stub } from './context.ts'
 import { type LogLine, type LogRange, readUnit, type Unit, unitOf } from './units.ts'
 
 const OPTIONS = {

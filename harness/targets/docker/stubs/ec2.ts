@@ -1,8 +1,16 @@
 import { createHash } from 'node:crypto'
-import { FIRST_REGION, nodesIn, regionOf, SECOND_REGION } from '../../cluster/regions.ts'
-import { BIN } from '../terminal.ts'
-import { readOptions, readVerb } from './options.ts'
-import { type Context, done, failed, type Place, type Response, Unsupported } from './stub.ts'
+import { FIRST_REGION, nodesIn, regionOf, SECOND_REGION } from '../../../cluster/regions.ts'
+import { BIN } from '../../../cluster/shell.ts'
+import { readAwsService } from '../../../cluster/stubs/aws.ts'
+import { readOptions, readVerb } from '../../../cluster/stubs/options.ts'
+import {
+  done,
+  failed,
+  type Place,
+  type Response,
+  Unsupported,
+} from '../../../cluster/stubs/stub.ts'
+import { binFile, type Context, type Stub } from './context.ts'
 import { unitOf } from './units.ts'
 
 /** A host cannot be stopped: the sandbox knows only hosts that run and hosts that are gone. */
@@ -32,7 +40,7 @@ const FILTERS = {
   'instance-state-name': ({ State }: Instance) => State.Name,
 }
 
-export type Ec2Call = {
+type Ec2Call = {
   readonly verb: (typeof VERBS)[number]
   readonly region: string
   readonly ids: readonly string[] | undefined
@@ -41,8 +49,22 @@ export type Ec2Call = {
   readonly output: string
 }
 
+/** `aws ec2`. The real CLI handles the other services. */
+export const aws: Stub<Ec2Call | undefined> = {
+  names: ['aws'],
+  parse(args, place) {
+    const call = readAwsService(args, ['ec2'])
+    return call?.service === 'ec2' ? parseEc2(call.rest, place) : undefined
+  },
+  async run(call, context) {
+    if (call === undefined) throw new TypeError('bin/aws has passed on a call for the real CLI')
+    return runEc2(call, context)
+  },
+  files: () => [binFile('aws-output')],
+}
+
 /** Reads the arguments of `aws ec2`. @throws {Unsupported} */
-export function parseEc2(args: readonly string[], { site }: Place): Ec2Call {
+function parseEc2(args: readonly string[], { site }: Place): Ec2Call {
   const { options, operands } = readOptions('aws ec2', repeatListOptions(args), OPTIONS)
   const verb = readVerb('aws ec2', operands.join(' '), VERBS)
   const regions = [FIRST_REGION.name, SECOND_REGION.name]
@@ -98,12 +120,10 @@ function readFilter(word: string): (instance: Instance) => boolean {
 }
 
 /** Each node's host is an instance, with the node's name in the tag `Name`. */
-export async function runEc2(call: Ec2Call, context: Context): Promise<Response> {
+async function runEc2(call: Ec2Call, context: Context): Promise<Response> {
   const { cluster } = context
   const machine = cluster.need('machine')
-  const nodes = cluster
-    .need('logins')
-    .allNodes.filter((node) => regionOf(node).name === call.region)
+  const nodes = cluster.allNodes.filter((node) => regionOf(node).name === call.region)
   const unknown = call.ids?.find((id) => !nodes.map(idOf).includes(id))
   if (unknown !== undefined) {
     return apiError('InvalidInstanceID.NotFound', `The instance ID '${unknown}' does not exist`)

@@ -1,19 +1,18 @@
 import { createHash } from 'node:crypto'
 import { posix } from 'node:path'
-import { quoted } from '../bash.ts'
-import { neverEnds, plainLog, readSince } from './journalctl.ts'
-import { enterContainer, SESSION } from './login.ts'
-import { readCount, readOptions, readVerb } from './options.ts'
+import { readCount, readOptions, readVerb } from '../../../cluster/stubs/options.ts'
 import {
-  type Context,
   done,
   failed,
   NotOnNode,
   type Place,
   type Response,
-  type Stub,
   Unsupported,
-} from './stub.ts'
+} from '../../../cluster/stubs/stub.ts'
+import { quoted } from '../../../lib/quoted.ts'
+import type { Context, Stub } from './context.ts'
+import { neverEnds, plainLog, readSince } from './journalctl.ts'
+import { enterContainer, SESSION } from './login.ts'
 import { readSignal, type Unit, unitOf } from './units.ts'
 
 const TIMEOUT = { timeout: '-t --time --timeout=' }
@@ -127,7 +126,7 @@ export const docker: Stub<Call> = {
     if (verb === 'up') removed.delete(unit)
     if (verb === 'down') {
       removed.add(unit)
-      await context.cluster.need('logins').removeInside(context.node ?? '')
+      await context.cluster.removeInside(context.node ?? '')
     }
     return done(isCompose ? '' : `${name}\n`)
   },

@@ -1,4 +1,5 @@
-import { type Stub, Unsupported } from './stub.ts'
+import { Unsupported } from '../../../cluster/stubs/stub.ts'
+import type { Stub } from './context.ts'
 
 /**
  * The real programs. A shell on a node does not see the server's process, which has a container of its

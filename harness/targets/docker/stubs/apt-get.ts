@@ -1,7 +1,8 @@
-import { REAL_PROGRAMS } from '../../cluster/programs.ts'
-import { compareVersions } from '../../vault/products.ts'
-import { readOptions, readVerb } from './options.ts'
-import { done, failed, type Stub, Unsupported } from './stub.ts'
+import { readOptions, readVerb } from '../../../cluster/stubs/options.ts'
+import { done, failed, Unsupported } from '../../../cluster/stubs/stub.ts'
+import { REAL_PROGRAMS } from '../../../images/programs.ts'
+import { compareVersions } from '../../../vault/products.ts'
+import type { Stub } from './context.ts'
 
 const OPTIONS = {
   yes: '-y --yes --assume-yes',
@@ -38,7 +39,7 @@ export const aptGet: Stub<Call> = {
     }
     return { verb, name, version, refusesDowngrade: 'yes' in options && !options.downgrades }
   },
-  async run(call, { cluster, node, uid, container }) {
+  async run(call, { cluster, node, uid, shell }) {
     if (uid !== 0) {
       return failed(
         'E: Could not open lock file /var/lib/dpkg/lock-frontend - open (13: Permission denied)',
@@ -52,7 +53,7 @@ export const aptGet: Stub<Call> = {
       throw new Unsupported(`the servers run ${cluster.product}, not ${name}`, { declaration })
     }
     if (call.refusesDowngrade) {
-      const { output } = await container.exec([`${REAL_PROGRAMS}/vault`, 'version'], {
+      const { output } = await shell.exec([`${REAL_PROGRAMS}/vault`, 'version'], {
         withinMs: 60_000,
       })
       const [installed = version] = /\d+\.\d+\.\d+/.exec(output) ?? []
@@ -63,7 +64,7 @@ export const aptGet: Stub<Call> = {
         )
       }
     }
-    await cluster.need('logins').install(node ?? 'operator', version)
+    await cluster.install(node ?? 'operator', version)
     return done(`Setting up ${name} (${version}) ...\n`)
   },
 }

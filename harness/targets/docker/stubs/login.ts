@@ -1,32 +1,17 @@
 import { dirname } from 'node:path/posix'
-import { SERVICE_UID } from '../../cluster/disks.ts'
-import { type Container, type File, HOME } from '../../docker/containers.ts'
-import { nodeAddressOf } from '../../project/network.ts'
-import type { SiteNames } from '../../record/plan.ts'
-import { quoted } from '../bash.ts'
-import { sshHostsOf } from '../names.ts'
-import { BIN, PATH } from '../terminal.ts'
-import type { Context } from './stub.ts'
+import { SERVICE_UID } from '../../../cluster/disks.ts'
+import { sshHostsOf } from '../../../cluster/host-names.ts'
+import { BIN, HostUnreachable, type Login, loginAsRoot, PATH } from '../../../cluster/shell.ts'
+import type { Container } from '../../../docker/containers.ts'
+import { type File, HOME } from '../../../lib/files.ts'
+import { quoted } from '../../../lib/quoted.ts'
+import { nodeAddressOf } from '../../../project/network.ts'
+import type { SiteNames } from '../../../record/plan.ts'
+import type { Context } from './context.ts'
 
 /** `bin/session`, which carries the streams of `ssh`. */
 export const SESSION = `${BIN}/session`
 const LOGIN_UID = 1000
-
-/** A host on which a user is logged in. */
-export type Login = {
-  readonly container: Container
-  /** Put before a command, it runs that as the user, in their home and with their environment. */
-  readonly enter: readonly string[]
-  /** Gives files to the user. Those below `HOME` go to the user's own home. */
-  readonly put: (files: readonly File[]) => Promise<void>
-}
-
-/** The operator's host, where procedures run as root. */
-export const loginAsRoot = (container: Container): Login => ({
-  container,
-  enter: [],
-  put: (files) => container.put(files),
-})
 
 /**
  * Logs in to a node or a load balancer as `site.login`. The first login creates the users there, and
@@ -40,24 +25,23 @@ export async function logIn(
   user = cluster.names.login,
 ): Promise<Login> {
   const { names } = cluster
-  const logins = cluster.need('logins')
   const host = sshHostsOf(names).get(name) ?? ''
-  if (!logins.has(host)) {
+  if (!cluster.data.namespaces.some((each) => each.name === host)) {
     throw new HostUnreachable(`ssh: Could not resolve hostname ${name}: Name or service not known`)
   }
   const refuse = (why: string) =>
     new HostUnreachable(`ssh: connect to host ${name} port 22: ${why}`)
-  const isNode = logins.allNodes.includes(host)
-  if (await logins.isPartitioned(host)) throw refuse('Connection timed out')
+  const isNode = cluster.allNodes.includes(host)
+  if (await cluster.isPartitioned(host)) throw refuse('Connection timed out')
   if (isNode && !(await cluster.need('machine').exists(host))) throw refuse('No route to host')
-  const container = await logins.enter(host)
+  const container = await (isNode ? cluster.shellOn(host) : cluster.tools(host))
   const prepare = async () => {
     await install(container, host)
     await container.put([environmentFile(names, isNode)])
     const script = [usersOf(names, isNode), backupFolderOf(names), `${START_SESSIONS} ${host}`]
     await container.script(script.join('\n'), 60_000)
   }
-  await prepareOnce(state, host, container, prepare)
+  await prepareOnce(state, container, prepare)
   return user === 'root'
     ? { ...loginAsRoot(container), enter: [SESSION, 'enter', 'root'] }
     : loginAs(user, names, container)
@@ -75,7 +59,7 @@ export async function enterContainer({
 }: Context): Promise<string> {
   const { names } = cluster
   const name = `${node}-inside`
-  const container = await cluster.need('logins').insideOf(node)
+  const container = await cluster.insideOf(node)
   const prepare = async () => {
     await install(container, node)
     await container.put([environmentFile(names, true)])
@@ -83,18 +67,16 @@ export async function enterContainer({
     const users = usersOf({ ...names, login: names.user }, true)
     await container.script(`${users}\n${START_SESSIONS} ${name}`, 60_000)
   }
-  await prepareOnce(state, name, container, prepare)
+  await prepareOnce(state, container, prepare)
   return name
 }
 
 async function prepareOnce(
   state: Context['state'],
-  name: string,
   container: Container,
   prepare: () => Promise<void>,
 ): Promise<void> {
-  // A replaced host has the same name and another process.
-  const key = `${name} ${(await container.state())?.pid}`
+  const key = await container.bootId()
   const known = state(preparations)
   known.set(key, known.get(key) ?? prepare())
   await known.get(key)
@@ -117,7 +99,7 @@ function loginAs(login: string, { user }: SiteNames, container: Container): Logi
       [...folders].map((path) => ({ path, owner })),
     )
   }
-  return { container, enter: [SESSION, 'enter', login], put }
+  return { shell: container, enter: [SESSION, 'enter', login], put }
 }
 
 function environmentFile(site: SiteNames, isNode: boolean): File {
@@ -152,8 +134,3 @@ const backupFolderOf = ({ backupFolder, login }: SiteNames): string =>
 /** As from the operator's host, nothing outside of the cluster can be reached. */
 const START_SESSIONS = `ip route del default 2> /dev/null || true
 pgrep -f '^[^ ]*python3 .*/session serve' > /dev/null || > /dev/null 2>&1 ${SESSION} serve`
-
-/** A host cannot be reached. */
-export class HostUnreachable extends Error {
-  override readonly name = 'HostUnreachable'
-}

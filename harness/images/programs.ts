@@ -1,11 +1,12 @@
 import { basename, dirname } from 'node:path'
 import type Dockerode from 'dockerode'
-import { Container, createContainer, type File, ignore } from '../docker/containers.ts'
+import { Container, createContainer, ignore } from '../docker/containers.ts'
 import { connectEngine } from '../docker/engine.ts'
 import { labelsOf } from '../docker/sweep.ts'
-import { type ImageRef, resolveImages } from '../images/images.ts'
+import type { File } from '../lib/files.ts'
 import { KMS_PLUGIN } from '../vault/config.ts'
 import { compareVersions } from '../vault/products.ts'
+import { type ImageRef, resolveImages } from './images.ts'
 
 /**
  * A volume with the binaries of all versions; each is both server and CLI. All nodes and the
