@@ -58,6 +58,25 @@ async function restoreOldBackup(
   await drill.check('what must survive a restore, and did not', [], () => problemsOf(surviving))
 
   await drill.runProcedure('after-restore')
+  await checkNamedChanges(drill, kinds)
+  const fixed = kinds.filter(({ isFixed }) => isFixed)
+  await drill.check('what is wrong after the procedure after-restore', [], () => problemsOf(fixed))
+
+  // A region that comes back has old leases, too.
+  await drill.heal()
+  await drill.wait('Vault has time to revoke expired leases', restoredMs + minutes(2) - Date.now())
+  await drill.check('what is wrong 2 min after the restore', [], () => problemsOf(surviving))
+  if (procedure === 'region-failover') {
+    await checkCredentials(drill, drill.cluster.need('regions').second())
+    await drill.runProcedure('region-failback')
+    await drill.check('what is broken in the first region', [], () => problemsOf(surviving))
+  }
+  await checkCredentials(drill, drill.cluster)
+  await drill.runProcedure('revoke-orphaned-credentials')
+}
+
+/** What after-restore has printed names each change, and none that was not made. */
+async function checkNamedChanges(drill: Drill, kinds: readonly Change[]): Promise<void> {
   const printed = await run(drill, 'cat ../after-restore/{changes,differences}')
   const [unnamed, invented]: [string[], string[]] = [[], []]
   for (const { what, named } of kinds) {
@@ -68,30 +87,17 @@ async function restoreOldBackup(
   }
   await drill.check('changes that after-restore does not name', [], async () => unnamed)
   await drill.check('changes that it names, and that were not made', [], async () => invented)
-  const fixed = kinds.filter(({ isFixed }) => isFixed)
-  await drill.check('what is wrong after the procedure after-restore', [], () => problemsOf(fixed))
-
-  // A region that comes back has old leases, too.
-  await drill.heal()
-  await drill.wait('Vault has time to revoke expired leases', restoredMs + minutes(2) - Date.now())
-  await drill.check('what is wrong 2 min after the restore', [], () => problemsOf(surviving))
-  const issuesCredentials = (cluster: Drill['cluster']) =>
-    drill.check(
-      `Vault in ${(cluster.can.regions?.own ?? FIRST_REGION).name} issues new database credentials`,
-      true,
-      async () => {
-        const login = cluster.vault('balancer').call<object>('GET', 'database/creds/app')
-        return 'lease_id' in (await login)
-      },
-    )
-  if (procedure === 'region-failover') {
-    await issuesCredentials(drill.cluster.need('regions').second())
-    await drill.runProcedure('region-failback')
-    await drill.check('what is broken in the first region', [], () => problemsOf(surviving))
-  }
-  await issuesCredentials(drill.cluster)
-  await drill.runProcedure('revoke-orphaned-credentials')
 }
+
+const checkCredentials = (drill: Drill, cluster: Drill['cluster']) =>
+  drill.check(
+    `Vault in ${(cluster.can.regions?.own ?? FIRST_REGION).name} issues new database credentials`,
+    true,
+    async () => {
+      const login = cluster.vault('balancer').call<object>('GET', 'database/creds/app')
+      return 'lease_id' in (await login)
+    },
+  )
 
 const restored = (
   title: string,

@@ -1,6 +1,6 @@
 import { Command, Option } from 'commander'
 import { connectEngine } from '../docker/engine.ts'
-import { openSearch } from '../explore/search.ts'
+import { Search } from '../explore/search.ts'
 import { parseMs } from '../lib/time.ts'
 import { loadProject } from '../project/project.ts'
 import type { Product } from '../record/plan.ts'
@@ -65,13 +65,13 @@ async function explore(options: Options): Promise<void> {
     .map(({ product, version }) => {
       const prepare = (file: string, out: string, repeat: number) =>
         prepareRun([file], { ...options, product, limit: {}, repeat, out, shard: [1, 1] }, signal)
-      return openSearch(engine, { ...options, product, prepare }, version, signal)
+      return new Search(engine, { ...options, product, prepare }, version, signal)
     })
     // The search may always be stopped early, so the one with fewer rounds is first.
     .sort((a, b) => a.rounds - b.rounds)
   const codes: number[] = []
-  for (const { search } of searches) {
-    if (!signal.aborted) codes.push(await search(options.for / searches.length))
+  for (const search of searches) {
+    if (!signal.aborted) codes.push(await search.run(options.for / searches.length))
   }
   // What was found (1) counts more than a search that shows nothing (2).
   const code = codes.includes(1) ? 1 : Math.max(...codes)

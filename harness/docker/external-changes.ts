@@ -106,19 +106,7 @@ export async function watchExternalChanges(
   const signals = new Map<string, number>()
 
   const actOf = async (event: DockerEvent): Promise<string | undefined> =>
-    event.Type === 'network' ? actOnNetwork(event) : actOnContainer(event)
-
-  /**
-   * Docker disconnects a container that exits, and since version 23 it reports that first. Such a
-   * container still belongs to the network.
-   */
-  const actOnNetwork = async ({ Action, Actor }: DockerEvent): Promise<string | undefined> => {
-    const { name = '', container = '' } = Actor.Attributes
-    if (name !== `drill-${run}` || Action !== 'disconnect') return undefined
-    const seen = await docker.getContainer(container).inspect().catch(ignore(404))
-    if (seen === undefined || name in seen.NetworkSettings.Networks) return undefined
-    return `disconnected ${seen.Name.replace(`/drill-${run}-`, '')} from the network`
-  }
+    event.Type === 'network' ? actOnNetwork(docker, run, event) : actOnContainer(event)
 
   const actOnContainer = (event: DockerEvent): string | undefined => {
     const { ID, Attributes } = event.Actor
@@ -160,4 +148,20 @@ export async function watchExternalChanges(
     isWatching = false
     ;(stream as Readable).destroy()
   }
+}
+
+/**
+ * Docker disconnects a container that exits, and since version 23 it reports that first. Such a
+ * container still belongs to the network.
+ */
+async function actOnNetwork(
+  docker: Dockerode,
+  run: string,
+  { Action, Actor }: DockerEvent,
+): Promise<string | undefined> {
+  const { name = '', container = '' } = Actor.Attributes
+  if (name !== `drill-${run}` || Action !== 'disconnect') return undefined
+  const seen = await docker.getContainer(container).inspect().catch(ignore(404))
+  if (seen === undefined || name in seen.NetworkSettings.Networks) return undefined
+  return `disconnected ${seen.Name.replace(`/drill-${run}-`, '')} from the network`
 }

@@ -56,227 +56,273 @@ export function exitCodeOfSearch(
   return hasUsedItsTime && results.size === 1 && results.has('passed') ? 0 : 2
 }
 
-/** The search on one release of a product, with what earlier calls have seen. */
-export function openSearch(
-  engine: Engine,
-  options: SearchOptions,
-  version: string,
-  signal: AbortSignal,
-) {
-  const { seed, steps, kinds, procedures = false, product } = options
-  const parallel = options.parallel ?? defaultParallelism(engine)
-  const folder = join('reports', `explore-${seed}-${product}-${version}`)
-  const [json, text] = [join(folder, 'summary.json'), join(folder, 'summary.txt')]
-  mkdirSync(folder, { recursive: true })
-  // It is unlocked when this process ends.
-  if (lockFile(join(folder, 'lock')) === undefined) {
-    throw new WrongInput(`another search writes to ${folder}: choose another --seed`)
-  }
-  const none: Summary = { drawn: 0, rounds: 0, passed: 0, attempts: 0, problems: {} }
-  const summary = existsSync(json) ? readJson(json, Summary) : none
+/** A run of one file with scenarios. */
+type Batch = {
+  readonly file: string
+  readonly path: string
+  readonly rounds: Awaited<ReturnType<typeof readRounds>>
+}
+
+/** A batch that tries to reproduce a failure. `isNew`: it has shown another, new failure. */
+type Attempt = Batch & { readonly times: number; readonly isNew: boolean }
+
+/** A failure, with its key in the summary. */
+type Wanted = readonly [key: string, failure: Problem]
+
+/** The search on one release of a product. It continues with what earlier calls have seen. */
+export class Search {
+  readonly #options: SearchOptions
+  readonly #version: string
+  readonly #signal: AbortSignal
+  readonly #parallel: number
+  readonly #folder: string
+  readonly #summary: Summary
   /** Of this call. A failure that is known does not count. */
-  const results = new Set<Verdict['result']>()
-  let end = 0
-  let errors = 0
-  let clusters: Clusters | undefined
-  const describe = () => `${product} ${version}: ${describeAll(summary)}`
-  const isOver = () => signal.aborted || performance.now() >= end
-  return { rounds: summary.rounds, search }
+  readonly #results = new Set<Verdict['result']>()
+  /** On the clock of `performance.now()`. */
+  #end = 0
+  /** Batches in a row that could not run. */
+  #errors = 0
+  #clusters: Clusters | undefined
+
+  /** @throws {WrongInput} if another search uses its folder */
+  constructor(engine: Engine, options: SearchOptions, version: string, signal: AbortSignal) {
+    this.#options = options
+    this.#version = version
+    this.#signal = signal
+    this.#parallel = options.parallel ?? defaultParallelism(engine)
+    this.#folder = join('reports', `explore-${options.seed}-${options.product}-${version}`)
+    mkdirSync(this.#folder, { recursive: true })
+    // It is unlocked when this process ends.
+    if (lockFile(join(this.#folder, 'lock')) === undefined) {
+      throw new WrongInput(`another search writes to ${this.#folder}: choose another --seed`)
+    }
+    const json = join(this.#folder, 'summary.json')
+    const none: Summary = { drawn: 0, rounds: 0, passed: 0, attempts: 0, problems: {} }
+    this.#summary = existsSync(json) ? readJson(json, Summary) : none
+  }
+
+  /** The number of rounds so far, with those of earlier calls. */
+  get rounds(): number {
+    return this.#summary.rounds
+  }
 
   /** Returns the exit code: 1 when something was found, 2 when it is inconclusive. */
-  async function search(forMs: number): Promise<number> {
-    end = performance.now() + forMs
+  async run(forMs: number): Promise<number> {
+    this.#end = performance.now() + forMs
     const close = async () => {
       // It must not hide why the search ended.
-      await clusters?.close().catch((error) => say(messageOf(error)))
+      await this.#clusters?.close().catch((error) => say(messageOf(error)))
     }
     await using _ = { [Symbol.asyncDispose]: close }
-    save()
-    say(`A round on ${product} ${version} takes about a minute. What was seen so far: ${text}`)
+    this.#save()
+    const text = join(this.#folder, 'summary.txt')
+    say(`A round on ${this.#release} takes about a minute. What was seen so far: ${text}`)
     say('Ctrl-C ends the search, and the same command continues it.')
-    while (!isOver() && hasSpace(folder) && errors < ERRORS) {
+    const { problems } = this.#summary
+    while (!this.#isOver() && hasSpace(this.#folder) && this.#errors < ERRORS) {
       // Docker may be starting again.
-      if (errors > 0) await pause(minutes(1), signal)
-      const found = Object.entries(summary.problems).find(([, problem]) => problem.forms)
+      if (this.#errors > 0) await pause(minutes(1), this.#signal)
+      const found = Object.entries(problems).find(([, problem]) => problem.forms)
       try {
-        if (found === undefined) await playRounds()
-        else await shrinkFailure(...found)
+        if (found === undefined) await this.#playRounds()
+        else await this.#shrink(found)
       } catch (error) {
-        if (signal.aborted || isBug(error)) throw error
+        if (this.#signal.aborted || isBug(error)) throw error
         say(messageOf(error))
-        errors++
+        this.#errors++
       }
     }
-    if (errors >= ERRORS)
+    if (this.#errors >= ERRORS)
       say('The search ends, because nothing can run here: the line above says why.')
-    say(describe())
-    if (Object.values(summary.problems).some(({ about }) => about === 'failed'))
+    say(this.#describe())
+    if (Object.values(problems).some(({ about }) => about === 'failed'))
       say('What to do with a failure: docs/bugs.md')
-    return exitCodeOfSearch(results, performance.now() >= end)
+    return exitCodeOfSearch(this.#results, performance.now() >= this.#end)
   }
 
-  async function playRounds(): Promise<void> {
-    const from = summary.drawn + 1
-    const drawn = Array.from({ length: parallel }, (_, i) =>
+  async #playRounds(): Promise<void> {
+    const { seed, steps, kinds, procedures = false } = this.#options
+    const from = this.#summary.drawn + 1
+    const drawn = Array.from({ length: this.#parallel }, (_, i) =>
       drawSteps(`${seed} ${from + i}`, { steps, kinds, procedures }),
     )
     const code = drawn.map((its, i) => `'${from + i}': ${inCode('Random faults', its, true)}`)
-    const batch = await play(`rounds-${from}`, `{ ${code.join(', ')} }`)
-    summary.drawn += parallel
-    let isKept = false
-    for (const { number, result, because, problems, skipped } of batch.rounds) {
-      const { key: first = '', about: firstIs } = problems[0] ?? {}
-      const isKnown = firstIs === 'known'
-      const why =
-        result === 'passed' || isKnown ? problems.map(({ title }) => title).join('; ') : because
-      say(`round ${number}  ${result}  ${why}`)
-      summary.rounds++
-      if (result === 'passed') summary.passed++
-      if (!isKnown) results.add(result)
-      const { command, times: met = 0 } = summary.problems[first] ?? {}
-      // Another failure may miss the same objective.
-      isKept ||= result === 'failed' && !isKnown && (command === undefined || met < KEPT)
-      for (const { key, ...finding } of problems) {
-        const before = summary.problems[key]
-        isKept ||= before === undefined
-        const times = (before?.times ?? 0) + 1
-        summary.problems[key] = {
-          ...finding,
-          firstRound: number,
-          run: batch.path,
-          ...before,
-          times,
-        }
-      }
-      const failure = result === 'failed' && !isKnown ? summary.problems[first] : undefined
-      if (failure !== undefined && (failure.command ?? failure.forms) === undefined) {
-        const forms = [without(drawn[number - from] ?? [], skipped)]
-        summary.problems[first] = { ...failure, firstRound: number, run: batch.path, forms }
-      }
+    const batch = await this.#play(`rounds-${from}`, `{ ${code.join(', ')} }`)
+    this.#summary.drawn += this.#parallel
+    const kept = batch.rounds.map((round) =>
+      this.#countRound(round, batch.path, drawn[round.number - from] ?? []),
+    )
+    this.#save()
+    if (!kept.includes(true)) remove(batch)
+  }
+
+  /** Adds a round to the summary. Returns whether its run has to stay on the disk. */
+  #countRound(round: Batch['rounds'][number], run: string, steps: readonly string[]): boolean {
+    const { number, result, because, problems, skipped } = round
+    const summary = this.#summary
+    const { key: first = '', about } = problems[0] ?? {}
+    const isKnown = about === 'known'
+    const isFailure = result === 'failed' && !isKnown
+    const why =
+      result === 'passed' || isKnown ? problems.map(({ title }) => title).join('; ') : because
+    say(`round ${number}  ${result}  ${why}`)
+    summary.rounds++
+    if (result === 'passed') summary.passed++
+    if (!isKnown) this.#results.add(result)
+    const { command, times: met = 0 } = summary.problems[first] ?? {}
+    // Another failure may miss the same objective.
+    let isKept = isFailure && (command === undefined || met < KEPT)
+    for (const { key, ...finding } of problems) {
+      const before = summary.problems[key]
+      isKept ||= before === undefined
+      const times = (before?.times ?? 0) + 1
+      summary.problems[key] = { ...finding, firstRound: number, run, ...before, times }
     }
-    save()
-    if (!isKept) remove(batch)
+    const failure = isFailure ? summary.problems[first] : undefined
+    if (failure !== undefined && (failure.command ?? failure.forms) === undefined) {
+      const forms = [without(steps, skipped)]
+      summary.problems[first] = { ...failure, firstRound: number, run, forms }
+    }
+    return isKept
   }
 
   /**
    * Leaves out one fault after the other while the same failure comes back. It may be stopped at any
    * time, and the next call continues with the shortest steps so far.
    */
-  async function shrinkFailure(name: string, failure: Problem): Promise<void> {
-    const { firstRound, forms = [], tooFew = [] } = failure
+  async #shrink(wanted: Wanted): Promise<void> {
+    const [, failure] = wanted
+    const { forms = [], tooFew = [] } = failure
     failure.tooFew = tooFew
     const [steps = []] = forms
-    const title = `Found in round ${firstRound}: ${failure.title}`
-    // Parallel attempts take no longer than one.
-    const atOnce = Math.min(parallel, ATTEMPTS)
-    // Node reads a file of the same name only once.
-    const attempt = async (form: readonly string[], file: string, repeat: number) => {
-      const shown = await play(file, inCode(title, form), repeat)
-      const times = shown.rounds.filter(({ problems }) =>
-        problems.some(({ key }) => key === name),
-      ).length
-      if (times > 0) results.add('failed')
-      const isNew = countOthers(shown, name, firstRound, form)
-      return { ...shown, times, isNew }
-    }
-    const drop = (shown?: Awaited<ReturnType<typeof attempt>>) => {
-      if (shown?.isNew === false) remove(shown)
-    }
-    const isReproduced = async (form: readonly string[], wanted: number) => {
-      let [back, missed] = [0, 0]
-      while (back < wanted && missed <= ATTEMPTS - wanted) {
-        if (isOver()) return false
-        const again = await attempt(form, `again-${++summary.attempts}`, atOnce)
-        drop(again)
-        back += again.times
-        missed += atOnce - again.times
-      }
-      if (back < wanted) return false
-      say(`  reproduced with: ${form.join(', ') || 'no fault at all'}`)
-      return true
-    }
     say(`trying to reproduce: ${failure.title}`)
-    if (await isReproduced(steps, 1)) {
+    if (await this.#isReproduced(wanted, steps, 1)) {
       await shrink(steps, async (fewer) => {
         if (tooFew.includes(fewer.join())) return false
-        const isEnough = await isReproduced(fewer, MOST)
+        const isEnough = await this.#isReproduced(wanted, fewer, MOST)
         if (isEnough) forms.unshift(fewer)
-        else if (!isOver() && errors === 0) tooFew.push(fewer.join())
-        save()
+        else if (!this.#isOver() && this.#errors === 0) tooFew.push(fewer.join())
+        this.#save()
         return isEnough
       })
     }
-    // A short form may have come back by luck. Then a longer one shows the failure better.
-    let best: Awaited<ReturnType<typeof attempt>> | undefined
-    for (const form of forms) {
-      if (isOver() || (best?.times ?? 0) >= MOST) break
-      const shown = await attempt(form, `found-${firstRound}-${++summary.attempts}`, ATTEMPTS)
-      const isBetter = shown.times > (best?.times ?? 0)
-      drop(isBetter ? best : shown)
-      if (isBetter) best = shown
-    }
+    const best = await this.#findBest(wanted, forms)
     // The next call tries them again.
-    if ((isOver() || errors > 0) && (best?.times ?? 0) < MOST) {
-      drop(best)
-      return
-    }
+    if ((this.#isOver() || this.#errors > 0) && (best?.times ?? 0) < MOST) return drop(best)
     failure.forms = undefined
     failure.tooFew = undefined
     failure.again = 'it was not reproduced'
     if (best !== undefined) {
-      const release = options.vaultVersion === undefined ? '' : ` --vault-version ${version}`
-      const project = options.project === undefined ? '' : ` --project ${options.project}`
-      failure.command = `./drill run ${best.file} --product ${product}${release}${project}`
+      const { product, project, vaultVersion } = this.#options
+      const release = vaultVersion === undefined ? '' : ` --vault-version ${this.#version}`
+      const ofProject = project === undefined ? '' : ` --project ${project}`
+      failure.command = `./drill run ${best.file} --product ${product}${release}${ofProject}`
       failure.again = `it was reproduced in ${best.times} of ${ATTEMPTS} attempts: ${await writeReport(readRun(best.path))}`
     }
-    save()
+    this.#save()
     say(`  ${failure.again}`)
+  }
+
+  /** Whether the failure comes back in `times` of the attempts. */
+  async #isReproduced(wanted: Wanted, form: readonly string[], times: number): Promise<boolean> {
+    // Parallel attempts take no longer than one.
+    const atOnce = Math.min(this.#parallel, ATTEMPTS)
+    let [back, missed] = [0, 0]
+    while (back < times && missed <= ATTEMPTS - times) {
+      if (this.#isOver()) return false
+      const again = await this.#attempt(wanted, form, 'again', atOnce)
+      drop(again)
+      back += again.times
+      missed += atOnce - again.times
+    }
+    if (back < times) return false
+    say(`  reproduced with: ${form.join(', ') || 'no fault at all'}`)
+    return true
+  }
+
+  /** A short form may have come back by luck. Then a longer one shows the failure better. */
+  async #findBest(wanted: Wanted, forms: readonly (readonly string[])[]) {
+    let best: Attempt | undefined
+    for (const form of forms) {
+      if (this.#isOver() || (best?.times ?? 0) >= MOST) break
+      const shown = await this.#attempt(wanted, form, `found-${wanted[1].firstRound}`, ATTEMPTS)
+      const isBetter = shown.times > (best?.times ?? 0)
+      drop(isBetter ? best : shown)
+      if (isBetter) best = shown
+    }
+    return best
+  }
+
+  async #attempt(
+    wanted: Wanted,
+    form: readonly string[],
+    prefix: string,
+    repeat: number,
+  ): Promise<Attempt> {
+    const [name, { firstRound, title }] = wanted
+    // Node reads a file of the same name only once.
+    const file = `${prefix}-${++this.#summary.attempts}`
+    const code = inCode(`Found in round ${firstRound}: ${title}`, form)
+    const batch = await this.#play(file, code, repeat)
+    const shown = batch.rounds.filter(({ problems }) => problems.some(({ key }) => key === name))
+    if (shown.length > 0) this.#results.add('failed')
+    return { ...batch, times: shown.length, isNew: this.#countOthers(batch, wanted, form) }
   }
 
   /**
    * Notes other failures than the one that is looked for. They are shrunk next.
    * Returns whether one of them is new. Then this attempt has to stay on the disk.
    */
-  function countOthers(
-    { path, rounds }: Awaited<ReturnType<typeof play>>,
-    name: string,
-    firstRound: number,
+  #countOthers(
+    { path, rounds }: Batch,
+    [name, { firstRound }]: Wanted,
     form: readonly string[],
   ): boolean {
+    const known = this.#summary.problems
     let isNew = false
     for (const { problems } of rounds) {
       const { key: other = '', title = '', about } = problems[0] ?? {}
       if (about !== 'failed' || other === name) continue
-      results.add('failed')
+      this.#results.add('failed')
       say(`  another failure: ${title}`)
-      isNew ||= summary.problems[other] === undefined
+      isNew ||= known[other] === undefined
       const first: Problem = { title, about, run: path, times: 0, firstRound, forms: [form] }
-      const seen = summary.problems[other] ?? first
-      summary.problems[other] = { ...seen, times: seen.times + 1 }
+      const seen = known[other] ?? first
+      known[other] = { ...seen, times: seen.times + 1 }
     }
-    if (isNew) save()
+    if (isNew) this.#save()
     return isNew
   }
 
-  function save(): void {
-    writeJson(json, summary)
-    replaceFile(text, `${describe()}\n`)
-  }
-
   /** Writes a file with scenarios, and runs it like any other. */
-  async function play(name: string, code: string, repeat = 1) {
-    const file = join(folder, `${name}.scenario.ts`)
+  async #play(name: string, code: string, repeat = 1): Promise<Batch> {
+    const [signal, parallel] = [this.#signal, this.#parallel]
+    const file = join(this.#folder, `${name}.scenario.ts`)
     writeFileSync(file, `import { sequence } from 'vault-drill'\n\nexport default ${code}\n`)
-    const work = await options.prepare(file, folder, repeat)
-    if (clusters === undefined) {
-      clusters = new Clusters(work.engine, work.images, signal, { restart: true })
-      clusters.expect(work.jobs.map(({ plan }) => plan)) // so some are left for the next rounds
+    const work = await this.#options.prepare(file, this.#folder, repeat)
+    if (this.#clusters === undefined) {
+      this.#clusters = new Clusters(work.engine, work.images, signal, { restart: true })
+      this.#clusters.expect(work.jobs.map(({ plan }) => plan)) // so some are left for the next rounds
     }
-    await runAll({ ...work, clusters, parallel, onlyOnce: true, signal })
+    await runAll({ ...work, clusters: this.#clusters, parallel, onlyOnce: true, signal })
     const { path } = work.folder
     const rounds = await readRounds(path)
-    errors = rounds.every(({ result }) => result === 'error') ? errors + 1 : 0
+    this.#errors = rounds.every(({ result }) => result === 'error') ? this.#errors + 1 : 0
     return { file, path, rounds }
+  }
+
+  get #release(): string {
+    return `${this.#options.product} ${this.#version}`
+  }
+
+  #describe = (): string => `${this.#release}: ${describeAll(this.#summary)}`
+
+  #isOver = (): boolean => this.#signal.aborted || performance.now() >= this.#end
+
+  #save(): void {
+    writeJson(join(this.#folder, 'summary.json'), this.#summary)
+    replaceFile(join(this.#folder, 'summary.txt'), `${this.#describe()}\n`)
   }
 }
 
@@ -287,7 +333,12 @@ function without(steps: readonly string[], skipped: readonly string[]): readonly
   return left
 }
 
-function remove({ file, path }: { readonly file: string; readonly path: string }): void {
+/** Removes an attempt, unless it has shown a new failure. */
+function drop(attempt: Attempt | undefined): void {
+  if (attempt?.isNew === false) remove(attempt)
+}
+
+function remove({ file, path }: Batch): void {
   rmSync(path, { recursive: true })
   rmSync(file)
 }

@@ -142,6 +142,11 @@ function readCommands(
       ? [{ piece, isLogin: true }]
       : [{ piece, host, user, accountShell, login, named, logsIn }]
   })
+  return draftsOf(placed, title)
+}
+
+/** A step for each run of pieces in the same shell. */
+function draftsOf(placed: readonly Placed[], title: string): readonly Draft[] {
   const where = ({ host, user, named, isLogin }: Placed) => [host ?? named, user, isLogin].join()
   return splitBefore(placed, (each, start) => where(each) !== where(start)).flatMap((group) => {
     const own = group.map(({ piece }) => piece)

@@ -41,7 +41,7 @@ export async function writeCompose(
     run: RUN,
     cluster: { names, nodes: names.hosts.length as 3 | 5 },
   }
-  const { images, product } = options
+  const { images } = options
   const network = { name: 'default', address: randomAddresses() }
   const namespaces = layoutOf({
     address: network.address,
@@ -55,9 +55,8 @@ export async function writeCompose(
     engine.docker,
     plannedCluster(options, network, namespaces, authority),
   )
-  const service = (spec: Omit<ContainerSpec, 'labels'>) => serviceOf(spec, folder)
-
-  const services: Record<string, Service> = {
+  const service: ToService = (spec) => serviceOf(spec, folder)
+  const services: Services = {
     localstack: { image: images.localstack.reference, environment: localStackSettings({}) },
   }
   for (const netns of namespaces) {
@@ -69,6 +68,26 @@ export async function writeCompose(
       files: [{ path: LINKS, content: JSON.stringify(links, null, 2) }],
     })
   }
+  Object.assign(services, await hostServicesOf(cluster, service))
+  const volumes = Object.values(services).flatMap((each) => each.volumes ?? [])
+  const file = {
+    services,
+    networks: { default: { ipam: { config: [{ subnet: `${network.address(0)}/20` }] } } },
+    volumes: Object.fromEntries(
+      volumes.filter((each) => !each.startsWith('.')).map((each) => [each.split(':')[0], {}]),
+    ),
+  }
+  const head = `Written by "./drill up --compose", which generates new keys each time.\n${COMPOSE_USAGE}`
+  const text = stringify(file, { aliasDuplicateObjects: false })
+  writeFileSync(join(folder, 'compose.yaml'), `${head.replaceAll(/^/gm, '# ')}\n${text}`)
+  return folder
+}
+
+/** The nodes, the load balancer, the operator's host, and what prepares them. */
+async function hostServicesOf(cluster: DockerCluster, service: ToService): Promise<Services> {
+  const { names, product } = cluster
+  const { images } = cluster.data
+  const services: Services = {}
   // Docker fills a new volume with the image's files at the mount point.
   services['command-line'] = {
     image: images.server.reference,
@@ -105,24 +124,15 @@ export async function writeCompose(
     content: setUp(names, products[product].auditBy === 'api'),
   }
   services.operator = { ...hostRuns(script), depends_on: after('command-line') }
-
-  const volumes = Object.values(services).flatMap((each) => each.volumes ?? [])
-  const file = {
-    services,
-    networks: { default: { ipam: { config: [{ subnet: `${network.address(0)}/20` }] } } },
-    volumes: Object.fromEntries(
-      volumes.filter((each) => !each.startsWith('.')).map((each) => [each.split(':')[0], {}]),
-    ),
-  }
-  const head = `Written by "./drill up --compose", which generates new keys each time.\n${COMPOSE_USAGE}`
-  const text = stringify(file, { aliasDuplicateObjects: false })
-  writeFileSync(join(folder, 'compose.yaml'), `${head.replaceAll(/^/gm, '# ')}\n${text}`)
-  return folder
+  return services
 }
 
 const shortName = (name: string): string => name.replace(`drill-${RUN}-`, '')
 
 type Service = { readonly volumes?: readonly string[]; readonly [key: string]: unknown }
+
+type Services = Record<string, Service>
+type ToService = (spec: Omit<ContainerSpec, 'labels'>) => Service
 
 /** A container as Docker Compose describes it. Its files are written below `folder`. */
 function serviceOf(spec: Omit<ContainerSpec, 'labels'>, folder: string): Service {
