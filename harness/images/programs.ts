@@ -66,6 +66,37 @@ export async function provideProgram(
   return { id, path }
 }
 
+/**
+ * Copies `/usr` of an image into the volume, unless it is there.
+ * @param viewer any container that mounts the volume; it need not run
+ * @returns its path in each container
+ */
+export async function provideSystem(
+  docker: Dockerode,
+  run: string,
+  image: ImageRef,
+  viewer: Container,
+): Promise<string> {
+  const id = (await docker.getImage(image.reference).inspect()).Id.slice(7, 19)
+  const path = `${FOLDER}/${id}/usr`
+  if (await viewer.has(path)) return path
+  await using copier = await createContainer(docker, {
+    name: `drill-${run}-system-${id}`,
+    labels: labelsOf(run),
+    network: { name: 'none' },
+    image,
+    volumes: PROGRAMS,
+  })
+  await copier.start()
+  // Two runs may do this at the same time, and one may be killed.
+  await copier.script(
+    `cd ${FOLDER} && new=$(mktemp -d -p .) && chmod 755 $new && mkdir $new/usr &&
+     cp -a /usr/bin /usr/lib* $new/usr && { mv -T $new ${id} || rm -r $new; }`,
+    240_000,
+  )
+  return path
+}
+
 let plugin: Promise<File> | undefined
 
 /**

@@ -104,7 +104,7 @@ export function readUserInputs(paths: UserPaths): UserInputs {
   return {
     ...(on && {
       target: on,
-      kubernetes: { values: adapted?.kubernetes.values ?? builtInValues(), chart },
+      kubernetes: { values: builtInValues(), ...adapted?.kubernetes, chart },
     }),
     config: config ? readFile(config, readUserConfig) : adapted?.config,
     policies: policies === undefined ? undefined : readPolicies(policies),

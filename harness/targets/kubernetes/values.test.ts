@@ -59,7 +59,7 @@ describe('the values of a chart', () => {
       'server.dataStorage',
       'server.extraSecretEnvironmentVars',
       'server.ha.replicas',
-      'server.image',
+      'server.image.tag',
       'server.ingress',
       'server.nodeSelector',
     ])

@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto'
 import { Document, parseAllDocuments, parseDocument, stringify } from 'yaml'
 import { z } from 'zod'
 import { checkShape, Scalar } from '../../lib/check-shape.ts'
@@ -25,6 +26,9 @@ export const KEPT = [
   'server.extraLabels',
   'server.ha.disruptionBudget',
   'server.ha.raft.setNodeId',
+  'server.image.pullPolicy',
+  'server.image.registry',
+  'server.image.repository',
   'server.livenessProbe',
   'server.podManagementPolicy',
   'server.preStop',
@@ -34,6 +38,7 @@ export const KEPT = [
   'server.terminationGracePeriodSeconds',
   'server.tolerations',
   'server.topologySpreadConstraints',
+  'server.updateStrategyType',
 ]
 
 /** Values that the sandbox sets. Except for `ADDED`, they are the defaults of the official charts. */
@@ -47,7 +52,6 @@ const SANDBOX_VALUES: Readonly<Record<string, unknown>> = {
   'server.ha.enabled': true,
   'server.ha.raft.enabled': true,
   'server.ha.replicas': 3,
-  'server.image': { registry: 'docker.io', repository: 'vault-drill/pod', tag: '1' },
   'server.service.active.enabled': true,
   'server.service.enabled': true,
   'server.service.externalTrafficPolicy': 'Cluster',
@@ -58,18 +62,26 @@ const SANDBOX_VALUES: Readonly<Record<string, unknown>> = {
   'server.service.type': 'NodePort',
   'server.serviceAccount.create': true,
   'server.serviceAccount.serviceDiscovery.enabled': true,
-  'server.updateStrategyType': 'OnDelete',
 }
 
-const ADDED = ['injector', 'server.dataStorage', 'server.image', 'server.service.type']
+const ADDED = ['injector', 'server.dataStorage', 'server.service.type']
+
+export const CONFIG = 'server.ha.raft.config'
+export const TAG = 'server.image.tag'
 
 /** Values that `installVault` sets, and what they hold. */
 const SET_AT_INSTALL: Readonly<Record<string, string>> = {
   'server.extraEnvironmentVars': '<KMS endpoint and credentials; with TLS, the CA file>',
   'server.service.activeNodePort': '<port of the clients>',
-  'server.volumeMounts': '<server binary, certificates, KMS plugin>',
-  'server.volumes': '<server binary, certificates, KMS plugin>',
+  'server.volumeMounts': '<certificates, KMS plugin>',
+  'server.volumes': '<certificates, KMS plugin>',
 }
+
+/** Whatever the user or a procedure has there. */
+export const ALWAYS_REPLACED = [...ADDED, CONFIG, ...Object.keys(SET_AT_INSTALL)]
+
+/** The sandbox sets these at first. A procedure may then choose other values. */
+const INITIAL = [TAG, 'server.ha.replicas', 'server.service.targetPort']
 
 /** Dev, standalone and non-Raft settings: the chart ignores them in Raft mode. */
 const UNUSED = ['server.dev', 'server.ha.config', 'server.standalone']
@@ -81,7 +93,6 @@ const NEEDED = {
   'server.ha.raft.enabled': false,
 }
 
-const CONFIG = 'server.ha.raft.config'
 const REGISTRATION = 'service_registration "kubernetes"'
 /** Helm merges several files, and what `--set` adds. Argo CD leaves no release that Helm knows. */
 const HELM_GOT =
@@ -191,6 +202,52 @@ export function adaptValues(
 } {
   const user = readValues(text)
   const get = (path: string) => path.split('.').reduce<Yaml>((value, name) => value?.[name], user)
+  checkNeeded(get)
+  const config = configIn(user, text, file)
+  const values = sandboxValues()
+  const differences = [
+    ...replacedBySandbox(get),
+    ...leftOutOf(user, get),
+    ...copyKept(get, values),
+    ...removeMisfits(get, values, config),
+    ...adaptScheduling(get, values),
+  ]
+  const replaced = differences
+    .map(({ setting }) => setting)
+    .filter((path) => !INITIAL.includes(path))
+  const written = INITIAL.filter((path) => get(path)).map((path) => [path, String(get(path))])
+  if (typeof get(CONFIG) === 'string') written.push([CONFIG, digestOf(get(CONFIG))])
+  return {
+    kubernetes: { values: String(values), replaced, written: Object.fromEntries(written) },
+    config,
+    replacements: differences.map((each) => ({ file, ...each })),
+  }
+}
+
+/** SHA-256, in hex. */
+export const digestOf = (text: string): string => createHash('sha256').update(text).digest('hex')
+
+/** The user's value at a path, such as `server.ha.enabled`. */
+type Get = (path: string) => Yaml
+
+type Difference = Omit<Replacement, 'file'>
+
+function difference(
+  setting: string,
+  reason: Replacement['reason'],
+  written?: string,
+  used?: string,
+): Difference {
+  const name = setting.split('.').at(-1)
+  return {
+    setting,
+    ...(written !== undefined && { written: `${name}: ${written}` }),
+    ...(used !== undefined && { used: `${name}: ${used}` }),
+    reason,
+  }
+}
+
+function checkNeeded(get: Get): void {
   for (const [path, usual] of Object.entries(NEEDED)) {
     if (String(get(path) ?? usual) === 'true') continue
     const wayOut =
@@ -201,71 +258,70 @@ export function adaptValues(
       `${path} is not true: the drill needs three nodes with integrated storage on disks. ${wayOut}`,
     )
   }
-  const config = configIn(user, text, file)
+}
 
-  const values = sandboxValues()
-  const replacements: Replacement[] = []
-  const list = (
-    setting: string,
-    reason: Replacement['reason'],
-    written?: string,
-    used?: string,
-  ) => {
-    const name = setting.split('.').at(-1)
-    replacements.push({
-      file,
-      setting,
-      ...(written !== undefined && { written: `${name}: ${written}` }),
-      ...(used !== undefined && { used: `${name}: ${used}` }),
-      reason,
-    })
-  }
-  for (const [path, used] of Object.entries(SANDBOX_VALUES)) {
+function replacedBySandbox(get: Get): readonly Difference[] {
+  const fixed = Object.entries(SANDBOX_VALUES).flatMap(([path, used]) => {
     // A chart replaces `-` with its default.
     const written = get(path) === '-' ? undefined : (get(path) ?? undefined)
     const isSame = show(written) === show(used) || (isOff(used) && written?.enabled === false)
-    if (written === undefined ? !ADDED.includes(path) : isSame) continue
+    if (written === undefined ? !ADDED.includes(path) : isSame) return []
     // The settings of other components may hold secrets.
     const isPlain = written === undefined || path.startsWith('server.') || !(used instanceof Object)
-    list(path, 'sandbox', isPlain ? show(written) : HIDDEN, show(used))
-  }
-  for (const [path, used] of Object.entries(SET_AT_INSTALL)) {
-    list(path, 'sandbox', isOff(get(path)) ? undefined : HIDDEN, used)
-  }
-  const handled = [
-    ...KEPT,
-    ...UNUSED,
-    CONFIG,
-    ...Object.keys({ ...SANDBOX_VALUES, ...SET_AT_INSTALL }),
-  ]
-  for (const path of settingsIn(user).filter((each) => !handled.includes(each))) {
-    list(path, 'outside-service', HIDDEN)
-  }
-  // A frequent mistake. No chart warns of it.
-  if (!get(CONFIG) && /^\s*storage +"raft"/m.test(get('server.ha.config'))) {
-    list('server.ha.config', 'unread', HIDDEN)
-  }
+    return difference(path, 'sandbox', isPlain ? show(written) : HIDDEN, show(used))
+  })
+  const atInstall = Object.entries(SET_AT_INSTALL).map(([path, used]) =>
+    difference(path, 'sandbox', isOff(get(path)) ? undefined : HIDDEN, used),
+  )
+  const tag = get(TAG) ? show(get(TAG)) : undefined
+  return [...fixed, difference(TAG, 'sandbox', tag, '<the release of the run>'), ...atInstall]
+}
 
-  // Without its script, a probe would put each server into a crash loop.
-  const folders = foldersOf(user.server)
+/** Settings that only the user's cluster can serve, or that the chart does not read. */
+function leftOutOf(user: Yaml, get: Get): readonly Difference[] {
+  const handled = [...KEPT, ...UNUSED, ...ALWAYS_REPLACED, TAG, ...Object.keys(SANDBOX_VALUES)]
+  const foreign = settingsIn(user)
+    .filter((path) => !handled.includes(path))
+    .map((path) => difference(path, 'outside-service', HIDDEN))
+  // A frequent mistake. No chart warns of it.
+  const isMisplaced = !get(CONFIG) && /^\s*storage +"raft"/m.test(get('server.ha.config'))
+  return isMisplaced ? [...foreign, difference('server.ha.config', 'unread', HIDDEN)] : foreign
+}
+
+/** Copies `KEPT` into `values`. Without its script, a probe would put each server into a crash loop. */
+function copyKept(get: Get, values: Document): readonly Difference[] {
+  const folders = foldersOf(get('server'))
+  const leftOut: Difference[] = []
   for (const path of KEPT.filter((each) => get(each) !== undefined)) {
     const needsVolume = !isOff(get(path)) && folders.some((each) => show(get(path)).includes(each))
-    if (needsVolume) list(path, 'outside-service', HIDDEN)
-    else setValue(values, path, get(path))
+    if (needsVolume && !path.startsWith('server.image.')) {
+      leftOut.push(difference(path, 'outside-service', HIDDEN))
+    } else setValue(values, path, get(path))
   }
-  const leaveOut = (path: string) => {
-    if (!values.hasIn(path.split('.'))) return
-    values.deleteIn(path.split('.'))
-    list(path, 'sandbox', show(get(path)))
-  }
+  return leftOut
+}
+
+/** Removes from `values` what fits only the user's number of replicas, or their port. */
+function removeMisfits(get: Get, values: Document, config: UserConfig): readonly Difference[] {
   // A disruption budget for five replicas would allow evicting two of three.
   const budget = 'server.ha.disruptionBudget.maxUnavailable'
-  if (String(get('server.ha.replicas') ?? 3) !== '3' && (get(budget) ?? '') !== '') leaveOut(budget)
+  const isForOthers = String(get('server.ha.replicas') ?? 3) !== '3' && (get(budget) ?? '') !== ''
   // The client listener has the port 8200 here. With a probe of another port, no pod would be ready.
   const [{ port: clientPort } = { port: 8200 }] = listenersOf(config)
-  for (const port of ['server.readinessProbe.port', 'server.livenessProbe.port']) {
-    if (clientPort !== 8200 && String(get(port)) === String(clientPort)) leaveOut(port)
-  }
+  const ports = ['server.readinessProbe.port', 'server.livenessProbe.port'].filter(
+    (port) => clientPort !== 8200 && String(get(port)) === String(clientPort),
+  )
+  const misfits = (isForOthers ? [budget, ...ports] : ports).filter((path) =>
+    values.hasIn(path.split('.')),
+  )
+  for (const path of misfits) values.deleteIn(path.split('.'))
+  return misfits.map((path) => difference(path, 'sandbox', show(get(path))))
+}
+
+/** Writes the scheduling rules into `values`, without those in `FOREIGN`. */
+function adaptScheduling(get: Get, values: Document): readonly Difference[] {
+  const oneLine = (rules: string) => rules.replaceAll(/\s+/g, ' ').trim()
+  const changed: Difference[] = []
   for (const [path, foreign] of Object.entries(FOREIGN)) {
     if (get(path) === undefined) continue
     const written = typeof get(path) === 'string' ? get(path) : stringify(get(path), FOR_HELM)
@@ -273,10 +329,10 @@ export function adaptValues(
       foreign.test(rule) ? '' : rule,
     )
     setValue(values, path, used)
-    const oneLine = (rules: string) => rules.replaceAll(/\s+/g, ' ').trim()
-    if (used !== written) list(path, 'sandbox', oneLine(written), oneLine(used) || '""')
+    if (used === written) continue
+    changed.push(difference(path, 'sandbox', oneLine(written), oneLine(used) || '""'))
   }
-  return { kubernetes: { values: String(values) }, config, replacements }
+  return changed
 }
 
 /** In place of a value that may be a secret. */

@@ -11,7 +11,10 @@ server:
   extraLabels: {}
   ha:
     disruptionBudget: { enabled: true, maxUnavailable: null }
-    raft: { config: "", setNodeId: false }
+    enabled: false
+    raft: { config: "", enabled: false, setNodeId: false }
+    replicas: 3
+  image: { registry: quay.io, repository: "", tag: "", pullPolicy: IfNotPresent } # only OpenBao's chart has a registry
   podManagementPolicy: OrderedReady # only OpenBao's chart has it; that of Vault starts all pods at once
   preStop: []
   preStopSleepSeconds: 5
@@ -28,9 +31,10 @@ server:
     enabled: false
     path: /v1/sys/health?standbyok=true
     initialDelaySeconds: 60
-  service: { activeNodePort: null, publishNotReadyAddresses: true }
+  service: { activeNodePort: null, publishNotReadyAddresses: true, targetPort: 8200 }
   terminationGracePeriodSeconds: 10
   tolerations: []
   topologySpreadConstraints: []
+  updateStrategyType: OnDelete
   volumeMounts: []
   volumes: []

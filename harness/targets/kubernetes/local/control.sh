@@ -35,6 +35,7 @@ cp $pki/ca.crt "$KUBECONFIG" /shared/
 kubectl config set-context --current --namespace=$namespace --kubeconfig=/shared/super-admin.conf > /dev/null
 touch /shared/certified
 
+run python3 /opt/drill/registry.py
 run etcd --data-dir /var/lib/etcd --unsafe-no-fsync --listen-client-urls http://127.0.0.1:2379 \
   --advertise-client-urls http://127.0.0.1:2379 --listen-peer-urls http://127.0.0.1:2380
 run kube-apiserver --advertise-address="$own" --secure-port=6443 --allow-privileged=true \

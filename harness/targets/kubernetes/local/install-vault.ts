@@ -9,10 +9,10 @@ import type { ClusterOptions, Product } from '../../../record/plan.ts'
 import { DEFAULT_PATHS } from '../../../record/plan.ts'
 import { adaptConfig, type Sandbox } from '../../../vault/adapt-config.ts'
 import { auditStanzas, FORWARD_READS, pluginOf, pluginStanza } from '../../../vault/config.ts'
-import { products } from '../../../vault/products.ts'
 import { listenersOf } from '../../../vault/user-config.ts'
 import { nodesOf } from '../target.ts'
 import { isAddress } from '../values.ts'
+import { HELM_RULES, helmRulesOf } from './helm-rules.ts'
 import { type Kubernetes, NAMESPACE, NODE_PORTS } from './kubernetes.ts'
 
 /** Audit to stdout: the chart's defaults have no audit volume. */
@@ -25,8 +25,8 @@ type InstallOptions = Release & {
   readonly options: ClusterOptions
   /** OpenBao's KMS plugin. */
   readonly plugin?: File | undefined
-  /** Path of the server binary on each host. */
-  readonly program: string
+  /** The release to which a procedure will upgrade. */
+  readonly upgradeTo?: string | undefined
   /** Host name of LocalStack. */
   readonly aws: string
 }
@@ -38,7 +38,7 @@ type InstallOptions = Release & {
  */
 export async function installVault(
   kubernetes: Kubernetes,
-  { product, version, options, plugin, program, aws }: InstallOptions,
+  { product, version, options, plugin, upgradeTo, aws }: InstallOptions,
 ): Promise<{ readonly chart?: string | undefined; readonly ca?: string | undefined }> {
   const { control } = kubernetes
   const { values: yaml = '', chart } = options.kubernetes ?? {}
@@ -49,10 +49,8 @@ export async function installVault(
   const certificates = hasTls ? await certificatesFor(product, control.name) : []
   // All hosts mount /shared. Each pod gets these files from there.
   const files = [...certificates, ...(plugin === undefined ? [] : [plugin])]
-  const mounts = [
-    [program, `/bin/${products[product].program}`] as const,
-    ...files.map(({ path }) => [`/shared${path}`, path] as const),
-  ]
+  const mounts = files.map(({ path }) => [`/shared${path}`, path] as const)
+  set('image.tag', version)
   set('ha.raft.config', configOf({ product, version }, options, { hasTls, plugin }))
   set('service.activeNodePort', NODE_PORTS.balancer)
   set('extraEnvironmentVars', {
@@ -73,6 +71,7 @@ export async function installVault(
     ...files.map((file) => ({ ...file, path: `/shared${file.path}` })),
     ...(isAddress(chart) ? [] : filesOf(chart ?? BUILT_IN_CHART, '/opt/chart')),
     { path: '/opt/values.yaml', content: String(values) },
+    { path: HELM_RULES, content: helmRulesOf(String(values), options.kubernetes ?? {}, upgradeTo) },
   ])
   const get = isAddress(chart) ? `pull ${product} --repo='${chart}'` : 'package /opt/chart'
   const packed = await control.script(

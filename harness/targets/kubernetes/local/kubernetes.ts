@@ -178,7 +178,7 @@ function hostSpec(options: StartOptions, name: string, ip: string): ContainerSpe
       own: ip,
       workers: addresses.workers.join(' '),
     },
-    files: ['common.sh', script].map(scriptOf),
+    files: ['common.sh', 'registry.py', script].map(scriptOf),
     volumes: { [`drill-${run}-shared`]: '/shared' },
   }
 }

@@ -5,11 +5,13 @@ import { Container, createContainer, ignore, isOfDocker } from '../../../docker/
 import { timeInContainers } from '../../../docker/engine.ts'
 import { watchExternalChanges } from '../../../docker/external-changes.ts'
 import { labelsOf } from '../../../docker/sweep.ts'
+import type { EventBody } from '../../../record/record.ts'
 import { KubernetesCluster } from '../kubernetes-cluster.ts'
 import { capabilitiesOf } from './capabilities.ts'
 import type { LocalClusterData } from './installation.ts'
 import { Kubernetes } from './kubernetes.ts'
 import { createOperatorHost } from './operator-host.ts'
+import { findMissingImages } from './pod-images.ts'
 import { signalServer } from './processes.ts'
 
 /** Vault in the disposable Kubernetes. It adds what needs the machines. */
@@ -82,6 +84,10 @@ export class LocalCluster extends KubernetesCluster {
   override async logs(): Promise<Readonly<Record<string, string>>> {
     const service = this.kubernetes.control.read('/run/log/service.log').catch(() => '')
     return { ...(await super.logs()), service: String(await service) }
+  }
+
+  override async findLeftovers(): Promise<readonly EventBody[]> {
+    return [...(await findMissingImages(this.kubernetes.control)), ...(await super.findLeftovers())]
   }
 
   /** Docker reports changes to the hosts. */

@@ -1,4 +1,5 @@
 import { join } from 'node:path'
+import { parseDocument } from 'yaml'
 import { instanceRoleOf } from '../../../aws/instance-role.ts'
 import { environmentOf } from '../../../cluster/cluster.ts'
 import { type Container, createContainer, NO_DNS } from '../../../docker/containers.ts'
@@ -6,6 +7,8 @@ import { labelsOf } from '../../../docker/sweep.ts'
 import { kmsPluginOf, PROGRAMS, provideProgram, REAL_PROGRAMS } from '../../../images/programs.ts'
 import { type File, HOME } from '../../../lib/files.ts'
 import { Secret } from '../../../lib/secret.ts'
+import { TAG } from '../values.ts'
+import { HELM_RULES } from './helm-rules.ts'
 import { CHART, filesOf } from './install-vault.ts'
 import type { Installation } from './installation.ts'
 
@@ -76,11 +79,15 @@ async function filesFor(cluster: Installation): Promise<readonly File[]> {
   const { ca } = cluster.endpoint('balancer')
   // Snapshots are test-restored on this host, so it needs the KMS plugin too.
   const plugin = await kmsPluginOf(product, version)
-  const copies = [CHART, '/opt/kubernetes/kubectl', '/opt/kubernetes/helm'].map(async (path) => {
-    return { path, content: await cluster.kubernetes.control.read(path), mode: 0o755 }
-  })
+  const values = parseDocument(options.kubernetes?.values ?? '')
+  values.setIn(TAG.split('.'), version)
+  const copies = [CHART, HELM_RULES, '/opt/kubernetes/kubectl', '/opt/kubernetes/helm'].map(
+    async (path) => {
+      return { path, content: await cluster.kubernetes.control.read(path), mode: 0o755 }
+    },
+  )
   return [
-    { path: VALUES, content: options.kubernetes?.values ?? '' },
+    { path: VALUES, content: String(values) },
     ...(ca === undefined ? [] : [{ path: cluster.paths.ca, content: ca }]),
     ...(plugin === undefined ? [] : [plugin]),
     ...filesOf(WRAPPERS, '/usr/bin').map((file) => ({ ...file, mode: 0o755 })),

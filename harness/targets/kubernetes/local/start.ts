@@ -2,7 +2,7 @@ import { clusterServes, firstLeader, nodeIs } from '../../../cluster/form-cluste
 import { prepareVault } from '../../../cluster/prepare-vault.ts'
 import type { Engine } from '../../../docker/engine.ts'
 import type { Image } from '../../../images/images.ts'
-import { kmsPluginOf, provideProgram } from '../../../images/programs.ts'
+import { kmsPluginOf } from '../../../images/programs.ts'
 import { allOrNone } from '../../../lib/all-or-none.ts'
 import { Secret } from '../../../lib/secret.ts'
 import { until } from '../../../lib/until.ts'
@@ -10,12 +10,16 @@ import { createNetwork, type StartOptions as DockerOptions, startAws } from '../
 import { AUDIT, installVault } from './install-vault.ts'
 import { addressesIn, NAMESPACE, NODE_PORTS, startKubernetes } from './kubernetes.ts'
 import { LocalCluster } from './local-cluster.ts'
+import { publishPodImages } from './pod-images.ts'
 
 export type StartOptions = Omit<DockerOptions, 'images'> & {
   readonly images: DockerOptions['images'] & {
     readonly server: Image
+    /** All releases of the run. */
+    readonly servers?: readonly Image[] | undefined
     readonly kubernetes?: Image | undefined
   }
+  readonly upgradeTo?: string | undefined
 }
 
 /**
@@ -37,15 +41,15 @@ export async function startKubernetesCluster(
     (stop) =>
       startKubernetes(engine, { run, network: network.name, addresses, image, signal: stop }),
   ])
-  const viewer = kubernetes.host('worker-1')
-  const { path } = await provideProgram(docker, run, images, viewer)
   const aws = `drill-${run}-aws`
+  const { values = '' } = options.cluster.kubernetes ?? {}
+  await publishPodImages(docker, kubernetes.host('worker-1'), { ...options, values, aws })
   const { chart, ca } = await installVault(kubernetes, {
     product,
     version,
     options: options.cluster,
     plugin: await kmsPluginOf(product, version),
-    program: path,
+    upgradeTo: options.upgradeTo,
     aws,
   })
   const data = {

@@ -41,12 +41,29 @@ ip route del default || true
 outside='POSTROUTING -s 10.88.0.0/16 ! -d 10.88.0.0/16 -j MASQUERADE'
 iptables -t nat -C $outside 2> /dev/null || iptables -t nat -A $outside
 
+# Each container sees the programs of all releases, so an image needs only links to them.
+ctr oci spec | python3 -c 'import json, sys
+spec = json.load(sys.stdin)
+del spec["process"]["rlimits"]
+spec["mounts"].append({"destination": "/opt/programs", "source": "/opt/programs", "type": "bind", "options": ["rbind", "ro"]})
+print(json.dumps(spec))' > /run/container-spec.json
+# registry.py stands for every registry.
+mkdir -p /run/registries/_default
+cat > /run/registries/_default/hosts.toml <<Y
+server = "http://$control:5000"
+[host."http://$control:5000"] # without such a table, containerd ignores the file
+Y
 cat > /run/containerd.toml <<Y
 version = 2
 root = "$disk/containerd"
 [plugins."io.containerd.grpc.v1.cri"]
   sandbox_image = "vault-drill/pod:1"
   restrict_oom_score_adj = true
+  [plugins."io.containerd.grpc.v1.cri".registry]
+    config_path = "/run/registries"
+  [plugins."io.containerd.grpc.v1.cri".containerd.runtimes.runc]
+    runtime_type = "io.containerd.runc.v2"
+    base_runtime_spec = "/run/container-spec.json"
   [plugins."io.containerd.grpc.v1.cri".cni]
     bin_dir = "/usr/lib/cni"
 Y

@@ -11,6 +11,11 @@ probes and rules for pods. The name of the release is that of the product.
 {{- $labels := dict "app.kubernetes.io/name" $name "app.kubernetes.io/instance" $name }}
 {{- $pods := merge (dict "component" "server") $labels }}
 {{- $server := .Values.server }}
+{{- $image := default (ternary "hashicorp/vault" "openbao/openbao" $isVault) $server.image.repository }}
+{{- if not $isVault }}{{ $image = print (default "docker.io" $server.image.registry) "/" $image }}{{ end }}
+{{- if not (and $server.ha.enabled $server.ha.raft.enabled) }}
+{{- fail "server.ha.enabled or server.ha.raft.enabled is not true, so the official chart would install no Raft cluster. Add --values or --reuse-values" }}
+{{- end }}
 apiVersion: v1
 kind: ServiceAccount
 metadata: { name: {{ $name }} }
@@ -53,7 +58,7 @@ spec:
   {{- end }}
   selector: {{ toJson (ternary $pods (merge (dict (print $name "-active") $active) $pods) (eq $active "")) }}
   ports:
-    - { name: {{ $scheme }}, port: 8200{{ if eq $part "-active" }}, nodePort: {{ $server.service.activeNodePort }}{{ end }} }
+    - { name: {{ $scheme }}, port: 8200, targetPort: {{ $server.service.targetPort }}{{ if eq $part "-active" }}, nodePort: {{ $server.service.activeNodePort }}{{ end }} }
     - { name: https-internal, port: 8201 }
 ---
 {{- end }}
@@ -70,8 +75,8 @@ metadata: { name: {{ $name }}, labels: {{ toJson $labels }} }
 spec:
   serviceName: {{ $name }}-internal
   podManagementPolicy: {{ ternary "Parallel" $server.podManagementPolicy $isVault }}
-  replicas: 3
-  updateStrategy: { type: OnDelete }
+  replicas: {{ $server.ha.replicas }}
+  updateStrategy: { type: {{ $server.updateStrategyType }} }
   selector: { matchLabels: {{ toJson $pods }} }
   template:
     metadata: { labels: {{ toJson (merge (dict) $pods $server.extraLabels) }} }
@@ -86,10 +91,11 @@ spec:
       volumes:
         - { name: config, configMap: { name: {{ $name }}-config } }
         - { name: home, emptyDir: {} }
-        {{- toYaml $server.volumes | nindent 8 }}
+        {{- with $server.volumes }}{{ toYaml . | nindent 8 }}{{ end }}
       containers:
         - name: {{ $name }}
-          image: vault-drill/pod:1
+          image: {{ $image }}:{{ default "latest" $server.image.tag }}
+          imagePullPolicy: {{ $server.image.pullPolicy }}
           command: [/bin/sh, -ec]
           args:
             - >-
@@ -115,7 +121,7 @@ spec:
             - { name: config, mountPath: /vault/config }
             - { name: home, mountPath: /home/vault }
             - { name: data, mountPath: /vault/data }
-            {{- toYaml $server.volumeMounts | nindent 12 }}
+            {{- with $server.volumeMounts }}{{ toYaml . | nindent 12 }}{{ end }}
           ports: [{ containerPort: 8200, name: {{ $scheme }} }, { containerPort: 8201, name: https-internal }]
           {{- range $probe := list "readinessProbe" "livenessProbe" }}
           {{- with get $server $probe }}
