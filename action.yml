@@ -1,7 +1,8 @@
 name: vault-drill
 description: Disaster recovery testing for HashiCorp Vault and OpenBao. Injects failures, runs your runbook, and measures RTO and RPO
 inputs:
-  suite: { description: 'smoke, nightly, weekly, kubernetes, or a suite of your vault-drill.yaml', default: smoke }
+  suite: { description: 'smoke, nightly, weekly, or a suite of your vault-drill.yaml', default: smoke }
+  target: { description: 'empty for Docker, or kubernetes', default: '' }
   product: { description: 'vault, openbao, both or auto', default: auto }
   version: { description: 'the release of Vault or OpenBao, such as 1.21.4', default: '' }
   shard: { description: 'the shard of this runner, such as 1/2. The action in docs/ci/report merges the shards', default: 1/1 }
@@ -18,7 +19,7 @@ runs:
       uses: actions/cache/restore@v4
       with:
         path: images.tar
-        key: images-${{ runner.arch }}-${{ steps.set.outputs.name }}-${{ inputs.product }}-${{ inputs.version }}-${{ inputs.suite }}-${{ inputs.shard }}
+        key: images-${{ runner.arch }}-${{ steps.set.outputs.name }}-${{ inputs.product }}-${{ inputs.version }}-${{ inputs.suite }}${{ inputs.target }}-${{ inputs.shard }}
     - name: Load the images
       shell: bash
       run: '[ ! -e images.tar ] || docker load -i images.tar'
@@ -27,13 +28,14 @@ runs:
       shell: bash
       env:
         SUITE: ${{ inputs.suite }}
+        TARGET: ${{ inputs.target }}
         PRODUCT: ${{ inputs.product }}
         VERSION: ${{ inputs.version }}
         SHARD: ${{ inputs.shard }}
         OPTIONS: ${{ inputs.options }}
       run: |
         rm -rf parts # a self-hosted runner still has those of last night
-        ${{ github.action_path }}/drill run --suite $SUITE --product $PRODUCT ${VERSION:+--vault-version $VERSION} --shard $SHARD --out parts $OPTIONS || status=$?
+        ${{ github.action_path }}/drill run --suite $SUITE ${TARGET:+--on $TARGET} --product $PRODUCT ${VERSION:+--vault-version $VERSION} --shard $SHARD --out parts $OPTIONS || status=$?
         # 0, 1 and 2 are verdicts. After any other status images may be missing, and GitHub never changes a saved set.
         [ ${status:-0} -gt 2 ] || echo has-all-images=yes >> "$GITHUB_OUTPUT"
         exit ${status:-0}
@@ -42,7 +44,8 @@ runs:
       shell: bash
       env:
         SUITE: ${{ inputs.suite }}
-      run: ${{ github.action_path }}/drill report parts/latest --expect $SUITE
+        TARGET: ${{ inputs.target }}
+      run: ${{ github.action_path }}/drill report parts/latest --expect $SUITE${TARGET:+-$TARGET}
     - name: Show the result
       if: always() && inputs.shard == '1/1'
       shell: bash
@@ -51,8 +54,8 @@ runs:
       if: always()
       with:
         # A job may have several such steps.
-        name: part-${{ github.job }}-${{ strategy.job-index }}-${{ inputs.suite }}-${{ inputs.product }}${{ inputs.version }}
-        path: parts/*-${{ inputs.suite }}
+        name: part-${{ github.job }}-${{ strategy.job-index }}-${{ inputs.suite }}${{ inputs.target }}-${{ inputs.product }}${{ inputs.version }}
+        path: parts/*-${{ inputs.suite }}*
         if-no-files-found: error
     # After a failed drill too: otherwise the next run builds them again.
     - name: Save the images

@@ -24,7 +24,7 @@ jobs:
     steps:
       - uses: actions/checkout@v4
       - uses: OWNER/vault-drill@v0.1.0
-        with: { suite: kubernetes, product: vault, options: --on kubernetes }
+        with: { suite: nightly, product: vault, target: kubernetes }
   report:
     needs: [drill, kubernetes]
     if: always()
@@ -32,5 +32,5 @@ jobs:
     steps:
       - uses: OWNER/vault-drill/docs/ci/report@v0.1.0
         with:
-          suites: nightly kubernetes # it fails unless all shards of these ran
+          suites: nightly nightly-kubernetes # it fails unless all shards of these ran
           # notify: ${{ secrets.DRILL_NOTIFY }} # a message to Slack

@@ -1,4 +1,13 @@
-import type { ClusterOptions, Product } from '../record/plan.ts'
+import type { Project } from '../project/project.ts'
+import type {
+  ClusterOptions,
+  Product,
+  Replacement,
+  SiteNames,
+  UserAlerts,
+  UserConfig,
+} from '../record/plan.ts'
+import type { Sandbox } from '../vault/adapt-config.ts'
 import type { Capability } from './capabilities.ts'
 import type { Stub } from './stubs/stub.ts'
 
@@ -13,6 +22,30 @@ export type OperatorHost = {
   readonly stubs: readonly Stub[]
 }
 
+/** Paths of the user's files that describe the servers. Each target uses some of them. */
+export type ServerFiles = {
+  readonly config?: string | undefined
+  readonly alerts?: string | undefined
+  /** `alerts.labels` of the project. */
+  readonly labels?: UserAlerts['labels'] | undefined
+  readonly values?: string | undefined
+  readonly chart?: string | undefined
+}
+
+/** What those files say. */
+export type Servers = {
+  /** They go into each plan. Only the target reads its own. */
+  readonly options?: Partial<ClusterOptions>
+  readonly config?: UserConfig | undefined
+  /** What was changed in reading them. */
+  readonly replacements?: readonly Replacement[] | undefined
+}
+
+export type Release = { readonly product: Product; readonly version: string }
+
+/** The container engine of this host. */
+type Engine = { readonly isLocal: boolean; readonly isRootless: boolean; readonly arch: string }
+
 /** A place where clusters run. This is what is known about it before anything starts. */
 export type Target = {
   /** For `--on`, and its key below `targets` in the project file. */
@@ -24,10 +57,25 @@ export type Target = {
   readonly operator: OperatorHost
   /** The number of nodes, where the project cannot choose it. */
   readonly nodes?: 3
+  filesOf(project: Project): ServerFiles
+  /** @throws {WrongInput} with the file, when the drill cannot use it */
+  read(files: ServerFiles, product: string | undefined): Servers
+  /** Checks what only the network can tell. @throws {WrongInput} */
+  checkOnline?(files: ServerFiles, releases: readonly Release[]): Promise<void>
+  /** Its platform adds `disable_mlock` and the addresses of a node to the configuration. */
+  readonly completesConfig: boolean
+  /** What takes the place of the user's values on a node. What differs between nodes is a placeholder. */
+  sandboxOf(release: Release, options: ClusterOptions, plugin: string | undefined): Sandbox
+  /** The site's names, without those that its platform decides. */
+  namesOf(site: SiteNames): SiteNames
   /** The names of the nodes. */
   nodesOf(product: Product, options: ClusterOptions): readonly string[]
   /** An option that it cannot fulfil, such as `5 nodes`. `undefined`: it can start this cluster. */
   lacks(options: ClusterOptions): string | undefined
+  /** Why this engine cannot run such a cluster, and the way out. `undefined`: it can. */
+  obstacle(engine: Engine, options: ClusterOptions): string | undefined
+  /** Images that each of its clusters needs, beyond those of all targets. */
+  readonly images: readonly string[]
   /** The cores that one cluster keeps busy. */
   readonly cores: number
   /** Its own choice for the suite `nightly`, where that would take too long. `weekly` gets the rest. */

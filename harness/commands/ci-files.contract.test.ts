@@ -129,7 +129,7 @@ function writeParts(night: number): string {
   const runs = [
     ['1-of-2', 'one', shard(1)],
     ['2-of-2', 'two', shard(2)],
-    ['1-of-1', 'three', { suite: 'kubernetes' }],
+    ['1-of-1', 'three', { suite: 'nightly-kubernetes' }],
   ] as const
   for (const [i, [folder, name, header]] of runs.entries()) {
     const started = `2026-01-1${night}T03:0${i}:00.000Z`
@@ -216,7 +216,7 @@ test.each([
     const text = readFileSync(join(last, folder, 'report.md'), 'utf8')
     expect(text).toMatch(night === 1 ? /^## ❌ Failed/ : /2nd time in 7 days/)
     expect(text).toContain(`scenarios: 1 failed, ${runners.length - 1} passed`)
-    expect(text).toContain(`\n${kubernetes ? 'kubernetes, nightly' : 'nightly'} · `)
+    expect(text).toContain(`\n${kubernetes ? 'nightly, nightly-kubernetes' : 'nightly'} · `)
     kept = last
   }
 })
@@ -230,7 +230,9 @@ describe('when only the Kubernetes suite ran, and passed,', () => {
     ['action.yml', single, 'parts/latest'],
   ])('%s fails', (_, blocks, path) => {
     const runner = newRunner()
-    const run = writeRun(join(runner, 'made'), [checkRecord('one')], { suite: 'kubernetes' })
+    const run = writeRun(join(runner, 'made'), [checkRecord('one')], {
+      suite: 'nightly-kubernetes',
+    })
     cpSync(run, join(runner, path), { recursive: true })
     const block = (blocks.find((each) => each.includes('drill report')) ?? '')
       .replace(/\$.. github.action_path ../, './vault-drill')

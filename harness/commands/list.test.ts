@@ -22,3 +22,8 @@ test('a text and a suite narrow the list together', async () => {
   expect(names).toEqual(['full-restore'])
   expect(await list('full-restore')).toMatch(/^ {2}full-restore +\d+ (s|min) {2}\w/m)
 })
+
+test('what a target cannot run is listed with the missing capability', async () => {
+  expect(await list('balancer-lost', '--on', 'kubernetes')).toContain('Needs balancer (')
+  expect(await list('balancer-lost')).not.toContain('Needs')
+})

@@ -20,21 +20,15 @@ import { WrongInput } from '../lib/wrong-input.ts'
 import type { Plan, Product } from '../record/plan.ts'
 import { settingsOf } from '../record/run-header.ts'
 import { type Catalogue, readCatalogue } from '../run/catalogue.ts'
-import {
-  chooseProduct,
-  imagesOf,
-  obstacleFor,
-  type RunImages,
-  resolveClusterImages,
-} from '../run/clusters.ts'
+import { chooseProduct, imagesOf, type RunImages, resolveClusterImages } from '../run/clusters.ts'
 import { scenariosRunning } from '../run/procedures.ts'
 import { planScenarios } from '../run/resolve-plan.ts'
 import { hostOf, type Job } from '../run/run.ts'
 import { RunFolder } from '../run/run-folder.ts'
 import type { Scenario } from '../run/scenario.ts'
-import { checkRepository, checkUserInputs, type Setup } from '../run/user-inputs.ts'
+import { checkUserInputs, type Setup } from '../run/user-inputs.ts'
 import { runbookOf } from '../runbook/user-runbook.ts'
-import { isAddress } from '../targets/index.ts'
+import { targetNamed } from '../targets/index.ts'
 import { filesIn, readWanted, type Wanted } from './choose-scenarios.ts'
 import type { Options } from './run-options.ts'
 
@@ -58,10 +52,10 @@ export async function prepareRun(
   const engine = await openEngine()
   const wanted = { ...asked, chosen: onThisEngine(engine, asked) }
   const leftOut = asked.chosen.filter((name) => !wanted.chosen.includes(name))
-  const { catalogue, suite, setup } = wanted
-  const { chart, version } = setup
+  const { catalogue, setup } = wanted
+  const { version } = setup
   const products = await chooseProducts(engine, { ...options, ...setup }, signal)
-  if (chart !== undefined && isAddress(chart)) await checkRepository(chart, products)
+  await targetNamed(setup.on).checkOnline?.(setup, products)
   const seed = options.seed ?? randomBytes(4).toString('hex')
   const plans = planAll(wanted, products, seed, options)
   const images = await resolveClusterImages(engine, plans, { ...options, version, signal })
@@ -77,20 +71,21 @@ export async function prepareRun(
   }
   const about = new Set(plans.map(({ name }) => (plans.length > 1 ? name.split(':')[0] : name)))
   const [name = 'run'] = about.size === 1 ? about : []
-  const folder = RunFolder.create(options.out, suite ?? name, header, plans)
+  const folder = RunFolder.create(options.out, header.suite ?? name, header, plans)
   return { engine, images, folder, jobs: jobsOf(folder.plans, catalogue) }
 }
 
 /** The part of a header that is the same in all shards of a run. */
 export function describeWhole(
-  { project, setup, catalogue, suite, all }: Wanted,
+  { project, setup, catalogue, suite, all, userInputs }: Wanted,
   servers: readonly Pick<Plan, 'product' | 'version'>[],
   names: readonly string[],
   options: Options,
 ) {
   const { config, policies, alerts, values, chart, version } = setup
   const { folder: runbook, procedures } = runbookOf(project)
-  const { upgradeTo, on, repeat, attended } = options
+  const { upgradeTo, repeat, attended } = options
+  const { target } = userInputs.ofTarget ?? {}
   const files = { project: project.file, config, policies, runbook, alerts, values, chart }
   // A procedure may be outside the runbook's folder.
   const procedurePaths = Object.values(procedures).map(({ path }) => path)
@@ -106,7 +101,8 @@ export function describeWhole(
     return only === undefined || servers.some(({ product }) => product === only)
   })
   return {
-    ...(suite !== undefined && { suite }),
+    // The same suite has other scenarios and times on another target.
+    ...(suite !== undefined && { suite: target === undefined ? suite : `${suite}-${target}` }),
     selection: { scenarios, servers },
     userScenarios: catalogue.userScenarios,
     ...(options.operator !== undefined && { operator: options.operator }),
@@ -115,7 +111,7 @@ export function describeWhole(
       version,
       upgradeTo,
       nodes: project.server.nodes,
-      on,
+      on: target,
       repeat,
       attended,
       limit,
@@ -126,13 +122,10 @@ export function describeWhole(
 }
 
 /** Names the scenarios that this engine cannot run, and leaves them out. */
-function onThisEngine(
-  engine: Engine,
-  { catalogue, chosen, userInputs }: Wanted,
-): readonly string[] {
+function onThisEngine(engine: Engine, { catalogue, chosen, setup }: Wanted): readonly string[] {
   const byObstacle = Map.groupBy(chosen, (name) => {
     const cluster = catalogue.scenarios.get(name)?.cluster
-    return obstacleFor(engine, { ...cluster, kubernetes: userInputs.kubernetes })
+    return targetNamed(setup.on).obstacle(engine, cluster ?? {})
   })
   const here = byObstacle.get(undefined) ?? []
   for (const [obstacle, names] of byObstacle) {

@@ -11,12 +11,18 @@ import { loadProject, seededSecretsOf, siteNamesOf } from '../project/project.ts
 import type { ClusterOptions, Product } from '../record/plan.ts'
 import { EventLog } from '../record/record.ts'
 import { describeReplacements } from '../report/replacements.ts'
-import { chooseProduct, imagesOf, obstacleFor, resolveClusterImages } from '../run/clusters.ts'
+import { chooseProduct, imagesOf, resolveClusterImages } from '../run/clusters.ts'
 import { replacementsOf } from '../run/replacements.ts'
 import { sealOptionsOf, withSealOf } from '../run/seal.ts'
 import { readUserInputs, type Setup, setupOf } from '../run/user-inputs.ts'
 import { openOperator } from '../runbook/operator.ts'
-import { COMPOSE_USAGE, startAnyCluster, writeCompose } from '../targets/index.ts'
+import {
+  COMPOSE_USAGE,
+  startAnyCluster,
+  TARGETS,
+  targetNamed,
+  writeCompose,
+} from '../targets/index.ts'
 import { multiplierOf } from '../vault/user-config.ts'
 import { align, print, printResultAsJson } from './print.ts'
 import { ON, PROJECT, VERSION } from './run-options.ts'
@@ -59,25 +65,29 @@ async function up(options: UpOptions) {
   const written = loadProject(options.project)
   const setup = setupOf(written, options)
   const inputs = readUserInputs(setup)
-  const { kubernetes, config, policies, alerts } = inputs
+  const { ofTarget, config, policies, alerts } = inputs
   const project = withSealOf(config, written)
   const { monitoring, compose } = options
-  if (kubernetes && (monitoring || compose !== undefined)) {
-    throw new WrongInput('--monitoring and --compose do not work with --on kubernetes')
+  const target = targetNamed(options.on)
+  if (monitoring && !target.offers.includes('monitoring')) {
+    throw new WrongInput(`--monitoring does not work with --on ${target.name}`)
   }
-  if (project.server.seal === 'shamir' && (kubernetes || compose !== undefined)) {
-    throw new WrongInput('a Shamir seal does not work with --compose or --on kubernetes')
+  if (compose !== undefined && target !== TARGETS[0]) {
+    throw new WrongInput(`--compose does not work with --on ${target.name}`)
+  }
+  if (project.server.seal === 'shamir' && compose !== undefined) {
+    throw new WrongInput('a Shamir seal does not work with --compose')
   }
   // `quick` suits only the built-in rules and telemetry.
   const pace = alerts || config ? 'real-time' : 'quick'
   const cluster: ClusterOptions = {
-    ...(kubernetes
-      ? { target: inputs.target, kubernetes }
-      : { dataMiB: 256, auditMiB: 64, nodes: project.server.nodes }),
+    ...ofTarget,
+    ...(target.offers.includes('disk') && { dataMiB: 256, auditMiB: 64 }),
+    nodes: target.nodes ?? project.server.nodes,
     ...(monitoring && { monitoring: pace, alerts }),
     ...sealOptionsOf(project),
     ...seededSecretsOf(project),
-    names: siteNamesOf(project),
+    names: target.namesOf(siteNamesOf(project)),
     config,
     policies,
     raftMultiplier: config ? multiplierOf(config) : 1,
@@ -85,7 +95,7 @@ async function up(options: UpOptions) {
   for (const line of describeUserInputs({ cluster })) print(line)
   const signal = stopSignal()
   const engine = await connectEngine()
-  const obstacle = obstacleFor(engine, cluster)
+  const obstacle = target.obstacle(engine, cluster)
   if (obstacle !== undefined) throw new EngineMissing(obstacle)
   if (compose !== undefined) {
     const folder = compose === true ? composeFolder : compose

@@ -86,13 +86,13 @@ test.each<[string, () => readonly string[], RegExp]>([
   ],
   [
     'a scenario of Docker in Kubernetes',
-    () => ['leader-crash', '--on', 'kubernetes'],
-    /^these do not run in Kubernetes: leader-crash\. Leave out --on kubernetes/,
+    () => ['balancer-lost', '--on', 'kubernetes'],
+    /^balancer-lost cannot run: Kubernetes lacks balancer \(.+\)\. Run it with --on docker$/,
   ],
   [
     'a scenario of Kubernetes in Docker',
     () => ['host-lost'],
-    /^these run only in Kubernetes: host-lost\. Add --on kubernetes$/,
+    /^host-lost cannot run: Docker lacks power \(.+\)\. Run it with --on kubernetes$/,
   ],
   [
     'an option that is given twice',
@@ -183,9 +183,9 @@ test('--version is that of vault-drill, and --vault-version that of the servers'
 })
 
 test('with --json, standard output has nothing else', async () => {
-  const { stdout, stderr } = await drill('run', 'leader-crash', 'host-lost', '--dry-run', '--json')
-  expect(JSON.parse(stdout)).toMatchObject([{ name: 'leader-crash' }])
-  expect(stderr).toContain('only in Kubernetes: host-lost')
+  const { stdout, stderr } = await drill('run', '--suite', 'nightly', '--dry-run', '--json')
+  expect(JSON.parse(stdout)).toContainEqual(expect.objectContaining({ name: 'leader-crash' }))
+  expect(stderr).toMatch(/Left out, because Docker lacks power .*host-lost/)
 })
 
 test('an old Node is refused in one sentence', () => {

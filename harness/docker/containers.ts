@@ -71,7 +71,7 @@ export type ContainerSpec = {
   /** Turns seccomp off. */
   readonly isUnconfined?: true
   /** It runs nested containers. */
-  readonly isKubernetesHost?: true
+  readonly nestsContainers?: true
   /** Relative CPU weight; the default is 1024. */
   readonly cpuShares?: number
   /** Sysctls of its network namespace. */
@@ -307,7 +307,7 @@ const attached = (command: readonly string[], { env, cwd }: OpenOptions) => ({
 })
 
 /** What nested containers need, in addition to capabilities. */
-const KUBERNETES_HOST: Dockerode.HostConfig & { readonly CgroupnsMode: string } = {
+const NESTING: Dockerode.HostConfig & { readonly CgroupnsMode: string } = {
   SecurityOpt: ['seccomp=unconfined', 'apparmor=unconfined', 'label=disable'],
   MaskedPaths: [],
   ReadonlyPaths: [],
@@ -350,7 +350,7 @@ export async function createContainer(docker: Dockerode, spec: ContainerSpec): P
       // The binary in some Vault images, such as 2.0.1, does not start without it.
       CapAdd: ['IPC_LOCK', ...(spec.capabilities ?? [])],
       ...(spec.isUnconfined && { SecurityOpt: ['seccomp=unconfined'] }),
-      ...(spec.isKubernetesHost && KUBERNETES_HOST),
+      ...(spec.nestsContainers && NESTING),
       ...(spec.cpuShares && { CpuShares: spec.cpuShares }),
       ...(spec.sysctls && { Sysctls: { ...spec.sysctls } }),
       LogConfig: { Type: 'json-file', Config: { 'max-size': '50m' } },

@@ -5,19 +5,14 @@ export function describeUserInputs({
   cluster,
   runbook,
 }: Pick<Plan, 'cluster' | 'runbook'>): readonly string[] {
-  const { config, alerts, kubernetes } = cluster
+  const { config, alerts, caveats = [] } = cluster
   const policies = Object.keys(cluster.policies ?? {})
   return [
     ...(runbook?.builtIn ?? []).map(
       (name) =>
         `your runbook has no procedure for ${name}, so the built-in one runs. To test yours, add "${name}: FILE.md" to runbook.procedures in ${runbook?.project}`,
     ),
-    kubernetes !== undefined &&
-      kubernetes.chart === undefined &&
-      'the chart is a small one of vault-drill; for the official one, set targets.kubernetes.chart',
-    kubernetes !== undefined &&
-      config === undefined &&
-      'a new leader takes about 3 s here. With the usual performance_multiplier of 5, it takes 13 s; to test yours, set targets.kubernetes.values',
+    ...caveats,
     policies.length > 0 &&
       `your policies: the servers accept ${policies.join(', ')}, but no client of the drill uses them`,
     alerts !== undefined &&

@@ -15,10 +15,9 @@ export const whyScenarioDoesNotFit = (
   name: string,
   scenario: Scenario,
   project: Project,
-  { config, alerts, kubernetes }: UserInputs,
+  { config, alerts }: UserInputs,
 ): string | undefined =>
-  // In Kubernetes, the values are refused as a whole unless they have auto-unseal.
-  whySealDoesNotFit(scenario, kubernetes ? project : withSealOf(config, project)) ??
+  whySealDoesNotFit(scenario, withSealOf(config, project)) ??
   (config && whyConfigDoesNotFit(scenario, config)) ??
   (alerts && whyAlertsDoNotFit(name, scenario, project, alerts))
 

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest'
 import { AWS_PORT, CREDENTIALS, REGION } from '../aws/aws.ts'
 import { addressOf, nodeAddressOf } from '../project/network.ts'
 import { BACKUP_KEY, DEFAULT_NAMES } from '../record/plan.ts'
-import { nodesOf } from '../targets/kubernetes/target.ts'
+import { nodesOf } from '../targets/kubernetes/nodes.ts'
 
 const page = readFileSync(join(import.meta.dirname, '../../docs/names.md'), 'utf8')
 

@@ -14,8 +14,7 @@ import { type StartOptions, startKubernetesCluster } from './kubernetes/local/st
 import { KUBERNETES } from './kubernetes/target.ts'
 
 export { COMPOSE_USAGE, writeCompose } from './docker/compose.ts'
-export { podSandboxOf } from './kubernetes/local/install-vault.ts'
-export { adaptValues, builtInValues, isAddress } from './kubernetes/values.ts'
+export { adaptValues } from './kubernetes/values.ts'
 export { findingsInValues } from './kubernetes/values-findings.ts'
 
 /** All targets. The first is the default. */

@@ -48,9 +48,10 @@ export type Sandbox = {
   readonly plugin?: Readonly<Record<'folder' | 'command' | 'sha256', string>> | undefined
   /** Audit devices: name → file. The first is the usual one; a scenario asks for the others. */
   readonly audit: Readonly<Record<string, string>>
-  readonly isKubernetes?: boolean
-  /** In Kubernetes: the project names no chart. */
-  readonly hasBuiltInChart?: boolean
+  /** The servers can reach the service with which they register. */
+  readonly hasRegistry?: boolean
+  /** Whether the sandbox adds `disable_mlock`. Default: where the release would lock memory. */
+  readonly addsMlock?: boolean
 }
 
 /**
@@ -151,7 +152,7 @@ const RULES: readonly (readonly [RegExp, Replacement['reason'], Replace])[] = [
   [/^(plugin\w*|license_\w+|reporting|sentinel)$/, 'outside-service', leaveOut],
   [/^telemetry\.(circonus|dogstatsd|stackdriver|statsd|statsite)_/, 'outside-service', leaveOut],
   [/^listener\.(proxy_protocol|x_forwarded_for)_/, 'outside-service', leaveOut],
-  [/^service_registration$/, 'outside-service', leaveOutIf((_, it) => !it.sandbox.isKubernetes)],
+  [/^service_registration$/, 'outside-service', leaveOutIf((_, it) => !it.sandbox.hasRegistry)],
   [/^service_registration\.(namespace|pod_name)$/, 'outside-service', leaveOut],
   [/^\w+$/, 'outside-service', leaveOutIf(isOpaque)],
 
@@ -163,13 +164,12 @@ const RULES: readonly (readonly [RegExp, Replacement['reason'], Replace])[] = [
 
 /** The only settings that the user's file may lack and a server has. */
 function additionsFor({ config, sandbox }: Context): [Replacement['reason'], ConfigSetting][] {
-  const { product, version, plugin, audit, isKubernetes, hasBuiltInChart } = sandbox
+  const { product, version, plugin, audit } = sandbox
   const lacks = (name: string) => settingsAt(config, name).length === 0
   const additions: [Replacement['reason'], ConfigSetting][] = []
   // These releases lock memory by default. Later ones refuse a file without the setting.
   const locksByDefault = product === 'vault' && compareVersions(version, '1.20') < 0
-  // What the user's own chart adds is no difference from their site.
-  const addsMlock = isKubernetes ? hasBuiltInChart : locksByDefault
+  const { addsMlock = locksByDefault } = sandbox
   if (addsMlock && lacks('disable_mlock')) additions.push(['mlock', NO_MLOCK])
   const type = autoUnsealOf(config)?.labels[0] ?? 'awskms'
   if (plugin !== undefined && sandbox.seal !== undefined && type !== 'awskms') {

@@ -1,5 +1,9 @@
+import { REGION } from '../../aws/aws.ts'
 import { namesOf } from '../../cluster/cluster.ts'
 import type { Target } from '../../cluster/target.ts'
+import { readFile } from '../../lib/read-file.ts'
+import { auditFilesOf, sandboxOf } from '../../vault/config.ts'
+import { readUserConfig } from '../../vault/user-config.ts'
 import { STUBS } from './stubs/table.ts'
 
 /** Containers that stand for hosts with systemd, behind HAProxy. */
@@ -22,7 +26,36 @@ export const DOCKER: Target = {
     'database',
   ],
   operator: { platform: 'systemd', stubs: STUBS },
+  filesOf: ({ server, alerts }) => ({
+    config: server.config,
+    alerts: alerts?.rules,
+    labels: alerts?.labels,
+  }),
+  read: ({ config }) => ({ config: config ? readFile(config, readUserConfig) : undefined }),
+  completesConfig: false,
+  sandboxOf(release, options, plugin) {
+    const names = namesOf(options)
+    return sandboxOf({
+      ...release,
+      clusterName: '',
+      network: names,
+      paths: names.paths,
+      peers: names.hosts,
+      node: '<host>',
+      ip: '<ip>',
+      seal: options.seal === 'shamir' ? undefined : { keyId: names.kmsAlias, region: REGION },
+      plugin,
+      audit: auditFilesOf(names.paths, options),
+      options,
+    })
+  },
+  namesOf: (site) => site,
   nodesOf: (_, options) => namesOf(options).hosts,
   lacks: () => undefined,
+  obstacle: ({ isLocal }, { secondRegion }) =>
+    secondRegion && !isLocal
+      ? 'two regions need a DNS server that clients cannot reach from here. Use the container image: docs/container.md'
+      : undefined,
+  images: [],
   cores: 1,
 }

@@ -5,8 +5,9 @@ import { messageOf, NotYet, until } from '../../lib/until.ts'
 import type { EventBody } from '../../record/record.ts'
 import type { KubernetesApi } from './api.ts'
 import { explainOutage } from './explain-outage.ts'
+import { nodesOf } from './nodes.ts'
 import { actsOfOthers, type Pod, type PodEvent } from './others.ts'
-import { KUBERNETES, nodesOf } from './target.ts'
+import { KUBERNETES } from './target.ts'
 
 export type KubernetesClusterData = ClusterData & {
   readonly namespace: string

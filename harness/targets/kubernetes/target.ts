@@ -1,9 +1,8 @@
 import type { Target } from '../../cluster/target.ts'
-import type { Product } from '../../record/plan.ts'
-
-/** The pods of the StatefulSet. */
-export const nodesOf = (product: Product): readonly string[] =>
-  [0, 1, 2].map((i) => `${product}-${i}`)
+import { DEFAULT_PATHS } from '../../record/plan.ts'
+import { podSandboxOf } from './local/install-vault.ts'
+import { nodesOf } from './nodes.ts'
+import { checkRepository, readValues } from './read-files.ts'
 
 /** A Helm release in a disposable Kubernetes with three worker machines. */
 export const KUBERNETES: Target = {
@@ -12,10 +11,27 @@ export const KUBERNETES: Target = {
   offers: ['process', 'machine', 'power', 'pods', 'drain'],
   operator: { platform: 'kubernetes', stubs: [] },
   nodes: 3,
+  filesOf: ({ targets: { kubernetes } }) => ({
+    values: kubernetes.values,
+    chart: kubernetes.chart,
+  }),
+  read: readValues,
+  checkOnline: checkRepository,
+  completesConfig: true,
+  sandboxOf: podSandboxOf,
+  // The Helm values decide about paths and IDs.
+  namesOf: (site) => ({ ...site, paths: DEFAULT_PATHS, nodeIds: [] }),
   nodesOf,
   lacks({ nodes = 3, settings, secondAudit }) {
     if (nodes !== 3) return `${nodes} nodes`
     return settings || secondAudit ? 'a server configuration of its own' : undefined
   },
+  obstacle({ isRootless, arch }) {
+    if (isRootless) return 'a rootless Docker cannot run Kubernetes: use one that runs as root'
+    return arch === 'x64'
+      ? undefined
+      : `Kubernetes needs a Docker on x86-64, and this one is ${arch}`
+  },
+  images: ['kubernetes'],
   cores: 2,
 }

@@ -10,7 +10,7 @@ import { DEFAULT_PATHS } from '../../../record/plan.ts'
 import { adaptConfig, type Sandbox } from '../../../vault/adapt-config.ts'
 import { auditStanzas, FORWARD_READS, pluginOf, pluginStanza } from '../../../vault/config.ts'
 import { listenersOf } from '../../../vault/user-config.ts'
-import { nodesOf } from '../target.ts'
+import { nodesOf } from '../nodes.ts'
 import { isAddress } from '../values.ts'
 import { HELM_RULES, helmRulesOf } from './helm-rules.ts'
 import { type Kubernetes, NAMESPACE, NODE_PORTS } from './kubernetes.ts'
@@ -165,8 +165,9 @@ export function podSandboxOf(
   return {
     product,
     version,
-    isKubernetes: true,
-    hasBuiltInChart: options.kubernetes?.chart === undefined,
+    hasRegistry: true,
+    // What the user's own chart adds is no difference from their site.
+    addsMlock: options.kubernetes?.chart === undefined,
     host: `HOSTNAME.${internal}`,
     ip: '[::]',
     port: 8200,

@@ -11,7 +11,7 @@ import type { Endpoint } from '../../../lib/http.ts'
 import { messageOf, NotYet, until } from '../../../lib/until.ts'
 import type { Product } from '../../../record/plan.ts'
 import { type Access, KubernetesApi } from '../api.ts'
-import { nodesOf } from '../target.ts'
+import { nodesOf } from '../nodes.ts'
 
 /**
  * Ports of the control host. `balancer` is the NodePort of the clients' Service. The others lead to
@@ -158,7 +158,7 @@ function workerSpec(options: StartOptions, name: string, index: number): Contain
       number: String(index + 1),
     },
     capabilities: CAPABILITIES,
-    isKubernetesHost: true,
+    nestsContainers: true,
     volumes: { ...spec.volumes, [`drill-${run}-${name}`]: '/var/lib/worker', ...PROGRAMS },
   }
 }
