@@ -2,13 +2,21 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { REQUIREMENTS } from './cluster/capabilities.ts'
+import type { Target } from './cluster/target.ts'
 import { FAULTS } from './faults/catalogue.ts'
 import type { Fault, FaultKind } from './faults/fault.ts'
 import * as api from './index.ts'
 import { formatMs } from './lib/time.ts'
 import { readCatalogue } from './run/catalogue.ts'
+import { missingOn } from './run/needs.ts'
+import { TARGETS } from './targets/index.ts'
 
 const EXPORTS = readExports()
+
+const targetsWhere = (holds: (target: Target) => boolean): string =>
+  TARGETS.filter(holds)
+    .map(({ title }) => title)
+    .join(', ')
 
 test('the docstrings of all exported values are found', () => {
   expect(EXPORTS.map(({ name }) => name)).toEqual(expect.arrayContaining(Object.keys(api)))
@@ -25,8 +33,10 @@ test('docs/reference.md is up to date (vitest --update writes it)', async () => 
   const suiteRows = [...suites].map(([name, { description, scenarios }]) => {
     return row(code(name), description, String(scenarios.length))
   })
-  const scenarioRows = [...scenarios].map(([name, { title, suites = [], takesMs }]) => {
-    return row(code(name), title, suites.join(', '), takesMs ? formatMs(takesMs) : '')
+  const scenarioRows = [...scenarios].map(([name, scenario]) => {
+    const { title, suites = [], takesMs } = scenario
+    const targets = targetsWhere((target) => !missingOn(target, scenario))
+    return row(code(name), title, targets, suites.join(', '), takesMs ? formatMs(takesMs) : '')
   })
   const objectives = EXPORTS.filter(
     ({ name, file }) => file.endsWith('objective-factories.ts') && name in api,
@@ -45,10 +55,10 @@ Run one with \`vault-drill run NAME\`, and a suite with \`vault-drill run --suit
 |---|---|---|
 ${suiteRows.join('\n')}
 
-Durations are estimates for two cores, and include the start of the cluster.
+Suites and durations are those of Docker. Durations are estimates for two cores, and include the start of the cluster.
 
-| Scenario | What happens | Suites | Duration |
-|---|---|---|---|
+| Scenario | What happens | Targets | Suites | Duration |
+|---|---|---|---|---|
 ${scenarioRows.join('\n')}
 
 ## Faults
@@ -61,12 +71,18 @@ A selector is \`leader\`, \`standby\` (one), \`standbys\`, \`all\` (nodes), a no
 |---|---|---|---|---|
 ${FAULTS.map(faultRow).join('\n')}
 
-A target offers capabilities. Kubernetes offers \`power\`, \`pods\` and \`drain\`; Docker offers the others.
+A target offers capabilities. A scenario runs on each target that offers what it needs. \`vault-drill list --on TARGET\` names what is missing for the others.
 
-| Capability | The target has |
-|---|---|
+| Capability | The target has | Targets |
+|---|---|---|
 ${Object.entries(REQUIREMENTS)
-  .map(([name, text]) => row(code(name), text))
+  .map(([name, text]) =>
+    row(
+      code(name),
+      text,
+      targetsWhere(({ offers }) => offers.some((each) => each === name)),
+    ),
+  )
   .join('\n')}
 
 | Fault | Setting | Meaning | Default | Values |

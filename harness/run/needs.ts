@@ -2,6 +2,8 @@
 
 import { type Capability, REQUIREMENTS } from '../cluster/capabilities.ts'
 import type { Target } from '../cluster/target.ts'
+import type { Fault } from '../faults/fault.ts'
+import { WrongInput } from '../lib/wrong-input.ts'
 import type { ClusterOptions } from '../record/plan.ts'
 import { whyBuiltInCannotRun } from '../runbook/find-procedure.ts'
 import type { UserRunbook } from '../runbook/user-runbook.ts'
@@ -48,4 +50,15 @@ export function missingOn(
     target.lacks(scenario.cluster ?? {}) ??
     builtIn.map((name) => whyBuiltInCannotRun(name, target.operator)).find(Boolean)
   )
+}
+
+/** @throws {WrongInput} for an undeclared need: `list` and `--dry-run` would be untrue for another target */
+export function checkDeclared(faults: readonly Fault[], declared: readonly Capability[]): void {
+  for (const { kind } of faults) {
+    const missing = kind.needs?.find((each) => !declared.includes(each))
+    if (missing === undefined) continue
+    throw new WrongInput(
+      `"${kind.name}" needs the capability "${missing}". Add it to the scenario: needs: ['${missing}']`,
+    )
+  }
 }

@@ -5,7 +5,7 @@ import { describe, expect, onTestFinished, test } from 'vitest'
 import { kill } from '../faults/processes.ts'
 import { hours, minutes, seconds } from '../lib/time.ts'
 import { failover, slo } from '../project/objective-factories.ts'
-import { loadProject } from '../project/project.ts'
+import { loadProject, withObjectivesOf } from '../project/project.ts'
 import type { Plan } from '../record/plan.ts'
 import { readCatalogue } from './catalogue.ts'
 import type { Limits } from './plan-objectives.ts'
@@ -169,4 +169,20 @@ test('a fault under load needs an enforced objective for the outage', () => {
   expect(planWith()).toThrow('add failover(), rto() or noOutage()')
   expect(planWith(failover(seconds(1), { informational: true }))).toThrow('add failover()')
   expect(planWith(failover())).not.toThrow()
+})
+
+test.each([
+  ['docker', { 'leader-crash': seconds(5), 'step-down:api': seconds(5) }],
+  ['kubernetes', { 'leader-crash': seconds(10), 'step-down:api': seconds(7) }],
+])('%s has its own limits', (target, limits) => {
+  const project = projectWith(`
+objectives:
+  rto: 30min
+  rpo: 1h
+  failover: 5s
+  per-scenario: [{ scenarios: [step-down], target: kubernetes, failover: 7s }]
+targets: { kubernetes: { objectives: { failover: 10s } } }`)
+  for (const [name, failover] of Object.entries(limits)) {
+    expect(limitsOf(plan(name, withObjectivesOf(target, project)))).toEqual({ failover })
+  }
 })
