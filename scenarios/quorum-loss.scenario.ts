@@ -1,4 +1,14 @@
-import { hostDestroyed, kill, noLostWrites, rto, runbook, scenario } from 'vault-drill'
+import {
+  hostDestroyed,
+  hostLost,
+  kill,
+  minutes,
+  noLostWrites,
+  rto,
+  runbook,
+  scenario,
+  seconds,
+} from 'vault-drill'
 
 /** The remaining nodes may lack the last writes, so lost writes are only reported. */
 const disksLost = scenario('Quorum loss: most nodes are lost with their disks', {
@@ -16,6 +26,34 @@ const disksLost = scenario('Quorum loss: most nodes are lost with their disks', 
   },
 })
 
+/**
+ * The leader survives, and it has every acknowledged write. So a write can be lost only after the
+ * recovery: when the old nodes come back with their data, and elect their own leader.
+ */
+const machinesReturn = scenario(
+  'Quorum loss: most machines lose power, and return after the recovery',
+  {
+    keywords: ['split-brain', 'peers.json'],
+    suites: ['nightly'],
+    objectives: [rto(), noLostWrites()],
+    deadlineMs: minutes(8),
+    needs: ['power'],
+    procedures: { 'recover-quorum': {} },
+    async body(drill) {
+      await drill.operator()
+      const gone = await drill.cluster.standbys()
+      await drill.inject(hostLost(gone.join(',')))
+      const recovery = drill.runProcedure('recover-quorum', { values: { gone: gone.join(' ') } })
+      // The procedure may need the machines for its new nodes, so they return as soon as clients are served.
+      const served = drill.served()
+      await Promise.race([served, recovery.then(() => served)])
+      await drill.heal()
+      await recovery
+      await drill.wait('time for old nodes to take the lead', seconds(15))
+    },
+  },
+)
+
 export default {
   'disks-kept': scenario('Quorum loss: all servers are killed, and keep their disks', {
     suites: ['nightly'],
@@ -24,5 +62,6 @@ export default {
     objectives: [rto(), noLostWrites()],
   }),
   'disks-lost': disksLost,
+  'machines-return': machinesReturn,
   'three-of-five': { ...disksLost, suites: ['weekly'], cluster: { nodes: 5 } },
 }

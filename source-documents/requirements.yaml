@@ -8,13 +8,14 @@
   scenarios:
     - quorum-loss:disks-kept
     - quorum-loss:disks-lost
+    - quorum-loss:machines-return
     - quorum-loss:three-of-five
     - manual-unseal
     - kms-outage:key-disabled-restart
     - certificate:expired
     - monitoring:no-leader
     - runbook:restore-in-place
-  controls: [slow-key-holders]
+  controls: [slow-key-holders, old-volumes-kept]
 
 - title: The cluster is restored from a backup after the loss of all nodes
   source: HLD, total cluster loss

@@ -30,7 +30,7 @@ async function readStatus(cluster: Cluster) {
   }))
   const write = await tryToWrite(cluster)
   const raft = await autopilot(cluster.vault('balancer'), { withinMs: 2000 }).then(
-    ({ voters, healthy }) => ({ voters, healthy }),
+    ({ voters, healthy }) => ({ voters: voters.map(({ id }) => id), healthy }),
     () => undefined,
   )
   const faults = await Array.fromAsync(readFaults(), async (fault) => {

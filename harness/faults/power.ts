@@ -13,7 +13,7 @@ export const HOST_LOST: FaultKind<'power'> = {
   needs: ['power'],
   name: 'host-lost',
   description: 'powers off the host of a node; Kubernetes still lists its pod',
-  selectors: ['leader', 'standby'],
+  selectors: ['leader', 'standby', '<nodes>'],
   prepare: ({ can }, { on }) => findForEach(on, can.power.machineOf),
   inject: ({ can }, fault) => each(machinesOf(fault), can.power.turnOff),
   witness: (cluster, { on, found }) =>

@@ -18,7 +18,7 @@ const MINUTES: readonly (readonly [minutes: number, names: readonly string[]])[]
     1.5,
     ['audit-log', 'interrupted', 'load-slo', 'monitoring:quiet', 'runbook:monthly-drill', 'seal'],
   ],
-  [2, ['drain', 'pod-deleted']],
+  [2, ['drain', 'quorum-loss:machines-return', 'pod-deleted']],
   [2, ['monitoring:no-leader', 'region', 'upgrade']],
   [3.5, ['host-lost', 'load-slo:limits', 'old-backup', 'region:failback']],
   [5.5, ['backup-job', 'load-slo:sustained', 'old-backup:region-lost']],

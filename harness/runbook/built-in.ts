@@ -19,6 +19,11 @@ export function procedureNames(): readonly string[] {
 export const builtInPath = (name: string, platform: Platform): string | undefined =>
   [join(RUNBOOK, platform, `${name}.md`), join(RUNBOOK, `${name}.md`)].find(existsSync)
 
+/** The files of a built-in procedure on all platforms, each once. That of the default platform is first. */
+export const builtInPaths = (name: string): readonly string[] => [
+  ...new Set(PLATFORMS.flatMap((platform) => builtInPath(name, platform) ?? [])),
+]
+
 /** `lib.sh` and the files that it sources on any platform, relative to {@link RUNBOOK}. */
 export const libraryFiles = (): readonly string[] =>
   globSync(['lib.sh', 'lib/*.sh'], { cwd: RUNBOOK })

@@ -86,26 +86,44 @@ const AUTOPILOT = JSON.stringify({
   ),
 })
 
+/** The proxy starts, and each pod responds as `status` says: with a body, and a status in the last line. */
+const inKubernetes = (
+  status: string,
+) => `VAULT_PLATFORM=kubernetes VAULT_NODES='vault-0 vault-1 vault-2'
+setsid() { printf '0\\nStarting to serve on 127.0.0.1:1\\n'; }
+kubectl() { echo data-vault-0 data-vault-1; }
+aws() { echo Enabled; }
+vault() { echo '${AUTOPILOT}'; }
+responds() { printf '{ "initialized": true }\\n%s' $1; }
+fails() { printf '{ "kind": "Status" }\\n503'; }
+curl() { case $* in *seal-status*) echo {} ;; ${status} esac; }`
+const ONE_LOST = '*vault-0*) responds 200 ;; *vault-1*) responds 429 ;; *) fails ;;'
+const TWO_LOST = '*vault-0*) responds 429 ;; *) fails ;;'
+
 test.each([
-  ['the pod that does not respond', 'host-lost', '', 'lost: vault-2'],
+  ['the pod that does not respond', 'host-lost', ONE_LOST, '', 'lost: vault-2'],
   [
     'the same pod, though a new leader has at first heard only one',
     'host-lost',
-    `vault() { if [ -e ~/heard ]; then echo '${AUTOPILOT}'; else touch ~/heard; echo '${AUTOPILOT.replace('true', 'false')}'; fi; }`,
+    ONE_LOST,
+    `sleep() { :; }; vault() { if [ -e ~/heard ]; then echo '${AUTOPILOT}'; else touch ~/heard; echo '${AUTOPILOT.replace('true', 'false')}'; fi; }`,
     'lost: vault-2',
   ],
-  ['the leader', 'replace-disk', 'node=vault-2', 'vault-0 leads\nended with 0'],
+  ['the broken pod', 'replace-node', ONE_LOST, '', 'vault-2 unreachable\nto replace: vault-2'],
   [
-    'the leader whose disk must stay, and the broken pod',
-    'replace-disk',
+    'the leader, whose volume must stay',
+    'replace-node',
+    ONE_LOST,
     'node=vault-0',
-    'STOP: vault-0 leads\nSTOP: vault-2 is not healthy',
+    'STOP: vault-0 is',
   ],
-])('in Kubernetes, a procedure names %s', async (_, name, commands, expected) => {
-  const { before, steps } = readProcedure(join(RUNBOOK, `${name}.md`))
-  const world = `vault() { echo '${AUTOPILOT}'; }; kubectl() { :; }`
+  ['a pod that the quorum needs', 'replace-node', ONE_LOST, 'node=vault-1', 'STOP: only 1 '],
+  ['a volume that may come back', 'recover-quorum', TWO_LOST, '', 'STOP: most nodes'],
+  ['the survivor', 'recover-quorum', TWO_LOST, 'gone=vault-1', 'with data: vault-0\n'],
+])('in Kubernetes, a procedure names %s', async (_, name, status, commands, expected) => {
+  const { before, steps } = readProcedure(join(RUNBOOK, `kubernetes/${name}.md`))
   const blocks = [...before, commands, ...(steps[0]?.blocks ?? [])]
-  expect(await runBlocks(blocks, world)).toContain(expected)
+  expect(await runBlocks(blocks, inKubernetes(status))).toContain(expected)
 })
 
 test.each([

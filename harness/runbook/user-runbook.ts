@@ -5,7 +5,7 @@ import { maskSecrets, Secret } from '../lib/secret.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { loadProject, PROJECT_FILE, type Project, siteNamesOf } from '../project/project.ts'
 import type { RunbookPlan, SiteNames, UserProcedure } from '../record/plan.ts'
-import { procedureNames, RUNBOOK } from './built-in.ts'
+import { builtInPaths, procedureNames } from './built-in.ts'
 import { findSection, readParts } from './import/markdown.ts'
 import { isBuiltInFormat, pathFromHere, readMarkdown, type ShellSettings } from './procedure.ts'
 import type { Values } from './substitutions.ts'
@@ -133,7 +133,7 @@ export function listProcedures(
   const names = new Set([...procedureNames(), ...Object.keys(runbook?.procedures ?? {})])
   return [...names].sort().map((name) => {
     const source = runbook?.procedures[name]
-    const title = titleOf(source ?? { path: join(RUNBOOK, `${name}.md`) })
+    const title = titleOf(source ?? { path: builtInPaths(name)[0] ?? name })
     return { name, title, ...(source && { file: pathFromHere(source.path) }) }
   })
 }

@@ -373,6 +373,12 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
     edits: [],
     failsWith: [{ objective: 'failover', reason: 'slow-recovery' }],
   },
+  'old-volumes-kept': {
+    scenario: 'quorum-loss:machines-return',
+    on: 'kubernetes',
+    edits: [['runbook/kubernetes/recover-quorum.md', ' || delete_volumes $node', ' || true']],
+    failsWith: [{ objective: 'no-lost-writes', reason: 'lost-write' }],
+  },
   'pod-starts-late': {
     scenario: 'pod-deleted',
     on: 'kubernetes',

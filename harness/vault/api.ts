@@ -144,7 +144,8 @@ export async function initialize(
 
 type Autopilot = {
   readonly healthy: boolean
-  readonly voters: readonly string[]
+  /** The ID of each, and the first label of its address. */
+  readonly voters: readonly { readonly id: string; readonly host: string }[]
   /** `vault-2 at entry 460`: nodes that are not healthy, usually because they lag. */
   readonly unhealthy: readonly string[]
 }
@@ -157,7 +158,9 @@ type AutopilotServer = {
 
 /** `GET sys/storage/raft/autopilot/state` of the leader. @throws {NotYet} while it has none. */
 export async function autopilot(api: VaultApi, options: CallOptions = {}): Promise<Autopilot> {
-  type State = Partial<Pick<Autopilot, 'healthy' | 'voters'>> & {
+  type State = {
+    readonly healthy?: boolean
+    readonly voters?: readonly string[]
     readonly servers?: Readonly<Record<string, AutopilotServer>>
   }
   const path = 'sys/storage/raft/autopilot/state'
@@ -166,6 +169,9 @@ export async function autopilot(api: VaultApi, options: CallOptions = {}): Promi
   const { healthy = false, voters, servers } = response.data
   const unhealthy = Object.values(servers)
     .filter((server) => !server.healthy)
-    .map(({ address, last_index }) => `${/^[\w-]+/.exec(address)} at entry ${last_index}`)
-  return { healthy, voters: voters ?? [], unhealthy }
+    .map(({ address, last_index }) => `${hostOf(address)} at entry ${last_index}`)
+  const named = (voters ?? []).map((id) => ({ id, host: hostOf(servers[id]?.address) }))
+  return { healthy, voters: named, unhealthy }
 }
+
+const hostOf = (address = ''): string => /^[\w-]*/.exec(address)?.[0] ?? ''

@@ -88,7 +88,7 @@ ${network.tls ? listenerTls(paths) : '  tls_disable     = true'}
   telemetry {
     unauthenticated_metrics_access = true
   }
-${product === 'openbao' ? '  # Lets recovery keys generate a root token.\n  disable_unauthed_generate_root_endpoints = false\n' : ''}}
+${product === 'openbao' ? LISTENER_GENERATE_ROOT : ''}}
 
 telemetry {
   prometheus_retention_time = "${settings.metricsRetention ?? '24h'}"
@@ -102,7 +102,12 @@ const listenerTls = ({ cert, key }: SitePaths): string => `  tls_cert_file   = "
   tls_key_file    = "${key}"
   tls_min_version = "tls13"`
 
-const GENERATE_ROOT = `
+/** For the listener of OpenBao. */
+export const LISTENER_GENERATE_ROOT = `  # Lets recovery keys generate a root token.
+  disable_unauthed_generate_root_endpoints = false
+`
+
+export const GENERATE_ROOT = `
 # Lets recovery keys generate a root token. Vault 2 denies that by default.
 enable_unauthenticated_access = ["generate-root"]
 `

@@ -106,6 +106,34 @@ delete_volumes() {
     k delete pod "$@" --force --grace-period=0 --ignore-not-found 2> /dev/null
 }
 
+# These pods may lose their data: none is the leader, and the others are a quorum.
+can_spare() {
+  local others; others=$(states | grep -E 'leader|standby' | grep -cvwF "$(printf '%s\n' "${@:-none}")") || :
+  [[ " $* " != *" $leader "* ]] || { echo "STOP: $leader is the leader"; return 1; }
+  ! are_few $(seq $others) > /dev/null || { echo "STOP: only $others of the other nodes would be serving"; return 1; }
+}
+
+# Waits until each pod has joined. With retry_join it does so by itself, except with a Shamir seal.
+join_pods() {
+  local node
+  for node in $nodes; do
+    start_server $node || return
+    wait_for 5 is $node 'standby|leader' > /dev/null || wait_for 60 join_node $node || return
+    wait_for 60 is $node 'standby|leader' || return
+  done
+}
+
+# Restarts a server and keeps its pod. With podManagementPolicy OrderedReady, the StatefulSet would not
+# replace a deleted pod while an earlier one is not ready.
+restart_in_pod() {
+  local before; before=$(container_of $1) || return
+  k exec $1 -- sh -c 'kill $(pidof vault bao)' || :   # the container may end before the command does
+  wait_for 120 has_new_container $1 "$before" && start_server $1 || return
+  [ "$(seal_status $1 .type)" != shamir ] || unseal $1
+}
+container_of() { k get pod $1 -o 'jsonpath={.status.containerStatuses[*].containerID}'; }
+has_new_container() { [ "$(container_of $1)" != "$2" ]; }
+
 # A setting of the storage stanza, such as `setting_of vault-0 path`.
 setting_of() { read_config $1 | sed -nE "/storage +\"raft\"/,\$ s/^\s*$2\s*=\s*\"(.*)\".*/\1/p" | sed -n 1p; }
 # The entry of a pod in peers.json. Without a leader, only the pod knows its ID.

@@ -1,6 +1,7 @@
+import { relative } from 'node:path'
 import { expect, test } from 'vitest'
 import { covers } from '../../record/changes.ts'
-import { procedureNames } from '../../runbook/built-in.ts'
+import { builtInPaths, procedureNames, RUNBOOK } from '../../runbook/built-in.ts'
 import { conditionsOf, POSTCONDITIONS } from './table.ts'
 
 test('each procedure of the runbook has a row with a condition, and no other name has one', () => {
@@ -24,7 +25,7 @@ test('docs/postconditions.md is up to date (vitest --update writes it)', async (
       .join('; ')
   const rows = [...Map.groupBy(procedureNames().toSorted(), describe)].map(
     ([conditions, procedures]) =>
-      `| ${procedures.map((name) => `[${name}](../runbook/${name}.md)`).join(', ')} | ${conditions} |`,
+      `| ${procedures.map((name) => `[${name}](../runbook/${relative(RUNBOOK, builtInPaths(name)[0] ?? '')})`).join(', ')} | ${conditions} |`,
   )
   await expect(`# Postconditions
 

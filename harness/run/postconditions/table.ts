@@ -59,7 +59,6 @@ export const POSTCONDITIONS: Readonly<Record<string, Postcondition>> = {
     changes: ['adds raft-peers', 'removes raft-peers'],
   },
   'renew-certificate': { conditions: [CERTIFICATE_RENEWED] },
-  'replace-disk': { conditions: [ALL_NODES_VOTE, NAMED_DISKS_NEW] },
   'replace-node': { conditions: [ALL_NODES_VOTE, NAMED_DISKS_NEW] },
   'restart-balancer': { conditions: [writesSucceed()] },
   'restore-cluster': { conditions: SERVES },

@@ -1,9 +1,8 @@
-import { existsSync } from 'node:fs'
-import { basename, dirname, join, relative } from 'node:path'
+import { basename, dirname, relative } from 'node:path'
 import { nearest } from '../../lib/nearest.ts'
 import { minutes } from '../../lib/time.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
-import { RUNBOOK } from '../built-in.ts'
+import { builtInPaths } from '../built-in.ts'
 import { type Procedure, pathFromHere, readMarkdown, type Step } from '../procedure.ts'
 import { hasLogins } from '../programs.ts'
 import { ask, type Context, distinct, type Finding, keysOf, yamlOf } from './findings.ts'
@@ -116,8 +115,9 @@ export function requireSection({ source: { path, heading }, name }: Context): vo
  * @throws {WrongInput} for any other command in its two sections, unless our own file has that line
  */
 export function checkBuiltInFormat({ path, before, steps }: Procedure, context: Context): void {
-  const own = join(RUNBOOK, basename(path))
-  const ours = existsSync(own) ? readMarkdown(own) : ''
+  const ours = builtInPaths(basename(path, '.md'))
+    .map((own) => readMarkdown(own))
+    .join('\n')
   const blocks = [...before, ...steps.flatMap((step) => step.blocks)].map((block) =>
     block.replaceAll(/\s/g, ''),
   )

@@ -8,7 +8,14 @@ import type { File } from '../../../lib/files.ts'
 import type { ClusterOptions, Product } from '../../../record/plan.ts'
 import { DEFAULT_PATHS } from '../../../record/plan.ts'
 import { adaptConfig, type Sandbox } from '../../../vault/adapt-config.ts'
-import { auditStanzas, FORWARD_READS, pluginOf, pluginStanza } from '../../../vault/config.ts'
+import {
+  auditStanzas,
+  FORWARD_READS,
+  GENERATE_ROOT,
+  LISTENER_GENERATE_ROOT,
+  pluginOf,
+  pluginStanza,
+} from '../../../vault/config.ts'
 import { listenersOf } from '../../../vault/user-config.ts'
 import { nodesOf } from '../nodes.ts'
 import { isAddress } from '../values.ts'
@@ -135,7 +142,7 @@ listener "tcp" {
   ${tls}
   address         = "[::]:8200"
   cluster_address = "[::]:8201"
-}
+${product === 'vault' ? '' : LISTENER_GENERATE_ROOT}}
 storage "raft" {
   path                         = "/vault/data"
   performance_multiplier       = ${raftMultiplier}
@@ -148,7 +155,7 @@ seal "awskms" {
 }
 telemetry {}
 disable_mlock = true
-${product === 'vault' ? '' : FORWARD_READS}service_registration "kubernetes" {}
+${product === 'vault' ? GENERATE_ROOT : FORWARD_READS}service_registration "kubernetes" {}
 ${plugin === undefined ? '' : pluginStanza(plugin.content)}${auditStanzas(product, AUDIT)}`
 }
 
