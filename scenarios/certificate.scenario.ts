@@ -12,11 +12,11 @@ import { bringCertificate } from './support/certificate.ts'
 /** Adds an mTLS listener to a standby. Returns its status without and with a client certificate. */
 async function askWithCertificate(drill: Drill): Promise<readonly string[]> {
   const { cluster } = drill
-  const { ip } = cluster.need('firewall')
   const [node = ''] = await cluster.standbys()
+  const ip = await cluster.need('firewall').ip(node)
   const port = Math.max(cluster.names.port, cluster.names.clusterPort) + 10
   const listener = `listener "tcp" {
-    address = "${ip(node)}:${port}"
+    address = "${ip}:${port}"
     tls_cert_file = "${cluster.paths.cert}"
     tls_key_file = "${cluster.paths.key}"
     tls_client_ca_file = "${cluster.paths.ca}"
@@ -26,7 +26,7 @@ async function askWithCertificate(drill: Drill): Promise<readonly string[]> {
   await drill.restart(node)
   const host = await cluster.operator()
   await host.put(await cluster.need('certificates').issue('operator', '/tmp/client'))
-  const ask = `curl -s -o /dev/null -w '%{http_code} ' --cacert ${cluster.paths.ca} https://${ip(node)}:${port}/v1/sys/health`
+  const ask = `curl -s -o /dev/null -w '%{http_code} ' --cacert ${cluster.paths.ca} https://${ip}:${port}/v1/sys/health`
   const statuses = await host.script(
     `${ask}; ${ask} --cert /tmp/client/cert.pem --key /tmp/client/key.pem`,
   )
@@ -36,11 +36,11 @@ async function askWithCertificate(drill: Drill): Promise<readonly string[]> {
 /** `vault-1:8200 tls1_3`: each other port that a node listens on, with the TLS versions it accepts. */
 async function findTlsVersions({ cluster }: Drill): Promise<readonly string[]> {
   const host = await cluster.operator()
-  const { ip } = cluster.need('firewall')
   const found: string[] = []
   for (const node of cluster.nodes) {
+    const ip = await cluster.need('firewall').ip(node)
     // Without the loopback addresses: the node's proxies listen there.
-    const sockets = await (await cluster.tools(node)).script(`ss -Hltn src ${ip(node)}`)
+    const sockets = await (await cluster.tools(node)).script(`ss -Hltn src ${ip}`)
     const ports = sockets.match(/(?<=\d:)\d+/g) ?? []
     // No setting covers the cluster port: on Vault 2.0.1, that of the leader accepts TLS 1.2.
     for (const port of ports.filter((each) => Number(each) !== cluster.names.clusterPort)) {

@@ -36,13 +36,16 @@ export type CapabilitiesOf<Cluster> = {
     turnOn(machine: string): Promise<void>
   }
   readonly firewall: {
-    /** Root in the host's network namespace, with iptables and Python. Its interface is `eth0`. */
-    shell(host: string): Promise<Shell>
-    ip(host: string): string
+    /**
+     * Root in the host's network namespace, with iptables and Python. A new pod has a new namespace,
+     * without the rules of the old one.
+     * @throws while the host has none
+     */
+    shell(host: string): Promise<Pick<Shell, 'script'>>
+    /** Its address as nodes see it. A new pod has another one. */
+    ip(host: string): Promise<string>
     /** The address from which the harness polls the nodes. */
     readonly observerIp: string
-    /** A port on which each host accepts connections, whether its server runs or not. */
-    readonly probePort: number
   }
   readonly shaping: {
     /** Starts what the witness needs. @throws {WrongInput} if the host has no such link */
@@ -52,7 +55,10 @@ export type CapabilitiesOf<Cluster> = {
     /** The fastest of several round trips of about 1 KB, in milliseconds. */
     responseMs(host: string, to: Destination): Promise<number>
   }
+  /** The link stays broken when a server or a pod is restarted. */
   readonly awsLink: {
+    /** Starts what the other methods need. */
+    prepare(host: string): Promise<void>
     block(host: string, how: Blockage, id: number): Promise<void>
     unblock(host: string, how: Blockage, id: number): Promise<void>
     /** Every AWS call of these hosts gets this response. */

@@ -18,8 +18,9 @@ const LOG_HOST = cutting({
   proof: () => [],
 })
 
-const AUDIT_BLOCKED: FaultKind<'firewall'> = {
+const AUDIT_BLOCKED: FaultKind<'firewall' | 'logins'> = {
   ...LOG_HOST,
+  needs: ['firewall', 'logins'], // it edits the configuration file on each host
   name: 'audit-blocked',
   description:
     'blocks a socket audit device: the leader reports healthy, and every request waits for seconds',
@@ -29,7 +30,7 @@ const AUDIT_BLOCKED: FaultKind<'firewall'> = {
   async inject(cluster, fault) {
     await LOG_HOST.inject(cluster, fault)
     const options = {
-      address: `${cluster.can.firewall.ip('operator')}:${LOG_PORT}`,
+      address: `${await cluster.can.firewall.ip('operator')}:${LOG_PORT}`,
       socket_type: 'tcp',
       skip_test: 'true',
     }
@@ -82,7 +83,7 @@ export const AUDIT_FAULTS = [AUDIT_BLOCKED]
 
 /**
  * Adds a socket audit device whose log host drops all packets. Every request waits for seconds,
- * while the health checks pass. Needs `firewall`.
+ * while the health checks pass. Needs `firewall` and `logins`.
  * @example fault: auditBlocked()
  */
 export const auditBlocked = (): Fault => aim(AUDIT_BLOCKED)

@@ -14,19 +14,25 @@ import { each } from './processes.ts'
 
 /**
  * Network faults. Firewall rules drop packets. Toxiproxy slows links down, because not every kernel
- * has netem. The Docker host still reaches each node, so the clients keep polling its health.
+ * has netem. The harness still reaches each node, so it keeps polling its health.
  */
 
 // --- dropped packets ---------------------------------------------------------------------------
 
 type Firewalled = ClusterWith<'firewall'>
 
-/** Inbound or outbound packets that a host drops. `condition` is an iptables match. */
+/** Inbound or outbound packets that a host drops. */
 type Cut = {
   readonly host: string
   readonly chain: 'INPUT' | 'OUTPUT'
+  /** An iptables match. */
   readonly condition: string
+  /** Only those from or to this other host. */
+  readonly peer?: string
 }
+
+/** Nothing listens on it. So a host refuses a connection at once, whether its server runs or not. */
+const PROBE_PORT = 9
 
 type Pair = readonly [from: string, to: string]
 
@@ -42,10 +48,7 @@ type Cutting = Pick<
 /** A fault that drops packets. */
 export function cutting({ cuts, proof, ...facts }: Cutting): FaultKind<'firewall'> {
   const hostsOf = (cluster: Firewalled, fault: PlannedFault) => [
-    ...new Set([
-      ...cuts(cluster, fault).map(({ host }) => host),
-      ...proof(cluster, fault).map(([from]) => from),
-    ]),
+    ...new Set(cuts(cluster, fault).map(({ host }) => host)),
   ]
   const chainOf = ({ id }: PlannedFault) => `DRILL-${id}`
   return {
@@ -53,7 +56,8 @@ export function cutting({ cuts, proof, ...facts }: Cutting): FaultKind<'firewall
     ...facts,
     // Starting a container takes CPU time from the servers, so it is done before the fault.
     async prepare(cluster, fault) {
-      await Promise.all(hostsOf(cluster, fault).map((host) => cluster.can.firewall.shell(host)))
+      const sources = proof(cluster, fault).map(([from]) => from)
+      await each([...new Set([...hostsOf(cluster, fault), ...sources])], cluster.can.firewall.shell)
       return {}
     },
     async inject(cluster, fault) {
@@ -61,9 +65,7 @@ export function cutting({ cuts, proof, ...facts }: Cutting): FaultKind<'firewall
       const byHost = Map.groupBy(cuts(cluster, fault), ({ host }) => host)
       await Promise.all(
         [...byHost].map(async ([host, ofHost]) => {
-          const rules = ofHost.map(
-            ({ chain: hook, condition }) => `iptables -w -I ${hook} ${condition} -j ${chain}`,
-          )
+          const rules = await Promise.all(ofHost.map((cut) => ruleOf(cluster, cut, chain)))
           const script = [`iptables -w -N ${chain}`, `iptables -w -A ${chain} -j DROP`, ...rules]
           await (await cluster.can.firewall.shell(host)).script(script.join(' && '))
         }),
@@ -76,6 +78,13 @@ export function cutting({ cuts, proof, ...facts }: Cutting): FaultKind<'firewall
       }),
     heal: (cluster, fault) => deleteRules(cluster, hostsOf(cluster, fault), chainOf(fault)),
   }
+}
+
+/** The command that sends the packets of a cut to the chain `target`. */
+async function ruleOf({ can }: Firewalled, cut: Cut, target: string): Promise<string> {
+  const { chain, condition, peer } = cut
+  const address = peer ? `${chain === 'INPUT' ? '-s' : '-d'} ${await can.firewall.ip(peer)}` : ''
+  return `iptables -w -I ${chain} ${condition} ${address} -j ${target}`
 }
 
 /** Deletes the firewall rules and chains that contain `words`. All others stay. */
@@ -92,16 +101,12 @@ export const deleteRules = (
 const othersOf = (cluster: Firewalled, on: readonly string[]): readonly string[] =>
   cluster.nodes.filter((node) => !on.includes(node))
 
-/** All packets between two groups, dropped by the hosts of the first. */
-const between = (
-  cluster: Firewalled,
-  group: readonly string[],
-  others: readonly string[],
-): readonly Cut[] =>
+/** All connections between two groups, dropped by the hosts of the first. DNS still works. */
+const between = (group: readonly string[], others: readonly string[]): readonly Cut[] =>
   group.flatMap((host) =>
-    others.flatMap((other): readonly Cut[] => [
-      { host, chain: 'INPUT', condition: `-s ${cluster.can.firewall.ip(other)}` },
-      { host, chain: 'OUTPUT', condition: `-d ${cluster.can.firewall.ip(other)}` },
+    others.flatMap((peer): readonly Cut[] => [
+      { host, chain: 'INPUT', condition: '-p tcp', peer },
+      { host, chain: 'OUTPUT', condition: '-p tcp', peer },
     ]),
   )
 
@@ -119,8 +124,8 @@ const ISOLATED = cutting({
   cuts: (cluster, { on }) => {
     const { observerIp } = cluster.can.firewall // the harness still polls the node's health
     return on.flatMap((host): readonly Cut[] => [
-      { host, chain: 'INPUT', condition: `-i eth0 ! -s ${observerIp}` },
-      { host, chain: 'OUTPUT', condition: `-o eth0 ! -d ${observerIp}` },
+      { host, chain: 'INPUT', condition: `! -i lo ! -s ${observerIp}` },
+      { host, chain: 'OUTPUT', condition: `! -o lo ! -d ${observerIp}` },
     ])
   },
   proof: (cluster, fault) =>
@@ -134,7 +139,7 @@ const PARTITION = cutting({
   name: 'partition',
   description: 'partitions nodes from the other nodes; clients and AWS still reach them',
   selectors: ['leader', 'standby', '<nodes>'],
-  cuts: (cluster, { on }) => between(cluster, on, othersOf(cluster, on)),
+  cuts: (cluster, { on }) => between(on, othersOf(cluster, on)),
   proof: toOthers,
 })
 
@@ -142,7 +147,7 @@ const LINK_CUT = cutting({
   name: 'link-cut',
   description: 'partial partition: two nodes cannot reach each other, and the third reaches both',
   selectors: ['leader,standby', '<node>,<node>'],
-  cuts: (cluster, { on: [one = '', other = ''] }) => between(cluster, [one], [other]),
+  cuts: (_, { on: [one = '', other = ''] }) => between([one], [other]),
   proof: (_, { on: [one = '', other = ''] }) => [[one, other]],
 })
 
@@ -153,10 +158,11 @@ const ONE_WAY = cutting({
   selectors: ['leader', 'standby', '<node>'],
   cuts: (cluster, { on }) =>
     on.flatMap((host) =>
-      othersOf(cluster, on).map((other) => ({
+      othersOf(cluster, on).map((peer) => ({
         host,
+        peer,
         chain: 'OUTPUT' as const,
-        condition: `-p tcp -m multiport --dports ${cluster.names.port},${cluster.names.clusterPort},${cluster.can.firewall.probePort} -d ${cluster.can.firewall.ip(other)}`,
+        condition: `-p tcp -m multiport --dports ${cluster.names.port},${cluster.names.clusterPort},${PROBE_PORT}`,
       })),
     ),
   proof: toOthers,
@@ -167,7 +173,7 @@ const CLIENTS_CUT = cutting({
   description: 'partitions a node from the load balancer; the other nodes still reach it',
   keepsWrites: true,
   selectors: ['leader', '<node>'],
-  cuts: (cluster, { on }) => between(cluster, on, ['balancer']),
+  cuts: (_, { on }) => between(on, ['balancer']),
   proof: (_, { on }) => on.map((node) => ['balancer', node]),
 })
 
@@ -186,7 +192,7 @@ const PACKET_LOSS: FaultKind<'firewall'> = {
   },
   async inject(cluster, { on, settings }) {
     const share = Number(settings.percent) / 100
-    const rule = `INPUT -i eth0 -p tcp -m statistic --mode random --probability ${share} -j DROP`
+    const rule = `INPUT ! -i lo -p tcp -m statistic --mode random --probability ${share} -j DROP`
     await each(on, async (host) =>
       (await cluster.can.firewall.shell(host)).script(`iptables -w -A ${rule}`),
     )
@@ -361,10 +367,13 @@ export const bandwidthLimited = <const S extends string>(
 
 // --- connections from inside a host -------------------------------------------------------------
 
-/** Whether a host can connect to another. It does not call the server, which may be down. */
-async function connects(cluster: Firewalled, from: string, to: string): Promise<boolean> {
-  const code = `import socket; socket.create_connection(("${cluster.can.firewall.ip(to)}", ${cluster.can.firewall.probePort}), 1)`
-  const tools = await cluster.can.firewall.shell(from)
-  const { exitCode } = await tools.exec(['python3', '-c', code], { withinMs: 10_000 })
-  return exitCode === 0
+/** Whether packets pass both ways between two hosts. It does not call the server, which may be down. */
+async function connects({ can }: Firewalled, from: string, to: string): Promise<boolean> {
+  const code = `import socket
+try:
+    socket.create_connection(("${await can.firewall.ip(to)}", ${PROBE_PORT}), 1)
+except OSError as error:
+    print(type(error).__name__)`
+  const result = await (await can.firewall.shell(from)).script(`python3 -c '${code}'`)
+  return ['', 'ConnectionRefusedError'].includes(result.trim())
 }

@@ -9,15 +9,15 @@ const HOSTS = cutting({
   selectors: ['all'],
   cuts: (_, { on }) =>
     [...on, 'balancer'].flatMap((host) => [
-      { host, chain: 'INPUT', condition: '-i eth0' } as const,
-      { host, chain: 'OUTPUT', condition: '-o eth0' } as const,
+      { host, chain: 'INPUT', condition: '! -i lo' } as const,
+      { host, chain: 'OUTPUT', condition: '! -o lo' } as const,
     ]),
   proof: (_, { on }) => [...on, 'balancer'].map((host) => ['operator', host]),
 })
 
-const LOST: FaultKind<'firewall' | 'awsLink'> = {
+const LOST: FaultKind<'firewall' | 'awsLink' | 'balancer'> = {
   ...HOSTS,
-  needs: ['firewall', 'awsLink'],
+  needs: ['firewall', 'awsLink', 'balancer'],
   name: 'region-lost',
   description:
     'makes the primary region unreachable: nodes, load balancer, KMS and S3. Its data stays intact',
@@ -63,7 +63,8 @@ const LOST: FaultKind<'firewall' | 'awsLink'> = {
 export const REGION_FAULTS = [LOST]
 
 /**
- * Makes the primary region unreachable: nodes, load balancer, KMS and S3. Needs `regions`.
+ * Makes the primary region unreachable: nodes, load balancer, KMS and S3.
+ * Needs `firewall`, `awsLink` and `balancer`.
  * @param settings `lagMs`: replication lag of backups in milliseconds, 1000 by default. Newer backups
  *   are missing in the second region (`cluster.secondRegion`).
  * @throws {WrongInput} for an unknown setting or a negative lag

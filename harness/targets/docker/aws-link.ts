@@ -1,6 +1,7 @@
 import { AWS_PORT } from '../../aws/aws.ts'
 import type { AwsError } from '../../cluster/capabilities.ts'
 import type { Capabilities } from '../../cluster/cluster.ts'
+import { probeAws } from '../../cluster/probe-aws.ts'
 import type { Container } from '../../docker/containers.ts'
 import { AWS_LINK } from './layout.ts'
 import { toxicOf } from './links.ts'
@@ -10,6 +11,9 @@ const LINK = 'aws'
 
 /** Breaks the link from a host to LocalStack in its Toxiproxy. */
 export const awsLinkOf = (cluster: DockerStack): Capabilities['awsLink'] => ({
+  async prepare(host) {
+    await cluster.tools(host)
+  },
   block(host, how, id) {
     if (how === 'refused') return cluster.links(host).setEnabled(LINK, false)
     return cluster.links(host).addToxic(LINK, {
@@ -33,7 +37,7 @@ export const awsLinkOf = (cluster: DockerStack): Capabilities['awsLink'] => ({
     for (const host of hosts) await cluster.links(host).setUpstream(LINK, upstream)
     await errorServer(cluster, id).remove()
   },
-  probe: (host) => probeAws(cluster, host),
+  probe: async (host) => probeAws(await cluster.tools(host), AWS_LINK),
 })
 
 const errorServer = (cluster: DockerStack, id: number): Container =>
@@ -66,17 +70,4 @@ frontend aws
   await container.start()
   const { NetworkSettings } = await container.raw.inspect()
   return NetworkSettings.Networks[network]?.IPAddress ?? ''
-}
-
-/** The status line of a request to AWS through a host's proxy, or the name of the socket error. */
-async function probeAws(cluster: DockerStack, host: string): Promise<string> {
-  const code = `import socket
-try:
-    c = socket.create_connection(("${AWS_LINK}", ${AWS_PORT}), 2); c.settimeout(2)
-    c.sendall(b"GET /_localstack/health HTTP/1.0\\r\\n\\r\\n")
-    print(c.recv(200).decode().split("\\r\\n")[0] or "closed")
-except OSError as error:
-    print(type(error).__name__)`
-  const tools = await cluster.tools(host)
-  return (await tools.exec(['python3', '-c', code], { withinMs: 10_000 })).output.trim()
 }

@@ -7,7 +7,6 @@ import { ignore } from '../../docker/containers.ts'
 import { addressOf } from '../../project/network.ts'
 import { awsLinkOf } from './aws-link.ts'
 import { serveZone, servingRegion } from './dns.ts'
-import { TOXIPROXY_PORT } from './layout.ts'
 import { receiveAlerts } from './monitoring.ts'
 import { resetCluster } from './reset.ts'
 import { shapingOf } from './shaping.ts'
@@ -56,9 +55,8 @@ function capabilitiesOf(cluster: DockerStack): Partial<Capabilities> {
     },
     firewall: {
       shell: (host) => cluster.tools(host),
-      ip: (host) => cluster.ip(host),
+      ip: async (host) => cluster.ip(host),
       observerIp: gateway,
-      probePort: TOXIPROXY_PORT,
     },
     shaping: shapingOf(cluster),
     awsLink: awsLinkOf(cluster),

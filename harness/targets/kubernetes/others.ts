@@ -6,6 +6,7 @@ export type Pod = {
     readonly terminationGracePeriodSeconds?: number
   }
   readonly status: {
+    readonly podIP?: string
     readonly containerStatuses?: readonly {
       readonly containerID?: string
       readonly restartCount: number

@@ -132,7 +132,7 @@ async function runEc2(call: Ec2Call, context: Context): Promise<Response> {
     nodes.map(async (node) => {
       return {
         node,
-        instance: instanceOf(node, cluster.need('firewall').ip(node), await machine.exists(node)),
+        instance: instanceOf(node, cluster.ip(node), await machine.exists(node)),
       }
     }),
   )

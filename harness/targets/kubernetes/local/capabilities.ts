@@ -1,17 +1,45 @@
 import type { Capabilities } from '../../../cluster/cluster.ts'
+import { createContainer } from '../../../docker/containers.ts'
+import { labelsOf } from '../../../docker/sweep.ts'
+import { awsLinkOf } from './aws-link.ts'
+import { firewallOf } from './firewall.ts'
 import type { Installation } from './installation.ts'
 import { machineOf, processOf } from './processes.ts'
 
-type Offered = Pick<Capabilities, 'process' | 'machine' | 'power' | 'pods' | 'drain'>
+type Offered = Pick<
+  Capabilities,
+  'process' | 'machine' | 'firewall' | 'awsLink' | 'load' | 'power' | 'pods' | 'drain'
+>
 
 /** What a cluster in the disposable Kubernetes offers. */
 export const capabilitiesOf = (cluster: Installation): Offered => ({
   process: processOf(cluster),
   machine: machineOf(cluster),
+  firewall: firewallOf(cluster),
+  awsLink: awsLinkOf(cluster),
+  load: loadOf(cluster),
   power: powerOf(cluster),
   pods: podsOf(cluster),
   drain: drainOf(cluster),
 })
+
+/** k6 is a client outside of Kubernetes, as the others are. */
+function loadOf(cluster: Installation): Offered['load'] {
+  const { run, network, addresses, address, endpoints } = cluster.data
+  const { name } = cluster.kubernetes.host('k6')
+  const { protocol, port } = new URL(address)
+  const url = `${protocol}//balancer:${port}`
+  return {
+    balancer: { url, ip: addresses.control, ca: endpoints.balancer?.ca ?? '' },
+    create: (spec) =>
+      createContainer(cluster.docker, {
+        ...spec,
+        name,
+        labels: labelsOf(run),
+        network: { name: network },
+      }),
+  }
+}
 
 const powerOf = (cluster: Installation): Offered['power'] => ({
   machineOf: (node) => cluster.workerOf(node),

@@ -1,0 +1,38 @@
+import type { Capabilities } from '../../../cluster/cluster.ts'
+import type { Shell } from '../../../cluster/shell.ts'
+import type { Installation } from './installation.ts'
+import { pidOf } from './processes.ts'
+
+/** The `balancer` is the control host: its kube-proxy forwards the clients' connections. */
+export function firewallOf(cluster: Installation): Capabilities['firewall'] {
+  const { control, operator, observer } = cluster.data.addresses
+  const addresses: Readonly<Record<string, string>> = { balancer: control, operator }
+  return {
+    shell: (host) => networkOf(cluster, host),
+    ip: async (host) => addresses[host] ?? ipOf(cluster, host),
+    observerIp: observer,
+  }
+}
+
+/** Root in the network namespace of a host. For a pod, it has the programs of the worker host. */
+export async function networkOf(
+  cluster: Installation,
+  host: string,
+): Promise<Pick<Shell, 'script'>> {
+  if (host === 'balancer') return cluster.kubernetes.control
+  if (host === 'operator') return cluster.operator()
+  const worker = cluster.kubernetes.host(await cluster.workerOf(host))
+  // The sandbox container holds the namespace while the server is down. CNI has noted its ID.
+  const sandbox = `$(head -c 64 /var/lib/cni/networks/pods/${await ipOf(cluster, host)})`
+  const enter = `nsenter --net=/proc/${pidOf(sandbox)}/ns/net sh`
+  return {
+    script: (script, withinMs) =>
+      worker.script(`${enter} << 'END_OF_SCRIPT'\n${script}\nEND_OF_SCRIPT`, withinMs),
+  }
+}
+
+async function ipOf(cluster: Installation, node: string): Promise<string> {
+  const ip = (await cluster.pod(node))?.status.podIP
+  if (ip === undefined) throw new Error(`the pod ${node} has no address`)
+  return ip
+}
