@@ -37,7 +37,6 @@ const CASES = 'harness/selftest/cases.contract.test.ts'
 
 /** Every kind of fault, on one cluster for each target. */
 const FAULTS = 'harness/run/faults.contract.test.ts'
-const KUBERNETES = 'harness/run/kubernetes-faults.contract.test.ts'
 
 /** The limits only end a test that hangs. The first test of a bare host builds images. */
 const WITH_CLUSTERS = { fileParallelism: false, testTimeout: 900_000, hookTimeout: 1_800_000 }
@@ -67,13 +66,12 @@ export default defineConfig({
         test: {
           name: 'contract',
           include: ['harness/**/*.contract.test.ts'],
-          exclude: [...SLOW, KNOWN_BUGS, CONTROLS, IDLE, CASES, FAULTS, KUBERNETES],
+          exclude: [...SLOW, KNOWN_BUGS, CONTROLS, IDLE, CASES, FAULTS],
           ...NATIVE,
           ...WITH_CLUSTERS,
         },
       },
       { test: { name: 'faults', include: [FAULTS], ...WITH_CLUSTERS } },
-      { test: { name: 'kubernetes', include: [KUBERNETES], ...WITH_CLUSTERS } },
       { test: { name: 'slow', include: SLOW, ...WITH_CLUSTERS } },
       { test: { name: 'known-bugs', include: [KNOWN_BUGS], testTimeout: 900_000 } },
       { test: { name: 'controls', include: [CONTROLS], ...NATIVE, testTimeout: 1_800_000 } },

@@ -47,7 +47,7 @@ const PARTS: Readonly<Record<string, readonly Check[]>> = {
   contract: [vitest('contract')],
   runs: [scenario('leader-crash', '--product', 'both'), scenario('full-restore')],
   faults: [vitest('faults')],
-  kubernetes: [vitest('kubernetes'), scenario('leader-crash', '--on', 'kubernetes')],
+  kubernetes: [scenario('leader-crash', '--on', 'kubernetes')],
 }
 
 /** Only when they are asked for: CONTRIBUTING says when. */
