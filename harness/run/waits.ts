@@ -4,10 +4,16 @@ import type { Plan } from '../record/plan.ts'
 const recoveriesOf = ({ objectives }: Plan) =>
   objectives.flatMap((each) => (each.kind === 'recovery' && !each.isInformational ? each : []))
 
+/** The failover limit in milliseconds; 0 without one. */
+export function failoverLimit(plan: Plan): number {
+  const failovers = recoveriesOf(plan).filter(({ isFailover }) => isFailover)
+  return Math.max(0, ...failovers.map(({ withinMs }) => withinMs))
+}
+
 /** The failover limit and 5 s to see that it was missed, in milliseconds; 0 without one. */
 export function timeForFailover(plan: Plan): number {
-  const failovers = recoveriesOf(plan).filter(({ isFailover }) => isFailover)
-  return Math.max(0, ...failovers.map(({ withinMs }) => withinMs + seconds(5)))
+  const limitMs = failoverLimit(plan)
+  return limitMs === 0 ? 0 : limitMs + seconds(5)
 }
 
 /**

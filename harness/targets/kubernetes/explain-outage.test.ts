@@ -11,19 +11,26 @@ const LOST: Parameters<typeof explainOutage>[0] = {
   waiting: [],
   service: 'vault-active',
   leadsTo: ['vault-0', 'vault-2'],
-  values: '',
+  publishesNotReady: true,
+  hasHttpProbe: false,
 }
+
+const CAUSE =
+  'the Service vault-active sends many new connections to the old leader vault-0, whose pod keeps its label'
+const PROBE =
+  'server.readinessProbe.path=/v1/sys/health?standbyok=true (the default probe passes in a partitioned pod)'
 
 test.each<[string, Partial<typeof LOST>, string | undefined]>([
   [
     'the old leader is in the Service',
     {},
-    'the Service vault-active sends many new connections to the old leader vault-0, until its pod is deleted. With server.service.publishNotReadyAddresses=false, Kubernetes stops that within about a minute',
+    `${CAUSE}. Set server.service.publishNotReadyAddresses=false and ${PROBE}`,
   ],
+  ['only the probe is unsound', { publishesNotReady: false }, `${CAUSE}. Set ${PROBE}`],
   [
-    'it is there, and the values take it out soon',
-    { values: 'server: { service: { publishNotReadyAddresses: false } }' },
-    'the Service vault-active sends many new connections to the old leader vault-0, until Kubernetes marks its pod not ready',
+    'the values take it out soon',
+    { publishesNotReady: false, hasHttpProbe: true },
+    `${CAUSE} until it is not ready. Lower server.readinessProbe.periodSeconds; after the loss of a host it takes about a minute`,
   ],
   ['the Service is not the reason', { leadsTo: ['vault-2'] }, undefined],
   ['two of three nodes are lost', { healths: new Map([['vault-1', 'standby']]) }, 'no node leads'],

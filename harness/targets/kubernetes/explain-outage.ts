@@ -7,13 +7,15 @@ type Seen = {
   /** The clients' Service, and the pods behind it. */
   readonly service: string
   readonly leadsTo: readonly string[]
-  /** The values of the chart. */
-  readonly values: string
+  /** The Service includes pods that are not ready. */
+  readonly publishesNotReady: boolean
+  /** The readiness probe comes over the network. By default it is a command inside the pod. */
+  readonly hasHttpProbe: boolean
 }
 
 /** Why clients do not reach the leader, and what to change. `undefined`: no known cause. */
 export function explainOutage(seen: Seen): string | undefined {
-  const { healths, waiting, service, leadsTo, values } = seen
+  const { healths, waiting, service, leadsTo, publishesNotReady, hasHttpProbe } = seen
   if (waiting.length > 1) {
     return `Kubernetes cannot schedule ${waiting.join(', ')}. With server.ha.disruptionBudget.enabled=true and maxUnavailable=1, only one pod is evicted at a time`
   }
@@ -21,8 +23,15 @@ export function explainOutage(seen: Seen): string | undefined {
   // The leader labels its own pod as active. A dead or partitioned one keeps the label.
   const old = leadsTo.filter((node) => healths.get(node) !== 'leader')
   if (old.length === 0) return undefined
-  const end = /publishNotReadyAddresses: false/.test(values)
-    ? 'Kubernetes marks its pod not ready'
-    : 'its pod is deleted. With server.service.publishNotReadyAddresses=false, Kubernetes stops that within about a minute'
-  return `the Service ${service} sends many new connections to the old leader ${old.join(', ')}, until ${end}`
+  const cause = `the Service ${service} sends many new connections to the old leader ${old.join(', ')}, whose pod keeps its label`
+  const settings = [
+    ...(publishesNotReady ? ['server.service.publishNotReadyAddresses=false'] : []),
+    ...(hasHttpProbe
+      ? []
+      : [`server.readinessProbe.path=${HEALTH} (the default probe passes in a partitioned pod)`]),
+  ]
+  if (settings.length > 0) return `${cause}. Set ${settings.join(' and ')}`
+  return `${cause} until it is not ready. Lower server.readinessProbe.periodSeconds; after the loss of a host it takes about a minute`
 }
+
+const HEALTH = '/v1/sys/health?standbyok=true'

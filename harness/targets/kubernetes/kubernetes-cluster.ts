@@ -146,11 +146,13 @@ export abstract class KubernetesCluster extends Cluster {
           | null
       }[]
     }
+    type Service = { readonly spec: { readonly publishNotReadyAddresses?: boolean } }
     const service = `${this.product}-active`
     const selector = `labelSelector=kubernetes.io/service-name=${service}`
-    const [healths, pods, slices] = await Promise.all([
+    const [healths, pods, settings, slices] = await Promise.all([
       this.healths(),
       this.#pods(),
+      this.get<Service>(`services/${service}`),
       this.kubernetes.get<Slices>(
         `/apis/discovery.k8s.io/v1/namespaces/${this.namespace}/endpointslices?${selector}`,
       ),
@@ -163,7 +165,8 @@ export abstract class KubernetesCluster extends Cluster {
         .flatMap(({ endpoints }) => endpoints ?? [])
         .filter(({ conditions }) => conditions.ready)
         .map(({ targetRef }) => targetRef.name),
-      values: this.data.options.kubernetes?.values ?? '',
+      publishesNotReady: settings?.spec.publishNotReadyAddresses === true,
+      hasHttpProbe: pods.some((pod) => pod?.spec.containers?.[0]?.readinessProbe?.httpGet),
     })
   }
 

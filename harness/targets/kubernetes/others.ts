@@ -3,6 +3,7 @@ export type Pod = {
   readonly metadata: { readonly name: string; readonly uid: string }
   readonly spec: {
     readonly nodeName?: string
+    readonly containers?: readonly { readonly readinessProbe?: { readonly httpGet?: object } }[]
     readonly terminationGracePeriodSeconds?: number
   }
   readonly status: {
