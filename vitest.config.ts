@@ -69,6 +69,9 @@ export default defineConfig({
           exclude: [...SLOW, KNOWN_BUGS, CONTROLS, IDLE, CASES, FAULTS],
           ...NATIVE,
           ...WITH_CLUSTERS,
+          // They mostly wait for servers. `./drill run` also runs two clusters on two cores.
+          fileParallelism: true,
+          maxWorkers: 2,
         },
       },
       { test: { name: 'faults', include: [FAULTS], ...WITH_CLUSTERS } },

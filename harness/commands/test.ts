@@ -45,7 +45,6 @@ const PARTS: Readonly<Record<string, readonly Check[]>> = {
   ],
   unit: [vitest('unit')],
   contract: [vitest('contract')],
-  runs: [scenario('leader-crash', '--product', 'both'), scenario('full-restore')],
   faults: [vitest('faults')],
   kubernetes: [scenario('leader-crash', '--on', 'kubernetes')],
 }

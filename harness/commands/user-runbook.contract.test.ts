@@ -1,29 +1,10 @@
-import { spawnSync } from 'node:child_process'
-import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
-import { expect, onTestFinished, test } from 'vitest'
-import { readRun } from '../report/read-run.ts'
+import { expect, test } from 'vitest'
+import { runDrill } from '../test-support/run-drill.ts'
 import { isForgiven } from './test.ts'
 
-const ROOT = join(import.meta.dirname, '../..')
-
-/** Runs a scenario with the runbook of a fixture project, and returns its verdict. */
-function runWith(runbook: string, scenario: string) {
-  const out = mkdtempSync(join(tmpdir(), 'user-runbook-'))
-  onTestFinished(() => rmSync(out, { recursive: true }))
-  const folder = join('fixtures/runbooks', runbook)
-  const options = ['--product', 'openbao', '--project', folder, '--out', out]
-  const { stdout, stderr } = spawnSync(
-    process.execPath,
-    [join(ROOT, 'harness/cli.ts'), 'run', scenario, ...options],
-    { encoding: 'utf8', cwd: ROOT },
-  )
-  const [run = ''] = readdirSync(out)
-  const [{ verdict } = {}] = readRun(join(out, run)).scenarios
-  expect(verdict, stdout + stderr).toBeDefined()
-  return verdict
-}
+/** Runs a scenario with the runbook of a fixture project. */
+const runWith = (runbook: string, scenario: string) =>
+  runDrill(scenario, '--product', 'openbao', '--project', `fixtures/runbooks/${runbook}`)
 
 const done = { outcome: 'done' }
 const manual = { outcome: 'manual' }
@@ -44,15 +25,15 @@ test.each([
     [done, manual, manual, done, done, manual, done, done, done, manual],
   ],
 ])("a user's runbook %s, run as written", (_, runbook, scenario, procedure, steps) => {
-  const verdict = runWith(runbook, scenario)
+  const { verdict, printed } = runWith(runbook, scenario)
   // A busy host may leave the recovery time open; the runbook has worked all the same.
-  expect(verdict && isForgiven(verdict), verdict?.because).toBe(true)
-  expect(verdict?.procedures).toBe(procedure)
-  expect(verdict?.timeline.steps.filter(({ number }) => number > 0)).toMatchObject(steps)
+  expect(isForgiven(verdict), printed).toBe(true)
+  expect(verdict.procedures).toBe(procedure)
+  expect(verdict.timeline.steps.filter(({ number }) => number > 0)).toMatchObject(steps)
 })
 
 test('a procedure that ends well and saves no backup fails', () => {
-  const verdict = runWith('no-backup', 'runbook:backup')
-  expect(verdict?.because).toMatch(/backup did not do its job: .* nothing new is in s3:/)
-  expect(verdict?.result).toBe('failed')
+  const { verdict } = runWith('no-backup', 'runbook:backup')
+  expect(verdict.because).toMatch(/backup did not do its job: .* nothing new is in s3:/)
+  expect(verdict.result).toBe('failed')
 })

@@ -14,7 +14,7 @@ beforeAll(async () => {
 })
 
 const SERVER = `api_addr = "http://10.0.0.1:8300"
-storage "raft" { path = "/opt/vault/data" }
+storage "raft" { path = "/opt/vault/data" performance_multiplier = 1 }
 listener "tcp" { address = "0.0.0.0:8300" tls_disable = true }`
 const ADDRESS = 'cluster_addr = "https://10.0.0.1:8301"'
 
