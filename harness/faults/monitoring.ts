@@ -3,6 +3,8 @@ import { hours } from '../lib/time.ts'
 import { NotYet } from '../lib/until.ts'
 import { aim, type Fault, type FaultKind } from './fault.ts'
 
+const metricOf = ({ job }: Fault['settings']): string => `vault_${job}_success_timestamp`
+
 const JOB_FAILS: FaultKind<'monitoring'> = {
   needs: ['monitoring'],
   name: 'job-fails',
@@ -14,6 +16,7 @@ const JOB_FAILS: FaultKind<'monitoring'> = {
     hours: { default: 26, description: 'hours since its last success; 0 means never' },
   },
   isRepairable: true,
+  metricOf,
   async inject({ can: { monitoring } }, { settings }) {
     const job = String(settings.job)
     const ageHours = Number(settings.hours)
@@ -22,7 +25,7 @@ const JOB_FAILS: FaultKind<'monitoring'> = {
   },
   witness: ({ can: { monitoring } }, { settings }) => [
     async () => {
-      const query = `time() - vault_${settings.job}_success_timestamp`
+      const query = `time() - ${metricOf(settings)}`
       const [age] = await askPrometheus(monitoring, query)
       if (age === undefined) return 'Prometheus has no successful run'
       if (settings.hours === 0 || age < 3600 * Number(settings.hours)) {

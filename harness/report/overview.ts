@@ -130,7 +130,9 @@ function describeGameDay(game: OverviewRow, rows: readonly OverviewRow[]): reado
   const player = nameOfPerson(plan.run?.operator ?? '')
   const alert = timeline.alerts.find(({ status, at }) => status === 'firing' && at >= fault.issued)
   const manualMs = repairMsOf(game)
-  const automatedMs = repairMsOf(rows.find(({ name }) => name.startsWith(`${game.name}-`)))
+  const automatedMs = repairMsOf(
+    rows.find((row) => !row.scenario.plan.isGameDay && faultsOf(row) === faultsOf(game)),
+  )
   const compared = automatedMs === undefined ? '' : ` (vault-drill: ${formatMs(automatedMs)})`
   return [
     player !== '' && `Played by ${player}.`,
@@ -141,6 +143,12 @@ function describeGameDay(game: OverviewRow, rows: readonly OverviewRow[]): reado
     gameDay && `${count(gameDay.hints, 'hint')}, ${count(gameDay.commands, 'command')}.`,
   ].filter((text) => typeof text === 'string')
 }
+
+const faultsOf = ({ scenario }: OverviewRow): string =>
+  scenario.verdict.timeline.faults
+    .map(({ kind }) => kind)
+    .toSorted()
+    .join()
 
 /** From the fault to its repair; `undefined` unless each fault was repaired. */
 function repairMsOf(row: OverviewRow | undefined): number | undefined {

@@ -45,8 +45,7 @@ function whyAlertsDoNotFit(
   if (cluster.alerts !== undefined) return 'tests alert rules of its own, not those of alerts.rules'
   const unread = [fault]
     .flat()
-    .filter(({ kind }) => kind.name === 'job-fails')
-    .map(({ settings }) => `vault_${settings.job}_success_timestamp`)
+    .flatMap(({ kind, settings }) => kind.metricOf?.(settings) ?? [])
     .find((metric) => !rules.includes(metric))
   if (unread !== undefined) return `changes the metric ${unread}, which none of your rules reads`
   const wanted = objectives.flatMap((each) => (each.kind === 'alert' ? each.alert : []))

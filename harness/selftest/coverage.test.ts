@@ -44,6 +44,7 @@ test('a limit is called a regression guard exactly where the project calls it so
 /** Scenarios that test no requirement of the documents. `seal` means each `seal:…`. */
 const BEYOND_THE_DOCUMENTS = [
   'audit-blocked',
+  'damaged-backup',
   'documents',
   'drain:no-budget',
   'gameday',

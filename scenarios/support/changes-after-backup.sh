@@ -1,0 +1,142 @@
+# What changes after a backup, and how it is checked: see changes-after-backup.ts.
+# shellcheck disable=SC1090,SC2046,SC2086,SC2155 # No name or ID has a space.
+# shellcheck disable=SC2154 # lib.sh and the caller set these variables.
+# shellcheck disable=SC2317 # wait_for calls the inner functions.
+. ~/.bashrc; . ~/runbook/lib.sh changes
+VAULT_ADDR=$(url_of $balancer)
+wrong() { echo "$*"; exit 1; }
+# The Vault CLI takes 0.2 s of a core for each call, and curl takes 0.01 s.
+ask() { ask_vault -H "X-Vault-Token: $VAULT_TOKEN" "$VAULT_ADDR/v1/$1" "${@:2}"; }
+call() {
+  local response
+  response=$(ask "$@" -m 20 --retry 5 --retry-all-errors) && echo "$response" && [[ $response != '{"errors"'* ]]
+}
+# As 'vault write': write transit/keys/a type=aes256-gcm96
+write() {
+  local path=$1; shift
+  call $path -d "$(jq -n '$ARGS.positional | map(capture("(?<key>.+?)=(?<value>.*)"; "s")) | from_entries' --args -- "$@")"
+}
+# The HTTP status for a token: status $token secret/data/x
+status() {
+  local VAULT_TOKEN=$1; shift
+  ask "$@" -m 5 --retry 2 --retry-delay 1 --retry-all-errors -o /dev/null -w '%{http_code}\n' | tail -n 1 || true
+}
+
+renew_logins() { for id in $(jq -r .lease_id logins); do write sys/leases/renew lease_id=$id increment=$1; done; }
+
+app_role() {
+  call sys/auth | grep approle/ || write sys/auth/approle type=approle
+  write auth/approle/role/$1 $2 token_max_ttl=24h && write auth/approle/role/$1/role-id role_id=$1
+}
+new_secret_id() { write auth/approle/role/$1/secret-id | jq .data; }
+log_in() { write auth/approle/login role_id=$1 secret_id=$(jq -r .secret_id $2); }
+token_of() { log_in $1 $2 | jq -r .auth.client_token; }
+
+# Renews its token after half of its TTL. When that is refused, it logs in again.
+application() {
+  local token=$(token_of application secret-id) last=$SECONDS renewal=$((SECONDS + $1 * 3))
+  while sleep 1; do
+    echo $(status $token auth/token/lookup-self) $((SECONDS - last))
+    last=$SECONDS
+    ((SECONDS > renewal)) || continue
+    renewal=$((SECONDS + 15))
+    [ $(status $token auth/token/renew-self -X POST) != 403 ] || token=$(token_of application secret-id) || true
+  done
+}
+
+put_secret() { call secret/data/$1 -d '{ "data": { "api_key": "'$2'" } }'; }
+id_of() { echo 00000000-0000-0000-0000-00000000000$1; }
+path_of() { echo tenants/$(id_of $1)/services/payments/api-key; }
+# The key of a tenant, and its row in the table of the application.
+add_tenant() {
+  [ -z "$db" ] || sql "INSERT INTO tenants VALUES ('$(id_of $1)');
+    INSERT INTO tenant_credentials (tenant_id, service, credential_type, vault_path)
+    VALUES ('$(id_of $1)', 'payments', 'write', 'secret/data/$(path_of $1)')"
+  put_secret $(path_of $1) $1
+}
+# Tenant $1 reads the key of tenant $2.
+reads() { status $(cat tenant.$1) secret/data/$(path_of $2); }
+
+# --- the changes that take several commands ---
+
+# $1: the TTL of the leases, in seconds.
+set_up_database_logins() {
+  write database/roles/app db_name=app default_ttl="$1"s max_ttl=24h \
+    creation_statements="CREATE ROLE \"{{name}}\" LOGIN PASSWORD '{{password}}' VALID UNTIL '{{expiration}}'"
+  for _ in {1..10}; do call database/creds/app; done > logins
+  call database/creds/app > ended
+  while sleep 5; do renew_logins $1; done > /dev/null 2>&1 & echo $! > renewing
+}
+
+check_database_logins() {
+  is_deleted() { [ -z "$(sql "SELECT 1 FROM pg_roles WHERE rolname = '$(jq -r .data.username ended)'")" ]; }
+  wait_for 20 is_deleted || wrong Vault revokes no credential, so this scenario shows nothing
+  working=$(jq -r '.data | .username + ":" + .password' logins |
+    xargs -P 10 -I {} psql postgresql://{}@localhost/app -Atc 'SELECT 1' | grep -c '^1$' || true)
+  [ $working = 10 ] || wrong $((10 - working)) are deleted
+}
+
+start_applications() {
+  app_role application token_ttl=30s
+  new_secret_id application > secret-id
+  for i in {1..5}; do application $i > statuses.$i 2> /dev/null & done
+}
+
+check_applications() {
+  all_served() { [ "$(tail -qn 1 statuses.* | cut -d ' ' -f 1 | sort -u)" = 200 ]; }
+  wait_for 60 all_served || wrong they are refused
+  seconds=$(awk '/^403/ { sum[FILENAME] += $2 } END { for (file in sum) print sum[file] }' statuses.* | sort -nr)
+  [ -z "$seconds" ] ||
+    wrong $(wc -l <<< "$seconds") were refused, for up to $(head -n 1 <<< "$seconds") s, until they logged in
+}
+
+set_up_tenant_access() {
+  for name in e f; do
+    add_tenant $name
+    app_role tenant-$name token_policies=tenant-access
+    mount=$(call sys/auth | jq -r '."approle/".accessor')
+    entity=$(call identity/entity -d '{ "metadata": { "tenant_id": "'$(id_of $name)'" } }' | jq -r .data.id)
+    write identity/entity-alias name=tenant-$name canonical_id=$entity mount_accessor=$mount
+    new_secret_id tenant-$name > id.$name
+    token_of tenant-$name id.$name > tenant.$name
+  done
+  while sleep 0.5; do reads e f; reads f e; done > foreign 2> /dev/null &
+}
+
+check_tenant_access() {
+  [ "$(grep -E '200|403' foreign | sort -u)" = 403 ] || wrong a tenant could read the key of another one
+  [ "$(reads e e) $(reads f f) $(reads e f)" = '200 200 403' ] || wrong a tenant cannot read its own key
+}
+
+set_up_secret_ids() {
+  app_role job token_ttl=1h
+  for name in a b; do new_secret_id job > secret-id.$name; done
+}
+
+set_up_pki() {
+  write sys/mounts/pki type=pki && write sys/mounts/pki/tune audit_non_hmac_response_keys=certificate
+  authority=root # not an intermediate one
+  write pki/$authority/generate/internal common_name=drill ttl=700h
+  write pki/roles/app allow_any_name=true ttl=1h
+  for name in a b; do write pki/issue/app common_name=app > old.$name; done
+}
+
+issue_and_revoke() {
+  for name in a b; do write pki/issue/app common_name=app > new.$name; done
+  write pki/revoke serial_number=$(jq -r .data.serial_number new.$it)
+}
+
+delete_tenant() {
+  call secret/metadata/$(path_of $it) -X DELETE
+  sql "DELETE FROM tenants WHERE id = '$(id_of $it)'"
+}
+
+check_cached_version() {
+  version=$(put_secret cached 3 | jq .data.version)
+  [ $version -gt 2 ] || wrong version 2 is given out twice, so a cache may keep the lost one
+}
+
+rotate_and_encrypt() {
+  write transit/keys/$it/rotate
+  write transit/encrypt/$it plaintext=bG9zdA== | jq -r .data.ciphertext > text
+}
