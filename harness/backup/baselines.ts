@@ -5,7 +5,7 @@ import { hours } from '../lib/time.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import type { Baseline, Expectations } from '../record/expectations.ts'
 import { readJson, readLines } from '../record/files.ts'
-import { Plan } from '../record/plan.ts'
+import { AnyPlan } from '../record/plan.ts'
 import { Event } from '../record/record.ts'
 import { Verdict } from '../record/verdict.ts'
 
@@ -107,7 +107,7 @@ async function readTests({ out, location }: Search) {
 }
 
 async function readTest(folder: string, location: string): Promise<EarlierTest | undefined> {
-  const plan = readJson(join(folder, 'plan.json'), Plan)
+  const plan = readJson(join(folder, 'plan.json'), AnyPlan)
   const { backup, run } = plan
   if (backup?.location !== location || backup.choice?.kind === 'random') return undefined
   const events = await Array.fromAsync(readLines(join(folder, 'events.jsonl'), Event))

@@ -8,7 +8,7 @@ import { judgeRun } from '../judge/judge.ts'
 import { hours } from '../lib/time.ts'
 import type { Mount } from '../record/contents.ts'
 import type { Expectations } from '../record/expectations.ts'
-import type { Plan } from '../record/plan.ts'
+import type { SnapshotPlan } from '../record/plan.ts'
 import type { Verdict } from '../record/verdict.ts'
 import { callDrill } from '../test-support/call-drill.ts'
 import { readKeptRun } from '../test-support/kept-run.ts'
@@ -42,7 +42,7 @@ async function testFiles(files: Record<string, Buffer | string>, args: string[] 
   const called = await callDrill(['snapshot', 'test', join(folder, file), '--out', out, ...args])
   const read = (name: string) =>
     JSON.parse(readFileSync(join(out, `latest/snapshot-test/${name}.json`), 'utf8'))
-  const [plan, { reasons }]: [Plan, Verdict] = [read('plan'), read('verdict')]
+  const [plan, { reasons }]: [SnapshotPlan, Verdict] = [read('plan'), read('verdict')]
   return { ...called, plan, reason: reasons[0] }
 }
 
@@ -88,8 +88,8 @@ describe('without keys, a snapshot', () => {
     const files = { 'a.snap': snapshotOf(9 * DAY), 'b.snap': snapshotOf(0), 'job.log': 'done' }
     const { reason, plan } = await testFiles(files, ['--random'])
     expect(reason).toBe('not-tested')
-    expect(plan.backup?.name).toMatch(/a\.snap$/)
-    expect(plan.backup?.choice).toEqual({ kind: 'random', of: 1 })
+    expect(plan.backup.name).toMatch(/a\.snap$/)
+    expect(plan.backup.choice).toEqual({ kind: 'random', of: 1 })
   })
 
   test('is not older than itself under a second name', async () => {
@@ -115,7 +115,7 @@ describe('without keys, a snapshot', () => {
       'passphrase.txt': 'hunter2 failed horse staple\n',
       'seal.key': key,
     })
-    expect(plan.backup?.skipped).toHaveLength(3)
+    expect(plan.backup.skipped).toHaveLength(3)
     expect(JSON.stringify(plan) + stderr).not.toMatch(/hunter2|c0ffee/)
   })
 })
@@ -137,7 +137,7 @@ type Night = {
 /** Judges one test a day, and leaves the records that the next one reads. */
 async function judgeNights(nights: readonly Night[]): Promise<readonly Verdict[]> {
   const out = newFolder()
-  const kept = readKeptRun('made-snapshot-test')
+  const kept = readKeptRun<SnapshotPlan>('made-snapshot-test')
   const verdicts = []
   for (const [day, night] of nights.entries()) {
     const { secrets, deleted = 0, cluster = 'A', hasToken = true, random, stated } = night
@@ -163,7 +163,7 @@ async function judgeNights(nights: readonly Night[]): Promise<readonly Verdict[]
         mountsWithData: Object.keys(secrets),
         expected: { ...stated, ...earlier },
       },
-    } as Plan
+    } as SnapshotPlan
     const mounts = Object.entries(secrets).map(([id, stored]): Mount => {
       const returned = hasToken ? stored - deleted : 0
       const counts = { stored, returned, deleted, destroyed: 0, unreadable: 0, denied: 0 }

@@ -6,6 +6,7 @@ import { normalizeLocation, storeOf } from '../project/location.ts'
 import type { Project } from '../project/project.ts'
 import type { Listing } from '../record/listing.ts'
 import type { Objective } from '../record/objectives.ts'
+import type { LocationPlan } from '../record/plan.ts'
 import { settingsOf } from '../record/run-header.ts'
 import { hostOf } from '../run/run.ts'
 import { inNewFolder, type Source } from '../snapshot/unpack.ts'
@@ -121,7 +122,8 @@ function objectivesOf(
   return objectives
 }
 
-const planOf = (objectives: readonly Objective[], location: string): SinglePlan => ({
+const planOf = (objectives: readonly Objective[], location: string): SinglePlan<LocationPlan> => ({
+  kind: 'snapshot-rpo',
   name: NAME,
   title: `Measure the RPO of ${location}`,
   source: 'snapshot rpo',

@@ -5,8 +5,7 @@ import type { Secret } from '../lib/secret.ts'
 import type { Clock } from '../lib/time.ts'
 import { messageOf } from '../lib/until.ts'
 import { FORMAT } from '../record/files.ts'
-import type { Plan } from '../record/plan.ts'
-import { NO_CLIENTS } from '../record/rates.ts'
+import type { AnyPlan, LocationPlan, SnapshotPlan } from '../record/plan.ts'
 import { readRecord } from '../record/read-record.ts'
 import type { Blame, Event, EventLog } from '../record/record.ts'
 import type { RunHeader } from '../record/run-header.ts'
@@ -14,14 +13,11 @@ import type { Verdict } from '../record/verdict.ts'
 import { RunFolder } from '../run/run-folder.ts'
 import { PhaseLog } from '../run/run-scenario.ts'
 
-/** What the plan of a run without a cluster, faults and clients has to say. */
-export type SinglePlan = Pick<
-  Plan,
-  'name' | 'title' | 'source' | 'product' | 'version' | 'objectives' | 'backup' | 'location'
->
+/** The plan of a run without a cluster, faults and clients. */
+export type SinglePlan<Kind> = Omit<Kind, 'format' | 'changes'>
 
 type SingleRun = Pick<RunHeader, 'options' | 'settings' | 'inputs' | 'host'> & {
-  readonly plan: SinglePlan
+  readonly plan: SinglePlan<SnapshotPlan> | SinglePlan<LocationPlan>
   readonly servers: RunHeader['selection']['servers']
   /** Where the folder of the run is created. */
   readonly out: string
@@ -32,17 +28,6 @@ type SingleRun = Pick<RunHeader, 'options' | 'settings' | 'inputs' | 'host'> & {
   /** Started when the work began, if that was before this run. */
   readonly clock?: Clock
 }
-
-const NO_SCENARIO = {
-  format: FORMAT,
-  seed: '',
-  clients: NO_CLIENTS,
-  steadyMs: 0,
-  holdMs: 0,
-  deadlineMs: 0,
-  cluster: {},
-  changes: [],
-} as const
 
 /**
  * Runs `body`, judges its events, and leaves a record like that of any run. An error of the body is
@@ -55,8 +40,10 @@ export async function recordRun(
 ): Promise<{ readonly folder: string; readonly verdict: Verdict }> {
   const selection = { scenarios: [planned.name], servers }
   const header = { ...about, selection, userScenarios: [], seed: '', code: codeVersion() }
-  const run = RunFolder.create(out, planned.name, header, [{ ...NO_SCENARIO, ...planned }])
-  const [plan] = run.plans as [Plan]
+  const run = RunFolder.create(out, planned.name, header, [
+    { format: FORMAT, ...planned, changes: [] },
+  ])
+  const [plan] = run.allPlans as [AnyPlan]
   const folder = run.begin(plan, about.host)
   const log = new PhaseLog({ folder, signal, onEvent }, clock)
   const secrets: Secret[] = []

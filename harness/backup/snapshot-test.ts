@@ -9,6 +9,7 @@ import { fingerprint } from '../lib/code-version.ts'
 import type { Secret } from '../lib/secret.ts'
 import type { Clock } from '../lib/time.ts'
 import { isBug, messageOf } from '../lib/until.ts'
+import type { SnapshotPlan } from '../record/plan.ts'
 import type { Event, EventLog } from '../record/record.ts'
 import { settingsOf } from '../record/run-header.ts'
 import { hostOf } from '../run/run.ts'
@@ -308,11 +309,12 @@ function planOf({
   backup,
   expected,
   product = backup.snapshot.product ?? 'vault',
-}: SnapshotTest): SinglePlan {
+}: SnapshotTest): SinglePlan<SnapshotPlan> {
   const { name, file, skipped, damaged, choice, snapshot } = backup
   const { savedAt, problem, warning, version = '', seal, peers, policies } = snapshot
   const { GITHUB_ACTOR, GITLAB_USER_LOGIN } = process.env
   return {
+    kind: 'snapshot-test',
     name: NAME,
     title: `Restore ${choice.kind === 'random' ? 'a random older' : 'the latest'} snapshot in an isolated server`,
     source: 'snapshot test',

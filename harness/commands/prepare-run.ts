@@ -226,7 +226,9 @@ export async function reopenRun(
     )
   }
   const folder = await RunFolder.resume(path)
-  const { inputs = {} } = folder.plans[0]?.run ?? {}
+  const [first] = folder.plans
+  if (first === undefined) throw new WrongInput(`${path} has no scenario; repeat its command`)
+  const { inputs = {} } = first.run ?? {}
   if (folder.plans.some(({ attended }) => attended)) checkTerminal()
   const changed = findChanged(inputs)
   if (changed !== undefined && hashInput(changed) === undefined) {

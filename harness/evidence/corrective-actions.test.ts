@@ -2,12 +2,12 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, describe, expect, test } from 'vitest'
-import type { Plan } from '../record/plan.ts'
+import type { SnapshotPlan } from '../record/plan.ts'
 import type { RunRecord } from '../record/read-record.ts'
 import type { EventBody } from '../record/record.ts'
 import type { RunHeader } from '../record/run-header.ts'
 import { readRun } from '../report/read-run.ts'
-import { checkRecord } from '../test-support/check-record.ts'
+import { checkRecord, snapshotTestRecord } from '../test-support/check-record.ts'
 import { readKeptRun } from '../test-support/kept-run.ts'
 import { writeRun } from '../test-support/write-run.ts'
 import { type CorrectiveAction, openCorrectiveActions } from './corrective-actions.ts'
@@ -48,12 +48,16 @@ const check = (id: string): EventBody => ({
 
 describe('the corrective action of a failed snapshot test with --upgrade-to', () => {
   const settings = { location: 's3://a/', upgradeTo: '2.7.0' }
-  type Change = { plan?: Partial<Plan>; header?: Partial<RunHeader>; events?: readonly EventBody[] }
+  type Change = {
+    plan?: Partial<SnapshotPlan>
+    header?: Partial<RunHeader>
+    events?: readonly EventBody[]
+  }
   const snapshotTest = (
     holds: boolean,
     { plan, header, events = [check('secrets-read')] }: Change,
   ) =>
-    drillOf(checkRecord('snapshot-test', { holds, events, plan: { backup: BACKUP, ...plan } }), {
+    drillOf(snapshotTestRecord({ backup: BACKUP, ...plan }, { holds, events }), {
       settings,
       ...header,
     })
@@ -204,7 +208,7 @@ describe('a drill', () => {
       ],
     })
   const snapshotTest = (...events: readonly EventBody[]) =>
-    checkRecord('snapshot-test', { plan: { backup: BACKUP }, events })
+    snapshotTestRecord({ backup: BACKUP }, { events })
   const worded = {
     type: 'check',
     title: 'nothing else; secrets can be read',

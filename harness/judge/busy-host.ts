@@ -1,7 +1,7 @@
 import { formatMs } from '../lib/time.ts'
-import type { RunRecord } from '../record/read-record.ts'
 import type { HostSample, Span } from '../record/record.ts'
 import type { Outage } from '../record/verdict.ts'
+import type { JudgedRecord } from './judged-record.ts'
 import type { Judgement } from './judgement.ts'
 import { ofType } from './timeline.ts'
 
@@ -15,7 +15,7 @@ import { ofType } from './timeline.ts'
  * How many milliseconds of an interval a busy host may have caused. A fixed wait inside the interval
  * would have taken as long on an idle host.
  */
-export function hostDelay({ host, events }: RunRecord, span: Span): number {
+export function hostDelay({ host, events }: JudgedRecord, span: Span): number {
   const waits = ofType(events, 'wait').filter(({ from, to }) => from >= span.from && to <= span.to)
   const delays = host.map((sample) => {
     // The sample after a stall of the clients' process covers the whole stall.
@@ -49,7 +49,7 @@ export const delayOfSecond = ({ delayMs, idle, diskMs }: HostSample): number =>
   )
 
 /** Whether the host was busy for all of an interval, so that clients could send or complete little. */
-export function wasBusy(record: RunRecord, span: Span): boolean {
+export function wasBusy(record: JudgedRecord, span: Span): boolean {
   const delayMs = hostDelay(record, span)
   return delayMs > 0 && delayMs >= (SATURATED_MS / 1000) * (span.to - span.from)
 }
@@ -61,7 +61,7 @@ const STARVED_MS = 4000
  * How many milliseconds of an outage a busy host may have caused. It can make all requests time out
  * for some seconds. It does not make a server respond with an error.
  */
-export function outageDelay(record: RunRecord, outage: Outage): number {
+export function outageDelay(record: JudgedRecord, outage: Outage): number {
   const lengthMs = outage.to - outage.from
   const isStarved = !outage.hasErrors && lengthMs <= STARVED_MS && wasBusy(record, outage)
   return isStarved ? lengthMs : hostDelay(record, outage)

@@ -8,7 +8,7 @@ import { isEvidenceFor, STANDARDS } from '../evidence/standards.ts'
 import type { Contents, Mount, SecretCounts } from '../record/contents.ts'
 import { overviewOf } from '../report/overview.ts'
 import { readRun } from '../report/read-run.ts'
-import { checkRecord } from '../test-support/check-record.ts'
+import { snapshotTestRecord } from '../test-support/check-record.ts'
 import { writeRun } from '../test-support/write-run.ts'
 import { judgeRun } from './judge.ts'
 
@@ -33,7 +33,7 @@ function recordOf(...all: readonly Partial<Contents>[]) {
   } as const
   const backup = { name: 'a.snap', sha256: 'ab', peers: [], policies: [], skipped: [], by: 'ada' }
   const events = all.map((contents) => ({ type: 'contents', ...usual, ...contents }) as const)
-  return checkRecord('snapshot-test', { events, plan: { backup } })
+  return snapshotTestRecord({ backup }, { events })
 }
 
 test.each<[string, readonly Mount[], string]>([

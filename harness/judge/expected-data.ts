@@ -1,10 +1,13 @@
 import type { Mount } from '../record/contents.ts'
 import type { Baseline, Expectations, Inventory, InventoryMount } from '../record/expectations.ts'
 import type { ObjectiveOf } from '../record/objectives.ts'
+import type { AnyPlan } from '../record/plan.ts'
 import type { RunRecord } from '../record/read-record.ts'
 import type { Reason } from '../record/verdict.ts'
 import type { Judgement } from './judgement.ts'
 import { ofType } from './timeline.ts'
+
+type Recorded = Pick<RunRecord<Pick<AnyPlan, 'backup' | 'run'>>, 'plan' | 'events'>
 
 /** A large drop: more than this share of all secrets, or of the secrets of one mount. */
 const DROP = { ofAll: 0.2, ofMount: 0.4 }
@@ -18,7 +21,7 @@ type Finding = { readonly reason: Reason; readonly because: string }
  * Compares the cluster ID, mounts and numbers of secrets of a snapshot with `backups.expect`, and
  * with the earlier tests in the plan. An empty snapshot is a miss, unless the project expects one.
  */
-export function judgeExpectedData(_: ObjectiveOf<'expected-data'>, record: RunRecord): Judgement {
+export function judgeExpectedData(_: ObjectiveOf<'expected-data'>, record: Recorded): Judgement {
   const { backup, run } = record.plan
   const { expected = { baselines: [] }, mountsWithData, choice } = backup ?? {}
   const found = inventoryOf(record)
@@ -52,10 +55,7 @@ const NOT_READ: Finding = {
 }
 
 /** What the snapshot of a test holds. `undefined`: it was not restored. */
-export function inventoryOf({
-  plan,
-  events,
-}: Pick<RunRecord, 'plan' | 'events'>): Inventory | undefined {
+export function inventoryOf({ plan, events }: Recorded): Inventory | undefined {
   const contents = ofType(events, 'contents').find(({ upgrade }) => upgrade === undefined)
   if (contents === undefined) return undefined
   const mounts = contents.mounts.map(({ id, namespace = '', path, entries, secrets }) => ({

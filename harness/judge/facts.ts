@@ -1,5 +1,6 @@
 import type { RunRecord } from '../record/read-record.ts'
 import type { Timeline } from '../record/verdict.ts'
+import { forJudging, type JudgedRecord } from './judged-record.ts'
 import { type Recovery, recoveriesOf } from './recoveries.ts'
 import {
   type BlindSpot,
@@ -11,7 +12,7 @@ import {
 import { findWrites, type WritesFound } from './writes.ts'
 
 /** The record of a run, and what follows from it. It is derived once; all judges read it. */
-export type Facts = RunRecord & {
+export type Facts = JudgedRecord & {
   readonly timeline: Timeline
   readonly recoveries: readonly Recovery[]
   readonly blindSpots: readonly BlindSpot[]
@@ -19,7 +20,8 @@ export type Facts = RunRecord & {
   readonly dataLosses: readonly DataLoss[]
 }
 
-export function factsOf(record: RunRecord): Facts {
+export function factsOf(read: RunRecord): Facts {
+  const record = forJudging(read)
   const timeline = timelineOf(record)
   const recoveries = recoveriesOf(record, timeline)
   return {

@@ -1,6 +1,6 @@
-import type { RunRecord } from '../record/read-record.ts'
 import type { FaultOnTimeline, Outage, Timeline } from '../record/verdict.ts'
 import { outageDelay } from './busy-host.ts'
+import type { JudgedRecord } from './judged-record.ts'
 import { faultName } from './judgement.ts'
 import { firstAct } from './timeline.ts'
 
@@ -44,7 +44,7 @@ export const HELD = 0.9
  * were served in between. Any other outage after `RELAPSE_MS` of good service counts from its own
  * beginning. So does one where the fault itself caused none, such as that of a planned step-down.
  */
-export function recoveriesOf(record: RunRecord, timeline: Timeline): readonly Recovery[] {
+export function recoveriesOf(record: JudgedRecord, timeline: Timeline): readonly Recovery[] {
   const causes = causesOf(timeline.faults)
   const incidents: Incident[] = []
   for (const outage of causes.length === 0 ? [] : timeline.outages) {
@@ -83,7 +83,7 @@ const isRelapse = ({ from, noticed }: Outage, { faults, steps }: Timeline): bool
 export const isInForce = ({ isFinal, issued, healed }: FaultOnTimeline, at: number): boolean =>
   !isFinal && issued <= at && (healed === undefined || healed >= at)
 
-function measure({ cause, outages }: Incident, record: RunRecord, timeline: Timeline): Recovery {
+function measure({ cause, outages }: Incident, record: JudgedRecord, timeline: Timeline): Recovery {
   const { issued = Number.POSITIVE_INFINITY, effective = issued } = cause ?? {}
   // It is unknown whether clients would have been served in a hole from before the fault.
   const counted = outages.filter(({ isHole }) => cause === undefined || !isHole)

@@ -1,23 +1,17 @@
 import { describe, expect, test } from 'vitest'
-import type { Plan } from '../record/plan.ts'
-import { NO_CLIENTS } from '../record/rates.ts'
+import type { SnapshotPlan } from '../record/plan.ts'
 import type { EventBody } from '../record/record.ts'
 import { judgeRun } from './judge.ts'
 
-const plan: Plan = {
+const plan: SnapshotPlan = {
+  kind: 'snapshot-test',
   format: 1,
   name: 'snapshot-test',
   title: '',
   source: '',
   product: 'vault',
   version: '1.21.4',
-  seed: '',
   objectives: [{ id: 'recovery', kind: 'restore', source: '' }],
-  clients: NO_CLIENTS,
-  steadyMs: 0,
-  holdMs: 0,
-  deadlineMs: 0,
-  cluster: {},
   changes: [],
   backup: {
     name: 'vault.snap',

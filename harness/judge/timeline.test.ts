@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { USUAL_CLIENTS } from '../record/rates.ts'
-import type { RunRecord } from '../record/read-record.ts'
 import type { Operation } from '../record/record.ts'
+import type { JudgedRecord } from './judged-record.ts'
 import { timelineOf } from './timeline.ts'
 
 /** One request; `second` is when it was sent. */
@@ -12,7 +12,7 @@ const asked = (second: number, rest: Partial<Operation>): Operation => {
 }
 
 const timeline = (history: readonly Operation[]) =>
-  timelineOf({ plan: { clients: USUAL_CLIENTS }, events: [], history } as unknown as RunRecord)
+  timelineOf({ plan: { clients: USUAL_CLIENTS }, events: [], history } as unknown as JudgedRecord)
 
 test('each second has the share of each region', () => {
   const { regions } = timeline([

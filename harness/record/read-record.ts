@@ -1,12 +1,12 @@
 import { join } from 'node:path'
 import type { z } from 'zod'
 import { readJson, readLines } from './files.ts'
-import { Plan } from './plan.ts'
+import { AnyPlan } from './plan.ts'
 import { Event, HostSample, LoadLine, Operation } from './record.ts'
 
-export type RunRecord = {
+export type RunRecord<Planned = AnyPlan> = {
   readonly folder: string
-  readonly plan: Plan
+  readonly plan: Planned
   readonly events: readonly Event[]
   /** In the order of their calls. */
   readonly history: readonly Operation[]
@@ -21,7 +21,7 @@ export type RunRecord = {
  * @throws {WrongInput} with file, line and field for a malformed or foreign file
  */
 export async function readRecord(folder: string): Promise<RunRecord> {
-  const plan = readJson(join(folder, 'plan.json'), Plan)
+  const plan = readJson(join(folder, 'plan.json'), AnyPlan)
   const all = <Line>(file: string, schema: z.ZodType<Line>) =>
     Array.fromAsync(readLines(join(folder, file), schema))
   const events = await all('events.jsonl', Event)

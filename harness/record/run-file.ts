@@ -13,7 +13,7 @@ import { z } from 'zod'
 import { writeJson } from '../lib/replace-file.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { FORMAT, Format, list, readJson } from './files.ts'
-import { Plan, Product } from './plan.ts'
+import { BegunPlan, Product } from './plan.ts'
 import { RunHeader, Shard } from './run-header.ts'
 import { findMissing, type Part } from './shards.ts'
 import { Verdict } from './verdict.ts'
@@ -78,7 +78,7 @@ type AttemptEntry = z.infer<typeof AttemptEntry>
 
 export type Attempt = {
   readonly folder: string
-  readonly plan: Plan & { readonly run: RunHeader }
+  readonly plan: BegunPlan
   /** Missing until the attempt has ended, and forever when it was killed. */
   readonly outcome?: Verdict | undefined
 }
@@ -88,7 +88,7 @@ export const readAttempts = (runFolder: string): readonly Attempt[] =>
   readdirSync(runFolder)
     .filter((folder) => existsSync(join(runFolder, folder, 'plan.json')))
     .map((folder) => {
-      const plan = readJson(join(runFolder, folder, 'plan.json'), Plan.required({ run: true }))
+      const plan = readJson(join(runFolder, folder, 'plan.json'), BegunPlan)
       const path = join(runFolder, folder, 'verdict.json')
       return { folder, plan, outcome: existsSync(path) ? readJson(path, Verdict) : undefined }
     })

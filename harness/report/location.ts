@@ -7,7 +7,7 @@ import {
   utcOf,
 } from '../judge/recovery-points.ts'
 import { formatMs } from '../lib/time.ts'
-import type { Plan } from '../record/plan.ts'
+import type { AnyPlan } from '../record/plan.ts'
 import type { Event, Span } from '../record/record.ts'
 import { type Html, html } from './template.ts'
 
@@ -18,7 +18,7 @@ export type Period = Span & {
 }
 
 /** `undefined` for other runs, and where the location could not be listed. */
-export function periodOf(plan: Plan, events: readonly Event[]): Period | undefined {
+export function periodOf(plan: AnyPlan, events: readonly Event[]): Period | undefined {
   const gap = plan.objectives.find((each) => each.kind === 'location' && each.measure === 'gap')
   if (gap?.kind !== 'location') return undefined
   const points = pointsOf(events, 'primary')
@@ -63,7 +63,7 @@ const SLOTS = 336
 const MAX_ROWS = 20
 
 /** The timeline of the period, with its gaps and bad files. `undefined` for other runs. */
-export function locationFigure(plan: Plan, events: readonly Event[]): Html | undefined {
+export function locationFigure(plan: AnyPlan, events: readonly Event[]): Html | undefined {
   const period = periodOf(plan, events)
   if (period === undefined) return undefined
   const { from, to, rpoMs, points } = period

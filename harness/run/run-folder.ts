@@ -5,7 +5,7 @@ import { lockFile } from '../lib/lock.ts'
 import { writeJson } from '../lib/replace-file.ts'
 import type { Secret } from '../lib/secret.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
-import type { Plan } from '../record/plan.ts'
+import type { AnyPlan, Plan } from '../record/plan.ts'
 import { readRecord } from '../record/read-record.ts'
 import {
   type Attempt,
@@ -33,7 +33,7 @@ export class RunFolder {
   readonly path: string
   readonly #unlock: () => void
   /** The key is the first plan of each scenario. */
-  readonly #attempts = new Map<Plan, readonly [Attempt, ...Attempt[]]>()
+  readonly #attempts = new Map<AnyPlan, readonly [Attempt, ...Attempt[]]>()
   #leaks: readonly string[] = []
 
   private constructor(path: string) {
@@ -48,7 +48,7 @@ export class RunFolder {
     out: string,
     name: string,
     header: Omit<RunHeader, 'id' | 'number' | 'of'>,
-    plans: readonly Plan[],
+    plans: readonly AnyPlan[],
   ): RunFolder {
     // It makes the folder: another process may begin a run of this name in the same second.
     const isTaken = (id: string) => mkdirSync(join(out, id), { recursive: true }) === undefined
@@ -56,7 +56,7 @@ export class RunFolder {
     const run = new RunFolder(join(out, id))
     folderNames(plans).forEach((folder, i) => {
       const place = { number: i + 1, of: plans.length }
-      const plan = { ...(plans[i] as Plan), run: { id, ...header, ...place } }
+      const plan = { ...(plans[i] as AnyPlan), run: { id, ...header, ...place } }
       run.#attempts.set(plan, [run.#write(folder, plan)])
     })
     run.#sumUp(false)
@@ -90,16 +90,21 @@ export class RunFolder {
     }
   }
 
-  /** One for each scenario, in the order asked for. */
-  get plans(): readonly Plan[] {
+  /** One for each scenario or test of snapshots, in the order asked for. */
+  get allPlans(): readonly AnyPlan[] {
     return [...this.#attempts.keys()]
   }
 
+  /** Those of scenarios. */
+  get plans(): readonly Plan[] {
+    return this.allPlans.filter((plan) => plan.kind === undefined)
+  }
+
   /** What a scenario still needs. */
-  stateOf = (plan: Plan): State => stateOf(this.#attemptsOf(plan))
+  stateOf = (plan: AnyPlan): State => stateOf(this.#attemptsOf(plan))
 
   /** Path of the folder for the next attempt of a scenario, on this host. Its plan is in it. */
-  begin(plan: Plan, host: RunHeader['host']): string {
+  begin(plan: AnyPlan, host: RunHeader['host']): string {
     const attempts = this.#attemptsOf(plan)
     const [{ folder: first, plan: planned }] = attempts
     const isTaken = (name: string) => hasBegun(join(this.path, name))
@@ -111,7 +116,7 @@ export class RunFolder {
   }
 
   /** Stores the verdict of the newest attempt. */
-  end(plan: Plan, outcome: Verdict): void {
+  end(plan: AnyPlan, outcome: Verdict): void {
     const attempts = this.#attemptsOf(plan)
     const last = { ...(attempts.at(-1) as Attempt), outcome }
     writeJson(join(this.path, last.folder, 'verdict.json'), outcome)
@@ -132,7 +137,7 @@ export class RunFolder {
     }
   }
 
-  #attemptsOf(plan: Plan): readonly [Attempt, ...Attempt[]] {
+  #attemptsOf(plan: AnyPlan): readonly [Attempt, ...Attempt[]] {
     const attempts = this.#attempts.get(plan)
     if (attempts === undefined) throw new RangeError(`${plan.name} is no scenario of ${this.path}`)
     return attempts
@@ -164,7 +169,7 @@ function firstFree(name: string, isTaken: (name: string) => boolean): string {
 }
 
 /** With the product where a run has both, and a number where a scenario is repeated. */
-function folderNames(plans: readonly Plan[]): readonly string[] {
+function folderNames(plans: readonly AnyPlan[]): readonly string[] {
   const hasBoth = new Set(plans.map(({ product }) => product)).size > 1
   const taken = new Set<string>()
   return plans.map(({ name, product }) => {

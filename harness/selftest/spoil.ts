@@ -7,7 +7,7 @@ import type { Event, EventBody, Lane, Operation } from '../record/record.ts'
 import { readKeptRun } from '../test-support/kept-run.ts'
 
 /** They were recorded on a busy host. It counts as idle here, so that a miss is believed. */
-const onIdleHost = (name: string): RunRecord => ({ ...readKeptRun(name), host: [] })
+const onIdleHost = (name: string): RunRecord<Plan> => ({ ...readKeptRun(name), host: [] })
 /** The leader is killed, and clients are served again after 2.85 s. */
 export const crash = onIdleHost('leader-crash')
 /** A standby is killed, and clients notice nothing. */
@@ -17,7 +17,7 @@ const calm = onIdleHost('standby-loss')
 const restored = onIdleHost('full-restore')
 
 /** Corrupts the record of a good run in one way. The judge has to notice it. */
-export type Spoil = (run: RunRecord) => RunRecord
+export type Spoil = (run: RunRecord<Plan>) => RunRecord<Plan>
 export const inCalm: Spoil = () => calm
 /** The same two with today's schedule of requests, which decides what short trouble they meet. */
 const usualCrash = onIdleHost('leader-crash-2')
@@ -27,7 +27,8 @@ export const inUsualCalm: Spoil = () => usualCalm
 export const inRestored: Spoil = () => restored
 type Change = Partial<Operation> | 'drop' | undefined
 
-export const faultOf = ({ events }: RunRecord): number => ofType(events, 'fault')[0]?.issued ?? 0
+export const faultOf = ({ events }: RunRecord<Plan>): number =>
+  ofType(events, 'fault')[0]?.issued ?? 0
 
 /**
  * Changes operations or drops them. `after`: milliseconds between the fault and the call. With a

@@ -1,4 +1,4 @@
-import type { Plan } from '../record/plan.ts'
+import type { Plan, SnapshotPlan } from '../record/plan.ts'
 import { NO_CLIENTS } from '../record/rates.ts'
 import type { RunRecord } from '../record/read-record.ts'
 import type { EventBody, Operation } from '../record/record.ts'
@@ -30,7 +30,7 @@ type Options = {
 }
 
 /** The smallest record that gets a verdict: no clients, and one check. It is judged in no time. */
-export function checkRecord(name: string, options: Options = {}): RunRecord {
+export function checkRecord(name: string, options: Options = {}): RunRecord<Plan> {
   const { holds = true, started = '2026-01-18T02:00:00.000Z', plan, events = [] } = options
   const parts = scenario('The KMS key is as it should be', { source: 'RB 5.1', objectives: [] })
   const planned = resolvePlan(parts, {
@@ -60,4 +60,15 @@ export function checkRecord(name: string, options: Options = {}): RunRecord {
     host: [],
     load: [],
   }
+}
+
+/** The same for a snapshot test. */
+export function snapshotTestRecord(
+  plan: Partial<SnapshotPlan> & Pick<SnapshotPlan, 'backup'>,
+  options: Omit<Options, 'plan'> = {},
+): RunRecord<SnapshotPlan> {
+  const record = checkRecord('snapshot-test', options)
+  const { format, name, title, source, product, version, objectives, changes } = record.plan
+  const common = { format, name, title, source, product, version, objectives, changes }
+  return { ...record, plan: { kind: 'snapshot-test', ...common, ...plan } }
 }

@@ -36,7 +36,7 @@ export function writeRun(
     },
     records.map(({ plan }) => plan),
   )
-  run.plans.forEach((plan, i) => {
+  run.allPlans.forEach((plan, i) => {
     const record = { ...(records[i] as RunRecord), plan }
     writeRecord(run.begin(plan, HOST), record)
     run.end(plan, judgeRun(record))
@@ -46,7 +46,10 @@ export function writeRun(
 }
 
 /** The same record, as if it had started at this time (ISO 8601). */
-export function startedAt(started: string, record: RunRecord): RunRecord {
+export function startedAt<Planned>(
+  started: string,
+  record: RunRecord<Planned>,
+): RunRecord<Planned> {
   const events = record.events.filter(({ type }) => type !== 'clock')
   const clock = (at: number) => {
     return { at, type: 'clock', utc: new Date(Date.parse(started) + at).toISOString() } as const
