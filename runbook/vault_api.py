@@ -13,7 +13,7 @@ token = os.environ.get('VAULT_TOKEN') or open(os.path.expanduser('~/.vault-token
 def ask(path, body=None):
     """GETs a path, or POSTs `body`, and returns the response data. Empty for a 404."""
     method, content = ('GET', None) if body is None else ('POST', json.dumps(body))
-    server.request(method, '/v1/' + urllib.parse.quote(path, safe='/?='), content, {'X-Vault-Token': token})
+    server.request(method, address.path.rstrip('/') + '/v1/' + urllib.parse.quote(path, safe='/?='), content, {'X-Vault-Token': token})
     response = server.getresponse()
     text = response.read()
     if response.status not in (200, 204, 404):
