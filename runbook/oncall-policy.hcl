@@ -17,3 +17,22 @@ path "auth/+/role/+/secret-id" { capabilities = ["list"] }
 path "auth/+/role/+/secret-id-accessor/destroy" { capabilities = ["update"] }
 path "pki/certs" { capabilities = ["list"] }
 path "pki/revoke" { capabilities = ["update"] }
+# For repair-logins in Kubernetes. Who can rename an alias can log in as its entity: audit these writes.
+path "sys/auth" { capabilities = ["read"] }
+path "identity/entity-alias/id/*" {
+  capabilities       = ["read", "list", "update", "delete"]
+  allowed_parameters = { name = [], list = [] }
+}
+path "auth/+/config" {
+  capabilities = ["read", "update"]
+  allowed_parameters = {
+    kubernetes_host                   = ["https://kubernetes.default.svc"]
+    issuer                            = []
+    disable_iss_validation            = []
+    use_annotations_as_alias_metadata = []
+  }
+}
+path "auth/kubernetes/role/backup" {
+  capabilities       = ["update"]
+  allowed_parameters = { bound_service_account_namespaces = [] }
+}

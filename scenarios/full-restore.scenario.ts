@@ -1,4 +1,4 @@
-import { hostDestroyed, minutes, rpo, rto, runbook, scenario } from 'vault-drill'
+import { hostDestroyed, minutes, noEmptyVault, rpo, rto, runbook, scenario } from 'vault-drill'
 
 export default scenario('Snapshot restore: all nodes are lost with their disks', {
   keywords: ['snapshot-restore', 'backup', 'disaster recovery'],
@@ -6,6 +6,6 @@ export default scenario('Snapshot restore: all nodes are lost with their disks',
   before: runbook('backup'),
   fault: hostDestroyed('all'),
   repair: runbook('restore-cluster'),
-  objectives: [rto(), rpo()],
+  objectives: [rto(), rpo(), noEmptyVault({ informational: true })],
   deadlineMs: minutes(8),
 })

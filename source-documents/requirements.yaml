@@ -33,7 +33,13 @@
     - region:failback
     - runbook:restore-in-place
     - runbook:monthly-drill
-  controls: [slow-restore-of-daily-backup]
+    - namespace-lost
+    - kubernetes-lost
+  controls:
+    - slow-restore-of-daily-backup
+    - logins-not-repaired
+    - open-services-and-no-backup-job
+    - pinned-mount-left-alone
 
 - title: The cluster fails over when the leader is lost
   source: HLD, leader failure

@@ -1,4 +1,5 @@
 import type { File } from '../lib/files.ts'
+import type { Secret } from '../lib/secret.ts'
 import type { Alert, MonitoringUrls } from './monitoring.ts'
 import type { Region } from './regions.ts'
 import type { Login, Shell } from './shell.ts'
@@ -90,6 +91,34 @@ export type CapabilitiesOf<Cluster> = {
     /** Force-deletes a pod, and returns at once. Its disk stays. */
     delete(node: string): Promise<void>
   }
+  readonly namespace: {
+    /** Deletes Vault's namespace. Returns when it and its volumes are gone. */
+    delete(): Promise<void>
+    /** What exists of it, such as `the volume pvc-1`. */
+    findRemains(): Promise<readonly string[]>
+  }
+  readonly rebuild: {
+    /** It differs in each Kubernetes. */
+    id(): Promise<string>
+    /** Replaces Kubernetes with an empty one, and gives the operator's host its kubeconfig. */
+    replace(): Promise<void>
+  }
+  readonly workloads: {
+    /** That of Vault. */
+    readonly namespace: string
+    /** The names of the CronJobs in it. */
+    cronJobs(): Promise<readonly string[]>
+    /** Runs one now, as its schedule would. @throws unless it completes within 2 min */
+    runCronJob(name: string, signal: AbortSignal): Promise<void>
+    /** Creates a ServiceAccount and its namespace, unless they exist. */
+    createAccount(account: ServiceAccount): Promise<void>
+    /** `undefined`: it does not exist. */
+    uidOf(account: ServiceAccount): Promise<string | undefined>
+    /** A token with which its pods log in. */
+    tokenOf(account: ServiceAccount): Promise<Secret>
+    /** A token that may review others, and the CA certificate of the API server. */
+    reviewer(): Promise<{ readonly token: Secret; readonly ca: string }>
+  }
   readonly drain: {
     /** `machine` is missing while the pod is not scheduled, and `pod` while there is none. */
     placementOf(node: string): Promise<Placement>
@@ -161,6 +190,9 @@ export const REQUIREMENTS: Readonly<Record<Capability, string>> = {
   certificates: 'TLS certificates that can be replaced',
   balancer: 'a load balancer on its own host',
   pods: 'servers in pods',
+  namespace: 'a namespace that can be deleted',
+  rebuild: 'a Kubernetes that can be replaced',
+  workloads: 'CronJobs and ServiceAccounts',
   drain: 'machines with pods, which can be drained',
   logins: 'hosts with an SSH login',
   load: 'a network that k6 can join',
@@ -207,6 +239,8 @@ export const BLOCKAGES = ['refused', 'timeout', 'reset'] as const
 export type Blockage = (typeof BLOCKAGES)[number]
 
 export type AwsError = { readonly status: number; readonly type: string }
+
+type ServiceAccount = { readonly namespace: string; readonly name: string }
 
 type Placement = {
   readonly machine: string | undefined

@@ -3,6 +3,7 @@ import { WrongInput } from '../lib/wrong-input.ts'
 import { AUDIT_FAULTS } from './audit.ts'
 import { AWS_FAULTS } from './aws.ts'
 import { DATA_FAULTS } from './data.ts'
+import { DISASTER_FAULTS } from './disasters.ts'
 import { DRAINED } from './drain.ts'
 import type { FaultKind } from './fault.ts'
 import { MONITORING_FAULTS } from './monitoring.ts'
@@ -24,6 +25,7 @@ export const FAULTS: readonly FaultKind[] = [
   POD_DELETED,
   HOST_LOST,
   DRAINED,
+  ...DISASTER_FAULTS,
 ]
 
 /** @throws {WrongInput} for an unknown name, with the nearest names. */

@@ -54,6 +54,8 @@ function labelOf(objective: Objective): string {
       return 'Replicas'
     case 'no-outage':
       return objective.ignoreBelowMs === 0 ? 'Availability' : 'Longest outage'
+    case 'no-empty-vault':
+      return 'Answers of an empty Vault'
     case 'dns':
       return 'DNS failover'
     case 'latency':

@@ -148,6 +148,16 @@ export const noOutage = ({
 })
 
 /**
+ * Between the loss of all data and its restore, no client gets 403, 404 or 501 from an empty Vault,
+ * and none of its writes is accepted.
+ * @example noEmptyVault()
+ */
+export const noEmptyVault = (options: ObjectiveOptions = {}): Objective => ({
+  kind: 'no-empty-vault',
+  ...about('empty-vault', options),
+})
+
+/**
  * For a procedure with a planned step-down: no outage is longer than the project's failover
  * objective. Unlike `failover()`, it needs no fault.
  * @example plannedFailover()

@@ -49,6 +49,8 @@ export const Objective = z.discriminatedUnion('kind', [
   kind('dns', { withinMs: Limit }),
   /** No client request fails. Outages shorter than `ignoreBelowMs` do not count. */
   kind('no-outage', { ignoreBelowMs: Limit }),
+  /** Between the loss of all data and its restore, no client is answered by an empty Vault. */
+  kind('no-empty-vault', {}),
   /** Latency of k6's requests; without `operation`: of all. */
   kind('latency', {
     percentile: z.number().gt(0).max(100),

@@ -181,6 +181,8 @@ export const Event = z.discriminatedUnion('type', [
   /** A Raft snapshot was saved or restored; `sha256` ties a restore to the snapshot it used. */
   event('snapshot', { ...Span.shape, sha256: z.string() }),
   event('restore', { ...Span.shape, sha256: z.string() }),
+  /** These CronJobs existed after a procedure. They may store a backup at any time. */
+  event('cron-jobs', { names: list(z.string()) }),
   /** A snapshot test has read the restored server. With `--upgrade-to`, a second one follows. */
   event('contents', Contents.shape),
   /** Something else that a snapshot test could not check. The headline names it. */

@@ -68,6 +68,7 @@ export const Reason = z.enum([
   'clock-set',
   'cluster-error',
   'dropped-requests',
+  'empty-vault',
   'failed-requests',
   'false-alert',
   'few-responses',

@@ -20,6 +20,7 @@ const MINUTES: readonly (readonly [minutes: number, names: readonly string[]])[]
   ],
   [2, ['drain', 'quorum-loss:machines-return', 'pod-deleted']],
   [2, ['monitoring:no-leader', 'region', 'upgrade']],
+  [3.5, ['kubernetes-lost', 'namespace-lost']],
   [3.5, ['host-lost', 'load-slo:limits', 'old-backup', 'region:failback']],
   [5.5, ['backup-job', 'load-slo:sustained', 'old-backup:region-lost']],
 ]

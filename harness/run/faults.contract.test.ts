@@ -91,7 +91,7 @@ const PROCEDURES: Readonly<Record<string, string>> = {
 }
 
 /** No cluster is left after these, so they come last. Their scenarios test the recovery. */
-const DISASTERS = ['namespace-deleted', 'kubernetes-lost']
+const DISASTERS = ['namespace-lost', 'kubernetes-lost']
 
 describe.for(TARGETS)('$title', (target) => {
   const run = `faults-${target.name}-${process.pid}`

@@ -1,37 +1,142 @@
+import { hash } from 'node:crypto'
+import { Readable } from 'node:stream'
+import { buffer } from 'node:stream/consumers'
+import type { Cluster } from '../cluster/cluster.ts'
 import { ofType } from '../judge/timeline.ts'
 import { seconds } from '../lib/time.ts'
-import type { Event, EventOf } from '../record/record.ts'
+import type { Event, EventLog, EventOf } from '../record/record.ts'
+import { readSnapshot } from '../snapshot/snapshot.ts'
+import { inNewFolder, unpack } from '../snapshot/unpack.ts'
+import { listBackups, type Stored } from './postconditions/backups.ts'
 
-/** Each restore is one such line of the leader, on both products. */
-const RESTORED = /^.*\brestored user snapshot\b.*$/gm
+/**
+ * Only the CLI and `curl` on the operator's host report a save or a restore. This file finds the
+ * others, such as those inside a pod: a restore in the server's log, and a save in the stored file.
+ */
+
+/** A snapshot in the backup location. */
+export type StoredSnapshot = {
+  readonly sha256: string
+  /** The time in its archive, in milliseconds since 1970. */
+  readonly savedAt: number
+  /** Size of its unpacked storage. */
+  readonly bytes: number
+}
+
+/**
+ * Adds the restores that the record lacks, and the snapshots that they have restored. Idempotent.
+ * @param logs of the servers: name → text
+ */
+export async function recordUnseenRestores(
+  cluster: Cluster,
+  events: EventLog,
+  logs: Readonly<Record<string, string>>,
+): Promise<void> {
+  if (findUnseenRestores(logs, events.all, []).length > 0) {
+    const stored = await readStored(await listBackups(cluster))
+    for (const restore of findUnseenRestores(logs, events.all, stored)) events.add(restore)
+  }
+  await recordUnseenSnapshots(cluster, events)
+}
+
+/** Adds the restored snapshots that the record lacks, if they were saved during this run. */
+export async function recordUnseenSnapshots(cluster: Cluster, events: EventLog): Promise<void> {
+  if (findUnknownFiles(events.all).length === 0) return
+  const stored = await readStored(await listBackups(cluster))
+  for (const snapshot of findUnseenSnapshots(events.all, stored)) events.add(snapshot)
+}
+
+/** Each restore is these two lines of the leader, on both products. */
+const RESTORE_LINES = /^.*\b(copied to local snapshot|restored user snapshot)\b.*$/gm
+const BYTES = /\bbytes"?[:=](\d+)/
 const TIME = /\d{4}-\d\d-\d\dT[\d:.]+(?:Z|[+-]\d\d:?\d\d)/
 
 /**
- * Restores that the record lacks. Any API client can restore a snapshot, but only the CLI and `curl`
- * report it. The file is unknown, so `sha256` is empty.
- * @param logs of the servers: name → text
+ * The restores in the logs that the record lacks. The server logs the size of the snapshot, and
+ * clients write all the time, so the size identifies it. `sha256` is empty unless exactly one fits.
  */
 export function findUnseenRestores(
   logs: Readonly<Record<string, string>>,
   events: readonly Event[],
+  stored: readonly StoredSnapshot[],
 ): readonly Omit<EventOf<'restore'>, 'at'>[] {
-  const [clock] = ofType(events, 'clock')
-  const reported = ofType(events, 'restore').map(({ from }) => from)
+  const reported = ofType(events, 'restore')
+    .map(({ from }) => from)
+    .sort((a, b) => a - b)
   const interrupted = ofType(events, 'step').filter(({ outcome }) => outcome === 'interrupted')
   return (
     Object.values(logs)
-      .flatMap((log) => log.match(RESTORED) ?? [])
-      .map((line) => Date.parse(TIME.exec(line)?.[0] ?? '') - Date.parse(clock?.utc ?? ''))
-      .filter((at) => at > 0) // an earlier run may have restored a backup on this cluster
-      .sort((a, b) => a - b)
-      .filter((at) => {
+      .flatMap(findRestoresIn)
+      .map(({ utcMs, bytes }) => ({ at: utcMs - originOf(events), bytes }))
+      .filter(({ at }) => at > 0) // an earlier run may have restored a backup on this cluster
+      .sort((a, b) => a.at - b.at)
+      .filter(({ at }) => {
         // The command may return before the server has done it.
-        const isReported = (reported[0] ?? at) < at
+        const isReported = reported[0] !== undefined && reported[0] <= at
         if (isReported) reported.shift()
         return !isReported
       })
       // An interrupted step may have no time to report it.
-      .filter((at) => !interrupted.some(({ from, to }) => from <= at && at <= to + seconds(5)))
-      .map((at) => ({ type: 'restore', from: at, to: at, sha256: '' }) as const)
+      .filter(({ at }) => !interrupted.some(({ from, to }) => from <= at && at <= to + seconds(5)))
+      .map(({ at, bytes }) => {
+        const fitting = stored.filter((each) => each.bytes === bytes)
+        const [sha256 = '', other] = new Set(fitting.map((each) => each.sha256))
+        return { type: 'restore', from: at, to: at, sha256: other ? '' : sha256 } as const
+      })
   )
 }
+
+function findRestoresIn(log: string) {
+  const lines = log.match(RESTORE_LINES) ?? []
+  return lines.flatMap((line, i) => {
+    if (!line.includes('restored user snapshot')) return []
+    const bytes = Number(BYTES.exec(lines[i - 1] ?? '')?.[1])
+    return { utcMs: Date.parse(TIME.exec(line)?.[0] ?? ''), bytes }
+  })
+}
+
+/** The server reads all its data once to get the size, and only then takes the time for the archive. */
+const BEFORE_ARCHIVE_MS = seconds(5)
+/** An archive has whole seconds. */
+const ROUNDING_MS = seconds(1)
+
+/** The snapshots that were restored, are not in the record, and were saved during this run. */
+export const findUnseenSnapshots = (
+  events: readonly Event[],
+  stored: readonly StoredSnapshot[],
+): readonly Omit<EventOf<'snapshot'>, 'at'>[] =>
+  findUnknownFiles(events).flatMap((sha256) => {
+    const savedAt = stored.find((each) => each.sha256 === sha256)?.savedAt ?? 0
+    const at = savedAt - originOf(events)
+    if (!(at > 0)) return []
+    return { type: 'snapshot', from: at - BEFORE_ARCHIVE_MS, to: at + ROUNDING_MS, sha256 } as const
+  })
+
+/** The hashes of restored files that no recorded save has produced. */
+function findUnknownFiles(events: readonly Event[]): readonly string[] {
+  const known = ['', ...ofType(events, 'snapshot').map(({ sha256 }) => sha256)]
+  const restored = new Set(ofType(events, 'restore').map(({ sha256 }) => sha256))
+  return [...restored].filter((sha256) => !known.includes(sha256))
+}
+
+/** When the run began, in milliseconds since 1970. */
+function originOf(events: readonly Event[]): number {
+  const [clock] = ofType(events, 'clock')
+  return Date.parse(clock?.utc ?? '') - (clock?.at ?? 0)
+}
+
+const readStored = (files: readonly Stored[]): Promise<readonly StoredSnapshot[]> =>
+  inNewFolder(async (folder) => {
+    const found: StoredSnapshot[] = []
+    for (const { name, read } of files) {
+      for await (const item of unpack(name, Readable.from([await read()]), folder)) {
+        if (item.content === undefined) continue
+        const content = await buffer(Readable.from(item.content))
+        const { problem, savedAt = '', size } = await readSnapshot(Readable.from([content]))
+        if (problem !== undefined) continue
+        const sha256 = hash('sha256', content)
+        found.push({ sha256, savedAt: Date.parse(savedAt), bytes: size.bytes })
+      }
+    }
+    return found
+  })

@@ -25,6 +25,7 @@ export async function prepareHost(cluster: Cluster, shell: Shell): Promise<void>
     return { path, content: token.reveal(), mode: 0o600 }
   })
   const [all] = await Promise.all([Promise.all(files), keepShares(cluster), seedSecrets(cluster)])
+  await until('the backup job has a role', () => createBackupRole(cluster), { withinMs: 30_000 })
   const { backupFolder } = cluster.names
   if (backupFolder) await shell.script(`mkdir -p ${quoted(backupFolder)}`, 60_000)
   await shell.put([
@@ -44,6 +45,23 @@ async function makeToken(cluster: Cluster, name: string): Promise<Secret> {
     { body: { policies: [name], period: '768h' } },
   )
   return new Secret(auth.client_token)
+}
+
+/** Where the backup job is a CronJob, it logs in. runbook/kubernetes/backup.md has the same commands. */
+async function createBackupRole(cluster: Cluster): Promise<void> {
+  const { workloads } = cluster.can
+  if (workloads === undefined) return
+  const root = cluster.vault('balancer')
+  const post = (path: string, body: object) => root.call('POST', path, { body })
+  const { data } = await root.call<{ data: object }>('GET', 'sys/auth')
+  if (!('kubernetes/' in data)) await post('sys/auth/kubernetes', { type: 'kubernetes' })
+  await post('auth/kubernetes/config', { kubernetes_host: 'https://kubernetes.default.svc' })
+  await post('auth/kubernetes/role/backup', {
+    token_policies: 'backup',
+    token_ttl: '15m',
+    bound_service_account_names: 'vault-backup',
+    bound_service_account_namespaces: workloads.namespace,
+  })
 }
 
 /** Stores the key shares in Secrets Manager: one version of the secret for each generation. */

@@ -25,6 +25,7 @@ export type Failure =
 
 const VAULT_SETUP = 'harness/cluster/prepare-vault.ts'
 const CHART_VALUES = 'harness/targets/kubernetes/chart/values.yaml'
+const KUBERNETES_RESTORE = 'runbook/kubernetes/restore-cluster.md'
 const ALERTS = 'runbook/alerts.yml'
 
 /** Only k6 uses this path. The limit leaves room to write its secrets first. */
@@ -396,5 +397,29 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
     on: 'kubernetes',
     edits: [[CHART_VALUES, 'enabled: true, maxUnavailable', 'enabled: false, maxUnavailable']],
     failsWith: [{ objective: 'failover', reason: 'slow-recovery' }],
+  },
+  'logins-not-repaired': {
+    scenario: 'kubernetes-lost',
+    on: 'kubernetes',
+    edits: [['scenarios/support/total-loss.ts', "await drill.runProcedure('repair-logins')", '']],
+    failsWith: [{ check: 'pod-logins' }],
+  },
+  'open-services-and-no-backup-job': {
+    scenario: 'namespace-lost',
+    on: 'kubernetes',
+    edits: [
+      [KUBERNETES_RESTORE, 'close_balancer $single', 'helm_release $single && echo is closed'],
+      [KUBERNETES_RESTORE, 'install_backup_job && ', ''],
+    ],
+    failsWith: [
+      { objective: 'empty-vault', reason: 'empty-vault' },
+      { check: 'postcondition:backups-continue' },
+    ],
+  },
+  'pinned-mount-left-alone': {
+    scenario: 'namespace-lost',
+    on: 'kubernetes',
+    edits: [['runbook/kubernetes/repair-logins.md', "mounts=''", 'mounts=kubernetes/']],
+    failsWith: [{ check: 'postcondition:pods-log-in' }],
   },
 }

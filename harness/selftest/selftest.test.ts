@@ -69,6 +69,10 @@ const between = journal.find(({ call }) => call > faultOf(crash) + 8000)?.key
 const loseBetween = operations(({ lane, key }) =>
   lane === 'read-back' && key === between ? { value: null } : undefined,
 )
+const noEmptyVault = withObjectives(objectives.noEmptyVault())
+const acceptedMeanwhile = operations(({ lane }, after) =>
+  lane === 'write' && after > 3000 && after < 3500 ? { outcome: 'ok', status: 200 } : undefined,
+)
 const fewResponses = operations(({ lane }, after) =>
   lane === 'register' && after < 0 ? { outcome: 'unknown' } : undefined,
 )
@@ -305,6 +309,22 @@ const DEFECTS: readonly Defect[] = [
     readBack('drop'),
   ],
   ['old-loss', 'the next backup would come too late', inRestored, lossWindow(60_000, 50_000)],
+  [
+    'old-loss',
+    'it would, and the restore was not seen',
+    inRestored,
+    without('restore'),
+    lossWindow(60_000, 50_000),
+  ],
+  ['nothing', 'no client reaches the empty Vault', inRestored, noEmptyVault],
+  [
+    'empty-vault',
+    'an empty Vault refuses the token',
+    inRestored,
+    noEmptyVault,
+    bad(3000, 3500, 403),
+  ],
+  ['empty-vault', 'an empty Vault accepts a write', inRestored, noEmptyVault, acceptedMeanwhile],
   ['no-schedule', 'nobody says when the next backup comes', inRestored, lossWindow(60_000)],
   ['nothing', 'the next backup would come in time', inRestored, lossWindow(60_000, 40_000)],
   ['limit-inside', 'lost writes reach back 14.1 to 15.3 s', inRestored, lossWindow(14_700)],

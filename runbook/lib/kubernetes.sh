@@ -78,8 +78,8 @@ write_peers() {
 }
 
 # While they are closed, the Services lead to a port on which nobody listens. The pods still reach each other.
-close_balancer() {
-  helm_release --set server.service.targetPort=$closed_port &&
+close_balancer() {   # further options of Helm may follow
+  helm_release --set server.service.targetPort=$closed_port "$@" &&
     wait_for 30 eight_times is $balancer unreachable && echo "$balancer is closed"
 }
 open_balancer() {
@@ -142,6 +142,51 @@ peer_of() {
   id=$(k exec $1 -- sh -c 'id=${BAO_RAFT_NODE_ID:-${VAULT_RAFT_NODE_ID:-$1}}; echo "${id:-$(cat "$2/node-id")}"' \
     - "$(setting_of $1 node_id)" "$(setting_of $1 path)") && [ -n "$id" ] &&
     jq -n --arg id "$id" --arg address $1.$release-internal:$cluster_port '{ $id, $address, non_voter: false }'
+}
+
+# Each pod that may have its data responds, so that find_left is certain. A new pod takes some seconds.
+left_pods_respond() { local node; find_left && for node in $left; do ! is $node unreachable || return; done; }
+# The PersistentVolumes of the pods that Kubernetes has kept without their PVCs.
+retained_volumes() {
+  kubectl get pv -o json | jq -r --arg namespace "$namespace" --arg claim "data-$release-" '.items[] |
+    select(.status.phase == "Released" and .spec.persistentVolumeReclaimPolicy == "Retain") |
+    select(.spec.claimRef | .namespace == $namespace and (.name | startswith($claim))).metadata.name'
+}
+# After an interrupted `helm upgrade`, Helm refuses each further one.
+unlock_release() { k delete secret -l "owner=helm, name=$release, status in (pending-install, pending-upgrade)" > /dev/null; }
+# Prints each entity alias as a JSON object. Vault responds with 404 if there is none.
+read_aliases() {
+  local id
+  for id in $({ vault list -format=json identity/entity-alias/id || :; } | jq -r '.[]'); do
+    vault read -format=json identity/entity-alias/id/$id | jq .data || return
+  done
+}
+
+# Applies the CronJob, with the image of the servers and the site settings.
+install_backup_job() {
+  local image key
+  [ -z "$restorers" ] || { echo 'STOP: the CronJob cannot encrypt with GPG. Clear restorers= in lib.sh'; return 1; }
+  image=$(k get statefulset $release -o 'jsonpath={.spec.template.spec.containers[0].image}') &&
+    key=$(aws kms describe-key --key-id $backup_key --query KeyMetadata.Arn --output text) || return
+  {
+    sed "s|image: SERVER_IMAGE|image: $image|" ~/runbook/kubernetes/backup-job.yaml && echo ---
+    jq -n --arg VAULT_ADDR "$scheme://$release-active:$port" --rawfile CA "${VAULT_CACERT:-/dev/null}" \
+      --arg BUCKET "$bucket" --arg BACKUP_KEY "$key" --arg AWS_REGION "$region" --arg GATEWAY "$gateway" \
+      '{ apiVersion: "v1", kind: "ConfigMap", metadata: { name: "vault-backup" }, data: $ARGS.named }'
+  } | k apply -f -
+}
+# Runs it once, and prints its log. The name of the backup begins with $1. Sets $job.
+run_backup_job() {
+  job=vault-backup-manual-$EPOCHSECONDS
+  k create job $job --from=cronjob/vault-backup --dry-run=client -o json |
+    jq --arg name "$1" '(.spec.template.spec.containers[0].env[] | select(.name == "NAME").value) = $name' |
+    k create -f - && wait_for 120 job_has_ended || return
+  k logs -l job-name=$job --all-containers --ignore-errors
+  [[ $ended = *Complete* ]]
+}
+job_has_ended() {
+  sleep 1
+  ended=$(k get job $job -o 'jsonpath={.status.conditions[?(@.status=="True")].type}') && [[ $ended =~ Complete|Failed ]]
 }
 
 # Starts a `kubectl proxy` that reaches only Vault's API, and sets $proxy to its address. It ends with

@@ -31,6 +31,7 @@ import {
   SECOND_REGION_SERVES,
   writesSucceed,
 } from './service.ts'
+import { BACKUPS_CONTINUE, PODS_LOG_IN } from './workloads.ts'
 
 /** The clients' token exists only in this cluster's data. So an empty cluster does not pass. */
 const SERVES = [ALL_NODES_VOTE, writesSucceed()]
@@ -59,9 +60,10 @@ export const POSTCONDITIONS: Readonly<Record<string, Postcondition>> = {
     changes: ['adds raft-peers', 'removes raft-peers'],
   },
   'renew-certificate': { conditions: [CERTIFICATE_RENEWED] },
+  'repair-logins': { conditions: [PODS_LOG_IN] },
   'replace-node': { conditions: [ALL_NODES_VOTE, NAMED_DISKS_NEW] },
   'restart-balancer': { conditions: [writesSucceed()] },
-  'restore-cluster': { conditions: SERVES },
+  'restore-cluster': { conditions: [...SERVES, BACKUPS_CONTINUE] },
   'restore-in-place': { conditions: [DATA_REPLACED, ...SERVES] },
   'restore-key': { conditions: [KMS_KEY_ENABLED, NODES_STARTED] },
   'revoke-orphaned-credentials': { conditions: [ORPHANS_DROPPED] },

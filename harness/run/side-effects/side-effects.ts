@@ -143,8 +143,10 @@ export class SideEffects {
   #changesOf(part: Part, { items }: Inventory): readonly Change[] {
     const [before, after] = [this.#baseline[part], items[part]]
     if (before === undefined || after === undefined) return []
+    const isScheduled = ofType(this.#events.all, 'cron-jobs').length > 0
+    const ofOthers = isScheduled ? [...this.#ofFaults, 'adds backups'] : this.#ofFaults
     return findChanges(part, [before, ...this.#atSnapshots(part)], after)
-      .filter((change) => !this.#ofFaults.some((rule) => covers(rule, change)))
+      .filter((change) => !ofOthers.some((rule) => covers(rule, change)))
       .map((change) => (part === 'kms-keys' ? this.#withAlias(change) : change))
   }
 

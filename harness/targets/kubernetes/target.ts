@@ -8,7 +8,19 @@ import { checkRepository, readValues } from './read-files.ts'
 export const KUBERNETES: Target = {
   name: 'kubernetes',
   title: 'Kubernetes',
-  offers: ['process', 'machine', 'firewall', 'awsLink', 'load', 'power', 'pods', 'drain'],
+  offers: [
+    'process',
+    'machine',
+    'firewall',
+    'awsLink',
+    'load',
+    'power',
+    'pods',
+    'drain',
+    'namespace',
+    'rebuild',
+    'workloads',
+  ],
   operator: { platform: 'kubernetes', stubs: [] },
   nodes: 3,
   filesOf: ({ targets: { kubernetes } }) => ({

@@ -1,14 +1,26 @@
 import type { Capabilities } from '../../../cluster/cluster.ts'
 import { createContainer } from '../../../docker/containers.ts'
 import { labelsOf } from '../../../docker/sweep.ts'
+import { namespaceOf, workloadsOf } from '../workloads.ts'
 import { awsLinkOf } from './aws-link.ts'
 import { firewallOf } from './firewall.ts'
 import type { Installation } from './installation.ts'
 import { machineOf, processOf } from './processes.ts'
+import { rebuildOf } from './rebuild.ts'
 
 type Offered = Pick<
   Capabilities,
-  'process' | 'machine' | 'firewall' | 'awsLink' | 'load' | 'power' | 'pods' | 'drain'
+  | 'process'
+  | 'machine'
+  | 'firewall'
+  | 'awsLink'
+  | 'load'
+  | 'power'
+  | 'pods'
+  | 'drain'
+  | 'namespace'
+  | 'rebuild'
+  | 'workloads'
 >
 
 /** What a cluster in the disposable Kubernetes offers. */
@@ -21,6 +33,9 @@ export const capabilitiesOf = (cluster: Installation): Offered => ({
   power: powerOf(cluster),
   pods: podsOf(cluster),
   drain: drainOf(cluster),
+  namespace: namespaceOf(cluster),
+  rebuild: rebuildOf(cluster),
+  workloads: workloadsOf(cluster),
 })
 
 /** k6 is a client outside of Kubernetes, as the others are. */

@@ -8,6 +8,7 @@ import { labelsOf } from '../../../docker/sweep.ts'
 import type { EventBody } from '../../../record/record.ts'
 import { KubernetesCluster } from '../kubernetes-cluster.ts'
 import { capabilitiesOf } from './capabilities.ts'
+import { logsOfDeletedPods } from './deleted-pods.ts'
 import type { LocalClusterData } from './installation.ts'
 import { Kubernetes } from './kubernetes.ts'
 import { createOperatorHost } from './operator-host.ts'
@@ -83,7 +84,9 @@ export class LocalCluster extends KubernetesCluster {
 
   override async logs(): Promise<Readonly<Record<string, string>>> {
     const service = this.kubernetes.control.read('/run/log/service.log').catch(() => '')
-    return { ...(await super.logs()), service: String(await service) }
+    const logs = { ...(await super.logs()) }
+    for (const [node, log] of await logsOfDeletedPods(this)) logs[node] = `${log}${logs[node]}`
+    return { ...logs, service: String(await service) }
   }
 
   override async findLeftovers(): Promise<readonly EventBody[]> {

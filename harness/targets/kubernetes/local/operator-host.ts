@@ -66,7 +66,7 @@ function settingsOf(cluster: Installation): Readonly<Record<string, string>> {
 }
 
 /** The administrator's kubeconfig. A rebuilt Kubernetes has another one. */
-async function kubeconfigOf(cluster: Installation): Promise<File> {
+export async function kubeconfigOf(cluster: Installation): Promise<File> {
   const content = await cluster.kubernetes.control.read('/shared/super-admin.conf')
   // A procedure can print it.
   const [, key] = /client-key-data: (\S+)/.exec(String(content)) ?? []

@@ -90,9 +90,12 @@ authorization: { mode: Webhook }
 evictionHard: { memory.available: 100Mi, nodefs.available: 1%, imagefs.available: 1%, nodefs.inodesFree: 1% }
 imageGCHighThresholdPercent: 100
 localStorageCapacityIsolation: false
+containerLogMaxSize: 1Gi
 Y
 run kubelet --config=/run/kubelet.yaml --root-dir=$disk/kubelet --kubeconfig=/shared/$name/kubelet.conf \
   --hostname-override=$name --node-ip="$own" --node-labels=topology.kubernetes.io/zone=zone-$number
 until_ok kubectl get node $name
 run_proxy $name
+# The kubelet deletes a log with its pod. A hard link keeps it for the record of the run.
+while sleep 3; do cp -alf /var/log/pods/. /var/log/kept || true; done 2> /dev/null &
 wait

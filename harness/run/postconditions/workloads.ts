@@ -1,0 +1,117 @@
+import type { Capabilities, Cluster } from '../../cluster/cluster.ts'
+import { ofType } from '../../judge/timeline.ts'
+import { Secret } from '../../lib/secret.ts'
+import { listKeys, type VaultApi, VaultError } from '../../vault/api.ts'
+import { recordUnseenRestores } from '../unseen-restores.ts'
+import { BACKUP_STORED } from './backups.ts'
+import { type Condition, Unchecked } from './condition.ts'
+import { eventually } from './service.ts'
+
+type Workloads = Capabilities['workloads']
+
+/** It runs each CronJob as its schedule would. It applies if an earlier procedure has left one. */
+export const BACKUPS_CONTINUE: Condition = {
+  id: 'backups-continue',
+  title: 'if a CronJob made the backups, one makes them again',
+  isDisruptive: true,
+  prepare(context) {
+    const { cluster, events } = context
+    const [earlier] = ofType(events.all, 'cron-jobs')
+    if (earlier === undefined) return undefined
+    return async (signal) => {
+      const { cronJobs, runCronJob } = cluster.need('workloads')
+      const names = await cronJobs()
+      if (names.length === 0) throw new Error(`the CronJob ${earlier.names[0]} is gone`)
+      // The job may overwrite the file that was restored.
+      await recordUnseenRestores(cluster, events, await cluster.logs())
+      const findBackup = await BACKUP_STORED.prepare(context)
+      for (const name of names) await runCronJob(name, signal)
+      return `${names.join(', ')} stored ${await findBackup?.(signal)}`
+    }
+  },
+}
+
+export const PODS_LOG_IN: Condition = {
+  id: 'pods-log-in',
+  title: 'each ServiceAccount that a role names logs in, and gets the entity that it had',
+  prepare:
+    ({ cluster }) =>
+    (signal) =>
+      eventually(cluster, signal, () => logInToAllRoles(cluster)).then((count) => {
+        if (count === 0) throw new Unchecked('no role names a ServiceAccount that exists')
+        return `${count} logins succeeded`
+      }),
+}
+
+type Data<T> = { readonly data: T }
+
+/** Returns the number of logins. @throws at the first one that fails */
+async function logInToAllRoles(cluster: Cluster): Promise<number> {
+  const workloads = cluster.need('workloads')
+  const root = cluster.vault('balancer')
+  const { data } = await root.call<Data<Record<string, { type: string }>>>('GET', 'sys/auth')
+  const mounts = Object.keys(data).filter((path) => data[path]?.type === 'kubernetes')
+  const aliases = await readAliases(root)
+  let count = 0
+  for (const mount of mounts.map((path) => `auth/${path}`)) {
+    for (const role of await listKeys(root, `${mount}role`)) {
+      for (const account of await accountsOf(root, `${mount}role/${role}`, workloads)) {
+        const who = `${account.namespace}/${account.name} at ${mount}`
+        const entity = await logIn(cluster, mount, role, account).catch((cause) => {
+          if (!(cause instanceof VaultError)) throw cause
+          throw new Error(`${who} cannot log in: ${cause.status}`, { cause })
+        })
+        const first = aliases.find(({ mount_path, metadata }) => {
+          const { service_account_namespace: namespace, service_account_name: name } =
+            metadata ?? {}
+          return mount_path === mount && namespace === account.namespace && name === account.name
+        })
+        if (first && first.canonical_id !== entity) throw new Error(`${who} gets a new entity`)
+        count++
+      }
+    }
+  }
+  return count
+}
+
+type Alias = {
+  readonly mount_path: string
+  readonly canonical_id: string
+  readonly creation_time: string
+  readonly metadata: Readonly<Record<string, string>> | null
+}
+
+/** The oldest first. */
+async function readAliases(root: VaultApi): Promise<readonly Alias[]> {
+  const aliases: Alias[] = []
+  for (const id of await listKeys(root, 'identity/entity-alias/id')) {
+    aliases.push((await root.call<Data<Alias>>('GET', `identity/entity-alias/id/${id}`)).data)
+  }
+  return aliases.sort((a, b) => Date.parse(a.creation_time) - Date.parse(b.creation_time))
+}
+
+/** The ServiceAccounts that a role names and that exist. */
+async function accountsOf(root: VaultApi, role: string, { uidOf }: Workloads) {
+  type Role = Record<`bound_service_account_${'names' | 'namespaces'}`, readonly string[] | null>
+  const { data } = await root.call<Data<Role>>('GET', role)
+  const named = (data.bound_service_account_namespaces ?? []).flatMap((namespace) =>
+    (data.bound_service_account_names ?? []).map((name) => ({ namespace, name })),
+  )
+  const uids = await Promise.all(named.map(uidOf))
+  return named.filter((_, i) => uids[i] !== undefined)
+}
+
+/** Returns the ID of the entity. */
+async function logIn(
+  cluster: Cluster,
+  mount: string,
+  role: string,
+  account: Parameters<Workloads['tokenOf']>[0],
+): Promise<string> {
+  type Login = { readonly auth: { readonly client_token: string; readonly entity_id: string } }
+  const body = { role, jwt: (await cluster.need('workloads').tokenOf(account)).reveal() }
+  const anonymous = cluster.vault('balancer').withToken(undefined)
+  const { auth } = await anonymous.call<Login>('POST', `${mount}login`, { body })
+  cluster.secrets.push(new Secret(auth.client_token))
+  return auth.entity_id
+}

@@ -1,0 +1,33 @@
+import type { Capabilities } from '../../../cluster/cluster.ts'
+import type { Installation } from './installation.ts'
+import { waitForKubernetes } from './kubernetes.ts'
+import { kubeconfigOf } from './operator-host.ts'
+
+/** All that control.sh creates: keys, certificates, objects, volumes, and the marks of its progress. */
+const STATE =
+  '/etc/kubernetes /var/lib/etcd /run/ready /run/token /shared/{api-ready,certified,worker-*,disks/*}'
+
+/** The new Kubernetes has the old addresses, as if DNS had been switched to it. */
+export const rebuildOf = (cluster: Installation): Capabilities['rebuild'] => ({
+  async id() {
+    type Namespace = { readonly metadata: { readonly uid: string } }
+    const system = await cluster.kubernetes.get<Namespace>('/api/v1/namespaces/kube-system')
+    return system?.metadata.uid ?? ''
+  },
+  async replace() {
+    const { kubernetes } = cluster
+    const { control } = kubernetes
+    const workers = kubernetes.workers.map(kubernetes.host)
+    await Promise.all(workers.map((worker) => worker.kill('SIGKILL')))
+    await control.script(`bash -c 'rm -rf ${STATE}'`)
+    await control.kill('SIGKILL')
+    kubernetes.disconnect()
+    await Promise.all([control, ...workers].map((host) => host.start()))
+    await waitForKubernetes(kubernetes, undefined)
+    const { balancer } = await kubernetes.endpoints(cluster.product)
+    if (balancer?.port !== cluster.endpoint('balancer').port) {
+      throw new Error('Docker has published the new Kubernetes on other ports; use Docker on Linux')
+    }
+    await (await cluster.operator()).put([await kubeconfigOf(cluster)])
+  },
+})

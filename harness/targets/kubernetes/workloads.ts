@@ -1,0 +1,102 @@
+/** What Vault's namespace and its neighbors offer through the API server alone. */
+
+import type { Capabilities } from '../../cluster/cluster.ts'
+import { Secret } from '../../lib/secret.ts'
+import { minutes } from '../../lib/time.ts'
+import { NotYet, until } from '../../lib/until.ts'
+import type { KubernetesCluster } from './kubernetes-cluster.ts'
+
+type Named = { readonly metadata: { readonly name: string; readonly uid: string } }
+
+export function namespaceOf(cluster: KubernetesCluster): Capabilities['namespace'] {
+  const { kubernetes, namespace } = cluster
+  const path = `/api/v1/namespaces/${namespace}`
+  const findRemains = async () => {
+    type Volume = Named & { readonly spec: { readonly claimRef?: { readonly namespace: string } } }
+    const volumes = (await kubernetes.list<Volume>('/api/v1/persistentvolumes'))
+      .filter(({ spec }) => spec.claimRef?.namespace === namespace)
+      .map(({ metadata }) => `the volume ${metadata.name}`)
+    return (await kubernetes.get(path)) ? [`the namespace ${namespace}`, ...volumes] : volumes
+  }
+  const isGone = async () => {
+    const [left] = await findRemains()
+    if (left !== undefined) throw new NotYet(`${left} exists`)
+  }
+  return {
+    findRemains,
+    async delete() {
+      await kubernetes.call('DELETE', path)
+      await until('the namespace is deleted', isGone, { withinMs: minutes(3), everyMs: 250 })
+    },
+  }
+}
+
+export const workloadsOf = (cluster: KubernetesCluster): Capabilities['workloads'] => ({
+  namespace: cluster.namespace,
+  cronJobs: async () =>
+    (await cluster.kubernetes.list<Named>(batchPath(cluster, 'cronjobs'))).map(
+      ({ metadata }) => metadata.name,
+    ),
+  runCronJob: (name, signal) => runCronJob(cluster, name, signal),
+  async createAccount({ namespace, name }) {
+    const create = async (collection: string, name: string) => {
+      if (await cluster.kubernetes.get(`${collection}/${name}`)) return
+      await cluster.kubernetes.call('POST', collection, { metadata: { name } })
+    }
+    await create('/api/v1/namespaces', namespace)
+    await create(`/api/v1/namespaces/${namespace}/serviceaccounts`, name)
+  },
+  uidOf: async (account) => (await cluster.kubernetes.get<Named>(pathOf(account)))?.metadata.uid,
+  tokenOf: (account) => tokenOf(cluster, account),
+  async reviewer() {
+    type Pod = { readonly spec: { readonly serviceAccountName: string } }
+    type Roots = { readonly data: { readonly 'ca.crt': string } }
+    const pod = await cluster.get<Pod>(`pods/${cluster.nodes[0]}`)
+    const roots = await cluster.get<Roots>('configmaps/kube-root-ca.crt')
+    const account = { namespace: cluster.namespace, name: pod?.spec.serviceAccountName ?? '' }
+    return { token: await tokenOf(cluster, account), ca: roots?.data['ca.crt'] ?? '' }
+  },
+})
+
+type Account = Parameters<Capabilities['workloads']['tokenOf']>[0]
+
+const pathOf = ({ namespace, name }: Account): string =>
+  `/api/v1/namespaces/${namespace}/serviceaccounts/${name}`
+
+const batchPath = ({ namespace }: KubernetesCluster, path: string): string =>
+  `/apis/batch/v1/namespaces/${namespace}/${path}`
+
+async function tokenOf(cluster: KubernetesCluster, account: Account): Promise<Secret> {
+  type Issued = { readonly status: { readonly token: string } }
+  const body = { spec: { expirationSeconds: 86_400 } }
+  const issued = await cluster.kubernetes.call<Issued>('POST', `${pathOf(account)}/token`, body)
+  if (!issued) throw new Error(`there is no ServiceAccount ${account.namespace}/${account.name}`)
+  const token = new Secret(issued.status.token)
+  cluster.secrets.push(token)
+  return token
+}
+
+async function runCronJob(cluster: KubernetesCluster, name: string, signal: AbortSignal) {
+  type CronJob = {
+    readonly spec: { readonly suspend?: boolean; readonly jobTemplate: { readonly spec: object } }
+  }
+  type Condition = { readonly type: string; readonly status: string; readonly message?: string }
+  type Job = Named & { readonly status: { readonly conditions?: readonly Condition[] } }
+  const { kubernetes } = cluster
+  const cronJob = await kubernetes.get<CronJob>(batchPath(cluster, `cronjobs/${name}`))
+  if (cronJob === undefined) throw new Error(`there is no CronJob ${name}`)
+  if (cronJob.spec.suspend) throw new Error(`the CronJob ${name} is suspended`)
+  const body = { metadata: { generateName: `${name}-` }, spec: cronJob.spec.jobTemplate.spec }
+  const job = (await kubernetes.call<Job>('POST', batchPath(cluster, 'jobs'), body))?.metadata.name
+  const findEnd = async () => {
+    const now = await kubernetes.get<Job>(batchPath(cluster, `jobs/${job}`))
+    const end = now?.status.conditions?.find(
+      ({ type, status }) => status === 'True' && ['Complete', 'Failed'].includes(type),
+    )
+    if (end === undefined) throw new NotYet(`the Job ${job} has not ended`)
+    return end
+  }
+  const wait = { withinMs: minutes(2), everyMs: 250, signal }
+  const { type, message } = await until(`the CronJob ${name} has run`, findEnd, wait)
+  if (type === 'Failed') throw new Error(`the CronJob ${name} failed: ${message}`)
+}

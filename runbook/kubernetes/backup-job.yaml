@@ -1,0 +1,76 @@
+# The backup job. `install_backup_job` of lib/kubernetes.sh applies it: it fills in SERVER_IMAGE, and
+# writes the site settings into the ConfigMap vault-backup.
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: vault-backup
+  # Its IAM role needs s3:PutObject on the bucket, and kms:GenerateDataKey on the backup key.
+  # annotations: { eks.amazonaws.com/role-arn: arn:aws:iam::123456789012:role/vault-backup }
+---
+apiVersion: batch/v1
+kind: CronJob
+metadata:
+  name: vault-backup
+spec:
+  schedule: "0,30 * * * *"
+  concurrencyPolicy: Forbid
+  jobTemplate:
+    spec:
+      activeDeadlineSeconds: 900 # with Forbid, a job that hangs would block all later ones
+      backoffLimit: 1
+      ttlSecondsAfterFinished: 86400
+      template:
+        spec:
+          serviceAccountName: vault-backup
+          restartPolicy: Never
+          securityContext: { runAsNonRoot: true, runAsUser: 100, runAsGroup: 1000 }
+          volumes:
+            - { name: work, emptyDir: {} }
+            - { name: settings, configMap: { name: vault-backup } }
+          initContainers:
+            - name: save
+              image: SERVER_IMAGE
+              workingDir: /work
+              envFrom: [{ configMapRef: { name: vault-backup } }]
+              volumeMounts:
+                - { name: work, mountPath: /work }
+                - { name: settings, mountPath: /settings }
+              command: [sh, -ec]
+              args:
+                - |
+                  vault=`command -v bao || command -v vault`
+                  [ -z "$CA" ] || export VAULT_CACERT=/settings/CA
+                  VAULT_TOKEN=`$vault write -field=token auth/kubernetes/login role=backup \
+                    jwt=@/var/run/secrets/kubernetes.io/serviceaccount/token`
+                  export VAULT_TOKEN
+                  $vault status | sed -n 's/^Version  *//p' > version
+                  date -u +%Y%m%d-%H%M%S > time
+                  $vault operator raft snapshot save backup.snap
+                  # Without its seal, a server ends the file early and reports no error.
+                  mkdir parts
+                  tar -xzf backup.snap -C parts
+                  (cd parts && sha256sum -c SHA256SUMS > /dev/null && test -s SHA256SUMS.sealed) ||
+                    { echo 'STOP: backup.snap is damaged'; exit 1; }
+                  rm -r parts
+                  echo 'backup.snap is good'
+          containers:
+            - name: store
+              image: amazon/aws-cli:2.23.6
+              workingDir: /work
+              env:
+                - { name: NAME, value: vault-snapshot }
+                - { name: HOME, value: /work }
+              envFrom: [{ configMapRef: { name: vault-backup } }]
+              volumeMounts: [{ name: work, mountPath: /work }]
+              command: [sh, -ec]
+              args:
+                - |
+                  stored=$NAME-`cat time`.snap
+                  sum=`sha256sum < backup.snap | cut -d' ' -f1`
+                  # S3 verifies the checksum, so the job needs no permission to read or delete.
+                  aws s3 cp --only-show-errors backup.snap "s3://$BUCKET/$stored" --checksum-algorithm SHA256 \
+                    --sse aws:kms --sse-kms-key-id "$BACKUP_KEY" --metadata "sha256=$sum,version=`cat version`"
+                  echo "$stored is stored"
+                  echo "vault_backup_success_timestamp `date +%s`" |
+                    curl -sf -m 2 --data-binary @- "$GATEWAY/metrics/job/vault-backup" ||
+                    echo "$GATEWAY is unreachable, so an alert may fire"
