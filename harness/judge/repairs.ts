@@ -18,17 +18,22 @@ const ON_ITS_WAY_MS = 1000
  * only reported.
  */
 export function judgeRepairs(facts: Facts): readonly ObjectiveResult[] {
-  const { plan, events, timeline } = facts
-  const { faults, steps, outages } = timeline
-  const common = {
-    id: 'repair',
-    kind: 'fault-repaired',
-    label: 'Repair',
-    source: 'every run',
-    isInformational: false,
-  } as const
-  const procedureBefore = (at: number) => steps.findLast(({ to }) => to <= at)
-  const undone = ofType(events, 'repair').map(({ at, fault, left }): ObjectiveResult => {
+  const late = facts.plan.isSequence ? [] : judgeHealedFaults(facts).slice(0, 1)
+  return [...judgeRepairEvents(facts), ...late]
+}
+
+const REPAIR = {
+  id: 'repair',
+  kind: 'fault-repaired',
+  label: 'Repair',
+  source: 'every run',
+  isInformational: false,
+} as const
+
+/** Whether each fault was gone after its procedures. */
+function judgeRepairEvents({ events, timeline }: Facts): readonly ObjectiveResult[] {
+  const { faults, steps } = timeline
+  return ofType(events, 'repair').map(({ at, fault, left }): ObjectiveResult => {
     const injected = faults.find((each) => each.fault === fault)
     const { kind = '', nodes = [], issued = at, endsByItself } = injected ?? {}
     const what = `"${faultName({ kind, nodes })}"`
@@ -38,10 +43,10 @@ export function judgeRepairs(facts: Facts): readonly ObjectiveResult[] {
       ran.length === 0 ? BY_HAND : ran.find(({ origin }) => origin === 'shell')?.procedure
     const who = player ? [player] : [...new Set(ran.map(({ procedure }) => procedure))]
     const procedures = who.join(' and ')
-    const about = { ...common, detail: `${what}, by ${procedures}` }
+    const about = { ...REPAIR, detail: `${what}, by ${procedures}` }
     if (left === undefined && endsByItself) {
       const measured = `by the platform, not by ${procedures}`
-      return { ...common, detail: what, result: 'met', isInformational: true, measured }
+      return { ...REPAIR, detail: what, result: 'met', isInformational: true, measured }
     }
     if (left === undefined) {
       const measured = `within ${formatMs(at - issued)}`
@@ -50,11 +55,18 @@ export function judgeRepairs(facts: Facts): readonly ObjectiveResult[] {
     const because = `${procedures} did not repair ${what}: ${left}`
     return { ...about, result: 'missed', reason: 'not-repaired', measured: 'not repaired', because }
   })
+}
+
+/** Faults that kept clients out until vault-drill itself healed them. */
+function judgeHealedFaults(facts: Facts): readonly ObjectiveResult[] {
+  const { events, timeline } = facts
+  const { faults, steps, outages } = timeline
+  const procedureBefore = (at: number) => steps.findLast(({ to }) => to <= at)
   // An aborted scenario says nothing of what would have come.
   const isComplete = ofType(events, 'error').length === 0
   const cleanUp = (isComplete ? startOf(timeline, 'heal') : undefined) ?? Number.POSITIVE_INFINITY
   // Healing does nothing to a fault that the platform has ended.
-  const late = faults
+  return faults
     .filter(({ endsByItself }) => !endsByItself)
     .flatMap(({ fault, kind, nodes, issued, healed = 0 }): readonly ObjectiveResult[] => {
       const what = `"${faultName({ kind, nodes })}"`
@@ -71,7 +83,7 @@ export function judgeRepairs(facts: Facts): readonly ObjectiveResult[] {
       if (!hasProcedure) {
         const because = `vault-drill ended ${what} before clients were served again, so it is unknown what would have repaired it`
         const open = { result: 'inconclusive', reason: 'not-repaired', because } as const
-        return [{ ...common, detail: what, measured, ...open }]
+        return [{ ...REPAIR, detail: what, measured, ...open }]
       }
       // Another fault came after the procedure.
       if (faults.some((each) => each.issued > step.to && each.issued <= outage.noticed)) return []
@@ -79,9 +91,8 @@ export function judgeRepairs(facts: Facts): readonly ObjectiveResult[] {
       if (isGone && onlyElected(facts, healed, outage.to)) return []
       const detail = `${what}, by ${step.procedure}`
       const because = `${step.procedure} did not bring clients back: they were served again only when vault-drill had ended ${what}`
-      return [{ ...common, detail, result: 'missed', reason: 'not-repaired', measured, because }]
+      return [{ ...REPAIR, detail, result: 'missed', reason: 'not-repaired', measured, because }]
     })
-  return [...undone, ...(plan.isSequence ? [] : late.slice(0, 1))]
 }
 
 /**

@@ -1,6 +1,5 @@
 import type { Cluster } from '../cluster/cluster.ts'
 import { restartNode } from '../cluster/form-cluster.ts'
-import { isOfDocker } from '../docker/containers.ts'
 import { ofType } from '../judge/timeline.ts'
 import { formatMs, minutes, seconds } from '../lib/time.ts'
 import { isBug, lastSeen, NotYet, until } from '../lib/until.ts'
@@ -39,7 +38,7 @@ export async function checkRestartAfterRestore(
     return true
   } catch (error) {
     signal.throwIfAborted()
-    if (isBug(error) || isOfDocker(error)) throw error
+    if (isBug(error) || cluster.isPlatformError(error)) throw error
     const saw = `${node} did not: ${lastSeen(error)}. After a restore, restart each node that was running during it`
     events.add({ ...about, outcome: 'missed', saw })
     return false

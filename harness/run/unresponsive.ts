@@ -1,7 +1,6 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Cluster } from '../cluster/cluster.ts'
-import { timeInContainers } from '../docker/engine.ts'
 import { RequestFailed } from '../lib/http.ts'
 import { seconds } from '../lib/time.ts'
 import { isBug, NotYet, pause, until } from '../lib/until.ts'
@@ -54,7 +53,7 @@ async function watchNode(cluster: Cluster, node: string, watch: Watch): Promise<
 
 /** Whether one and the same server process ran, and left a health check without a response. */
 async function hangs(cluster: Cluster, node: string, signal: AbortSignal): Promise<boolean> {
-  const askedAt = timeInContainers()
+  const askedAt = cluster.now()
   const probe = { method: 'GET', path: '/v1/sys/health', withinMs: UNRESPONSIVE_MS, signal }
   try {
     await cluster.vault(node).http.send(probe)

@@ -59,34 +59,19 @@ function parseBash(text: string): Script {
   const assigned: Variable[] = []
   const problems: (readonly [at: number, problem: string])[] = []
   const lineAt = (at: number) => text.slice(0, at).split('\n').length
-  const assign = (name: string, { pos }: SyntaxNode, words: readonly Word[] = []) => {
-    const values = words.flatMap(({ value }) => (/[`(]/.test(value) ? [] : value.split(/\s+/)))
-    assigned.push({ name, line: lineAt(pos), values })
-  }
   const visit = (node: SyntaxNode, outer: ShellCommand['input'], inFunction?: string): void => {
     const input = 'redirects' in node && node.redirects.some(isInput) ? 'own' : outer
+    assigned.push(...assignmentsIn(node).map((each) => ({ ...each, line: lineAt(node.pos) })))
     switch (node.type) {
       case 'Command': {
         const { name, pos, end } = node
         const words = wordsOf(node)
-        if (/^(read|local|declare|mapfile|readarray)$/.test(name?.value ?? '')) {
-          for (const word of words) assign(word, node)
-        }
         if (name === undefined) break
         const writes = node.redirects.some(isOutput)
         const parsed = { name: name.value, words, text: text.slice(pos, end), line: lineAt(pos) }
         commands.push({ ...parsed, input, stdin: stdinOf(node), inFunction, writes })
         break
       }
-      case 'Assignment':
-        assign(node.name, node, 'elements' in node.value ? node.value.elements : [node.value])
-        break
-      case 'FileDescriptorVariable':
-        assign(node.name, node)
-        break
-      case 'For':
-        assign(node.name.value, node, node.wordlist)
-        break
       case 'Function':
         functions.add(node.name.value)
         break
@@ -121,6 +106,28 @@ function parseBash(text: string): Script {
     functions,
     used: new Set([...used].filter((name) => /^[A-Za-z_]\w*$/.test(name))),
     assigned,
+  }
+}
+
+/** The variables to which a node itself gives a value. */
+function assignmentsIn(node: SyntaxNode): readonly Omit<Variable, 'line'>[] {
+  const assign = (name: string, words: readonly Word[] = []) => ({
+    name,
+    values: words.flatMap(({ value }) => (/[`(]/.test(value) ? [] : value.split(/\s+/))),
+  })
+  switch (node.type) {
+    case 'Command': {
+      const declares = /^(read|local|declare|mapfile|readarray)$/.test(node.name?.value ?? '')
+      return declares ? wordsOf(node).map((word) => assign(word)) : []
+    }
+    case 'Assignment':
+      return [assign(node.name, 'elements' in node.value ? node.value.elements : [node.value])]
+    case 'FileDescriptorVariable':
+      return [assign(node.name)]
+    case 'For':
+      return [assign(node.name.value, node.wordlist)]
+    default:
+      return []
   }
 }
 

@@ -3,7 +3,6 @@ import { Readable } from 'node:stream'
 import { replicaOf, s3Client } from '../../aws/aws.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
 import { SECOND_REGION } from '../../cluster/regions.ts'
-import { timeInContainers } from '../../docker/engine.ts'
 import { StepFailed } from '../../runbook/operator.ts'
 import { readSnapshot, type Snapshot } from '../../snapshot/snapshot.ts'
 import { inNewFolder, unpack } from '../../snapshot/unpack.ts'
@@ -33,7 +32,7 @@ export const BACKUP_STORED: Condition = {
     // The built-in procedures have their own layout of the bucket.
     const prefix = origin === 'user' ? cluster.names.backupPrefix : undefined
     // Archives and S3 have whole seconds.
-    const begunSeconds = Math.floor(timeInContainers() / 1000)
+    const begunSeconds = Math.floor(cluster.now() / 1000)
     return (signal) =>
       inServingRegion(cluster, async (serving) => {
         const added = await listAdded(serving, begunSeconds, prefix)

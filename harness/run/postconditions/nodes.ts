@@ -1,7 +1,6 @@
 import { once } from 'node:events'
 import { connect } from 'node:tls'
 import type { Cluster } from '../../cluster/cluster.ts'
-import { timeInContainers } from '../../docker/engine.ts'
 import { NotYet } from '../../lib/until.ts'
 import { compareVersions } from '../../vault/products.ts'
 import { type Condition, type Context, takeSample, Unchecked } from './condition.ts'
@@ -15,7 +14,7 @@ export const NODES_RESTARTED: Condition = {
   id: 'nodes-restarted',
   title: 'every server was restarted',
   prepare({ cluster }) {
-    const begun = timeInContainers()
+    const begun = cluster.now()
     return () =>
       inServingRegion(cluster, async ({ nodes, server }) => {
         const starts = await ofNodes(nodes, async (node) => (await server(node).state())?.startedAt)
@@ -34,7 +33,7 @@ const disksAreNew = (title: string, nodesOf: (context: Context) => string[]): Co
     const { cluster } = context
     const nodes = nodesOf(context)
     if (nodes.length === 0) return undefined
-    const begunSeconds = Math.floor(timeInContainers() / 1000)
+    const begunSeconds = Math.floor(cluster.now() / 1000)
     return async () => {
       const births = await ofNodes(nodes, async (node) => {
         const shell = await cluster.tools(node)

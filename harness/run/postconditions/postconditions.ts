@@ -1,4 +1,3 @@
-import { isOfDocker } from '../../docker/containers.ts'
 import { describeMissed } from '../../judge/postconditions.ts'
 import { isBug, lastSeen } from '../../lib/until.ts'
 import type { ProcedureOptions } from '../../runbook/operator.ts'
@@ -88,7 +87,7 @@ async function checkOne({ context, condition, check }: Prepared, signal: AbortSi
     events.add({ ...about, outcome: 'met', saw: await check(signal) })
   } catch (error) {
     signal.throwIfAborted()
-    if (isBug(error) || isOfDocker(error)) throw error
+    if (isBug(error) || context.cluster.isPlatformError(error)) throw error
     const saw = lastSeen(error)
     events.add({ ...about, outcome: error instanceof Unchecked ? 'unchecked' : 'missed', saw })
     if (!(error instanceof Unchecked)) throw new PostconditionMissed({ procedure, title, saw })
