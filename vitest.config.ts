@@ -21,6 +21,7 @@ const SLOW = [
   'targets/docker/stubs/stubs',
   'targets/docker/compose',
   'targets/docker/monitoring',
+  'targets/kubernetes/local/helm-rules',
 ].map((file) => `harness/${file}.contract.test.ts`)
 
 /** Known bugs: ./drill run has to notice each. */

@@ -96,6 +96,7 @@ export default {
   'half-way': scenario('Only the leader is upgraded, and its host is lost', {
     ...common,
     deadlineMs: minutes(15),
+    needs: ['release'],
     objectives: [repaired, noLostWrites()],
     procedures: { backup, upgrade: {}, 'replace-node': {} },
     async before(drill) {
@@ -116,6 +117,7 @@ export default {
   'cannot-start': scenario('The new version does not start, and the node is rolled back', {
     ...common,
     product: 'openbao',
+    needs: ['logins'],
     objectives: rolling,
     procedures: { backup, upgrade: {}, 'undo-upgrade': {} },
     async body(drill) {
@@ -147,7 +149,7 @@ export default {
 
   'rolled-back': scenario('The new version has led, so the rollback needs a snapshot restore', {
     ...common,
-    needs: ['machine'],
+    needs: ['machine', 'release'],
     objectives: restored,
     procedures: { backup, upgrade: {}, 'undo-upgrade': {}, 'restore-cluster': {} },
     async body(drill) {
@@ -155,9 +157,12 @@ export default {
       await drill.check('the step at which the procedure undo-upgrade stops', 1, () =>
         failedStepOf(undo(drill)),
       )
+      // The manual step of undo-upgrade: new hosts get the old version.
+      const { nodes, data } = drill.cluster
+      for (const node of nodes) await drill.cluster.need('release').install(node, data.version)
       await drill.inject(hostDestroyed('all'))
       await drill.runProcedure('restore-cluster')
-      await checkVersions(drill, drill.cluster.data.version)
+      await checkVersions(drill, data.version)
     },
   }),
 

@@ -137,8 +137,14 @@ export type CapabilitiesOf<Cluster> = {
      * @throws {HostUnreachable}
      */
     logIn(host: string, context: LoginContext, user?: string): Promise<Login>
-    /** Installs a release on a node or on `operator`. @throws {ImageMissing} */
-    install(host: string, version: string): Promise<void>
+  }
+  readonly release: {
+    /**
+     * Installs a release on a node, and restarts nothing. Where all nodes share one image, the
+     * others get it at their next restart too.
+     * @throws {Error} if there is no image of that release
+     */
+    install(node: string, version: string): Promise<void>
   }
   readonly load: {
     /** The load balancer, as the load generator reaches it. */
@@ -195,6 +201,7 @@ export const REQUIREMENTS: Readonly<Record<Capability, string>> = {
   workloads: 'CronJobs and ServiceAccounts',
   drain: 'machines with pods, which can be drained',
   logins: 'hosts with an SSH login',
+  release: 'servers that can get another release',
   load: 'a network that k6 can join',
   monitoring: 'Prometheus and Alertmanager, as with up --monitoring',
   regions: 'a second region',

@@ -91,13 +91,17 @@ open_balancer() {
 
 k() { kubectl --namespace "$namespace" "$@"; }
 
-# Installs or upgrades the release with your values and these options. Closed Services stay closed.
+# Installs or upgrades the release with your values and these options. Closed Services stay closed, and
+# the version stays: your values may still have the one from before an upgrade.
 closed_port=9
 helm_release() {
-  local target closed=()
+  local target image kept=()
   target=$(k get service $release-active --ignore-not-found -o 'jsonpath={.spec.ports[0].targetPort}') || return
-  [ "$target" != $closed_port ] || closed=(--set "server.service.targetPort=$closed_port")
-  helm upgrade --install $release $chart --namespace "$namespace" --create-namespace -f "$values" "${closed[@]}" "$@" | grep STATUS
+  [ "$target" != $closed_port ] || kept=(--set "server.service.targetPort=$closed_port")
+  image=$(k get statefulset $release --ignore-not-found -o 'jsonpath={.spec.template.spec.containers[0].image}') || return
+  image=${image##*/}
+  [ -z "$image" ] || kept+=(--set "server.image.tag=${image#*:}")
+  helm upgrade --install $release $chart --namespace "$namespace" --create-namespace -f "$values" "${kept[@]}" "$@" | grep STATUS
 }
 
 # Deletes the PVCs and the pods, also on a host that is down. The StatefulSet creates empty ones.
@@ -133,6 +137,21 @@ restart_in_pod() {
 }
 container_of() { k get pod $1 -o 'jsonpath={.status.containerStatuses[*].containerID}'; }
 has_new_container() { [ "$(container_of $1)" != "$2" ]; }
+
+# Restarts a pod unless it has $version, and waits until the cluster is healthy.
+renew_pod() {
+  has_version $1 || { restart_node $1 && sleep 10; } || return
+  wait_for_version $1 && wait_for 90 healthy
+}
+# Waits until a pod serves with $version. With a Shamir seal, also unseals it.
+wait_for_version() {
+  wait_for 120 has_version $1 || return
+  ! is $1 sealed || [ "$(seal_status $1 .type)" != shamir ] || unseal $1
+  wait_for 60 is $1 'standby|leader' && echo "$1 has $version"
+}
+has_version() { [ "$(version_of $1)" = "${version%-*}" ]; }
+# The image of this container in each pod.
+images_of() { k get pods $nodes -o "custom-columns=POD:.metadata.name,IMAGE:.spec.containers[?(@.name==\"$1\")].image"; }
 
 # A setting of the storage stanza, such as `setting_of vault-0 path`.
 setting_of() { read_config $1 | sed -nE "/storage +\"raft\"/,\$ s/^\s*$2\s*=\s*\"(.*)\".*/\1/p" | sed -n 1p; }

@@ -7,9 +7,9 @@ export const letNewNodeLead = async (drill: Drill) => {
   type Response = { data: { config: { servers: { address: string; leader: boolean }[] } } }
   const { data } = await vault.call<Response>('GET', 'sys/storage/raft/configuration')
   // A step-down transfers leadership to the first other node in this list, if it is up to date.
-  const first =
-    data.config.servers.find(({ leader }) => !leader)?.address.replace(/:\d+$/, '') ?? ''
-  await cluster.need('logins').install(first, drill.upgrade.version)
+  const host = data.config.servers.find(({ leader }) => !leader)?.address.replace(/:\d+$/, '')
+  const first = cluster.nodes.find((node) => `${host}.`.startsWith(`${node}.`)) ?? ''
+  await cluster.need('release').install(first, drill.upgrade.version)
   await drill.restart(first)
   await cluster.waitUntilHealthy()
   await drill.until(`${first} leads`, async () => {

@@ -73,6 +73,7 @@ function capabilitiesOf(cluster: DockerStack): Partial<Capabilities> {
       start: () => cluster.balancer.start(),
     },
     logins: loginsOf(cluster),
+    release: { install: (node, version) => cluster.install(node, version) },
     load: loadOf(cluster),
     ...(monitoring && {
       monitoring: {
@@ -114,7 +115,6 @@ function diskOf(cluster: DockerStack): Capabilities['disk'] {
 
 const loginsOf = (cluster: DockerStack): Capabilities['logins'] => ({
   logIn: (host, context, user) => logIn(host, { ...context, cluster }, user),
-  install: (host, version) => cluster.install(host, version),
 })
 
 function loadOf(cluster: DockerStack): Capabilities['load'] {

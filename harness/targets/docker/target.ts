@@ -20,6 +20,7 @@ export const DOCKER: Target = {
     'certificates',
     'balancer',
     'logins',
+    'release',
     'load',
     'monitoring',
     'regions',

@@ -20,6 +20,7 @@ export const KUBERNETES: Target = {
     'namespace',
     'rebuild',
     'workloads',
+    'release',
   ],
   operator: { platform: 'kubernetes', stubs: [] },
   nodes: 3,

@@ -103,6 +103,13 @@ describe('the values of a chart', () => {
     expect(KEPT.filter((path) => !ours.hasIn(path.split('.')))).toEqual([])
   })
 
+  test('keep the update strategy and the repository', () => {
+    const own = 'updateStrategyType: RollingUpdate, image: { repository: acme/vault, tag: 1.15.2 }'
+    const { server } = parse(adapt(`server: { ${SMALLEST}, ${own} }`).kubernetes.values)
+    expect(server.updateStrategyType).toBe('RollingUpdate')
+    expect(server.image).toEqual({ repository: 'acme/vault' })
+  })
+
   test('keep no secret', () => {
     expect(JSON.stringify({ kubernetes, config, replacements })).not.toContain('planted-secret')
   })

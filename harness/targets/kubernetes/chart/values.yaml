@@ -16,7 +16,7 @@ server:
     replicas: 3
   image: { registry: quay.io, repository: "", tag: "", pullPolicy: IfNotPresent } # only OpenBao's chart has a registry
   podManagementPolicy: OrderedReady # only OpenBao's chart has it; that of Vault starts all pods at once
-  preStop: []
+  preStop: [] # only Vault's chart has it
   preStopSleepSeconds: 5
   readinessProbe: &probe
     enabled: true

@@ -7,6 +7,7 @@ import { firewallOf } from './firewall.ts'
 import type { Installation } from './installation.ts'
 import { machineOf, processOf } from './processes.ts'
 import { rebuildOf } from './rebuild.ts'
+import { releaseOf } from './release.ts'
 
 type Offered = Pick<
   Capabilities,
@@ -21,6 +22,7 @@ type Offered = Pick<
   | 'namespace'
   | 'rebuild'
   | 'workloads'
+  | 'release'
 >
 
 /** What a cluster in the disposable Kubernetes offers. */
@@ -36,6 +38,7 @@ export const capabilitiesOf = (cluster: Installation): Offered => ({
   namespace: namespaceOf(cluster),
   rebuild: rebuildOf(cluster),
   workloads: workloadsOf(cluster),
+  release: releaseOf(cluster),
 })
 
 /** k6 is a client outside of Kubernetes, as the others are. */

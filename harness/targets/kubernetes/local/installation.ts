@@ -5,7 +5,10 @@ import type { Addresses, Kubernetes } from './kubernetes.ts'
 
 export type LocalClusterData = KubernetesClusterData & {
   readonly images: Readonly<Record<'server', Image>> &
-    Readonly<Record<'toolbox' | 'operator', ImageRef>>
+    Readonly<Record<'toolbox' | 'operator', ImageRef>> & {
+      /** All releases of the run. */
+      readonly servers?: readonly Image[] | undefined
+    }
   readonly network: string
   readonly addresses: Addresses
   /** The URL of the clients' Service, for containers. */

@@ -14,6 +14,7 @@ import { Kubernetes } from './kubernetes.ts'
 import { createOperatorHost } from './operator-host.ts'
 import { findMissingImages } from './pod-images.ts'
 import { signalServer } from './processes.ts'
+import { imageIdOf } from './release.ts'
 
 /** Vault in the disposable Kubernetes. It adds what needs the machines. */
 export class LocalCluster extends KubernetesCluster {
@@ -77,7 +78,7 @@ export class LocalCluster extends KubernetesCluster {
 
   async runningOn(node: string): Promise<{ readonly version: string; readonly image: string }> {
     const { version } = await this.vault(node).call<{ version: string }>('GET', 'sys/seal-status')
-    return { version, image: this.data.images.server.id }
+    return { version, image: await imageIdOf(this, node) }
   }
 
   isUp = async (): Promise<boolean> => (await this.kubernetes.control.state())?.running === true

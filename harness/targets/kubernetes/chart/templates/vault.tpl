@@ -139,7 +139,7 @@ spec:
           {{- end }}
           {{- end }}
           {{- $stop := printf "sleep %v && kill -SIGTERM $(pidof %s)" $server.preStopSleepSeconds $program }}
-          lifecycle: { preStop: { exec: { command: {{ toJson (default (list "/bin/sh" "-c" $stop) $server.preStop) }} } } }
+          lifecycle: { preStop: { exec: { command: {{ toJson (default (list "/bin/sh" "-c" $stop) (and $isVault $server.preStop)) }} } } }
   volumeClaimTemplates:
     - metadata: { name: data }
       spec: { accessModes: [ReadWriteOnce], resources: { requests: { storage: 10Gi } } }
