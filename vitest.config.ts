@@ -22,6 +22,7 @@ const SLOW = [
   'targets/docker/compose',
   'targets/docker/monitoring',
   'targets/kubernetes/local/helm-rules',
+  'targets/kubernetes/local/reset',
 ].map((file) => `harness/${file}.contract.test.ts`)
 
 /** Known bugs: ./drill run has to notice each. */

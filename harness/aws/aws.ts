@@ -99,6 +99,17 @@ async function prepareRegion(
   await s3.send(new PutBucketVersioningCommand({ Bucket, VersioningConfiguration }))
 }
 
+/** Deletes all versions of all objects. */
+export async function emptyBucket(endpoint: string, bucket: string): Promise<void> {
+  const { DeleteObjectCommand, ListObjectVersionsCommand } = await import('@aws-sdk/client-s3')
+  using s3 = await s3Client(endpoint)
+  const at = { Bucket: bucket }
+  const { Versions = [], DeleteMarkers = [] } = await s3.send(new ListObjectVersionsCommand(at))
+  for (const { Key, VersionId } of [...Versions, ...DeleteMarkers]) {
+    if (Key && VersionId) await s3.send(new DeleteObjectCommand({ ...at, Key, VersionId }))
+  }
+}
+
 /**
  * Copies the backups stored before `until` to the second region, as S3 replication does. LocalStack
  * accepts a replication configuration but copies nothing.

@@ -26,7 +26,7 @@ export async function nodeIs(
   signal: AbortSignal | undefined,
 ): Promise<void> {
   const server = cluster.server(node)
-  try {
+  await withLastLines(cluster, node, signal, async () => {
     const hasExited = await until(
       `${node} is ${wanted}`,
       async () => {
@@ -38,9 +38,24 @@ export async function nodeIs(
       { withinMs: 60_000, everyMs: 20, signal },
     )
     if (hasExited) throw new Error(`the server of ${node} has exited`)
+  })
+}
+
+/** Adds the last log lines of a node to an error of `act`. */
+export async function withLastLines(
+  cluster: Cluster,
+  node: string,
+  signal: AbortSignal | undefined,
+  act: () => Promise<unknown>,
+): Promise<void> {
+  try {
+    await act()
   } catch (error) {
     signal?.throwIfAborted()
-    const log = await server.logs(5).catch(() => '')
+    const log = await cluster
+      .server(node)
+      .logs(5)
+      .catch(() => '')
     throw new Error(`${(error as Error).message}; last log lines: ${log.trim()}`, { cause: error })
   }
 }
@@ -63,8 +78,13 @@ export async function clusterServes(
  * shares. A node that waits for a seal migration does not.
  */
 export async function restartNode(cluster: Cluster, node: string, wait: Wait): Promise<void> {
-  const api = cluster.vault(node)
   await cluster.server(node).restart()
+  await nodeServes(cluster, node, wait)
+}
+
+/** Waits until a server that has just started serves, and unseals it as {@link restartNode} does. */
+export async function nodeServes(cluster: Cluster, node: string, wait: Wait): Promise<void> {
+  const api = cluster.vault(node)
   const serves = async () => {
     const state = await health(api)
     if (state === 'leader' || state === 'standby') return
@@ -76,6 +96,29 @@ export async function restartNode(cluster: Cluster, node: string, wait: Wait): P
     throw new NotYet(`it is ${state}`)
   }
   await until(`${node} serves again`, serves, wait)
+}
+
+/** With a Shamir seal, unsealing completes the join. Shares that arrive too early are dropped. */
+export async function unsealJoined(
+  cluster: Cluster,
+  node: string,
+  keys: readonly Secret[],
+  signal: AbortSignal | undefined,
+): Promise<void> {
+  await until(
+    `${node} is unsealed with key shares`,
+    async () => {
+      await unseal(cluster.vault(node), keys, signal)
+      await until(
+        `${node} is a standby`,
+        async () => {
+          if ((await cluster.healths()).get(node) !== 'standby') throw new NotYet('it is sealed')
+        },
+        { withinMs: 5000, signal },
+      )
+    },
+    { withinMs: 60_000, signal },
+  )
 }
 
 /** Gives a node key shares until it has as many as its threshold. */

@@ -10,7 +10,11 @@ import { DockerCluster } from './docker/docker-cluster.ts'
 import { startCluster } from './docker/start.ts'
 import { DOCKER } from './docker/target.ts'
 import { LocalCluster } from './kubernetes/local/local-cluster.ts'
-import { type StartOptions, startKubernetesCluster } from './kubernetes/local/start.ts'
+import {
+  reinstallVault,
+  type StartOptions,
+  startKubernetesCluster,
+} from './kubernetes/local/start.ts'
 import { KUBERNETES } from './kubernetes/target.ts'
 
 export { COMPOSE_USAGE, writeCompose } from './docker/compose.ts'
@@ -39,6 +43,22 @@ export async function startAnyCluster(engine: Engine, options: StartOptions): Pr
     await removeRun(engine.docker, options.run)
     throw error
   }
+}
+
+/** Whether {@link replaceCluster} is worth a try: it is faster than a new start. */
+export const isReplaceable = (cluster: Cluster): boolean => cluster instanceof LocalCluster
+
+/**
+ * Installs a new cluster in the place of a used one, with its `run`. Nothing of the used one is left.
+ * @returns `undefined` if that did not work; the caller then removes the used one
+ */
+export async function replaceCluster(
+  used: Cluster,
+  options: Omit<StartOptions, 'run'>,
+): Promise<Cluster | undefined> {
+  if (!(used instanceof LocalCluster)) return undefined
+  // An error of the options, such as in the user's values, comes again at the new start.
+  return reinstallVault(used, { ...options, run: used.data.run }).catch(() => undefined)
 }
 
 /** The cluster as JSON, secrets in plaintext: for a file that only its user can read. */

@@ -1,5 +1,4 @@
-import { nodeIs, unseal } from '../../cluster/form-cluster.ts'
-import type { Secret } from '../../lib/secret.ts'
+import { nodeIs, unsealJoined } from '../../cluster/form-cluster.ts'
 import { NotYet, until } from '../../lib/until.ts'
 import { nodeAddressOf } from '../../project/network.ts'
 import type { Initialized } from '../../vault/api.ts'
@@ -41,28 +40,5 @@ export async function joinLeader(
       if (!leader_address) throw new NotYet('it reports no leader')
     },
     { withinMs: 30_000, signal },
-  )
-}
-
-/** With a Shamir seal, unsealing completes the join. Shares that arrive too early are dropped. */
-async function unsealJoined(
-  cluster: DockerStack,
-  node: string,
-  keys: readonly Secret[],
-  signal: AbortSignal | undefined,
-): Promise<void> {
-  await until(
-    `${node} is unsealed with key shares`,
-    async () => {
-      await unseal(cluster.vault(node), keys, signal)
-      await until(
-        `${node} is a standby`,
-        async () => {
-          if ((await cluster.healths()).get(node) !== 'standby') throw new NotYet('it is sealed')
-        },
-        { withinMs: 5000, signal },
-      )
-    },
-    { withinMs: 60_000, signal },
   )
 }

@@ -1,4 +1,4 @@
-import { s3Client } from '../../aws/aws.ts'
+import { emptyBucket } from '../../aws/aws.ts'
 import { seconds } from '../../lib/time.ts'
 import type { DockerStack } from './stack.ts'
 
@@ -19,13 +19,7 @@ export async function resetCluster(cluster: DockerStack, restart: boolean): Prom
       await Promise.all(cluster.nodes.map((node) => cluster.server(node).start()))
     }
     await cluster.container('operator').remove()
-    const { DeleteObjectCommand, ListObjectVersionsCommand } = await import('@aws-sdk/client-s3')
-    using s3 = await s3Client(cluster.data.awsUrl)
-    const at = { Bucket: cluster.names.bucket }
-    const { Versions = [], DeleteMarkers = [] } = await s3.send(new ListObjectVersionsCommand(at))
-    for (const { Key, VersionId } of [...Versions, ...DeleteMarkers]) {
-      if (Key && VersionId) await s3.send(new DeleteObjectCommand({ ...at, Key, VersionId }))
-    }
+    await emptyBucket(cluster.data.awsUrl, cluster.names.bucket)
     await cluster.waitUntilHealthy({ withinMs: restart ? seconds(20) : seconds(5) })
     return (await cluster.findLeftovers()).length === 0
   } catch {

@@ -180,6 +180,11 @@ export abstract class KubernetesCluster extends Cluster {
     return { ...Object.fromEntries(await Promise.all(all)), kubernetes: await kubernetes }
   }
 
+  override close(): void {
+    super.close()
+    this.kubernetes.disconnect()
+  }
+
   /** Changes to pods are detected at the end, by {@link findLeftovers}. */
   async watch(_onAct: (text: string) => void): Promise<() => void> {
     this.#podsBefore = await this.#pods()

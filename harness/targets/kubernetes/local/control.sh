@@ -8,8 +8,10 @@ set -eu
 . /opt/drill/common.sh
 pki=/etc/kubernetes/pki config=/run/kubeadm.yaml
 mkdir -p /run/log
+run etcd --data-dir /var/lib/etcd --unsafe-no-fsync --listen-client-urls http://127.0.0.1:2379 \
+  --advertise-client-urls http://127.0.0.1:2379 --listen-peer-urls http://127.0.0.1:2380
 
-# kubeadm makes the certificates. It needs no images for that.
+# kubeadm makes the certificates. It needs no images for that. RSA keys would take seconds.
 for name in control $(seq -f worker-%g "$(wc -w <<< "$workers")"); do
   cat > $config <<Y
 apiVersion: kubeadm.k8s.io/v1beta4
@@ -20,24 +22,23 @@ nodeRegistration: { name: $name }
 apiVersion: kubeadm.k8s.io/v1beta4
 kind: ClusterConfiguration
 kubernetesVersion: v$version
+encryptionAlgorithm: ECDSA-P256
 networking: { serviceSubnet: 10.96.0.0/16, podSubnet: 10.88.0.0/16 }
 Y
   if [ $name = control ]; then
     kubeadm init phase certs all --config $config > /run/log/kubeadm.log 2>&1
-    for part in super-admin controller-manager scheduler; do
-      kubeadm init phase kubeconfig $part --config $config >> /run/log/kubeadm.log 2>&1
-    done
+    kubeadm init phase kubeconfig super-admin --config $config >> /run/log/kubeadm.log 2>&1
   else
     kubeadm init phase kubeconfig kubelet --config $config --kubeconfig-dir /shared/$name >> /run/log/kubeadm.log 2>&1
   fi
 done
 cp $pki/ca.crt "$KUBECONFIG" /shared/
 kubectl config set-context --current --namespace=$namespace --kubeconfig=/shared/super-admin.conf > /dev/null
-touch /shared/certified
+openssl rand -hex 32 > /shared/token
+echo "$(< /shared/token),drill,drill,system:masters" > /run/tokens.csv
 
 run python3 /opt/drill/registry.py
-run etcd --data-dir /var/lib/etcd --unsafe-no-fsync --listen-client-urls http://127.0.0.1:2379 \
-  --advertise-client-urls http://127.0.0.1:2379 --listen-peer-urls http://127.0.0.1:2380
+cp --update=none /opt/kubernetes/{kubectl,helm} /opt/clients/ # the operator's host mounts it
 run kube-apiserver --advertise-address="$own" --secure-port=6443 --allow-privileged=true \
   --authorization-mode=Node,RBAC --enable-admission-plugins=NodeRestriction \
   --etcd-servers=http://127.0.0.1:2379 --client-ca-file=$pki/ca.crt \
@@ -46,29 +47,34 @@ run kube-apiserver --advertise-address="$own" --secure-port=6443 --allow-privile
   --kubelet-preferred-address-types=InternalIP \
   --service-account-issuer=https://kubernetes.default.svc.cluster.local \
   --service-account-key-file=$pki/sa.pub --service-account-signing-key-file=$pki/sa.key \
-  --service-cluster-ip-range=10.96.0.0/16
-until_ok kubectl get --raw=/readyz
-run kube-controller-manager --kubeconfig=/etc/kubernetes/controller-manager.conf \
-  --use-service-account-credentials=true --service-account-private-key-file=$pki/sa.key --root-ca-file=$pki/ca.crt \
+  --service-cluster-ip-range=10.96.0.0/16 --token-auth-file=/run/tokens.csv --enable-priority-and-fairness=false
+until_ok api /readyz
+touch /shared/api-ready
+# With a ServiceAccount for each controller, and the default of 20 calls a second, the start takes seconds.
+run kube-controller-manager --kubeconfig="$KUBECONFIG" --kube-api-qps=200 --kube-api-burst=400 --secure-port=0 \
+  --service-account-private-key-file=$pki/sa.key --root-ca-file=$pki/ca.crt \
   --leader-elect=false --enable-hostpath-provisioner=true
-run kube-scheduler --kubeconfig=/etc/kubernetes/scheduler.conf --leader-elect=false
+run kube-scheduler --kubeconfig="$KUBECONFIG" --secure-port=0 --leader-elect=false --pod-max-in-unschedulable-pods-duration=5s
 cat > /run/Corefile <<Y
 .:53 {
   bind $own
   errors
   kubernetes cluster.local in-addr.arpa {
-    kubeconfig $KUBECONFIG $(kubectl config current-context)
+    kubeconfig $KUBECONFIG $(awk '$1 == "current-context:" { print $2 }' "$KUBECONFIG")
     ttl 5
   }
   forward . 127.0.0.11
 }
 Y
 run coredns -conf /run/Corefile
+create() { api "$1" -H 'Content-Type: application/yaml' --data-binary @- > /dev/null; }
 # The API server's own client of the kubelets belongs to this group.
-kubectl create clusterrolebinding kubeadm:cluster-admins --clusterrole=cluster-admin --group=kubeadm:cluster-admins > /dev/null
-kubectl apply -f - > /dev/null <<'Y'
-apiVersion: storage.k8s.io/v1
-kind: StorageClass
+create /apis/rbac.authorization.k8s.io/v1/clusterrolebindings <<'Y'
+metadata: { name: "kubeadm:cluster-admins" }
+roleRef: { kind: ClusterRole, name: cluster-admin }
+subjects: [{ kind: Group, name: "kubeadm:cluster-admins" }]
+Y
+create /apis/storage.k8s.io/v1/storageclasses <<'Y'
 metadata: { name: disks, annotations: { storageclass.kubernetes.io/is-default-class: "true" } }
 provisioner: kubernetes.io/host-path
 Y
@@ -83,7 +89,7 @@ while sleep 1; do
     --selector='kubernetes.io/service-name in (vault-active, openbao-active)' \
     --output='custom-columns=N:.endpoints[*].targetRef.name,R:.endpoints[*].conditions.ready' |
     while read -r nodes ready; do echo "$(date -u +%FT%TZ) it leads to $nodes, ready: $ready"; done || true
-done > /run/log/service.log 2> /dev/null &
+done >> /run/log/service.log 2> /dev/null &
 
 # Leads one port to each pod. A Service would go with its namespace. The source is an address of its
 # own, so that a fault can cut off the clients and not the harness. Without a pod, the port is closed.
@@ -113,13 +119,10 @@ run reach_pods
 # External clients reach Services here, so they survive the loss of any worker. The routes lead to pods.
 number=0
 for worker in $workers; do ip route replace 10.88.$((++number)).0/24 via "$worker"; done
-until_ok kubectl get node worker-1
 run_proxy worker-1
-# shellcheck disable=SC2016 # The inner shell expands it at each attempt.
-until_ok sh -c '[ "$(kubectl get nodes --no-headers | grep -cw Ready)" = '$number' ]'
-until_ok kubectl -n default get serviceaccount default
-kubectl create serviceaccount drill > /dev/null
-kubectl create clusterrolebinding drill --clusterrole=cluster-admin --serviceaccount=default:drill > /dev/null
-kubectl create token drill --duration=8760h > /run/new
-mv /run/new /run/token                         # everything is ready
+# A node is registered with a taint, which is removed when it is ready.
+is_schedulable() { local node; node=$(api /api/v1/nodes/$1) && [[ $node != *'"taints"'* ]]; }
+for name in $(seq -f worker-%g $number); do until_ok is_schedulable $name; done
+until_ok api /api/v1/namespaces/default/serviceaccounts/default
+touch /run/ready
 wait

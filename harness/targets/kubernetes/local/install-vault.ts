@@ -74,6 +74,7 @@ export async function installVault(
     'volumeMounts',
     mounts.map(([, mountPath], i) => ({ name: `file-${i}`, mountPath, readOnly: true })),
   )
+  await control.script('rm -rf /opt/chart /opt/packed') // of an earlier installation
   await control.put([
     ...files.map((file) => ({ ...file, path: `/shared${file.path}` })),
     ...(isAddress(chart) ? [] : filesOf(chart ?? BUILT_IN_CHART, '/opt/chart')),
@@ -137,6 +138,11 @@ export function configOf(
   const tls = hasTls
     ? `tls_cert_file   = "${DEFAULT_PATHS.cert}"\n  tls_key_file    = "${DEFAULT_PATHS.key}"`
     : 'tls_disable     = 1'
+  const seal = `seal "awskms" {
+  region     = "${REGION}"
+  kms_key_id = "${namesOf(options).kmsAlias}"
+}
+`
   return `
 listener "tcp" {
   ${tls}
@@ -149,11 +155,7 @@ storage "raft" {
   autopilot_reconcile_interval = "500ms"
   autopilot_update_interval    = "500ms"
 ${peers.join('')}}
-seal "awskms" {
-  region     = "${REGION}"
-  kms_key_id = "${namesOf(options).kmsAlias}"
-}
-telemetry {}
+${options.seal === 'shamir' ? '' : seal}telemetry {}
 disable_mlock = true
 ${product === 'vault' ? GENERATE_ROOT : FORWARD_READS}service_registration "kubernetes" {}
 ${plugin === undefined ? '' : pluginStanza(plugin.content)}${auditStanzas(product, AUDIT)}`
@@ -189,7 +191,8 @@ export function podSandboxOf(
       // A pod has no other name in any cluster, so this one stays wrong.
       return /^[\w-]+-\d+(\.[\w-]+)?$/.test(host) ? host : undefined
     },
-    seal: { keyId: namesOf(options).kmsAlias, region: REGION },
+    seal:
+      options.seal === 'shamir' ? undefined : { keyId: namesOf(options).kmsAlias, region: REGION },
     plugin: pluginOf(plugin),
     audit: AUDIT,
   }

@@ -30,7 +30,7 @@ const CAPABILITIES = ['SYS_ADMIN', 'NET_ADMIN', 'SYS_PTRACE', 'SYSLOG']
 
 const KUBECONFIG = '/etc/kubernetes/super-admin.conf'
 /** Exists when everything is ready. */
-const TOKEN = '/run/token'
+const READY = '/run/ready'
 
 /** A real Kubernetes in containers: one for the control plane, and one for each worker host. */
 export class Kubernetes extends KubernetesApi {
@@ -79,7 +79,7 @@ export class Kubernetes extends KubernetesApi {
 async function accessTo(control: Container): Promise<Access> {
   const ca = String(await control.read('/shared/ca.crt'))
   const endpoint = { ...(await control.endpoint(API_PORT)), ca, servername: 'kubernetes' }
-  return { endpoint, token: String(await control.read(TOKEN)).trim() }
+  return { endpoint, token: String(await control.read('/shared/token')).trim() }
 }
 
 /** The static addresses of a Kubernetes. */
@@ -113,7 +113,7 @@ export async function startKubernetes(engine: Engine, options: StartOptions): Pr
   const { docker } = engine
   const { run, signal } = options
   const kubernetes = new Kubernetes(docker, run)
-  for (const name of ['shared', ...kubernetes.workers]) {
+  for (const name of ['shared', 'clients', ...kubernetes.workers]) {
     await docker.createVolume({ Name: `drill-${run}-${name}`, Labels: { ...labelsOf(run) } })
   }
   const specs = [
@@ -129,7 +129,7 @@ export async function startKubernetes(engine: Engine, options: StartOptions): Pr
 }
 
 function controlSpec(options: StartOptions, { isLocal }: Engine): ContainerSpec {
-  const { addresses, image } = options
+  const { run, addresses, image } = options
   const spec = hostSpec(options, 'control', addresses.control)
   return {
     ...spec,
@@ -142,6 +142,7 @@ function controlSpec(options: StartOptions, { isLocal }: Engine): ContainerSpec 
       pod_ports: NODE_PORTS.nodes.join(' '),
     },
     capabilities: ['NET_ADMIN'],
+    volumes: { ...spec.volumes, [`drill-${run}-clients`]: '/opt/clients' },
     ...(!isLocal && { publish: [API_PORT, ...Object.values(NODE_PORTS).flat()] }),
   }
 }
@@ -154,7 +155,6 @@ function workerSpec(options: StartOptions, name: string, index: number): Contain
     env: {
       ...spec.env,
       KUBECONFIG: '/shared/super-admin.conf',
-      control: addresses.control,
       number: String(index + 1),
     },
     capabilities: CAPABILITIES,
@@ -176,6 +176,7 @@ function hostSpec(options: StartOptions, name: string, ip: string): ContainerSpe
     env: {
       PATH: '/opt/kubernetes:/usr/sbin:/usr/bin:/sbin:/bin',
       own: ip,
+      control: addresses.control,
       workers: addresses.workers.join(' '),
     },
     files: ['common.sh', 'registry.py', script].map(scriptOf),
@@ -201,7 +202,7 @@ export async function waitForKubernetes(
     async () => {
       const states = await Promise.all(all.map((each) => each.state()))
       const dead = all.find((_, i) => !states[i]?.running)
-      if (dead === undefined && !(await control.has(TOKEN))) throw new NotYet('it is starting')
+      if (dead === undefined && !(await control.has(READY))) throw new NotYet('it is starting')
       return dead
     },
     { withinMs: 240_000, everyMs: 250, signal },

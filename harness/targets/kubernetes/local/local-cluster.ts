@@ -10,11 +10,22 @@ import { KubernetesCluster } from '../kubernetes-cluster.ts'
 import { capabilitiesOf } from './capabilities.ts'
 import { logsOfDeletedPods } from './deleted-pods.ts'
 import type { LocalClusterData } from './installation.ts'
+import type { Inventory } from './inventory.ts'
 import { Kubernetes } from './kubernetes.ts'
 import { createOperatorHost } from './operator-host.ts'
 import { findMissingImages } from './pod-images.ts'
 import { signalServer } from './processes.ts'
 import { imageIdOf } from './release.ts'
+import { resetVault } from './reset.ts'
+
+/** What it takes to use a Kubernetes for another scenario. */
+export type Origin = {
+  /** The address of this process in the network, if vault-drill runs in a container. */
+  readonly own: string | undefined
+  /** The objects before the installation of Vault, and after it. */
+  readonly empty: Inventory
+  readonly installed: Inventory
+}
 
 /** Vault in the disposable Kubernetes. It adds what needs the machines. */
 export class LocalCluster extends KubernetesCluster {
@@ -23,9 +34,12 @@ export class LocalCluster extends KubernetesCluster {
   readonly data: LocalClusterData
   readonly kubernetes: Kubernetes
   readonly docker: Dockerode
+  /** Missing in another process than the one that has started it. It is then not used again. */
+  readonly origin: Origin | undefined
 
-  constructor(docker: Dockerode, data: LocalClusterData) {
+  constructor(docker: Dockerode, data: LocalClusterData, origin?: Origin) {
     super(data)
+    this.origin = origin
     this.docker = docker
     this.data = data
     this.kubernetes = new Kubernetes(docker, data.run)
@@ -37,6 +51,11 @@ export class LocalCluster extends KubernetesCluster {
 
   protected signal(node: string, name: string): Promise<void> {
     return signalServer(this, node, name)
+  }
+
+  override async reset({ restart }: { readonly restart: boolean }): Promise<boolean> {
+    if (this.origin === undefined || this.wasChanged) return false
+    return resetVault(this, this.origin.installed, restart).catch(() => false)
   }
 
   async tools(node: string): Promise<Shell> {

@@ -33,7 +33,7 @@ export async function createOperatorHost(cluster: Installation): Promise<Contain
     network: { name: network, ip: addresses.operator },
     dns: NO_DNS,
     env: { ...role.cli, ...settingsOf(cluster) },
-    volumes: PROGRAMS,
+    volumes: { ...PROGRAMS, [`drill-${run}-clients`]: '/opt/kubernetes' },
     capabilities: ['NET_ADMIN'],
     files: [role.file, await kubeconfigOf(cluster), ...(await filesFor(cluster))],
   })
@@ -81,11 +81,9 @@ async function filesFor(cluster: Installation): Promise<readonly File[]> {
   const plugin = await kmsPluginOf(product, version)
   const values = parseDocument(options.kubernetes?.values ?? '')
   values.setIn(TAG.split('.'), version)
-  const copies = [CHART, HELM_RULES, '/opt/kubernetes/kubectl', '/opt/kubernetes/helm'].map(
-    async (path) => {
-      return { path, content: await cluster.kubernetes.control.read(path), mode: 0o755 }
-    },
-  )
+  const copies = [CHART, HELM_RULES].map(async (path) => {
+    return { path, content: await cluster.kubernetes.control.read(path) }
+  })
   return [
     { path: VALUES, content: String(values) },
     ...(ca === undefined ? [] : [{ path: cluster.paths.ca, content: ca }]),

@@ -1,4 +1,11 @@
-import { clusterServes, firstLeader, nodeIs } from '../../../cluster/form-cluster.ts'
+import type { ClusterData } from '../../../cluster/cluster.ts'
+import {
+  clusterServes,
+  firstLeader,
+  nodeIs,
+  unsealJoined,
+  withLastLines,
+} from '../../../cluster/form-cluster.ts'
 import { prepareVault } from '../../../cluster/prepare-vault.ts'
 import type { Engine } from '../../../docker/engine.ts'
 import type { Image } from '../../../images/images.ts'
@@ -8,9 +15,12 @@ import { Secret } from '../../../lib/secret.ts'
 import { until } from '../../../lib/until.ts'
 import { createNetwork, type StartOptions as DockerOptions, startAws } from '../../docker/start.ts'
 import { AUDIT, installVault } from './install-vault.ts'
-import { addressesIn, NAMESPACE, NODE_PORTS, startKubernetes } from './kubernetes.ts'
-import { LocalCluster } from './local-cluster.ts'
+import type { LocalClusterData } from './installation.ts'
+import { takeInventory } from './inventory.ts'
+import { addressesIn, Kubernetes, NAMESPACE, NODE_PORTS, startKubernetes } from './kubernetes.ts'
+import { LocalCluster, type Origin } from './local-cluster.ts'
 import { publishPodImages } from './pod-images.ts'
+import { emptyKubernetes, removeContainers } from './reset.ts'
 
 export type StartOptions = Omit<DockerOptions, 'images'> & {
   readonly images: DockerOptions['images'] & {
@@ -31,16 +41,64 @@ export async function startKubernetesCluster(
   options: StartOptions,
 ): Promise<LocalCluster> {
   const { docker } = engine
-  const { run, product, version, images, signal } = options
+  const { run, images, signal } = options
   const { kubernetes: image } = images
   if (image === undefined) throw new Error('there is no image of kubernetes')
-  const network = await createNetwork(docker, run)
-  const addresses = addressesIn(network.address)
-  const [{ awsUrl }, kubernetes] = await allOrNone(signal, [
-    (stop) => startAws({ ...options, signal: stop }, network.own),
-    (stop) =>
-      startKubernetes(engine, { run, network: network.name, addresses, image, signal: stop }),
+  const { name: network, address, own } = await createNetwork(docker, run)
+  const addresses = addressesIn(address)
+  const [{ awsUrl }, empty] = await allOrNone(signal, [
+    (stop) => startAws({ ...options, signal: stop }, own),
+    async (stop) =>
+      takeInventory(
+        await startKubernetes(engine, { run, network, addresses, image, signal: stop }),
+      ),
   ])
+  return createCluster({ docker, network, addresses, own, awsUrl, empty }, options)
+}
+
+/**
+ * As {@link startKubernetesCluster}, in the Kubernetes of a used cluster. LocalStack is new too.
+ * @throws {Error} also when that Kubernetes cannot be emptied
+ */
+export async function reinstallVault(
+  used: LocalCluster,
+  options: StartOptions,
+): Promise<LocalCluster> {
+  const { docker, origin, data } = used
+  if (origin === undefined) throw new Error('another process has started this Kubernetes')
+  const { own, empty } = origin
+  await removeContainers(used)
+  const [{ awsUrl }] = await allOrNone(options.signal, [
+    (stop) => startAws({ ...options, signal: stop }, own),
+    () => emptyKubernetes(used, empty),
+  ])
+  used.close()
+  const { network, addresses } = data
+  return createCluster({ docker, network, addresses, own, awsUrl, empty }, options)
+}
+
+/** An empty Kubernetes, and LocalStack beside it. */
+type Place = Pick<LocalCluster, 'docker'> &
+  Pick<LocalClusterData, 'network' | 'addresses' | 'awsUrl'> &
+  Pick<Origin, 'own' | 'empty'>
+
+async function createCluster(place: Place, options: StartOptions): Promise<LocalCluster> {
+  const { docker, own, empty } = place
+  const uninitialized = new LocalCluster(docker, await install(place, options))
+  const access = await formCluster(uninitialized, options.signal)
+  const installed = await takeInventory(uninitialized.kubernetes)
+  uninitialized.close()
+  const data = { ...uninitialized.data, ...access }
+  const cluster = new LocalCluster(docker, data, { own, empty, installed })
+  await clusterServes(cluster, options.signal)
+  return cluster
+}
+
+/** Installs the chart. The result has no tokens or keys yet. */
+async function install(place: Place, options: StartOptions): Promise<LocalClusterData> {
+  const { docker, network, addresses, awsUrl } = place
+  const { run, product, version, images } = options
+  const kubernetes = new Kubernetes(docker, run)
   const aws = `drill-${run}-aws`
   const { values = '' } = options.cluster.kubernetes ?? {}
   await publishPodImages(docker, kubernetes.host('worker-1'), { ...options, values, aws })
@@ -52,14 +110,14 @@ export async function startKubernetesCluster(
     upgradeTo: options.upgradeTo,
     aws,
   })
-  const data = {
+  return {
     run,
     product,
     version,
     options: options.cluster,
     chart,
     images,
-    network: network.name,
+    network,
     addresses,
     namespace: NAMESPACE,
     awsUrl,
@@ -69,26 +127,33 @@ export async function startKubernetesCluster(
     keys: [],
     clientsToken: new Secret(''),
   }
-  const uninitialized = new LocalCluster(docker, data)
-  const [first = ''] = uninitialized.nodes
-  const initialized = await firstLeader(uninitialized, first, signal)
-  const root = uninitialized.vault(first).withToken(initialized.rootToken)
-  const { policies } = options.cluster
-  const clientsToken = await prepareVault(root, { product, policies, audit: AUDIT }, signal)
-  uninitialized.close()
-  const cluster = new LocalCluster(docker, { ...data, ...initialized, clientsToken })
-  const joining = cluster.nodes.slice(1).map(async (node) => {
-    if (options.cluster.config !== undefined) await joinByHand(cluster, node, signal)
+}
+
+/** Forms a Raft cluster of the empty servers. Returns its tokens and keys. */
+async function formCluster(
+  cluster: LocalCluster,
+  signal: AbortSignal | undefined,
+): Promise<Pick<ClusterData, 'rootToken' | 'keys' | 'clientsToken'>> {
+  const { product, options } = cluster.data
+  const [first = '', ...joiners] = cluster.nodes
+  const initialized = await firstLeader(cluster, first, signal)
+  const root = cluster.vault(first).withToken(initialized.rootToken)
+  const join = async (node: string) => {
+    await joinByHand(cluster, node, signal)
+    if (options.seal === 'shamir') await unsealJoined(cluster, node, initialized.keys, signal)
     await nodeIs(cluster, node, 'standby', signal)
-  })
-  await Promise.all(joining)
-  await clusterServes(cluster, signal)
-  return cluster
+  }
+  const [clientsToken] = await Promise.all([
+    prepareVault(root, { product, policies: options.policies, audit: AUDIT }, signal),
+    ...joiners.map(join),
+  ])
+  return { ...initialized, clientsToken }
 }
 
 /**
  * Joins a node as an operator does at the installation. The user's `retry_join` may be missing or
  * wrong; a later fault shows that. For a node that has joined already, the request does nothing.
+ * With `OrderedReady`, its pod is created only when those before it are unsealed.
  */
 async function joinByHand(
   cluster: LocalCluster,
@@ -99,5 +164,6 @@ async function joinByHand(
   const leader = `${cluster.nodes[0]}.${cluster.product}-internal:8200`
   const body = { leader_api_addr: `${ca ? 'https' : 'http'}://${leader}`, leader_ca_cert: ca }
   const join = () => cluster.vault(node).call('POST', 'sys/storage/raft/join', { body, signal })
-  await until(`${node} joins`, join, { withinMs: 60_000, everyMs: 500, signal })
+  const wait = { withinMs: 120_000, everyMs: 250, signal }
+  await withLastLines(cluster, node, signal, () => until(`${node} joins`, join, wait))
 }

@@ -73,9 +73,9 @@ cat > /etc/cni/net.d/10-bridge.conflist <<Y
     "ipam": { "type": "host-local", "ranges": [[{ "subnet": "10.88.$number.0/24" }]], "routes": [{ "dst": "0.0.0.0/0" }] } } ] }
 Y
 run containerd --config /run/containerd.toml
-until_ok ctr version
+until_ok test -S /run/containerd/containerd.sock
 ctr -n k8s.io images import /opt/kubernetes/pod.tar > /run/log/import.log 2>&1
-until_ok test -e /shared/certified
+until_ok test -e /shared/api-ready             # the kubelet backs off for seconds after a refusal
 cat > /run/kubelet.yaml <<Y
 apiVersion: kubelet.config.k8s.io/v1beta1
 kind: KubeletConfiguration
@@ -93,8 +93,8 @@ localStorageCapacityIsolation: false
 containerLogMaxSize: 1Gi
 Y
 run kubelet --config=/run/kubelet.yaml --root-dir=$disk/kubelet --kubeconfig=/shared/$name/kubelet.conf \
-  --hostname-override=$name --node-ip="$own" --node-labels=topology.kubernetes.io/zone=zone-$number
-until_ok kubectl get node $name
+  --hostname-override=$name --node-ip="$own" --node-labels=topology.kubernetes.io/zone=zone-$number \
+  --housekeeping-interval=5m                   # of cAdvisor; nothing here reads its statistics
 run_proxy $name
 # The kubelet deletes a log with its pod. A hard link keeps it for the record of the run.
 while sleep 3; do cp -alf /var/log/pods/. /var/log/kept || true; done 2> /dev/null &

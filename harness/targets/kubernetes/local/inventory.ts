@@ -1,0 +1,61 @@
+import { createHash } from 'node:crypto'
+import type { KubernetesApi } from '../api.ts'
+
+/** All objects of a Kubernetes: API path → a digest of what was asked for, without the status. */
+export type Inventory = ReadonlyMap<string, string>
+
+type Item = {
+  readonly metadata: {
+    readonly name: string
+    readonly namespace?: string
+    readonly labels?: unknown
+    readonly deletionTimestamp?: string
+  }
+  readonly aggregationRule?: unknown
+}
+
+/** Kubernetes keeps these up to date by itself, and creates them some time after its start. */
+const OWN =
+  /\/namespaces\/kube-[^/]+\/(leases|configmaps|serviceaccounts)\/|\/csinodes\/|\/default\/configmaps\/kube-root-ca\.crt$/
+
+/** Lists every kind of object that can be deleted, except events. That takes about 60 calls. */
+export async function takeInventory(api: KubernetesApi): Promise<Inventory> {
+  const lists = (await findKinds(api)).map(async ({ root, name }) =>
+    (await api.list<Item>(`${root}/${name}`)).map((item) => {
+      const { namespace, name: own } = item.metadata
+      const path = `${root}${namespace ? `/namespaces/${namespace}` : ''}/${name}/${own}`
+      return [path, digestOf(item)] as const
+    }),
+  )
+  return new Map((await Promise.all(lists)).flat().filter(([path]) => !OWN.test(path)))
+}
+
+/** The paths of all objects that were added, changed or removed. */
+export const differences = (before: Inventory, now: Inventory): readonly string[] =>
+  [...new Set([...before.keys(), ...now.keys()])].filter(
+    (path) => before.get(path) !== now.get(path),
+  )
+
+async function findKinds(api: KubernetesApi) {
+  type Groups = { readonly groups: readonly { preferredVersion: { groupVersion: string } }[] }
+  type Resources = { readonly resources: readonly { name: string; verbs: readonly string[] }[] }
+  const { groups = [] } = (await api.get<Groups>('/apis')) ?? {}
+  const roots = ['/api/v1', ...groups.map((each) => `/apis/${each.preferredVersion.groupVersion}`)]
+  const kinds = roots.map(async (root) => {
+    const { resources = [] } = (await api.get<Resources>(root)) ?? {}
+    return resources
+      .filter(
+        ({ name, verbs }) =>
+          verbs.includes('list') && verbs.includes('delete') && name !== 'events',
+      )
+      .map(({ name }) => ({ root, name }))
+  })
+  return (await Promise.all(kinds)).flat()
+}
+
+function digestOf({ metadata: { labels, deletionTimestamp }, ...item }: Item): string {
+  // A controller fills in the rules of an aggregated role.
+  const wanted = item.aggregationRule ?? { ...item, status: undefined }
+  const text = JSON.stringify([labels, deletionTimestamp, wanted])
+  return createHash('sha256').update(text).digest('hex')
+}
