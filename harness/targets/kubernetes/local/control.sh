@@ -39,12 +39,18 @@ echo "$(< /shared/token),drill,drill,system:masters" > /run/tokens.csv
 
 run python3 /opt/drill/registry.py
 cp --update=none /opt/kubernetes/{kubectl,helm} /opt/clients/ # the operator's host mounts it
+# A procedure that has run a command in a pod may have killed its server.
+cat > /run/audit.yaml <<'Y'
+apiVersion: audit.k8s.io/v1
+kind: Policy
+rules: [{ level: Metadata, resources: [{ resources: [pods/exec] }], omitStages: [ResponseStarted, ResponseComplete] }]
+Y
 run kube-apiserver --advertise-address="$own" --secure-port=6443 --allow-privileged=true \
   --authorization-mode=Node,RBAC --enable-admission-plugins=NodeRestriction \
   --etcd-servers=http://127.0.0.1:2379 --client-ca-file=$pki/ca.crt \
   --tls-cert-file=$pki/apiserver.crt --tls-private-key-file=$pki/apiserver.key \
   --kubelet-client-certificate=$pki/apiserver-kubelet-client.crt --kubelet-client-key=$pki/apiserver-kubelet-client.key \
-  --kubelet-preferred-address-types=InternalIP \
+  --kubelet-preferred-address-types=InternalIP --audit-policy-file=/run/audit.yaml --audit-log-path=/run/log/exec.log \
   --service-account-issuer=https://kubernetes.default.svc.cluster.local \
   --service-account-key-file=$pki/sa.pub --service-account-signing-key-file=$pki/sa.key \
   --service-cluster-ip-range=10.96.0.0/16 --token-auth-file=/run/tokens.csv --enable-priority-and-fairness=false

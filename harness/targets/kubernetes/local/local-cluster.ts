@@ -110,6 +110,9 @@ export class LocalCluster extends KubernetesCluster {
   }
 
   override async findLeftovers(): Promise<readonly EventBody[]> {
+    const entered = String(await this.kubernetes.control.read('/run/log/exec.log'))
+    for (const node of this.nodes)
+      if (entered.includes(`/pods/${node}/exec`)) this.touched.add(node)
     return [...(await findMissingImages(this.kubernetes.control)), ...(await super.findLeftovers())]
   }
 

@@ -7,6 +7,7 @@ import { NotYet, until } from '../../../lib/until.ts'
 import { builtInValues } from '../values.ts'
 import { takeInventory } from './inventory.ts'
 import type { LocalCluster } from './local-cluster.ts'
+import { signalServer } from './processes.ts'
 import { reinstallVault, type StartOptions, startKubernetesCluster } from './start.ts'
 
 /** One Kubernetes, which each test leaves to the next. */
@@ -40,15 +41,19 @@ const reset = () => cluster.reset({ restart: false })
 const restartsOf = async (node: string) =>
   (await cluster.pod(node))?.status.containerStatuses?.[0]?.restartCount
 
+async function waitForRestart(node: string): Promise<void> {
+  const hasRestarted = async () => {
+    if ((await restartsOf(node)) !== 1) throw new NotYet('it is down')
+  }
+  await until(`${node} has restarted`, hasRestarted, { withinMs: 60_000 })
+}
+
 test('a reset replaces a pod that has crashed, and removes backups and the operator', async () => {
   const { ListObjectVersionsCommand } = await import('@aws-sdk/client-s3')
   const { bucket } = cluster.names
   await (await cluster.operator()).script(`echo | aws s3 cp - s3://${bucket}/backup`, 60_000)
   await cluster.server('vault-1').kill('SIGKILL')
-  const hasRestarted = async () => {
-    if ((await restartsOf('vault-1')) !== 1) throw new NotYet('it is down')
-  }
-  await until('vault-1 has restarted', hasRestarted, { withinMs: 60_000 })
+  await waitForRestart('vault-1')
   const untouched = (await cluster.pod('vault-2'))?.metadata.uid
 
   expect(await reset()).toBe(true)
@@ -58,6 +63,17 @@ test('a reset replaces a pod that has crashed, and removes backups and the opera
   using s3 = await s3Client(cluster.data.awsUrl)
   const { Versions } = await s3.send(new ListObjectVersionsCommand({ Bucket: bucket }))
   expect(Versions).toBeUndefined()
+})
+
+test('a killed server is blamed on another process, unless a procedure was in its pod', async () => {
+  const endWatch = await cluster.watch((act) => expect.fail(act))
+  await signalServer(cluster, 'vault-2', 'SIGKILL')
+  await waitForRestart('vault-2')
+  endWatch()
+  expect(await cluster.findLeftovers()).toMatchObject([{ kind: 'interference' }])
+  await (await cluster.operator()).script('kubectl exec vault-2 -- true', 60_000)
+  expect(await cluster.findLeftovers()).toEqual([])
+  expect(await reset()).toBe(true)
 })
 
 const RULE = 'FORWARD -d 192.0.2.1 -j DROP'

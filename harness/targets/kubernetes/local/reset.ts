@@ -159,5 +159,7 @@ async function areHostsClean(kubernetes: Kubernetes): Promise<boolean> {
 /** They are evidence in the next record, and `findLeftovers` reads them. */
 async function forgetEvents(cluster: Installation): Promise<void> {
   await cluster.kubernetes.call('DELETE', cluster.pathOf('events'))
-  await cluster.kubernetes.control.script(': > /run/log/service.log')
+  await cluster.kubernetes.control.script(
+    'truncate --size=0 /run/log/service.log /run/log/exec.log',
+  )
 }
