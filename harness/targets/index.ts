@@ -4,7 +4,9 @@ import type { Cluster } from '../cluster/cluster.ts'
 import type { Target } from '../cluster/target.ts'
 import type { Engine } from '../docker/engine.ts'
 import { removeRun } from '../docker/sweep.ts'
+import { say } from '../lib/say.ts'
 import { Secret } from '../lib/secret.ts'
+import { messageOf } from '../lib/until.ts'
 import type { ClusterOptions } from '../record/plan.ts'
 import { DockerCluster } from './docker/docker-cluster.ts'
 import { startCluster } from './docker/start.ts'
@@ -58,7 +60,10 @@ export async function replaceCluster(
 ): Promise<Cluster | undefined> {
   if (!(used instanceof LocalCluster)) return undefined
   // An error of the options, such as in the user's values, comes again at the new start.
-  return reinstallVault(used, { ...options, run: used.data.run }).catch(() => undefined)
+  return reinstallVault(used, { ...options, run: used.data.run }).catch((error) => {
+    if (!options.signal?.aborted) say(`a new Kubernetes is started, because: ${messageOf(error)}`)
+    return undefined
+  })
 }
 
 /** The cluster as JSON, secrets in plaintext: for a file that only its user can read. */

@@ -1,6 +1,7 @@
 import { Cluster, type ClusterData, type Server } from '../../cluster/cluster.ts'
 import type { Endpoint } from '../../lib/http.ts'
 import type { Secret } from '../../lib/secret.ts'
+import { minutes, seconds } from '../../lib/time.ts'
 import { messageOf, NotYet, until } from '../../lib/until.ts'
 import type { EventBody } from '../../record/record.ts'
 import type { KubernetesApi } from './api.ts'
@@ -178,6 +179,21 @@ export abstract class KubernetesCluster extends Cluster {
     })
     const kubernetes = orWhy(this.#events().then((events) => events.map(lineOf).sort().join('')))
     return { ...Object.fromEntries(await Promise.all(all)), kubernetes: await kubernetes }
+  }
+
+  /** Also waits for the first readiness probes. With some probes, a standby never becomes ready. */
+  override async settled(signal?: AbortSignal): Promise<void> {
+    await super.settled(signal)
+    const areProbed = async () => {
+      for (const pod of await this.#pods()) {
+        const [status] = pod?.status.containerStatuses ?? []
+        const probe = pod?.spec.containers?.[0]?.readinessProbe
+        const dueMs = seconds((probe?.initialDelaySeconds ?? 0) + 2 * (probe?.periodSeconds ?? 0))
+        const ageMs = this.now() - Date.parse(status?.state.running?.startedAt ?? '')
+        if (!status?.ready && ageMs < dueMs) throw new NotYet(`${pod?.metadata.name} is not ready`)
+      }
+    }
+    await until('all pods were probed', areProbed, { withinMs: minutes(5), everyMs: 250, signal })
   }
 
   override close(): void {

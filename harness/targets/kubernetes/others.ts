@@ -3,13 +3,14 @@ export type Pod = {
   readonly metadata: { readonly name: string; readonly uid: string }
   readonly spec: {
     readonly nodeName?: string
-    readonly containers?: readonly { readonly readinessProbe?: { readonly httpGet?: object } }[]
+    readonly containers?: readonly { readonly readinessProbe?: Probe }[]
     readonly terminationGracePeriodSeconds?: number
   }
   readonly status: {
     readonly podIP?: string
     readonly containerStatuses?: readonly {
       readonly containerID?: string
+      readonly ready?: boolean
       readonly restartCount: number
       readonly state: {
         readonly running?: { readonly startedAt: string }
@@ -20,6 +21,12 @@ export type Pod = {
       }
     }[]
   }
+}
+
+type Probe = {
+  readonly httpGet?: object
+  readonly initialDelaySeconds?: number
+  readonly periodSeconds?: number
 }
 
 export type PodEvent = {

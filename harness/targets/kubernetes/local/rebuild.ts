@@ -4,8 +4,7 @@ import { waitForKubernetes } from './kubernetes.ts'
 import { kubeconfigOf } from './operator-host.ts'
 
 /** All that control.sh creates: keys, certificates, objects, volumes, and the marks of its progress. */
-const STATE =
-  '/etc/kubernetes /var/lib/etcd /run/ready /run/token /shared/{api-ready,certified,worker-*,disks/*}'
+const STATE = '/etc/kubernetes /var/lib/etcd /run/ready /shared/{api-ready,worker-*,disks/*}'
 
 /** The new Kubernetes has the old addresses, as if DNS had been switched to it. */
 export const rebuildOf = (cluster: Installation): Capabilities['rebuild'] => ({

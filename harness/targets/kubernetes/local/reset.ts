@@ -18,7 +18,7 @@ const REPLACEABLE =
   /\/(pods\/(vault|openbao)-[012]|persistentvolumeclaims\/data-(vault|openbao)-[012])$|\/(persistentvolumes|endpoints|endpointslices)\//
 
 /**
- * Keeps Vault with its data, and removes the operator's host, the backups and the events.
+ * Keeps Vault with its data, and removes the operator's host, the backups, the events and the logs.
  * @param installed the objects after the installation
  * @param restart all pods are replaced
  * @returns `false`: something else has changed, or the cluster is not healthy
@@ -40,7 +40,7 @@ export async function resetVault(
   ])
   if (!isClean) return false
   await clusterServes(cluster, AbortSignal.timeout(seconds(30)))
-  await forgetEvents(cluster)
+  await forgetHistory(cluster)
   cluster.touched.clear()
   return true
 }
@@ -98,7 +98,7 @@ export async function emptyKubernetes(cluster: Installation, empty: Inventory): 
   if (damaged !== undefined) throw new Error(`${damaged} was changed`)
   await Promise.all(kubernetes.workers.map((name) => killContainers(kubernetes.host(name))))
   await kubernetes.control.script('rm -rf /shared/disks/*')
-  await forgetEvents(cluster)
+  await forgetHistory(cluster)
   if (!(await areHostsClean(kubernetes))) throw new Error('a host has rules of a fault')
 }
 
@@ -156,10 +156,12 @@ async function areHostsClean(kubernetes: Kubernetes): Promise<boolean> {
   return rules.join('') === ''
 }
 
-/** They are evidence in the next record, and `findLeftovers` reads them. */
-async function forgetEvents(cluster: Installation): Promise<void> {
-  await cluster.kubernetes.call('DELETE', cluster.pathOf('events'))
-  await cluster.kubernetes.control.script(
-    'truncate --size=0 /run/log/service.log /run/log/exec.log',
-  )
+/** Deletes events and logs. They would be evidence in the next record, and `findLeftovers` reads them. */
+async function forgetHistory({ kubernetes, pathOf }: Installation): Promise<void> {
+  const ofPods = 'find /var/log/pods -type f -exec truncate -cs 0 {} + ; rm -rf /var/log/kept/*'
+  await Promise.all([
+    kubernetes.call('DELETE', pathOf('events')),
+    kubernetes.control.script('truncate -s 0 /run/log/service.log /run/log/exec.log'),
+    ...kubernetes.workers.map((name) => kubernetes.host(name).script(`${ofPods} || true`)),
+  ])
 }
