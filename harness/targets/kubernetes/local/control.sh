@@ -60,7 +60,7 @@ touch /shared/api-ready
 run kube-controller-manager --kubeconfig="$KUBECONFIG" --kube-api-qps=200 --kube-api-burst=400 --secure-port=0 \
   --service-account-private-key-file=$pki/sa.key --root-ca-file=$pki/ca.crt \
   --leader-elect=false --enable-hostpath-provisioner=true
-run kube-scheduler --kubeconfig="$KUBECONFIG" --secure-port=0 --leader-elect=false --pod-max-in-unschedulable-pods-duration=5s
+run kube-scheduler --kubeconfig="$KUBECONFIG" --secure-port=0 --leader-elect=false
 cat > /run/Corefile <<Y
 .:53 {
   bind $own
@@ -80,9 +80,11 @@ metadata: { name: "kubeadm:cluster-admins" }
 roleRef: { kind: ClusterRole, name: cluster-admin }
 subjects: [{ kind: Group, name: "kubeadm:cluster-admins" }]
 Y
+# It binds as the classes of the large clouds do. So no pod begins as unschedulable, and waits for a retry.
 create /apis/storage.k8s.io/v1/storageclasses <<'Y'
 metadata: { name: disks, annotations: { storageclass.kubernetes.io/is-default-class: "true" } }
 provisioner: kubernetes.io/host-path
+volumeBindingMode: WaitForFirstConsumer
 Y
 # fsGroup is not applied to hostPath volumes, and the chart's server is not root.
 while sleep 0.1; do
