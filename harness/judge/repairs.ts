@@ -65,10 +65,8 @@ function judgeHealedFaults(facts: Facts): readonly ObjectiveResult[] {
   // An aborted scenario says nothing of what would have come.
   const isComplete = ofType(events, 'error').length === 0
   const cleanUp = (isComplete ? startOf(timeline, 'heal') : undefined) ?? Number.POSITIVE_INFINITY
-  // Healing does nothing to a fault that the platform has ended.
-  return faults
-    .filter(({ endsByItself }) => !endsByItself)
-    .flatMap(({ fault, kind, nodes, issued, healed = 0 }): readonly ObjectiveResult[] => {
+  return faults.flatMap(
+    ({ fault, kind, nodes, issued, healed = 0, endsByItself }): readonly ObjectiveResult[] => {
       const what = `"${faultName({ kind, nodes })}"`
       const step = procedureBefore(healed)
       const hasProcedure = step !== undefined && step.from >= issued
@@ -88,11 +86,13 @@ function judgeHealedFaults(facts: Facts): readonly ObjectiveResult[] {
       // Another fault came after the procedure.
       if (faults.some((each) => each.issued > step.to && each.issued <= outage.noticed)) return []
       const isGone = ofType(events, 'repair').some((each) => each.fault === fault && !each.left)
-      if (isGone && onlyElected(facts, healed, outage.to)) return []
+      // Healing does nothing to a fault that the platform has ended.
+      if (isGone && (endsByItself || onlyElected(facts, healed, outage.to))) return []
       const detail = `${what}, by ${step.procedure}`
       const because = `${step.procedure} did not bring clients back: they were served again only when vault-drill had ended ${what}`
       return [{ ...REPAIR, detail, result: 'missed', reason: 'not-repaired', measured, because }]
-    })
+    },
+  )
 }
 
 /**
