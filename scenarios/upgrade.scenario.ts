@@ -96,7 +96,8 @@ export default {
   'half-way': scenario('Only the leader is upgraded, and its host is lost', {
     ...common,
     deadlineMs: minutes(15),
-    needs: ['release'],
+    // A StatefulSet would replace the host by itself, before the procedure meets the gap.
+    needs: ['release', 'logins'],
     objectives: [repaired, noLostWrites()],
     procedures: { backup, upgrade: {}, 'replace-node': {} },
     async before(drill) {
@@ -135,6 +136,8 @@ export default {
     product: 'vault',
     version: '1.19.0',
     upgradeTo: '1.21.4',
+    // The audit file is on a host. A pod has no folder for it.
+    needs: ['logins'],
     // After a step-down, the old leader waits for 10 s before it leads again.
     objectives: [plannedFailover(), noLostWrites()],
     procedures: { backup, upgrade: {}, 'undo-upgrade': {} },
