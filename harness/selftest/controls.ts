@@ -408,7 +408,7 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
     scenario: 'namespace-lost',
     on: 'kubernetes',
     edits: [
-      [KUBERNETES_RESTORE, 'close_balancer $single', 'helm_release $single && echo is closed'],
+      [KUBERNETES_RESTORE, 'close_balancer --set', 'echo is closed && helm_release --set'],
       [KUBERNETES_RESTORE, 'install_backup_job && ', ''],
     ],
     failsWith: [
