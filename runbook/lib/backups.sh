@@ -25,7 +25,7 @@ delete_old_backups() {
   week=$(ago 7) || return
   for copy in "$copies"/*.snap; do
     [[ $copy > $copies/$week.snap ]] && break
-    rm "$copy"
+    rm -f "$copy"
   done
   # S3 lists them by name, so the oldest one comes first. It deletes at most 1000 at once.
   old=($(aws s3api list-objects-v2 --bucket $bucket --prefix vault-snapshot- --query 'Contents[].[Key]' --output text |
