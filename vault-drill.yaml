@@ -54,12 +54,19 @@ objectives:
     - scenarios:
         [kms-outage:failover, drain:your-values, known-bug:old-cannot-lead, upgrade:cannot-lead]
       failover: { limit: 15s, source: *guard }
-    - scenarios: [pod-deleted]
-      failover: { limit: 10s, source: *guard }
     - scenarios: [audit-log]
       failover: { limit: 1min, source: *guard }
     - scenarios: [host-lost]
       failover: { limit: 90s, source: *guard }
+    - scenarios: [full-restore, namespace-lost, kubernetes-lost]
+      target: kubernetes
+      automated-rto: { limit: 3min, source: *guard }
+
+targets:
+  kubernetes:
+    # After the election, the new leader labels its pod, and kube-proxy follows the Service.
+    objectives:
+      failover: { limit: 10s, source: *guard }
 
 requirements: source-documents/requirements.yaml
 

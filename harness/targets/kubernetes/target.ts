@@ -47,4 +47,23 @@ export const KUBERNETES: Target = {
   },
   images: ['kubernetes'],
   cores: 2,
+  // The disasters, and one scenario for each capability: about 20 min on two cores.
+  nightly: [
+    'leader-crash',
+    'pod-deleted',
+    'node-replacement:standby',
+    'network:leader-without-peers',
+    'kms-outage:refused',
+    'drain:your-values',
+    'load-slo:small',
+    'manual-unseal',
+    'runbook:backup',
+    'full-restore',
+    'namespace-lost',
+    'kubernetes-lost',
+    'quorum-loss:disks-lost',
+    'quorum-loss:machines-return',
+    'upgrade:rolling',
+    'upgrade:rolled-back',
+  ],
 }
