@@ -6,6 +6,7 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } fr
 import { s3Client } from '../aws/aws.ts'
 import type { Capability } from '../cluster/capabilities.ts'
 import type { Cluster } from '../cluster/cluster.ts'
+import { askPrometheus, reportSuccess } from '../cluster/monitoring.ts'
 import type { Target } from '../cluster/target.ts'
 import { connectEngine } from '../docker/engine.ts'
 import { removeRun } from '../docker/sweep.ts'
@@ -64,6 +65,15 @@ const OPTIONS: Readonly<Partial<Record<Capability, Scenario['cluster']>>> = {
 const VICTIMS: Readonly<Record<string, () => Promise<unknown>>> = {
   'secrets-deleted': () =>
     cluster.vault('balancer').call('POST', 'secret/data/tenants/1', { body: { data: {} } }),
+  async 'job-fails'() {
+    const monitoring = cluster.need('monitoring')
+    await reportSuccess(monitoring, 'backup', Date.now())
+    const isScraped = async () => {
+      const [at] = await askPrometheus(monitoring, 'vault_backup_success_timestamp')
+      if (at === undefined) throw new NotYet('it has no such metric')
+    }
+    await until('Prometheus knows of a backup', isScraped, { withinMs: minutes(1) })
+  },
   async 'backup-damaged'() {
     using s3 = await s3Client(cluster.data.awsUrl)
     const backup = { Bucket: cluster.names.bucket, Key: 'victim.snap', Body: 'a snapshot' }
