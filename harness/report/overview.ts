@@ -161,16 +161,17 @@ function sentenceOf(rows: readonly OverviewRow[], all: number): string {
   if (worst === undefined || (worst.result === 'passed' && rows.length < all)) {
     return `There is no result for ${all - rows.length} of ${all} scenarios.`
   }
-  const { name, news, scenario, result } = worst
+  const { name, scenario, result } = worst
   if (result === 'passed' && all > 1)
     return `${all === 2 ? 'Both' : `All ${all}`} scenarios met their objectives.`
   const fresh = rows.filter((row) => row.news.newSince !== undefined).map((row) => row.name)
   const { because } = scenario.entry
-  const why = all === 1 || fresh.length === 1 ? because : `${name}: ${because}`
+  const since = rows.find((row) => row.name === fresh[0])?.news.newSince
+  const why = all === 1 || fresh.join() === name ? because : `${name}: ${because}`
   if (fresh.length === 0) return why
-  if (all === 1) return `${why} This is new since ${news.newSince}.`
+  if (all === 1) return `${why} This is new since ${since}.`
   const more = fresh.length > 3 ? ` and ${fresh.length - 3} more` : ''
-  return `New since ${news.newSince}: ${fresh.slice(0, 3).join(', ')}${more}. ${why}`
+  return `New since ${since}: ${fresh.slice(0, 3).join(', ')}${more}. ${why}`
 }
 
 /** Steps that a person has to do, such as approving a restore. `by`: who did it; missing if skipped. */
