@@ -7,10 +7,13 @@ import { hours, minutes, seconds } from '../lib/time.ts'
 import { failover, slo } from '../project/objective-factories.ts'
 import { loadProject, withObjectivesOf } from '../project/project.ts'
 import type { Plan } from '../record/plan.ts'
+import { TARGETS } from '../targets/index.ts'
 import { readCatalogue } from './catalogue.ts'
+import { missingOn } from './needs.ts'
 import type { Limits } from './plan-objectives.ts'
 import { planScenarios, resolvePlan } from './resolve-plan.ts'
 import { type Scenario, scenario } from './scenario.ts'
+import { readUserInputs } from './user-inputs.ts'
 import { timeForFailover, timeForRecovery } from './waits.ts'
 
 const checkout = loadProject(join(import.meta.dirname, '../..'))
@@ -52,7 +55,6 @@ describe("the checkout's project", () => {
     ['region:failback', { rto: minutes(25), 'automated-rto': minutes(4), dns: minutes(5), rpo }],
     ['node-replacement:leader', { failover: seconds(5), 'repair-time': minutes(15) }],
     ['network:one-way', { rto: minutes(30), 'automated-rto': seconds(20) }],
-    ['host-lost', { failover: seconds(90) }],
     ['load-slo:small', { p99: 50, errors: 0.001 }],
     ['runbook:rolling-restart', { failover: seconds(5) }],
     ['upgrade:cannot-lead', { failover: seconds(15) }],
@@ -68,6 +70,7 @@ test('no built-in scenario has a limit or a source of its own, except that of an
   for (const [name, each] of (await readCatalogue()).scenarios) {
     const { objectives, ...rest } = resolvePlan(each, {
       ...server,
+      ...readUserInputs({ on: TARGETS.find((target) => !missingOn(target, each))?.name }),
       name,
       seed: '',
       limits: {},
@@ -102,7 +105,7 @@ site: { provisioning-time: 4min, operator: Ada, incident-commander: Grace }
 backups: { every: 10min }`)
   const { site, objectives } = plan('full-restore', project)
   expect(site).toEqual({ provisioningMs: minutes(4), operator: 'Ada', commander: 'Grace' })
-  expect(objectives.at(-1)).toMatchObject({ id: 'rpo', backupEveryMs: minutes(10) })
+  expect(objectives.find(({ id }) => id === 'rpo')).toMatchObject({ backupEveryMs: minutes(10) })
 })
 
 test.each([

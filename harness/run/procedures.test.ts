@@ -4,8 +4,9 @@ import { expect, test } from 'vitest'
 import { loadProject } from '../project/project.ts'
 import { findProcedure } from '../runbook/find-procedure.ts'
 import { runbookOf } from '../runbook/user-runbook.ts'
-import { targetNamed } from '../targets/index.ts'
+import { TARGETS, targetNamed } from '../targets/index.ts'
 import { readCatalogue } from './catalogue.ts'
+import { missingOn } from './needs.ts'
 import { proceduresOf, readProcedures } from './procedures.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
@@ -52,7 +53,10 @@ test.each<[string, string, readonly string[]]>([
     ],
   ],
 ])('the runbook "%s" is read for %s', (name, of, titles) => {
-  const steps = readProcedures(scenario(of), runbook(name)).flatMap((procedure) => procedure.steps)
+  const target = TARGETS.find((each) => !missingOn(each, scenario(of)))
+  const steps = readProcedures(scenario(of), runbook(name), target?.operator).flatMap(
+    (procedure) => procedure.steps,
+  )
   expect(
     steps.map(({ title, blocks }) => `${title}${blocks.length === 0 ? ' (manual)' : ''}`),
   ).toEqual(titles)

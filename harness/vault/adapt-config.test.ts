@@ -109,8 +109,8 @@ test('a configuration that lacks everything gets nothing', () => {
 test.each([
   ['the built-in chart is listed', true, ['disable_mlock = true']],
   ["the user's chart is left to it", false, []],
-])('disable_mlock for %s', (_, hasBuiltInChart, added) => {
-  const sandbox = { ...SANDBOX, isKubernetes: true, hasBuiltInChart }
+])('disable_mlock for %s', (_, addsMlock, added) => {
+  const sandbox = { ...SANDBOX, addsMlock }
   expect(adapt(withStorage(''), sandbox).replacements.map(({ used }) => used)).toEqual(added)
 })
 

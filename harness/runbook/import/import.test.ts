@@ -379,11 +379,11 @@ test('no name of the site is copied from the procedure', () => {
   expect(mergeInto(before, project.import().findings)).toBe(before)
 })
 
-test('key shares are proposed only for Docker', () => {
+test('key shares are proposed on each platform', () => {
   const project = projectWith(sh('vault operator unseal "$1"'))
   const isProposed = (on?: 'kubernetes') =>
     project.import('', on).findings.some(({ entry }) => entry?.keys[0] === 'server')
-  expect([isProposed(), isProposed('kubernetes')]).toEqual([true, false])
+  expect([isProposed(), isProposed('kubernetes')]).toEqual([true, true])
 })
 
 test('a sentence that rules a node out does not choose it', () => {
