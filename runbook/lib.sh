@@ -43,9 +43,12 @@ zone=                                  # the Route 53 hosted zone; empty: the do
 zone_id=                               # its ID, if another zone has the same name
 slow=1                                 # multiplies all timeouts; use 10 for snapshots of several gigabytes
 # Only in Kubernetes, where the nodes are the pods: vault-0 vault-1 vault-2
+context=${context:-}                   # of the kubeconfig; empty: the current one, which this shell then keeps
 namespace=${VAULT_NAMESPACE_K8S:-vault}
 release=${VAULT_RELEASE:-vault}        # the Helm release, and the name of its StatefulSet
 chart=${VAULT_CHART:-hashicorp/vault}
+chart_version=${VAULT_CHART_VERSION:-} # as in `helm list`. Set it: if it is empty, Helm installs the newest chart
+# This file must hold all values of the release: Helm resets the others.
 values=${VAULT_VALUES:-~/vault-values.yaml}   # from Git: Helm's own copy is lost with the namespace
 
 public_name=${public_address#*://} public_name=${public_name%%[:/]*} balancer=$public_name

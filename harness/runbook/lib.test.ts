@@ -120,9 +120,38 @@ test.each([
   ['a pod that the quorum needs', 'replace-node', ONE_LOST, 'node=vault-1', 'STOP: only 1 '],
   ['a volume that may come back', 'recover-quorum', TWO_LOST, '', 'STOP: most nodes'],
   ['the survivor', 'recover-quorum', TWO_LOST, 'gone=vault-1', 'with data: vault-0\n'],
+  [
+    'a volume of no node',
+    'recover-quorum',
+    TWO_LOST,
+    'nodes=vault-1',
+    'STOP: the PVC data-vault-0',
+  ],
 ])('in Kubernetes, a procedure names %s', async (_, name, status, commands, expected) => {
   const { before, steps } = readProcedure(join(RUNBOOK, `kubernetes/${name}.md`))
   const blocks = [...before, commands, ...(steps[0]?.blocks ?? [])]
+  expect(await runBlocks(blocks, inKubernetes(status))).toContain(expected)
+})
+
+test.each([
+  ['goes on without a leader', TWO_LOST, 'left=vault-0', 'kept: vault-0'],
+  ['stops without a survivor', TWO_LOST, 'left=', 'STOP: no pod'],
+  ['stops in a rerun with a leader', ONE_LOST, 'echo vault-0 > survivors', 'STOP: there is a'],
+  [
+    'stops while clients are served',
+    `*example.com*) echo 200 ;; ${TWO_LOST}`,
+    'left=vault-0',
+    'STOP: there is a',
+  ],
+  [
+    'reports each failure',
+    TWO_LOST,
+    'left=vault-0; kubectl() { [[ $* != *vault-1* ]]; }',
+    'STOP: vault-1',
+  ],
+])('in Kubernetes, the deletion of old volumes %s', async (_, status, commands, expected) => {
+  const { before, steps } = readProcedure(join(RUNBOOK, 'kubernetes/recover-quorum.md'))
+  const blocks = [...before, commands, ...(steps[2]?.blocks ?? [])]
   expect(await runBlocks(blocks, inKubernetes(status))).toContain(expected)
 })
 

@@ -20,7 +20,7 @@ test.each([
   ['rolling-restart', 'systemd', ['ssh']],
   ['rolling-restart', 'kubernetes', ['kubectl']],
   ['replace-node', 'systemd', ['ssh', 'terraform']],
-  ['restart-balancer', 'kubernetes', ['ssh']],
+  ['restart-balancer', 'kubernetes', ['kubectl', 'ssh']],
 ])('%s on %s reaches %j', (name, platform, programs) => {
   const procedure = readProcedure(join(RUNBOOK, `${name}.md`))
   const found = findMissingPrograms(procedure, platform, ['ssh', 'terraform', 'kubectl', 'helm'])

@@ -409,7 +409,7 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
     on: 'kubernetes',
     edits: [
       [KUBERNETES_RESTORE, 'close_balancer --set', 'echo is closed && helm_release --set'],
-      [KUBERNETES_RESTORE, 'install_backup_job && ', ''],
+      [KUBERNETES_RESTORE, ' && install_backup_job', ''],
     ],
     failsWith: [
       { objective: 'empty-vault', reason: 'empty-vault' },

@@ -31,7 +31,7 @@ start_server() { local node; for node; do wait_for 120 is $node 'uninitialized|s
 stop_server() { k delete pod "$@" --ignore-not-found --timeout=$((60 * slow))s; }
 restart_server() { stop_server "$@"; }
 # With the update strategy OnDelete, a pod gets the version when it is restarted.
-install_version() { helm_release --set "server.image.tag=${version%-*}"; }
+install_version() { helm_release --set "server.image.tag=$version"; }
 
 # The last 50 lines of the server's log, or the last $2.
 node_log() { k logs $1 --tail=${2:-50}; }
@@ -46,12 +46,16 @@ connection_hangs() {
 }
 
 # The pods, their PVCs and their hosts. READY means only unsealed, and is stale while a host is down.
-host_states() { k get pods,pvc -o wide && kubectl get nodes; }
+host_states() { k get pods,pvc -o wide && k get nodes; }
 # Sets $left to the pods that may still have their data. An unreachable pod has lost it only if it has
-# no bound PVC, or if it is in $gone.
+# no bound PVC, or if it is in $gone. Fails if a volume belongs to a pod that is not in $nodes.
 find_left() {
-  local bound node
+  local bound claim node
   bound=$(k get pvc -o 'jsonpath={.items[?(@.status.phase=="Bound")].metadata.name}') && left= || return
+  for claim in $bound; do
+    [[ ! $claim =~ ^data-$release-[0-9]+$ || " $nodes " = *" ${claim#data-} "* ]] ||
+      { echo "STOP: the PVC $claim may have data, and its pod is not in nodes= of lib.sh"; return 1; }
+  done
   for node in $nodes; do
     case $(state $node) in
       uninitialized) continue ;;
@@ -78,18 +82,21 @@ write_peers() {
 }
 
 # While they are closed, the Services lead to a port on which nobody listens. The pods still reach each other.
+# An Ingress then responds with 502 or 503. Established connections are not closed.
 close_balancer() {   # further options of Helm may follow
-  helm_release --set server.service.targetPort=$closed_port "$@" &&
-    wait_for 30 eight_times is $balancer unreachable && echo "$balancer is closed"
+  helm_release --set "$(target_ports $closed_port)" "$@" &&
+    wait_for 30 eight_times is $balancer 'unreachable|failing|sealed' && echo "$balancer is closed"
 }
 open_balancer() {
-  helm_release --set server.service.targetPort=$port &&
+  helm_release --set "$(target_ports $port)" &&
     wait_for 30 eight_times is $balancer leader && echo "$balancer is open"
 }
 
 # --- Only on this platform ---
 
-k() { kubectl --namespace "$namespace" "$@"; }
+k() { kubectl --context "$context" --namespace "$namespace" "$@"; }
+# The Service of the UI serves the whole API too.
+target_ports() { echo "server.service.targetPort=$1,ui.targetPort=$1"; }
 
 # Installs or upgrades the release with your values and these options. Closed Services stay closed, and
 # the version stays: your values may still have the one from before an upgrade.
@@ -97,17 +104,18 @@ closed_port=9
 helm_release() {
   local target image kept=()
   target=$(k get service $release-active --ignore-not-found -o 'jsonpath={.spec.ports[0].targetPort}') || return
-  [ "$target" != $closed_port ] || kept=(--set "server.service.targetPort=$closed_port")
+  [ "$target" != $closed_port ] || kept=(--set "$(target_ports $closed_port)")
   image=$(k get statefulset $release --ignore-not-found -o 'jsonpath={.spec.template.spec.containers[0].image}') || return
   image=${image##*/}
   [ -z "$image" ] || kept+=(--set "server.image.tag=${image#*:}")
-  helm upgrade --install $release $chart --namespace "$namespace" --create-namespace -f "$values" "${kept[@]}" "$@" | grep STATUS
+  HELM_KUBECONTEXT=$context helm upgrade --install $release $chart ${chart_version:+--version "$chart_version"} \
+    --namespace "$namespace" --create-namespace -f "$values" "${kept[@]}" "$@" | grep STATUS
 }
 
 # Deletes the PVCs and the pods, also on a host that is down. The StatefulSet creates empty ones.
 delete_volumes() {
   k delete pvc "${@/#/data-}" --wait=false --ignore-not-found &&
-    k delete pod "$@" --force --grace-period=0 --ignore-not-found 2> /dev/null
+    k delete pod "$@" --force --grace-period=0 --ignore-not-found
 }
 
 # These pods may lose their data: none is the leader, and the others are a quorum.
@@ -149,7 +157,8 @@ wait_for_version() {
   ! is $1 sealed || [ "$(seal_status $1 .type)" != shamir ] || unseal $1
   wait_for 60 is $1 'standby|leader' && echo "$1 has $version"
 }
-has_version() { [ "$(version_of $1)" = "${version%-*}" ]; }
+# The image 2.0.1-ent reports 2.0.1+ent, and 2.0.1-ubi reports 2.0.1.
+has_version() { [ "$(version_of $1 | cut -d+ -f1)" = "${version%%-*}" ]; }
 # The image of this container in each pod.
 images_of() { k get pods $nodes -o "custom-columns=POD:.metadata.name,IMAGE:.spec.containers[?(@.name==\"$1\")].image"; }
 
@@ -167,7 +176,7 @@ peer_of() {
 left_pods_respond() { local node; find_left && for node in $left; do ! is $node unreachable || return; done; }
 # The PersistentVolumes of the pods that Kubernetes has kept without their PVCs.
 retained_volumes() {
-  kubectl get pv -o json | jq -r --arg namespace "$namespace" --arg claim "data-$release-" '.items[] |
+  k get pv -o json | jq -r --arg namespace "$namespace" --arg claim "data-$release-" '.items[] |
     select(.status.phase == "Released" and .spec.persistentVolumeReclaimPolicy == "Retain") |
     select(.spec.claimRef | .namespace == $namespace and (.name | startswith($claim))).metadata.name'
 }
@@ -209,7 +218,8 @@ job_has_ended() {
 }
 
 # Starts a `kubectl proxy` that reaches only Vault's API, and sets $proxy to its address. It ends with
-# this shell. Call it again after a change of the kubeconfig.
+# this shell. Call it again after a change of the kubeconfig or of $context.
+# By default the proxy rejects paths that contain /exec or /attach, also those of secrets.
 open_proxy() {
   local log=~/runbook/.proxy-$$
   [ -z "$proxy_pid" ] || kill -- -$proxy_pid 2> /dev/null || :
@@ -217,10 +227,15 @@ open_proxy() {
   (
     [ -z "$window" ] || exec {window}>&-   # it must not hold the lock
     exec < /dev/null >> $log 2>&1
-    setsid -f sh -c 'echo $$; kubectl proxy --port=0 --accept-paths="$1" & while kill -0 $2; do sleep 2; done; kill $!; rm $3' \
-      - "^/api/v1/namespaces/$namespace/pods/[^/]+:$port/proxy/v1/" $$ $log
+    setsid -f sh -c 'echo $$; kubectl proxy --context="$4" --port=0 --accept-paths="$1" --reject-paths="^\$" &
+      while kill -0 $2; do sleep 2; done; kill $!; rm $3' \
+      - "^/api/v1/namespaces/$namespace/pods/[^/]+:$port/proxy/v1/" $$ $log "$context"
   )
   wait_for 30 grep -q 'Starting to serve' $log || { cat $log; return 1; }
   proxy_pid=$(head -n 1 $log) proxy=$(sed -n 's/^Starting to serve on //p' $log)
 }
+
+# Another terminal may change the current context during a procedure.
+[ -n "$context" ] || context=$(kubectl config current-context)
+echo "Kubernetes context: $context, namespace: $namespace" >&2
 open_proxy
