@@ -3,12 +3,15 @@ import { nearest } from '../lib/nearest.ts'
 import { formatMs } from '../lib/time.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { isNamed, objectivesOf, TIMED } from '../project/objectives.ts'
-import type { Project } from '../project/project.ts'
+import { type Project, withObjectivesOf } from '../project/project.ts'
 import { type Requirement, readRequirements } from '../project/requirements.ts'
 import type { Objective } from '../record/objectives.ts'
 import type { Verdict } from '../record/verdict.ts'
 import { isBuiltIn, type ScenarioRun } from '../report/read-run.ts'
 import { readCatalogue } from '../run/catalogue.ts'
+import { missingOn } from '../run/needs.ts'
+import { runbookOf } from '../runbook/user-runbook.ts'
+import { TARGETS } from '../targets/index.ts'
 import { type Drill, isInvalid } from './verify.ts'
 
 /** What a project wants to be tested, and the scenarios that test it. */
@@ -39,7 +42,8 @@ type Test = {
 }
 
 /**
- * Finds the scenarios that test each objective and each requirement of a project.
+ * Finds the scenarios that test each objective and each requirement of a project. A scenario has
+ * the limits of the first target on which it runs.
  * @throws {WrongInput} for a scenario file that cannot be read, and for a requirement whose scenario
  *   does not exist or does not enforce its limit
  */
@@ -48,20 +52,25 @@ export async function readCoverage(project: Project): Promise<Coverage> {
   if (broken.length > 0) {
     throw new WrongInput(broken.map(({ file, why }) => `${file}: ${why}`).join('\n'))
   }
-  const tests = [...scenarios].map(([scenario, { objectives }]) => ({
-    scenario,
-    isBuiltIn: !userScenarios.includes(scenario),
-    objectives: objectivesOf(scenario, objectives, project).filter((each) => !each.isInformational),
-  }))
-  const stated = tests.flatMap((test) => {
-    const ofScenario = scenarios.get(test.scenario)?.objectives ?? []
-    return test.objectives
-      .filter((each) => !ofScenario.includes(each) && isStated(each, test.scenario, project))
+  const runbook = runbookOf(project)
+  const all = [...scenarios].map(([name, scenario]) => {
+    const target = TARGETS.find((each) => !missingOn(each, scenario, runbook)) ?? TARGETS[0]
+    const there = withObjectivesOf(target.name, project)
+    const objectives = objectivesOf(name, scenario.objectives, there).filter(
+      (each) => !each.isInformational,
+    )
+    const test = { scenario: name, isBuiltIn: !userScenarios.includes(name), objectives }
+    const stated = objectives
+      .filter((each) => !scenario.objectives?.includes(each) && isStated(each, name, there))
       .map((objective) => ({ objective, test }))
+    return { test, stated }
   })
+  const tests = all.map(({ test }) => test)
+  const stated = all.flatMap((each) => each.stated)
+  const informational = informationalRows(withObjectivesOf(TARGETS[0].name, project))
   return {
     project,
-    objectives: [...objectiveRows(stated), ...informationalRows(project)],
+    objectives: [...objectiveRows(stated), ...informational],
     requirements: readRequirements(project).map((each) => requirementRow(each, tests)),
   }
 }
