@@ -18,9 +18,10 @@ export function judgeEmptyVault(
   { events, history }: Facts,
 ): Judgement {
   // Until the witness has seen the loss, the old servers may still answer.
-  const lost = ofType(events, 'witnessed').at(-1)?.at
+  const faults = ofType(events, 'witnessed')
+  const restore = ofType(events, 'restore').find(({ from }) => faults.some(({ at }) => at < from))
+  const lost = faults.findLast(({ at }) => restore === undefined || at < restore.from)?.at
   if (lost === undefined) return NO_FAULT
-  const restore = ofType(events, 'restore').find(({ from }) => from > lost)
   const since = history.filter(({ lane, call }) => isOfClient(lane) && call > lost)
   // The server replaces its data only after the restore command has returned.
   const served = since.find(({ outcome, call }) => outcome === 'ok' && restore && call > restore.to)

@@ -5,7 +5,10 @@ import type { FaultOnTimeline, ObjectiveResult } from '../record/verdict.ts'
 export type Judgement = Omit<
   ObjectiveResult,
   'id' | 'kind' | 'label' | 'source' | 'isInformational'
->
+> & {
+  /** Overrides the objective: set where the result is no credit to what was tested. */
+  readonly isInformational?: boolean
+}
 
 /** For objectives about a fault, when the run had none. */
 export const NO_FAULT: Judgement = {

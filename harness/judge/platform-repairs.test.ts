@@ -10,7 +10,10 @@ type Case = {
 }
 
 /** A fault, and `start-nodes` afterwards. Returns the results of its postcondition and its repair. */
-function judge({ fault, seal, left }: Case): readonly string[] {
+function judge(
+  { fault, seal, left }: Case,
+  ids = ['postcondition:nodes-started', 'repair'],
+): readonly string[] {
   const procedure = 'start-nodes'
   const events: readonly EventBody[] = [
     { type: 'cluster', nodes: ['a', 'b', 'c'], leader: 'a', bootMs: 0 },
@@ -34,8 +37,9 @@ function judge({ fault, seal, left }: Case): readonly string[] {
   ]
   const record = checkRecord('crash', { events })
   const plan = { ...record.plan, cluster: { ...record.plan.cluster, ...(seal && { seal }) } }
-  const { objectives } = judgeRun({ ...record, plan })
-  return ['postcondition:nodes-started', 'repair'].map((id) => {
+  const time = { id: 'repair-time', kind: 'repair', withinMs: 60_000, source: '' } as const
+  const { objectives } = judgeRun({ ...record, plan: { ...plan, objectives: [time] } })
+  return ids.map((id) => {
     const found = objectives.find((each) => each.id === id)
     return found?.isInformational ? 'no credit' : String(found?.result)
   })
@@ -54,4 +58,12 @@ test.each<[string, Case, readonly string[]]>([
   ['the server stays down all the same', { left: 'a exited' }, ['no credit', 'missed']],
 ])('a procedure gets credit only for its own work when %s', (_, given, results) => {
   expect(judge(given)).toEqual(results)
+})
+
+test.each<[string, Case, string]>([
+  ['nothing restarts the server', { fault: { endsByItself: false } }, 'met'],
+  ['the platform replaces one host', destroyed('a'), 'no credit'],
+  ['the platform replaces most hosts', destroyed('a', 'b'), 'met'],
+])('the repair time counts only for a repair by the procedure when %s', (_, given, result) => {
+  expect(judge(given, ['repair-time'])).toEqual([result])
 })

@@ -26,7 +26,10 @@ export function judgePostconditions(facts: Facts): readonly ObjectiveResult[] {
  * Whether the cluster would have recovered without this procedure: the platform has ended each fault
  * that the procedure was to repair, the servers unseal themselves, and most disks are left.
  */
-function needsNoProcedure({ procedure, at }: Checked, { plan, events, timeline }: Facts): boolean {
+export function needsNoProcedure(
+  { procedure, at }: Pick<Checked, 'procedure' | 'at'>,
+  { plan, events, timeline }: Facts,
+): boolean {
   const begun = timeline.steps.findLast((step) => step.procedure === procedure && step.from <= at)
   const faults = timeline.faults.filter(({ issued, healed = Number.POSITIVE_INFINITY }) => {
     return begun !== undefined && issued < begun.from && healed > begun.from

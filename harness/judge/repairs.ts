@@ -5,6 +5,7 @@ import type { ObjectiveResult } from '../record/verdict.ts'
 import { excuseSlowness, hostDelay } from './busy-host.ts'
 import type { Facts } from './facts.ts'
 import { duration, faultName, type Judgement, NO_FAULT } from './judgement.ts'
+import { needsNoProcedure } from './postconditions.ts'
 import { describeSum, statedTimes, sumOf, unlessUntimed } from './recovery.ts'
 import { ofType, startOf } from './timeline.ts'
 
@@ -45,7 +46,7 @@ function judgeRepairEvents({ events, timeline }: Facts): readonly ObjectiveResul
     const procedures = who.join(' and ')
     const about = { ...REPAIR, detail: `${what}, by ${procedures}` }
     if (left === undefined && endsByItself) {
-      const measured = `by the platform, not by ${procedures}`
+      const measured = `the platform ended the fault; no credit to ${procedures} for that`
       return { ...REPAIR, detail: what, result: 'met', isInformational: true, measured }
     }
     if (left === undefined) {
@@ -129,6 +130,9 @@ export function judgeRepairTime({ withinMs }: ObjectiveOf<'repair'>, facts: Fact
   if (value <= withinMs && ofType(events, 'repair').length === 0) {
     const because = `no witness confirmed that ${last.procedure} repaired the fault`
     return { result: 'inconclusive', reason: 'no-witness', ...about, because }
+  }
+  if (value <= withinMs && needsNoProcedure({ procedure: last.procedure, at: last.from }, facts)) {
+    return { result: 'met', measured: 'by the platform', isInformational: true }
   }
   if (value <= withinMs) {
     return unlessUntimed({ result: 'met', ...about }, facts, { from, to: last.to })
