@@ -98,6 +98,11 @@ test('forgotten values are not supplied', async () => {
   await expect(install('--set server.image.tag=2.0.1')).rejects.toThrow('ended with 1')
 })
 
+test('a forgotten server configuration is not supplied', async () => {
+  const installed = install('--set server.ha.enabled=true,server.ha.raft.enabled=true')
+  await expect(installed).rejects.toThrow('server.ha.raft.config differs')
+})
+
 test('another server configuration is refused, and not replaced silently', async () => {
   const edited = install('-f -', 'sed /service_registration/d /team.yaml')
   await expect(edited).rejects.toThrow('server.ha.raft.config differs')

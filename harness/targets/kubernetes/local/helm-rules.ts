@@ -10,13 +10,15 @@ export const HELM_RULES = '/opt/helm-rules.json'
  * - `values`: those of the first installation. Each replacement comes from there.
  * - `replaced`: paths that are replaced whatever the procedure has, also with `--set`.
  * - `written`: paths with a value. It is replaced only in a file, and only if the file has it.
- * - `configs`: the SHA-256 of each server configuration for which the adapted one may stand.
+ * - `configs`: the SHA-256 of each server configuration for which the adapted one may stand. The
+ *   empty one is among them only if the user has none.
+ * - `isBuiltInChart`: its version is not that of an official chart.
  * @param installed YAML
  * @param upgradeTo a file may name this release to upgrade to it, so it is never replaced
  */
 export function helmRulesOf(
   installed: string,
-  { replaced = [], written = {} }: Pick<KubernetesOptions, 'replaced' | 'written'>,
+  { replaced = [], written = {}, chart }: Omit<KubernetesOptions, 'values'>,
   upgradeTo?: string,
 ): string {
   const values = parse(installed, { version: '1.1' })
@@ -27,6 +29,7 @@ export function helmRulesOf(
     written: Object.entries(plain)
       .filter(([path, value]) => path !== TAG || value !== upgradeTo)
       .map(([path, value]) => [path.split('.'), value]),
-    configs: [digestOf(''), digestOf(values.server.ha.raft.config), userConfig ?? []].flat(),
+    configs: [digestOf(values.server.ha.raft.config), userConfig ?? digestOf('')],
+    isBuiltInChart: chart === undefined,
   })
 }
