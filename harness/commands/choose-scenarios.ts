@@ -11,6 +11,7 @@ import {
   siteNamesOf,
   withObjectivesOf,
 } from '../project/project.ts'
+import type { RunHeader } from '../record/run-header.ts'
 import { type Catalogue, readCatalogue, select } from '../run/catalogue.ts'
 import { missingOn } from '../run/needs.ts'
 import { readProcedures } from '../run/procedures.ts'
@@ -31,8 +32,12 @@ export type Wanted = {
   readonly all: readonly string[]
   /** Those that are of this shard. */
   readonly chosen: readonly string[]
+  /** Those of the selection that the target cannot run. */
+  readonly unsupported: Unsupported
   readonly userInputs: UserInputs
 }
+
+type Unsupported = NonNullable<RunHeader['unsupported']>
 
 /**
  * Reads what the command line names.
@@ -59,11 +64,8 @@ export async function readWanted(names: readonly string[], options: Options): Pr
   const [part, parts] = options.shard
   const selected = select(catalogue, { names: names.map(withoutPath), suite })
   const runbook = runbookOf(project)
-  const here = onThisSite(
-    onThisTarget(target, selected, catalogue, runbook, names),
-    catalogue,
-    project,
-  )
+  const { fitting, unsupported } = onThisTarget(target, selected, catalogue, runbook, names)
+  const here = onThisSite(fitting, catalogue, project)
   if (alerts) checkAlertEntries(project, [...catalogue.scenarios.keys()], alerts)
   const all = thatFit(here, catalogue, project, { ...inputs, alerts }, names)
   const chosen = all.filter((_, i) => i % parts === part - 1)
@@ -81,7 +83,7 @@ export async function readWanted(names: readonly string[], options: Options): Pr
     ...(scenarios.some(({ cluster }) => cluster?.monitoring) && { alerts }),
   }
   for (const scenario of scenarios) readProcedures(scenario, runbook, target.operator)
-  return { project, setup, catalogue, suite, all, chosen, userInputs }
+  return { project, setup, catalogue, suite, all, chosen, unsupported, userInputs }
 }
 
 /** `explore` plans many runs in one process. */
@@ -102,11 +104,12 @@ function onThisTarget(
   { scenarios }: Catalogue,
   runbook: UserRunbook,
   named: readonly string[],
-): readonly string[] {
+): { readonly fitting: readonly string[]; readonly unsupported: Unsupported } {
   const missingFor = (name: string, on = target) =>
     missingOn(on, scenarios.get(name) as Scenario, runbook)
   const byMissing = Map.groupBy(chosen, (name) => missingFor(name))
   const fitting = byMissing.get(undefined) ?? []
+  const unsupported: Unsupported[number][] = []
   for (const [missing, names] of byMissing) {
     if (missing === undefined) continue
     const refused = names.filter((name) => fitting.length === 0 || named.includes(name))
@@ -117,8 +120,9 @@ function onThisTarget(
       throw new WrongInput(`${refused.join(', ')} cannot run: ${lacks}${wayOut}`)
     }
     process.stdout.write(`Left out, because ${lacks}: ${names.join(', ')}\n`)
+    unsupported.push({ lacks, scenarios: names })
   }
-  return fitting
+  return { fitting, unsupported }
 }
 
 /**

@@ -77,7 +77,7 @@ export async function prepareRun(
 
 /** The part of a header that is the same in all shards of a run. */
 export function describeWhole(
-  { project, setup, catalogue, suite, all, userInputs }: Wanted,
+  { project, setup, catalogue, suite, all, unsupported, userInputs }: Wanted,
   servers: readonly Pick<Plan, 'product' | 'version'>[],
   names: readonly string[],
   options: Options,
@@ -104,6 +104,7 @@ export function describeWhole(
     // The same suite has other scenarios and times on another target.
     ...(suite !== undefined && { suite: target === undefined ? suite : `${suite}-${target}` }),
     selection: { scenarios, servers },
+    ...(unsupported.length > 0 && { unsupported }),
     userScenarios: catalogue.userScenarios,
     ...(options.operator !== undefined && { operator: options.operator }),
     settings: settingsOf({

@@ -26,6 +26,8 @@ export const RunHeader = z.strictObject({
   selection: z.strictObject({ scenarios: Names, servers: list(Server) }),
   /** Scenarios of this shard that the engine of this host cannot run. */
   leftOut: Names.optional(),
+  /** Scenarios of all shards that the target cannot run. The run is complete without them. */
+  unsupported: list(z.strictObject({ lacks: z.string(), scenarios: Names })).optional(),
   /** Scenarios that come from the user's files. All others are built in. */
   userScenarios: Names,
   /** The command line, as given. It is only displayed; code reads `settings`. */
