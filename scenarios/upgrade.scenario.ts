@@ -11,7 +11,7 @@ import {
   secretsDeleted,
 } from 'vault-drill'
 import { failedStepOf } from './support/failed-step.ts'
-import { letNewNodeLead } from './support/upgrade.ts'
+import { install, letNewNodeLead } from './support/upgrade.ts'
 
 const common = {
   suites: ['weekly'],
@@ -162,7 +162,7 @@ export default {
       )
       // The manual step of undo-upgrade: new hosts get the old version.
       const { nodes, data } = drill.cluster
-      for (const node of nodes) await drill.cluster.need('release').install(node, data.version)
+      await install(drill, nodes, data.version)
       await drill.inject(hostDestroyed('all'))
       await drill.runProcedure('restore-cluster')
       await checkVersions(drill, data.version)

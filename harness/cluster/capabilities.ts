@@ -106,10 +106,10 @@ export type CapabilitiesOf<Cluster> = {
   readonly workloads: {
     /** That of Vault. */
     readonly namespace: string
-    /** The names of the CronJobs in it. */
-    cronJobs(): Promise<readonly string[]>
+    /** Those of all namespaces. */
+    cronJobs(): Promise<readonly CronJob[]>
     /** Runs one now, as its schedule would. @throws unless it completes within 2 min */
-    runCronJob(name: string, signal: AbortSignal): Promise<void>
+    runCronJob(job: CronJob, signal: AbortSignal): Promise<void>
     /** Creates a ServiceAccount and its namespace, unless they exist. */
     createAccount(account: ServiceAccount): Promise<void>
     /** `undefined`: it does not exist. */
@@ -139,6 +139,8 @@ export type CapabilitiesOf<Cluster> = {
     logIn(host: string, context: LoginContext, user?: string): Promise<Login>
   }
   readonly release: {
+    /** What else `install` changes, as a sentence for the record. */
+    readonly sideEffect?: string | undefined
     /**
      * Installs a release on a node, and restarts nothing. Where all nodes share one image, the
      * others get it at their next restart too.
@@ -246,6 +248,8 @@ export const BLOCKAGES = ['refused', 'timeout', 'reset'] as const
 export type Blockage = (typeof BLOCKAGES)[number]
 
 export type AwsError = { readonly status: number; readonly type: string }
+
+type CronJob = { readonly namespace: string; readonly name: string; readonly schedule: string }
 
 type ServiceAccount = { readonly namespace: string; readonly name: string }
 

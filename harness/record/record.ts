@@ -182,7 +182,9 @@ export const Event = z.discriminatedUnion('type', [
   event('snapshot', { ...Span.shape, sha256: z.string() }),
   event('restore', { ...Span.shape, sha256: z.string() }),
   /** These CronJobs existed after a procedure. They may store a backup at any time. */
-  event('cron-jobs', { names: list(z.string()) }),
+  event('cron-jobs', {
+    jobs: list(z.strictObject({ namespace: z.string(), name: z.string(), schedule: z.string() })),
+  }),
   /** A snapshot test has read the restored server. With `--upgrade-to`, a second one follows. */
   event('contents', Contents.shape),
   /** Something else that a snapshot test could not check. The headline names it. */

@@ -1,5 +1,12 @@
 import { type Drill, NotYet } from 'vault-drill'
 
+/** Installs a version without a procedure. Each node gets it at its next restart. */
+export const install = async (drill: Drill, nodes: readonly string[], version: string) => {
+  const release = drill.cluster.need('release')
+  for (const node of nodes) await release.install(node, version)
+  if (release.sideEffect !== undefined) drill.note(release.sideEffect)
+}
+
 /** Upgrades one node, and makes it the leader. */
 export const letNewNodeLead = async (drill: Drill) => {
   const { cluster } = drill
@@ -9,7 +16,7 @@ export const letNewNodeLead = async (drill: Drill) => {
   // A step-down transfers leadership to the first other node in this list, if it is up to date.
   const host = data.config.servers.find(({ leader }) => !leader)?.address.replace(/:\d+$/, '')
   const first = cluster.nodes.find((node) => `${host}.`.startsWith(`${node}.`)) ?? ''
-  await cluster.need('release').install(first, drill.upgrade.version)
+  await install(drill, [first], drill.upgrade.version)
   await drill.restart(first)
   await cluster.waitUntilHealthy()
   await drill.until(`${first} leads`, async () => {

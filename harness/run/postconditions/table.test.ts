@@ -42,7 +42,7 @@ ${rows.join('\n')}
 - A backup may be compressed or in an archive. \`runbook:backup\` also restores it into an isolated server.
 - A backup that only your team can decrypt cannot be checked, and the verdict says so. The run is INCONCLUSIVE, unless another procedure follows, such as the restore.
 - \`damage-noticed\` runs the procedure twice more: with a damaged backup, and with the intact one.
-- \`backups-continue\` runs each CronJob of the namespace once, if an earlier procedure had left one. It does not wait for the schedule.
+- \`backups-continue\` runs each CronJob of all namespaces once, if an earlier procedure had left one. It compares the schedules, and does not wait for them.
 - In a game day, only the repair counts: a player may try a procedure that does not fit.
 
 ## What is not checked

@@ -4,10 +4,11 @@ import { Secret } from '../../lib/secret.ts'
 import { listKeys, type VaultApi, VaultError } from '../../vault/api.ts'
 import { recordUnseenRestores } from '../unseen-restores.ts'
 import { BACKUP_STORED } from './backups.ts'
-import { type Condition, Unchecked } from './condition.ts'
+import { type Condition, takeSample, Unchecked } from './condition.ts'
 import { eventually } from './service.ts'
 
 type Workloads = Capabilities['workloads']
+type CronJob = Parameters<Workloads['runCronJob']>[0]
 
 /** It runs each CronJob as its schedule would. It applies if an earlier procedure has left one. */
 export const BACKUPS_CONTINUE: Condition = {
@@ -20,38 +21,53 @@ export const BACKUPS_CONTINUE: Condition = {
     if (earlier === undefined) return undefined
     return async (signal) => {
       const { cronJobs, runCronJob } = cluster.need('workloads')
-      const names = await cronJobs()
-      if (names.length === 0) throw new Error(`the CronJob ${earlier.names[0]} is gone`)
+      const jobs = await cronJobs()
+      checkSchedules(earlier.jobs, jobs)
       // The job may overwrite the file that was restored.
       await recordUnseenRestores(cluster, events, await cluster.logs())
       const findBackup = await BACKUP_STORED.prepare(context)
-      for (const name of names) await runCronJob(name, signal)
-      return `${names.join(', ')} stored ${await findBackup?.(signal)}`
+      for (const job of jobs) await runCronJob(job, signal)
+      return `${jobs.map(nameOf).join(', ')} stored ${await findBackup?.(signal)}`
     }
   },
+}
+
+const nameOf = ({ namespace, name }: CronJob): string => `${namespace}/${name}`
+
+/** A new CronJob may have another name. @throws {Error} if an earlier schedule is gone */
+export function checkSchedules(earlier: readonly CronJob[], now: readonly CronJob[]): void {
+  const lost = earlier.find(({ schedule }) => !now.some((each) => each.schedule === schedule))
+  if (lost === undefined) return
+  const changed = now.find((each) => nameOf(each) === nameOf(lost))
+  const state = changed ? `now has "${changed.schedule}"` : 'is gone'
+  throw new Error(`the CronJob ${nameOf(lost)} with the schedule "${lost.schedule}" ${state}`)
 }
 
 export const PODS_LOG_IN: Condition = {
   id: 'pods-log-in',
   title: 'each ServiceAccount that a role names logs in, and gets the entity that it had',
-  prepare:
-    ({ cluster }) =>
-    (signal) =>
-      eventually(cluster, signal, () => logInToAllRoles(cluster)).then((count) => {
-        if (count === 0) throw new Unchecked('no role names a ServiceAccount that exists')
-        return `${count} logins succeeded`
-      }),
+  async prepare(context) {
+    const { cluster } = context
+    const sample = await takeSample(context, () => readAliases(cluster.vault('balancer')))
+    return async (signal) => {
+      // A login that fails is a miss, also without a sample.
+      const aliases = await sample().catch(() => [])
+      const count = await eventually(cluster, signal, () => logInToAllRoles(cluster, aliases))
+      if (count === 0) throw new Unchecked('no role names a ServiceAccount that exists')
+      await sample()
+      return `${count} logins succeeded`
+    }
+  },
 }
 
 type Data<T> = { readonly data: T }
 
 /** Returns the number of logins. @throws at the first one that fails */
-async function logInToAllRoles(cluster: Cluster): Promise<number> {
+async function logInToAllRoles(cluster: Cluster, aliases: readonly Alias[]): Promise<number> {
   const workloads = cluster.need('workloads')
   const root = cluster.vault('balancer')
   const { data } = await root.call<Data<Record<string, { type: string }>>>('GET', 'sys/auth')
   const mounts = Object.keys(data).filter((path) => data[path]?.type === 'kubernetes')
-  const aliases = await readAliases(root)
   let count = 0
   for (const mount of mounts.map((path) => `auth/${path}`)) {
     for (const role of await listKeys(root, `${mount}role`)) {

@@ -6,6 +6,7 @@ import { minutes } from '../../lib/time.ts'
 import { NotYet, until } from '../../lib/until.ts'
 import type { KubernetesCluster } from './kubernetes-cluster.ts'
 
+type Place = { readonly namespace: string; readonly name: string }
 type Named = { readonly metadata: { readonly name: string; readonly uid: string } }
 
 export function namespaceOf(cluster: KubernetesCluster): Capabilities['namespace'] {
@@ -33,11 +34,14 @@ export function namespaceOf(cluster: KubernetesCluster): Capabilities['namespace
 
 export const workloadsOf = (cluster: KubernetesCluster): Capabilities['workloads'] => ({
   namespace: cluster.namespace,
-  cronJobs: async () =>
-    (await cluster.kubernetes.list<Named>(batchPath(cluster, 'cronjobs'))).map(
-      ({ metadata }) => metadata.name,
-    ),
-  runCronJob: (name, signal) => runCronJob(cluster, name, signal),
+  async cronJobs() {
+    type CronJob = { readonly metadata: Place; readonly spec: { readonly schedule: string } }
+    const all = await cluster.kubernetes.list<CronJob>('/apis/batch/v1/cronjobs')
+    return all.map(({ metadata: { namespace, name }, spec: { schedule } }) => {
+      return { namespace, name, schedule }
+    })
+  },
+  runCronJob: (job, signal) => runCronJob(cluster, job, signal),
   async createAccount({ namespace, name }) {
     const create = async (collection: string, name: string) => {
       if (await cluster.kubernetes.get(`${collection}/${name}`)) return
@@ -63,7 +67,7 @@ type Account = Parameters<Capabilities['workloads']['tokenOf']>[0]
 const pathOf = ({ namespace, name }: Account): string =>
   `/api/v1/namespaces/${namespace}/serviceaccounts/${name}`
 
-const batchPath = ({ namespace }: KubernetesCluster, path: string): string =>
+const batchPath = (namespace: string, path: string): string =>
   `/apis/batch/v1/namespaces/${namespace}/${path}`
 
 async function tokenOf(cluster: KubernetesCluster, account: Account): Promise<Secret> {
@@ -76,20 +80,25 @@ async function tokenOf(cluster: KubernetesCluster, account: Account): Promise<Se
   return token
 }
 
-async function runCronJob(cluster: KubernetesCluster, name: string, signal: AbortSignal) {
+async function runCronJob(
+  cluster: KubernetesCluster,
+  { namespace, name }: Place,
+  signal: AbortSignal,
+) {
   type CronJob = {
     readonly spec: { readonly suspend?: boolean; readonly jobTemplate: { readonly spec: object } }
   }
   type Condition = { readonly type: string; readonly status: string; readonly message?: string }
   type Job = Named & { readonly status: { readonly conditions?: readonly Condition[] } }
   const { kubernetes } = cluster
-  const cronJob = await kubernetes.get<CronJob>(batchPath(cluster, `cronjobs/${name}`))
+  const cronJob = await kubernetes.get<CronJob>(batchPath(namespace, `cronjobs/${name}`))
   if (cronJob === undefined) throw new Error(`there is no CronJob ${name}`)
   if (cronJob.spec.suspend) throw new Error(`the CronJob ${name} is suspended`)
   const body = { metadata: { generateName: `${name}-` }, spec: cronJob.spec.jobTemplate.spec }
-  const job = (await kubernetes.call<Job>('POST', batchPath(cluster, 'jobs'), body))?.metadata.name
+  const job = (await kubernetes.call<Job>('POST', batchPath(namespace, 'jobs'), body))?.metadata
+    .name
   const findEnd = async () => {
-    const now = await kubernetes.get<Job>(batchPath(cluster, `jobs/${job}`))
+    const now = await kubernetes.get<Job>(batchPath(namespace, `jobs/${job}`))
     const end = now?.status.conditions?.find(
       ({ type, status }) => status === 'True' && ['Complete', 'Failed'].includes(type),
     )

@@ -1,3 +1,4 @@
+import { parse } from 'yaml'
 import type { Capabilities } from '../../../cluster/cluster.ts'
 import type { Image } from '../../../images/images.ts'
 import { CHART } from './install-vault.ts'
@@ -5,6 +6,7 @@ import type { Installation } from './installation.ts'
 
 /** The version is the tag of the StatefulSet's image, so all pods get it, each at its next restart. */
 export const releaseOf = (cluster: Installation): Capabilities['release'] => ({
+  sideEffect: strategyChangeOf(cluster.data.options.kubernetes?.values ?? ''),
   async install(_, version) {
     const { version: tag } = imageOf(cluster, version)
     // Under RollingUpdate, Kubernetes would restart all pods now.
@@ -15,6 +17,13 @@ export const releaseOf = (cluster: Installation): Capabilities['release'] => ({
     )
   },
 })
+
+/** The strategy cannot be set back: a RollingUpdate would restart the remaining pods at once. */
+function strategyChangeOf(values: string): string | undefined {
+  const strategy = parse(values)?.server?.updateStrategyType ?? 'OnDelete'
+  if (strategy === 'OnDelete') return undefined
+  return `vault-drill changed server.updateStrategyType from ${strategy} to OnDelete, until a procedure applies your values again`
+}
 
 /** The ID of the image from which a pod's program was taken. @throws {Error} if it has no pod */
 export async function imageIdOf(cluster: Installation, node: string): Promise<string> {
