@@ -18,9 +18,10 @@ const MINUTES: readonly (readonly [minutes: number, names: readonly string[]])[]
     1.5,
     ['audit-log', 'interrupted', 'load-slo', 'monitoring:quiet', 'runbook:monthly-drill', 'seal'],
   ],
-  [2, ['drain', 'quorum-loss:machines-return', 'pod-deleted']],
+  [1, ['pod-deleted']],
+  [2, ['drain', 'quorum-loss:machines-return']],
   [2, ['monitoring:no-leader', 'region', 'upgrade']],
-  [3.5, ['kubernetes-lost', 'namespace-lost']],
+  [2.5, ['kubernetes-lost', 'namespace-lost']],
   [3.5, ['host-lost', 'load-slo:limits', 'old-backup', 'region:failback']],
   [5.5, ['backup-job', 'load-slo:sustained', 'old-backup:region-lost']],
 ]

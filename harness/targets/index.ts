@@ -23,24 +23,48 @@ export { COMPOSE_USAGE, writeCompose } from './docker/compose.ts'
 export { adaptValues } from './kubernetes/values.ts'
 export { findingsInValues } from './kubernetes/values-findings.ts'
 
+/** A target, and how its clusters come about. */
+type Row = {
+  readonly target: Target
+  readonly start: (engine: Engine, options: StartOptions) => Promise<Cluster>
+  /** @param data what a cluster of this target had as its `data` */
+  readonly load: (docker: Engine['docker'], data: never) => Cluster
+  /** Installs a new cluster in the place of a used one, where that is faster than a start. */
+  readonly replace?: (used: never, options: StartOptions) => Promise<Cluster>
+}
+
+const ROWS: readonly [Row, ...Row[]] = [
+  { target: DOCKER, start: startCluster, load: (docker, data) => new DockerCluster(docker, data) },
+  {
+    target: KUBERNETES,
+    start: startKubernetesCluster,
+    load: (docker, data) => new LocalCluster(docker, data),
+    replace: reinstallVault,
+  },
+]
+
 /** All targets. The first is the default. */
-export const TARGETS: readonly [Target, ...Target[]] = [DOCKER, KUBERNETES]
+export const TARGETS: readonly [Target, ...Target[]] = [
+  ROWS[0].target,
+  ...ROWS.slice(1).map(({ target }) => target),
+]
+
+function rowOf(name: string = TARGETS[0].name): Row {
+  const row = ROWS.find(({ target }) => target.name === name)
+  if (row === undefined) throw new RangeError(`there is no target "${name}"`)
+  return row
+}
 
 /** The target with this name; by default the first. */
-export function targetNamed(name: string = TARGETS[0].name): Target {
-  const target = TARGETS.find((each) => each.name === name)
-  if (target === undefined) throw new RangeError(`there is no target "${name}"`)
-  return target
-}
+export const targetNamed = (name?: string): Target => rowOf(name).target
 
 /** The target on which a cluster with these options runs. */
 export const targetOf = ({ target }: ClusterOptions): Target => targetNamed(target)
 
 /** Starts a cluster on the target that its options name. When that fails, everything is removed. */
 export async function startAnyCluster(engine: Engine, options: StartOptions): Promise<Cluster> {
-  const start = options.cluster.kubernetes === undefined ? startCluster : startKubernetesCluster
   try {
-    return await start(engine, options)
+    return await rowOf(options.cluster.target).start(engine, options)
   } catch (error) {
     await removeRun(engine.docker, options.run)
     throw error
@@ -48,7 +72,8 @@ export async function startAnyCluster(engine: Engine, options: StartOptions): Pr
 }
 
 /** Whether {@link replaceCluster} is worth a try: it is faster than a new start. */
-export const isReplaceable = (cluster: Cluster): boolean => cluster instanceof LocalCluster
+export const isReplaceable = ({ target }: Cluster): boolean =>
+  rowOf(target.name).replace !== undefined
 
 /**
  * Installs a new cluster in the place of a used one, with its `run`. Nothing of the used one is left.
@@ -58,10 +83,11 @@ export async function replaceCluster(
   used: Cluster,
   options: Omit<StartOptions, 'run'>,
 ): Promise<Cluster | undefined> {
-  if (!(used instanceof LocalCluster)) return undefined
+  const { replace } = rowOf(used.target.name)
   // An error of the options, such as in the user's values, comes again at the new start.
-  return reinstallVault(used, { ...options, run: used.data.run }).catch((error) => {
-    if (!options.signal?.aborted) say(`a new Kubernetes is started, because: ${messageOf(error)}`)
+  return replace?.(used as never, { ...options, run: used.data.run }).catch((error) => {
+    if (!options.signal?.aborted)
+      say(`a new ${used.target.title} is started, because: ${messageOf(error)}`)
     return undefined
   })
 }
@@ -78,7 +104,5 @@ export function loadCluster(docker: Engine['docker'], json: string): Cluster {
   const data = JSON.parse(json, (_, value) =>
     typeof value?.secret === 'string' ? new Secret(value.secret) : value,
   )
-  return data.options.kubernetes === undefined
-    ? new DockerCluster(docker, data)
-    : new LocalCluster(docker, data)
+  return rowOf(data.options.target).load(docker, data as never)
 }
