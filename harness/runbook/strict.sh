@@ -66,12 +66,14 @@ _drill_error() {
   _drill_check error "${#FUNCNAME[@]}" "$1:${*:2:$#-2}"
 }
 
-# Sends one line. After a failure that ends the step, it ends this process group.
+# Sends one line, through a file: long lines of concurrent processes would interleave in the pipe.
+# After a failure that ends the step, it ends this process group.
 _drill_ask() {
-  local IFS=$'\4' answer=$_drill_folder/answer.$BASHPID
+  local IFS=$'\4' answer=$_drill_folder/answer.$BASHPID message=$_drill_folder/message.$BASHPID
   local fields="${*:2}"
-  [[ -p $answer ]] || /usr/bin/mkfifo -m 666 "$answer"
-  printf '%s\n' "$1 $answer"$'\4'"${fields//$'\n'/$'\1'}" > "$_drill_folder/messages"
+  [[ -p $answer ]] || { /usr/bin/mkfifo -m 666 "$answer" && /usr/bin/install -m 666 /dev/null "$message"; }
+  printf '%s\n' "$1 $answer"$'\4'"${fields//$'\n'/$'\1'}" >| "$message"
+  echo "@$message" > "$_drill_folder/messages"
   [[ $(< "$answer") == go ]] || kill -9 0
 }
 

@@ -259,6 +259,13 @@ test.each([
   expect((await runWithLibrary('states', from, to)).failure?.command).toBe('false')
 })
 
+test('background jobs that enter the same file at once do not garble their reports', async () => {
+  const jobs = 'for i in {1..12}; do raft_id vault-1 > /dev/null & done; wait'
+  expect(
+    (await runWithLibrary(jobs, 'raft_id()', `# ${'x'.repeat(70_000)}\nraft_id()`)).output,
+  ).toContain('later')
+})
+
 test('a built-in step runs to its end, and has the status of its first failure', async () => {
   const ran = await run('false && true; (exit 3); false; echo end', 'built-in')
   expect(ran).toEqual({ exitCode: 3, output: 'end\n' })
