@@ -9,9 +9,8 @@ import type { Objective } from '../record/objectives.ts'
 import type { Verdict } from '../record/verdict.ts'
 import { isBuiltIn, type ScenarioRun } from '../report/read-run.ts'
 import { readCatalogue } from '../run/catalogue.ts'
-import { missingOn } from '../run/needs.ts'
+import { DEFAULT_TARGET, firstTargetOf } from '../run/needs.ts'
 import { runbookOf } from '../runbook/user-runbook.ts'
-import { TARGETS } from '../targets/index.ts'
 import { type Drill, isInvalid } from './verify.ts'
 
 /** What a project wants to be tested, and the scenarios that test it. */
@@ -54,8 +53,7 @@ export async function readCoverage(project: Project): Promise<Coverage> {
   }
   const runbook = runbookOf(project)
   const all = [...scenarios].map(([name, scenario]) => {
-    const target = TARGETS.find((each) => !missingOn(each, scenario, runbook)) ?? TARGETS[0]
-    const there = withObjectivesOf(target.name, project)
+    const there = withObjectivesOf(firstTargetOf(scenario, runbook).name, project)
     const objectives = objectivesOf(name, scenario.objectives, there).filter(
       (each) => !each.isInformational,
     )
@@ -67,7 +65,7 @@ export async function readCoverage(project: Project): Promise<Coverage> {
   })
   const tests = all.map(({ test }) => test)
   const stated = all.flatMap((each) => each.stated)
-  const informational = informationalRows(withObjectivesOf(TARGETS[0].name, project))
+  const informational = informationalRows(withObjectivesOf(DEFAULT_TARGET.name, project))
   return {
     project,
     objectives: [...objectiveRows(stated), ...informational],

@@ -7,6 +7,7 @@ import { WrongInput } from '../lib/wrong-input.ts'
 import type { ClusterOptions } from '../record/plan.ts'
 import { whyBuiltInCannotRun } from '../runbook/find-procedure.ts'
 import type { UserRunbook } from '../runbook/user-runbook.ts'
+import { TARGETS } from '../targets/index.ts'
 import { proceduresOf } from './procedures.ts'
 import type { Scenario } from './scenario.ts'
 
@@ -51,6 +52,13 @@ export function missingOn(
     builtIn.map((name) => whyBuiltInCannotRun(name, target.operator)).find(Boolean)
   )
 }
+
+/** Where scenarios run without `--on`. */
+export const [DEFAULT_TARGET] = TARGETS
+
+/** The first target that can run a scenario. If none can, the default one. */
+export const firstTargetOf = (scenario: Scenario, runbook?: UserRunbook): Target =>
+  TARGETS.find((target) => !missingOn(target, scenario, runbook)) ?? DEFAULT_TARGET
 
 /** @throws {WrongInput} for an undeclared need: `list` and `--dry-run` would be untrue for another target */
 export function checkDeclared(faults: readonly Fault[], declared: readonly Capability[]): void {

@@ -7,9 +7,8 @@ import { hours, minutes, seconds } from '../lib/time.ts'
 import { failover, slo } from '../project/objective-factories.ts'
 import { loadProject, withObjectivesOf } from '../project/project.ts'
 import type { Plan } from '../record/plan.ts'
-import { TARGETS } from '../targets/index.ts'
 import { readCatalogue } from './catalogue.ts'
-import { missingOn } from './needs.ts'
+import { firstTargetOf } from './needs.ts'
 import type { Limits } from './plan-objectives.ts'
 import { planScenarios, resolvePlan } from './resolve-plan.ts'
 import { type Scenario, scenario } from './scenario.ts'
@@ -70,7 +69,7 @@ test('no built-in scenario has a limit or a source of its own, except that of an
   for (const [name, each] of (await readCatalogue()).scenarios) {
     const { objectives, ...rest } = resolvePlan(each, {
       ...server,
-      ...readUserInputs({ on: TARGETS.find((target) => !missingOn(target, each))?.name }),
+      ...readUserInputs({ on: firstTargetOf(each).name }),
       name,
       seed: '',
       limits: {},

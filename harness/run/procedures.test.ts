@@ -4,9 +4,9 @@ import { expect, test } from 'vitest'
 import { loadProject } from '../project/project.ts'
 import { findProcedure } from '../runbook/find-procedure.ts'
 import { runbookOf } from '../runbook/user-runbook.ts'
-import { TARGETS, targetNamed } from '../targets/index.ts'
+import { targetNamed } from '../targets/index.ts'
 import { readCatalogue } from './catalogue.ts'
-import { missingOn } from './needs.ts'
+import { firstTargetOf } from './needs.ts'
 import { proceduresOf, readProcedures } from './procedures.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
@@ -53,8 +53,8 @@ test.each<[string, string, readonly string[]]>([
     ],
   ],
 ])('the runbook "%s" is read for %s', (name, of, titles) => {
-  const target = TARGETS.find((each) => !missingOn(each, scenario(of)))
-  const steps = readProcedures(scenario(of), runbook(name), target?.operator).flatMap(
+  const target = firstTargetOf(scenario(of))
+  const steps = readProcedures(scenario(of), runbook(name), target.operator).flatMap(
     (procedure) => procedure.steps,
   )
   expect(

@@ -3,10 +3,9 @@ import { join, relative } from 'node:path'
 import { test } from 'vitest'
 import { loadProject } from '../project/project.ts'
 import { readCatalogue } from '../run/catalogue.ts'
-import { missingOn } from '../run/needs.ts'
+import { firstTargetOf } from '../run/needs.ts'
 import { proceduresOf } from '../run/procedures.ts'
 import { builtInPath, procedureNames } from '../runbook/built-in.ts'
-import { TARGETS } from '../targets/index.ts'
 import { CHECKOUT } from './cases.ts'
 import { runInChangedCopy } from './checkout-copy.ts'
 
@@ -28,7 +27,7 @@ for (const procedure of named.procedures ?? procedures) {
     .filter(([name]) => named.scenarios?.includes(name) ?? true)
     .toSorted(([a], [b]) => costOf(a) - costOf(b))
   for (const [scenario, each] of named.cheapest ? users.slice(0, 1) : users) {
-    const target = TARGETS.find((one) => missingOn(one, each) === undefined) ?? TARGETS[0]
+    const target = firstTargetOf(each)
     test.concurrent(`${scenario} fails when ${procedure} does nothing`, async ({
       expect,
       skip,
