@@ -60,7 +60,7 @@ function init({ runbook, ...options }: Options): void {
   const contradictions = findContradictions(loadProject(PROJECT_FILE))
   for (const each of contradictions) print(`warning: ${each}`)
   print(`\nNext${contradictions.length > 0 ? ', after you have corrected that' : ''}:
-  ./drill run full-restore    # destroy a test cluster, restore it, and measure RTO and RPO
+  ./drill run full-restore${options.helmValues ? ' --on kubernetes' : ''}    # destroy a test cluster, restore it, and measure RTO and RPO
   ./drill report --open`)
 }
 

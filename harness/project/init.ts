@@ -34,6 +34,7 @@ const KEYS: readonly (readonly [key: string, example: string, comment: string])[
   ['runbook.folder', 'runbook/', 'your procedures; "init --runbook" copies the built-in ones'],
   ['alerts.rules', 'alerts.yml', 'your Prometheus rules'],
   ['targets.kubernetes.values', 'vault-values.yaml', 'of the Helm chart'],
+  ['targets.kubernetes.chart', 'https://helm.releases.hashicorp.com', 'else a built-in chart runs'],
 ]
 
 /** No project loads without these. Their examples name "example" as the source, which reports quote. */

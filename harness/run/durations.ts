@@ -13,7 +13,8 @@ const MINUTES: readonly (readonly [minutes: number, names: readonly string[]])[]
   [1, ['deleted-secrets:tenant', 'full-restore', 'kms-outage:failover', 'leader-hangs', 'network']],
   [1, ['known-bug:gives-up-lead', 'known-bug:keeps-lead', 'known-bug:old-cannot-lead']],
   [1, ['monitoring', 'node-replacement:two-of-five', 'quorum-loss', 'upgrade:needs-backup']],
-  [1, ['damaged-backup', 'gameday', 'runbook:restore-in-place', 'runbook:rolling-restart']],
+  [1.5, ['damaged-backup']],
+  [1, ['gameday', 'runbook:restore-in-place', 'runbook:rolling-restart']],
   [
     1.5,
     ['audit-log', 'interrupted', 'load-slo', 'monitoring:quiet', 'runbook:monthly-drill', 'seal'],
