@@ -7,7 +7,7 @@ import { labelsOf } from '../../../docker/sweep.ts'
 import { kmsPluginOf, PROGRAMS, provideProgram, REAL_PROGRAMS } from '../../../images/programs.ts'
 import { type File, HOME } from '../../../lib/files.ts'
 import { Secret } from '../../../lib/secret.ts'
-import { TAG } from '../values.ts'
+import { CONFIG, TAG } from '../values.ts'
 import { HELM_RULES } from './helm-rules.ts'
 import { CHART, filesOf } from './install-vault.ts'
 import type { Installation } from './installation.ts'
@@ -81,14 +81,16 @@ async function filesFor(cluster: Installation): Promise<readonly File[]> {
   const plugin = await kmsPluginOf(product, version)
   const values = parseDocument(options.kubernetes?.values ?? '')
   values.setIn(TAG.split('.'), version)
-  const copies = [CHART, HELM_RULES].map(async (path) => {
-    return { path, content: await cluster.kubernetes.control.read(path) }
-  })
+  const { control } = cluster.kubernetes
+  const [chart, rules] = await Promise.all([control.read(CHART), control.read(HELM_RULES)])
+  // The file has all values, as the team's has: `helm` supplies no forgotten configuration.
+  values.setIn(CONFIG.split('.'), JSON.parse(String(rules)).values.server.ha.raft.config)
   return [
     { path: VALUES, content: String(values) },
     ...(ca === undefined ? [] : [{ path: cluster.paths.ca, content: ca }]),
     ...(plugin === undefined ? [] : [plugin]),
     ...filesOf(WRAPPERS, '/usr/bin').map((file) => ({ ...file, mode: 0o755 })),
-    ...(await Promise.all(copies)),
+    { path: CHART, content: chart },
+    { path: HELM_RULES, content: rules },
   ]
 }
