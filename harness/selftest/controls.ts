@@ -378,7 +378,7 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
     scenario: 'quorum-loss:machines-return',
     on: 'kubernetes',
     edits: [['runbook/kubernetes/recover-quorum.md', ' || delete_volumes $node', ' || true']],
-    failsWith: [{ objective: 'no-lost-writes', reason: 'lost-write' }],
+    failsWith: [{ objective: 'lost-writes', reason: 'lost-write' }],
   },
   'pod-starts-late': {
     scenario: 'pod-deleted',
