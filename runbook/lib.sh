@@ -17,7 +17,8 @@ lb=${VAULT_BALANCER_HOST:-lb}          # SSH host name of the load balancer
 region=us-east-1
 bucket=${VAULT_BACKUP_BUCKET:-example-vault-backups}
 first_bucket=$bucket second_bucket=${bucket:0:60}-dr   # with two regions
-seal_key=${VAULT_KMS_ALIAS:-alias/vault-unseal}
+seal_type=${VAULT_SEAL:-awskms}        # awskms, transit, or shamir for key shares
+seal_key=${VAULT_KMS_ALIAS:-alias/vault-unseal}   # with awskms
 backup_key=alias/vault-backup-key
 terraform_dir=~/vault-infrastructure   # the Terraform configuration of the hosts
 # Terraform resources of a node. {host} is its name, and {index} its position among all nodes, from 0.

@@ -1,9 +1,17 @@
-# The KMS key and the key shares.
+# The seal and the key shares.
 
 key_state() { aws kms describe-key --key-id "$1" --query KeyMetadata.KeyState --output text; }
-has_key() {
-  local state; state=$(key_state $seal_key)
-  [ "$state" = Enabled ] || { echo "STOP: the KMS key $seal_key is ${state:-unknown}. See restore-key.md"; return 1; }
+# A node that restarts now can be unsealed.
+seal_is_ready() {
+  local state
+  case $seal_type in
+    awskms)
+      state=$(key_state $seal_key)
+      [ "$state" = Enabled ] || { echo "STOP: the KMS key $seal_key is ${state:-unknown}. See restore-key.md"; return 1; } ;;
+    shamir) ;;   # it depends on no service
+    *) echo "STOP: seal_type=$seal_type in lib.sh is not supported"; return 1 ;;
+  esac
+  echo "the $seal_type seal is ready"
 }
 
 # Prints three key shares, or as many as the stored `threshold`: of AWSCURRENT, or from the time of a backup, such as generation-3.

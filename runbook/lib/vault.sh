@@ -37,12 +37,6 @@ restart_node() {
   [ "$(seal_status $1 '.migration or .type == "shamir"')" = false ] || unseal $1
   wait_for 60 is $1 'standby|leader|failing'
 }
-# A restarted node needs the KMS, unless it has a Shamir seal.
-can_restart() {
-  local node
-  for node in $nodes; do [ "$(seal_status $node .type)" != shamir ] || return 0; done
-  has_key
-}
 join_node() {
   VAULT_ADDR=$(url_of $1) vault operator raft join ${VAULT_CACERT:+"-leader-ca-cert=@$VAULT_CACERT"} "$(peer_url_of $leader)" > /dev/null || return
   [ "$(seal_status $1 .type)" != shamir ] || unseal $1

@@ -485,6 +485,7 @@ export abstract class DockerStack extends Cluster {
         ...ROLE.cli,
         ...environmentOf(this.names),
         BUCKET: this.names.bucket,
+        VAULT_SEAL: options.seal ?? 'awskms',
         ...networkEnvironmentOf(this.names),
         ...(options.database && {
           db: `postgresql://${DATABASE_ADMIN.join(':')}@${this.container('database').name}/app`,

@@ -52,6 +52,7 @@ function settingsOf(cluster: Installation): Readonly<Record<string, string>> {
   return {
     ...environmentOf(names),
     BUCKET: names.bucket,
+    VAULT_SEAL: data.options.seal ?? 'awskms',
     VAULT_PLATFORM: 'kubernetes',
     VAULT_NAMESPACE_K8S: cluster.namespace,
     VAULT_RELEASE: product,
