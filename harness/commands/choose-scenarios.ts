@@ -1,25 +1,22 @@
 import { basename, resolve } from 'node:path'
 import chalk from 'chalk'
-import type { Target } from '../cluster/target.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
-import { whyNoTls } from '../project/network.ts'
 import {
   describeMissingStore,
   findContradictions,
   loadProject,
   type Project,
-  siteNamesOf,
   withObjectivesOf,
 } from '../project/project.ts'
-import type { RunHeader } from '../record/run-header.ts'
+import type { Product } from '../record/plan.ts'
+import type { NotApplicable } from '../record/run-header.ts'
 import { type Catalogue, readCatalogue, select } from '../run/catalogue.ts'
-import { missingOn } from '../run/needs.ts'
 import { readProcedures } from '../run/procedures.ts'
 import type { Scenario } from '../run/scenario.ts'
-import { checkAlertEntries, whyScenarioDoesNotFit } from '../run/scenario-fit.ts'
+import { checkAlertEntries, explainMisfit, findMisfit, type Subject } from '../run/scenario-fit.ts'
 import { readUserInputs, type Setup, setupOf, type UserInputs } from '../run/user-inputs.ts'
-import { runbookOf, type UserRunbook } from '../runbook/user-runbook.ts'
-import { TARGETS, targetNamed } from '../targets/index.ts'
+import { runbookOf } from '../runbook/user-runbook.ts'
+import { targetNamed } from '../targets/index.ts'
 import type { Options } from './run-options.ts'
 
 export type Wanted = {
@@ -32,12 +29,10 @@ export type Wanted = {
   readonly all: readonly string[]
   /** Those that are of this shard. */
   readonly chosen: readonly string[]
-  /** Those of the selection that the target cannot run. */
-  readonly unsupported: Unsupported
+  /** Those of the selection that are left out, by reason. */
+  readonly notApplicable: readonly NotApplicable[]
   readonly userInputs: UserInputs
 }
-
-type Unsupported = NonNullable<RunHeader['unsupported']>
 
 /**
  * Reads what the command line names.
@@ -64,10 +59,9 @@ export async function readWanted(names: readonly string[], options: Options): Pr
   const [part, parts] = options.shard
   const selected = select(catalogue, { names: names.map(withoutPath), suite })
   const runbook = runbookOf(project)
-  const { fitting, unsupported } = onThisTarget(target, selected, catalogue, runbook, names)
-  const here = onThisSite(fitting, catalogue, project)
   if (alerts) checkAlertEntries(project, [...catalogue.scenarios.keys()], alerts)
-  const all = thatFit(here, catalogue, project, { ...inputs, alerts }, names)
+  const subject = { ...inputs, alerts, project }
+  const { all, notApplicable } = thatApply(selected, catalogue, subject, names)
   const chosen = all.filter((_, i) => i % parts === part - 1)
   if (chosen.length === 0) {
     throw new WrongInput(`more shards than scenarios: use at most --shard N/${all.length}`)
@@ -83,7 +77,7 @@ export async function readWanted(names: readonly string[], options: Options): Pr
     ...(scenarios.some(({ cluster }) => cluster?.monitoring) && { alerts }),
   }
   for (const scenario of scenarios) readProcedures(scenario, runbook, target.operator)
-  return { project, setup, catalogue, suite, all, chosen, unsupported, userInputs }
+  return { project, setup, catalogue, suite, all, chosen, notApplicable, userInputs }
 }
 
 /** `explore` plans many runs in one process. */
@@ -95,71 +89,52 @@ function warnOnce(line: string): void {
 }
 
 /**
- * Leaves out the scenarios that the target cannot run, and names what it lacks for them.
+ * Leaves out the scenarios that are for other products.
  * @throws {WrongInput} when the user has named one of them, or none is left
  */
-function onThisTarget(
-  target: Target,
-  chosen: readonly string[],
-  { scenarios }: Catalogue,
-  runbook: UserRunbook,
+export function forProducts(
+  wanted: Wanted,
+  products: readonly Product[],
   named: readonly string[],
-): { readonly fitting: readonly string[]; readonly unsupported: Unsupported } {
-  const missingFor = (name: string, on = target) =>
-    missingOn(on, scenarios.get(name) as Scenario, runbook)
-  const byMissing = Map.groupBy(chosen, (name) => missingFor(name))
-  const fitting = byMissing.get(undefined) ?? []
-  const unsupported: Unsupported[number][] = []
-  for (const [missing, names] of byMissing) {
-    if (missing === undefined) continue
-    const refused = names.filter((name) => fitting.length === 0 || named.includes(name))
-    const lacks = `${target.title} lacks ${missing}`
-    if (refused.length > 0) {
-      const other = TARGETS.find((each) => refused.every((name) => !missingFor(name, each)))
-      const wayOut = other ? `. Run it with --on ${other.name}` : ''
-      throw new WrongInput(`${refused.join(', ')} cannot run: ${lacks}${wayOut}`)
-    }
-    process.stdout.write(`Left out, because ${lacks}: ${names.join(', ')}\n`)
-    unsupported.push({ lacks, scenarios: names })
+): Wanted {
+  const { project, userInputs, catalogue } = wanted
+  const subject = { ...userInputs, project, products }
+  const { all, notApplicable } = thatApply(wanted.all, catalogue, subject, named)
+  return {
+    ...wanted,
+    all,
+    chosen: thatApply(wanted.chosen, catalogue, subject, named).all,
+    notApplicable: [...wanted.notApplicable, ...notApplicable],
   }
-  return { fitting, unsupported }
 }
 
 /**
- * Leaves out scenarios that cannot run with the project's seal or files, each with its reason.
- * @throws {WrongInput} when the user has named one of them, or none is left
+ * Separates the scenarios that apply from the others, which are grouped by reason.
+ * @throws {WrongInput} when the user has named one that does not apply, or none is left
  */
-function thatFit(
-  chosen: readonly string[],
-  { scenarios }: Catalogue,
-  project: Project,
-  inputs: UserInputs,
-  named: readonly string[],
-): readonly string[] {
-  const misfits = chosen.flatMap((name) => {
-    const why = whyScenarioDoesNotFit(name, scenarios.get(name) as Scenario, project, inputs)
-    return why === undefined ? [] : { name, says: `${name} ${why}` }
-  })
-  const fitting = chosen.filter((name) => !misfits.some((misfit) => misfit.name === name))
-  const refused = misfits.filter(({ name }) => fitting.length === 0 || named.includes(name))
-  if (refused.length > 0) throw new WrongInput(refused.map(({ says }) => says).join('\n'))
-  for (const { says } of misfits) process.stdout.write(`Left out: ${says}\n`)
-  return fitting
-}
-
-/** Names those that need TLS where the site has none, and leaves them out. */
-function onThisSite(
+function thatApply(
   names: readonly string[],
   { scenarios }: Catalogue,
-  project: Project,
-): readonly string[] {
-  const lacking = whyNoTls(siteNamesOf(project))
-  const leftOut = names.filter((name) => scenarios.get(name)?.needsTls)
-  if (lacking === undefined || leftOut.length === 0) return names
-  const says = `these need TLS, and ${lacking}: ${leftOut.join(', ')}`
-  if (leftOut.length === names.length) throw new WrongInput(says)
-  process.stdout.write(`Left out, because ${says}\n`)
-  return names.filter((name) => !leftOut.includes(name))
+  subject: Subject,
+  named: readonly string[],
+): Pick<Wanted, 'all' | 'notApplicable'> {
+  const misfits = names.flatMap((name) => {
+    const misfit = findMisfit(name, scenarios.get(name) as Scenario, subject)
+    return misfit === undefined ? [] : { name, ...misfit }
+  })
+  const all = names.filter((name) => !misfits.some((misfit) => misfit.name === name))
+  const byReason = (some: typeof misfits) =>
+    [...Map.groupBy(some, ({ why }) => why)].map(([why, same]) => {
+      return { why, wayOut: same[0]?.wayOut, scenarios: same.map(({ name }) => name) }
+    })
+  const refused = misfits.filter(
+    ({ name }) => all.length === 0 || named.map(withoutPath).includes(name),
+  )
+  if (refused.length > 0) {
+    const lines = byReason(refused).map((each) => explainMisfit(each.scenarios, each))
+    throw new WrongInput(lines.join('\n'))
+  }
+  return { all, notApplicable: byReason(misfits).map(({ wayOut: _, ...group }) => group) }
 }
 
 /** A user's scenarios are named by their file: `my.scenario.ts`, `my.scenario.ts:one`. */

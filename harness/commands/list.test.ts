@@ -1,4 +1,7 @@
-import { expect, test } from 'vitest'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect, onTestFinished, test } from 'vitest'
 import { callDrill } from '../test-support/call-drill.ts'
 
 const list = async (...args: readonly string[]) => (await callDrill(['list', ...args])).stdout
@@ -24,6 +27,16 @@ test('a text and a suite narrow the list together', async () => {
 })
 
 test('what a target cannot run is listed with the missing capability', async () => {
-  expect(await list('balancer-lost', '--on', 'kubernetes')).toContain('Needs balancer (')
-  expect(await list('balancer-lost')).not.toContain('Needs')
+  expect(await list('balancer-lost', '--on', 'kubernetes')).toContain(
+    'Kubernetes lacks: balancer (',
+  )
+  expect(await list('balancer-lost')).not.toContain('Not applicable')
+})
+
+test("what the project's seal rules out is listed with the reason", async () => {
+  const folder = mkdtempSync(join(tmpdir(), 'list-'))
+  onTestFinished(() => rmSync(folder, { recursive: true }))
+  const project = 'server: { seal: shamir }\nobjectives: { rto: 1h, rpo: 1h }'
+  writeFileSync(join(folder, 'vault-drill.yaml'), project)
+  expect(await list('kms-outage', '--project', folder)).toContain('Not applicable: needs KMS')
 })

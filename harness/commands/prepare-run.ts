@@ -29,7 +29,9 @@ import type { Scenario } from '../run/scenario.ts'
 import { checkUserInputs, type Setup } from '../run/user-inputs.ts'
 import { runbookOf } from '../runbook/user-runbook.ts'
 import { targetNamed } from '../targets/index.ts'
-import { filesIn, readWanted, type Wanted } from './choose-scenarios.ts'
+import { filesIn, forProducts, readWanted, type Wanted } from './choose-scenarios.ts'
+import { print } from './print.ts'
+import { listNotApplicable } from './print-verdict.ts'
 import type { Options } from './run-options.ts'
 
 /** All that a run needs before its first scenario starts. */
@@ -50,11 +52,16 @@ export async function prepareRun(
   if (attended) checkTerminal()
   const asked = await readWanted(names, options)
   const engine = await openEngine()
-  const wanted = { ...asked, chosen: onThisEngine(engine, asked) }
-  const leftOut = asked.chosen.filter((name) => !wanted.chosen.includes(name))
-  const { catalogue, setup } = wanted
+  const { catalogue, setup } = asked
   const { version } = setup
   const products = await chooseProducts(engine, { ...options, ...setup }, signal)
+  const applicable = forProducts(
+    asked,
+    products.map(({ product }) => product),
+    names,
+  )
+  const wanted = { ...applicable, chosen: onThisEngine(engine, applicable) }
+  const leftOut = applicable.chosen.filter((name) => !wanted.chosen.includes(name))
   await targetNamed(setup.on).checkOnline?.(setup, products)
   const seed = options.seed ?? randomBytes(4).toString('hex')
   const plans = planAll(wanted, products, seed, options)
@@ -77,7 +84,7 @@ export async function prepareRun(
 
 /** The part of a header that is the same in all shards of a run. */
 export function describeWhole(
-  { project, setup, catalogue, suite, all, unsupported, userInputs }: Wanted,
+  { project, setup, catalogue, suite, all, notApplicable, userInputs }: Wanted,
   servers: readonly Pick<Plan, 'product' | 'version'>[],
   names: readonly string[],
   options: Options,
@@ -96,15 +103,11 @@ export function describeWhole(
   )
   const inputs = [OURS, PROCEDURES, IMAGES, ...project.scenarios, ...filesIn(names), ...paths]
   const limit = Object.entries(options.limit).sort().join(' ')
-  const scenarios = all.filter((name) => {
-    const only = catalogue.scenarios.get(name)?.product
-    return only === undefined || servers.some(({ product }) => product === only)
-  })
   return {
     // The same suite has other scenarios and times on another target.
     ...(suite !== undefined && { suite: target === undefined ? suite : `${suite}-${target}` }),
-    selection: { scenarios, servers },
-    ...(unsupported.length > 0 && { unsupported }),
+    selection: { scenarios: all, servers },
+    ...(notApplicable.length > 0 && { notApplicable }),
     userScenarios: catalogue.userScenarios,
     ...(options.operator !== undefined && { operator: options.operator }),
     settings: settingsOf({
@@ -170,10 +173,12 @@ async function checkUpgrades(
 
 /** What a new run would do. Nothing is pulled, built or started. */
 export async function planDry(names: readonly string[], options: Options): Promise<readonly Job[]> {
-  const wanted = await readWanted(names, options)
+  const asked = await readWanted(names, options)
+  const product = asked.setup.product === 'openbao' ? 'openbao' : 'vault'
+  const wanted = forProducts(asked, [product], names)
+  print(...listNotApplicable(wanted.notApplicable))
   await checkWithoutRun(wanted)
   nameUntested(wanted)
-  const product = wanted.setup.product === 'openbao' ? 'openbao' : 'vault'
   const version = releaseOf(product, wanted.setup.version)
   const plans = planAll(wanted, [{ product, version }], 'any', { ...options, repeat: 1 })
   return jobsOf(plans, wanted.catalogue)
@@ -279,7 +284,7 @@ function planAll(
   const seeds = Array.from({ length: options.repeat }, (_, i) =>
     i === 0 ? seed : `${seed}-${i + 1}`,
   )
-  const plans = seeds.flatMap((each) =>
+  return seeds.flatMap((each) =>
     planScenarios(scenarios, chosen, products, {
       seed: each,
       isVersionChosen: setup.version !== undefined,
@@ -293,13 +298,6 @@ function planAll(
       ...userInputs,
     }),
   )
-  // Only the product leaves out a scenario here.
-  const [name = ''] = chosen
-  const wanted = scenarios.get(name)?.product
-  if (plans.length === 0) {
-    throw new WrongInput(`${name} runs only on ${wanted}: add --product ${wanted}`)
-  }
-  return plans
 }
 
 /** Puts plans and the code of their scenarios together. */

@@ -69,6 +69,16 @@ test('a project gets its own objectives and dates, and nothing else', async () =
   expect(lines.join('\n')).toContain('full-restore')
 })
 
+test('an earlier pass of a scenario that no longer applies is no evidence', async () => {
+  const reports = newFolder()
+  const { plan, ...record } = restore(1)
+  writeRun(reports, [{ ...record, plan: { ...plan, name: 'kms-outage:key-disabled-restart' } }])
+  expect(resultOf(await coverageOf(reports), 'RTO')).toContain('1 passed')
+  const lines = await coverageOf(reports, projectOf('server: { seal: shamir }'))
+  expect(resultOf(lines, 'RTO')).toBe('never run')
+  expect(lines.join('\n')).toMatch(/not applicable: needs KMS.*\n.*key-disabled-restart/)
+})
+
 describe('a full restore that passed', () => {
   const [passed, looser] = [
     /^openbao: 1 passed, 7 days/,

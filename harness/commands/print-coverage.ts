@@ -4,12 +4,14 @@ import {
   datesOf,
   type Evidence,
   lastResultsOf,
+  notApplicableIn,
   readCoverage,
 } from '../evidence/coverage.ts'
 import { readDrills } from '../evidence/drills.ts'
 import { isInvalid } from '../evidence/verify.ts'
 import { formatMs } from '../lib/time.ts'
 import type { Project } from '../project/project.ts'
+import { listNotApplicable } from './print-verdict.ts'
 
 /**
  * Lines with each objective and requirement of a project, its scenarios, and their last results.
@@ -27,11 +29,14 @@ export async function describeCoverage(
     const { title, target, source, tests, notTested } = row
     const heading = `${title}${target ? `: ${target}` : ''}  ${chalk.dim(source)}`
     if (notTested !== undefined) return [heading, `  ${chalk.yellow('not tested')}: ${notTested}`]
-    return [
-      heading,
-      `  ${describeResults(lastResultsOf(row, drills, project), tests.length, now)}`,
-      ...wrap(tests.map(({ scenario }) => scenario)).map((line) => `  ${chalk.dim(line)}`),
+    const names = tests.flatMap(({ scenario, notApplicable }) => (notApplicable ? [] : scenario))
+    const results = describeResults(lastResultsOf(row, drills, project), names.length, now)
+    const lines = [
+      ...(names.length > 0 ? [results] : []),
+      ...wrap(names).map((line) => chalk.dim(line)),
+      ...listNotApplicable(notApplicableIn(row)),
     ]
+    return [heading, ...lines.map((line) => `  ${line}`)]
   }
   const section = (title: string, rows: readonly CoverageRow[]) =>
     rows.length === 0 ? [] : [chalk.bold(title), ...rows.flatMap(describeRow), '']

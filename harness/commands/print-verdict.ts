@@ -1,12 +1,13 @@
 import chalk from 'chalk'
 import { formatMs } from '../lib/time.ts'
+import type { NotApplicable } from '../record/run-header.ts'
 import type { ObjectiveResult, Verdict } from '../record/verdict.ts'
 import { adviceFor } from '../report/advice.ts'
 import { missingIn, type Run } from '../report/read-run.ts'
 import { describeReplacements } from '../report/replacements.ts'
 import { describeSubstitution, withSubstitutions } from '../report/substitutions.ts'
 import { products } from '../vault/products.ts'
-import { align } from './print.ts'
+import { align, wrap } from './print.ts'
 
 const COLORS = {
   passed: chalk.green,
@@ -94,7 +95,7 @@ function explain(
 
 /** The end of a run: each scenario that did not pass, and the counts. */
 export function describeTotals(run: Run): readonly string[] {
-  const { scenarios, started, ended } = run.file
+  const { scenarios, started, ended, notApplicable = [] } = run.file
   const missing = missingIn(run)
   const counts = Object.entries(COLORS).flatMap(([result, color]) => {
     const { length } = scenarios.filter((entry) => entry.result === result)
@@ -103,13 +104,22 @@ export function describeTotals(run: Run): readonly string[] {
   if (missing.length > 0) counts.push(chalk.yellow(`${missing.length} without a result`))
   const total = scenarios.length + missing.length
   const time = ended === undefined ? '' : ` in ${formatMs(Date.parse(ended) - Date.parse(started))}`
+  const others = notApplicable.flatMap((each) => each.scenarios).length
   return [
+    ...listNotApplicable(notApplicable),
     ...align(
       scenarios
         .filter(({ result }) => result !== 'passed')
         .map(({ result, name, because }) => [wordOf(result), name, because]),
     ),
     ...(missing.length > 0 ? [`no result for ${missing.join(', ')}`] : []),
-    `${total} ${total === 1 ? 'scenario' : 'scenarios'}${time}: ${counts.join(', ')}`,
+    `${total} ${total === 1 ? 'scenario' : 'scenarios'}${time}: ${counts.join(', ')}${others > 0 ? `; ${others} more not applicable` : ''}`,
   ]
 }
+
+/** Each reason, with its scenarios below it. */
+export const listNotApplicable = (groups: readonly NotApplicable[]): readonly string[] =>
+  groups.flatMap(({ why, scenarios }) => [
+    `${chalk.yellow('not applicable')}: ${why}`,
+    ...wrap(scenarios.join(', '), 98).map((line) => chalk.dim(`  ${line}`)),
+  ])

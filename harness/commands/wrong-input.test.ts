@@ -87,12 +87,17 @@ test.each<[string, () => readonly string[], RegExp]>([
   [
     'a scenario of Docker in Kubernetes',
     () => ['balancer-lost', '--on', 'kubernetes'],
-    /^balancer-lost cannot run: Kubernetes lacks balancer \(.+\)\. Run it with --on docker$/,
+    /^balancer-lost needs what Kubernetes lacks: balancer \(.+\)\. Run it with --on docker$/,
   ],
   [
     'a scenario of Kubernetes in Docker',
     () => ['host-lost'],
-    /^host-lost cannot run: Docker lacks power \(.+\)\. Run it with --on kubernetes$/,
+    /^host-lost needs what Docker lacks: power \(.+\)\. Run it with --on kubernetes$/,
+  ],
+  [
+    'a scenario of the other product, beside one that applies',
+    () => ['leader-crash', 'upgrade:cannot-start', '--product', 'vault', '--dry-run'],
+    /^upgrade:cannot-start runs only on openbao\. Run it with --product openbao$/,
   ],
   [
     'an option that is given twice',
@@ -185,7 +190,7 @@ test('--version is that of vault-drill, and --vault-version that of the servers'
 test('with --json, standard output has nothing else', async () => {
   const { stdout, stderr } = await drill('run', '--suite', 'nightly', '--dry-run', '--json')
   expect(JSON.parse(stdout)).toContainEqual(expect.objectContaining({ name: 'leader-crash' }))
-  expect(stderr).toMatch(/Left out, because Docker lacks power .*host-lost/)
+  expect(stderr).toMatch(/not applicable: needs what Docker lacks: power .*\n .*host-lost/)
 })
 
 test('an old Node is refused in one sentence', () => {

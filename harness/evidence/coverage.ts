@@ -6,10 +6,12 @@ import { isNamed, objectivesOf, TIMED } from '../project/objectives.ts'
 import { type Project, withObjectivesOf } from '../project/project.ts'
 import { type Requirement, readRequirements } from '../project/requirements.ts'
 import type { Objective } from '../record/objectives.ts'
+import type { NotApplicable } from '../record/run-header.ts'
 import type { Verdict } from '../record/verdict.ts'
 import { isBuiltIn, type ScenarioRun } from '../report/read-run.ts'
 import { readCatalogue } from '../run/catalogue.ts'
 import { DEFAULT_TARGET, firstTargetOf } from '../run/needs.ts'
+import { findMisfit } from '../run/scenario-fit.ts'
 import { runbookOf } from '../runbook/user-runbook.ts'
 import { type Drill, isInvalid } from './verify.ts'
 
@@ -38,6 +40,8 @@ type Test = {
   readonly scenario: string
   readonly isBuiltIn: boolean
   readonly objectives: readonly Objective[]
+  /** Why it does not apply to the project. Then no run of it is evidence. */
+  readonly notApplicable: string | undefined
 }
 
 /**
@@ -53,11 +57,14 @@ export async function readCoverage(project: Project): Promise<Coverage> {
   }
   const runbook = runbookOf(project)
   const all = [...scenarios].map(([name, scenario]) => {
-    const there = withObjectivesOf(firstTargetOf(scenario, runbook).name, project)
+    const { name: target } = firstTargetOf(scenario, runbook)
+    const there = withObjectivesOf(target, project)
     const objectives = objectivesOf(name, scenario.objectives, there).filter(
       (each) => !each.isInformational,
     )
-    const test = { scenario: name, isBuiltIn: !userScenarios.includes(name), objectives }
+    const notApplicable = findMisfit(name, scenario, { project, ofTarget: { target } })?.why
+    const isBuiltIn = !userScenarios.includes(name)
+    const test = { scenario: name, isBuiltIn, objectives, notApplicable }
     const stated = objectives
       .filter((each) => !scenario.objectives?.includes(each) && isStated(each, name, there))
       .map((objective) => ({ objective, test }))
@@ -161,6 +168,12 @@ export function describeLimit({ limit, 'limit-source': source }: Requirement): s
 const limitOf = (objective: Objective): number | undefined =>
   objective.kind === 'no-outage' ? objective.ignoreBelowMs : describeObjective(objective).limit
 
+/** The scenarios of a row that do not apply to the project, by reason. */
+export const notApplicableIn = ({ tests }: CoverageRow): readonly NotApplicable[] =>
+  [...Map.groupBy(tests, ({ notApplicable }) => notApplicable)].flatMap(([why, same]) =>
+    why === undefined ? [] : { why, scenarios: same.map(({ scenario }) => scenario) },
+  )
+
 /** The result of a scenario as evidence for a row. */
 export type Evidence = {
   readonly scenario: string
@@ -185,7 +198,7 @@ export function lastResultsOf(
       .flatMap((run): readonly Evidence[] => {
         const { name: scenario, result } = run.entry
         const test = tests.find((each) => isRunOf(run, each))
-        if (test === undefined) return []
+        if (test === undefined || test.notApplicable !== undefined) return []
         const about = { scenario, product: run.plan.product, drill }
         if (isInvalid(drill)) return [{ ...about, result: 'invalid' }]
         const isStrict = test.objectives.every((wanted) => enforces(run, wanted, project))

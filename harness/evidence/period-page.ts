@@ -1,11 +1,18 @@
 import { relative } from 'node:path'
 import { codeVersion } from '../lib/code-version.ts'
 import { count } from '../lib/count.ts'
+import { describeNotApplicable } from '../record/run-header.ts'
 import { hashOfList, nameOfPerson } from '../record/signature.ts'
 import { manualStepsOf, overviewOf, serversOf } from '../report/overview.ts'
 import { isMeasurement, type Run } from '../report/read-run.ts'
 import { openCorrectiveActions } from './corrective-actions.ts'
-import { type Coverage, type CoverageRow, datesOf, lastResultsOf } from './coverage.ts'
+import {
+  type Coverage,
+  type CoverageRow,
+  datesOf,
+  lastResultsOf,
+  notApplicableIn,
+} from './coverage.ts'
 import { counts, hasPassed } from './drills.ts'
 import {
   actionTable,
@@ -173,19 +180,24 @@ const MAX_NAMES = 4
 const coverageTable = (name: string, rows: Audit['objectives']): string =>
   table(
     [name, 'Target', 'Source', 'Last result in this period', 'Not drilled in this period'],
-    rows.map(({ title, target, source, tests, notTested, results }) => {
+    rows.map((row) => {
+      const { title, target, source, tests, notTested, results } = row
       const lines = results.map(({ scenario, product, result, drill }) => {
         const word = result === 'looser' ? 'no evidence (looser limit)' : result
         const when = text(`${product}, ${dayOf(drill.run.file.started)}`)
         return `${text(scenario)}: <span class="${result}">${word}</span> <small>${when}</small>`
       })
       const others = tests
-        .map(({ scenario }) => scenario)
+        .flatMap(({ scenario, notApplicable }) => (notApplicable ? [] : scenario))
         .filter((scenario) => !results.some((each) => each.scenario === scenario))
       const none = `<span class="inconclusive">${notTested ? 'no test' : 'not drilled'}</span>`
-      const names = `<small>${text(notTested ?? others.join(', '))}</small>`
-      const summary = `<summary>${others.length} of ${tests.length} scenarios</summary>`
-      const rest = others.length > MAX_NAMES ? `<details>${summary}${names}</details>` : names
+      const excluded = notApplicableIn(row)
+      const reasons = excluded.map((each) => `Not applicable: ${describeNotApplicable(each)}`)
+      const parts = [notTested ?? others.join(', '), ...reasons].filter((part) => part !== '')
+      const names = `<small>${parts.map(text).join('<br>')}</small>`
+      const number = others.length + excluded.flatMap(({ scenarios }) => scenarios).length
+      const summary = `<summary>${number} of ${tests.length} scenarios</summary>`
+      const rest = number > MAX_NAMES ? `<details>${summary}${names}</details>` : names
       return [text(title), quantity(target), text(source), lines.join('') || none, rest]
     }),
   )

@@ -28,7 +28,7 @@ import { ABOUT_STANDARDS, isEvidenceFor, STANDARDS } from './standards.ts'
 export function runPage(drill: Reviewed, writer: RunFile['code']): string {
   const { run, review } = drill
   const { result, isPartial, title, sentence, counts, about } = overviewOf(run)
-  const { host, code } = run.file
+  const { host, code, notApplicable } = run.file
   const facts = run.scenarios.flatMap(backupFacts).map((fact) => fact.map(text))
   const supported = STANDARDS.filter((standard) => isEvidenceFor(standard, drill))
   const others = STANDARDS.filter((standard) => !supported.includes(standard))
@@ -48,6 +48,15 @@ ${answerTable(answersOf([drill], openCorrectiveActions([drill])))}
 ## Objectives
 
 ${table(['Scenario', 'Objective', 'Measured', 'Target', 'Result', 'Source'], resultsOf(run))}
+
+${
+  notApplicable
+    ? `## Not applicable\n\n${table(
+        ['Scenarios', 'Why they did not run'],
+        notApplicable.map(({ scenarios, why }) => [text(scenarios.join(', ')), text(why)]),
+      )}`
+    : ''
+}
 
 ${facts.length > 0 ? `## Snapshot\n\n${table(['', ''], facts)}` : ''}
 

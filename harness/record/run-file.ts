@@ -49,7 +49,7 @@ const RunFile = z.strictObject({
     id: true,
     suite: true,
     leftOut: true,
-    unsupported: true,
+    notApplicable: true,
     seed: true,
     code: true,
     inputs: true,
@@ -138,9 +138,9 @@ export function describeRun(attempts: readonly Attempt[], isOver: boolean): RunF
   const { id, suite, seed, code, inputs, host } = first[0].plan.run
   const parts = partsOf(attempts)
   const { leftOut, ...missing } = findMissing(parts)
-  const ofParts = parts.flatMap(({ header }) => header.unsupported ?? [])
-  const unsupported = [...Map.groupBy(ofParts, ({ lacks }) => lacks)].map(([lacks, same]) => {
-    return { lacks, scenarios: [...new Set(same.flatMap((each) => each.scenarios))].sort() }
+  const ofParts = parts.flatMap(({ header }) => header.notApplicable ?? [])
+  const notApplicable = [...Map.groupBy(ofParts, ({ why }) => why)].map(([why, same]) => {
+    return { why, scenarios: [...new Set(same.flatMap((each) => each.scenarios))].sort() }
   })
   const started = parts.map((part) => part.started).sort()[0] as string
   const ends = attempts.flatMap(({ outcome }) => outcome?.ended || [])
@@ -150,7 +150,7 @@ export function describeRun(attempts: readonly Attempt[], isOver: boolean): RunF
     id,
     ...(suite !== undefined && { suite }),
     ...(leftOut.length > 0 && { leftOut }),
-    ...(unsupported.length > 0 && { unsupported }),
+    ...(notApplicable.length > 0 && { notApplicable }),
     seed,
     code,
     inputs,

@@ -12,6 +12,15 @@ const Server = z.strictObject({ product: z.string(), version: z.string() })
 /** `--shard 1/3` is index 1 and count 3. */
 export const Shard = z.strictObject({ index: Count, count: Count })
 
+/** Scenarios that do not apply, for one reason. `why` ends a sentence that begins with a name. */
+const NotApplicable = z.strictObject({ why: z.string(), scenarios: Names })
+
+export type NotApplicable = z.infer<typeof NotApplicable>
+
+/** `host-lost needs …`, or `drain, host-lost: each needs …`. */
+export const describeNotApplicable = ({ why, scenarios }: NotApplicable): string =>
+  `${scenarios.join(', ')}${scenarios.length > 1 ? ': each' : ''} ${why}`
+
 /**
  * The run that a scenario belongs to. It is part of each plan, so a changed `run.json`, an added
  * scenario and a removed one are all detected.
@@ -26,8 +35,11 @@ export const RunHeader = z.strictObject({
   selection: z.strictObject({ scenarios: Names, servers: list(Server) }),
   /** Scenarios of this shard that the engine of this host cannot run. */
   leftOut: Names.optional(),
-  /** Scenarios of all shards that the target cannot run. The run is complete without them. */
-  unsupported: list(z.strictObject({ lacks: z.string(), scenarios: Names })).optional(),
+  /**
+   * Scenarios of all shards that do not apply to the project or the target. The run is complete without
+   * them, and is no evidence for them.
+   */
+  notApplicable: list(NotApplicable).optional(),
   /** Scenarios that come from the user's files. All others are built in. */
   userScenarios: Names,
   /** The command line, as given. It is only displayed; code reads `settings`. */

@@ -11,23 +11,29 @@ import { describeSubstitution, withSubstitutions } from './substitutions.ts'
 export function junitXml(run: Run): string {
   const { rows } = overviewOf(run)
   const missing = missingIn(run)
-  const { leftOut = [] } = run.file
+  const { leftOut = [], notApplicable = [] } = run.file
+  const skipped = [
+    ...leftOut.map((name) => skippedCase(name, 'This host cannot run it.')),
+    ...notApplicable.flatMap(({ why, scenarios }) =>
+      scenarios.map((name) => skippedCase(name, `Not applicable: ${why}.`)),
+    ),
+  ]
   const { problems } = run
   const count = (...results: readonly string[]) =>
     rows.filter(({ result }) => results.includes(result)).length
   const numbers = attributes({
     name: run.file.id,
-    tests: rows.length + missing.length + leftOut.length + problems.length,
+    tests: rows.length + missing.length + skipped.length + problems.length,
     failures: count('failed'),
     errors: count('inconclusive', 'error') + missing.length + problems.length,
-    skipped: leftOut.length,
+    skipped: skipped.length,
     time: rows.map(secondsOf).reduce((total, seconds) => total + seconds, 0),
   })
   const cases = [
     ...problems.map(problemCase),
     ...rows.map(testCase),
     ...missing.map(missingCase),
-    ...leftOut.map(skippedCase),
+    ...skipped,
   ]
   return `<?xml version="1.0" encoding="UTF-8"?>
 <testsuites ${numbers}>
@@ -72,9 +78,9 @@ const missingCase = (name: string): string =>
       <error message="There is no result: it did not run, or did not finish." type="unfinished"/>
     </testcase>`
 
-const skippedCase = (name: string): string =>
+const skippedCase = (name: string, message: string): string =>
   `    <testcase ${attributes({ name, classname: 'scenario', time: 0 })}>
-      <skipped message="This host cannot run it."/>
+      <skipped ${attributes({ message })}/>
     </testcase>`
 
 const secondsOf = ({ scenario }: OverviewRow): number =>

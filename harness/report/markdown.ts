@@ -1,3 +1,4 @@
+import { describeNotApplicable } from '../record/run-header.ts'
 import { type Moment, momentsOf, relative, zeroOf } from './moments.ts'
 import { sparkline } from './news.ts'
 import { type Figure, type OverviewRow, overviewOf } from './overview.ts'
@@ -26,7 +27,7 @@ ${about}
 | --- | --- | --- | --- |
 ${rows.map(tableRow).join('\n')}
 
-${[...rows.flatMap(substitutionsOf), ...timelines].join('\n')}`
+${[...notApplicableIn(run), ...rows.flatMap(substitutionsOf), ...timelines].join('\n')}`
 }
 
 /** Markdown has no colours, so these marks show the result. */
@@ -43,6 +44,12 @@ const figure = (value: Figure | undefined): string =>
   value === undefined
     ? 'not measured'
     : `${escaped(value.measured)}${value.target === undefined ? '' : `<br>${value.target}`}`
+
+function notApplicableIn({ file: { notApplicable } }: Run): readonly string[] {
+  if (notApplicable === undefined) return []
+  const items = notApplicable.map((each) => `- ${escaped(describeNotApplicable(each))}\n`)
+  return [`**Not applicable**\n\n${items.join('')}`]
+}
 
 function substitutionsOf({ name, scenario }: OverviewRow): readonly string[] {
   const { substitutions } = scenario.verdict

@@ -83,7 +83,8 @@ function headlineOf(
   // In a game day, only vault-drill's run for comparison skips manual steps.
   const steps = game ? [] : manualStepsOf(rows.map(({ scenario }) => scenario))
   const skipped = steps.filter(({ by }) => by === undefined).length
-  const { leftOut = [], unsupported = [] } = file
+  const { leftOut = [], notApplicable = [] } = file
+  const others = notApplicable.flatMap(({ scenarios }) => scenarios).length
   const omissions = [
     ...(leftOut.length > 0 ? [`${count(leftOut.length, 'scenario')} not run`] : []),
     ...(skipped > 0 ? [`${count(skipped, 'manual step')} skipped`] : []),
@@ -102,9 +103,7 @@ function headlineOf(
     missing > 0 && worst?.result !== 'passed' && `There is no result for ${missing}.`,
     again > 0 && `${again} ran again, because the first attempt was stopped or the host was busy.`,
     leftOut.length > 0 && `The host could not run ${leftOut.join(', ')}.`,
-    ...unsupported.map(({ lacks, scenarios }) => {
-      return `${count(scenarios.length, 'scenario')} left out, because ${lacks}.`
-    }),
+    others > 0 && `Not applicable, and so not tested: ${count(others, 'scenario')}.`,
     skipped > 0 &&
       `Manual steps skipped: ${skipped} of ${steps.length}; --attended prompts for them.`,
     substitutions.length > 0 && `The procedures ran ${withSubstitutions(substitutions)}.`,

@@ -1,25 +1,76 @@
+/** Whether a scenario applies to a project and a target. One that does not is never run or passed. */
+
 import { nearest } from '../lib/nearest.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
-import type { Project } from '../project/project.ts'
-import type { UserAlerts, UserConfig } from '../record/plan.ts'
+import { whyNoTls } from '../project/network.ts'
+import { type Project, siteNamesOf } from '../project/project.ts'
+import type { Product, UserAlerts, UserConfig } from '../record/plan.ts'
+import { describeNotApplicable } from '../record/run-header.ts'
+import { runbookOf } from '../runbook/user-runbook.ts'
+import { TARGETS, targetOf } from '../targets/index.ts'
 import { hasMetrics, multiplierOf } from '../vault/user-config.ts'
+import { missingOn } from './needs.ts'
 import type { Scenario } from './scenario.ts'
 import { whySealDoesNotFit, withSealOf } from './seal.ts'
 import type { UserInputs } from './user-inputs.ts'
 
+/** What a scenario would run on. */
+export type Subject = UserInputs & {
+  readonly project: Project
+  /** Missing: they are not chosen yet. */
+  readonly products?: readonly Product[]
+}
+
+export type Misfit = {
+  /** The end of a sentence that begins with the scenario's name. */
+  readonly why: string
+  /** The option with which it would run. */
+  readonly wayOut?: string | undefined
+}
+
 /**
- * Why a scenario cannot run with the user's seal, configuration or alerts, as the end of a sentence that
- * begins with its name. `undefined`: it can. Nothing is added to their files to make it fit.
+ * Why a scenario does not apply to the target, product, seal, site, configuration or alerts.
+ * `undefined`: it applies. Nothing is added to the user's files to make it fit.
  */
-export const whyScenarioDoesNotFit = (
-  name: string,
-  scenario: Scenario,
-  project: Project,
-  { config, alerts }: UserInputs,
-): string | undefined =>
-  whySealDoesNotFit(scenario, withSealOf(config, project)) ??
-  (config && whyConfigDoesNotFit(scenario, config)) ??
-  (alerts && whyAlertsDoNotFit(name, scenario, project, alerts))
+export function findMisfit(name: string, scenario: Scenario, subject: Subject): Misfit | undefined {
+  const { config, alerts, project } = subject
+  const why =
+    whySealDoesNotFit(scenario, withSealOf(config, project)) ??
+    (config && whyConfigDoesNotFit(scenario, config)) ??
+    (alerts && whyAlertsDoNotFit(name, scenario, project, alerts))
+  return (
+    misfitOfTarget(scenario, subject) ??
+    misfitOfProduct(scenario, subject) ??
+    misfitOfSite(scenario, project) ??
+    (why === undefined ? undefined : { why })
+  )
+}
+
+/** The error for scenarios that were asked for by name. */
+export function explainMisfit(scenarios: readonly string[], { why, wayOut }: Misfit): string {
+  return `${describeNotApplicable({ scenarios, why })}. ${wayOut ?? './drill list shows which scenarios apply'}`
+}
+
+function misfitOfTarget(scenario: Scenario, { ofTarget, project }: Subject): Misfit | undefined {
+  const target = targetOf(ofTarget ?? {})
+  const runbook = runbookOf(project)
+  const missing = missingOn(target, scenario, runbook)
+  if (missing === undefined) return undefined
+  const other = TARGETS.find((each) => !missingOn(each, scenario, runbook))
+  const wayOut = other && `Run it with --on ${other.name}`
+  return { why: `needs what ${target.title} lacks: ${missing}`, wayOut }
+}
+
+function misfitOfProduct({ product }: Scenario, { products }: Subject): Misfit | undefined {
+  if (product === undefined || products === undefined || products.includes(product))
+    return undefined
+  return { why: `runs only on ${product}`, wayOut: `Run it with --product ${product}` }
+}
+
+function misfitOfSite({ needsTls }: Scenario, project: Project): Misfit | undefined {
+  const lacking = needsTls && whyNoTls(siteNamesOf(project))
+  return lacking ? { why: `needs TLS, and ${lacking}` } : undefined
+}
 
 function whyConfigDoesNotFit({ cluster = {} }: Scenario, config: UserConfig): string | undefined {
   const { settings, raftMultiplier, monitoring } = cluster
