@@ -5,6 +5,7 @@ path "sys/version-history" { capabilities = ["list"] }
 path "sys/step-down" { capabilities = ["update", "sudo"] }
 path "sys/rotate" { capabilities = ["update", "sudo"] }
 path "sys/rotate/*" { capabilities = ["create", "read", "update", "delete", "sudo"] }
+path "sys/rekey/*" { capabilities = ["create", "read", "update", "delete", "sudo"] }
 path "sys/rekey-recovery-key/*" { capabilities = ["create", "read", "update", "delete", "sudo"] }
 path "sys/key-status" { capabilities = ["read"] }
 path "auth/token/create" { capabilities = ["update"] }

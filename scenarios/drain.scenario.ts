@@ -34,6 +34,7 @@ export default {
     'Without a disruption budget, a drain evicts two pods, and the quorum is lost',
     {
       ...common,
+      procedures: { 'start-nodes': {} },
       async body(drill) {
         const host = await drill.cluster.operator()
         const pods = async () =>
@@ -51,6 +52,8 @@ export default {
           if (left > 1) throw new NotYet(`${left} are left`)
         })
         await drill.heal()
+        // The new pods are sealed, so the quorum needs the key holders.
+        if (drill.cluster.data.options.seal === 'shamir') await drill.runProcedure('start-nodes')
       },
       objectives: [rto(), noLostWrites()],
     },

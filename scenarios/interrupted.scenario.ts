@@ -10,6 +10,7 @@ import {
   StepFailed,
   scenario,
 } from 'vault-drill'
+import { PATH } from '../harness/cluster/shell.ts'
 
 /**
  * Runs a procedure and interrupts it: the terminal closes, or the leader crashes. The seed chooses which,
@@ -51,6 +52,10 @@ async function crashLeader(drill: Drill): Promise<void> {
   drill.note(`${leader} crashes`)
   await cluster.server(leader).kill('SIGKILL')
   await cluster.server(leader).start()
+  if (cluster.data.options.seal !== 'shamir') return
+  // The procedure has assembled the key holders. They have no shares for a node that it has just initialized.
+  const unseal = `. ~/runbook/lib.sh crash; unseal_nodes ${leader} || true`
+  await (await cluster.operator()).script(`PATH=${PATH} bash -c '${unseal}'`, minutes(2))
 }
 
 /** Each seed interrupts the procedure at another moment. */

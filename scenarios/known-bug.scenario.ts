@@ -97,6 +97,7 @@ export default {
 
   'rekey-canceled': bug('An unauthenticated client cancels a rekey', {
     product: 'vault',
+    cluster: { seal: 'awskms' }, // only auto-unseal has recovery keys
     body: (drill) =>
       cancelWithoutToken(drill, 'sys/rekey-recovery-key/init', {
         secret_shares: 5,

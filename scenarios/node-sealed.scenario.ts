@@ -1,8 +1,7 @@
 import { failover, noLostWrites, runbook, scenario, seal } from 'vault-drill'
 
-export default scenario('The leader is sealed, and restarts with auto-unseal', {
+export default scenario('The leader is sealed, and an operator brings it back', {
   suites: ['nightly'],
-  cluster: { seal: 'awskms' },
   fault: seal(),
   repair: runbook('start-nodes'),
   objectives: [failover(), noLostWrites()],

@@ -10,7 +10,7 @@ import {
   scenario,
   seconds,
 } from 'vault-drill'
-import { replicaOf } from '../harness/aws/aws.ts'
+import { KEY_SHARES_SECRET, replicaOf } from '../harness/aws/aws.ts'
 
 const objectives = [rto(), dnsFailover(), rpo()]
 const common = {
@@ -121,9 +121,15 @@ export default {
       await refuses('the DNS server is unreachable', 'STOP: DNS has no address')
       await regions.thawDns()
       await drill.inject(regionLost())
-      await inWest(`aws kms disable-key --key-id ${regions.sealKeyId}`)
-      await refuses('the KMS key is only in the first region', 'without the KMS key')
-      await inWest(`aws kms enable-key --key-id ${regions.sealKeyId}`)
+      if (cluster.data.options.seal === 'shamir') {
+        await inWest(`aws secretsmanager delete-secret --secret-id ${KEY_SHARES_SECRET}`)
+        await refuses('the key shares are only in the first region', 'us-west-2 has none')
+        await inWest(`aws secretsmanager restore-secret --secret-id ${KEY_SHARES_SECRET}`)
+      } else {
+        await inWest(`aws kms disable-key --key-id ${regions.sealKeyId}`)
+        await refuses('the KMS key is only in the first region', 'without the KMS key')
+        await inWest(`aws kms enable-key --key-id ${regions.sealKeyId}`)
+      }
       await inWest('echo bad | aws s3 cp - $bucket/$(aws s3 ls $bucket | cut -c 32-)')
       await refuses('the newest backup is damaged', 'is not the file that was saved')
       await inWest('aws s3 rm --recursive $bucket')

@@ -118,6 +118,7 @@ export default {
   'cannot-start': scenario('The new version does not start, and the node is rolled back', {
     ...common,
     product: 'openbao',
+    cluster: { seal: 'awskms' },
     needs: ['logins'],
     objectives: rolling,
     procedures: { backup, upgrade: {}, 'undo-upgrade': {} },

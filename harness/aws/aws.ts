@@ -45,9 +45,12 @@ export async function s3Client(endpoint: string, region = REGION): Promise<S3Cli
   return closing(new S3Client({ ...settings(endpoint, region), forcePathStyle: true }))
 }
 
-export async function secretsClient(endpoint: string): Promise<SecretsManagerClient & Disposable> {
+export async function secretsClient(
+  endpoint: string,
+  region = REGION,
+): Promise<SecretsManagerClient & Disposable> {
   const { SecretsManagerClient } = await import('@aws-sdk/client-secrets-manager')
-  return closing(new SecretsManagerClient(settings(endpoint, REGION)))
+  return closing(new SecretsManagerClient(settings(endpoint, region)))
 }
 
 /**

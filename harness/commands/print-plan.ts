@@ -40,6 +40,7 @@ function describeJob({ plan, scenario }: Job): readonly string[] {
     scenario,
     runbook && loadRunbook(runbook),
     targetOf(plan.cluster).operator,
+    plan.cluster.seal,
   )
   const sections = {
     Cluster: [describeCluster(plan)],

@@ -45,9 +45,10 @@ const showCommand = (): Command =>
   withProcedure(subcommand('show', 'print the numbered steps of a procedure, as they would run'))
     .addOption(ON)
     .action((name: string, { project, set, on }: Options & { readonly on?: string }) => {
-      const runbook = runbookOf(loadProject(project))
+      const loaded = loadProject(project)
       const procedure = findProcedure(name, {
-        runbook,
+        runbook: runbookOf(loaded),
+        seal: loaded.server.seal,
         values: set,
         operator: targetNamed(on).operator,
       })
@@ -80,8 +81,9 @@ async function runProcedure(
     operator: target.operator,
     names,
   })
-  if (lastStep !== undefined && lastStep > steps.length) {
-    throw new WrongInput(`--last-step ${lastStep}: ${name} has steps 1 to ${steps.length}`)
+  const last = steps.at(-1)?.number ?? 0
+  if (lastStep !== undefined && lastStep > last) {
+    throw new WrongInput(`--last-step ${lastStep}: ${name} has steps 1 to ${last}`)
   }
   if (origin === 'built-in' && runbook.folder !== undefined) {
     print(`Your runbook has no procedure for ${name}, so the built-in one runs`)

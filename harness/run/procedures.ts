@@ -1,4 +1,5 @@
 import type { OperatorHost } from '../cluster/target.ts'
+import type { Seal } from '../record/plan.ts'
 import { findProcedure } from '../runbook/find-procedure.ts'
 import type { Procedure } from '../runbook/procedure.ts'
 import type { Values } from '../runbook/substitutions.ts'
@@ -22,9 +23,10 @@ export const readProcedures = (
   scenario: Scenario,
   runbook?: UserRunbook,
   operator?: OperatorHost,
+  seal?: Seal,
 ): readonly Procedure[] =>
   Object.entries(proceduresOf(scenario)).map(([name, values]) =>
-    findProcedure(name, { runbook, values, operator }),
+    findProcedure(name, { runbook, values, operator, seal }),
   )
 
 /** The names of the scenarios that run a procedure. The simplest and shortest come first. */

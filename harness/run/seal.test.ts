@@ -9,10 +9,10 @@ import type { Scenario } from './scenario.ts'
 
 const { scenarios } = await readCatalogue([])
 
-function plan(name: string, server: string, rest = '') {
+function plan(name: string, server: string, rest = '', rto = '30min') {
   const folder = mkdtempSync(join(tmpdir(), 'drill-seal-'))
   onTestFinished(() => rmSync(folder, { recursive: true }))
-  const text = `objectives: { rto: 30min, rpo: 1h }\nserver: { ${server} }\n${rest}`
+  const text = `objectives: { rto: ${rto}, rpo: 1h }\nserver: { ${server} }\n${rest}`
   writeFileSync(join(folder, 'vault-drill.yaml'), text)
   writeFileSync(join(folder, 'DR.md'), '# Restore\n\n```sh\nvault operator raft list-peers\n```\n')
   return resolvePlan(scenarios.get(name) as Scenario, {
@@ -30,6 +30,8 @@ test.each([
   ['kms-outage:refused', '', undefined],
   ['network:bridge', 'seal: shamir', 'shamir'],
   ['runbook:backup', 'seal: shamir', 'shamir'],
+  ['full-restore', 'seal: shamir', 'shamir'],
+  ['node-sealed', 'seal: shamir', 'shamir'],
   ['network:bridge', 'seal: awskms', undefined],
 ])('%s with server { %s } has the seal option %s', (name, server, seal) => {
   expect(plan(name, server).cluster.seal).toBe(seal)
@@ -38,13 +40,18 @@ test.each([
 test.each([
   ['manual-unseal', 'seal: awskms', /needs a Shamir seal, and .*vault-drill\.yaml:2: server\.seal/],
   ['kms-outage:refused', 'seal: shamir', /needs KMS auto-unseal/],
-  ['full-restore', 'seal: shamir', /built-in procedure restore-cluster, .*Add your own/],
+  ['runbook:rotate-kms-key', 'seal: shamir', /built-in procedure rotate-kms-key, .*Add your own/],
   ['network:bridge', 'key-shares: 3, key-threshold: 2', /needs "seal: shamir"/],
   ['network:bridge', 'seal: shamir, key-shares: 3', /set both/],
   ['network:bridge', 'seal: shamir, key-shares: 3, key-threshold: 4', /must be 2 to 3/],
   ['network:bridge', 'secrets: { heartbeat: { a: b } }', /MOUNT\/PATH/],
 ])('%s with server { %s } is refused', (name, server, says) => {
   expect(() => plan(name, server)).toThrow(says)
+})
+
+test('the time to assemble the key holders counts in the RTO only with a Shamir seal', () => {
+  expect(() => plan('full-restore', 'seal: awskms', '', '15min')).not.toThrow()
+  expect(() => plan('full-restore', 'seal: shamir', '', '15min')).toThrow(/22 min/)
 })
 
 test("a user's restore procedure runs on a cluster with the project's key shares", () => {

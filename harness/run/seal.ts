@@ -6,20 +6,10 @@ import { autoUnsealOf } from '../vault/user-config.ts'
 import { proceduresOf } from './procedures.ts'
 import type { Scenario } from './scenario.ts'
 
-/** Built-in procedures that work with one seal only. */
+/** Built-in procedures that are about one seal. */
 const SEAL_OF_PROCEDURE: Readonly<Record<string, Seal>> = {
-  'audit-key-custody': 'awskms',
-  'monthly-drill': 'awskms',
-  'recover-secrets': 'awskms',
-  'region-failback': 'awskms',
-  'region-failover': 'awskms',
-  'restore-cluster': 'awskms',
-  'restore-in-place': 'awskms',
   'restore-key': 'awskms',
   'rotate-kms-key': 'awskms',
-  'rotate-recovery-keys': 'awskms',
-  'start-nodes': 'awskms',
-  'verify-backup': 'awskms',
 }
 
 const TITLES = { awskms: 'KMS auto-unseal', shamir: 'a Shamir seal' } as const

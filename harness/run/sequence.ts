@@ -53,7 +53,7 @@ export const sequence = (
         if (/step-down|^run/.test(step)) steppedDown = performance.now()
       }
       drill.note('all faults are healed; the cluster now has to recover without help')
-      await drill.heal()
+      await healAndUnseal(drill)
       const healthy = { id: 'healthy', title: 'all nodes are healthy within 60 s' }
       let isHealthy = await drill.check(healthy, 'yes', () =>
         yesAfter(drill.cluster.waitUntilHealthy({ withinMs: seconds(60), signal: drill.signal })),
@@ -78,6 +78,12 @@ export const sequence = (
   })
 }
 
+/** A sequence has no recovery time, so the key holders of a Shamir seal may be at hand at once. */
+async function healAndUnseal(drill: Drill): Promise<void> {
+  await drill.heal()
+  await drill.unsealRestartedNodes()
+}
+
 /** @throws {WrongInput} for a step of any kind that is invalid */
 function faultsOf(step: string): readonly Fault[] {
   const [verb, value = ''] = step.split(' ')
@@ -89,7 +95,7 @@ async function tryStep(drill: Drill, step: string, maySkip: boolean): Promise<vo
   const [verb, value = ''] = step.split(' ')
   try {
     if (verb === 'wait') await drill.wait(step, parseMs(value))
-    else if (verb === 'heal') await drill.heal()
+    else if (verb === 'heal') await healAndUnseal(drill)
     else if (verb === 'run') await drill.runProcedure(value)
     else await drill.inject(...(await readFaults(drill, step)))
   } catch (error) {

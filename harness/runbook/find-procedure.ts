@@ -6,7 +6,7 @@ import { quoted } from '../lib/quoted.ts'
 import { maskSecrets } from '../lib/secret.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { DEFAULT_PROJECT } from '../project/project.ts'
-import { DEFAULT_NAMES, type SiteNames, type UserProcedure } from '../record/plan.ts'
+import { DEFAULT_NAMES, type Seal, type SiteNames, type UserProcedure } from '../record/plan.ts'
 import { builtInPath, procedureNames } from './built-in.ts'
 import { findEndless } from './endless.ts'
 import {
@@ -15,6 +15,7 @@ import {
   refuseToRun,
   requireSection,
 } from './import/import.ts'
+import { usesKeyShares } from './library.ts'
 import { lintProcedure, missingProgram } from './lint.ts'
 import {
   isBuiltInFormat,
@@ -39,6 +40,8 @@ export type FindOptions = {
   readonly names?: SiteNames | undefined
   /** Where it will run. Default: beside hosts with systemd. */
   readonly operator?: OperatorHost | undefined
+  /** Of the cluster. Default: auto-unseal. */
+  readonly seal?: Seal | undefined
 }
 
 /**
@@ -57,7 +60,7 @@ export function findProcedure(name: string, options: FindOptions = {}): Procedur
   const source = findUserProcedure(name, runbook)
   const checked = (procedure: Procedure) => {
     checkStubCalls(withLogins(procedure), names, operator.stubs, name)
-    return procedure
+    return forSeal(procedure, options.seal, operator)
   }
   if (source !== undefined)
     return withSecrets(() => checked(readUserProcedure(name, source, options)), runbook)
@@ -71,6 +74,23 @@ export function findProcedure(name: string, options: FindOptions = {}): Procedur
     )
   }
   return checked(setValues(linted(readProcedure(path), operator), values))
+}
+
+/**
+ * Adds the manual step of "Before you start", if it applies to this seal.
+ * @throws {WrongInput} when unseal keys would be at hand at once, which would shorten the RTO
+ */
+function forSeal(procedure: Procedure, seal: Seal | undefined, host: OperatorHost): Procedure {
+  const { preparation, path } = procedure
+  const applies = preparation && (seal === 'shamir' || !preparation.isOnlyForShamir)
+  const steps = applies ? [preparation.step, ...procedure.steps] : procedure.steps
+  const hasHolders = steps.some(({ title, minutes }) => minutes && /key holders/i.test(title))
+  if (seal === 'shamir' && !hasHolders && usesKeyShares(procedure, host.platform)) {
+    throw new WrongInput(
+      `${pathFromHere(path)} uses key shares, and no manual step assembles the key holders. Add to "Before you start": "With a Shamir seal: assemble the key holders. Manual step, about 20 min."`,
+    )
+  }
+  return { ...procedure, steps }
 }
 
 /**

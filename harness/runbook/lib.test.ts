@@ -276,3 +276,14 @@ test('writes-fail waits for an election after it has named the leader', async ()
   const blocks = [...before, ...(steps[0]?.blocks ?? []), 'wait_for 60 false']
   expect(await runBlocks(blocks, world)).toContain('STOP: waited 60 s')
 })
+
+test.each([
+  ['has a Shamir seal', 'openbao-shamir', '["a","b","c"]', 'ended with 0'],
+  ['has a KMS seal', 'vault-awskms', '["a","b","c"]', 'the backup has the seal awskms'],
+  ['has no stored shares', 'openbao-shamir', '[]', 'STOP: the backup needs 3 key shares'],
+])('before a forced restore, a backup is checked that %s', async (_, file, shares, says) => {
+  const snapshot = join(RUNBOOK, `../fixtures/snapshots/${file}.snap`)
+  const world = `VAULT_SEAL=shamir; aws() { echo '{ "shares": ${shares} }'; }`
+  const blocks = [`. ~/runbook/lib.sh; cp ${snapshot} backup.snap`, 'shares_are_ready']
+  expect(await runBlocks(blocks, world)).toContain(says)
+})

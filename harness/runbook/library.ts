@@ -14,6 +14,15 @@ export function findMissingPrograms(
   platform: string,
   lacking: readonly string[],
 ): readonly string[] {
+  return [...findCalls(procedure, platform)].filter((name) => lacking.includes(name))
+}
+
+/** Whether a procedure reaches the function of the library that fetches key shares. */
+export const usesKeyShares = (procedure: Procedure, platform: string): boolean =>
+  findCalls(procedure, platform).has('three_shares')
+
+/** The names of all commands that a procedure reaches. */
+function findCalls(procedure: Procedure, platform: string): ReadonlySet<string> {
   const texts = [openingOf(procedure, platform), ...procedure.steps.flatMap(({ blocks }) => blocks)]
   const commands = texts.flatMap((text) => readBash(text).commands)
   const bodies = Map.groupBy(commands, ({ inFunction }) => inFunction)
@@ -24,8 +33,7 @@ export function findMissingPrograms(
       reached.add(command)
     }
   }
-  const called = new Set([...reached].map(({ name }) => name))
-  return [...called].filter((name) => lacking.includes(name))
+  return new Set([...reached].map(({ name }) => name))
 }
 
 /** The blocks of "Before you start", and the files that they source with `. ~/runbook/NAME`. */

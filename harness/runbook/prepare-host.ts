@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { KEY_SHARES_SECRET, secretsClient } from '../aws/aws.ts'
+import { KEY_SHARES_SECRET, REGION, REPLICA_REGION, secretsClient } from '../aws/aws.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import { seedSecrets } from '../cluster/seed-secrets.ts'
 import { PATH, type Shell } from '../cluster/shell.ts'
@@ -24,7 +24,10 @@ export async function prepareHost(cluster: Cluster, shell: Shell): Promise<void>
     cluster.secrets.push(token)
     return { path, content: token.reveal(), mode: 0o600 }
   })
-  const [all] = await Promise.all([Promise.all(files), keepShares(cluster), seedSecrets(cluster)])
+  // The copy in the second region stands in for the replication of the secret.
+  const regions = cluster.data.options.secondRegion ? [REGION, REPLICA_REGION] : [REGION]
+  const shares = regions.map((region) => keepShares(cluster, region))
+  const [all] = await Promise.all([Promise.all(files), seedSecrets(cluster), ...shares])
   await until('the backup job has a role', () => createBackupRole(cluster), { withinMs: 30_000 })
   const { backupFolder } = cluster.names
   if (backupFolder) await shell.script(`mkdir -p ${quoted(backupFolder)}`, 60_000)
@@ -65,11 +68,11 @@ async function createBackupRole(cluster: Cluster): Promise<void> {
 }
 
 /** Stores the key shares in Secrets Manager: one version of the secret for each generation. */
-async function keepShares({ data }: Cluster): Promise<void> {
+async function keepShares({ data }: Cluster, region: string): Promise<void> {
   const { CreateSecretCommand, PutSecretValueCommand } = await import(
     '@aws-sdk/client-secrets-manager'
   )
-  using aws = await secretsClient(data.awsUrl)
+  using aws = await secretsClient(data.awsUrl, region)
   const shares = data.keys.map((key) => key.reveal())
   try {
     await aws.send(new CreateSecretCommand({ Name: KEY_SHARES_SECRET }))

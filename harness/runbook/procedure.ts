@@ -23,6 +23,8 @@ export type Procedure = {
   /** Those that were applied to `before`. */
   readonly openingSubstitutions?: readonly Substitution[]
   readonly goOn?: GoOn | undefined
+  /** `findProcedure` puts it before the steps, if it applies to the cluster's seal. */
+  readonly preparation?: Preparation | undefined
   readonly steps: readonly Step[]
   /** What its shell begins with, and which failures are harmless. Missing: it is built-in. */
   readonly shell?: ShellSettings
@@ -71,6 +73,12 @@ export type Step = {
  */
 export type GoOn = { readonly step: number; readonly printed: string }
 
+/**
+ * A manual step in "Before you start", with the number 0: "Assemble the key holders. Manual step,
+ * about 20 min." After "With a Shamir seal:", it applies only to that seal.
+ */
+export type Preparation = { readonly step: Step; readonly isOnlyForShamir: boolean }
+
 /** @throws {WrongInput} when the file cannot be read. */
 export function readMarkdown(path: string): string {
   try {
@@ -112,6 +120,7 @@ export function readProcedure(path: string, markdown = readMarkdown(path)): Proc
     title,
     before: shellBlocks(before),
     goOn: findGoOn(prose(before)),
+    preparation: findPreparation(before, markdown),
     steps,
   }
 }
@@ -130,6 +139,20 @@ function readStep(item: Tokens.ListItem, number: number, line: number): Step {
     expected: firstSentence(/\bExpected: (.*)/.exec(text)?.[1]),
     goOn: findGoOn(text),
     minutes: blocks.length > 0 || minutes === undefined ? undefined : Number(minutes),
+  }
+}
+
+const PREPARATION = /^(With a Shamir seal: )?([^.]+)\. (Manual step, about (\d+) min\b.*)/
+
+function findPreparation(before: readonly Token[], markdown: string): Preparation | undefined {
+  const paragraph = before.find((token) => PREPARATION.test(prose([token])))
+  if (paragraph === undefined) return undefined
+  const [, condition, words = '', text = '', minutes] = PREPARATION.exec(prose([paragraph])) ?? []
+  const title = words.replace(/^./, (letter) => letter.toUpperCase())
+  const line = markdown.slice(0, markdown.indexOf(paragraph.raw)).split('\n').length
+  return {
+    step: { number: 0, title, line, text, blocks: [], minutes: Number(minutes) },
+    isOnlyForShamir: condition !== undefined,
   }
 }
 

@@ -141,6 +141,7 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
         "fault: kill('all'),",
         "fault: kill('all'), cluster: { seal: 'shamir' },",
       ],
+      ['runbook/start-nodes.md', '   unseal_nodes $nodes\n', ''],
     ],
     failsWith: [{ procedure: 'start-nodes', step: 3 }],
   },

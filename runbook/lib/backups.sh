@@ -56,7 +56,7 @@ fetch_backup() {
   case $1 in
     *.gpg) gpg --batch --output backup.snap --decrypt stored ;;
     *) mv stored backup.snap ;;
-  esac && check_snapshot backup.snap && nodes_can_read
+  esac && check_snapshot backup.snap && shares_are_ready && nodes_can_read
 }
 
 # No node may be older than the version that wrote the snapshot: it may report a successful restore,
@@ -120,14 +120,11 @@ open_sandbox() {
     read_config "$leader" | sed -n '/^plugin_directory/p; /^\(seal\|plugin\) /,/^}/p'
   } > sandbox.hcl || return
   vault server -config=sandbox.hcl > sandbox.log 2>&1 & echo $! > sandbox.pid
-  wait_for 30 sandbox_is 501 &&
-    in_sandbox vault operator init -recovery-shares=1 -recovery-threshold=1 -format=json > sandbox.json &&
-    wait_for 30 sandbox_is 200 &&
-    VAULT_TOKEN=$(jq -r .root_token sandbox.json) in_sandbox vault operator raft snapshot restore backup.snap &&
-    wait_for 60 in_sandbox eight_times unknown "$(jq -r .root_token sandbox.json)" && echo 'the backup is restored'
+  wait_for 30 sandbox_is 501 && in_sandbox init_server && wait_for 30 sandbox_is 200 && in_sandbox restore_snapshot &&
+    wait_for 60 in_sandbox eight_times unknown "$(jq -r .root_token init.json)" && echo 'the backup is restored'
 }
 # It contains every secret: do not leave it running.
 close_sandbox() {
   [ ! -e sandbox.pid ] || kill $(cat sandbox.pid) 2> /dev/null
-  wait_for 10 sandbox_is 000 && rm -rf sandbox sandbox.hcl sandbox.json sandbox.pid
+  wait_for 10 sandbox_is 000 && rm -rf sandbox sandbox.hcl init.json sandbox.pid
 }

@@ -20,15 +20,85 @@ three_shares() {
     --query SecretString --output text | jq -r '.shares[:.threshold // 3][]'
 }
 
-# Unseals a node through the API, because `vault operator unseal` reads no key from a pipe.
-unseal() {
-  local node=$1 share migrate
-  call() { api $node sys/unseal -m 10 -X PUT -d @-; }
-  migrate=$(seal_status $node '.migration // false')
-  call <<< '{ "reset": true }' > /dev/null
-  for share in $(three_shares AWSCURRENT); do
-    jq -R "{ key: ., migrate: $migrate }" <<< "$share" | call | jq -c '.errors // .progress'
+# The generations of key shares that are stored, the oldest first.
+list_generations() {
+  aws secretsmanager list-secret-version-ids --secret-id vault-recovery-keys --query 'Versions[].VersionStages[]' --output text |
+    tr '\t' '\n' | grep '^generation-' | sort -V
+}
+
+# With a Shamir seal: waits for these servers, and unseals the sealed ones. In this order, because
+# Kubernetes may create a pod only when the one before it is unsealed.
+unseal_nodes() {
+  local node status=0
+  [ $seal_type = shamir ] || return 0
+  for node; do
+    wait_for 60 is $node 'sealed|standby|leader|uninitialized' && { ! is $node sealed || unseal $node; } || status=1
   done
+  return $status
+}
+unseal() { VAULT_ADDR=$(url_of $1) unseal_server; }
+
+held_shares=   # fetched once for all nodes
+# Unseals the server at $VAULT_ADDR. Restored data needs the shares from the time of its backup, so
+# older generations are tried too. Wrong shares do no harm.
+unseal_server() {
+  local stage
+  [ -n "$held_shares" ] || held_shares=$(three_shares AWSCURRENT) || return
+  ! give_shares $held_shares || return 0
+  for stage in $(list_generations | tac); do
+    held_shares=$(three_shares $stage) && give_shares $held_shares && echo "the shares of $stage fit" && return
+  done
+  held_shares=
+  echo "no stored key shares unseal $VAULT_ADDR"; return 1
+}
+# Uses the API, because `vault operator unseal` reads no key from a pipe.
+give_shares() {
+  local share migrate errors
+  call() { ask_vault -m 10 -X PUT "$VAULT_ADDR/v1/sys/unseal" -d @-; }
+  migrate=$(ask_vault -m 3 "$VAULT_ADDR/v1/sys/seal-status" | jq '.migration // false') || return
+  call <<< '{ "reset": true }' > /dev/null
+  for share; do
+    errors=$(jq -R "{ key: ., migrate: $migrate }" <<< "$share" | call | jq -r '.errors[]?') && [ -z "$errors" ] ||
+      { echo "$errors"; return 1; }
+  done
+}
+
+# --- A restore of backup.snap into the empty server at $VAULT_ADDR ---
+
+# The seal of the snapshot as JSON, with type, secret_shares and secret_threshold. It is not encrypted.
+seal_of_backup() { tar -xzOf backup.snap state.bin | LC_ALL=C grep -aoP 'core/seal-config.{1,4}?\K\{"type"[^}]*\}'; }
+# A Shamir seal needs `restore -force`, with which the server does not compare the seals. So check
+# first what can be checked without a server.
+shares_are_ready() {
+  local seal needed stored
+  [ $seal_type = shamir ] || return 0
+  seal=$(seal_of_backup) && needed=$(jq -e 'select(.type == "shamir").secret_threshold' <<< "$seal") ||
+    { echo "STOP: the nodes have a Shamir seal, and the backup has the seal $(jq -r .type <<< "$seal")"; return 1; }
+  stored=$(three_shares AWSCURRENT) && [ -n "$stored" ] ||
+    { echo "STOP: the backup needs $needed key shares, and Secrets Manager in $region has none"; return 1; }
+  held_shares=$stored
+}
+
+# Initializes it with temporary keys and a temporary token, in init.json.
+init_server() {
+  local options
+  [ $seal_type = shamir ] ||
+    { vault operator init -recovery-shares=1 -recovery-threshold=1 -format=json > init.json; return; }
+  # After the restore, the server still asks for as many shares as it was initialized with.
+  options=$(seal_of_backup | jq -r '"-key-shares=\(.secret_shares) -key-threshold=\(.secret_threshold)"') &&
+    vault operator init $options -format=json > init.json &&
+    give_shares $(jq -r '.unseal_keys_b64[:.unseal_threshold][]' init.json)
+}
+# With a Shamir seal, the server then seals itself. Only the shares of the backup unseal it.
+restore_snapshot() {
+  local token; token=$(jq -r .root_token init.json) || return
+  [ $seal_type = shamir ] || { VAULT_TOKEN=$token vault operator raft snapshot restore backup.snap; return; }
+  VAULT_TOKEN=$token vault operator raft snapshot restore -force backup.snap && wait_for 60 backup_is_unsealed
+}
+# Needs several attempts: a server discards the shares that it gets while it is sealing.
+backup_is_unsealed() {
+  [ "$(ask_vault -m 3 "$VAULT_ADDR/v1/sys/seal-status" | jq .sealed)" != true ] || unseal_server || return
+  unknown "$(jq -r .root_token init.json)"
 }
 
 # Prints a new root token. Uses the API, because the OpenBao CLI needs a token for this.

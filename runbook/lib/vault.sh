@@ -39,7 +39,8 @@ restart_node() {
 }
 join_node() {
   VAULT_ADDR=$(url_of $1) vault operator raft join ${VAULT_CACERT:+"-leader-ca-cert=@$VAULT_CACERT"} "$(peer_url_of $leader)" > /dev/null || return
-  [ "$(seal_status $1 .type)" != shamir ] || unseal $1
+  # With a Shamir seal, unsealing completes the join. Shares that arrive too early are dropped.
+  [ "$(seal_status $1 .type)" != shamir ] || { unseal $1 && wait_for 10 is $1 'standby|leader' > /dev/null; }
 }
 gone=   # nodes that the operator has declared lost, for find_left
 # These nodes are too few for a quorum.

@@ -1,4 +1,5 @@
 import { emptyBucket } from '../../aws/aws.ts'
+import { nodeServes } from '../../cluster/form-cluster.ts'
 import { seconds } from '../../lib/time.ts'
 import type { DockerStack } from './stack.ts'
 
@@ -17,6 +18,8 @@ export async function resetCluster(cluster: DockerStack, restart: boolean): Prom
       // One that starts while others end may lose an election, which a server does not forget.
       await Promise.all(cluster.nodes.map((node) => cluster.server(node).stop()))
       await Promise.all(cluster.nodes.map((node) => cluster.server(node).start()))
+      const wait = { withinMs: seconds(20) }
+      await Promise.all(cluster.nodes.map((node) => nodeServes(cluster, node, wait)))
     }
     await cluster.container('operator').remove()
     await emptyBucket(cluster.data.awsUrl, cluster.names.bucket)
