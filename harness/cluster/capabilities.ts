@@ -14,6 +14,8 @@ export type CapabilitiesOf<Cluster> = {
   readonly process: {
     /** The server process of a node; `undefined` while there is none. A restart changes its ID. */
     find(node: string): Promise<{ readonly id: string; readonly isFrozen: boolean } | undefined>
+    /** Sends SIGKILL, and leaves the server to its service manager. */
+    crash(node: string): Promise<void>
     /** With SIGTERM, and with SIGKILL after 10 s. */
     stop(node: string): Promise<void>
     freeze(node: string): Promise<void>

@@ -11,7 +11,9 @@ import {
   type PlannedFault,
   planFault,
   probe,
+  untilGone,
 } from '../faults/fault.ts'
+import { seconds } from '../lib/time.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { print } from './print.ts'
 import { pairs } from './run-options.ts'
@@ -52,6 +54,8 @@ async function inject(name: string, target: string | undefined, { set }: Options
   const planned = await planFault(cluster, fault, id)
   // Saved first, so that `heal` can undo it even if this process is killed.
   writeFileSync(faultFile(id), JSON.stringify(planned))
+  const restarted = new Set<string>()
+  cluster.watchRestarts((node) => restarted.add(node))
   try {
     await injectFaults(cluster, [planned], eventLog(), signal)
   } catch (error) {
@@ -59,7 +63,13 @@ async function inject(name: string, target: string | undefined, { set }: Options
     if (left.length === 0) rmSync(faultFile(id))
     throw error
   }
-  if (kind.heal !== undefined) print('undo it: ./drill heal')
+  if (kind.endsWithRestart && restarted.size > 0) {
+    // The service manager ends with this process.
+    const withinMs = seconds(cluster.names.service.restartSec + 30)
+    await untilGone(cluster, planned, { withinMs, signal })
+    rmSync(faultFile(id))
+    print(`the service manager has restarted ${[...restarted].join(', ')}`)
+  } else if (kind.heal !== undefined) print('undo it: ./drill heal')
   else if (kind.isRepairable) print(ONLY_REPAIR)
   else {
     rmSync(faultFile(id))

@@ -31,8 +31,15 @@ const KILL: FaultKind<'process'> = {
   ...EXITED,
   name: 'kill',
   description:
-    'kills a server with SIGKILL: there is no step-down, so the other nodes must detect the failure',
+    'kills a server with SIGKILL, without a step-down; its unit stays down, but a kubelet restarts it',
   inject: (cluster, { on }) => each(on, (node) => cluster.server(node).kill('SIGKILL')),
+}
+
+const CRASH: FaultKind<'process'> = {
+  ...EXITED,
+  name: 'crash',
+  description: 'kills a server with SIGKILL, and leaves it to its service manager',
+  inject: ({ can }, { on }) => each(on, can.process.crash),
 }
 
 const STOP: FaultKind<'process'> = {
@@ -159,13 +166,30 @@ const BALANCER_KILLED: FaultKind<'balancer'> = {
   heal: ({ can }) => can.balancer.start(),
 }
 
-export const PROCESS_FAULTS = [KILL, STOP, FREEZE, HOST_DESTROYED, STEP_DOWN, SEAL, BALANCER_KILLED]
+export const PROCESS_FAULTS = [
+  KILL,
+  CRASH,
+  STOP,
+  FREEZE,
+  HOST_DESTROYED,
+  STEP_DOWN,
+  SEAL,
+  BALANCER_KILLED,
+]
 
 /**
- * Kills a server with SIGKILL; by default the leader. Its disk stays intact. Needs `process`.
+ * Kills a server with SIGKILL; by default the leader. Its disk stays intact. Its unit is stopped too,
+ * so that a procedure has something to repair. Needs `process`.
  * @example fault: kill('leader')
  */
 export const kill = <const S extends string>(selector?: Selector<S>): Fault => aim(KILL, selector)
+
+/**
+ * Kills a server with SIGKILL; by default the leader. The service manager restarts it, as
+ * `site.service` says, and no procedure gets the credit for that. Needs `process`.
+ * @example fault: crash('leader')
+ */
+export const crash = <const S extends string>(selector?: Selector<S>): Fault => aim(CRASH, selector)
 
 /**
  * Stops a server gracefully with SIGTERM; by default the leader. Needs `process`.

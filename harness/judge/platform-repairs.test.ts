@@ -7,11 +7,13 @@ type Case = {
   readonly fault?: Partial<EventOf<'fault'>>
   readonly seal?: 'shamir'
   readonly left?: string
+  /** What the service manager did about the node `a`, or the one named. */
+  readonly decisions?: readonly (readonly [EventOf<'service-manager'>['decision'], string?])[]
 }
 
 /** A fault, and `start-nodes` afterwards. Returns the results of its postcondition and its repair. */
 function judge(
-  { fault, seal, left }: Case,
+  { fault, seal, left, decisions = [] }: Case,
   ids = ['postcondition:nodes-started', 'repair'],
 ): readonly string[] {
   const procedure = 'start-nodes'
@@ -22,6 +24,9 @@ function judge(
       ...{ fault: 1, kind: 'kill', nodes: ['a'], issued: 6, effective: 6, isFinal: false },
       ...{ endsByItself: true, ...fault },
     },
+    ...decisions.map(
+      ([decision, node = 'a']) => ({ type: 'service-manager', node, decision }) as const,
+    ),
     {
       type: 'step',
       procedure,
@@ -49,12 +54,20 @@ const destroyed = (...nodes: string[]) => ({
   fault: { kind: 'host-destroyed', isFinal: true, nodes },
 })
 
+const crashed = (...decisions: NonNullable<Case['decisions']>): Case => ({
+  fault: { issued: 0, endsByItself: false, endsWithRestart: true },
+  decisions,
+})
+
 test.each<[string, Case, readonly string[]]>([
   ['nothing restarts the server', { fault: { endsByItself: false } }, ['met', 'met']],
   ['the platform restarts the server', {}, ['no credit', 'no credit']],
   ['the restarted server needs key shares', { seal: 'shamir' }, ['met', 'no credit']],
   ['the platform replaces one host', destroyed('a'), ['no credit', 'no credit']],
   ['the platform replaces most hosts', destroyed('a', 'b'), ['met', 'no credit']],
+  ['systemd restarts the server', crashed(['restarts']), ['no credit', 'no credit']],
+  ['systemd restarts another server', crashed(['restarts', 'b']), ['met', 'met']],
+  ['systemd has given up', crashed(['restarts'], ['gives-up']), ['met', 'met']],
   ['the server stays down all the same', { left: 'a exited' }, ['no credit', 'missed']],
 ])('a procedure gets credit only for its own work when %s', (_, given, results) => {
   expect(judge(given)).toEqual(results)

@@ -2,7 +2,13 @@ import { existsSync, globSync, realpathSync, statSync } from 'node:fs'
 import { dirname, isAbsolute, join, relative, resolve } from 'node:path'
 import { formatMs } from '../lib/time.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
-import { type ClusterOptions, DEFAULT_NAMES, type SiteNames } from '../record/plan.ts'
+import {
+  type ClusterOptions,
+  DEFAULT_NAMES,
+  OFFICIAL_SERVICE,
+  type ServicePolicy,
+  type SiteNames,
+} from '../record/plan.ts'
 import { storeOf } from './location.ts'
 import { networkOf } from './network.ts'
 import { ProjectFile } from './schema.ts'
@@ -160,6 +166,7 @@ export function describeMissingStore({ backups, placeOf }: Project): string | un
 export const siteNamesOf = (project: Project): SiteNames => ({
   ...networkOf(project),
   unit: project.site.unit,
+  service: servicePolicyOf(project),
   otherUnits: project.site['other-units'],
   ...(project.site.container && { container: project.site.container }),
   terraformAddress: project.site['terraform-address'],
@@ -170,6 +177,17 @@ export const siteNamesOf = (project: Project): SiteNames => ({
   paths: sitePathsOf(project),
   ...(project.site.environment && { environment: project.site.environment }),
 })
+
+function servicePolicyOf({ site: { service, container } }: Project): ServicePolicy {
+  const burst = container === undefined ? OFFICIAL_SERVICE.startLimitBurst : 0
+  return {
+    restart: service.restart,
+    restartSec: service['restart-sec'],
+    startLimitBurst: service['start-limit-burst'] ?? burst,
+    startLimitIntervalSec: service['start-limit-interval-sec'],
+    timeoutStopSec: service['timeout-stop-sec'],
+  }
+}
 
 /** `ClusterOptions.secrets`: where `server.secrets` are, without their values. */
 export function seededSecretsOf({ file, server }: Project): Pick<ClusterOptions, 'secrets'> {

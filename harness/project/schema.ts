@@ -7,6 +7,7 @@ import {
   DEFAULT_NAMES,
   DEFAULT_PATHS,
   isSystemFolder,
+  OFFICIAL_SERVICE,
   Product,
   Seal,
 } from '../record/plan.ts'
@@ -111,6 +112,36 @@ const nodeFile = (description: string) =>
   NodeFile.meta({ title: 'path' }).optional().describe(description)
 
 /** `site.paths`. */
+const Service = z.strictObject({
+  restart: z
+    .enum(['no', 'on-failure', 'always'])
+    .default(OFFICIAL_SERVICE.restart)
+    .describe("`Restart=`. Write `always` for Docker's `unless-stopped`."),
+  'restart-sec': z
+    .int()
+    .min(1)
+    .max(3600)
+    .default(OFFICIAL_SERVICE.restartSec)
+    .describe('`RestartSec=`: the seconds between an exit and the restart.'),
+  'start-limit-burst': z
+    .int()
+    .min(0)
+    .optional()
+    .describe(
+      `\`StartLimitBurst=\`: further starts in one interval are refused. 0: no limit. Default: ${OFFICIAL_SERVICE.startLimitBurst}, and 0 with \`site.container\`, because Docker has no limit.`,
+    ),
+  'start-limit-interval-sec': z
+    .int()
+    .min(0)
+    .default(OFFICIAL_SERVICE.startLimitIntervalSec)
+    .describe('`StartLimitIntervalSec=`: the length of that interval.'),
+  'timeout-stop-sec': z
+    .int()
+    .min(1)
+    .default(OFFICIAL_SERVICE.timeoutStopSec)
+    .describe('`TimeoutStopSec=`: `systemctl stop` kills a server that has not exited by then.'),
+})
+
 export const ProjectPaths = z.strictObject({
   data: NodePath.refine((path) => !isSystemFolder(path), OWN_FOLDER)
     .meta({ title: 'path' })
@@ -327,6 +358,9 @@ export const ProjectFile = z.strictObject({
         ),
       unit: Unit.default(DEFAULT_NAMES.unit).describe(
         'The systemd unit of the server, for `systemctl`, `service` and `journalctl`.',
+      ),
+      service: Service.prefault({}).describe(
+        'The restart policy of that unit. The defaults are those of the official packages.',
       ),
       'other-units': z
         .array(Unit)

@@ -58,7 +58,12 @@ export const InjectedFault = z.strictObject({
   isFinal: z.boolean(),
   /** It can lose no acknowledged write. */
   keepsWrites: z.boolean().optional(),
-  /** The platform restarts the server, or provides an empty host. That is no work of a procedure. */
+  /** A restart of its servers ends it. */
+  endsWithRestart: z.boolean().optional(),
+  /**
+   * The platform restarts the server, or provides an empty host. That is no work of a procedure. On
+   * the timeline, this is also true where `service-manager` events show it.
+   */
   endsByItself: z.boolean().optional(),
 })
 
@@ -149,6 +154,8 @@ export const Event = z.discriminatedUnion('type', [
   event('server', { node: z.string(), version: z.string(), image: z.string() }),
   /** A node was restarted on purpose, and not by a procedure. `to`: when it served again. */
   event('restart', { node: z.string(), ...Span.shape }),
+  /** A server has exited, and its service manager has scheduled a restart, or refuses further starts. */
+  event('service-manager', { node: z.string(), decision: z.enum(['restarts', 'gives-up']) }),
   event('fault', InjectedFault.shape),
   /** A check by other means than the injection saw the fault. */
   event('witnessed', { fault: z.number(), saw: z.string() }),

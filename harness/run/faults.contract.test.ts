@@ -191,7 +191,8 @@ async function waitForRecovery(): Promise<void> {
 
 async function injectAndWitness(kind: FaultKind): Promise<void> {
   await drill.inject(aim(kind))
-  expect(events).toMatchObject([{ type: 'note' }, { type: 'fault' }, { type: 'witnessed' }])
+  const own = events.filter(({ type }) => type !== 'service-manager')
+  expect(own).toMatchObject([{ type: 'note' }, { type: 'fault' }, { type: 'witnessed' }])
 }
 
 async function repairAndHeal({ name }: FaultKind): Promise<void> {

@@ -94,9 +94,12 @@ open_balancer() {
 
 # --- Only on this platform ---
 
+# After three starts in a minute, systemd refuses further ones until reset-failed. That command
+# fails for a unit that is not loaded, which has nothing to reset.
 control_servers() {
-  local node status=0
-  for node in "${@:2}"; do on $node sudo systemctl $1 $unit || status=$?; done
+  local node reset= status=0
+  [ $1 = stop ] || reset="sudo systemctl reset-failed $unit || true;"
+  for node in "${@:2}"; do on $node $reset sudo systemctl $1 $unit || status=$?; done
   return $status
 }
 # Starts the stopped hosts.

@@ -40,6 +40,7 @@ function capabilitiesOf(cluster: DockerStack): Partial<Capabilities> {
         const state = await cluster.server(node).state()
         return state?.running ? { id: String(state.pid), isFrozen: state.paused } : undefined
       },
+      crash: (node) => cluster.server(node).signal('SIGKILL'),
       stop: (node) => cluster.server(node).stop(),
       freeze: (node) => cluster.server(node).pause(),
       async thaw(node) {

@@ -21,6 +21,7 @@ export async function resetCluster(cluster: DockerStack, restart: boolean): Prom
       const wait = { withinMs: seconds(20) }
       await Promise.all(cluster.nodes.map((node) => nodeServes(cluster, node, wait)))
     }
+    await Promise.all(cluster.nodes.map((node) => cluster.server(node).resetFailed()))
     await cluster.container('operator').remove()
     await emptyBucket(cluster.data.awsUrl, cluster.names.bucket)
     await cluster.waitUntilHealthy({ withinMs: restart ? seconds(20) : seconds(5) })

@@ -7,6 +7,7 @@ import {
   type ClusterData,
   environmentOf,
   networkEnvironmentOf,
+  type RestartDecision,
 } from '../../cluster/cluster.ts'
 import { disksOf, SERVICE_UID, serviceFoldersOf } from '../../cluster/disks.ts'
 import {
@@ -42,6 +43,7 @@ import { products } from '../../vault/products.ts'
 import { BALANCER_CONFIG } from './balancer.ts'
 import type { NetnsLayout } from './layout.ts'
 import { Links } from './links.ts'
+import { Service } from './service.ts'
 
 /** Everything needed to use the cluster, also from another process. */
 export type DockerClusterData = ClusterData & {
@@ -76,6 +78,9 @@ export type DockerClusterData = ClusterData & {
 export const CLI = '/opt/cli'
 /** User name and password of the PostgreSQL administrator. */
 export const DATABASE_ADMIN = ['dba', 'drill'] as const
+
+/** By the name of the container. Several objects stand for one cluster, and its units exist once. */
+const SERVERS = new Map<string, Service>()
 
 const ROLE = instanceRoleOf('aws')
 
@@ -128,7 +133,13 @@ export abstract class DockerStack extends Cluster {
   container = (name: string): Container =>
     new Container(this.docker, `drill-${this.data.run}-${name}`)
 
-  server = (node: string): Container => this.container(this.#known(node))
+  server = (node: string): Service => {
+    const { name } = this.container(this.#known(node))
+    const { unit, service } = this.names
+    const server = SERVERS.get(name) ?? new Service(this.docker, name, unit, service)
+    SERVERS.set(name, server)
+    return server
+  }
 
   /** Owns the network namespace of a node, of `balancer` or of `operator`. */
   netns = (name: string): Container => this.container(`${this.#placeOf(name)}-netns`)
@@ -548,6 +559,17 @@ export abstract class DockerStack extends Cluster {
 
   watch = (onAct: (text: string) => void): Promise<() => void> =>
     watchExternalChanges(this.docker, this.data.run, onAct)
+
+  override watchRestarts(onDecision: (node: string, decision: RestartDecision) => void) {
+    const watches = new DisposableStack()
+    for (const node of this.allNodes) {
+      const { listeners } = this.server(node)
+      const listener = (decision: RestartDecision) => onDecision(node, decision)
+      listeners.add(listener)
+      watches.defer(() => listeners.delete(listener))
+    }
+    return () => watches.dispose()
+  }
 
   override async findLeftovers(): Promise<readonly EventBody[]> {
     const changes = this.data.namespaces.map(async ({ name }) =>

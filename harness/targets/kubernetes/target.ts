@@ -1,5 +1,5 @@
 import type { Target } from '../../cluster/target.ts'
-import { DEFAULT_PATHS } from '../../record/plan.ts'
+import { DEFAULT_PATHS, OFFICIAL_SERVICE } from '../../record/plan.ts'
 import { podSandboxOf } from './local/install-vault.ts'
 import { nodesOf } from './nodes.ts'
 import { checkRepository, readValues } from './read-files.ts'
@@ -33,7 +33,7 @@ export const KUBERNETES: Target = {
   completesConfig: true,
   sandboxOf: podSandboxOf,
   // The Helm values decide about paths and IDs.
-  namesOf: (site) => ({ ...site, paths: DEFAULT_PATHS, nodeIds: [] }),
+  namesOf: (site) => ({ ...site, paths: DEFAULT_PATHS, nodeIds: [], service: OFFICIAL_SERVICE }),
   nodesOf,
   lacks({ nodes = 3, settings, secondAudit }) {
     if (nodes !== 3) return `${nodes} nodes`

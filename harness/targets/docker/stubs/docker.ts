@@ -15,6 +15,9 @@ import { neverEnds, plainLog, readSince } from './journalctl.ts'
 import { enterContainer, SESSION } from './login.ts'
 import { readSignal, type Unit, unitOf } from './units.ts'
 
+/** Docker's default time between SIGTERM and SIGKILL. */
+const STOP_SECONDS = 10
+
 const TIMEOUT = { timeout: '-t --time --timeout=' }
 const EXEC = { env: '-e --env=', user: '-u --user=', folder: '-w --workdir=' }
 const COMMON = {
@@ -92,7 +95,7 @@ export const docker: Stub<Call> = {
     const unit = await unitOf(context)
     const removed = context.state(removedContainers)
     const name = context.cluster.names.container?.name ?? ''
-    const isRunning = (await unit.state()) === 'active'
+    const isRunning = (await unit.status()).state === 'active'
     const { verb, options, isCompose } = call
     if (verb === 'ps') return list(call, removed.has(unit) ? undefined : fieldsOf(name, isRunning))
     if (removed.has(unit) && verb !== 'up') {
@@ -116,12 +119,18 @@ export const docker: Stub<Call> = {
         }
         return done(plainLog(await unit.log(range)))
       }
-      case 'kill':
-        await unit.kill(readSignal(options.signal?.at(-1) ?? 'KILL'))
+      case 'kill': {
+        const signal = readSignal(options.signal?.at(-1) ?? 'KILL')
+        await unit.kill(signal)
+        // Docker does not restart a container that it was told to kill.
+        if (signal === 'SIGKILL' || signal === 'SIGTERM') await unit.stop(STOP_SECONDS)
         break
+      }
       default:
-        if (verb !== 'start' && verb !== 'up') await unit.stop()
-        if (verb !== 'stop' && verb !== 'down') await unit.start()
+        if (verb !== 'start' && verb !== 'up') await unit.stop(STOP_SECONDS)
+        if (verb === 'stop' || verb === 'down') break
+        await unit.resetFailed() // Docker has no start limit
+        await unit.start()
     }
     if (verb === 'up') removed.delete(unit)
     if (verb === 'down') {

@@ -175,6 +175,7 @@ async function runEc2(call: Ec2Call, context: Context): Promise<Response> {
 async function reboot(host: Context): Promise<void> {
   const unit = await unitOf(host)
   await unit.stop()
+  await unit.resetFailed()
   if (unit.isEnabled && !unit.isMasked) await unit.start()
 }
 

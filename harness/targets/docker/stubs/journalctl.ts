@@ -1,8 +1,9 @@
 import { readCount, readOptions, readVerb } from '../../../cluster/stubs/options.ts'
 import { done, NotOnNode, Unsupported } from '../../../cluster/stubs/stub.ts'
 import { timeInContainers } from '../../../docker/engine.ts'
+import type { LogLine } from '../service.ts'
 import type { Context, Stub } from './context.ts'
-import { type LogLine, type LogRange, readUnit, type Unit, unitOf } from './units.ts'
+import { type LogRange, readUnit, type Unit, unitOf } from './units.ts'
 
 const OPTIONS = {
   unit: '-u --unit=',
@@ -24,7 +25,7 @@ type Call = LogRange & {
   readonly isQuiet: boolean
 }
 
-/** The journal of a unit is the log of its container. */
+/** The journal of a unit is the log of its container, and what systemd says about it. */
 export const journalctl: Stub<Call> = {
   names: ['journalctl'],
   parse(args, place) {
@@ -49,7 +50,7 @@ export const journalctl: Stub<Call> = {
   async run(call, context) {
     const texts = call.units.map(async (name) => {
       const unit = await unitOf(context, name)
-      const log = await unit.log(call)
+      const log = await unit.journal(call)
       const lines = call.isReversed ? log.toReversed() : log
       return call.format === 'cat' ? plainLog(lines) : formatJournal(lines, unit, context)
     })
@@ -71,9 +72,9 @@ export function formatJournal(
   { node }: Context,
 ): string {
   const host = node?.split('.')[0] ?? 'lb'
-  const formatted = lines.map(({ at, text }) => {
+  const formatted = lines.map(({ at, text, isOfSystemd }) => {
     const [, day, month, , time] = at.toUTCString().split(' ')
-    return `${month} ${day} ${time} ${host} ${name}[1]: ${text}\n`
+    return `${month} ${day} ${time} ${host} ${isOfSystemd ? 'systemd' : name}[1]: ${text}\n`
   })
   return formatted.join('')
 }

@@ -106,8 +106,12 @@ test('systemctl changes the state of the server as systemd does', () =>
     ],
     [`echo $(($(${COUNT_STARTS}) - $(cat /tmp/starts)))`, 0, '1'],
     ['journalctl -u secrets -n 3 | wc -l', 0, '3'],
-    ['sudo systemctl kill -s KILL secrets; until systemctl -q is-failed secrets; do :; done', 0],
-    ['sudo systemctl reset-failed; systemctl is-failed secrets', 1, 'inactive'],
+    [
+      'sudo systemctl kill -s KILL secrets; systemctl status -n 0 secrets; sudo systemctl stop secrets',
+      0,
+      /activating \(auto-restart\) \(Result: signal\)$/,
+    ],
+    ['systemctl is-failed secrets', 1, 'inactive'],
     [
       'sudo systemctl reload-or-restart secrets; service secrets status | grep Active',
       0,
@@ -115,12 +119,15 @@ test('systemctl changes the state of the server as systemd does', () =>
     ],
   ]))
 
-test('a start fails when the server refuses its configuration', () =>
+test('a start fails when the server refuses its configuration, and at the start limit', () =>
   expectOn('vault-3', [
     [`echo '{' | sudo tee -a ${names.paths.config} > /dev/null`, 0],
     ['sudo systemctl restart secrets', 1, /^Job for secrets.service failed/],
+    // That was the third start within a minute.
+    [`sudo sed -i '$s/{$//' ${names.paths.config}; sudo systemctl start secrets`, 1, /failed/],
+    ['systemctl status -n 3 secrets | grep -c "systemd.*repeated too quickly"', 0, '1'],
     ['systemctl is-active secrets', 3, 'failed'],
-    [`sudo sed -i '$s/{$//' ${names.paths.config}; sudo systemctl start secrets`, 0],
+    ['sudo systemctl reset-failed; sudo systemctl start secrets', 0],
   ]))
 
 test('another unit has a state of its own', () =>

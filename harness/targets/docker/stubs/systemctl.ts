@@ -23,7 +23,14 @@ const OPTIONS = {
   plain: '-l --full --no-pager --no-legend --no-ask-password --plain --system',
 }
 
-const PROPERTIES = ['Id', 'LoadState', 'ActiveState', 'SubState', 'UnitFileState'] as const
+const PROPERTIES = [
+  'Id',
+  'LoadState',
+  'ActiveState',
+  'SubState',
+  'Result',
+  'UnitFileState',
+] as const
 type Property = (typeof PROPERTIES)[number]
 
 type Call = {
@@ -88,17 +95,24 @@ function parse(program: string, args: readonly string[], place: Place): Call {
 /** Gives the error message, if it fails. */
 type Change = (unit: Unit, call: Call) => Promise<unknown>
 
-const isActive = async (unit: Unit): Promise<boolean> => (await unit.state()) === 'active'
+const isActive = async (unit: Unit): Promise<boolean> => (await unit.status()).state === 'active'
 const masked = (verb: string, { name }: Unit): string =>
   `Failed to ${verb} ${name}.service: Unit ${name}.service is masked.`
 
 const start: Change = async (unit, { has }) => {
   if (unit.isMasked) return masked('start', unit)
   if (await isActive(unit)) return undefined
-  await unit.start()
-  if (has('noBlock') || (await unit.becomesReady())) return undefined
-  return `Job for ${unit.name}.service failed because the control process exited with error code.
-See "systemctl status ${unit.name}.service" and "journalctl -xeu ${unit.name}.service" for details.`
+  const isStarted = await unit.start()
+  if (has('noBlock') || (isStarted && (await unit.becomesReady()))) return undefined
+  const id = `${unit.name}.service`
+  const see = `See "systemctl status ${id}" and "journalctl -xeu ${id}" for details.`
+  if ((await unit.status()).result !== 'start-limit-hit') {
+    return `Job for ${id} failed because the control process exited with error code.\n${see}`
+  }
+  return `Job for ${id} failed because start of the service was attempted too often.
+${see}
+To force a start use "systemctl reset-failed ${id}"
+followed by "systemctl start ${id}" again.`
 }
 
 const restart: Change = async (unit, call) => {
@@ -167,13 +181,14 @@ const QUERIES = {
     exitCode: some('UnitFileState', 'enabled', 1),
   },
   status: {
-    async text({ Id, LoadState, ActiveState, SubState, UnitFileState }, _, journal) {
-      const dot = { active: '●', failed: '×' }[ActiveState] ?? '○'
-      const detail = ActiveState === 'failed' ? 'Result: exit-code' : SubState
+    async text({ Id, LoadState, ActiveState, SubState, Result, UnitFileState }, _, journal) {
+      const dot = { active: '●', activating: '●', failed: '×' }[ActiveState] ?? '○'
+      const subState = SubState === ActiveState ? '' : ` (${SubState})`
+      const result = Result === 'success' ? '' : ` (Result: ${Result})`
       const log = await journal()
       return `${dot} ${Id}
      Loaded: ${LoadState} (/usr/lib/systemd/system/${Id}; ${UnitFileState}; preset: enabled)
-     Active: ${ActiveState} (${detail})\n${log && `\n${log}`}`
+     Active: ${ActiveState}${subState}${result}\n${log && `\n${log}`}`
     },
     exitCode: (all) => (all.every(({ ActiveState }) => ActiveState === 'active') ? 0 : 3),
   },
@@ -193,7 +208,8 @@ async function query(
   const seen = await Promise.all(
     units.map(async (unit) => {
       const properties = await propertiesOf(unit)
-      const journal = async () => formatJournal(await unit.log({ tail: call.lines }), unit, context)
+      const journal = async () =>
+        formatJournal(await unit.journal({ tail: call.lines }), unit, context)
       return { properties, text: await text(properties, call, journal) }
     }),
   )
@@ -203,12 +219,15 @@ async function query(
 }
 
 async function propertiesOf(unit: Unit): Promise<Properties> {
-  const state = await unit.state()
+  const { state, result } = await unit.status()
   return {
     Id: `${unit.name}.service`,
     LoadState: unit.isMasked ? 'masked' : 'loaded',
     ActiveState: state,
-    SubState: { active: 'running', inactive: 'dead', failed: 'failed' }[state],
+    SubState: { active: 'running', activating: 'auto-restart', inactive: 'dead', failed: 'failed' }[
+      state
+    ],
+    Result: result,
     UnitFileState: unit.isMasked ? 'masked' : unit.isEnabled ? 'enabled' : 'disabled',
   }
 }

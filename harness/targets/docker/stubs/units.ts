@@ -3,32 +3,39 @@ import { NotOnNode, type Place, Unsupported } from '../../../cluster/stubs/stub.
 import { type Container, ignore, unframe } from '../../../docker/containers.ts'
 import { seconds } from '../../../lib/time.ts'
 import { NotYet, TimedOut, until } from '../../../lib/until.ts'
+import { OFFICIAL_SERVICE } from '../../../record/plan.ts'
 import { BALANCER_CONFIG, RELOAD_BALANCER } from '../balancer.ts'
+import { type ActiveState, type LogLine, Service, type UnitStatus } from '../service.ts'
 import type { Context } from './context.ts'
 
 const BALANCER_UNIT = 'haproxy'
 
-/** systemd's default of `TimeoutStartSec`. */
-const START_LIMIT_MS = seconds(90)
+/** The load balancer stays down after a crash, and has no start limit. */
+const BALANCER_POLICY = { ...OFFICIAL_SERVICE, restart: 'no', startLimitBurst: 0 } as const
 
-type ActiveState = 'active' | 'inactive' | 'failed'
-export type LogLine = { readonly at: Date; readonly text: string }
+/** systemd's default of `TimeoutStartSec`. */
+const START_TIMEOUT_MS = seconds(90)
 
 /** A systemd unit of one host. */
 export type Unit = {
   readonly name: string
   isEnabled: boolean
   isMasked: boolean
-  state(): Promise<ActiveState>
-  start(): Promise<void>
+  status(): Promise<UnitStatus>
+  /** `false`: the start limit refused it. */
+  start(): Promise<boolean>
   /** Whether it has reported that it is ready after a start, as `Type=notify` waits for. */
   becomesReady(): Promise<boolean>
-  stop(): Promise<void>
+  /** @param graceSeconds until SIGKILL. Default: `TimeoutStopSec`. */
+  stop(graceSeconds?: number): Promise<void>
   /** `false`: the new configuration was refused. */
   reload(): Promise<boolean>
   kill(signal: string): Promise<void>
   resetFailed(): Promise<void>
+  /** What its process has logged. */
   log(range: LogRange): Promise<readonly LogLine[]>
+  /** The same, with the lines of systemd. */
+  journal(range: LogRange): Promise<readonly LogLine[]>
 }
 
 /** @param since in milliseconds since 1970 */
@@ -73,9 +80,8 @@ const knownUnits = () => new Map<string, Unit>()
 
 /** A unit of the caller's host. @param name from {@link readUnit}. Default: the host's main unit. */
 export async function unitOf(context: Context, name?: string): Promise<Unit> {
-  const { cluster, node, balancer, state } = context
-  const host = node ?? balancer
-  const main = host === undefined ? undefined : cluster.container(host)
+  const { cluster, balancer, state } = context
+  const main = mainServiceOf(context)
   const [mainName, program] = balancer ? [BALANCER_UNIT, HAPROXY] : [cluster.names.unit, SERVER]
   const wanted = name ?? mainName
   const key = `${main ? (await main.raw.inspect()).Id : 'operator'} ${wanted}`
@@ -84,6 +90,13 @@ export async function unitOf(context: Context, name?: string): Promise<Unit> {
     (main && wanted === mainName ? processUnit(wanted, main, program) : plainUnit(wanted))
   state(knownUnits).set(key, unit)
   return unit
+}
+
+function mainServiceOf({ cluster, node, balancer }: Context): Service | undefined {
+  if (node !== undefined) return cluster.server(node)
+  if (balancer === undefined) return undefined
+  const { name } = cluster.container(balancer)
+  return new Service(cluster.docker, name, BALANCER_UNIT, BALANCER_POLICY)
 }
 
 type Program = {
@@ -105,22 +118,13 @@ const HAPROXY: Program = {
   },
 }
 
-/** A normal end, and the ends by SIGHUP, SIGINT and SIGTERM, which systemd counts as clean. */
-const CLEAN_EXIT_CODES = [0, 129, 130, 143]
-
-function processUnit(name: string, container: Container, program: Program): Unit {
-  /** The start after which a failure was reset. */
-  let resetStart: string | undefined
+function processUnit(name: string, container: Service, program: Program): Unit {
   return {
     name,
     isEnabled: true,
     isMasked: false,
-    async state() {
-      const { running, exitCode = 0, startedAt } = (await container.state()) ?? {}
-      if (running) return 'active'
-      return CLEAN_EXIT_CODES.includes(exitCode) || startedAt === resetStart ? 'inactive' : 'failed'
-    },
-    start: () => container.start(),
+    status: () => container.status(),
+    start: () => container.startWithinLimit(),
     async becomesReady() {
       const probe = async () => {
         const { Running, FinishedAt } = (await container.raw.inspect()).State
@@ -130,23 +134,26 @@ function processUnit(name: string, container: Container, program: Program): Unit
         throw new NotYet('it is starting')
       }
       try {
-        return await until(`${name} is ready`, probe, { withinMs: START_LIMIT_MS })
+        return await until(`${name} is ready`, probe, { withinMs: START_TIMEOUT_MS })
       } catch (error) {
         if (!(error instanceof TimedOut)) throw error
         await container.stop()
         return false
       }
     },
-    stop: () => container.stop(),
+    stop: (graceSeconds = container.policy.timeoutStopSec) => container.stop(graceSeconds),
     reload: () => program.reload(container),
     async kill(signal) {
-      await container.kill(signal).catch(ignore(409)) // it does not run
+      await container.signal(signal).catch(ignore(409)) // it does not run
     },
-    async resetFailed() {
-      const now = await container.state()
-      if (!now?.running) resetStart = now?.startedAt
-    },
+    resetFailed: () => container.resetFailed(),
     log: (range) => readLog(container, range),
+    async journal({ tail, since = 0 }) {
+      const ofSystemd = container.journal.filter(({ at }) => at.getTime() >= since)
+      const lines = [...(await readLog(container, { tail, since })), ...ofSystemd]
+      lines.sort((a, b) => a.at.getTime() - b.at.getTime())
+      return lines.slice(Math.max(0, lines.length - (tail ?? lines.length)))
+    },
   }
 }
 
@@ -174,8 +181,8 @@ function plainUnit(name: string): Unit {
     name,
     isEnabled: true,
     isMasked: false,
-    state: async () => state,
-    start: () => become('active'),
+    status: async () => ({ state, result: state === 'failed' ? 'signal' : 'success' }),
+    start: () => become('active').then(() => true),
     becomesReady: async () => true,
     stop: () => become('inactive'),
     reload: async () => true,
@@ -185,5 +192,6 @@ function plainUnit(name: string): Unit {
     },
     resetFailed: () => become(state === 'failed' ? 'inactive' : state),
     log: async () => [],
+    journal: async () => [],
   }
 }

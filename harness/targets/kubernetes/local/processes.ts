@@ -16,6 +16,7 @@ export const processOf = (cluster: Installation): Capabilities['process'] => ({
     const state = task && (await stateOf(task))
     return task && state ? { id: task.id, isFrozen: state === 'T' } : undefined
   },
+  crash: (node) => signalServer(cluster, node, 'SIGKILL'),
   async stop(node) {
     const task = await findTask(cluster, node)
     if (task === undefined) return
