@@ -101,6 +101,7 @@ export default scenario('The backup job fails in eight ways, and no bad file bec
   objectives: [noLostWrites()],
   deadlineMs: minutes(10),
   procedures: { backup: {} },
+  minNodes: 1,
   async body(drill) {
     await drill.operator()
     /** The job has to end with this line, and may not report a success. */

@@ -89,6 +89,7 @@ export default {
     suites: ['nightly'],
     needsTls: true,
     needs: ['certificates'],
+    minNodes: 1,
     objectives: [rto(), noLostWrites()],
     procedures: { 'renew-certificate': {} },
     async body(drill) {

@@ -7,6 +7,7 @@ export default scenario('The newest snapshot is damaged, so the one before is re
   procedures: { backup: {}, 'restore-cluster': {} },
   objectives: [rto(), rpo()],
   deadlineMs: minutes(8),
+  minNodes: 1,
   async body(drill) {
     await drill.runProcedure('backup')
     await drill.runProcedure('backup')

@@ -8,6 +8,7 @@ export default {
     suites: ['nightly'],
     objectives: [noOutage(), noLostWrites()],
     procedures: { 'undelete-secret': { path: SECRET } },
+    minNodes: 1,
     async body(drill) {
       const vault = drill.cluster.vault('balancer')
       await vault.call('POST', `secret/data/${SECRET}`, { body: { data } })
@@ -20,6 +21,7 @@ export default {
     objectives: [noOutage(), noLostWrites()],
     deadlineMs: minutes(8),
     procedures: { backup: {}, 'recover-secrets': { under: 'tenants/drill/' } },
+    minNodes: 1,
     async body(drill) {
       const vault = drill.cluster.vault('balancer')
       await vault.call('POST', `secret/data/${SECRET}`, { body: { data } })

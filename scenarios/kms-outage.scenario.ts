@@ -58,6 +58,7 @@ export default {
       objectives: [rto(), noLostWrites()],
       needs: ['process'],
       procedures: { 'restore-key': {} },
+      minNodes: 1,
       async body(drill) {
         await drill.operator()
         await drill.inject(kmsKeyPendingDeletion(), kill('all'))

@@ -7,6 +7,7 @@ export default scenario('Shamir unseal: all servers restart sealed, and key hold
   objectives: [rto(), noLostWrites()],
   needs: ['process'],
   procedures: { 'unseal-nodes': {} },
+  minNodes: 1,
   async body(drill) {
     await drill.operator()
     await drill.inject(kill('all'))

@@ -116,6 +116,7 @@ const restored = (
     },
     objectives: [rto(), rpo()],
     deadlineMs: minutes(9),
+    minNodes: 1,
     body: (drill) => restoreOldBackup(drill, procedure, fault, kinds),
     ...rest,
   })

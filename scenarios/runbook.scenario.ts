@@ -2,6 +2,7 @@ import {
   minutes,
   noLostWrites,
   plannedFailover,
+  plannedRestart,
   rpo,
   rto,
   runbook,
@@ -27,6 +28,9 @@ const suites = ['weekly'] as const
 /** With two backups, it matters which one a procedure reads. */
 const READ_BACKUPS = ['verify-backup', 'audit-key-custody']
 
+/** These interrupt the service of a single node. */
+const RESTARTING = ['rotate-kms-key', 'rolling-restart']
+
 // The postcondition of each procedure says whether it has done its job.
 const routine = ROUTINE.map((procedure) => {
   const backups = READ_BACKUPS.includes(procedure) ? ['backup', 'backup'] : []
@@ -35,7 +39,11 @@ const routine = ROUTINE.map((procedure) => {
     procedure,
     scenario(`The procedure ${procedure} runs while clients write`, {
       suites,
-      objectives: [plannedFailover(), noLostWrites()],
+      minNodes: 1,
+      objectives: [
+        RESTARTING.includes(procedure) ? plannedRestart() : plannedFailover(),
+        noLostWrites(),
+      ],
       deadlineMs: minutes(8),
       procedures: Object.fromEntries(procedures.map((each) => [each, {}])),
       async body(drill) {
@@ -53,6 +61,7 @@ export default {
     {
       keywords: ['snapshot-restore'],
       suites,
+      minNodes: 1,
       objectives: [rto(), rpo()],
       deadlineMs: minutes(8),
       procedures: { backup: {}, 'restore-in-place': {} },
@@ -70,6 +79,7 @@ export default {
     // The procedure itself destroys the cluster, and compares the time with 30 min.
     objectives: [rpo()],
     deadlineMs: minutes(10),
+    minNodes: 1,
     body: runbook('monthly-drill'),
   }),
 }

@@ -61,6 +61,7 @@ export default {
   'half-way': scenario('The leader crashes in the middle of a seal migration', {
     ...common,
     cluster: { seal: 'shamir' },
+    minNodes: 3,
     before: prepareOne,
     fault: kill('leader'),
     repair: runbook('migrate-seal'),

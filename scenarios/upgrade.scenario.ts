@@ -4,6 +4,7 @@ import {
   minutes,
   noLostWrites,
   plannedFailover,
+  plannedRestart,
   rpo,
   rto,
   runbook,
@@ -18,7 +19,7 @@ const common = {
   upgradeTo: 'current',
   deadlineMs: minutes(10),
 } as const
-const rolling = [plannedFailover(), noLostWrites()]
+const rolling = [plannedRestart(), noLostWrites()]
 const repaired = rto()
 const restored = [repaired, rpo()]
 
@@ -60,13 +61,15 @@ export default {
     ...common,
     objectives: rolling,
     procedures: { backup, upgrade: {} },
+    minNodes: 1,
     body: upgrade,
   }),
 
   // The procedure stops before it installs anything, so this release need not exist.
   'needs-backup': scenario('The upgrade does not begin without a recent backup', {
     suites: common.suites,
-    objectives: rolling,
+    minNodes: 1,
+    objectives: [plannedFailover(), noLostWrites()],
     procedures: { backup, upgrade: { version: '99.0.0' } },
     async body(drill) {
       const failedStep = () => failedStepOf(drill.runProcedure('upgrade', { lastStep: 2 }))
@@ -89,6 +92,7 @@ export default {
     cluster: { seal: 'shamir' },
     objectives: rolling,
     procedures: { backup, upgrade: {} },
+    minNodes: 1,
     body: upgrade,
   }),
 
@@ -154,6 +158,7 @@ export default {
   'rolled-back': scenario('The new version has led, so the rollback needs a snapshot restore', {
     ...common,
     needs: ['machine', 'release'],
+    minNodes: 1,
     objectives: restored,
     procedures: { backup, upgrade: {}, 'undo-upgrade': {}, 'restore-cluster': {} },
     async body(drill) {

@@ -55,8 +55,8 @@ export type Target = {
   /** Each capability that its clusters have, where their options ask for it. */
   readonly offers: readonly Capability[]
   readonly operator: OperatorHost
-  /** The number of nodes, where the project cannot choose it. */
-  readonly nodes?: 3
+  /** A larger cluster of the project gets this many nodes. */
+  readonly maxNodes?: 3
   filesOf(project: Project): ServerFiles
   /** @throws {WrongInput} with the file, when the drill cannot use it */
   read(files: ServerFiles, product: string | undefined): Servers

@@ -1,5 +1,6 @@
 import { basename, resolve } from 'node:path'
 import chalk from 'chalk'
+import { count } from '../lib/count.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import {
   describeMissingStore,
@@ -11,6 +12,7 @@ import {
 import type { Product } from '../record/plan.ts'
 import type { NotApplicable } from '../record/run-header.ts'
 import { type Catalogue, readCatalogue, select } from '../run/catalogue.ts'
+import { nodeCountOf } from '../run/cluster-size.ts'
 import { readProcedures } from '../run/procedures.ts'
 import type { Scenario } from '../run/scenario.ts'
 import { checkAlertEntries, explainMisfit, findMisfit, type Subject } from '../run/scenario-fit.ts'
@@ -66,10 +68,10 @@ export async function readWanted(names: readonly string[], options: Options): Pr
   if (chosen.length === 0) {
     throw new WrongInput(`more shards than scenarios: use at most --shard N/${all.length}`)
   }
-  if ((target.nodes ?? project.server.nodes) !== (project.server.nodes ?? target.nodes)) {
-    warnOnce(
-      `${project.placeOf(['server', 'nodes'])}: in ${target.title}, the cluster has ${target.nodes} nodes`,
-    )
+  const nodes = nodeCountOf(project, inputs)
+  if (nodes !== (project.server.nodes ?? nodes)) {
+    const place = project.placeOf(['server', 'nodes'])
+    warnOnce(`${place}: in ${target.title}, the cluster has ${count(nodes, 'node')}`)
   }
   const scenarios = chosen.flatMap((name) => catalogue.scenarios.get(name) ?? [])
   const userInputs = {

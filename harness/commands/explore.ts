@@ -2,6 +2,7 @@ import { Command, Option } from 'commander'
 import { connectEngine } from '../docker/engine.ts'
 import { Search } from '../explore/search.ts'
 import { parseMs } from '../lib/time.ts'
+import { WrongInput } from '../lib/wrong-input.ts'
 import { loadProject } from '../project/project.ts'
 import type { Product } from '../record/plan.ts'
 import { resolveClusterImages } from '../run/clusters.ts'
@@ -53,7 +54,13 @@ export const exploreCommand = (): Command =>
     .action(explore)
 
 async function explore(options: Options): Promise<void> {
-  const setup = setupOf(loadProject(options.project), options)
+  const project = loadProject(options.project)
+  if (project.server.nodes === 1) {
+    throw new WrongInput(
+      'explore tests elections, so it needs at least 3 nodes, and your cluster has 1. Run what applies: ./drill run --suite nightly',
+    )
+  }
+  const setup = setupOf(project, options)
   const signal = stopSignal()
   stayAwake()
   const engine = await connectEngine()

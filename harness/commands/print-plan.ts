@@ -1,6 +1,7 @@
 import chalk from 'chalk'
 import { describeFault } from '../faults/fault.ts'
 import { describeObjective } from '../judge/describe-objective.ts'
+import { count } from '../lib/count.ts'
 import { formatMs } from '../lib/time.ts'
 import type { Project } from '../project/project.ts'
 import type { Objective } from '../record/objectives.ts'
@@ -62,7 +63,7 @@ function describeCluster({ product, version, upgradeTo, cluster }: Plan): string
   const { nodes = 3, seal, secondRegion, monitoring, config } = cluster
   return [
     `${products[product].title} ${version}${upgradeTo ? ` → ${upgradeTo}` : ''}`,
-    `${nodes} nodes in ${targetOf(cluster).title}`,
+    `${count(nodes, 'node')} in ${targetOf(cluster).title}`,
     seal === 'shamir' ? 'Shamir seal' : 'AWS KMS auto-unseal',
     ...(config ? ['your configuration'] : []),
     ...(secondRegion ? ['second region'] : []),

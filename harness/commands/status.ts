@@ -2,6 +2,7 @@ import chalk from 'chalk'
 import { Command } from 'commander'
 import type { Cluster } from '../cluster/cluster.ts'
 import { inShort, nameOf, probe } from '../faults/fault.ts'
+import { count } from '../lib/count.ts'
 import { formatMs } from '../lib/time.ts'
 import { messageOf } from '../lib/until.ts'
 import { autopilot, health } from '../vault/api.ts'
@@ -70,7 +71,7 @@ function describeStatus({ nodes, write, raft, faults }: Status): readonly string
   return [
     ...align(nodes.map((node) => [node.name, node.process, paint(node.health)])),
     `a write through the load balancer: ${result}`,
-    ...(raft ? [`${raft.voters.length} voters, ${raftHealth}`] : []),
+    ...(raft ? [`${count(raft.voters.length, 'voter')}, ${raftHealth}`] : []),
     ...faults.map(({ name, seen }) => `active fault: ${name} (${inShort(seen)})`),
   ]
 }

@@ -11,6 +11,7 @@ import { loadProject, seededSecretsOf, siteNamesOf } from '../project/project.ts
 import type { ClusterOptions, Product } from '../record/plan.ts'
 import { EventLog } from '../record/record.ts'
 import { describeReplacements } from '../report/replacements.ts'
+import { nodeCountOf } from '../run/cluster-size.ts'
 import { chooseProduct, imagesOf, resolveClusterImages } from '../run/clusters.ts'
 import { replacementsOf } from '../run/replacements.ts'
 import { sealOptionsOf, withSealOf } from '../run/seal.ts'
@@ -83,7 +84,7 @@ async function up(options: UpOptions) {
   const cluster: ClusterOptions = {
     ...ofTarget,
     ...(target.offers.includes('disk') && { dataMiB: 256, auditMiB: 64 }),
-    nodes: target.nodes ?? project.server.nodes,
+    nodes: nodeCountOf(project, inputs),
     ...(monitoring && { monitoring: pace, alerts }),
     ...sealOptionsOf(project),
     ...seededSecretsOf(project),
@@ -157,9 +158,10 @@ function printAccess(cluster: Cluster) {
     AWS_SECRET_ACCESS_KEY: CREDENTIALS.secretAccessKey,
   }
   const tokenCommand = `jq -r .rootToken.secret '${SAVED}'`
-  const [fault, procedure, tools] = cluster.can.logins
-    ? ['host-destroyed standby', 'replace-node', `vault, aws, ssh ${nodes[0]}`]
-    : ['host-lost leader', 'host-lost', 'vault, kubectl, helm']
+  const [loss, tools] = cluster.can.logins
+    ? [['host-destroyed standby', 'replace-node'], `vault, aws, ssh ${nodes[0]}`]
+    : [['host-lost leader', 'host-lost'], 'vault, kubectl, helm']
+  const [fault, procedure] = nodes.length === 1 ? ['seal leader', 'start-nodes'] : loss
   print(
     `${product} ${version} is up: ${nodes.join(', ')}; snapshots are in s3://${names.bucket}`,
     '',

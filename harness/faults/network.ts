@@ -38,7 +38,7 @@ type Pair = readonly [from: string, to: string]
 
 type Cutting = Pick<
   FaultKind,
-  'name' | 'description' | 'selectors' | 'settings' | 'keepsWrites'
+  'name' | 'description' | 'selectors' | 'settings' | 'keepsWrites' | 'isBetweenNodes'
 > & {
   readonly cuts: (cluster: Firewalled, fault: PlannedFault) => readonly Cut[]
   /** Connections that the witness tries. All must fail. */
@@ -119,6 +119,7 @@ const toOthers = (cluster: Firewalled, { on }: PlannedFault): readonly Pair[] =>
 
 const ISOLATED = cutting({
   name: 'isolated',
+  isBetweenNodes: () => true,
   description: 'partitions a node from everything: other nodes, load balancer, operator and AWS',
   selectors: ['leader', 'standby', '<node>'],
   cuts: (cluster, { on }) => {
@@ -137,6 +138,7 @@ const ISOLATED = cutting({
 
 const PARTITION = cutting({
   name: 'partition',
+  isBetweenNodes: () => true,
   description: 'partitions nodes from the other nodes; clients and AWS still reach them',
   selectors: ['leader', 'standby', '<nodes>'],
   cuts: (cluster, { on }) => between(on, othersOf(cluster, on)),
@@ -145,6 +147,7 @@ const PARTITION = cutting({
 
 const LINK_CUT = cutting({
   name: 'link-cut',
+  isBetweenNodes: () => true,
   description: 'partial partition: two nodes cannot reach each other, and the third reaches both',
   selectors: ['leader,standby', '<node>,<node>'],
   cuts: (_, { on: [one = '', other = ''] }) => between([one], [other]),
@@ -153,6 +156,7 @@ const LINK_CUT = cutting({
 
 const ONE_WAY = cutting({
   name: 'one-way',
+  isBetweenNodes: () => true,
   description:
     'asymmetric partition: a node cannot connect to the other nodes, but they can connect to it',
   selectors: ['leader', 'standby', '<node>'],
@@ -222,6 +226,8 @@ function slow({ shape, leastMs, ...facts }: Slowing): FaultKind<'shaping'> {
     needs: ['shaping'],
     ...facts,
     keepsWrites: true,
+    isBetweenNodes: ({ selector, settings }) =>
+      settings.to !== 'aws' && !['balancer', 'operator'].includes(selector),
     selectors: ['all', 'leader', 'balancer', 'operator', '<node>'],
     settings: {
       ...facts.settings,

@@ -92,6 +92,7 @@ const HOST_DESTROYED: FaultKind<'machine'> = {
 
 const STEP_DOWN: FaultKind = {
   name: 'step-down',
+  isBetweenNodes: () => true,
   description: 'makes the leader step down, as before maintenance',
   selectors: ['leader'],
   inject: (cluster, { on }) =>

@@ -4,14 +4,18 @@ import type { Judgement } from './judgement.ts'
 import { ofType } from './timeline.ts'
 
 /** Nodes that applied the same writes have the same data, so no doubt can excuse a difference. */
-export function judgeCopies(_: ObjectiveOf<'same-data'>, { events }: Facts): Judgement {
+export function judgeCopies(_: ObjectiveOf<'same-data'>, { events, plan }: Facts): Judgement {
   const { entries = 0, different = [] } = ofType(events, 'copies').at(-1) ?? {}
   if (entries === 0) {
     const because = 'what the nodes have on disk was not compared'
     return { result: 'inconclusive', reason: 'not-read-back', measured: 'not compared', because }
   }
   const value = Math.max(0, ...different.map((node) => node.entries))
-  const about = { measured: `${value} of ${entries} entries differ`, unit: 'count', value } as const
+  const measured =
+    plan.cluster.nodes === 1
+      ? `one copy of ${entries} entries`
+      : `${value} of ${entries} entries differ`
+  const about = { measured, unit: 'count', value } as const
   if (value === 0) return { result: 'met', ...about }
   const nodes = different.map((node) => `${node.entries} on ${node.node}`).join(' and ')
   const because = `the nodes have different data on disk: of ${entries} entries, ${nodes} differ`

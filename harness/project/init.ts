@@ -25,7 +25,7 @@ const KEYS: readonly (readonly [key: string, example: string, comment: string])[
   ['backups.every', '10min', 'no drill meets the RPO without it'],
   ['server.product', 'vault', 'or openbao'],
   ['server.version', '2.0.1', ''],
-  ['server.nodes', '3', 'or 5'],
+  ['server.nodes', '3', 'or 1, or 5'],
   ['server.config', 'vault.hcl', ''],
   ['site.hosts', '[vault-1, vault-2, vault-3]', 'the nodes, as your procedures name them'],
   ['site.address', 'https://vault.example.com:8200', 'of the load balancer'],

@@ -43,7 +43,7 @@ test.each([
 })
 
 test.each([
-  ['hosts: [a, b]', 'site.hosts: expected 3 or 5 host names'],
+  ['hosts: [a, b]', 'site.hosts: expected 1, 3 or 5 host names'],
   ['hosts: [a, b, a]', 'site.hosts[2]: a is in the list twice'],
   ['hosts: [a, b, 10.0.0.3]', 'site.hosts[2]: expected a host name'],
   ['hosts: [a, b, "$(id)"]', 'site.hosts[2]: expected a host name'],

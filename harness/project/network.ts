@@ -1,6 +1,6 @@
 import { isBlock, readHclOrNothing, type Setting, textOf, type Value } from '../lib/hcl.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
-import { DEFAULT_NAMES, type NetworkNames } from '../record/plan.ts'
+import { DEFAULT_NAMES, type NetworkNames, type NodeCount } from '../record/plan.ts'
 import { portOf, rankListeners } from './listeners.ts'
 import type { ProjectFile } from './schema.ts'
 import { readText, type YamlFile } from './yaml-file.ts'
@@ -45,7 +45,7 @@ export function networkOf(project: Parts): NetworkNames {
 }
 
 /** The names for a cluster of `count` nodes. A scenario may need more nodes than the site has. */
-export const fitHosts = (hosts: readonly string[], count: 3 | 5 = 3): readonly string[] =>
+export const fitHosts = (hosts: readonly string[], count: NodeCount = 3): readonly string[] =>
   [...new Set([...hosts, ...[4, 5, 6, 7, 8].map((n) => `vault-${n}`)])].slice(0, count)
 
 /** Toxiproxy listens there on each host. */

@@ -169,6 +169,16 @@ export const plannedFailover = (): ProjectObjective => ({
 })
 
 /**
+ * For a procedure that restarts each node, such as an upgrade. With standbys, this is
+ * `plannedFailover()`. A single node has an outage, which must be shorter than the project's RTO.
+ * @example plannedRestart()
+ */
+export const plannedRestart = (): ProjectObjective => ({
+  ...plannedFailover(),
+  restartsLeader: true,
+})
+
+/**
  * From the fault until the alert is delivered. The scenario needs `cluster.monitoring`. The
  * project's `objectives.alert` replaces the limit.
  * @param options `lateMs`: the part of the limit until a metric shows the fault

@@ -8,6 +8,8 @@ export type ProjectObjective = {
   readonly isInformational?: true
   /** A failover without a fault: the limit is for the longest outage. */
   readonly isPlanned?: true
+  /** The planned change restarts the leader. A single node has no failover then, so the RTO applies. */
+  readonly restartsLeader?: true
 }
 
 /**
@@ -46,14 +48,18 @@ export function objectivesOf(
   const entries = entriesFor(scenario, project).map((entry) =>
     entry['backup-every'] ? { rpo: objectives.rpo, ...entry } : entry,
   )
-  const isPlanned = listed.some((each) => each.kind === 'project' && each.isPlanned)
+  const nameOf = ({ name, restartsLeader }: ProjectObjective): Name =>
+    restartsLeader && project.server.nodes === 1 ? 'rto' : name
+  const planned = listed.flatMap((each) =>
+    each.kind === 'project' && each.isPlanned ? [each.name, nameOf(each)] : [],
+  )
   const rto =
     entries.findLast((entry) => entry.rto && !isInformational(entry.rto))?.rto ?? objectives.rto
   const resolve = (name: Name, entry: Partial<Entry>): readonly Objective[] => {
     const source = project.file ?? 'default'
     if (name === 'latency') return sloOf(entry.latency, source)
     const { limit, ...about }: Limit = entry[name] ?? rto
-    if (name === 'failover' && isPlanned) {
+    if (planned.includes(name)) {
       return [{ id: name, kind: 'no-outage', ignoreBelowMs: limit, ...aboutOf(about, source) }]
     }
     const backupEveryMs = name === 'rpo' ? (entry['backup-every'] ?? backups.every) : undefined
@@ -63,7 +69,7 @@ export function objectivesOf(
   const general = listed.flatMap((each) => {
     if (each.kind !== 'project') return each
     const about = each.isInformational && { isInformational: true }
-    return resolve(each.name, objectives).map((objective) => ({ ...objective, ...about }))
+    return resolve(nameOf(each), objectives).map((objective) => ({ ...objective, ...about }))
   })
   const specific = entries.flatMap((entry) =>
     NAMES.filter((name) => entry[name] !== undefined).flatMap((name) => {

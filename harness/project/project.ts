@@ -5,6 +5,7 @@ import { WrongInput } from '../lib/wrong-input.ts'
 import {
   type ClusterOptions,
   DEFAULT_NAMES,
+  type NodeCount,
   OFFICIAL_SERVICE,
   type ServicePolicy,
   type SiteNames,
@@ -109,7 +110,7 @@ function readProject(file: string): Project {
     placeOf,
     server: {
       ...server,
-      nodes: server.nodes ?? (value.site.hosts?.length as 3 | 5 | undefined),
+      nodes: server.nodes ?? (value.site.hosts?.length as NodeCount | undefined),
       config: server.config && existing(server.config, ['server', 'config'], 'file'),
       policies: server.policies && existing(server.policies, ['server', 'policies']),
     },

@@ -7,6 +7,7 @@ import {
   DEFAULT_NAMES,
   DEFAULT_PATHS,
   isSystemFolder,
+  NodeCount,
   OFFICIAL_SERVICE,
   Product,
   Seal,
@@ -305,10 +306,9 @@ export const ProjectFile = z.strictObject({
     .strictObject({
       product: Product.optional().describe('Default: Vault where it is available, else OpenBao.'),
       version: Version.optional().describe('Default: the newest release that vault-drill pins.'),
-      nodes: z
-        .literal([3, 5])
-        .optional()
-        .describe('Size of the Raft cluster. Default: the number of `site.hosts`, else 3.'),
+      nodes: NodeCount.optional().describe(
+        'Size of the Raft cluster. With 1, scenarios that need a standby do not apply. Default: the number of `site.hosts`, else 3.',
+      ),
       seal: Seal.optional().describe(
         'How your servers unseal. A scenario that needs the other seal is refused. Default: `awskms`, except in scenarios about key shares.',
       ),
@@ -331,7 +331,10 @@ export const ProjectFile = z.strictObject({
     .strictObject({
       hosts: z
         .array(HostName)
-        .refine(({ length }) => length === 3 || length === 5, 'expected 3 or 5 host names')
+        .refine(
+          ({ length }) => NodeCount.safeParse(length).success,
+          'expected 1, 3 or 5 host names',
+        )
         .optional()
         .describe('The nodes, short or fully qualified. Default: `vault-1`, `vault-2` and so on.'),
       'node-ids': z

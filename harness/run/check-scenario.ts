@@ -42,6 +42,7 @@ const Shape = z.strictObject({
   takesMs: Ms.optional(),
   deadlineMs: Ms.optional(),
   product: Product.optional(),
+  minNodes: z.literal([1, 3]).optional(),
   needsTls: z.literal(true).optional(),
   version: z.string().optional(),
   upgradeTo: z.string().optional(),

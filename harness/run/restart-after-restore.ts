@@ -9,7 +9,8 @@ import type { EventLog } from '../record/record.ts'
 const PROGRESS_WITHIN_MS = seconds(20)
 
 /**
- * If the record has a restore: restarts a standby, and records whether it catches up. A restore can
+ * If the record has a restore: restarts a standby or the only node, and records whether it catches up.
+ * A restore can
  * leave old cluster certificates in the memory of the nodes. All is healthy then, until a node restarts
  * and is cut off (hashicorp/vault #31742). Call it on a healthy cluster, after the clients have stopped.
  * @returns `false`: the standby did not catch up
@@ -26,9 +27,12 @@ export async function checkRestartAfterRestore(
     type: 'postcondition',
     procedure: step?.procedure ?? 'that restored the snapshot',
     id: 'restarted-standby',
-    title: 'a restarted standby catches up',
+    title:
+      cluster.nodes.length === 1
+        ? 'the only node acknowledges writes after a restart'
+        : 'a restarted standby catches up',
   } as const
-  const node = await longestRunningStandby(cluster)
+  const node = (await longestRunningStandby(cluster)) ?? (await cluster.waitForLeader(signal))
   const from = events.clock.now()
   try {
     await restartNode(cluster, node, { withinMs: minutes(1), signal })
@@ -46,11 +50,11 @@ export async function checkRestartAfterRestore(
 }
 
 /** A standby that the procedure has restarted would prove less. */
-async function longestRunningStandby(cluster: Cluster): Promise<string> {
+async function longestRunningStandby(cluster: Cluster): Promise<string | undefined> {
   const starts = (await cluster.standbys()).map(async (node) => {
     return { node, at: Date.parse((await cluster.server(node).state())?.startedAt ?? '') }
   })
-  return (await Promise.all(starts)).toSorted((a, b) => a.at - b.at)[0]?.node ?? ''
+  return (await Promise.all(starts)).toSorted((a, b) => a.at - b.at)[0]?.node
 }
 
 /** Waits until a node has applied a write that was made after its restart, as long as it makes progress. */

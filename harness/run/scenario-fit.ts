@@ -9,6 +9,7 @@ import { describeNotApplicable } from '../record/run-header.ts'
 import { runbookOf } from '../runbook/user-runbook.ts'
 import { TARGETS, targetOf } from '../targets/index.ts'
 import { hasMetrics, multiplierOf } from '../vault/user-config.ts'
+import { minNodesOf, nodeCountOf } from './cluster-size.ts'
 import { missingOn } from './needs.ts'
 import type { Scenario } from './scenario.ts'
 import { whySealDoesNotFit, withSealOf } from './seal.ts'
@@ -29,7 +30,7 @@ export type Misfit = {
 }
 
 /**
- * Why a scenario does not apply to the target, product, seal, site, configuration or alerts.
+ * Why a scenario does not apply to the target, product, size, seal, site, configuration or alerts.
  * `undefined`: it applies. Nothing is added to the user's files to make it fit.
  */
 export function findMisfit(name: string, scenario: Scenario, subject: Subject): Misfit | undefined {
@@ -41,6 +42,7 @@ export function findMisfit(name: string, scenario: Scenario, subject: Subject): 
   return (
     misfitOfTarget(scenario, subject) ??
     misfitOfProduct(scenario, subject) ??
+    misfitOfSize(scenario, subject) ??
     misfitOfSite(scenario, project) ??
     (why === undefined ? undefined : { why })
   )
@@ -65,6 +67,13 @@ function misfitOfProduct({ product }: Scenario, { products }: Subject): Misfit |
   if (product === undefined || products === undefined || products.includes(product))
     return undefined
   return { why: `runs only on ${product}`, wayOut: `Run it with --product ${product}` }
+}
+
+/** A cluster of three grows for a scenario about five. A single node would become another system. */
+function misfitOfSize(scenario: Scenario, subject: Subject): Misfit | undefined {
+  if (nodeCountOf(subject.project, subject) > 1) return undefined
+  const needed = minNodesOf(scenario)
+  return needed > 1 ? { why: `needs at least ${needed} nodes, and your cluster has 1` } : undefined
 }
 
 function misfitOfSite({ needsTls }: Scenario, project: Project): Misfit | undefined {

@@ -56,3 +56,13 @@ test.each([
 ])('whether "%s" can be checked: %s', (sentence, is) => {
   expect(isCheckable(sentence)).toBe(is)
 })
+
+test.each([
+  ['vault-1 leader', true, undefined],
+  ['vault-1 leader', false, 'expected `standby`'],
+  ['vault-1 sealed', true, 'expected one `leader`'],
+  ['vault-1 leader\nvault-2 standby', true, 'expected no `standby`'],
+])('"the others" in %j, with a single node: %s', (output, isSingleNode, difference) => {
+  const sentence = 'one `leader`, and the others `standby`'
+  expect(findDifference(sentence, { exitCode: 0, output }, isSingleNode)).toBe(difference)
+})

@@ -49,9 +49,17 @@ export function isCheckable(sentence: string): boolean {
   return rest !== sentence && /^(and\b|the others\b|[\s,])*$/i.test(rest)
 }
 
-/** The first difference from what the procedure expects; `undefined` when there is none. */
-export function findDifference(sentence: string | undefined, ran: Ran): string | undefined {
-  const text = sentence ?? ''
+/**
+ * The first difference from what the procedure expects; `undefined` when there is none.
+ * @param isSingleNode then "the others `standby`" means that there is no standby
+ */
+export function findDifference(
+  sentence: string | undefined,
+  ran: Ran,
+  isSingleNode = false,
+): string | undefined {
+  const written = sentence ?? ''
+  const text = isSingleNode ? written.replace('the others `standby`', 'no `standby`') : written
   const missing = readConditions(text).find(({ holds }) => !holds(ran))
   if (missing !== undefined) return `expected ${missing.says}`
   const [, wanted = 0] = /\bexit status (\d+)/i.exec(text) ?? []

@@ -287,3 +287,11 @@ test.each([
   const blocks = [`. ~/runbook/lib.sh; cp ${snapshot} backup.snap`, 'shares_are_ready']
   expect(await runBlocks(blocks, world)).toContain(says)
 })
+
+test.each([
+  ['step_down', /^vault-1 leads\nended with 0/],
+  ["has_peers 'See there'", /^STOP: vault-1 is the only node. See there\nended with 1/],
+])('with a single node, %s calls no server', async (command, printed) => {
+  const world = `${SERVING}\nvault() { echo called; }\nVAULT_NODES=vault-1 leader=vault-1`
+  expect(await runBlocks(['. ~/runbook/lib.sh', command], world)).toMatch(printed)
+})

@@ -20,6 +20,7 @@ export async function runBlock(
   terminal: Terminal,
   procedure: Procedure,
   step: Step,
+  isSingleNode = false,
 ): Promise<BlockResult> {
   const tolerated = new Map<string, Substitution>()
   const expectedStatus = Number(/\bexit status (\d+)/i.exec(step.expected ?? '')?.[1])
@@ -44,7 +45,7 @@ export async function runBlock(
     const { failure, ...ran } = await terminal.run(step.blocks.join('\n'), rules, STEP_LIMIT_MS)
     if (failure !== undefined) return result(ran, describeFailure(failure, ran, procedure, step))
     const status = ran.exitCode || (exitCode ?? 0)
-    return result(ran, findDifference(step.expected, { ...ran, exitCode: status }))
+    return result(ran, findDifference(step.expected, { ...ran, exitCode: status }, isSingleNode))
   } catch (error) {
     if (!(error instanceof ShellClosed)) throw error
     return result({ exitCode: -1, output: error.output }, error.message)

@@ -103,7 +103,7 @@ target_ports() { echo "server.service.targetPort=$1,ui.targetPort=$1"; }
 closed_port=9
 helm_release() {
   local target image kept=()
-  target=$(k get service $release-active --ignore-not-found -o 'jsonpath={.spec.ports[0].targetPort}') || return
+  target=$(k get service $release --ignore-not-found -o 'jsonpath={.spec.ports[0].targetPort}') || return
   [ "$target" != $closed_port ] || kept=(--set "$(target_ports $closed_port)")
   image=$(k get statefulset $release --ignore-not-found -o 'jsonpath={.spec.template.spec.containers[0].image}') || return
   image=${image##*/}
@@ -192,13 +192,14 @@ read_aliases() {
 
 # Applies the CronJob, with the image of the servers and the site settings.
 install_backup_job() {
-  local image key
+  local image key active
   [ -z "$restorers" ] || { echo 'STOP: the CronJob cannot encrypt with GPG. Clear restorers= in lib.sh'; return 1; }
   image=$(k get statefulset $release -o 'jsonpath={.spec.template.spec.containers[0].image}') &&
+    active=$(k get service $release-active --ignore-not-found -o 'jsonpath={.metadata.name}') &&   # a standalone server has none
     key=$(aws kms describe-key --key-id $backup_key --query KeyMetadata.Arn --output text) || return
   {
     sed "s|image: SERVER_IMAGE|image: $image|" ~/runbook/kubernetes/backup-job.yaml && echo ---
-    jq -n --arg VAULT_ADDR "$scheme://$release-active:$port" --rawfile CA "${VAULT_CACERT:-/dev/null}" \
+    jq -n --arg VAULT_ADDR "$scheme://${active:-$release}:$port" --rawfile CA "${VAULT_CACERT:-/dev/null}" \
       --arg BUCKET "$bucket" --arg BACKUP_KEY "$key" --arg AWS_REGION "$region" --arg GATEWAY "$gateway" \
       '{ apiVersion: "v1", kind: "ConfigMap", metadata: { name: "vault-backup" }, data: $ARGS.named }'
   } | k apply -f -

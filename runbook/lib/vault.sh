@@ -21,11 +21,20 @@ is() { [[ "$(state "$1")" =~ ^($2)$ ]]; }
 use_node() { VAULT_ADDR=$(url_of $1); export VAULT_ADDR; }
 use_leader() { wait_for 60 find_leader && use_node $leader && echo "$leader leads"; }
 find_leader() { for leader in $nodes; do ! is "$leader" leader || return 0; done; return 1; }
-# Transfers leadership to another node. Sets $old to the previous leader.
-step_down() { old=$leader; vault operator step-down; wait_for 60 another_leads && use_leader; }
+is_single() { [ "$(wc -w <<< "$nodes")" = 1 ]; }
+# For a procedure that would stop the only node. $1 says what to do instead.
+has_peers() { ! is_single || { echo "STOP: $nodes is the only node. $1"; return 1; }; }
+# Transfers leadership to another node, if there is one. Sets $old to the previous leader.
+step_down() {
+  old=$leader
+  ! is_single || { use_leader; return; }
+  vault operator step-down; wait_for 60 another_leads && use_leader
+}
+# For what a node does only when it becomes the leader. A single node has to restart for that.
+renew_leader() { { ! is_single || restart_node $leader; } && step_down; }
 another_leads() { find_leader && [ $leader != $old ]; }
 
-# Autopilot reports healthy, with full failure tolerance: one of three nodes, or two of five.
+# Autopilot reports healthy, with full failure tolerance: none of one node, one of three, or two of five.
 healthy() {
   local most=$((($(wc -w <<< "$nodes") - 1) / 2))
   [ "$(vault operator raft autopilot state 2>&1 | grep -cE "^(Healthy: +true|Failure Tolerance: +$most)\$")" = 2 ]

@@ -99,7 +99,7 @@ export const KMS_KEY_REPLACED: Condition = {
       if (now.length === 0) throw new Error('the seal has no KMS key')
       const kept = now.find((key) => before.includes(key))
       if (kept) throw new Error(`the root key is still encrypted with ${kept}`)
-      const node = await withoutKeys(cluster, before, () => restartStandby(context, signal))
+      const node = await withoutKeys(cluster, before, () => restartOneNode(context, signal))
       return `${node} has unsealed with ${now.join(', ')}`
     }
   },
@@ -119,8 +119,9 @@ async function findSealKeys(cluster: Cluster): Promise<readonly string[]> {
   return seal?.keyIds ?? []
 }
 
-async function restartStandby({ cluster, events }: Context, signal: AbortSignal): Promise<string> {
-  const [node = ''] = await cluster.standbys()
+/** Restarts a standby, or the only node. */
+async function restartOneNode({ cluster, events }: Context, signal: AbortSignal): Promise<string> {
+  const [node = await cluster.waitForLeader(signal)] = await cluster.standbys()
   const from = events.clock.now()
   try {
     await restartNode(cluster, node, { withinMs: minutes(1), signal })

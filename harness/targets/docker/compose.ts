@@ -7,7 +7,7 @@ import type { Engine } from '../../docker/engine.ts'
 import { createAuthority } from '../../lib/certificates.ts'
 import { type File, HOME } from '../../lib/files.ts'
 import { addressOf, nodeAddressOf } from '../../project/network.ts'
-import { BACKUP_KEY, type SiteNames } from '../../record/plan.ts'
+import { BACKUP_KEY, type NodeCount, type SiteNames } from '../../record/plan.ts'
 import { products } from '../../vault/products.ts'
 import { DockerCluster } from './docker-cluster.ts'
 import { layoutOf } from './layout.ts'
@@ -39,7 +39,7 @@ export async function writeCompose(
   const options: StartOptions = {
     ...wanted,
     run: RUN,
-    cluster: { names, nodes: names.hosts.length as 3 | 5 },
+    cluster: { names, nodes: names.hosts.length as NodeCount },
   }
   const { images } = options
   const network = { name: 'default', address: randomAddresses() }

@@ -34,7 +34,7 @@ export abstract class KubernetesCluster extends Cluster {
 
   constructor(data: KubernetesClusterData) {
     super()
-    this.nodes = nodesOf(data.product)
+    this.nodes = nodesOf(data.product, data.options)
     this.namespace = data.namespace
     this.secrets = [data.rootToken, data.clientsToken, ...data.keys]
   }

@@ -1,5 +1,5 @@
-import type { Product } from '../../record/plan.ts'
+import type { ClusterOptions, Product } from '../../record/plan.ts'
 
 /** The pods of the StatefulSet. */
-export const nodesOf = (product: Product): readonly string[] =>
-  [0, 1, 2].map((i) => `${product}-${i}`)
+export const nodesOf = (product: Product, { nodes = 3 }: ClusterOptions = {}): readonly string[] =>
+  Array.from({ length: nodes }, (_, i) => `${product}-${i}`)

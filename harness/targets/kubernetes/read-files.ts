@@ -28,6 +28,7 @@ export function readValues({ values, chart }: ServerFiles, product: string | und
   return {
     options: {
       kubernetes: { values: builtInValues(), ...adapted?.kubernetes, chart },
+      ...(adapted && { nodes: adapted.nodes }),
       caveats,
     },
     config: adapted?.config,

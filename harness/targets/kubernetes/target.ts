@@ -23,7 +23,7 @@ export const KUBERNETES: Target = {
     'release',
   ],
   operator: { platform: 'kubernetes', stubs: [] },
-  nodes: 3,
+  maxNodes: 3,
   filesOf: ({ targets: { kubernetes } }) => ({
     values: kubernetes.values,
     chart: kubernetes.chart,
@@ -36,7 +36,7 @@ export const KUBERNETES: Target = {
   namesOf: (site) => ({ ...site, paths: DEFAULT_PATHS, nodeIds: [], service: OFFICIAL_SERVICE }),
   nodesOf,
   lacks({ nodes = 3, settings, secondAudit }) {
-    if (nodes !== 3) return `${nodes} nodes`
+    if (nodes > 3) return `${nodes} nodes`
     return settings || secondAudit ? 'a server configuration of its own' : undefined
   },
   obstacle({ isRootless, arch }) {

@@ -1,6 +1,6 @@
 import type { Finding } from '../../project/init.ts'
 import { findingsInConfig, kmsFinding } from '../../vault/config-findings.ts'
-import { readValues } from './values.ts'
+import { isStandalone, readValues } from './values.ts'
 
 /**
  * What Helm values say about the cluster: product, version, size, public address and KMS key.
@@ -8,18 +8,21 @@ import { readValues } from './values.ts'
  * @throws {WrongInput} for a text that is not YAML
  */
 export function findingsInValues(text: string): readonly Finding[] {
-  const { image, ha, ingress, route, extraEnvironmentVars } = readValues(text).server ?? {}
+  const user = readValues(text)
+  const { image, ha, standalone, ingress, route, extraEnvironmentVars } = user.server ?? {}
   const finding = (key: string, from: string, value?: string | number) =>
     value ? [{ key, value, from: `server.${from}` }] : []
   const urlOf = (host?: string) => host && `https://${host}`
   const product = /openbao/.exec(image?.repository) ?? /vault/.exec(image?.repository)
   const version = /^v?(\d+\.\d+\.\d+)/.exec(image?.tag)?.[1] ?? image?.tag
   const keyId = extraEnvironmentVars?.VAULT_AWSKMS_SEAL_KEY_ID
-  const config = ha?.raft?.config ?? ''
+  const config = isStandalone(user) ? standalone.config : (ha?.raft?.config ?? '')
   return [
     ...finding('server.product', 'image.repository', product?.[0]),
     ...finding('server.version', 'image.tag', version),
-    ...finding('server.nodes', 'ha.replicas', ha?.replicas),
+    ...(isStandalone(user)
+      ? finding('server.nodes', 'standalone', 1)
+      : finding('server.nodes', 'ha.replicas', ha?.replicas)),
     ...finding(
       'site.address',
       'ingress.hosts',

@@ -366,3 +366,13 @@ test('empty values of another kind count as missing, as in the charts', () => {
   const text = `server: { ${empty}, ha: { enabled: true, raft: { enabled: true } } }`
   expect(listedFor(text)).toEqual([])
 })
+
+test.each([
+  [1, 1, []],
+  [5, 3, ['replicas: 3']],
+])('ha.replicas: %i gives %i nodes', (replicas, nodes, used) => {
+  const text = `server: { ha: { enabled: true, replicas: ${replicas}, raft: { enabled: true } } }`
+  const adapted = adaptValues(text, 'values.yaml')
+  const changed = adapted.replacements.filter(({ setting }) => setting === 'server.ha.replicas')
+  expect([adapted.nodes, changed.map((each) => each.used)]).toEqual([nodes, used])
+})

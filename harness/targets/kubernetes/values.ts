@@ -67,6 +67,8 @@ const SANDBOX_VALUES: Readonly<Record<string, unknown>> = {
 const ADDED = ['injector', 'server.dataStorage', 'server.service.type']
 
 export const CONFIG = 'server.ha.raft.config'
+const STANDALONE_CONFIG = 'server.standalone.config'
+export const REPLICAS = 'server.ha.replicas'
 export const TAG = 'server.image.tag'
 
 /** Values that `installVault` sets, and what they hold. */
@@ -81,10 +83,13 @@ const SET_AT_INSTALL: Readonly<Record<string, string>> = {
 export const ALWAYS_REPLACED = [...ADDED, CONFIG, ...Object.keys(SET_AT_INSTALL)]
 
 /** The sandbox sets these at first. A procedure may then choose other values. */
-const INITIAL = [TAG, 'server.ha.replicas', 'server.service.targetPort']
+const INITIAL = [TAG, REPLICAS, 'server.service.targetPort']
 
 /** Dev, standalone and non-Raft settings: the chart ignores them in Raft mode. */
 const UNUSED = ['server.dev', 'server.ha.config', 'server.standalone']
+
+/** The sandbox runs a standalone server as the only replica of these, for the Service of the leader. */
+const FOR_STANDALONE = ['server.ha.enabled', 'server.ha.raft.enabled', REPLICAS]
 
 /** What must be enabled, with the chart's defaults. */
 const NEEDED = {
@@ -146,6 +151,7 @@ const Values = z.object({
     readinessProbe: mapOf({ port: Scalar }),
     livenessProbe: mapOf({ port: Scalar }),
     dataStorage: mapOf({ enabled: Scalar }),
+    standalone: mapOf({ enabled: Scalar }),
     ha: mapOf({ enabled: Scalar, raft: mapOf({ enabled: Scalar }) }),
   }),
 })
@@ -188,9 +194,9 @@ const setValue = (values: Document, path: string, value: unknown): void =>
  * Adapts chart values to the sandbox's Kubernetes.
  * @param text YAML, as `helm install --values` reads it
  * @param file its name in messages
- * @returns also the servers' configuration, unchanged, and each difference from the other values
- * @throws {WrongInput} for invalid YAML, and for a Vault without HA, integrated storage or service
- *   registration
+ * @returns also the servers' configuration, their number here, and each difference from the values
+ * @throws {WrongInput} for invalid YAML, for a Vault without integrated storage, and for HA without
+ *   service registration
  */
 export function adaptValues(
   text: string,
@@ -198,31 +204,54 @@ export function adaptValues(
 ): {
   readonly kubernetes: KubernetesOptions
   readonly config: UserConfig
+  readonly nodes: 1 | 3
   readonly replacements: readonly Replacement[]
 } {
   const user = readValues(text)
   const get = (path: string) => path.split('.').reduce<Yaml>((value, name) => value?.[name], user)
-  checkNeeded(get)
+  const isAlone = isStandalone(user)
+  checkNeeded(get, isAlone)
   const config = configIn(user, text, file)
+  const nodes = nodesIn(user)
   const values = sandboxValues()
   const differences = [
-    ...replacedBySandbox(get),
+    ...replacedBySandbox(get, nodes, isAlone),
     ...leftOutOf(user, get),
     ...copyKept(get, values),
-    ...removeMisfits(get, values, config),
+    ...removeMisfits(get, values, config, nodes),
     ...adaptScheduling(get, values),
   ]
   const replaced = differences
     .map(({ setting }) => setting)
-    .filter((path) => !INITIAL.includes(path))
+    .filter((path) => !INITIAL.includes(path) || (isAlone && path === REPLICAS))
   const written = INITIAL.filter((path) => get(path)).map((path) => [path, String(get(path))])
-  if (typeof get(CONFIG) === 'string') written.push([CONFIG, digestOf(get(CONFIG))])
+  const hcl = get(isAlone ? STANDALONE_CONFIG : CONFIG)
+  if (typeof hcl === 'string') written.push([CONFIG, digestOf(hcl)])
+  // Only a standalone server can lack it.
+  const added = isRegistered(config) ? [] : [block('service_registration', ['kubernetes'], [])]
+  const additions = added.map(
+    ({ name }): Difference => ({ setting: name, used: `${REGISTRATION} {}`, reason: 'sandbox' }),
+  )
   return {
     kubernetes: { values: String(values), replaced, written: Object.fromEntries(written) },
-    config,
-    replacements: differences.map((each) => ({ file, ...each })),
+    config: { ...config, settings: [...config.settings, ...added] },
+    nodes,
+    replacements: [...differences, ...additions].map((each) => ({ file, ...each })),
   }
 }
+
+/** The chart's mode without HA. Its default configuration has file storage, so only one that is written counts. */
+export const isStandalone = ({ server }: Yaml): boolean =>
+  String(server?.ha?.enabled) !== 'true' &&
+  String(server?.standalone?.enabled) !== 'false' &&
+  Boolean(server?.standalone?.config)
+
+/** The sandbox has three hosts, so any larger cluster gets three nodes. */
+const nodesIn = (user: Yaml): 1 | 3 =>
+  isStandalone(user) || String(user.server.ha.replicas) === '1' ? 1 : 3
+
+const isRegistered = (config: UserConfig): boolean =>
+  settingsAt(config, 'service_registration').some(({ labels }) => labels[0] === 'kubernetes')
 
 /** SHA-256, in hex. */
 export const digestOf = (text: string): string => createHash('sha256').update(text).digest('hex')
@@ -247,29 +276,34 @@ function difference(
   }
 }
 
-function checkNeeded(get: Get): void {
+function checkNeeded(get: Get, isAlone: boolean): void {
   for (const [path, usual] of Object.entries(NEEDED)) {
-    if (String(get(path) ?? usual) === 'true') continue
+    if (String(get(path) ?? usual) === 'true' || (isAlone && FOR_STANDALONE.includes(path)))
+      continue
     const wayOut =
       get(path) === false
         ? 'To test your other values, set it to true in a copy of the file'
         : `If your cluster has that, put all values of the release into the file that targets.kubernetes.values names: ${HELM_GOT}`
     throw new WrongInput(
-      `${path} is not true: the drill needs three nodes with integrated storage on disks. ${wayOut}`,
+      `${path} is not true: the drill needs integrated storage on disks, in server.ha.raft or in ${STANDALONE_CONFIG}. ${wayOut}`,
     )
   }
 }
 
-function replacedBySandbox(get: Get): readonly Difference[] {
-  const fixed = Object.entries(SANDBOX_VALUES).flatMap(([path, used]) => {
-    // A chart replaces `-` with its default.
-    const written = get(path) === '-' ? undefined : (get(path) ?? undefined)
-    const isSame = show(written) === show(used) || (isOff(used) && written?.enabled === false)
-    if (written === undefined ? !ADDED.includes(path) : isSame) return []
-    // The settings of other components may hold secrets.
-    const isPlain = written === undefined || path.startsWith('server.') || !(used instanceof Object)
-    return difference(path, 'sandbox', isPlain ? show(written) : HIDDEN, show(used))
-  })
+function replacedBySandbox(get: Get, nodes: number, isAlone: boolean): readonly Difference[] {
+  const added = isAlone ? [...ADDED, ...FOR_STANDALONE] : ADDED
+  const fixed = Object.entries<unknown>({ ...SANDBOX_VALUES, [REPLICAS]: nodes }).flatMap(
+    ([path, used]) => {
+      // A chart replaces `-` with its default.
+      const written = get(path) === '-' ? undefined : (get(path) ?? undefined)
+      const isSame = show(written) === show(used) || (isOff(used) && written?.enabled === false)
+      if (written === undefined ? !added.includes(path) : isSame) return []
+      // The settings of other components may hold secrets.
+      const isPlain =
+        written === undefined || path.startsWith('server.') || !(used instanceof Object)
+      return difference(path, 'sandbox', isPlain ? show(written) : HIDDEN, show(used))
+    },
+  )
   const atInstall = Object.entries(SET_AT_INSTALL).map(([path, used]) =>
     difference(path, 'sandbox', isOff(get(path)) ? undefined : HIDDEN, used),
   )
@@ -302,10 +336,15 @@ function copyKept(get: Get, values: Document): readonly Difference[] {
 }
 
 /** Removes from `values` what fits only the user's number of replicas, or their port. */
-function removeMisfits(get: Get, values: Document, config: UserConfig): readonly Difference[] {
+function removeMisfits(
+  get: Get,
+  values: Document,
+  config: UserConfig,
+  nodes: number,
+): readonly Difference[] {
   // A disruption budget for five replicas would allow evicting two of three.
   const budget = 'server.ha.disruptionBudget.maxUnavailable'
-  const isForOthers = String(get('server.ha.replicas') ?? 3) !== '3' && (get(budget) ?? '') !== ''
+  const isForOthers = Number(get(REPLICAS) ?? 3) !== nodes && (get(budget) ?? '') !== ''
   // The client listener has the port 8200 here. With a probe of another port, no pod would be ready.
   const [{ port: clientPort } = { port: 8200 }] = listenersOf(config)
   const ports = ['server.readinessProbe.port', 'server.livenessProbe.port'].filter(
@@ -357,7 +396,8 @@ const withReleaseName = (rules: string): string =>
 type Yaml = ReturnType<Document['toJS']>
 
 /**
- * Finds the values of this chart: those with `server.ha`. They may be a part of a larger chart, or
+ * Finds the values of this chart: those with `server.ha` or `server.standalone`.
+ * They may be a part of a larger chart, or
  * of an object for Flux or Argo CD, there also as a text. As in Helm, `global` of a larger chart wins.
  */
 function findValues(place: Yaml, outer = {}): Yaml {
@@ -365,7 +405,7 @@ function findValues(place: Yaml, outer = {}): Yaml {
   const all = isText ? readText(place) : place
   if (typeof all !== 'object' || all === null) return undefined
   const global = { ...all.global, ...outer }
-  if (all.server?.ha) return { ...all, global }
+  if (all.server?.ha || all.server?.standalone) return { ...all, global }
   return Object.values(all)
     .map((each) => findValues(each, global))
     .find((found) => found !== undefined)
@@ -391,11 +431,14 @@ function readText(text: string): Yaml {
  * The servers' configuration in the values, with the line numbers of the file where it is a block of
  * text there. Helm templates become `{{}}`; most are in `retry_join`.
  */
-function configIn({ server, global }: Yaml, text: string, file: string): UserConfig {
-  const raft = server.ha.raft.config || DEFAULT_CONFIG
+function configIn(user: Yaml, text: string, file: string): UserConfig {
+  const { server, global } = user
+  const isAlone = isStandalone(user)
+  const raft = isAlone ? server.standalone.config : server.ha.raft.config || DEFAULT_CONFIG
   const hcl: string = typeof raft === 'string' ? raft : JSON.stringify(raft)
   const offset = offsetOf(hcl, text)
-  const place = raft === DEFAULT_CONFIG ? `the chart's default of ${CONFIG}` : CONFIG
+  const key = isAlone ? STANDALONE_CONFIG : CONFIG
+  const place = raft === DEFAULT_CONFIG ? `the chart's default of ${key}` : key
   const refuse = (line: number | undefined, problem: string): never => {
     const where = [line && `line ${line}`, (!line || offset === undefined) && place]
     throw new WrongInput(`${where.filter(Boolean).join(' of ')}: ${problem}`)
@@ -412,9 +455,7 @@ function configIn({ server, global }: Yaml, text: string, file: string): UserCon
     if (error instanceof WrongInput) return refuse(undefined, error.message)
     throw error
   }
-  if (
-    !settingsAt(config, 'service_registration').some(({ labels }) => labels[0] === 'kubernetes')
-  ) {
+  if (!isAlone && !isRegistered(config)) {
     refuse(undefined, `it has no ${REGISTRATION} {}, so no Service can find the leader; add it`)
   }
   const [listener] = listenersOf(config)
@@ -427,7 +468,7 @@ function configIn({ server, global }: Yaml, text: string, file: string): UserCon
   }
   const [nodeId] = settingsAt(storageOf(config), 'node_id')
   const isFixed = nodeId !== undefined && !/HOSTNAME|POD_IP/.test(nodeId.value ?? '')
-  if (isFixed && String(server.ha.raft.setNodeId) !== 'true') {
+  if (isFixed && nodesIn(user) > 1 && String(server.ha.raft.setNodeId) !== 'true') {
     refuse(nodeId?.line, 'all pods get this node_id; remove it, and set server.ha.raft.setNodeId')
   }
   return withSealVariables(config, server)

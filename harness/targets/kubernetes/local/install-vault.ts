@@ -58,6 +58,7 @@ export async function installVault(
   const files = [...certificates, ...(plugin === undefined ? [] : [plugin])]
   const mounts = files.map(({ path }) => [`/shared${path}`, path] as const)
   set('image.tag', version)
+  set('ha.replicas', options.nodes ?? 3)
   set('ha.raft.config', configOf({ product, version }, options, { hasTls, plugin }))
   set('service.activeNodePort', NODE_PORTS.balancer)
   set('extraEnvironmentVars', {
@@ -130,7 +131,7 @@ export function configOf(
   if (config !== undefined) {
     return adaptConfig(config, podSandboxOf({ product, version }, options, plugin?.content)).text
   }
-  const peers = nodesOf(product).map((node) => {
+  const peers = nodesOf(product, options).map((node) => {
     const url = `${hasTls ? 'https' : 'http'}://${node}.${product}-internal:8200`
     const trusts = hasTls ? `\n    leader_ca_cert_file = "${DEFAULT_PATHS.ca}"` : ''
     return `  retry_join {\n    leader_api_addr = "${url}"${trusts}\n  }\n`
@@ -183,7 +184,7 @@ export function podSandboxOf(
     clusterPort: 8201,
     hasTls: listener?.hasTls ?? false,
     files: { ...DEFAULT_PATHS, data: '/vault/data' },
-    peers: nodesOf(product).map((node) => `${node}.${internal}`),
+    peers: nodesOf(product, options).map((node) => `${node}.${internal}`),
     nameOf: (host) => {
       const [, release, ordinal] = /^([^.]+)-(\d+)\.\1-internal(\.|$)/.exec(host) ?? []
       if (release !== undefined) return `${product}-${ordinal}.${internal}`

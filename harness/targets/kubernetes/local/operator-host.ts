@@ -7,7 +7,7 @@ import { labelsOf } from '../../../docker/sweep.ts'
 import { kmsPluginOf, PROGRAMS, provideProgram, REAL_PROGRAMS } from '../../../images/programs.ts'
 import { type File, HOME } from '../../../lib/files.ts'
 import { Secret } from '../../../lib/secret.ts'
-import { CONFIG, TAG } from '../values.ts'
+import { CONFIG, REPLICAS, TAG } from '../values.ts'
 import { HELM_RULES } from './helm-rules.ts'
 import { CHART, filesOf } from './install-vault.ts'
 import type { Installation } from './installation.ts'
@@ -82,6 +82,7 @@ async function filesFor(cluster: Installation): Promise<readonly File[]> {
   const plugin = await kmsPluginOf(product, version)
   const values = parseDocument(options.kubernetes?.values ?? '')
   values.setIn(TAG.split('.'), version)
+  values.setIn(REPLICAS.split('.'), cluster.nodes.length)
   const { control } = cluster.kubernetes
   const [chart, rules] = await Promise.all([control.read(CHART), control.read(HELM_RULES)])
   // The file has all values, as the team's has: `helm` supplies no forgotten configuration.

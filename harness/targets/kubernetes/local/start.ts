@@ -33,7 +33,7 @@ export type StartOptions = Omit<DockerOptions, 'images'> & {
 }
 
 /**
- * Starts a disposable Kubernetes with three worker hosts, and installs Vault. Returns when three
+ * Starts a disposable Kubernetes with three worker hosts, and installs Vault. Returns when all
  * voters are healthy and clients are served.
  */
 export async function startKubernetesCluster(
