@@ -20,6 +20,10 @@ export type Variable = {
   readonly line: number
   /** The words of its value as they are written; none when only a run can tell. */
   readonly values: readonly string[]
+  /** It has the value only during one command: `NAME=value command`. */
+  readonly isTemporary: boolean
+  /** The function in whose body it gets it. */
+  readonly inFunction: string | undefined
 }
 
 export type ShellCommand = {
@@ -59,14 +63,19 @@ function parseBash(text: string): Script {
   const assigned: Variable[] = []
   const problems: (readonly [at: number, problem: string])[] = []
   const lineAt = (at: number) => text.slice(0, at).split('\n').length
+  const temporary = new Set<SyntaxNode>()
   const visit = (node: SyntaxNode, outer: ShellCommand['input'], inFunction?: string): void => {
     const input = 'redirects' in node && node.redirects.some(isInput) ? 'own' : outer
-    assigned.push(...assignmentsIn(node).map((each) => ({ ...each, line: lineAt(node.pos) })))
+    for (const each of assignmentsIn(node)) {
+      const isTemporary = temporary.has(node)
+      assigned.push({ ...each, line: lineAt(node.pos), isTemporary, inFunction })
+    }
     switch (node.type) {
       case 'Command': {
         const { name, pos, end } = node
         const words = wordsOf(node)
         if (name === undefined) break
+        for (const each of node.prefix) temporary.add(each)
         const writes = node.redirects.some(isOutput)
         const parsed = { name: name.value, words, text: text.slice(pos, end), line: lineAt(pos) }
         commands.push({ ...parsed, input, stdin: stdinOf(node), inFunction, writes })
@@ -110,7 +119,7 @@ function parseBash(text: string): Script {
 }
 
 /** The variables to which a node itself gives a value. */
-function assignmentsIn(node: SyntaxNode): readonly Omit<Variable, 'line'>[] {
+function assignmentsIn(node: SyntaxNode): readonly Pick<Variable, 'name' | 'values'>[] {
   const assign = (name: string, words: readonly Word[] = []) => ({
     name,
     values: words.flatMap(({ value }) => (/[`(]/.test(value) ? [] : value.split(/\s+/))),

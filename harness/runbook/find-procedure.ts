@@ -26,6 +26,7 @@ import {
   type Step,
 } from './procedure.ts'
 import { DEFAULT_HOST } from './programs.ts'
+import { checkSettings } from './settings.ts'
 import { checkStubCalls } from './stubs/check.ts'
 import { applySubstitutions, type Values } from './substitutions.ts'
 import { findUnchecked } from './unchecked.ts'
@@ -59,6 +60,7 @@ export function findProcedure(name: string, options: FindOptions = {}): Procedur
   } = options
   const source = findUserProcedure(name, runbook)
   const checked = (procedure: Procedure) => {
+    checkSettings(procedure)
     checkStubCalls(withLogins(procedure), names, operator.stubs, name)
     return forSeal(procedure, options.seal, operator)
   }

@@ -11,6 +11,10 @@ wait_for() {
 # A load balancer may send each request to another node, so one success says little.
 eight_times() { for _ in {1..8}; do "$@" || return; done; }
 
+# Changes settings of lib.sh for the rest of this procedure: override slow=10
+# vault-drill refuses a plain assignment, because that is usually an accident.
+override() { declare -g "$@"; }
+
 # Only one session at a time may change the cluster, or run the procedure $1. Prints the files of an
 # earlier attempt, from which a procedure may resume.
 lock() {

@@ -38,7 +38,10 @@ export function readCalls(steps: readonly Step[], { runbook }: Context) {
 }
 
 /** A text for each value of the variable. `$0` stands for one that only a run can tell. */
-function expand(texts: readonly string[], { name, values }: Variable): readonly string[] {
+function expand(
+  texts: readonly string[],
+  { name, values }: Pick<Variable, 'name' | 'values'>,
+): readonly string[] {
   const reference = new RegExp(`\\$(${RegExp.escape(name)}\\b|\\{${RegExp.escape(name)}\\})`, 'g')
   const expanded = (values.length > 0 ? values : ['$0']).flatMap((value) =>
     texts.map((text) => text.replaceAll(reference, () => value)),
