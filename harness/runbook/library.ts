@@ -1,6 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { readBash, type ShellCommand } from './bash.ts'
+import { RUNBOOK } from './built-in.ts'
 import type { Procedure } from './procedure.ts'
 
 /**
@@ -38,8 +39,8 @@ function findCalls(procedure: Procedure, platform: string): ReadonlySet<string> 
 
 /** The blocks of "Before you start", and the files that they source with `. ~/runbook/NAME`. */
 export function openingOf({ before, path }: Procedure, platform: string): string {
-  // A procedure for one platform is in a folder below the runbook.
-  const folders = [dirname(path), dirname(dirname(path))]
+  // A procedure for one platform is in a folder below the runbook. The host also has the built-in files.
+  const folders = [dirname(path), dirname(dirname(path)), RUNBOOK]
   const texts = new Set([before.join('\n')])
   for (const text of texts) {
     for (const [, name = ''] of text.matchAll(/^\. ~\/runbook\/([^\s;]+)/gm)) {
