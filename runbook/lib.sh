@@ -84,4 +84,8 @@ find . -type f -mmin +720 -delete      # files of an earlier incident
 . ~/runbook/lib/backups.sh
 . ~/runbook/lib/regions.sh
 . ~/runbook/lib/database.sh
-. ~/runbook/lib/$platform.sh
+. ~/runbook/lib/$platform.sh || return
+
+# With two clusters, a procedure may act on the wrong one. So each stops here, except the way out.
+# A script ends, because it would go on after a failed `. lib.sh && lock`. A person keeps the shell.
+[[ ${1:-two-clusters} = two-clusters ]] || require_one_cluster || { [[ $- = *i* ]] && return 1; exit 1; }

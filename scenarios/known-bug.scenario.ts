@@ -1,10 +1,14 @@
 // Bugs of old releases. docs/bugs.md says on which release each one fails, and on which it passes.
+import { join } from 'node:path'
 import {
   type Drill,
   failover,
+  hostDestroyed,
   kill,
   NotYet,
   noLostWrites,
+  rto,
+  runbook,
   type Scenario,
   scenario,
   seconds,
@@ -64,6 +68,19 @@ async function makeUser({ cluster }: Drill) {
     )
 }
 
+/** After each restore, the run restarts a standby and checks that it catches up. */
+const restoreIntoRunning = (title: string, restart: 'yes' | 'no') =>
+  scenario(title, {
+    source: 'hashicorp/vault #31742',
+    product: 'vault',
+    cluster: { seal: 'awskms' },
+    needs: ['logins'],
+    before: runbook('backup'),
+    fault: hostDestroyed('all'),
+    repair: runbook(join(import.meta.dirname, 'support/restore-into-running.md'), { restart }),
+    objectives: [rto()],
+  })
+
 export default {
   'standby-wraps': atStandby('A standby is asked for a wrapped secret', async (drill) => {
     await drill.cluster.vault('balancer').call('POST', 'secret/data/a', { body: { data: {} } })
@@ -118,6 +135,11 @@ export default {
     lastsMs: seconds(20),
     objectives: [failover(), noLostWrites()],
   }),
+
+  'cut-off-after-restore': restoreIntoRunning('A snapshot is restored into running nodes', 'no'),
+
+  // The same with the workaround.
+  'restarted-after-restore': restoreIntoRunning('All nodes are restarted after a restore', 'yes'),
 
   'gives-up-lead': sequence('A leader steps down, and loses an election within 10 s', [
     'isolated standby',

@@ -122,7 +122,7 @@ export async function unsealJoined(
 }
 
 /** Gives a node key shares until it has as many as its threshold. */
-async function unseal(
+export async function unseal(
   api: VaultApi,
   keys: readonly Secret[],
   signal?: AbortSignal | undefined,

@@ -1,6 +1,7 @@
 import chalk from 'chalk'
 import { Command } from 'commander'
 import type { Cluster } from '../cluster/cluster.ts'
+import { describeClusters, findClusters } from '../cluster/membership.ts'
 import { inShort, nameOf, probe } from '../faults/fault.ts'
 import { count } from '../lib/count.ts'
 import { formatMs } from '../lib/time.ts'
@@ -18,7 +19,7 @@ export const statusCommand = (): Command =>
       const status = await readStatus(await open())
       if (json) printJson(status)
       else print(...describeStatus(status))
-      process.exitCode = status.write.error === undefined ? 0 : 1
+      process.exitCode = status.write.error === undefined && status.clusters.length < 2 ? 0 : 1
     })
 
 async function readStatus(cluster: Cluster) {
@@ -29,6 +30,7 @@ async function readStatus(cluster: Cluster) {
       return `unreachable: ${messageOf(cause)}`
     }),
   }))
+  const clusters = await findClusters(cluster)
   const write = await tryToWrite(cluster)
   const raft = await autopilot(cluster.vault('balancer'), { withinMs: 2000 }).then(
     ({ voters, healthy }) => ({ voters: voters.map(({ id }) => id), healthy }),
@@ -38,7 +40,7 @@ async function readStatus(cluster: Cluster) {
     const { seen } = await probe(cluster, fault).catch((error) => ({ seen: [messageOf(error)] }))
     return { name: nameOf(fault), seen }
   })
-  return { nodes, write, raft, faults: faults.filter(({ seen }) => seen.length > 0) }
+  return { nodes, clusters, write, raft, faults: faults.filter(({ seen }) => seen.length > 0) }
 }
 
 async function describeProcess(cluster: Cluster, node: string): Promise<string> {
@@ -60,7 +62,7 @@ async function tryToWrite(cluster: Cluster) {
 
 type Status = Awaited<ReturnType<typeof readStatus>>
 
-function describeStatus({ nodes, write, raft, faults }: Status): readonly string[] {
+function describeStatus({ nodes, clusters, write, raft, faults }: Status): readonly string[] {
   const paint = (health: string) =>
     health === 'leader' || health === 'standby' ? chalk.green(health) : chalk.red(health)
   const result =
@@ -70,6 +72,9 @@ function describeStatus({ nodes, write, raft, faults }: Status): readonly string
   const raftHealth = raft?.healthy ? 'healthy' : chalk.red('not healthy')
   return [
     ...align(nodes.map((node) => [node.name, node.process, paint(node.health)])),
+    ...(clusters.length > 1
+      ? [chalk.red(`${describeClusters(clusters)}; see the procedure two-clusters`)]
+      : []),
     `a write through the load balancer: ${result}`,
     ...(raft ? [`${count(raft.voters.length, 'voter')}, ${raftHealth}`] : []),
     ...faults.map(({ name, seen }) => `active fault: ${name} (${inShort(seen)})`),

@@ -6,6 +6,7 @@ import { DATA_FAULTS } from './data.ts'
 import { DISASTER_FAULTS } from './disasters.ts'
 import { DRAINED } from './drain.ts'
 import type { FaultKind } from './fault.ts'
+import { MISTAKE_FAULTS } from './mistakes.ts'
 import { MONITORING_FAULTS } from './monitoring.ts'
 import { NETWORK_FAULTS } from './network.ts'
 import { POD_DELETED } from './pods.ts'
@@ -19,6 +20,7 @@ export const FAULTS: readonly FaultKind[] = [
   ...NETWORK_FAULTS,
   ...AWS_FAULTS,
   ...DATA_FAULTS,
+  ...MISTAKE_FAULTS,
   ...AUDIT_FAULTS,
   ...REGION_FAULTS,
   ...MONITORING_FAULTS,

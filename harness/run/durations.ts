@@ -14,6 +14,9 @@ const MINUTES: readonly (readonly [minutes: number, names: readonly string[]])[]
   [1, ['known-bug:gives-up-lead', 'known-bug:keeps-lead', 'known-bug:old-cannot-lead']],
   [1, ['monitoring', 'node-replacement:two-of-five', 'quorum-loss', 'upgrade:needs-backup']],
   [1.5, ['damaged-backup']],
+  [1.5, ['known-bug:cut-off-after-restore', 'known-bug:restarted-after-restore']],
+  [0.5, ['data-file-locked']],
+  [1, ['node-id-changed', 'second-init']],
   [1, ['gameday', 'runbook:restore-in-place', 'runbook:rolling-restart']],
   [
     1.5,

@@ -96,6 +96,8 @@ vault write secret/data/tenants/1 - <<< '{ "data": {} }'`
 const PROCEDURES: Readonly<Record<string, string>> = {
   'host-destroyed': 'replace-node',
   'data-file-damaged': 'replace-node',
+  'node-id-changed': 'restore-node-id',
+  'second-init': 'two-clusters',
   'secrets-deleted': writeProcedure('write-back', WRITE_BACK),
   'job-fails': 'backup',
 }

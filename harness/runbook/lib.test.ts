@@ -16,7 +16,8 @@ async function runBlocks(blocks: readonly string[], world: string): Promise<stri
   writeFileSync(lib, readFileSync(lib, 'utf8').replace('=/var/vault/backups', `=${home}/copies`))
   const script = `${world}\nsleep() { SECONDS=$((SECONDS + 60)); }\n${blocks.join('\n')}\necho "ended with $?"`
   const env = { PATH: process.env.PATH, HOME: home }
-  const { stdout } = await promisify(execFile)('bash', ['-c', script], { env })
+  // lib.sh ends a script that must not go on.
+  const { stdout } = await promisify(execFile)('bash', ['-c', `(${script}) || :`], { env })
   return stdout
 }
 
@@ -294,4 +295,80 @@ test.each([
 ])('with a single node, %s calls no server', async (command, printed) => {
   const world = `${SERVING}\nvault() { echo called; }\nVAULT_NODES=vault-1 leader=vault-1`
   expect(await runBlocks(['. ~/runbook/lib.sh', command], world)).toMatch(printed)
+})
+
+/**
+ * @param nodes for vault-1 to vault-3: `CLUSTER_ID leader|standby PEER…`, or empty for a sealed node. A
+ *   leader without peers rejects the token.
+ */
+function withClusters(...nodes: readonly string[]): string {
+  const parts = nodes.map((node, i) => {
+    const [id, role, ...peers] = node.split(' ')
+    const health = { standby: role !== 'leader', ...(id && { cluster_id: id }) }
+    const servers = peers.map((peer) => ({ node_id: `vault-${peer}` }))
+    const list = `echo '${JSON.stringify({ data: { config: { servers } } })}'`
+    return {
+      curl: `*vault-${i + 1}*) echo '${JSON.stringify(health)}' ;;`,
+      vault: `*vault-${i + 1}*) ${peers.length > 0 ? list : 'return 2'} ;;`,
+    }
+  })
+  return `curl() { case $* in ${parts.map(({ curl }) => curl).join(' ')} esac; }
+vault() { case $VAULT_ADDR in ${parts.map(({ vault }) => vault).join(' ')} esac; }`
+}
+
+const SECOND_INIT = ['a leader 1 2 3', 'a standby', 'b leader']
+const RESTORED_COPY = ['a leader 1 2 3', 'a standby', 'a leader 3']
+
+test('with two clusters, each procedure stops in its first block, except the way out', async () => {
+  const going = procedures.map(async ({ name, before }) => {
+    const printed = await runBlocks(before, withClusters(...SECOND_INIT))
+    const hasStopped = /STOP: .* more than one cluster/.test(printed) && !/ended with/.test(printed)
+    return hasStopped ? [] : [name]
+  })
+  expect((await Promise.all(going)).flat()).toEqual(['two-clusters'])
+})
+
+test.each([
+  ['stops at a restored copy, which has the same ID', RESTORED_COPY, 'STOP: '],
+  ['stops at two leaders that reject the token', ['a leader', 'a standby', 'a leader'], 'STOP: '],
+  ['stops at a foreign leader beside a lone standby', ['', 'a standby', 'b leader'], 'STOP: '],
+  ['goes on beside a former leader', ['a leader 1 2 3', 'a standby', 'a leader 3 2 1'], 'with 0'],
+  ['goes on during a restore', ['b leader', '', ''], 'with 0'],
+  ['goes on when all nodes are sealed', ['', '', ''], 'with 0'],
+])('a procedure %s', async (_, nodes, expected) => {
+  expect(await runBlocks(['. ~/runbook/lib.sh any'], withClusters(...nodes))).toContain(expected)
+})
+
+test.each([
+  ['replaces the new node', SECOND_INIT, '', 'real: vault-1, to replace: vault-3\n'],
+  [
+    'refuses the token of the new node',
+    ['a leader', 'a standby', 'b leader 3'],
+    '',
+    'STOP: most nodes',
+  ],
+  [
+    'keeps the last real node, though most nodes accept the token',
+    ['a standby', 'b standby', 'b leader 2 3'],
+    '',
+    'STOP: vault-1 is no Raft peer',
+  ],
+  ['does not choose between copies', RESTORED_COPY, '', 'STOP: exactly one leader'],
+  [
+    'does not give up a copy that is slow',
+    ['a leader 1 2 3', 'a standby', 'a leader'],
+    '',
+    'are copies',
+  ],
+  ['follows a decision between copies', RESTORED_COPY, 'real=vault-1', 'to replace: vault-3\n'],
+  ['has nothing to do in one cluster', ['a leader 1 2 3', 'a standby', ''], '', 'STOP: the nodes'],
+])('two-clusters %s', async (_, nodes, commands, expected) => {
+  const { before, steps } = readProcedure(join(RUNBOOK, 'two-clusters.md'))
+  const blocks = [...before, commands, ...(steps[0]?.blocks ?? [])]
+  expect(await runBlocks(blocks, withClusters(...nodes))).toContain(expected)
+})
+
+test('override changes a setting', async () => {
+  const blocks = ['. ~/runbook/lib.sh', 'override slow=0; wait_for 60 false']
+  expect(await runBlocks(blocks, SERVING)).toContain('STOP: waited 0 s')
 })

@@ -45,6 +45,7 @@ test('a limit is called a regression guard exactly where the project calls it so
 const BEYOND_THE_DOCUMENTS = [
   'audit-blocked',
   'damaged-backup',
+  'data-file-locked',
   'documents',
   'drain:no-budget',
   'gameday',
@@ -53,9 +54,11 @@ const BEYOND_THE_DOCUMENTS = [
   'load-slo:limits',
   'monitoring:disk-hangs',
   'monitoring:quiet',
+  'node-id-changed',
   'old-backup:in-place',
   'old-backup:region-lost',
   'seal',
+  'second-init',
   'upgrade',
 ]
 

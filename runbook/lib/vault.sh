@@ -14,8 +14,54 @@ state() {
     530*) echo removed ;; '000 10 '*) echo expired ;; *' 60') echo untrusted ;; 000*) echo unreachable ;; *) echo failing ;;
   esac
 }
-states() { local node; for node in $nodes; do echo "$node $(state "$node")"; done; }
+# The state of each node. A warning about two clusters goes to stderr, because procedures read the lines.
+states() {
+  local node found serving=
+  for node in $nodes; do
+    found=$(state "$node"); echo "$node $found"
+    [[ ! $found =~ leader|standby ]] || serving="$serving $node"
+  done
+  is_one_cluster $serving || echo "WARNING: $(describe_clusters)" >&2
+}
 is() { [[ "$(state "$1")" =~ ^($2)$ ]]; }
+
+# Prints a line such as `vault-1 CLUSTER_ID leader` for each of these nodes that serves. A sealed node
+# reports no ID. All are asked at once, so hung nodes cost 2 s together.
+read_clusters() (
+  for node; do
+    {
+      health=$(api $node sys/health -m 2) && [[ $health =~ \"cluster_id\":\ *\"([^\"]+) ]] || exit 0
+      id=${BASH_REMATCH[1]}
+      if [[ $health =~ \"standby\":\ *false ]]; then echo $node $id leader; else echo $node $id standby; fi
+    } &
+  done | sort
+)
+# The Raft IDs of a leader's peers, one in each line. Fails if it rejects your token.
+peers_of() {
+  VAULT_ADDR=$(url_of $1) VAULT_CLIENT_TIMEOUT=2s VAULT_MAX_RETRIES=0 vault operator raft list-peers -format=json 2> /dev/null |
+    jq -er '.data.config.servers[].node_id' | sort
+}
+# These nodes show no sign of a second cluster. Sets $clusters to the lines of read_clusters.
+# The ID is part of a backup, so a restored copy has it too. A former leader that has not noticed the
+# election also looks like a second cluster. But it has the same Raft peers as the new one.
+is_one_cluster() {
+  local leaders node peers
+  clusters=$(read_clusters "$@")
+  [ "$(cut -d ' ' -f 2 <<< "$clusters" | sort -u | wc -l)" = 1 ] || return 1
+  leaders=$(awk '$3 == "leader" { print $1 }' <<< "$clusters")
+  [[ $leaders = *$'\n'* ]] || return 0
+  peers=$(peers_of ${leaders%%$'\n'*}) || return 1
+  for node in ${leaders#*$'\n'}; do [ "$(peers_of $node)" = "$peers" ] || return 1; done
+}
+describe_clusters() { echo "the nodes belong to more than one cluster. See two-clusters.md"$'\n'"$clusters"; }
+# A former leader steps down within seconds, and so long a standby needs to follow a restore.
+require_one_cluster() {
+  local end=$((SECONDS + 5 * slow))
+  until is_one_cluster $nodes; do
+    [ $SECONDS -lt $end ] || { echo "STOP: $(describe_clusters)"; return 1; }
+    sleep 0.5
+  done
+}
 
 # Points VAULT_ADDR at a node, or at the leader.
 use_node() { VAULT_ADDR=$(url_of $1); export VAULT_ADDR; }

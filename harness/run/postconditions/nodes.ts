@@ -26,8 +26,12 @@ export const NODES_RESTARTED: Condition = {
 }
 
 /** A restore replaces `vault.db`. Only a node that starts without data creates `raft.db`. */
-const disksAreNew = (title: string, nodesOf: (context: Context) => string[]): Condition => ({
-  id: 'new-disks',
+const disksAre = (
+  wanted: 'new' | 'old',
+  title: string,
+  nodesOf: (context: Context) => string[],
+): Condition => ({
+  id: `${wanted}-disks`,
   title,
   prepare(context) {
     const { cluster } = context
@@ -42,19 +46,23 @@ const disksAreNew = (title: string, nodesOf: (context: Context) => string[]): Co
       if (![...births.values()].every(Boolean)) {
         throw new Unchecked('the file system does not say when a file was created')
       }
-      const old = nodes.filter((node) => (births.get(node) ?? 0) < begunSeconds)
-      if (old.length > 0) throw new Error(`these have their old data: ${old.join(', ')}`)
-      return nodes.join(', ')
+      const ageOf = (node: string) => ((births.get(node) ?? 0) < begunSeconds ? 'old' : 'new')
+      const wrong = nodes.filter((node) => ageOf(node) !== wanted)
+      if (wrong.length === 0) return nodes.join(', ')
+      const verb = wanted === 'new' ? 'have' : 'have lost'
+      throw new Error(`these ${verb} their old data: ${wrong.join(', ')}`)
     }
   },
 })
 
-export const ALL_DISKS_NEW = disksAreNew('every node has a new disk', ({ cluster }) => [
-  ...cluster.nodes,
-])
+const allNodes = ({ cluster }: Context) => [...cluster.nodes]
+
+export const DISKS_KEPT = disksAre('old', 'every node has kept its disk', allNodes)
+export const ALL_DISKS_NEW = disksAre('new', 'every node has a new disk', allNodes)
 
 /** After a fault, its witness knows better which node was broken. */
-export const NAMED_DISKS_NEW = disksAreNew(
+export const NAMED_DISKS_NEW = disksAre(
+  'new',
   'the named node has a new disk',
   ({ values: { node = '' }, isRepair }) => (isRepair ? [] : node.split(' ').filter(Boolean)),
 )

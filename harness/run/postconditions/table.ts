@@ -10,6 +10,7 @@ import {
 import {
   ALL_DISKS_NEW,
   CERTIFICATE_RENEWED,
+  DISKS_KEPT,
   DOWNGRADED,
   NAMED_DISKS_NEW,
   NODES_RESTARTED,
@@ -66,6 +67,7 @@ export const POSTCONDITIONS: Readonly<Record<string, Postcondition>> = {
   'restore-cluster': { conditions: [...SERVES, BACKUPS_CONTINUE] },
   'restore-in-place': { conditions: [DATA_REPLACED, ...SERVES] },
   'restore-key': { conditions: [KMS_KEY_ENABLED, NODES_STARTED] },
+  'restore-node-id': { conditions: [NODES_STARTED, DISKS_KEPT] },
   'revoke-orphaned-credentials': { conditions: [ORPHANS_DROPPED] },
   'rolling-restart': { conditions: [NODES_RESTARTED, NODES_STARTED] },
   'rotate-barrier-key': { conditions: [BARRIER_KEY_NEW] },
@@ -78,8 +80,10 @@ export const POSTCONDITIONS: Readonly<Record<string, Postcondition>> = {
     changes: ['adds key-shares', 'changes key-shares', 'removes key-shares AWSPENDING'],
   },
   'start-nodes': { conditions: [NODES_STARTED] },
+  'two-clusters': { conditions: SERVES },
   'undelete-secret': { conditions: [SECRET_UNDELETED] },
   'undo-upgrade': { conditions: [DOWNGRADED, ALL_NODES_VOTE] },
+  'unlock-data-file': { conditions: [NODES_STARTED, DISKS_KEPT] },
   'unseal-nodes': { conditions: [NODES_STARTED] },
   // Vault 2 brings this policy. Its new secrets engine is built in, and is not compared.
   upgrade: {

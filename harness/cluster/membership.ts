@@ -1,0 +1,49 @@
+import type { VaultApi } from '../vault/api.ts'
+import type { Cluster } from './cluster.ts'
+
+/** Nodes that belong together. Two groups have the same ID if one was restored from the other. */
+export type Members = { readonly id: string; readonly nodes: readonly string[] }
+
+/**
+ * Groups the nodes that serve by the cluster to which they belong. A sealed node reports no ID, and is
+ * left out. Leaders with the same ID are one cluster only if they have the same Raft peers: then one
+ * of them has not yet noticed an election.
+ */
+export async function findClusters(cluster: Cluster): Promise<readonly Members[]> {
+  const asked = await Promise.all(cluster.nodes.map((node) => ask(cluster.vault(node))))
+  const byId = Map.groupBy(asked.flat(), ({ id }) => id)
+  const groups = [...byId].map(async ([id, members]) => {
+    const leaders = members.filter(({ isLeader }) => isLeader)
+    const peers = leaders.length > 1 ? leaders.map(({ node }) => peersOf(cluster.vault(node))) : []
+    // The standbys are left out then, because the ID does not tell whom they follow.
+    const isSplit = new Set((await Promise.all(peers)).flat()).size > 1
+    const parts = isSplit ? leaders.map((leader) => [leader]) : [members]
+    return parts.map((part) => ({ id, nodes: part.map(({ node }) => node) }))
+  })
+  return (await Promise.all(groups)).flat()
+}
+
+/** `the nodes belong to 2 clusters: vault-1, vault-2 (ID 5e1f07c2) and vault-3 (ID 90ab44d1)` */
+export function describeClusters(clusters: readonly Members[]): string {
+  const parts = clusters.map(({ id, nodes }) => `${nodes.join(', ')} (ID ${id.slice(0, 8)})`)
+  return `the nodes belong to ${clusters.length} clusters: ${parts.join(' and ')}`
+}
+
+/** Empty for a node that does not respond, or reports no ID. */
+async function ask(api: VaultApi) {
+  type Response = { readonly cluster_id?: string; readonly standby: boolean }
+  const path = 'sys/health?standbyok=true&perfstandbyok=true&haunhealthycode=200'
+  const response = await api.call<Response>('GET', path, { withinMs: 1000 }).catch(() => undefined)
+  if (!response?.cluster_id) return []
+  return [{ node: api.name, id: response.cluster_id, isLeader: !response.standby }]
+}
+
+/** A leader's Raft peers as one text. Empty if it does not tell them, such as after a step-down. */
+async function peersOf(api: VaultApi): Promise<readonly string[]> {
+  type Response = { data: { config: { servers: readonly { node_id: string }[] } } }
+  const response = await api
+    .call<Response>('GET', 'sys/storage/raft/configuration', { withinMs: 2000 })
+    .catch(() => undefined)
+  const ids = response?.data.config.servers.map(({ node_id }) => node_id)
+  return ids === undefined ? [] : [ids.toSorted().join()]
+}

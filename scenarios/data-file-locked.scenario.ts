@@ -1,0 +1,10 @@
+import { dataFileLocked, noLostWrites, noOutage, repairTime, runbook, scenario } from 'vault-drill'
+
+export default scenario('An old process holds the data file, and a standby does not start', {
+  source: 'hashicorp/vault #15197',
+  keywords: ['bolt', 'flock'],
+  suites: ['weekly'],
+  fault: dataFileLocked('standby'),
+  repair: runbook('unlock-data-file'),
+  objectives: [noOutage(), repairTime(), noLostWrites()],
+})

@@ -1,0 +1,47 @@
+import { type Drill, noLostWrites, rto, scenario, secondInit } from 'vault-drill'
+import { failedStepOf } from './support/failed-step.ts'
+
+/** Node → when its server has started, or `false` if it does not run. */
+async function findStarts({ cluster }: Drill, nodes: readonly string[]) {
+  const starts = nodes.map(async (node) => {
+    const state = await cluster.server(node).state()
+    return [node, state?.running === true && state.startedAt] as const
+  })
+  return Object.fromEntries(await Promise.all(starts))
+}
+
+export default scenario('A new node is initialized instead of joined, and leads a second cluster', {
+  source: 'canonical/vault-k8s-operator #412',
+  keywords: ['split-brain', 'two clusters'],
+  suites: ['nightly'],
+  objectives: [rto(), noLostWrites()],
+  needs: ['machine', 'firewall', 'logins'],
+  procedures: { 'writes-fail': {}, 'two-clusters': {} },
+  async body(drill) {
+    const { nodes } = drill.cluster
+    const [foreign = ''] = await drill.cluster.standbys()
+    await drill.operator()
+    await drill.inject(secondInit(foreign))
+
+    // Half of all writes fail, so this is the procedure that people try first.
+    const before = await findStarts(drill, nodes)
+    await drill.check({ id: 'refused', title: 'writes-fail stops' }, true, async () => {
+      return Number.isInteger(await failedStepOf(drill.runProcedure('writes-fail')))
+    })
+    const isUnchanged = await drill.check(
+      { id: 'nothing-stopped', title: 'the servers have run since' },
+      before,
+      () => findStarts(drill, nodes),
+    )
+    if (!isUnchanged) return
+
+    const real = nodes.filter((node) => node !== foreign)
+    const ofReal = await findStarts(drill, real)
+    await drill.runProcedure('two-clusters')
+    await drill.check(
+      { id: 'real-cluster-kept', title: 'the servers of the real cluster have run since' },
+      ofReal,
+      () => findStarts(drill, real),
+    )
+  },
+})
