@@ -236,7 +236,7 @@ async function runWithLibrary(block: string, from = '', to = '') {
 }
 
 test.each([
-  ['an unchanged function', 'states; unseal vault-1; is_gone us-west-2', undefined],
+  ['an unchanged function', 'states; is_gone us-west-2', undefined],
   ['the last status of an unchanged function', 'seal_is_ready', 'seal_is_ready'],
   ['the status of an unchanged function', 'seal_is_ready && true', 'seal_is_ready'],
   [
