@@ -19,6 +19,10 @@ bucket=${VAULT_BACKUP_BUCKET:-example-vault-backups}
 first_bucket=$bucket second_bucket=${bucket:0:60}-dr   # with two regions
 seal_type=${VAULT_SEAL:-awskms}        # awskms, transit, or shamir for key shares
 seal_key=${VAULT_KMS_ALIAS:-alias/vault-unseal}   # with awskms
+# With transit: the unsealing server, its CA certificate, its key, and the token role for the nodes.
+transit_address=${VAULT_TRANSIT_ADDR:-https://transit.example.com:8200}
+transit_ca=/etc/vault.d/transit-ca.pem
+transit_mount=transit transit_key=vault-seal transit_role=vault-seal
 backup_key=alias/vault-backup-key
 terraform_dir=~/vault-infrastructure   # the Terraform configuration of the hosts
 # Terraform resources of a node. {host} is its name, and {index} its position among all nodes, from 0.
@@ -28,6 +32,7 @@ unit=${VAULT_UNIT:-vault}              # systemd service on the nodes
 service_user=${VAULT_SERVICE_USER:-vault}
 data=${VAULT_DATA_DIR:-/opt/vault/data}   # `path` of the storage stanza
 server_config=${VAULT_SERVER_CONFIG:-/etc/vault.d/vault.hcl}
+seal_token_file=$server_config         # with transit; or the environment file that has VAULT_TOKEN
 cert_file=${VAULT_CERT_FILE:-/etc/vault.d/tls/cert.pem}
 key_file=${VAULT_KEY_FILE:-/etc/vault.d/tls/key.pem}
 audit_log=${VAULT_AUDIT_LOG:-/var/log/vault/audit.log}
@@ -81,6 +86,7 @@ find . -type f -mmin +720 -delete      # files of an earlier incident
 . ~/runbook/lib/shell.sh
 . ~/runbook/lib/vault.sh
 . ~/runbook/lib/keys.sh
+. ~/runbook/lib/transit.sh
 . ~/runbook/lib/backups.sh
 . ~/runbook/lib/regions.sh
 . ~/runbook/lib/database.sh

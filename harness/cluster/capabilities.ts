@@ -1,5 +1,6 @@
 import type { File } from '../lib/files.ts'
 import type { Secret } from '../lib/secret.ts'
+import type { VaultApi } from '../vault/api.ts'
 import type { Alert, MonitoringUrls } from './monitoring.ts'
 import type { Region } from './regions.ts'
 import type { Login, Shell } from './shell.ts'
@@ -184,6 +185,16 @@ export type CapabilitiesOf<Cluster> = {
     /** The host of PostgreSQL. */
     readonly shell: Shell
   }
+  /** The unsealing server of a transit seal. */
+  readonly transit: {
+    /** With its root token. */
+    readonly api: VaultApi
+    /** The token with which a node would start now. */
+    tokenOf(node: string): Promise<Secret>
+    kill(): Promise<void>
+    /** Starts it and unseals it. Returns when it serves. */
+    start(): Promise<void>
+  }
 }
 
 export type Capability = keyof CapabilitiesOf<unknown>
@@ -210,6 +221,7 @@ export const REQUIREMENTS: Readonly<Record<Capability, string>> = {
   monitoring: 'Prometheus and Alertmanager, as with up --monitoring',
   regions: 'a second region',
   database: 'PostgreSQL beside the nodes',
+  transit: 'an unsealing server, as with "seal: transit"',
 }
 
 type LoginContext = {

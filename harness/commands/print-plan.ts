@@ -60,11 +60,11 @@ function describeJob({ plan, scenario }: Job): readonly string[] {
 }
 
 function describeCluster({ product, version, upgradeTo, cluster }: Plan): string {
-  const { nodes = 3, seal, secondRegion, monitoring, config } = cluster
+  const { nodes = 3, seal = 'awskms', secondRegion, monitoring, config } = cluster
   return [
     `${products[product].title} ${version}${upgradeTo ? ` → ${upgradeTo}` : ''}`,
     `${count(nodes, 'node')} in ${targetOf(cluster).title}`,
-    seal === 'shamir' ? 'Shamir seal' : 'AWS KMS auto-unseal',
+    { awskms: 'AWS KMS auto-unseal', shamir: 'Shamir seal', transit: 'transit auto-unseal' }[seal],
     ...(config ? ['your configuration'] : []),
     ...(secondRegion ? ['second region'] : []),
     ...(monitoring ? ['monitoring'] : []),

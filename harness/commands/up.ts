@@ -76,8 +76,9 @@ async function up(options: UpOptions) {
   if (compose !== undefined && target !== TARGETS[0]) {
     throw new WrongInput(`--compose does not work with --on ${target.name}`)
   }
-  if (project.server.seal === 'shamir' && compose !== undefined) {
-    throw new WrongInput('a Shamir seal does not work with --compose')
+  const { seal = 'awskms' } = project.server
+  if (seal !== 'awskms' && compose !== undefined) {
+    throw new WrongInput(`"seal: ${seal}" does not work with --compose`)
   }
   // `quick` suits only the built-in rules and telemetry.
   const pace = alerts || config ? 'real-time' : 'quick'

@@ -13,12 +13,14 @@ import { POD_DELETED } from './pods.ts'
 import { HOST_LOST } from './power.ts'
 import { PROCESS_FAULTS } from './processes.ts'
 import { REGION_FAULTS } from './region.ts'
+import { TRANSIT_FAULTS } from './transit.ts'
 
 /** All kinds of faults, for `inject` and `list --faults`. */
 export const FAULTS: readonly FaultKind[] = [
   ...PROCESS_FAULTS,
   ...NETWORK_FAULTS,
   ...AWS_FAULTS,
+  ...TRANSIT_FAULTS,
   ...DATA_FAULTS,
   ...MISTAKE_FAULTS,
   ...AUDIT_FAULTS,

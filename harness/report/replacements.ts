@@ -12,7 +12,7 @@ const REASONS: Readonly<Record<Replacement['reason'], string>> = {
   path: 'path',
   sandbox: 'needed by the sandbox',
   scenario: 'needed by the scenario',
-  seal: "the sandbox's KMS",
+  seal: "the sandbox's seal",
   secret: 'a secret',
   unread: 'with Raft, the chart reads only server.ha.raft.config',
 }

@@ -23,6 +23,8 @@ const MINUTES: readonly (readonly [minutes: number, names: readonly string[]])[]
     ['audit-log', 'interrupted', 'load-slo', 'monitoring:quiet', 'runbook:monthly-drill', 'seal'],
   ],
   [1, ['pod-deleted']],
+  [1, ['transit']],
+  [2, ['transit:token-revoked']],
   [2, ['drain', 'quorum-loss:machines-return']],
   [2, ['monitoring:no-leader', 'region', 'upgrade']],
   [2.5, ['kubernetes-lost', 'namespace-lost']],

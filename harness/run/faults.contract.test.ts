@@ -105,10 +105,13 @@ const PROCEDURES: Readonly<Record<string, string>> = {
 /** No cluster is left after these, so they come last. Their scenarios test the recovery. */
 const DISASTERS = ['namespace-lost', 'kubernetes-lost']
 
+/** It would need a further cluster, with another seal. The scenarios `transit` inject its faults. */
+const LEFT_OUT: Capability = 'transit'
+
 describe.for(TARGETS)('$title', (target) => {
+  const offers: readonly Capability[] = target.offers.filter((name) => name !== LEFT_OUT)
   const run = `faults-${target.name}-${process.pid}`
-  const isOffered = ({ needs = [] }: FaultKind) =>
-    needs.every((name) => target.offers.includes(name))
+  const isOffered = ({ needs = [] }: FaultKind) => needs.every((name) => offers.includes(name))
   const offered = FAULTS.filter(isOffered)
 
   beforeAll(() => start(target, run))
@@ -124,7 +127,7 @@ describe.for(TARGETS)('$title', (target) => {
   })
 
   test('its cluster has the capabilities that it offers, and no others', () => {
-    expect(Object.keys(cluster.can).sort()).toEqual(target.offers.toSorted())
+    expect(Object.keys(cluster.can).sort()).toEqual(offers.toSorted())
   })
 
   test.for(FAULTS.filter((kind) => !isOffered(kind)))('$name is refused', async (kind) => {

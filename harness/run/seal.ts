@@ -6,13 +6,20 @@ import { autoUnsealOf } from '../vault/user-config.ts'
 import { proceduresOf } from './procedures.ts'
 import type { Scenario } from './scenario.ts'
 
-/** Built-in procedures that are about one seal. */
-const SEAL_OF_PROCEDURE: Readonly<Record<string, Seal>> = {
-  'restore-key': 'awskms',
-  'rotate-kms-key': 'awskms',
+/** Built-in procedures that do not work with every seal. */
+const SEAL_OF_PROCEDURE: Readonly<Record<string, readonly Seal[]>> = {
+  'migrate-seal': ['awskms', 'shamir'],
+  'renew-seal-token': ['transit'],
+  'restore-key': ['awskms'],
+  'rotate-kms-key': ['awskms'],
+  'unseal-transit': ['transit'],
 }
 
-const TITLES = { awskms: 'KMS auto-unseal', shamir: 'a Shamir seal' } as const
+const TITLES = {
+  awskms: 'KMS auto-unseal',
+  shamir: 'a Shamir seal',
+  transit: 'a transit seal',
+} as const
 
 /**
  * Why a scenario cannot run with the seal that the project declares, as the end of a sentence that begins
@@ -26,16 +33,15 @@ export function whySealDoesNotFit(scenario: Scenario, project: Project): string 
   if (needed !== seal) return `needs ${TITLES[needed]}, and ${yours}`
   const { procedures } = runbookOf(project)
   const unfit = Object.keys(proceduresOf(scenario)).find(
-    (name) => !Object.hasOwn(procedures, name) && (SEAL_OF_PROCEDURE[name] ?? seal) !== seal,
+    (name) => !Object.hasOwn(procedures, name) && SEAL_OF_PROCEDURE[name]?.includes(seal) === false,
   )
-  return (
-    unfit &&
-    `runs the built-in procedure ${unfit}, which needs ${TITLES[SEAL_OF_PROCEDURE[unfit] ?? seal]}, and ${yours}. Add your own to runbook.procedures: "${unfit}: FILE.md"`
-  )
+  if (unfit === undefined) return undefined
+  const fitting = SEAL_OF_PROCEDURE[unfit]?.map((each) => TITLES[each]).join(' or ')
+  return `runs the built-in procedure ${unfit}, which needs ${fitting}, and ${yours}. Add your own to runbook.procedures: "${unfit}: FILE.md"`
 }
 
 /**
- * The seal of a cluster: the project's, or else the one that a scenario needs. Auto-unseal is left out,
+ * The seal of a cluster: the project's, or else the one that a scenario needs. `awskms` is left out,
  * because it is the default and equal options share a cluster.
  * @throws {WrongInput} for key shares that the seal does not have
  */
@@ -43,8 +49,8 @@ export function sealOptionsOf(
   { server, placeOf }: Project,
   needed?: Seal,
 ): Pick<ClusterOptions, 'seal' | 'keyShares'> {
-  const { seal = needed, 'key-shares': shares, 'key-threshold': threshold } = server
-  if ((shares ?? threshold) === undefined) return seal === 'shamir' ? { seal } : {}
+  const { seal = needed ?? 'awskms', 'key-shares': shares, 'key-threshold': threshold } = server
+  if ((shares ?? threshold) === undefined) return seal === 'awskms' ? {} : { seal }
   const place = placeOf(['server', shares === undefined ? 'key-threshold' : 'key-shares'])
   if (server.seal !== 'shamir') throw new WrongInput(`${place}: this needs "seal: shamir"`)
   if (shares === undefined || threshold === undefined) {
@@ -58,13 +64,15 @@ export function sealOptionsOf(
 }
 
 /**
- * The project with the seal of its configuration: key shares without a seal stanza, else auto-unseal.
+ * The project with the seal of its configuration: key shares without a seal stanza. The sandbox has
+ * no other auto-unseal than transit and awskms, so awskms replaces the others, and the run lists that.
  * @throws {WrongInput} when `server.seal` says otherwise
  */
 export function withSealOf(config: UserConfig | undefined, project: Project): Project {
   if (config === undefined) return project
   const stanza = autoUnsealOf(config)
-  const seal = stanza === undefined ? 'shamir' : 'awskms'
+  const autoUnseal = stanza?.labels[0] === 'transit' ? 'transit' : 'awskms'
+  const seal = stanza === undefined ? 'shamir' : autoUnseal
   const place = stanza ? `${config.file}:${stanza.line}` : `${config.file} has no seal stanza`
   const { server, placeOf } = project
   if (server.seal === seal) return project

@@ -3,6 +3,7 @@ import { WrongInput } from '../lib/wrong-input.ts'
 import { LOOPBACK } from '../project/listeners.ts'
 import type { ConfigSetting, Product, Replacement, UserConfig } from '../record/plan.ts'
 import { compareVersions, products } from './products.ts'
+import { type TransitSeal, transitSettingsOf } from './transit.ts'
 import {
   allIn,
   autoUnsealOf,
@@ -21,6 +22,14 @@ import {
  * Makes a server's configuration from the user's. A setting changes only by a row of `RULES` or by
  * `additionsFor`, and each change is returned as a replacement. All else stays, mistakes included.
  */
+
+export type KmsSeal = { readonly keyId: string; readonly region: string }
+
+/** The auto-unseal of a sandbox. */
+export type AutoUnseal = KmsSeal | TransitSeal
+
+const kmsOf = (seal: AutoUnseal | undefined): KmsSeal | undefined =>
+  seal && 'keyId' in seal ? seal : undefined
 
 /** What the sandbox decides for one node. */
 export type Sandbox = {
@@ -43,7 +52,7 @@ export type Sandbox = {
   /** The name that a host of `retry_join` has here. `undefined`: it stands for the next free node. */
   readonly nameOf?: (host: string) => string | undefined
   /** Missing: a Shamir seal. */
-  readonly seal?: { readonly keyId: string; readonly region: string } | undefined
+  readonly seal?: AutoUnseal | undefined
   /** The KMS plugin, for a release of OpenBao that needs it. */
   readonly plugin?: Readonly<Record<'folder' | 'command' | 'sha256', string>> | undefined
   /** Audit devices: name → file. The first is the usual one; a scenario asks for the others. */
@@ -143,8 +152,8 @@ const RULES: readonly (readonly [RegExp, Replacement['reason'], Replace])[] = [
   [/^listener\.tls_(require_and_verify_client_cert|acme_\w+)$/, 'certificate', leaveOutIf(isOn)],
 
   [/^seal$/, 'seal', seal],
-  [/^seal\.region$/, 'seal', to((it) => it.seal?.region)],
-  [/^seal\.kms_key_id$/, 'seal', to((it) => it.seal?.keyId)],
+  [/^seal\.region$/, 'seal', to((it) => kmsOf(it.seal)?.region)],
+  [/^seal\.kms_key_id$/, 'seal', to((it) => kmsOf(it.seal)?.keyId)],
   [/^seal\.(endpoint|role_\w+|shared_creds_\w+|web_identity_\w+)$/, 'seal', leaveOut],
   [/^plugin_directory$/, 'seal', to((it) => it.plugin?.folder)],
   [/^plugin$/, 'seal', kmsPlugin],
@@ -172,7 +181,7 @@ function additionsFor({ config, sandbox }: Context): [Replacement['reason'], Con
   const { addsMlock = locksByDefault } = sandbox
   if (addsMlock && lacks('disable_mlock')) additions.push(['mlock', NO_MLOCK])
   const type = autoUnsealOf(config)?.labels[0] ?? 'awskms'
-  if (plugin !== undefined && sandbox.seal !== undefined && type !== 'awskms') {
+  if (plugin !== undefined && kmsOf(sandbox.seal) !== undefined && type !== 'awskms') {
     const folder = scalar('plugin_directory', plugin.folder)
     if (lacks(folder.name)) additions.push(['seal', folder])
     additions.push(['seal', pluginBlock(plugin)])
@@ -264,15 +273,26 @@ function inlineCertificate(...[{ name }, { sandbox }]: Parameters<Replace>) {
   return [scalar(`${name}_file`, sandbox.files[kind])]
 }
 
-/** Any auto-unseal becomes the sandbox's KMS. Without one, nothing is added. */
+/** Any auto-unseal becomes that of the sandbox. Without one, nothing is added. */
 function seal(...[setting, { config, sandbox }]: Parameters<Replace>) {
   const [type] = setting.labels
   if (type === 'shamir') return undefined
   if (sandbox.seal === undefined || setting !== autoUnsealOf(config)) return []
-  if (type === 'awskms') return undefined
-  const { region, keyId } = sandbox.seal
-  return [block('seal', ['awskms'], [scalar('region', region), scalar('kms_key_id', keyId)])]
+  return type === 'awskms' && kmsOf(sandbox.seal) ? undefined : [sealBlock(sandbox.seal)]
 }
+
+function sealBlock(seal: AutoUnseal): ConfigSetting {
+  const [type, settings] =
+    'keyId' in seal
+      ? ['awskms', { region: seal.region, kms_key_id: seal.keyId }]
+      : ['transit', transitSettingsOf(seal)]
+  const scalars = Object.entries(settings).map(([name, value]) => scalar(name, value))
+  return block('seal', [type], scalars)
+}
+
+/** The `seal` stanza of a built-in configuration. Empty for a Shamir seal. */
+export const sealStanza = (seal: AutoUnseal | undefined): string =>
+  seal === undefined ? '' : `\n${write([sealBlock(seal)])}`
 
 function kmsPlugin(...[setting, { sandbox }]: Parameters<Replace>) {
   return sandbox.plugin && !isOpaque(setting) ? [pluginBlock(sandbox.plugin)] : undefined
@@ -321,7 +341,10 @@ const show = (settings: readonly ConfigSetting[]): string =>
   settings
     .map((each) => {
       const { value = '…', settings: inner } = each
-      if (inner === undefined) return `${titleOf(each)} = ${/\n|\\n/.test(value) ? '…' : value}`
-      return `${titleOf(each)} { ${isOpaque(each) ? '…' : show(inner)} }`
+      const isHidden = each.name === 'token' || /\n|\\n/.test(value)
+      if (inner === undefined) return `${titleOf(each)} = ${isHidden ? '…' : value}`
+      // The user's transit seal is unread, and that of the sandbox is not.
+      const isUnread = isOpaque(each) && inner.every(({ name }) => name === 'disabled')
+      return `${titleOf(each)} { ${isUnread ? '…' : show(inner)} }`
     })
     .join(', ')

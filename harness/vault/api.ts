@@ -2,7 +2,7 @@ import type nodeVault from 'node-vault'
 import type { HttpClient } from '../lib/http.ts'
 import { Secret } from '../lib/secret.ts'
 import { NotYet } from '../lib/until.ts'
-import { DEFAULT_KEY_SHARES } from '../record/plan.ts'
+import { DEFAULT_KEY_SHARES, type Seal } from '../record/plan.ts'
 import { HEALTH, type Health } from './health.ts'
 
 type CallOptions = {
@@ -124,11 +124,11 @@ export type Initialized = {
 /** `PUT sys/init`, by default with 5 shares and a threshold of 3. */
 export async function initialize(
   api: VaultApi,
-  seal: 'awskms' | 'shamir',
+  seal: Seal,
   signal?: AbortSignal,
   { shares, threshold } = DEFAULT_KEY_SHARES,
 ): Promise<Initialized> {
-  const kind = seal === 'awskms' ? 'recovery' : 'secret'
+  const kind = seal === 'shamir' ? 'secret' : 'recovery'
   const response = await api.call<{
     root_token: string
     keys_base64?: readonly string[]
@@ -138,7 +138,7 @@ export async function initialize(
     withinMs: 30_000,
     signal,
   })
-  const keys = (seal === 'awskms' ? response.recovery_keys_base64 : response.keys_base64) ?? []
+  const keys = (seal === 'shamir' ? response.keys_base64 : response.recovery_keys_base64) ?? []
   return { rootToken: new Secret(response.root_token), keys: keys.map((key) => new Secret(key)) }
 }
 

@@ -2,10 +2,8 @@ import { hash } from 'node:crypto'
 import { basename, dirname } from 'node:path'
 import { aliasesOf, nodeAddressOf, nodeIdOf } from '../project/network.ts'
 import type { ClusterOptions, NetworkNames, Product, SitePaths } from '../record/plan.ts'
-import { adaptConfig, type Sandbox } from './adapt-config.ts'
+import { type AutoUnseal, adaptConfig, type Sandbox, sealStanza } from './adapt-config.ts'
 import { products } from './products.ts'
-
-type KmsSeal = { readonly keyId: string; readonly region: string }
 
 type ServerConfig = {
   readonly product: Product
@@ -20,7 +18,7 @@ type ServerConfig = {
   readonly paths: SitePaths
   readonly network: NetworkNames
   /** Missing: a Shamir seal. */
-  readonly seal?: KmsSeal | undefined
+  readonly seal?: AutoUnseal | undefined
   /** Content of `KMS_PLUGIN`, where OpenBao needs it. Also with Shamir, for a seal migration. */
   readonly plugin?: string | Buffer | undefined
   /** Audit devices: name → file. Used where the API cannot create them. */
@@ -95,7 +93,7 @@ telemetry {
   disable_hostname          = true
 }
 ${product === 'vault' && !settings.generateRootNeedsToken ? GENERATE_ROOT : ''}
-${seal === undefined ? '' : sealStanza(seal)}${plugin === undefined ? '' : pluginStanza(plugin)}${auditStanzas(product, audit)}`
+${sealStanza(seal)}${plugin === undefined ? '' : pluginStanza(plugin)}${auditStanzas(product, audit)}`
 }
 
 const listenerTls = ({ cert, key }: SitePaths): string => `  tls_cert_file   = "${cert}"
@@ -115,13 +113,6 @@ enable_unauthenticated_access = ["generate-root"]
 export const FORWARD_READS = `
 # Otherwise a standby serves stale reads, and so does a leader that has just stepped down.
 disable_standby_reads = true
-`
-
-const sealStanza = (seal: KmsSeal): string => `
-seal "awskms" {
-  region     = "${seal.region}"
-  kms_key_id = "${seal.keyId}"
-}
 `
 
 /** @param content of the file `KMS_PLUGIN` */

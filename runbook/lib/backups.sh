@@ -119,7 +119,9 @@ open_sandbox() {
       disable_unauthed_generate_root_endpoints = false }'
     read_config "$leader" | sed -n '/^plugin_directory/p; /^\(seal\|plugin\) /,/^}/p'
   } > sandbox.hcl || return
-  vault server -config=sandbox.hcl > sandbox.log 2>&1 & echo $! > sandbox.pid
+  local token=
+  [ $seal_type != transit ] || token=$(seal_token "$leader") || return
+  VAULT_TOKEN=$token vault server -config=sandbox.hcl > sandbox.log 2>&1 & echo $! > sandbox.pid
   wait_for 30 sandbox_is 501 && in_sandbox init_server && wait_for 30 sandbox_is 200 && in_sandbox restore_snapshot &&
     wait_for 60 in_sandbox eight_times unknown "$(jq -r .root_token init.json)" && echo 'the backup is restored'
 }

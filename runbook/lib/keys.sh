@@ -8,6 +8,7 @@ seal_is_ready() {
     awskms)
       state=$(key_state $seal_key)
       [ "$state" = Enabled ] || { echo "STOP: the KMS key $seal_key is ${state:-unknown}. See restore-key.md"; return 1; } ;;
+    transit) transit_is_ready || return ;;
     shamir) ;;   # it depends on no service
     *) echo "STOP: seal_type=$seal_type in lib.sh is not supported"; return 1 ;;
   esac

@@ -37,7 +37,18 @@ install_version() { helm_release --set "server.image.tag=$version"; }
 node_log() { k logs $1 --tail=${2:-50}; }
 # An audit device writes to stdout, or to a volume. Stdout is lost with the pod.
 read_audit_log() { k logs $1; k exec $1 -- sh -c 'cat /vault/audit/*.log /openbao/audit/*.log 2> /dev/null || true'; }
-read_config() { k get configmap $release-config -o 'jsonpath={.data.extraconfig-from-values\.hcl}' | sed "s/HOSTNAME/$1/g"; }
+read_config() { config_map | sed "s/HOSTNAME/$1/g" | hide_tokens; }
+# The token of the transit seal with which a pod starts: in the configuration, or VAULT_TOKEN. Do not print it.
+seal_token() {
+  local token variable secret key
+  token=$(config_map | find_seal_token) || return
+  [ -z "$token" ] || { echo "$token"; return; }
+  variable=$(k get statefulset $release -o json |
+    jq '.spec.template.spec.containers[0].env[] | select(.name | test("^(VAULT|BAO)_TOKEN$"))') || return
+  read -r secret key <<< "$(jq -r '.valueFrom.secretKeyRef // empty | "\(.name) \(.key)"' <<< "$variable")"
+  if [ -z "$secret" ]; then jq -r .value <<< "$variable"
+  else k get secret $secret -o json | jq -r --arg key $key '.data[$key] | @base64d'; fi
+}
 # The pod gets no response from this address: connection_hangs vault-0 10.0.0.7:514
 connection_hangs() {
   local status=0
@@ -95,6 +106,7 @@ open_balancer() {
 # --- Only on this platform ---
 
 k() { kubectl --context "$context" --namespace "$namespace" "$@"; }
+config_map() { k get configmap $release-config -o 'jsonpath={.data.extraconfig-from-values\.hcl}'; }
 # The Service of the UI serves the whole API too.
 target_ports() { echo "server.service.targetPort=$1,ui.targetPort=$1"; }
 

@@ -18,7 +18,9 @@ install_version() { install_package on $1; }
 # The last 50 lines of the server's log, or the last $2.
 node_log() { on $1 sudo journalctl -u $unit -n ${2:-50}; }
 read_audit_log() { on $1 "sudo cat $audit_log || true"; }
-read_config() { on $1 sudo cat $server_config; }
+read_config() { on $1 sudo cat $server_config | hide_tokens; }
+# The token of the transit seal with which a node starts. Do not print it.
+seal_token() { on $1 sudo cat $seal_token_file | find_seal_token; }
 # The node gets no response from this address: connection_hangs vault-1 10.0.0.7:514
 connection_hangs() {
   local status=0
@@ -101,6 +103,13 @@ control_servers() {
   [ $1 = stop ] || reset="sudo systemctl reset-failed $unit || true;"
   for node in "${@:2}"; do on $node $reset sudo systemctl $1 $unit || status=$?; done
   return $status
+}
+# Replaces the seal token of a node with the stored one. The file keeps its owner and its mode.
+install_seal_token() {
+  local file=$seal_token_file text old new
+  new=$(read_secret vault-transit-token) && text=$(on $1 sudo cat $file) && old=$(find_seal_token <<< "$text") || return
+  [ -n "$old" ] || { echo "STOP: $file on $1 has no seal token"; return 1; }
+  ssh $1 "sudo cp -p $file $file.new && sudo tee $file.new > /dev/null && sudo mv $file.new $file" <<< "${text//"$old"/"$new"}"
 }
 # Starts the stopped hosts.
 start_hosts() {

@@ -1,4 +1,6 @@
 import { createReadStream } from 'node:fs'
+import { writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import type { Drill } from 'vault-drill'
 import { CREDENTIALS, REGION } from '../../harness/aws/aws.ts'
@@ -13,6 +15,7 @@ import { judgeContents } from '../../harness/judge/contents.ts'
 import { listBackups } from '../../harness/run/postconditions/backups.ts'
 import { readSnapshot } from '../../harness/snapshot/snapshot.ts'
 import { inNewFolder, save, unpack } from '../../harness/snapshot/unpack.ts'
+import { transitSettingsOf } from '../../harness/vault/transit.ts'
 
 /**
  * Restores the newest stored snapshot into an isolated server, and reads its secrets. The postcondition
@@ -24,7 +27,9 @@ export const checkRestore = (drill: Drill): Promise<void> =>
     // It is encrypted, and the postcondition has said so.
     if (found === undefined) return
     const title = 'an isolated server restores the backup, and reads all its secrets'
-    await drill.check({ id: 'backup-restores', title }, 'yes', () => restoreAndRead(drill, found))
+    await drill.check({ id: 'backup-restores', title }, 'yes', () =>
+      restoreAndRead(drill, found, folder),
+    )
   })
 
 async function findNewest(cluster: Drill['cluster'], folder: string): Promise<string | undefined> {
@@ -36,22 +41,20 @@ async function findNewest(cluster: Drill['cluster'], folder: string): Promise<st
   return undefined
 }
 
-async function restoreAndRead({ cluster, signal }: Drill, path: string): Promise<string> {
-  const { product, version, keys, rootToken, awsUrl } = cluster.data
+async function restoreAndRead(
+  { cluster, signal }: Drill,
+  path: string,
+  folder: string,
+): Promise<string> {
+  const { product, version, keys, rootToken } = cluster.data
   const { seal, ...snapshot } = await readSnapshot(createReadStream(path))
   if (seal === undefined) return `it is ${snapshot.problem}`
   const engine = await connectEngine()
   const images = await resolveImages(engine, [product, 'toolbox'], { version, signal })
-  const awskms = {
-    region: REGION,
-    endpoint: awsUrl,
-    access_key: CREDENTIALS.accessKeyId,
-    secret_key: CREDENTIALS.secretAccessKey,
-  }
   const run = `${cluster.data.run}-restore`
   try {
     const parts = { server: images[product], toolbox: images.toolbox }
-    const access = await accessToSeal(seal, JSON.stringify({ seal: { awskms } }))
+    const access = await accessToSeal(seal, JSON.stringify({ seal: await sealOf(cluster, folder) }))
     const server = await startIsolatedServer(engine, run, parts, access, signal)
     await restore(server, path, { ...snapshot, seal }, keys)
     const api = server.api.withToken(rootToken)
@@ -63,4 +66,19 @@ async function restoreAndRead({ cluster, signal }: Drill, path: string): Promise
   } finally {
     await removeRun(engine.docker, run)
   }
+}
+
+/** The `seal` block with which this host reaches the cluster's seal. @param folder for its files */
+async function sealOf(cluster: Drill['cluster'], folder: string): Promise<object> {
+  const { transit, awsUrl: endpoint } = cluster.data
+  if (transit === undefined) {
+    const { accessKeyId: access_key, secretAccessKey: secret_key } = CREDENTIALS
+    return { awskms: { region: REGION, endpoint, access_key, secret_key } }
+  }
+  const { host, port, ca } = transit.endpoint
+  const token = await cluster.need('transit').tokenOf(await cluster.waitForLeader())
+  const caFile = join(folder, 'transit-ca.pem')
+  await writeFile(caFile, ca)
+  const settings = transitSettingsOf({ address: `https://${host}:${port}`, token })
+  return { transit: { ...settings, tls_ca_cert: caFile } }
 }

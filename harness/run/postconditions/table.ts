@@ -32,6 +32,7 @@ import {
   SECOND_REGION_SERVES,
   writesSucceed,
 } from './service.ts'
+import { SEAL_TOKEN_ACCEPTED } from './transit.ts'
 import { BACKUPS_CONTINUE, PODS_LOG_IN } from './workloads.ts'
 
 /** The clients' token exists only in this cluster's data. So an empty cluster does not pass. */
@@ -61,6 +62,7 @@ export const POSTCONDITIONS: Readonly<Record<string, Postcondition>> = {
     changes: ['adds raft-peers', 'removes raft-peers'],
   },
   'renew-certificate': { conditions: [CERTIFICATE_RENEWED] },
+  'renew-seal-token': { conditions: [SEAL_TOKEN_ACCEPTED, NODES_RESTARTED, ALL_NODES_VOTE] },
   'repair-logins': { conditions: [PODS_LOG_IN] },
   'replace-node': { conditions: [ALL_NODES_VOTE, NAMED_DISKS_NEW] },
   'restart-balancer': { conditions: [writesSucceed()] },
@@ -85,6 +87,7 @@ export const POSTCONDITIONS: Readonly<Record<string, Postcondition>> = {
   'undo-upgrade': { conditions: [DOWNGRADED, ALL_NODES_VOTE] },
   'unlock-data-file': { conditions: [NODES_STARTED, DISKS_KEPT] },
   'unseal-nodes': { conditions: [NODES_STARTED] },
+  'unseal-transit': { conditions: [SEAL_TOKEN_ACCEPTED, NODES_STARTED] },
   // Vault 2 brings this policy. Its new secrets engine is built in, and is not compared.
   upgrade: {
     conditions: [UPGRADED, ALL_NODES_VOTE],

@@ -4,6 +4,8 @@ import type { Capabilities } from '../../cluster/cluster.ts'
 import { dataDiskOf } from '../../cluster/disks.ts'
 import { FIRST_REGION, SECOND_REGION } from '../../cluster/regions.ts'
 import { ignore } from '../../docker/containers.ts'
+import { readHcl, scalarsIn, textOf } from '../../lib/hcl.ts'
+import { Secret } from '../../lib/secret.ts'
 import { addressOf } from '../../project/network.ts'
 import { awsLinkOf } from './aws-link.ts'
 import { serveZone, servingRegion } from './dns.ts'
@@ -13,6 +15,7 @@ import { shapingOf } from './shaping.ts'
 import { DockerStack } from './stack.ts'
 import { logIn } from './stubs/login.ts'
 import { DOCKER } from './target.ts'
+import { transitOf } from './transit.ts'
 
 /** A cluster in Docker containers. */
 export class DockerCluster extends DockerStack {
@@ -31,9 +34,9 @@ export class DockerCluster extends DockerStack {
   }
 }
 
-/** The last three depend on the options of the cluster. */
+/** The last four depend on the options of the cluster. */
 function capabilitiesOf(cluster: DockerStack): Partial<Capabilities> {
-  const { gateway, monitoring, dns, options } = cluster.data
+  const { gateway, monitoring, dns, options, transit } = cluster.data
   return {
     process: {
       async find(node) {
@@ -85,7 +88,16 @@ function capabilitiesOf(cluster: DockerStack): Partial<Capabilities> {
     }),
     ...(dns !== undefined && { regions: regionsOf(cluster, dns) }),
     ...(options.database && { database: { shell: cluster.container('database') } }),
+    ...(transit && { transit: transitOf(cluster, transit, (node) => sealTokenOf(cluster, node)) }),
   }
+}
+
+async function sealTokenOf({ server, paths }: DockerStack, node: string): Promise<Secret> {
+  const settings = readHcl(String(await server(node).read(paths.config)))
+  const seals = settings.filter(({ name }) => name === 'seal')
+  const token = scalarsIn(seals).find(({ name }) => name === 'token')
+  if (token === undefined) throw new Error(`the seal of ${node} has no token in ${paths.config}`)
+  return new Secret(textOf(String(token.value)))
 }
 
 function diskOf(cluster: DockerStack): Capabilities['disk'] {

@@ -18,6 +18,7 @@ import {
   regionOf,
   SECOND_REGION,
 } from '../../cluster/regions.ts'
+import { autoUnsealFor, transitFilesOf, transitSecretsOf } from '../../cluster/transit.ts'
 import {
   Container,
   type ContainerSpec,
@@ -44,6 +45,7 @@ import { BALANCER_CONFIG } from './balancer.ts'
 import type { NetnsLayout } from './layout.ts'
 import { Links } from './links.ts'
 import { Service } from './service.ts'
+import { readStoredToken } from './transit.ts'
 
 /** Everything needed to use the cluster, also from another process. */
 export type DockerClusterData = ClusterData & {
@@ -114,8 +116,8 @@ export abstract class DockerStack extends Cluster {
     this.data = data
     this.region = region
     this.nodes = nodesIn(region, this.names)
-    const { rootToken, clientsToken, keys, authority } = data
-    this.secrets = [rootToken, clientsToken, ...keys, authority.key]
+    const { rootToken, clientsToken, keys, authority, transit } = data
+    this.secrets = [rootToken, clientsToken, ...keys, authority.key, ...transitSecretsOf(transit)]
   }
 
   /** The same stack, seen from its second region. */
@@ -316,7 +318,7 @@ export abstract class DockerStack extends Cluster {
     const lines = (text: string) => text.split(/\n\s*/).join('\n').trim()
     const same = this.nodes.map(async (node) => {
       const now = String(await this.server(node).read(this.paths.config))
-      return lines(now) === lines(this.#serverConfig(node, plugin))
+      return lines(now) === lines(this.#serverConfig(node, plugin, this.data.transit?.token))
     })
     return (await Promise.all(same)).every(Boolean)
   }
@@ -399,9 +401,10 @@ export abstract class DockerStack extends Cluster {
   }
 
   async serverSpec(node: string): Promise<ContainerSpec> {
-    const { product, version, images } = this.data
+    const { product, version, images, transit, awsUrl } = this.data
     const plugin = await kmsPluginOf(product, version)
-    const config = this.#serverConfig(node, plugin)
+    const token = transit && (await readStoredToken(awsUrl, regionOf(node).name))
+    const config = this.#serverConfig(node, plugin, token)
     const hasCaFile = this.#hasCaFile || config.includes(this.paths.ca)
     return {
       name: this.server(node).name,
@@ -418,13 +421,17 @@ export abstract class DockerStack extends Cluster {
       files: [
         { path: this.paths.config, content: config, owner: SERVICE_UID },
         ...(plugin === undefined ? [] : [plugin]),
+        ...transitFilesOf(transit),
         ...(await this.tlsFilesOf(node)).filter(({ path }) => hasCaFile || path !== this.paths.ca),
       ],
     }
   }
 
-  #serverConfig(node: string, plugin: File | undefined): string {
-    const { run, product, version, options, sealKeyId } = this.data
+  #serverConfig(node: string, plugin: File | undefined, token: Secret | undefined): string {
+    const { run, product, version, options, sealKeyId, transit } = this.data
+    const region = regionOf(node).name
+    // By alias, so that the key can be replaced. The second region uses the key's ID.
+    const kms = { keyId: region === REGION ? this.names.kmsAlias : sealKeyId, region }
     return serverConfig({
       product,
       clusterName: `drill-${run}`,
@@ -433,16 +440,10 @@ export abstract class DockerStack extends Cluster {
       paths: this.paths,
       version,
       network: this.names,
-      peers: this.allNodes.filter((each) => regionOf(each).name === regionOf(node).name),
+      peers: this.allNodes.filter((each) => regionOf(each).name === region),
       audit: this.auditFiles,
       options,
-      ...(options.seal !== 'shamir' && {
-        seal: {
-          // By alias, so that the key can be replaced. The second region uses the key's ID.
-          keyId: regionOf(node).name === REGION ? this.names.kmsAlias : sealKeyId,
-          region: regionOf(node).name,
-        },
-      }),
+      seal: autoUnsealFor(options, kms, transit && { address: transit.address, token }),
       plugin: plugin?.content,
     })
   }
@@ -485,7 +486,7 @@ export abstract class DockerStack extends Cluster {
    * @param netns the host whose network namespace it joins
    */
   operatorSpec(volumes: Readonly<Record<string, string>>, netns = 'operator'): ContainerSpec {
-    const { images, product, authority, options } = this.data
+    const { images, product, authority, options, transit } = this.data
     const program = products[product].program
     return {
       name: this.container('operator').name,
@@ -497,6 +498,7 @@ export abstract class DockerStack extends Cluster {
         ...environmentOf(this.names),
         BUCKET: this.names.bucket,
         VAULT_SEAL: options.seal ?? 'awskms',
+        ...(transit && { VAULT_TRANSIT_ADDR: transit.address }),
         ...networkEnvironmentOf(this.names),
         ...(options.database && {
           db: `postgresql://${DATABASE_ADMIN.join(':')}@${this.container('database').name}/app`,
@@ -509,6 +511,7 @@ export abstract class DockerStack extends Cluster {
       volumes,
       files: [
         ROLE.file,
+        ...(netns === 'operator' ? transitFilesOf(transit) : []),
         // A node has it on a disk.
         ...(netns === 'operator' && this.#hasCaFile
           ? [{ path: this.paths.ca, content: authority.ca }]

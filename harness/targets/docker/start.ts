@@ -27,6 +27,7 @@ import { GATEWAY_PORT, layoutOf, type NetnsLayout, TOXIPROXY_PORT } from './layo
 import { Links } from './links.ts'
 import { startMonitoring } from './monitoring.ts'
 import type { DockerClusterData } from './stack.ts'
+import { startTransit, storeTransitSecrets } from './transit.ts'
 
 export type StartOptions = {
   /** A unique ID for the names and labels of this stack's resources. */
@@ -87,10 +88,17 @@ async function startStack(engine: Engine, options: StartOptions) {
     Object.assign(addresses, await createNetns(engine, options, network.name, netns))
   }
   const [first, ...others] = namespaces as [NetnsLayout, ...NetnsLayout[]]
-  const [authority, account] = await Promise.all([createAuthority(), aws, startNetns(first)])
+  const [authority, account, transit] = await Promise.all([
+    createAuthority(),
+    aws,
+    startTransit(options),
+    startNetns(first),
+  ])
+  await storeTransitSecrets(account.awsUrl, transit, options.cluster)
   const empty = new DockerCluster(engine.docker, {
     ...plannedCluster(options, network, namespaces, authority),
     ...account,
+    transit,
     addresses, // the other hosts will add theirs
     dns: namespaces.find(({ dns }) => dns !== undefined)?.dns,
   })

@@ -1,6 +1,7 @@
 import { REGION } from '../../aws/aws.ts'
 import { namesOf } from '../../cluster/cluster.ts'
 import type { Target } from '../../cluster/target.ts'
+import { autoUnsealFor } from '../../cluster/transit.ts'
 import { readFile } from '../../lib/read-file.ts'
 import { auditFilesOf, sandboxOf } from '../../vault/config.ts'
 import { readUserConfig } from '../../vault/user-config.ts'
@@ -25,6 +26,7 @@ export const DOCKER: Target = {
     'monitoring',
     'regions',
     'database',
+    'transit',
   ],
   operator: { platform: 'systemd', stubs: STUBS },
   filesOf: ({ server, alerts }) => ({
@@ -44,7 +46,7 @@ export const DOCKER: Target = {
       peers: names.hosts,
       node: '<host>',
       ip: '<ip>',
-      seal: options.seal === 'shamir' ? undefined : { keyId: names.kmsAlias, region: REGION },
+      seal: autoUnsealFor(options, { keyId: names.kmsAlias, region: REGION }),
       plugin,
       audit: auditFilesOf(names.paths, options),
       options,

@@ -1,4 +1,5 @@
 import { Cluster, type ClusterData, type Server } from '../../cluster/cluster.ts'
+import { transitSecretsOf } from '../../cluster/transit.ts'
 import type { Endpoint } from '../../lib/http.ts'
 import type { Secret } from '../../lib/secret.ts'
 import { minutes, seconds } from '../../lib/time.ts'
@@ -36,7 +37,8 @@ export abstract class KubernetesCluster extends Cluster {
     super()
     this.nodes = nodesOf(data.product, data.options)
     this.namespace = data.namespace
-    this.secrets = [data.rootToken, data.clientsToken, ...data.keys]
+    const { rootToken, clientsToken, keys, transit } = data
+    this.secrets = [rootToken, clientsToken, ...keys, ...transitSecretsOf(transit)]
   }
 
   /** Sends a signal to a node's server. The API server cannot do that. */

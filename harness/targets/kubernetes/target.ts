@@ -21,6 +21,7 @@ export const KUBERNETES: Target = {
     'rebuild',
     'workloads',
     'release',
+    'transit',
   ],
   operator: { platform: 'kubernetes', stubs: [] },
   maxNodes: 3,

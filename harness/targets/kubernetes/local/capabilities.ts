@@ -1,6 +1,7 @@
 import type { Capabilities } from '../../../cluster/cluster.ts'
 import { createContainer } from '../../../docker/containers.ts'
 import { labelsOf } from '../../../docker/sweep.ts'
+import { transitOf } from '../../docker/transit.ts'
 import { namespaceOf, workloadsOf } from '../workloads.ts'
 import { awsLinkOf } from './aws-link.ts'
 import { firewallOf } from './firewall.ts'
@@ -23,7 +24,8 @@ type Offered = Pick<
   | 'rebuild'
   | 'workloads'
   | 'release'
->
+> &
+  Partial<Pick<Capabilities, 'transit'>>
 
 /** What a cluster in the disposable Kubernetes offers. */
 export const capabilitiesOf = (cluster: Installation): Offered => ({
@@ -38,8 +40,15 @@ export const capabilitiesOf = (cluster: Installation): Offered => ({
   namespace: namespaceOf(cluster),
   rebuild: rebuildOf(cluster),
   workloads: workloadsOf(cluster),
+  ...unsealingServerOf(cluster),
   release: releaseOf(cluster),
 })
+
+/** Each release of the chart gets the first token: see `installVault`. */
+function unsealingServerOf(cluster: Installation): Pick<Offered, 'transit'> {
+  const { transit } = cluster.data
+  return transit ? { transit: transitOf(cluster, transit, async () => transit.token) } : {}
+}
 
 /** k6 is a client outside of Kubernetes, as the others are. */
 function loadOf(cluster: Installation): Offered['load'] {

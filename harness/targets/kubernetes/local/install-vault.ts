@@ -3,11 +3,12 @@ import { join, relative } from 'node:path'
 import { parseDocument } from 'yaml'
 import { AWS_PORT, CREDENTIALS, REGION } from '../../../aws/aws.ts'
 import { namesOf } from '../../../cluster/cluster.ts'
+import { autoUnsealFor, type TransitData, transitFilesOf } from '../../../cluster/transit.ts'
 import { createAuthority, issueCertificate } from '../../../lib/certificates.ts'
 import type { File } from '../../../lib/files.ts'
 import type { ClusterOptions, Product } from '../../../record/plan.ts'
 import { DEFAULT_PATHS } from '../../../record/plan.ts'
-import { adaptConfig, type Sandbox } from '../../../vault/adapt-config.ts'
+import { adaptConfig, type Sandbox, sealStanza } from '../../../vault/adapt-config.ts'
 import {
   auditStanzas,
   FORWARD_READS,
@@ -16,6 +17,7 @@ import {
   pluginOf,
   pluginStanza,
 } from '../../../vault/config.ts'
+import type { TransitSeal } from '../../../vault/transit.ts'
 import { listenersOf } from '../../../vault/user-config.ts'
 import { nodesOf } from '../nodes.ts'
 import { isAddress } from '../values.ts'
@@ -36,6 +38,7 @@ type InstallOptions = Release & {
   readonly upgradeTo?: string | undefined
   /** Host name of LocalStack. */
   readonly aws: string
+  readonly transit?: TransitData | undefined
 }
 
 /**
@@ -45,7 +48,7 @@ type InstallOptions = Release & {
  */
 export async function installVault(
   kubernetes: Kubernetes,
-  { product, version, options, plugin, upgradeTo, aws }: InstallOptions,
+  { product, version, options, plugin, upgradeTo, aws, transit }: InstallOptions,
 ): Promise<{ readonly chart?: string | undefined; readonly ca?: string | undefined }> {
   const { control } = kubernetes
   const { values: yaml = '', chart } = options.kubernetes ?? {}
@@ -55,16 +58,23 @@ export async function installVault(
   const hasTls = values.getIn(['global', 'tlsDisable']) === false
   const certificates = hasTls ? await certificatesFor(product, control.name) : []
   // All hosts mount /shared. Each pod gets these files from there.
-  const files = [...certificates, ...(plugin === undefined ? [] : [plugin])]
+  const files = [
+    ...certificates,
+    ...(plugin === undefined ? [] : [plugin]),
+    ...transitFilesOf(transit),
+  ]
   const mounts = files.map(({ path }) => [`/shared${path}`, path] as const)
   set('image.tag', version)
   set('ha.replicas', options.nodes ?? 3)
-  set('ha.raft.config', configOf({ product, version }, options, { hasTls, plugin }))
+  // The configuration is a ConfigMap, so the token is not in it.
+  const parts = { hasTls, plugin, transit: transit && { address: transit.address } }
+  set('ha.raft.config', configOf({ product, version }, options, parts))
   set('service.activeNodePort', NODE_PORTS.balancer)
   set('extraEnvironmentVars', {
     AWS_KMS_ENDPOINT: `http://${aws}:${AWS_PORT}`,
     AWS_ACCESS_KEY_ID: CREDENTIALS.accessKeyId,
     AWS_SECRET_ACCESS_KEY: CREDENTIALS.secretAccessKey,
+    ...(transit && { VAULT_TOKEN: transit.token.reveal() }),
     ...(hasTls && { VAULT_CACERT: DEFAULT_PATHS.ca, SSL_CERT_FILE: DEFAULT_PATHS.ca }),
   })
   set(
@@ -121,16 +131,21 @@ export const filesOf = (folder: string, target: string): readonly File[] =>
       return { path: join(target, relative(folder, path)), content: readFileSync(path) }
     })
 
+type ConfigParts = {
+  readonly hasTls?: boolean
+  readonly plugin?: File | undefined
+  readonly transit?: TransitSeal | undefined
+}
+
 /** The configuration of all pods: the user's or the built-in one. */
 export function configOf(
   { product, version }: Release,
   options: ClusterOptions,
-  { hasTls = false, plugin }: { readonly hasTls?: boolean; readonly plugin?: File | undefined },
+  { hasTls = false, plugin, transit }: ConfigParts,
 ): string {
   const { config, raftMultiplier = 1 } = options
-  if (config !== undefined) {
-    return adaptConfig(config, podSandboxOf({ product, version }, options, plugin?.content)).text
-  }
+  const sandbox = podSandboxOf({ product, version }, options, plugin?.content, transit)
+  if (config !== undefined) return adaptConfig(config, sandbox).text
   const peers = nodesOf(product, options).map((node) => {
     const url = `${hasTls ? 'https' : 'http'}://${node}.${product}-internal:8200`
     const trusts = hasTls ? `\n    leader_ca_cert_file = "${DEFAULT_PATHS.ca}"` : ''
@@ -139,11 +154,6 @@ export function configOf(
   const tls = hasTls
     ? `tls_cert_file   = "${DEFAULT_PATHS.cert}"\n  tls_key_file    = "${DEFAULT_PATHS.key}"`
     : 'tls_disable     = 1'
-  const seal = `seal "awskms" {
-  region     = "${REGION}"
-  kms_key_id = "${namesOf(options).kmsAlias}"
-}
-`
   return `
 listener "tcp" {
   ${tls}
@@ -156,7 +166,7 @@ storage "raft" {
   autopilot_reconcile_interval = "500ms"
   autopilot_update_interval    = "500ms"
 ${peers.join('')}}
-${options.seal === 'shamir' ? '' : seal}telemetry {}
+${sealStanza(sandbox.seal)}telemetry {}
 disable_mlock = true
 ${product === 'vault' ? GENERATE_ROOT : FORWARD_READS}service_registration "kubernetes" {}
 ${plugin === undefined ? '' : pluginStanza(plugin.content)}${auditStanzas(product, AUDIT)}`
@@ -169,6 +179,7 @@ export function podSandboxOf(
   { product, version }: Release,
   options: ClusterOptions,
   plugin: string | Buffer | undefined,
+  transit?: TransitSeal,
 ): Sandbox {
   const internal = `${product}-internal`
   const [listener] = options.config === undefined ? [] : listenersOf(options.config)
@@ -192,8 +203,7 @@ export function podSandboxOf(
       // A pod has no other name in any cluster, so this one stays wrong.
       return /^[\w-]+-\d+(\.[\w-]+)?$/.test(host) ? host : undefined
     },
-    seal:
-      options.seal === 'shamir' ? undefined : { keyId: namesOf(options).kmsAlias, region: REGION },
+    seal: autoUnsealFor(options, { keyId: namesOf(options).kmsAlias, region: REGION }, transit),
     plugin: pluginOf(plugin),
     audit: AUDIT,
   }

@@ -2,6 +2,7 @@ import { join } from 'node:path'
 import { parseDocument } from 'yaml'
 import { instanceRoleOf } from '../../../aws/instance-role.ts'
 import { environmentOf } from '../../../cluster/cluster.ts'
+import { transitFilesOf } from '../../../cluster/transit.ts'
 import { type Container, createContainer, NO_DNS } from '../../../docker/containers.ts'
 import { labelsOf } from '../../../docker/sweep.ts'
 import { kmsPluginOf, PROGRAMS, provideProgram, REAL_PROGRAMS } from '../../../images/programs.ts'
@@ -53,6 +54,7 @@ function settingsOf(cluster: Installation): Readonly<Record<string, string>> {
     ...environmentOf(names),
     BUCKET: names.bucket,
     VAULT_SEAL: data.options.seal ?? 'awskms',
+    ...(data.transit && { VAULT_TRANSIT_ADDR: data.transit.address }),
     VAULT_PLATFORM: 'kubernetes',
     VAULT_NAMESPACE_K8S: cluster.namespace,
     VAULT_RELEASE: product,
@@ -91,6 +93,7 @@ async function filesFor(cluster: Installation): Promise<readonly File[]> {
     { path: VALUES, content: String(values) },
     ...(ca === undefined ? [] : [{ path: cluster.paths.ca, content: ca }]),
     ...(plugin === undefined ? [] : [plugin]),
+    ...transitFilesOf(cluster.data.transit),
     ...filesOf(WRAPPERS, '/usr/bin').map((file) => ({ ...file, mode: 0o755 })),
     { path: CHART, content: chart },
     { path: HELM_RULES, content: rules },

@@ -33,7 +33,7 @@ export async function resetVault(
   if (changed.some((path) => !REPLACEABLE.test(path))) return false
   if (!(await areAsInstalled(cluster)) || (await cluster.findLeftovers()).length > 0) return false
   const [, , isClean] = await Promise.all([
-    removeContainers(cluster, (name) => name === 'aws' || name.endsWith('-tools')),
+    removeContainers(cluster, (name) => /^(aws$|transit)|-tools$/.test(name)),
     emptyBucket(data.awsUrl, cluster.names.bucket),
     areHostsClean(kubernetes),
     ...cluster.nodes.map((node) => renewPod(cluster, node, restart)),

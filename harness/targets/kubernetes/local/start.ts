@@ -14,6 +14,7 @@ import { allOrNone } from '../../../lib/all-or-none.ts'
 import { Secret } from '../../../lib/secret.ts'
 import { until } from '../../../lib/until.ts'
 import { createNetwork, type StartOptions as DockerOptions, startAws } from '../../docker/start.ts'
+import { startTransit, storeTransitSecrets } from '../../docker/transit.ts'
 import { AUDIT, installVault } from './install-vault.ts'
 import type { LocalClusterData } from './installation.ts'
 import { takeInventory } from './inventory.ts'
@@ -46,14 +47,15 @@ export async function startKubernetesCluster(
   if (image === undefined) throw new Error('there is no image of kubernetes')
   const { name: network, address, own } = await createNetwork(docker, run)
   const addresses = addressesIn(address)
-  const [{ awsUrl }, empty] = await allOrNone(signal, [
+  const [{ awsUrl }, transit, empty] = await allOrNone(signal, [
     (stop) => startAws({ ...options, signal: stop }, own),
+    (stop) => startTransit({ ...options, signal: stop }),
     async (stop) =>
       takeInventory(
         await startKubernetes(engine, { run, network, addresses, image, signal: stop }),
       ),
   ])
-  return createCluster({ docker, network, addresses, own, awsUrl, empty }, options)
+  return createCluster({ docker, network, addresses, own, awsUrl, transit, empty }, options)
 }
 
 /**
@@ -68,18 +70,19 @@ export async function reinstallVault(
   if (origin === undefined) throw new Error('another process has started this Kubernetes')
   const { own, empty } = origin
   await removeContainers(used)
-  const [{ awsUrl }] = await allOrNone(options.signal, [
+  const [{ awsUrl }, transit] = await allOrNone(options.signal, [
     (stop) => startAws({ ...options, signal: stop }, own),
+    (stop) => startTransit({ ...options, signal: stop }),
     () => emptyKubernetes(used, empty),
   ])
   used.close()
   const { network, addresses } = data
-  return createCluster({ docker, network, addresses, own, awsUrl, empty }, options)
+  return createCluster({ docker, network, addresses, own, awsUrl, transit, empty }, options)
 }
 
 /** An empty Kubernetes, and LocalStack beside it. */
 type Place = Pick<LocalCluster, 'docker'> &
-  Pick<LocalClusterData, 'network' | 'addresses' | 'awsUrl'> &
+  Pick<LocalClusterData, 'network' | 'addresses' | 'awsUrl' | 'transit'> &
   Pick<Origin, 'own' | 'empty'>
 
 async function createCluster(place: Place, options: StartOptions): Promise<LocalCluster> {
@@ -96,11 +99,12 @@ async function createCluster(place: Place, options: StartOptions): Promise<Local
 
 /** Installs the chart. The result has no tokens or keys yet. */
 async function install(place: Place, options: StartOptions): Promise<LocalClusterData> {
-  const { docker, network, addresses, awsUrl } = place
+  const { docker, network, addresses, awsUrl, transit } = place
   const { run, product, version, images } = options
   const kubernetes = new Kubernetes(docker, run)
   const aws = `drill-${run}-aws`
   const { values = '' } = options.cluster.kubernetes ?? {}
+  await storeTransitSecrets(awsUrl, transit, options.cluster)
   await publishPodImages(docker, kubernetes.host('worker-1'), { ...options, values, aws })
   const { chart, ca } = await installVault(kubernetes, {
     product,
@@ -109,6 +113,7 @@ async function install(place: Place, options: StartOptions): Promise<LocalCluste
     plugin: await kmsPluginOf(product, version),
     upgradeTo: options.upgradeTo,
     aws,
+    transit,
   })
   return {
     run,
@@ -121,6 +126,7 @@ async function install(place: Place, options: StartOptions): Promise<LocalCluste
     addresses,
     namespace: NAMESPACE,
     awsUrl,
+    transit,
     endpoints: await kubernetes.endpoints(product, ca),
     address: `${ca === undefined ? 'http' : 'https'}://${kubernetes.control.name}:${NODE_PORTS.balancer}`,
     rootToken: new Secret(''),

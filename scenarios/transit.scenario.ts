@@ -1,0 +1,98 @@
+import { Readable } from 'node:stream'
+import {
+  type Drill,
+  failover,
+  kill,
+  minutes,
+  NotYet,
+  noLostWrites,
+  noOutage,
+  rto,
+  scenario,
+  seconds,
+  transitDown,
+  transitSealed,
+  transitTokenRevoked,
+} from 'vault-drill'
+import { listBackups } from '../harness/run/postconditions/backups.ts'
+import { readSnapshot } from '../harness/snapshot/snapshot.ts'
+import { failedStepOf } from './support/failed-step.ts'
+import { checkRestore } from './support/restore-backup.ts'
+
+const cluster = { seal: 'transit' } as const
+
+export default {
+  down: scenario('The unsealing server is down: the cluster serves, and a node cannot restart', {
+    suites: ['weekly'],
+    cluster,
+    objectives: [noOutage(), noLostWrites()],
+    needs: ['transit', 'process'],
+    async body(drill) {
+      const [node = ''] = await drill.cluster.standbys()
+      await drill.inject(transitDown())
+      await drill.inject(kill(node))
+      await drill.cluster.server(node).start()
+      await drill.until(`${node} gives up`, () => hasGivenUp(drill, node), minutes(1))
+      await drill.heal()
+    },
+  }),
+
+  sealed: scenario('All servers restart while the unsealing server is sealed', {
+    suites: ['weekly'],
+    cluster,
+    objectives: [rto(), noLostWrites()],
+    needs: ['transit', 'process'],
+    procedures: { 'unseal-transit': {} },
+    async body(drill) {
+      await drill.operator()
+      await drill.inject(transitSealed())
+      await drill.inject(kill('all'))
+      await drill.runProcedure('unseal-transit')
+      await drill.served()
+    },
+  }),
+
+  'token-revoked': scenario('The token of the seal is revoked, which breaks snapshots silently', {
+    keywords: ['expired token', '13130'],
+    suites: ['weekly'],
+    cluster,
+    // The leader steps down once.
+    objectives: [failover(), noLostWrites()],
+    needs: ['transit'],
+    procedures: { backup: {}, 'renew-seal-token': {} },
+    async body(drill) {
+      await drill.operator()
+      await drill.inject(transitTokenRevoked())
+      await drill.wait('clients use the cluster', seconds(1))
+      drill.note(await describeSnapshot(drill))
+      await drill.check({ id: 'backup-fails', title: 'the backup fails' }, true, async () => {
+        return typeof (await failedStepOf(drill.runProcedure('backup'))) === 'number'
+      })
+      await drill.check({ id: 'no-bad-backup', title: 'it has stored' }, [], async () =>
+        (await listBackups(drill.cluster)).map(({ name }) => name),
+      )
+      await drill.runProcedure('renew-seal-token')
+      await drill.runProcedure('backup')
+      await checkRestore(drill)
+    },
+  }),
+}
+
+/** A server tests its seal at the start. It exits if that fails, or it stays sealed. */
+async function hasGivenUp({ cluster }: Drill, node: string): Promise<void> {
+  const health = (await cluster.healths()).get(node)
+  const hasExited = (await cluster.server(node).state())?.running === false
+  if (health !== 'sealed' && !hasExited) throw new NotYet(`it is ${health ?? 'starting'}`)
+}
+
+/** What a job gets that calls the API, as with curl: hashicorp/vault#13130. */
+async function describeSnapshot({ cluster }: Drill): Promise<string> {
+  const { status, body } = await cluster.vault(await cluster.waitForLeader()).http.send({
+    method: 'GET',
+    path: '/v1/sys/storage/raft/snapshot',
+    headers: { 'X-Vault-Token': cluster.data.rootToken.reveal() },
+    withinMs: minutes(1),
+  })
+  const { problem = 'a valid snapshot' } = await readSnapshot(Readable.from([body]))
+  return `the snapshot API returns ${status} and ${body.length} bytes: ${problem}`
+}
