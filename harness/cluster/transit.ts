@@ -20,14 +20,14 @@ export type TransitData = {
   readonly issuerToken: Secret
 }
 
-/**
- * The auto-unseal of a cluster with these options. `undefined`: key shares.
- * @param transit missing: its address is a placeholder, as in a plan
- */
+/** The address of the unsealing server in a plan, before it exists. */
+export const ANY_TRANSIT_ADDRESS = 'https://<unsealing server>:8200'
+
+/** The auto-unseal of a cluster with these options. `undefined`: key shares. */
 export function autoUnsealFor(
   { seal = 'awskms' }: ClusterOptions,
   kms: KmsSeal,
-  transit: TransitSeal = { address: 'https://<unsealing server>:8200' },
+  transit: TransitSeal = { address: ANY_TRANSIT_ADDRESS },
 ): AutoUnseal | undefined {
   return { awskms: kms, transit, shamir: undefined }[seal]
 }

@@ -310,7 +310,7 @@ export const ProjectFile = z.strictObject({
         'Size of the Raft cluster. With 1, scenarios that need a standby do not apply. Default: the number of `site.hosts`, else 3.',
       ),
       seal: Seal.optional().describe(
-        'How your servers unseal. A scenario that needs the other seal is refused. Default: `awskms`, except in scenarios about key shares.',
+        'How your servers unseal. A scenario that needs another seal is refused. Default: `awskms`, except in scenarios about another seal.',
       ),
       'key-shares': KeyCount.optional().describe(
         'Number of unseal keys with `shamir`. Default: 5.',

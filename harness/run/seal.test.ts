@@ -33,6 +33,8 @@ test.each([
   ['full-restore', 'seal: shamir', 'shamir'],
   ['node-sealed', 'seal: shamir', 'shamir'],
   ['network:bridge', 'seal: awskms', undefined],
+  ['transit:down', '', 'transit'],
+  ['full-restore', 'seal: transit', 'transit'],
 ])('%s with server { %s } has the seal option %s', (name, server, seal) => {
   expect(plan(name, server).cluster.seal).toBe(seal)
 })
@@ -41,6 +43,8 @@ test.each([
   ['manual-unseal', 'seal: awskms', /needs a Shamir seal, and .*vault-drill\.yaml:2: server\.seal/],
   ['kms-outage:refused', 'seal: shamir', /needs KMS auto-unseal/],
   ['runbook:rotate-kms-key', 'seal: shamir', /built-in procedure rotate-kms-key, .*Add your own/],
+  ['transit:down', 'seal: awskms', /needs a transit seal/],
+  ['runbook:rotate-kms-key', 'seal: transit', /needs KMS auto-unseal, and .* a transit seal/],
   ['network:bridge', 'key-shares: 3, key-threshold: 2', /needs "seal: shamir"/],
   ['network:bridge', 'seal: shamir, key-shares: 3', /set both/],
   ['network:bridge', 'seal: shamir, key-shares: 3, key-threshold: 4', /must be 2 to 3/],

@@ -1,6 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
+import { Secret } from '../lib/secret.ts'
 import type { ConfigSetting } from '../record/plan.ts'
 import { adaptConfig, type Sandbox } from './adapt-config.ts'
 import { readUserConfig, titleOf } from './user-config.ts'
@@ -59,7 +60,7 @@ listener "tcp" {
 listener "tcp" { address = ":9101" telemetry { unauthenticated_metrics_access = true } }
 listener "unix" { address = "/run/vault.sock" }
 telemetry { circonus_api_token = "planted" statsd_address = "statsd:8125" }
-seal "transit" { address = "https://transit:8200" token = "planted" }
+seal "azurekeyvault" { vault_name = "keys" client_secret = "planted" }
 service_registration "consul" { address = "planted:8500" }
 audit "file" "main" { options { file_path = "/logs/audit.log" } }
 user_lockout "all" { lockout_threshold = "10" }
@@ -135,7 +136,7 @@ test('each replacement has its line, both values and a reason', () => {
     '25 address: listener "unix" { address = "/run/vault.sock" } → undefined',
     '26 outside-service: circonus_api_token = … → undefined',
     '26 outside-service: statsd_address = "statsd:8125" → undefined',
-    '27 seal: seal "transit" { … } → seal "awskms" { region = "us-east-1", kms_key_id = "alias/unseal" }',
+    '27 seal: seal "azurekeyvault" { … } → seal "awskms" { region = "us-east-1", kms_key_id = "alias/unseal" }',
     '28 outside-service: service_registration "consul" { … } → undefined',
     '29 path: file_path = "/logs/audit.log" → file_path = "/audit.log"',
     '31 secret: something_new = … → undefined',
@@ -145,6 +146,16 @@ test('each replacement has its line, both values and a reason', () => {
 test('no secret is recorded', () => {
   const config = readUserConfig(PRODUCTION, 'vault.hcl')
   expect(JSON.stringify([config, adaptConfig(config, SANDBOX)])).not.toContain('planted')
+})
+
+test("a transit seal gets the sandbox's server and token, and no replacement shows a token", () => {
+  const seal = { address: 'https://10.1.1.9:8200', token: new Secret('issued') }
+  const stanza = 'seal "transit" { address = "https://transit:8200" token = "planted" }'
+  const { text, replacements } = adapt(withStorage('', stanza), { ...OPENBAO, seal })
+  expect(text).toContain('seal "transit" {\n  address = "https://10.1.1.9:8200"\n  token = "issued"')
+  expect(text).not.toMatch(/planted|awskms/)
+  expect(replacements.find(({ setting }) => setting === 'seal')?.used).toContain('token = …')
+  expect(JSON.stringify(replacements)).not.toMatch(/planted|issued/)
 })
 
 const joins = (...addresses: readonly string[]) =>

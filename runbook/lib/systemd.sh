@@ -109,6 +109,7 @@ install_seal_token() {
   local file=$seal_token_file text old new
   new=$(read_secret vault-transit-token) && text=$(on $1 sudo cat $file) && old=$(find_seal_token <<< "$text") || return
   [ -n "$old" ] || { echo "STOP: $file on $1 has no seal token"; return 1; }
+  # shellcheck disable=SC2029 # This host knows the path.
   ssh $1 "sudo cp -p $file $file.new && sudo tee $file.new > /dev/null && sudo mv $file.new $file" <<< "${text//"$old"/"$new"}"
 }
 # Starts the stopped hosts.

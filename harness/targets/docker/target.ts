@@ -1,8 +1,9 @@
 import { REGION } from '../../aws/aws.ts'
 import { namesOf } from '../../cluster/cluster.ts'
 import type { Target } from '../../cluster/target.ts'
-import { autoUnsealFor } from '../../cluster/transit.ts'
+import { ANY_TRANSIT_ADDRESS, autoUnsealFor } from '../../cluster/transit.ts'
 import { readFile } from '../../lib/read-file.ts'
+import { Secret } from '../../lib/secret.ts'
 import { auditFilesOf, sandboxOf } from '../../vault/config.ts'
 import { readUserConfig } from '../../vault/user-config.ts'
 import { STUBS } from './stubs/table.ts'
@@ -38,6 +39,7 @@ export const DOCKER: Target = {
   completesConfig: false,
   sandboxOf(release, options, plugin) {
     const names = namesOf(options)
+    const transit = { address: ANY_TRANSIT_ADDRESS, token: new Secret('') }
     return sandboxOf({
       ...release,
       clusterName: '',
@@ -46,7 +48,7 @@ export const DOCKER: Target = {
       peers: names.hosts,
       node: '<host>',
       ip: '<ip>',
-      seal: autoUnsealFor(options, { keyId: names.kmsAlias, region: REGION }),
+      seal: autoUnsealFor(options, { keyId: names.kmsAlias, region: REGION }, transit),
       plugin,
       audit: auditFilesOf(names.paths, options),
       options,
