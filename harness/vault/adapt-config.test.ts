@@ -152,7 +152,9 @@ test("a transit seal gets the sandbox's server and token, and no replacement sho
   const seal = { address: 'https://10.1.1.9:8200', token: new Secret('issued') }
   const stanza = 'seal "transit" { address = "https://transit:8200" token = "planted" }'
   const { text, replacements } = adapt(withStorage('', stanza), { ...OPENBAO, seal })
-  expect(text).toContain('seal "transit" {\n  address = "https://10.1.1.9:8200"\n  token = "issued"')
+  expect(text).toContain(
+    'seal "transit" {\n  address = "https://10.1.1.9:8200"\n  token = "issued"',
+  )
   expect(text).not.toMatch(/planted|awskms/)
   expect(replacements.find(({ setting }) => setting === 'seal')?.used).toContain('token = …')
   expect(JSON.stringify(replacements)).not.toMatch(/planted|issued/)
