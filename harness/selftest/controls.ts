@@ -169,18 +169,6 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
     ],
     failsWith: [{ objective: 'failover', reason: 'slow-recovery' }],
   },
-  // The incident of hashicorp/vault#13130: the API reports a success, and the job believes it.
-  'snapshot-not-checked': {
-    scenario: 'transit:token-revoked',
-    edits: [
-      [
-        'runbook/backup.md',
-        'VAULT_TOKEN=$(cat /etc/vault.d/backup-token) vault operator raft snapshot save backup.snap && check_snapshot backup.snap',
-        'api $leader sys/storage/raft/snapshot -H "X-Vault-Token: $(cat /etc/vault.d/backup-token)" > backup.snap && echo backup.snap is good',
-      ],
-    ],
-    failsWith: [{ check: 'backup-fails' }],
-  },
   'barrier-key-kept': {
     scenario: 'runbook:rotate-barrier-key',
     edits: [

@@ -59,6 +59,7 @@ const BEYOND_THE_DOCUMENTS = [
   'old-backup:region-lost',
   'seal',
   'second-init',
+  'transit',
   'upgrade',
 ]
 

@@ -170,7 +170,7 @@ const ENDS_EARLY = /unexpected end/i
 
 function describeDamage({ message }: Error, head: Buffer): string {
   if (ENDS_EARLY.test(message)) {
-    return 'a snapshot that is truncated. Was the disk full, or did the job time out?'
+    return 'a snapshot that is truncated. Was the disk full, did the job time out, or could the leader not use its seal?'
   }
   // A terminal writes CR LF for each LF.
   const lines = head.toString('latin1').split('\n').slice(0, -1)

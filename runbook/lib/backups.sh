@@ -49,6 +49,8 @@ delete_old_backups() {
 fetch_backup() {
   local sum
   [ -n "$1" ] || { echo "STOP: $bucket has no backup"; return 1; }
+  # No server could decrypt it.
+  [ $seal_type != transit ] || transit_is_ready || return
   rm -f stored backup.snap
   aws s3 cp --only-show-errors "s3://$bucket/$1" stored &&
     read -r sum written < <(aws s3api head-object --bucket $bucket --key "$1" --query 'Metadata.[sha256,version]' --output text) &&
