@@ -42,6 +42,7 @@ export default {
     cluster,
     objectives: [rto(), noLostWrites()],
     needs: ['transit', 'process'],
+    minNodes: 1,
     procedures: { 'unseal-transit': {} },
     async body(drill) {
       await drill.operator()
