@@ -2,6 +2,7 @@
 path "secret/*" { capabilities = ["create", "read", "update", "delete", "list"] }
 path "sys/storage/raft/*" { capabilities = ["create", "read", "update", "sudo"] }
 path "sys/version-history" { capabilities = ["list"] }
+path "sys/namespaces" { capabilities = ["list"] }
 path "sys/step-down" { capabilities = ["update", "sudo"] }
 path "sys/rotate" { capabilities = ["update", "sudo"] }
 path "sys/rotate/*" { capabilities = ["create", "read", "update", "delete", "sudo"] }

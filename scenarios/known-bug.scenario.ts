@@ -16,16 +16,13 @@ import {
 } from 'vault-drill'
 import { letNewNodeLead } from './support/upgrade.ts'
 
-const bug = (title: string, parts: Pick<Scenario, 'product' | 'cluster' | 'body'>) =>
-  scenario(title, { objectives: [noLostWrites()], ...parts })
+const bug = (
+  title: string,
+  parts: Pick<Scenario, 'product' | 'cluster' | 'readsAtStandbys' | 'body'>,
+) => scenario(title, { objectives: [noLostWrites()], ...parts })
 
-/** OpenBao's default: standbys serve reads. Other scenarios disable that. */
 const atStandby = (title: string, body: NonNullable<Scenario['body']>) =>
-  bug(title, {
-    product: 'openbao',
-    cluster: { settings: { standbysServeReads: true } },
-    body,
-  })
+  bug(title, { product: 'openbao', readsAtStandbys: true, body })
 
 /** The HTTP status of a standby's response. */
 async function askStandby(

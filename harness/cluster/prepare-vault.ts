@@ -2,18 +2,23 @@ import { Secret } from '../lib/secret.ts'
 import { until } from '../lib/until.ts'
 import type { ClusterOptions, Product } from '../record/plan.ts'
 import type { VaultApi } from '../vault/api.ts'
-import { products } from '../vault/products.ts'
+import { hasFeature, products } from '../vault/products.ts'
+import { seedNamespace } from './namespace.ts'
 
 type Wanted = Pick<ClusterOptions, 'policies'> & {
   readonly product: Product
+  readonly version: string
   /** Audit devices: name → file on each node. */
   readonly audit: Readonly<Record<string, string>>
 }
 
-/** Enables audit devices, mounts `secret/` and writes policies. Returns the clients' token. */
+/**
+ * Enables audit devices, mounts `secret/`, writes policies, and fills a namespace where the release has
+ * them. Returns the clients' token.
+ */
 export async function prepareVault(
   root: VaultApi,
-  { product, audit, policies }: Wanted,
+  { product, version, audit, policies }: Wanted,
   signal: AbortSignal | undefined,
 ): Promise<Secret> {
   const verbs = await root.verbs({ withinMs: 10_000, signal })
@@ -23,6 +28,7 @@ export async function prepareVault(
     }
   }
   await verbs.mount({ mount_point: 'secret', type: 'kv', options: { version: '2' } })
+  if (hasFeature({ product, version }, 'namespaces')) await seedNamespace(root, signal)
   // Just after the mount, writes fail with "Upgrading from non-versioned to versioned data".
   await until('secret/ accepts writes', () => verbs.write('secret/config', { max_versions: 500 }), {
     withinMs: 10_000,

@@ -57,6 +57,11 @@ export type Target = {
   readonly operator: OperatorHost
   /** A larger cluster of the project gets this many nodes. */
   readonly maxNodes?: 3
+  /**
+   * How long its load balancer may send requests to a node that does not lead. Missing: open
+   * connections stay with such a node.
+   */
+  readonly dropsStandbyWithinMs?: number
   filesOf(project: Project): ServerFiles
   /** @throws {WrongInput} with the file, when the drill cannot use it */
   read(files: ServerFiles, product: string | undefined): Servers

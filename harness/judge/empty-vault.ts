@@ -43,4 +43,5 @@ export function judgeEmptyVault(
   return { result: 'inconclusive', reason: 'few-responses', ...about, because }
 }
 
-const isOfClient = (lane: Operation['lane']): boolean => lane !== 'health' && lane !== 'read-back'
+const isOfClient = (lane: Operation['lane']): boolean =>
+  !['health', 'standby', 'read-back'].includes(lane)

@@ -2,6 +2,7 @@ import type { RunRecord } from '../record/read-record.ts'
 import type { Timeline } from '../record/verdict.ts'
 import { forJudging, type JudgedRecord } from './judged-record.ts'
 import { type Recovery, recoveriesOf } from './recoveries.ts'
+import { type MayLag, mayLagIn, measureStaleReads, type StaleReads } from './standby-reads.ts'
 import {
   type BlindSpot,
   blindSpotsOf,
@@ -18,18 +19,25 @@ export type Facts = JudgedRecord & {
   readonly blindSpots: readonly BlindSpot[]
   readonly writes: WritesFound
   readonly dataLosses: readonly DataLoss[]
+  readonly mayLag: MayLag
+  /** Only where standbys serve reads. */
+  readonly staleReads: StaleReads | undefined
 }
 
 export function factsOf(read: RunRecord): Facts {
   const record = forJudging(read)
   const timeline = timelineOf(record)
   const recoveries = recoveriesOf(record, timeline)
+  const dataLosses = dataLossesOf(record, timeline, recoveries)
+  const mayLag = mayLagIn(record, timeline)
   return {
     ...record,
     timeline,
     recoveries,
     blindSpots: blindSpotsOf(record, timeline),
     writes: findWrites(record),
-    dataLosses: dataLossesOf(record, timeline, recoveries),
+    dataLosses,
+    mayLag,
+    staleReads: record.plan.standbyReads && measureStaleReads(record.history, dataLosses, mayLag),
   }
 }

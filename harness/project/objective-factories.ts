@@ -126,6 +126,7 @@ export const noLostWrites = (options: ObjectiveOptions = {}): Objective => ({
 
 /**
  * Reads are consistent: all responses agree with a single copy of the data. Every run checks it.
+ * Where the standbys of OpenBao serve reads, theirs may be stale, and are counted.
  * @example consistency({ informational: true }) // a stale read does not fail this scenario
  */
 export const consistency = (options: ObjectiveOptions = {}): Objective => ({

@@ -10,6 +10,8 @@ export const ClientsPlan = z.strictObject({
   register: Rate,
   /** For each node. */
   health: Rate,
+  /** For each standby. Missing: clients read only through the load balancer. */
+  standby: Rate.optional(),
   /** Writes per second, at most, from 1 s before to 0.5 s after a fault that can lose some. */
   burst: Rate,
 })
@@ -23,6 +25,8 @@ export const USUAL_CLIENTS: ClientsPlan = {
   health: 10,
   burst: 60, // so that a server that acknowledges 20 ms too early has some to lose
 }
+
+export const WITH_STANDBY_CLIENTS: ClientsPlan = { ...USUAL_CLIENTS, standby: 5 }
 
 /** Beside k6, without a fault: enough to see lost data, too few to change its latency. */
 export const FEW_CLIENTS: ClientsPlan = {

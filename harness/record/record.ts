@@ -270,10 +270,11 @@ export const BY_HAND = 'the operator'
  * - `read`: reads the newest of these through the balancer
  * - `fresh`: reads through the balancer with a new connection each time
  * - `register`: reads, writes, conditional writes and deletes on shared secrets
+ * - `standby`: reads the secrets of `write` directly at each standby
  * - `health`: asks each node's `sys/health`
- * - `read-back`: after recovery another process reads every secret through the balancer
+ * - `read-back`: after recovery another process reads every secret from the leader
  */
-const Lane = z.enum(['write', 'read', 'fresh', 'register', 'health', 'read-back'])
+const Lane = z.enum(['write', 'read', 'fresh', 'register', 'standby', 'health', 'read-back'])
 export type Lane = z.infer<typeof Lane>
 
 /** One request of a client. */

@@ -251,6 +251,8 @@ export const Verdict = z.strictObject({
     /** Acknowledged, and not read back: they may be lost. */
     writesUnread: z.number(),
     requests: z.number(),
+    /** Only where standbys serve reads: how many lagged, and by how much at most. */
+    staleReads: z.strictObject({ count: z.number(), maxAgeMs: Ms }).optional(),
   }),
   gameDay: GameDay.optional(),
   /** What makes the measurement doubtful, in sentences. */

@@ -44,6 +44,7 @@ const Shape = z.strictObject({
   product: Product.optional(),
   minNodes: z.literal([1, 3]).optional(),
   needsTls: z.literal(true).optional(),
+  readsAtStandbys: z.literal(true).optional(),
   version: z.string().optional(),
   upgradeTo: z.string().optional(),
 } satisfies Record<keyof Scenario, z.ZodType>)

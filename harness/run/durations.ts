@@ -22,6 +22,8 @@ const MINUTES: readonly (readonly [minutes: number, names: readonly string[]])[]
     1.5,
     ['audit-log', 'interrupted', 'load-slo', 'monitoring:quiet', 'runbook:monthly-drill', 'seal'],
   ],
+  [1, ['standby-reads']],
+  [1.5, ['standby-reads:restore']],
   [1, ['pod-deleted']],
   [1, ['transit']],
   [2, ['transit:token-revoked']],

@@ -8,7 +8,7 @@ import type { Product, UserAlerts, UserConfig } from '../record/plan.ts'
 import { describeNotApplicable } from '../record/run-header.ts'
 import { runbookOf } from '../runbook/user-runbook.ts'
 import { TARGETS, targetOf } from '../targets/index.ts'
-import { hasMetrics, multiplierOf } from '../vault/user-config.ts'
+import { disablesStandbyReads, hasMetrics, multiplierOf } from '../vault/user-config.ts'
 import { minNodesOf, nodeCountOf } from './cluster-size.ts'
 import { missingOn } from './needs.ts'
 import type { Scenario } from './scenario.ts'
@@ -81,10 +81,16 @@ function misfitOfSite({ needsTls }: Scenario, project: Project): Misfit | undefi
   return lacking ? { why: `needs TLS, and ${lacking}` } : undefined
 }
 
-function whyConfigDoesNotFit({ cluster = {} }: Scenario, config: UserConfig): string | undefined {
+function whyConfigDoesNotFit(
+  { cluster = {}, readsAtStandbys }: Scenario,
+  config: UserConfig,
+): string | undefined {
   const { settings, raftMultiplier, monitoring } = cluster
   if (settings !== undefined) {
     return `tests a server configuration of its own, not ${config.file}. Run it in a project without server.config`
+  }
+  if (readsAtStandbys && disablesStandbyReads(config)) {
+    return `needs standbys that serve reads, and ${config.file} has disable_standby_reads = true`
   }
   if (raftMultiplier !== undefined && raftMultiplier !== multiplierOf(config)) {
     return `needs performance_multiplier = ${raftMultiplier}, and ${config.file} has ${multiplierOf(config)}`

@@ -60,6 +60,7 @@ const BEYOND_THE_DOCUMENTS = [
   'seal',
   'second-init',
   'transit',
+  'standby-reads',
   'upgrade',
 ]
 

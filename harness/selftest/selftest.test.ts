@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import { judgeRun } from '../judge/judge.ts'
+import { ofType } from '../judge/timeline.ts'
 import * as objectives from '../project/objective-factories.ts'
 import type { Blame, EventOf, Operation } from '../record/record.ts'
 import { LOCATION_REASONS, Reason, SNAPSHOT_REASONS, type Verdict } from '../record/verdict.ts'
@@ -34,8 +35,11 @@ import {
   restoredAt,
   type Spoil,
   secret,
+  secretAt,
   silent,
   slower,
+  standbysRead,
+  steppedDown,
   tooEarly,
   withObjectives,
   without,
@@ -205,10 +209,32 @@ const seenInLog: Spoil = (run) => ({
 })
 const clockSet = event(20_000, { type: 'clock', utc: new Date(3_600_000).toISOString() })
 const stale = secret(wrote(1), wrote(2), read(1))
-/** All that happens to the secret of `stale` happens 6 s after the fault. */
-const later = operations(({ key, due, call, end = 0 }) =>
-  key === 'register/new' ? { due: due + 8000, call: call + 8000, end: end + 8000 } : undefined,
-)
+const later = secretAt(6000)
+const cluster = ofType(crash.events, 'cluster')[0]
+const atLeader = { lane: 'standby', via: cluster?.leader ?? '' } as const
+const atStandby = { ...atLeader, via: cluster?.nodes.find((node) => node !== cluster.leader) ?? '' }
+const readBackAs = (version: number) => ({ ...read(version), lane: 'read-back' }) as const
+/** Two writes, this response, and a good read-back. */
+const afterTwo = (response: Partial<Operation>) =>
+  secret(wrote(1), wrote(2), response, readBackAs(2))
+const lagging = afterTwo({ ...read(1), ...atStandby })
+const laggingSoon = [afterTwo(read(1)), secretAt(500)] as const
+/** Clients are cut off from a healthy leader for 2 s. */
+const cutOff = [
+  inCalm,
+  withObjectives(),
+  standbysRead,
+  bad(0, 2000),
+  afterTwo(read(1)),
+  secretAt(2100),
+]
+const opens: Spoil = (run) => {
+  const [step] = ofType(run.events, 'step')
+  const span = { from: faultOf(run) + 1900, to: faultOf(run) + 2000 }
+  return { ...run, events: run.events.map((each) => (each === step ? { ...step, ...span } : each)) }
+}
+const deleted = (...responses: readonly Partial<Operation>[]) =>
+  secret(wrote(1), { f: 'delete' }, ...responses)
 /** Another server is killed 9 s after the fault, when clients had been served for 6 s. */
 const killedLater: Spoil = (run) =>
   bad(9000, 10_000)(fault(9000, 'kill', 'vault-3')(clients({ burst: 10 })(run)))
@@ -414,6 +440,87 @@ const DEFECTS: readonly Defect[] = [
     'a shared write is lost, and only an informational objective says that none is',
     onlyInformational,
     secret(wrote(1), wrote(2), { ...read(1), lane: 'read-back' }),
+  ],
+  ['nothing', 'a standby that serves reads lags', standbysRead, lagging],
+  ['stale-read', 'a standby that must forward reads lags', lagging],
+  [
+    'stale-read',
+    'the leader lags, and standbys serve reads',
+    standbysRead,
+    afterTwo({ ...read(1), ...atLeader }),
+  ],
+  ['stale-read', 'the balancer lags, and has reached no standby', standbysRead, afterTwo(read(1))],
+  [
+    'nothing',
+    'the balancer lags just after a step-down',
+    standbysRead,
+    steppedDown,
+    ...laggingSoon,
+  ],
+  ['stale-read', 'a former leader that must forward reads lags', steppedDown, ...laggingSoon],
+  ['stale-read', 'the balancer lags just after the leader has died', standbysRead, ...laggingSoon],
+  [
+    'stale-read',
+    'the balancer lags long after a step-down',
+    standbysRead,
+    steppedDown,
+    afterTwo(read(1)),
+    secretAt(4000),
+  ],
+  [
+    'nothing',
+    'a connection stays with a former leader that lags',
+    plan(() => ({ standbyReads: {} })),
+    steppedDown,
+    afterTwo(read(1)),
+    secretAt(4000),
+  ],
+  [
+    'stale-read',
+    'the read-back lags just after a step-down',
+    standbysRead,
+    steppedDown,
+    secret(wrote(1), wrote(2), readBackAs(1)),
+    secretAt(500),
+  ],
+  [
+    'wrong-value',
+    'a standby returns what no client wrote',
+    standbysRead,
+    afterTwo({ ...read(1, '?'), ...atStandby }),
+  ],
+  [
+    'wrong-value',
+    'a standby returns what is written only later',
+    standbysRead,
+    secret({ ...read(1), ...atStandby }, wrote(1)),
+  ],
+  [
+    'nothing',
+    'a standby still has a deleted secret',
+    standbysRead,
+    deleted({ ...read(1), ...atStandby }, { ...readBackAs(1), value: null }),
+  ],
+  [
+    'deleted-is-back',
+    'a former leader acknowledges a delete, and drops it',
+    standbysRead,
+    steppedDown,
+    deleted(readBackAs(1)),
+    secretAt(500),
+  ],
+  [
+    'few-responses',
+    'clients were to read at standbys, and none responded',
+    clients({ standby: 5 }),
+  ],
+  ['nothing', 'the balancer lags just after a step has opened it', ...cutOff, opens],
+  [
+    'stale-read',
+    'the balancer lags after an outage that no step has ended',
+    ...cutOff,
+    without('step'),
+    without('repair'),
   ],
   ['stale-write', 'an old version is written after a newer one', secret(wrote(2), wrote(1))],
   ['two-writers', 'two writes become the same version', secret(wrote(1), wrote(1, 'other'))],
@@ -862,6 +969,20 @@ test('the SLO is reported for the outage, and enforced before and after it', () 
     { name: 'outage', isEnforced: false, value: expect.toSatisfy((share) => share > 0.5) },
     { name: 'after', isEnforced: true, value: 0 },
   ])
+})
+
+test('stale reads at standbys are counted, with their age', () => {
+  const { numbers, objectives } = judgeRun(lagging(standbysRead(crash)))
+  expect(numbers.staleReads).toEqual({ count: 1, maxAgeMs: expect.closeTo(10) })
+  expect(objectives.find(({ kind }) => kind === 'consistency')?.detail).toMatch(/^1 stale read /)
+})
+
+test('stale reads do not end an outage', () => {
+  const late = operations(({ lane }, after) =>
+    lane === 'read' && after > 0 && after < 5000 ? { outcome: 'ok', value: null } : undefined,
+  )
+  const { timeline } = judgeRun(late(steppedDown(standbysRead(crash))))
+  expect(Math.max(...timeline.outages.map(({ to }) => to))).toBeGreaterThan(faultOf(crash) + 5000)
 })
 
 test('every reason has a defect that causes it', () => {

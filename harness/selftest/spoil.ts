@@ -168,6 +168,24 @@ export const read = (version: number, value = `new ${version}`) => ({
   value,
 })
 
+/** The cluster's standbys serve reads, behind HAProxy. */
+export const standbysRead = plan(() => ({ standbyReads: { reachableMs: 3000 } }))
+/** The killed leader has only stepped down: it responds as a standby. */
+export const steppedDown: Spoil = (run) => {
+  const [node] = ofType(run.events, 'fault')[0]?.nodes ?? []
+  return operations(({ lane, key, outcome }) =>
+    lane === 'health' && key === node && outcome !== 'ok'
+      ? { outcome: 'ok', value: 'standby' }
+      : undefined,
+  )(run)
+}
+/** Moves all that happens to the secret of `secret`: it begins this long after the fault. */
+export const secretAt = (after: number) =>
+  operations(({ key, due, call, end = 0 }) => {
+    const by = after + 2000
+    return key === 'register/new' ? { due: due + by, call: call + by, end: end + by } : undefined
+  })
+
 /** k6 sends requests from 10 s before the fault on. */
 export const load =
   ({

@@ -4,7 +4,7 @@ import { type ClientRequest, isServed, type Recorder } from './recorder.ts'
 
 export type LaneStatus = {
   readonly lane: Lane
-  /** `balancer`, or the node whose health is polled. */
+  /** `balancer`, or the node that is asked directly. */
   readonly via: string
   /** `good` or `bad`. For a node that responds: its state, such as `leader`. */
   readonly state: string
@@ -62,9 +62,10 @@ export class LaneClients {
     const operation = await this.#recorder.send(http, request, timeoutMs)
     this.#inFlight.delete(request)
     const isRight = expected === undefined || operation.value === expected
-    this.#note(operation, isServed(operation) && isRight)
-    // Idle connections may point to the same dead node.
-    if (!isServed(operation)) for (const idle of this.#idle) idle.http.close()
+    const isGood = isServed(operation) && isRight
+    this.#note(operation, isGood)
+    // Idle connections may point to the same node: a dead one, or a former leader that lags.
+    if (!isGood) for (const each of [{ http }, ...this.#idle]) each.http.close()
     if (operation.outcome !== 'unknown') {
       this.#idle.push({ name, http: lane === 'fresh' ? this.#connect() : http })
     }

@@ -7,7 +7,9 @@ type ReadBackOptions = {
   /** The run's folder. Its clients must have stopped. */
   readonly folder: string
   readonly clock: Clock
-  readonly balancer: Endpoint
+  /** `balancer` or a node, and its address. */
+  readonly via: string
+  readonly endpoint: Endpoint
   readonly token: Secret
   readonly signal?: AbortSignal | undefined
 }
@@ -20,8 +22,8 @@ type ReadBackOptions = {
  * @throws {ProcessFailed}
  */
 export async function readBack(options: ReadBackOptions): Promise<void> {
-  const { folder, clock, balancer, token, signal } = options
-  const setup = { folder, origin: clock.origin, balancer, token: token.reveal() }
+  const { folder, clock, via, endpoint, token, signal } = options
+  const setup = { folder, origin: clock.origin, via, endpoint, token: token.reveal() }
   const { process, end } = startProcess('./read-back-process.ts', setup)
   const stop = () => process.kill('SIGKILL')
   signal?.addEventListener('abort', stop)

@@ -70,7 +70,10 @@ export class Clients {
   async steady(): Promise<void> {
     await this.#until(
       `all clients are served for ${formatMs(this.#steadyMs)}`,
-      () => this.status.lanes.map((lane) => wasGoodFor(this.#steadyMs, lane)),
+      () =>
+        this.status.lanes
+          .filter(({ lane }) => lane !== 'standby') // it sends nothing to the leader
+          .map((lane) => wasGoodFor(this.#steadyMs, lane)),
       this.#steadyMs + 30_000,
     )
   }

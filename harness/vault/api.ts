@@ -115,6 +115,16 @@ export async function listKeys(api: VaultApi, path: string): Promise<readonly st
   }
 }
 
+/** `''`, `team/`, `team/app/`. A server without namespaces responds with 404, and has only the first. */
+export async function listNamespaces(api: VaultApi): Promise<readonly string[]> {
+  const namespaces = ['']
+  for (const parent of namespaces) {
+    const children = await listKeys(api, `${parent}sys/namespaces`)
+    namespaces.push(...children.map((child) => `${parent}${child}`))
+  }
+  return namespaces
+}
+
 export type Initialized = {
   readonly rootToken: Secret
   /** With auto-unseal these are recovery keys: they can generate a root token, but not unseal. */

@@ -62,14 +62,13 @@ export const pluginOf = (content: string | Buffer | undefined): Sandbox['plugin'
 function builtInConfig(config: ServerConfig): string {
   const { product, paths, node, ip, network, seal, plugin, audit } = config
   const { raftMultiplier = 1, settings = {} } = config.options
-  const isForwarding = product === 'vault' || settings.standbysServeReads
   return `cluster_name  = "${config.clusterName}"
 disable_mlock = true
 api_addr      = "${nodeAddressOf(node, network)}"
 cluster_addr  = "https://${node}:${network.clusterPort}"
 log_level     = "info"
 log_format    = "json"
-${isForwarding ? '' : FORWARD_READS}
+
 storage "raft" {
   path                         = "${paths.data}"
   node_id                      = "${nodeIdOf(node, network)}"
@@ -108,11 +107,6 @@ export const LISTENER_GENERATE_ROOT = `  # Lets recovery keys generate a root to
 export const GENERATE_ROOT = `
 # Lets recovery keys generate a root token. Vault 2 denies that by default.
 enable_unauthenticated_access = ["generate-root"]
-`
-
-export const FORWARD_READS = `
-# Otherwise a standby serves stale reads, and so does a leader that has just stepped down.
-disable_standby_reads = true
 `
 
 /** @param content of the file `KMS_PLUGIN` */

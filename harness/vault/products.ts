@@ -9,6 +9,10 @@ type ProductFacts = {
   readonly program: string
   /** `config`: audit devices are declared in the configuration, and the API cannot create them. */
   readonly auditBy: 'api' | 'config'
+  /** The first release whose standbys serve reads by default. */
+  readonly standbyReadsFrom?: string
+  /** The first release in which a cluster can create a namespace safely. */
+  readonly namespacesFrom?: string
 }
 
 export const products: Readonly<Record<Product, ProductFacts>> = {
@@ -21,7 +25,19 @@ export const products: Readonly<Record<Product, ProductFacts>> = {
     title: 'OpenBao',
     program: 'bao',
     auditBy: 'config',
+    standbyReadsFrom: '2.5.0',
+    // They exist since 2.3. Until 2.6.1, a new one can be fatal for standbys (openbao #3662).
+    namespacesFrom: '2.6.2',
   },
+}
+
+/** Whether a release has a feature, by default. */
+export function hasFeature(
+  { product, version }: { readonly product: Product; readonly version: string },
+  feature: 'standbyReads' | 'namespaces',
+): boolean {
+  const first = products[product][`${feature}From`]
+  return first !== undefined && compareVersions(version, first) >= 0
 }
 
 /** For `sort`: `1.9.0` comes before `1.21.0`. */

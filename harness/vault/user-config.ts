@@ -115,6 +115,10 @@ export function multiplierOf(config: UserConfig): number {
   throw new BadConfig(setting.line, 'performance_multiplier must be a whole number from 1 to 10')
 }
 
+/** Whether it has `disable_standby_reads = true`. Only OpenBao knows this setting. */
+export const disablesStandbyReads = (config: UserConfig): boolean =>
+  settingsAt(config, 'disable_standby_reads').some(({ value = '' }) => textOf(value) === 'true')
+
 export type Listener = {
   readonly block: ConfigSetting
   readonly port: number

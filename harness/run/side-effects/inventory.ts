@@ -10,7 +10,7 @@ import {
 import type { Cluster } from '../../cluster/cluster.ts'
 import { isBug, messageOf, NotYet } from '../../lib/until.ts'
 import type { Part } from '../../record/changes.ts'
-import type { VaultApi } from '../../vault/api.ts'
+import { listNamespaces, type VaultApi } from '../../vault/api.ts'
 
 /** Name → the settings that are compared. */
 export type Items = Readonly<Record<string, Readonly<Record<string, unknown>>>>
@@ -26,9 +26,9 @@ type Reader<Source> = (source: Source) => Promise<Items>
 /** A restore takes these parts back to the state of its snapshot. */
 export const IN_SNAPSHOT = {
   'audit-devices': (api) => readMounts(api, 'sys/audit'),
-  policies: readPolicies,
-  'secrets-engines': (api) => readMounts(api, 'sys/mounts'),
-  'auth-methods': (api) => readMounts(api, 'sys/auth'),
+  policies: inEachNamespace(readPolicies),
+  'secrets-engines': inEachNamespace((api, namespace) => readMounts(api, `${namespace}sys/mounts`)),
+  'auth-methods': inEachNamespace((api, namespace) => readMounts(api, `${namespace}sys/auth`)),
   autopilot: readAutopilot,
 } satisfies Partial<Record<Part, Reader<VaultApi>>>
 
@@ -72,6 +72,20 @@ async function leaderOf(cluster: Cluster): Promise<VaultApi> {
   return cluster.vault(leaders[0]?.[0] ?? '')
 }
 
+/** Names in a namespace begin with it: `team/secret/`. */
+function inEachNamespace(
+  read: (api: VaultApi, namespace: string) => Promise<Items>,
+): Reader<VaultApi> {
+  return async (api) => {
+    const items: Record<string, Items[string]> = {}
+    for (const namespace of await listNamespaces(api)) {
+      const own = await read(api, namespace)
+      for (const [name, item] of Object.entries(own)) items[`${namespace}${name}`] = item
+    }
+    return items
+  }
+}
+
 const get = async <Data>(api: VaultApi, path: string): Promise<Data> =>
   (await api.call<{ data: Data }>('GET', path)).data
 
@@ -86,7 +100,7 @@ type Mount = {
 }
 
 /** Nobody can disable these engines, and a new release may add or tune them. */
-const BUILT_IN = /^(system|identity|cubbyhole|agent[_-]registry)$/
+const BUILT_IN = /^(ns_)?(system|identity|cubbyhole|agent[_-]registry)$/
 
 /** A mount that was disabled and enabled again has lost its data. Only its accessor shows that. */
 async function readMounts(api: VaultApi, path: string): Promise<Items> {
@@ -97,12 +111,12 @@ async function readMounts(api: VaultApi, path: string): Promise<Items> {
   })
 }
 
-async function readPolicies(api: VaultApi): Promise<Items> {
-  const { keys } = await get<{ keys: string[] }>(api, 'sys/policies/acl?list=true')
+async function readPolicies(api: VaultApi, namespace: string): Promise<Items> {
+  const { keys } = await get<{ keys: string[] }>(api, `${namespace}sys/policies/acl?list=true`)
   const policies: Record<string, Items[string]> = {}
   // One at a time: a user may have hundreds, and clients are being measured.
   for (const name of keys.filter((each) => each !== 'root')) {
-    const path = `sys/policies/acl/${encodeURIComponent(name)}`
+    const path = `${namespace}sys/policies/acl/${encodeURIComponent(name)}`
     const { policy } = await get<{ policy: string }>(api, path)
     policies[name] = { 'hash of text': hash('sha256', policy.trim()).slice(0, 12) }
   }

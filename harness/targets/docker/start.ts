@@ -123,8 +123,8 @@ async function formCluster(
   const joined = others.then(() =>
     Promise.all(joiners.map((node) => joinLeader(cluster, node, initialized, signal))),
   )
-  const { product, options } = cluster.data
-  const wanted = { product, audit: cluster.auditFiles, policies: options.policies }
+  const { product, version, options } = cluster.data
+  const wanted = { product, version, audit: cluster.auditFiles, policies: options.policies }
   const [clientsToken] = await Promise.all([prepareVault(root, wanted, signal), joined])
   return { ...initialized, clientsToken }
 }

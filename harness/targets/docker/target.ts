@@ -30,6 +30,7 @@ export const DOCKER: Target = {
     'transit',
   ],
   operator: { platform: 'systemd', stubs: STUBS },
+  dropsStandbyWithinMs: 3000, // two health checks of HAProxy that time out, and their intervals
   filesOf: ({ server, alerts }) => ({
     config: server.config,
     alerts: alerts?.rules,

@@ -11,7 +11,6 @@ import { DEFAULT_PATHS } from '../../../record/plan.ts'
 import { adaptConfig, type Sandbox, sealStanza } from '../../../vault/adapt-config.ts'
 import {
   auditStanzas,
-  FORWARD_READS,
   GENERATE_ROOT,
   LISTENER_GENERATE_ROOT,
   pluginOf,
@@ -168,7 +167,7 @@ storage "raft" {
 ${peers.join('')}}
 ${sealStanza(sandbox.seal)}telemetry {}
 disable_mlock = true
-${product === 'vault' ? GENERATE_ROOT : FORWARD_READS}service_registration "kubernetes" {}
+${product === 'vault' ? GENERATE_ROOT : ''}service_registration "kubernetes" {}
 ${plugin === undefined ? '' : pluginStanza(plugin.content)}${auditStanzas(product, AUDIT)}`
 }
 

@@ -140,7 +140,7 @@ async function formCluster(
   cluster: LocalCluster,
   signal: AbortSignal | undefined,
 ): Promise<Pick<ClusterData, 'rootToken' | 'keys' | 'clientsToken'>> {
-  const { product, options } = cluster.data
+  const { product, version, options } = cluster.data
   const [first = '', ...joiners] = cluster.nodes
   const initialized = await firstLeader(cluster, first, signal)
   const root = cluster.vault(first).withToken(initialized.rootToken)
@@ -150,7 +150,7 @@ async function formCluster(
     await nodeIs(cluster, node, 'standby', signal)
   }
   const [clientsToken] = await Promise.all([
-    prepareVault(root, { product, policies: options.policies, audit: AUDIT }, signal),
+    prepareVault(root, { product, version, policies: options.policies, audit: AUDIT }, signal),
     ...joiners.map(join),
   ])
   return { ...initialized, clientsToken }

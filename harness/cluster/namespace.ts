@@ -1,0 +1,70 @@
+import { Secret } from '../lib/secret.ts'
+import { seconds } from '../lib/time.ts'
+import { lastSeen, NeverHappened, NotYet, until } from '../lib/until.ts'
+import type { EventLog } from '../record/record.ts'
+import type { VaultApi } from '../vault/api.ts'
+import { hasFeature } from '../vault/products.ts'
+import type { Cluster } from './cluster.ts'
+
+/** A namespace has its own mounts, policies and tokens in the storage. A restore can lose just these. */
+const NAMESPACE = 'team'
+const SECRETS = { 'app/database': 'first value', 'app/api-key': 'second value' }
+const POLICY = 'path "secret/data/app/*" { capabilities = ["read"] }'
+/** The token is kept in the cluster, so it is there for each later run on it. */
+const TOKEN = `${NAMESPACE}/secret/data/reader-token`
+
+/** Creates a namespace with a KV mount, secrets, a policy, and a token that may read them. */
+export async function seedNamespace(root: VaultApi, signal?: AbortSignal): Promise<void> {
+  const post = <T>(path: string, body: object) =>
+    root.call<T>('POST', path, { body, withinMs: seconds(10), signal })
+  await post(`sys/namespaces/${NAMESPACE}`, {})
+  await post(`${NAMESPACE}/sys/mounts/secret`, { type: 'kv', options: { version: '2' } })
+  await post(`${NAMESPACE}/sys/policies/acl/reader`, { policy: POLICY })
+  const { auth } = await post<{ auth: { client_token: string } }>(
+    `${NAMESPACE}/auth/token/create-orphan`,
+    { policies: ['reader'], ttl: '768h', no_default_policy: true },
+  )
+  // Just after the mount, writes fail with "Upgrading from non-versioned to versioned data".
+  const write = () => post(TOKEN, { data: { value: auth.client_token } })
+  await until(`${NAMESPACE}/secret/ accepts writes`, write, { withinMs: seconds(10), signal })
+  for (const [path, value] of Object.entries(SECRETS)) {
+    await post(`${NAMESPACE}/secret/data/${path}`, { data: { value } })
+  }
+}
+
+/** Records whether the leader still has all of that. Without namespaces, it does nothing. */
+export async function checkNamespace(
+  cluster: Cluster,
+  events: EventLog,
+  signal: AbortSignal,
+): Promise<void> {
+  if (!hasFeature(cluster.data, 'namespaces')) return
+  const root = cluster.vault(await cluster.waitForLeader(signal))
+  const wait = { withinMs: seconds(10), everyMs: 500, signal }
+  const found = await until('the namespace is read', () => readNamespace(root), wait).then(
+    () => 'yes',
+    (error: unknown) => {
+      if (error instanceof NeverHappened) return lastSeen(error)
+      throw error
+    },
+  )
+  const title = `A token of the namespace ${NAMESPACE}/ reads its secrets`
+  events.add({
+    type: 'check',
+    id: 'namespace',
+    title,
+    expected: 'yes',
+    found,
+    holds: found === 'yes',
+  })
+}
+
+async function readNamespace(root: VaultApi): Promise<void> {
+  const read = async (api: VaultApi, path: string) =>
+    (await api.call<{ data: { data: { value: string } } }>('GET', path)).data.data.value
+  const reader = root.withToken(new Secret(await read(root, TOKEN)))
+  for (const [path, value] of Object.entries(SECRETS)) {
+    const found = await read(reader, `${NAMESPACE}/secret/data/${path}`)
+    if (found !== value) throw new NotYet(`${path} has another value`)
+  }
+}

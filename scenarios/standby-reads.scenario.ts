@@ -1,0 +1,89 @@
+// The standbys of OpenBao serve reads from their own copy and cache. They may lag, and must catch up.
+import {
+  type Drill,
+  minutes,
+  NotYet,
+  noLostWrites,
+  noOutage,
+  partition,
+  rpo,
+  rto,
+  scenario,
+  seconds,
+  secretsDeleted,
+} from 'vault-drill'
+
+/** One in the root namespace, and one in the namespace that each cluster has. */
+const PATHS = ['secret/data/standby-reads', 'team/secret/data/standby-reads']
+
+const common = {
+  product: 'openbao',
+  readsAtStandbys: true,
+  keywords: ['stale read', 'eventual consistency', 'namespace'],
+  suites: ['weekly'],
+} as const
+
+export default {
+  partition: scenario('A standby loses its peers, serves stale reads, and catches up', {
+    ...common,
+    objectives: [noOutage(), noLostWrites()],
+    needs: ['firewall'],
+    async body(drill) {
+      const [standby = ''] = await drill.cluster.standbys()
+      await write(drill, 'old')
+      await checkStandbys(drill, 'before the partition', 'old')
+      await drill.inject(partition(standby))
+      await write(drill, 'new')
+      await drill.wait('the standby falls behind', seconds(5))
+      const served = await read(drill, standby).catch((error: Error) => error.message)
+      if (served !== 'old') drill.inconclusive(`${standby} served no read itself: ${served}`)
+      await drill.heal()
+      await checkStandbys(drill, 'after the partition', 'new')
+    },
+  }),
+
+  restore: scenario('After a restore, the standbys serve the restored values', {
+    ...common,
+    objectives: [rto(), rpo()],
+    deadlineMs: minutes(8),
+    procedures: { backup: {}, 'restore-in-place': {} },
+    async body(drill) {
+      const vault = drill.cluster.vault('balancer')
+      await vault.call('POST', 'secret/data/tenants/drill/key', { body: { data: { a: 'b' } } })
+      await write(drill, 'good')
+      await drill.runProcedure('backup')
+      await write(drill, 'bad')
+      await checkStandbys(drill, 'before the restore', 'bad')
+      await drill.inject(secretsDeleted('tenants'))
+      await drill.runProcedure('restore-in-place')
+      await checkStandbys(drill, 'after the restore', 'good')
+    },
+  }),
+}
+
+async function write({ cluster }: Drill, value: string): Promise<void> {
+  const leader = cluster.vault(await cluster.waitForLeader())
+  for (const path of PATHS) await leader.call('POST', path, { body: { data: { value } } })
+}
+
+/** The value of both secrets at a node; `old and new` where they differ. */
+async function read({ cluster }: Drill, node: string): Promise<string> {
+  type Response = { readonly data: { readonly data: { readonly value: string } } }
+  const responses = await Promise.all(
+    PATHS.map((path) => cluster.vault(node).call<Response>('GET', path)),
+  )
+  return [...new Set(responses.map(({ data }) => data.data.value))].join(' and ')
+}
+
+/** OpenBao names no limit. After a partition, Raft's retries alone can take 10 s. */
+const checkStandbys = (drill: Drill, when: string, wanted: string) =>
+  drill.check(`each standby serves the leader's values ${when}`, 'yes', async () => {
+    const hasCaughtUp = async () => {
+      for (const node of await drill.cluster.standbys()) {
+        const found = await read(drill, node)
+        if (found !== wanted) throw new NotYet(`${node} serves ${found}, and not ${wanted}`)
+      }
+      return 'yes'
+    }
+    return drill.until('the standbys catch up', hasCaughtUp, seconds(30))
+  })
