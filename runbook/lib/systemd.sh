@@ -104,14 +104,6 @@ control_servers() {
   for node in "${@:2}"; do on $node $reset sudo systemctl $1 $unit || status=$?; done
   return $status
 }
-# Replaces the seal token of a node with the stored one. The file keeps its owner and its mode.
-install_seal_token() {
-  local file=$seal_token_file text old new
-  new=$(read_secret vault-transit-token) && text=$(on $1 sudo cat $file) && old=$(find_seal_token <<< "$text") || return
-  [ -n "$old" ] || { echo "STOP: $file on $1 has no seal token"; return 1; }
-  # shellcheck disable=SC2029 # This host knows the path.
-  ssh $1 "sudo cp -p $file $file.new && sudo tee $file.new > /dev/null && sudo mv $file.new $file" <<< "${text//"$old"/"$new"}"
-}
 # Starts the stopped hosts.
 start_hosts() {
   local stopped node

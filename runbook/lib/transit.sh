@@ -65,6 +65,15 @@ issue_seal_token() {
     rm new-token && echo 'the new token is stored'
 }
 
+# Replaces the seal token of a host with the stored one. The file keeps its owner and its mode.
+install_seal_token() {
+  local file=$seal_token_file text old new
+  new=$(read_secret vault-transit-token) && text=$(on $1 sudo cat $file) && old=$(find_seal_token <<< "$text") || return
+  [ -n "$old" ] || { echo "STOP: $file on $1 has no seal token"; return 1; }
+  # shellcheck disable=SC2029 # This host knows the path.
+  ssh $1 "sudo cp -p $file $file.new && sudo tee $file.new > /dev/null && sudo mv $file.new $file" <<< "${text//"$old"/"$new"}"
+}
+
 # Filters for a server configuration. The first prints the token of the seal, also from an environment file.
 find_seal_token() { sed -nE -e '/^seal +"transit"/,/^\}/ s/^\s*token\s*=\s*"([^"]*)".*/\1/p' -e 's/^(VAULT|BAO)_TOKEN="?([^"]*)"?$/\2/p'; }
 hide_tokens() { sed -E 's/^(\s*)token\s*=.*/\1# The token is not shown./'; }
