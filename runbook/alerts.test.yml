@@ -16,6 +16,8 @@ tests:
       - { series: 'vault_core_handle_request{quantile="0.99"}', values: 20x120 }
       - { series: 'vault_raft_leader_lastContact{quantile="0.99"}', values: 80x120 }
       - { series: vault_canary_success_timestamp, values: 0+15x120 }
+      - { series: 'vault_raft_storage_stats_applied_index{instance="vault-1"}', values: 0+90000x120 }
+      - { series: 'vault_raft_storage_stats_applied_index{instance="vault-2"}', values: -90000+90000x120 }
       - { series: vault_backup_success_timestamp, values: 0x120 }
       - { series: vault_verify_success_timestamp, values: 0x120 }
     promql_expr_test:
@@ -82,10 +84,41 @@ tests:
           - { labels: '{alertname="VaultReplicationLag"}', value: 1 }
           - { labels: '{alertname="VaultSlowRequests"}', value: 1 }
 
-  - name: the last successes become too old after 1 min
+  - name: a standby applies nothing after 1 min, and another one is sealed
     interval: 15s
     input_series:
-      - { series: vault_backup_success_timestamp, values: -89940x30 }
+      - { series: 'vault_raft_storage_stats_applied_index{instance="vault-1"}', values: 100+3x20 }
+      - { series: 'vault_raft_storage_stats_applied_index{instance="vault-2"}', values: 100+3x4 112x15 }
+      - { series: 'vault_raft_storage_stats_applied_index{instance="vault-3"}', values: 100x20 }
+      - { series: 'vault_core_unsealed{instance="vault-1"}', values: 1x20 }
+      - { series: 'vault_core_unsealed{instance="vault-2"}', values: 1x20 }
+      - { series: 'vault_core_unsealed{instance="vault-3"}', values: 0x20 }
+    promql_expr_test:
+      - { eval_time: 2m30s, expr: &behind 'group by (instance) (ALERTS{alertname="VaultStandbyBehind",alertstate="firing"})' }
+      - { eval_time: 2m45s, expr: *behind, exp_samples: [{ labels: '{instance="vault-2"}', value: 1 }] }
+
+  - name: no standby is behind in an idle cluster
+    interval: 15s
+    input_series:
+      - { series: 'vault_raft_storage_stats_applied_index{instance="vault-1"}', values: 100x20 }
+      - { series: 'vault_raft_storage_stats_applied_index{instance="vault-2"}', values: 100x20 }
+      - { series: 'vault_core_unsealed{instance="vault-1"}', values: 1x20 }
+      - { series: 'vault_core_unsealed{instance="vault-2"}', values: 1x20 }
+    promql_expr_test:
+      - { eval_time: 5m, expr: *behind }
+
+  - name: the Pushgateway loses the metric of the backup after 1 min
+    interval: 15s
+    input_series:
+      - { series: vault_backup_success_timestamp, values: 0x3 stale }
+    promql_expr_test:
+      - { eval_time: 1m45s, expr: &lost 'group by (alertname) (ALERTS{alertname="VaultBackupTooOld",alertstate="firing"})' }
+      - { eval_time: 2m, expr: *lost, exp_samples: [{ labels: '{alertname="VaultBackupTooOld"}', value: 1 }] }
+
+  - name: the last backup is 30 min old at the start, and the last verification almost 8 days
+    interval: 15s
+    input_series:
+      - { series: vault_backup_success_timestamp, values: -1800x30 }
       - { series: vault_verify_success_timestamp, values: -691140x30 }
     promql_expr_test:
       - { eval_time: 6m, expr: &backup 'group by (alertname) (ALERTS{alertname=~"VaultBackup.*",alertstate="firing"})' }
@@ -101,6 +134,7 @@ tests:
       - eval_time: 1m
         expr: &never 'group by (alertname) (ALERTS{alertname=~"VaultBackup.*|VaultWrites.*",alertstate="firing"})'
         exp_samples:
+          - { labels: '{alertname="VaultBackupTooOld"}', value: 1 }
           - { labels: '{alertname="VaultWritesFail"}', value: 1 }
       - eval_time: 5m
         expr: *never

@@ -47,13 +47,27 @@ groups:
           summary: The leader has had no contact with a follower for more than 1 s
           runbook: start-nodes.md
 
-      - alert: VaultBackupTooOld
-        expr: time() - vault_backup_success_timestamp > 25 * 3600 or absent(vault_backup_success_timestamp)
-        for: 5m
+      # A node has not applied what the leader had applied 30 s ago. Unlike a number of entries, that
+      # means the same under any load. Heartbeats need no disk, so VaultReplicationLag does not see it.
+      - alert: VaultStandbyBehind
+        expr: |
+          (vault_raft_storage_stats_applied_index < scalar(max(vault_raft_storage_stats_applied_index offset 30s)))
+          and on (instance) vault_core_unsealed == 1
+        for: 1m
         labels: { severity: warning }
         annotations:
-          summary: No backup has succeeded for 25 h
-          runbook: backup.md
+          summary: '{{ $labels.instance }} is more than 30 s behind the leader'
+          runbook: standby-behind.md
+
+      # Site setting: 30 is backup_every of lib.sh, in minutes. A run may take 5 min. The sum, 2 min for
+      # the alert, and your time to repair the job must be less than your RPO.
+      - alert: VaultBackupTooOld
+        expr: time() - vault_backup_success_timestamp > (30 + 5) * 60 or absent(vault_backup_success_timestamp)
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: A scheduled backup is overdue, and the RPO is at risk
+          runbook: restart-backups.md
 
       - alert: VaultBackupNotVerified
         expr: time() - vault_verify_success_timestamp > 8 * 86400 or absent(vault_verify_success_timestamp)

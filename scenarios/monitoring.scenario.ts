@@ -11,11 +11,14 @@ import {
   noOutage,
   partition,
   procedureOfAlert,
+  rpo,
   rto,
   scenario,
   seal,
   seconds,
 } from 'vault-drill'
+import { askPrometheus } from '../harness/cluster/monitoring.ts'
+import { repairDeadBackupJob } from './support/dead-backup-job.ts'
 
 const suites = ['weekly'] as const
 /** Every `for`, interval and wait of the rules is a tenth as long; so are the limits here. */
@@ -78,20 +81,49 @@ export default {
     seconds(2),
   ),
 
-  'backup-too-old': scenario('The last backup is from the day before yesterday', {
+  // Heartbeats need no disk, so the standby stays in contact.
+  'standby-behind': scenario('The disk of a standby hangs: it stays in contact, and falls behind', {
+    keywords: ['replication lag'],
+    needs: ['disk'],
     suites,
     cluster,
-    fault: jobFails('backup', 26),
-    procedures: { backup: {} },
-    repair: procedureOfAlert('VaultBackupTooOld'),
-    objectives: [fires('VaultBackupTooOld', minutes(5)), noOutage()],
+    objectives: [fires('VaultStandbyBehind', minutes(1), seconds(32)), noLostWrites(), noOutage()],
+    procedures: { 'standby-behind': {}, 'replace-node': {} },
+    async body(drill) {
+      const { cluster } = drill
+      const [node = ''] = await cluster.standbys()
+      await drill.operator()
+      await drill.inject(diskHangs(node))
+      const { procedure } = await drill.alert('VaultStandbyBehind')
+      await drill.check('the leader has contact with each standby', true, async () => {
+        const inContact = 'vault_raft_leader_lastContact{quantile="0.99"} < 1000'
+        return (await askPrometheus(cluster.need('monitoring'), inContact)).length > 0
+      })
+      await drill.runProcedure(procedure)
+      await drill.checkPostconditions() // before the next procedure can meet them
+      await drill.runProcedure('replace-node', { values: { node } })
+      await drill.check('the new node votes, and has caught up', 'yes', async () => {
+        await cluster.waitUntilHealthy({ signal: drill.signal })
+        return 'yes'
+      })
+    },
+  }),
+
+  // The operator's host has no crontab, as after a rebuild.
+  'backup-job-dead': scenario('The backup job is dead, and is repaired before the RPO is broken', {
+    suites,
+    cluster,
+    metrics: ['vault_backup_success_timestamp'],
+    objectives: [fires('VaultBackupTooOld', minutes(1)), rpo(), noOutage()],
+    procedures: { 'restart-backups': {} },
+    body: repairDeadBackupJob,
   }),
 
   'backup-never': only(
-    'No backup has ever succeeded',
+    'No backup has ever succeeded, or the Pushgateway has lost the metric',
     jobFails('backup', 0),
     'VaultBackupTooOld',
-    minutes(5),
+    minutes(1),
   ),
 
   'backup-not-verified': only(

@@ -245,6 +245,16 @@
   scenarios: [monitoring:sealed, monitoring:alertmanager-restarts]
   controls: [late-sealed-alert]
 
+- title: An alert fires when a standby lags behind
+  source: RB 7.1
+  scenarios: [monitoring:standby-behind, monitoring:lag]
+  controls: [lag-alert-on-lost-contact, standby-left-behind]
+
+- title: An alert fires for a dead backup job before the RPO is broken
+  source: RB 1, 7.3
+  scenarios: [monitoring:backup-job-dead, monitoring:backup-never]
+  controls: [backup-alert-after-25h, backup-job-not-scheduled]
+
 - title: An alert fires when there is no leader
   source: HLD, alerting rules
   limit: 100s
@@ -314,16 +324,6 @@
   source: RB 9.1
   not-tested: vault-drill stores them there itself
   scenarios: [runbook:audit-key-custody]
-
-- title: An alert fires when a standby lags behind
-  source: RB 7.1
-  not-tested: the rule sees lost contact, not a Raft index that falls behind
-  scenarios: [monitoring:lag]
-
-- title: An alert fires when the last backup is too old
-  source: RB 7.3
-  not-tested: the rule fires after 25 h, and the RPO is 1 h
-  scenarios: [monitoring:backup-too-old, monitoring:backup-never]
 
 - title: Reads, writes and lists have limits of their own, from 5 to 200 ms
   source: HLD, latency targets; acceptance criteria

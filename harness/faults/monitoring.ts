@@ -1,5 +1,5 @@
 import { askPrometheus, reportSuccess } from '../cluster/monitoring.ts'
-import { hours } from '../lib/time.ts'
+import { formatMs, hours } from '../lib/time.ts'
 import { NotYet } from '../lib/until.ts'
 import { aim, type Fault, type FaultKind } from './fault.ts'
 
@@ -31,7 +31,7 @@ const JOB_FAILS: FaultKind<'monitoring'> = {
       if (settings.hours === 0 || age < 3600 * Number(settings.hours)) {
         throw new NotYet(`the last success was ${age.toFixed(0)} s ago`)
       }
-      return `Prometheus has no successful run in the last ${settings.hours} h`
+      return `Prometheus has no successful run in the last ${formatMs(hours(Number(settings.hours)))}`
     },
   ],
 }

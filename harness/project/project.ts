@@ -146,12 +146,13 @@ const scenarioFilesIn = (path: string): readonly string[] =>
         .map((name) => join(path, name))
     : [path]
 
-/** The parts of `backups.location`. Scenarios need a bucket even where the backups are elsewhere. */
-function backupNamesOf({ backups: { location } }: Project) {
+/** The schedule, and the parts of `backups.location`. Scenarios need a bucket even where the backups are elsewhere. */
+function backupNamesOf({ backups: { location, every } }: Project) {
   const [, bucket = DEFAULT_NAMES.bucket, prefix] = /^s3:\/\/([^/]+)\/?(.*)/.exec(location) ?? []
   return {
     bucket,
     ...(prefix && { backupPrefix: prefix }),
+    ...(every && { backupEveryMinutes: Math.ceil(every / 60_000) }),
     ...(!isUrl(location) && { backupFolder: location }),
   }
 }

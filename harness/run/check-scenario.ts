@@ -35,6 +35,7 @@ const Shape = z.strictObject({
   procedures: z.record(z.string(), z.record(z.string(), z.string())).optional(),
   needs: z.array(z.enum(Object.keys(REQUIREMENTS))).optional(),
   selectors: z.array(z.string()).optional(),
+  metrics: z.array(z.string()).optional(),
   objectives: z.array(z.discriminatedUnion('kind', [Objective, OfProject])),
   cluster: ClusterOptions.omit({ target: true, names: true }).optional(),
   load: LoadPlan.optional(),

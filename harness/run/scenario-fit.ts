@@ -103,7 +103,7 @@ function whyConfigDoesNotFit(
 
 function whyAlertsDoNotFit(
   name: string,
-  { cluster, objectives, fault = [] }: Scenario,
+  { cluster, objectives, fault = [], metrics = [] }: Scenario,
   project: Project,
   { withinMs, rules }: UserAlerts,
 ): string | undefined {
@@ -112,6 +112,7 @@ function whyAlertsDoNotFit(
   const unread = [fault]
     .flat()
     .flatMap(({ kind, settings }) => kind.metricOf?.(settings) ?? [])
+    .concat(metrics)
     .find((metric) => !rules.includes(metric))
   if (unread !== undefined) return `changes the metric ${unread}, which none of your rules reads`
   const wanted = objectives.flatMap((each) => (each.kind === 'alert' ? each.alert : []))

@@ -372,3 +372,21 @@ test('override changes a setting', async () => {
   const blocks = ['. ~/runbook/lib.sh', 'override slow=0; wait_for 60 false']
   expect(await runBlocks(blocks, SERVING)).toContain('STOP: waited 0 s')
 })
+
+test.each([
+  ['stops one of three nodes', 'vault-1|vault-2', 'acknowledged; to replace: vault-3', ['vault-3']],
+  ['stops nothing when all have caught up', 'vault-1|vault-2|vault-3', 'to replace: none', []],
+  ['stops nothing that the quorum needs', 'vault-1', 'STOP: the quorum needs vault-2 vault-3', []],
+])('standby-behind %s', async (_, current, says, stopped) => {
+  const { before, steps } = readProcedure(join(RUNBOOK, 'standby-behind.md'))
+  const world = `timeout() { :; }
+ssh() { echo "ssh $*"; }
+curl() { case $* in
+  *sys/leader*) [[ $* =~ ${current} ]] && echo '{ "raft_applied_index": 9 }' || echo '{ "raft_applied_index": 8 }' ;;
+  *vault-1*) echo '200 0' ;;
+  *) echo '429 0' ;;
+esac; }`
+  const printed = await runBlocks([...before, ...(steps.at(-1)?.blocks ?? [])], world)
+  expect(printed).toContain(says)
+  expect(printed.match(/(?<=^ssh .*)vault-\d/gm) ?? []).toEqual(stopped)
+})

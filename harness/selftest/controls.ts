@@ -27,6 +27,7 @@ const VAULT_SETUP = 'harness/cluster/prepare-vault.ts'
 const CHART_VALUES = 'harness/targets/kubernetes/chart/values.yaml'
 const KUBERNETES_RESTORE = 'runbook/kubernetes/restore-cluster.md'
 const ALERTS = 'runbook/alerts.yml'
+const SEALED = 'unless on (instance) vault_core_unsealed == 1\n        for: '
 
 /** Only k6 uses this path. The limit leaves room to write its secrets first. */
 const RATE_LIMIT = { path: 'secret/data/tenants/*', rate: 300, interval: '1m' }
@@ -274,7 +275,7 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
   },
   'late-sealed-alert': {
     scenario: 'monitoring:sealed',
-    edits: [[ALERTS, 'unsealed == 1\n        for: 1m', 'unsealed == 1\n        for: 8m']],
+    edits: [[ALERTS, `${SEALED}1m`, `${SEALED}8m`]],
     failsWith: [lateAlert('VaultSealedOrDown')],
   },
   'no-leader-alert-without-default': {
@@ -286,6 +287,32 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
     scenario: 'monitoring:slow',
     edits: [[ALERTS, '> 100\n        for: 5m', '> 100\n        for: 15m']],
     failsWith: [lateAlert('VaultSlowRequests')],
+  },
+  'lag-alert-on-lost-contact': {
+    scenario: 'monitoring:standby-behind',
+    edits: [
+      [
+        ALERTS,
+        'and on (instance) vault_core_unsealed == 1',
+        'and on () vault_raft_leader_lastContact{quantile="0.99"} > 1000',
+      ],
+    ],
+    failsWith: [lateAlert('VaultStandbyBehind')],
+  },
+  'standby-left-behind': {
+    scenario: 'monitoring:standby-behind',
+    edits: [['runbook/standby-behind.md', 'stop_server $node', 'true']],
+    failsWith: [{ check: 'postcondition:no-standby-behind' }],
+  },
+  'backup-alert-after-25h': {
+    scenario: 'monitoring:backup-job-dead',
+    edits: [[ALERTS, '(30 + 5) * 60', '25 * 3600']],
+    failsWith: [lateAlert('VaultBackupTooOld'), { check: 'rpo-kept' }],
+  },
+  'backup-job-not-scheduled': {
+    scenario: 'monitoring:backup-job-dead',
+    edits: [['runbook/restart-backups.md', '"$schedule * * *', '"@reboot']],
+    failsWith: [{ check: 'postcondition:backup-scheduled' }],
   },
   'late-verification-alert': {
     scenario: 'monitoring:backup-not-verified',

@@ -51,6 +51,24 @@ export const BACKUP_STORED: Condition = {
   },
 }
 
+/** The operator's host starts without a crontab, so each entry is from a procedure. */
+export const BACKUP_SCHEDULED: Condition = {
+  id: 'backup-scheduled',
+  title: "cron runs on the operator's host, and has a job",
+  prepare:
+    ({ cluster }) =>
+    async () => {
+      const host = await cluster.operator()
+      const crontabs = await host.script('cat /var/spool/cron/crontabs/* 2> /dev/null || true')
+      // Only the schedule: the command may contain a token.
+      const [schedule] = /^[ \t]*(@(?!reboot)\w+|[\d*]\S*([ \t]+\S+){4})/m.exec(crontabs) ?? []
+      if (schedule === undefined) throw new Error('no crontab has a job')
+      if ((await host.script('pgrep -x cron || true')) === '')
+        throw new Error('cron is not running')
+      return schedule.trim()
+    },
+}
+
 /** @throws unless something was stored since then, below the prefix if there is one */
 async function listAdded(cluster: Cluster, sinceSeconds: number, prefix: string | undefined) {
   const added = (await listStored(cluster)).filter(({ atSeconds }) => atSeconds >= sinceSeconds)

@@ -1,4 +1,4 @@
-import { BACKUP_STORED, EVERY_BACKUP_TESTED, NEWEST_BACKUP_TESTED } from './backups.ts'
+import { BACKUP_SCHEDULED, BACKUP_STORED, EVERY_BACKUP_TESTED, NEWEST_BACKUP_TESTED } from './backups.ts'
 import type { Condition, Postcondition } from './condition.ts'
 import {
   BARRIER_KEY_NEW,
@@ -17,6 +17,7 @@ import {
   SEAL_MIGRATED,
   UPGRADED,
 } from './nodes.ts'
+import { NO_STANDBY_BEHIND } from './replication.ts'
 import {
   ORPHANS_DROPPED,
   REVOCATIONS_REPEATED,
@@ -65,6 +66,7 @@ export const POSTCONDITIONS: Readonly<Record<string, Postcondition>> = {
   'renew-seal-token': { conditions: [SEAL_TOKEN_ACCEPTED, NODES_RESTARTED, ALL_NODES_VOTE] },
   'repair-logins': { conditions: [PODS_LOG_IN] },
   'replace-node': { conditions: [ALL_NODES_VOTE, NAMED_DISKS_NEW] },
+  'restart-backups': { conditions: [BACKUP_STORED, BACKUP_SCHEDULED], changes: ['adds backups'] },
   'restart-balancer': { conditions: [writesSucceed()] },
   'restore-cluster': { conditions: [...SERVES, BACKUPS_CONTINUE] },
   'restore-in-place': { conditions: [DATA_REPLACED, ...SERVES] },
@@ -81,6 +83,7 @@ export const POSTCONDITIONS: Readonly<Record<string, Postcondition>> = {
     conditions: [SHARES_ROTATED],
     changes: ['adds key-shares', 'changes key-shares', 'removes key-shares AWSPENDING'],
   },
+  'standby-behind': { conditions: [writesSucceed(), NO_STANDBY_BEHIND] },
   'start-nodes': { conditions: [NODES_STARTED] },
   'two-clusters': { conditions: SERVES },
   'undelete-secret': { conditions: [SECRET_UNDELETED] },

@@ -87,7 +87,7 @@ export async function startMonitoring(
   return { ...urls, pending: await waitForNoAlerts(cluster, urls, signal) }
 }
 
-/** A file of `runbook/`, with the addresses of this cluster. */
+/** A file of `runbook/`, with the addresses and the backup schedule of this cluster. */
 function configurationOf(cluster: DockerStack, path: string): File {
   const { options, clientsToken } = cluster.data
   const name = (service: string) => cluster.container(service).name
@@ -102,6 +102,7 @@ function configurationOf(cluster: DockerStack, path: string): File {
       `targets: ${JSON.stringify(targetsOf(cluster))}\n        labels: ${JSON.stringify(options.alerts?.labels ?? {})}`,
     )
     .replace('scheme: https', `scheme: ${schemeOf(hasTls)}\n    ${access}`)
+    .replace(/(?<=_timestamp > \()\d+/, (usual) => `${cluster.names.backupEveryMinutes ?? usual}`)
     .replace('alertmanager:9093', `${name('alertmanager')}:9093`)
     .replace('pushgateway:9091', `${name('pushgateway')}:9091`)
     .replace('https://events.pagerduty.com', `http://${name('receiver')}:8080/pagerduty`)

@@ -271,6 +271,11 @@ export abstract class DockerStack extends Cluster {
   /** Removes a node's server with its disks. Address and links stay. */
   async destroyNode(node: string): Promise<void> {
     const server = this.server(node)
+    // A hung disk goes with its host. Until then, the server cannot be killed.
+    const filters = { name: [`^/?${this.container(`${node}-hangs-`).name}\\d+$`] }
+    for (const { Names } of await this.docker.listContainers({ all: true, filters })) {
+      await new Container(this.docker, Names[0]?.slice(1) ?? '').remove()
+    }
     await server.kill('SIGKILL').catch(ignore(404, 409)) // 409: it has already exited
     const log = await server.logs().catch(ignore(404))
     if (log !== undefined) this.#oldLogs.set(node, this.#oldLogOf(node) + log)

@@ -1,0 +1,53 @@
+import { type Drill, hours, jobFails, minutes } from 'vault-drill'
+import { formatMs } from '../../harness/lib/time.ts'
+
+/** Time that is left for the commands of the procedure. They take seconds. */
+const COMMANDS_MS = minutes(3)
+
+/**
+ * Checks that the age of the newest backup at the alert, plus the time to repair the job, is less than
+ * the RPO. A drill cannot wait for hours. So it backdates the last success, but only to the last age at
+ * which an alert can still be in time. A rule with a higher threshold stays silent.
+ */
+export async function repairDeadBackupJob(drill: Drill): Promise<void> {
+  const rpoMs = limitOf(drill, 'rpo')
+  // Quick monitoring delivers an alert in a tenth of the real time.
+  const pace = drill.cluster.data.options.monitoring === 'quick' ? 10 : 1
+  const manualMs = manualTimeOf(drill, 'restart-backups')
+  const neededMs = pace * limitOf(drill, 'alert') + manualMs + COMMANDS_MS
+  const ageMs = Math.max(minutes(1), rpoMs - neededMs)
+  await drill.operator()
+
+  const injected = performance.now()
+  await drill.inject(jobFails('backup', ageMs / hours(1)))
+  const id = 'rpo-kept'
+  const { procedure } = await drill.alert('VaultBackupTooOld').catch(async (error) => {
+    const title = `an alert reports a backup that is ${formatMs(ageMs)} old, for an RPO of ${formatMs(rpoMs)}`
+    await drill.check({ id, title }, 'yes', () => Promise.reject(error))
+    throw error
+  })
+  const alerted = performance.now()
+  await drill.runProcedure(procedure)
+
+  const ageAtAlertMs = ageMs + pace * (alerted - injected)
+  const repairMs = performance.now() - alerted + manualMs
+  const title = `age of the backup at the alert (at most ${formatMs(ageAtAlertMs)}) + repair (${formatMs(repairMs)}) < RPO (${formatMs(rpoMs)})`
+  await drill.check({ id, title }, 'yes', async () =>
+    ageAtAlertMs + repairMs < rpoMs ? 'yes' : 'no',
+  )
+}
+
+/** The tightest limit of a kind, in milliseconds. An informational one counts only where it is alone. */
+function limitOf({ objectives }: Drill, kind: 'rpo' | 'alert'): number {
+  const all = objectives.flatMap((each) => (each.kind === kind ? each : []))
+  const enforced = all.filter(({ isInformational }) => !isInformational)
+  return Math.min(...(enforced.length > 0 ? enforced : all).map(({ withinMs }) => withinMs))
+}
+
+/** The time that is assumed for the manual steps of a procedure, in milliseconds. */
+function manualTimeOf(drill: Drill, procedure: string): number {
+  const { steps } = drill.findProcedure(procedure)
+  const untimed = steps.find((step) => step.blocks.length === 0 && step.minutes === undefined)
+  if (untimed) drill.inconclusive(`the manual step "${untimed.title}" has no duration`)
+  return steps.reduce((sum, step) => sum + minutes(step.minutes ?? 0), 0)
+}
