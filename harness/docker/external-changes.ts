@@ -13,6 +13,7 @@ const EVENTS: Readonly<Record<string, readonly string[]>> = {
   restart: ['kill', 'kill', 'start'],
   pause: ['pause'],
   unpause: ['unpause'],
+  update: ['update'],
   exec: ['exec_create'],
   archive: ['extract-to-dir'],
   DELETE: ['kill', 'destroy'],
@@ -30,6 +31,8 @@ const ACTS: Readonly<Record<string, string>> = {
   update: 'changed the limits of',
   rename: 'renamed',
 }
+
+const SIGKILL = 9
 
 /** An event can arrive some time after the request that caused it. */
 const LATE_MS = 10_000
@@ -102,8 +105,10 @@ export async function watchExternalChanges(
   report: (act: string) => void,
 ): Promise<() => void> {
   const stream = await docker.getEvents({ filters: { type: ['container', 'network'] } })
-  /** The last signal that each container got since its start, by id. */
-  const signals = new Map<string, number>()
+  /** The signals that each container got since its start, by id. On a hung disk it dies long after one. */
+  const signals = new Map<string, readonly number[]>()
+  /** Containers with a memory limit. An OOM kill of any other is the host's doing. */
+  const limited = new Set<string>()
 
   const actOf = async (event: DockerEvent): Promise<string | undefined> =>
     event.Type === 'network' ? actOnNetwork(docker, run, event) : actOnContainer(event)
@@ -113,15 +118,17 @@ export async function watchExternalChanges(
     const [action = '', command = ''] = event.Action.split(/: (.*)/s)
     if (Attributes[RUN] !== run) return undefined
     const name = (Attributes.name ?? '').replace(`drill-${run}-`, '')
-    if (action === 'kill') signals.set(ID, Number(Attributes.signal))
+    const sent = signals.get(ID) ?? []
+    if (action === 'kill') signals.set(ID, [...sent, Number(Attributes.signal)])
+    if (action === 'update') limited.add(ID)
+    if (action === 'oom' && limited.has(ID)) signals.set(ID, [...sent, SIGKILL])
     if (action === 'start') signals.delete(ID)
     if (action === 'die') {
       forgetKills(docker, event)
       // A process killed by a signal has the exit code 128 + signal.
       const signal = Number(Attributes.exitCode) - 128
-      const sent = signals.get(ID)
       // Podman does not say which signal it has sent.
-      const isKnown = signal === sent || Number.isNaN(sent)
+      const isKnown = sent.includes(signal) || sent.some(Number.isNaN)
       return signal > 0 && !isKnown ? `killed ${name}` : undefined
     }
     const act = ACTS[action]
