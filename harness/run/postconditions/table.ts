@@ -1,4 +1,9 @@
-import { BACKUP_SCHEDULED, BACKUP_STORED, EVERY_BACKUP_TESTED, NEWEST_BACKUP_TESTED } from './backups.ts'
+import {
+  BACKUP_SCHEDULED,
+  BACKUP_STORED,
+  EVERY_BACKUP_TESTED,
+  NEWEST_BACKUP_TESTED,
+} from './backups.ts'
 import type { Condition, Postcondition } from './condition.ts'
 import {
   BARRIER_KEY_NEW,
