@@ -113,6 +113,7 @@ export default {
   'backup-job-dead': scenario('The backup job is dead, and is repaired before the RPO is broken', {
     suites,
     cluster,
+    minNodes: 1,
     metrics: ['vault_backup_success_timestamp'],
     objectives: [fires('VaultBackupTooOld', minutes(1)), rpo(), noOutage()],
     procedures: { 'restart-backups': {} },

@@ -78,6 +78,14 @@ export type CapabilitiesOf<Cluster> = {
     whyNotHeld(node: string, id: number): Promise<string | undefined>
     releaseWrites(node: string, id: number): Promise<void>
   }
+  readonly memory: {
+    /** Sets the cgroup limit of a node's server, without swap. `undefined` lifts it. */
+    limit(node: string, bytes: number | undefined): Promise<void>
+    /** In bytes; `undefined` while there is none. */
+    limitOf(node: string): Promise<number | undefined>
+    /** Whether the server is down because the kernel has killed it for lack of memory. */
+    wasKilled(node: string): Promise<boolean>
+  }
   readonly certificates: {
     /** A new certificate for a host, valid for 30 days: `cert.pem` and `key.pem` in `folder`. */
     issue(host: string, folder: string): Promise<readonly File[]>
@@ -208,6 +216,7 @@ export const REQUIREMENTS: Readonly<Record<Capability, string>> = {
   shaping: 'network links that can be slowed down',
   awsLink: 'a separate link from each host to AWS',
   disk: 'disks that can be filled or made to hang',
+  memory: 'servers whose memory can be limited',
   certificates: 'TLS certificates that can be replaced',
   balancer: 'a load balancer on its own host',
   pods: 'servers in pods',

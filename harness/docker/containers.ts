@@ -9,6 +9,9 @@ import { NotYet, until } from '../lib/until.ts'
 
 const HEADER_BYTES = 8
 
+/** Docker cannot remove a memory limit: 0 means "unchanged". */
+const UNLIMITED_BYTES = 2 ** 50
+
 /**
  * Demultiplexes a container's stdout and stderr, in order of arrival. Each frame has a header that
  * ends in its length. The client library does this recursively, and overflows the stack on a log of
@@ -135,6 +138,18 @@ export class Container {
 
   async unpause(): Promise<void> {
     await this.raw.unpause()
+  }
+
+  /** Limits its memory, without swap. The limit survives a restart. `undefined` lifts it. */
+  async limitMemory(bytes = UNLIMITED_BYTES): Promise<void> {
+    // Docker does not pass a MemorySwap of -1 to a running container, whose old one then caps Memory.
+    await this.raw.update({ Memory: bytes, MemorySwap: bytes })
+  }
+
+  /** In bytes; `undefined` while there is none. */
+  async memoryLimit(): Promise<number | undefined> {
+    const bytes = (await this.raw.inspect().catch(ignore(404)))?.HostConfig.Memory
+    return bytes === 0 || bytes === UNLIMITED_BYTES ? undefined : bytes
   }
 
   /** `undefined`: there is no such container. */

@@ -6,6 +6,7 @@ import { DATA_FAULTS } from './data.ts'
 import { DISASTER_FAULTS } from './disasters.ts'
 import { DRAINED } from './drain.ts'
 import type { FaultKind } from './fault.ts'
+import { MEMORY_FAULTS } from './memory.ts'
 import { MISTAKE_FAULTS } from './mistakes.ts'
 import { MONITORING_FAULTS } from './monitoring.ts'
 import { NETWORK_FAULTS } from './network.ts'
@@ -18,6 +19,7 @@ import { TRANSIT_FAULTS } from './transit.ts'
 /** All kinds of faults, for `inject` and `list --faults`. */
 export const FAULTS: readonly FaultKind[] = [
   ...PROCESS_FAULTS,
+  ...MEMORY_FAULTS,
   ...NETWORK_FAULTS,
   ...AWS_FAULTS,
   ...TRANSIT_FAULTS,

@@ -57,6 +57,7 @@ const BEYOND_THE_DOCUMENTS = [
   'node-id-changed',
   'old-backup:in-place',
   'old-backup:region-lost',
+  'out-of-memory',
   'seal',
   'second-init',
   'transit',

@@ -57,6 +57,7 @@ export const POSTCONDITIONS: Readonly<Record<string, Postcondition>> = {
   'host-lost': { conditions: [writesSucceed(20)] },
   'migrate-seal': { conditions: [SEAL_MIGRATED, ALL_NODES_VOTE] },
   'monthly-drill': { conditions: [ALL_DISKS_NEW, ...SERVES], changes: ['adds backups'] },
+  'out-of-memory': { conditions: [NODES_STARTED] },
   'recover-quorum': { conditions: SERVES },
   'recover-secrets': { conditions: [SECRETS_RECOVERED] },
   'region-failback': {

@@ -65,6 +65,15 @@ function capabilitiesOf(cluster: DockerStack): Partial<Capabilities> {
     shaping: shapingOf(cluster),
     awsLink: awsLinkOf(cluster),
     disk: diskOf(cluster),
+    memory: {
+      limit: (node, bytes) => cluster.server(node).limitMemory(bytes),
+      limitOf: (node) => cluster.server(node).memoryLimit(),
+      async wasKilled(node) {
+        const { State } = await cluster.server(node).raw.inspect()
+        // Some engines keep the flag after the next start.
+        return !State.Running && State.OOMKilled
+      },
+    },
     certificates: {
       issue: (host, folder) => cluster.certificateFor(host, folder),
       async install(node, lifetimeMs) {

@@ -14,6 +14,9 @@ export async function resetCluster(cluster: DockerStack, restart: boolean): Prom
   if (hasMoreState || cluster.wasChanged) return false
   try {
     if (!(await cluster.hasUserConfig())) return false
+    for (const node of cluster.nodes) {
+      if ((await cluster.server(node).memoryLimit()) !== undefined) return false
+    }
     if (restart) {
       // One that starts while others end may lose an election, which a server does not forget.
       await Promise.all(cluster.nodes.map((node) => cluster.server(node).stop()))

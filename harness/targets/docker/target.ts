@@ -19,6 +19,7 @@ export const DOCKER: Target = {
     'shaping',
     'awsLink',
     'disk',
+    'memory',
     'certificates',
     'balancer',
     'logins',

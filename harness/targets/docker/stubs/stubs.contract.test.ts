@@ -130,6 +130,14 @@ test('a start fails when the server refuses its configuration, and at the start 
     ['sudo systemctl reset-failed; sudo systemctl start secrets', 0],
   ]))
 
+test('set-property sets and lifts the memory limit', () =>
+  expectOn('vault-3', [
+    ['sudo systemctl set-property secrets MemoryMax=2G', 0],
+    ['systemctl show -p MemoryMax --value secrets', 0, '2147483648'],
+    ['sudo systemctl set-property secrets MemoryMax=infinity', 0],
+    ['systemctl show -p MemoryMax --value secrets', 0, 'infinity'],
+  ]))
+
 test('another unit has a state of its own', () =>
   expectOn('vault-3', [
     [

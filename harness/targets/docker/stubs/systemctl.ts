@@ -30,8 +30,12 @@ const PROPERTIES = [
   'SubState',
   'Result',
   'UnitFileState',
+  'MemoryMax',
 ] as const
 type Property = (typeof PROPERTIES)[number]
+
+/** `share` is of the host's memory. With neither, it is infinity. */
+type MemoryMax = { readonly bytes?: number; readonly share?: number }
 
 type Call = {
   readonly verb: keyof typeof CHANGES | keyof typeof QUERIES
@@ -39,6 +43,8 @@ type Call = {
   readonly signal: string
   readonly properties: readonly Property[]
   readonly lines: number
+  /** Of `set-property`. */
+  readonly memoryMax?: MemoryMax
   readonly has: (option: keyof typeof OPTIONS) => boolean
 }
 
@@ -60,7 +66,7 @@ export const systemctl: Stub<Call> = {
       return failed(`Failed to ${what}: Interactive authentication required.`, 1)
     }
     const change = CHANGES[verb as keyof typeof CHANGES]
-    const problems = await Promise.all(units.map((unit) => change(unit, call)))
+    const problems = await Promise.all(units.map((unit) => change(unit, call, context)))
     const errors = problems.filter((problem) => typeof problem === 'string')
     return errors.length === 0 ? done() : failed(errors.join('\n'), 1)
   },
@@ -68,7 +74,8 @@ export const systemctl: Stub<Call> = {
 
 function parse(program: string, args: readonly string[], place: Place): Call {
   const { options, operands } = readOptions(program, args, OPTIONS)
-  const [word, ...names] = operands
+  const [word, ...rest] = operands
+  const names = word === 'set-property' ? rest.slice(0, 1) : rest
   const verbs = [...Object.keys(CHANGES), ...Object.keys(QUERIES)] as Call['verb'][]
   const verb = readVerb(program, word, verbs)
   if (names.length === 0 && place.host === 'operator') throw new NotOnNode(program)
@@ -88,8 +95,21 @@ function parse(program: string, args: readonly string[], place: Place): Call {
     signal: readSignal(options.signal?.at(-1) ?? 'TERM'),
     properties: asked.map((property) => readVerb(`${program} show -p`, property, PROPERTIES)),
     lines: readCount(options.lines?.at(-1)) ?? 10,
+    ...(verb === 'set-property' && { memoryMax: readMemoryMax(rest.slice(1).join(' ')) }),
     has: (option) => option in options,
   }
+}
+
+/** Reads `MemoryMax=` with `512M`, `90%` or `infinity`. @throws {Unsupported} */
+function readMemoryMax(word: string): MemoryMax {
+  if (/^MemoryMax=(infinity)?$/.test(word)) return {}
+  const [, number, suffix = ''] = /^MemoryMax=(\d+(?:\.\d+)?)([KMGT%]?)$/.exec(word) ?? []
+  if (number === undefined) {
+    const forms = 'MemoryMax=2G, MemoryMax=90% or MemoryMax=infinity'
+    throw new Unsupported(`"systemctl set-property" takes only ${forms}, not "${word}"`, { word })
+  }
+  if (suffix === '%') return { share: Number(number) / 100 }
+  return { bytes: Math.floor(Number(number) * 1024 ** ['', 'K', 'M', 'G', 'T'].indexOf(suffix)) }
 }
 
 /** Gives the error message, if it fails. */
@@ -152,9 +172,14 @@ const CHANGES = {
     unit.isMasked = false
   },
   'reset-failed': (unit) => unit.resetFailed(),
+  async 'set-property'(unit, { memoryMax: { bytes, share } = {} }, { cluster }) {
+    if (share === undefined) return unit.setMemoryMax(bytes)
+    const { MemTotal } = await cluster.docker.info()
+    return unit.setMemoryMax(Math.floor(share * MemTotal))
+  },
   // It has no unit. The sandbox has no unit files either.
   'daemon-reload': async () => undefined,
-} satisfies Record<string, Change>
+} satisfies Record<string, (unit: Unit, call: Call, context: Context) => Promise<unknown>>
 
 type Properties = Readonly<Record<Property, string>>
 
@@ -228,6 +253,7 @@ async function propertiesOf(unit: Unit): Promise<Properties> {
       state
     ],
     Result: result,
+    MemoryMax: String((await unit.memoryMax()) ?? 'infinity'),
     UnitFileState: unit.isMasked ? 'masked' : unit.isEnabled ? 'enabled' : 'disabled',
   }
 }

@@ -32,6 +32,9 @@ export type Unit = {
   reload(): Promise<boolean>
   kill(signal: string): Promise<void>
   resetFailed(): Promise<void>
+  /** `MemoryMax` in bytes; `undefined` is infinity. */
+  memoryMax(): Promise<number | undefined>
+  setMemoryMax(bytes: number | undefined): Promise<void>
   /** What its process has logged. */
   log(range: LogRange): Promise<readonly LogLine[]>
   /** The same, with the lines of systemd. */
@@ -147,6 +150,8 @@ function processUnit(name: string, container: Service, program: Program): Unit {
       await container.signal(signal).catch(ignore(409)) // it does not run
     },
     resetFailed: () => container.resetFailed(),
+    memoryMax: () => container.memoryLimit(),
+    setMemoryMax: (bytes) => container.limitMemory(bytes),
     log: (range) => readLog(container, range),
     async journal({ tail, since = 0 }) {
       const ofSystemd = container.journal.filter(({ at }) => at.getTime() >= since)
@@ -174,6 +179,7 @@ async function readLog({ raw }: Container, { tail, since = 0 }: LogRange) {
 /** A unit of `site.other-units`. It has a state and no process, and runs at first. */
 function plainUnit(name: string): Unit {
   let state: ActiveState = 'active'
+  let memoryMax: number | undefined
   const become = async (next: ActiveState) => {
     state = next
   }
@@ -191,6 +197,10 @@ function plainUnit(name: string): Unit {
       await become(/KILL|QUIT/.test(signal) ? 'failed' : 'inactive')
     },
     resetFailed: () => become(state === 'failed' ? 'inactive' : state),
+    memoryMax: async () => memoryMax,
+    async setMemoryMax(bytes) {
+      memoryMax = bytes
+    },
     log: async () => [],
     journal: async () => [],
   }
