@@ -390,3 +390,30 @@ esac; }`
   expect(printed).toContain(says)
   expect(printed.match(/(?<=^ssh .*)vault-\d/gm) ?? []).toEqual(stopped)
 })
+
+const voter = (id: string, healthy = true, status = 'voter') => ({ id, healthy, status })
+const [one, two, three] = [voter('vault-1', true, 'leader'), voter('vault-2'), voter('vault-3')]
+
+test.each([
+  ['keep the quorum when all are healthy', [one, two, three], 0],
+  ['keep it beside a dead non-voter', [one, two, three, voter('new', false, 'non-voter')], 0],
+  ['lose it beside a dead voter', [one, two, three, voter('retired', false)], 1],
+  ['lose it when the leader cannot reach one', [one, two, voter('vault-3', false)], 1],
+  ['are counted by their states when autopilot does not respond', [], 0],
+])('without the leader, the other nodes %s', async (_, servers, status) => {
+  const world = `${SERVING}\ntimeout() { echo '${JSON.stringify({ data: { servers } })}'; }`
+  const printed = await runBlocks(['. ~/runbook/lib.sh', 'has_quorum_without vault-1'], world)
+  expect(printed).toContain(`ended with ${status}`)
+})
+
+test.each([
+  ['a retired host', '429', 'target="{Voter i-0abc 10.0.0.9:8201}"', 0],
+  ['a retired host, in JSON', '429', '"target":{"Suffrage":0,"ID":"old","Address":"old:8201"}', 0],
+  ['one of the nodes', '429', 'target="{Voter vault-3 10.0.0.3:8201}"', 1],
+  ['a retired host, while a node is sealed', '503', 'target="{Voter i-0abc 10.0.0.9:8201}"', 1],
+])('recover-quorum looks for dead voters in a failed vote of %s', async (_, code, peer, status) => {
+  const { before } = readProcedure(join(RUNBOOK, 'recover-quorum.md'))
+  const world = `curl() { echo '${code} 0'; }; ssh() { echo 'failed to make requestVote RPC ${peer}'; }`
+  const printed = await runBlocks([...before, "left='vault-1 vault-2'; has_dead_voters"], world)
+  expect(printed).toContain(`ended with ${status}`)
+})

@@ -49,6 +49,7 @@ const BEYOND_THE_DOCUMENTS = [
   'documents',
   'drain:no-budget',
   'gameday',
+  'incident',
   'interrupted',
   'known-bug',
   'load-slo:limits',

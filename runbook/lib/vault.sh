@@ -128,3 +128,25 @@ waits_for() {
 logged_in() { vault token lookup > /dev/null 2>&1; }
 # The server rejects this token. Just after a restore it may reject a valid one too, so use eight_times.
 unknown() { [[ $(VAULT_TOKEN=$1 vault token lookup 2>&1) = *'Code: 403'* ]]; }
+
+# The rate limit quotas that reject a request within a second, on the node of VAULT_ADDR.
+rejecting_quotas() {
+  local before; before=$(quota_violations)
+  [ -z "$before" ] || { sleep 1; quota_violations | grep -vxF "$before" | sed -E 's/.*[{,]name="([^"]+)".*/\1/' || :; }
+}
+quota_violations() {
+  timeout 3 vault read -format=raw sys/metrics format=prometheus 2> /dev/null | grep '^[a-z]*_quota_rate_limit_violation{' || :
+}
+
+# The other voters keep the quorum if these nodes stop. `states` cannot tell: it shows no dead voter,
+# and a node that the leader cannot reach is `standby`. So it is asked only if autopilot does not respond.
+has_quorum_without() {
+  local voters node stopped=" $* "
+  if voters=$(timeout 3 vault read -format=json sys/storage/raft/autopilot/state 2> /dev/null |
+    jq -er '.data.servers[] | select(.status != "non-voter") | "\(.id) \(.healthy)"' 2> /dev/null); then
+    stopped=" $(for node; do raft_id $node; done | xargs) "
+  else
+    voters=$(states | sed -E 's/ (leader|standby)$/ true/')
+  fi
+  awk -v stopped="$stopped" '$2 == "true" && !index(stopped, " " $1 " ") { left++ } END { exit left * 2 <= NR }' <<< "$voters"
+}
