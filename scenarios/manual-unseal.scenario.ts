@@ -1,4 +1,4 @@
-import { kill, NotYet, noLostWrites, rto, scenario } from 'vault-drill'
+import { crash, NotYet, noLostWrites, rto, scenario, seconds } from 'vault-drill'
 
 export default scenario('Shamir unseal: all servers restart sealed, and key holders unseal them', {
   keywords: ['unseal', 'key shares'],
@@ -10,13 +10,15 @@ export default scenario('Shamir unseal: all servers restart sealed, and key hold
   minNodes: 1,
   async body(drill) {
     await drill.operator()
-    await drill.inject(kill('all'))
-    // As systemd or Docker would restart them. An unseal procedure begins with servers that run.
-    await drill.heal({ only: 'kill' })
-    await drill.until('all nodes are sealed', async () => {
+    await drill.inject(crash('all'))
+    // An unseal procedure begins with servers that run, also where a person has to start them.
+    if (drill.cluster.names.service.restart === 'no') await drill.heal()
+    const allAreSealed = async () => {
       const states = [...(await drill.cluster.healths()).values()]
       if (states.some((each) => each !== 'sealed')) throw new NotYet(states.join(', '))
-    })
+    }
+    const withinMs = seconds(drill.cluster.names.service.restartSec + 60)
+    await drill.until('all nodes are sealed', allAreSealed, withinMs)
     await drill.runProcedure('unseal-nodes')
     await drill.served()
   },

@@ -46,6 +46,7 @@ const Shape = z.strictObject({
   minNodes: z.literal([1, 3]).optional(),
   needsTls: z.literal(true).optional(),
   readsAtStandbys: z.literal(true).optional(),
+  needsService: z.enum(['restart', 'start-limit']).optional(),
   version: z.string().optional(),
   upgradeTo: z.string().optional(),
 } satisfies Record<keyof Scenario, z.ZodType>)

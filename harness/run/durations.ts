@@ -24,7 +24,7 @@ const MINUTES: readonly (readonly [minutes: number, names: readonly string[]])[]
   ],
   [1, ['standby-reads']],
   [1.5, ['standby-reads:restore']],
-  [1, ['out-of-memory', 'pod-deleted']],
+  [1, ['out-of-memory', 'pod-deleted', 'service-manager']],
   [1, ['transit']],
   [2, ['transit:token-revoked']],
   [2, ['drain', 'quorum-loss:machines-return']],

@@ -44,6 +44,7 @@ export function findMisfit(name: string, scenario: Scenario, subject: Subject): 
     misfitOfProduct(scenario, subject) ??
     misfitOfSize(scenario, subject) ??
     misfitOfSite(scenario, project) ??
+    misfitOfService(scenario, subject) ??
     (why === undefined ? undefined : { why })
   )
 }
@@ -79,6 +80,18 @@ function misfitOfSize(scenario: Scenario, subject: Subject): Misfit | undefined 
 function misfitOfSite({ needsTls }: Scenario, project: Project): Misfit | undefined {
   const lacking = needsTls && whyNoTls(siteNamesOf(project))
   return lacking ? { why: `needs TLS, and ${lacking}` } : undefined
+}
+
+function misfitOfService({ needsService }: Scenario, subject: Subject): Misfit | undefined {
+  if (needsService === undefined) return undefined
+  const { service } = targetOf(subject.ofTarget ?? {}).namesOf(siteNamesOf(subject.project))
+  const { restart, restartSec, startLimitBurst, startLimitIntervalSec } = service
+  if (restart === 'no') return { why: 'needs automatic restarts, and site.service.restart is no' }
+  // A server takes about 2 s to fail.
+  const hitsLimit =
+    startLimitBurst > 0 && startLimitBurst * (restartSec + 2) < startLimitIntervalSec
+  if (needsService === 'restart' || hitsLimit) return undefined
+  return { why: 'needs a server that hits its start limit, and with site.service none does' }
 }
 
 function whyConfigDoesNotFit(

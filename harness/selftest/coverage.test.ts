@@ -63,6 +63,7 @@ const BEYOND_THE_DOCUMENTS = [
   'second-init',
   'transit',
   'standby-reads',
+  'service-manager',
   'upgrade',
 ]
 

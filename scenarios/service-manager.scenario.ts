@@ -1,0 +1,77 @@
+import {
+  awsUnreachable,
+  crash,
+  type Drill,
+  failover,
+  minutes,
+  NotYet,
+  noLostWrites,
+  noOutage,
+  scenario,
+  seconds,
+} from 'vault-drill'
+
+export default {
+  restart: scenario('The leader crashes, and its service manager restarts it without a procedure', {
+    keywords: ['systemd', 'restart policy'],
+    suites: ['nightly'],
+    objectives: [failover(), noLostWrites()],
+    needs: ['process'],
+    needsService: 'restart',
+    async body(drill) {
+      const { cluster } = drill
+      const node = await cluster.waitForLeader()
+      await drill.inject(crash(node))
+      // vault-drill unseals it at the end. manual-unseal tests the procedure of the key holders.
+      const wanted = cluster.data.options.seal === 'shamir' ? 'sealed' : 'unsealed'
+      await drill.check(`the server comes back ${wanted}`, wanted, () =>
+        comesBack(drill, node, wanted),
+      )
+      await drill.served()
+    },
+  }),
+
+  'start-limit': scenario('A standby hits its start limit during a KMS outage, and stays down', {
+    keywords: ['systemd', 'reset-failed'],
+    suites: ['weekly'],
+    cluster: { seal: 'awskms' },
+    objectives: [noOutage(), noLostWrites()],
+    needs: ['awsLink', 'process', 'logins'],
+    needsService: 'start-limit',
+    procedures: { 'start-nodes': {} },
+    async body(drill) {
+      const { cluster } = drill
+      const [node = ''] = await cluster.standbys()
+      const { restartSec, startLimitBurst } = cluster.names.service
+      await drill.operator()
+      let hasGivenUp = false
+      using watch = new DisposableStack()
+      watch.defer(
+        cluster.watchRestarts((each, decision) => {
+          if (each === node) hasGivenUp = decision === 'gives-up'
+        }),
+      )
+      await drill.inject(awsUnreachable(node))
+      await drill.inject(crash(node))
+      const givesUp = () => {
+        if (!hasGivenUp) throw new NotYet('it restarts the server')
+      }
+      const withinMs = minutes(1) + (startLimitBurst + 1) * seconds(restartSec)
+      await drill.until('the service manager gives up', givesUp, withinMs)
+      await drill.heal({ only: 'aws-unreachable' })
+      await drill.runProcedure('start-nodes')
+    },
+  }),
+}
+
+/** @returns `wanted`, when the node's health status says so */
+function comesBack(drill: Drill, node: string, wanted: string): Promise<string> {
+  const isBack = async () => {
+    const health = (await drill.cluster.healths()).get(node) ?? 'unreachable'
+    const seen = health === 'leader' || health === 'standby' ? 'unsealed' : health
+    if (seen !== wanted) throw new NotYet(`it is ${seen}`)
+    return seen
+  }
+  const withinMs = seconds(drill.cluster.names.service.restartSec) + minutes(1)
+  return drill.until(`${node} is ${wanted}`, isBack, withinMs)
+}
