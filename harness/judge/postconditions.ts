@@ -30,7 +30,10 @@ export function needsNoProcedure(
   { procedure, at }: Pick<Checked, 'procedure' | 'at'>,
   { plan, events, timeline }: Facts,
 ): boolean {
-  const begun = timeline.steps.findLast((step) => step.procedure === procedure && step.from <= at)
+  // The steps of a user's procedure have the name of its file.
+  const begun = timeline.steps.findLast((step) => {
+    return (step.procedure === procedure || step.origin === 'user') && step.from <= at
+  })
   const faults = timeline.faults.filter(({ issued, healed = Number.POSITIVE_INFINITY }) => {
     return begun !== undefined && issued < begun.from && healed > begun.from
   })
