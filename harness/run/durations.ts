@@ -13,6 +13,7 @@ const MINUTES: readonly (readonly [minutes: number, names: readonly string[]])[]
   [1, ['deleted-secrets:tenant', 'full-restore', 'kms-outage:failover', 'leader-hangs', 'network']],
   [1, ['known-bug:gives-up-lead', 'known-bug:keeps-lead', 'known-bug:old-cannot-lead']],
   [1, ['monitoring', 'node-replacement:two-of-five', 'quorum-loss', 'upgrade:needs-backup']],
+  [1, ['incident']],
   [1.5, ['damaged-backup']],
   [1.5, ['known-bug:cut-off-after-restore', 'known-bug:restarted-after-restore']],
   [0.5, ['data-file-locked']],
