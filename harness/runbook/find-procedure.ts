@@ -100,6 +100,15 @@ function forSeal(procedure: Procedure, seal: Seal | undefined, host: OperatorHos
  * `undefined`: nothing, or there is no built-in procedure of this name.
  */
 export function whyBuiltInCannotRun(name: string, operator: OperatorHost): string | undefined {
+  const key = `${operator.platform} ${name}`
+  if (!lacking.has(key)) lacking.set(key, findLacking(name, operator))
+  return lacking.get(key)
+}
+
+/** Each scenario of the catalogue asks for its procedures, for each target. */
+const lacking = new Map<string, string | undefined>()
+
+function findLacking(name: string, operator: OperatorHost): string | undefined {
   if (!procedureNames().includes(name)) return undefined
   const path = builtInPath(name, operator.platform)
   if (path === undefined) return `the procedure ${name}`

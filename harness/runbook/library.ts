@@ -24,7 +24,8 @@ export const usesKeyShares = (procedure: Procedure, platform: string): boolean =
 
 /** The names of all commands that a procedure reaches. */
 function findCalls(procedure: Procedure, platform: string): ReadonlySet<string> {
-  const texts = [openingOf(procedure, platform), ...procedure.steps.flatMap(({ blocks }) => blocks)]
+  const blocks = procedure.steps.flatMap((step) => step.blocks)
+  const texts = [...openingOf(procedure, platform), ...blocks]
   const commands = texts.flatMap((text) => readBash(text).commands)
   const bodies = Map.groupBy(commands, ({ inFunction }) => inFunction)
   const reached = new Set<ShellCommand>(bodies.get(undefined))
@@ -37,8 +38,11 @@ function findCalls(procedure: Procedure, platform: string): ReadonlySet<string> 
   return new Set([...reached].map(({ name }) => name))
 }
 
-/** The blocks of "Before you start", and the files that they source with `. ~/runbook/NAME`. */
-export function openingOf({ before, path }: Procedure, platform: string): string {
+/**
+ * The blocks of "Before you start", and the files that they source with `. ~/runbook/NAME`. They stay
+ * separate texts, so that `readBash` parses each file once for all procedures.
+ */
+export function openingOf({ before, path }: Procedure, platform: string): readonly string[] {
   // A procedure for one platform is in a folder below the runbook. The host also has the built-in files.
   const folders = [dirname(path), dirname(dirname(path)), RUNBOOK]
   const texts = new Set([before.join('\n')])
@@ -49,5 +53,5 @@ export function openingOf({ before, path }: Procedure, platform: string): string
       if (file !== undefined) texts.add(readFileSync(file, 'utf8'))
     }
   }
-  return [...texts].join('\n')
+  return [...texts]
 }

@@ -13,7 +13,7 @@ import { DEFAULT_HOST, otherPlatformOf, PROGRAMS } from './programs.ts'
 export function lintProcedure(procedure: Procedure, host = DEFAULT_HOST): readonly string[] {
   const file = basename(procedure.path)
   if (procedure.steps.length === 0) return [`${file}: it has no numbered step below "## Procedure"`]
-  const shared = readBash(openingOf(procedure, host.platform))
+  const shared = openingOf(procedure, host.platform).map(readBash)
   const scripts = procedure.steps.map(({ blocks }) => readBash(blocks.join('\n')))
   const missing = missingProgram(procedure, host)
   if (missing !== undefined) {
@@ -86,7 +86,7 @@ const WAITING: readonly (readonly [(command: ShellCommand) => boolean, advice: s
 /** Variables that no earlier block has set, for each way through the procedure. */
 function lintVariables(
   procedure: Procedure,
-  shared: Script,
+  shared: readonly Script[],
   scripts: readonly Script[],
 ): readonly string[] {
   const jumps: (readonly [from: number, goOn: GoOn])[] = [[0, { step: 1, printed: '' }]]
@@ -94,8 +94,9 @@ function lintVariables(
   procedure.steps.forEach(({ goOn }, i) => {
     if (goOn !== undefined) jumps.push([i, goOn])
   })
+  const inOpening = shared.flatMap(({ assigned }) => assigned.map(({ name }) => name))
   const problems = jumps.flatMap(([from, { step: next, printed }]) => {
-    const known = new Set([...ENVIRONMENT, ...shared.assigned.map(({ name }) => name)])
+    const known = new Set([...ENVIRONMENT, ...inOpening])
     return procedure.steps.flatMap(({ number, line }, i) => {
       const script = scripts[i]
       if (script === undefined || (i >= from && number < next)) return []

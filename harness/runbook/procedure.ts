@@ -77,7 +77,7 @@ export type GoOn = { readonly step: number; readonly printed: string }
  * A manual step in "Before you start", with the number 0: "Assemble the key holders. Manual step,
  * about 20 min." After "With a Shamir seal:", it applies only to that seal.
  */
-export type Preparation = { readonly step: Step; readonly isOnlyForShamir: boolean }
+type Preparation = { readonly step: Step; readonly isOnlyForShamir: boolean }
 
 /** @throws {WrongInput} when the file cannot be read. */
 export function readMarkdown(path: string): string {
