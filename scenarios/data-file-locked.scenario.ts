@@ -1,7 +1,7 @@
 import { dataFileLocked, noLostWrites, noOutage, repairTime, runbook, scenario } from 'vault-drill'
 
+// hashicorp/vault #15197
 export default scenario('An old process holds the data file, and a standby does not start', {
-  source: 'hashicorp/vault #15197',
   keywords: ['bolt', 'flock'],
   suites: ['weekly'],
   fault: dataFileLocked('standby'),

@@ -65,10 +65,9 @@ async function makeUser({ cluster }: Drill) {
     )
 }
 
-/** After each restore, the run restarts a standby and checks that it catches up. */
+/** hashicorp/vault #31742. After each restore, the run restarts a standby and checks that it catches up. */
 const restoreIntoRunning = (title: string, restart: 'yes' | 'no') =>
   scenario(title, {
-    source: 'hashicorp/vault #31742',
     product: 'vault',
     cluster: { seal: 'awskms' },
     needs: ['logins'],

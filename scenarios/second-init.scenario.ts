@@ -10,8 +10,8 @@ async function findStarts({ cluster }: Drill, nodes: readonly string[]) {
   return Object.fromEntries(await Promise.all(starts))
 }
 
+// canonical/vault-k8s-operator #412
 export default scenario('A new node is initialized instead of joined, and leads a second cluster', {
-  source: 'canonical/vault-k8s-operator #412',
   keywords: ['split-brain', 'two clusters'],
   suites: ['nightly'],
   objectives: [rto(), noLostWrites()],

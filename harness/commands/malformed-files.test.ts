@@ -105,7 +105,7 @@ test.each([
   ["objectives: [rto('5s')]", 'objectives[0].withinMs must be a number'],
   ['objectives: [rto(5000, null)]', undefined],
   ["objectives: [{ kind: 'rto' }]", 'objectives[0].kind must be one of: recovery, '],
-  ['cluster: { nodes: 4 }', 'cluster.nodes must be one of: 3, 5'],
+  ['cluster: { nodes: 4 }', 'cluster.nodes must be one of: 1, 3, 5'],
   ['cluster: { sael: 1 }', 'cluster has the unknown field "sael"'],
   ['fault: kill', "fault must be a fault, such as kill('leader'), or a list of faults"],
   ["repair: 'start-nodes'", "repair must be a function, such as runbook('start-nodes')"],

@@ -21,8 +21,9 @@ test.each([
 test.each(TARGETS)(
   'in $title, each procedure with key shares has their holders',
   ({ operator }) => {
-    for (const name of procedureNames().filter((each) => !whyBuiltInCannotRun(each, operator))) {
-      expect(() => findProcedure(name, { operator, seal: 'shamir' })).not.toThrow()
+    const names = procedureNames().filter((name) => name !== 'renew-seal-token') // only for transit
+    for (const name of names.filter((each) => !whyBuiltInCannotRun(each, operator))) {
+      expect.soft(() => findProcedure(name, { operator, seal: 'shamir' })).not.toThrow()
     }
   },
 )

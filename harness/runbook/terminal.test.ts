@@ -250,7 +250,7 @@ test.each([
 })
 
 test.each([
-  ['an edited function', 'states() { local node;', 'states() { false | cat; local node;'],
+  ['an edited function', 'states() {\n', 'states() {\n  false | cat\n'],
   ['an edited function below an unchanged one', 'state() {\n', 'state() {\n  false && true\n'],
   ['a new function', '\nis() {', '\nstates() { false; true; }\nis() {'],
   ['a new command', 'umask 077', 'false; umask 077'],
