@@ -281,6 +281,7 @@ test('writes-fail waits for an election after it has named the leader', async ()
 test.each([
   ['has a Shamir seal', 'openbao-shamir', '["a","b","c"]', 'ended with 0'],
   ['has a KMS seal', 'vault-awskms', '["a","b","c"]', 'the backup has the seal awskms'],
+  ['needs more shares than are stored', 'openbao-shamir', '["a","b"]', 'none, or too few'],
   ['has no stored shares', 'openbao-shamir', '[]', 'STOP: the backup needs 3 key shares'],
 ])('before a forced restore, a backup is checked that %s', async (_, file, shares, says) => {
   const snapshot = join(RUNBOOK, `../fixtures/snapshots/${file}.snap`)
@@ -391,6 +392,18 @@ esac; }`
   expect(printed.match(/(?<=^ssh .*)vault-\d/gm) ?? []).toEqual(stopped)
 })
 
+test.each([
+  ['once', 1, 'ended with 0', 1],
+  ['each time', 9, 'ended with 1', 2],
+])('a new host that replays its removal %s is replaced again', async (_, times, says, replaced) => {
+  const verbs = `made=0; join_node() { :; }; replace_hosts() { made=$((made + 1)); }
+state() { if [ $made -lt ${times} ]; then echo removed; else echo standby; fi; }`
+  const blocks = [`. ~/runbook/lib.sh; ${verbs}`, 'join_replacements vault-2', 'echo made $made']
+  const printed = await runBlocks(blocks, SERVING)
+  expect(printed).toContain(says)
+  expect(printed).toContain(`made ${replaced}`)
+})
+
 const voter = (id: string, healthy = true, status = 'voter') => ({ id, healthy, status })
 const [one, two, three] = [voter('vault-1', true, 'leader'), voter('vault-2'), voter('vault-3')]
 
@@ -399,6 +412,7 @@ test.each([
   ['keep it beside a dead non-voter', [one, two, three, voter('new', false, 'non-voter')], 0],
   ['lose it beside a dead voter', [one, two, three, voter('retired', false)], 1],
   ['lose it when the leader cannot reach one', [one, two, voter('vault-3', false)], 1],
+  ['are not counted when its ID is unknown', [voter('a1b2'), two, three], 1],
   ['are counted by their states when autopilot does not respond', [], 0],
 ])('without the leader, the other nodes %s', async (_, servers, status) => {
   const world = `${SERVING}\ntimeout() { echo '${JSON.stringify({ data: { servers } })}'; }`

@@ -91,7 +91,7 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
     edits: [
       ['runbook/replace-node.md', 'replace_hosts $node && ', ''],
       ['runbook/replace-node.md', 'Expected: `Plan: … to add`.', ''],
-      ['runbook/replace-node.md', 'do wait_for 60 join_node $new; done', 'do :; done'],
+      ['runbook/replace-node.md', 'join_replacements $node', 'wait_for 120 healthy'],
       ['runbook/replace-node.md', 'wait_for 120 healthy && ', ''],
     ],
     failsWith: [{ objective: 'repair', reason: 'not-repaired' }],
@@ -103,7 +103,7 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
   },
   'hanging-leader-kept': {
     scenario: 'leader-hangs:disk',
-    edits: [['runbook/writes-fail.md', 'stop_server $stuck || ', '']],
+    edits: [['runbook/writes-fail.md', 'kill_server $stuck || ', '']],
     failsWith: [{ procedure: 'writes-fail', step: 3 }],
   },
   'dns-not-changed': {

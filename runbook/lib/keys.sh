@@ -54,14 +54,16 @@ unseal_server() {
 }
 # Uses the API, because `vault operator unseal` reads no key from a pipe.
 give_shares() {
-  local share migrate errors
+  local share migrate response errors
   call() { ask_vault -m 10 -X PUT "$VAULT_ADDR/v1/sys/unseal" -d @-; }
   migrate=$(ask_vault -m 3 "$VAULT_ADDR/v1/sys/seal-status" | jq '.migration // false') || return
   call <<< '{ "reset": true }' > /dev/null
   for share; do
-    errors=$(jq -R "{ key: ., migrate: $migrate }" <<< "$share" | call | jq -r '.errors[]?') && [ -z "$errors" ] ||
-      { echo "$errors"; return 1; }
+    response=$(jq -R "{ key: ., migrate: $migrate }" <<< "$share" | call) &&
+      errors=$(jq -r '.errors[]?' <<< "$response") && [ -z "$errors" ] || { echo "$errors"; return 1; }
   done
+  # Too few shares are no error.
+  [ "$(jq .progress <<< "$response")" = 0 ] || { echo "$VAULT_ADDR needs more than $# key shares"; return 1; }
 }
 
 # --- A restore of backup.snap into the empty server at $VAULT_ADDR ---
@@ -71,13 +73,14 @@ seal_of_backup() { tar -xzOf backup.snap state.bin | LC_ALL=C grep -aoP 'core/se
 # A Shamir seal needs `restore -force`, with which the server does not compare the seals. So check
 # first what can be checked without a server.
 shares_are_ready() {
-  local seal needed stored
+  local seal needed stored stage
   [ $seal_type = shamir ] || return 0
   seal=$(seal_of_backup) && needed=$(jq -e 'select(.type == "shamir").secret_threshold' <<< "$seal") ||
     { echo "STOP: the nodes have a Shamir seal, and the backup has the seal $(jq -r .type <<< "$seal")"; return 1; }
-  stored=$(three_shares AWSCURRENT) && [ -n "$stored" ] ||
-    { echo "STOP: the backup needs $needed key shares, and Secrets Manager in $region has none"; return 1; }
-  held_shares=$stored
+  are_enough() { stored=$(three_shares $1) && [ "$(wc -w <<< "$stored")" -ge "$needed" ] && held_shares=$stored; }
+  ! are_enough AWSCURRENT || return 0
+  for stage in $(list_generations | tac); do ! are_enough $stage || return 0; done
+  echo "STOP: the backup needs $needed key shares, and Secrets Manager in $region has none, or too few"; return 1
 }
 
 # Initializes it with temporary keys and a temporary token, in init.json.

@@ -29,6 +29,7 @@ raft_id() {
 # Kubernetes starts a server by itself, and a StatefulSet cannot leave out a pod. So a stopped server comes back.
 start_server() { local node; for node; do wait_for 120 is $node 'uninitialized|sealed|standby|leader|failing' || return; done; }
 stop_server() { k delete pod "$@" --ignore-not-found --timeout=$((60 * slow))s; }
+kill_server() { k delete pod $1 --ignore-not-found --grace-period=1 --timeout=$((60 * slow))s; }
 restart_server() { stop_server "$@"; }
 # With the update strategy OnDelete, a pod gets the version when it is restarted.
 install_version() { helm_release --set "server.image.tag=$version"; }

@@ -12,6 +12,7 @@ health_status() { ask_health "$1"; }
 
 start_server() { control_servers start "$@"; }
 stop_server() { control_servers stop "$@"; }
+kill_server() { on $1 "sudo systemctl kill -s KILL $unit; sudo systemctl stop $unit"; }
 restart_server() { control_servers restart "$@"; }
 install_version() { install_package on $1; }
 
@@ -55,6 +56,7 @@ find_left() {
 replace_hosts() {
   local node each plan others targets=()
   [ $# != 0 ] || { echo 'no host has to be replaced'; return 1; }
+  transit_unseals_new_hosts || return
   for node; do
     while read -r each; do targets+=("-replace=$each"); done < <(resources "$node" "$replaced")
     while read -r each; do targets+=("-target=$each"); done < <(resources "$node" "$replaced $follows")
@@ -99,7 +101,7 @@ open_balancer() {
 # After three starts in a minute, systemd refuses further ones until reset-failed. That command
 # fails for a unit that is not loaded, which has nothing to reset.
 control_servers() {
-  local node reset= status=0
+  local node reset='' status=0
   [ $1 = stop ] || reset="sudo systemctl reset-failed $unit || true;"
   for node in "${@:2}"; do on $node $reset sudo systemctl $1 $unit || status=$?; done
   return $status

@@ -36,7 +36,11 @@ transit_is_ready() {
     token=$(seal_token $node 2> /dev/null) || continue
     token_works "$token" $node && found=yes || return
   done
-  [ -n "$found" ] || token_works "$(read_secret vault-transit-token)" 'new hosts'
+  [ -n "$found" ] || transit_unseals_new_hosts
+}
+# New hosts get the stored token, whichever the old ones have.
+transit_unseals_new_hosts() {
+  [ $seal_type != transit ] || { transit_serves && token_works "$(read_secret vault-transit-token)" 'new hosts'; }
 }
 
 read_secret() { aws secretsmanager get-secret-value --secret-id "$1" --query SecretString --output text; }
@@ -61,8 +65,9 @@ issue_seal_token() {
     { echo "STOP: the unsealing server issues no token: $(jq -c .errors <<< "$response")"; return 1; }
   token_works "$token" "the role $transit_role" || return
   printf %s "$token" > new-token
-  aws secretsmanager put-secret-value --secret-id vault-transit-token --secret-string file://new-token > /dev/null &&
-    rm new-token && echo 'the new token is stored'
+  aws secretsmanager put-secret-value --secret-id vault-transit-token --secret-string file://new-token > /dev/null ||
+    { rm new-token; return 1; }
+  rm new-token && echo 'the new token is stored'
 }
 
 # Replaces the seal token of a host with the stored one. The file keeps its owner and its mode.

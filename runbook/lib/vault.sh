@@ -97,6 +97,26 @@ join_node() {
   # With a Shamir seal, unsealing completes the join. Shares that arrive too early are dropped.
   [ "$(seal_status $1 .type)" != shamir ] || { unseal $1 && wait_for 10 is $1 'standby|leader' > /dev/null; }
 }
+# Joins new hosts under the Raft IDs of removed peers, and waits until the cluster is healthy.
+# HashiCorp Vault may replay the old removal from the Raft log, and take it for its own. That depends
+# on timing and is permanent, so such a host is replaced again, at most twice.
+join_replacements() {
+  local node removed attempt
+  for attempt in 1 2 3; do
+    for node; do wait_for 60 joins_or_is_removed $node || return; done
+    wait_for 120 is_healthy_or_removed "$@" || return
+    [ -n "$removed" ] || return 0
+    echo "replayed its own removal:" $removed
+    [ $attempt != 3 ] || return 1
+    for node in $removed; do vault operator raft remove-peer $(raft_id $node) || return; done
+    replace_hosts $removed && set -- $removed || return
+  done
+}
+joins_or_is_removed() { is $1 removed || join_node $1; }
+is_healthy_or_removed() {
+  removed=$(for node; do ! is $node removed || echo $node; done)
+  [ -n "$removed" ] || healthy
+}
 gone=   # nodes that the operator has declared lost, for find_left
 # These nodes are too few for a quorum.
 are_few() {
@@ -141,10 +161,16 @@ quota_violations() {
 # The other voters keep the quorum if these nodes stop. `states` cannot tell: it shows no dead voter,
 # and a node that the leader cannot reach is `standby`. So it is asked only if autopilot does not respond.
 has_quorum_without() {
-  local voters node stopped=" $* "
+  local voters node id stopped=" $* "
   if voters=$(timeout 3 vault read -format=json sys/storage/raft/autopilot/state 2> /dev/null |
     jq -er '.data.servers[] | select(.status != "non-voter") | "\(.id) \(.healthy)"' 2> /dev/null); then
-    stopped=" $(for node; do raft_id $node; done | xargs) "
+    stopped=' '
+    for node; do
+      # Otherwise a node whose ID is unknown would count as one that stays.
+      id=$(raft_id $node) && grep -q "^$id " <<< "$voters" || ! is $node 'leader|standby' ||
+        { echo "$node is no voter under the ID ${id:-unknown}. Check node_ids= in lib.sh"; return 1; }
+      stopped="$stopped$id "
+    done
   else
     voters=$(states | sed -E 's/ (leader|standby)$/ true/')
   fi
