@@ -393,15 +393,13 @@ esac; }`
 })
 
 test.each([
-  ['once', 1, 'ended with 0', 1],
-  ['each time', 9, 'ended with 1', 2],
-])('a new host that replays its removal %s is replaced again', async (_, times, says, replaced) => {
+  ['once', 1, 'status 0, replaced 1'],
+  ['each time', 9, 'status 1, replaced 2'],
+])('a new host that replays its removal %s is replaced again', async (_, times, says) => {
   const verbs = `made=0; join_node() { :; }; replace_hosts() { made=$((made + 1)); }
 state() { if [ $made -lt ${times} ]; then echo removed; else echo standby; fi; }`
-  const blocks = [`. ~/runbook/lib.sh; ${verbs}`, 'join_replacements vault-2', 'echo made $made']
-  const printed = await runBlocks(blocks, SERVING)
-  expect(printed).toContain(says)
-  expect(printed).toContain(`made ${replaced}`)
+  const call = 'join_replacements vault-2; echo "status $?, replaced $made"'
+  expect(await runBlocks([`. ~/runbook/lib.sh; ${verbs}`, call], SERVING)).toContain(says)
 })
 
 const voter = (id: string, healthy = true, status = 'voter') => ({ id, healthy, status })
