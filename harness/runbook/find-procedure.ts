@@ -15,7 +15,7 @@ import {
   refuseToRun,
   requireSection,
 } from './import/import.ts'
-import { usesKeyShares } from './library.ts'
+import { withKeyHolders } from './key-holders.ts'
 import { lintProcedure, missingProgram } from './lint.ts'
 import {
   isBuiltInFormat,
@@ -62,7 +62,7 @@ export function findProcedure(name: string, options: FindOptions = {}): Procedur
   const checked = (procedure: Procedure) => {
     checkSettings(procedure)
     checkStubCalls(withLogins(procedure), names, operator.stubs, name)
-    return forSeal(procedure, options.seal, operator)
+    return forSeal(procedure, options.seal, operator, source)
   }
   if (source !== undefined)
     return withSecrets(() => checked(readUserProcedure(name, source, options)), runbook)
@@ -78,21 +78,18 @@ export function findProcedure(name: string, options: FindOptions = {}): Procedur
   return checked(setValues(linted(readProcedure(path), operator), values))
 }
 
-/**
- * Adds the manual step of "Before you start", if it applies to this seal.
- * @throws {WrongInput} when unseal keys would be at hand at once, which would shorten the RTO
- */
-function forSeal(procedure: Procedure, seal: Seal | undefined, host: OperatorHost): Procedure {
-  const { preparation, path } = procedure
+/** Adds the manual steps that apply to this seal: that of "Before you start", and the key holders. */
+function forSeal(
+  procedure: Procedure,
+  seal: Seal | undefined,
+  host: OperatorHost,
+  source: UserProcedure | undefined,
+): Procedure {
+  const { preparation } = procedure
   const applies = preparation && (seal === 'shamir' || !preparation.isOnlyForShamir)
   const steps = applies ? [preparation.step, ...procedure.steps] : procedure.steps
-  const hasHolders = steps.some(({ title, minutes }) => minutes && /key holders/i.test(title))
-  if (seal === 'shamir' && !hasHolders && usesKeyShares(procedure, host.platform)) {
-    throw new WrongInput(
-      `${pathFromHere(path)} uses key shares, and no manual step assembles the key holders. Add to "Before you start": "With a Shamir seal: assemble the key holders. Manual step, about 20 min."`,
-    )
-  }
-  return { ...procedure, steps }
+  const prepared = { ...procedure, steps }
+  return seal === 'shamir' ? withKeyHolders(prepared, host.platform, source) : prepared
 }
 
 /**

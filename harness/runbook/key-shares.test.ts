@@ -2,9 +2,12 @@ import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:f
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
+import { loadProject } from '../project/project.ts'
 import { TARGETS } from '../targets/index.ts'
 import { procedureNames, RUNBOOK } from './built-in.ts'
 import { findProcedure, whyBuiltInCannotRun } from './find-procedure.ts'
+import { KEY_HOLDERS, withKeyHolders } from './key-holders.ts'
+import { runbookOf } from './user-runbook.ts'
 
 test.each([
   ['start-nodes', 'shamir', [0, 20]],
@@ -21,7 +24,8 @@ test.each([
 test.each(TARGETS)(
   'in $title, each procedure with key shares has their holders',
   ({ operator }) => {
-    const names = procedureNames().filter((name) => name !== 'renew-seal-token') // only for transit
+    const ofOtherSeals = ['renew-seal-token', 'rotate-kms-key']
+    const names = procedureNames().filter((name) => !ofOtherSeals.includes(name))
     for (const name of names.filter((each) => !whyBuiltInCannotRun(each, operator))) {
       expect.soft(() => findProcedure(name, { operator, seal: 'shamir' })).not.toThrow()
     }
@@ -37,3 +41,33 @@ test('a procedure that unseals without key holders is refused, with a Shamir sea
   expect(() => findProcedure(path)).not.toThrow()
   expect(() => findProcedure(path, { seal: 'shamir' })).toThrow(/no manual step assembles/)
 })
+
+test('key holders who come after the unsealing do not count', () => {
+  const procedure = findProcedure('start-nodes')
+  const late = { number: 9, title: 'Thank the key holders', line: 1, text: '', blocks: [] }
+  const steps = [...procedure.steps, { ...late, minutes: 20 }]
+  expect(() => withKeyHolders({ ...procedure, steps }, 'systemd', undefined)).toThrow(/before it/)
+})
+
+test.each([
+  ['unseal-only', 'unseal-nodes', true, ['Vault is sealed', 20]],
+  ['unseal-only', 'unseal-nodes', false, [KEY_HOLDERS, undefined]],
+  ['public-unseal', 'unseal-nodes', true, [KEY_HOLDERS, 15]],
+  ['public-unseal', 'unseal-nodes', false, [KEY_HOLDERS, undefined]],
+  ['wrong-keys', 'restore-cluster', true, [KEY_HOLDERS, 10]],
+])(
+  'the case %s: %s with a time for the key holders (%s) begins with %j',
+  (name, procedure, isTimed, first) => {
+    const folder = mkdtempSync(join(tmpdir(), 'drill-shares-'))
+    onTestFinished(() => rmSync(folder, { recursive: true }))
+    cpSync(join(import.meta.dirname, '../../fixtures/cases', name), folder, { recursive: true })
+    const path = join(folder, 'vault-drill.yaml')
+    const text = readFileSync(path, 'utf8')
+    const spoiled = text.replace(/ *Assemble.*\n/, '').replace('20min', '0')
+    if (!isTimed) writeFileSync(path, spoiled)
+    const runbook = runbookOf(loadProject(path))
+    const [step] = findProcedure(procedure, { runbook, seal: 'shamir' }).steps
+    expect([step?.title, step?.minutes]).toEqual(first)
+    expect(findProcedure(procedure, { runbook }).steps[0]?.number).toBe(1)
+  },
+)

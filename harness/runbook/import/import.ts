@@ -3,6 +3,7 @@ import { nearest } from '../../lib/nearest.ts'
 import { minutes } from '../../lib/time.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
 import { builtInPaths } from '../built-in.ts'
+import { KEY_HOLDERS } from '../key-holders.ts'
 import { type Procedure, pathFromHere, readMarkdown, type Step } from '../procedure.ts'
 import { hasLogins } from '../programs.ts'
 import { ask, type Context, distinct, type Finding, keysOf, yamlOf } from './findings.ts'
@@ -32,7 +33,7 @@ export function importProcedure(context: Context): Imported {
   const titles = steps.map((step) => step.title)
   const findings = [
     ...findUnaccounted(pieces, context),
-    ...findUnused('steps', entries, titles, context),
+    ...findUnused('steps', entries, [...titles, KEY_HOLDERS], context),
     ...steps.flatMap((step) => checkStep(step, context)),
     ...findNeeds(steps, context),
   ]

@@ -1,0 +1,58 @@
+import { minutes } from '../lib/time.ts'
+import { WrongInput } from '../lib/wrong-input.ts'
+import type { UserProcedure } from '../record/plan.ts'
+import { usesKeyShares } from './library.ts'
+import { type Procedure, pathFromHere, type Step } from './procedure.ts'
+
+/** The title of the step that a free-form procedure may get. The project file states its duration. */
+export const KEY_HOLDERS = 'Assemble the key holders'
+
+/** The shares of the original cluster. Those that a procedure prints itself are at hand. */
+const FROM_SAFE = /drill-secret\s+["']?(next-)?key-share/
+
+/**
+ * Unseal keys are not at hand at once, so a timed manual step has to come before their first use.
+ * A free-form procedure without one gets it. Until it has a duration, the RTO cannot be met.
+ * @throws {WrongInput} when a procedure in the format of the built-in ones lacks that step
+ */
+export function withKeyHolders(
+  procedure: Procedure,
+  platform: string,
+  source: UserProcedure | undefined,
+): Procedure {
+  const { steps, path, isFreeForm } = procedure
+  const use = findFirstUse(procedure, platform)
+  const timed = steps.slice(0, use && steps.indexOf(use)).filter((step) => step.minutes)
+  const isCovered =
+    use === undefined || timed.some(({ title }) => isFreeForm || /key holders/i.test(title))
+  const takesMs = source?.steps?.[KEY_HOLDERS]?.takesMs
+  const isStated = takesMs !== undefined && !timed.some(({ title }) => title === KEY_HOLDERS)
+  if (isCovered && !isStated) return procedure
+  const line = use?.line ?? 1
+  if (!isFreeForm) {
+    throw new WrongInput(
+      `${pathFromHere(path)}:${line}: this step uses key shares, and no manual step assembles the key holders before it. Add to "Before you start": "With a Shamir seal: assemble the key holders. Manual step, about 20 min."`,
+    )
+  }
+  const duration = takesMs === undefined ? undefined : takesMs / minutes(1)
+  const holders = { number: 0, title: KEY_HOLDERS, line, text: '', blocks: [], minutes: duration }
+  return { ...procedure, steps: [holders, ...steps] }
+}
+
+/** The first step that gets shares: from the library, from the safe, or by a variable. */
+function findFirstUse(procedure: Procedure, platform: string): Step | undefined {
+  const steps = procedure.steps.filter(({ blocks }) => blocks.length > 0)
+  if (procedure.before.some((block) => FROM_SAFE.test(block))) return steps[0]
+  const variables = Object.entries(procedure.shell?.environment ?? {})
+    .filter(([, value]) => FROM_SAFE.test(value))
+    .map(([name]) => name)
+  const hasShares = (block: string) =>
+    FROM_SAFE.test(block) || variables.some((name) => block.includes(name))
+  const first = steps.find(
+    ({ blocks }, i) =>
+      blocks.some(hasShares) ||
+      usesKeyShares({ ...procedure, steps: steps.slice(0, i + 1) }, platform),
+  )
+  // A script may read a variable that no step names.
+  return first ?? (variables.length > 0 ? steps[0] : undefined)
+}
