@@ -15,6 +15,12 @@ export type MayLag = (operation: Operation) => boolean
 
 export type StaleReads = { readonly count: number; readonly maxAgeMs: number }
 
+/**
+ * How long a new connection may reach a former leader, where open ones stay without a limit. A pod
+ * changes its own label and retries every 5 s; then the endpoints and kube-proxy follow.
+ */
+const STALE_ROUTE_MS = 15_000
+
 /** A response does not name its node. So this follows from who was asked, and when. */
 export function mayLagIn({ plan, history }: JudgedRecord, timeline: Timeline): MayLag {
   if (plan.standbyReads === undefined) return () => false
@@ -24,29 +30,35 @@ export function mayLagIn({ plan, history }: JudgedRecord, timeline: Timeline): M
     // Only a load balancer with health checks of its own routes before the first one.
     ...(Number.isFinite(reachableMs) ? afterBalancerStarts(timeline, reachableMs) : []),
   ]
+  const ofNewConnections = Number.isFinite(reachableMs)
+    ? atStandby
+    : afterStepDowns(history, STALE_ROUTE_MS)
   return ({ lane, via, call, end = call }) => {
     if (lane === 'read-back') return false
-    if (via === 'balancer') return atStandby.some(({ from, to }) => from <= end && call <= to)
+    const spans = lane === 'fresh' ? ofNewConnections : atStandby
+    if (via === 'balancer') return spans.some(({ from, to }) => from <= end && call <= to)
     return !timeline.leaders.some(({ node, from, to }) => node === via && from <= call && end <= to)
   }
 }
 
 /**
- * From a leader's last response as such, while it is a standby and the load balancer may still reach
- * it. A leader that has died or was sealed serves nothing.
+ * From the last probe before a leader responds as a standby, while it is one and the load balancer may
+ * still reach it. A leader that has died, is frozen or was sealed serves nothing.
  */
 function afterStepDowns(history: readonly Operation[], reachableMs: number): readonly Span[] {
-  // A probe that timed out says nothing about the node.
-  const probes = history.filter(({ lane, outcome }) => lane === 'health' && outcome !== 'unknown')
-  return [...Map.groupBy(probes, ({ key }) => key).values()].flatMap((ofNode) =>
-    ofNode.flatMap((last, i) => {
-      const first = ofNode[i + 1]
+  const probes = history.filter(({ lane }) => lane === 'health')
+  return [...Map.groupBy(probes, ({ key }) => key).values()].flatMap((ofNode) => {
+    // A probe that timed out says nothing about the node's role.
+    const known = ofNode.filter(({ outcome }) => outcome !== 'unknown')
+    return known.flatMap((last, i) => {
+      const first = known[i + 1]
       if (last.value !== 'leader' || first?.value !== 'standby') return []
-      const next = ofNode.slice(i + 1).find(({ value }) => value !== 'standby')
+      const before = ofNode[ofNode.indexOf(first) - 1] ?? last
+      const next = known.slice(i + 1).find(({ value }) => value !== 'standby')
       const to = Math.min(first.call + reachableMs, next?.end ?? Number.POSITIVE_INFINITY)
-      return [{ from: last.call, to }]
-    }),
-  )
+      return [{ from: before.call, to }]
+    })
+  })
 }
 
 /** How long a load balancer may need to start, or to find a new leader. */
