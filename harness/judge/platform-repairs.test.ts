@@ -9,11 +9,13 @@ type Case = {
   readonly left?: string
   /** What the service manager did about the node `a`, or the one named. */
   readonly decisions?: readonly (readonly [EventOf<'service-manager'>['decision'], string?])[]
+  /** The service manager restarts `a` after the first step has begun. */
+  readonly restartsLater?: true
 }
 
 /** A fault, and `start-nodes` afterwards. Returns the results of its postcondition and its repair. */
 function judge(
-  { fault, seal, left, decisions = [] }: Case,
+  { fault, seal, left, decisions = [], restartsLater }: Case,
   ids = ['postcondition:nodes-started', 'repair'],
 ): readonly string[] {
   const procedure = 'start-nodes'
@@ -37,6 +39,9 @@ function judge(
       to: 7,
       outcome: 'done',
     },
+    ...(restartsLater
+      ? [{ type: 'service-manager', node: 'a', decision: 'restarts' } as const]
+      : []),
     { type: 'postcondition', procedure, id: 'nodes-started', title: '', outcome: 'met', saw: '' },
     { type: 'repair', fault: 1, ...(left && { left }) },
   ]
@@ -69,6 +74,21 @@ test.each<[string, Case, readonly string[]]>([
   ['systemd restarts another server', crashed(['restarts', 'b']), ['met', 'met']],
   ['systemd has given up', crashed(['restarts'], ['gives-up']), ['met', 'met']],
   ['the server stays down all the same', { left: 'a exited' }, ['no credit', 'missed']],
+  [
+    'systemd restarts what a step has started',
+    { ...crashed(), restartsLater: true },
+    ['met', 'met'],
+  ],
+  [
+    'a step starts what systemd gave up',
+    { ...crashed(['gives-up']), restartsLater: true },
+    ['met', 'met'],
+  ],
+  [
+    'systemd notices a crash only during the first step',
+    { fault: { ...crashed().fault, kind: 'crash' }, restartsLater: true },
+    ['no credit', 'no credit'],
+  ],
 ])('a procedure gets credit only for its own work when %s', (_, given, results) => {
   expect(judge(given)).toEqual(results)
 })
