@@ -108,7 +108,7 @@ const restored = (
 ) =>
   scenario(title, {
     suites: ['weekly'],
-    needs: ['machine', 'firewall', 'awsLink'],
+    needs: ['machine', 'firewall', 'awsLink', ...(fault.kind.needs ?? [])],
     cluster: { database: true },
     procedures: {
       ...{ backup: {}, [procedure]: {}, 'after-restore': {}, 'revoke-orphaned-credentials': {} },

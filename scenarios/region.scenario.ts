@@ -15,7 +15,7 @@ import { KEY_SHARES_SECRET, replicaOf } from '../harness/aws/aws.ts'
 const objectives = [rto(), dnsFailover(), rpo()]
 const common = {
   objectives,
-  needs: ['firewall', 'awsLink', 'machine'] as const,
+  needs: ['firewall', 'awsLink', 'balancer', 'machine'] as const,
   cluster: { secondRegion: true },
   procedures: { backup: {}, 'region-failover': {} },
   deadlineMs: minutes(12),

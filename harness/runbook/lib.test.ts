@@ -380,7 +380,7 @@ test.each([
   ['stops nothing that the quorum needs', 'vault-1', 'STOP: the quorum needs vault-2 vault-3', []],
 ])('standby-behind %s', async (_, current, says, stopped) => {
   const { before, steps } = readProcedure(join(RUNBOOK, 'standby-behind.md'))
-  const world = `timeout() { :; }
+  const world = `timeout() { [[ $* != *autopilot* ]]; }
 ssh() { echo "ssh $*"; }
 curl() { case $* in
   *sys/leader*) [[ $* =~ ${current} ]] && echo '{ "raft_applied_index": 9 }' || echo '{ "raft_applied_index": 8 }' ;;
