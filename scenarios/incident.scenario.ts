@@ -87,9 +87,9 @@ export default {
     needs: ['process', 'logins'],
     procedures: { 'replace-node': {} },
     async body(drill) {
-      const [node = '', other = ''] = await drill.cluster.standbys()
+      const [other = '', , node = ''] = drill.cluster.nodes
       await drill.operator()
-      await drill.inject(loopbackAddress(node))
+      await drill.inject(loopbackAddress())
       await checkStops(drill, 'replace-node', { node: other })
       await drill.runProcedure('replace-node', { values: { node } })
     },

@@ -101,10 +101,11 @@ const DEAD_VOTER: FaultKind<'process'> = {
 const LOOPBACK_ADDRESS: FaultKind<'process'> = {
   needs: ['process'],
   name: 'loopback-address',
-  description: 'restarts the cluster with the loopback address as the Raft address of a standby',
-  selectors: ['standby'],
+  description: 'restarts the cluster with the loopback address as the Raft address of the last node',
+  selectors: ['all'],
   isRepairable: true,
-  async inject(cluster, { on: [node] }) {
+  async inject(cluster) {
+    const node = cluster.nodes.at(-1) ?? ''
     const wrong = { id: nodeIdOf(node, cluster.names), address: loopbackOf(cluster) }
     const others = cluster.nodes.filter((each) => each !== node)
     await each(cluster.nodes, cluster.can.process.stop)
@@ -179,5 +180,5 @@ export const dataOfRoot = (): Fault => aim(DATA_OF_ROOT)
 /** Raft counts one voter more than there are nodes. */
 export const deadVoter = (): Fault => aim(DEAD_VOTER)
 
-/** The leader cannot reach this standby, which still reports `standby`. */
-export const loopbackAddress = (node: string): Fault => aim(LOOPBACK_ADDRESS, node)
+/** The leader cannot reach the last node, which still reports `standby`. */
+export const loopbackAddress = (): Fault => aim(LOOPBACK_ADDRESS)
