@@ -126,6 +126,8 @@ for (const product of ['openbao', 'vault'] as const satisfies readonly Product[]
   describe.runIf(isHere).each(['awskms', 'shamir'] as const)(`${product} under %s`, (seal) => {
     const run = `snapshot-source-${product}-${seal}`
     const backup = join(folder, `${run}.snap`)
+    // a, b, c, one that the start of the cluster wrote, and three in OpenBao's namespace
+    const stored = product === 'openbao' ? 7 : 4
     let cluster: DockerCluster
 
     beforeAll(async () => {
@@ -155,8 +157,8 @@ for (const product of ['openbao', 'vault'] as const satisfies readonly Product[]
       const { said, exitCode } = await testSnapshot(cluster, backup, SHARES, cluster.data.keys)
       expect(said).toMatch(/^ {2}· Snapshot age +\d/m)
       expect(said).toMatch(/✓ the server can reach .*: a test connection was refused$/m)
-      // a, b, c and one that the start of the cluster wrote
-      expect(said).toMatch(/✓ its secrets can be read: 4 of 4 values returned; in .*secret\/ \(4\)/)
+      expect(said).toContain(`✓ its secrets can be read: ${stored} of ${stored} values returned`)
+      expect(said).toContain('secret/ (4)')
       expect(exitCode).toBe(0)
     })
 
@@ -241,7 +243,7 @@ for (const product of ['openbao', 'vault'] as const satisfies readonly Product[]
         `s3://${cluster.names.bucket}/cronjob/`,
       )
       expect(said).toMatch(/^PASSED s3:.*vaultsnapshot-2026-12-23-02-00-00\.snap/m)
-      expect(said).toContain('4 of 4 secrets not read')
+      expect(said).toContain(`${stored} of ${stored} secrets not read`)
       expect(exitCode).toBe(0)
     })
 
