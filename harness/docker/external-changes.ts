@@ -128,7 +128,8 @@ export async function watchExternalChanges(
       // A process killed by a signal has the exit code 128 + signal.
       const signal = Number(Attributes.exitCode) - 128
       // Podman does not say which signal it has sent.
-      const isKnown = sent.includes(signal) || sent.some(Number.isNaN)
+      // After SIGKILL, any end is explained. Docker has no exit code for a process that hangs in the kernel.
+      const isKnown = sent.some((each) => [signal, SIGKILL, Number.NaN].includes(each))
       return signal > 0 && !isKnown ? `killed ${name}` : undefined
     }
     const act = ACTS[action]

@@ -102,7 +102,10 @@ export class Service extends Container {
   async signal(name: string): Promise<void> {
     await this.#watch()
     if ((await this.state())?.running) this.#supervised = { isSignalled: true }
-    await super.kill(name)
+    await super.kill(name).catch((error) => {
+      // Docker waits for the exit, which a hung disk delays. systemd only sends the signal.
+      if (!/is zombie/.test(String(error))) throw error
+    })
     await this.#noticeExit()
   }
 
