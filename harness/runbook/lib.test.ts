@@ -278,6 +278,16 @@ test('writes-fail waits for an election after it has named the leader', async ()
   expect(await runBlocks(blocks, world)).toContain('STOP: waited 60 s')
 })
 
+test.each(['openbao-shamir', 'openbao-transit', 'vault-awskms'])(
+  'with "set -e", as in job.sh, a good snapshot of %s is accepted',
+  async (file) => {
+    const snapshot = join(RUNBOOK, `../fixtures/snapshots/${file}.snap`)
+    const job = `. ~/runbook/lib.sh; check_snapshot ${snapshot}`
+    const blocks = [`bash -ec '${job}'`]
+    expect(await runBlocks(blocks, 'aws() { echo Enabled; }; export -f aws')).toContain('is good')
+  },
+)
+
 test.each([
   ['has a Shamir seal', 'openbao-shamir', '["a","b","c"]', 'ended with 0'],
   ['has a KMS seal', 'vault-awskms', '["a","b","c"]', 'the backup has the seal awskms'],

@@ -87,8 +87,8 @@ check_snapshot() {
   rm -rf parts; mkdir parts
   tar -xzmf "$1" -C parts && (cd parts && sha256sum --quiet --check SHA256SUMS && [ -s SHA256SUMS.sealed ]) ||
     { df -h .; echo "STOP: $1 is damaged, or this disk is full"; return 1; }
-  # A multi-Region key (`mrk-`) has replicas. Check the one in this region.
-  keys=$(grep -aoE 'arn:aws:kms:[a-z0-9-]+:[0-9]+:key/(mrk-[0-9a-f]{32}|[0-9a-f-]{36})' parts/state.bin |
+  # A multi-Region key (`mrk-`) has replicas. Check the one in this region. Other seals have no KMS key.
+  keys=$({ grep -aoE 'arn:aws:kms:[a-z0-9-]+:[0-9]+:key/(mrk-[0-9a-f]{32}|[0-9a-f-]{36})' parts/state.bin || [ $? = 1 ]; } |
     sed "s/:kms:[a-z0-9-]*:\(.*mrk\)/:kms:$region:\1/" | sort -u)
   rm -r parts
   for key in $keys; do
