@@ -101,7 +101,8 @@ const DEAD_VOTER: FaultKind<'process'> = {
 const LOOPBACK_ADDRESS: FaultKind<'process'> = {
   needs: ['process'],
   name: 'loopback-address',
-  description: 'restarts the cluster with the loopback address as the Raft address of the last node',
+  description:
+    'restarts the cluster with the loopback address as the Raft address of the last node',
   selectors: ['all'],
   isRepairable: true,
   async inject(cluster) {
