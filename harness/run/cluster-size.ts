@@ -15,7 +15,7 @@ export function nodeCountOf({ server }: Project, { ofTarget = {} }: UserInputs):
   return Math.min(wanted, targetOf(ofTarget).maxNodes ?? wanted) as NodeCount
 }
 
-/** Procedures that rely on another node, whoever has written them. */
+/** Procedures that need another node, in the built-in runbook or in a user's. */
 const WITH_PEERS = ['host-lost', 'recover-quorum', 'replace-node', 'writes-fail']
 
 /** The smallest cluster on which a scenario makes sense. What a `body` does is not known. */
