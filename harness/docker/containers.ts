@@ -253,7 +253,9 @@ export class Container {
 
   /** Whether a path exists, also in a stopped container. */
   async has(path: string): Promise<boolean> {
-    return (await this.raw.infoArchive({ path }).catch(ignore(404))) !== undefined
+    const response = await this.raw.infoArchive({ path }).catch(ignore(404))
+    response?.resume() // an unread response keeps its socket, and so this process, alive
+    return response !== undefined
   }
 
   /** Replaces a file with a symlink. A process that runs the old file is not affected. */
