@@ -29,6 +29,8 @@ objectives:
       dns: { limit: 5min, source: "RB 6.1, 8.2" }
     - scenarios: [node-replacement]
       repair-time: { limit: 15min, source: RB 4.2 }
+    - scenarios: [applications:repaired]
+      application: 30s
 
     # Numbers of the documents that no cluster can meet.
     - scenarios: [leader-crash]

@@ -3,6 +3,7 @@ import { defineConfig } from 'vitest/config'
 
 /** Builds of images, browsers, all kinds of snapshot tests: CONTRIBUTING says when to run them. */
 const SLOW = [
+  'applications/applications',
   'backup/large-snapshot',
   'backup/locations/locations',
   'backup/seal/seal',

@@ -13,7 +13,7 @@ import { homedir, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { connectEngine } from './docker/engine.ts'
-import { localImage } from './images/images.ts'
+import { resolveImages } from './images/images.ts'
 import { deadLinksIn } from './test-support/dead-links.ts'
 
 /** The packed file, installed in an empty folder: what a user has without this checkout. */
@@ -23,6 +23,8 @@ const README = join(import.meta.dirname, '../README.md')
 const readmeBefore = readFileSync(README, 'utf8')
 afterAll(() => rmSync(folder, { recursive: true }))
 
+const image = (await resolveImages(await connectEngine(), ['operator'])).operator.reference
+
 beforeAll(() => {
   const cwd = join(import.meta.dirname, '..')
   execFileSync('npm', ['pack', '--pack-destination', folder], { cwd, stdio: 'ignore' })
@@ -31,7 +33,10 @@ beforeAll(() => {
   const offline = '--offline --cache ./empty'
   const env = { ...process.env, CC: 'false', CXX: 'false' }
   execSync(`npm install ${offline} ./vault-drill-*.tgz`, { cwd: folder, env })
-  execSync('npm install --ignore-scripts typescript@7 @types/node@24', { cwd: folder })
+  execSync(
+    'npm install --ignore-scripts typescript@7 @types/node@24 vitest@5 testcontainers@12 node-vault@0.12',
+    { cwd: folder },
+  )
 })
 
 const run = (command: string, ...args: readonly string[]) =>
@@ -69,8 +74,7 @@ test('it knows its version, and keeps nothing in its own folder', () => {
   expect(String(stdout)).toMatch(new RegExp(`^${homedir()}/`))
 })
 
-test('in a container, it reaches the server that it starts', async () => {
-  const image = await localImage(await connectEngine(), 'operator')
+test('in a container, it reaches the server that it starts', () => {
   const snapshot = join(import.meta.dirname, '../fixtures/snapshots/openbao-shamir.snap')
   const mounts = [
     '/var/run/docker.sock:/var/run/docker.sock',
@@ -81,7 +85,7 @@ test('in a container, it reaches the server that it starts', async () => {
   const options = ['--rm', '-i', '--entrypoint=/node', ...mounts.map((mount) => `-v${mount}`)]
   const cli = '/package/node_modules/vault-drill/dist/harness/cli.js'
   const command = [cli, 'snapshot', 'test', '/a.snap', '--offline', '--shares-fd', '0']
-  const { stdout } = spawnSync('docker', ['run', ...options, image?.reference ?? '', ...command], {
+  const { stdout } = spawnSync('docker', ['run', ...options, image, ...command], {
     encoding: 'utf8',
     input: 'one two three',
   })
@@ -134,4 +138,95 @@ test('init writes a project with its schema and runbook, and run uses it', () =>
   expect(plan).toMatch(/RTO.*10 min/)
   expect(plan).toMatch(/RPO.*15 min/)
   expect(plan).toContain('runbook/restore-cluster.md')
+})
+
+/** Writes the examples of docs/library.md to the files that their first lines name. */
+function writeExamples(): void {
+  const page = readFileSync(join(installed, 'dist/docs/library.md'), 'utf8')
+  const examples = [...page.matchAll(/```[jt]s\n(\/\/ ([\w.]+).*?)```/gs)]
+  expect(examples).toHaveLength(4)
+  for (const [, text = '', name = ''] of examples) {
+    // This host may reach no registry.
+    writeFileSync(join(folder, name), text.replace(/curlimages\/curl:[\d.]+/, image))
+  }
+}
+
+/** Runs a test runner, and checks that it leaves no container, network or volume. */
+function runTests(command: string, ...args: readonly string[]) {
+  const listAll = () =>
+    ['container ls -a', 'network ls', 'volume ls'].map((list) =>
+      String(execSync(`docker ${list} --format '{{json .}}' --filter name=drill-test-`)),
+    )
+  const before = listAll()
+  const inherited = Object.entries(process.env).filter(([name]) => !name.startsWith('VITEST'))
+  const env = {
+    ...Object.fromEntries(inherited),
+    TESTCONTAINERS_RYUK_DISABLED: 'true',
+    NO_COLOR: '1',
+  }
+  const { status, stdout, stderr } = spawnSync(command, args, {
+    cwd: folder,
+    env,
+    encoding: 'utf8',
+    timeout: 280_000, // a forgotten connection to Docker keeps a runner alive for 5 min
+  })
+  expect(listAll(), stdout + stderr).toEqual(before)
+  return { status, printed: stdout + stderr }
+}
+
+const vitest = (...args: readonly string[]) =>
+  runTests(join(folder, 'node_modules/.bin/vitest'), 'run', ...args)
+
+test('the examples of the library have the right types, and pass', () => {
+  writeExamples()
+  const options = ['--noEmit', '--strict', '--skipLibCheck', '--module', 'nodenext']
+  const more = ['--target', 'esnext', '--types', 'node']
+  expect(run('tsc', ...options, ...more, 'shop.test.ts', 'drill.test.ts').stdout).toBe('')
+  for (const { status, printed } of [
+    runTests(process.execPath, '--test', 'failover.test.js'),
+    vitest('shop.test.ts'),
+    vitest('drill.test.ts'),
+  ]) {
+    expect(status, printed).toBe(0)
+  }
+})
+
+test('the test of the example fails for a shop that logs in only once', () => {
+  writeExamples()
+  const shop = join(folder, 'shop.js')
+  writeFileSync(shop, readFileSync(shop, 'utf8').replace(/^.*log in again$/m, ''))
+  const { status, printed } = vitest('shop.test.ts', '--testNamePattern', 'after a restore')
+  expect(printed).toContain('expected 503 to be 200')
+  expect(status).toBe(1)
+})
+
+test('the fixtures clean up after a time-out, in files that run in parallel', () => {
+  const timeOut = (name: string, timeout: number, body: string) =>
+    writeFileSync(
+      join(folder, `${name}.late.test.ts`),
+      `import { test } from 'vault-drill/vitest'
+test('${name}', { timeout: ${timeout} }, ${body})`,
+    )
+  timeOut('start', 6000, 'async ({ vault }) => new Promise(() => vault)')
+  timeOut('body', 60_000, 'async ({ vault }) => new Promise(() => vault)')
+  timeOut('scenario', 12_000, "async ({ runScenario }) => void (await runScenario('full-restore'))")
+  const { printed } = vitest('late.test.ts', '--maxWorkers', '2')
+  expect(printed.match(/^\w*Error: Test timed out/gm), printed).toHaveLength(3)
+  expect(readFileSync(join(folder, 'reports/latest/run.json'), 'utf8')).toContain('SIGTERM')
+})
+
+test('an inconclusive scenario fails its test, with the path of the report', () => {
+  writeFileSync(
+    join(folder, 'doubt.scenario.ts'),
+    `import { noLostWrites, scenario } from 'vault-drill'
+export default scenario('', { body: async (drill) => drill.inconclusive('a doubt'), objectives: [noLostWrites()] })`,
+  )
+  writeFileSync(
+    join(folder, 'doubt.test.ts'),
+    `import { test } from 'vault-drill/vitest'
+test('doubt', { timeout: 300_000 }, async ({ runScenario }) => void (await runScenario('./doubt.scenario.ts')))`,
+  )
+  const { status, printed } = vitest('doubt.test.ts')
+  expect(printed).toMatch(/ScenarioNotPassed: INCONCLUSIVE doubt.*report \S+report\.html/s)
+  expect(status).toBe(1)
 })

@@ -41,6 +41,7 @@ program=${VAULT_PROGRAM:-}             # path of the CLI, if it is not `vault` i
 gateway=http://pushgateway:9091        # the Pushgateway for the success metrics of jobs
 copies=/var/vault/backups              # local copies of recent backups
 audit=/var/vault/audit                 # the audit logs that the nodes forward to this host
+redeploy=${VAULT_REDEPLOY:-}           # the command that restarts all applications with new secret IDs. Empty: their owners do it
 db=${db:-}                             # psql URL of the database with dynamic credentials: postgresql://admin@db/app. Empty: none
 db_admin=vault                         # the database user with which Vault creates credentials
 db_config=database/config/app          # Vault's connection to that database

@@ -19,6 +19,8 @@ path "auth/token/accessors" { capabilities = ["list", "sudo"] }
 path "auth/token/revoke-accessor" { capabilities = ["update"] }
 path "auth/+/role/+/secret-id" { capabilities = ["list"] }
 path "auth/+/role/+/secret-id-accessor/destroy" { capabilities = ["update"] }
+path "sys/locked-users" { capabilities = ["read"] }
+path "sys/locked-users/auth_approle_*" { capabilities = ["update"] }
 path "pki/certs" { capabilities = ["list"] }
 path "pki/revoke" { capabilities = ["update"] }
 # For repair-logins in Kubernetes. Who can rename an alias can log in as its entity: audit these writes.

@@ -318,6 +318,11 @@
   scenarios: [documents:application]
   controls: [short-cache]
 
+- title: Applications that log in with AppRole work again after a restore
+  source: RB 1, Business Impact; HLD, access control
+  scenarios: [applications:repaired]
+  controls: [no-redeploy, no-unlock]
+
 # Not tested.
 
 - title: Key shares are stored in AWS Secrets Manager

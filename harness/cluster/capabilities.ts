@@ -2,6 +2,7 @@ import type { File } from '../lib/files.ts'
 import type { Secret } from '../lib/secret.ts'
 import type { VaultApi } from '../vault/api.ts'
 import type { Alert, MonitoringUrls } from './monitoring.ts'
+import type { Pod, PodSpec } from './pod.ts'
 import type { Region } from './regions.ts'
 import type { Login, Shell } from './shell.ts'
 
@@ -165,6 +166,17 @@ export type CapabilitiesOf<Cluster> = {
     /** Creates the load generator in the network of the clients, without starting it. */
     create(spec: LoadSpec): Promise<LoadGenerator>
   }
+  /** The network of the clients, for containers of the user. */
+  readonly applications: {
+    /** Its name in Docker. */
+    readonly network: string
+    /** The load balancer, as a container reaches it. */
+    readonly url: string
+    /** Entries of /etc/hosts that `url` needs: name → address. */
+    readonly hosts: Readonly<Record<string, string>>
+    /** Its images must be on this host. If it fails, the removal of the cluster cleans up. */
+    createPod(spec: PodSpec): Promise<Pod>
+  }
   readonly monitoring: MonitoringUrls & {
     /** Alerts that fire on the healthy cluster. */
     readonly pending: readonly string[]
@@ -227,6 +239,7 @@ export const REQUIREMENTS: Readonly<Record<Capability, string>> = {
   logins: 'hosts with an SSH login',
   release: 'servers that can get another release',
   load: 'a network that k6 can join',
+  applications: 'a network that the containers of applications can join',
   monitoring: 'Prometheus and Alertmanager, as with up --monitoring',
   regions: 'a second region',
   database: 'PostgreSQL beside the nodes',

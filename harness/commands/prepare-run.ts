@@ -21,6 +21,7 @@ import type { Plan, Product } from '../record/plan.ts'
 import { settingsOf } from '../record/run-header.ts'
 import { type Catalogue, readCatalogue } from '../run/catalogue.ts'
 import { chooseProduct, imagesOf, type RunImages, resolveClusterImages } from '../run/clusters.ts'
+import { applicationFilesOf, getApplicationImages } from '../run/plan-applications.ts'
 import { scenariosRunning } from '../run/procedures.ts'
 import { planScenarios } from '../run/resolve-plan.ts'
 import { hostOf, type Job } from '../run/run.ts'
@@ -66,6 +67,7 @@ export async function prepareRun(
   const seed = options.seed ?? randomBytes(4).toString('hex')
   const plans = planAll(wanted, products, seed, options)
   const images = await resolveClusterImages(engine, plans, { ...options, version, signal })
+  await getApplicationImages(engine, plans, { ...options, signal })
   await checkUserInputs(engine, images, wanted.userInputs, setup, signal)
   await checkUpgrades(engine, images, plans, setup.config)
   const header = {
@@ -98,9 +100,11 @@ export function describeWhole(
   const procedurePaths = Object.values(procedures).map(({ path }) => path)
   // The project's own folder also holds what changes during a run, such as the log of this command.
   const isProjectFolder = (path: string) => resolve(path) === resolve(dirname(project.file ?? '/'))
-  const paths = [...Object.values(files), ...procedurePaths].flatMap((path) =>
-    path && existsSync(path) && !isProjectFolder(path) ? path : [],
-  )
+  const paths = [
+    ...Object.values(files),
+    ...procedurePaths,
+    ...applicationFilesOf(project),
+  ].flatMap((path) => (path && existsSync(path) && !isProjectFolder(path) ? path : []))
   const inputs = [OURS, PROCEDURES, IMAGES, ...project.scenarios, ...filesIn(names), ...paths]
   const limit = Object.entries(options.limit).sort().join(' ')
   return {
@@ -247,6 +251,7 @@ export async function reopenRun(
   const jobs = jobsOf(folder.plans, catalogue)
   const engine = await openEngine()
   const images = await resolveClusterImages(engine, folder.plans, { ...options, signal })
+  await getApplicationImages(engine, folder.plans, { ...options, signal })
   return { engine, images, folder, jobs }
 }
 

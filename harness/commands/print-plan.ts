@@ -4,6 +4,7 @@ import { describeObjective } from '../judge/describe-objective.ts'
 import { count } from '../lib/count.ts'
 import { formatMs } from '../lib/time.ts'
 import type { Project } from '../project/project.ts'
+import type { Application } from '../record/applications.ts'
 import type { Objective } from '../record/objectives.ts'
 import type { Plan } from '../record/plan.ts'
 import { describeSubstitution } from '../report/substitutions.ts'
@@ -46,6 +47,7 @@ function describeJob({ plan, scenario }: Job): readonly string[] {
   const sections = {
     Cluster: [describeCluster(plan)],
     Fault: faults.length === 0 && scenario.body ? ["any that the scenario's code injects"] : faults,
+    Apps: (plan.applications ?? []).map(describeApplication),
     Procedures: procedures.flatMap(describeProcedure),
     Substitute: [...new Set(procedures.flatMap(plannedSubstitutions).map(describeSubstitution))],
     Objectives: align(objectives.map(cellsOf)),
@@ -70,6 +72,11 @@ function describeCluster({ product, version, upgradeTo, cluster }: Plan): string
     ...(monitoring ? ['monitoring'] : []),
   ].join(', ')
 }
+
+const describeApplication = (application: Application): string =>
+  'compose' in application
+    ? `${application.name}: ${application.compose}`
+    : `${application.name}: ${application.command}  (on this host, not confined)`
 
 /** A free-form procedure is shown with its steps, because they were inferred from its text. */
 function describeProcedure(procedure: Procedure): readonly string[] {

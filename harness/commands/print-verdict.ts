@@ -32,15 +32,20 @@ export function describeVerdict(name: string, verdict: Verdict, isFinal = true):
   const next = isFinal ? adviceFor(verdict) : 'This host was busy, so it runs again alone.'
   // The title of a check is a sentence, which would make the first column too wide.
   const isCheck = ({ kind }: ObjectiveResult) => kind === 'check' || kind === 'fault-repaired'
-  const objectives = verdict.objectives.filter((each) => !isCheck(each))
+  const copies = verdict.objectives.filter(({ kind }) => kind === 'application')
+  const objectives = verdict.objectives.filter((each) => !isCheck(each) && !copies.includes(each))
   const checks = verdict.objectives.filter(isCheck)
   const rows = [
     ...align(objectives.map(cellsOf)),
+    ...align(copies.map(cellsOf), Infinity),
     ...checks.map((check) => `${markOf(check)} ${check.label}: ${check.measured}`),
   ]
   const body = [
     ...(result === 'passed' ? [] : [because]),
-    ...[...objectives, ...checks].flatMap((each, i) => [rows[i], ...explain(each, verdict)]),
+    ...[...objectives, ...copies, ...checks].flatMap((each, i) => [
+      rows[i],
+      ...explain(each, verdict),
+    ]),
     ...(procedures === undefined ? [] : [`Procedures: ${procedures || 'none'}`]),
     ...describeReplacements(verdict.replacements),
     ...(substitutions.length > 0 ? ['Substitutions:'] : []),
@@ -79,12 +84,13 @@ function cellsOf(objective: ObjectiveResult): readonly string[] {
 /** The first clause. The report has the whole source. */
 const shortSource = (source: string): string => source.replace(/[;:] .*/, '')
 
-/** Why a row has a `?`, unless the verdict's own reason says it. */
+/** Why a row has a `?` or an application has failed, unless the verdict's own reason says it. */
 function explain(
   { kind, result, isInformational, because, reason }: ObjectiveResult,
   verdict: Verdict,
 ): readonly string[] {
-  if (result !== 'inconclusive' || isInformational) return []
+  const isExplained = result === 'inconclusive' || (result === 'missed' && kind === 'application')
+  if (!isExplained || isInformational) return []
   // Without a restore, all rows are open for one reason. The row of the restore has it.
   const restore = verdict.objectives.find((each) => each.kind === 'restore')
   if (kind !== 'restore' && restore !== undefined && restore.result !== 'met') return []

@@ -18,19 +18,17 @@ export async function printResultAsJson(work: () => Promise<unknown>): Promise<v
   printJson(result)
 }
 
-/** A cell that is wider than this does not widen its column. */
-const WIDEST_COLUMN = 36
-
 /**
  * Joins the cells of each row, padded to form columns. Colours and empty columns take no room, and
  * the last text of a row may reach into the columns to its right.
+ * @param widest a wider cell does not widen its column
  */
-export function align(rows: readonly (readonly string[])[]): readonly string[] {
+export function align(rows: readonly (readonly string[])[], widest = 36): readonly string[] {
   const widthOf = (cell = '') => stripVTControlCharacters(cell).length
   const widthAt = (column: number) => {
     const continued = rows.filter((row) => row.slice(column + 1).some((cell) => cell !== ''))
     const widths = continued.map((row) => widthOf(row[column]))
-    return Math.max(0, ...widths.filter((width) => width <= WIDEST_COLUMN))
+    return Math.max(0, ...widths.filter((width) => width <= widest))
   }
   const pad = (cell: string, column: number) => {
     const width = Math.max(widthAt(column), widthOf(cell))

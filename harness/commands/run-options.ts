@@ -87,7 +87,7 @@ export const commandWithOptions = (): Command =>
     .addOption(
       pairs(
         '--limit <objective=value>',
-        'replace the limit of rto, rpo, failover, p99, errors or alert',
+        'replace the limit of rto, rpo, failover, application, p99, errors or alert',
         'rto=10min',
       ),
     )

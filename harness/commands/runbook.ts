@@ -2,12 +2,9 @@ import { createInterface } from 'node:readline/promises'
 import chalk from 'chalk'
 import { Command, InvalidArgumentError } from 'commander'
 import { maskSecrets } from '../lib/secret.ts'
-import { WrongInput } from '../lib/wrong-input.ts'
 import { loadProject } from '../project/project.ts'
-import { Postconditions } from '../run/postconditions/postconditions.ts'
 import { describeStep } from '../runbook/describe-procedure.ts'
 import { findProcedure } from '../runbook/find-procedure.ts'
-import { openOperator } from '../runbook/operator.ts'
 import { pathFromHere } from '../runbook/procedure.ts'
 import type { Values } from '../runbook/substitutions.ts'
 import { listProcedures, runbookOf } from '../runbook/user-runbook.ts'
@@ -15,7 +12,7 @@ import { targetNamed } from '../targets/index.ts'
 import { print } from './print.ts'
 import { ON, PROJECT, pairs } from './run-options.ts'
 import { importCommand } from './runbook-import.ts'
-import { eventLog, open } from './sandbox.ts'
+import { openSandbox } from './sandbox.ts'
 
 type Options = { readonly project?: string; readonly set: Values }
 
@@ -71,53 +68,21 @@ async function runProcedure(
   name: string,
   options: Options & { readonly step?: true; readonly lastStep?: number },
 ): Promise<void> {
-  const { lastStep, set: values } = options
-  const runbook = runbookOf(loadProject(options.project))
-  const cluster = await open()
-  const { target, names } = cluster
-  const { origin, steps } = findProcedure(name, {
-    runbook,
-    values,
-    operator: target.operator,
-    names,
-  })
-  const last = steps.at(-1)?.number ?? 0
-  if (lastStep !== undefined && lastStep > last) {
-    throw new WrongInput(`--last-step ${lastStep}: ${name} has steps 1 to ${last}`)
-  }
-  if (origin === 'built-in' && runbook.folder !== undefined) {
-    print(`Your runbook has no procedure for ${name}, so the built-in one runs`)
-  }
-  const events = eventLog()
-  const operator = await openOperator(cluster, events)
+  const sandbox = await openSandbox({ project: options.project })
   const terminal = createInterface({ input: process.stdin, output: process.stdout })
-  const context = {
-    cluster,
-    events,
-    procedure: name,
-    values,
-    origin,
-    isRepair: false, // no client measures a recovery here
-    mayBeUnreachable: () => false,
-    runAgain: () => operator.run(name, { runbook, values }),
-  }
-  const run = () =>
-    operator.run(name, {
-      runbook,
-      values,
-      lastStep,
+  try {
+    await sandbox.runProcedure(name, {
+      values: options.set,
+      lastStep: options.lastStep,
       onStep: async (step, procedure) => {
         print(describeStep(step, procedure).join('\n'))
         const isManual = step.blocks.length === 0 && process.stdin.isTTY
         if (options.step || isManual) await terminal.question('Enter continues, Ctrl-C stops: ')
       },
     })
-  try {
-    await new Postconditions(new AbortController().signal).around(context, { lastStep }, run)
     print('done')
   } finally {
     terminal.close()
-    await operator.close()
   }
 }
 

@@ -6,23 +6,23 @@ import { inShort, nameOf, probe } from '../faults/fault.ts'
 import { count } from '../lib/count.ts'
 import { formatMs } from '../lib/time.ts'
 import { messageOf } from '../lib/until.ts'
+import type { Sandbox } from '../sandbox/sandbox.ts'
 import { autopilot, health } from '../vault/api.ts'
-import { readFaults } from './inject.ts'
 import { align, print, printJson } from './print.ts'
-import { open } from './sandbox.ts'
+import { openSandbox } from './sandbox.ts'
 
 export const statusCommand = (): Command =>
   new Command('status')
     .description('show nodes, Raft health and active faults, and try a write')
     .option('--json', 'print JSON')
     .action(async ({ json }: { readonly json?: true }) => {
-      const status = await readStatus(await open())
+      const status = await readStatus(await openSandbox())
       if (json) printJson(status)
       else print(...describeStatus(status))
       process.exitCode = status.write.error === undefined && status.clusters.length < 2 ? 0 : 1
     })
 
-async function readStatus(cluster: Cluster) {
+async function readStatus({ cluster, faults: injected }: Sandbox) {
   const nodes = await Array.fromAsync(cluster.nodes, async (name) => ({
     name,
     process: await describeProcess(cluster, name),
@@ -36,7 +36,7 @@ async function readStatus(cluster: Cluster) {
     ({ voters, healthy }) => ({ voters: voters.map(({ id }) => id), healthy }),
     () => undefined,
   )
-  const faults = await Array.fromAsync(readFaults(), async (fault) => {
+  const faults = await Array.fromAsync(injected, async (fault) => {
     const { seen } = await probe(cluster, fault).catch((error) => ({ seen: [messageOf(error)] }))
     return { name: nameOf(fault), seen }
   })

@@ -1,45 +1,19 @@
 import { Command, Option } from 'commander'
 import { CREDENTIALS, REGION } from '../aws/aws.ts'
-import { type Cluster, namesOf } from '../cluster/cluster.ts'
-import { connectEngine, type Engine, EngineMissing } from '../docker/engine.ts'
-import { releaseOf } from '../images/images.ts'
+import { namesOf } from '../cluster/cluster.ts'
+import { SANDBOX } from '../docker/sweep.ts'
 import { composeFolder } from '../images/recipe.ts'
-import { describeUserInputs } from '../judge/user-inputs.ts'
-import { Clock } from '../lib/time.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
-import { loadProject, seededSecretsOf, siteNamesOf } from '../project/project.ts'
-import type { ClusterOptions, Product } from '../record/plan.ts'
-import { EventLog } from '../record/record.ts'
-import { describeReplacements } from '../report/replacements.ts'
-import { nodeCountOf } from '../run/cluster-size.ts'
-import { chooseProduct, imagesOf, resolveClusterImages } from '../run/clusters.ts'
-import { replacementsOf } from '../run/replacements.ts'
-import { sealOptionsOf, withSealOf } from '../run/seal.ts'
-import { readUserInputs, type Setup, setupOf } from '../run/user-inputs.ts'
-import { openOperator } from '../runbook/operator.ts'
-import {
-  COMPOSE_USAGE,
-  startAnyCluster,
-  TARGETS,
-  targetNamed,
-  writeCompose,
-} from '../targets/index.ts'
-import { multiplierOf } from '../vault/user-config.ts'
+import type { ClusterOptions } from '../record/plan.ts'
+import type { Sandbox } from '../sandbox/sandbox.ts'
+import { prepareSandbox, type StartOptions, startSandbox } from '../sandbox/start.ts'
+import { COMPOSE_USAGE, TARGETS, targetOf, writeCompose } from '../targets/index.ts'
 import { align, print, printResultAsJson } from './print.ts'
 import { ON, PROJECT, VERSION } from './run-options.ts'
-import { CA, FOLDER, findCluster, keepCluster, SAVED } from './sandbox.ts'
+import { FOLDER, findSandbox, keepCluster } from './sandbox.ts'
 import { stopSignal } from './stop-signal.ts'
 
-type UpOptions = {
-  product?: Product
-  project?: string
-  vaultVersion?: string
-  offline?: boolean
-  json?: true
-  monitoring?: true
-  compose?: true | string
-  on?: string
-}
+type UpOptions = StartOptions & { readonly json?: true; readonly compose?: true | string }
 
 export const upCommand = (): Command =>
   new Command('up')
@@ -62,103 +36,52 @@ export const upCommand = (): Command =>
     })
 
 /** @returns the output of `--json` */
-async function up(options: UpOptions) {
-  const written = loadProject(options.project)
-  const setup = setupOf(written, options)
-  const inputs = readUserInputs(setup)
-  const { ofTarget, config, policies, alerts } = inputs
-  const project = withSealOf(config, written)
-  const { monitoring, compose } = options
-  const target = targetNamed(options.on)
-  if (monitoring && !target.offers.includes('monitoring')) {
-    throw new WrongInput(`--monitoring does not work with --on ${target.name}`)
-  }
-  if (compose !== undefined && target !== TARGETS[0]) {
-    throw new WrongInput(`--compose does not work with --on ${target.name}`)
-  }
-  const { seal = 'awskms' } = project.server
-  if (seal !== 'awskms' && compose !== undefined) {
-    throw new WrongInput(`"seal: ${seal}" does not work with --compose`)
-  }
-  // `quick` suits only the built-in rules and telemetry.
-  const pace = alerts || config ? 'real-time' : 'quick'
-  const cluster: ClusterOptions = {
-    ...ofTarget,
-    ...(target.offers.includes('disk') && { dataMiB: 256, auditMiB: 64 }),
-    nodes: nodeCountOf(project, inputs),
-    ...(monitoring && { monitoring: pace, alerts }),
-    ...sealOptionsOf(project),
-    ...seededSecretsOf(project),
-    names: target.namesOf(siteNamesOf(project)),
-    config,
-    policies,
-    raftMultiplier: config ? multiplierOf(config) : 1,
-  }
-  for (const line of describeUserInputs({ cluster })) print(line)
-  const signal = stopSignal()
-  const engine = await connectEngine()
-  const obstacle = target.obstacle(engine, cluster)
-  if (obstacle !== undefined) throw new EngineMissing(obstacle)
+async function up({ compose, ...given }: UpOptions) {
+  const options = { ...given, signal: stopSignal() }
   if (compose !== undefined) {
+    const { engine, parts, cluster } = await prepareSandbox(options, print, checkCompose)
     const folder = compose === true ? composeFolder : compose
-    const parts = await chooseParts(engine, { ...options, ...setup }, cluster, signal)
     print(`cd ${await writeCompose(engine, folder, parts, namesOf(cluster))}\n${COMPOSE_USAGE}`)
     return undefined
   }
-  const present = await findCluster()
+  const present = await findSandbox()
   if (present !== undefined) {
     print('It was up already. For a new one: ./drill down, then ./drill up')
     return printAccess(present)
   }
-  const parts = await chooseParts(engine, { ...options, ...setup }, cluster, signal)
-  for (const line of describeReplacements(replacementsOf(cluster, parts, inputs))) print(line)
-  const started = await startAnyCluster(engine, {
-    ...parts,
-    run: `up-${Date.now().toString(36)}`,
-    cluster,
-    signal,
-  })
-  keepCluster(started)
-  if (started.can.logins) await storeBackup(started)
-  return printAccess(started)
-}
-
-/** The product, its version, and all images that the cluster needs. */
-async function chooseParts(
-  engine: Engine,
-  { product: chosen, version, offline = false }: Setup & Pick<UpOptions, 'offline'>,
-  cluster: ClusterOptions,
-  signal: AbortSignal,
-) {
-  const options = { version, offline, signal }
-  const product =
-    chosen === 'vault' || chosen === 'openbao' ? chosen : await chooseProduct(engine, options)
-  const release = { product, version: releaseOf(product, version) }
-  const images = await resolveClusterImages(engine, [{ ...release, cluster }], options)
-  return { ...release, images: imagesOf(release, images) }
-}
-
-async function storeBackup(cluster: Cluster): Promise<void> {
-  print('saving a snapshot')
-  const operator = await openOperator(cluster, new EventLog(FOLDER, new Clock()))
-  await operator.run('backup')
+  const prepared = await prepareSandbox(options, print)
+  const sandbox = await startSandbox(prepared, `up-${Date.now().toString(36)}`, () => FOLDER)
+  keepCluster(sandbox.cluster)
+  const operator = await sandbox.openOperator()
+  if (sandbox.cluster.can.logins) {
+    print('saving a snapshot')
+    await operator.run('backup')
+  }
   await operator.close()
+  return printAccess(sandbox)
+}
+
+function checkCompose(cluster: ClusterOptions): void {
+  const { seal = 'awskms' } = cluster
+  const target = targetOf(cluster)
+  if (target !== TARGETS[0])
+    throw new WrongInput(`--compose does not work with --on ${target.name}`)
+  if (seal !== 'awskms') throw new WrongInput(`"seal: ${seal}" does not work with --compose`)
 }
 
 /** Prints the next commands and the environment for clients. The root token stays in its file. */
-function printAccess(cluster: Cluster) {
+function printAccess({ cluster, env: { VAULT_ADDR, VAULT_CACERT } }: Sandbox) {
   const { product, version, awsUrl } = cluster.data
   const { nodes, names } = cluster
-  const { host, port, ca } = cluster.endpoint('balancer')
   const environment = {
-    VAULT_ADDR: `${ca === undefined ? 'http' : 'https'}://${host}:${port}`,
-    ...(ca !== undefined && { VAULT_CACERT: CA, VAULT_TLS_SERVER_NAME: 'balancer' }),
+    VAULT_ADDR,
+    ...(VAULT_CACERT !== undefined && { VAULT_CACERT }),
     AWS_ENDPOINT_URL: awsUrl,
     AWS_DEFAULT_REGION: REGION,
     AWS_ACCESS_KEY_ID: CREDENTIALS.accessKeyId,
     AWS_SECRET_ACCESS_KEY: CREDENTIALS.secretAccessKey,
   }
-  const tokenCommand = `jq -r .rootToken.secret '${SAVED}'`
+  const tokenCommand = `jq -r .rootToken.secret '${SANDBOX}'`
   const [loss, tools] = cluster.can.logins
     ? [['host-destroyed standby', 'replace-node'], `vault, aws, ssh ${nodes[0]}`]
     : [['host-lost leader', 'host-lost'], 'vault, kubectl, helm']

@@ -241,8 +241,8 @@ export class Container {
 
   async put(files: readonly File[], folders: readonly Folder[] = []): Promise<void> {
     const pack = tar.pack()
-    for (const { path, owner = 0 } of folders) {
-      pack.entry({ name: path.slice(1), type: 'directory', mode: 0o755, uid: owner, gid: owner })
+    for (const { path, mode = 0o755, owner = 0 } of folders) {
+      pack.entry({ name: path.slice(1), type: 'directory', mode, uid: owner, gid: owner })
     }
     for (const { path, content, mode = 0o644, owner = 0 } of files) {
       pack.entry({ name: path.replace(/^\//, ''), mode, uid: owner, gid: owner }, content)
@@ -276,12 +276,17 @@ export class Container {
   }
 
   /** Its log; `tail` counts lines. */
-  async logs(tail?: number): Promise<string> {
-    const framed = await this.raw.logs({
-      stdout: true,
-      stderr: true,
-      ...(tail !== undefined && { tail }),
-    })
+  logs(tail?: number): Promise<string> {
+    return this.#readLog(tail === undefined ? {} : { tail })
+  }
+
+  /** Its log. Each line begins with its time, in ISO 8601. */
+  timedLogs(): Promise<string> {
+    return this.#readLog({ timestamps: true })
+  }
+
+  async #readLog(options: { readonly tail?: number; readonly timestamps?: true }): Promise<string> {
+    const framed = await this.raw.logs({ stdout: true, stderr: true, ...options })
     return (await buffer(unframe([framed]))).toString('utf8')
   }
 

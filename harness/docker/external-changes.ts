@@ -32,6 +32,9 @@ const ACTS: Readonly<Record<string, string>> = {
   rename: 'renamed',
 }
 
+/** The label of a container that may exit in any way, and that Docker may restart. */
+export const OF_APPLICATION = 'vault-drill.application'
+
 const SIGKILL = 9
 
 /** An event can arrive some time after the request that caused it. */
@@ -117,6 +120,7 @@ export async function watchExternalChanges(
     const { ID, Attributes } = event.Actor
     const [action = '', command = ''] = event.Action.split(/: (.*)/s)
     if (Attributes[RUN] !== run) return undefined
+    if (Attributes[OF_APPLICATION] && (action === 'start' || action === 'die')) return undefined
     const name = (Attributes.name ?? '').replace(`drill-${run}-`, '')
     const sent = signals.get(ID) ?? []
     if (action === 'kill') signals.set(ID, [...sent, Number(Attributes.signal)])

@@ -6,7 +6,6 @@ import type Dockerode from 'dockerode'
 import { STATE } from '../lib/state-folder.ts'
 import { pause } from '../lib/until.ts'
 import { Container, ignore } from './containers.ts'
-import { leaveNetwork } from './own-container.ts'
 
 /** Every resource of a run has these labels, so that it can be found and removed. */
 export const RUN = 'vault-drill.run'
@@ -53,7 +52,7 @@ async function remove(
     const containers = wanted(await docker.listContainers({ all: true, filters }))
     await Promise.all(containers.map(({ Id }) => new Container(docker, Id).remove()))
     const networks = wanted(await docker.listNetworks({ filters }))
-    for (const { Name } of networks) await leaveNetwork(docker, Name)
+    for (const { Id } of networks) await disconnectGuests(docker.getNetwork(Id))
     const volumes = wanted((await docker.listVolumes({ filters })).Volumes)
     await Promise.all([
       ...networks.map(({ Id }) => docker.getNetwork(Id).remove().catch(ignore(403, 404))),
@@ -65,6 +64,18 @@ async function remove(
     if (pass > 1) await pause(250)
   }
   return [...removed]
+}
+
+/**
+ * A network can be removed only when no container is attached. That of this process, or of a user's
+ * test, may have joined it.
+ */
+async function disconnectGuests(network: Dockerode.Network): Promise<void> {
+  const { Containers = {} } = (await network.inspect().catch(ignore(404))) ?? {}
+  for (const Container of Object.keys(Containers)) {
+    // It may be gone already. If not, the next pass tries again.
+    await network.disconnect({ Container, Force: true }).catch(() => {})
+  }
 }
 
 /**

@@ -77,9 +77,14 @@ function corrects(passed: ScenarioRun, failed: ScenarioRun): boolean {
     isDeepStrictEqual(setupOf(passed), setupOf(failed)) &&
     compareVersions(passed.plan.version, failed.plan.version) >= 0 &&
     failed.verdict.objectives.every((each) => each.isInformational || isMet(each)) &&
+    delayLimitOf(passed) <= delayLimitOf(failed) &&
     isOfSameCluster(passed.plan.backup, failed.plan.backup)
   )
 }
+
+/** The result of an application has only the RTO as its limit. */
+const delayLimitOf = ({ plan }: ScenarioRun): number =>
+  plan.objectives.find((each) => each.kind === 'application')?.withinMs ?? Infinity
 
 type Backup = ScenarioRun['plan']['backup']
 

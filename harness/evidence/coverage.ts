@@ -2,7 +2,7 @@ import { describeObjective } from '../judge/describe-objective.ts'
 import { nearest } from '../lib/nearest.ts'
 import { formatMs } from '../lib/time.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
-import { isNamed, objectivesOf, TIMED } from '../project/objectives.ts'
+import { isNamed, TIMED } from '../project/objectives.ts'
 import { type Project, withObjectivesOf } from '../project/project.ts'
 import { type Requirement, readRequirements } from '../project/requirements.ts'
 import type { Objective } from '../record/objectives.ts'
@@ -11,6 +11,7 @@ import type { Verdict } from '../record/verdict.ts'
 import { isBuiltIn, type ScenarioRun } from '../report/read-run.ts'
 import { readCatalogue } from '../run/catalogue.ts'
 import { DEFAULT_TARGET, firstTargetOf } from '../run/needs.ts'
+import { objectivesWithApplications } from '../run/plan-applications.ts'
 import { findMisfit } from '../run/scenario-fit.ts'
 import { runbookOf } from '../runbook/user-runbook.ts'
 import { type Drill, isInvalid } from './verify.ts'
@@ -59,7 +60,7 @@ export async function readCoverage(project: Project): Promise<Coverage> {
   const all = [...scenarios].map(([name, scenario]) => {
     const { name: target } = firstTargetOf(scenario, runbook)
     const there = withObjectivesOf(target, project)
-    const objectives = objectivesOf(name, scenario.objectives, there).filter(
+    const objectives = objectivesWithApplications(name, scenario, there).filter(
       (each) => !each.isInformational,
     )
     const notApplicable = findMisfit(name, scenario, { project, ofTarget: { target } })?.why
@@ -67,6 +68,8 @@ export async function readCoverage(project: Project): Promise<Coverage> {
     const test = { scenario: name, isBuiltIn, objectives, notApplicable }
     const stated = objectives
       .filter((each) => !scenario.objectives?.includes(each) && isStated(each, name, there))
+      // The examples are no evidence for the applications of the project.
+      .filter(({ kind }) => kind !== 'application' || scenario.applications === undefined)
       .map((objective) => ({ objective, test }))
     return { test, stated }
   })

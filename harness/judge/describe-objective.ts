@@ -42,6 +42,8 @@ function labelOf(objective: Objective): string {
       return labelOfRecovery(objective)
     case 'repair':
       return 'Repair time'
+    case 'application':
+      return 'Applications after Vault'
     case 'rpo':
       return Number.isFinite(objective.withinMs) ? 'RPO' : 'Data loss'
     case 'no-lost-writes':

@@ -8,8 +8,8 @@ export type File = {
   readonly owner?: number
 }
 
-/** A folder with the mode 0o755. */
-export type Folder = Pick<File, 'path' | 'owner'>
+/** Its mode is 0o755 unless given. */
+export type Folder = Pick<File, 'path' | 'owner' | 'mode'>
 
 /** The home directory on the hosts of a sandbox. */
 export const HOME = '/root'

@@ -72,6 +72,14 @@ export const repairTime = timed('repair-time')
 export const dnsFailover = timed('dns')
 
 /**
+ * How long after Vault, or after the last step of a procedure, each application may take to work
+ * again. Each scenario with applications has it. A scenario that lists it needs applications.
+ * @example applicationRecovery() // objectives.application of the project, or else 2 min
+ * @example applicationRecovery(seconds(30))
+ */
+export const applicationRecovery = timed('application')
+
+/**
  * The project's SLO (`objectives.latency`): p99 latency and error rate. The scenario needs a `load`.
  * @example slo()
  */

@@ -1,3 +1,4 @@
+import { minutes } from '../lib/time.ts'
 import type { Objective } from '../record/objectives.ts'
 import type { Project } from './project.ts'
 
@@ -31,6 +32,7 @@ export const TIMED = {
   failover: { kind: 'recovery', includesManualSteps: false, isFailover: true },
   'repair-time': { kind: 'repair' },
   dns: { kind: 'dns' },
+  application: { kind: 'application' },
   rpo: { kind: 'rpo' },
 } as const satisfies Record<Exclude<Name, 'latency'>, Partial<Objective>>
 
@@ -58,7 +60,7 @@ export function objectivesOf(
   const resolve = (name: Name, entry: Partial<Entry>): readonly Objective[] => {
     const source = project.file ?? 'default'
     if (name === 'latency') return sloOf(entry.latency, source)
-    const { limit, ...about }: Limit = entry[name] ?? rto
+    const { limit, ...about }: Limit = entry[name] ?? (name === 'application' ? USUAL_DELAY : rto)
     if (planned.includes(name)) {
       return [{ id: name, kind: 'no-outage', ignoreBelowMs: limit, ...aboutOf(about, source) }]
     }
@@ -84,6 +86,9 @@ export function objectivesOf(
   const limited = general.map((each) => forAlert(each, objectives.alert)[0] ?? each)
   return [...specific, ...alerts].reduce(addObjective, limited)
 }
+
+/** A drill waits this long for an application that never recovers, and not for the whole RTO. */
+const USUAL_DELAY: Limit = { limit: minutes(2), source: 'default' }
 
 const isInformational = ({ informational }: Limit): boolean => informational === true
 

@@ -10,6 +10,7 @@ import {
   type ServicePolicy,
   type SiteNames,
 } from '../record/plan.ts'
+import { applicationsOf } from './applications.ts'
 import { storeOf } from './location.ts'
 import { networkOf } from './network.ts'
 import { ProjectFile } from './schema.ts'
@@ -74,9 +75,10 @@ export function withObjectivesOf(target: string, project: Project): Project {
   return { ...project, target, objectives: Object.assign({}, project.objectives, objectives) }
 }
 
-/** Every command reports names that contradict each other, also one that starts no cluster. */
+/** Every command reports settings that contradict each other, also one that starts no cluster. */
 function checkSite(project: Project): Project {
   siteNamesOf(project)
+  applicationsOf(project)
   return project
 }
 
@@ -101,6 +103,13 @@ function readProject(file: string): Project {
     }
     return locate(path)
   }
+  const applications = Object.entries(value.applications).map(([name, entry]) => {
+    const files = (['compose', 'setup', 'deploy'] as const).flatMap((key) => {
+      const path = entry[key]
+      return path === undefined ? [] : [[key, existing(path, ['applications', name, key], 'file')]]
+    })
+    return [name, { ...entry, ...Object.fromEntries(files) }] as const
+  })
   const { values, chart } = targets.kubernetes
   const hasProcedures = Object.keys(runbook.procedures).length > 0
   const folder = runbook.folder ?? (hasProcedures ? '.' : undefined)
@@ -132,6 +141,7 @@ function readProject(file: string): Project {
             : existing(chart, ['targets', 'kubernetes', 'chart'], 'folder'),
       },
     },
+    applications: Object.fromEntries(applications),
     requirements: requirements && existing(requirements, ['requirements'], 'file'),
     scenarios: scenarios.flatMap((path, i) => scenarioFilesIn(existing(path, ['scenarios', i]))),
   }

@@ -200,6 +200,9 @@ const OBJECTIVES = {
       ...ABOUT_OBJECTIVE,
     })
     .describe('The SLO under the load of k6. A number that is missing is only reported.'),
+  application: limit(
+    'How long after Vault, or after the last step of a procedure, each application may take to work again. The RTO applies to it too. Default: 2min.',
+  ),
   alert: limit(
     "From the failure until an alert is delivered. Default: the `for` of the alert's rule, and the time to deliver it.",
   ),
@@ -251,7 +254,7 @@ const PerScenario = z
 
 const Objectives = z
   .strictObject(OBJECTIVES)
-  .partial({ failover: true, latency: true, alert: true })
+  .partial({ failover: true, latency: true, application: true, alert: true })
   .extend({
     'per-scenario': z
       .array(PerScenario)
@@ -299,6 +302,31 @@ const Procedure = z.union([
       ),
   }),
 ])
+
+const ApplicationEntry = z.strictObject({
+  compose: Path.optional().describe('A Compose file. One of its services needs a `healthcheck`.'),
+  services: z
+    .array(Text)
+    .min(1)
+    .meta({ title: 'list of services' })
+    .optional()
+    .describe('The services of that file that run. Default: all.'),
+  command: Text.optional().describe(
+    'In place of `compose`: a command that runs on this host, in the folder of the project file. It is not confined, and it is part of the record.',
+  ),
+  url: Text.optional().describe(
+    'The health check of `command`, such as `http://localhost:$PORT/ready`. A 2xx status passes.',
+  ),
+  setup: Path.optional().describe(
+    'A Bash script that runs once with the root token, before the backup. Each copy gets the files that it writes.',
+  ),
+  deploy: Path.optional().describe(
+    'A Bash script that runs with the root token for each new copy, as your deployment does. Use it to deliver a new secret ID.',
+  ),
+  scenarios: ScenarioNames.optional().describe(
+    'Where it runs. Default: in each scenario with a fault, except under load, in a sequence and in a game day.',
+  ),
+})
 
 /** What `vault-drill.yaml` holds. Durations become milliseconds, and percentages shares of 1. */
 export const ProjectFile = z.strictObject({
@@ -530,6 +558,15 @@ export const ProjectFile = z.strictObject({
     )
     .optional()
     .describe('Your alerts. They replace the built-in ones in scenarios with monitoring.'),
+  applications: z
+    .record(
+      z.string().regex(/^[a-z][a-z0-9-]{0,29}$/, 'expected a name in lower case, such as shop'),
+      ApplicationEntry,
+    )
+    .default({})
+    .describe(
+      'Your applications. Copies of each run through a scenario, and each has its own RTO.',
+    ),
   targets: z.strictObject(TARGETS).prefault({}).describe('Settings for each target of `--on`.'),
   requirements: Path.optional().describe(
     'A YAML file with further requirements of your DR plan, and the scenarios that test each. Coverage and the audit report list them.',

@@ -21,6 +21,7 @@ export type YamlFile<Value> = {
   readonly value: Value
   /** `vault-drill.yaml:12: objectives.rto`, for the start of a message. */
   readonly placeOf: (keys: KeyPath) => string
+  readonly lineOf: (keys: KeyPath) => number
 }
 
 /**
@@ -29,7 +30,7 @@ export type YamlFile<Value> = {
  */
 export function readYamlFile<Value>(path: string, schema: z.ZodType<Value>): YamlFile<Value> {
   const lineCounter = new LineCounter()
-  const document = parseDocument(readText(path), { lineCounter, prettyErrors: false })
+  const document = parseDocument(readText(path), { lineCounter, prettyErrors: false, merge: true })
   const lineAt = (offset = 0) => `${path}:${lineCounter.linePos(offset).line}`
   const [error] = document.errors
   if (error !== undefined) {
@@ -53,7 +54,8 @@ export function readYamlFile<Value>(path: string, schema: z.ZodType<Value>): Yam
     throw new WrongInput(`${path}: ${messageOf(cause)}`, { cause }) // too many aliases
   }
   const parsed = schema.safeParse(content, { reportInput: true })
-  if (parsed.success) return { value: parsed.data, placeOf }
+  const lineOf = (keys: KeyPath) => lineCounter.linePos(offsetOf(document.contents, keys) ?? 0).line
+  if (parsed.success) return { value: parsed.data, placeOf, lineOf }
   const shape = z.toJSONSchema(schema, { io: 'input' })
   const mistakes = parsed.error.issues.flatMap((issue) => explain(issue, [], shape))
   throw new WrongInput(mistakes.map(({ keys, why }) => `${placeOf(keys)}: ${why}`).join('\n'))

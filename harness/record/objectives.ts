@@ -31,6 +31,11 @@ export const Objective = z.discriminatedUnion('kind', [
   }),
   /** From the first fault until a procedure has ended. Clients may be served all the time. */
   kind('repair', { withinMs: Limit }),
+  /**
+   * Each copy of each application works again this soon after Vault, or after the last step that
+   * began before that. The objective `rto` applies to each copy too.
+   */
+  kind('application', { withinMs: Limit }),
   /** No acknowledged write is missing or damaged. */
   kind('no-lost-writes', {}),
   /** All responses agree with a single copy of the data. Judged in every run, listed or not. */

@@ -1,5 +1,6 @@
 import { join } from 'node:path'
 import type { z } from 'zod'
+import { HealthCheck } from './applications.ts'
 import { readJson, readLines } from './files.ts'
 import { AnyPlan } from './plan.ts'
 import { Event, HostSample, LoadLine, Operation } from './record.ts'
@@ -13,6 +14,8 @@ export type RunRecord<Planned = AnyPlan> = {
   readonly host: readonly HostSample[]
   /** In the order of their calls; empty where the scenario has no load. */
   readonly load: readonly LoadLine[]
+  /** Those of one copy are in their order. Missing or empty where the scenario has no applications. */
+  readonly healthChecks?: readonly HealthCheck[]
 }
 
 /**
@@ -33,5 +36,6 @@ export async function readRecord(folder: string): Promise<RunRecord> {
   const history = [...operations.values()].sort((a, b) => a.call - b.call)
   const load = await all('load.jsonl.gz', LoadLine) // k6 writes each when it ended
   load.sort((a, b) => a.at - b.at)
-  return { folder, plan, events, history, host, load }
+  const healthChecks = await all('applications.jsonl', HealthCheck)
+  return { folder, plan, events, history, host, load, healthChecks }
 }

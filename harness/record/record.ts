@@ -3,6 +3,7 @@ import { closeSync, openSync, readFileSync, writeSync } from 'node:fs'
 import { join } from 'node:path'
 import { z } from 'zod'
 import type { Clock } from '../lib/time.ts'
+import { OF_COPY, SYMPTOMS } from './applications.ts'
 import { Change, Part } from './changes.ts'
 import { Contents } from './contents.ts'
 import { Format, list, Ms } from './files.ts'
@@ -16,6 +17,7 @@ import { Listing } from './listing.ts'
  * - `history.jsonl`: the clients' requests and the responses
  * - `host.jsonl`: once a second, how busy the host was; written by the clients' process
  * - `load.jsonl.gz`: the samples of k6, where the scenario has a load
+ * - `applications.jsonl`: the health checks of applications, where the scenario has some
  * - `verdict.json`: derived from the files above, at any time again
  * - `logs/`: what servers and clients printed, and the goroutine dumps of unresponsive servers
  *
@@ -30,6 +32,7 @@ export const Phase = z.enum([
   'heal',
   'hold',
   'return',
+  'applications',
   'read-back',
   'collect',
   'end',
@@ -117,7 +120,7 @@ export const DeliveredAlert = z.strictObject({
   receiver: z.string(),
 })
 
-/** Whose fault an error was. `input`: a procedure asks for something that the sandbox cannot do. */
+/** Whose fault an error was. `input`: a procedure asks for too much, or an application does not start. */
 const Blame = z.enum(['cluster', 'harness', 'host', 'input', 'stopped'])
 export type Blame = z.infer<typeof Blame>
 
@@ -244,6 +247,17 @@ export const Event = z.discriminatedUnion('type', [
     /** What a person does about it. */
     advice: z.string(),
   }),
+  /**
+   * A copy of an application has changed. A procedure has `restarted` or `redeployed` it, or its
+   * health check now `passes` or `fails`. `saw`: what that printed, or the images of a new copy.
+   */
+  event('application', {
+    ...OF_COPY,
+    change: z.enum(['started', 'restarted', 'redeployed', 'passes', 'fails']),
+    saw: z.string(),
+  }),
+  /** Why a copy is down at the end of its watch, or else why it last was. `saw`: its output then. */
+  event('application-end', { ...OF_COPY, symptoms: list(z.enum(SYMPTOMS)), saw: z.string() }),
   /** `procedure`: the procedure of the runbook that it names. */
   event('alert', { ...DeliveredAlert.shape, procedure: z.string() }),
   event('note', { text: z.string() }),

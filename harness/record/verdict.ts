@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { OF_COPY } from './applications.ts'
 import { Format, list, Ms } from './files.ts'
 import { Objective } from './objectives.ts'
 import { Product, Replacement } from './plan.ts'
@@ -64,6 +65,7 @@ export const Reason = z.enum([
   'bad-start',
   'busy-host',
   'check',
+  'check-proves-nothing',
   'clients-silent',
   'clock-set',
   'cluster-error',
@@ -186,6 +188,17 @@ const Outage = Span.extend({
 export type Outage = z.infer<typeof Outage>
 
 /**
+ * From a failed health check to the end of the first one that passed for good. `isOpen`: there was
+ * none, and `to` is the end of the watch.
+ */
+const Downtime = Span.extend({ isOpen: z.boolean() })
+export type Downtime = z.infer<typeof Downtime>
+
+/** A copy of an application, from its start to its last health check. */
+const CopyOnTimeline = Span.extend({ ...OF_COPY, downtimes: list(Downtime) })
+export type CopyOnTimeline = z.infer<typeof CopyOnTimeline>
+
+/**
  * What happened, derived once; every objective and check reads it. Times are milliseconds since the
  * start of the run.
  */
@@ -202,6 +215,8 @@ const Timeline = z.strictObject({
   /** Nodes that were restarted on purpose, and not by a step. */
   restarts: list(Span.extend({ node: z.string() })),
   alerts: list(DeliveredAlert.extend({ at: Ms })),
+  /** Only where the scenario has applications. */
+  copies: list(CopyOnTimeline).optional(),
   /** Where clients went, where there are two regions: `us-east-1 40 %, us-west-2 60 %`. */
   regions: list(Span.extend({ text: z.string() })),
   /** Responses per second at the balancer: good and bad, for the chart. */
@@ -239,7 +254,7 @@ export const Verdict = z.strictObject({
   result: z.enum(['passed', 'failed', 'inconclusive', 'error']),
   /** One sentence for the first line of a report: why it is not `passed`, or what was shown. */
   because: z.string(),
-  /** What a snapshot test did not read or check, for the headline: `40 of 42 secrets not read`. */
+  /** What was not read, checked or proven, for the headline: `40 of 42 secrets not read`. */
   notChecked: list(z.string()).optional(),
   /** All reasons why the run did not pass. The first one is that of `because`. */
   reasons: list(Reason),

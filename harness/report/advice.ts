@@ -32,6 +32,12 @@ export const ADVICE: readonly Advice[] = [
       'State the duration in the procedure, or in the project file below runbook.procedures.NAME: steps: { TITLE: { takes: 10min } }. 0 is allowed.',
   },
   {
+    reasons: ['check-proves-nothing'],
+    cause: 'The health check of an application passed while Vault was down.',
+    action:
+      'Use a check that needs Vault. With a cache, read the secret in $DRILL_CLOCK, and fail when it is old: see docs/applications.md.',
+  },
+  {
     reasons: ['no-schedule'],
     cause: 'The project has no backup schedule, so the RPO is unknown.',
     action:

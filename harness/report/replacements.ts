@@ -5,6 +5,7 @@ const REASONS: Readonly<Record<Replacement['reason'], string>> = {
   address: 'address',
   certificate: 'certificate',
   clients: "it would reject the drill's clients",
+  compose: 'the drill does not use this key',
   logs: 'the drill reads the log',
   mlock: 'a container cannot lock memory',
   'node-id': 'each host has its own',

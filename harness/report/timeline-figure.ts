@@ -4,8 +4,8 @@ import { isService } from '../judge/timeline.ts'
 import { formatMs } from '../lib/time.ts'
 import { readLines } from '../record/files.ts'
 import { LoadLine, type LoadSample, Operation } from '../record/record.ts'
-import type { FaultOnTimeline, Timeline } from '../record/verdict.ts'
-import { joined, zeroOf } from './moments.ts'
+import type { CopyOnTimeline, FaultOnTimeline, Timeline } from '../record/verdict.ts'
+import { COPY_NAMES, joined, zeroOf } from './moments.ts'
 import type { ScenarioRun } from './read-run.ts'
 import { type Html, html } from './template.ts'
 
@@ -33,7 +33,7 @@ export async function timelineFigure(scenario: ScenarioRun): Promise<Html | unde
     latency: seconds.map(({ at, p50, p99 }) => [inSeconds(at), p50, p99]),
   }
   const limitMs = faults.length === 0 ? undefined : scenario.recovery?.limit
-  return html`<figure class="timeline" style="--min:${data.from};--max:${data.to}" data-series="${JSON.stringify(data)}">
+  return html`<figure class="timeline${timeline.copies ? ' with-copies' : ''}" style="--min:${data.from};--max:${data.to}" data-series="${JSON.stringify(data)}">
   <div class="plot"></div><div class="chosen-at">${
     limitMs === undefined
       ? ''
@@ -42,7 +42,7 @@ export async function timelineFigure(scenario: ScenarioRun): Promise<Html | unde
   <div class="rows">${Object.entries(barsOf(timeline, end)).map(([name, bars]) =>
     stacked(bars).map(
       (line, i) =>
-        html`<div class="row"><span>${i === 0 ? name : ''}</span><div class="track">${line.map(draw)}</div></div>`,
+        html`<div class="row"><span title="${name}">${i === 0 ? name : ''}</span><div class="track">${line.map(draw)}</div></div>`,
     ),
   )}
     <div class="row tall"><span>Latency</span><span><i class="p99"></i>p99 <i class="p50"></i>p50 · successful requests of ${sender}, log scale</span></div>
@@ -97,7 +97,7 @@ type Bar = ReturnType<typeof bar>
 
 /** The bars of each row, by its name. */
 function barsOf(timeline: Timeline, end: number): Readonly<Record<string, readonly Bar[]>> {
-  const { faults, steps, leaders, outages, regions } = timeline
+  const { faults, steps, leaders, outages, regions, copies = [] } = timeline
   /** A step-down ends when a node leads. Other faults that are not healed last until the end. */
   const endOf = ({ kind, effective, healed = end }: FaultOnTimeline) =>
     (kind === 'step-down' && leaders.find(({ from }) => from > effective)?.from) || healed
@@ -120,7 +120,21 @@ function barsOf(timeline: Timeline, end: number): Readonly<Record<string, readon
     'Writes fail': outagesOf('write'),
     'Reads fail': outagesOf('read'),
     'Connects fail': outagesOf('fresh'),
+    ...Object.fromEntries(
+      copies.map((each) => [`${each.application}, ${COPY_NAMES[each.copy]}`, barsOfCopy(each)]),
+    ),
   }
+}
+
+/** Its life, divided into the times in which it worked and those in which it was down. */
+function barsOfCopy({ from, to, downtimes }: CopyOnTimeline): readonly Bar[] {
+  const down = downtimes.map((each) =>
+    bar(each.from, each.to, each.isOpen ? 'still down' : formatMs(each.to - each.from), 'bad'),
+  )
+  const up = [from, ...down.map((each) => each.to)]
+    .map((start, i) => bar(start, down[i]?.from ?? to, 'healthy', 'node-0'))
+    .filter((each) => each.to - each.from > 100)
+  return [...down, ...up]
 }
 
 /** Bars that overlap go to separate lines. */

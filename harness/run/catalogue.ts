@@ -93,6 +93,9 @@ function checkNames(
 ): void {
   const lists = [
     ...Object.entries(project.suites).map(([suite, names]) => ({ keys: ['suites', suite], names })),
+    ...Object.entries(project.applications).map(([name, { scenarios: names = [] }]) => {
+      return { keys: ['applications', name, 'scenarios'], names }
+    }),
     ...project.objectives['per-scenario'].map(({ scenarios: names }, i) => {
       return { keys: ['objectives', 'per-scenario', i, 'scenarios'], names }
     }),

@@ -3,6 +3,7 @@ import { REQUIREMENTS } from '../cluster/capabilities.ts'
 import { checkShape } from '../lib/check-shape.ts'
 import { messageOf } from '../lib/until.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
+import { Application } from '../record/applications.ts'
 import { Objective } from '../record/objectives.ts'
 import { ClusterOptions, LoadPlan, Product } from '../record/plan.ts'
 import { type Scenario, suites } from './scenario.ts'
@@ -38,6 +39,7 @@ const Shape = z.strictObject({
   metrics: z.array(z.string()).optional(),
   objectives: z.array(z.discriminatedUnion('kind', [Objective, OfProject])),
   cluster: ClusterOptions.omit({ target: true, names: true }).optional(),
+  applications: z.array(Application).optional(),
   load: LoadPlan.optional(),
   holdMs: Ms.optional(),
   takesMs: Ms.optional(),

@@ -1,5 +1,6 @@
 import { join, relative } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { ApplicationFailed } from '../applications/instance.ts'
 import { ExecTooSlow, isOfDocker } from '../docker/containers.ts'
 import { RequestFailed } from '../lib/http.ts'
 import { isBug, messageOf, TimedOut } from '../lib/until.ts'
@@ -17,6 +18,9 @@ export function errorEvent(blame: Blame, error: unknown): EventBody {
   if (place !== undefined && (error as Error).name === 'AssertionError') {
     const message = `${place}: ${messageOf(error).replaceAll(/\s+/g, ' ').trim()}`
     return { type: 'error', blame: 'cluster', kind: 'assertion', message }
+  }
+  if (error instanceof ApplicationFailed) {
+    return { type: 'error', blame: 'input', kind: 'other', message: error.message }
   }
   if (error instanceof PostconditionMissed) {
     return { type: 'error', blame: 'cluster', kind: 'postcondition', message: error.message }

@@ -28,7 +28,7 @@ const MINUTES: readonly (readonly [minutes: number, names: readonly string[]])[]
   [1, ['out-of-memory', 'pod-deleted', 'service-manager']],
   [1, ['transit']],
   [2, ['transit:token-revoked']],
-  [2, ['drain', 'quorum-loss:machines-return']],
+  [2, ['applications', 'drain', 'quorum-loss:machines-return']],
   [3, ['monitoring:standby-behind']],
   [2, ['monitoring:no-leader', 'region', 'upgrade']],
   [2.5, ['kubernetes-lost', 'namespace-lost']],

@@ -22,14 +22,17 @@ const OF_OPTION = {
 
 /** The capabilities that a scenario needs for its cluster, its faults, its load and its code. */
 export function needsOf(
-  scenario: Pick<Scenario, 'cluster' | 'fault' | 'load' | 'needs'>,
+  scenario: Pick<Scenario, 'cluster' | 'fault' | 'load' | 'needs' | 'applications'>,
 ): readonly Capability[] {
-  const { cluster = {}, fault = [], load, needs = [] } = scenario
+  const { cluster = {}, fault = [], load, needs = [], applications } = scenario
   const ofCluster = Object.entries(OF_OPTION).flatMap(([option, capability]) =>
     cluster[option as keyof typeof OF_OPTION] ? capability : [],
   )
   const ofFaults = [fault].flat().flatMap(({ kind }) => kind.needs ?? [])
-  return [...new Set([...ofCluster, ...ofFaults, ...needs, ...(load ? (['load'] as const) : [])])]
+  const ofClients = [load && 'load', applications && 'applications'] as const
+  return [
+    ...new Set([...ofCluster, ...ofFaults, ...needs, ...ofClients.flatMap((each) => each ?? [])]),
+  ]
 }
 
 /**

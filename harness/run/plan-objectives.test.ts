@@ -64,7 +64,8 @@ describe("the checkout's project", () => {
 
 test('no built-in scenario has a limit or a source of its own, except that of an alert rule', async () => {
   const project = projectWith(
-    'objectives: { rto: 7h, rpo: 7h, failover: 7h, latency: { p99: 7h, errors: 7% } }',
+    `objectives: { rto: 7h, rpo: 7h, failover: 7h, application: 7h, latency: { p99: 7h, errors: 7% } }
+applications: { shop: { command: shop, url: "http://localhost:$PORT/" } }`,
   )
   for (const [name, each] of (await readCatalogue()).scenarios) {
     const { objectives, ...rest } = resolvePlan(each, {

@@ -1,16 +1,12 @@
 import { nearest } from '../lib/nearest.ts'
 import { formatMs, minutes, parseMs } from '../lib/time.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
-import {
-  hasAlertLimit,
-  objectivesOf,
-  type ScenarioObjective,
-  TIMED,
-} from '../project/objectives.ts'
+import { hasAlertLimit, type ScenarioObjective, TIMED } from '../project/objectives.ts'
 import { type Project, whyRpoIsImpossible, whyRtoIsImpossible } from '../project/project.ts'
 import type { Objective } from '../record/objectives.ts'
 import type { Plan, UserAlerts } from '../record/plan.ts'
 import type { Procedure } from '../runbook/procedure.ts'
+import { objectivesWithApplications } from './plan-applications.ts'
 import type { Scenario } from './scenario.ts'
 
 /** `--limit rto=10min`, by the name of the objective. */
@@ -29,7 +25,7 @@ type Options = {
 export function planObjectives(scenario: Scenario, options: Options): readonly Objective[] {
   const { name, project, limits } = options
   const listed = scenario.objectives.map((objective) => adaptAlert(objective, options))
-  return objectivesOf(name, listed, project)
+  return objectivesWithApplications(name, { ...scenario, objectives: listed }, project)
     .map((objective) => addSchedule(objective, project))
     .map((objective) => applyLimit(objective, limits))
 }
@@ -107,6 +103,7 @@ const EXAMPLES: Readonly<Record<string, string>> = {
   failover: 'leader-crash',
   'repair-time': 'node-replacement',
   dns: 'region:failover',
+  application: 'applications:resilient',
   p99: 'load-slo:small',
   errors: 'load-slo:small',
   alert: 'monitoring:sealed',

@@ -11,6 +11,7 @@ import { TARGETS, targetOf } from '../targets/index.ts'
 import { disablesStandbyReads, hasMetrics, multiplierOf } from '../vault/user-config.ts'
 import { minNodesOf, nodeCountOf } from './cluster-size.ts'
 import { missingOn } from './needs.ts'
+import { applicationsIn, judgesApplications } from './plan-applications.ts'
 import type { Scenario } from './scenario.ts'
 import { whySealDoesNotFit, withSealOf } from './seal.ts'
 import type { UserInputs } from './user-inputs.ts'
@@ -45,6 +46,7 @@ export function findMisfit(name: string, scenario: Scenario, subject: Subject): 
     misfitOfSize(scenario, subject) ??
     misfitOfSite(scenario, project) ??
     misfitOfService(scenario, subject) ??
+    misfitOfApplications(name, scenario, project) ??
     (why === undefined ? undefined : { why })
   )
 }
@@ -92,6 +94,14 @@ function misfitOfService({ needsService }: Scenario, subject: Subject): Misfit |
     startLimitBurst > 0 && startLimitBurst * (restartSec + 2) < startLimitIntervalSec
   if (needsService === 'restart' || hitsLimit) return undefined
   return { why: 'needs a server that hits its start limit, and with site.service none does' }
+}
+
+function misfitOfApplications(name: string, scenario: Scenario, project: Project) {
+  if (!judgesApplications(scenario) || applicationsIn(name, scenario, project).applications) {
+    return undefined
+  }
+  const wayOut = 'Add one below "applications" in the project file: see docs/applications.md'
+  return { why: 'needs an application of the project', wayOut }
 }
 
 function whyConfigDoesNotFit(

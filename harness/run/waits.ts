@@ -24,3 +24,7 @@ export function timeForRecovery(plan: Plan): number {
   const limits = recoveriesOf(plan).map(({ withinMs }) => withinMs)
   return limits.length === 0 ? 0 : Math.min(...limits)
 }
+
+/** How long applications may take after Vault, in milliseconds; 0 without any. */
+export const timeForApplications = ({ objectives }: Plan): number =>
+  Math.max(0, ...objectives.map((each) => (each.kind === 'application' ? each.withinMs : 0)))

@@ -24,5 +24,13 @@ export const hasLogins = (host: OperatorHost): boolean => OF_PLATFORM[host.platf
 /** All programs of the operator's host, with the words of bash. */
 export const PROGRAMS: ReadonlySet<string> = new Set([
   ...readFileSync(join(import.meta.dirname, 'programs.txt'), 'utf8').split(/\s+/),
-  ...['vault', 'bao', 'aws', 'sudo', 'drill-secret', ...Object.values(OF_PLATFORM).flat()],
+  ...[
+    'vault',
+    'bao',
+    'aws',
+    'sudo',
+    'drill-app',
+    'drill-secret',
+    ...Object.values(OF_PLATFORM).flat(),
+  ],
 ])

@@ -65,6 +65,23 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
       { objective: 'rpo', reason: 'old-loss' },
     ],
   },
+  'no-redeploy': {
+    scenario: 'applications:repaired',
+    // Without a lockout, the procedure reaches its postcondition, and the applications decide.
+    edits: [
+      ['runbook/after-restore.md', 'bash -ec "$redeploy"', 'true'],
+      ['scenarios/applications.scenario.ts', ", deploy: example('deploy.sh')", ''],
+    ],
+    failsWith: [{ objective: 'application-agent-token-file-after-backup', reason: 'no-recovery' }],
+  },
+  'no-unlock': {
+    scenario: 'applications:repaired',
+    edits: [
+      ['runbook/after-restore.md', 'for role in $locked; do', 'for role in; do'],
+      ['runbook/after-restore.md', '{locked:-none}', '{none:-none}'],
+    ],
+    failsWith: [{ check: 'postcondition:roles-unlocked' }],
+  },
   'slow-election': {
     scenario: 'leader-crash',
     edits: [['harness/run/resolve-plan.ts', 'wanted.raftMultiplier ?? 1', '10']],

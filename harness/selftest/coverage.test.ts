@@ -43,6 +43,8 @@ test('a limit is called a regression guard exactly where the project calls it so
 
 /** Scenarios that test no requirement of the documents. `seal` means each `seal:…`. */
 const BEYOND_THE_DOCUMENTS = [
+  'applications:after-restore',
+  'applications:resilient',
   'audit-blocked',
   'damaged-backup',
   'data-file-locked',

@@ -4,6 +4,7 @@ import { test } from 'vitest'
 import { loadProject } from '../project/project.ts'
 import { readCatalogue } from '../run/catalogue.ts'
 import { firstTargetOf } from '../run/needs.ts'
+import { judgesApplications } from '../run/plan-applications.ts'
 import { proceduresOf } from '../run/procedures.ts'
 import { builtInPath, procedureNames } from '../runbook/built-in.ts'
 import { CHECKOUT } from './cases.ts'
@@ -24,6 +25,7 @@ const named = Object.groupBy(wanted, (name) => {
 for (const procedure of named.procedures ?? procedures) {
   const users = [...scenarios]
     .filter(([, each]) => !each.isGameDay && procedure in proceduresOf(each))
+    .filter(([, each]) => each.applications || !judgesApplications(each)) // the project has none
     .filter(([name]) => named.scenarios?.includes(name) ?? true)
     .toSorted(([a], [b]) => costOf(a) - costOf(b))
   for (const [scenario, each] of named.cheapest ? users.slice(0, 1) : users) {

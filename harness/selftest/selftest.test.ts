@@ -5,7 +5,7 @@ import * as objectives from '../project/objective-factories.ts'
 import type { Blame, EventOf, Operation } from '../record/record.ts'
 import { LOCATION_REASONS, Reason, SNAPSHOT_REASONS, type Verdict } from '../record/verdict.ts'
 import { adviceFor } from '../report/advice.ts'
-
+import { allCopies, application } from './application.ts'
 import {
   bad,
   busy,
@@ -272,6 +272,12 @@ const DEFECTS: readonly Defect[] = [
     'a write is missing, and the objective is informational',
     withObjectives(objectives.noLostWrites({ source, informational: true })),
     readBack({ value: null }),
+  ],
+  [
+    'check-proves-nothing',
+    'a health check passes while Vault is down',
+    inRestored,
+    application(allCopies(() => true)),
   ],
   ['lost-write', 'a restore lost a write from before its snapshot', inRestored, loseFirst],
   ['lost-write', 'a write from after the restore is lost', inRestored, loseLast],

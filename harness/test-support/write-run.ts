@@ -65,5 +65,8 @@ export function writeRecord(folder: string, record: Omit<RunRecord, 'plan' | 'fo
   writeFileSync(join(folder, 'events.jsonl'), lines([plan, ...record.events]))
   writeFileSync(join(folder, 'history.jsonl'), lines(record.history))
   writeFileSync(join(folder, 'host.jsonl'), lines(record.host))
+  if (record.healthChecks?.length) {
+    writeFileSync(join(folder, 'applications.jsonl'), lines(record.healthChecks))
+  }
   writeFileSync(join(folder, 'load.jsonl.gz'), gzipSync(lines(record.load)))
 }

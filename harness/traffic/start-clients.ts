@@ -54,6 +54,13 @@ export class Clients {
     return this.#latest
   }
 
+  /** Whether the newest read and the newest write have succeeded. */
+  get isServed(): boolean {
+    return this.status.lanes.every(
+      ({ lane, state }) => (lane !== 'read' && lane !== 'write') || state === 'good',
+    )
+  }
+
   async running(): Promise<void> {
     await this.#until('the clients are running', () => this.status, 30_000)
   }

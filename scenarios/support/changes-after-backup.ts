@@ -67,7 +67,7 @@ export const databaseLogins: Change = {
   setUp: `set_up_database_logins ${LEASE_MS / 1000}`,
   change: 'kill $(cat renewing); renew_logins 120',
   check: 'check_database_logins',
-  advice: 'restart the applications at once',
+  advice: 'redeploy the applications at once',
   survives: true,
 }
 
@@ -77,7 +77,7 @@ export const applications: Change = {
   planted: '5 renewed',
   setUp: 'start_applications',
   check: 'check_applications',
-  advice: 'restart them, or wait for half of the TTL of their tokens',
+  advice: 'redeploy them, or wait for half of the TTL of their tokens',
 }
 
 /** Two tenants with a templated policy. Each keeps trying to read the key of the other. */
@@ -110,7 +110,7 @@ export const CHANGES: readonly Change[] = [
     planted: 'renewed',
     check:
       'call sys/leases/lookup/database/creds/app?list=true || wrong Vault has no lease, so the credentials are orphaned until they expire',
-    advice: 'after-restore, step 7: restart the applications today',
+    advice: 'after-restore, step 9: redeploy the applications today',
   },
   applications,
   revokedToken,
@@ -152,7 +152,7 @@ export const CHANGES: readonly Change[] = [
     setUp: `for name in a b; do write sys/policies/acl/team-$name policy='path "secret/data/*" { capabilities = ["read"] }'; done`,
     change: `write sys/policies/acl/team-$it policy='path "secret/data/team/*" { capabilities = ["read"] }'`,
     check: 'call sys/policies/acl/team-$it | grep data/team/ || wrong it allows too much again',
-    advice: 'after-restore, step 3: write it again',
+    advice: 'after-restore, step 5: write it again',
     named: 'echo sys/policies/acl/team-$it',
   },
   {
@@ -161,7 +161,7 @@ export const CHANGES: readonly Change[] = [
     setUp: 'add_tenant a; add_tenant b',
     change: 'delete_tenant',
     check: `[ $(status $VAULT_TOKEN secret/data/$(path_of $it)) = 404 ] || wrong its key is back`,
-    advice: 'after-restore, step 4: delete its key',
+    advice: 'after-restore, step 6: delete its key',
     named: 'echo secret without a row: $(path_of $it)',
   },
   {
@@ -169,7 +169,7 @@ export const CHANGES: readonly Change[] = [
     planted: 'added',
     change: 'add_tenant c',
     check: 'call secret/data/$(path_of c) || wrong its key is missing',
-    advice: 'after-restore, step 4: ask it for its key',
+    advice: 'after-restore, step 6: ask it for its key',
     named: 'echo row without a secret: $(path_of c)',
   },
   {
@@ -178,7 +178,7 @@ export const CHANGES: readonly Change[] = [
     setUp: 'put_secret cached 1',
     change: 'put_secret cached 2',
     check: 'check_cached_version',
-    advice: 'after-restore, step 7: restart the applications',
+    advice: 'after-restore, step 9: redeploy the applications',
   },
   {
     what: 'transit key',

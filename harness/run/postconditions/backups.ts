@@ -3,12 +3,13 @@ import { Readable } from 'node:stream'
 import { replicaOf, s3Client } from '../../aws/aws.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
 import { SECOND_REGION } from '../../cluster/regions.ts'
+import { inServingRegion } from '../../cluster/serving-region.ts'
 import { StepFailed } from '../../runbook/operator.ts'
 import { readSnapshot, type Snapshot } from '../../snapshot/snapshot.ts'
 import { inNewFolder, unpack } from '../../snapshot/unpack.ts'
 import { type Condition, type Context, Unchecked } from './condition.ts'
 import { stateOfKey } from './keys.ts'
-import { inServingRegion, observe } from './service.ts'
+import { observe } from './service.ts'
 
 /** An object in the bucket, or a file in the project's backup folder. */
 export type Stored = {

@@ -34,7 +34,7 @@ export const SHARES_ROTATED: Condition = {
   title: 'the old key shares are refused, and the stored ones are accepted',
   async prepare(context) {
     const { cluster } = context
-    cluster.hasNewUnsealKeys = cluster.data.options.seal === 'shamir'
+    cluster.isReusable &&= cluster.data.options.seal !== 'shamir'
     const sample = await takeSample(context, async () => {
       const stored = await readStoredShares(cluster)
       // An earlier rotation on this cluster has replaced the first ones, and may have stored its own.

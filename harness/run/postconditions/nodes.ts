@@ -1,10 +1,11 @@
 import { once } from 'node:events'
 import { connect } from 'node:tls'
 import type { Cluster } from '../../cluster/cluster.ts'
+import { inServingRegion } from '../../cluster/serving-region.ts'
 import { NotYet } from '../../lib/until.ts'
 import { compareVersions } from '../../vault/products.ts'
 import { type Condition, type Context, takeSample, Unchecked } from './condition.ts'
-import { eventually, inServingRegion } from './service.ts'
+import { eventually } from './service.ts'
 
 /** One fact of each node. */
 const ofNodes = async <T>(nodes: readonly string[], find: (node: string) => Promise<T>) =>

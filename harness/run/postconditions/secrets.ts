@@ -1,12 +1,16 @@
+import { CLOCK_FOLDER } from '../../applications/clock.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
+import { inServingRegion } from '../../cluster/serving-region.ts'
 import { fingerprintsBelow } from '../../faults/data.ts'
+import { count } from '../../lib/count.ts'
 import { NotYet } from '../../lib/until.ts'
 import { listKeys, VaultError } from '../../vault/api.ts'
+import { findLockedRoles } from '../../vault/lockout.ts'
 import { type Condition, takeSample, Unchecked } from './condition.ts'
-import { eventually, inServingRegion, PROBES } from './service.ts'
+import { eventually, observe, PROBES } from './service.ts'
 
 /** Folders of `secret/` that change during any procedure: see `traffic/clients.ts`. */
-const BUSY = ['journal', 'register', 'deleted', PROBES]
+const BUSY = ['journal', 'register', 'deleted', PROBES, CLOCK_FOLDER]
 
 /** The witness of the fault `secrets-deleted` knows the old values, and compares them. */
 export const SECRETS_RECOVERED: Condition = {
@@ -103,6 +107,20 @@ async function findRevokedAccessors(cluster: Cluster): Promise<ReadonlySet<strin
   )
 }
 
+export const ROLES_UNLOCKED: Condition = {
+  id: 'roles-unlocked',
+  title: 'no AppRole is locked',
+  prepare:
+    ({ cluster }) =>
+    (signal) =>
+      inServingRegion(cluster, async (serving) => {
+        const read = () => findLockedRoles(serving.vault('balancer'))
+        const { length } = await observe(serving, signal, read)
+        if (length > 0) throw new Error(`sys/locked-users has ${count(length, 'role')}`)
+        return 'sys/locked-users has none'
+      }),
+}
+
 /** A lease does not name its user. So this compares numbers: each lease has one user. */
 export const ORPHANS_DROPPED: Condition = {
   id: 'orphans-dropped',
@@ -112,10 +130,10 @@ export const ORPHANS_DROPPED: Condition = {
     async (signal) => {
       const { database } = cluster.can
       if (database === undefined) throw new Unchecked('this cluster has no database')
-      const count = `psql -At -h /tmp -U postgres -c "SELECT count(*) FROM pg_roles WHERE rolname LIKE 'v-%'"`
+      const query = `psql -At -h /tmp -U postgres -c "SELECT count(*) FROM pg_roles WHERE rolname LIKE 'v-%'"`
       return inServingRegion(cluster, (serving) =>
         eventually(serving, signal, async () => {
-          const users = Number(await database.shell.script(count))
+          const users = Number(await database.shell.script(query))
           const leases = await countLeases(serving, 'database/creds/')
           if (users !== leases) throw new NotYet(`there are ${users} users and ${leases} leases`)
           return `${users} users`

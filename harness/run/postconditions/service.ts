@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import type { Cluster } from '../../cluster/cluster.ts'
 import { FIRST_REGION, SECOND_REGION } from '../../cluster/regions.ts'
+import { inServingRegion } from '../../cluster/serving-region.ts'
 import { HttpClient } from '../../lib/http.ts'
 import { seconds } from '../../lib/time.ts'
 import { lastSeen, NeverHappened, NotYet, until } from '../../lib/until.ts'
@@ -29,19 +30,6 @@ export const observe = <T>(cluster: Cluster, signal: AbortSignal, read: () => Pr
   eventually(cluster, signal, read).catch((cause) => {
     throw cause instanceof NeverHappened ? new Unchecked(lastSeen(cause), { cause }) : cause
   })
-
-/** Calls `act` with the region to which DNS leads clients; with one region, that is `cluster`. */
-export async function inServingRegion<T>(
-  cluster: Cluster,
-  act: (serving: Cluster) => Promise<T>,
-): Promise<T> {
-  const serving = (await cluster.can.regions?.serving()) ?? cluster
-  try {
-    return await act(serving)
-  } finally {
-    if (serving !== cluster) serving.close()
-  }
-}
 
 /** @param areLostOnesBack `false`: a node whose host is gone is left to another procedure */
 const nodesServe = (id: string, title: string, areLostOnesBack: boolean): Condition => ({

@@ -26,6 +26,7 @@ import { NO_STANDBY_BEHIND } from './replication.ts'
 import {
   ORPHANS_DROPPED,
   REVOCATIONS_REPEATED,
+  ROLES_UNLOCKED,
   SECRET_UNDELETED,
   SECRETS_RECOVERED,
 } from './secrets.ts'
@@ -46,7 +47,7 @@ const SERVES = [ALL_NODES_VOTE, writesSucceed()]
 
 /** By the name of the procedure, so that a row also holds for the user's procedure of that name. */
 export const POSTCONDITIONS: Readonly<Record<string, Postcondition>> = {
-  'after-restore': { conditions: [REVOCATIONS_REPEATED] },
+  'after-restore': { conditions: [REVOCATIONS_REPEATED, ROLES_UNLOCKED] },
   'audit-blocked': { conditions: [writesSucceed()] },
   'audit-key-custody': { conditions: [EVERY_BACKUP_TESTED] },
   backup: { conditions: [BACKUP_STORED], changes: ['adds backups'] },

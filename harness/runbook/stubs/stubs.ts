@@ -14,6 +14,7 @@ import { maskSecrets } from '../../lib/secret.ts'
 import { isBug, messageOf } from '../../lib/until.ts'
 import type { EventLog } from '../../record/record.ts'
 import { openProcess, Terminal } from '../terminal.ts'
+import { currentDeployments, type Deployments } from './applications.ts'
 import { currentKeyring, Keyring } from './keys.ts'
 import { installedFiles, stubOf } from './table.ts'
 
@@ -31,6 +32,13 @@ type Request = {
 /** A program of the operator's shell. It gets its arguments, and returns what it prints. */
 export type Tool = (args: readonly string[]) => Promise<string>
 
+/** What a run adds to the operator's host. */
+export type Extras = {
+  /** By name: further programs for the operator's shell. */
+  readonly tools?: Readonly<Record<string, Tool>>
+  readonly deployments?: Deployments | undefined
+}
+
 /** @param words the program and its arguments */
 type Listener = (words: readonly string[], error: Unsupported) => void
 
@@ -47,10 +55,11 @@ export class Stubs {
   readonly #listeners = new Set<Listener>()
   readonly #states = new Map<unknown, unknown>()
 
-  constructor(cluster: Cluster, events: EventLog, tools: Readonly<Record<string, Tool>> = {}) {
+  constructor(cluster: Cluster, events: EventLog, { tools = {}, deployments }: Extras = {}) {
     this.#cluster = cluster
     this.#events = events
     this.#tools = tools
+    this.#state(currentDeployments).deployments = deployments
     this.#state(currentKeyring).keyring = new Keyring(cluster.data, () => '')
   }
 

@@ -4,13 +4,14 @@ import { BIN, PATH } from '../../cluster/shell.ts'
 import type { Stub } from '../../cluster/stubs/stub.ts'
 import type { File } from '../../lib/files.ts'
 import type { SitePaths } from '../../record/plan.ts'
+import { drillApp } from './applications.ts'
 import { aws, route53 } from './aws.ts'
 import { drillSecret } from './keys.ts'
 import { snapshot } from './snapshot.ts'
 import { su, sudo } from './sudo.ts'
 
 /** The stubs that each target has. */
-const COMMON: readonly Stub[] = [aws, drillSecret, route53, snapshot, su, sudo]
+const COMMON: readonly Stub[] = [aws, drillApp, drillSecret, route53, snapshot, su, sudo]
 
 /** The stub that is called by this name. One of the target wins over a common one. */
 export const stubOf = (name: string, ofTarget: readonly Stub[]): Stub | undefined =>

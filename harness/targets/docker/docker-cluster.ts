@@ -10,6 +10,7 @@ import { addressOf } from '../../project/network.ts'
 import { awsLinkOf } from './aws-link.ts'
 import { serveZone, servingRegion } from './dns.ts'
 import { receiveAlerts } from './monitoring.ts'
+import { applicationsOf } from './pod.ts'
 import { resetCluster } from './reset.ts'
 import { shapingOf } from './shaping.ts'
 import { DockerStack } from './stack.ts'
@@ -88,6 +89,14 @@ function capabilitiesOf(cluster: DockerStack): Partial<Capabilities> {
     logins: loginsOf(cluster),
     release: { install: (node, version) => cluster.install(node, version) },
     load: loadOf(cluster),
+    applications: applicationsOf(cluster, {
+      url: addressOf(cluster.names),
+      balancerIps: [
+        cluster.ip(FIRST_REGION.balancer),
+        ...(options.secondRegion ? [cluster.ip(SECOND_REGION.balancer)] : []),
+      ],
+      dns,
+    }),
     ...(monitoring && {
       monitoring: {
         ...monitoring,

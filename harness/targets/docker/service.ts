@@ -84,8 +84,7 @@ export class Service extends Container {
 
   /** Its replacement has a new unit. */
   override async remove(): Promise<void> {
-    await this.#release()
-    await this.#unwatch()
+    await this.#forget()
     this.#limit.reset()
     this.#journal = []
     await super.remove()
@@ -221,12 +220,14 @@ export class Service extends Container {
       // The filter also matches longer names, such as that of the node's tools.
       if (Actor.Attributes.name !== this.name) continue
       if (Action === 'die') await this.#noticeExit()
-      if (Action === 'destroy') return this.#unwatch()
+      if (Action === 'destroy') return this.#forget()
       if (['9', '15'].includes(Actor.Attributes.signal)) this.#signalledAt = timeNano / 1e6
     }
   }
 
-  async #unwatch(): Promise<void> {
+  /** A pending restart, or the stream of events, would keep this process alive. */
+  async #forget(): Promise<void> {
+    await this.#release()
     const events = this.#events
     this.#events = undefined
     ;(await events)?.destroy()

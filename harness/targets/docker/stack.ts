@@ -396,7 +396,7 @@ export abstract class DockerStack extends Cluster {
         this.names.hostname,
         'localhost',
       ],
-      ips: [this.ip(node), '127.0.0.1'],
+      ips: [this.ip(node), this.ip(regionOf(node).balancer), '127.0.0.1'],
       ...(lifetimeMs && { lifetimeMs }),
     })
     return [

@@ -198,13 +198,13 @@ export async function startAws(
   { run, images, cluster, signal }: StartOptions,
   own: string | undefined,
 ) {
-  process.env.TESTCONTAINERS_RYUK_DISABLED = 'true' // `sweep` does its work
   const { GenericContainer, Wait } = await import('testcontainers')
   signal?.throwIfAborted()
   // Otherwise testcontainers pulls it from a mirror, which lacks locally built images.
   const image = images.localstack.reference.replace(/^(?!localhost\/)[^.:/]+\//, 'docker.io/$&')
   const container = await new GenericContainer(image)
     .withName(`drill-${run}-aws`)
+    .withAutoCleanup(false) // `sweep` does the work of Ryuk
     .withNetworkMode(`drill-${run}`)
     .withLabels({ ...labelsOf(run) })
     .withHealthCheck({ test: NO_HEALTH_CHECK.Test } as never)

@@ -25,6 +25,7 @@ export const DOCKER: Target = {
     'logins',
     'release',
     'load',
+    'applications',
     'monitoring',
     'regions',
     'database',

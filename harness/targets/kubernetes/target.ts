@@ -14,6 +14,7 @@ export const KUBERNETES: Target = {
     'firewall',
     'awsLink',
     'load',
+    'applications',
     'power',
     'pods',
     'drain',

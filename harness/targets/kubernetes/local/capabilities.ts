@@ -1,6 +1,7 @@
 import type { Capabilities } from '../../../cluster/cluster.ts'
 import { createContainer } from '../../../docker/containers.ts'
 import { labelsOf } from '../../../docker/sweep.ts'
+import { applicationsOf } from '../../docker/pod.ts'
 import { transitOf } from '../../docker/transit.ts'
 import { namespaceOf, workloadsOf } from '../workloads.ts'
 import { awsLinkOf } from './aws-link.ts'
@@ -17,6 +18,7 @@ type Offered = Pick<
   | 'firewall'
   | 'awsLink'
   | 'load'
+  | 'applications'
   | 'power'
   | 'pods'
   | 'drain'
@@ -34,6 +36,11 @@ export const capabilitiesOf = (cluster: Installation): Offered => ({
   firewall: firewallOf(cluster),
   awsLink: awsLinkOf(cluster),
   load: loadOf(cluster),
+  // They are clients outside of Kubernetes, so they outlive its loss.
+  applications: applicationsOf(cluster, {
+    url: cluster.data.address,
+    balancerIps: [cluster.data.addresses.control],
+  }),
   power: powerOf(cluster),
   pods: podsOf(cluster),
   drain: drainOf(cluster),

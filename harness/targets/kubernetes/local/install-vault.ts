@@ -38,6 +38,8 @@ type InstallOptions = Release & {
   /** Host name of LocalStack. */
   readonly aws: string
   readonly transit?: TransitData | undefined
+  /** The address of the control host, at which clients reach the NodePort. */
+  readonly controlIp: string
 }
 
 /**
@@ -47,7 +49,7 @@ type InstallOptions = Release & {
  */
 export async function installVault(
   kubernetes: Kubernetes,
-  { product, version, options, plugin, upgradeTo, aws, transit }: InstallOptions,
+  { product, version, options, plugin, upgradeTo, aws, transit, controlIp }: InstallOptions,
 ): Promise<{ readonly chart?: string | undefined; readonly ca?: string | undefined }> {
   const { control } = kubernetes
   const { values: yaml = '', chart } = options.kubernetes ?? {}
@@ -55,7 +57,7 @@ export async function installVault(
   const set = (path: string, value: unknown) =>
     values.setIn(['server', ...path.split('.')], values.createNode(value))
   const hasTls = values.getIn(['global', 'tlsDisable']) === false
-  const certificates = hasTls ? await certificatesFor(product, control.name) : []
+  const certificates = hasTls ? await certificatesFor(product, control.name, controlIp) : []
   // All hosts mount /shared. Each pod gets these files from there.
   const files = [
     ...certificates,
@@ -108,11 +110,11 @@ export async function installVault(
 const BUILT_IN_CHART = join(import.meta.dirname, '../chart')
 
 /** One certificate for all nodes, under the names that clients and other nodes use. */
-async function certificatesFor(product: Product, host: string) {
+async function certificatesFor(product: Product, host: string, ip: string) {
   const authority = await createAuthority()
   const { cert, key } = await issueCertificate(authority, {
     names: ['balancer', host, 'localhost', `*.${product}-internal`, `${product}-active`],
-    ips: ['127.0.0.1'],
+    ips: [ip, '127.0.0.1'],
   })
   return [
     { path: DEFAULT_PATHS.ca, content: authority.ca },

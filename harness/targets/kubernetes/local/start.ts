@@ -114,6 +114,7 @@ async function install(place: Place, options: StartOptions): Promise<LocalCluste
     upgradeTo: options.upgradeTo,
     aws,
     transit,
+    controlIp: addresses.control,
   })
   return {
     run,

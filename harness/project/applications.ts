@@ -1,0 +1,40 @@
+import { dirname } from 'node:path'
+import { WrongInput } from '../lib/wrong-input.ts'
+import type { Application } from '../record/applications.ts'
+import type { ProjectFile } from './schema.ts'
+import type { KeyPath } from './yaml-file.ts'
+
+type Listed = Pick<ProjectFile, 'applications'> & {
+  readonly file?: string
+  readonly placeOf: (keys: KeyPath) => string
+}
+
+/** All copies run at once, so each has its own port. */
+const LOCAL_URL = /^http:\/\/(localhost|127\.0\.0\.1|\[::1\]):(\$PORT|\$\{PORT\})(\/\S*)?$/
+
+/**
+ * The applications of a project, each with the scenarios that it names.
+ * @throws {WrongInput} for an entry that is neither a Compose file nor a command with a URL
+ */
+export const applicationsOf = ({ applications, file = '.', placeOf }: Listed) =>
+  Object.entries(applications).map(([name, entry]) => {
+    const { compose, services, command, url, scenarios, ...scripts } = entry
+    const refuse = (why: string, ...keys: KeyPath): never => {
+      throw new WrongInput(`${placeOf(['applications', name, ...keys])}: ${why}`)
+    }
+    const inCompose = (path: string): Application =>
+      (command ?? url) === undefined
+        ? { name, ...scripts, compose: path, services }
+        : refuse('"compose" has its own command and health check; remove "command" and "url"')
+    const onHost = (): Application => {
+      if (command === undefined) return refuse('expected "compose", or "command" and "url"')
+      if (services !== undefined) return refuse('it needs "compose"', 'services')
+      if (url !== undefined && LOCAL_URL.test(url))
+        return { name, ...scripts, command, url, folder: dirname(file) }
+      return refuse(
+        'expected a URL such as http://localhost:$PORT/ready. Several copies run at once, so each listens on the port in its variable PORT',
+        'url',
+      )
+    }
+    return { application: compose === undefined ? onHost() : inCompose(compose), scenarios }
+  })

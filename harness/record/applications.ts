@@ -1,0 +1,60 @@
+import { z } from 'zod'
+import { list, Ms } from './files.ts'
+
+const COMMON = {
+  name: z.string(),
+  /** A script that runs once, before the backup. Each copy gets the files that it writes. */
+  setup: z.string().optional(),
+  /** A script that runs before each start of a copy. Only that copy gets its files. */
+  deploy: z.string().optional(),
+}
+
+/** `services`: those that run. Missing: all. */
+const InCompose = z.strictObject({
+  ...COMMON,
+  compose: z.string(),
+  services: list(z.string()).optional(),
+})
+export type InCompose = z.infer<typeof InCompose>
+
+/** A command of `sh` that runs in `folder` on this host. `url` has `$PORT`. */
+const OnHost = z.strictObject({
+  ...COMMON,
+  command: z.string(),
+  url: z.string(),
+  folder: z.string(),
+})
+export type OnHost = z.infer<typeof OnHost>
+
+/** A client of Vault that runs through a scenario. Paths are relative to the working directory. */
+export const Application = z.union([InCompose, OnHost])
+export type Application = z.infer<typeof Application>
+
+/**
+ * When a copy starts. `first`: before the backup, if there is one. `after-backup`: just before the
+ * first fault, if there is a backup. `in-outage`: just after that fault.
+ */
+export const Copy = z.enum(['first', 'after-backup', 'in-outage'])
+export type Copy = z.infer<typeof Copy>
+
+/** The fields that name one copy of an application. */
+export const OF_COPY = { application: z.string(), copy: Copy }
+
+/** One line of `applications.jsonl`: a health check of one copy. */
+export const HealthCheck = z.strictObject({ ...OF_COPY, from: Ms, to: Ms, isHealthy: z.boolean() })
+export type HealthCheck = z.infer<typeof HealthCheck>
+
+/** A copy has recovered when its health check has passed for this long. */
+export const STABLE_MS = 5000
+
+/** What Vault or the output of a copy says about its failure. The most specific one is first. */
+export const SYMPTOMS = [
+  'locked-out',
+  'secret-id-refused',
+  'secret-id-missing',
+  'login-refused',
+  'token-refused',
+  'exited',
+  'backing-off',
+] as const
+export type Symptom = (typeof SYMPTOMS)[number]

@@ -1,0 +1,36 @@
+import { readOptions, readVerb } from '../../cluster/stubs/options.ts'
+import { done, failed, type Stub } from '../../cluster/stubs/stub.ts'
+
+const VERBS = ['deploy', 'restart'] as const
+
+/** The applications of a run, as a procedure can act on them. Each verb acts on all copies of one. */
+export type Deployments = { readonly names: readonly string[] } & {
+  readonly [Verb in (typeof VERBS)[number]]: (name: string) => Promise<void>
+}
+
+/** The applications of the run. Missing: it has none. */
+export const currentDeployments = (): { deployments?: Deployments | undefined } => ({})
+
+/** `drill-app deploy|restart [NAME…]` stands in for the team's deployment tool. */
+export const drillApp: Stub<{
+  readonly verb: (typeof VERBS)[number]
+  readonly names: readonly string[]
+}> = {
+  names: ['drill-app'],
+  parse(args) {
+    const [verb, ...names] = readOptions('drill-app', args, {}).operands
+    return { verb: readVerb('drill-app', verb, VERBS), names }
+  },
+  async run({ verb, names }, { state }) {
+    const { deployments } = state(currentDeployments)
+    if (deployments === undefined) return done('this drill has no applications\n')
+    const known = deployments.names
+    const unknown = names.find((name) => !known.includes(name))
+    if (unknown !== undefined) {
+      return failed(`drill-app: this drill has no "${unknown}", only ${known.join(', ')}`, 1)
+    }
+    const chosen = names.length > 0 ? [...new Set(names)] : known
+    await Promise.all(chosen.map((name) => deployments[verb](name)))
+    return done(chosen.map((name) => `${name}: ${verb}ed\n`).join(''))
+  },
+}

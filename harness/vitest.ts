@@ -1,0 +1,127 @@
+/** What tests import from 'vault-drill/vitest'. docs/library.md shows its use. */
+
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { text } from 'node:stream/consumers'
+import { fileURLToPath } from 'node:url'
+import { test as base, type TestContext } from 'vitest'
+import { describeVerdict } from './commands/print-verdict.ts'
+import { minutes } from './lib/time.ts'
+import type { Verdict } from './record/verdict.ts'
+import { readRun } from './report/read-run.ts'
+import type { Sandbox } from './sandbox/sandbox.ts'
+import { type StartOptions, startCluster } from './sandbox/start.ts'
+
+/** `report`: the path of `report.html`. */
+export type ScenarioResult = { readonly verdict: Verdict; readonly report: string }
+
+type Fixtures = {
+  /** For both of the others. Change them with `test.extend({ drillOptions: { … } })`. */
+  drillOptions: Omit<StartOptions, 'signal'>
+  /** A new cluster. It is removed after the test, also after a time-out. */
+  vault: Sandbox
+  /**
+   * Runs a scenario on a cluster of its own, as `./drill run` does.
+   * @param args the name or file of the scenario, and further options of that command
+   * @throws {ScenarioNotPassed} unless it is PASSED
+   */
+  runScenario: (...args: readonly string[]) => Promise<ScenarioResult>
+}
+
+/** Vitest's own limit for hooks is 10 s. */
+const CLEAN_UP_MS = minutes(3)
+
+/**
+ * Vitest's `test`, with the fixtures `vault` and `runScenario`.
+ * @example
+ * test('the shop survives a failover', { timeout: 120_000 }, async ({ vault }) => {
+ *   await vault.inject(kill('leader'))
+ * })
+ */
+export const test = base.extend<Fixtures>({
+  drillOptions: {},
+  async vault({ drillOptions, task, onTestFinished }, use) {
+    checkTimeout(task)
+    const finished = new AbortController()
+    const starting = startCluster({ ...drillOptions, signal: finished.signal })
+    // At a time-out, Vitest abandons a fixture that is still starting. It awaits only this hook.
+    onTestFinished(async () => {
+      finished.abort(new Error('the test has ended'))
+      await (await starting.catch(() => undefined))?.stop()
+    }, CLEAN_UP_MS)
+    await use(await starting)
+  },
+  async runScenario({ drillOptions, task, annotate, onTestFinished }, use) {
+    checkTimeout(task)
+    const runs: ReturnType<typeof startRun>[] = []
+    onTestFinished(async () => {
+      await Promise.all(runs.map((run) => run.stop()))
+    }, CLEAN_UP_MS)
+    await use(async (...args) => {
+      const run = startRun([...optionsOf(drillOptions), ...args])
+      runs.push(run)
+      const { exitCode, ...result } = await run.ended
+      await annotate(`${result.verdict.result.toUpperCase()}: ${result.report}`)
+      if (exitCode !== 0 || result.verdict.result !== 'passed') throw new ScenarioNotPassed(result)
+      return result
+    })
+  },
+})
+
+/** A scenario is FAILED or INCONCLUSIVE, or has ended with an error. */
+export class ScenarioNotPassed extends Error implements ScenarioResult {
+  override readonly name = 'ScenarioNotPassed'
+  readonly report: string
+  readonly #verdict: Verdict
+
+  constructor({ verdict, report }: ScenarioResult) {
+    super([...describeVerdict(verdict.name, verdict), `report ${report}`].join('\n'))
+    this.report = report
+    this.#verdict = verdict
+  }
+
+  /** No field, because Vitest would print all of it. */
+  get verdict(): Verdict {
+    return this.#verdict
+  }
+}
+
+/** The start of a cluster counts in the time of its test. */
+function checkTimeout({ timeout }: TestContext['task']): void {
+  if (timeout <= 0 || timeout > 5000) return
+  throw new Error(
+    `a cluster does not start in ${timeout} ms: add { timeout: 300_000 } to the test, or set testTimeout`,
+  )
+}
+
+function optionsOf({ project, product, vaultVersion, on, offline }: StartOptions) {
+  const named = Object.entries({ project, product, 'vault-version': vaultVersion, on })
+  return [
+    ...named.flatMap(([name, value]) => (value === undefined ? [] : [`--${name}`, value])),
+    ...(offline ? ['--offline'] : []),
+  ]
+}
+
+/** In a process of its own: the timing of a run must not depend on the test runner. */
+function startRun(args: readonly string[]) {
+  const cli = fileURLToPath(new URL('./cli.ts', import.meta.url))
+  const child = spawn(process.execPath, [cli, 'run', '--json', ...args], {
+    stdio: ['ignore', 'pipe', 'pipe'],
+  })
+  const outputs = Promise.all([text(child.stdout), text(child.stderr), once(child, 'close')])
+  const ended = outputs.then(([json, printed, [exitCode]]) => {
+    if (json === '') throw new Error(`vault-drill has ended with ${exitCode}:\n${printed.trim()}`)
+    const { folder, report } = JSON.parse(json) as { folder: string; report: string }
+    // A name such as `region` stands for several scenarios.
+    const verdicts = readRun(folder).scenarios.map(({ verdict }) => verdict)
+    const verdict = verdicts.find(({ result }) => result !== 'passed') ?? verdicts[0]
+    if (verdict === undefined) throw new Error(`no scenario has a result: ${report}`)
+    return { verdict, report, exitCode: exitCode as number }
+  })
+  /** On SIGTERM, the command heals its faults and removes its cluster. */
+  const stop = async () => {
+    child.kill('SIGTERM')
+    await ended.catch(() => {})
+  }
+  return { ended, stop }
+}

@@ -1,0 +1,74 @@
+import { join } from 'node:path'
+import {
+  applicationRecovery,
+  hostDestroyed,
+  minutes,
+  rpo,
+  rto,
+  runbook,
+  type Scenario,
+  scenario,
+  seconds,
+} from 'vault-drill'
+import { shipAuditLogs } from './support/changes-after-backup.ts'
+
+const example = (path: string): string => join(import.meta.dirname, 'applications', path)
+const setup = example('setup.sh')
+const inCompose = (name: string) => ({ name, compose: example(`${name}/compose.yaml`), setup })
+
+const FULL_RESTORE = {
+  keywords: ['clients', 'vault agent', 'proxy', 'hvac', 'node-vault', 'approle', 'lockout'],
+  suites: ['weekly'],
+  before: runbook('backup'),
+  fault: hostDestroyed('all'),
+  repair: runbook('restore-cluster'),
+  objectives: [rto(), rpo(), applicationRecovery()],
+  deadlineMs: minutes(8),
+} satisfies Partial<Scenario>
+
+const WITH_AFTER_RESTORE = {
+  ...FULL_RESTORE,
+  needs: ['logins'], // the nodes forward their audit logs
+  procedures: { backup: {}, 'restore-cluster': {}, 'after-restore': {} },
+  async before(drill) {
+    await shipAuditLogs(drill)
+    await drill.runProcedure('backup')
+  },
+  async repair(drill) {
+    await drill.runProcedure('restore-cluster')
+    await drill.served()
+    await drill.wait('clients with a lost secret ID lock their role', seconds(30))
+    await drill.runProcedure('after-restore')
+  },
+} satisfies Partial<Scenario>
+
+export default {
+  resilient: scenario('Example clients recover from a restore by themselves', {
+    ...FULL_RESTORE,
+    applications: [
+      inCompose('hvac'),
+      {
+        name: 'node-vault',
+        command: 'node service.js',
+        url: 'http://127.0.0.1:$PORT/',
+        folder: example('node-vault'),
+        setup,
+      },
+      { ...inCompose('agent-template'), setup: example('short-tokens.sh') },
+      { ...inCompose('proxy'), setup: example('short-tokens.sh') },
+    ],
+  }),
+  repaired: scenario('after-restore brings back example clients that a restore has broken', {
+    ...WITH_AFTER_RESTORE,
+    applications: [
+      inCompose('agent-token-file'),
+      { ...inCompose('agent-template'), name: 'agent-new-secret-id', deploy: example('deploy.sh') },
+      // Its own secret ID is good, and it shares the role.
+      inCompose('agent-template'),
+    ],
+  }),
+  'after-restore': scenario(
+    'Your applications work after a restore and after-restore',
+    WITH_AFTER_RESTORE,
+  ),
+}

@@ -1,0 +1,8 @@
+services:
+  service:
+    image: vault # it has Python and hvac too
+    command: python3 service.py
+    working_dir: /app
+    volumes: [".:/app"]
+    healthcheck:
+      test: curl -fsS http://localhost:8080/
