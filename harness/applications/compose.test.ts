@@ -43,6 +43,11 @@ test.each<[string, string, object]>([
     { mounts: [{ source: 'run', isPath: true, target: '/run', isReadOnly: true }] },
   ],
   [
+    'the source of a bind mount is a path',
+    'volumes: [{ type: bind, source: conf, target: /conf }]',
+    { mounts: [{ source: 'conf', isPath: true }] },
+  ],
+  [
     'a name is no path',
     'volumes: [{ source: token, target: /run }]',
     { mounts: [{ source: 'token', isPath: false, isReadOnly: false }] },
@@ -61,6 +66,15 @@ test.each([
 test('a merged mapping counts', () => {
   const text = `x-common: &common { restart: always }\n${shop(CHECK, '<<: *common')}`
   expect(read(text)).toMatchObject({ services: [{ restart: 'always' }], leftOut: [] })
+})
+
+test('the options of a mount that are left out are listed', () => {
+  const mounts = [
+    '{ type: tmpfs, target: /a }',
+    '{ type: volume, target: /b, volume: { subpath: b } }',
+  ]
+  const { leftOut } = read(shop(CHECK, `volumes: [${mounts.join(', ')}]`))
+  expect(leftOut.map(({ written }) => written)).toEqual(['volumes.0.type', 'volumes.1.volume'])
 })
 
 test('what is left out is listed with its line, and without its value', () => {

@@ -64,6 +64,7 @@ const Healthcheck = z.looseObject({
 })
 
 const LongMount = z.looseObject({
+  type: z.string().optional(),
   source: z.string().optional(),
   target: z.string(),
   read_only: z.boolean().optional(),
@@ -131,9 +132,16 @@ function findLeftOut(written: WrittenService, running: readonly string[]) {
   const unknownIn = (object: object, { shape }: { readonly shape: object }) =>
     Object.keys(object).filter((key) => !(key in shape))
   const absent = Object.keys(dependenciesOf(written)).filter((name) => !running.includes(name))
+  const ofMounts = (written.volumes ?? []).flatMap((mount, i) => {
+    if (typeof mount === 'string') return []
+    // Each other type, such as tmpfs, becomes a volume.
+    const ofType = ['bind', 'volume'].includes(mount.type ?? 'volume') ? [] : ['type']
+    return [...ofType, ...unknownIn(mount, LongMount)].map((key) => ['volumes', i, key])
+  })
   return [
     ...unknownIn(written, WrittenService).map((key) => [key]),
     ...unknownIn(written.healthcheck ?? {}, Healthcheck).map((key) => ['healthcheck', key]),
+    ...ofMounts,
     ...absent.map((name) => ['depends_on', name]),
   ]
 }
@@ -259,7 +267,8 @@ function readMount(
       `${place}: ${named} is outside of the folder of this file. Each copy gets its own files from that folder, and none of this host`,
     )
   }
-  return { source, isPath: named.startsWith('.'), target, isReadOnly: /\bro\b/.test(mode) }
+  const isPath = named.startsWith('.') || (typeof written !== 'string' && written.type === 'bind')
+  return { source, isPath, target, isReadOnly: /\bro\b/.test(mode) }
 }
 
 /** Each path becomes a volume of its own, so two services would not see each other's changes. */
