@@ -15,6 +15,7 @@ const SLOW = [
   'commands/snapshot-test',
   'commands/snapshot-test-contents',
   'commands/sandbox',
+  'commands/watch',
   'images/*',
   'package',
   'report/html',

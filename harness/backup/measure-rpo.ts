@@ -9,10 +9,10 @@ import type { Objective } from '../record/objectives.ts'
 import type { LocationPlan } from '../record/plan.ts'
 import { settingsOf } from '../record/run-header.ts'
 import { hostOf } from '../run/run.ts'
+import { recordRun, type SinglePlan } from '../run/single-run.ts'
 import { inNewFolder, type Source } from '../snapshot/unpack.ts'
 import { rpoOf } from './expectations.ts'
 import { type LocationOptions, sourcesOf } from './locations/locations.ts'
-import { recordRun, type SinglePlan } from './single-run.ts'
 import { survey } from './survey.ts'
 
 type Measurement = {

@@ -20,6 +20,7 @@ const GROUPS: Readonly<Record<string, Commands>> = {
     run: async () => (await import('./run.ts')).runCommand(),
     snapshot: async () => (await import('./snapshot.ts')).snapshotCommand(),
     runbook: async () => (await import('./runbook.ts')).runbookCommand(),
+    watch: async () => (await import('./watch.ts')).watchCommand(),
     gameday: async () => (await import('./gameday.ts')).gamedayCommand(),
     explore: async () => (await import('./explore.ts')).exploreCommand(),
   },

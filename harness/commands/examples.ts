@@ -19,6 +19,10 @@ const EXAMPLES: Readonly<Record<string, readonly Example[]>> = {
     ['init --runbook'],
   ],
   doctor: [['doctor']],
+  watch: [
+    ['watch staging --expect failover'],
+    ['watch staging --expect restore --for 2h', 'RTO and RPO of a restore by hand'],
+  ],
   list: [
     ['list snapshot', 'scenarios about snapshots'],
     ['list --suite smoke'],

@@ -236,8 +236,7 @@ export async function reopenRun(
     )
   }
   const folder = await RunFolder.resume(path)
-  const [first] = folder.plans
-  if (first === undefined) throw new WrongInput(`${path} has no scenario; repeat its command`)
+  const [first] = folder.plans as [Plan]
   const { inputs = {} } = first.run ?? {}
   if (folder.plans.some(({ attended }) => attended)) checkTerminal()
   const changed = findChanged(inputs)

@@ -3,13 +3,13 @@ const YOU = 'you'
 /** The terminal sends Ctrl-C to all programs, and npx then sends it to its program once more. */
 const SAME_CTRL_C_MS = 500
 const CLOSED = 'a closed output'
-const AT_ONCE = 'Ctrl-C again ends at once; the next run removes what is left.'
 
 /**
  * Aborted by Ctrl-C, SIGTERM, SIGHUP from a terminal, or a closed output. A
  * second Ctrl-C ends the process at once.
+ * @param afterwards what follows from that
  */
-export function stopSignal(): AbortSignal {
+export function stopSignal(afterwards = 'the next run removes what is left'): AbortSignal {
   const controller = new AbortController()
   let stoppedAt = 0
   const stop = (by: string, exitCode: number) => {
@@ -18,7 +18,8 @@ export function stopSignal(): AbortSignal {
       return
     }
     stoppedAt = performance.now()
-    if (by !== CLOSED) process.stderr.write(`\nStopping and cleaning up. ${AT_ONCE}\n`)
+    const message = `\nStopping and cleaning up. Ctrl-C again ends at once; ${afterwards}.\n`
+    if (by !== CLOSED) process.stderr.write(message)
     controller.abort(Object.assign(new Error(`stopped by ${by}`), { exitCode }))
   }
   // Not `once`: without a listener, a library that we use ends the process at the first signal.

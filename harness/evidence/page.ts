@@ -105,7 +105,6 @@ export function answersOf(
 ): readonly Answer[] {
   const scenarios = drills.flatMap(({ run }) => run.scenarios)
   const skipped = manualStepsOf(scenarios).filter(({ by }) => by === undefined).length
-  const backups = new Set(scenarios.flatMap(({ plan }) => plan.backup?.name ?? []))
   const procedures = scenarios
     .flatMap(({ verdict }) => verdict.timeline.steps)
     .flatMap(({ procedure, origin }) => (origin === 'user' ? procedure : []))
@@ -117,7 +116,9 @@ export function answersOf(
     [
       'Which procedures of our runbook were run?',
       [...new Set(procedures)].join(', ') ||
-        'None. Any procedure that ran is built into vault-drill.',
+        (scenarios.some(({ plan }) => plan.watch)
+          ? 'None by vault-drill. In a watch, it does not see which ones people run.'
+          : 'None. Any procedure that ran is built into vault-drill.'),
     ],
     ...(substitutions.length > 0
       ? [
@@ -134,7 +135,7 @@ export function answersOf(
     ],
     [
       'Which system is in scope?',
-      `${statedIn(drills, 'system') || 'Not stated'}. ${backups.size > 0 ? `Snapshots tested: ${[...backups].join(', ')}.` : 'Each drill ran on a test cluster.'}`,
+      `${statedIn(drills, 'system') || 'Not stated'}. ${describeSubjects(scenarios)}`,
     ],
     [
       'Could it be forged?',
@@ -142,6 +143,24 @@ export function answersOf(
     ],
   ]
 }
+
+/** The user's own clusters and snapshots, as opposed to the sandbox. */
+function describeSubjects(scenarios: readonly ScenarioRun[]): string {
+  const distinct = (names: readonly string[]) => [...new Set(names)].join(', ')
+  const backups = distinct(scenarios.flatMap(({ plan }) => plan.backup?.name ?? []))
+  const clusters = distinct(scenarios.flatMap(({ plan }) => describeWatched(plan) ?? []))
+  const hasSandbox = scenarios.some(({ plan }) => plan.kind === undefined)
+  const parts = [
+    clusters && `Watched on ${clusters}.`,
+    clusters && hasSandbox && 'Each other drill ran on a test cluster.',
+    backups && `Snapshots tested: ${backups}.`,
+  ]
+  return parts.filter(Boolean).join(' ') || 'Each drill ran on a test cluster.'
+}
+
+/** `staging (https://vault.example.com)`. `undefined`: it is no watch. */
+export const describeWatched = ({ watch }: ScenarioRun['plan']): string | undefined =>
+  watch && `${watch.cluster} (${watch.address})`
 
 /** For each location that `snapshot rpo` has measured: how often it passed, and its longest gap. */
 function measuredRpoOf(scenarios: readonly ScenarioRun[]): readonly Answer[] {
@@ -204,9 +223,7 @@ const SIGNATURES = `**Signatures**
 export function limitationsOf(runs: readonly Run[]): string {
   const files = runs
     .flatMap(({ scenarios }) => scenarios)
-    .map(({ plan }) =>
-      plan.location ? 'snapshot-rpo.md' : plan.backup ? 'snapshot-test.md' : 'drill.md',
-    )
+    .map(({ plan }) => `${plan.kind ?? 'drill'}.md`)
   const lists = [...new Set(files)].sort().map((file) => readBundled(file))
   return ['## Limitations\n', ...lists, SIGNATURES].join('\n')
 }

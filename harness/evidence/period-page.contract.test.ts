@@ -80,7 +80,7 @@ test('the audit report of a quarter answers the questions of an auditor', async 
   )
   expect(page).toContain('Unsigned runs do not count: 2.')
   expect(page).toMatch(/DORA, art. 12\(2\) .{0,60} snapshot-test , 14 Oct 2026/)
-  expect(page).toMatch(/2 Dec 2026 leader-crash HashiCorp Vault \S+ Passed/)
+  expect(page).toMatch(/2 Dec 2026 leader-crash sandbox, HashiCorp Vault \S+ Passed/)
 })
 
 test('the audit report of a quarter says what does not count, and why', async () => {

@@ -19,6 +19,7 @@ import {
   answersOf,
   answerTable,
   describeCode,
+  describeWatched,
   htmlPage,
   limitationsOf,
   quantity,
@@ -250,9 +251,12 @@ const standardsTable = (passed: readonly Drill[], link: Link): string =>
 
 const titleOf = ({ file }: Run): string => text(file.suite ?? file.asked.join(', '))
 
-/** `HashiCorp Vault 2.0.1, --limit rto=10min`: what decides how much a result says about production. */
+/** `sandbox, HashiCorp Vault 2.0.1, --limit rto=10min`: what decides how much a result says about production. */
 const conditionsOf = ({ file, scenarios }: Run): string =>
   [
+    ...new Set(
+      scenarios.flatMap(({ plan }) => (plan.kind ? (describeWatched(plan) ?? []) : 'sandbox')),
+    ),
     ...serversOf(file),
     ...new Set(scenarios.flatMap(({ plan }) => plan.changes)),
     ...(file.code.isChanged ? ['a modified vault-drill'] : []),

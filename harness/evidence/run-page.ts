@@ -92,9 +92,10 @@ This page: ${describeCode(writer)}.</small>
 
 /** What this kind of run does not show. */
 function describeLimits(run: Run): string {
-  if (isMeasurement({ run })) {
+  const isWatch = run.scenarios.some(({ plan }) => plan.watch)
+  if (isWatch || isMeasurement({ run })) {
     const read = run.scenarios.flatMap(({ verdict }) => verdict.limitations).join(' ')
-    return `## Location\n\n${text(read)}\n\n${limitationsOf([run])}`
+    return `## ${isWatch ? 'Cluster' : 'Location'}\n\n${text(read)}\n\n${limitationsOf([run])}`
   }
   if (run.scenarios.some(({ plan }) => plan.backup)) return limitationsOf([run])
   return `## Manual steps\n\n${describeSteps(run)}\n\n${limitationsOf([run])}`

@@ -44,7 +44,8 @@ export function endingOf(facts: Facts): Ending | undefined {
     return { result: 'error', reason: 'harness-error', kind, isLate: isLate(at), because }
   }
   const last = history.filter(({ lane }) => lane === 'write' || lane === 'read').slice(-20)
-  if (last.length > 0 && last.every(({ status }) => status === 403) && dataLosses.length === 0) {
+  const isRefused = last.length > 0 && last.every(({ status }) => status === 403)
+  if (isRefused && dataLosses.length === 0 && plan.watch === undefined) {
     const because = "the clients' token was refused until the end"
     // A procedure may have revoked it, or left an empty cluster.
     if (timeline.steps.length > 0 && errors.length === 0) {

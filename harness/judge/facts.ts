@@ -2,6 +2,7 @@ import type { RunRecord } from '../record/read-record.ts'
 import type { Timeline } from '../record/verdict.ts'
 import { forJudging, type JudgedRecord } from './judged-record.ts'
 import { type Recovery, recoveriesOf } from './recoveries.ts'
+import { findRingWrites, type Rollback } from './ring.ts'
 import { type MayLag, mayLagIn, measureStaleReads, type StaleReads } from './standby-reads.ts'
 import {
   type BlindSpot,
@@ -18,6 +19,8 @@ export type Facts = JudgedRecord & {
   readonly recoveries: readonly Recovery[]
   readonly blindSpots: readonly BlindSpot[]
   readonly writes: WritesFound
+  /** Only in a watch. */
+  readonly rollbacks: readonly Rollback[] | undefined
   readonly dataLosses: readonly DataLoss[]
   readonly mayLag: MayLag
   /** Only where standbys serve reads. */
@@ -30,12 +33,14 @@ export function factsOf(read: RunRecord): Facts {
   const recoveries = recoveriesOf(record, timeline)
   const dataLosses = dataLossesOf(record, timeline, recoveries)
   const mayLag = mayLagIn(record, timeline)
+  const ring = record.plan.watch && findRingWrites(record.history)
   return {
     ...record,
     timeline,
     recoveries,
     blindSpots: blindSpotsOf(record, timeline),
-    writes: findWrites(record),
+    writes: ring ?? findWrites(record),
+    rollbacks: ring?.rollbacks,
     dataLosses,
     mayLag,
     staleReads: record.plan.standbyReads && measureStaleReads(record.history, dataLosses, mayLag),

@@ -4,10 +4,10 @@ import type { RunRecord } from '../record/read-record.ts'
 
 /** A record of any kind, in the one shape that all judges read. */
 export type JudgedRecord = RunRecord<
-  Omit<Plan, 'kind' | 'deadlineMs'> & Pick<AnyPlan, 'backup' | 'location'>
+  Omit<Plan, 'kind' | 'deadlineMs'> & Pick<AnyPlan, 'backup' | 'location' | 'watch'>
 >
 
-/** A test of snapshots draws nothing at random, and has no clients to watch and no cluster. */
+/** The other kinds of runs draw nothing at random, and have neither a scenario's clients nor its cluster. */
 export function forJudging(record: RunRecord): JudgedRecord {
   const { plan } = record
   if (plan.kind === undefined) return { ...record, plan }

@@ -110,6 +110,10 @@ function readProject(file: string): Project {
     })
     return [name, { ...entry, ...Object.fromEntries(files) }] as const
   })
+  const clusters = Object.entries(value.clusters).map(([name, entry]) => {
+    const ca = entry.ca && existing(entry.ca, ['clusters', name, 'ca'], 'file')
+    return [name, { ...entry, ca }] as const
+  })
   const { values, chart } = targets.kubernetes
   const hasProcedures = Object.keys(runbook.procedures).length > 0
   const folder = runbook.folder ?? (hasProcedures ? '.' : undefined)
@@ -142,6 +146,7 @@ function readProject(file: string): Project {
       },
     },
     applications: Object.fromEntries(applications),
+    clusters: Object.fromEntries(clusters),
     requirements: requirements && existing(requirements, ['requirements'], 'file'),
     scenarios: scenarios.flatMap((path, i) => scenarioFilesIn(existing(path, ['scenarios', i]))),
   }

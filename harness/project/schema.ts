@@ -328,6 +328,37 @@ const ApplicationEntry = z.strictObject({
   ),
 })
 
+const A_URL = 'expected a URL without a path, such as https://vault.example.com:8200'
+const ClusterUrl = z
+  .string(A_URL)
+  .regex(/^https?:\/\/[^/?#@\s]+\/?$/, { error: A_URL, abort: true })
+  .refine(URL.canParse, A_URL)
+
+const A_KV_PATH = 'expected MOUNT/PATH of a KV engine, such as secret/vault-drill'
+const KvPath = z.string(A_KV_PATH).regex(/^[\w-]+(\/[\w@-][\w.@-]*)+$/, A_KV_PATH)
+
+const ClusterEntry = z.strictObject({
+  address: ClusterUrl.describe('Where clients reach it. Only `http` sends the token without TLS.'),
+  ca: Path.optional().describe('Its CA certificate. Default: the CAs that Node trusts.'),
+  'token-command': Text.optional().describe(
+    'Prints the token. It runs again when that is refused or ends. Default: `VAULT_TOKEN`.',
+  ),
+  path: KvPath.describe('A folder in a KV engine of version 2. The watch writes only below it.'),
+  namespace: z
+    .string()
+    .regex(/^[\w-]+(\/[\w-]+)*$/, 'expected a namespace such as team/app')
+    .optional()
+    .describe('The namespace of `path` and `canary`.'),
+  nodes: z
+    .record(Text, ClusterUrl)
+    .default({})
+    .describe('The address of each node, by name. Only `sys/health` is called, without a token.'),
+  'cluster-id': Text.optional().describe('With it, any other cluster is refused.'),
+  canary: KvPath.optional().describe(
+    'A secret that you write every few seconds. It dates a backup that is older than the watch.',
+  ),
+})
+
 /** What `vault-drill.yaml` holds. Durations become milliseconds, and percentages shares of 1. */
 export const ProjectFile = z.strictObject({
   server: z
@@ -567,6 +598,10 @@ export const ProjectFile = z.strictObject({
     .describe(
       'Your applications. Copies of each run through a scenario, and each has its own RTO.',
     ),
+  clusters: z
+    .record(z.string().regex(/^[a-z][a-z0-9-]*$/, 'expected a name such as staging'), ClusterEntry)
+    .default({})
+    .describe('Your own clusters, for `watch`. No scenario runs on them.'),
   targets: z.strictObject(TARGETS).prefault({}).describe('Settings for each target of `--on`.'),
   requirements: Path.optional().describe(
     'A YAML file with further requirements of your DR plan, and the scenarios that test each. Coverage and the audit report list them.',

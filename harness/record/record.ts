@@ -261,6 +261,17 @@ export const Event = z.discriminatedUnion('type', [
   /** `procedure`: the procedure of the runbook that it names. */
   event('alert', { ...DeliveredAlert.shape, procedure: z.string() }),
   event('note', { text: z.string() }),
+  /** A person has typed this during a watch. */
+  event('remark', { text: z.string() }),
+  /** A watched node has a new state, such as `leader`, `sealed` or `unreachable`. */
+  event('node', { node: z.string(), state: z.string() }),
+  /**
+   * After a restore, this was the newest version of the canary from before the watch. `nextBy`: when
+   * the version after it was written, at the latest. The snapshot was taken between the two.
+   */
+  event('canary', { writtenAt: Ms, nextBy: Ms.optional() }),
+  /** A watch could not remove its secrets. */
+  event('left-behind', { path: z.string(), why: z.string() }),
   /** Why clients were not served at this moment, and what to change, as the cluster knows it. */
   event('diagnosis', { text: z.string() }),
   event('doubt', { kind: z.enum(DOUBTS), text: z.string() }),

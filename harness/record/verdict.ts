@@ -215,6 +215,8 @@ const Timeline = z.strictObject({
   /** Nodes that were restarted on purpose, and not by a step. */
   restarts: list(Span.extend({ node: z.string() })),
   alerts: list(DeliveredAlert.extend({ at: Ms })),
+  /** Only in a watch: what people have typed. */
+  remarks: list(z.strictObject({ at: Ms, text: z.string() })).optional(),
   /** Only where the scenario has applications. */
   copies: list(CopyOnTimeline).optional(),
   /** Where clients went, where there are two regions: `us-east-1 40 %, us-west-2 60 %`. */

@@ -119,7 +119,9 @@ export const ADVICE: readonly Advice[] = [
 ]
 
 /** What to do about a run; `undefined` unless it is inconclusive. */
-export const adviceFor = ({ result, reasons: [reason] }: Verdict): string | undefined =>
-  result === 'inconclusive'
-    ? ADVICE.find(({ reasons }) => reasons.some((each) => each === reason))?.action
-    : undefined
+export function adviceFor({ result, reasons: [reason], timeline }: Verdict): string | undefined {
+  if (result !== 'inconclusive') return undefined
+  // The table is about the sandbox, where a run can be repeated.
+  if (timeline.remarks !== undefined) return 'Before the next watch, read docs/watch.md.'
+  return ADVICE.find(({ reasons }) => reasons.some((each) => each === reason))?.action
+}

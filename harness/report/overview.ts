@@ -238,7 +238,7 @@ function rowOf(scenario: ScenarioRun, { file: { inputs }, before }: Run): Overvi
     recovery: figureOf(recovery ?? noOutage, result),
     lostWrites: figureOf(lostWrites ?? measureOf(scenario, 'gap'), result),
     command:
-      plan.backup || plan.location
+      plan.kind !== undefined
         ? `./drill ${plan.run?.options.join(' ')}`
         : [
             `./drill run ${argumentFor(name, inputs)} --product ${plan.product} --seed ${plan.seed}`,

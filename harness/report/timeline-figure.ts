@@ -97,7 +97,7 @@ type Bar = ReturnType<typeof bar>
 
 /** The bars of each row, by its name. */
 function barsOf(timeline: Timeline, end: number): Readonly<Record<string, readonly Bar[]>> {
-  const { faults, steps, leaders, outages, regions, copies = [] } = timeline
+  const { faults, steps, leaders, outages, regions, copies = [], remarks = [] } = timeline
   /** A step-down ends when a node leads. Other faults that are not healed last until the end. */
   const endOf = ({ kind, effective, healed = end }: FaultOnTimeline) =>
     (kind === 'step-down' && leaders.find(({ from }) => from > effective)?.from) || healed
@@ -111,6 +111,7 @@ function barsOf(timeline: Timeline, end: number): Readonly<Record<string, readon
     Runbook: steps.map(({ number, title, from, to, outcome }) =>
       bar(from, to, `${number} ${title}`, outcome === 'failed' ? 'bad' : 'step'),
     ),
+    Notes: remarks.map(({ at, text }, i) => bar(at, remarks[i + 1]?.at ?? end, text, 'step')),
     Leader: leaders.map(({ node, from, to }) =>
       bar(from, to, node, `node-${nodes.indexOf(node) % 3}`),
     ),

@@ -74,7 +74,11 @@ export class RunFolder {
     const run = new RunFolder(path)
     try {
       run.#leaks = leaks
-      for (const { folder, outcome } of readAttempts(path)) {
+      const before = readAttempts(path)
+      if (before.every(({ plan }) => plan.kind !== undefined)) {
+        throw new WrongInput(`${path} has no scenario; repeat its command`)
+      }
+      for (const { folder, outcome } of before) {
         const at = join(path, folder)
         if (outcome !== undefined || !hasBegun(at)) continue
         writeJson(join(at, 'verdict.json'), judgeRun(await readRecord(at)))

@@ -5,19 +5,19 @@ import type { Secret } from '../lib/secret.ts'
 import type { Clock } from '../lib/time.ts'
 import { messageOf } from '../lib/until.ts'
 import { FORMAT } from '../record/files.ts'
-import type { AnyPlan, LocationPlan, SnapshotPlan } from '../record/plan.ts'
+import type { AnyPlan, LocationPlan, SnapshotPlan, WatchPlan } from '../record/plan.ts'
 import { readRecord } from '../record/read-record.ts'
 import type { Blame, Event, EventLog } from '../record/record.ts'
 import type { RunHeader } from '../record/run-header.ts'
 import type { Verdict } from '../record/verdict.ts'
-import { RunFolder } from '../run/run-folder.ts'
-import { PhaseLog } from '../run/run-scenario.ts'
+import { RunFolder } from './run-folder.ts'
+import { PhaseLog } from './run-scenario.ts'
 
-/** The plan of a run without a cluster, faults and clients. */
+/** The plan of a run that starts no cluster, and injects no fault. */
 export type SinglePlan<Kind> = Omit<Kind, 'format' | 'changes'>
 
 type SingleRun = Pick<RunHeader, 'options' | 'settings' | 'inputs' | 'host'> & {
-  readonly plan: SinglePlan<SnapshotPlan> | SinglePlan<LocationPlan>
+  readonly plan: SinglePlan<SnapshotPlan> | SinglePlan<LocationPlan> | SinglePlan<WatchPlan>
   readonly servers: RunHeader['selection']['servers']
   /** Where the folder of the run is created. */
   readonly out: string
@@ -36,7 +36,7 @@ type SingleRun = Pick<RunHeader, 'options' | 'settings' | 'inputs' | 'host'> & {
  */
 export async function recordRun(
   { plan: planned, servers, out, blame, signal, onEvent = () => {}, clock, ...about }: SingleRun,
-  body: (events: EventLog, secrets: Secret[]) => Promise<void>,
+  body: (events: EventLog, secrets: Secret[], folder: string) => Promise<void>,
 ): Promise<{ readonly folder: string; readonly verdict: Verdict }> {
   const selection = { scenarios: [planned.name], servers }
   const header = { ...about, selection, userScenarios: [], seed: '', code: codeVersion() }
@@ -47,7 +47,7 @@ export async function recordRun(
   const folder = run.begin(plan, about.host)
   const log = new PhaseLog({ folder, signal, onEvent }, clock)
   const secrets: Secret[] = []
-  await log.phase('body', blame, () => body(log.events, secrets))
+  await log.phase('body', blame, () => body(log.events, secrets, folder))
   log.close()
   const verdict = judgeRun(await readRecord(folder))
   run.end(plan, verdict)

@@ -1,0 +1,247 @@
+import { expect, test } from 'vitest'
+import { seconds } from '../lib/time.ts'
+import { FORMAT } from '../record/files.ts'
+import type { Objective } from '../record/objectives.ts'
+import type { WatchPlan } from '../record/plan.ts'
+import type { Event, Lane, Operation } from '../record/record.ts'
+import { judgeRun } from './judge.ts'
+
+const KEYS = 8
+type Store = Map<string, { readonly value: string; readonly version: number }>
+
+/** The history of a watch with two probes a second. Each request takes 10 ms. */
+class Story {
+  readonly history: Operation[] = []
+  readonly events: Event[] = [{ type: 'phase', name: 'steady', at: 0 }]
+  store: Store = new Map()
+  now = 0
+  #next = 0
+
+  serve(ms: number): this {
+    for (const end = this.now + ms; this.now < end; this.now += 500) this.#probe('read', 'write')
+    return this
+  }
+
+  fail(ms: number, status = 503): this {
+    for (const end = this.now + ms; this.now < end; this.now += 500) {
+      this.#add({ lane: 'read', f: 'read', key: this.#nextKey(), outcome: 'refused', status })
+    }
+    return this
+  }
+
+  /** The host of the watch is suspended. */
+  sleep(ms: number): this {
+    this.now += ms
+    return this
+  }
+
+  backup(): Store {
+    return new Map(this.store)
+  }
+
+  restore(backup: Store): this {
+    this.store = new Map(backup)
+    return this
+  }
+
+  readBack(): this {
+    this.events.push({ type: 'phase', name: 'read-back', at: this.now })
+    for (let i = 0; i < KEYS; i++, this.now += 20) this.#probe('read-back', 'read-back')
+    return this
+  }
+
+  #nextKey = () => `drill/${this.#next++ % KEYS}`
+
+  #probe(readLane: Lane, writeLane: Lane): void {
+    const key = this.#nextKey()
+    const { value = null, version = 0 } = this.store.get(key) ?? {}
+    this.#add({ lane: readLane, f: 'read', key, value, outcome: 'ok' })
+    const written = { value: `${key} at ${this.now}`, version: version + 1 }
+    this.store.set(key, written)
+    this.#add({ lane: writeLane, f: 'write', key, ...written, outcome: 'ok' }, 10)
+  }
+
+  #add(request: Pick<Operation, 'lane' | 'f' | 'key' | 'outcome'> & Partial<Operation>, after = 0) {
+    const call = this.now + after
+    const about = { id: this.history.length, client: 'watch', via: 'balancer', status: 200 }
+    this.history.push({ ...about, due: this.now, call, end: call + 10, ...request })
+  }
+}
+
+const rto = (withinMs: number): Objective => {
+  return { kind: 'recovery', id: 'rto', withinMs, includesManualSteps: false }
+}
+const rpo = (withinMs: number): Objective => ({ kind: 'rpo', id: 'rpo', withinMs })
+const NO_LOSS: Objective = { kind: 'no-lost-writes', id: 'lost-writes' }
+
+function judge(story: Story, objectives: Objective[], nodes: readonly string[] = []) {
+  const watch = { cluster: 'staging', address: 'https://staging.test', clusterId: 'c1', nodes }
+  const plan: WatchPlan = {
+    ...{ format: FORMAT, kind: 'watch', name: 'watch-staging', title: 'A drill', source: 'watch' },
+    ...{ product: 'vault', version: '2.0.1', changes: [], objectives },
+    watch: { ...watch, path: 'secret/drill/', perSecond: 2 },
+  }
+  const events: Event[] = [...story.events, { type: 'phase', name: 'end', at: story.now }]
+  return judgeRun({ folder: '', plan, events, history: story.history, host: [], load: [] })
+}
+
+const outage = (ms: number) => new Story().serve(seconds(10)).fail(ms).serve(seconds(10))
+
+test.each([
+  [seconds(10), 'passed', []],
+  [seconds(8), 'inconclusive', ['limit-inside']],
+  [seconds(7), 'failed', ['slow-recovery']],
+])('an outage of 8 s, with a limit of %d ms, is %s', (limit, result, reasons) => {
+  const verdict = judge(outage(seconds(8)).readBack(), [rto(limit), NO_LOSS])
+  expect(verdict).toMatchObject({ result, reasons })
+})
+
+test('a watch in which nothing happened proves nothing', () => {
+  const { result, because } = judge(outage(0).readBack(), [rto(seconds(5)), NO_LOSS])
+  expect(result).toBe('inconclusive')
+  expect(because).toContain('saw no drill')
+})
+
+test('one failed request and one slow health check are no drill', () => {
+  const story = outage(500)
+  for (const [at, state] of [
+    [0, 'leader'],
+    [9000, 'unreachable'],
+    [10_000, 'leader'],
+  ] as const) {
+    story.events.push({ type: 'node', at, node: 'kv-a', state })
+  }
+  expect(judge(story.readBack(), [rto(seconds(5))], ['kv-a']).reasons).toEqual(['not-tested'])
+})
+
+test('a token that ends during a long outage does not excuse it', () => {
+  const story = new Story().serve(5000).fail(seconds(20)).fail(5000, 403)
+  expect(judge(story, [rto(seconds(10))]).reasons).toEqual(['no-recovery'])
+})
+
+test('a refused token or a pause of the host proves no long outage', () => {
+  for (const story of [
+    new Story().serve(5000).fail(seconds(20), 403),
+    new Story().serve(5000).fail(500).sleep(seconds(20)).fail(500),
+  ]) {
+    const { reasons } = judge(story.serve(6000).readBack(), [rto(seconds(10))])
+    expect(reasons).toEqual(['limit-inside'])
+  }
+})
+
+test('a suspended host has a record that lacks that time', () => {
+  const story = outage(2000).readBack()
+  story.events.unshift({ type: 'clock', at: 0, utc: '2026-01-18T02:00:00.000Z' })
+  story.events.push({ type: 'clock', at: story.now, utc: '2026-01-18T04:00:00.000Z' })
+  expect(judge(story, [rto(seconds(10))]).reasons).toEqual(['clock-set'])
+})
+
+test.each([
+  ['was refused', false, 0],
+  ['took effect', true, 1],
+])('an old value, and a write without a response that %s', (_, tookEffect, writesLost) => {
+  const story = new Story().serve(seconds(10))
+  const [old, key] = [story.backup(), 'drill/4']
+  story.serve(KEYS * 500)
+  const current = story.backup()
+  story.store.set(key, old.get(key) ?? expect.unreachable())
+  story.serve(500)
+  story.history.push({ ...(story.history.pop() as Operation), outcome: 'unknown' })
+  if (!tookEffect) story.restore(current)
+  const { numbers } = judge(story.serve(seconds(10)).readBack(), [NO_LOSS])
+  expect(numbers.writesLost).toBe(writesLost)
+})
+
+test('one good probe does not split an outage in two', () => {
+  const story = new Story().serve(5000).fail(4000).serve(500).fail(4000).serve(10_000).readBack()
+  expect(judge(story, [rto(seconds(6))]).result).toBe('failed')
+})
+
+test('a slow second of the host widens the outage, and voids nothing', () => {
+  const story = new Story().serve(5000).sleep(1000).fail(3000).sleep(1000).serve(9000).readBack()
+  const { result, objectives } = judge(story, [rto(seconds(10)), NO_LOSS])
+  expect(result).toBe('passed')
+  expect(objectives[0]?.value).toBeGreaterThan(seconds(5))
+})
+
+test('a time without probes that is longer than the limit could hide an outage', () => {
+  const story = outage(1000).sleep(seconds(20)).serve(5000).readBack()
+  expect(judge(story, [rto(seconds(10))])).toMatchObject({ reasons: ['hole'] })
+})
+
+test.each([
+  [seconds(20), 503, 'failed'],
+  [seconds(3), 503, 'inconclusive'],
+  [seconds(20), 403, 'inconclusive'],
+])('a watch that ends in an outage of %d ms, with status %d, is %s', (ms, status, result) => {
+  const story = new Story().serve(5000).fail(ms, status)
+  expect(judge(story, [rto(seconds(10)), NO_LOSS]).result).toBe(result)
+})
+
+test('writes that were not read back do not count as kept', () => {
+  const verdict = judge(outage(2000), [rto(seconds(10)), NO_LOSS])
+  expect(verdict).toMatchObject({ result: 'inconclusive', reasons: ['not-read-back'] })
+})
+
+test('one lost write fails a failover', () => {
+  const story = new Story().serve(5000)
+  const backup = story.backup()
+  story.serve(500).fail(2000).restore(backup).serve(10_000).readBack()
+  const { result, numbers } = judge(story, [rto(seconds(10)), NO_LOSS])
+  expect([result, numbers.writesLost]).toEqual(['failed', 1])
+})
+
+test('a value that the watch did not write is a failure, also after a restore', () => {
+  const story = outage(2000)
+  story.store.set('drill/3', { value: 'garbage', version: 9 })
+  expect(judge(story.readBack(), [rpo(seconds(60))]).reasons).toEqual(['damaged-write'])
+})
+
+/** The ring has been overwritten several times since the backup. */
+function restoredAfter(ms: number): Story {
+  const story = new Story().serve(seconds(10))
+  const backup = story.backup()
+  return story.serve(ms).fail(seconds(4)).restore(backup).serve(seconds(10)).readBack()
+}
+
+test('the RPO is the time from the backup to the outage, and each write in it is lost', () => {
+  const { result, objectives, numbers } = judge(restoredAfter(seconds(30)), [rpo(seconds(31))])
+  expect([result, numbers.writesLost]).toEqual(['passed', 60])
+  expect(objectives[0]?.value).toBeCloseTo(seconds(30.5), -2)
+  expect(judge(restoredAfter(seconds(30)), [rpo(seconds(29))]).reasons).toEqual(['old-loss'])
+})
+
+test('the worse of two restores counts', () => {
+  const story = new Story().serve(seconds(10))
+  const old = story.backup()
+  story.serve(seconds(30))
+  const recent = story.backup()
+  story.serve(2000).fail(2000).restore(recent).serve(seconds(10))
+  story.fail(2000).restore(old).serve(seconds(10)).readBack()
+  expect(judge(story, [rpo(seconds(20))]).result).toBe('failed')
+})
+
+test('a restore that was expected, and lost nothing, was not seen', () => {
+  expect(judge(outage(2000).readBack(), [rpo(seconds(60))]).reasons).toEqual(['not-tested'])
+})
+
+test.each([
+  ['no canary', undefined, seconds(60), 'inconclusive', /^at least/],
+  ['no canary, and a watch beyond the limit', undefined, seconds(5), 'failed', /^at least/],
+  ['a canary of 30 s before', -seconds(30), seconds(60), 'passed', /40 s/],
+  ['a canary of 90 s before', -seconds(90), seconds(60), 'failed', /1 min 40 s/],
+])('a backup from before the watch, with %s', (_, writtenAt, limit, result, measured) => {
+  const story = new Story().serve(seconds(10)).fail(2000).restore(new Map()).serve(seconds(10))
+  if (writtenAt)
+    story.events.push({ type: 'canary', at: story.now, writtenAt, nextBy: writtenAt + 5000 })
+  const verdict = judge(story.readBack(), [rpo(limit)])
+  expect(verdict.result).toBe(result)
+  expect(verdict.objectives[0]?.measured).toMatch(measured)
+})
+
+test('the headline names a node that does not serve at the end', () => {
+  const story = outage(2000)
+  story.events.push({ type: 'node', at: story.now, node: 'kv-a', state: 'sealed' })
+  const { notChecked } = judge(story.readBack(), [rto(seconds(10))], ['kv-a'])
+  expect(notChecked).toEqual(['kv-a is sealed at the end'])
+})
