@@ -27,7 +27,7 @@ export default {
   partition: scenario('A standby loses its peers, serves stale reads, and catches up', {
     ...common,
     objectives: [noOutage(), noLostWrites()],
-    needs: ['firewall'],
+    needs: ['partitions'],
     async body(drill) {
       const [standby = ''] = await drill.cluster.standbys()
       await write(drill, 'old')

@@ -52,6 +52,14 @@ export type CapabilitiesOf<Cluster> = {
     /** The address from which the harness polls the nodes. */
     readonly observerIp: string
   }
+  readonly partitions: {
+    /** Starts what the other methods need on a node. */
+    prepare(node: string): Promise<void>
+    add(node: string, id: number, partition: Partition): Promise<void>
+    remove(node: string, id: number): Promise<void>
+    /** Whether one node can open a connection to another, whose server may be down. */
+    connects(from: string, to: string): Promise<boolean>
+  }
   readonly shaping: {
     /** Starts what the witness needs. @throws {WrongInput} if the host has no such link */
     prepare(host: string, to: Destination): Promise<void>
@@ -225,6 +233,7 @@ export const REQUIREMENTS: Readonly<Record<Capability, string>> = {
   machine: 'hosts that can be destroyed and provided',
   power: 'machines with pods, which can be powered off',
   firewall: 'iptables on each host',
+  partitions: 'nodes that can be partitioned from each other',
   shaping: 'network links that can be slowed down',
   awsLink: 'a separate link from each host to AWS',
   disk: 'disks that can be filled or made to hang',
@@ -270,6 +279,12 @@ type LoadGenerator = {
   /** Reads one of its files, also after its end. */
   read(path: string): Promise<Buffer>
   remove(): Promise<void>
+}
+
+/** A node loses its connections to `peers`: all of them, only those that it opens, or those to any host too. */
+export type Partition = {
+  readonly scope: 'peers' | 'outbound' | 'everything'
+  readonly peers: readonly string[]
 }
 
 /** The other end of a host's links. */

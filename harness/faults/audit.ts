@@ -1,9 +1,11 @@
 import type { Cluster } from '../cluster/cluster.ts'
+import { deleteRules } from '../cluster/iptables.ts'
 import { NotYet } from '../lib/until.ts'
 import { health, VaultError } from '../vault/api.ts'
 import { products } from '../vault/products.ts'
 import { aim, type Fault, type FaultKind } from './fault.ts'
-import { cutting, deleteRules } from './network.ts'
+import { cutting } from './network.ts'
+import { each } from './processes.ts'
 
 /** Nothing listens on this port. Until packets are dropped, connections are refused, so nothing blocks. */
 const LOG_PORT = 514
@@ -13,7 +15,7 @@ const LOG_HOST = cutting({
   name: '',
   description: '',
   selectors: ['all'],
-  cuts: (_, { on }) =>
+  cuts: ({ on }) =>
     on.map((host) => ({ host, chain: 'OUTPUT', condition: `-p tcp --dport ${LOG_PORT}` })),
   proof: () => [],
 })
@@ -64,7 +66,7 @@ const AUDIT_BLOCKED: FaultKind<'firewall' | 'logins'> = {
   async heal(cluster, fault) {
     await LOG_HOST.heal?.(cluster, fault)
     // A procedure may have added rules for the same log host.
-    await deleteRules(cluster, fault.on, `dport ${LOG_PORT}`)
+    await each(fault.on, (node) => deleteRules(cluster.can.firewall, node, `dport ${LOG_PORT}`))
     if (products[cluster.product].auditBy === 'api') {
       await cluster.vault('balancer').call('DELETE', `sys/audit/${PATH}`, { withinMs: 30_000 })
     } else await configure(cluster, `sed -i '/^audit "socket"/,/^}/d' ${cluster.paths.config}`)

@@ -1,5 +1,13 @@
-import type { Destination, Shape } from '../cluster/capabilities.ts'
-import type { ClusterWith } from '../cluster/cluster.ts'
+import type { Destination, Partition, Shape } from '../cluster/capabilities.ts'
+import type { Cluster } from '../cluster/cluster.ts'
+import {
+  addRules,
+  bothWays,
+  chainOf,
+  connects,
+  deleteRules,
+  type Rule,
+} from '../cluster/iptables.ts'
 import { NotYet } from '../lib/until.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import {
@@ -19,157 +27,115 @@ import { each } from './processes.ts'
 
 // --- dropped packets ---------------------------------------------------------------------------
 
-type Firewalled = ClusterWith<'firewall'>
-
-/** Inbound or outbound packets that a host drops. */
-type Cut = {
-  readonly host: string
-  readonly chain: 'INPUT' | 'OUTPUT'
-  /** An iptables match. */
-  readonly condition: string
-  /** Only those from or to this other host. */
-  readonly peer?: string
-}
-
-/** Nothing listens on it. So a host refuses a connection at once, whether its server runs or not. */
-const PROBE_PORT = 9
-
 type Pair = readonly [from: string, to: string]
 
-type Cutting = Pick<
-  FaultKind,
-  'name' | 'description' | 'selectors' | 'settings' | 'keepsWrites' | 'isBetweenNodes'
-> & {
-  readonly cuts: (cluster: Firewalled, fault: PlannedFault) => readonly Cut[]
+type Facts = Pick<FaultKind, 'name' | 'description' | 'selectors' | 'keepsWrites'>
+
+const cannotConnect = (pairs: readonly Pair[], connect: (...pair: Pair) => Promise<boolean>) =>
+  pairs.map(([from, to]) => async () => {
+    if (await connect(from, to)) throw new NotYet(`${from} reaches ${to}`)
+    return `${from} cannot connect to ${to}`
+  })
+
+type Cutting = Facts & {
+  readonly cuts: (fault: PlannedFault) => readonly (Rule & { readonly host: string })[]
   /** Connections that the witness tries. All must fail. */
-  readonly proof: (cluster: Firewalled, fault: PlannedFault) => readonly Pair[]
+  readonly proof: (fault: PlannedFault) => readonly Pair[]
 }
 
-/** A fault that drops packets. */
+/** A fault that drops packets of any host, by rules of its own. */
 export function cutting({ cuts, proof, ...facts }: Cutting): FaultKind<'firewall'> {
-  const hostsOf = (cluster: Firewalled, fault: PlannedFault) => [
-    ...new Set(cuts(cluster, fault).map(({ host }) => host)),
-  ]
-  const chainOf = ({ id }: PlannedFault) => `DRILL-${id}`
+  const byHost = (fault: PlannedFault) => Map.groupBy(cuts(fault), ({ host }) => host)
   return {
     needs: ['firewall'],
     ...facts,
     // Starting a container takes CPU time from the servers, so it is done before the fault.
-    async prepare(cluster, fault) {
-      const sources = proof(cluster, fault).map(([from]) => from)
-      await each([...new Set([...hostsOf(cluster, fault), ...sources])], cluster.can.firewall.shell)
+    async prepare({ can }, fault) {
+      const sources = proof(fault).map(([from]) => from)
+      await each([...new Set([...byHost(fault).keys(), ...sources])], can.firewall.shell)
       return {}
     },
-    async inject(cluster, fault) {
-      const chain = chainOf(fault)
-      const byHost = Map.groupBy(cuts(cluster, fault), ({ host }) => host)
-      await Promise.all(
-        [...byHost].map(async ([host, ofHost]) => {
-          const rules = await Promise.all(ofHost.map((cut) => ruleOf(cluster, cut, chain)))
-          const script = [`iptables -w -N ${chain}`, `iptables -w -A ${chain} -j DROP`, ...rules]
-          await (await cluster.can.firewall.shell(host)).script(script.join(' && '))
-        }),
-      )
+    async inject({ can }, fault) {
+      const all = [...byHost(fault)]
+      await Promise.all(all.map(([host, rules]) => addRules(can.firewall, host, fault.id, rules)))
     },
-    witness: (cluster, fault) =>
-      proof(cluster, fault).map(([from, to]) => async () => {
-        if (await connects(cluster, from, to)) throw new NotYet(`${from} reaches ${to}`)
-        return `${from} cannot connect to ${to}`
-      }),
-    heal: (cluster, fault) => deleteRules(cluster, hostsOf(cluster, fault), chainOf(fault)),
+    witness: ({ can }, fault) =>
+      cannotConnect(proof(fault), (from, to) => connects(can.firewall, from, to)),
+    heal: ({ can }, fault) =>
+      each([...byHost(fault).keys()], (host) => deleteRules(can.firewall, host, chainOf(fault.id))),
   }
 }
 
-/** The command that sends the packets of a cut to the chain `target`. */
-async function ruleOf({ can }: Firewalled, cut: Cut, target: string): Promise<string> {
-  const { chain, condition, peer } = cut
-  const address = peer ? `${chain === 'INPUT' ? '-s' : '-d'} ${await can.firewall.ip(peer)}` : ''
-  return `iptables -w -I ${chain} ${condition} ${address} -j ${target}`
+type Partitioning = Facts & {
+  readonly scope: Partition['scope']
+  /** The nodes that drop packets, and those that they lose. Default: the selected ones, and all others. */
+  readonly sides?: (fault: PlannedFault) => Sides
 }
 
-/** Deletes the firewall rules and chains that contain `words`. All others stay. */
-export const deleteRules = (
-  cluster: Firewalled,
-  hosts: readonly string[],
-  words: string,
-): Promise<void> =>
-  each(hosts, async (host) => {
-    const script = `iptables-save -c -t filter | grep -vwe '${words}' | iptables-restore -w -c`
-    await (await cluster.can.firewall.shell(host)).script(script, 60_000)
-  })
+type Sides = readonly [own: readonly string[], peers: readonly string[]]
 
-const othersOf = (cluster: Firewalled, on: readonly string[]): readonly string[] =>
-  cluster.nodes.filter((node) => !on.includes(node))
-
-/** All connections between two groups, dropped by the hosts of the first. DNS still works. */
-const between = (group: readonly string[], others: readonly string[]): readonly Cut[] =>
-  group.flatMap((host) =>
-    others.flatMap((peer): readonly Cut[] => [
-      { host, chain: 'INPUT', condition: '-p tcp', peer },
-      { host, chain: 'OUTPUT', condition: '-p tcp', peer },
-    ]),
-  )
-
-/** One pair for each selected node and each other node. */
-const toOthers = (cluster: Firewalled, { on }: PlannedFault): readonly Pair[] => {
-  const others = othersOf(cluster, on)
-  if (others.length === 0) throw new WrongInput('no other node is left; select fewer nodes')
-  return on.flatMap((node) => others.map((other) => [node, other] as const))
+/** A fault between nodes. The target chooses the rules. */
+function partitioning({ scope, sides, ...facts }: Partitioning): FaultKind<'partitions'> {
+  function sidesOf({ nodes }: Cluster, fault: PlannedFault): Sides {
+    const others = nodes.filter((node) => !fault.on.includes(node))
+    const [own, peers] = sides?.(fault) ?? [fault.on, others]
+    if (peers.length === 0) throw new WrongInput('no other node is left; select other nodes')
+    return [own, peers]
+  }
+  function pairsOf(cluster: Cluster, fault: PlannedFault): readonly Pair[] {
+    const [own, peers] = sidesOf(cluster, fault)
+    const outbound = own.flatMap((node) => peers.map((peer) => [node, peer] as const))
+    const inbound = outbound.map(([node, peer]) => [peer, node] as const)
+    return scope === 'everything' ? [...outbound, ...inbound] : outbound
+  }
+  return {
+    needs: ['partitions'],
+    ...facts,
+    isBetweenNodes: () => true,
+    async prepare(cluster, fault) {
+      const sources = new Set(pairsOf(cluster, fault).map(([from]) => from))
+      await each([...sources], cluster.can.partitions.prepare)
+      return {}
+    },
+    inject(cluster, fault) {
+      const [own, peers] = sidesOf(cluster, fault)
+      return each(own, (node) => cluster.can.partitions.add(node, fault.id, { scope, peers }))
+    },
+    witness: (cluster, fault) =>
+      cannotConnect(pairsOf(cluster, fault), cluster.can.partitions.connects),
+    heal: (cluster, fault) =>
+      each(sidesOf(cluster, fault)[0], (node) => cluster.can.partitions.remove(node, fault.id)),
+  }
 }
 
-const ISOLATED = cutting({
+const ISOLATED = partitioning({
   name: 'isolated',
-  isBetweenNodes: () => true,
   description: 'partitions a node from everything: other nodes, load balancer, operator and AWS',
   selectors: ['leader', 'standby', '<node>'],
-  cuts: (cluster, { on }) => {
-    const { observerIp } = cluster.can.firewall // the harness still polls the node's health
-    return on.flatMap((host): readonly Cut[] => [
-      { host, chain: 'INPUT', condition: `! -i lo ! -s ${observerIp}` },
-      { host, chain: 'OUTPUT', condition: `! -o lo ! -d ${observerIp}` },
-    ])
-  },
-  proof: (cluster, fault) =>
-    toOthers(cluster, fault).flatMap(([node, other]) => [
-      [node, other],
-      [other, node],
-    ]),
+  scope: 'everything',
 })
 
-const PARTITION = cutting({
+const PARTITION = partitioning({
   name: 'partition',
-  isBetweenNodes: () => true,
   description: 'partitions nodes from the other nodes; clients and AWS still reach them',
   selectors: ['leader', 'standby', '<nodes>'],
-  cuts: (cluster, { on }) => between(on, othersOf(cluster, on)),
-  proof: toOthers,
+  scope: 'peers',
 })
 
-const LINK_CUT = cutting({
+const LINK_CUT = partitioning({
   name: 'link-cut',
-  isBetweenNodes: () => true,
   description: 'partial partition: two nodes cannot reach each other, and the third reaches both',
   selectors: ['leader,standby', '<node>,<node>'],
-  cuts: (_, { on: [one = '', other = ''] }) => between([one], [other]),
-  proof: (_, { on: [one = '', other = ''] }) => [[one, other]],
+  scope: 'peers',
+  sides: ({ on }) => [on.slice(0, 1), on.slice(1, 2)],
 })
 
-const ONE_WAY = cutting({
+const ONE_WAY = partitioning({
   name: 'one-way',
-  isBetweenNodes: () => true,
   description:
     'asymmetric partition: a node cannot connect to the other nodes, but they can connect to it',
   selectors: ['leader', 'standby', '<node>'],
-  cuts: (cluster, { on }) =>
-    on.flatMap((host) =>
-      othersOf(cluster, on).map((peer) => ({
-        host,
-        peer,
-        chain: 'OUTPUT' as const,
-        condition: `-p tcp -m multiport --dports ${cluster.names.port},${cluster.names.clusterPort},${PROBE_PORT}`,
-      })),
-    ),
-  proof: toOthers,
+  scope: 'outbound',
 })
 
 const CLIENTS_CUT = cutting({
@@ -177,8 +143,8 @@ const CLIENTS_CUT = cutting({
   description: 'partitions a node from the load balancer; the other nodes still reach it',
   keepsWrites: true,
   selectors: ['leader', '<node>'],
-  cuts: (_, { on }) => between(on, ['balancer']),
-  proof: (_, { on }) => on.map((node) => ['balancer', node]),
+  cuts: ({ on }) => on.flatMap((host) => bothWays('balancer').map((rule) => ({ host, ...rule }))),
+  proof: ({ on }) => on.map((node) => ['balancer', node]),
 })
 
 const PACKET_LOSS: FaultKind<'firewall'> = {
@@ -208,7 +174,7 @@ const PACKET_LOSS: FaultKind<'firewall'> = {
       if (!(dropped > 0)) throw new NotYet(`${host} has dropped no packet`)
       return `the kernel of ${host} has dropped ${dropped} packets`
     }),
-  heal: (cluster, { on }) => deleteRules(cluster, on, 'statistic'),
+  heal: ({ can }, { on }) => each(on, (host) => deleteRules(can.firewall, host, 'statistic')),
 }
 
 // --- slow links --------------------------------------------------------------------------------
@@ -301,7 +267,7 @@ export const NETWORK_FAULTS = [
 ]
 
 /**
- * Partitions a node from all other hosts and from AWS; by default the leader. Needs `firewall`.
+ * Partitions a node from all other hosts and from AWS; by default the leader. Needs `partitions`.
  * @example fault: isolated('leader')
  */
 export const isolated = <const S extends string>(selector?: Selector<S>): Fault =>
@@ -309,14 +275,14 @@ export const isolated = <const S extends string>(selector?: Selector<S>): Fault 
 
 /**
  * Partitions nodes from the other nodes; by default the leader. Clients still reach them.
- * Needs `firewall`.
+ * Needs `partitions`.
  * @example fault: partition('leader')
  */
 export const partition = <const S extends string>(selector?: Selector<S>): Fault =>
   aim(PARTITION, selector)
 
 /**
- * A partial partition between two nodes; by default the leader and one standby. Needs `firewall`.
+ * A partial partition between two nodes; by default the leader and one standby. Needs `partitions`.
  * @example fault: linkCut('leader,standby')
  */
 export const linkCut = <const S extends string>(selector?: Selector<S>): Fault =>
@@ -324,7 +290,7 @@ export const linkCut = <const S extends string>(selector?: Selector<S>): Fault =
 
 /**
  * An asymmetric partition: a node accepts connections from the other nodes, but cannot connect to
- * them; by default the leader. Needs `firewall`.
+ * them; by default the leader. Needs `partitions`.
  * @example fault: oneWay('leader')
  */
 export const oneWay = <const S extends string>(selector?: Selector<S>): Fault =>
@@ -370,16 +336,3 @@ export const bandwidthLimited = <const S extends string>(
   selector: Selector<S>,
   settings: Direction & { readonly kbPerSecond?: number },
 ): Fault => aim(BANDWIDTH, selector, settings)
-
-// --- connections from inside a host -------------------------------------------------------------
-
-/** Whether packets pass both ways between two hosts. It does not call the server, which may be down. */
-async function connects({ can }: Firewalled, from: string, to: string): Promise<boolean> {
-  const code = `import socket
-try:
-    socket.create_connection(("${await can.firewall.ip(to)}", ${PROBE_PORT}), 1)
-except OSError as error:
-    print(type(error).__name__)`
-  const result = await (await can.firewall.shell(from)).script(`python3 -c '${code}'`)
-  return ['', 'ConnectionRefusedError'].includes(result.trim())
-}

@@ -7,12 +7,12 @@ const HOSTS = cutting({
   name: '',
   description: '',
   selectors: ['all'],
-  cuts: (_, { on }) =>
+  cuts: ({ on }) =>
     [...on, 'balancer'].flatMap((host) => [
       { host, chain: 'INPUT', condition: '! -i lo' } as const,
       { host, chain: 'OUTPUT', condition: '! -o lo' } as const,
     ]),
-  proof: (_, { on }) => [...on, 'balancer'].map((host) => ['operator', host]),
+  proof: ({ on }) => [...on, 'balancer'].map((host) => ['operator', host]),
 })
 
 const LOST: FaultKind<'firewall' | 'awsLink' | 'balancer'> = {

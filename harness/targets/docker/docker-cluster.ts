@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Capabilities } from '../../cluster/cluster.ts'
 import { dataDiskOf } from '../../cluster/disks.ts'
+import { partitionsBy } from '../../cluster/iptables.ts'
 import { FIRST_REGION, SECOND_REGION } from '../../cluster/regions.ts'
 import { ignore } from '../../docker/containers.ts'
 import { readHcl, scalarsIn, textOf } from '../../lib/hcl.ts'
@@ -38,6 +39,11 @@ export class DockerCluster extends DockerStack {
 /** The last four depend on the options of the cluster. */
 function capabilitiesOf(cluster: DockerStack): Partial<Capabilities> {
   const { gateway, monitoring, dns, options, transit } = cluster.data
+  const firewall: Capabilities['firewall'] = {
+    shell: (host) => cluster.tools(host),
+    ip: async (host) => cluster.ip(host),
+    observerIp: gateway,
+  }
   return {
     process: {
       async find(node) {
@@ -58,11 +64,8 @@ function capabilitiesOf(cluster: DockerStack): Partial<Capabilities> {
       destroy: (node) => cluster.destroyNode(node),
       provide: (node) => cluster.provideNode(node),
     },
-    firewall: {
-      shell: (host) => cluster.tools(host),
-      ip: async (host) => cluster.ip(host),
-      observerIp: gateway,
-    },
+    firewall,
+    partitions: partitionsBy(firewall, cluster.names),
     shaping: shapingOf(cluster),
     awsLink: awsLinkOf(cluster),
     disk: diskOf(cluster),

@@ -16,6 +16,7 @@ export const DOCKER: Target = {
     'process',
     'machine',
     'firewall',
+    'partitions',
     'shaping',
     'awsLink',
     'disk',

@@ -12,6 +12,7 @@ export const KUBERNETES: Target = {
     'process',
     'machine',
     'firewall',
+    'partitions',
     'awsLink',
     'load',
     'applications',

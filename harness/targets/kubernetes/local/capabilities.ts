@@ -1,4 +1,5 @@
 import type { Capabilities } from '../../../cluster/cluster.ts'
+import { partitionsBy } from '../../../cluster/iptables.ts'
 import { createContainer } from '../../../docker/containers.ts'
 import { labelsOf } from '../../../docker/sweep.ts'
 import { applicationsOf } from '../../docker/pod.ts'
@@ -16,6 +17,7 @@ type Offered = Pick<
   | 'process'
   | 'machine'
   | 'firewall'
+  | 'partitions'
   | 'awsLink'
   | 'load'
   | 'applications'
@@ -34,6 +36,7 @@ export const capabilitiesOf = (cluster: Installation): Offered => ({
   process: processOf(cluster),
   machine: machineOf(cluster),
   firewall: firewallOf(cluster),
+  partitions: partitionsBy(firewallOf(cluster), cluster.names),
   awsLink: awsLinkOf(cluster),
   load: loadOf(cluster),
   // They are clients outside of Kubernetes, so they outlive its loss.
