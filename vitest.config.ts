@@ -16,6 +16,7 @@ const SLOW = [
   'commands/snapshot-test-contents',
   'commands/sandbox',
   'commands/watch',
+  'guest/*',
   'images/*',
   'package',
   'report/html',

@@ -20,6 +20,8 @@ export type OperatorHost = {
   readonly platform: Platform
   /** The programs that are imitated there, beside those that each target has. */
   readonly stubs: readonly Stub[]
+  /** It is the user's own host, with their programs and variables, and without any stub. */
+  readonly isReal?: true
 }
 
 /** Paths of the user's files that describe the servers. Each target uses some of them. */
@@ -48,12 +50,18 @@ type Engine = { readonly isLocal: boolean; readonly isRootless: boolean; readonl
 
 /** A place where clusters run. This is what is known about it before anything starts. */
 export type Target = {
-  /** For `--on`, and its key below `targets` in the project file. */
+  /** Its name in a plan. */
   readonly name: string
   /** As in "3 nodes in Docker". */
   readonly title: string
   /** Each capability that its clusters have, where their options ask for it. */
   readonly offers: readonly Capability[]
+  /** Only for the user's own clusters: the faults that it injects, each with what the owner must know. */
+  readonly onlyFaults?: Readonly<Record<string, string>>
+  /** It runs only faults that heal themselves. */
+  readonly hasNoProcedures?: true
+  /** What else its plans tell the user. */
+  readonly warnings?: readonly string[]
   readonly operator: OperatorHost
   /** A larger cluster of the project gets this many nodes. */
   readonly maxNodes?: 3
@@ -62,6 +70,18 @@ export type Target = {
    * connections stay with such a node.
    */
   readonly dropsStandbyWithinMs?: number
+  /** The site's names, without those that its platform decides. */
+  namesOf(site: SiteNames): SiteNames
+  /** The names of the nodes. */
+  nodesOf(product: Product, options: ClusterOptions): readonly string[]
+  /** An option that it cannot fulfil, such as `5 nodes`. `undefined`: it can start this cluster. */
+  lacks(options: ClusterOptions): string | undefined
+  /** Its own choice for the suite `nightly`, where that would take too long. `weekly` gets the rest. */
+  readonly nightly?: readonly string[]
+}
+
+/** A target on which the drill starts its own clusters. `--on` and `targets` of a project have its name. */
+export type SandboxTarget = Target & {
   filesOf(project: Project): ServerFiles
   /** @throws {WrongInput} with the file, when the drill cannot use it */
   read(files: ServerFiles, product: string | undefined): Servers
@@ -71,18 +91,10 @@ export type Target = {
   readonly completesConfig: boolean
   /** What takes the place of the user's values on a node. What differs between nodes is a placeholder. */
   sandboxOf(release: Release, options: ClusterOptions, plugin: string | undefined): Sandbox
-  /** The site's names, without those that its platform decides. */
-  namesOf(site: SiteNames): SiteNames
-  /** The names of the nodes. */
-  nodesOf(product: Product, options: ClusterOptions): readonly string[]
-  /** An option that it cannot fulfil, such as `5 nodes`. `undefined`: it can start this cluster. */
-  lacks(options: ClusterOptions): string | undefined
   /** Why this engine cannot run such a cluster, and the way out. `undefined`: it can. */
   obstacle(engine: Engine, options: ClusterOptions): string | undefined
   /** Images that each of its clusters needs, beyond those of all targets. */
   readonly images: readonly string[]
   /** The cores that one cluster keeps busy. */
   readonly cores: number
-  /** Its own choice for the suite `nightly`, where that would take too long. `weekly` gets the rest. */
-  readonly nightly?: readonly string[]
 }

@@ -1,5 +1,6 @@
 import { basename, resolve } from 'node:path'
 import chalk from 'chalk'
+import type { Target } from '../cluster/target.ts'
 import { count } from '../lib/count.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import {
@@ -48,7 +49,20 @@ export async function readWanted(names: readonly string[], options: Options): Pr
   const missingStore = describeMissingStore(project)
   if (missingStore !== undefined) warnOnce(missingStore)
   const setup = setupOf(project, options)
-  const { alerts, ...inputs } = readUserInputs(setup)
+  return chooseScenarios({ project, target, setup, inputs: readUserInputs(setup) }, names, options)
+}
+
+/** Chooses the scenarios of the command line for a target. @throws {WrongInput} as {@link readWanted} */
+export async function chooseScenarios(
+  place: Pick<Wanted, 'project' | 'setup'> & {
+    readonly target: Target
+    readonly inputs: UserInputs
+  },
+  names: readonly string[],
+  options: Options,
+): Promise<Wanted> {
+  const { project, target, setup } = place
+  const { alerts, ...inputs } = place.inputs
   const suite = options.suite ?? (names.length === 0 ? 'smoke' : undefined)
   const files = filesIn(names)
   const catalogue = await readCatalogue(files, project, target)

@@ -3,8 +3,9 @@ import { faultKind } from '../faults/catalogue.ts'
 import { aim, nameOf, type PlannedFault, probe, untilGone } from '../faults/fault.ts'
 import { seconds } from '../lib/time.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
+import { loadProject } from '../project/project.ts'
 import { print } from './print.ts'
-import { pairs } from './run-options.ts'
+import { PROJECT, pairs } from './run-options.ts'
 import { openSandbox } from './sandbox.ts'
 import { stopSignal } from './stop-signal.ts'
 
@@ -52,11 +53,28 @@ const ONLY_REPAIR =
   'only a procedure repairs it: ./drill runbook run PROCEDURE (see ./drill runbook list)'
 
 export const healCommand = (): Command =>
-  new Command('heal').description('undo all active faults').action(async () => {
-    const sandbox = await openSandbox()
-    print(`healed: ${(await sandbox.heal()).map(nameOf).join(', ') || 'nothing'}`)
-    for (const fault of sandbox.faults) {
-      const { seen } = await probe(sandbox.cluster, fault)
-      if (seen.length > 0) print(`still active: ${nameOf(fault)}; ${ONLY_REPAIR}`)
-    }
-  })
+  new Command('heal')
+    .description('undo all active faults, in the sandbox or on your own cluster')
+    .argument('[cluster]', 'a name below "clusters" in the project file (default: the sandbox)')
+    .option('--old-data', 'put back data that a drill moved aside, even if a repair has begun')
+    .addOption(PROJECT)
+    .action(async (name: string | undefined, options: { oldData?: true; project?: string }) => {
+      if (name === undefined) {
+        if (Object.keys(options).length > 0) throw new WrongInput('name the cluster to heal')
+        return healSandbox()
+      }
+      const { heal } = await import('../guest/heal.ts')
+      await heal(name, loadProject(options.project), {
+        oldData: options.oldData === true,
+        say: print,
+      })
+    })
+
+async function healSandbox(): Promise<void> {
+  const sandbox = await openSandbox()
+  print(`healed: ${(await sandbox.heal()).map(nameOf).join(', ') || 'nothing'}`)
+  for (const fault of sandbox.faults) {
+    const { seen } = await probe(sandbox.cluster, fault)
+    if (seen.length > 0) print(`still active: ${nameOf(fault)}; ${ONLY_REPAIR}`)
+  }
+}

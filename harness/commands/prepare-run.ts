@@ -30,6 +30,7 @@ import type { Scenario } from '../run/scenario.ts'
 import { checkUserInputs, type Setup } from '../run/user-inputs.ts'
 import { runbookOf } from '../runbook/user-runbook.ts'
 import { targetNamed } from '../targets/index.ts'
+import { checkTerminal } from './attend.ts'
 import { filesIn, forProducts, readWanted, type Wanted } from './choose-scenarios.ts'
 import { print } from './print.ts'
 import { listNotApplicable } from './print-verdict.ts'
@@ -78,10 +79,15 @@ export async function prepareRun(
     seed,
     host: hostOf(engine),
   }
+  const folder = RunFolder.create(options.out, header.suite ?? folderNameOf(plans), header, plans)
+  return { engine, images, folder, jobs: jobsOf(folder.plans, catalogue) }
+}
+
+/** The name of the one scenario, or of the one file of all, or else `run`. */
+export function folderNameOf(plans: readonly Plan[]): string {
   const about = new Set(plans.map(({ name }) => (plans.length > 1 ? name.split(':')[0] : name)))
   const [name = 'run'] = about.size === 1 ? about : []
-  const folder = RunFolder.create(options.out, header.suite ?? name, header, plans)
-  return { engine, images, folder, jobs: jobsOf(folder.plans, catalogue) }
+  return name
 }
 
 /** The part of a header that is the same in all shards of a run. */
@@ -272,13 +278,8 @@ async function openEngine(): Promise<Engine> {
   return engine
 }
 
-function checkTerminal(): void {
-  if (process.stdin.isTTY) return
-  throw new WrongInput('--attended needs a terminal, to ask who has done each manual step')
-}
-
 /** Plans each scenario on each product, as often as wanted. */
-function planAll(
+export function planAll(
   { project, setup, catalogue: { scenarios }, chosen, userInputs }: Wanted,
   products: Parameters<typeof planScenarios>[2],
   seed: string,
@@ -305,7 +306,7 @@ function planAll(
 }
 
 /** Puts plans and the code of their scenarios together. */
-function jobsOf(plans: readonly Plan[], { scenarios }: Catalogue): readonly Job[] {
+export function jobsOf(plans: readonly Plan[], { scenarios }: Catalogue): readonly Job[] {
   const hasBoth = new Set(plans.map(({ product }) => product)).size > 1
   return plans.map((plan) => ({
     plan,

@@ -1,4 +1,5 @@
 import chalk from 'chalk'
+import type { OperatorHost } from '../cluster/target.ts'
 import { describeFault } from '../faults/fault.ts'
 import { describeObjective } from '../judge/describe-objective.ts'
 import { count } from '../lib/count.ts'
@@ -35,20 +36,24 @@ export function describePlans({ file }: Project, jobs: readonly Job[]): readonly
   ]
 }
 
-function describeJob({ plan, scenario }: Job): readonly string[] {
+/** The lines of one scenario. */
+export function describeJob({ plan, scenario }: Job): readonly string[] {
   const { name, title, source, runbook, objectives, changes } = plan
-  const faults = [scenario.fault ?? []].flat().map(describeFault)
+  const { onlyFaults, operator } = targetOf(plan.cluster)
+  const faults = [scenario.fault ?? []].flat().map((fault) => {
+    return [describeFault(fault), onlyFaults?.[fault.kind.name] ?? []].flat().join(': ')
+  })
   const procedures = readProcedures(
     scenario,
     runbook && loadRunbook(runbook),
-    targetOf(plan.cluster).operator,
+    operator,
     plan.cluster.seal,
   )
   const sections = {
-    Cluster: [describeCluster(plan)],
+    Cluster: plan.cluster.guest ? [] : [describeCluster(plan)],
     Fault: faults.length === 0 && scenario.body ? ["any that the scenario's code injects"] : faults,
     Apps: (plan.applications ?? []).map(describeApplication),
-    Procedures: procedures.flatMap(describeProcedure),
+    Procedures: procedures.flatMap((each) => describeProcedure(each, operator)),
     Substitute: [...new Set(procedures.flatMap(plannedSubstitutions).map(describeSubstitution))],
     Objectives: align(objectives.map(cellsOf)),
     Options: changes,
@@ -78,10 +83,12 @@ const describeApplication = (application: Application): string =>
     ? `${application.name}: ${application.compose}`
     : `${application.name}: ${application.command}  (on this host, not confined)`
 
-/** A free-form procedure is shown with its steps, because they were inferred from its text. */
-function describeProcedure(procedure: Procedure): readonly string[] {
-  const { name, origin, isFreeForm, steps } = procedure
-  const lines = isFreeForm ? steps.flatMap((step) => describeStep(step, procedure)) : []
+/** It has the steps if they were inferred from free-form text, or if they run on the user's host. */
+function describeProcedure(procedure: Procedure, { isReal }: OperatorHost): readonly string[] {
+  const { name, origin, isFreeForm, before, steps } = procedure
+  const opening = { number: 0, title: 'Before you start', line: 1, text: '', blocks: before }
+  const shown = isFreeForm || isReal ? [...(before.length > 0 ? [opening] : []), ...steps] : []
+  const lines = shown.flatMap((step) => describeStep(step, procedure))
   return [
     `${name} (${origin})`,
     ...lines.flatMap((text) => text.split('\n')).map((line) => `  ${line}`),

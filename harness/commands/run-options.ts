@@ -25,6 +25,7 @@ export type Options = {
   readonly shard: readonly [number, number]
   readonly resume?: string
   readonly on?: string
+  readonly yes?: string
 }
 
 /**
@@ -107,7 +108,11 @@ export const commandWithOptions = (): Command =>
       'who is responsible for the run: "Ada Lovelace <ada@example.com>"',
     )
     .option('--attended', 'stop at each manual step, and ask who did it')
-    .addOption(ON)
+    .option(
+      '--on <target>',
+      `${TARGETS.map(({ name }) => name).join(', ')}, or one of your "clusters" in the project file; default: ${TARGETS[0].name}`,
+    )
+    .option('--yes <code>', 'confirm the plan for your own cluster')
     .addOption(
       new Option('--keep <which>', 'keep the first cluster that fails as the sandbox').choices([
         'failed',

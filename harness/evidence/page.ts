@@ -148,19 +148,26 @@ export function answersOf(
 function describeSubjects(scenarios: readonly ScenarioRun[]): string {
   const distinct = (names: readonly string[]) => [...new Set(names)].join(', ')
   const backups = distinct(scenarios.flatMap(({ plan }) => plan.backup?.name ?? []))
-  const clusters = distinct(scenarios.flatMap(({ plan }) => describeWatched(plan) ?? []))
-  const hasSandbox = scenarios.some(({ plan }) => plan.kind === undefined)
+  const clustersOf = (kind: 'watch' | undefined) =>
+    distinct(
+      scenarios.flatMap(({ plan }) => (plan.kind === kind && describeOwnCluster(plan)) || []),
+    )
+  const [watched, driven] = [clustersOf('watch'), clustersOf(undefined)]
+  const hasSandbox = scenarios.some(({ plan }) => plan.cluster && !plan.cluster.guest)
   const parts = [
-    clusters && `Watched on ${clusters}.`,
-    clusters && hasSandbox && 'Each other drill ran on a test cluster.',
+    watched && `Watched on ${watched}.`,
+    driven && `Faults were injected on ${driven}.`,
+    (watched || driven) && hasSandbox && 'Each other drill ran on a test cluster.',
     backups && `Snapshots tested: ${backups}.`,
   ]
   return parts.filter(Boolean).join(' ') || 'Each drill ran on a test cluster.'
 }
 
-/** `staging (https://vault.example.com)`. `undefined`: it is no watch. */
-export const describeWatched = ({ watch }: ScenarioRun['plan']): string | undefined =>
-  watch && `${watch.cluster} (${watch.address})`
+/** `staging (https://vault.example.com)`. `undefined`: it ran on none of the user's clusters. */
+export function describeOwnCluster({ watch, cluster }: ScenarioRun['plan']): string | undefined {
+  const own = watch ?? cluster?.guest
+  return own && `${own.cluster} (${own.address})`
+}
 
 /** For each location that `snapshot rpo` has measured: how often it passed, and its longest gap. */
 function measuredRpoOf(scenarios: readonly ScenarioRun[]): readonly Answer[] {
@@ -223,7 +230,7 @@ const SIGNATURES = `**Signatures**
 export function limitationsOf(runs: readonly Run[]): string {
   const files = runs
     .flatMap(({ scenarios }) => scenarios)
-    .map(({ plan }) => `${plan.kind ?? 'drill'}.md`)
+    .map(({ plan }) => `${plan.kind ?? (plan.cluster.guest ? 'guest' : 'drill')}.md`)
   const lists = [...new Set(files)].sort().map((file) => readBundled(file))
   return ['## Limitations\n', ...lists, SIGNATURES].join('\n')
 }

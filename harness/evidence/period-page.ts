@@ -19,7 +19,7 @@ import {
   answersOf,
   answerTable,
   describeCode,
-  describeWatched,
+  describeOwnCluster,
   htmlPage,
   limitationsOf,
   quantity,
@@ -255,7 +255,7 @@ const titleOf = ({ file }: Run): string => text(file.suite ?? file.asked.join(',
 const conditionsOf = ({ file, scenarios }: Run): string =>
   [
     ...new Set(
-      scenarios.flatMap(({ plan }) => (plan.kind ? (describeWatched(plan) ?? []) : 'sandbox')),
+      scenarios.flatMap(({ plan }) => describeOwnCluster(plan) ?? (plan.kind ? [] : 'sandbox')),
     ),
     ...serversOf(file),
     ...new Set(scenarios.flatMap(({ plan }) => plan.changes)),

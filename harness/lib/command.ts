@@ -62,10 +62,13 @@ export async function runProgram(
 }
 
 /** The message has the last lines that the program printed. */
-class CommandFailed extends Error {
+export class CommandFailed extends Error {
   override readonly name = 'CommandFailed'
+  /** The last of them, or else how it ended. */
+  readonly reason: string
   constructor(program: string, args: readonly string[], why: string, printed: string) {
     const lastLines = printed.trim().split('\n').slice(-5).join('\n    ')
     super(`${[program, ...args.slice(0, 3)].join(' ')}: ${why}\n    ${lastLines}`.trimEnd())
+    this.reason = printed.trim().split('\n').at(-1)?.trim() || why
   }
 }

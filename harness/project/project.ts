@@ -30,6 +30,8 @@ export type Project = ProjectFile & {
   readonly placeOf: (keys: KeyPath) => string
   /** The target whose objectives it has: see {@link withObjectivesOf}. */
   readonly target?: string
+  /** The entry of `clusters` whose settings it has. */
+  readonly cluster?: string
 }
 
 const source = 'default; set yours with "./drill init"'
@@ -112,10 +114,15 @@ function readProject(file: string): Project {
   })
   const clusters = Object.entries(value.clusters).map(([name, entry]) => {
     const ca = entry.ca && existing(entry.ca, ['clusters', name, 'ca'], 'file')
-    return [name, { ...entry, ca }] as const
+    const config =
+      entry.ssh?.config && existing(entry.ssh.config, ['clusters', name, 'ssh', 'config'], 'file')
+    const ssh = entry.ssh && { ...entry.ssh, config }
+    const backups = entry.backups && (isUrl(entry.backups) ? entry.backups : locate(entry.backups))
+    return [name, { ...entry, ca, ssh, backups }] as const
   })
   const { values, chart } = targets.kubernetes
-  const hasProcedures = Object.keys(runbook.procedures).length > 0
+  const runbooks = [runbook, ...Object.values(value.clusters).map((entry) => entry.runbook)]
+  const hasProcedures = runbooks.some(({ procedures }) => Object.keys(procedures).length > 0)
   const folder = runbook.folder ?? (hasProcedures ? '.' : undefined)
   return {
     ...value,

@@ -337,26 +337,77 @@ const ClusterUrl = z
 const A_KV_PATH = 'expected MOUNT/PATH of a KV engine, such as secret/vault-drill'
 const KvPath = z.string(A_KV_PATH).regex(/^[\w-]+(\/[\w@-][\w.@-]*)+$/, A_KV_PATH)
 
+const Variables = z.record(
+  z.string().regex(/^[A-Za-z_]\w*$/, 'expected the name of a variable'),
+  Value,
+)
+
+const A_DESTINATION = 'expected a destination of ssh, such as drill@vault-a.example.com'
+const SshEntry = z.strictObject({
+  hosts: z
+    .record(Text, z.string(A_DESTINATION).regex(/^\w[\w@:/.[\]-]*$/, A_DESTINATION))
+    .default({})
+    .describe('The destination of `ssh` for each node. Default: the name of the node.'),
+  config: Path.optional().describe('A file for `ssh -F`. Default: your own configuration.'),
+  unit: Unit.optional().describe('The systemd unit of the server. Default: `site.unit`.'),
+  data: NodePath.meta({ title: 'path' })
+    .optional()
+    .describe('The folder of the Raft data. Default: `site.paths.data`.'),
+})
+
+const A_NAME = 'expected a name of Kubernetes'
+const KubectlEntry = z.strictObject({
+  context: Text.describe('The context of your kubeconfig.'),
+  namespace: z
+    .string(A_NAME)
+    .regex(/^[a-z0-9][a-z0-9-]*$/, A_NAME)
+    .describe('The namespace of the pods. The keys of `nodes` are their names.'),
+})
+
 const ClusterEntry = z.strictObject({
   address: ClusterUrl.describe('Where clients reach it. Only `http` sends the token without TLS.'),
   ca: Path.optional().describe('Its CA certificate. Default: the CAs that Node trusts.'),
   'token-command': Text.optional().describe(
     'Prints the token. It runs again when that is refused or ends. Default: `VAULT_TOKEN`.',
   ),
-  path: KvPath.describe('A folder in a KV engine of version 2. The watch writes only below it.'),
+  path: KvPath.describe('A folder in a KV engine of version 2. Clients write only below it.'),
   namespace: z
     .string()
     .regex(/^[\w-]+(\/[\w-]+)*$/, 'expected a namespace such as team/app')
     .optional()
-    .describe('The namespace of `path` and `canary`.'),
+    .describe('The namespace of `path`, `canary` and `consent`.'),
   nodes: z
     .record(Text, ClusterUrl)
     .default({})
-    .describe('The address of each node, by name. Only `sys/health` is called, without a token.'),
+    .describe('The address of each node, by name. `watch` sends them no token. `run` needs all.'),
   'cluster-id': Text.optional().describe('With it, any other cluster is refused.'),
   canary: KvPath.optional().describe(
     'A secret that you write every few seconds. It dates a backup that is older than the watch.',
   ),
+  consent: KvPath.optional().describe("For `run`: the secret with the owner's consent."),
+  ssh: SshEntry.optional().describe('For `run`: the nodes are hosts with systemd.'),
+  kubectl: KubectlEntry.optional().describe('For `run`: the nodes are pods.'),
+  backups: Location.optional().describe(
+    'For `run`: where its snapshots are. Default: `backups.location`.',
+  ),
+  'stop-command': Text.optional().describe(
+    'For `run`: it runs every 5 s. When it fails, the drill stops and undoes its fault.',
+  ),
+  objectives: TargetObjectives,
+  runbook: z
+    .strictObject({
+      procedures: z
+        .record(Text, Procedure)
+        .default({})
+        .describe('Entries that replace those of `runbook.procedures`.'),
+      substitutions: z
+        .record(Text, Value)
+        .default({})
+        .describe('In place of `runbook.substitutions`, which apply only in the sandbox.'),
+      environment: Variables.default({}).describe('In place of `runbook.environment`.'),
+    })
+    .prefault({})
+    .describe('For `run`: how your procedures run on this cluster.'),
 })
 
 /** What `vault-drill.yaml` holds. Durations become milliseconds, and percentages shares of 1. */
@@ -540,12 +591,9 @@ export const ProjectFile = z.strictObject({
         .describe(
           'A literal text of your procedures, and what runs in its place: `"<root token>": $(drill-secret root-token)`. The verdict lists those that were applied.',
         ),
-      environment: z
-        .record(z.string().regex(/^[A-Za-z_]\w*$/, 'expected the name of a variable'), Value)
-        .default({})
-        .describe(
-          "Variables that an operator's shell has at your site. A value is expanded as in double quotes. Each counts as a substitution.",
-        ),
+      environment: Variables.default({}).describe(
+        "Variables that an operator's shell has at your site. A value is expanded as in double quotes. Each counts as a substitution.",
+      ),
       'logged-in': z
         .boolean()
         .default(false)
@@ -599,9 +647,15 @@ export const ProjectFile = z.strictObject({
       'Your applications. Copies of each run through a scenario, and each has its own RTO.',
     ),
   clusters: z
-    .record(z.string().regex(/^[a-z][a-z0-9-]*$/, 'expected a name such as staging'), ClusterEntry)
+    .record(
+      z
+        .string()
+        .regex(/^[a-z][a-z0-9-]*$/, 'expected a name such as staging')
+        .refine((name) => !Object.hasOwn(TARGETS, name), 'a target of --on has this name'),
+      ClusterEntry,
+    )
     .default({})
-    .describe('Your own clusters, for `watch`. No scenario runs on them.'),
+    .describe('Your own clusters, for `watch` and `run --on`.'),
   targets: z.strictObject(TARGETS).prefault({}).describe('Settings for each target of `--on`.'),
   requirements: Path.optional().describe(
     'A YAML file with further requirements of your DR plan, and the scenarios that test each. Coverage and the audit report list them.',

@@ -148,13 +148,13 @@ export const Event = z.discriminatedUnion('type', [
   event('cluster', {
     nodes: list(z.string()),
     leader: z.string(),
-    /** How long the start took; 0 for a cluster that an earlier scenario left healthy. */
-    bootMs: Ms,
+    /** How long the start took; 0 for a cluster that an earlier scenario left healthy. Missing: it is the user's. */
+    bootMs: Ms.optional(),
     /** Name and version of the user's chart, such as `vault-0.31.0`. */
     chart: z.string().optional(),
   }),
   /** What runs on a node: the version that the server itself names, and the id of its image. */
-  event('server', { node: z.string(), version: z.string(), image: z.string() }),
+  event('server', { node: z.string(), version: z.string(), image: z.string().optional() }),
   /** A node was restarted on purpose, and not by a procedure. `to`: when it served again. */
   event('restart', { node: z.string(), ...Span.shape }),
   /** A server has exited, and its service manager has scheduled a restart, or refuses further starts. */
@@ -270,7 +270,9 @@ export const Event = z.discriminatedUnion('type', [
    * the version after it was written, at the latest. The snapshot was taken between the two.
    */
   event('canary', { writtenAt: Ms, nextBy: Ms.optional() }),
-  /** A watch could not remove its secrets. */
+  /** The user's node is repaired, and its data from before the fault stays on its host. */
+  event('old-data', { node: z.string(), folder: z.string() }),
+  /** The secrets of the clients could not be removed from the user's cluster. */
   event('left-behind', { path: z.string(), why: z.string() }),
   /** Why clients were not served at this moment, and what to change, as the cluster knows it. */
   event('diagnosis', { text: z.string() }),

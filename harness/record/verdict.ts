@@ -238,6 +238,8 @@ export const Verdict = z.strictObject({
   product: Product,
   /** What the servers said; several, with commas, when they differed or changed. */
   version: z.string(),
+  /** The key below `clusters` of the user's cluster. Missing: it is a sandbox. */
+  cluster: z.string().optional(),
   /** Ids of the servers' images. */
   images: list(z.string()),
   seed: z.string(),

@@ -119,9 +119,10 @@ export const ADVICE: readonly Advice[] = [
 ]
 
 /** What to do about a run; `undefined` unless it is inconclusive. */
-export function adviceFor({ result, reasons: [reason], timeline }: Verdict): string | undefined {
+export function adviceFor({ result, reasons: [reason], cluster }: Verdict): string | undefined {
   if (result !== 'inconclusive') return undefined
   // The table is about the sandbox, where a run can be repeated.
-  if (timeline.remarks !== undefined) return 'Before the next watch, read docs/watch.md.'
+  if (cluster !== undefined)
+    return 'Before the next drill, read docs/watch.md and docs/own-cluster.md.'
   return ADVICE.find(({ reasons }) => reasons.some((each) => each === reason))?.action
 }

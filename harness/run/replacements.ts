@@ -1,9 +1,9 @@
-import type { Release, Target } from '../cluster/target.ts'
+import type { Release, SandboxTarget } from '../cluster/target.ts'
 import { needsKmsPlugin } from '../images/programs.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { LOOPBACK } from '../project/listeners.ts'
 import type { ClusterOptions, Replacement, UserConfig } from '../record/plan.ts'
-import { targetOf } from '../targets/index.ts'
+import { targetNamed } from '../targets/index.ts'
 import { adaptConfig, type Sandbox } from '../vault/adapt-config.ts'
 import { listenersOf, settingsAt, valueAt } from '../vault/user-config.ts'
 import type { UserInputs } from './user-inputs.ts'
@@ -18,7 +18,7 @@ export function replacementsOf(
   { replacements }: UserInputs,
 ): readonly Replacement[] {
   const { config, alerts } = cluster
-  if (config !== undefined) checkConfig(config, targetOf(cluster))
+  if (config !== undefined) checkConfig(config, targetNamed(cluster.target))
   return [
     ...(replacements?.values ?? []),
     ...(config ? adaptConfig(config, anyNodeOf(cluster, release)).replacements : []),
@@ -29,12 +29,12 @@ export function replacementsOf(
 /** The sandbox before it exists. What differs from node to node has a placeholder. */
 function anyNodeOf(cluster: ClusterOptions, release: Release): Sandbox {
   const plugin = needsKmsPlugin(release.product, release.version) ? '' : undefined
-  const sandbox = targetOf(cluster).sandboxOf(release, cluster, plugin)
+  const sandbox = targetNamed(cluster.target).sandboxOf(release, cluster, plugin)
   return { ...sandbox, plugin: sandbox.plugin && { ...sandbox.plugin, sha256: '<checksum>' } }
 }
 
 /** Refuses a configuration with which no cluster of several nodes can form. */
-function checkConfig(config: UserConfig, target: Target): void {
+function checkConfig(config: UserConfig, target: SandboxTarget): void {
   const refuse = (line: number | undefined, why: string): never => {
     throw new WrongInput(`${config.file}: ${line ? `line ${line}: ` : ''}${why}`)
   }

@@ -78,6 +78,9 @@ export class RunFolder {
       if (before.every(({ plan }) => plan.kind !== undefined)) {
         throw new WrongInput(`${path} has no scenario; repeat its command`)
       }
+      if (before.some(({ plan }) => plan.cluster?.guest)) {
+        throw new WrongInput(`${path} ran on your own cluster; plan and confirm a new run`)
+      }
       for (const { folder, outcome } of before) {
         const at = join(path, folder)
         if (outcome !== undefined || !hasBegun(at)) continue

@@ -10,6 +10,7 @@ import { runbookOf } from '../runbook/user-runbook.ts'
 import { TARGETS, targetOf } from '../targets/index.ts'
 import { disablesStandbyReads, hasMetrics, multiplierOf } from '../vault/user-config.ts'
 import { minNodesOf, nodeCountOf } from './cluster-size.ts'
+import { misfitOfGuest } from './guest-fit.ts'
 import { missingOn } from './needs.ts'
 import { applicationsIn, judgesApplications } from './plan-applications.ts'
 import type { Scenario } from './scenario.ts'
@@ -41,6 +42,7 @@ export function findMisfit(name: string, scenario: Scenario, subject: Subject): 
     (config && whyConfigDoesNotFit(scenario, config)) ??
     (alerts && whyAlertsDoNotFit(name, scenario, project, alerts))
   return (
+    misfitOfGuest(scenario, targetOf(subject.ofTarget ?? {}), project) ??
     misfitOfTarget(scenario, subject) ??
     misfitOfProduct(scenario, subject) ??
     misfitOfSize(scenario, subject) ??

@@ -2,12 +2,13 @@ import { hash } from 'node:crypto'
 import { Readable } from 'node:stream'
 import { buffer } from 'node:stream/consumers'
 import type { Cluster } from '../cluster/cluster.ts'
+import type { BackupFile } from '../cluster/guest.ts'
 import { ofType } from '../judge/timeline.ts'
 import { seconds } from '../lib/time.ts'
 import type { Event, EventLog, EventOf } from '../record/record.ts'
 import { readSnapshot } from '../snapshot/snapshot.ts'
 import { inNewFolder, unpack } from '../snapshot/unpack.ts'
-import { listBackups, type Stored } from './postconditions/backups.ts'
+import { listBackups } from './postconditions/backups.ts'
 
 /**
  * Only the CLI and `curl` on the operator's host report a save or a restore. This file finds the
@@ -125,7 +126,7 @@ function originOf(events: readonly Event[]): number {
   return Date.parse(clock?.utc ?? '') - (clock?.at ?? 0)
 }
 
-const readStored = (files: readonly Stored[]): Promise<readonly StoredSnapshot[]> =>
+const readStored = (files: readonly BackupFile[]): Promise<readonly StoredSnapshot[]> =>
   inNewFolder(async (folder) => {
     const found: StoredSnapshot[] = []
     for (const { name, read } of files) {

@@ -61,7 +61,7 @@ export function findProcedure(name: string, options: FindOptions = {}): Procedur
   const source = findUserProcedure(name, runbook)
   const checked = (procedure: Procedure) => {
     checkSettings(procedure)
-    checkStubCalls(withLogins(procedure), names, operator.stubs, name)
+    if (!operator.isReal) checkStubCalls(withLogins(procedure), names, operator.stubs, name)
     return forSeal(procedure, options.seal, operator, source)
   }
   if (source !== undefined)

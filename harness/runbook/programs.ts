@@ -16,7 +16,9 @@ export const DEFAULT_HOST: OperatorHost = { platform: 'systemd', stubs: [] }
 
 /** The platform that has a program which this host lacks. `undefined`: there is no such platform. */
 export const otherPlatformOf = (program: string, host: OperatorHost): Platform | undefined =>
-  PLATFORMS.find((each) => each !== host.platform && OF_PLATFORM[each].includes(program))
+  PLATFORMS.find(
+    (each) => !host.isReal && each !== host.platform && OF_PLATFORM[each].includes(program),
+  )
 
 /** Whether the nodes are hosts of the site, with their names and a login. */
 export const hasLogins = (host: OperatorHost): boolean => OF_PLATFORM[host.platform].includes('ssh')

@@ -3,6 +3,7 @@ import { isAbsolute, join } from 'node:path'
 import { nearest } from '../lib/nearest.ts'
 import { maskSecrets, Secret } from '../lib/secret.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
+import { projectOn } from '../project/clusters.ts'
 import { loadProject, PROJECT_FILE, type Project, siteNamesOf } from '../project/project.ts'
 import type { RunbookPlan, SiteNames, UserProcedure } from '../record/plan.ts'
 import { builtInPaths, procedureNames } from './built-in.ts'
@@ -10,7 +11,7 @@ import { findSection, readParts } from './import/markdown.ts'
 import { isBuiltInFormat, pathFromHere, readMarkdown, type ShellSettings } from './procedure.ts'
 import type { Values } from './substitutions.ts'
 
-type Sources = Pick<RunbookPlan, 'project' | 'folder' | 'procedures'>
+type Sources = Pick<RunbookPlan, 'project' | 'cluster' | 'folder' | 'procedures'>
 
 /** The `runbook:` section of a project, with its files found. It may hold secrets: do not record it. */
 export type UserRunbook = Sources & {
@@ -37,6 +38,7 @@ export function runbookOf(project: Project): UserRunbook {
   const { folder, procedures } = project.runbook
   const runbook = {
     project: project.file ?? PROJECT_FILE,
+    ...(project.cluster && { cluster: project.cluster }),
     procedures: {},
     ...declarationsOf(project),
   }
@@ -144,7 +146,7 @@ export function listProcedures(
  * @returns `undefined` when the project has no runbook
  */
 export function planRunbook(
-  { project, folder, procedures, substitutions, secrets }: UserRunbook,
+  { project, cluster, folder, procedures, substitutions, secrets }: UserRunbook,
   needed: readonly string[],
 ): RunbookPlan | undefined {
   if (folder === undefined) return undefined
@@ -155,7 +157,14 @@ export function planRunbook(
   const names = Object.keys(substitutions).map((name) => maskSecrets(name, secrets))
   // So may a line or a command of an entry.
   const sources = mapValues(procedures, ({ lines, steps, ...source }) => source)
-  return { project, folder, procedures: sources, substitutions: names, builtIn }
+  return {
+    project,
+    ...(cluster && { cluster }),
+    folder,
+    procedures: sources,
+    substitutions: names,
+    builtIn,
+  }
 }
 
 /**
@@ -163,8 +172,9 @@ export function planRunbook(
  * file is an input of the run, so a change since the plan was made is noticed.
  * @throws {WrongInput} when the project file cannot be read
  */
-export function loadRunbook({ project, folder, procedures }: RunbookPlan): UserRunbook {
-  const loaded = runbookOf(loadProject(project))
+export function loadRunbook({ project, cluster, folder, procedures }: RunbookPlan): UserRunbook {
+  const read = loadProject(project)
+  const loaded = runbookOf(cluster === undefined ? read : projectOn(cluster, read))
   const withEntries = mapValues(procedures, (source, name) => {
     return { ...loaded.procedures[name], ...source }
   })

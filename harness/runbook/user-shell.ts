@@ -19,12 +19,14 @@ type ShellPlace = {
   readonly hasSafe: boolean
   /** `sudo -i` has opened it, so nobody logs in to Vault again. */
   readonly isAfterSudo?: boolean
+  /** It is on one of the user's hosts, which has its own token and folders. */
+  readonly isReal?: boolean
 }
 
 /** The commands that a new shell runs first. `undefined` for a built-in procedure. */
 export function beginUserShell(
   { shell, isFreeForm, secrets = [] }: Procedure,
-  { isOperator, hasSafe, isAfterSudo }: ShellPlace,
+  { isOperator, hasSafe, isAfterSudo, isReal }: ShellPlace,
 ): Pick<Step, 'blocks' | 'substitutions'> | undefined {
   if (shell === undefined) return undefined
   const logsIn = isFreeForm && shell.isLoggedIn && isOperator && hasSafe && !isAfterSudo
@@ -36,8 +38,8 @@ export function beginUserShell(
       ? quoted(value)
       : `"${value}"`
   const commands = [
-    ...(isFreeForm ? [DEFAULTS] : []),
-    ...(isFreeForm && !isOperator ? ['rm -f ~/.vault-token'] : []),
+    ...(isFreeForm && !isReal ? [DEFAULTS] : []),
+    ...(isFreeForm && !isReal && !isOperator ? ['rm -f ~/.vault-token'] : []),
     ...(logsIn ? ['(umask 077; printf %s "$(drill-secret root-token)" > ~/.vault-token)'] : []),
     ...variables.map(([name, value]) => `export ${name}=${asWord(value)}`),
   ]

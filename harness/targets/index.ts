@@ -1,16 +1,22 @@
 /** Where clusters run. Other folders import only this file, and use clusters by their capabilities. */
 
 import type { Cluster } from '../cluster/cluster.ts'
-import type { Target } from '../cluster/target.ts'
+import type { Infrastructure } from '../cluster/infrastructure.ts'
+import type { SandboxTarget, Target } from '../cluster/target.ts'
 import type { Engine } from '../docker/engine.ts'
 import { removeRun } from '../docker/sweep.ts'
 import { say } from '../lib/say.ts'
 import { Secret } from '../lib/secret.ts'
 import { messageOf } from '../lib/until.ts'
+import { WrongInput } from '../lib/wrong-input.ts'
+import { clusterEntryOf } from '../project/clusters.ts'
+import { type Project, siteNamesOf } from '../project/project.ts'
 import type { ClusterOptions } from '../record/plan.ts'
 import { DockerCluster } from './docker/docker-cluster.ts'
 import { startCluster } from './docker/start.ts'
 import { DOCKER } from './docker/target.ts'
+import { Pods } from './kubectl/pods.ts'
+import { KUBECTL } from './kubectl/target.ts'
 import { LocalCluster } from './kubernetes/local/local-cluster.ts'
 import {
   reinstallVault,
@@ -18,6 +24,8 @@ import {
   startKubernetesCluster,
 } from './kubernetes/local/start.ts'
 import { KUBERNETES } from './kubernetes/target.ts'
+import { SshHosts } from './ssh/hosts.ts'
+import { SSH } from './ssh/target.ts'
 
 export { COMPOSE_USAGE, writeCompose } from './docker/compose.ts'
 export { adaptValues } from './kubernetes/values.ts'
@@ -25,7 +33,7 @@ export { findingsInValues } from './kubernetes/values-findings.ts'
 
 /** A target, and how its clusters come about. */
 type Row = {
-  readonly target: Target
+  readonly target: SandboxTarget
   readonly start: (engine: Engine, options: StartOptions) => Promise<Cluster>
   /** @param data what a cluster of this target had as its `data` */
   readonly load: (docker: Engine['docker'], data: never) => Cluster
@@ -43,8 +51,8 @@ const ROWS: readonly [Row, ...Row[]] = [
   },
 ]
 
-/** All targets. The first is the default. */
-export const TARGETS: readonly [Target, ...Target[]] = [
+/** All targets of sandboxes. The first is the default. */
+export const TARGETS: readonly [SandboxTarget, ...SandboxTarget[]] = [
   ROWS[0].target,
   ...ROWS.slice(1).map(({ target }) => target),
 ]
@@ -55,11 +63,25 @@ function rowOf(name: string = TARGETS[0].name): Row {
   return row
 }
 
-/** The target with this name; by default the first. */
-export const targetNamed = (name?: string): Target => rowOf(name).target
+/** The target of sandboxes with this name; by default the first. */
+export const targetNamed = (name?: string): SandboxTarget => rowOf(name).target
 
 /** The target on which a cluster with these options runs. */
-export const targetOf = ({ target }: ClusterOptions): Target => targetNamed(target)
+export const targetOf = ({ target }: ClusterOptions): Target =>
+  [SSH, KUBECTL].find(({ name }) => name === target) ?? targetNamed(target)
+
+/**
+ * The hosts or pods of an entry of `clusters`. Nothing is contacted yet.
+ * @throws {WrongInput} unless the entry has one of `ssh` and `kubectl`
+ */
+export function infrastructureOf(name: string, project: Project): Infrastructure {
+  const { ssh, kubectl, nodes } = clusterEntryOf(name, project)
+  if (ssh && !kubectl) return new SshHosts(Object.keys(nodes), ssh, siteNamesOf(project))
+  if (kubectl && !ssh) return new Pods(kubectl)
+  throw new WrongInput(
+    `${project.placeOf(['clusters', name])}: a fault needs either "ssh" or "kubectl": see docs/own-cluster.md`,
+  )
+}
 
 /** Starts a cluster on the target that its options name. When that fails, everything is removed. */
 export async function startAnyCluster(engine: Engine, options: StartOptions): Promise<Cluster> {

@@ -11,6 +11,8 @@ type ReadBackOptions = {
   readonly via: string
   readonly endpoint: Endpoint
   readonly token: Secret
+  /** As that of the clients. */
+  readonly path?: string
   readonly signal?: AbortSignal | undefined
 }
 
@@ -22,8 +24,8 @@ type ReadBackOptions = {
  * @throws {ProcessFailed}
  */
 export async function readBack(options: ReadBackOptions): Promise<void> {
-  const { folder, clock, via, endpoint, token, signal } = options
-  const setup = { folder, origin: clock.origin, via, endpoint, token: token.reveal() }
+  const { folder, clock, via, endpoint, token, path = 'secret/data/', signal } = options
+  const setup = { folder, origin: clock.origin, via, endpoint, path, token: token.reveal() }
   const { process, end } = startProcess('./read-back-process.ts', setup)
   const stop = () => process.kill('SIGKILL')
   signal?.addEventListener('abort', stop)

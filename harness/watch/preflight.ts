@@ -1,9 +1,9 @@
 import { randomBytes } from 'node:crypto'
 import { dirname } from 'node:path'
 import { type Endpoint, HttpClient } from '../lib/http.ts'
-import { nearest } from '../lib/nearest.ts'
 import { isBug, messageOf } from '../lib/until.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
+import { clusterEntryOf } from '../project/clusters.ts'
 import type { Project } from '../project/project.ts'
 import { readText } from '../project/yaml-file.ts'
 import type { Product } from '../record/plan.ts'
@@ -11,8 +11,8 @@ import { VaultApi, VaultError } from '../vault/api.ts'
 import { endpointOf, Token } from './access.ts'
 import { Canary } from './canary.ts'
 
-/** One of the user's clusters, as the pre-flight has found it. */
-export type Watched = {
+/** One of the user's clusters, and the token for it. */
+export type Connection = {
   readonly address: string
   readonly endpoint: Endpoint
   readonly nodes: Readonly<Record<string, Endpoint>>
@@ -22,22 +22,30 @@ export type Watched = {
   readonly product: Product
   readonly version: string
   readonly clusterId: string
+  /** Finds the mount of a path of the project file. */
+  readonly locate: (path: string) => Promise<KvPath>
+  /** Turns an error into a {@link WrongInput} with the line of this key of the entry. */
+  readonly step: <T>(key: string | undefined, act: () => Promise<T>) => Promise<T>
+}
+
+/** A cluster as the pre-flight of a watch has found it. */
+export type Watched = Connection & {
   /** A new folder for the secrets of this watch. */
   readonly folder: KvPath
   readonly canary: Canary | undefined
 }
 
 /** `mount` ends with a slash, and begins with its namespace. */
-type KvPath = { readonly mount: string; readonly path: string }
+export type KvPath = { readonly mount: string; readonly mountId: string; readonly path: string }
 
 /**
- * Checks that a watch can do all that it has to: write, read, and remove what it wrote.
+ * Identifies a cluster of the project, and fetches its token. It changes nothing.
  * @throws {WrongInput} with file, line and the way out
  */
-export async function preflight(name: string, project: Project): Promise<Watched> {
-  const entry = entryOf(name, project)
+export async function connect(name: string, project: Project): Promise<Connection> {
+  const entry = clusterEntryOf(name, project)
   const { address, 'token-command': command, namespace } = entry
-  const step = async <T>(key: string | undefined, act: () => Promise<T>): Promise<T> =>
+  const step: Connection['step'] = (key, act) =>
     act().catch((cause) => {
       if (isBug(cause)) throw cause
       const place = project.placeOf(['clusters', name, ...(key ? [key] : [])])
@@ -51,31 +59,33 @@ export async function preflight(name: string, project: Project): Promise<Watched
     const place = project.placeOf(['clusters', name, 'cluster-id'])
     throw new WrongInput(`${place}: ${address} is another cluster, with the ID ${clusterId}`)
   }
-  const folderOfProject = dirname(project.file ?? '.')
-  const token = await step(undefined, () => Token.fetch({ command, folder: folderOfProject }))
-  const withToken = api.withToken(token.current)
+  const folder = dirname(project.file ?? '.')
+  const token = await step(undefined, () => Token.fetch({ command, folder }))
   const prefix = namespace === undefined ? '' : `${namespace}/`
-  const id = `watch-${randomBytes(4).toString('hex')}`
-  const folder = await step('path', () => findMount(withToken, prefix, `${entry.path}/${id}`))
-  const skewMs = await step('path', () => tryFolder(withToken, folder))
-  const canary = await step('canary', async () => {
-    if (entry.canary === undefined) return undefined
-    const found = await findMount(withToken, prefix, entry.canary)
-    return Canary.open(withToken, `${found.mount}metadata/${found.path}`, skewMs)
-  })
+  const locate = (path: string) => findMount(api.withToken(token.current), prefix, path)
   const nodes = Object.entries(entry.nodes).map(([node, url]) => [node, endpointOf(url, ca)])
-  const places = { address, endpoint, nodes: Object.fromEntries(nodes), folder, canary }
-  return { ...places, token, api, ...server, clusterId }
+  const places = { address, endpoint, nodes: Object.fromEntries(nodes) }
+  return { ...places, token, api, ...server, clusterId, locate, step }
 }
 
-function entryOf(name: string, { clusters, file }: Project) {
-  const entry = Object.hasOwn(clusters, name) ? clusters[name] : undefined
-  if (entry !== undefined) return entry
-  const [near] = nearest(name, Object.keys(clusters))
-  const wayOut = near
-    ? `did you mean "${near}"?`
-    : 'add it below "clusters", with its address and a path: see docs/watch.md'
-  throw new WrongInput(`${file ?? 'the project file'} has no cluster "${name}"; ${wayOut}`)
+/**
+ * Checks that a watch can do all that it has to: write, read, and remove what it wrote.
+ * @throws {WrongInput} with file, line and the way out
+ */
+export async function preflight(name: string, project: Project): Promise<Watched> {
+  const entry = clusterEntryOf(name, project)
+  const connection = await connect(name, project)
+  const { step, locate, token } = connection
+  const api = connection.api.withToken(token.current)
+  const id = `watch-${randomBytes(4).toString('hex')}`
+  const folder = await step('path', () => locate(`${entry.path}/${id}`))
+  const skewMs = await step('path', () => tryFolder(api, folder))
+  const canary = await step('canary', async () => {
+    if (entry.canary === undefined) return undefined
+    const { mount, path } = await locate(entry.canary)
+    return Canary.open(api, `${mount}metadata/${path}`, skewMs)
+  })
+  return { ...connection, folder, canary }
 }
 
 async function identify(api: VaultApi) {
@@ -90,7 +100,7 @@ async function identify(api: VaultApi) {
 
 /** Each token may ask for the mount of a path on which it has a capability. */
 async function findMount(api: VaultApi, namespace: string, path: string): Promise<KvPath> {
-  type Mount = { type: string; path: string; options: { version?: string } | null }
+  type Mount = { type: string; path: string; uuid: string; options: { version?: string } | null }
   const { data } = await api
     .call<{ data: Mount }>('GET', `${namespace}sys/internal/ui/mounts/${path}`)
     .catch((error) => {
@@ -98,9 +108,13 @@ async function findMount(api: VaultApi, namespace: string, path: string): Promis
       throw new Error('the token is invalid, or has no access to this mount, or there is none')
     })
   if (data.type !== 'kv' || data.options?.version !== '2') {
-    throw new Error(`${data.path} is no KV engine of version 2, which a watch needs`)
+    throw new Error(`${data.path} is no KV engine of version 2`)
   }
-  return { mount: `${namespace}${data.path}`, path: path.slice(data.path.length) }
+  return {
+    mount: `${namespace}${data.path}`,
+    mountId: data.uuid,
+    path: path.slice(data.path.length),
+  }
 }
 
 /** Returns the skew of the clocks. It removes first, so that a refusal leaves nothing behind. */

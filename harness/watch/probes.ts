@@ -33,7 +33,7 @@ export class Probes {
   #next = 0
   #closedAt = 0
 
-  /** @param folder of the secrets, below the mount of the recorder */
+  /** @param folder of the secrets, below the path of the recorder */
   constructor(folder: string, endpoint: Endpoint, recorder: Recorder, clock: Clock) {
     this.#slots = Array.from({ length: KEYS }, (_, i) => {
       return { key: `${folder}/${i}`, isBusy: false }

@@ -47,7 +47,7 @@ export class Watcher {
     const { token, endpoint } = watched
     this.#setup = setup
     this.#startedUtc = Date.now() - events.clock.now()
-    const access = { mount: watched.folder.mount, token: () => token.current.reveal() }
+    const access = { path: `${watched.folder.mount}data/`, token: () => token.current.reveal() }
     this.#recorder = new Recorder(folder, events.clock, access)
     this.#probes = new Probes(watched.folder.path, endpoint, this.#recorder, events.clock)
   }

@@ -2,6 +2,7 @@ import { hash } from 'node:crypto'
 import { Readable } from 'node:stream'
 import { replicaOf, s3Client } from '../../aws/aws.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
+import type { BackupFile } from '../../cluster/guest.ts'
 import { SECOND_REGION } from '../../cluster/regions.ts'
 import { inServingRegion } from '../../cluster/serving-region.ts'
 import { StepFailed } from '../../runbook/operator.ts'
@@ -12,13 +13,7 @@ import { stateOfKey } from './keys.ts'
 import { observe } from './service.ts'
 
 /** An object in the bucket, or a file in the project's backup folder. */
-export type Stored = {
-  /** Its URL, or `host:path`. */
-  readonly name: string
-  /** When it was written, in seconds since 1970. */
-  readonly atSeconds: number
-  readonly bytes: number
-  readonly read: () => Promise<Buffer>
+type Stored = BackupFile & {
   /** Overwrites it, and returns the function that undoes this. */
   readonly replace: (content: Buffer) => Promise<() => Promise<unknown>>
 }
@@ -29,9 +24,10 @@ const SMALLEST_BYTES = 4096
 export const BACKUP_STORED: Condition = {
   id: 'backup-stored',
   title: 'a new, valid snapshot of this cluster is stored',
+  isForGuests: true,
   prepare({ cluster, origin }) {
     // The built-in procedures have their own layout of the bucket.
-    const prefix = origin === 'user' ? cluster.names.backupPrefix : undefined
+    const prefix = origin === 'user' && !cluster.guest ? cluster.names.backupPrefix : undefined
     // Archives and S3 have whole seconds.
     const begunSeconds = Math.floor(cluster.now() / 1000)
     return (signal) =>
@@ -72,7 +68,7 @@ export const BACKUP_SCHEDULED: Condition = {
 
 /** @throws unless something was stored since then, below the prefix if there is one */
 async function listAdded(cluster: Cluster, sinceSeconds: number, prefix: string | undefined) {
-  const added = (await listStored(cluster)).filter(({ atSeconds }) => atSeconds >= sinceSeconds)
+  const added = (await listAll(cluster)).filter(({ atSeconds }) => atSeconds >= sinceSeconds)
   if (added.length === 0) throw new Error(`nothing new is in ${placeOf(cluster)}`)
   if (prefix === undefined) return added
   const location = `s3://${bucketOf(cluster)}/${prefix}`
@@ -89,7 +85,7 @@ type Finding = {
 }
 
 async function examine(
-  stored: Stored,
+  stored: BackupFile,
   findProblem: (snapshot: Snapshot) => Promise<string | undefined>,
 ): Promise<readonly Finding[]> {
   const content = Readable.from([await stored.read()])
@@ -116,9 +112,10 @@ type Source = {
 async function identify(cluster: Cluster): Promise<Source> {
   const vault = cluster.vault('balancer')
   type Mounts = { readonly data: Readonly<Record<string, { readonly uuid: string }>> }
-  const { data } = await vault.call<Mounts>('GET', 'sys/mounts')
+  const findMount = async () =>
+    (await vault.call<Mounts>('GET', 'sys/mounts')).data['secret/']?.uuid
   const { type } = await vault.call<{ readonly type: string }>('GET', 'sys/seal-status')
-  return { cluster, mount: data['secret/']?.uuid, seal: type }
+  return { cluster, mount: cluster.guest?.mountId ?? (await findMount()), seal: type }
 }
 
 async function whyUseless(
@@ -130,7 +127,7 @@ async function whyUseless(
   if (!mounts.some(({ id }) => id === source.mount)) return 'a snapshot of another cluster'
   if (!(Date.parse(savedAt) >= begunSeconds * 1000)) return `an old snapshot, saved at ${savedAt}`
   if (seal?.type !== source.seal) return `a snapshot for the seal ${seal?.type}, not ${source.seal}`
-  for (const key of seal.type === 'awskms' ? seal.keyIds : []) {
+  for (const key of seal.type === 'awskms' && !source.cluster.guest ? seal.keyIds : []) {
     const state = await stateOfKey(source.cluster, key)
     if (state !== 'Enabled') return `a snapshot whose KMS key is ${state}`
   }
@@ -147,7 +144,9 @@ const noticesDamage = (which: 'newest' | 'oldest'): Condition => ({
   isDisruptive: true,
   prepare: (context) => () =>
     inServingRegion(context.cluster, async (serving) => {
-      const stored = (await listBackups(serving)).at(which === 'newest' ? -1 : 0)
+      const stored = (await listStored(serving))
+        .filter(mayBeSnapshot)
+        .at(which === 'newest' ? -1 : 0)
       if (stored === undefined) throw new Error(`it passed with no backup in ${placeOf(serving)}`)
       const damaged = Buffer.from(await stored.read())
       damaged.fill(0, damaged.length >> 1, (damaged.length >> 1) + 512)
@@ -180,11 +179,17 @@ const bucketOf = ({ can, names }: Cluster): string =>
   can.regions?.own === SECOND_REGION ? replicaOf(names.bucket) : names.bucket
 
 const placeOf = (cluster: Cluster): string =>
+  cluster.guest?.backups.location ??
   [`s3://${bucketOf(cluster)}`, cluster.names.backupFolder].filter(Boolean).join(' or ')
 
 /** What is stored and large enough for a snapshot, the newest last. */
-export const listBackups = async (cluster: Cluster): Promise<readonly Stored[]> =>
-  (await listStored(cluster)).filter(({ bytes }) => bytes >= SMALLEST_BYTES)
+export const listBackups = async (cluster: Cluster): Promise<readonly BackupFile[]> =>
+  (await listAll(cluster)).filter(mayBeSnapshot)
+
+const mayBeSnapshot = ({ bytes }: BackupFile): boolean => bytes >= SMALLEST_BYTES
+
+const listAll = (cluster: Cluster): Promise<readonly BackupFile[]> =>
+  cluster.guest?.backups.listNew() ?? listStored(cluster)
 
 const listStored = async (cluster: Cluster): Promise<readonly Stored[]> =>
   [...(await listObjects(cluster)), ...(await listFiles(cluster))].sort(

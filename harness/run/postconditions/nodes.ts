@@ -34,12 +34,14 @@ const disksAre = (
 ): Condition => ({
   id: `${wanted}-disks`,
   title,
+  isForGuests: true,
   prepare(context) {
     const { cluster } = context
     const nodes = nodesOf(context)
     if (nodes.length === 0) return undefined
     const begunSeconds = Math.floor(cluster.now() / 1000)
     return async () => {
+      if (cluster.guest !== undefined) throw new Unchecked('the drill has no shell on your hosts')
       const births = await ofNodes(nodes, async (node) => {
         const shell = await cluster.tools(node)
         return Number(await shell.script(`stat -c %W ${cluster.paths.data}/raft/raft.db`))

@@ -72,11 +72,15 @@ export class Postconditions {
 
 async function prepare(context: Context): Promise<readonly Prepared[]> {
   const all = conditionsOf(context.procedure).map(async (condition) => {
-    const check = await condition.prepare(context)
+    const isAllowed = condition.isForGuests || context.cluster.guest === undefined
+    const check = isAllowed ? await condition.prepare(context) : lacksRights
     return check === undefined ? [] : [{ context, condition, check }]
   })
   return (await Promise.all(all)).flat()
 }
+
+const lacksRights: Check = () =>
+  Promise.reject(new Unchecked('the drill lacks the rights for that on your own cluster'))
 
 async function checkOne({ context, condition, check }: Prepared, signal: AbortSignal) {
   const { procedure, events } = context

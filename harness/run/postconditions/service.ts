@@ -35,6 +35,7 @@ export const observe = <T>(cluster: Cluster, signal: AbortSignal, read: () => Pr
 const nodesServe = (id: string, title: string, areLostOnesBack: boolean): Condition => ({
   id,
   title,
+  isForGuests: true,
   prepare:
     ({ cluster, mayBeUnreachable }) =>
     (signal) =>
@@ -69,7 +70,7 @@ export const ALL_NODES_VOTE = nodesServe('all-nodes-vote', 'all nodes are health
 async function write(cluster: Cluster): Promise<void> {
   const http = new HttpClient(cluster.endpoint('balancer'), { keepAlive: false })
   await new VaultApi('the load balancer', http, cluster.data.clientsToken)
-    .call('POST', `secret/data/${PROBES}/write`, { body: { data: {} }, withinMs: 3000 })
+    .call('POST', `${cluster.clientPath}${PROBES}/write`, { body: { data: {} }, withinMs: 3000 })
     .finally(() => http.close())
 }
 
@@ -77,6 +78,7 @@ async function write(cluster: Cluster): Promise<void> {
 export const writesSucceed = (count = 3): Condition => ({
   id: 'writes-succeed',
   title: 'clients can write',
+  isForGuests: true,
   prepare:
     ({ cluster }) =>
     (signal) =>
@@ -128,9 +130,10 @@ export const SECOND_REGION_CLOSED: Condition = {
 export const DATA_REPLACED: Condition = {
   id: 'data-replaced',
   title: 'the data is that of a backup',
+  isForGuests: true,
   async prepare(context) {
     const { cluster } = context
-    const path = `secret/data/${PROBES}/${randomUUID()}`
+    const path = `${cluster.clientPath}${PROBES}/${randomUUID()}`
     const call = (method: string, body?: object) =>
       inServingRegion(cluster, (each) => each.vault('balancer').call(method, path, { body }))
     const written = await takeSample(context, () => call('POST', { data: {} }))

@@ -14,6 +14,7 @@ type CronJob = Parameters<Workloads['runCronJob']>[0]
 export const BACKUPS_CONTINUE: Condition = {
   id: 'backups-continue',
   title: 'if a CronJob made the backups, one makes them again',
+  isForGuests: true, // it applies only after a procedure has left a CronJob
   isDisruptive: true,
   prepare(context) {
     const { cluster, events } = context

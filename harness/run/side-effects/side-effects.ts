@@ -20,6 +20,7 @@ const READABLE_WITHIN_MS = seconds(20)
  * Finds what procedures change besides their job. Nothing is read during a recovery: the baseline of a
  * repair is from before its fault, and the comparison waits until no further procedure follows. What the
  * faults themselves change is left out. After a restore, an item may also be as it was at the snapshot.
+ * It needs the root token, so it does nothing on the user's own cluster.
  */
 export class SideEffects {
   readonly #cluster: Cluster
@@ -40,6 +41,7 @@ export class SideEffects {
 
   /** Reads a new baseline. A part that cannot be read, or is yet to be compared, keeps its old one. */
   async sample(): Promise<void> {
+    if (this.#cluster.guest !== undefined) return
     const { items } = await this.#read()
     for (const part of Part.options) {
       if (items[part] && !this.#windows.has(part)) this.#baseline[part] = items[part]
@@ -64,6 +66,7 @@ export class SideEffects {
     run: () => Promise<void>,
     signal: AbortSignal,
   ): Promise<void> {
+    if (this.#cluster.guest !== undefined) return run()
     if (!isRepair || this.#readings.length === 0) await this.sample()
     const from = this.#events.clock.now()
     for (const part of Part.options) {

@@ -52,8 +52,10 @@ function expand(
 /** What the steps need and the sandbox lacks: values, variables, programs, scripts, secrets, names. */
 export function findNeeds(steps: readonly Step[], context: Context): readonly Finding[] {
   const { scripts, variables, calls } = readCalls(steps, context)
-  const known = [...ENVIRONMENT, ...variables.map(({ name }) => name)]
-  const ofScripts = scripts.flatMap(({ text, problem, used }) => {
+  const { isReal } = context.operator
+  const inherited = isReal ? Object.keys(process.env) : []
+  const known = [...ENVIRONMENT, ...inherited, ...variables.map(({ name }) => name)]
+  const ofScripts = scripts.flatMap(({ text, problem, used }): readonly Finding[] => {
     const lines = text.replaceAll(/(?<=^|\s)#.*/g, '').split('\n')
     const placeholders = lines.flatMap((each, i) =>
       [...each.matchAll(PLACEHOLDER)].flatMap(([found]) =>
@@ -67,6 +69,7 @@ export function findNeeds(steps: readonly Step[], context: Context): readonly Fi
     const unread = problem && { line: problem.line, says: `bash cannot read it: ${problem.why}` }
     return [...placeholders, ...unset, ...(unread ? [{ ...unread, stops: true }] : [])]
   })
+  if (isReal) return ofScripts.map(({ entry, ...finding }) => withWayOut(finding, entry))
   const text = scripts.map((script) => script.text).join('\n')
   const ofPrograms = calls
     .filter(({ name }) => !scripts.some(({ functions }) => functions.has(name)))
@@ -81,6 +84,14 @@ export function findNeeds(steps: readonly Step[], context: Context): readonly Fi
     ...(hasAddress ? [] : findNode(call, context)),
   ])
   return [...ofScripts, ...ofPrograms, ...ofNames]
+}
+
+/** The proposals are for the sandbox, and its entries do not apply on the user's own cluster. */
+function withWayOut({ says, ...finding }: Finding, entry: Finding['entry']): Finding {
+  if (entry === undefined) return { says, ...finding }
+  const [lacks] = says.split('. ')
+  const key = entry.keys.slice(0, 2).join('.')
+  return { ...finding, says: `${lacks}; add it to ${key} in the entry of this cluster` }
 }
 
 /** Which keys a text means is never guessed: the wrong ones are a mistake that a drill has to find. */

@@ -1,6 +1,6 @@
 import { REGION } from '../../aws/aws.ts'
 import { namesOf } from '../../cluster/cluster.ts'
-import type { Target } from '../../cluster/target.ts'
+import type { SandboxTarget } from '../../cluster/target.ts'
 import { ANY_TRANSIT_ADDRESS, autoUnsealFor } from '../../cluster/transit.ts'
 import { readFile } from '../../lib/read-file.ts'
 import { Secret } from '../../lib/secret.ts'
@@ -9,7 +9,7 @@ import { readUserConfig } from '../../vault/user-config.ts'
 import { STUBS } from './stubs/table.ts'
 
 /** Containers that stand for hosts with systemd, behind HAProxy. */
-export const DOCKER: Target = {
+export const DOCKER: SandboxTarget = {
   name: 'docker',
   title: 'Docker',
   offers: [

@@ -1,11 +1,11 @@
-import type { Target } from '../../cluster/target.ts'
+import type { SandboxTarget } from '../../cluster/target.ts'
 import { DEFAULT_PATHS, OFFICIAL_SERVICE } from '../../record/plan.ts'
 import { podSandboxOf } from './local/install-vault.ts'
 import { nodesOf } from './nodes.ts'
 import { checkRepository, readValues } from './read-files.ts'
 
 /** A Helm release in a disposable Kubernetes with three worker machines. */
-export const KUBERNETES: Target = {
+export const KUBERNETES: SandboxTarget = {
   name: 'kubernetes',
   title: 'Kubernetes',
   offers: [

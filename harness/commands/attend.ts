@@ -1,0 +1,24 @@
+import { createInterface } from 'node:readline/promises'
+import chalk from 'chalk'
+import { WrongInput } from '../lib/wrong-input.ts'
+import type { ProcedureOptions } from '../runbook/operator.ts'
+
+/** @throws {WrongInput} unless a person can attend the run */
+export function checkTerminal(): void {
+  if (process.stdin.isTTY) return
+  throw new WrongInput('--attended needs a terminal, to ask who has done each manual step')
+}
+
+/** Waits until a manual step is done, and asks who did it. */
+export const askWho =
+  (signal: AbortSignal): NonNullable<ProcedureOptions['askWho']> =>
+  async ({ number, title }, { name }, person) => {
+    const terminal = createInterface({ input: process.stdin, output: process.stdout })
+    terminal.on('SIGINT', () => process.kill(process.pid, 'SIGINT')) // it takes Ctrl-C for itself
+    const question = `\n${chalk.bold(`${name}, step ${number}: ${title}`)}\n${person === undefined ? '' : `Ask ${person}. `}Who did it? (empty: skipped) `
+    try {
+      return (await terminal.question(question, { signal })).trim()
+    } finally {
+      terminal.close()
+    }
+  }

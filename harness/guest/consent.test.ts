@@ -1,0 +1,51 @@
+import { expect, test } from 'vitest'
+import { partition } from '../faults/network.ts'
+import { kill, stop } from '../faults/processes.ts'
+import { checkFaults, proposeConsent, readConsent, type Subject } from './consent.ts'
+
+const SUBJECT: Subject = {
+  clusterId: '5e1f',
+  identity: { key: 'hosts', values: ['SHA256:a', 'SHA256:b', 'SHA256:c'] },
+  path: 'apps/drill',
+  now: Date.parse('2027-01-04T09:00:00Z'),
+}
+
+const STORED = {
+  ...{ by: 'grace', cluster_id: '5e1f', hosts: 'SHA256:c, SHA256:a,SHA256:b', path: 'apps/drill' },
+  ...{ faults: 'kill,stop,partition', quorum_faults: 'stop', until: '2027-01-04T10:00:00Z' },
+  ...{ longest_outage: '2min', longest_drill: '15min', backup_within: '1h' },
+}
+
+test.for<[string, object, RegExp]>([
+  ['a further host', { hosts: `${STORED.hosts},SHA256:d` }, /does not name this cluster/],
+  ['a missing host', { hosts: 'SHA256:a,SHA256:b' }, /does not name this cluster/],
+  ['no hosts', { hosts: undefined, namespace_uid: 'x' }, /does not name this cluster/],
+  ['an end during the drill', { until: '2027-01-04T09:10:00Z' }, /before a drill of 15 min/],
+  ['an end without a time zone', { until: '2027-01-04T10:00:00' }, /until: expected a time/],
+  ['a misspelled key', { quorum_fault: 'kill' }, /quorum_fault/],
+  ['a folder above the path', { path: 'apps' }, /is for the path apps,/],
+])('a consent with %s is refused', ([, changes, says]) => {
+  expect(() => readConsent({ ...STORED, ...changes }, SUBJECT)).toThrow(says)
+})
+
+test.for([
+  [[kill('leader')], 3, true],
+  [[kill('leader')], 1, false],
+  [[kill('standbys')], 3, false],
+  [[kill('leader, standby')], 5, true],
+  [[kill('leader'), partition('standby')], 3, false],
+  [[stop('all')], 3, true],
+] as const)(
+  'a fault that may cost the quorum needs consent by name: %#',
+  ([faults, nodes, isAllowed]) => {
+    const check = () => checkFaults(readConsent(STORED, SUBJECT), faults, nodes)
+    if (isAllowed) check()
+    else expect(check).toThrow('quorum_faults')
+  },
+)
+
+test('the proposed consent is valid, and allows no loss of the quorum', () => {
+  const fields = proposeConsent('apps/consent', SUBJECT, 'kill').matchAll(/(\w+)=(\S*)/g)
+  const stored = Object.fromEntries([...fields].map(([, key, value]) => [key, value]))
+  expect(readConsent(stored, SUBJECT)).toMatchObject({ faults: ['kill'], quorum_faults: [] })
+})

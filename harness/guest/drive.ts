@@ -1,0 +1,76 @@
+import { isDeepStrictEqual } from 'node:util'
+import type { Secret } from '../lib/secret.ts'
+import { WrongInput } from '../lib/wrong-input.ts'
+import type { Event } from '../record/record.ts'
+import type { RunFile } from '../record/run-file.ts'
+import type { RunHeader } from '../record/run-header.ts'
+import type { Verdict } from '../record/verdict.ts'
+import type { Job } from '../run/run.ts'
+import type { RunFolder } from '../run/run-folder.ts'
+import { runScenario } from '../run/run-scenario.ts'
+import type { ProcedureOptions } from '../runbook/operator.ts'
+import { type Cleared, preflight } from './preflight.ts'
+import { enter } from './visit.ts'
+
+type Drive = {
+  readonly cleared: Cleared
+  readonly folder: RunFolder
+  readonly host: RunHeader['host']
+  /** They are confirmed. */
+  readonly jobs: readonly Job[]
+  readonly signal: AbortSignal
+  /** In an attended run. The question ends when the drill stops. */
+  readonly askWho?: (signal: AbortSignal) => ProcedureOptions['askWho']
+  readonly onEvent: (job: Job, event: Event) => void
+  readonly onVerdict: (job: Job, verdict: Verdict, isFinal: boolean) => void
+}
+
+/**
+ * Runs scenarios on one of the user's clusters, one after the other, until one does not pass.
+ * @throws {WrongInput} when a pre-flight fails. The folder has the scenarios before it.
+ */
+export async function drive(options: Drive): Promise<RunFile> {
+  const { folder, jobs, signal } = options
+  const secrets: Secret[] = []
+  try {
+    for (const [i, job] of jobs.entries()) {
+      const cleared = i === 0 ? options.cleared : await clearAgain(options.cleared)
+      if (signal.aborted || !(await runJob(job, { ...options, cleared }, secrets))) break
+    }
+  } catch (error) {
+    folder.close(secrets)
+    throw error
+  }
+  return folder.close(secrets)
+}
+
+/** @throws {WrongInput} also if the consent is no longer that of the confirmed plan */
+export async function clearAgain({ name, project, consent }: Cleared): Promise<Cleared> {
+  const cleared = await preflight(name, project)
+  if (isDeepStrictEqual(cleared.consent.written, consent.written)) return cleared
+  throw new WrongInput('the consent has changed since the plan was confirmed')
+}
+
+/** Returns whether the scenario passed. */
+async function runJob(job: Job, options: Drive, secrets: Secret[]): Promise<boolean> {
+  const { cleared, folder, host, askWho, onEvent, onVerdict } = options
+  const { cluster, signal } = await enter(cleared, job, options.signal)
+  try {
+    const verdict = await runScenario({
+      ...job,
+      folder: folder.begin(job.plan, host),
+      started: Promise.resolve({ cluster }),
+      signal,
+      askWho: askWho?.(signal),
+      onEvent: (event) => onEvent(job, event),
+    })
+    folder.end(job.plan, verdict)
+    onVerdict(job, verdict, true)
+    return verdict.result === 'passed'
+  } finally {
+    // It has left already, unless it failed before its clients ran.
+    await cluster.guest?.leave({ add: () => {} })
+    secrets.push(...cluster.secrets)
+    cluster.close()
+  }
+}

@@ -1,0 +1,171 @@
+import { dirname } from 'node:path'
+import { chooseBackup } from '../backup/choose-backup.ts'
+import { type Claims, type Infrastructure, leadsSince } from '../cluster/infrastructure.ts'
+import { runProgram } from '../lib/command.ts'
+import { HttpClient } from '../lib/http.ts'
+import { formatMs, seconds } from '../lib/time.ts'
+import { WrongInput } from '../lib/wrong-input.ts'
+import { type ClusterEntry, clusterEntryOf } from '../project/clusters.ts'
+import type { Project } from '../project/project.ts'
+import { NodeCount } from '../record/plan.ts'
+import { inNewFolder } from '../snapshot/unpack.ts'
+import { infrastructureOf } from '../targets/index.ts'
+import { autopilot, health, VaultApi, VaultError } from '../vault/api.ts'
+import { type Connection, connect, type KvPath } from '../watch/preflight.ts'
+import { type Consent, proposeConsent, readConsent } from './consent.ts'
+import { checkRights } from './rights.ts'
+
+/** One of the user's clusters, which the drill may enter now. */
+export type Cleared = Connection & {
+  /** Its key below `clusters`. */
+  readonly name: string
+  readonly entry: ClusterEntry
+  /** As it was loaded. */
+  readonly project: Project
+  readonly infrastructure: Infrastructure
+  /** As the server names it: `shamir`, `gcpckms` and so on. */
+  readonly seal: string
+  /** `path` of the entry. */
+  readonly folder: KvPath
+  readonly consent: Consent
+  /** The API path of the consent. */
+  readonly consentPath: string
+  /** The location of its snapshots, and the newest one. */
+  readonly backups: { readonly location: string; readonly newest: string }
+}
+
+/**
+ * Checks all that has to be true before a fault: rights, health, the identity of each host, the consent,
+ * a recent backup, and `stop-command`. It changes nothing.
+ * @throws {WrongInput} with file, line and the way out
+ */
+export async function preflight(name: string, project: Project): Promise<Cleared> {
+  const entry = clusterEntryOf(name, project)
+  const infrastructure = infrastructureOf(name, project)
+  const { consent: place, path, namespace } = entry
+  if (place === undefined || !NodeCount.safeParse(Object.keys(entry.nodes).length).success) {
+    throw new WrongInput(
+      `${project.placeOf(['clusters', name])}: a fault needs "consent", and all 1, 3 or 5 "nodes": see docs/own-cluster.md`,
+    )
+  }
+  const connection = await connect(name, project)
+  const { step, locate, clusterId, token } = connection
+  const api = connection.api.withToken(token.current)
+  const folder = await step('path', () => locate(path))
+  const ofConsent = await step('consent', () => locate(place))
+  await step(undefined, () => checkRights(api, folder, ofConsent))
+  const claims = await step('nodes', () => readClaims(connection, entry))
+  const identity = await step(infrastructure.target.name, () => infrastructure.identify(claims))
+  const consentPath = `${ofConsent.mount}data/${ofConsent.path}`
+  const consent = await step('consent', async () => {
+    const now = await laterClock(api)
+    const subject = { clusterId, identity, path: `${folder.mount}${folder.path}`, now }
+    const stored = await readStoredConsent(api, consentPath)
+    if (stored !== undefined) return readConsent(stored, subject)
+    const [fault = ''] = Object.keys(infrastructure.target.onlyFaults ?? {})
+    const command = proposeConsent(
+      namespace ? `-namespace=${namespace} ${place}` : place,
+      subject,
+      fault,
+    )
+    throw new Error(
+      `${entry.address} has no consent. Give its owner docs/own-cluster.md and this command, to check and adjust:\n  ${command}`,
+    )
+  })
+  await step(undefined, () => checkLifetime(api, consent))
+  const location = entry.backups ?? project.backups.location
+  const newest = await step('backups', () => checkBackup(location, project, folder, consent))
+  await step('stop-command', () => runStopCommand(entry, project))
+  const found = { folder, consent, consentPath, backups: { location, newest }, seal: claims.seal }
+  return { ...connection, name, entry, project, infrastructure, ...found }
+}
+
+/** `undefined`: there is none. @throws while the cluster does not serve */
+export async function readStoredConsent(api: VaultApi, path: string): Promise<unknown> {
+  try {
+    return (await api.call<{ data: { data: unknown } }>('GET', path, { withinMs: 2000 })).data.data
+  } catch (error) {
+    // During a restore, a missing mount gives 404 too, but with a message.
+    if (error instanceof VaultError && error.status === 404 && error.errors.length === 0)
+      return undefined
+    throw error
+  }
+}
+
+/** @throws if it fails, or takes more than 30 s */
+export async function runStopCommand(entry: ClusterEntry, { file = '.' }: Project): Promise<void> {
+  const command = entry['stop-command']
+  if (command === undefined) return
+  await runProgram('sh', ['-c', command], { cwd: dirname(file), withinMs: seconds(30) }).catch(
+    () => {
+      throw new Error('stop-command has failed') // its output may have a secret
+    },
+  )
+}
+
+/** @throws unless the listed nodes are all Raft peers, and healthy voters */
+export async function readClaims(connection: Connection, entry: ClusterEntry): Promise<Claims> {
+  const { clusterId, token } = connection
+  const api = connection.api.withToken(token.current)
+  const nodes = Object.entries(connection.nodes).map(async ([node, endpoint]) => {
+    const ofNode = new VaultApi(node, new HttpClient(endpoint, { keepAlive: false }))
+    const state = await health(ofNode).catch((error) => `unreachable (${error.message})`)
+    if (state !== 'leader' && state !== 'standby') throw new Error(`${node} is ${state}`)
+    const leader = await ofNode.call<object>('GET', 'sys/leader')
+    return [
+      node,
+      { url: new URL(entry.nodes[node] ?? ''), leadsSince: leadsSince(leader) },
+    ] as const
+  })
+  const claimed = await Promise.all(nodes)
+  type Raft = { data: { config: { servers: readonly { address: string }[] } } }
+  const { servers } = (await api.call<Raft>('GET', 'sys/storage/raft/configuration')).data.config
+  const peers = servers.map(({ address }) => address)
+  if (peers.length !== claimed.length) {
+    throw new Error(`it lists ${claimed.length}, and the Raft peers are ${peers.join(', ')}`)
+  }
+  const { healthy, voters, unhealthy } = await autopilot(api)
+  if (!healthy || voters.length !== peers.length) {
+    throw new Error(
+      `not all nodes are healthy voters: ${unhealthy.join(', ') || `${voters.length} vote`}`,
+    )
+  }
+  if (claimed.filter(([, node]) => node.leadsSince !== '').length !== 1) {
+    throw new Error('they do not have exactly one leader')
+  }
+  const { type: seal } = await api.call<{ type: string }>('GET', 'sys/seal-status')
+  return { clusterId, seal, peers, nodes: Object.fromEntries(claimed) }
+}
+
+/** A wrong clock on this host must not prolong a consent. */
+async function laterClock({ http }: VaultApi): Promise<number> {
+  const { headers } = await http.send({ method: 'GET', path: '/v1/sys/health', withinMs: 5000 })
+  return Math.max(Date.now(), Date.parse(headers.date ?? '') || 0)
+}
+
+/** The clients keep one token. A restore takes a renewal back, so its present lifetime has to do. */
+async function checkLifetime(api: VaultApi, { longest_drill: drillMs }: Consent): Promise<void> {
+  type Lookup = { readonly data: { readonly ttl: number; readonly expire_time: string | null } }
+  const { ttl, expire_time } = (await api.call<Lookup>('GET', 'auth/token/lookup-self')).data
+  if (expire_time === null || seconds(ttl) > drillMs) return
+  throw new Error(
+    `the token expires in ${formatMs(seconds(ttl))}, and a drill may take ${formatMs(drillMs)}; renew it`,
+  )
+}
+
+/** Returns the name and age of the newest snapshot. @throws unless it is valid, recent, and of this cluster */
+function checkBackup(location: string, project: Project, { mountId }: KvPath, consent: Consent) {
+  return inNewFolder(async (folder) => {
+    const { name, snapshot } = await chooseBackup(location, folder, project.backups)
+    const refuse = (is: string): never => {
+      throw new Error(`the newest backup, ${name}, is ${is}`)
+    }
+    if (snapshot.problem !== undefined) refuse(snapshot.problem)
+    if (!snapshot.mounts.some(({ id }) => id === mountId)) refuse('of another cluster')
+    const ageMs = Date.now() - Date.parse(snapshot.savedAt ?? '')
+    if (!(ageMs <= consent.backup_within)) {
+      refuse(`${formatMs(ageMs)} old, and the consent allows ${formatMs(consent.backup_within)}`)
+    }
+    return `${name}, ${formatMs(Math.max(0, ageMs))} old`
+  })
+}

@@ -1,0 +1,38 @@
+import { nearest } from '../lib/nearest.ts'
+import { WrongInput } from '../lib/wrong-input.ts'
+import type { NodeCount } from '../record/plan.ts'
+import type { Project } from './project.ts'
+
+/** One of the user's own clusters. */
+export type ClusterEntry = Project['clusters'][string]
+
+/** @throws {WrongInput} if the project has no such cluster */
+export function clusterEntryOf(name: string, { clusters, file }: Project): ClusterEntry {
+  const entry = Object.hasOwn(clusters, name) ? clusters[name] : undefined
+  if (entry !== undefined) return entry
+  const [near] = nearest(name, Object.keys(clusters))
+  const wayOut = near
+    ? `did you mean "${near}"?`
+    : 'add it below "clusters", with its address and a path: see docs/watch.md'
+  throw new WrongInput(`${file ?? 'the project file'} has no cluster "${name}"; ${wayOut}`)
+}
+
+/**
+ * The project as it applies on one of its clusters. All that describes the sandbox, or fits a
+ * procedure to it, is left out.
+ */
+export function projectOn(name: string, project: Project): Project {
+  const { nodes, objectives, backups, runbook } = clusterEntryOf(name, project)
+  const hosts = Object.keys(nodes)
+  const procedures = { ...project.runbook.procedures, ...runbook.procedures }
+  return {
+    ...project,
+    cluster: name,
+    server: { nodes: hosts.length as NodeCount },
+    site: { ...project.site, hosts, 'node-ids': undefined },
+    objectives: Object.assign({}, project.objectives, objectives),
+    backups: { ...project.backups, ...(backups && { location: backups }) },
+    runbook: { ...project.runbook, ...runbook, procedures, 'logged-in': false },
+    applications: {},
+  }
+}

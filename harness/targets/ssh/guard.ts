@@ -1,0 +1,46 @@
+import type { Visit } from '../../cluster/infrastructure.ts'
+import { HostUnreachable } from '../../cluster/shell.ts'
+import type { Ssh } from './ssh.ts'
+
+/** The unit `vault-drill` on one host. When it ends, systemd undoes the faults there. */
+export type Guard = {
+  /** Returns when the host has undone its faults, or the connection is lost. Idempotent. */
+  end(): Promise<void>
+}
+
+/**
+ * Starts the guard of a visit, and sends it a heartbeat each second. If it ends early, the visit stops.
+ * @throws {HostUnreachable} if it does not start, such as when another drill has that unit
+ */
+export async function startGuard(ssh: Ssh, visit: Visit): Promise<Guard> {
+  const { node } = ssh.settings
+  const title = `vault-drill ${visit.data.run}`
+  const child = ssh.open('guard', title, Math.ceil(visit.longestMs / 1000), ...visit.faults)
+  let errors = ''
+  let isExpected = false
+  const armed = Promise.withResolvers<void>()
+  const closed = new Promise((resolve) => child.on('close', resolve))
+  child.on('error', (error) => armed.reject(error))
+  child.stderr.on('data', (text) => (errors += text))
+  child.stdout.on('data', (text) => String(text).includes('armed') && armed.resolve())
+  void closed.then(() => {
+    const why = /already (exists|loaded)/.test(errors) ? 'another drill runs there' : errors.trim()
+    armed.reject(new HostUnreachable(`${node}: ${why || 'its guard did not start'}`))
+  })
+  const tooLate = setTimeout(() => child.kill(), 30_000)
+  await armed.promise.finally(() => clearTimeout(tooLate))
+  const heartbeat = setInterval(() => child.stdin.write('\n'), 1000)
+  void closed.then(() => {
+    clearInterval(heartbeat)
+    if (!isExpected)
+      visit.stop(`the unit vault-drill on ${node} has ended, or its connection is lost`)
+  })
+  return {
+    async end() {
+      isExpected = true
+      clearInterval(heartbeat)
+      child.stdin.end()
+      await closed
+    },
+  }
+}

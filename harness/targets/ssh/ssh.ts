@@ -1,0 +1,101 @@
+import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process'
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { HostUnreachable } from '../../cluster/shell.ts'
+import { CommandFailed, runProgram } from '../../lib/command.ts'
+import { quoted } from '../../lib/quoted.ts'
+import { minutes } from '../../lib/time.ts'
+
+/** bash reads no further than this, so the rest of the input is for the verb. */
+const SCRIPT = `${readFileSync(join(import.meta.dirname, 'host.sh'), 'utf8')}\nmain "$@"; exit\n`
+
+/** No prompt, and a dead connection ends after 10 s. All else comes from the user's configuration. */
+const OPTIONS = [
+  'BatchMode=yes',
+  'ConnectTimeout=10',
+  'ServerAliveInterval=2',
+  'ServerAliveCountMax=5',
+  'ControlPersist=no',
+].flatMap((option) => ['-o', option])
+
+type Settings = {
+  readonly node: string
+  readonly destination: string
+  /** For `ssh -F`. */
+  readonly config: string | undefined
+  readonly unit: string
+  readonly data: string
+  /** The fingerprint of its host key. With it, any other host refuses each verb. */
+  readonly key?: string
+  /** The ID of the visit, and the socket of its shared connection. */
+  readonly visit?: { readonly id: string; readonly socket: string } | undefined
+}
+
+/** Lines `name=value` of a verb. A name may occur more than once. */
+export type Facts = { one(name: string): string; all(name: string): readonly string[] }
+
+/** A host of the user, through their own `ssh`. It runs the verbs of `host.sh`. */
+export class Ssh {
+  readonly settings: Settings
+
+  constructor(settings: Settings) {
+    this.settings = settings
+  }
+
+  with(settings: Partial<Settings>): Ssh {
+    return new Ssh({ ...this.settings, ...settings })
+  }
+
+  /** Returns what the verb has printed. @throws {HostUnreachable} with the last line of its error */
+  async run(verb: string, ...args: readonly (string | number)[]): Promise<string> {
+    const words = this.#arguments(this.#command(verb, args))
+    return runProgram('ssh', words, { input: SCRIPT, withinMs: minutes(2) }).catch((cause) => {
+      if (!(cause instanceof CommandFailed)) throw cause
+      const { node, destination } = this.settings
+      throw new HostUnreachable(`${node} (ssh ${destination}): ${cause.reason}`, { cause })
+    })
+  }
+
+  async facts(verb: string, ...args: readonly string[]): Promise<Facts> {
+    const lines = [...(await this.run(verb, ...args)).matchAll(/^(\w+)=(.*)$/gm)]
+    const all = (name: string) =>
+      lines.flatMap(([, key, value = '']) => (key === name ? value : []))
+    return { all, one: (name) => all(name)[0] ?? '' }
+  }
+
+  /** Starts a verb whose input stays open. Other calls share its connection. */
+  open(verb: string, ...args: readonly (string | number)[]): ChildProcessWithoutNullStreams {
+    const child = this.#spawn(this.#command(verb, args), 'yes')
+    child.stdin.write(SCRIPT)
+    return child
+  }
+
+  /**
+   * Runs any command as the login user, with the environment of a login. It has its own connection: a
+   * shared one would outlive its first verb, whose end has to be seen.
+   */
+  spawn(command: readonly string[]): ChildProcessWithoutNullStreams {
+    const words = ['bash', '-lc', 'exec "$@"', 'bash', ...command]
+    return this.with({ visit: undefined }).#spawn(words, 'no')
+  }
+
+  #spawn(command: readonly string[], master: 'yes' | 'no'): ChildProcessWithoutNullStreams {
+    // Ctrl-C must reach only the drill, which decides in which order things end.
+    const child = spawn('ssh', this.#arguments(command, master), { detached: true })
+    child.stdin.on('error', () => {}) // the caller listens for `close`
+    return child
+  }
+
+  #command(verb: string, args: readonly (string | number)[]): readonly string[] {
+    const { key = 'any', visit, unit, data } = this.settings
+    const context = [key, visit?.id ?? 'none', `${unit}.service`, data]
+    return ['sudo', '-n', 'bash', '-s', 'vault-drill', ...context, verb, ...args.map(String)]
+  }
+
+  #arguments(command: readonly string[], master = 'no'): readonly string[] {
+    const { config, destination, visit } = this.settings
+    const sharing = ['-o', `ControlMaster=${master}`, '-S', visit?.socket ?? 'none']
+    const options = ['-T', ...(config ? ['-F', config] : []), ...OPTIONS, ...sharing]
+    return [...options, '--', destination, command.map(quoted).join(' ')]
+  }
+}

@@ -1,0 +1,32 @@
+import { namesOf } from '../../cluster/cluster.ts'
+import type { Target } from '../../cluster/target.ts'
+
+const UNDONE = 'The host starts it again if the drill ends first, and cannot unseal it'
+const RULES = "in an nftables table of its own. Other ports and the host's own rules stay"
+
+/** The user's own hosts with systemd, through their `ssh` and `sudo`. */
+export const SSH: Target = {
+  name: 'ssh',
+  title: 'your hosts',
+  offers: ['process', 'machine', 'partitions'],
+  onlyFaults: {
+    kill: `kills the server with SIGKILL, and stops its unit. ${UNDONE}`,
+    stop: `stops the unit of the server. ${UNDONE}`,
+    freeze: 'suspends the server with SIGSTOP',
+    isolated: `drops all connections to Vault's ports on the node, and from it to its peers, ${RULES}`,
+    partition: `drops Vault's connections between the node and its peers, ${RULES}`,
+    'link-cut': `drops Vault's connections between the two nodes, ${RULES}`,
+    'one-way': `drops the connections that the node opens to Vault on its peers, ${RULES}`,
+    'host-destroyed':
+      'kills the server, stops its unit, and moves its Raft data aside. The host stays, and nothing is deleted. Once the repair has begun, only "./drill heal" puts the data back',
+  },
+  warnings: [
+    'A step on a node uses the same ssh login as the drill. A procedure that reboots or replaces a host stops the drill.',
+    'Your cloud may replace a host whose health check fails. Suspend that first.',
+    '"sudo systemctl stop vault-drill" on any node stops the drill.',
+  ],
+  operator: { platform: 'systemd', stubs: [], isReal: true },
+  namesOf: (site) => site,
+  nodesOf: (_, options) => namesOf(options).hosts,
+  lacks: () => undefined,
+}
