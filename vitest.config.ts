@@ -26,6 +26,7 @@ const SLOW = [
   'targets/docker/monitoring',
   'targets/kubernetes/local/helm-rules',
   'targets/kubernetes/local/reset',
+  'watch/memory',
 ].map((file) => `harness/${file}.contract.test.ts`)
 
 /** Known bugs: ./drill run has to notice each. */

@@ -1,6 +1,6 @@
 import { execFileSync, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
-import { globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
@@ -58,11 +58,6 @@ function startWatch(token: string, args: readonly string[], changes: object = {}
   return {
     type: (line: string) => child.stdin.write(`${line}\n`),
     prints: (text: RegExp) => expect.poll(() => printed, { timeout: 90_000 }).toMatch(text),
-    memoryKiB: () => Number(execFileSync('ps', ['-o', 'rss=', '-p', String(child.pid)])),
-    countProbes() {
-      const [history = ''] = globSync(join(folder, 'reports/2*/*/history.jsonl'))
-      return Number(execFileSync('grep', ['-c', '"lane":"read"', history]))
-    },
     ended: async () => ({ status: (await closed)[0], printed }),
     async result() {
       await closed
@@ -204,22 +199,5 @@ describe.each<Product>(['vault', 'openbao'])('%s', (product) => {
     // The two probes send at different moments, and wait up to 2 s for a response.
     expect(Math.abs(measured('rto') - outage.ms), printed).toBeLessThan(3000)
     expect(Math.abs(measured('rpo') - (outage.at - keptAt)), printed).toBeLessThan(3000)
-  })
-
-  test.runIf(product === 'vault')('its memory is flat over the probes of 8 h', async () => {
-    await call('DELETE', 'sys/audit/file') // its disk has room for only some minutes
-    const watch = startWatch(await newToken(), ['--rate', '300', '--for', '11min'])
-    const samples: number[] = []
-    await watch.prints(/is leader/)
-    for (let probes = 0; probes < 2 * 8 * 3600; probes = watch.countProbes()) {
-      await pause(5000)
-      samples.push(watch.memoryKiB())
-    }
-    watch.type('end')
-    await watch.result()
-    const peakOf = (third: number) =>
-      Math.max(...samples.filter((_, i) => Math.floor((3 * i) / samples.length) === third))
-    expect(peakOf(2) / peakOf(1), `KiB: ${samples}`).toBeLessThan(1.1)
-    process.stdout.write(`KiB: ${samples}\n`)
   })
 })
