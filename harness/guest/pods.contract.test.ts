@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { parse, stringify } from 'yaml'
 import { type Sandbox, startCluster } from '../index.ts'
+import { HOME } from '../lib/files.ts'
 import { hours } from '../lib/time.ts'
 import { listKeys } from '../vault/api.ts'
 
@@ -43,7 +44,7 @@ beforeAll(async () => {
   type Created = { readonly auth: { readonly client_token: string } }
   token = (await call<Created>('auth/token/create', { policies: ['guest'] })).auth.client_token
   const operator = await cluster.operator()
-  const kubeconfig = String(await operator.read('/root/.kube/config'))
+  const kubeconfig = String(await operator.read(`${HOME}/.kube/config`))
   const urlOf = (name: string) => {
     const { host, port, ca } = cluster.endpoint(name)
     return `${ca ? 'https' : 'http'}://${host}:${port}`
