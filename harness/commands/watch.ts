@@ -127,9 +127,9 @@ class WatchScreen {
 
   show = ({ at, nodes, outage }: WatchStatus): void => {
     if (outage !== undefined && this.#outageFrom === undefined) {
-      this.#print(outage.from, chalk.red(`clients are not served: ${outage.error}`))
+      this.#print(outage.from, chalk.red(`an outage has begun: ${outage.error}`))
     } else if (outage === undefined && this.#outageFrom !== undefined) {
-      this.#print(at, `clients are served again, after about ${formatMs(at - this.#outageFrom)}`)
+      this.#print(at, `the outage has ended after about ${formatMs(at - this.#outageFrom)}`)
     }
     this.#outageFrom = outage?.from
     const whole = (ms: number) => formatMs(seconds(Math.max(1, Math.round(ms / 1000))))

@@ -72,6 +72,5 @@ test('the memory of a watch is flat over the probes of 8 h', async ({ annotate }
   await annotate(`MiB: ${samples.join(' ')}`)
   const peakOf = (third: number) =>
     Math.max(...samples.filter((_, i) => Math.floor((3 * i) / samples.length) === third))
-  // The requests of one third take more than 15 MiB, even as text.
   expect(peakOf(2) - peakOf(1)).toBeLessThan(10)
 })
