@@ -1,0 +1,149 @@
+"""Reads a node's BoltDB file while its server runs. `copies.ts` has the requests and responses.
+
+The only maintained library is in Go. `page.go` and `meta.go` of go.etcd.io/bbolt describe the
+format; it has been version 2 since 2014.
+
+A transaction never writes to the pages of the one before it, but the next one may. So what was read
+is consistent if the meta pages are unchanged afterwards.
+"""
+import hashlib, json, mmap, os, struct, sys, time, zlib
+
+MAGIC = 0xED0CDAED
+BRANCH, LEAF = 1, 2
+PAGE_HEADER = struct.Struct('<QHHI')  # id, type, elements, further pages
+BRANCH_ELEMENT = struct.Struct('<IIQ')  # offset and length of the key, page
+LEAF_ELEMENT = struct.Struct('<4xIII')  # offset and length of the key, length of the value
+META = struct.Struct('<16xI12xQ24xQ')  # magic, root page, transaction
+
+# On average. The key alone decides where a part ends, so nodes agree whatever their pages are.
+ENTRIES_PER_PART = 256
+# Sorts behind each key: as Latin-1, a key has no such character.
+END = '\u0100'
+# The harness then asks for the rest, so its time limit holds for any size.
+LONGEST_SCAN_SECONDS = 20
+
+
+class Bolt:
+    """The newest transaction of a file."""
+
+    def __init__(self, path):
+        self.file = os.open(path, os.O_RDONLY)
+        (self.page_size,) = struct.unpack('<I', os.pread(self.file, 4, 24))
+        self.metas = self.read_metas()
+        valid = [meta for meta in self.metas if meta[0] == MAGIC]
+        if not valid:
+            raise ValueError('it is not a BoltDB file')
+        _, self.root, _ = max(valid, key=lambda meta: meta[2])
+        # After the meta pages: the file grows before they name a new page.
+        self.data = mmap.mmap(self.file, 0, prot=mmap.PROT_READ)
+
+    def read_metas(self):
+        return [META.unpack(os.pread(self.file, META.size, at)) for at in (0, self.page_size)]
+
+    def is_unchanged(self):
+        return self.read_metas() == self.metas
+
+    def page(self, number):
+        start = number * self.page_size
+        own, _, _, further = PAGE_HEADER.unpack_from(self.data, start)
+        end = start + (1 + further) * self.page_size
+        if own != number or end > len(self.data):
+            raise ValueError(f'page {number} is corrupt')
+        return self.data[start:end]
+
+    def bucket(self, name):
+        """Its root page. That of a small bucket is inline, behind the bucket's header."""
+        value = dict(self.entries(self.page(self.root)))[name]
+        (root,) = struct.unpack_from('<Q', value)
+        return self.page(root) if root else value[16:]
+
+    def leaves(self, page, after):
+        _, kind, count, _ = PAGE_HEADER.unpack_from(page)
+        if kind == LEAF:
+            yield page, count
+            return
+        if kind != BRANCH:
+            raise ValueError(f'a page has the unknown type {kind}')
+        children = []
+        for at in range(16, 16 + 16 * count, 16):
+            offset, length, child = BRANCH_ELEMENT.unpack_from(page, at)
+            if page[at + offset : at + offset + length] <= after:
+                children.clear()  # they have only smaller keys
+            children.append(child)
+        for child in children:
+            yield from self.leaves(self.page(child), after)
+
+    def entries(self, root, after=b''):
+        """The keys behind `after`, in order, with their values."""
+        last = b''
+        for page, count in self.leaves(root, after):
+            at = 16
+            for offset, key_length, length in LEAF_ELEMENT.iter_unpack(page[16 : 16 + 16 * count]):
+                start = at + offset
+                middle = start + key_length
+                key = page[start:middle]
+                if key <= last:
+                    raise ValueError('its keys are out of order')
+                if key > after:
+                    yield key, page[middle : middle + length]
+                last = key
+                at += 16
+
+
+def read_position(bolt):
+    """Protobuf, in hex."""
+    yield dict(bolt.entries(bolt.bucket(b'config'))).get(b'latest_indexes', b'').hex()
+
+
+def sum_parts(bolt, after):
+    deadline = time.monotonic() + LONGEST_SCAN_SECONDS
+    digest, count = hashlib.sha256(), 0
+    for key, value in bolt.entries(bolt.bucket(b'data'), after.encode('latin-1')):
+        digest.update(b'%d %d %b%b' % (len(key), len(value), key, value))
+        count += 1
+        if zlib.crc32(key) % ENTRIES_PER_PART == 0:
+            last = key.decode('latin-1')
+            yield {'after': after, 'last': last, 'entries': count, 'sum': digest.hexdigest()}
+            if time.monotonic() > deadline:
+                return
+            after, digest, count = last, hashlib.sha256(), 0
+    yield {'after': after, 'last': END, 'entries': count, 'sum': digest.hexdigest()}
+
+
+def list_entries(bolt, ranges):
+    root = bolt.bucket(b'data')
+    for each in ranges:
+        found = []
+        for key, value in bolt.entries(root, each['after'].encode('latin-1')):
+            name = key.decode('latin-1')
+            if name > each['last']:
+                break
+            found.append([name, hashlib.sha256(value).hexdigest()])
+        yield found
+
+
+def while_unchanged(bolt, items):
+    """Those that were read before the server's next write."""
+    try:
+        for item in items:
+            if not bolt.is_unchanged():
+                return
+            yield item
+    except Exception:
+        if bolt.is_unchanged():
+            raise
+
+
+def main():
+    request = json.load(sys.stdin)
+    bolt = Bolt(sys.argv[1])
+    position = next(while_unchanged(bolt, read_position(bolt)), None)
+    items = []
+    if 'after' in request:
+        items = sum_parts(bolt, request['after'])
+    if 'ranges' in request:
+        items = list_entries(bolt, request['ranges'])
+    print(json.dumps({'position': position, 'items': list(while_unchanged(bolt, items))}))
+
+
+main()
