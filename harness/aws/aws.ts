@@ -1,6 +1,7 @@
 import type { KMSClient } from '@aws-sdk/client-kms'
 import type { S3Client } from '@aws-sdk/client-s3'
 import type { SecretsManagerClient } from '@aws-sdk/client-secrets-manager'
+import { minutes } from '../lib/time.ts'
 import { BACKUP_KEY, type SiteNames } from '../record/plan.ts'
 
 /**
@@ -42,7 +43,16 @@ export async function kmsClient(
 
 export async function s3Client(endpoint: string, region = REGION): Promise<S3Client & Disposable> {
   const { S3Client } = await import('@aws-sdk/client-s3')
-  return closing(new S3Client({ ...settings(endpoint, region), forcePathStyle: true }))
+  return closing(
+    new S3Client({
+      ...settings(endpoint, region),
+      forcePathStyle: true,
+      // A backup may have gigabytes. LocalStack responds when it has copied or stored all of them.
+      requestHandler: { requestTimeout: minutes(5) },
+      requestChecksumCalculation: 'WHEN_REQUIRED',
+      responseChecksumValidation: 'WHEN_REQUIRED',
+    }),
+  )
 }
 
 export async function secretsClient(

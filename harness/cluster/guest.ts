@@ -1,5 +1,6 @@
 /** What the drill has on one of the user's clusters, where it is a guest. */
 
+import type { Readable } from 'node:stream'
 import type { EventLog } from '../record/record.ts'
 import type { OpenProcess } from './shell.ts'
 
@@ -38,7 +39,8 @@ export type BackupFile = {
   /** When it was written, in seconds since 1970. */
   readonly atSeconds: number
   readonly bytes: number
-  readonly read: () => Promise<Buffer>
+  /** The caller destroys the stream. */
+  readonly open: () => Promise<Readable>
 }
 
 /** The backup location of the cluster. */

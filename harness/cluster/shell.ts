@@ -31,6 +31,8 @@ export type Shell = {
   has(path: string): Promise<boolean>
   /** @throws if the file does not exist */
   read(path: string): Promise<Buffer>
+  /** As `read`, for a file of any size. The caller destroys the stream. */
+  openFile(path: string): Promise<Readable>
 }
 
 type OpenOptions = { readonly env: Readonly<Record<string, string>>; readonly cwd: string }

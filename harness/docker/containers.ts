@@ -1,4 +1,4 @@
-import { Readable } from 'node:stream'
+import { pipeline, Readable } from 'node:stream'
 import { buffer } from 'node:stream/consumers'
 import type Dockerode from 'dockerode'
 import tar from 'tar-stream'
@@ -268,11 +268,18 @@ export class Container {
 
   /** Reads a file, also from a stopped container. @throws when it does not exist */
   async read(path: string): Promise<Buffer> {
+    return buffer(await this.openFile(path))
+  }
+
+  /** As `read`, for a file of any size. The caller destroys the stream. */
+  async openFile(path: string): Promise<Readable> {
     const extract = tar.extract()
     const archive = await this.raw.getArchive({ path })
-    archive.pipe(extract)
-    for await (const entry of extract) return await buffer(entry)
-    throw new Error(`${path} in ${this.name} is empty`)
+    pipeline(archive, extract as unknown as NodeJS.WritableStream, () => {}) // `extract` has the error
+    const content = async function* () {
+      for await (const entry of extract) return yield* entry
+    }
+    return Readable.from(content(), { objectMode: false }).once('close', () => extract.destroy())
   }
 
   /** Its log; `tail` counts lines. */

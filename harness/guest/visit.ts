@@ -1,6 +1,5 @@
 import { randomBytes } from 'node:crypto'
 import { resolve } from 'node:path'
-import { buffer } from 'node:stream/consumers'
 import { sourcesOf } from '../backup/locations/locations.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import type { BackupFile } from '../cluster/guest.ts'
@@ -101,6 +100,6 @@ async function listSince(since: number, { backups, project }: Cleared): Promise<
     .filter(({ at }) => at >= since - 1000) // a store has whole seconds
     .toReversed()
     .map(({ name, at, bytes = 0, open }) => {
-      return { name, atSeconds: at / 1000, bytes, read: async () => buffer(await open()) }
+      return { name, atSeconds: at / 1000, bytes, open }
     })
 }

@@ -64,3 +64,19 @@ test.each([
   const restore = { at: 20_100, type: 'restore', from: 20_000, to: 20_100, sha256: 'a' } as const
   expect(findUnseenSnapshots([START, restore], [file])).toMatchObject(found)
 })
+
+test.each([
+  ['5 s before its archive if it is small', 100_000, 20_000, 95_000],
+  ['with its step if it is large', 1e9, 20_000, 20_000],
+  ['no earlier than its size explains', 50e6, 20_000, 85_000],
+  ['before a step that only waits for it', 1e9, 99_000, 95_000],
+  ['as early as its size explains if no step ran', 50e6, 105_000, 85_000],
+])('a snapshot that was saved in a pod may have begun %s', (_, bytes, stepFrom, from) => {
+  const step = { procedure: 'backup', number: 1, title: '', from: stepFrom, to: 110_000 }
+  const events: readonly Event[] = [
+    START,
+    { at: 110_000, type: 'step', origin: 'user', ...step, outcome: 'done' },
+    { at: 200_000, type: 'restore', from: 190_000, to: 200_000, sha256: 'a' },
+  ]
+  expect(findUnseenSnapshots(events, [stored('a', bytes, 100_000)])).toMatchObject([{ from }])
+})

@@ -1,14 +1,12 @@
-import { hash } from 'node:crypto'
-import { Readable } from 'node:stream'
-import { buffer } from 'node:stream/consumers'
+import { createHash } from 'node:crypto'
 import type { Cluster } from '../cluster/cluster.ts'
 import type { BackupFile } from '../cluster/guest.ts'
 import { ofType } from '../judge/timeline.ts'
 import { seconds } from '../lib/time.ts'
 import type { Event, EventLog, EventOf } from '../record/record.ts'
 import { readSnapshot } from '../snapshot/snapshot.ts'
-import { inNewFolder, unpack } from '../snapshot/unpack.ts'
-import { listBackups } from './postconditions/backups.ts'
+import { type Content, inNewFolder } from '../snapshot/unpack.ts'
+import { listBackups, unpackBackup } from './postconditions/backups.ts'
 
 /**
  * Only the CLI and `curl` on the operator's host report a save or a restore. This file finds the
@@ -98,6 +96,8 @@ function findRestoresIn(log: string) {
 
 /** The server reads all its data once to get the size, and only then takes the time for the archive. */
 const BEFORE_ARCHIVE_MS = seconds(5)
+/** That pass, at its slowest. An overloaded host needed 73 s for both passes over 500 MB. */
+const BYTES_PER_SECOND = 5_000_000
 /** An archive has whole seconds. */
 const ROUNDING_MS = seconds(1)
 
@@ -107,11 +107,20 @@ export const findUnseenSnapshots = (
   stored: readonly StoredSnapshot[],
 ): readonly Omit<EventOf<'snapshot'>, 'at'>[] =>
   findUnknownFiles(events).flatMap((sha256) => {
-    const savedAt = stored.find((each) => each.sha256 === sha256)?.savedAt ?? 0
+    const { savedAt = 0, bytes = 0 } = stored.find((each) => each.sha256 === sha256) ?? {}
     const at = savedAt - originOf(events)
     if (!(at > 0)) return []
-    return { type: 'snapshot', from: at - BEFORE_ARCHIVE_MS, to: at + ROUNDING_MS, sha256 } as const
+    const from = earliestStart(at, bytes, events)
+    return { type: 'snapshot', from, to: at + ROUNDING_MS, sha256 } as const
   })
+
+/** A large snapshot may have begun long before its archive, but not before the step that saved it. */
+function earliestStart(at: number, bytes: number, events: readonly Event[]): number {
+  const ofSmall = at - BEFORE_ARCHIVE_MS
+  const bySize = ofSmall - seconds(Math.floor(bytes / BYTES_PER_SECOND))
+  const step = ofType(events, 'step').find(({ from, to }) => from <= at + ROUNDING_MS && at <= to)
+  return Math.min(ofSmall, Math.max(bySize, step?.from ?? bySize))
+}
 
 /** The hashes of restored files that no recorded save has produced. */
 function findUnknownFiles(events: readonly Event[]): readonly string[] {
@@ -129,15 +138,27 @@ function originOf(events: readonly Event[]): number {
 const readStored = (files: readonly BackupFile[]): Promise<readonly StoredSnapshot[]> =>
   inNewFolder(async (folder) => {
     const found: StoredSnapshot[] = []
-    for (const { name, read } of files) {
-      for await (const item of unpack(name, Readable.from([await read()]), folder)) {
-        if (item.content === undefined) continue
-        const content = await buffer(Readable.from(item.content))
-        const { problem, savedAt = '', size } = await readSnapshot(Readable.from([content]))
+    for (const file of files) {
+      for await (const { content } of unpackBackup(file, folder)) {
+        if (content === undefined) continue
+        const { problem, savedAt = '', size, sha256 } = await readAndHash(content)
         if (problem !== undefined) continue
-        const sha256 = hash('sha256', content)
         found.push({ sha256, savedAt: Date.parse(savedAt), bytes: size.bytes })
       }
     }
     return found
   })
+
+async function readAndHash(content: Content) {
+  const hash = createHash('sha256')
+  const chunks = content[Symbol.asyncIterator]()
+  const next = async () => {
+    const result = await chunks.next()
+    if (!result.done) hash.update(result.value)
+    return result
+  }
+  // Without `return`, the content stays open: the hash needs what follows the archive, too.
+  const snapshot = await readSnapshot({ [Symbol.asyncIterator]: () => ({ next }) })
+  while (!(await next()).done);
+  return { ...snapshot, sha256: hash.digest('hex') }
+}

@@ -1,7 +1,6 @@
 import { createReadStream } from 'node:fs'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { Readable } from 'node:stream'
 import type { Drill } from 'vault-drill'
 import { CREDENTIALS, REGION } from '../../harness/aws/aws.ts'
 import { startIsolatedServer } from '../../harness/backup/isolated-server.ts'
@@ -12,9 +11,9 @@ import { connectEngine } from '../../harness/docker/engine.ts'
 import { removeRun } from '../../harness/docker/sweep.ts'
 import { resolveImages } from '../../harness/images/images.ts'
 import { judgeContents } from '../../harness/judge/contents.ts'
-import { listBackups } from '../../harness/run/postconditions/backups.ts'
+import { listBackups, unpackBackup } from '../../harness/run/postconditions/backups.ts'
 import { readSnapshot } from '../../harness/snapshot/snapshot.ts'
-import { inNewFolder, save, unpack } from '../../harness/snapshot/unpack.ts'
+import { inNewFolder, save } from '../../harness/snapshot/unpack.ts'
 import { transitSettingsOf } from '../../harness/vault/transit.ts'
 
 /**
@@ -33,9 +32,9 @@ export const checkRestore = (drill: Drill): Promise<void> =>
   })
 
 async function findNewest(cluster: Drill['cluster'], folder: string): Promise<string | undefined> {
-  for (const { name, read } of (await listBackups(cluster)).toReversed()) {
-    for await (const { content } of unpack(name, Readable.from([await read()]), folder)) {
-      if (content !== undefined) return save(content, folder)
+  for (const file of (await listBackups(cluster)).toReversed()) {
+    for await (const { content } of unpackBackup(file, folder)) {
+      if (content !== undefined) return await save(content, folder)
     }
   }
   return undefined

@@ -1,22 +1,27 @@
-import { hash } from 'node:crypto'
-import { Readable } from 'node:stream'
+import type { Readable } from 'node:stream'
 import { replicaOf, s3Client } from '../../aws/aws.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
 import type { BackupFile } from '../../cluster/guest.ts'
 import { SECOND_REGION } from '../../cluster/regions.ts'
 import { inServingRegion } from '../../cluster/serving-region.ts'
+import { quoted } from '../../lib/quoted.ts'
+import { minutes } from '../../lib/time.ts'
 import { StepFailed } from '../../runbook/operator.ts'
+import { type Damage, damageObject } from '../../snapshot/damage.ts'
 import { readSnapshot, type Snapshot } from '../../snapshot/snapshot.ts'
-import { inNewFolder, unpack } from '../../snapshot/unpack.ts'
+import { type Item, inNewFolder, unpack } from '../../snapshot/unpack.ts'
 import { type Condition, type Context, Unchecked } from './condition.ts'
 import { stateOfKey } from './keys.ts'
 import { observe } from './service.ts'
 
 /** An object in the bucket, or a file in the project's backup folder. */
 type Stored = BackupFile & {
-  /** Overwrites it, and returns the function that undoes this. */
-  readonly replace: (content: Buffer) => Promise<() => Promise<unknown>>
+  /** Overwrites its middle with zeros, and returns the function that undoes this. */
+  readonly damage: () => Promise<() => Promise<unknown>>
 }
+
+const DAMAGED_BYTES = 512
+const middleOf = (bytes: number): number => Math.floor(bytes / 2)
 
 /** The snapshot of an empty cluster has about 20 KiB. Checksums and logs are smaller than this. */
 const SMALLEST_BYTES = 4096
@@ -88,10 +93,9 @@ async function examine(
   stored: BackupFile,
   findProblem: (snapshot: Snapshot) => Promise<string | undefined>,
 ): Promise<readonly Finding[]> {
-  const content = Readable.from([await stored.read()])
   return inNewFolder(async (folder) => {
     const found: Finding[] = []
-    for await (const item of unpack(stored.name, content, folder)) {
+    for await (const item of unpackBackup(stored, folder)) {
       const { name } = item
       if (item.content)
         found.push({ name, is: await findProblem(await readSnapshot(item.content)) })
@@ -100,6 +104,16 @@ async function examine(
     }
     return found
   })
+}
+
+/** The snapshots in a backup, as `unpack` finds them. It ends the download when the loop ends. */
+export async function* unpackBackup(file: BackupFile, folder: string): AsyncGenerator<Item> {
+  const content = await file.open()
+  try {
+    yield* unpack(file.name, content, folder)
+  } finally {
+    content.destroy()
+  }
 }
 
 type Source = {
@@ -148,9 +162,7 @@ const noticesDamage = (which: 'newest' | 'oldest'): Condition => ({
         .filter(mayBeSnapshot)
         .at(which === 'newest' ? -1 : 0)
       if (stored === undefined) throw new Error(`it passed with no backup in ${placeOf(serving)}`)
-      const damaged = Buffer.from(await stored.read())
-      damaged.fill(0, damaged.length >> 1, (damaged.length >> 1) + 512)
-      const undo = await stored.replace(damaged)
+      const undo = await stored.damage()
       const step = await rerun(context, `with ${stored.name} damaged`).finally(undo)
       if (step === undefined) throw new Error(`it passed with ${stored.name} damaged`)
       if ((await rerun(context, 'with the backup intact')) !== undefined) {
@@ -201,18 +213,21 @@ async function listObjects(cluster: Cluster): Promise<readonly Stored[]> {
   const region = cluster.can.regions?.own.name
   const connect = () => s3Client(cluster.data.awsUrl, region)
   const Bucket = bucketOf(cluster)
-  const get = async (Key: string) => {
-    using s3 = await connect()
-    const { Body, Metadata = {} } = await s3.send(new sdk.GetObjectCommand({ Bucket, Key }))
-    return { content: Buffer.from((await Body?.transformToByteArray()) ?? []), Metadata }
+  const open = async (Key: string) => {
+    const s3 = await connect()
+    try {
+      const { Body } = await s3.send(new sdk.GetObjectCommand({ Bucket, Key }))
+      return (Body as Readable).once('close', () => s3.destroy())
+    } catch (error) {
+      s3.destroy()
+      throw error
+    }
   }
-  const replace = async (Key: string, Body: Buffer) => {
-    const old = await get(Key)
-    // As if the job had uploaded a bad file: a checksum in the metadata is that of the new content.
-    const [oldSum, newSum] = [hash('sha256', old.content), hash('sha256', Body)]
-    const Metadata = JSON.parse(JSON.stringify(old.Metadata).replaceAll(oldSum, newSum))
+  const damage = async (Key: string) => {
+    const zeros: Damage = (file, bytes) =>
+      file.write(Buffer.alloc(DAMAGED_BYTES), 0, DAMAGED_BYTES, middleOf(bytes))
     using s3 = await connect()
-    const { VersionId } = await s3.send(new sdk.PutObjectCommand({ Bucket, Key, Body, Metadata }))
+    const VersionId = await damageObject(s3, { Bucket, Key }, zeros, 'updated')
     return async () => {
       using again = await connect()
       await again.send(new sdk.DeleteObjectCommand({ Bucket, Key, VersionId }))
@@ -226,8 +241,8 @@ async function listObjects(cluster: Cluster): Promise<readonly Stored[]> {
       name: `s3://${Bucket}/${Key}`,
       atSeconds: Number(LastModified) / 1000,
       bytes: Size,
-      read: async () => (await get(Key)).content,
-      replace: (content) => replace(Key, content),
+      open: () => open(Key),
+      damage: () => damage(Key),
     }))
 }
 
@@ -241,21 +256,19 @@ async function listFiles(cluster: Cluster): Promise<readonly Stored[]> {
     const { output } = await shell.exec(find, { withinMs: 15_000 })
     return [...output.matchAll(/^([\d.]+) (\d+) (.+)$/gm)].map(
       ([, at, bytes, path = '']): Stored => {
+        const [file, intact] = [quoted(path), '/var/tmp/.intact-backup']
         // In place, so that the file keeps its owner and its time.
-        const overwrite = async (content: Buffer) => {
-          await shell.put([{ path: '/tmp/replacement', content }])
-          const script = 'cat /tmp/replacement > "$0" && touch -d "@$1" "$0" && rm /tmp/replacement'
-          await shell.exec(['sh', '-c', script, path, String(at)], { withinMs: 15_000 })
-        }
+        const change = (script: string) =>
+          shell.script(`${script} && touch -d @${at} ${file}`, minutes(5))
         return {
           name: `${host}:${path}`,
           atSeconds: Number(at),
           bytes: Number(bytes),
-          read: () => shell.read(path),
-          async replace(content) {
-            const old = await shell.read(path)
-            await overwrite(content)
-            return () => overwrite(old)
+          open: () => shell.openFile(path),
+          async damage() {
+            const where = `bs=1 seek=${middleOf(Number(bytes))} count=${DAMAGED_BYTES}`
+            await change(`cp ${file} ${intact} && dd if=/dev/zero of=${file} ${where} conv=notrunc`)
+            return () => change(`cat ${intact} > ${file} && rm ${intact}`)
           },
         }
       },

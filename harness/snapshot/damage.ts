@@ -1,0 +1,41 @@
+import { createHash } from 'node:crypto'
+import { createReadStream } from 'node:fs'
+import { type FileHandle, open, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import type { Readable } from 'node:stream'
+import type { S3Client } from '@aws-sdk/client-s3'
+import { inNewFolder } from './unpack.ts'
+
+/** Changes a file of this size in place. */
+export type Damage = (file: FileHandle, bytes: number) => Promise<unknown>
+
+/**
+ * Overwrites an object with a damaged copy, which it makes on disk. Returns the new version's ID.
+ * @param checksum `updated`: a SHA-256 in the metadata becomes that of the copy, as if the job had
+ * uploaded a bad file
+ */
+export const damageObject = (
+  s3: S3Client,
+  at: { readonly Bucket: string; readonly Key: string },
+  damage: Damage,
+  checksum: 'kept' | 'updated',
+): Promise<string | undefined> =>
+  inNewFolder(async (folder) => {
+    const { GetObjectCommand, PutObjectCommand } = await import('@aws-sdk/client-s3')
+    const path = join(folder, 'copy')
+    const old = await s3.send(new GetObjectCommand(at))
+    await writeFile(path, old.Body as Readable)
+    const oldSum = await sha256Of(path)
+    await using file = await open(path, 'r+')
+    await damage(file, (await file.stat()).size)
+    const sum = checksum === 'updated' ? await sha256Of(path) : oldSum
+    const Metadata = JSON.parse(JSON.stringify(old.Metadata ?? {}).replaceAll(oldSum, sum))
+    const content = { Body: createReadStream(path), ContentLength: (await file.stat()).size }
+    return (await s3.send(new PutObjectCommand({ ...at, ...content, Metadata }))).VersionId
+  })
+
+async function sha256Of(path: string): Promise<string> {
+  const hash = createHash('sha256')
+  for await (const chunk of createReadStream(path)) hash.update(chunk)
+  return hash.digest('hex')
+}
