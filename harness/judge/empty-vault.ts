@@ -3,7 +3,7 @@ import type { ObjectiveOf } from '../record/objectives.ts'
 import type { Operation } from '../record/record.ts'
 import type { Facts } from './facts.ts'
 import { type Judgement, NO_FAULT } from './judgement.ts'
-import { ofType } from './timeline.ts'
+import { ofType, restoresOf } from './timeline.ts'
 
 /** An empty Vault knows no token (403) and no path (404). Before `init`, it may return 501. */
 const OF_EMPTY_VAULT = [403, 404, 501]
@@ -19,7 +19,7 @@ export function judgeEmptyVault(
 ): Judgement {
   // Until the witness has seen the loss, the old servers may still answer.
   const faults = ofType(events, 'witnessed')
-  const restore = ofType(events, 'restore').find(({ from }) => faults.some(({ at }) => at < from))
+  const restore = restoresOf(events).find(({ from }) => faults.some(({ at }) => at < from))
   const lost = faults.findLast(({ at }) => restore === undefined || at < restore.from)?.at
   if (lost === undefined) return NO_FAULT
   const since = history.filter(({ lane, call }) => isOfClient(lane) && call > lost)

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { USUAL_CLIENTS } from '../record/rates.ts'
 import type { Operation } from '../record/record.ts'
 import type { JudgedRecord } from './judged-record.ts'
-import { timelineOf } from './timeline.ts'
+import { dataLossesOf, timelineOf } from './timeline.ts'
 
 /** One request; `second` is when it was sent. */
 const asked = (second: number, rest: Partial<Operation>): Operation => {
@@ -44,4 +44,10 @@ test('a node leads from the first response that says so to the last one', () => 
     { node: 'vault-2', from: 2010, to: 3010 },
     { node: 'vault-1', from: 3010, to: 3010 },
   ])
+})
+
+test('data losses are in the order of their times, also where a restore was recorded late', () => {
+  const restore = (at: number, from: number) => ({ type: 'restore', at, from, to: from + 5 })
+  const record = { events: [restore(60, 50), restore(90, 10)] } as unknown as JudgedRecord
+  expect(dataLossesOf(record, timeline([]), []).map(({ from }) => from)).toEqual([10, 50])
 })
