@@ -1,3 +1,4 @@
+import { maxOf, minOf } from '../lib/extremes.ts'
 import { formatMs } from '../lib/time.ts'
 import { Copy, STABLE_MS, SYMPTOMS, type Symptom } from '../record/applications.ts'
 import type { ObjectiveOf } from '../record/objectives.ts'
@@ -136,7 +137,7 @@ function hasNoticed(copy: CopyOnTimeline, facts: Facts): boolean {
   }
   // Our clients keep an old address for its TTL. Others may follow a DNS change at once.
   const moves = ofType(events, 'dns').flatMap(({ at }) => (at > outage.from ? at : []))
-  const end = Math.min(outage.lastBad ?? 0, stopped, ...moves)
+  const end = minOf([outage.lastBad ?? 0, stopped, ...moves])
   return healthChecks.findLast((each) => isOwn(each) && each.to <= end)?.isHealthy === false
 }
 
@@ -265,7 +266,7 @@ export function describeApplicationLimits(facts: Facts): readonly string[] {
   const { applications = [], applicationsLeftOut = [] } = plan
   const leftOut = applicationsLeftOut.map(({ name, why }) => `${name} did not run: ${why}`)
   if (applications.length === 0) return leftOut
-  const assumedMs = Math.max(0, ...recoveries.map((each) => sumOf(statedTimes(facts, each))))
+  const assumedMs = maxOf([0, ...recoveries.map((each) => sumOf(statedTimes(facts, each)))])
   const shared = applications.filter(({ deploy }) => deploy === undefined).map(({ name }) => name)
   const changes = ofType(events, 'application').map(({ change }) => change)
   const sentences = [

@@ -17,9 +17,11 @@ import { ofType } from './timeline.ts'
  */
 export function hostDelay({ host, events }: JudgedRecord, span: Span): number {
   const waits = ofType(events, 'wait').filter(({ from, to }) => from >= span.from && to <= span.to)
-  const delays = host.map((sample) => {
-    // The sample after a stall of the clients' process covers the whole stall.
-    const sampled = { from: sample.at - Math.max(1000, sample.delayMs), to: sample.at }
+  // The sample after a stall of the clients' process covers the whole stall.
+  const startOf = ({ at, delayMs }: HostSample) => at - Math.max(1000, delayMs)
+  const within = host.filter((sample) => sample.at > span.from && startOf(sample) < span.to)
+  const delays = within.map((sample) => {
+    const sampled = { from: startOf(sample), to: sample.at }
     const waitedMs = sum(waits.map((wait) => overlap(sampled, wait)))
     return Math.min(delayOfSecond(sample), Math.max(0, overlap(sampled, span) - waitedMs))
   })

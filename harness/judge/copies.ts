@@ -1,3 +1,4 @@
+import { maxOf } from '../lib/extremes.ts'
 import type { ObjectiveOf } from '../record/objectives.ts'
 import type { Facts } from './facts.ts'
 import type { Judgement } from './judgement.ts'
@@ -10,7 +11,7 @@ export function judgeCopies(_: ObjectiveOf<'same-data'>, { events, plan }: Facts
     const because = 'what the nodes have on disk was not compared'
     return { result: 'inconclusive', reason: 'not-read-back', measured: 'not compared', because }
   }
-  const value = Math.max(0, ...different.map((node) => node.entries))
+  const value = maxOf([0, ...different.map((node) => node.entries)])
   const measured =
     plan.cluster.nodes === 1
       ? `one copy of ${entries} entries`

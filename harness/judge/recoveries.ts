@@ -1,3 +1,4 @@
+import { maxOf, minOf } from '../lib/extremes.ts'
 import type { FaultOnTimeline, Outage, Timeline } from '../record/verdict.ts'
 import { outageDelay } from './busy-host.ts'
 import type { JudgedRecord } from './judged-record.ts'
@@ -53,15 +54,21 @@ export function recoveriesOf(record: JudgedRecord, timeline: Timeline): readonly
       causes.find(({ issued }) => issued < outage.to)
     if (latest === undefined && outage.noticed < firstAct(timeline)) continue
     const last = incidents.at(-1)
-    const goodMs = last === undefined ? 0 : outage.from - endOf(last.outages)
+    const goodMs = last === undefined ? 0 : outage.from - last.to
     // Successful requests for a shorter time are no recovery.
-    if (last !== undefined && goodMs < (latest === last.latest ? RELAPSE_MS : TOGETHER_MS)) {
+    const isShort = goodMs < (latest === last?.latest ? RELAPSE_MS : TOGETHER_MS)
+    const hasSameCause = last?.cause !== undefined && last.cause === latest
+    if (last !== undefined && (isShort || (hasSameCause && isRelapse(outage, timeline)))) {
       last.outages.push(outage)
-    } else if (last?.cause !== undefined && last.cause === latest && isRelapse(outage, timeline)) {
-      last.outages.push(outage)
+      last.to = Math.max(last.to, outage.to)
     } else {
       const isCause = latest !== undefined && outage.from - latest.effective < RELAPSE_MS
-      incidents.push({ latest, cause: isCause ? latest : undefined, outages: [outage] })
+      incidents.push({
+        latest,
+        cause: isCause ? latest : undefined,
+        outages: [outage],
+        to: outage.to,
+      })
     }
   }
   return incidents.map((incident) => measure(incident, record, timeline))
@@ -72,6 +79,8 @@ type Incident = {
   readonly latest: Cause | undefined
   readonly cause: Cause | undefined
   readonly outages: Outage[]
+  /** The latest end of its outages. */
+  to: number
 }
 
 /** Whether an outage began while a fault was in force, or during or just after a step. */
@@ -83,34 +92,35 @@ const isRelapse = ({ from, noticed }: Outage, { faults, steps }: Timeline): bool
 export const isInForce = ({ isFinal, issued, healed }: FaultOnTimeline, at: number): boolean =>
   !isFinal && issued <= at && (healed === undefined || healed >= at)
 
-function measure({ cause, outages }: Incident, record: JudgedRecord, timeline: Timeline): Recovery {
+function measure(
+  { cause, outages, to }: Incident,
+  record: JudgedRecord,
+  timeline: Timeline,
+): Recovery {
   const { issued = Number.POSITIVE_INFINITY, effective = issued } = cause ?? {}
   // It is unknown whether clients would have been served in a hole from before the fault.
   const counted = outages.filter(({ isHole }) => cause === undefined || !isHole)
-  const from = Math.min(issued, ...counted.map((outage) => outage.from))
+  const from = minOf([issued, ...counted.map((outage) => outage.from)])
   const isSureFrom = counted.find(({ noticed }) => noticed < issued)?.from ?? effective
-  const to = endOf(outages)
   // A later outage that the host alone explains may not have happened on an idle one.
   const certain = outages.filter((outage) => {
     const isLater = outage.from > (outages[0]?.to ?? 0)
     return !isLater || outageDelay(record, outage) < outage.to - outage.from
   })
-  const lastBad = Math.max(0, ...certain.map((outage) => outage.lastBad ?? 0))
+  const lastBad = maxOf([0, ...certain.map((outage) => outage.lastBad ?? 0)])
   // As in the run, from the last bad request: the first successful response may come late.
-  const calm = Math.max(...outages.map(({ to, lastBad = to, isOpen }) => (isOpen ? to : lastBad)))
+  const calm = maxOf(outages.map(({ to, lastBad = to, isOpen }) => (isOpen ? to : lastBad)))
   return {
     cause: cause?.what,
     from,
     to,
-    certainTo: endOf(certain),
+    certainTo: maxOf(certain.map((outage) => outage.to)),
     isOver: timeline.watched.to - calm > HELD * record.plan.holdMs,
     low: Math.max(0, lastBad - isSureFrom),
     high: to - from,
     outages,
   }
 }
-
-const endOf = (outages: readonly Outage[]): number => Math.max(...outages.map(({ to }) => to))
 
 /** The moments that can break the service: each fault, and the healing of each fault. */
 function causesOf(faults: readonly FaultOnTimeline[]): readonly Cause[] {

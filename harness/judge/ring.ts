@@ -1,5 +1,6 @@
 /** What the history of a watch shows. `watch/probes.ts` describes its clients. */
 
+import { minOf } from '../lib/extremes.ts'
 import type { Operation } from '../record/record.ts'
 import type { Outage } from '../record/verdict.ts'
 import type { WritesFound } from './writes.ts'
@@ -87,7 +88,7 @@ function rollbackOf(
   const lost = before.filter(
     (write) => write.call > (lastKept?.call ?? -1) || missed.includes(write),
   )
-  const seenAt = Math.min(...misses.map(({ at }) => at))
+  const seenAt = minOf(misses.map(({ at }) => at))
   return { seenAt, lastKept, lost: lost as [Operation, ...Operation[]] }
 }
 

@@ -1,3 +1,4 @@
+import { maxOf, minOf } from '../lib/extremes.ts'
 import { formatMs } from '../lib/time.ts'
 import type { Operation, Span } from '../record/record.ts'
 import type { Timeline } from '../record/verdict.ts'
@@ -94,16 +95,17 @@ export function measureStaleReads(
   const secrets = splitAtLosses(done, losses).flatMap((part) => [
     ...Map.groupBy(part, ({ key }) => key).values(),
   ])
-  const ages = secrets.flatMap((operations) =>
-    operations
+  const ages = secrets.flatMap((operations) => {
+    const changes = operations.filter(({ f }) => f !== 'read')
+    return operations
       .filter((each) => each.f === 'read' && mayLag(each))
       .map((read) => {
-        const lacking = operations.filter((change) => lacks(read, change))
-        return read.call - Math.min(...lacking.map(({ call, end = call }) => end))
+        const lacking = changes.filter((change) => lacks(read, change))
+        return read.call - minOf(lacking.map(({ call, end = call }) => end))
       })
-      .filter((ageMs) => ageMs > 0),
-  )
-  return { count: ages.length, maxAgeMs: Math.max(0, ...ages) }
+      .filter((ageMs) => ageMs > 0)
+  })
+  return { count: ages.length, maxAgeMs: maxOf([0, ...ages]) }
 }
 
 /** A deleted secret keeps its version. One that a node does not know has none. */

@@ -56,9 +56,11 @@ function compare(
   const lengthMs = Math.max(1000, 4000 / perSecond)
   const planned = (perSecond * lengthMs) / 1000
   const found: (Span & { readonly because: string })[] = []
+  const countBegunBefore = counterOf(requests.map((each) => each.from))
+  const countEndedBefore = counterOf(requests.map((each) => each.to))
   for (let start = from; perSecond > 0 && start + lengthMs <= to; start += lengthMs) {
     const end = start + lengthMs
-    const sent = requests.filter((each) => each.from < end && each.to >= start).length
+    const sent = countBegunBefore(end) - countEndedBefore(start)
     if (sent < enough * planned) {
       const count = `only ${sent} of ${Math.round(planned)} ${what} were sent in ${formatMs(lengthMs)}`
       const because = `${count}, ${formatMs(start)} after the start of the run`
@@ -66,4 +68,14 @@ function compare(
     }
   }
   return found
+}
+
+/** Counts the times before an instant, in one pass: each instant must be later than the last one. */
+function counterOf(times: readonly number[]): (instant: number) => number {
+  const sorted = times.toSorted((a, b) => a - b)
+  let count = 0
+  return (instant) => {
+    while ((sorted[count] ?? instant) < instant) count++
+    return count
+  }
 }
