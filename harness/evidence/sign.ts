@@ -73,7 +73,7 @@ export async function signRun(folder: string, { key, role, name }: Signer): Prom
   const review = readReview(run)
   const problems =
     role === 'operator'
-      ? [...findLeaks(run), ...findWrongSigners(run, review)]
+      ? [...(await findLeaks(run)), ...findWrongSigners(run, review)]
       : await findForgery(folder)
   const person = review[role]
   if (person === '' && role === 'operator') {
@@ -96,5 +96,7 @@ async function findForgery(folder: string): Promise<string[]> {
 }
 
 /** A run searches its files for its own secrets when it ends. Other tokens are found by pattern. */
-const findLeaks = ({ folder, file: { leaks = [] } }: Run): readonly string[] =>
-  [...new Set([...leaks, ...findTokens(folder)])].map((file) => `there is a secret in ${file}`)
+const findLeaks = async ({ folder, file: { leaks = [] } }: Run): Promise<readonly string[]> =>
+  [...new Set([...leaks, ...(await findTokens(folder))])].map(
+    (file) => `there is a secret in ${file}`,
+  )

@@ -21,7 +21,7 @@ import {
   readAttempts,
 } from '../record/run-file.ts'
 import { Code } from '../record/run-header.ts'
-import { unpackedText } from '../record/secrets.ts'
+import { unpackInline } from '../record/secrets.ts'
 import { findDisagreements } from '../record/shards.ts'
 import {
   addressOf,
@@ -317,8 +317,8 @@ async function comparePages(run: Run) {
   }
   const different = pages
     .filter(([name, page]) => {
-      const stored = readFileSync(path(name))
-      return unpackedText(name, stored) !== unpackedText(name, Buffer.from(page))
+      const stored = readFileSync(path(name), 'latin1')
+      return unpackInline(stored) !== unpackInline(Buffer.from(page).toString('latin1'))
     })
     .map(([name]) => name)
   const isThisVersion = writer !== undefined && writer.commit === thisVersion().commit

@@ -59,7 +59,8 @@ async function findKnown(round: ScenarioRun): Promise<Finding | undefined> {
     return reasons[0] === 'check' && missed.length > 0 && missed.every(({ id }) => id === check)
   })
   if (bugs.length === 0) return undefined
-  const lines = logLinesNear([0], round.folder, await readEvents(round), Number.POSITIVE_INFINITY)
+  const events = await readEvents(round)
+  const lines = await logLinesNear([0], round.folder, events, Number.POSITIVE_INFINITY)
   // Lost elections print the same line, and so do earlier rounds. Only the step-down that failed counts.
   const since = timeline.faults.at(-1)?.issued ?? 0
   const bug = bugs.find(({ logs }) =>

@@ -4,6 +4,7 @@ import { WrongInput } from '../lib/wrong-input.ts'
 import type { Event } from '../record/record.ts'
 import type { RunFile } from '../record/run-file.ts'
 import type { RunHeader } from '../record/run-header.ts'
+import { findSecrets } from '../record/secrets.ts'
 import type { Verdict } from '../record/verdict.ts'
 import type { Job } from '../run/run.ts'
 import type { RunFolder } from '../run/run-folder.ts'
@@ -38,10 +39,10 @@ export async function drive(options: Drive): Promise<RunFile> {
       if (signal.aborted || !(await runJob(job, { ...options, cleared }, secrets))) break
     }
   } catch (error) {
-    folder.close(secrets)
+    folder.close(await findSecrets(folder.path, secrets))
     throw error
   }
-  return folder.close(secrets)
+  return folder.close(await findSecrets(folder.path, secrets))
 }
 
 /** @throws {WrongInput} also if the consent is no longer that of the confirmed plan */

@@ -1,6 +1,7 @@
-import { readFileSync } from 'node:fs'
+import { createReadStream } from 'node:fs'
 import { join } from 'node:path'
-import { constants, gunzipSync } from 'node:zlib'
+import { pipeline } from 'node:stream'
+import { constants, createGunzip, gunzipSync } from 'node:zlib'
 import type { Secret } from '../lib/secret.ts'
 import { filesOf } from './signature.ts'
 
@@ -9,12 +10,11 @@ import { filesOf } from './signature.ts'
  * are unpacked, and so are the logs in `report.html`. A run calls it at its end, because the
  * secrets are unknown afterwards.
  */
-export function findSecrets(folder: string, secrets: readonly Secret[]): readonly string[] {
-  const hasSecret = finderOf(secrets.flatMap((secret) => formsOf(secret.reveal())))
-  return filesOf(folder).filter((file) =>
-    hasSecret(unpackedText(file, readFileSync(join(folder, file)))),
-  )
-}
+export const findSecrets = (
+  folder: string,
+  secrets: readonly Secret[],
+): Promise<readonly string[]> =>
+  findFiles(folder, finderOf(secrets.flatMap((secret) => formsOf(secret.reveal()))))
 
 /**
  * Searches for many words at once. A long run has hundreds of secrets and 100 MB of files, so one
@@ -38,10 +38,8 @@ function finderOf(words: readonly string[]): (text: string) => boolean {
 }
 
 /** Files with text that looks like a secret. */
-export const findTokens = (folder: string): readonly string[] =>
-  filesOf(folder).filter((file) =>
-    LOOKS_SECRET.test(unpackedText(file, readFileSync(join(folder, file)))),
-  )
+export const findTokens = (folder: string): Promise<readonly string[]> =>
+  findFiles(folder, (text) => LOOKS_SECRET.test(text))
 
 /** Tokens of Vault and OpenBao, private keys, and access keys of AWS. */
 const LOOKS_SECRET =
@@ -63,18 +61,58 @@ function formsOf(secret: string): readonly string[] {
   return [value, ...inBase64, ...inHex]
 }
 
-/** The text of a file; gzip data is decompressed, also inside base64. */
-export const unpackedText = (file: string, content: Buffer): string =>
-  file.endsWith('.gz')
-    ? unpack(content)
-    : content
-        .toString('latin1')
-        .replace(/\bH4sI[\w+/]+=*/g, (packed) => unpack(Buffer.from(packed, 'base64')))
+/** @param isMatch gets some lines at a time, so what it looks for must be within one line */
+async function findFiles(
+  folder: string,
+  isMatch: (text: string) => boolean,
+): Promise<readonly string[]> {
+  const found: string[] = []
+  for (const file of filesOf(folder)) {
+    for await (const lines of inWholeLines(readUnpacked(join(folder, file)))) {
+      if (!isMatch(unpackInline(lines))) continue
+      found.push(file)
+      break
+    }
+  }
+  return found
+}
+
+/** The end may be missing when the process that wrote it was killed. */
+const MAY_BE_TRUNCATED = { finishFlush: constants.Z_SYNC_FLUSH }
+
+async function* readUnpacked(path: string): AsyncGenerator<Buffer> {
+  if (path.endsWith('.gz')) {
+    try {
+      yield* pipeline(createReadStream(path), createGunzip(MAY_BE_TRUNCATED), () => {})
+      return
+    } catch {
+      // It is damaged, or no gzip, so its bytes are searched too. If it cannot be read, that throws.
+    }
+  }
+  yield* createReadStream(path)
+}
+
+/** Cuts a stream only at the end of a line, and so never inside of a secret. */
+async function* inWholeLines(chunks: AsyncIterable<Buffer>): AsyncGenerator<string> {
+  let rest = ''
+  for await (const chunk of chunks) {
+    const end = chunk.lastIndexOf('\n') + 1
+    if (end > 0) {
+      yield rest + chunk.toString('latin1', 0, end)
+      rest = ''
+    }
+    rest += chunk.toString('latin1', end)
+  }
+  yield rest
+}
+
+/** Decompresses the gzip data that a text has in base64, such as the logs in `report.html`. */
+export const unpackInline = (text: string): string =>
+  text.replace(/\bH4sI[\w+/]+=*/g, (packed) => unpack(Buffer.from(packed, 'base64')))
 
 function unpack(packed: Buffer): string {
   try {
-    // The end may be missing when the process that wrote it was killed.
-    return gunzipSync(packed, { finishFlush: constants.Z_SYNC_FLUSH }).toString('latin1')
+    return gunzipSync(packed, MAY_BE_TRUNCATED).toString('latin1')
   } catch {
     return packed.toString('latin1')
   }

@@ -1,6 +1,16 @@
 import { spawnSync } from 'node:child_process'
-import { hash } from 'node:crypto'
-import { existsSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { createHash } from 'node:crypto'
+import {
+  closeSync,
+  existsSync,
+  openSync,
+  readdirSync,
+  readFileSync,
+  readSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs'
 import { join, relative } from 'node:path'
 import { WrongInput } from '../lib/wrong-input.ts'
 
@@ -45,8 +55,7 @@ export function signList(folder: string, role: Role, key: string): string {
 }
 
 /** The SHA-256 of the list. Written down elsewhere, such as in a CI log, it shows later changes. */
-export const hashOfList = (folder: string): string =>
-  hash('sha256', readFileSync(join(folder, LIST)))
+export const hashOfList = (folder: string): string => hashFile(join(folder, LIST))
 
 /**
  * Says what was changed after the signature, one sentence each. It needs no list of allowed
@@ -76,8 +85,25 @@ export function findChanges(folder: string): readonly string[] {
 function hashFiles(folder: string): ReadonlyMap<string, string> {
   const own = new Set([LIST, ...roles.map(signatureFile)])
   const files = filesOf(folder).filter((file) => !own.has(file))
-  return new Map(files.map((file) => [file, hash('sha256', readFileSync(join(folder, file)))]))
+  return new Map(files.map((file) => [file, hashFile(join(folder, file))]))
 }
+
+/** Reads in chunks: a history may have gigabytes. */
+function hashFile(path: string): string {
+  const sum = createHash('sha256')
+  const chunk = Buffer.allocUnsafe(HASH_CHUNK_BYTES)
+  const file = openSync(path, 'r')
+  try {
+    for (let bytes = readSync(file, chunk); bytes > 0; bytes = readSync(file, chunk)) {
+      sum.update(chunk.subarray(0, bytes))
+    }
+  } finally {
+    closeSync(file)
+  }
+  return sum.digest('hex')
+}
+
+const HASH_CHUNK_BYTES = 2 ** 16
 
 /** Paths of the files in a folder, without what macOS adds when it is opened or copied. */
 export function filesOf(folder: string): readonly string[] {

@@ -3,7 +3,6 @@ import { join } from 'node:path'
 import { judgeRun } from '../judge/judge.ts'
 import { lockFile } from '../lib/lock.ts'
 import { writeJson } from '../lib/replace-file.ts'
-import type { Secret } from '../lib/secret.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import type { AnyPlan, Plan } from '../record/plan.ts'
 import { readRecord } from '../record/read-record.ts'
@@ -21,7 +20,6 @@ import {
   stateOf,
 } from '../record/run-file.ts'
 import type { RunHeader } from '../record/run-header.ts'
-import { findSecrets } from '../record/secrets.ts'
 import { isSigned } from '../record/signature.ts'
 import type { Verdict } from '../record/verdict.ts'
 
@@ -134,10 +132,13 @@ export class RunFolder {
     this.#sumUp(false)
   }
 
-  /** Ends the run, even if scenarios are missing. No file may have one of the `secrets`. */
-  close(secrets: readonly Secret[]): RunFile {
+  /**
+   * Ends the run, even if scenarios are missing.
+   * @param leaks the files that have a secret, from `findSecrets`
+   */
+  close(leaks: readonly string[]): RunFile {
     try {
-      this.#leaks = [...new Set([...this.#leaks, ...findSecrets(this.path, secrets)])]
+      this.#leaks = [...new Set([...this.#leaks, ...leaks])]
       return this.#sumUp(true)
     } finally {
       this.#unlock()

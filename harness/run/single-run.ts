@@ -9,6 +9,7 @@ import type { AnyPlan, LocationPlan, SnapshotPlan, WatchPlan } from '../record/p
 import { readRecord } from '../record/read-record.ts'
 import type { Blame, Event, EventLog } from '../record/record.ts'
 import type { RunHeader } from '../record/run-header.ts'
+import { findSecrets } from '../record/secrets.ts'
 import type { Verdict } from '../record/verdict.ts'
 import { RunFolder } from './run-folder.ts'
 import { PhaseLog } from './run-scenario.ts'
@@ -51,7 +52,7 @@ export async function recordRun(
   log.close()
   const verdict = judgeRun(await readRecord(folder))
   run.end(plan, verdict)
-  run.close(secrets)
+  run.close(await findSecrets(run.path, secrets))
   return { folder: run.path, verdict }
 }
 
