@@ -1,4 +1,3 @@
-import { Readable } from 'node:stream'
 import {
   type Drill,
   failover,
@@ -15,7 +14,7 @@ import {
   transitTokenRevoked,
 } from 'vault-drill'
 import { listBackups } from '../harness/run/postconditions/backups.ts'
-import { readSnapshot } from '../harness/snapshot/snapshot.ts'
+import { fetchSnapshot } from '../harness/snapshot/from-server.ts'
 import { failedStepOf } from './support/failed-step.ts'
 import { checkRestore } from './support/restore-backup.ts'
 
@@ -88,12 +87,8 @@ async function hasGivenUp({ cluster }: Drill, node: string): Promise<void> {
 
 /** What a job gets that calls the API, as with curl: hashicorp/vault#13130. */
 async function describeSnapshot({ cluster }: Drill): Promise<string> {
-  const { status, body } = await cluster.vault(await cluster.waitForLeader()).http.send({
-    method: 'GET',
-    path: '/v1/sys/storage/raft/snapshot',
-    headers: { 'X-Vault-Token': cluster.data.rootToken.reveal() },
-    withinMs: minutes(1),
-  })
-  const { problem = 'a valid snapshot' } = await readSnapshot(Readable.from([body]))
-  return `the snapshot API returns ${status} and ${body.length} bytes: ${problem}`
+  const { http } = cluster.vault(await cluster.waitForLeader())
+  const { status, bytes, snapshot } = await fetchSnapshot(http, cluster.data.rootToken)
+  const { problem = 'a valid snapshot' } = snapshot
+  return `the snapshot API returns ${status} and ${bytes} bytes: ${problem}`
 }

@@ -1,7 +1,7 @@
 import { Agent as HttpAgent, request as httpRequest, type IncomingHttpHeaders } from 'node:http'
 import { Agent as HttpsAgent, request as httpsRequest } from 'node:https'
 import type { LookupFunction } from 'node:net'
-import type { Readable } from 'node:stream'
+import type { Readable, Writable } from 'node:stream'
 import { TimedOut } from './until.ts'
 
 /** The address of a server, and how its certificate is verified. Without `ca`: plain HTTP. */
@@ -19,6 +19,8 @@ type Request = {
   readonly path: string
   readonly headers?: Readonly<Record<string, string>>
   readonly body?: string | Buffer | Readable | undefined
+  /** Takes the body of a large response, which then has an empty `body`. */
+  readonly into?: Writable
   /** Timeout of the whole request, including the connection. */
   readonly withinMs: number
   readonly signal?: AbortSignal | undefined
@@ -75,7 +77,7 @@ export class HttpClient {
     }
 
   /** @throws {RequestFailed} when there is no complete response. */
-  send({ method, path, headers, body, withinMs, signal }: Request): Promise<HttpResponse> {
+  send({ method, path, headers, body, into, withinMs, signal }: Request): Promise<HttpResponse> {
     const { host, port, ca } = this.endpoint
     return new Promise((resolve, reject) => {
       let isSent = false
@@ -96,7 +98,8 @@ export class HttpClient {
         },
         (response) => {
           const chunks: Buffer[] = []
-          response.on('data', (chunk: Buffer) => chunks.push(chunk))
+          if (into) response.pipe(into)
+          else response.on('data', (chunk: Buffer) => chunks.push(chunk))
           response.on('error', fail)
           response.on('end', () => {
             clearTimeout(timer)

@@ -1,11 +1,10 @@
-import { Readable } from 'node:stream'
 import { KEY_SHARES_SECRET, kmsClient, secretsClient } from '../../aws/aws.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
 import { restartNode } from '../../cluster/form-cluster.ts'
 import { Secret } from '../../lib/secret.ts'
 import { minutes } from '../../lib/time.ts'
 import { NotYet } from '../../lib/until.ts'
-import { readSnapshot } from '../../snapshot/snapshot.ts'
+import { fetchSnapshot } from '../../snapshot/from-server.ts'
 import { VaultError } from '../../vault/api.ts'
 import { generateRootToken } from '../../vault/root-token.ts'
 import { type Condition, type Context, takeSample, Unchecked } from './condition.ts'
@@ -107,14 +106,10 @@ export const KMS_KEY_REPLACED: Condition = {
 
 /** The KMS keys that encrypt the root key in storage. Only a snapshot shows them. */
 async function findSealKeys(cluster: Cluster): Promise<readonly string[]> {
-  const { status, body } = await cluster.vault(await cluster.waitForLeader()).http.send({
-    method: 'GET',
-    path: '/v1/sys/storage/raft/snapshot',
-    headers: { 'X-Vault-Token': cluster.data.rootToken.reveal() },
-    withinMs: minutes(1),
-  })
+  const { http } = cluster.vault(await cluster.waitForLeader())
+  const { status, snapshot } = await fetchSnapshot(http, cluster.data.rootToken)
   if (status !== 200) throw new NotYet(`the leader returned ${status} for a snapshot`)
-  const { seal, problem } = await readSnapshot(Readable.from([body]))
+  const { seal, problem } = snapshot
   if (problem !== undefined) throw new NotYet(`the leader returned ${problem}`)
   return seal?.keyIds ?? []
 }
