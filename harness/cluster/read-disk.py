@@ -97,7 +97,7 @@ def read_position(bolt):
 
 def sum_parts(bolt, after):
     deadline = time.monotonic() + LONGEST_SCAN_SECONDS
-    digest, count = hashlib.sha256(), 0
+    digest, count = new_sum(), 0
     for key, value in bolt.entries(bolt.bucket(b'data'), after.encode('latin-1')):
         digest.update(b'%d %d %b%b' % (len(key), len(value), key, value))
         count += 1
@@ -106,8 +106,13 @@ def sum_parts(bolt, after):
             yield {'after': after, 'last': last, 'entries': count, 'sum': digest.hexdigest()}
             if time.monotonic() > deadline:
                 return
-            after, digest, count = last, hashlib.sha256(), 0
+            after, digest, count = last, new_sum(), 0
     yield {'after': after, 'last': END, 'entries': count, 'sum': digest.hexdigest()}
+
+
+def new_sum():
+    """SHA-256 takes twice as long, and nobody chooses these values to collide."""
+    return hashlib.sha1(usedforsecurity=False)
 
 
 def list_entries(bolt, ranges):
