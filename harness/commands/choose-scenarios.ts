@@ -14,6 +14,7 @@ import type { Product } from '../record/plan.ts'
 import type { NotApplicable } from '../record/run-header.ts'
 import { type Catalogue, readCatalogue, select } from '../run/catalogue.ts'
 import { nodeCountOf } from '../run/cluster-size.ts'
+import { splitIntoShards } from '../run/durations.ts'
 import { readProcedures } from '../run/procedures.ts'
 import type { Scenario } from '../run/scenario.ts'
 import { checkAlertEntries, explainMisfit, findMisfit, type Subject } from '../run/scenario-fit.ts'
@@ -65,7 +66,7 @@ export async function chooseScenarios(
   const { alerts, ...inputs } = place.inputs
   const suite = options.suite ?? (names.length === 0 ? 'smoke' : undefined)
   const files = filesIn(names)
-  const catalogue = await readCatalogue(files, project, target)
+  const catalogue = await readCatalogue(files, project, target, options.durations)
   const lines = catalogue.broken.map(({ file, why }) => {
     return `${chalk.yellow('not readable')} ${file}: ${why}`
   })
@@ -78,7 +79,8 @@ export async function chooseScenarios(
   if (alerts) checkAlertEntries(project, [...catalogue.scenarios.keys()], alerts)
   const subject = { ...inputs, alerts, project }
   const { all, notApplicable } = thatApply(selected, catalogue, subject, names)
-  const chosen = all.filter((_, i) => i % parts === part - 1)
+  const toSplit = new Map(all.map((name) => [name, catalogue.scenarios.get(name) as Scenario]))
+  const chosen = splitIntoShards(toSplit, parts, targetNamed(setup.on).cores)[part - 1] ?? []
   if (chosen.length === 0) {
     throw new WrongInput(`more shards than scenarios: use at most --shard N/${all.length}`)
   }

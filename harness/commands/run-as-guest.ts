@@ -28,6 +28,7 @@ const ONLY_IN_SANDBOX = [
   'parallel',
   'repeat',
   'shard',
+  'durations',
   'resume',
   'keep',
 ]

@@ -23,6 +23,7 @@ export type Options = {
   readonly keep?: 'failed'
   readonly notify?: true
   readonly shard: readonly [number, number]
+  readonly durations?: string
   readonly resume?: string
   readonly on?: string
   readonly yes?: string
@@ -100,6 +101,7 @@ export const commandWithOptions = (): Command =>
         .argParser(shard)
         .default([1, 1], '1/1'),
     )
+    .option('--durations <file>', 'balance the shards by this file of "report --durations"')
     .option('--resume <folder>', 'continue an interrupted run, with its scenarios and options')
     .option('--fail-fast', 'start no further scenario after one that did not pass')
     .option('--offline', 'pull nothing from a container registry')

@@ -51,7 +51,7 @@ beforeAll(async () => {
 
 afterAll(() => rmSync(home, { recursive: true, force: true }))
 
-/** A run of two scenarios without clients: one fact is as expected, and one is not. */
+/** A run of two scenarios without clients: one fact is as expected, and one is not. A shard has one. */
 function writeQuarterly(out: string, seed: string, index?: number): string {
   const facts = { 'key-enabled': true, 'key-rotated': false }
   const records = Object.entries(facts).map(([name, holds], i): RunRecord => {
@@ -93,13 +93,15 @@ function writeQuarterly(out: string, seed: string, index?: number): string {
       ...{ history: [], host: [], load: [] },
     }
   })
-  const folder = writeRun(out, records, {
+  const own = index ? records.slice(index - 1, index) : records
+  const folder = writeRun(out, own, {
     suite: 'quarterly',
     seed,
+    selection: { scenarios: Object.keys(facts), servers: [] },
     ...(index && { shard: { index, count: 2 } }),
   })
-  for (const name of Object.keys(facts)) {
-    writeFileSync(join(folder, name, 'logs/vault-1.log'), `[INFO] core: unsealed, ${seed}\n`)
+  for (const { plan } of own) {
+    writeFileSync(join(folder, plan.name, 'logs/vault-1.log'), `[INFO] core: unsealed, ${seed}\n`)
   }
   return folder
 }

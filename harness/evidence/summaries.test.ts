@@ -202,6 +202,14 @@ describe('report', () => {
       'are the same shard',
     ],
     [
+      'a scenario that two shards have',
+      (out) => {
+        const whole = { suite: 'nightly', selection: { scenarios: ['one'], servers } }
+        return [1, 2].map((index) => write(out, 'one', { ...whole, shard: { index, count: 2 } }))
+      },
+      'both ran one',
+    ],
+    [
       'a scenario that no shard has',
       (out) =>
         ([1, 2] as const).map((i) =>

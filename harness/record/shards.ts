@@ -80,8 +80,11 @@ function compare(a: Part, b: Part, areSiblings: boolean): readonly string[] {
   const inputs = Object.entries(first.inputs)
     .filter(([name, hash]) => (second.inputs[name] ?? hash) !== hash)
     .map(([name]) => name)
-  const isTwice =
-    first.shard !== undefined && isDeepStrictEqual(first.shard, second.shard) && fields.length === 0
+  const areOfOneSplit =
+    first.shard !== undefined && first.shard.count === second.shard?.count && fields.length === 0
+  const isTwice = areOfOneSplit && first.shard?.index === second.shard?.index
+  const inBoth =
+    areOfOneSplit && !isTwice ? a.planned.filter((name) => b.planned.includes(name)) : []
   return [
     !isDeepStrictEqual(first.code, second.code) && 'were run by different commits of vault-drill',
     apartMs > MAX_APART_MS &&
@@ -89,6 +92,8 @@ function compare(a: Part, b: Part, areSiblings: boolean): readonly string[] {
     inputs.length > 0 && `read different versions of ${inputs.join(', ')}`,
     areSiblings && fields.length > 0 && `differ in ${fields.join(', ')}`,
     isTwice && 'are the same shard',
+    inBoth.length > 0 &&
+      `both ran ${[...new Set(inBoth)].join(', ')}; give all shards the same --durations`,
   ].filter((text) => text !== false)
 }
 

@@ -9,7 +9,7 @@ import { WrongInput } from '../lib/wrong-input.ts'
 import { isNamed } from '../project/objectives.ts'
 import { DEFAULT_PROJECT, type Project } from '../project/project.ts'
 import { checkScenario } from './check-scenario.ts'
-import { durationOf } from './durations.ts'
+import { readDurations } from './durations.ts'
 import { type Scenario, type Suite, suites } from './scenario.ts'
 
 const FOLDER = join(import.meta.dirname, '../../scenarios')
@@ -37,13 +37,16 @@ export type Catalogue = {
 /**
  * Reads the built-in scenarios, those of the project, and further files. A file exports one scenario
  * as its default, named after the file, or several by name: `kms-outage:refused`.
+ * @param durations path of the user's recorded durations
  * @throws {WrongInput} when the project names a scenario that does not exist
  */
 export async function readCatalogue(
   more: readonly string[] = [],
   project = DEFAULT_PROJECT,
   target?: Target,
+  durations?: string,
 ): Promise<Catalogue> {
+  const durationOf = readDurations(target?.name, durations)
   const files = readdirSync(FOLDER).filter((file) => /\.scenario\.[jt]s$/.test(file))
   const builtIn = files.map((file) => join(FOLDER, file))
   const paths = [...builtIn, ...[...project.scenarios, ...more].map((file) => resolve(file))]
@@ -71,8 +74,8 @@ export async function readCatalogue(
         }
         const scenario = each as Scenario
         // A person decides how long a game day takes.
-        const takesMs = builtIn.includes(file) && !scenario.isGameDay ? durationOf(name) : undefined
-        scenarios.set(name, { ...(takesMs && { takesMs }), ...scenario })
+        const takesMs = scenario.isGameDay ? undefined : durationOf(name)
+        scenarios.set(name, { ...scenario, ...(takesMs && { takesMs }) })
         if (!builtIn.includes(file)) userScenarios.push(name)
       }
     } catch (error) {

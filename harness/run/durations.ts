@@ -1,45 +1,87 @@
-import { minutes } from '../lib/time.ts'
-import { isNamed } from '../project/objectives.ts'
+import { existsSync } from 'node:fs'
+import { join } from 'node:path'
+import { z } from 'zod'
+import { writeJson } from '../lib/replace-file.ts'
+import { minutes, seconds } from '../lib/time.ts'
+import { readJson } from '../record/files.ts'
+import type { ScenarioRun } from '../report/read-run.ts'
+import { TARGETS } from '../targets/index.ts'
+import type { Scenario } from './scenario.ts'
+
+/** Target → scenario → seconds, including the start of the cluster where the scenario needed one. */
+const Durations = z.record(z.string(), z.record(z.string(), z.number().positive()))
+type Durations = z.infer<typeof Durations>
 
 /**
- * Approximate minutes of the built-in scenarios on two cores, including the start of the cluster.
- * About a dozen were measured. The others are estimated from their fixed waits and procedures.
- * `region` names each `region:…`, and the longest name wins.
+ * The durations of the built-in scenarios on two cores. Those of `nightly` in Docker are recorded. The
+ * others are estimates, until a run replaces them: `./drill report RUN --durations` with this file.
  */
-const MINUTES: readonly (readonly [minutes: number, names: readonly string[]])[] = [
-  [0.5, ['audit-blocked', 'balancer-lost', 'certificate', 'deleted-secrets', 'disk-full']],
-  [0.5, ['kms-outage', 'known-bug', 'leader-crash', 'load-slo:small', 'manual-unseal']],
-  [0.5, ['node-replacement', 'node-sealed', 'runbook', 'standby-loss', 'step-down']],
-  [1, ['deleted-secrets:tenant', 'full-restore', 'kms-outage:failover', 'leader-hangs', 'network']],
-  [1, ['known-bug:gives-up-lead', 'known-bug:keeps-lead', 'known-bug:old-cannot-lead']],
-  [1, ['monitoring', 'node-replacement:two-of-five', 'quorum-loss', 'upgrade:needs-backup']],
-  [1, ['incident']],
-  [1.5, ['damaged-backup']],
-  [1.5, ['known-bug:cut-off-after-restore', 'known-bug:restarted-after-restore']],
-  [0.5, ['data-file-locked']],
-  [1, ['node-id-changed', 'second-init']],
-  [1, ['gameday', 'runbook:restore-in-place', 'runbook:rolling-restart']],
-  [
-    1.5,
-    ['audit-log', 'interrupted', 'load-slo', 'monitoring:quiet', 'runbook:monthly-drill', 'seal'],
-  ],
-  [1, ['standby-reads']],
-  [1.5, ['standby-reads:restore']],
-  [1, ['out-of-memory', 'pod-deleted', 'service-manager']],
-  [1, ['transit']],
-  [2, ['transit:token-revoked']],
-  [2, ['applications', 'drain', 'quorum-loss:machines-return']],
-  [3, ['monitoring:standby-behind']],
-  [2, ['monitoring:no-leader', 'region', 'upgrade']],
-  [2.5, ['kubernetes-lost', 'namespace-lost']],
-  [3.5, ['host-lost', 'load-slo:limits', 'old-backup', 'region:failback']],
-  [5.5, ['backup-job', 'load-slo:sustained', 'old-backup:region-lost']],
-]
+const BUILT_IN = join(import.meta.dirname, 'durations.json')
 
-/** Roughly how long a built-in scenario takes, in milliseconds. */
-export function durationOf(scenario: string): number | undefined {
-  const [best] = MINUTES.flatMap(([length, names]) => names.map((name) => ({ name, length })))
-    .filter(({ name }) => isNamed(scenario, name))
-    .toSorted((a, b) => b.name.length - a.name.length)
-  return best && minutes(best.length)
+/**
+ * Returns how long a scenario takes, in milliseconds. The user's file comes before the built-in one. A
+ * scenario without a duration on this target gets that of another one.
+ * @throws {WrongInput} when the user's file is missing or malformed
+ */
+export function readDurations(
+  target = TARGETS[0].name,
+  userFile?: string,
+): (scenario: string) => number | undefined {
+  const files = [userFile ?? [], BUILT_IN].flat().map((path) => readJson(path, Durations))
+  const tables = [...files.map((file) => file[target]), ...files.flatMap(Object.values)]
+  return (scenario) => {
+    const found = tables.find((table) => table !== undefined && Object.hasOwn(table, scenario))
+    return found && seconds(found[scenario])
+  }
+}
+
+/**
+ * Writes the mean duration of each scenario that passed in a sandbox. The other entries of the file stay.
+ * @throws {WrongInput} when the file exists, and has something else than durations
+ */
+export function recordDurations(path: string, scenarios: readonly ScenarioRun[]): void {
+  const all: Durations = existsSync(path) ? readJson(path, Durations) : {}
+  // One that did not pass may have ended early, or waited for a timeout.
+  const passed = scenarios.flatMap(({ plan, verdict: { result, started, ended } }) => {
+    const { cluster } = plan
+    if (result !== 'passed' || cluster === undefined || cluster.guest || plan.attended) return []
+    const { target = TARGETS[0].name } = cluster
+    return { target, name: plan.name, ms: Date.parse(ended) - Date.parse(started) }
+  })
+  for (const [target, onTarget] of Map.groupBy(passed, ({ target }) => target)) {
+    const means = [...Map.groupBy(onTarget, ({ name }) => name)].map(([name, same]) => {
+      const sumMs = same.reduce((sum, { ms }) => sum + ms, 0)
+      return [name, Math.ceil(sumMs / same.length / 1000)] as const
+    })
+    const entries = Object.entries({ ...all[target], ...Object.fromEntries(means) })
+    all[target] = Object.fromEntries(entries.toSorted(([a], [b]) => (a < b ? -1 : 1)))
+  }
+  writeJson(path, all)
+}
+
+/** All shards must find the same split, so it cannot depend on the host. */
+const RUNNER_CORES = 2
+const UNKNOWN_MS = minutes(1)
+
+/**
+ * Splits scenarios into shards that take about the same time: the longest comes first, and each goes to
+ * the shard with the least work so far. A scenario with a load takes the whole runner, and any other
+ * one the cores of its cluster. Each shard keeps the order of `scenarios`.
+ * @param cores that one cluster keeps busy
+ */
+export function splitIntoShards(
+  scenarios: ReadonlyMap<string, Pick<Scenario, 'takesMs' | 'load'>>,
+  count: number,
+  cores: number,
+): readonly (readonly string[])[] {
+  const costs = [...scenarios].map(([name, { takesMs = UNKNOWN_MS, load }]) => {
+    return { name, cost: takesMs * (load === undefined ? cores : RUNNER_CORES) }
+  })
+  const shards = Array.from({ length: count }, () => ({ cost: 0, names: new Set<string>() }))
+  for (const { name, cost } of costs.toSorted((a, b) => b.cost - a.cost)) {
+    const least = shards.reduce((a, b) => (b.cost < a.cost ? b : a))
+    least.cost += cost
+    least.names.add(name)
+  }
+  return shards.map(({ names }) => [...scenarios.keys()].filter((name) => names.has(name)))
 }
