@@ -22,4 +22,4 @@ jobs:
     steps:
       - uses: OWNER/vault-drill/docs/ci/report@v0.1.0
         with:
-          suites: weekly # it fails unless all shards ran
+          suite: weekly # it fails unless all shards ran

@@ -9,7 +9,7 @@ import {
   writeFileSync,
 } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { dirname, join } from 'node:path'
+import { dirname, join, matchesGlob } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { parse } from 'yaml'
 import { checkRecord } from '../test-support/check-record.ts'
@@ -19,12 +19,26 @@ const ROOT = join(import.meta.dirname, '../..')
 /** With the cache of compiled code, as `./drill` starts it: in half the time. */
 const CLI = `env NODE_COMPILE_CACHE=${join(ROOT, '.drill/compile-cache')} ${process.execPath} ${join(ROOT, 'harness/cli.ts')}`
 
-/** What a CI runner executes, which files it uploads, and which it keeps for later nights. */
+/** One runner of a matrix: what it executes, which files it uploads, and which it keeps for later nights. */
 type Job = {
+  /** Its values of the matrix. */
+  readonly env: Readonly<Record<string, string>>
   readonly blocks: readonly string[]
   readonly artifacts: readonly string[]
   readonly cached: readonly string[]
+  /** Only on GitHub: the name of its artifact, and the pattern of those that it downloads. */
+  readonly uploads?: string | undefined
+  readonly downloads?: string | undefined
 }
+
+type Matrix = Readonly<Record<string, readonly unknown[]>>
+
+/** Each combination of its values. */
+const combinations = (matrix: Matrix): readonly Readonly<Record<string, unknown>>[] =>
+  Object.entries(matrix).reduce(
+    (all, [name, values]) => all.flatMap((each) => values.map((one) => ({ ...each, [name]: one }))),
+    [{}],
+  )
 
 type Step = {
   readonly run?: string
@@ -52,10 +66,9 @@ function ofAction({ uses = '', with: given = {} }: Step): readonly Step[] {
     .filter((step) => JSON.stringify(step).includes("shard == '1/1'") === false)
     .map(({ run, env = {}, with: values, ...step }) => {
       const settings = Object.entries(env).map(([name, value]) => `${name}='${input(value)}'\n`)
-      const path = values?.path && input(values.path)
       return {
         ...step,
-        ...(path && { with: { path } }),
+        with: JSON.parse(input(JSON.stringify(values ?? {}))),
         ...(run && {
           run: `${settings.join('')}${run.replaceAll(/\$.. github.action_path ..(\/\.\.)*/g, './vault-drill')}`,
         }),
@@ -63,31 +76,54 @@ function ofAction({ uses = '', with: given = {} }: Step): readonly Step[] {
     })
 }
 
-const github = ({ steps: all }: { steps: readonly Step[] }): Job => {
-  const steps = all.flatMap(ofAction)
-  const paths = (action: string) =>
-    steps
-      .filter(({ uses }) => uses?.startsWith(`actions/${action}@`))
-      .flatMap((step) => step.with?.path?.trim().split('\n') ?? [])
-  return {
-    blocks: steps.flatMap(({ run }) => run ?? []),
-    artifacts: paths('upload-artifact'),
-    cached: paths('cache/save'),
-  }
-}
+type GitHubJob = { readonly strategy: { readonly matrix: Matrix }; readonly steps: readonly Step[] }
+
+const github = (job: GitHubJob): readonly Job[] =>
+  combinations(job.strategy.matrix).map(({ server, ...others }, index) => {
+    const values: Readonly<Record<string, string>> = { ...(server as object), ...others } as never
+    const given = JSON.stringify(job.steps).replaceAll(
+      /\$.. matrix.(?:server.)?(\w+) ../g,
+      (_, name) => values[name] ?? '',
+    )
+    const steps = (JSON.parse(given) as Step[]).flatMap(ofAction)
+    const settingsOf = (action: string) =>
+      steps.find(({ uses }) => uses?.startsWith(`actions/${action}@`))?.with ?? {}
+    const paths = (action: string) => settingsOf(action).path?.trim().split('\n') ?? []
+    return {
+      env: Object.fromEntries(
+        Object.entries(values).map(([name, value]) => [name.toUpperCase(), value]),
+      ),
+      blocks: steps.flatMap(({ run }) => run ?? []),
+      artifacts: paths('upload-artifact'),
+      cached: paths('cache/save'),
+      uploads: settingsOf('upload-artifact').name?.replace(/\$.*/, String(index)),
+      downloads: settingsOf('download-artifact').pattern,
+    }
+  })
 
 type GitLabJob = {
+  readonly parallel: { readonly matrix: readonly Matrix[] }
   readonly script: readonly string[]
   readonly after_script?: readonly string[]
   readonly cache: { readonly paths: readonly string[] }
   readonly artifacts: { readonly paths: readonly string[] }
 }
 
-const gitlab = (job: GitLabJob): Job => ({
-  blocks: [...job.script, ...(job.after_script ?? [])],
-  artifacts: job.artifacts.paths,
-  cached: job.cache.paths,
-})
+const gitlab = (job: GitLabJob): readonly Job[] =>
+  job.parallel.matrix.flatMap(combinations).map((env) => ({
+    env: env as Job['env'],
+    blocks: [...job.script, ...(job.after_script ?? [])],
+    artifacts: job.artifacts.paths,
+    cached: job.cache.paths,
+  }))
+
+const read = (file: string) => parse(readFileSync(join(ROOT, file), 'utf8'), { merge: true })
+
+/** The runners of a job in a template. */
+const runnersOf = (system: 'github' | 'gitlab', job: 'drill' | 'report'): readonly Job[] =>
+  system === 'github'
+    ? github(read('docs/ci/github.yml').jobs[job])
+    : gitlab(read('docs/ci/gitlab.yml')[job])
 
 /** A folder in which nothing is but vault-drill. */
 function newRunner(): string {
@@ -104,8 +140,11 @@ function newRunner(): string {
     `[ $1 != report ] || exec ${CLI} "$@"
 [ -n "$IS_READ" ] || DOCKER_HOST=unix:///nowhere ${CLI} "$@" 2>&1 | grep -q 'Docker is not installed' || exit 64
 [ $1 = run ] || { echo an-image; exit; }
-[[ "$*" =~ --shard\\ (.)/(.)\\ --out\\ ([^ ]+) ]] && mkdir -p \${BASH_REMATCH[3]} && cp -r $PARTS/\${BASH_REMATCH[1]}-of-\${BASH_REMATCH[2]}/* \${BASH_REMATCH[3]}
-exit $((BASH_REMATCH[1] - 1))`,
+[[ "$*" =~ --on\\ ([a-z]+).*--shard\\ (.)/2\\ --out\\ ([^ ]+) ]] || exit 64
+part=\${BASH_REMATCH[1]}-\${BASH_REMATCH[2]} out=\${BASH_REMATCH[3]}
+[[ "$*" != *"--vault-version previous"* ]] || part+=previous
+mkdir -p $out && cp -r $PARTS/$part/* $out
+[ $part != docker-2 ]`,
   )
   program('vault-drill/compose/versions.env', '')
   program('vault-drill/harness/images/images.ts', '')
@@ -120,113 +159,105 @@ function copy(patterns: readonly string[], from: string, to: string): void {
   }
 }
 
-/** A night in two shards, one for each runner. In the second shard, a scenario fails. */
-function writeParts(night: number): string {
+/** The runs of one night. In Docker on the usual version, a scenario of the second shard fails. */
+function writeParts(night: number, runners: readonly Job[]): string {
   const parts = mkdtempSync(join(tmpdir(), 'parts-'))
   onTestFinished(() => rmSync(parts, { recursive: true }))
   const selection = { scenarios: ['one', 'two'], servers: [] }
-  const shard = (index: number) => ({ suite: 'nightly', shard: { index, count: 2 }, selection })
-  const runs = [
-    ['1-of-2', 'one', shard(1)],
-    ['2-of-2', 'two', shard(2)],
-    ['1-of-1', 'three', { suite: 'nightly-kubernetes' }],
-  ] as const
-  for (const [i, [folder, name, header]] of runs.entries()) {
+  for (const [i, job] of runners.entries()) {
+    const index = Number.parseInt(job.env.SHARD ?? '', 10)
     const started = `2026-01-1${night}T03:0${i}:00.000Z`
-    const record = checkRecord(name, { started, holds: name !== 'two' })
-    writeRun(join(parts, folder), [record], { ...header, seed: String(i) })
+    const record = checkRecord(index === 1 ? 'one' : 'two', { started, holds: !fails(job) })
+    const header = { suite: suiteOf(job), shard: { index, count: 2 }, selection, seed: String(i) }
+    writeRun(join(parts, `${job.env.TARGET}-${index}${job.env.VERSION}`), [record], header)
   }
   return parts
 }
 
-test.each([
-  ['github', github],
-  ['gitlab', gitlab],
-] as const)('docs/ci/%s.yml makes one report of each night', (name, read) => {
-  const jobs = parse(readFileSync(join(ROOT, `docs/ci/${name}.yml`), 'utf8'))
-  const [drill, report, kubernetes] = [jobs, jobs.jobs]
-    .flatMap((all) => [all?.drill, all?.report, all?.kubernetes])
-    .filter((job) => job !== undefined)
-    .map((job) => read(job as never)) as [Job, Job, Job?]
-  const runners: readonly (readonly [Job, string])[] = [
-    [drill, '1/2'],
-    [drill, '2/2'],
-    ...(kubernetes ? [[kubernetes, '1/1'] as const] : []),
-  ]
-  let kept = newRunner()
-  for (const night of [1, 2]) {
-    const parts = writeParts(night)
-    const last = newRunner()
-    copy(report.cached, kept, last)
-    const execute = (block: string, runner: string, shard = '') => {
-      const { status, stderr } = spawnSync(
-        'bash',
-        [
-          '--norc',
-          '-ec',
-          block
-            .replace(/\$.. matrix.shard ../, shard)
-            .replace(/\$.. github.run_id ../, String(night)),
-        ],
-        {
-          cwd: runner,
-          encoding: 'utf8',
-          env: {
-            PATH: `${join(runner, 'bin')}:${process.env.PATH}`,
-            PARTS: parts,
-            // Reading the command lines once is enough.
-            IS_READ: night === 1 && shard.startsWith('1') ? '' : 'yes',
-            GITHUB_STEP_SUMMARY: join(runner, 'summary.md'),
-            GITHUB_OUTPUT: join(runner, 'output'),
-            CI_NODE_INDEX: shard[0],
-            CI_NODE_TOTAL: '2',
-            CI_PIPELINE_ID: String(night),
+const suiteOf = ({ env }: Job) => (env.TARGET === 'docker' ? 'nightly' : 'nightly-kubernetes')
+
+const fails = ({ env }: Job): boolean =>
+  env.TARGET === 'docker' && env.VERSION === '' && env.SHARD !== '1/2'
+
+test.each(['github', 'gitlab'] as const)(
+  'docs/ci/%s.yml makes one report of each target and version',
+  (system) => {
+    const [drills, reports] = [runnersOf(system, 'drill'), runnersOf(system, 'report')]
+    const setupsOf = (jobs: readonly Job[]) =>
+      new Set(jobs.map(({ env }) => `${env.TARGET} ${env.PRODUCT} ${env.VERSION}`))
+    expect(setupsOf(reports)).toEqual(setupsOf(drills))
+    const [first, last] = [reports[0], reports.at(-1)] as [Job, Job]
+    let kept = newRunner()
+    for (const night of [1, 2]) {
+      const parts = writeParts(night, drills)
+      const execute = (block: string, job: Job, runner: string) => {
+        const { status, stderr } = spawnSync(
+          'bash',
+          ['--norc', '-ec', block.replace(/\$.. github.run_id ../, String(night))],
+          {
+            cwd: runner,
+            encoding: 'utf8',
+            env: {
+              ...(system === 'gitlab' && job.env),
+              PATH: `${join(runner, 'bin')}:${process.env.PATH}`,
+              PARTS: parts,
+              // Reading the command lines once is enough. The last runner has each option.
+              IS_READ: night === 1 && job === drills.at(-1) ? '' : 'yes',
+              GITHUB_STEP_SUMMARY: join(runner, 'summary.md'),
+              GITHUB_OUTPUT: join(runner, 'output'),
+              CI_PIPELINE_ID: String(night),
+            },
           },
-        },
-      )
-      return [block, status, stderr]
-    }
-    const downloads: (() => void)[] = []
-    for (const [job, shard] of runners) {
-      const runner = newRunner()
-      for (const block of job.blocks) {
-        const status = block.includes('drill run') && shard === '2/2' ? 1 : 0
-        expect(execute(block, runner, shard)).toEqual([block, status, ''])
-      }
-      expect(globSync(job.cached, { cwd: runner })).toEqual(['images.tar'])
-      // GitHub puts each artifact into a folder of its own.
-      if (name === 'github')
-        downloads.push(() =>
-          copy(
-            job.artifacts.map((path) => path.replace('parts/', '')),
-            join(runner, 'parts'),
-            join(last, `parts/part-${shard.replace('/', '-')}`),
-          ),
         )
-      else copy(job.artifacts, runner, last)
+        return [block, status, stderr]
+      }
+      const ended = drills.map((job) => {
+        const runner = newRunner()
+        for (const block of job.blocks) {
+          const status = block.includes('drill run') && fails(job) ? 1 : 0
+          expect(execute(block, job, runner)).toEqual([block, status, ''])
+        }
+        expect(globSync(job.cached, { cwd: runner })).toEqual(['images.tar'])
+        return { ...job, runner }
+      })
+      const merge = (job: Job, runner: string): string => {
+        for (const block of job.blocks) {
+          const isMerge = block.includes('drill report')
+          for (const drill of isMerge ? ended : []) download(drill, job, runner)
+          expect(execute(block, job, runner)).toEqual([block, isMerge && fails(job) ? 1 : 0, ''])
+        }
+        const patterns = job.artifacts.map((path) => path.replace(/\$.*/, String(night)))
+        const [folder = ''] = globSync(patterns, { cwd: runner })
+        const text = readFileSync(join(runner, folder, 'report.md'), 'utf8')
+        expect(text).toContain(`\n${suiteOf(job)} · `)
+        return text
+      }
+      const runner = newRunner()
+      copy(first.cached, kept, runner)
+      kept = runner
+      const text = merge(first, runner)
+      expect(text).toMatch(night === 1 ? /^## ❌ Failed/ : /2nd time in 7 days/)
+      expect(text).toContain('scenarios: 1 failed, 1 passed')
+      if (night === 1) expect(merge(last, newRunner())).toMatch(/^## ✅/)
     }
-    for (const block of report.blocks) {
-      if (block.includes('drill report')) for (const download of downloads) download()
-      expect(execute(block, last)).toEqual([block, block.includes('drill report') ? 1 : 0, ''])
-    }
-    const [folder = ''] = globSync(
-      report.artifacts.map((path) => path.replace(/\$.*/, String(night))),
-      { cwd: last },
-    )
-    const text = readFileSync(join(last, folder, 'report.md'), 'utf8')
-    expect(text).toMatch(night === 1 ? /^## ❌ Failed/ : /2nd time in 7 days/)
-    expect(text).toContain(`scenarios: 1 failed, ${runners.length - 1} passed`)
-    expect(text).toContain(`\n${kubernetes ? 'nightly, nightly-kubernetes' : 'nightly'} · `)
-    kept = last
+  },
+)
+
+/** GitLab gives a job all artifacts. GitHub puts each one that matches into a folder of its own. */
+function download(from: Job & { readonly runner: string }, { downloads }: Job, to: string): void {
+  const { artifacts, uploads = '', runner } = from
+  if (downloads === undefined) copy(artifacts, runner, to)
+  else if (matchesGlob(uploads, downloads)) {
+    const paths = artifacts.map((path) => path.replace('parts/', ''))
+    copy(paths, join(runner, 'parts'), join(to, 'parts', uploads))
   }
-})
+}
 
 describe('when only the Kubernetes suite ran, and passed,', () => {
-  const read = (file: string) => parse(readFileSync(join(ROOT, file), 'utf8'))
   const single = (read('action.yml') as Action).runs.steps.flatMap(({ run }) => run ?? [])
   test.each([
-    ['github.yml', github(read('docs/ci/github.yml').jobs.report).blocks, 'parts/part-1/run'],
-    ['gitlab.yml', gitlab(read('docs/ci/gitlab.yml').report).blocks, 'parts/1/run'],
+    ['github.yml', runnersOf('github', 'report')[0]?.blocks ?? [], 'parts/part-1/run'],
+    ['gitlab.yml', runnersOf('gitlab', 'report')[0]?.blocks ?? [], 'parts/docker-auto-/1/run'],
     ['action.yml', single, 'parts/latest'],
   ])('%s fails', (_, blocks, path) => {
     const runner = newRunner()
@@ -237,7 +268,7 @@ describe('when only the Kubernetes suite ran, and passed,', () => {
     const block = (blocks.find((each) => each.includes('drill report')) ?? '')
       .replace(/\$.. github.action_path ../, './vault-drill')
       .replace(/\$.. github.run_id ../, '1')
-    const env = { PATH: process.env.PATH, SUITE: 'nightly' }
+    const env = { PATH: process.env.PATH, SUITE: 'nightly', TARGET: 'docker', PRODUCT: 'auto' }
     expect(
       spawnSync('bash', ['--norc', '-ec', block], { cwd: runner, env, encoding: 'utf8' }),
     ).toMatchObject({

@@ -1,7 +1,10 @@
 name: vault-drill report
-description: Merges the shards of all runners into one report, and exits with the overall result
+description: Merges the shards of one suite, target, product and version into a report, and exits with their result
 inputs:
-  suites: { description: 'the suites that must have run, separated by spaces', default: nightly }
+  suite: { description: 'as the shards had it', default: smoke }
+  target: { description: 'as the shards had it', default: docker }
+  product: { description: 'as the shards had it', default: auto }
+  version: { description: 'as the shards had it', default: '' }
   notify: { description: 'the address of a webhook, such as that of a Slack channel', default: '' }
 runs:
   using: composite
@@ -12,20 +15,22 @@ runs:
         path: |
           reports/*/run.json
           reports/*/*/verdict.json
-        key: results-${{ github.run_id }}-${{ github.run_attempt }}
-        restore-keys: results-
+        key: results_${{ inputs.suite }}_${{ inputs.target }}_${{ inputs.product }}_${{ inputs.version }}_${{ github.run_id }}-${{ github.run_attempt }}
+        restore-keys: results_${{ inputs.suite }}_${{ inputs.target }}_${{ inputs.product }}_${{ inputs.version }}_
     - name: Remove the shards of an earlier night
       shell: bash
       run: rm -rf parts
     - uses: actions/download-artifact@v4
-      with: { path: parts, pattern: part-* }
+      with:
+        path: parts
+        pattern: part_${{ inputs.suite }}_${{ inputs.target }}_${{ inputs.product }}_${{ inputs.version }}_*
     - name: Remove an earlier attempt of this night
       shell: bash
       run: rm -rf reports/night-${{ github.run_id }}
     - name: Merge the shards, and exit with the overall result
       shell: bash
-      env: { DRILL_NOTIFY: '${{ inputs.notify }}', SUITES: '${{ inputs.suites }}' }
-      run: ${{ github.action_path }}/../../../drill report parts/part-*/* --out reports/night-${{ github.run_id }} --expect $SUITES ${DRILL_NOTIFY:+--notify}
+      env: { DRILL_NOTIFY: '${{ inputs.notify }}', SUITE: '${{ inputs.suite }}', TARGET: '${{ inputs.target }}' }
+      run: ${{ github.action_path }}/../../../drill report parts/*/* --out reports/night-${{ github.run_id }} --expect $SUITE$([ $TARGET = docker ] || echo -$TARGET) ${DRILL_NOTIFY:+--notify}
     - name: Show the result
       if: always()
       shell: bash
@@ -33,7 +38,7 @@ runs:
     - uses: actions/upload-artifact@v4
       if: always()
       with:
-        name: report
+        name: report_${{ inputs.suite }}_${{ inputs.target }}_${{ inputs.product }}_${{ inputs.version }}
         path: reports/night-${{ github.run_id }}
         retention-days: 30
     - name: Remove older nights
@@ -46,4 +51,4 @@ runs:
         path: |
           reports/*/run.json
           reports/*/*/verdict.json
-        key: results-${{ github.run_id }}-${{ github.run_attempt }}
+        key: results_${{ inputs.suite }}_${{ inputs.target }}_${{ inputs.product }}_${{ inputs.version }}_${{ github.run_id }}-${{ github.run_attempt }}
