@@ -1,3 +1,4 @@
+import type { Readable } from 'node:stream'
 import type { File } from '../lib/files.ts'
 import type { Secret } from '../lib/secret.ts'
 import type { VaultApi } from '../vault/api.ts'
@@ -276,8 +277,8 @@ type LoadGenerator = {
   stop(graceSeconds: number): Promise<void>
   /** @param tail number of lines */
   logs(tail?: number): Promise<string>
-  /** Reads one of its files, also after its end. */
-  read(path: string): Promise<Buffer>
+  /** Streams one of its files, also after its end. */
+  openFile(path: string): Promise<Readable>
   remove(): Promise<void>
 }
 

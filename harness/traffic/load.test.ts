@@ -1,3 +1,4 @@
+import { Readable } from 'node:stream'
 import { gzipSync } from 'node:zlib'
 import { expect, test } from 'vitest'
 import { convert } from './load.ts'
@@ -25,11 +26,24 @@ test('k6 samples are converted to the clock of the run, which is slower than the
   const samples = gzipSync(points.map((each) => JSON.stringify(each)).join('\n'))
   const begun = { at: 2000, utc: started }
   const lines = await Array.fromAsync(
-    convert(samples, begun, { at: 11_900, utc: started + 10_000 }),
+    convert(Readable.from([samples.subarray(0, 50), samples.subarray(50)]), begun, {
+      at: 11_900,
+      utc: started + 10_000,
+    }),
   )
   expect(lines.map((line) => JSON.parse(line))).toEqual([
     { at: 6950, ms: 4, operation: 'read', ok: true },
     { at: 9920, ms: 2000, operation: 'read', ok: false },
     { at: 11_900, dropped: 3 },
   ])
+})
+
+test('k6 samples that break off are an error, and no shorter load', async () => {
+  const samples = gzipSync(JSON.stringify(point('http_req_duration', 4, 5010, 5000)).concat('\n'))
+  const lines = convert(
+    Readable.from([samples.subarray(0, -4)]),
+    { at: 0, utc: 0 },
+    { at: 1, utc: 1 },
+  )
+  await expect(Array.fromAsync(lines)).rejects.toThrow('unexpected end of file')
 })
