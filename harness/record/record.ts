@@ -1,7 +1,8 @@
 import { hash } from 'node:crypto'
-import { closeSync, openSync, readFileSync, writeSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { z } from 'zod'
+import { JsonLines } from '../lib/json-lines.ts'
 import type { Clock } from '../lib/time.ts'
 import { OF_COPY, SYMPTOMS } from './applications.ts'
 import { Change, Part } from './changes.ts'
@@ -368,28 +369,6 @@ export type LoadDropped = z.infer<typeof LoadDropped>
 /** One line of `load.jsonl.gz`. */
 export const LoadLine = z.union([LoadSample, LoadDropped])
 export type LoadLine = z.infer<typeof LoadLine>
-
-/**
- * Appends to a `.jsonl` file. A line is handed to the operating system before `append` returns,
- * so it survives the death of this process.
- */
-export class JsonLines<Line extends object> {
-  readonly #file: number
-  #isOpen = true
-
-  constructor(path: string) {
-    this.#file = openSync(path, 'a')
-  }
-
-  append(line: Line): void {
-    if (this.#isOpen) writeSync(this.#file, `${JSON.stringify(line)}\n`)
-  }
-
-  close(): void {
-    if (this.#isOpen) closeSync(this.#file)
-    this.#isOpen = false
-  }
-}
 
 export const hashPlan = (folder: string): string =>
   hash('sha256', readFileSync(join(folder, 'plan.json')))

@@ -1,8 +1,9 @@
 import { fsync, openSync } from 'node:fs'
 import { cpus } from 'node:os'
 import { join } from 'node:path'
+import { JsonLines } from '../lib/json-lines.ts'
 import type { Clock } from '../lib/time.ts'
-import { type HostSample, JsonLines } from '../record/record.ts'
+import type { HostSample } from '../record/record.ts'
 
 /** Samples the load of this host once a second, into `host.jsonl`. */
 export class HostSampler {

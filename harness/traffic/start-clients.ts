@@ -48,7 +48,7 @@ export class Clients {
     })
   }
 
-  /** The latest state of the clients. It is updated five times a second. */
+  /** The latest state of the clients. It is updated 20 times a second. */
   get status(): ClientsStatus {
     if (this.#latest === undefined) throw new NotYet('the process has sent no status')
     return this.#latest
