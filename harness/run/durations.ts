@@ -6,6 +6,7 @@ import { minutes, seconds } from '../lib/time.ts'
 import { readJson } from '../record/files.ts'
 import type { ScenarioRun } from '../report/read-run.ts'
 import { TARGETS } from '../targets/index.ts'
+import { isLeftIntact } from './clusters.ts'
 import type { Scenario } from './scenario.ts'
 
 /** Target → scenario → seconds, including the start of the cluster where the scenario needed one. */
@@ -13,7 +14,7 @@ const Durations = z.record(z.string(), z.record(z.string(), z.number().positive(
 type Durations = z.infer<typeof Durations>
 
 /**
- * The durations of the built-in scenarios on two cores. Those of `nightly` in Docker are recorded. The
+ * The durations of the built-in scenarios on two cores. Most of `nightly` in Docker are recorded. The
  * others are estimates, until a run replaces them: `./drill report RUN --durations` with this file.
  */
 const BUILT_IN = join(import.meta.dirname, 'durations.json')
@@ -36,19 +37,19 @@ export function readDurations(
 }
 
 /**
- * Writes the mean duration of each scenario that passed in a sandbox. The other entries of the file stay.
+ * Writes the mean duration of each scenario that ran through in a sandbox. Other entries of the file stay.
  * @throws {WrongInput} when the file exists, and has something else than durations
  */
 export function recordDurations(path: string, scenarios: readonly ScenarioRun[]): void {
   const all: Durations = existsSync(path) ? readJson(path, Durations) : {}
-  // One that did not pass may have ended early, or waited for a timeout.
-  const passed = scenarios.flatMap(({ plan, verdict: { result, started, ended } }) => {
+  // Any other may have ended early, or waited for a timeout.
+  const complete = scenarios.flatMap(({ plan, verdict }) => {
     const { cluster } = plan
-    if (result !== 'passed' || cluster === undefined || cluster.guest || plan.attended) return []
+    if (!isLeftIntact(verdict) || cluster === undefined || cluster.guest || plan.attended) return []
     const { target = TARGETS[0].name } = cluster
-    return { target, name: plan.name, ms: Date.parse(ended) - Date.parse(started) }
+    return { target, name: plan.name, ms: Date.parse(verdict.ended) - Date.parse(verdict.started) }
   })
-  for (const [target, onTarget] of Map.groupBy(passed, ({ target }) => target)) {
+  for (const [target, onTarget] of Map.groupBy(complete, ({ target }) => target)) {
     const means = [...Map.groupBy(onTarget, ({ name }) => name)].map(([name, same]) => {
       const sumMs = same.reduce((sum, { ms }) => sum + ms, 0)
       return [name, Math.ceil(sumMs / same.length / 1000)] as const
