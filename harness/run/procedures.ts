@@ -4,7 +4,7 @@ import { findProcedure } from '../runbook/find-procedure.ts'
 import type { Procedure } from '../runbook/procedure.ts'
 import type { Values } from '../runbook/substitutions.ts'
 import type { UserRunbook } from '../runbook/user-runbook.ts'
-import type { Scenario } from './scenario.ts'
+import { type Scenario, suites } from './scenario.ts'
 
 /** The procedures that a scenario runs, each with the variables that the scenario sets. */
 export function proceduresOf(scenario: Scenario): Readonly<Record<string, Values>> {
@@ -29,16 +29,20 @@ export const readProcedures = (
     findProcedure(name, { runbook, values, operator, seal }),
   )
 
-/** The names of the scenarios that run a procedure. The simplest and shortest come first. */
+/**
+ * The names of the scenarios that run a procedure. The simplest come first, then those of the most
+ * frequent suite, then the shortest. Recorded durations alone would put a rare case before the usual one.
+ */
 export const scenariosRunning = (
   procedure: string,
   scenarios: ReadonlyMap<string, Scenario>,
 ): readonly string[] => {
   const running = [...scenarios].filter(([, scenario]) => procedure in proceduresOf(scenario))
   const rank = (scenario: Scenario) => Object.keys(proceduresOf(scenario)).length
+  const rarity = ({ suites: its = [] }: Scenario) =>
+    [...Object.keys(suites), undefined].indexOf(its[0])
+  const length = ({ takesMs = Infinity }: Scenario) => takesMs
   return running
-    .toSorted(
-      ([, a], [, b]) => rank(a) - rank(b) || (a.takesMs ?? Infinity) - (b.takesMs ?? Infinity),
-    )
+    .toSorted(([, a], [, b]) => rank(a) - rank(b) || rarity(a) - rarity(b) || length(a) - length(b))
     .map(([name]) => name)
 }
