@@ -58,6 +58,10 @@ objectives:
       failover: { limit: 15s, source: *guard }
     - scenarios: [audit-log]
       failover: { limit: 1min, source: *guard }
+    - scenarios: [large:entities]
+      failover: { limit: 2min, source: *guard }
+    - scenarios: [large:restore, large:many-secrets, large:expired-leases]
+      automated-rto: { limit: 12min, source: *guard }
     - scenarios: [host-lost]
       failover: { limit: 90s, source: *guard }
     - scenarios: [full-restore, namespace-lost, kubernetes-lost]

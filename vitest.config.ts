@@ -21,6 +21,7 @@ const SLOW = [
   'package',
   'report/html',
   'runbook/backup-job',
+  'synthetic/fill',
   'targets/docker/stubs/stubs',
   'targets/docker/compose',
   'targets/docker/monitoring',

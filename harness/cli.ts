@@ -1,10 +1,14 @@
 import { setImmediate as writesEnded } from 'node:timers/promises'
+import { setFlagsFromString } from 'node:v8'
 import { runCommandLine } from './commands/command-line.ts'
 
 if (Number.parseInt(process.versions.node, 10) < 24) {
   process.stderr.write(`vault-drill needs Node 24 or newer; this is ${process.versions.node}\n`)
   process.exit(10)
 }
+
+// Buffers of a stream are freed only by a collection. With a young generation that grows, they take 100 MB more.
+setFlagsFromString('--semi-space-growth-factor=1')
 
 if (process.env.NODE_USE_ENV_PROXY) {
   // Requests go to local containers, which a corporate proxy cannot reach.

@@ -40,6 +40,7 @@ audit_log=${VAULT_AUDIT_LOG:-/var/log/vault/audit.log}
 program=${VAULT_PROGRAM:-}             # path of the CLI, if it is not `vault` in the PATH
 gateway=http://pushgateway:9091        # the Pushgateway for the success metrics of jobs
 copies=/var/vault/backups              # local copies of recent backups
+copies_kept=3                          # how many; each takes the size of a snapshot
 audit=/var/vault/audit                 # the audit logs that the nodes forward to this host
 redeploy=${VAULT_REDEPLOY:-}           # the command that restarts all applications with new secret IDs. Empty: their owners do it
 db=${db:-}                             # psql URL of the database with dynamic credentials: postgresql://admin@db/app. Empty: none
@@ -49,7 +50,7 @@ restorers=                             # GPG recipient who may restore; empty: b
 export VAULT_CACERT=${VAULT_CA_FILE:-/etc/vault.d/tls/ca.pem}
 zone=                                  # the Route 53 hosted zone; empty: the domain of the public address
 zone_id=                               # its ID, if another zone has the same name
-slow=1                                 # multiplies all timeouts; use 10 for snapshots of several gigabytes
+slow=1                                 # multiplies all timeouts; a large snapshot raises it
 # Only in Kubernetes, where the nodes are the pods: vault-0 vault-1 vault-2
 context=${context:-}                   # of the kubeconfig; empty: the current one, which this shell then keeps
 namespace=${VAULT_NAMESPACE_K8S:-vault}

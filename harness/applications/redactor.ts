@@ -2,6 +2,7 @@ import { stripVTControlCharacters } from 'node:util'
 import type { Cluster } from '../cluster/cluster.ts'
 import type { File } from '../lib/files.ts'
 import { maskSecrets, Secret } from '../lib/secret.ts'
+import { SYNTHETIC } from '../synthetic/kinds.ts'
 import { listKeys, type VaultApi, VaultError } from '../vault/api.ts'
 import { CLOCK_FOLDER } from './clock.ts'
 
@@ -9,8 +10,10 @@ import { CLOCK_FOLDER } from './clock.ts'
 const MIN_LENGTH = 6
 const MAX_SECRETS = 1000
 
-/** Folders of `secret/` that only the drill's own clients write. */
-const OF_DRILL = ['journal', 'register', 'deleted', CLOCK_FOLDER].map((name) => `secret/${name}/`)
+/** Folders of `secret/` that only the drill writes. They would use up the limit. */
+const OF_DRILL = ['journal', 'register', 'deleted', CLOCK_FOLDER, SYNTHETIC].map(
+  (name) => `secret/${name}/`,
+)
 
 /** Secret IDs and JWTs. An application may get them from elsewhere than its files. */
 const LOOKS_SECRET = /\b[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}\b|\beyJ[\w-]+\.[\w-]+\.[\w-]*/gi

@@ -35,7 +35,7 @@ export async function nodeIs(
         if (seen === undefined && (await server.state())?.running === false) return true
         throw new NotYet(`it is ${seen ?? 'unreachable'}`)
       },
-      { withinMs: 60_000, everyMs: 20, signal },
+      { withinMs: 60_000 + cluster.loadMs, everyMs: cluster.loadMs > 0 ? 250 : 20, signal },
     )
     if (hasExited) throw new Error(`the server of ${node} has exited`)
   })
@@ -95,7 +95,7 @@ export async function nodeServes(cluster: Cluster, node: string, wait: Wait): Pr
     }
     throw new NotYet(`it is ${state}`)
   }
-  await until(`${node} serves again`, serves, wait)
+  await until(`${node} serves again`, serves, { ...wait, withinMs: wait.withinMs + cluster.loadMs })
 }
 
 /** With a Shamir seal, unsealing completes the join. Shares that arrive too early are dropped. */
@@ -114,10 +114,11 @@ export async function unsealJoined(
         async () => {
           if ((await cluster.healths()).get(node) !== 'standby') throw new NotYet('it is sealed')
         },
-        { withinMs: 5000, signal },
+        // A node that gets its shares again while it receives the data would unseal twice.
+        { withinMs: 5000 + cluster.loadMs, signal },
       )
     },
-    { withinMs: 60_000, signal },
+    { withinMs: 60_000 + 2 * cluster.loadMs, signal },
   )
 }
 

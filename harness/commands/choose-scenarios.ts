@@ -10,6 +10,7 @@ import {
   type Project,
   withObjectivesOf,
 } from '../project/project.ts'
+import type { Amounts } from '../record/amounts.ts'
 import type { Product } from '../record/plan.ts'
 import type { NotApplicable } from '../record/run-header.ts'
 import { type Catalogue, readCatalogue, select } from '../run/catalogue.ts'
@@ -20,6 +21,7 @@ import type { Scenario } from '../run/scenario.ts'
 import { checkAlertEntries, explainMisfit, findMisfit, type Subject } from '../run/scenario-fit.ts'
 import { readUserInputs, type Setup, setupOf, type UserInputs } from '../run/user-inputs.ts'
 import { runbookOf } from '../runbook/user-runbook.ts'
+import { amountsOf } from '../synthetic/count.ts'
 import { targetNamed } from '../targets/index.ts'
 import type { Options } from './run-options.ts'
 
@@ -36,6 +38,8 @@ export type Wanted = {
   /** Those of the selection that are left out, by reason. */
   readonly notApplicable: readonly NotApplicable[]
   readonly userInputs: UserInputs
+  /** The project's `data`. Missing: it has none, or the cluster is the user's own. */
+  readonly amounts?: Amounts | undefined
 }
 
 /**
@@ -50,7 +54,9 @@ export async function readWanted(names: readonly string[], options: Options): Pr
   const missingStore = describeMissingStore(project)
   if (missingStore !== undefined) warnOnce(missingStore)
   const setup = setupOf(project, options)
-  return chooseScenarios({ project, target, setup, inputs: readUserInputs(setup) }, names, options)
+  const place = { project, target, setup, inputs: readUserInputs(setup) }
+  const wanted = await chooseScenarios(place, names, options)
+  return { ...wanted, amounts: options.data ?? (await amountsOf(project)) }
 }
 
 /** Chooses the scenarios of the command line for a target. @throws {WrongInput} as {@link readWanted} */

@@ -18,6 +18,7 @@ const GROUPS: Readonly<Record<string, Commands>> = {
   Test: {
     list: async () => (await import('./list.ts')).listCommand(),
     run: async () => (await import('./run.ts')).runCommand(),
+    scale: async () => (await import('./scale.ts')).scaleCommand(),
     snapshot: async () => (await import('./snapshot.ts')).snapshotCommand(),
     runbook: async () => (await import('./runbook.ts')).runbookCommand(),
     watch: async () => (await import('./watch.ts')).watchCommand(),
@@ -40,6 +41,7 @@ const GROUPS: Readonly<Record<string, Commands>> = {
   [HIDDEN]: {
     images: async () => (await import('./images.ts')).imagesCommand(),
     test: async () => (await import('./test.ts')).testCommand(),
+    benchmark: async () => (await import('./test.ts')).benchmarkCommand(),
   },
 }
 

@@ -36,6 +36,11 @@ const EXAMPLES: Readonly<Record<string, readonly Example[]>> = {
     ['run --suite nightly --shard 1/2'],
     ['run leader-crash --on staging --dry-run', 'on your own cluster'],
   ],
+  scale: [
+    ['scale', 'restore, node replacement and failover at four sizes'],
+    ['scale full-restore --sizes 10MB,100MB,250MB --bandwidth 100Mbit/s'],
+    ['scale leader-crash --data entities=200000'],
+  ],
   snapshot: [
     ['snapshot test', 'restore the latest snapshot'],
     ['snapshot rpo', 'age, gaps, copy and retention of your backups'],
@@ -107,6 +112,7 @@ const EXAMPLES: Readonly<Record<string, readonly Example[]>> = {
   'images list': [['images list --names']],
   'images get': [['images get vault monitoring']],
   test: [['test --only unit']],
+  benchmark: [['benchmark restore:vault prediction']],
 }
 
 /** Ends the help of a command, and of each subcommand, with its examples. */

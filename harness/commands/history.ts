@@ -87,9 +87,10 @@ function summary({ scenario, product, results, recoveriesMs }: Trend): string {
     fastest === undefined || median === undefined || slowest === undefined
       ? ''
       : `${formatMs(median)} (${formatMs(fastest)} to ${formatMs(slowest)})`
+  const setting = results[0]?.setting === undefined ? '' : chalk.dim(`  ${results[0].setting}`)
   const marks = results.slice(-COMPARED).map(({ result }) => MARKS[result])
   const name = `${chalk.cyan(scenario.padEnd(26))} ${product.padEnd(8)}`
-  return `${name} ${`${passed}/${results.length} passed`.padEnd(16)} ${times.padEnd(28)} ${marks.join('')}`
+  return `${name} ${`${passed}/${results.length} passed`.padEnd(16)} ${times.padEnd(28)} ${marks.join('')}${setting}`
 }
 
 const BAR = 40

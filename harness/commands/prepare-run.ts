@@ -6,6 +6,7 @@ import { explainRefusal, titleOf } from '../backup/upgrade.ts'
 import { connectEngine, type Engine, EngineMissing } from '../docker/engine.ts'
 import { sweep } from '../docker/sweep.ts'
 import { type ImageName, localImage, releaseOf } from '../images/images.ts'
+import { formatBytes } from '../lib/bytes.ts'
 import {
   codeVersion,
   findChanged,
@@ -17,6 +18,7 @@ import {
 import { say } from '../lib/say.ts'
 import { isBug, messageOf } from '../lib/until.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
+import { type Amounts, formatAmounts } from '../record/amounts.ts'
 import type { Plan, Product } from '../record/plan.ts'
 import { settingsOf } from '../record/run-header.ts'
 import { type Catalogue, readCatalogue } from '../run/catalogue.ts'
@@ -29,6 +31,7 @@ import { RunFolder } from '../run/run-folder.ts'
 import type { Scenario } from '../run/scenario.ts'
 import { checkUserInputs, type Setup } from '../run/user-inputs.ts'
 import { runbookOf } from '../runbook/user-runbook.ts'
+import { checkCapacity, resourcesOf, whyTooLarge } from '../synthetic/capacity.ts'
 import { targetNamed } from '../targets/index.ts'
 import { checkTerminal } from './attend.ts'
 import { filesIn, forProducts, readWanted, type Wanted } from './choose-scenarios.ts'
@@ -67,6 +70,7 @@ export async function prepareRun(
   await targetNamed(setup.on).checkOnline?.(setup, products)
   const seed = options.seed ?? randomBytes(4).toString('hex')
   const plans = planAll(wanted, products, seed, options)
+  for (const { cluster } of plans) checkCapacity(cluster, resourcesOf(engine))
   const images = await resolveClusterImages(engine, plans, { ...options, version, signal })
   await getApplicationImages(engine, plans, { ...options, signal })
   await checkUserInputs(engine, images, wanted.userInputs, setup, signal)
@@ -79,7 +83,8 @@ export async function prepareRun(
     seed,
     host: hostOf(engine),
   }
-  const folder = RunFolder.create(options.out, header.suite ?? folderNameOf(plans), header, plans)
+  const name = options.sizes ? 'scale' : (header.suite ?? folderNameOf(plans))
+  const folder = RunFolder.create(options.out, name, header, plans)
   return { engine, images, folder, jobs: jobsOf(folder.plans, catalogue) }
 }
 
@@ -129,6 +134,8 @@ export function describeWhole(
       repeat,
       attended,
       limit,
+      data: (options.sizes ?? [options.data]).map((each) => each && formatAmounts(each)).join(' '),
+      bandwidth: options.bandwidth,
     }),
     code: codeVersion(),
     inputs: Object.fromEntries(inputs.map((name) => [name, hashInput(name) ?? ''])),
@@ -137,9 +144,10 @@ export function describeWhole(
 
 /** Names the scenarios that this engine cannot run, and leaves them out. */
 function onThisEngine(engine: Engine, { catalogue, chosen, setup }: Wanted): readonly string[] {
+  const free = resourcesOf(engine)
   const byObstacle = Map.groupBy(chosen, (name) => {
-    const cluster = catalogue.scenarios.get(name)?.cluster
-    return targetNamed(setup.on).obstacle(engine, cluster ?? {})
+    const { cluster = {} } = catalogue.scenarios.get(name) ?? {}
+    return targetNamed(setup.on).obstacle(engine, cluster) ?? whyTooLarge(cluster, free)
   })
   const here = byObstacle.get(undefined) ?? []
   for (const [obstacle, names] of byObstacle) {
@@ -255,6 +263,7 @@ export async function reopenRun(
   const catalogue = await readCatalogue(filesIn(Object.keys(inputs)))
   const jobs = jobsOf(folder.plans, catalogue)
   const engine = await openEngine()
+  for (const { cluster } of folder.plans) checkCapacity(cluster, resourcesOf(engine))
   const images = await resolveClusterImages(engine, folder.plans, { ...options, signal })
   await getApplicationImages(engine, folder.plans, { ...options, signal })
   return { engine, images, folder, jobs }
@@ -278,39 +287,53 @@ async function openEngine(): Promise<Engine> {
   return engine
 }
 
-/** Plans each scenario on each product, as often as wanted. */
+/** Plans each scenario on each product and at each size, as often as wanted. */
 export function planAll(
-  { project, setup, catalogue: { scenarios }, chosen, userInputs }: Wanted,
+  { project, setup, catalogue: { scenarios }, chosen, userInputs, amounts }: Wanted,
   products: Parameters<typeof planScenarios>[2],
   seed: string,
   options: Options,
 ): readonly Plan[] {
-  // Each time makes other random choices.
-  const seeds = Array.from({ length: options.repeat }, (_, i) =>
-    i === 0 ? seed : `${seed}-${i + 1}`,
-  )
-  return seeds.flatMap((each) =>
+  const { bandwidth, sizes } = options
+  const planOnce = (each: string, synthetic: Amounts | undefined) =>
     planScenarios(scenarios, chosen, products, {
       seed: each,
       isVersionChosen: setup.version !== undefined,
       upgradeTo: options.upgradeTo,
       limits: options.limit,
       project,
+      amounts: synthetic ?? amounts,
+      bandwidth,
       attended: options.attended,
-      userOptions: (['project', 'on'] as const).flatMap((name) =>
-        options[name] === undefined ? [] : `--${name} ${options[name]}`,
-      ),
+      userOptions: Object.entries({
+        project: options.project,
+        on: options.on,
+        data: synthetic && formatAmounts(synthetic),
+        bandwidth: bandwidth && `${bandwidth / 1000}kbit/s`,
+      }).flatMap(([name, value]) => (value === undefined ? [] : `--${name} ${value}`)),
       ...userInputs,
-    }),
+    })
+  // Each time makes other random choices.
+  const seeds = Array.from({ length: options.repeat }, (_, i) =>
+    i === 0 ? seed : `${seed}-${i + 1}`,
   )
+  if (sizes === undefined) return seeds.flatMap((each) => planOnce(each, options.data))
+  return sizes
+    .flatMap((size) => seeds.flatMap((each) => planOnce(each, size)))
+    .map((plan) => ({ ...plan, projectBytes: amounts?.bytes }))
 }
 
 /** Puts plans and the code of their scenarios together. */
 export function jobsOf(plans: readonly Plan[], { scenarios }: Catalogue): readonly Job[] {
   const hasBoth = new Set(plans.map(({ product }) => product)).size > 1
+  const sizeOf = ({ name, cluster: { synthetic } }: Plan) => {
+    const isOther = (other: Plan) => other.cluster.synthetic?.bytes !== synthetic?.bytes
+    const hasSizes = plans.some((other) => other.name === name && isOther(other))
+    return hasSizes && formatBytes(synthetic?.bytes ?? 0)
+  }
   return plans.map((plan) => ({
     plan,
-    label: hasBoth ? `${plan.name} ${plan.product}` : plan.name,
+    label: [plan.name, hasBoth && plan.product, sizeOf(plan)].filter(Boolean).join(' '),
     scenario: scenarios.get(plan.name) as Scenario,
   }))
 }

@@ -91,6 +91,7 @@ describe('a full restore that passed', () => {
     ['is none with a higher limit', 'RTO', { rto: { withinMs: minutes(11) } }, looser],
     ['is none with an informational one', 'RTO', { rto: { isInformational: true } }, looser],
     ['is none with more frequent backups', 'RPO', { rpo: { backupEveryMs: 1000 } }, looser],
+    ['is none with less data', 'RTO', {}, looser, 'data: { bytes: 500MB }'],
     ['is none without the provisioning', 'RTO', {}, looser, 'site: { provisioning-time: 3min }'],
   ])('%s', async (...[, title, changes, result, more]) => {
     const reports = newFolder()
@@ -107,7 +108,7 @@ describe('a full restore that passed', () => {
 
   test.each([
     [10, true, 'Objectives drilled: 2 of 2.'],
-    [11, false, "a looser limit than the project's: full-restore."],
+    [11, false, "a looser limit, or with less data, than the project's: full-restore."],
   ])('with an RTO of %i min makes the audit report green: %s', async (limit, isGood, says) => {
     const [folder, key] = [newFolder(), join(newFolder(), 'key')]
     execFileSync('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', key])
@@ -144,7 +145,7 @@ test('each requirement has the last results of its scenarios', async () => {
   expect(['Balancer', 'Region', 'Fast', 'Safe'].map((title) => resultOf(lines, title))).toEqual([
     'openbao: balancer-lost failed, 4 days ago',
     'openbao: 1 passed, 5 days ago; 1 of 2 never run',
-    'openbao: region:failover ran with a looser limit, 5 days ago',
+    'openbao: region:failover ran with a looser limit or less data, 5 days ago',
     'not tested: it is physical',
   ])
 })

@@ -63,7 +63,9 @@ function describeResults(all: readonly Evidence[], scenarios: number, now: numbe
     const parts = [
       ...(passed > 0 ? [chalk.green(`${passed} passed`)] : []),
       ...others.map(({ scenario, result }) =>
-        chalk.red(`${scenario} ${result === 'looser' ? 'ran with a looser limit' : result}`),
+        chalk.red(
+          `${scenario} ${result === 'looser' ? 'ran with a looser limit or less data' : result}`,
+        ),
       ),
       `${formatMs(Math.max(0, now - oldest))} ago`,
     ]

@@ -1,6 +1,7 @@
 import chalk from 'chalk'
 import type { OperatorHost } from '../cluster/target.ts'
 import { describeFault } from '../faults/fault.ts'
+import { describeSize } from '../judge/data.ts'
 import { describeObjective } from '../judge/describe-objective.ts'
 import { count } from '../lib/count.ts'
 import { formatMs } from '../lib/time.ts'
@@ -51,6 +52,7 @@ export function describeJob({ plan, scenario }: Job): readonly string[] {
   )
   const sections = {
     Cluster: plan.cluster.guest ? [] : [describeCluster(plan)],
+    Data: describeSize(plan.cluster),
     Fault: faults.length === 0 && scenario.body ? ["any that the scenario's code injects"] : faults,
     Apps: (plan.applications ?? []).map(describeApplication),
     Procedures: procedures.flatMap((each) => describeProcedure(each, operator)),

@@ -23,8 +23,14 @@ const RTO: ObjectiveResult = {
 
 function linesOf(parts: Partial<Verdict>): readonly string[] {
   const verdict = { ...judgeRun(checkRecord('one')), product: 'openbao', version: '2.6.2' } as const
-  return describeVerdict('one', { ...verdict, ...parts }).map(stripVTControlCharacters)
+  return describeVerdict('one', { ...verdict, data: undefined, ...parts }).map(
+    stripVTControlCharacters,
+  )
 }
+
+test('a verdict says with how much data it was measured', () => {
+  expect(linesOf({ data: { text: 'an unknown amount' } })).toContain('  Data: an unknown amount')
+})
 
 test('a verdict is an aligned table, whatever the titles of its checks', () => {
   const title = 'every tenant can read the secrets that it wrote before the restore'

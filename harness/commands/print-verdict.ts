@@ -3,6 +3,7 @@ import { formatMs } from '../lib/time.ts'
 import type { NotApplicable } from '../record/run-header.ts'
 import type { ObjectiveResult, Verdict } from '../record/verdict.ts'
 import { adviceFor } from '../report/advice.ts'
+import { ASSUMPTION, curvesOf, describeCrossing, rowsOf } from '../report/growth.ts'
 import { missingIn, type Run } from '../report/read-run.ts'
 import { describeReplacements } from '../report/replacements.ts'
 import { describeSubstitution, withSubstitutions } from '../report/substitutions.ts'
@@ -46,6 +47,7 @@ export function describeVerdict(name: string, verdict: Verdict, isFinal = true):
       rows[i],
       ...explain(each, verdict),
     ]),
+    ...(verdict.data === undefined ? [] : [`Data: ${verdict.data.text}`]),
     ...(procedures === undefined ? [] : [`Procedures: ${procedures || 'none'}`]),
     ...describeReplacements(verdict.replacements),
     ...(substitutions.length > 0 ? ['Substitutions:'] : []),
@@ -121,6 +123,17 @@ export function describeTotals(run: Run): readonly string[] {
     ...(missing.length > 0 ? [`no result for ${missing.join(', ')}`] : []),
     `${total} ${total === 1 ? 'scenario' : 'scenarios'}${time}: ${counts.join(', ')}${others > 0 ? `; ${others} more not applicable` : ''}`,
   ]
+}
+
+/** Where each time crosses its objective, with its numbers. Empty for a run with one size. */
+export function describeGrowth(run: Run): readonly string[] {
+  const curves = curvesOf(run)
+  const lines = curves.flatMap((curve) => [
+    '',
+    chalk.bold(curve.title),
+    ...[...wrap(describeCrossing(curve), 98), ...align(rowsOf(curve))].map((line) => `  ${line}`),
+  ])
+  return curves.length === 0 ? [] : [...lines, '', ...wrap(ASSUMPTION, 100)]
 }
 
 /** Each reason, with its scenarios below it. */

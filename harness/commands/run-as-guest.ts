@@ -29,6 +29,8 @@ const ONLY_IN_SANDBOX = [
   'repeat',
   'shard',
   'durations',
+  'data',
+  'bandwidth',
   'resume',
   'keep',
 ]

@@ -1,4 +1,6 @@
 import { Command, InvalidArgumentError, Option } from 'commander'
+import { parseBandwidth, parseBytes } from '../lib/bytes.ts'
+import { type Amounts, syntheticData } from '../record/amounts.ts'
 import type { Product } from '../record/plan.ts'
 import { suites } from '../run/scenario.ts'
 import { TARGETS } from '../targets/index.ts'
@@ -11,6 +13,11 @@ export type Options = {
   readonly upgradeTo?: string
   readonly parallel?: number
   readonly limit: Readonly<Record<string, string>>
+  readonly data?: Amounts | undefined
+  /** In bits a second. */
+  readonly bandwidth?: number
+  /** Only from `scale`: each scenario runs with each of these. */
+  readonly sizes?: readonly Amounts[]
   readonly seed?: string
   readonly repeat: number
   readonly out: string
@@ -93,6 +100,12 @@ export const commandWithOptions = (): Command =>
         'rto=10min',
       ),
     )
+    .option(
+      '--data <amounts>',
+      'in place of the project\'s "data": bytes=500MB,secrets=100000,leases=2000,entities=50',
+      amounts,
+    )
+    .option('--bandwidth <rate>', 'in place of backups.bandwidth: 100Mbit/s', parseBandwidth)
     .option('--seed <text>', 'repeat the random choices of a run')
     .option('--repeat <n>', 'how many times each scenario runs', count(1000), 1)
     .option('--out <folder>', 'where to create the folder of the run', 'reports')
@@ -133,6 +146,19 @@ export function count(max: number): (text: string) => number {
     }
     return number
   }
+}
+
+function amounts(text: string): Amounts {
+  const stated = text.split(',').map((part) => {
+    const [, name, value = ''] =
+      /^(bytes(?==)|(?:secrets|leases|entities)(?==\d{1,12}$))=(.+)$/.exec(part) ?? []
+    if (name === undefined)
+      throw new InvalidArgumentError('Write it like bytes=500MB,leases=20000.')
+    return [name, name === 'bytes' ? parseBytes(value) : Number(value)]
+  })
+  const complete = syntheticData(Object.fromEntries(stated))
+  if (complete.bytes === 0) throw new InvalidArgumentError('At least one amount must be above 0.')
+  return complete
 }
 
 function shard(text: string): readonly [number, number] {

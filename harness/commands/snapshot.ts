@@ -2,6 +2,7 @@ import chalk from 'chalk'
 import { Command } from 'commander'
 import { contentsOf, isNamedLike } from '../backup/find-backup.ts'
 import { sourcesOf } from '../backup/locations/locations.ts'
+import { formatBytes } from '../lib/bytes.ts'
 import { count } from '../lib/count.ts'
 import { formatMs } from '../lib/time.ts'
 import { describeKeys, noSnapshot, readSnapshot, type Snapshot } from '../snapshot/snapshot.ts'
@@ -87,7 +88,8 @@ function summary({ problem, warning, savedAt, seal }: Snapshot): string {
 }
 
 function details(snapshot: Snapshot): string {
-  const { product, version, peers, mounts, policies } = snapshot
+  const { product, version, peers, mounts, policies, amounts } = snapshot
+  const { bytes, secrets, leases, entities } = amounts
   if (product === undefined) return summary(snapshot)
   const names = peers.map(({ id, voter }) => (voter ? id : `${id} (non-voter)`))
   const contents = mounts.map(({ id, entries, secrets }) => {
@@ -98,5 +100,6 @@ function details(snapshot: Snapshot): string {
   server    ${products[product].title} ${version}
   peers     ${names.join(', ')}
   policies  ${policies.join(', ')}
+  data      { bytes: ${formatBytes(bytes)}, secrets: ${secrets}, leases: ${leases}, entities: ${entities} }
   mounts    ${mounts.length}, by UUID: their paths are encrypted${contents.join('')}`
 }

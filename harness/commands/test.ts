@@ -67,9 +67,7 @@ export const testCommand = (): Command =>
     .addOption(new Option('--only <part>').choices(Object.keys({ ...PARTS, ...SLOW })))
     .argument('[name...]', `with --only ${WITH_NAMES.join('|')}: the tests to run (default: all)`)
     .action(async (names: readonly string[], { only }: { only?: string }) => {
-      if (!existsSync(join(ROOT, 'vitest.config.ts'))) {
-        throw new WrongInput('the tests are in the repository of vault-drill, not in its package')
-      }
+      checkRepository('tests')
       if (names.length > 0 && !WITH_NAMES.includes(only ?? '')) {
         throw new WrongInput(`to run only "${names[0]}", add --only ${WITH_NAMES.join('|')}`)
       }
@@ -78,6 +76,21 @@ export const testCommand = (): Command =>
       const wanted = Object.entries(parts).filter(([name]) => only === undefined || only === name)
       process.exitCode = (await runParts(wanted)) ? 0 : 1
     })
+
+export const benchmarkCommand = (): Command =>
+  new Command('benchmark')
+    .description('measure vault-drill with much data; all benchmarks take about three hours')
+    .argument('[name...]', 'those of docs/performance.md (default: all)')
+    .action((names: readonly string[]) => {
+      checkRepository('benchmarks')
+      const program = join(ROOT, 'harness/selftest/benchmarks/benchmarks.ts')
+      process.exitCode = exitCodeOf(process.execPath, [program, ...names]) ?? 10
+    })
+
+function checkRepository(what: string): void {
+  if (existsSync(join(ROOT, 'vitest.config.ts'))) return
+  throw new WrongInput(`the ${what} are in the repository of vault-drill, not in its package`)
+}
 
 /** Prints the result of each check, and stops at the first that fails. */
 async function runParts(parts: readonly [string, readonly Check[]][]): Promise<boolean> {

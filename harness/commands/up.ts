@@ -66,6 +66,7 @@ function checkCompose(cluster: ClusterOptions): void {
   const target = targetOf(cluster)
   if (target !== TARGETS[0])
     throw new WrongInput(`--compose does not work with --on ${target.name}`)
+  if (cluster.synthetic) throw new WrongInput('"data" does not work with --compose')
   if (seal !== 'awskms') throw new WrongInput(`"seal: ${seal}" does not work with --compose`)
 }
 

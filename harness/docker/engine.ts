@@ -23,6 +23,8 @@ export type Engine = {
   /** Of the Docker host, which is a VM on macOS. */
   readonly cores: number
   readonly memoryBytes: number
+  /** Where it keeps containers and volumes, on the Docker host. */
+  readonly dataFolder: string
 }
 
 /** Minor version of the API of Docker 20.10. */
@@ -84,6 +86,7 @@ export async function connectEngine(): Promise<Engine> {
     arch: Arch === 'amd64' ? 'x64' : Arch,
     cores: info.NCPU,
     memoryBytes: info.MemTotal,
+    dataFolder: info.DockerRootDir,
   }
 }
 

@@ -1,6 +1,7 @@
 import { hash } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
 import { nameOfObjective } from '../judge/describe-objective.ts'
+import { coversSize } from '../record/amounts.ts'
 import { isBuiltIn, missingIn, type Run, type ScenarioRun } from '../report/read-run.ts'
 import { compareVersions } from '../vault/products.ts'
 
@@ -56,16 +57,21 @@ const idOf = (scenario: ScenarioRun): string =>
 
 const shortHash = (value: unknown): string => hash('sha256', JSON.stringify(value)).slice(0, 8)
 
+/** `corrects` compares these by their effect, or not at all. */
+const MAY_DIFFER = ['limit', 'version', 'repeat', 'attended', 'data', 'bandwidth']
+
 /** What a later drill has to repeat. The content of the user's files may be the fix. */
 function setupOf(scenario: ScenarioRun) {
   const { name, product, run } = scenario.plan
-  const { limit: _, version: __, repeat: ___, attended: ____, ...settings } = run?.settings ?? {}
+  const settings = Object.fromEntries(
+    Object.entries(run?.settings ?? {}).filter(([setting]) => !MAY_DIFFER.includes(setting)),
+  )
   return { name, product, isBuiltIn: isBuiltIn(scenario), settings }
 }
 
 /**
  * Whether a scenario that passed shows that an earlier failure is corrected. It must have the same
- * setup, no older release, no looser limit, and it must have met all that was tested then.
+ * setup, no older release, no less data, no looser limit, and it must have met all that was tested then.
  */
 function corrects(passed: ScenarioRun, failed: ScenarioRun): boolean {
   const met = passed.verdict.objectives.filter(
@@ -75,6 +81,7 @@ function corrects(passed: ScenarioRun, failed: ScenarioRun): boolean {
     met.some((each) => each.id === id && (each.limit ?? Infinity) <= limit)
   return (
     isDeepStrictEqual(setupOf(passed), setupOf(failed)) &&
+    coversSize(passed.plan.cluster ?? {}, failed.plan.cluster ?? {}) &&
     compareVersions(passed.plan.version, failed.plan.version) >= 0 &&
     failed.verdict.objectives.every((each) => each.isInformational || isMet(each)) &&
     delayLimitOf(passed) <= delayLimitOf(failed) &&

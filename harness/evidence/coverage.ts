@@ -5,6 +5,7 @@ import { WrongInput } from '../lib/wrong-input.ts'
 import { isNamed, TIMED } from '../project/objectives.ts'
 import { type Project, withObjectivesOf } from '../project/project.ts'
 import { type Requirement, readRequirements } from '../project/requirements.ts'
+import { coversSize, type Size } from '../record/amounts.ts'
 import type { Objective } from '../record/objectives.ts'
 import type { NotApplicable } from '../record/run-header.ts'
 import type { Verdict } from '../record/verdict.ts'
@@ -14,6 +15,7 @@ import { DEFAULT_TARGET, firstTargetOf } from '../run/needs.ts'
 import { objectivesWithApplications } from '../run/plan-applications.ts'
 import { findMisfit } from '../run/scenario-fit.ts'
 import { runbookOf } from '../runbook/user-runbook.ts'
+import { amountsOf } from '../synthetic/count.ts'
 import { type Drill, isInvalid } from './verify.ts'
 
 /** What a project wants to be tested, and the scenarios that test it. */
@@ -41,6 +43,8 @@ type Test = {
   readonly scenario: string
   readonly isBuiltIn: boolean
   readonly objectives: readonly Objective[]
+  /** A run with less data, or with a faster link, is no evidence. */
+  readonly size: Size
   /** Why it does not apply to the project. Then no run of it is evidence. */
   readonly notApplicable: string | undefined
 }
@@ -57,6 +61,7 @@ export async function readCoverage(project: Project): Promise<Coverage> {
     throw new WrongInput(broken.map(({ file, why }) => `${file}: ${why}`).join('\n'))
   }
   const runbook = runbookOf(project)
+  const amounts = await amountsOf(project)
   const all = [...scenarios].map(([name, scenario]) => {
     const { name: target } = firstTargetOf(scenario, runbook)
     const there = withObjectivesOf(target, project)
@@ -65,7 +70,9 @@ export async function readCoverage(project: Project): Promise<Coverage> {
     )
     const notApplicable = findMisfit(name, scenario, { project, ofTarget: { target } })?.why
     const isBuiltIn = !userScenarios.includes(name)
-    const test = { scenario: name, isBuiltIn, objectives, notApplicable }
+    const { synthetic = amounts, bandwidth = project.backups.bandwidth } = scenario.cluster ?? {}
+    const size = { synthetic, bandwidth }
+    const test = { scenario: name, isBuiltIn, objectives, size, notApplicable }
     const stated = objectives
       .filter((each) => !scenario.objectives?.includes(each) && isStated(each, name, there))
       // The examples are no evidence for the applications of the project.
@@ -182,7 +189,7 @@ export type Evidence = {
   readonly scenario: string
   readonly product: string
   readonly drill: Drill
-  /** `looser`: it passed, but against a looser limit than the project has now. That is no evidence. */
+  /** `looser`: it passed, but against a looser limit or with less data than the project has now. That is no evidence. */
   readonly result: Verdict['result'] | 'invalid' | 'looser'
 }
 
@@ -204,7 +211,7 @@ export function lastResultsOf(
         if (test === undefined || test.notApplicable !== undefined) return []
         const about = { scenario, product: run.plan.product, drill }
         if (isInvalid(drill)) return [{ ...about, result: 'invalid' }]
-        const isStrict = test.objectives.every((wanted) => enforces(run, wanted, project))
+        const isStrict = isAsStrict(run, test, project)
         return [{ ...about, result: result === 'passed' && !isStrict ? 'looser' : result }]
       })
       .sort((a, b) => Number(b.result === 'passed') - Number(a.result === 'passed')),
@@ -219,11 +226,18 @@ export function lastResultsOf(
 export const wasLooser = (run: ScenarioRun, { objectives, project }: Coverage): boolean =>
   objectives
     .flatMap(({ tests }) => tests.filter((test) => isRunOf(run, test)))
-    .some((test) => !test.objectives.every((wanted) => enforces(run, wanted, project)))
+    .some((test) => !isAsStrict(run, test, project))
 
 /** A user's scenario may have the name of a built-in one. */
 const isRunOf = (run: ScenarioRun, test: Test): boolean =>
   run.entry.name === test.scenario && isBuiltIn(run) === test.isBuiltIn
+
+/** The user's own cluster has its real data. */
+function isAsStrict(run: ScenarioRun, { objectives, size }: Test, project: Project): boolean {
+  const { cluster = {} } = run.plan
+  const hasData = cluster.guest !== undefined || coversSize(cluster, size)
+  return hasData && objectives.every((wanted) => enforces(run, wanted, project))
+}
 
 /** Whether a run was judged against this objective, or a stricter one. */
 function enforces({ plan }: ScenarioRun, wanted: Objective, { site }: Project): boolean {

@@ -209,16 +209,16 @@ function lossOf(scenarios: readonly ScenarioRun[]): string {
 /** The scenario in which clients waited longest. An outage that did not end is the worst. */
 function outageOf(scenarios: readonly ScenarioRun[]): string {
   const [worst] = scenarios
-    .flatMap(({ entry, plan, recovery, noOutage }) => {
+    .flatMap(({ entry, plan, verdict, recovery, noOutage }) => {
       const outage = recovery ?? noOutage
       if (outage?.value === undefined || entry.result === 'error' || plan.backup) return []
       const { value, hasEnded = true } = outage
       const measured = hasEnded ? describeMeasurement(outage) : `Longer than ${formatMs(value)}`
-      return { name: entry.name, measured, value, hasEnded }
+      return { name: entry.name, measured, value, hasEnded, data: verdict.data?.text }
     })
     .toSorted((a, b) => Number(a.hasEnded) - Number(b.hasEnded) || b.value - a.value)
   if (worst === undefined) return 'No drill has measured it.'
-  return `${worst.measured}, in ${worst.name}.`
+  return `${worst.measured}, in ${worst.name}.${worst.data ? ` Data: ${worst.data}.` : ''}`
 }
 
 const SIGNATURES = `**Signatures**

@@ -159,7 +159,7 @@ function headlineOf({ drills, months, open, unsignedBad, rejected, ...rows }: Au
     open.length > 0 &&
       `${count(open.length, 'corrective action')} ${open.length === 1 ? 'is' : 'are'} open.`,
     looser.size > 0 &&
-      `Passed only against a looser limit than the project's: ${[...looser].join(', ')}.`,
+      `Passed only against a looser limit, or with less data, than the project's: ${[...looser].join(', ')}.`,
     badMeasurements > 0 && `${count(badMeasurements, 'RPO measurement')} did not pass.`,
     unsignedBad.length > 0 && `${count(unsignedBad.length, 'unsigned run')} did not pass.`,
     ...rejected.map(({ run }) => `${run.file.id} does not count: ${run.problems[0]?.text}.`),
@@ -184,7 +184,7 @@ const coverageTable = (name: string, rows: Audit['objectives']): string =>
     rows.map((row) => {
       const { title, target, source, tests, notTested, results } = row
       const lines = results.map(({ scenario, product, result, drill }) => {
-        const word = result === 'looser' ? 'no evidence (looser limit)' : result
+        const word = result === 'looser' ? 'no evidence (looser limit or less data)' : result
         const when = text(`${product}, ${dayOf(drill.run.file.started)}`)
         return `${text(scenario)}: <span class="${result}">${word}</span> <small>${when}</small>`
       })

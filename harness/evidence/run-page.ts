@@ -103,7 +103,9 @@ function describeLimits(run: Run): string {
 
 const resultsOf = ({ scenarios }: Run): readonly (readonly string[])[] =>
   scenarios.flatMap(({ entry, verdict }) => {
-    const name = `**${text(entry.name)}** <small>${text(verdict.title)}</small>`
+    const isTimed = verdict.objectives.some(({ unit }) => unit === 'ms')
+    const data = isTimed && verdict.data ? `. Data: ${text(verdict.data.text)}` : ''
+    const name = `**${text(entry.name)}** <small>${text(verdict.title)}${data}</small>`
     const objectives = verdict.objectives.filter(({ isInformational }) => !isInformational)
     if (objectives.length === 0) return [[name, 'none', '', '', entry.result, '']]
     return objectives.map((objective, i) => [

@@ -13,6 +13,9 @@ export function describeUserInputs({
         `your runbook has no procedure for ${name}, so the built-in one runs. To test yours, add "${name}: FILE.md" to runbook.procedures in ${runbook?.project}`,
     ),
     ...caveats,
+    cluster.bandwidth !== undefined &&
+      runbook !== undefined &&
+      'the bandwidth limits aws, vault, curl and kubectl; files that ssh or scp carry in the sandbox are not limited',
     policies.length > 0 &&
       `your policies: the servers accept ${policies.join(', ')}, but no client of the drill uses them`,
     alerts !== undefined &&

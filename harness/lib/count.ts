@@ -1,3 +1,3 @@
 /** `1 hint`, `2 hints`. @param noun singular; its plural must end in `s` */
 export const count = (number: number, noun: string): string =>
-  `${number} ${noun}${number === 1 ? '' : 's'}`
+  `${number.toLocaleString('en')} ${noun}${number === 1 ? '' : 's'}`

@@ -23,6 +23,7 @@ const KEYS: readonly (readonly [key: string, example: string, comment: string])[
   ['backups.copy', 's3://example-vault-backups-dr/', '"snapshot rpo" measures its lag'],
   ['backups.retention', '90d', '"snapshot rpo" checks it'],
   ['backups.every', '10min', 'no drill meets the RPO without it'],
+  ['data.bytes', '500MB', 'of a snapshot; drills start with as much synthetic data'],
   ['server.product', 'vault', 'or openbao'],
   ['server.version', '2.0.1', ''],
   ['server.nodes', '3', 'or 1, or 5'],

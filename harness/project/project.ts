@@ -93,7 +93,7 @@ const fromHere = (path: string): string => relative('.', path) || '.'
 
 function readProject(file: string): Project {
   const { value, placeOf } = readYamlFile(file, ProjectFile)
-  const { server, backups, runbook, alerts, targets, requirements, scenarios } = value
+  const { server, data, backups, runbook, alerts, targets, requirements, scenarios } = value
   const locate = (path: string) =>
     isAbsolute(path) ? path : fromHere(resolve(dirname(file), path))
   /** @param kind missing: both are allowed */
@@ -134,6 +134,7 @@ function readProject(file: string): Project {
       config: server.config && existing(server.config, ['server', 'config'], 'file'),
       policies: server.policies && existing(server.policies, ['server', 'policies']),
     },
+    data: data?.like ? { ...data, like: existing(data.like, ['data', 'like'], 'file') } : data,
     backups: {
       ...backups,
       location: isUrl(backups.location) ? backups.location : locate(backups.location),

@@ -1,5 +1,6 @@
 import { dirname, normalize } from 'node:path/posix'
 import { z } from 'zod'
+import { BANDWIDTH, parseBandwidth, parseBytes, SIZE } from '../lib/bytes.ts'
 import { DURATION, parseMs } from '../lib/time.ts'
 import { CHANGE_RULE, Part } from '../record/changes.ts'
 import {
@@ -33,6 +34,25 @@ const Percentage = z
   .regex(/^\d{1,2}(\.\d+)? ?%$/, A_PERCENTAGE)
   .transform((text) => Number.parseFloat(text) / 100)
   .meta({ title: 'percentage' })
+
+const A_SIZE = 'expected a size such as 500MB or 2GiB'
+const Size = z
+  .string(A_SIZE)
+  .regex(SIZE, { error: A_SIZE, abort: true })
+  .refine((text) => Number.parseFloat(text) > 0, { error: A_SIZE, abort: true })
+  .transform(parseBytes)
+  .meta({ title: 'size' })
+
+const A_BANDWIDTH = 'expected a bandwidth such as 500kbit/s, 100Mbit/s or 1Gbit/s'
+const Bandwidth = z
+  .string(A_BANDWIDTH)
+  .regex(BANDWIDTH, { error: A_BANDWIDTH, abort: true })
+  .refine((text) => Number.parseFloat(text) > 0, { error: A_BANDWIDTH, abort: true })
+  .transform(parseBandwidth)
+  .meta({ title: 'bandwidth' })
+
+const AN_AMOUNT = 'expected a whole number such as 100000'
+const Amount = z.int(AN_AMOUNT).min(0, AN_AMOUNT)
 
 const Text = z.string().min(1, 'expected a text')
 const Scalar = z.union([z.string(), z.number(), z.boolean()]).transform(String)
@@ -532,6 +552,22 @@ export const ProjectFile = z.strictObject({
     })
     .prefault({})
     .describe('Your host and key names, roles, and provisioning time.'),
+  data: z
+    .strictObject({
+      like: Path.optional().describe(
+        'A Raft snapshot whose amounts are counted. No key is needed, and nothing is copied. The other keys replace its amounts.',
+      ),
+      bytes: Size.optional().describe(
+        'The size of a snapshot, such as `500MB`. Default: what the other amounts take, with values of 200 bytes.',
+      ),
+      secrets: Amount.optional().describe(
+        'KV version 2 secrets. Default: as many of 4 kB as fill `bytes`.',
+      ),
+      leases: Amount.optional().describe('Leases. Each is that of a service token.'),
+      entities: Amount.optional().describe('Identity entities. Each has one alias.'),
+    })
+    .optional()
+    .describe('How much data your cluster has. Each sandbox starts with as much synthetic data.'),
   objectives: Objectives.describe('What each scenario is judged against.'),
   backups: z
     .strictObject({
@@ -545,6 +581,9 @@ export const ProjectFile = z.strictObject({
         ),
       every: Duration.optional().describe(
         'The time between two backups. A disaster can come just before the next one, so a drill adds it to the RPO, and labels the sum "assumed". Without it, the RPO of a drill is inconclusive.',
+      ),
+      bandwidth: Bandwidth.optional().describe(
+        "Between `location`, the operator's host and the nodes, such as `100Mbit/s`. Default: no limit.",
       ),
       copy: Location.optional().describe(
         'Where the snapshots are replicated to, such as a bucket in the second region. `snapshot rpo` measures its lag.',

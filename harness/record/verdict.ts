@@ -240,6 +240,15 @@ export const Verdict = z.strictObject({
   version: z.string(),
   /** The key below `clusters` of the user's cluster. Missing: it is a sandbox. */
   cluster: z.string().optional(),
+  /** With how much data its times were measured. Missing: it measures no recovery. */
+  data: z
+    .strictObject({
+      /** `500 MB: 106,000 secrets (synthetic)`, `an unknown amount`. */
+      text: z.string(),
+      /** The synthetic data and the bandwidth. Only times with the same setting can be compared. */
+      setting: z.string().optional(),
+    })
+    .optional(),
   /** Ids of the servers' images. */
   images: list(z.string()),
   seed: z.string(),

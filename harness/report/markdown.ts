@@ -1,4 +1,5 @@
 import { describeNotApplicable } from '../record/run-header.ts'
+import { ASSUMPTION, curvesOf, describeCrossing } from './growth.ts'
 import { type Moment, momentsOf, relative, zeroOf } from './moments.ts'
 import { sparkline } from './news.ts'
 import { type Figure, type OverviewRow, overviewOf } from './overview.ts'
@@ -27,7 +28,7 @@ ${about}
 | --- | --- | --- | --- |
 ${rows.map(tableRow).join('\n')}
 
-${[...notApplicableIn(run), ...rows.flatMap(substitutionsOf), ...timelines].join('\n')}`
+${[...growthIn(run), ...notApplicableIn(run), ...rows.flatMap(substitutionsOf), ...timelines].join('\n')}`
 }
 
 /** Markdown has no colours, so these marks show the result. */
@@ -43,7 +44,15 @@ function tableRow({ result, name, because, news, ...row }: OverviewRow): string 
 const figure = (value: Figure | undefined): string =>
   value === undefined
     ? 'not measured'
-    : `${escaped(value.measured)}${value.target === undefined ? '' : `<br>${value.target}`}`
+    : [escaped(value.measured), value.target, value.data].filter(Boolean).join('<br>')
+
+function growthIn(run: Run): readonly string[] {
+  const items = curvesOf(run).map(
+    (curve) => `- ${escaped(`${curve.title}. ${describeCrossing(curve)}`)}\n`,
+  )
+  if (items.length === 0) return []
+  return [`**Recovery time by amount of data**\n\n${items.join('')}\n${ASSUMPTION}\n`]
+}
 
 function notApplicableIn({ file: { notApplicable } }: Run): readonly string[] {
   if (notApplicable === undefined) return []

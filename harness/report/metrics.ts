@@ -116,8 +116,10 @@ export function prometheusText(run: Run): string {
 const RESULTS = ['passed', 'unverified', 'missing', 'inconclusive', 'error', 'failed'] as const
 
 /** Not the version: after an upgrade, alerts and graphs must continue. */
-const labelsOf = ({ entry, plan }: ScenarioRun) => ({
+const labelsOf = ({ entry, plan, verdict }: ScenarioRun) => ({
   scenario: entry.name,
+  // Only for data from the command line: the project's own may grow, and its series must continue.
+  ...(plan.run?.settings.data !== undefined && { data: verdict.data?.setting ?? '' }),
   ...(plan.location === undefined ? { product: plan.product } : { location: plan.location }),
 })
 

@@ -52,8 +52,12 @@ export function newsOf(
 ): News {
   const { name: scenario, result, attempts = [] } = entry
   const { product, version, started } = verdict
-  const before = all.filter((past) => past.scenario === scenario && past.product === product)
-  const now = { run: '', scenario, product, version, started, result, recoveryMs: recovery?.value }
+  const setting = verdict.data?.setting
+  const before = all.filter(
+    (past) => past.scenario === scenario && past.product === product && past.setting === setting,
+  )
+  const recoveryMs = recovery?.value
+  const now = { run: '', scenario, product, version, started, result, recoveryMs, setting }
   const [{ slower, changes } = {}] = trendsOf([...before, now])
   const last = before.at(-1)
   const isPassed = result === 'passed'

@@ -48,6 +48,8 @@ export type Figure = {
   /** `RTO target 30 min`. */
   readonly target: string | undefined
   readonly result: ObjectiveResult['result']
+  /** Only for a time: with how much data it was measured. */
+  readonly data?: string | undefined
 }
 
 /** `unfinished`: the run goes on, was killed, or has a problem. */
@@ -235,7 +237,7 @@ function rowOf(scenario: ScenarioRun, { file: { inputs }, before }: Run): Overvi
     server: verdict.version ? `${verdict.product} ${verdict.version}` : undefined,
     news: newsOf(scenario, before),
     because: more.length === 0 ? because : [because.replace(/\.?$/, '.'), ...more].join(' '),
-    recovery: figureOf(recovery ?? noOutage, result),
+    recovery: figureOf(recovery ?? noOutage, result, verdict.data?.text),
     lostWrites: figureOf(lostWrites ?? measureOf(scenario, 'gap'), result),
     command:
       plan.kind !== undefined
@@ -247,7 +249,11 @@ function rowOf(scenario: ScenarioRun, { file: { inputs }, before }: Run): Overvi
   }
 }
 
-function figureOf(objective: ObjectiveResult | undefined, of: Result): Figure | undefined {
+function figureOf(
+  objective: ObjectiveResult | undefined,
+  of: Result,
+  data?: string,
+): Figure | undefined {
   if (objective === undefined) return undefined
   const { kind, label, measured, target, limit, result } = objective
   const withoutLimit = kind === 'restore' ? 'restore of one server; not an RTO' : undefined
@@ -257,5 +263,6 @@ function figureOf(objective: ObjectiveResult | undefined, of: Result): Figure | 
     measured: isMeasured ? measured : 'not measured',
     target: limit === undefined ? withoutLimit : `${label} target ${target}`,
     result: isMeasured ? result : 'inconclusive',
+    ...(isMeasured && data !== undefined && { data: `Data: ${data}` }),
   }
 }

@@ -59,7 +59,7 @@ async function longestRunningStandby(cluster: Cluster): Promise<string | undefin
 
 /** Waits until a node has applied a write that was made after its restart, as long as it makes progress. */
 async function waitUntilCaughtUp(cluster: Cluster, node: string, signal: AbortSignal) {
-  const wait = { withinMs: PROGRESS_WITHIN_MS, everyMs: 100, signal }
+  const wait = { withinMs: PROGRESS_WITHIN_MS + cluster.loadMs, everyMs: 100, signal }
   const appliedBy = async (name: string) => {
     type Status = { readonly raft_applied_index?: number }
     return (await cluster.vault(name).call<Status>('GET', 'sys/leader')).raft_applied_index ?? 0
@@ -77,7 +77,7 @@ async function waitUntilCaughtUp(cluster: Cluster, node: string, signal: AbortSi
       const [ofLeader, now] = [await write(), await appliedBy(node)]
       if (now > applied) return now
       throw new NotYet(
-        `it stayed at Raft index ${now} for ${formatMs(PROGRESS_WITHIN_MS)}, while the leader went on to ${ofLeader}`,
+        `it stayed at Raft index ${now} for ${formatMs(wait.withinMs)}, while the leader went on to ${ofLeader}`,
       )
     }
     applied = await until(`${node} applies a write`, advance, wait)

@@ -67,7 +67,8 @@ export function findUnseenRestores(
     Object.values(logs)
       .flatMap(findRestoresIn)
       .map(({ utcMs, bytes }) => ({ at: utcMs - originOf(events), bytes }))
-      .filter(({ at }) => at > 0) // an earlier run may have restored a backup on this cluster
+      // An earlier run may have restored a backup on this cluster, and synthetic data arrives as one.
+      .filter(({ at }) => at > (ofType(events, 'cluster')[0]?.at ?? 0))
       .sort((a, b) => a.at - b.at)
       .filter(({ at }) => {
         // The command may return before the server has done it.

@@ -78,7 +78,7 @@ function kept(times: readonly number[]) {
     const isFirstOfMonth = months.get(nameOf(time).slice(0, 6)) === time
     return isNew(time) || (age <= 90 && isFirstOfDay) || (age <= 365 && isFirstOfMonth)
   })
-  return { copies: times.filter(isNew).length, stored }
+  return { copies: Math.min(3, times.filter(isNew).length), stored }
 }
 
 /** Parts of the 400 days, which run at the same time. Each begins with what has to be left. */

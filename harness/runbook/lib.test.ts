@@ -439,3 +439,81 @@ test.each([
   const printed = await runBlocks([...before, "left='vault-1 vault-2'; has_dead_voters"], world)
   expect(printed).toContain(`ended with ${status}`)
 })
+
+/** vault-2 does not respond, and has this log. `ssh` prints each restart. */
+const withLog = (log: string, isActive = true) => `${SERVING}
+curl() { case $* in *vault-1*) echo '200 0' ;; *vault-2*) echo '000 0' ;; *) echo '429 0' ;; esac; }
+ssh() { case $* in
+  *vault-2*journalctl*) printf '${log}\\n' ;;
+  *is-active*) ${isActive} ;;
+  *restart*) echo restarted ;;
+esac; }`
+
+const LOADS = 'post-unseal setup complete\\npre-seal teardown complete\\npost-unseal setup starting'
+const INSTALLED = 'creating new snapshot\\nInstalled remote snapshot\\n'
+
+test.each([
+  ['that loads its entities is left alone', withLog(LOADS), false],
+  ['that installs a snapshot is left alone', withLog('creating new snapshot'), false],
+  [
+    'that has loaded them, and hangs, is restarted',
+    withLog(`${LOADS}\\npost-unseal setup complete`),
+    true,
+  ],
+  ['that was killed while it loaded is restarted', withLog(LOADS, false), true],
+  ['that hangs at its next start is restarted', withLog(`${LOADS}\\nVault server started!`), true],
+])('a node %s', async (_, world, isRestarted) => {
+  const { steps } = readProcedure(join(RUNBOOK, 'start-nodes.md'))
+  const printed = await runBlocks(['. ~/runbook/lib.sh', ...(steps[1]?.blocks ?? [])], world)
+  expect(printed.includes('\nrestarted') || printed.startsWith('restarted')).toBe(isRestarted)
+})
+
+test('no procedure restarts a node only because it does not respond', () => {
+  const blocks = globSync('**/*.md', { cwd: RUNBOOK }).flatMap((file) =>
+    readProcedure(join(RUNBOOK, file)).steps.flatMap((step) => step.blocks),
+  )
+  expect(blocks.filter((block) => /is \$node .*unreachable.* restart_/.test(block))).toEqual([])
+})
+
+test.each([
+  ['ends at its limit', withLog(''), /STOP: waited \d{2,3} s/],
+  ['goes on for an hour while a node loads', withLog(LOADS), /STOP: waited 3\d{3} s/],
+  [
+    'names a node that gets one snapshot after the other',
+    withLog(`${INSTALLED.repeat(3)}creating new snapshot`),
+    /STOP: waited \d{2,3} s.*vault-2 gets one snapshot after the other/s,
+  ],
+])('a wait %s', async (_, world, expected) => {
+  expect(await runBlocks(['. ~/runbook/lib.sh', 'wait_for 120 false'], world)).toMatch(expected)
+})
+
+test.each([
+  ['is refused at once is not repeated', 'echo could not verify hash file', '', 'has not accepted'],
+  [
+    "hits the user's own timeout names it",
+    'sleep; echo i/o timeout',
+    'http_read_timeout = "40s"',
+    'STOP: raise http_read_timeout in the configuration of vault-1',
+  ],
+])('an upload that %s', async (_, restore, config, expected) => {
+  const world = `${SERVING}
+vault() { ${restore}; return 2; }
+ssh() { case $* in *cat*) echo '${config}' ;; *restart*) echo restarted ;; esac; }`
+  const printed = await runBlocks(['. ~/runbook/lib.sh', 'upload_snapshot vault-1'], world)
+  expect(printed).toContain(expected)
+  expect(printed).not.toContain('restarted')
+})
+
+test('the host keeps three local copies, and no snapshot for more than a week', async () => {
+  const old = '20200101-000000'
+  const files = `touch backup.snap $copies/{bad-,failback-,}${old}.snap $copies/bad-$(ago 1).snap`
+  const keep = 'for days in 5 4 3 2 1; do keep_local_copy $(ago $days); done; ls $copies'
+  const names = (await runBlocks(['. ~/runbook/lib.sh', files, keep], SERVING)).match(
+    /^.*\.snap$/gm,
+  )
+  expect(names?.map((name) => name.replace(/\d{8}-\d{6}/, 'TIME')).sort()).toEqual([
+    ...Array(3).fill('TIME.snap'),
+    'bad-TIME.snap',
+  ])
+  expect(names?.join()).not.toContain(old)
+})

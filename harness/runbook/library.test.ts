@@ -16,7 +16,7 @@ test.each(['systemd', 'kubernetes'])('lib/%s.sh defines the verbs of README.md',
 })
 
 test.each([
-  ['rotate-barrier-key', 'systemd', []],
+  ['rotate-barrier-key', 'systemd', ['ssh']], // a long wait reads the logs
   ['rolling-restart', 'systemd', ['ssh']],
   ['rolling-restart', 'kubernetes', ['kubectl']],
   ['replace-node', 'systemd', ['ssh', 'terraform']],

@@ -16,6 +16,8 @@ import { chooseProduct, imagesOf, resolveClusterImages } from '../run/clusters.t
 import { replacementsOf } from '../run/replacements.ts'
 import { sealOptionsOf, withSealOf } from '../run/seal.ts'
 import { readUserInputs, setupOf } from '../run/user-inputs.ts'
+import { checkCapacity, resourcesOf } from '../synthetic/capacity.ts'
+import { amountsOf } from '../synthetic/count.ts'
 import { startAnyCluster, TARGETS, targetNamed } from '../targets/index.ts'
 import { multiplierOf } from '../vault/user-config.ts'
 import { Sandbox } from './sandbox.ts'
@@ -70,12 +72,13 @@ export async function prepareSandbox(
   check?: (cluster: ClusterOptions) => void,
 ) {
   const { offline = false, signal } = options
-  const { cluster, setup, inputs } = readOptions(options)
+  const { cluster, setup, inputs } = await readOptions(options)
   check?.(cluster)
   for (const line of describeUserInputs({ cluster })) tell(line)
   const engine = await connectEngine()
   const obstacle = targetNamed(options.on).obstacle(engine, cluster)
   if (obstacle !== undefined) throw new EngineMissing(obstacle)
+  checkCapacity(cluster, resourcesOf(engine))
   await sweep(engine.docker) // a test runner may have been killed
   const { product: chosen, version } = setup
   const wanted = { version, offline, ...(signal && { signal }) }
@@ -87,7 +90,7 @@ export async function prepareSandbox(
   return { engine, options, cluster, parts: { ...release, images: imagesOf(release, images) } }
 }
 
-function readOptions(options: StartOptions) {
+async function readOptions(options: StartOptions) {
   const { on = TARGETS[0].name, product, monitoring } = options
   // JavaScript callers have no compiler.
   checkChoice(
@@ -114,6 +117,8 @@ function readOptions(options: StartOptions) {
     ...(monitoring && { monitoring: pace, alerts }),
     ...sealOptionsOf(project),
     ...seededSecretsOf(project),
+    synthetic: await amountsOf(project),
+    bandwidth: project.backups.bandwidth,
     names: target.namesOf(siteNamesOf(project)),
     config,
     policies,

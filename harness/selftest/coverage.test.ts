@@ -54,6 +54,7 @@ const BEYOND_THE_DOCUMENTS = [
   'incident',
   'interrupted',
   'known-bug',
+  'large',
   'load-slo:limits',
   'monitoring:disk-hangs',
   'monitoring:quiet',

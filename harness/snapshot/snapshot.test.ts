@@ -55,6 +55,7 @@ describe('a valid snapshot tells', () => {
       savedAt: expect.stringMatching(/^2026-12-18T/),
       product: 'openbao',
       size: { bytes: 23_367, entries: 60 },
+      amounts: { bytes: 23_367, secrets: 9, leases: 1, entities: 0 },
       version: '2.6.2',
       seal: { type: 'shamir', shares: 5, threshold: 3, keyIds: [] },
       peers: ['vault-1', 'vault-3', 'vault-2'].map((id) => ({ id, voter: true })),

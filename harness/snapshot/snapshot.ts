@@ -1,7 +1,8 @@
 import { createHash } from 'node:crypto'
 import tar from 'tar-stream'
-import { bytesAt, fieldsOf } from '../lib/protobuf.ts'
+import { fieldsOf, type Span, spanAt } from '../lib/protobuf.ts'
 import { messageOf } from '../lib/until.ts'
+import type { Amounts } from '../record/amounts.ts'
 import type { Product } from '../record/plan.ts'
 import { compareVersions } from '../vault/products.ts'
 import { PACK_AGAIN } from './file-kinds.ts'
@@ -29,6 +30,11 @@ export type Snapshot = {
   /** Names of the external plugins in its catalog. Their binaries are not in a snapshot. */
   readonly plugins: readonly string[]
   readonly size: StateSize
+  /**
+   * What synthetic data of its shape has. Two entries of any mount count as one secret, and the entities
+   * are estimated from the size of their buckets.
+   */
+  readonly amounts: Amounts
 }
 
 /** Of the unpacked storage. */
@@ -63,6 +69,7 @@ export const noSnapshot = (problem: string): Snapshot => {
     policies: [],
     plugins: [],
     size: { bytes: 0, entries: 0 },
+    amounts: { bytes: 0, secrets: 0, leases: 0, entities: 0 },
   }
 }
 
@@ -195,47 +202,61 @@ const SERVER_ENTRIES = [
 
 const isWrittenByServer = (key: string): boolean => SERVER_ENTRIES.some((entry) => entry.test(key))
 
+/** What an entity with one alias takes in a compressed bucket. fill.contract.test.ts checks it. */
+const ENTITY_BYTES = 185
+
 /** No entry of a good file is longer. */
 const LONGEST_ENTRY = 64 * 1024 * 1024
 
 /** Reads `state.bin`: each key of the storage and its value, as protobuf. Keys are not encrypted. */
 class State {
   #unread: Buffer = Buffer.alloc(0)
-  readonly #mounts = new Map<string, Omit<StoredMount, 'id'>>()
+  readonly #mounts = new Map<string, { entries: number; secrets: number; hasData: boolean }>()
   /** The entries below `core/` and `sys/policy/`. */
   readonly #system = new Map<string, Buffer>()
   readonly #size = { bytes: 0, entries: 0 }
+  readonly #counted = { userEntries: 0, leases: 0, entityBytes: 0 }
 
   push(chunk: Buffer): void {
     this.#size.bytes += chunk.length
     if (this.#unread.length > LONGEST_ENTRY) return
     this.#unread = Buffer.concat([this.#unread, chunk])
     let at = 0
-    for (let entry = bytesAt(this.#unread, at); entry; entry = bytesAt(this.#unread, at)) {
-      const [key, value] = [1, 2].map((field) => fieldsOf(entry?.bytes, field)[0])
-      this.#add(String(key), value)
-      this.#size.entries++
+    for (let entry = spanAt(this.#unread, at); entry; entry = spanAt(this.#unread, at)) {
+      this.#add(this.#unread, entry)
       at = entry.end
     }
     this.#unread = this.#unread.subarray(at)
   }
 
-  #add(key: string, value: Buffer = Buffer.alloc(0)): void {
-    const [, id] = /^(?:namespaces\/[^/]+\/)?(?:logical|auth)\/([^/]+)/.exec(key) ?? []
-    if (id !== undefined) {
-      const { entries = 0, secrets = 0, hasData = false } = this.#mounts.get(id) ?? {}
-      const isSecret = /\/[0-9a-f-]{36}\/[0-9a-f-]{36}\/metadata\//.test(key)
-      this.#mounts.set(id, {
-        entries: entries + 1,
-        secrets: secrets + Number(isSecret),
-        hasData: hasData || !isWrittenByServer(key.slice(key.indexOf(id) + id.length + 1)),
-      })
-    } else if (/^(core|sys\/policy)\//.test(key)) this.#system.set(key, Buffer.from(value))
+  /** It runs millions of times, so it creates no buffer. The key and the value each follow a tag of one byte. */
+  #add(buffer: Buffer, entry: Span): void {
+    this.#size.entries++
+    const name = spanAt(buffer, entry.start + 1)
+    if (name === undefined || name.end > entry.end) return
+    const key = buffer.toString('utf8', name.start, name.end)
+    const valueStart = Math.min(spanAt(buffer, name.end + 1)?.start ?? entry.end, entry.end)
+    const [prefix, id] = /^(?:namespaces\/[^/]+\/)?(?:logical|auth)\/([^/]+)\/?/.exec(key) ?? []
+    if (prefix !== undefined && id !== undefined) {
+      this.#addToMount(id, key.slice(prefix.length), entry.end - valueStart)
+    } else if (/^(core|sys\/policy)\//.test(key)) {
+      this.#system.set(key, Buffer.from(buffer.subarray(valueStart, entry.end)))
+    } else if (key.includes('sys/expire/id/')) this.#counted.leases++
+  }
+
+  #addToMount(id: string, key: string, valueBytes: number): void {
+    const mount = this.#mounts.get(id) ?? { entries: 0, secrets: 0, hasData: false }
+    if (mount.entries++ === 0) this.#mounts.set(id, mount)
+    if (/^[0-9a-f-]{36}\/metadata\//.test(key)) mount.secrets++
+    if (key.startsWith('packer/buckets/')) this.#counted.entityBytes += valueBytes
+    if (isWrittenByServer(key)) return
+    mount.hasData = true
+    this.#counted.userEntries++
   }
 
   facts(): Pick<
     Snapshot,
-    'product' | 'version' | 'seal' | 'mounts' | 'policies' | 'plugins' | 'size'
+    'product' | 'version' | 'seal' | 'mounts' | 'policies' | 'plugins' | 'size' | 'amounts'
   > {
     const system = this.#system
     const below = (folder: string) =>
@@ -267,6 +288,12 @@ class State {
       policies: below('sys/policy/'),
       plugins: below('core/plugin-catalog/').map((key) => key.split('/')[1] ?? key),
       size: this.#size,
+      amounts: {
+        bytes: this.#size.bytes,
+        secrets: Math.ceil(this.#counted.userEntries / 2),
+        leases: this.#counted.leases,
+        entities: Math.round(this.#counted.entityBytes / ENTITY_BYTES),
+      },
     }
   }
 }
@@ -293,14 +320,17 @@ export function describeKeys({ type, threshold, shares, keyIds }: Seal): string 
   return `the ${type} key ${ids}`
 }
 
-/** The names of the KMS keys that encrypted a value. Vault may wrap it with several (multi-seal). */
-function keyIdsOf(sealed: Buffer = Buffer.alloc(0)): readonly string[] {
+/** The encrypted forms of a value. Vault may wrap it with several seals (multi-seal). */
+export function sealedValuesOf(sealed: Buffer): readonly Buffer[] {
   const prefix = 'multiwrapvalue:1'
-  const values = sealed.toString('latin1').startsWith(prefix)
+  return sealed.toString('latin1').startsWith(prefix)
     ? fieldsOf(sealed.subarray(prefix.length + 4), 2)
     : [sealed]
-  return values
+}
+
+/** The names of the KMS keys that encrypted a value. */
+const keyIdsOf = (sealed: Buffer = Buffer.alloc(0)): readonly string[] =>
+  sealedValuesOf(sealed)
     .flatMap((value) => fieldsOf(value, 5))
     .flatMap((keyInfo) => fieldsOf(keyInfo, 3))
     .map(String)
-}

@@ -76,7 +76,7 @@ storage "raft" {
   # A new node becomes a voter sooner than with the default 10 s and 2 s.
   autopilot_reconcile_interval = "500ms"
   autopilot_update_interval    = "500ms"
-}
+${settings.trailingLogs === undefined ? '' : shortLog(settings.trailingLogs)}}
 
 listener "tcp" {
   address         = "${ip}:${network.port}"
@@ -94,6 +94,11 @@ telemetry {
 ${product === 'vault' && !settings.generateRootNeedsToken ? GENERATE_ROOT : ''}
 ${sealStanza(seal)}${plugin === undefined ? '' : pluginStanza(plugin)}${auditStanzas(product, audit)}`
 }
+
+const shortLog = (entries: number): string => `  trailing_logs      = ${entries}
+  snapshot_threshold = ${entries}
+  snapshot_interval  = "1s"
+`
 
 const listenerTls = ({ cert, key }: SitePaths): string => `  tls_cert_file   = "${cert}"
   tls_key_file    = "${key}"

@@ -16,7 +16,7 @@ spec:
   concurrencyPolicy: Forbid
   jobTemplate:
     spec:
-      activeDeadlineSeconds: 900 # with Forbid, a job that hangs would block all later ones
+      activeDeadlineSeconds: 1700 # with Forbid, a job that hangs would block all later ones
       backoffLimit: 1
       ttlSecondsAfterFinished: 86400
       template:

@@ -21,12 +21,8 @@ ago() { TZ=UTC printf '%(%Y%m%d-%H%M%S)T' $((EPOCHSECONDS - $1 * 86400)); }
 # Deletes expired scheduled backups. Retention: all for 7 days, the first of each day for 90 days, and
 # the first of each month for a year.
 delete_old_backups() {
-  local copy old week
+  local old week
   week=$(ago 7) || return
-  for copy in "$copies"/*.snap; do
-    [[ $copy > $copies/$week.snap ]] && break
-    rm -f "$copy"
-  done
   # S3 lists them by name, so the oldest one comes first. It deletes at most 1000 at once.
   old=($(aws s3api list-objects-v2 --bucket $bucket --prefix vault-snapshot- --query 'Contents[].[Key]' --output text |
     awk -v week=$week -v quarter=$(ago 90) -v year=$(ago 365) '
@@ -45,6 +41,24 @@ delete_old_backups() {
   echo "${#old[@]} old backups are deleted"
 }
 
+# Deletes the snapshots of this host that are older than a week: also those that procedures have left,
+# such as bad-TIME.snap.
+delete_old_copies() {
+  local copy week
+  week=$(ago 7) || return
+  for copy in "$copies"/*.snap; do
+    [[ ! $copy =~ ([0-9]{8}-[0-9]{6})\.snap$ || ${BASH_REMATCH[1]} > $week ]] || rm -f "$copy"
+  done
+}
+# Keeps backup.snap as the local copy of the time $1. It deletes the oldest copies first.
+keep_local_copy() {
+  delete_old_copies || return
+  local scheduled=("$copies"/[0-9]*.snap)
+  [ ${#scheduled[@]} -lt $copies_kept ] || rm -f "${scheduled[@]:0:${#scheduled[@]}-copies_kept+1}"
+  cp backup.snap "$copies/$1.snap" ||
+    { rm -f "$copies/$1.snap"; echo "STOP: $copies has no room for a copy. Lower copies_kept= in lib.sh"; return 1; }
+}
+
 # Downloads a backup as backup.snap, and verifies it.
 fetch_backup() {
   local sum
@@ -56,7 +70,7 @@ fetch_backup() {
     read -r sum written < <(aws s3api head-object --bucket $bucket --key "$1" --query 'Metadata.[sha256,version]' --output text) &&
     sha256sum --check <<< "$sum  stored" || { echo "STOP: $1 is not the file that was saved"; return 1; }
   case $1 in
-    *.gpg) gpg --batch --output backup.snap --decrypt stored ;;
+    *.gpg) gpg --batch --output backup.snap --decrypt stored && rm stored ;;
     *) mv stored backup.snap ;;
   esac && check_snapshot backup.snap && shares_are_ready && nodes_can_read
 }
@@ -83,10 +97,13 @@ is_older() { [ "$1" != "$2" ] && [ "$(printf '%s\n' "$1" "$2" | sort -V | head -
 
 # Verifies the checksums of a snapshot, and that its KMS key is enabled.
 check_snapshot() {
-  local keys key
+  local keys key needed
+  # All that follows takes longer with a large snapshot.
+  needed=$(wc -c < "$1" || echo 0) needed=$((1 + needed / 250000000))
+  [ $slow -ge $needed ] || override slow=$needed
   rm -rf parts; mkdir parts
   tar -xzmf "$1" -C parts && (cd parts && sha256sum --quiet --check SHA256SUMS && [ -s SHA256SUMS.sealed ]) ||
-    { df -h .; echo "STOP: $1 is damaged, or this disk is full"; return 1; }
+    { df -h .; rm -rf parts; echo "STOP: $1 is damaged, or this disk is full"; return 1; }
   # A multi-Region key (`mrk-`) has replicas. Check the one in this region. Other seals have no KMS key.
   keys=$({ grep -aoE 'arn:aws:kms:[a-z0-9-]+:[0-9]+:key/(mrk-[0-9a-f]{32}|[0-9a-f-]{36})' parts/state.bin || [ $? = 1 ]; } |
     sed "s/:kms:[a-z0-9-]*:\(.*mrk\)/:kms:$region:\1/" | sort -u)

@@ -21,7 +21,7 @@ unlock_database() {
 # After a restore: removes the old leases from Vault. Their credentials stay valid for one more day.
 orphan_credentials() {
   [ -n "$db" ] || return 0
-  vault lease revoke -force -prefix "${db_config%%/config/*}/creds" > /dev/null &&
+  VAULT_CLIENT_TIMEOUT=1h vault lease revoke -force -prefix "${db_config%%/config/*}/creds" > /dev/null &&
     sql "SELECT format('ALTER ROLE %I VALID UNTIL %L', rolname, now() + '1 day'), format('COMMENT ON ROLE %I IS %L', rolname, 'orphaned by Vault')
       FROM pg_roles WHERE rolname LIKE 'v-%' \gexec" && unlock_database &&
     sql "SELECT count(*) || ' orphaned credentials stay valid for one more day' FROM pg_roles WHERE $orphaned"

@@ -94,10 +94,12 @@ init_server() {
     give_shares $(jq -r '.unseal_keys_b64[:.unseal_threshold][]' init.json)
 }
 # With a Shamir seal, the server then seals itself. Only the shares of the backup unseal it.
+# $1 is its node, which a slow upload restarts. Until the restore, the temporary keys unseal that.
 restore_snapshot() {
   local token; token=$(jq -r .root_token init.json) || return
-  [ $seal_type = shamir ] || { VAULT_TOKEN=$token vault operator raft snapshot restore backup.snap; return; }
-  VAULT_TOKEN=$token vault operator raft snapshot restore -force backup.snap && wait_for 60 backup_is_unsealed
+  [ $seal_type = shamir ] || { VAULT_TOKEN=$token upload_snapshot "$1"; return; }
+  VAULT_TOKEN=$token held_shares=$(jq -r '.unseal_keys_b64[:.unseal_threshold][]' init.json) upload_snapshot "$1" -force &&
+    wait_for 60 backup_is_unsealed
 }
 # Needs several attempts: a server discards the shares that it gets while it is sealing.
 backup_is_unsealed() {

@@ -31,14 +31,21 @@ start_server() { local node; for node; do wait_for 120 is $node 'uninitialized|s
 stop_server() { k delete pod "$@" --ignore-not-found --timeout=$((60 * slow))s; }
 kill_server() { k delete pod $1 --ignore-not-found --grace-period=1 --timeout=$((60 * slow))s; }
 restart_server() { stop_server "$@"; }
+server_runs() { k get pod $1 -o json --request-timeout=5s | jq -e '.spec.containers[0].name as $server | any(.status.containerStatuses[]?; .name == $server and .state.running)' > /dev/null; }
 # With the update strategy OnDelete, a pod gets the version when it is restarted.
 install_version() { helm_release --set "server.image.tag=$version"; }
 
 # The last 50 lines of the server's log, or the last $2.
-node_log() { k logs $1 --tail=${2:-50}; }
+node_log() { k logs $1 --tail=${2:-50} --request-timeout=5s; }
 # An audit device writes to stdout, or to a volume. Stdout is lost with the pod.
 read_audit_log() { k logs $1; k exec $1 -- sh -c 'cat /vault/audit/*.log /openbao/audit/*.log 2> /dev/null || true'; }
 read_config() { config_map | sed "s/HOSTNAME/$1/g" | hide_tokens; }
+# Applies a script of `sed -E`. It takes effect in each new pod, and lasts until the next `helm upgrade`.
+edit_config() {
+  local patch
+  patch=$(config_map | sed -E "$2" | jq -Rse 'select(. != "") | { data: { "extraconfig-from-values.hcl": . } }') &&
+    k patch configmap $release-config --type=merge --patch-file=/dev/stdin <<< "$patch" > /dev/null
+}
 # The token of the transit seal with which a pod starts: in the configuration, or VAULT_TOKEN. Do not print it.
 seal_token() {
   local token variable secret key
@@ -143,7 +150,7 @@ join_pods() {
   local node
   for node in $nodes; do
     start_server $node || return
-    wait_for 5 is $node 'standby|leader' > /dev/null || wait_for 60 join_node $node || return
+    slow=1 wait_for 5 is $node 'standby|leader' > /dev/null || wait_for 60 join_node $node || return
     wait_for 60 is $node 'standby|leader' || return
   done
 }
@@ -195,10 +202,11 @@ retained_volumes() {
 }
 # After an interrupted `helm upgrade`, Helm refuses each further one.
 unlock_release() { k delete secret -l "owner=helm, name=$release, status in (pending-install, pending-upgrade)" > /dev/null; }
-# Prints each entity alias as a JSON object. Vault responds with 404 if there is none.
+# Prints each entity alias of a Kubernetes auth method as a JSON object. Vault responds with 404 if there is none.
 read_aliases() {
   local id
-  for id in $({ vault list -format=json identity/entity-alias/id || :; } | jq -r '.[]'); do
+  for id in $({ vault read -format=json identity/entity-alias/id list=true || :; } |
+    jq -r '.data.key_info | to_entries[] | select(.value.mount_type == "kubernetes").key'); do
     vault read -format=json identity/entity-alias/id/$id | jq .data || return
   done
 }
@@ -222,7 +230,7 @@ run_backup_job() {
   job=vault-backup-manual-$EPOCHSECONDS
   k create job $job --from=cronjob/vault-backup --dry-run=client -o json |
     jq --arg name "$1" '(.spec.template.spec.containers[0].env[] | select(.name == "NAME").value) = $name' |
-    k create -f - && wait_for 120 job_has_ended || return
+    k create -f - && wait_for 1700 job_has_ended || return
   k logs -l job-name=$job --all-containers --ignore-errors
   [[ $ended = *Complete* ]]
 }

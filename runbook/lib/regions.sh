@@ -29,7 +29,7 @@ rebuild_nodes() {
   local first others node
   read -r first others <<< "$nodes"
   replace_hosts $nodes && use_node $first && init_server &&
-    wait_for 60 is $first leader && nodes_can_read && restore_snapshot &&
+    wait_for 60 is $first leader && nodes_can_read && restore_snapshot $first &&
     wait_for 60 logged_in && restart_node $first && use_leader || return
   for node in $others; do wait_for 60 join_node $node || return; done
   wait_for 120 healthy && rm init.json && echo "$region has the data of the backup"

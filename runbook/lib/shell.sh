@@ -1,10 +1,18 @@
 # Waiting, locking and reporting.
 
 # wait_for 60 is vault-1 leader
+# The time starts again while a node loads data, for up to an hour. That is checked twice in each period.
 wait_for() {
-  local end=$((SECONDS + $1 * slow))
+  local limit=$(($1 * slow)) start=$SECONDS since=$SECONDS looked=$SECONDS
   until "${@:2}"; do
-    [ $SECONDS -lt $end ] || { echo "STOP: waited $(($1 * slow)) s for: ${*:2}"; states; return 1; }
+    if [ $((2 * (SECONDS - looked))) -ge $limit ] || [ $((SECONDS - since)) -ge $limit ]; then
+      [ $((SECONDS - start)) -ge 3600 ] || ! some_node_loads || since=$SECONDS
+      looked=$SECONDS
+      if [ $((SECONDS - since)) -ge $limit ]; then
+        ! "${@:2}" || return 0   # the logs may have taken seconds
+        echo "STOP: waited $((SECONDS - start)) s for: ${*:2}"; states; name_endless_joins; return 1
+      fi
+    fi
     sleep 0.2
   done
 }

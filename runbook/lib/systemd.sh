@@ -14,12 +14,15 @@ start_server() { control_servers start "$@"; }
 stop_server() { control_servers stop "$@"; }
 kill_server() { on $1 "sudo systemctl kill -s KILL $unit; sudo systemctl stop $unit"; }
 restart_server() { control_servers restart "$@"; }
+server_runs() { on $1 timeout 10 systemctl is-active $unit &> /dev/null; }
 install_version() { install_package on $1; }
 
-# The last 50 lines of the server's log, or the last $2.
-node_log() { on $1 sudo journalctl -u $unit -n ${2:-50}; }
+# The last 50 lines of the server's log, or the last $2. On a hung disk, journalctl would never end.
+node_log() { on $1 timeout 10 sudo journalctl -u $unit -n ${2:-50}; }
 read_audit_log() { on $1 "sudo cat $audit_log || true"; }
 read_config() { on $1 sudo cat $server_config | hide_tokens; }
+# Applies a script of `sed -E` without single quotes. It takes effect at the next start.
+edit_config() { on $1 "sudo sed -i -E '$2' $server_config"; }
 # The token of the transit seal with which a node starts. Do not print it.
 seal_token() { on $1 sudo cat $seal_token_file | find_seal_token; }
 # The node gets no response from this address: connection_hangs vault-1 10.0.0.7:514

@@ -25,6 +25,35 @@ states() {
 }
 is() { [[ "$(state "$1")" =~ ^($2)$ ]]; }
 
+# A server installs a snapshot, or loads its identity entities as the new leader. That can take minutes.
+# It is healthy, but `sealed` or `unreachable` meanwhile. Only its log shows this, from the level `info`.
+is_loading() {
+  local begins='post-unseal setup starting|applying snapshot|creating new snapshot'
+  local ends='post-unseal setup (complete|failed)|Installed remote snapshot|restored user snapshot|failed to [a-z]+ snapshot|server started'
+  [[ $(node_log $1 500 2> /dev/null | grep -E "$begins|$ends" | tail -n 1) =~ $begins ]] && server_runs $1
+}
+# The second look is for a node that has finished loading in between.
+needs_restart() {
+  is $1 'unreachable|sealed' || return
+  ! is_loading $1 || { echo "$1 is loading its data, and is not restarted"; return 1; }
+  is $1 'unreachable|sealed'
+}
+# After each snapshot, a node needs the log entries since its start. If the leader has dropped them, it sends another.
+joins_endlessly() {
+  node_log $1 500 2> /dev/null | awk '/server started/ { n = 0 } /Installed remote snapshot/ { n++ } END { exit n < 3 }'
+}
+makes_progress() { is_loading $1 && ! joins_endlessly $1; }
+# The nodes that have none of these states, and load no data either: nodes_not 'leader|standby'
+nodes_not() { local node; for node in $nodes; do is $node "$1" || makes_progress $node || is $node "$1" || echo $node; done; }
+# All nodes are asked at once, so lost hosts cost one timeout together.
+some_node_loads() { local node; [ -n "$(for node in $nodes; do { ! makes_progress $node || echo $node; } & done)" ]; }
+no_node_loads() { ! some_node_loads; }
+name_endless_joins() (
+  for node in $nodes; do
+    { ! joins_endlessly $node || echo "$node gets one snapshot after the other, and does not catch up. See raise-trailing-logs.md"; } &
+  done | sort
+)
+
 # Prints a line such as `vault-1 CLUSTER_ID leader` for each of these nodes that serves. A sealed node
 # reports no ID. All are asked at once, so hung nodes cost 2 s together.
 read_clusters() (
@@ -92,10 +121,35 @@ restart_node() {
   [ "$(seal_status $1 '.migration or .type == "shamir"')" = false ] || unseal $1
   wait_for 60 is $1 'standby|leader|failing'
 }
+# Uploads backup.snap to the server at $VAULT_ADDR: upload_snapshot 'vault-1 vault-2' -force
+# By default, a server ends an upload after 30 s. Then the nodes of $1 get an hour, and it is sent again.
+upload_snapshot() {
+  local start=$SECONDS
+  send() { VAULT_CLIENT_TIMEOUT=1h VAULT_MAX_RETRIES=0 vault operator raft snapshot restore "$@" backup.snap; }
+  ! send "${@:2}" &> upload.log || { rm upload.log; return 0; }
+  cat upload.log
+  [[ -n $1 && $((SECONDS - start)) -ge 29 && $(< upload.log) =~ timeout|reset|broken\ pipe|closed\ network|EOF ]] ||
+    { echo 'STOP: the server has not accepted the snapshot'; return 1; }
+  echo "the upload was cut off after $((SECONDS - start)) s. Set http_read_timeout in the listener stanza, to save this time"
+  allow_long_uploads $1 && send "${@:2}" || { echo 'STOP: the upload has failed again'; return 1; }
+}
+# Restarts these nodes with a long http_read_timeout. It lasts until their next restart: the file is changed back.
+allow_long_uploads() {
+  local node status undo='s| http_read_timeout = "1h" /\* restore \*/||'
+  for node; do
+    edit_config $node "$undo" || return   # of an interrupted attempt
+    [[ $(read_config $node | grep -vE '^\s*(#|//)') != *http_read_timeout* ]] ||
+      { echo "STOP: raise http_read_timeout in the configuration of $node, restart it, and repeat the step"; return 1; }
+    edit_config $node 's|^\s*listener\s+"?tcp"?\s*\{|& http_read_timeout = "1h" /* restore */|' &&
+      restart_node $node && use_leader   # the next node may have become the leader, and load its data
+    status=$?
+    edit_config $node "$undo" && [ $status = 0 ] || return
+  done
+}
 join_node() {
   VAULT_ADDR=$(url_of $1) vault operator raft join ${VAULT_CACERT:+"-leader-ca-cert=@$VAULT_CACERT"} "$(peer_url_of $leader)" > /dev/null || return
   # With a Shamir seal, unsealing completes the join. Shares that arrive too early are dropped.
-  [ "$(seal_status $1 .type)" != shamir ] || { unseal $1 && wait_for 10 is $1 'standby|leader' > /dev/null; }
+  [ "$(seal_status $1 .type)" != shamir ] || { unseal $1 && slow=1 wait_for 10 is $1 'standby|leader' > /dev/null; }
 }
 # Joins new hosts under the Raft IDs of removed peers, and waits until the cluster is healthy.
 # HashiCorp Vault may replay the old removal from the Raft log, and take it for its own. That depends
@@ -137,6 +191,8 @@ version_of() { seal_status $1 .version; }
 seal_status() { api $1 sys/seal-status | jq -r "$2"; }
 
 write() { timeout 3 vault write secret/data/canary - <<< '{ "data": {} }' > /dev/null; }
+applied_index() { api $1 sys/leader | jq -e '.raft_applied_index | numbers'; }
+has_applied() { local applied; applied=$(applied_index $1) && [ $applied -ge $2 ]; }
 # The log host on which a node blocks, such as 10.0.0.7:514. The log may name one that has recovered,
 # so the connection is tested.
 waits_for() {

@@ -4,13 +4,14 @@ import { inServingRegion } from '../../cluster/serving-region.ts'
 import { fingerprintsBelow } from '../../faults/data.ts'
 import { count } from '../../lib/count.ts'
 import { NotYet } from '../../lib/until.ts'
+import { SYNTHETIC } from '../../synthetic/kinds.ts'
 import { listKeys, VaultError } from '../../vault/api.ts'
 import { findLockedRoles } from '../../vault/lockout.ts'
 import { type Condition, takeSample, Unchecked } from './condition.ts'
 import { eventually, observe, PROBES } from './service.ts'
 
-/** Folders of `secret/` that change during any procedure: see `traffic/clients.ts`. */
-const BUSY = ['journal', 'register', 'deleted', PROBES, CLOCK_FOLDER]
+/** Folders of `secret/` that change during any procedure (see `traffic/clients.ts`), or are too large. */
+const BUSY = ['journal', 'register', 'deleted', PROBES, CLOCK_FOLDER, SYNTHETIC]
 
 /** The witness of the fault `secrets-deleted` knows the old values, and compares them. */
 export const SECRETS_RECOVERED: Condition = {
@@ -77,7 +78,8 @@ export const REVOCATIONS_REPEATED: Condition = {
         const valid = await eventually(serving, signal, () =>
           listKeys(vault, 'auth/token/accessors'),
         )
-        for (const input of valid) {
+        // Nothing revokes a synthetic token, and each one would cost a request.
+        for (const input of valid.filter((each) => !each.startsWith(SYNTHETIC))) {
           type Hashed = { readonly data: { readonly hash: string } }
           const { data } = await vault.call<Hashed>('POST', 'sys/audit-hash/file', {
             body: { input },

@@ -17,11 +17,11 @@ export const PROBES = 'postconditions'
  * @throws {NeverHappened} with what the probe last saw
  */
 export function eventually<T>(
-  { data }: Cluster,
+  { data, loadMs }: Cluster,
   signal: AbortSignal,
   probe: () => Promise<T>,
 ): Promise<T> {
-  const withinMs = seconds(20 + 10 * (data.options.raftMultiplier ?? 1))
+  const withinMs = seconds(20 + 10 * (data.options.raftMultiplier ?? 1)) + loadMs
   return until('the postcondition holds', probe, { withinMs, everyMs: 250, signal })
 }
 

@@ -60,6 +60,7 @@ export const POSTCONDITIONS: Readonly<Record<string, Postcondition>> = {
   'migrate-seal': { conditions: [SEAL_MIGRATED, ALL_NODES_VOTE] },
   'monthly-drill': { conditions: [ALL_DISKS_NEW, ...SERVES], changes: ['adds backups'] },
   'out-of-memory': { conditions: [NODES_STARTED] },
+  'raise-trailing-logs': { conditions: [ALL_NODES_VOTE], changes: ['changes raft-peers'] },
   'recover-quorum': { conditions: SERVES },
   'recover-secrets': { conditions: [SECRETS_RECOVERED] },
   'region-failback': {

@@ -1,6 +1,7 @@
 import type { Capabilities, Cluster } from '../../cluster/cluster.ts'
 import { ofType } from '../../judge/timeline.ts'
 import { Secret } from '../../lib/secret.ts'
+import { SYNTHETIC } from '../../synthetic/kinds.ts'
 import { listKeys, type VaultApi, VaultError } from '../../vault/api.ts'
 import { recordUnseenRestores } from '../unseen-restores.ts'
 import { BACKUP_STORED } from './backups.ts'
@@ -101,7 +102,14 @@ type Alias = {
 /** The oldest first. */
 async function readAliases(root: VaultApi): Promise<readonly Alias[]> {
   const aliases: Alias[] = []
-  for (const id of await listKeys(root, 'identity/entity-alias/id')) {
+  type Listed = Data<{ readonly key_info: Readonly<Record<string, { readonly name: string }>> }>
+  const list = root.call<Listed>('LIST', 'identity/entity-alias/id', { withinMs: 60_000 })
+  const listed = await list.catch((error) => {
+    if (error instanceof VaultError && error.status === 404) return undefined
+    throw error
+  })
+  for (const [id, { name }] of Object.entries(listed?.data.key_info ?? {})) {
+    if (name.startsWith(SYNTHETIC)) continue
     aliases.push((await root.call<Data<Alias>>('GET', `identity/entity-alias/id/${id}`)).data)
   }
   return aliases.sort((a, b) => Date.parse(a.creation_time) - Date.parse(b.creation_time))

@@ -9,7 +9,7 @@ const PHASES = Phase.exclude(['end']).options
 type TimedPhase = (typeof PHASES)[number]
 
 /** Where the time of one scenario went, or that of several. Times are in seconds. */
-export type Profile = {
+type Profile = {
   readonly phases: Readonly<Record<TimedPhase, number>>
   readonly total: number
   /** The part of the phase `body` in which the harness got ready for the first fault. */

@@ -13,6 +13,8 @@ export async function joinLeader(
 ): Promise<void> {
   const api = cluster.vault(node)
   const isShamir = cluster.data.options.seal === 'shamir'
+  // A restart saves the 5 s until the node's next attempt to unseal. It would end a long transfer.
+  const isRestarted = !isShamir && cluster.loadMs === 0
   const body = {
     leader_api_addr: nodeAddressOf(cluster.nodes[0] ?? '', cluster.names),
     leader_ca_cert: cluster.data.authority.ca,
@@ -21,7 +23,7 @@ export async function joinLeader(
     `${node} joins`,
     async () => {
       await api.call('POST', 'sys/storage/raft/join', { body, signal })
-      if (isShamir) return
+      if (!isRestarted) return
       // If it restarts before it has the seal configuration, it can never join again.
       const { n = 0 } = await api.call<{ n?: number }>('GET', 'sys/seal-status', { signal })
       if (n === 0) throw new NotYet('it has no seal configuration yet')
@@ -29,7 +31,7 @@ export async function joinLeader(
     { withinMs: 30_000, everyMs: 20, signal },
   )
   if (isShamir) await unsealJoined(cluster, node, keys, signal)
-  else await cluster.server(node).restart()
+  if (isRestarted) await cluster.server(node).restart()
   await nodeIs(cluster, node, 'standby', signal)
   await until(
     `${node} knows the leader`,

@@ -11,7 +11,8 @@ export async function resetCluster(cluster: DockerStack, restart: boolean): Prom
   const { dns, monitoring, options } = cluster.data
   // An alert, a DNS record or a database user of this scenario could affect the next one.
   const hasMoreState = dns !== undefined || monitoring !== undefined || options.database === true
-  if (hasMoreState || cluster.wasChanged) return false
+  const hasExpiredLeases = options.synthetic?.leaseTtlMs !== undefined
+  if (hasMoreState || hasExpiredLeases || cluster.wasChanged) return false
   try {
     if (!(await cluster.hasUserConfig())) return false
     for (const node of cluster.nodes) {

@@ -2,6 +2,7 @@ import { dirname } from 'node:path/posix'
 import type Dockerode from 'dockerode'
 import { REGION } from '../../aws/aws.ts'
 import { instanceRoleOf } from '../../aws/instance-role.ts'
+import { limitBandwidth } from '../../cluster/bandwidth.ts'
 import {
   Cluster,
   type ClusterData,
@@ -39,6 +40,7 @@ import { messageOf } from '../../lib/until.ts'
 import { aliasesOf, nodeAddressOf } from '../../project/network.ts'
 import { DEFAULT_PATHS } from '../../record/plan.ts'
 import type { EventBody } from '../../record/record.ts'
+import { diskOfNode } from '../../synthetic/capacity.ts'
 import { auditFilesOf, serverConfig } from '../../vault/config.ts'
 import { products } from '../../vault/products.ts'
 import { BALANCER_CONFIG } from './balancer.ts'
@@ -342,8 +344,9 @@ export abstract class DockerStack extends Cluster {
   /** Creates a node's disks and its server, without starting it. */
   async createServer(node: string): Promise<void> {
     const { options } = this.data
+    const ofData = options.synthetic ? Math.ceil(diskOfNode(options.synthetic) / 2 ** 20) : 0
     const sizes: Record<string, number | undefined> = {
-      data: options.dataMiB,
+      data: options.dataMiB && options.dataMiB + ofData,
       audit: options.auditMiB,
     }
     for (const what of disksOf(this.paths).values()) {
@@ -482,7 +485,10 @@ export abstract class DockerStack extends Cluster {
     if (plugin !== undefined) await container.put([plugin])
     await container.start()
     // A procedure must never reach the real AWS, or anything else outside the stack.
-    await (await this.tools('operator')).script('ip route del default || true')
+    const tools = await this.tools('operator')
+    await tools.script('ip route del default || true')
+    const { bandwidth } = this.data.options
+    if (bandwidth !== undefined) await limitBandwidth(tools, bandwidth)
     return container
   }
 

@@ -18,6 +18,7 @@ import { type Authority, createAuthority } from '../../lib/certificates.ts'
 import type { File } from '../../lib/files.ts'
 import { Secret } from '../../lib/secret.ts'
 import type { ClusterOptions, Product } from '../../record/plan.ts'
+import { fillCluster } from '../../synthetic/fill.ts'
 import { BALANCER_CERTIFICATE, BALANCER_CONFIG, balancerConfig, terminatesTls } from './balancer.ts'
 import { startDatabase } from './database.ts'
 import { startDns } from './dns.ts'
@@ -120,12 +121,17 @@ async function formCluster(
   await cluster.provideNode(first)
   const initialized = await firstLeader(cluster, first, signal)
   const root = cluster.vault(first).withToken(initialized.rootToken)
-  const joined = others.then(() =>
-    Promise.all(joiners.map((node) => joinLeader(cluster, node, initialized, signal))),
-  )
   const { product, version, options } = cluster.data
   const wanted = { product, version, audit: cluster.auditFiles, policies: options.policies }
-  const [clientsToken] = await Promise.all([prepareVault(root, wanted, signal), joined])
+  const prepared = prepareVault(root, wanted, signal)
+  // Nodes that join later get the data once, and need no restart after the restore.
+  const filled =
+    options.synthetic &&
+    prepared.then(() => fillCluster({ ...cluster.data, ...initialized }, root, signal))
+  const joined = Promise.all([others, filled]).then(() =>
+    Promise.all(joiners.map((node) => joinLeader(cluster, node, initialized, signal))),
+  )
+  const [clientsToken] = await Promise.all([prepared, joined])
   return { ...initialized, clientsToken }
 }
 

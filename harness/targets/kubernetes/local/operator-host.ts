@@ -1,6 +1,7 @@
 import { join } from 'node:path'
 import { parseDocument } from 'yaml'
 import { instanceRoleOf } from '../../../aws/instance-role.ts'
+import { limitBandwidth } from '../../../cluster/bandwidth.ts'
 import { environmentOf } from '../../../cluster/cluster.ts'
 import { transitFilesOf } from '../../../cluster/transit.ts'
 import { type Container, createContainer, NO_DNS } from '../../../docker/containers.ts'
@@ -43,6 +44,8 @@ export async function createOperatorHost(cluster: Installation): Promise<Contain
   await container.start()
   // A procedure must never reach anything outside the stack.
   await container.script('ip route del default')
+  const { bandwidth } = cluster.data.options
+  if (bandwidth !== undefined) await limitBandwidth(container, bandwidth)
   return container
 }
 

@@ -3,6 +3,7 @@ import {
   clusterServes,
   firstLeader,
   nodeIs,
+  restartNode,
   unsealJoined,
   withLastLines,
 } from '../../../cluster/form-cluster.ts'
@@ -13,6 +14,7 @@ import { kmsPluginOf } from '../../../images/programs.ts'
 import { allOrNone } from '../../../lib/all-or-none.ts'
 import { Secret } from '../../../lib/secret.ts'
 import { until } from '../../../lib/until.ts'
+import { fillCluster } from '../../../synthetic/fill.ts'
 import { createNetwork, type StartOptions as DockerOptions, startAws } from '../../docker/start.ts'
 import { startTransit, storeTransitSecrets } from '../../docker/transit.ts'
 import { AUDIT, installVault } from './install-vault.ts'
@@ -94,7 +96,20 @@ async function createCluster(place: Place, options: StartOptions): Promise<Local
   const data = { ...uninitialized.data, ...access }
   const cluster = new LocalCluster(docker, data, { own, empty, installed })
   await clusterServes(cluster, options.signal)
+  if (options.cluster.synthetic) await fill(cluster, options.signal)
   return cluster
+}
+
+/** With `retry_join`, pods join by themselves. So the data is restored into the whole cluster. */
+async function fill(cluster: LocalCluster, signal: AbortSignal | undefined): Promise<void> {
+  await fillCluster(cluster.data, cluster.vault(await cluster.waitForLeader(signal)), signal)
+  await cluster.waitUntilHealthy({ signal })
+  // After a restore, the standbys of OpenBao return errors until they are restarted.
+  for (const node of await cluster.standbys()) {
+    await restartNode(cluster, node, { withinMs: 120_000, everyMs: 250, signal })
+    await cluster.waitUntilHealthy({ signal })
+  }
+  await clusterServes(cluster, signal)
 }
 
 /** Installs the chart. The result has no tokens or keys yet. */

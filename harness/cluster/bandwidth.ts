@@ -1,0 +1,42 @@
+import { messageOf } from '../lib/until.ts'
+import type { Shell } from './shell.ts'
+
+/**
+ * Limits all traffic of a host, in each direction. Parallel connections share the limit, as those of
+ * `aws s3 cp` do on a real link. Idempotent.
+ * @param shell with `NET_ADMIN` in the host's network namespace
+ * @throws if the kernel cannot shape traffic
+ */
+export async function limitBandwidth(
+  shell: Pick<Shell, 'script'>,
+  bitsPerSecond: number,
+): Promise<void> {
+  await limitUploads(shell, bitsPerSecond)
+  // Only what leaves a device can be delayed. So incoming packets leave through an IFB device first.
+  await shape(
+    shell,
+    `ip link show incoming > /dev/null 2>&1 && exit
+     ip link add incoming up type ifb
+     tc qdisc add dev incoming ${tokenBucket(bitsPerSecond)}
+     tc qdisc add dev eth0 ingress
+     tc filter add dev eth0 ingress u32 match u32 0 0 action mirred egress redirect dev incoming`,
+  )
+}
+
+/** As {@link limitBandwidth}, for outgoing traffic. */
+export const limitUploads = (
+  shell: Pick<Shell, 'script'>,
+  bitsPerSecond: number,
+): Promise<unknown> => shape(shell, `tc qdisc replace dev eth0 ${tokenBucket(bitsPerSecond)}`)
+
+/** The bucket holds a whole segment of TCP offloading, and at least 10 ms of traffic. */
+const tokenBucket = (bitsPerSecond: number): string =>
+  `root tbf rate ${bitsPerSecond}bit burst ${Math.max(2 ** 17, Math.round(bitsPerSecond / 800))} latency 100ms`
+
+const shape = (shell: Pick<Shell, 'script'>, script: string): Promise<unknown> =>
+  shell.script(`set -e; ${script}`).catch((cause) => {
+    throw new Error(
+      `the bandwidth cannot be limited: ${messageOf(cause)}. The Docker host needs these kernel modules: modprobe -a sch_tbf sch_ingress cls_u32 act_mirred ifb`,
+      { cause },
+    )
+  })

@@ -1,0 +1,88 @@
+import { formatBytes } from '../lib/bytes.ts'
+import { formatMs, seconds } from '../lib/time.ts'
+import {
+  ASSUMPTION,
+  type Curve,
+  crossingOf,
+  describeCrossing,
+  type Estimate,
+  estimateOf,
+  REACH,
+  rowsOf,
+} from './growth.ts'
+import { type Html, html } from './template.ts'
+
+/** For each curve: where it crosses its objective, a chart, and its numbers. Nothing without curves. */
+export const growthSection = (curves: readonly Curve[]): Html | '' =>
+  curves.length === 0
+    ? ''
+    : html`<section class="growth"><h2>Recovery time by amount of data</h2>
+    <p>${ASSUMPTION}</p>
+    <div>${curves.map(figureOf)}</div></section>`
+
+const figureOf = (curve: Curve): Html => html`<figure>
+    <figcaption><h3>${curve.title}</h3><p>${describeCrossing(curve)}</p></figcaption>
+    ${curve.points.length === 0 ? '' : chartOf(curve)}
+    <table class="compact"><tbody>${rowsOf(curve).map((cells) => html`<tr>${cells.map((cell) => html`<td>${cell}</td>`)}</tr>`)}</tbody></table>
+  </figure>`
+
+/** The plot area inside the picture. */
+const AREA = { left: 64, right: 500, top: 16, bottom: 220 }
+
+/** Sizes are on a logarithmic axis: the objective may be missed only at a hundred times the measured size. */
+function chartOf(curve: Curve): Html {
+  const { points, limitMs, ownBytes, title } = curve
+  const estimate = estimateOf(curve)
+  const [smallest, largest] = [points[0]?.bytes ?? 1, points.at(-1)?.bytes ?? 1]
+  const [from, to] = [smallest / 1.5, 1.5 * lastSizeOf(curve, estimate)]
+  const topMs = 1.2 * Math.max(limitMs, ...points.map(({ ms }) => ms))
+  const { left, right, top, bottom } = AREA
+  const x = (bytes: number) => along(left, right, Math.log(bytes / from) / Math.log(to / from))
+  const y = (ms: number) => along(bottom, top, ms / topMs)
+  const through = (all: readonly (readonly [number, number])[]) =>
+    all.map(([bytes, ms]) => `${x(bytes)},${y(ms)}`).join(' ')
+  const beyond = Array.from({ length: 81 }, (_, i) => largest * (to / largest) ** (i / 80))
+  const line = (bound: 'low' | 'likely' | 'high') =>
+    beyond.map((bytes) => [bytes, estimate?.(bytes)[bound] ?? 0] as const)
+  const likely = line('likely').filter(([, ms]) => ms <= topMs)
+  const hasOwn = ownBytes !== undefined && ownBytes > from && ownBytes < to
+  return html`<svg viewBox="0 0 520 268" role="img" aria-label="${title}; the table below has the numbers">
+      ${timeTicks(topMs).map((ms) => html`<path class="grid" d="M${left} ${y(ms)}H${right}"/><text x="${left - 6}" y="${y(ms) + 4}" text-anchor="end">${ms === 0 ? 0 : formatMs(ms)}</text>`)}
+      ${sizeTicks(from, to).map((bytes) => html`<path class="grid" d="M${x(bytes)} ${top}V${bottom}"/><text x="${x(bytes)}" y="${bottom + 16}" text-anchor="middle">${formatBytes(bytes)}</text>`)}
+      ${estimate && html`<polygon class="range" points="${through([...line('high'), ...line('low').reverse()])}"/><polyline class="estimate" points="${through(likely)}"/>`}
+      <path class="objective" d="M${left} ${y(limitMs)}H${right}"/>
+      <text class="objective" x="${left + 6}" y="${y(limitMs) - 6}">target ${formatMs(limitMs)}</text>
+      ${hasOwn ? html`<path class="own" d="M${x(ownBytes)} ${top}V${bottom}"/><text x="${x(ownBytes)}" y="${top - 4}" text-anchor="middle">your data</text>` : ''}
+      <polyline class="measured" points="${through(points.map(({ bytes, ms }) => [bytes, ms]))}"/>
+      ${points.map(({ bytes, ms }) => html`<circle cx="${x(bytes)}" cy="${y(ms)}" r="4"><title>${formatBytes(bytes)}: ${formatMs(ms)}</title></circle>`)}
+      <text x="${left}" y="${bottom + 40}">Snapshot size, logarithmic. Dots: measured.${estimate && ' Dashed: estimate and range.'}</text>
+    </svg>`
+}
+
+/** The chart reaches to the crossing, and to the project's size. */
+function lastSizeOf(curve: Curve, estimate: Estimate | undefined): number {
+  const largest = curve.points.at(-1)?.bytes ?? 1
+  if (estimate === undefined) return largest
+  const { likely } = crossingOf(curve, estimate)
+  const sizes = [10 * largest, 2 * likely, curve.ownBytes ?? 0].filter(Number.isFinite)
+  return Math.min(REACH * largest, Math.max(...sizes))
+}
+
+/** @param share beyond 1, the result stays at the edge */
+const along = (from: number, to: number, share: number): number =>
+  Math.round(10 * (from + (to - from) * Math.min(1, share))) / 10
+
+const STEPS_MS = [1, 2, 5, 10, 30, 60, 120, 300, 600, 1800, 3600, 7200, 21_600].map(seconds)
+
+function timeTicks(topMs: number): readonly number[] {
+  const stepMs = STEPS_MS.find((ms) => topMs / ms < 6) ?? topMs
+  return Array.from({ length: Math.floor(topMs / stepMs) + 1 }, (_, i) => i * stepMs)
+}
+
+/** Powers of ten, and three times each where there is room. */
+function sizeTicks(from: number, to: number): readonly number[] {
+  const factors = to / from > 1000 ? [1] : [1, 3]
+  return Array.from({ length: 16 }, (_, power) => factors.map((factor) => factor * 10 ** power))
+    .flat()
+    .filter((bytes) => bytes >= from && bytes <= to)
+}

@@ -1,0 +1,98 @@
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect, onTestFinished, test } from 'vitest'
+import { seconds } from '../lib/time.ts'
+import { syntheticData } from '../record/amounts.ts'
+import { crash } from '../selftest/spoil.ts'
+import { writeRun } from '../test-support/write-run.ts'
+import { type Curve, curvesOf, describeCrossing, estimateOf, rowsOf } from './growth.ts'
+import { readPastResults, trendsOf } from './history.ts'
+import { htmlReport } from './html.ts'
+import { markdownReport } from './markdown.ts'
+import { readRun } from './read-run.ts'
+
+/** @param times seconds, by megabytes */
+const curve = (times: Record<number, number>, limit: number, gaps: Curve['gaps'] = []): Curve => ({
+  title: '',
+  limitMs: seconds(limit),
+  points: Object.entries(times).map(([mb, s]) => ({ bytes: Number(mb) * 1e6, ms: seconds(s) })),
+  gaps,
+})
+
+const LINE = { 50: 35, 100: 40, 200: 50 }
+
+test.each<[string, Curve, string | RegExp]>([
+  [
+    'between two measured sizes',
+    curve(LINE, 45),
+    'The target of 45 s is met at 100 MB, and missed at 200 MB. Both were measured.',
+  ],
+  ['below all of them', curve(LINE, 30), 'is missed at 50 MB, the smallest measured size'],
+  [
+    'beyond them, with a range even for a perfect line',
+    curve(LINE, 130),
+    'met up to 200 MB. Estimate: it is missed at about 1 GB (range: 840 MB to 1.3 GB).',
+  ],
+  [
+    'nowhere, when the time only scatters',
+    curve({ 50: 3, 100: 2.2, 150: 3.1, 200: 2.4 }, 5),
+    /it is not missed below 200 GB \(range: from \d+ MB\)/,
+  ],
+  ['below your size', { ...curve(LINE, 130), ownBytes: 5e9 }, 'Your size, 5 GB, is not proven.'],
+  ['unknown, with two sizes', curve({ 50: 35, 100: 40 }, 130), 'An estimate needs times at three'],
+  [
+    'at a failure, even if a larger size has passed',
+    curve(LINE, 130, [{ bytes: 100e6, because: 'Step 8 failed.', hasFailed: true }]),
+    /^The target of 2 min 10 s is met up to 50 MB. It fails at 100 MB: Step 8 failed\.$/,
+  ],
+])('the crossing is %s', (_, given, expected) => {
+  expect(describeCrossing(given)).toMatch(expected)
+})
+
+test('the range is the prediction interval of the line', () => {
+  // By hand: the line is 30.5 s + 0.1 s/MB, its deviation 0.71 s, and t is 2.92.
+  const estimate = estimateOf(curve({ 100: 41, 200: 50, 300: 60, 400: 71 }, 999))
+  const { low = 0, likely = 0, high = 0 } = estimate?.(450e6) ?? {}
+  expect([low, likely, high].map((ms) => Math.round(ms / 100) / 10)).toEqual([72.5, 75.5, 78.5])
+})
+
+test('each time beyond the measured sizes is labelled as an estimate', () => {
+  const rows = rowsOf({ ...curve(LINE, 130), ownBytes: 5e9 })
+  expect(rows.map(([size, , how]) => `${size} ${how.split(',')[0]}`)).toEqual([
+    ...['50 MB', '100 MB', '200 MB'].map((size) => `${size} measured`),
+    ...['400 MB', '800 MB', '2 GB', '5 GB (yours)'].map((size) => `${size} estimate`),
+  ])
+})
+
+function runAt(megabytes: readonly number[], withoutReadBack = 0): string {
+  const out = mkdtempSync(join(tmpdir(), 'growth-'))
+  onTestFinished(() => rmSync(out, { recursive: true }))
+  const records = megabytes.map((mb) => {
+    const cluster = { ...crash.plan.cluster, synthetic: syntheticData({ bytes: mb * 1e6 }) }
+    const history = crash.history.filter(
+      ({ lane }) => lane !== 'read-back' || mb !== withoutReadBack,
+    )
+    return { ...crash, history, plan: { ...crash.plan, cluster } }
+  })
+  return writeRun(out, records)
+}
+
+test('a run at several sizes has a chart, and each time has its amount of data', async () => {
+  const run = readRun(runAt([10, 20, 40]))
+  expect(await htmlReport(run)).toMatch(/Recovery time by amount of data.*<svg/s)
+  expect(await markdownReport(run)).toMatch(/target 5 s<br>Data: 20 MB: [\d,]+ secrets/)
+  expect(trendsOf(readPastResults(run.folder))).toHaveLength(3)
+})
+
+test('a run at one size has no curve', () => {
+  expect(curvesOf(readRun(runAt([10, 10])))).toEqual([])
+})
+
+test('a recovery whose data was not read back gives no time', () => {
+  const [only] = curvesOf(readRun(runAt([10, 20, 40], 40)))
+  expect(only).toMatchObject({
+    points: [{ bytes: 10e6 }, { bytes: 20e6 }],
+    gaps: [{ bytes: 40e6 }],
+  })
+})

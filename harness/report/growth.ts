@@ -1,0 +1,184 @@
+/** How a recovery time grows with the amount of data, in a run that has a scenario at several sizes. */
+
+import { formatBytes } from '../lib/bytes.ts'
+import { formatMs } from '../lib/time.ts'
+import type { ObjectiveResult, Reason } from '../record/verdict.ts'
+import type { Run, ScenarioRun } from './read-run.ts'
+
+type Point = { readonly bytes: number; readonly ms: number }
+
+/** One objective of one scenario on one product. */
+export type Curve = {
+  /** `full-restore on vault 2.0.1: RTO`. */
+  readonly title: string
+  readonly limitMs: number
+  /** The smallest size first. */
+  readonly points: readonly Point[]
+  /** Sizes at which the scenario gave no valid time, and why. The smallest first. */
+  readonly gaps: readonly {
+    readonly bytes: number
+    readonly because: string
+    /** Otherwise the run was inconclusive, or the host failed. */
+    readonly hasFailed: boolean
+  }[]
+  /** The size of the project's data. */
+  readonly ownBytes?: number | undefined
+}
+
+/** Reasons that are about a limit only. With any other, the time is not that of a good recovery. */
+const OF_LIMITS: readonly Reason[] = ['slow-recovery', 'limit-inside', 'no-schedule', 'old-loss']
+
+/** Empty for a run with one size. */
+export function curvesOf({ scenarios }: Pick<Run, 'scenarios'>): readonly Curve[] {
+  const sized = scenarios
+    .filter((each) => bytesOf(each) > 0)
+    .sort((a, b) => bytesOf(a) - bytesOf(b))
+  const series = Map.groupBy(sized, ({ plan }) => `${plan.name} on ${plan.product} ${plan.version}`)
+  return [...series]
+    .filter(([, runs]) => new Set(runs.map(bytesOf)).size > 1)
+    .flatMap(([name, runs]) => {
+      const timed = runs.flatMap(({ verdict }) => verdict.objectives.filter(isTimed))
+      return [...Map.groupBy(timed, ({ id }) => id).values()].flatMap(([objective]) =>
+        objective ? curveOf(`${name}: ${objective.label}`, objective, runs) : [],
+      )
+    })
+}
+
+const bytesOf = ({ plan }: ScenarioRun): number => plan.cluster?.synthetic?.bytes ?? 0
+
+const isTimed = ({ kind, isInformational, limit }: ObjectiveResult): boolean =>
+  (kind === 'recovery' || kind === 'repair') && !isInformational && limit !== undefined
+
+function curveOf(title: string, { id, limit = 0 }: ObjectiveResult, runs: readonly ScenarioRun[]) {
+  const points: Point[] = []
+  const gaps: Curve['gaps'][number][] = []
+  for (const run of runs) {
+    const { objectives, result, reasons, because } = run.verdict
+    const { value: ms, hasEnded = true } = objectives.find((each) => each.id === id) ?? {}
+    const isValid = ms !== undefined && hasEnded && reasons.every((why) => OF_LIMITS.includes(why))
+    if (isValid) points.push({ bytes: bytesOf(run), ms })
+    else gaps.push({ bytes: bytesOf(run), because, hasFailed: result === 'failed' })
+  }
+  return { title, limitMs: limit, points, gaps, ownBytes: runs[0]?.plan.projectBytes }
+}
+
+/** In milliseconds, or in bytes. */
+export type Range = { readonly low: number; readonly likely: number; readonly high: number }
+
+/** The time at a size beyond the measured ones. */
+export type Estimate = (bytes: number) => Range
+
+/** Student's t for an interval of 90 %, by the degrees of freedom from 1. More of them get the last. */
+const T_90 = [6.31, 2.92, 2.35, 2.13, 2.02, 1.94, 1.89, 1.86, 1.83, 1.81]
+/** Points on a straight line do not show that it stays straight. So this share of the growth is uncertain. */
+const UNCERTAIN_GROWTH = 0.25
+
+/**
+ * Fits a straight line by least squares. The range is its prediction interval.
+ * @returns `undefined` with fewer than three sizes, and if the scenario failed at any
+ */
+export function estimateOf({ points, gaps }: Curve): Estimate | undefined {
+  const largest = points.at(-1)?.bytes ?? 0
+  const hasEnough = new Set(points.map(({ bytes }) => bytes)).size >= 3
+  if (!hasEnough || gaps.some(({ hasFailed }) => hasFailed)) return undefined
+  const sum = (of: (point: Point) => number) => points.reduce((all, each) => all + of(each), 0)
+  const { length } = points
+  const [meanBytes, meanMs] = [sum(({ bytes }) => bytes) / length, sum(({ ms }) => ms) / length]
+  const spread = sum(({ bytes }) => (bytes - meanBytes) ** 2)
+  // More data never makes a recovery faster.
+  const slope = Math.max(0, sum(({ bytes, ms }) => (bytes - meanBytes) * (ms - meanMs)) / spread)
+  const lineAt = (bytes: number) => meanMs + slope * (bytes - meanBytes)
+  const deviation = Math.sqrt(sum(({ bytes, ms }) => (ms - lineAt(bytes)) ** 2) / (length - 2))
+  const t = T_90[Math.min(length - 2, T_90.length) - 1] as number
+  const marginAt = (bytes: number) =>
+    Math.max(
+      t * deviation * Math.sqrt(1 + 1 / length + (bytes - meanBytes) ** 2 / spread),
+      UNCERTAIN_GROWTH * slope * (bytes - largest),
+    )
+  const lowest = Math.max(0, lineAt(largest) - marginAt(largest))
+  return (bytes) => ({
+    low: Math.max(lowest, lineAt(bytes) - marginAt(bytes)),
+    likely: lineAt(bytes),
+    high: lineAt(bytes) + marginAt(bytes),
+  })
+}
+
+/** An estimate reaches this many times the largest measured size. */
+export const REACH = 1000
+
+/** The sizes at which the estimate reaches the limit. Infinity: beyond its {@link REACH}. */
+export function crossingOf({ points, limitMs }: Curve, estimate: Estimate): Range {
+  const largest = points.at(-1)?.bytes ?? 0
+  const first = (bound: keyof Range) => {
+    for (let bytes = largest; bytes <= REACH * largest; bytes *= 1.005) {
+      if (estimate(bytes)[bound] > limitMs) return Number(bytes.toPrecision(2))
+    }
+    return Number.POSITIVE_INFINITY
+  }
+  return { low: first('high'), likely: first('likely'), high: first('low') }
+}
+
+/** Where the curve crosses its objective, in sentences. */
+export const describeCrossing = (curve: Curve): string =>
+  [
+    ...describeMeasured(curve),
+    ...curve.gaps.map(({ bytes, because, hasFailed }) => {
+      return `${hasFailed ? 'It fails' : 'No time'} at ${formatBytes(bytes)}: ${because}`
+    }),
+  ].join(' ')
+
+function describeMeasured(curve: Curve): readonly string[] {
+  const { gaps, limitMs, ownBytes = 0 } = curve
+  const failsAt = gaps.find(({ hasFailed }) => hasFailed)?.bytes ?? Infinity
+  const points = curve.points.filter(({ bytes }) => bytes < failsAt)
+  const largest = points.at(-1)?.bytes
+  if (largest === undefined) return []
+  const target = `The target of ${formatMs(limitMs)}`
+  const missed = points.find(({ ms }) => ms > limitMs)
+  if (missed === undefined) {
+    const beyond = failsAt === Infinity ? [describeEstimate(curve, largest)] : []
+    const own = ownBytes > largest ? ` Your size, ${formatBytes(ownBytes)}, is not proven.` : ''
+    return [`${target} is met up to ${formatBytes(largest)}.${own}`, ...beyond]
+  }
+  const met = points.findLast(({ bytes }) => bytes < missed.bytes)
+  const at = formatBytes(missed.bytes)
+  if (met === undefined) return [`${target} is missed at ${at}, the smallest measured size.`]
+  return [`${target} is met at ${formatBytes(met.bytes)}, and missed at ${at}. Both were measured.`]
+}
+
+function describeEstimate(curve: Curve, largest: number): string {
+  const estimate = estimateOf(curve)
+  if (estimate === undefined) return 'An estimate needs times at three sizes.'
+  const { low, likely, high } = crossingOf(curve, estimate)
+  const reach = formatBytes(REACH * largest)
+  if (Number.isFinite(likely)) {
+    const to = Number.isFinite(high) ? formatBytes(high) : `more than ${reach}`
+    return `Estimate: it is missed at about ${formatBytes(likely)} (range: ${formatBytes(low)} to ${to}).`
+  }
+  const earliest = Number.isFinite(low) ? ` (range: from ${formatBytes(low)})` : ''
+  return `Estimate: it is not missed below ${reach}${earliest}.`
+}
+
+/** The measured times, and then the estimates: size, time, and how the time is known. */
+export function rowsOf(curve: Curve): readonly (readonly [string, string, string])[] {
+  const { points, ownBytes = 0 } = curve
+  const largest = points.at(-1)?.bytes ?? 0
+  const nameOf = (bytes: number) => `${formatBytes(bytes)}${bytes === ownBytes ? ' (yours)' : ''}`
+  const measured = points.map(({ bytes, ms }) => [nameOf(bytes), formatMs(ms), 'measured'] as const)
+  const estimate = estimateOf(curve)
+  if (estimate === undefined) return measured
+  const sizes = [...new Set([2 * largest, 4 * largest, 10 * largest, ownBytes])]
+  const estimated = sizes
+    .filter((bytes) => bytes > largest && bytes <= REACH * largest)
+    .sort((a, b) => a - b)
+    .map((bytes) => {
+      const { low, likely, high } = estimate(bytes)
+      const range = `estimate, range: ${formatMs(low)} to ${formatMs(high)}`
+      return [nameOf(bytes), formatMs(likely), range] as const
+    })
+  return [...measured, ...estimated]
+}
+
+/** What every estimate assumes. */
+export const ASSUMPTION =
+  'An RTO includes the time assumed for manual steps and provisioning. An estimate extends a straight line. It assumes hosts like this one, with enough memory and disk, and no timeout or size limit that the measured sizes did not reach.'
