@@ -20,13 +20,20 @@ import { problemOfEndpoint, problemOfProjectLocation } from './location.ts'
  * from it, so each key has a description for users.
  */
 
+/** A number above 0 with its unit. @param error says what is expected */
+const quantity = (title: string, pattern: RegExp, parse: (text: string) => number, error: string) =>
+  z
+    .string(error)
+    .regex(pattern, { error, abort: true })
+    .refine((text) => Number.parseFloat(text) > 0, { error, abort: true })
+    .transform(parse)
+    .meta({ title })
+
 const A_DURATION = 'expected a duration such as 500ms, 5s, 10min or 1h'
-const Duration = z
-  .string(A_DURATION)
-  .regex(DURATION, { error: A_DURATION, abort: true })
-  .refine((text) => Number.parseFloat(text) > 0, { error: A_DURATION, abort: true })
-  .transform(parseMs)
-  .meta({ title: 'duration' })
+const Duration = quantity('duration', DURATION, parseMs, A_DURATION)
+const Size = quantity('size', SIZE, parseBytes, 'expected a size such as 500MB or 2GiB')
+const A_BANDWIDTH = 'expected a bandwidth such as 500kbit/s, 100Mbit/s or 1Gbit/s'
+const Bandwidth = quantity('bandwidth', BANDWIDTH, parseBandwidth, A_BANDWIDTH)
 
 const A_PERCENTAGE = 'expected a percentage such as 0.1%'
 const Percentage = z
@@ -34,22 +41,6 @@ const Percentage = z
   .regex(/^\d{1,2}(\.\d+)? ?%$/, A_PERCENTAGE)
   .transform((text) => Number.parseFloat(text) / 100)
   .meta({ title: 'percentage' })
-
-const A_SIZE = 'expected a size such as 500MB or 2GiB'
-const Size = z
-  .string(A_SIZE)
-  .regex(SIZE, { error: A_SIZE, abort: true })
-  .refine((text) => Number.parseFloat(text) > 0, { error: A_SIZE, abort: true })
-  .transform(parseBytes)
-  .meta({ title: 'size' })
-
-const A_BANDWIDTH = 'expected a bandwidth such as 500kbit/s, 100Mbit/s or 1Gbit/s'
-const Bandwidth = z
-  .string(A_BANDWIDTH)
-  .regex(BANDWIDTH, { error: A_BANDWIDTH, abort: true })
-  .refine((text) => Number.parseFloat(text) > 0, { error: A_BANDWIDTH, abort: true })
-  .transform(parseBandwidth)
-  .meta({ title: 'bandwidth' })
 
 const AN_AMOUNT = 'expected a whole number such as 100000'
 const Amount = z.int(AN_AMOUNT).min(0, AN_AMOUNT)
