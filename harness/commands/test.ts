@@ -79,7 +79,7 @@ export const testCommand = (): Command =>
 
 export const benchmarkCommand = (): Command =>
   new Command('benchmark')
-    .description('measure vault-drill with much data; all benchmarks take about three hours')
+    .description('measure vault-drill with much data; each benchmark takes minutes')
     .argument('[name...]', 'those of docs/performance.md (default: all)')
     .action((names: readonly string[]) => {
       checkRepository('benchmarks')
