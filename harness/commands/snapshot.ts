@@ -94,7 +94,7 @@ function details(snapshot: Snapshot): string {
   const names = peers.map(({ id, voter }) => (voter ? id : `${id} (non-voter)`))
   const contents = mounts.map(({ id, entries, secrets }) => {
     const kv = secrets ? `, ${count(secrets, 'KV v2 secret')}` : ''
-    return `\n            ${id}: ${entries} ${entries === 1 ? 'entry' : 'entries'}${kv}`
+    return `\n            ${id}: ${count(entries, 'entry', 'entries')}${kv}`
   })
   return `${summary(snapshot)}
   server    ${products[product].title} ${version}

@@ -110,6 +110,7 @@ describe('an auditor reads', () => {
       ? operation
       : ({ ...operation, outcome: 'unknown' } as const),
   )
+  const data = "Data: only the drill's own 1 entry."
   const [lost, length] = ['How much data was lost (RPO)?', 'How long did recovery take (RTO)?']
   test.each<[what: string, records: readonly RunRecord[], question: string, answer: string]>([
     [
@@ -128,13 +129,13 @@ describe('an auditor reads', () => {
       'of an outage that did not end before a longer one that did',
       [restored, { ...crash, history: unanswered }],
       length,
-      'Longer than 9.63 s, in leader-crash.',
+      `Longer than 9.63 s, in leader-crash. ${data}`,
     ],
     [
       'of no drill that never began',
       [readKeptRun('never-steady'), crash],
       length,
-      '3.26–3.61 s, in leader-crash.',
+      `3.26–3.61 s, in leader-crash. ${data}`,
     ],
   ])('%s', (_, records, question, answer) => {
     expect(answersOf([drillOf(...records)], [])).toContainEqual([question, answer])

@@ -1,4 +1,5 @@
 import { formatBandwidth, formatBytes } from '../lib/bytes.ts'
+import { count } from '../lib/count.ts'
 import { describeAmounts, formatAmounts } from '../record/amounts.ts'
 import type { ClusterOptions } from '../record/plan.ts'
 import type { Verdict } from '../record/verdict.ts'
@@ -15,11 +16,9 @@ export function dataOf({ plan, events }: Facts): Pick<Verdict, 'data'> {
     return { data: { text: bytes === undefined ? UNKNOWN : `a snapshot of ${formatBytes(bytes)}` } }
   }
   const { synthetic, bandwidth } = cluster
-  const entries = ofType(events, 'copies').at(-1)?.entries.toLocaleString('en') ?? 'few'
-  const texts = [
-    ...(synthetic ? [] : [`only the drill's own ${entries} entries`]),
-    ...describeSize(cluster),
-  ]
+  const entries = ofType(events, 'copies').at(-1)?.entries
+  const own = entries === undefined ? 'few entries' : count(entries, 'entry', 'entries')
+  const texts = [...(synthetic ? [] : [`only the drill's own ${own}`]), ...describeSize(cluster)]
   const settings = [synthetic && formatAmounts(synthetic), bandwidth && `bandwidth=${bandwidth}`]
   return { data: { text: texts.join('; '), setting: settings.filter(Boolean).join() || undefined } }
 }

@@ -1,3 +1,3 @@
-/** `1 hint`, `2 hints`. @param noun singular; its plural must end in `s` */
-export const count = (number: number, noun: string): string =>
-  `${number.toLocaleString('en')} ${noun}${number === 1 ? '' : 's'}`
+/** `1 hint`, `2 hints`. @param noun singular */
+export const count = (number: number, noun: string, plural = `${noun}s`): string =>
+  `${number.toLocaleString('en')} ${number === 1 ? noun : plural}`

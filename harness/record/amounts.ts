@@ -97,7 +97,7 @@ export function describeAmounts({ bytes, secrets, leases, entities }: Amounts): 
   const parts = [
     secrets > 0 && count(secrets, 'secret'),
     leases > 0 && count(leases, 'lease'),
-    entities > 0 && `${entities.toLocaleString('en')} ${entities === 1 ? 'entity' : 'entities'}`,
+    entities > 0 && count(entities, 'entity', 'entities'),
   ]
   return `${formatBytes(bytes)}: ${parts.filter(Boolean).join(', ')}`
 }
