@@ -155,11 +155,6 @@ export default {
       const { cluster } = drill
       await drill.operator()
       cluster.isReusable = false
-      // With the default of 1,000, autopilot would call the node healthy while it gets snapshots.
-      const body = { max_trailing_logs: 100 }
-      await cluster
-        .vault('balancer')
-        .call('POST', 'sys/storage/raft/autopilot/configuration', { body })
       for (const node of cluster.nodes) {
         await limitUploads(await cluster.need('firewall').shell(node), 16e6)
       }

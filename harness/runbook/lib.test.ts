@@ -407,8 +407,18 @@ test.each([
   ['each time', 9, 'status 1, replaced 2'],
 ])('a new host that replays its removal %s is replaced again', async (_, times, says) => {
   const verbs = `made=0; join_node() { :; }; replace_hosts() { made=$((made + 1)); }
-state() { if [ $made -lt ${times} ]; then echo removed; else echo standby; fi; }`
+state() { if [ $1 = vault-1 ]; then echo leader; elif [ $made -lt ${times} ]; then echo removed; else echo standby; fi; }
+applied_index() { echo 9; }`
   const call = 'join_replacements vault-2; echo "status $?, replaced $made"'
+  expect(await runBlocks([`. ~/runbook/lib.sh; ${verbs}`, call], SERVING)).toContain(says)
+})
+
+test.each([
+  ['has joined when it follows the log', 9, 'status 0'],
+  ['has not joined while it stays behind', 8, 'status 1'],
+])('a node that autopilot calls healthy %s', async (_, index, says) => {
+  const verbs = `sleep() { :; }; applied_index() { [ $1 = vault-2 ] && echo ${index} || echo 9; }`
+  const call = 'is_healthy_or_removed vault-2; echo "status $?"'
   expect(await runBlocks([`. ~/runbook/lib.sh; ${verbs}`, call], SERVING)).toContain(says)
 })
 

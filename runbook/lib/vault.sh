@@ -162,14 +162,20 @@ join_replacements() {
     [ -n "$removed" ] || return 0
     echo "replayed its own removal:" $removed
     [ $attempt != 3 ] || return 1
-    for node in $removed; do vault operator raft remove-peer $(raft_id $node) || return; done
+    for node in $removed; do use_leader && vault operator raft remove-peer $(raft_id $node) || return; done
     replace_hosts $removed && set -- $removed || return
   done
 }
 joins_or_is_removed() { is $1 removed || join_node $1; }
 is_healthy_or_removed() {
   removed=$(for node; do ! is $node removed || echo $node; done)
-  [ -n "$removed" ] || healthy
+  [ -n "$removed" ] || { healthy && follow_log "$@"; }
+}
+# These nodes apply what the leader has applied. Autopilot also calls a node healthy that is up to
+# max_trailing_logs entries behind, and gets one snapshot after the other.
+follow_log() {
+  local node index; find_leader && index=$(applied_index $leader) || return
+  for node; do has_applied $node $index || { sleep 1; has_applied $node $index; } || return; done
 }
 gone=   # nodes that the operator has declared lost, for find_left
 # These nodes are too few for a quorum.
