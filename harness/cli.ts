@@ -18,6 +18,11 @@ if (process.env.NODE_USE_ENV_PROXY) {
 
 // `| head` closes the output early, and a full disk refuses it.
 process.stdout.on('error', ({ code }) => process.exit(code === 'EPIPE' ? 0 : 74))
+// Node's own exit code would be 1, which means that a drill has failed.
+process.on('uncaughtException', (error) => {
+  process.stderr.write(`${error?.stack ?? error}\n`)
+  process.exit(10)
+})
 await runCommandLine()
 await writesEnded() // a full disk is reported only then
 // Sockets that are kept alive must not keep the process alive.

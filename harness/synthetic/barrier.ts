@@ -100,16 +100,21 @@ export async function extendSnapshot(
   const meta = JSON.stringify({ ...JSON.parse(String(files['meta.json'])), Size: bytes })
   const sums = `${crypto.hash('sha256', meta)}  meta.json\n${sum.digest('hex')}  state.bin\n`
   const archive = tar.pack()
-  archive.entry({ name: 'meta.json' }, meta)
-  const large = archive.entry({ name: 'state.bin', size: bytes })
-  archive.entry({ name: 'SHA256SUMS' }, sums)
-  archive.entry({ name: 'SHA256SUMS.sealed' }, files['SHA256SUMS.sealed'])
-  archive.finalize()
+  const add = (name: string, size: number, source: Readable) =>
+    pipeline(source, archive.entry({ name, size }))
+  const addText = (name: string, text: Buffer) => add(name, text.length, Readable.from(text))
+  // One after the other: an entry that waits for its turn would throw when the upload is cut off.
+  const pack = async () => {
+    await addText('meta.json', Buffer.from(meta))
+    await add('state.bin', bytes, createReadStream(path, { highWaterMark: CHUNK_BYTES }))
+    await addText('SHA256SUMS', Buffer.from(sums))
+    await addText('SHA256SUMS.sealed', files['SHA256SUMS.sealed'])
+    archive.finalize()
+  }
   // Ciphertext does not compress.
   const content = createGzip({ level: 0, chunkSize: CHUNK_BYTES })
-  const fail = (error: Error) => content.destroy(error)
-  createReadStream(path, { highWaterMark: CHUNK_BYTES }).on('error', fail).pipe(large)
-  return { content: archive.on('error', fail).pipe(content), bytes }
+  Promise.all([pack(), pipeline(archive, content)]).catch((error) => content.destroy(error))
+  return { content, bytes }
 }
 
 const CHUNK_BYTES = 2 ** 20

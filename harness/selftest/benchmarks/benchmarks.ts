@@ -115,7 +115,10 @@ function drill(...args: readonly string[]): {
     stdio: ['ignore', 2, 2, 'pipe'],
   })
   // 1 and 2 are verdicts.
-  if (status === null || status > 2) throw new Error(`./drill ${args.join(' ')} has failed`)
+  if (status === null || status > 2) {
+    process.stderr.write(`./drill ${args.join(' ')} has ended with an error\n`)
+    process.exit(status ?? 10)
+  }
   if (status !== 0) process.exitCode = 1
   return {
     run: readRun(realpathSync(join(out, 'latest'))),

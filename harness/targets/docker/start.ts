@@ -18,11 +18,11 @@ import { type Authority, createAuthority } from '../../lib/certificates.ts'
 import type { File } from '../../lib/files.ts'
 import { Secret } from '../../lib/secret.ts'
 import type { ClusterOptions, Product } from '../../record/plan.ts'
-import { fillCluster } from '../../synthetic/fill.ts'
 import { BALANCER_CERTIFICATE, BALANCER_CONFIG, balancerConfig, terminatesTls } from './balancer.ts'
 import { startDatabase } from './database.ts'
 import { startDns } from './dns.ts'
 import { DockerCluster } from './docker-cluster.ts'
+import { fillFirstNode } from './fill.ts'
 import { joinLeader } from './join.ts'
 import { GATEWAY_PORT, layoutOf, type NetnsLayout, TOXIPROXY_PORT } from './layout.ts'
 import { Links } from './links.ts'
@@ -125,9 +125,11 @@ async function formCluster(
   const wanted = { product, version, audit: cluster.auditFiles, policies: options.policies }
   const prepared = prepareVault(root, wanted, signal)
   // Nodes that join later get the data once, and need no restart after the restore.
-  const filled =
-    options.synthetic &&
-    prepared.then(() => fillCluster({ ...cluster.data, ...initialized }, root, signal))
+  const fill = () => {
+    const single = new DockerCluster(cluster.docker, { ...cluster.data, ...initialized })
+    return fillFirstNode(single, first, signal).finally(() => single.close())
+  }
+  const filled = options.synthetic && prepared.then(fill)
   const joined = Promise.all([others, filled]).then(() =>
     Promise.all(joiners.map((node) => joinLeader(cluster, node, initialized, signal))),
   )
