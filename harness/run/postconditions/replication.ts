@@ -1,5 +1,6 @@
+import { checkStandbysFollow } from '../../cluster/replication.ts'
 import type { Condition } from './condition.ts'
-import { checkStandbysFollow, eventually, PROBES } from './service.ts'
+import { eventually, PROBES } from './service.ts'
 
 /** A standby that was stopped is left to `replace-node`. */
 export const NO_STANDBY_BEHIND: Condition = {

@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import type { Cluster } from '../../cluster/cluster.ts'
 import { FIRST_REGION, SECOND_REGION } from '../../cluster/regions.ts'
+import { checkStandbysFollow } from '../../cluster/replication.ts'
 import { inServingRegion } from '../../cluster/serving-region.ts'
 import { HttpClient } from '../../lib/http.ts'
 import { seconds } from '../../lib/time.ts'
@@ -62,41 +63,6 @@ async function checkUnsealed(cluster: Cluster, nodes: readonly string[]): Promis
   throw new NotYet(
     down.map((node) => `${node} is ${healths.get(node) ?? 'unreachable'}`).join(', '),
   )
-}
-
-/**
- * Each standby that responds soon applies all that the leader has applied now. Autopilot does not
- * show that: it calls a node healthy that is up to `max_trailing_logs` entries behind, even if it
- * gets one snapshot after the other.
- * @returns those standbys
- * @throws {NotYet} with the first one that stays behind
- */
-export async function checkStandbysFollow(
-  cluster: Cluster,
-  signal: AbortSignal,
-): Promise<readonly string[]> {
-  const healths = await cluster.healths()
-  const leader = cluster.nodes.find((node) => healths.get(node) === 'leader')
-  if (leader === undefined) throw new NotYet('there is no leader')
-  const standbys = cluster.nodes.filter((node) => healths.get(node) === 'standby')
-  const wanted = await appliedIndexOf(cluster, leader)
-  const haveApplied = async () => {
-    for (const node of standbys) {
-      const missing = wanted - (await appliedIndexOf(cluster, node))
-      if (missing > 0) throw new NotYet(`${node} is at least ${missing} entries behind`)
-    }
-  }
-  await until('the standbys follow', haveApplied, { withinMs: seconds(2), signal }).catch(
-    (error) => {
-      throw error instanceof NeverHappened ? new NotYet(lastSeen(error)) : error
-    },
-  )
-  return standbys
-}
-
-async function appliedIndexOf(cluster: Cluster, node: string): Promise<number> {
-  type Leader = { readonly raft_applied_index?: number }
-  return (await cluster.vault(node).call<Leader>('GET', 'sys/leader')).raft_applied_index ?? 0
 }
 
 export const NODES_STARTED = nodesServe('nodes-started', 'the node of each host serves', false)
