@@ -35,7 +35,8 @@ const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
   entities: () => verdictsOf('large:entities'),
   'long-record': () => benchmarkLongRecord(drill('run', 'standby-loss').run.folder, 2_000_000),
   nightly: async () => {
-    const { run } = drill('run', '--suite', 'nightly')
+    // One at a time: where two clusters saturate a host, each phase also waits for the other cluster.
+    const { run } = drill('run', '--suite', 'nightly', '--parallel', '1')
     return describeProfile(await profileRun(run.folder))
   },
 }
