@@ -2,7 +2,7 @@ import type { Secret } from '../lib/secret.ts'
 import { NotYet, until, type Wait } from '../lib/until.ts'
 import { health, type Initialized, initialize, type VaultApi } from '../vault/api.ts'
 import type { Cluster } from './cluster.ts'
-import { checkStandbysFollow } from './replication.ts'
+import { checkReplication } from './replication.ts'
 
 /** Initializes the first node, whose server is running. Returns when it is the leader. */
 export async function firstLeader(
@@ -70,7 +70,7 @@ export async function clusterServes(
   if (cluster.loadMs > 0) {
     // The log of a new cluster is short, so autopilot promotes a node that still receives the data.
     const wait = { withinMs: 30_000 + cluster.loadMs, everyMs: 250, signal }
-    await until('all nodes have the data', () => checkStandbysFollow(cluster, signal), wait)
+    await until('all nodes have the data', () => checkReplication(cluster, signal), wait)
   }
   await until(
     'a write through the load balancer is acknowledged',

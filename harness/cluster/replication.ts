@@ -3,36 +3,36 @@ import { lastSeen, NeverHappened, NotYet, until } from '../lib/until.ts'
 import type { Cluster } from './cluster.ts'
 
 /**
- * Each standby that responds soon applies all that the leader has applied now. Autopilot does not
- * show that: it calls a node healthy that is up to `max_trailing_logs` entries behind, even if it
- * gets one snapshot after the other.
- * @returns those standbys
+ * Checks that nodes soon apply all that the leader has applied now. Autopilot does not show that: it
+ * calls a node healthy that is up to `max_trailing_logs` entries behind, even if it gets one snapshot
+ * after the other.
+ * @param nodes all unless given: one that installs a snapshot may look sealed, or not respond
  * @throws {NotYet} with the first one that stays behind
  */
-export async function checkStandbysFollow(
+export async function checkReplication(
   cluster: Cluster,
   signal: AbortSignal | undefined,
-): Promise<readonly string[]> {
+  nodes: readonly string[] = cluster.nodes,
+): Promise<void> {
   const healths = await cluster.healths()
   const leader = cluster.nodes.find((node) => healths.get(node) === 'leader')
   if (leader === undefined) throw new NotYet('there is no leader')
-  const standbys = cluster.nodes.filter((node) => healths.get(node) === 'standby')
   const wanted = await appliedIndexOf(cluster, leader)
   const haveApplied = async () => {
-    for (const node of standbys) {
+    for (const node of nodes) {
       const missing = wanted - (await appliedIndexOf(cluster, node))
       if (missing > 0) throw new NotYet(`${node} is at least ${missing} entries behind`)
     }
   }
-  await until('the standbys follow', haveApplied, { withinMs: seconds(2), signal }).catch(
-    (error) => {
-      throw error instanceof NeverHappened ? new NotYet(lastSeen(error)) : error
-    },
-  )
-  return standbys
+  await until('they follow', haveApplied, { withinMs: seconds(2), signal }).catch((error) => {
+    throw error instanceof NeverHappened ? new NotYet(lastSeen(error)) : error
+  })
 }
 
-async function appliedIndexOf(cluster: Cluster, node: string): Promise<number> {
+/** The last entry of the Raft log that a node has applied. @throws {NotYet} if it reports none */
+export async function appliedIndexOf(cluster: Cluster, node: string): Promise<number> {
   type Leader = { readonly raft_applied_index?: number }
-  return (await cluster.vault(node).call<Leader>('GET', 'sys/leader')).raft_applied_index ?? 0
+  const { raft_applied_index: index } = await cluster.vault(node).call<Leader>('GET', 'sys/leader')
+  if (index === undefined) throw new NotYet(`${node} reports no applied index`)
+  return index
 }

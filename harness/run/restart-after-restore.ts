@@ -1,5 +1,6 @@
 import type { Cluster } from '../cluster/cluster.ts'
 import { restartNode } from '../cluster/form-cluster.ts'
+import { appliedIndexOf } from '../cluster/replication.ts'
 import { ofType } from '../judge/timeline.ts'
 import { formatMs, minutes, seconds } from '../lib/time.ts'
 import { isBug, lastSeen, NotYet, until } from '../lib/until.ts'
@@ -60,10 +61,7 @@ async function longestRunningStandby(cluster: Cluster): Promise<string | undefin
 /** Waits until a node has applied a write that was made after its restart, as long as it makes progress. */
 async function waitUntilCaughtUp(cluster: Cluster, node: string, signal: AbortSignal) {
   const wait = { withinMs: PROGRESS_WITHIN_MS + cluster.loadMs, everyMs: 100, signal }
-  const appliedBy = async (name: string) => {
-    type Status = { readonly raft_applied_index?: number }
-    return (await cluster.vault(name).call<Status>('GET', 'sys/leader')).raft_applied_index ?? 0
-  }
+  const appliedBy = (name: string) => appliedIndexOf(cluster, name)
   /** Returns the leader's index afterwards. */
   const write = async () => {
     const leader = await cluster.waitForLeader(signal)

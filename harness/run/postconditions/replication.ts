@@ -1,4 +1,4 @@
-import { checkStandbysFollow } from '../../cluster/replication.ts'
+import { checkReplication } from '../../cluster/replication.ts'
 import type { Condition } from './condition.ts'
 import { eventually, PROBES } from './service.ts'
 
@@ -12,6 +12,9 @@ export const NO_STANDBY_BEHIND: Condition = {
       eventually(cluster, signal, async () => {
         const body = { data: {} }
         await cluster.vault('balancer').call('POST', `secret/data/${PROBES}/write`, { body })
-        return (await checkStandbysFollow(cluster, signal)).join(', ')
+        const healths = await cluster.healths()
+        const standbys = cluster.nodes.filter((node) => healths.get(node) === 'standby')
+        await checkReplication(cluster, signal, standbys)
+        return standbys.join(', ')
       }),
 }

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import type { Cluster } from '../../cluster/cluster.ts'
 import { FIRST_REGION, SECOND_REGION } from '../../cluster/regions.ts'
-import { checkStandbysFollow } from '../../cluster/replication.ts'
+import { checkReplication } from '../../cluster/replication.ts'
 import { inServingRegion } from '../../cluster/serving-region.ts'
 import { HttpClient } from '../../lib/http.ts'
 import { seconds } from '../../lib/time.ts'
@@ -50,7 +50,7 @@ const nodesServe = (id: string, title: string, areLostOnesBack: boolean): Condit
         const others = serving.nodes.filter((node) => !expected.includes(node))
         if (others.length > 0) return `all but ${others.join(', ')}, which another fault affects`
         await serving.waitUntilHealthy({ signal })
-        await eventually(serving, signal, () => checkStandbysFollow(serving, signal))
+        await eventually(serving, signal, () => checkReplication(serving, signal))
         return `${expected.length} healthy voters`
       }),
 })

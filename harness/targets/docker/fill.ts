@@ -8,8 +8,8 @@ import type { DockerCluster } from './docker-cluster.ts'
 const BYTES_WITHIN_TIMEOUT = 600e6
 
 /**
- * Gives the synthetic data to the only node, which leads. For a longer upload, the server runs with a
- * longer timeout, unless its configuration sets one. Afterwards it runs with its own configuration again.
+ * Gives the synthetic data to the only node, which leads. For a longer upload, the server runs with
+ * longer timeouts. Afterwards it runs with its own configuration again.
  */
 export async function fillFirstNode(
   cluster: DockerCluster,
@@ -21,15 +21,23 @@ export async function fillFirstNode(
   const server = cluster.server(node)
   const { config: path } = cluster.paths
   const own = String(await server.read(path))
-  if (own.includes('http_read_timeout')) return fill()
   const restartWith = async (content: string) => {
     await server.put([{ path, content, owner: SERVICE_UID }])
     await restartNode(cluster, node, { withinMs: minutes(2), everyMs: 250, signal })
     await nodeIs(cluster, node, 'leader', signal)
   }
-  await restartWith(
-    own.replaceAll(/^\s*listener\s+"?tcp"?\s*\{/gm, '$&\n  http_read_timeout = "1h"\n'),
-  )
+  await restartWith(withLongTimeouts(own))
   await fill()
   await restartWith(own)
 }
+
+const TIMEOUTS = ['http_read_timeout', 'max_request_duration']
+
+/** @param config HCL */
+export const withLongTimeouts = (config: string): string =>
+  config
+    .replaceAll(new RegExp(`\\b(${TIMEOUTS.join('|')})\\s*=\\s*("[^"]*"|\\d+),?`, 'g'), '')
+    .replaceAll(
+      /^\s*listener\s+"?tcp"?\s*\{/gm,
+      `$&${TIMEOUTS.map((name) => `\n  ${name} = "1h"`).join('')}\n`,
+    )
