@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import { buffer } from 'node:stream/consumers'
 import { pipeline } from 'node:stream/promises'
+import { setFlagsFromString } from 'node:v8'
 import { createGzip, gunzipSync } from 'node:zlib'
 import tar from 'tar-stream'
 import { bytesAt, fieldsOf, varint } from '../lib/protobuf.ts'
@@ -94,9 +95,11 @@ export async function extendSnapshot(
       yield chunk
     }
   }
+  // Each entry leaves native cipher objects, which V8 does not count. Only a full collection frees them.
+  setFlagsFromString('--heap-growing-percent=10')
   await pipeline(Readable.from(state(), { highWaterMark: 2 }), createWriteStream(path), {
     ...(signal && { signal }),
-  })
+  }).finally(() => setFlagsFromString('--heap-growing-percent=0'))
   const meta = JSON.stringify({ ...JSON.parse(String(files['meta.json'])), Size: bytes })
   const sums = `${crypto.hash('sha256', meta)}  meta.json\n${sum.digest('hex')}  state.bin\n`
   const archive = tar.pack()
