@@ -6,13 +6,15 @@ type Child = {
   readonly process: ChildProcess
   /** Settles when the process exits. On failure it rejects with the last error that was printed. */
   readonly end: Promise<void>
+  /** If the process has exited, the message is dropped, and `end` says why. */
+  readonly send: (message: object) => void
 }
 
 /**
- * Forks one of our modules, and sends it `setup` as its first message. Arguments and environment
- * would expose the token to other users of this host.
+ * Forks one of our modules. It gets its setup as a message: arguments and environment would expose
+ * the token to other users of this host.
  */
-export function startProcess(module: string, setup: object, { isUrgent = false } = {}): Child {
+export function startProcess(module: string, { isUrgent = false } = {}): Child {
   const child = fork(new URL(module, import.meta.url), {
     env: { NODE_COMPILE_CACHE: process.env.NODE_COMPILE_CACHE },
     execArgv: [],
@@ -34,8 +36,7 @@ export function startProcess(module: string, setup: object, { isUrgent = false }
       reject(new ProcessFailed(`${module} exited with ${code ?? signal}: ${why}`))
     })
   })
-  child.send(setup, () => {}) // when this fails, `end` says why
-  return { process: child, end }
+  return { process: child, end, send: (message) => child.send(message, () => {}) }
 }
 
 /** A child process of the harness failed. This says nothing about the cluster. */

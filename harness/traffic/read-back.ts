@@ -17,17 +17,31 @@ type ReadBackOptions = {
 }
 
 /**
- * Reads every secret that the clients of a run wrote, and appends the results to the history in the
- * lane `read-back`. A secret that could not be read has an outcome other than `ok`, or none.
- *
- * A new process does this, so that no client state can influence the result.
- * @throws {ProcessFailed}
+ * A process that reads the clients' secrets back. It is not theirs, so that no client state can
+ * influence the result. It takes most of a second to load: create it early, and it waits idle.
  */
-export async function readBack(options: ReadBackOptions): Promise<void> {
-  const { folder, clock, via, endpoint, token, path = 'secret/data/', signal } = options
-  const setup = { folder, origin: clock.origin, via, endpoint, path, token: token.reveal() }
-  const { process, end } = startProcess('./read-back-process.ts', setup)
-  const stop = () => process.kill('SIGKILL')
-  signal?.addEventListener('abort', stop)
-  await end.finally(() => signal?.removeEventListener('abort', stop))
+export class Reader {
+  readonly #child = startProcess('./read-back-process.ts')
+
+  constructor() {
+    this.#child.end.catch(() => {}) // `readBack` reports it
+  }
+
+  /**
+   * Reads every secret that the clients of a run wrote, and appends the results to the history in the
+   * lane `read-back`. A secret that could not be read has an outcome other than `ok`, or none.
+   * The process ends afterwards.
+   * @throws {ProcessFailed}
+   */
+  async readBack(options: ReadBackOptions): Promise<void> {
+    const { folder, clock, via, endpoint, token, path = 'secret/data/', signal } = options
+    this.#child.send({ folder, origin: clock.origin, via, endpoint, path, token: token.reveal() })
+    signal?.addEventListener('abort', this.close)
+    await this.#child.end.finally(() => signal?.removeEventListener('abort', this.close))
+  }
+
+  /** Ends the process, if it still runs. */
+  readonly close = (): void => {
+    this.#child.process.kill('SIGKILL')
+  }
 }

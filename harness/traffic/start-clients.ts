@@ -39,7 +39,8 @@ export class Clients {
     this.died = death.signal
     this.#waits = AbortSignal.any(signal === undefined ? [this.died] : [signal, this.died])
     this.#steadyMs = steadyMs
-    this.#child = startProcess('./clients.ts', setup, { isUrgent: true })
+    this.#child = startProcess('./clients.ts', { isUrgent: true })
+    this.#child.send(setup)
     this.#child.process.on('message', (status: ClientsStatus) => {
       this.#latest = status
     })
@@ -117,7 +118,7 @@ export class Clients {
   }
 
   #tell(message: ToClients): void {
-    this.#child.process.send(message, () => {}) // `died` reports a closed channel
+    this.#child.send(message)
   }
 
   async #until(what: string, probe: () => unknown, withinMs: number, also?: AbortSignal) {
