@@ -466,6 +466,16 @@ test.each([
   ['that loads its entities is left alone', withLog(LOADS), false],
   ['that installs a snapshot is left alone', withLog('creating new snapshot'), false],
   [
+    'whose long transfer has filled the log is left alone',
+    withLog('snapshot network transfer progress\\nfailed to take snapshot'),
+    false,
+  ],
+  [
+    'whose transfer was cut off is restarted',
+    withLog('creating new snapshot\\nfailed to receive whole snapshot'),
+    true,
+  ],
+  [
     'that has loaded them, and hangs, is restarted',
     withLog(`${LOADS}\\npost-unseal setup complete`),
     true,
@@ -516,7 +526,7 @@ ssh() { case $* in *cat*) echo '${config}' ;; *restart*) echo restarted ;; esac;
 
 test('the host keeps three local copies, and no snapshot for more than a week', async () => {
   const old = '20200101-000000'
-  const files = `touch backup.snap $copies/{bad-,failback-,}${old}.snap $copies/bad-$(ago 1).snap`
+  const files = `touch backup.snap $copies/{bad-,failback-,mine-,}${old}.snap $copies/bad-$(ago 1).snap`
   const keep = 'for days in 5 4 3 2 1; do keep_local_copy $(ago $days); done; ls $copies'
   const names = (await runBlocks(['. ~/runbook/lib.sh', files, keep], SERVING)).match(
     /^.*\.snap$/gm,
@@ -524,6 +534,7 @@ test('the host keeps three local copies, and no snapshot for more than a week', 
   expect(names?.map((name) => name.replace(/\d{8}-\d{6}/, 'TIME')).sort()).toEqual([
     ...Array(3).fill('TIME.snap'),
     'bad-TIME.snap',
+    'mine-TIME.snap',
   ])
-  expect(names?.join()).not.toContain(old)
+  expect(names?.filter((name) => name.includes(old))).toEqual([`mine-${old}.snap`])
 })

@@ -41,13 +41,12 @@ delete_old_backups() {
   echo "${#old[@]} old backups are deleted"
 }
 
-# Deletes the snapshots of this host that are older than a week: also those that procedures have left,
-# such as bad-TIME.snap.
+# Deletes the snapshots that the runbook has left on this host more than a week ago.
 delete_old_copies() {
   local copy week
   week=$(ago 7) || return
   for copy in "$copies"/*.snap; do
-    [[ ! $copy =~ ([0-9]{8}-[0-9]{6})\.snap$ || ${BASH_REMATCH[1]} > $week ]] || rm -f "$copy"
+    [[ ! $copy =~ /(bad-|failback-)?([0-9]{8}-[0-9]{6})\.snap$ || ${BASH_REMATCH[2]} > $week ]] || rm -f "$copy"
   done
 }
 # Keeps backup.snap as the local copy of the time $1. It deletes the oldest copies first.

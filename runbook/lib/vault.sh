@@ -27,9 +27,11 @@ is() { [[ "$(state "$1")" =~ ^($2)$ ]]; }
 
 # A server installs a snapshot, or loads its identity entities as the new leader. That can take minutes.
 # It is healthy, but `sealed` or `unreachable` meanwhile. Only its log shows this, from the level `info`.
+# A transfer repeats its progress line every 10 s. `failed to take snapshot` is routine, and ends nothing.
 is_loading() {
-  local begins='post-unseal setup starting|applying snapshot|creating new snapshot'
-  local ends='post-unseal setup (complete|failed)|Installed remote snapshot|restored user snapshot|failed to [a-z]+ snapshot|server started'
+  local begins='post-unseal setup starting|applying snapshot|creating new snapshot|snapshot network transfer progress'
+  local ends='post-unseal setup (complete|failed)|Installed remote snapshot|restored user snapshot|server started'
+  ends+='|failed to (create|copy|receive whole|finalize|restore) snapshot'
   [[ $(node_log $1 500 2> /dev/null | grep -E "$begins|$ends" | tail -n 1) =~ $begins ]] && server_runs $1
 }
 # The second look is for a node that has finished loading in between.
@@ -40,7 +42,7 @@ needs_restart() {
 }
 # After each snapshot, a node needs the log entries since its start. If the leader has dropped them, it sends another.
 joins_endlessly() {
-  node_log $1 500 2> /dev/null | awk '/server started/ { n = 0 } /Installed remote snapshot/ { n++ } END { exit n < 3 }'
+  node_log $1 5000 2> /dev/null | awk '/server started/ { n = 0 } /Installed remote snapshot/ { n++ } END { exit n < 3 }'
 }
 makes_progress() { is_loading $1 && ! joins_endlessly $1; }
 # The nodes that have none of these states, and load no data either: nodes_not 'leader|standby'
