@@ -46,6 +46,17 @@ test.each<[string, Curve, string | RegExp]>([
     curve(LINE, 130, [{ bytes: 100e6, because: 'Step 8 failed.', hasFailed: true }]),
     /^The target of 2 min 10 s is met up to 50 MB. It fails at 100 MB: Step 8 failed\.$/,
   ],
+  [
+    'unknown, if the largest size has no time',
+    curve(LINE, 130, [{ bytes: 400e6, because: 'The host was busy.', hasFailed: false }]),
+    'met up to 200 MB. An estimate needs times at three sizes, and at the largest. No time at 400 MB',
+  ],
+  [
+    'not at a size whose time may be within the limit',
+    { ...curve({}, 45), points: [{ bytes: 50e6, ms: seconds(45.2), isClose: true }] },
+    'is too close to decide at 50 MB',
+  ],
+  ['never below a size that has met it', curve({ 52: 40, 152: 50, 252: 60 }, 60), 'about 252 MB'],
 ])('the crossing is %s', (_, given, expected) => {
   expect(describeCrossing(given)).toMatch(expected)
 })
@@ -65,11 +76,18 @@ test('each time beyond the measured sizes is labelled as an estimate', () => {
   ])
 })
 
-function runAt(megabytes: readonly number[], withoutReadBack = 0): string {
+function runAt(
+  megabytes: readonly number[],
+  { withoutReadBack = 0, bandwidth = 1e9 } = {},
+): string {
   const out = mkdtempSync(join(tmpdir(), 'growth-'))
   onTestFinished(() => rmSync(out, { recursive: true }))
   const records = megabytes.map((mb) => {
-    const cluster = { ...crash.plan.cluster, synthetic: syntheticData({ bytes: mb * 1e6 }) }
+    const cluster = {
+      ...crash.plan.cluster,
+      bandwidth,
+      synthetic: syntheticData({ bytes: mb * 1e6 }),
+    }
     const history = crash.history.filter(
       ({ lane }) => lane !== 'read-back' || mb !== withoutReadBack,
     )
@@ -89,8 +107,14 @@ test('a run at one size has no curve', () => {
   expect(curvesOf(readRun(runAt([10, 10])))).toEqual([])
 })
 
+test('runs with another bandwidth are not on the same curve', () => {
+  const slow = readRun(runAt([10], { bandwidth: 1e6 })).scenarios
+  const [only] = curvesOf({ scenarios: [...slow, ...readRun(runAt([20, 40])).scenarios] })
+  expect(only?.points.map(({ bytes }) => bytes)).toEqual([20e6, 40e6])
+})
+
 test('a recovery whose data was not read back gives no time', () => {
-  const [only] = curvesOf(readRun(runAt([10, 20, 40], 40)))
+  const [only] = curvesOf(readRun(runAt([10, 20, 40], { withoutReadBack: 40 })))
   expect(only).toMatchObject({
     points: [{ bytes: 10e6 }, { bytes: 20e6 }],
     gaps: [{ bytes: 40e6 }],

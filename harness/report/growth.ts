@@ -5,7 +5,13 @@ import { formatMs } from '../lib/time.ts'
 import type { ObjectiveResult, Reason } from '../record/verdict.ts'
 import type { Run, ScenarioRun } from './read-run.ts'
 
-type Point = { readonly bytes: number; readonly ms: number }
+type Point = {
+  readonly bytes: number
+  /** The upper bound of the time. */
+  readonly ms: number
+  /** The limit is between the bounds of the time. */
+  readonly isClose?: boolean
+}
 
 /** One objective of one scenario on one product. */
 export type Curve = {
@@ -33,15 +39,21 @@ export function curvesOf({ scenarios }: Pick<Run, 'scenarios'>): readonly Curve[
   const sized = scenarios
     .filter((each) => bytesOf(each) > 0)
     .sort((a, b) => bytesOf(a) - bytesOf(b))
-  const series = Map.groupBy(sized, ({ plan }) => `${plan.name} on ${plan.product} ${plan.version}`)
-  return [...series]
-    .filter(([, runs]) => new Set(runs.map(bytesOf)).size > 1)
-    .flatMap(([name, runs]) => {
+  return [...Map.groupBy(sized, seriesOf).values()]
+    .filter((runs) => new Set(runs.map(bytesOf)).size > 1)
+    .flatMap((runs) => {
+      const { plan } = runs[0] as ScenarioRun
+      const name = `${plan.name} on ${plan.product} ${plan.version}`
       const timed = runs.flatMap(({ verdict }) => verdict.objectives.filter(isTimed))
       return [...Map.groupBy(timed, ({ id }) => id).values()].flatMap(([objective]) =>
         objective ? curveOf(`${name}: ${objective.label}`, objective, runs) : [],
       )
     })
+}
+
+/** Equal for runs that differ only in their data. A merged report may have others too. */
+function seriesOf({ plan: { name, product, version, cluster, objectives } }: ScenarioRun): string {
+  return JSON.stringify([name, product, version, { ...cluster, synthetic: undefined }, objectives])
 }
 
 const bytesOf = ({ plan }: ScenarioRun): number => plan.cluster?.synthetic?.bytes ?? 0
@@ -54,9 +66,9 @@ function curveOf(title: string, { id, limit = 0 }: ObjectiveResult, runs: readon
   const gaps: Curve['gaps'][number][] = []
   for (const run of runs) {
     const { objectives, result, reasons, because } = run.verdict
-    const { value: ms, hasEnded = true } = objectives.find((each) => each.id === id) ?? {}
+    const { value: ms, hasEnded = true, reason } = objectives.find((each) => each.id === id) ?? {}
     const isValid = ms !== undefined && hasEnded && reasons.every((why) => OF_LIMITS.includes(why))
-    if (isValid) points.push({ bytes: bytesOf(run), ms })
+    if (isValid) points.push({ bytes: bytesOf(run), ms, isClose: reason === 'limit-inside' })
     else gaps.push({ bytes: bytesOf(run), because, hasFailed: result === 'failed' })
   }
   return { title, limitMs: limit, points, gaps, ownBytes: runs[0]?.plan.projectBytes }
@@ -75,12 +87,14 @@ const UNCERTAIN_GROWTH = 0.25
 
 /**
  * Fits a straight line by least squares. The range is its prediction interval.
- * @returns `undefined` with fewer than three sizes, and if the scenario failed at any
+ * @returns `undefined` with fewer than three sizes, if the scenario failed at any, and if a larger one
+ *   has no time: that one may be where the line ends
  */
 export function estimateOf({ points, gaps }: Curve): Estimate | undefined {
   const largest = points.at(-1)?.bytes ?? 0
   const hasEnough = new Set(points.map(({ bytes }) => bytes)).size >= 3
-  if (!hasEnough || gaps.some(({ hasFailed }) => hasFailed)) return undefined
+  if (!hasEnough || gaps.some(({ hasFailed, bytes }) => hasFailed || bytes > largest))
+    return undefined
   const sum = (of: (point: Point) => number) => points.reduce((all, each) => all + of(each), 0)
   const { length } = points
   const [meanBytes, meanMs] = [sum(({ bytes }) => bytes) / length, sum(({ ms }) => ms) / length]
@@ -111,7 +125,7 @@ export function crossingOf({ points, limitMs }: Curve, estimate: Estimate): Rang
   const largest = points.at(-1)?.bytes ?? 0
   const first = (bound: keyof Range) => {
     for (let bytes = largest; bytes <= REACH * largest; bytes *= 1.005) {
-      if (estimate(bytes)[bound] > limitMs) return Number(bytes.toPrecision(2))
+      if (estimate(bytes)[bound] > limitMs) return Math.max(largest, Number(bytes.toPrecision(2)))
     }
     return Number.POSITIVE_INFINITY
   }
@@ -141,14 +155,14 @@ function describeMeasured(curve: Curve): readonly string[] {
     return [`${target} is met up to ${formatBytes(largest)}.${own}`, ...beyond]
   }
   const met = points.findLast(({ bytes }) => bytes < missed.bytes)
-  const at = formatBytes(missed.bytes)
-  if (met === undefined) return [`${target} is missed at ${at}, the smallest measured size.`]
-  return [`${target} is met at ${formatBytes(met.bytes)}, and missed at ${at}. Both were measured.`]
+  const at = `${missed.isClose ? 'too close to decide' : 'missed'} at ${formatBytes(missed.bytes)}`
+  if (met === undefined) return [`${target} is ${at}, the smallest measured size.`]
+  return [`${target} is met at ${formatBytes(met.bytes)}, and ${at}. Both were measured.`]
 }
 
 function describeEstimate(curve: Curve, largest: number): string {
   const estimate = estimateOf(curve)
-  if (estimate === undefined) return 'An estimate needs times at three sizes.'
+  if (estimate === undefined) return 'An estimate needs times at three sizes, and at the largest.'
   const { low, likely, high } = crossingOf(curve, estimate)
   const reach = formatBytes(REACH * largest)
   if (Number.isFinite(likely)) {
