@@ -22,6 +22,7 @@ import { type Amounts, formatAmounts } from '../record/amounts.ts'
 import type { Plan, Product } from '../record/plan.ts'
 import { settingsOf } from '../record/run-header.ts'
 import { type Catalogue, readCatalogue } from '../run/catalogue.ts'
+import { nodeCountOf } from '../run/cluster-size.ts'
 import { chooseProduct, imagesOf, type RunImages, resolveClusterImages } from '../run/clusters.ts'
 import { applicationFilesOf, getApplicationImages } from '../run/plan-applications.ts'
 import { scenariosRunning } from '../run/procedures.ts'
@@ -143,11 +144,15 @@ export function describeWhole(
 }
 
 /** Names the scenarios that this engine cannot run, and leaves them out. */
-function onThisEngine(engine: Engine, { catalogue, chosen, setup }: Wanted): readonly string[] {
+function onThisEngine(engine: Engine, wanted: Wanted): readonly string[] {
+  const { catalogue, chosen, setup, project, userInputs } = wanted
   const free = resourcesOf(engine)
   const byObstacle = Map.groupBy(chosen, (name) => {
     const { cluster = {} } = catalogue.scenarios.get(name) ?? {}
-    return targetNamed(setup.on).obstacle(engine, cluster) ?? whyTooLarge(cluster, free)
+    const nodes = cluster.secondRegion ? 3 : nodeCountOf(project, userInputs)
+    return (
+      targetNamed(setup.on).obstacle(engine, cluster) ?? whyTooLarge({ nodes, ...cluster }, free)
+    )
   })
   const here = byObstacle.get(undefined) ?? []
   for (const [obstacle, names] of byObstacle) {

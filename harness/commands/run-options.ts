@@ -156,13 +156,17 @@ function amounts(text: string): Amounts {
       throw new InvalidArgumentError('Write it like bytes=500MB,leases=20000.')
     return [name, name === 'bytes' ? parseBytes(value) : Number(value)]
   })
-  const complete = syntheticData(Object.fromEntries(stated))
+  const byName = Object.fromEntries(stated)
+  if (Object.keys(byName).length < stated.length) {
+    throw new InvalidArgumentError('Give each amount once.')
+  }
+  const complete = syntheticData(byName)
   if (complete.bytes === 0) throw new InvalidArgumentError('At least one amount must be above 0.')
   return complete
 }
 
 function shard(text: string): readonly [number, number] {
-  const [, i = '0', n = '0'] = /^(\d+)\/(\d+)$/.exec(text) ?? []
+  const [, i = '0', n = '0'] = /^(\d+)\/(\d{1,3})$/.exec(text) ?? []
   if (Number(i) < 1 || Number(i) > Number(n)) {
     throw new InvalidArgumentError('Write it like 1/3.')
   }

@@ -5,6 +5,7 @@ import { WrongInput } from '../lib/wrong-input.ts'
 import { loadProject } from '../project/project.ts'
 import { type Amounts, describeAmounts, scaleAmounts, syntheticData } from '../record/amounts.ts'
 import type { ClusterOptions } from '../record/plan.ts'
+import { nodeCountOf } from '../run/cluster-size.ts'
 import { largestSize, resourcesOf } from '../synthetic/capacity.ts'
 import { readWanted } from './choose-scenarios.ts'
 import { print } from './print.ts'
@@ -68,12 +69,18 @@ async function scale(
   const scenarios = names.length > 0 ? names : SCENARIOS.slice(0, server.nodes === 1 ? 1 : 3)
   // A second cluster would bend the curve.
   const options = { ...given, sizes: [], shard: [1, 1], parallel: 1 } as const
-  const { catalogue, chosen, amounts: own } = await readWanted(scenarios, options)
+  const {
+    catalogue,
+    chosen,
+    amounts: own,
+    project,
+    userInputs,
+  } = await readWanted(scenarios, options)
   const wanted = chosen.map((name): ClusterOptions => {
     const { cluster } = catalogue.scenarios.get(name) ?? {}
     if (cluster?.synthetic)
       throw new WrongInput(`${name} has its own data; use ./drill run ${name}`)
-    return { nodes: server.nodes, ...cluster }
+    return { nodes: nodeCountOf(project, userInputs), ...cluster }
   })
   const shape = own ?? DEFAULT_SHAPE
   const sizes = given.sizes ?? (await chooseSizes(shape, wanted))

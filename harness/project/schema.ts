@@ -20,12 +20,21 @@ import { problemOfEndpoint, problemOfProjectLocation } from './location.ts'
  * from it, so each key has a description for users.
  */
 
+/** A parser may refuse a value that rounds to 0, such as `0.1B`. */
+function isAboveZero(text: string, parse: (text: string) => number): boolean {
+  try {
+    return parse(text) > 0
+  } catch {
+    return false
+  }
+}
+
 /** A number above 0 with its unit. @param error says what is expected */
 const quantity = (title: string, pattern: RegExp, parse: (text: string) => number, error: string) =>
   z
     .string(error)
     .regex(pattern, { error, abort: true })
-    .refine((text) => Number.parseFloat(text) > 0, { error, abort: true })
+    .refine((text) => isAboveZero(text, parse), { error, abort: true })
     .transform(parse)
     .meta({ title })
 

@@ -20,10 +20,12 @@ const dataFileOf = (amounts: Amounts): number => 2.2 * amounts.bytes + 200 * ent
 /** In bytes. During a restore, a node has its old file, the upload, and the new file. */
 export const diskOfNode = (amounts: Amounts): number => 2 * dataFileOf(amounts) + amounts.bytes
 
+const serversOf = ({ nodes = 3, secondRegion }: ClusterOptions) => nodes * (secondRegion ? 2 : 1)
+
 /** The most that a cluster with this data needs. docs/performance.md has the measurements. */
 export function resourcesFor(amounts: Amounts, options: ClusterOptions): Resources {
   const { bytes, secrets, leases, entities } = amounts
-  const nodes = (options.nodes ?? 3) * (options.secondRegion ? 2 : 1)
+  const nodes = serversOf(options)
   const inTransaction = Math.min(bytes, (bytes / Math.max(1, secrets + leases)) * ENTRIES_AT_ONCE)
   const heap = 250 * MB + 4 * inTransaction + 6000 * entities + 4000 * leases
   const ofBackups = 7 * bytes // two in S3, and the copies that procedures make
@@ -71,13 +73,17 @@ export function checkCapacity(options: ClusterOptions, free: Resources): void {
 
 /** Why the synthetic data of a cluster does not fit this host, and the way out. `undefined`: it fits. */
 export function whyTooLarge(options: ClusterOptions, free: Resources): string | undefined {
-  const { synthetic: amounts, nodes = 3 } = options
+  const { synthetic: amounts } = options
   if (amounts === undefined) return undefined
   const needed = resourcesFor(amounts, options)
   if (howManyFit(needed, free) >= 1) return undefined
   const lacks = (['memory', 'disk'] as const)
     .filter((what) => needed[what] > free[what])
     .map((what) => `${formatBytes(needed[what])} of ${what} (${formatBytes(free[what])} is free)`)
-  const largest = formatBytes(largestSize(amounts, options, free))
-  return `the data (${describeAmounts(amounts)}) does not fit this host: ${count(nodes, 'node')} may need ${lacks.join(' and ')}. About ${largest} fit. Use a larger host, or estimate the times from smaller sizes: ./drill scale`
+  const largest = largestSize(amounts, options, free)
+  const wayOut =
+    largest === 0
+      ? 'Use a larger host'
+      : `About ${formatBytes(largest)} fit. Use a larger host, or estimate the times from smaller sizes: ./drill scale`
+  return `the data (${describeAmounts(amounts)}) does not fit this host: ${count(serversOf(options), 'node')} may need ${lacks.join(' and ')}. ${wayOut}`
 }
