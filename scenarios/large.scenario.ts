@@ -83,6 +83,7 @@ export default {
 
   entities: scenario('Failover: the leader is killed, and the new one loads 200,000 entities', {
     ...common,
+    product: 'vault', // OpenBao's new leader reports `standby` while it loads, so it never looks down
     cluster: { synthetic: syntheticData({ entities: 200_000 }) },
     needs: ['process'],
     procedures: { 'start-nodes': {} },
@@ -96,7 +97,15 @@ export default {
       const before = await startsOf()
       await drill.inject(kill('leader'))
       // The operator does not wait for the failover, and meets a node that does not respond.
+      const isLoading = await drill
+        .until('the new leader is loading', async () => {
+          const healths = await cluster.healths()
+          if (healthy.every((node) => healths.get(node))) throw new NotYet('all standbys respond')
+          return true
+        })
+        .catch(() => false)
       await drill.runProcedure('start-nodes')
+      if (!isLoading) drill.inconclusive('the new leader has responded while it was loading')
       await drill.check(
         { id: 'no-restart', title: 'healthy nodes that were restarted' },
         [],

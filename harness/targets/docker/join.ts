@@ -41,6 +41,7 @@ export async function joinLeader(
       })
       if (!leader_address) throw new NotYet('it reports no leader')
     },
-    { withinMs: 30_000, signal },
+    // A standby of OpenBao loads all entities too, and does not respond meanwhile.
+    { withinMs: 30_000 + cluster.loadMs, signal },
   )
 }
