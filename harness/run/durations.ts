@@ -14,8 +14,8 @@ const Durations = z.record(z.string(), z.record(z.string(), z.number().positive(
 type Durations = z.infer<typeof Durations>
 
 /**
- * The durations of the built-in scenarios on two cores. Most of `nightly` in Docker are recorded. The
- * others are estimates, until a run replaces them: `./drill report RUN --durations` with this file.
+ * The durations of the built-in scenarios on two cores. Most of `nightly` and `large` in Docker are
+ * recorded. The others are estimates. To replace them: `./drill report RUN --durations` with this file.
  */
 const BUILT_IN = join(import.meta.dirname, 'durations.json')
 
