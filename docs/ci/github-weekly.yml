@@ -5,7 +5,7 @@ on:
   workflow_dispatch:
 jobs:
   drill:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-latest # large:* needs 9 GB of free memory and 22 GB of disk
     timeout-minutes: 180
     strategy:
       fail-fast: false
