@@ -27,7 +27,7 @@ const figureOf = (curve: Curve): Html => html`<figure>
   </figure>`
 
 /** The plot area inside the picture. */
-const AREA = { left: 64, right: 500, top: 16, bottom: 220 }
+const AREA = { left: 84, right: 500, top: 16, bottom: 220 }
 
 /** Sizes are on a logarithmic axis: the objective may be missed only at a hundred times the measured size. */
 function chartOf(curve: Curve): Html {
@@ -55,7 +55,7 @@ function chartOf(curve: Curve): Html {
       ${hasOwn ? html`<path class="own" d="M${x(ownBytes)} ${top}V${bottom}"/><text x="${x(ownBytes)}" y="${top - 4}" text-anchor="middle">your data</text>` : ''}
       <polyline class="measured" points="${through(points.map(({ bytes, ms }) => [bytes, ms]))}"/>
       ${points.map(({ bytes, ms }) => html`<circle cx="${x(bytes)}" cy="${y(ms)}" r="4"><title>${formatBytes(bytes)}: ${formatMs(ms)}</title></circle>`)}
-      <text x="${left}" y="${bottom + 40}">Snapshot size, logarithmic. Dots: measured.${estimate && ' Dashed: estimate and range.'}</text>
+      <text x="0" y="${bottom + 40}">Snapshot size, logarithmic. Dots: measured.${estimate && ' Dashed: estimate and range.'}</text>
     </svg>`
 }
 

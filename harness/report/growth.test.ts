@@ -113,6 +113,20 @@ test('runs with another bandwidth are not on the same curve', () => {
   expect(only?.points.map(({ bytes }) => bytes)).toEqual([20e6, 40e6])
 })
 
+test.each([
+  ['a limit that a busy host leaves open keeps its time', [], { points: [{}, { isClose: true }] }],
+  ['a stall of the host gives no time', ['The host stalled.'], { gaps: [{ bytes: 20e6 }] }],
+])('%s', (_, doubts, expected) => {
+  const scenarios = readRun(runAt([10, 20])).scenarios.map((run, i) => {
+    const objectives = run.verdict.objectives.map((each) =>
+      each.kind === 'recovery' ? { ...each, reason: 'busy-host' as const } : each,
+    )
+    const verdict = { ...run.verdict, objectives, doubts, reasons: ['busy-host' as const] }
+    return i === 0 ? run : { ...run, verdict }
+  })
+  expect(curvesOf({ scenarios })[0]).toMatchObject(expected)
+})
+
 test('a recovery whose data was not read back gives no time', () => {
   const [only] = curvesOf(readRun(runAt([10, 20, 40], { withoutReadBack: 40 })))
   expect(only).toMatchObject({

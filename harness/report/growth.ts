@@ -2,14 +2,14 @@
 
 import { formatBytes } from '../lib/bytes.ts'
 import { formatMs } from '../lib/time.ts'
-import type { ObjectiveResult, Reason } from '../record/verdict.ts'
+import type { ObjectiveResult, Reason, Verdict } from '../record/verdict.ts'
 import type { Run, ScenarioRun } from './read-run.ts'
 
 type Point = {
   readonly bytes: number
   /** The upper bound of the time. */
   readonly ms: number
-  /** The limit is between the bounds of the time. */
+  /** The limit is between the bounds of the time, or within what a busy host may have added. */
   readonly isClose?: boolean
 }
 
@@ -61,14 +61,22 @@ const bytesOf = ({ plan }: ScenarioRun): number => plan.cluster?.synthetic?.byte
 const isTimed = ({ kind, isInformational, limit }: ObjectiveResult): boolean =>
   (kind === 'recovery' || kind === 'repair') && !isInformational && limit !== undefined
 
+/** A busy host spoils no time if it only leaves open whether a time limit is met. */
+function isAtMostSlow({ reasons, objectives, doubts }: Verdict): boolean {
+  const blurred = objectives.filter((each) => each.reason === 'busy-host' && !each.isInformational)
+  const isOfLimits = doubts.length === 0 && blurred.length > 0 && blurred.every(isTimed)
+  return reasons.every((why) => OF_LIMITS.includes(why) || (why === 'busy-host' && isOfLimits))
+}
+
 function curveOf(title: string, { id, limit = 0 }: ObjectiveResult, runs: readonly ScenarioRun[]) {
   const points: Point[] = []
   const gaps: Curve['gaps'][number][] = []
   for (const run of runs) {
-    const { objectives, result, reasons, because } = run.verdict
+    const { objectives, result, because } = run.verdict
     const { value: ms, hasEnded = true, reason } = objectives.find((each) => each.id === id) ?? {}
-    const isValid = ms !== undefined && hasEnded && reasons.every((why) => OF_LIMITS.includes(why))
-    if (isValid) points.push({ bytes: bytesOf(run), ms, isClose: reason === 'limit-inside' })
+    const isValid = ms !== undefined && hasEnded && isAtMostSlow(run.verdict)
+    const isClose = reason === 'limit-inside' || reason === 'busy-host'
+    if (isValid) points.push({ bytes: bytesOf(run), ms, isClose })
     else gaps.push({ bytes: bytesOf(run), because, hasFailed: result === 'failed' })
   }
   return { title, limitMs: limit, points, gaps, ownBytes: runs[0]?.plan.projectBytes }
