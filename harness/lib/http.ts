@@ -11,7 +11,16 @@ export type Endpoint = {
   readonly ca?: string | undefined
   /** The name in the certificate. */
   readonly servername?: string | undefined
+  /** The client certificate and its private key, as PEM. */
+  readonly client?: { readonly cert: string; readonly key: string } | undefined
+  /** The URL of an HTTP proxy. It may hold a password. */
+  readonly proxy?: string | undefined
+  /** The server is outside the sandbox. Its responses are bounded, and no error repeats its text. */
+  readonly isUntrusted?: boolean
 }
+
+/** The largest expected response lists the secrets of a drill, at about 10 bytes each. */
+const MAX_UNTRUSTED_BYTES = 4 * 2 ** 20
 
 type Request = {
   readonly method: string
@@ -37,7 +46,7 @@ export type Lookup = () => Promise<{ readonly address: string; readonly place: s
 
 /**
  * A client of one endpoint. One call is one request: no redirect is followed, nothing is sent
- * twice, and no proxy of the environment is used.
+ * twice, and only the endpoint's own proxy is used.
  */
 export class HttpClient {
   readonly endpoint: Endpoint
@@ -51,16 +60,18 @@ export class HttpClient {
     { keepAlive = true, lookup }: { keepAlive?: boolean; lookup?: Lookup | undefined } = {},
   ) {
     this.endpoint = endpoint
+    const { ca, servername = '', client, proxy } = endpoint
     const options = {
       keepAlive,
       maxSockets: 64,
       scheduling: 'lifo',
       ...(lookup && { lookup: this.#findBy(lookup) }),
+      ...(proxy && { proxyEnv: { HTTP_PROXY: proxy, HTTPS_PROXY: proxy } }),
     } as const
     this.#agent =
-      endpoint.ca === undefined
+      ca === undefined
         ? new HttpAgent(options)
-        : new HttpsAgent({ ...options, ca: endpoint.ca, servername: endpoint.servername ?? '' })
+        : new HttpsAgent({ ...options, ...client, ca, servername, rejectUnauthorized: true })
   }
 
   #findBy =
@@ -78,11 +89,14 @@ export class HttpClient {
 
   /** @throws {RequestFailed} when there is no complete response. */
   send({ method, path, headers, body, into, withinMs, signal }: Request): Promise<HttpResponse> {
-    const { host, port, ca } = this.endpoint
+    const { host, port, ca, proxy, isUntrusted } = this.endpoint
     return new Promise((resolve, reject) => {
       let isSent = false
-      const fail = (cause: Error) => {
+      const fail = (error: NodeJS.ErrnoException) => {
         clearTimeout(timer)
+        // Node's messages quote the names in a certificate, and the status line of a proxy.
+        const { code } = error
+        const cause = isUntrusted && code ? Object.assign(new Error(code), { code }) : error
         reject(signal?.aborted ? signal.reason : new RequestFailed(host, cause, isSent))
         request.destroy()
       }
@@ -95,11 +109,19 @@ export class HttpClient {
           headers: { ...headers, ...lengthOf(body) },
           agent: this.#agent,
           ...(signal && { signal }),
+          ...(proxy && { timeout: withinMs }), // only this closes a tunnel that is never established
         },
         (response) => {
           const chunks: Buffer[] = []
+          let bytes = 0
+          const collect = (chunk: Buffer) => {
+            bytes += chunk.length
+            if (isUntrusted && bytes > MAX_UNTRUSTED_BYTES)
+              fail(new Error('the response is too large'))
+            else chunks.push(chunk)
+          }
           if (into) response.pipe(into)
-          else response.on('data', (chunk: Buffer) => chunks.push(chunk))
+          else response.on('data', collect)
           response.on('error', fail)
           response.on('end', () => {
             clearTimeout(timer)

@@ -354,6 +354,11 @@ const ClusterUrl = z
   .regex(/^https?:\/\/[^/?#@\s]+\/?$/, { error: A_URL, abort: true })
   .refine(URL.canParse, A_URL)
 
+/** The path of a Vault namespace. */
+export const Namespace = z
+  .string()
+  .regex(/^[\w-]+(\/[\w-]+)*$/, 'expected a namespace such as team/app')
+
 const A_KV_PATH = 'expected MOUNT/PATH of a KV engine, such as secret/vault-drill'
 const KvPath = z.string(A_KV_PATH).regex(/^[\w-]+(\/[\w@-][\w.@-]*)+$/, A_KV_PATH)
 
@@ -386,16 +391,16 @@ const KubectlEntry = z.strictObject({
 
 const ClusterEntry = z.strictObject({
   address: ClusterUrl.describe('Where clients reach it. Only `http` sends the token without TLS.'),
-  ca: Path.optional().describe('Its CA certificate. Default: the CAs that Node trusts.'),
+  ca: Path.optional().describe(
+    'Its CA certificate. Default: `VAULT_CACERT`, `VAULT_CAPATH`, or the CAs of the system.',
+  ),
   'token-command': Text.optional().describe(
     'Prints the token. It runs again when that is refused or ends. Default: `VAULT_TOKEN`.',
   ),
   path: KvPath.describe('A folder in a KV engine of version 2. Clients write only below it.'),
-  namespace: z
-    .string()
-    .regex(/^[\w-]+(\/[\w-]+)*$/, 'expected a namespace such as team/app')
-    .optional()
-    .describe('The namespace of `path`, `canary` and `consent`.'),
+  namespace: Namespace.optional().describe(
+    'The namespace of `path`, `canary` and `consent`. Default: `VAULT_NAMESPACE`.',
+  ),
   nodes: z
     .record(Text, ClusterUrl)
     .default({})

@@ -1,6 +1,7 @@
 import { type HttpResponse, RequestFailed } from '../lib/http.ts'
 import type { Operation } from '../record/record.ts'
 import { HEALTH } from '../vault/health.ts'
+import { findKnownErrors } from '../vault/known-errors.ts'
 
 type Outcome = Pick<Operation, 'outcome' | 'version' | 'value' | 'status' | 'error'>
 
@@ -29,6 +30,28 @@ export function classify(f: Operation['f'], response: HttpResponse | RequestFail
   }
   return { outcome: isRefusal(status, text) ? 'refused' : 'unknown', status, error }
 }
+
+/** Classifies the response of an untrusted server. The result holds no text that the server chose. */
+export function classifyUntrusted(
+  { f, key }: Pick<Operation, 'f' | 'key'>,
+  response: HttpResponse | RequestFailed,
+): Outcome {
+  const found = classify(f, response)
+  if (response instanceof RequestFailed) return found
+  const { status, body } = response
+  const error = [`HTTP ${status}`, ...findKnownErrors(String(body))].join(', ')
+  if (found.error !== undefined) return { ...found, error }
+  // A proxy also responds with 429 or 503, which would mean "standby" or "sealed".
+  if (f === 'health')
+    return body.includes('"sealed"') ? found : { outcome: 'unknown', status, error }
+  const { value } = found
+  if (typeof value !== 'string' || value === VERSION_IS_LOST) return found
+  const isFromClient = value.startsWith(key) && AFTER_KEY.test(value.slice(key.length))
+  return isFromClient ? found : { ...found, value: 'a value that no client wrote to this secret' }
+}
+
+/** What follows the key in each value that the `Recorder` writes. */
+const AFTER_KEY = /^ by (watch|(write|register)-\d{1,9}), operation \d{1,12}, sha256 [0-9a-f]{64}$/
 
 const CAS_MISMATCH = 'check-and-set parameter did not match the current version'
 const VERSION_IS_LOST = 'could not find version data'

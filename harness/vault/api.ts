@@ -4,6 +4,7 @@ import { Secret } from '../lib/secret.ts'
 import { NotYet } from '../lib/until.ts'
 import { DEFAULT_KEY_SHARES, type Seal } from '../record/plan.ts'
 import { HEALTH, type Health } from './health.ts'
+import { findKnownErrors } from './known-errors.ts'
 
 type CallOptions = {
   /** 5 s unless given. */
@@ -50,7 +51,10 @@ export class VaultApi {
     })
     const parsed = parseJson(response.body)
     if (response.status < 200 || response.status > 299) {
-      throw new VaultError(this.name, method, path, response.status, parsed)
+      const reason = this.http.endpoint.isUntrusted
+        ? { errors: findKnownErrors(String(response.body)) }
+        : parsed
+      throw new VaultError(this.name, method, path, response.status, reason)
     }
     return parsed as T
   }

@@ -1,24 +1,10 @@
-import { isIP } from 'node:net'
-import { getCACertificates } from 'node:tls'
+import type { z } from 'zod'
 import { runProgram } from '../lib/command.ts'
-import type { Endpoint } from '../lib/http.ts'
 import { Secret } from '../lib/secret.ts'
 import { minutes, seconds } from '../lib/time.ts'
 import { isBug, pause } from '../lib/until.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import type { VaultApi } from '../vault/api.ts'
-
-/**
- * The endpoint of a URL. With `https`, it always has a CA, because without one it would be plain HTTP.
- * @param ca PEM. Missing: the CAs that Node trusts
- */
-export function endpointOf(url: string, ca: string | undefined): Endpoint {
-  const { protocol, hostname, port } = new URL(url)
-  const host = hostname.replace(/[[\]]/g, '')
-  if (protocol === 'http:') return { host, port: Number(port || 80) }
-  const trusted = ca ?? getCACertificates().join('\n')
-  return { host, port: Number(port || 443), ca: trusted, servername: isIP(host) ? '' : host }
-}
 
 /** A login that fails again and again may lock its role. */
 const COMMAND_EVERY_MS = seconds(10)
@@ -101,6 +87,17 @@ export class Token {
     }
     if (value !== this.all.at(-1)?.reveal()) this.all.push(new Secret(value))
   }
+}
+
+/**
+ * Validates a response of the user's cluster.
+ * @param what names the request
+ * @throws an error that quotes nothing from the response
+ */
+export function parseResponse<T>(schema: z.ZodType<T>, response: unknown, what: string): T {
+  const { success, data } = schema.safeParse(response)
+  if (!success) throw new Error(`the response to ${what} is not valid for Vault or OpenBao`)
+  return data
 }
 
 /** Each call fails during an outage. The probes record that. */

@@ -1,11 +1,19 @@
+import { z } from 'zod'
 import { minutes } from '../lib/time.ts'
 import type { VaultApi } from '../vault/api.ts'
+import { parseResponse } from './access.ts'
 
 /** `createdUtc`: by our clock, in milliseconds since 1970. */
 type Version = { readonly number: number; readonly createdUtc: number }
 
 /** Between these times, a snapshot was taken. Milliseconds since 1970. */
 type SnapshotTime = { readonly from: number; readonly to: number | undefined }
+
+const Metadata = z.object({
+  data: z.object({
+    versions: z.record(z.string().regex(/^\d{1,15}$/), z.object({ created_time: z.coerce.date() })),
+  }),
+})
 
 const MAX_AGE_MS = minutes(10)
 
@@ -55,10 +63,10 @@ export class Canary {
   }
 
   async #read(api: VaultApi): Promise<readonly Version[]> {
-    type Metadata = { data: { versions: Record<string, { created_time: string }> } }
-    const { versions } = (await api.call<Metadata>('GET', this.#metadataPath)).data
+    const response = await api.call('GET', this.#metadataPath)
+    const { versions } = parseResponse(Metadata, response, this.#metadataPath).data
     return Object.entries(versions).map(([number, { created_time }]) => {
-      return { number: Number(number), createdUtc: Date.parse(created_time) - this.#skewMs }
+      return { number: Number(number), createdUtc: created_time.getTime() - this.#skewMs }
     })
   }
 }

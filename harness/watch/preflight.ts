@@ -1,15 +1,16 @@
 import { randomBytes } from 'node:crypto'
 import { dirname } from 'node:path'
-import { type Endpoint, HttpClient } from '../lib/http.ts'
+import { z } from 'zod'
+import { type Endpoint, HttpClient, RequestFailed } from '../lib/http.ts'
 import { isBug, messageOf } from '../lib/until.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { clusterEntryOf } from '../project/clusters.ts'
 import type { Project } from '../project/project.ts'
-import { readText } from '../project/yaml-file.ts'
 import type { Product } from '../record/plan.ts'
 import { VaultApi, VaultError } from '../vault/api.ts'
-import { endpointOf, Token } from './access.ts'
+import { parseResponse, Token } from './access.ts'
 import { Canary } from './canary.ts'
+import { resolveEndpoints, resolveNamespace } from './endpoints.ts'
 
 /** One of the user's clusters, and the token for it. */
 export type Connection = {
@@ -44,15 +45,15 @@ export type KvPath = { readonly mount: string; readonly mountId: string; readonl
  */
 export async function connect(name: string, project: Project): Promise<Connection> {
   const entry = clusterEntryOf(name, project)
-  const { address, 'token-command': command, namespace } = entry
+  const { address, 'token-command': command } = entry
   const step: Connection['step'] = (key, act) =>
     act().catch((cause) => {
       if (isBug(cause)) throw cause
       const place = project.placeOf(['clusters', name, ...(key ? [key] : [])])
-      throw new WrongInput(`${place}: ${messageOf(cause)}`, { cause })
+      throw new WrongInput(`${place}: ${messageOf(cause)}${suggestSetting(cause)}`, { cause })
     })
-  const ca = entry.ca === undefined ? undefined : readText(entry.ca)
-  const endpoint = endpointOf(address, ca)
+  const { endpoint, nodes } = resolveEndpoints(name, project)
+  const prefix = resolveNamespace(name, project)
   const api = new VaultApi(address, new HttpClient(endpoint))
   const { clusterId, ...server } = await step('address', () => identify(api))
   if (clusterId !== (entry['cluster-id'] ?? clusterId)) {
@@ -61,11 +62,8 @@ export async function connect(name: string, project: Project): Promise<Connectio
   }
   const folder = dirname(project.file ?? '.')
   const token = await step(undefined, () => Token.fetch({ command, folder }))
-  const prefix = namespace === undefined ? '' : `${namespace}/`
   const locate = (path: string) => findMount(api.withToken(token.current), prefix, path)
-  const nodes = Object.entries(entry.nodes).map(([node, url]) => [node, endpointOf(url, ca)])
-  const places = { address, endpoint, nodes: Object.fromEntries(nodes) }
-  return { ...places, token, api, ...server, clusterId, locate, step }
+  return { address, endpoint, nodes, token, api, ...server, clusterId, locate, step }
 }
 
 /**
@@ -88,25 +86,71 @@ export async function preflight(name: string, project: Project): Promise<Watched
   return { ...connection, folder, canary }
 }
 
+/** Hints for the error codes of Node and OpenSSL. The first match applies. */
+const HINTS: readonly (readonly [code: RegExp, hint: string])[] = [
+  [
+    /ALERT|EPIPE|ECONNRESET/,
+    'If the listener requires a client certificate, check VAULT_CLIENT_CERT and VAULT_CLIENT_KEY',
+  ],
+  [/ALTNAME/, "The server's certificate is for another name; set VAULT_TLS_SERVER_NAME"],
+  [
+    /CERT|VERIFY/,
+    'The certificate of the server is not trusted; set "ca" or VAULT_CACERT. VAULT_SKIP_VERIFY is ignored',
+  ],
+  [
+    /EPROTO|SSL/,
+    'The TLS handshake failed; check the scheme, VAULT_CLIENT_CERT and VAULT_CLIENT_KEY',
+  ],
+  [/^/, 'Check the address, and the proxy in VAULT_PROXY_ADDR or HTTPS_PROXY'],
+]
+
+function suggestSetting(error: unknown): string {
+  if (error instanceof VaultError && error.status < 400) {
+    return '. Redirects are not followed; use the address of the active node or of a load balancer'
+  }
+  if (!(error instanceof RequestFailed)) return ''
+  const { code = '' } = error.cause as NodeJS.ErrnoException
+  return `. ${HINTS.find(([pattern]) => pattern.test(code))?.[1]}`
+}
+
+const Id = z.string().regex(/^[0-9a-f-]{36}$/)
+const Health = z.looseObject({
+  /** A listener with `redact_version` sends an empty version. */
+  version: z
+    .string()
+    .regex(/^\d{1,4}\.\d{1,4}\.\d{1,4}([+-][\w.+-]{1,32})?$/)
+    .catch('unknown'),
+  cluster_id: Id,
+})
+
 async function identify(api: VaultApi) {
-  type Health = { readonly version: string; readonly cluster_id?: string }
-  const health = await api.call<Health | undefined>('GET', 'sys/health?standbyok=true')
-  if (health?.cluster_id === undefined) throw new Error(`${api.name} is no Vault that serves`)
+  const response = await api.call('GET', 'sys/health?standbyok=true&perfstandbyok=true')
+  const health = parseResponse(Health, response, `sys/health of ${api.name}`)
   const { version, cluster_id: clusterId } = health
   // OpenBao begins with version 2, and has no editions.
   const isVault = 'enterprise' in health || Number.parseInt(version, 10) < 2
   return { product: isVault ? ('vault' as const) : ('openbao' as const), version, clusterId }
 }
 
+const Mount = z.object({
+  type: z.string(),
+  path: z.string().endsWith('/'),
+  uuid: Id,
+  options: z.object({ version: z.string().optional() }).nullish(),
+})
+
 /** Each token may ask for the mount of a path on which it has a capability. */
 async function findMount(api: VaultApi, namespace: string, path: string): Promise<KvPath> {
-  type Mount = { type: string; path: string; uuid: string; options: { version?: string } | null }
-  const { data } = await api
-    .call<{ data: Mount }>('GET', `${namespace}sys/internal/ui/mounts/${path}`)
+  const response = await api
+    .call('GET', `${namespace}sys/internal/ui/mounts/${path}`)
     .catch((error) => {
       if (!(error instanceof VaultError && error.status === 403)) throw error
       throw new Error('the token is invalid, or has no access to this mount, or there is none')
     })
+  const { data } = parseResponse(z.object({ data: Mount }), response, 'the lookup of the mount')
+  // Otherwise the server would choose where the clients write.
+  if (!path.startsWith(data.path))
+    throw new Error(`${path} is not below the mount that the server names`)
   if (data.type !== 'kv' || data.options?.version !== '2') {
     throw new Error(`${data.path} is no KV engine of version 2`)
   }
@@ -120,15 +164,16 @@ async function findMount(api: VaultApi, namespace: string, path: string): Promis
 /** Returns the skew of the clocks. It removes first, so that a refusal leaves nothing behind. */
 async function tryFolder(api: VaultApi, { mount, path }: KvPath): Promise<number> {
   const [data, metadata] = [`${mount}data/${path}/test`, `${mount}metadata/${path}/test`]
-  type Written = { readonly data: { readonly created_time: string } }
-  const write = (cas: number) =>
-    api.call<Written>('POST', data, { body: { data: {}, options: { cas } } })
+  const Written = z.object({ data: z.object({ created_time: z.coerce.date() }) })
+  const write = (cas: number) => api.call('POST', data, { body: { data: {}, options: { cas } } })
   try {
     await api.call('DELETE', metadata)
     try {
       await write(0)
       await api.call('GET', data)
-      return Date.parse((await write(1)).data.created_time) - Date.now()
+      return (
+        parseResponse(Written, await write(1), 'a write').data.created_time.getTime() - Date.now()
+      )
     } finally {
       await api.call('DELETE', metadata)
     }
