@@ -37,12 +37,6 @@ export type Claims = {
   readonly nodes: Readonly<Record<string, { readonly url: URL; readonly leadsSince: string }>>
 }
 
-/** What a consent has to name, because a copy of the cluster cannot have it: `hosts`, and their keys. */
-export type Identity = {
-  readonly key: 'hosts' | 'namespace_uid'
-  readonly values: readonly string[]
-}
-
 /** The Raft data of one node, from before a fault. */
 export type OldData = {
   readonly node: string
@@ -66,7 +60,7 @@ export type Infrastructure = {
    * Lets each host or pod prove that it is that node. It changes nothing.
    * @throws with what is wrong
    */
-  identify(claims: Claims): Promise<Identity>
+  identify(claims: Claims): Promise<readonly string[]>
   /** Takes the lock, on what {@link identify} has found. @throws if another drill has it */
   enter(visit: Visit): Promise<Cluster>
   /** Stops a drill, and undoes what it has left, except for data. It needs no API. */

@@ -58,8 +58,6 @@ export type Target = {
   readonly offers: readonly Capability[]
   /** Only for the user's own clusters: the faults that it injects, each with what the owner must know. */
   readonly onlyFaults?: Readonly<Record<string, string>>
-  /** It runs only faults that heal themselves. */
-  readonly hasNoProcedures?: true
   /** What else its plans tell the user. */
   readonly warnings?: readonly string[]
   readonly operator: OperatorHost

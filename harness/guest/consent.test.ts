@@ -5,7 +5,7 @@ import { checkFaults, proposeConsent, readConsent, type Subject } from './consen
 
 const SUBJECT: Subject = {
   clusterId: '5e1f',
-  identity: { key: 'hosts', values: ['SHA256:a', 'SHA256:b', 'SHA256:c'] },
+  hostKeys: ['SHA256:a', 'SHA256:b', 'SHA256:c'],
   path: 'apps/drill',
   now: Date.parse('2027-01-04T09:00:00Z'),
 }
@@ -19,7 +19,7 @@ const STORED = {
 test.for<[string, object, RegExp]>([
   ['a further host', { hosts: `${STORED.hosts},SHA256:d` }, /does not name this cluster/],
   ['a missing host', { hosts: 'SHA256:a,SHA256:b' }, /does not name this cluster/],
-  ['no hosts', { hosts: undefined, namespace_uid: 'x' }, /does not name this cluster/],
+  ['no hosts', { hosts: '' }, /does not name this cluster/],
   ['an end during the drill', { until: '2027-01-04T09:10:00Z' }, /before a drill of 15 min/],
   ['an end without a time zone', { until: '2027-01-04T10:00:00' }, /until: expected a time/],
   ['a misspelled key', { quorum_fault: 'kill' }, /quorum_fault/],
@@ -45,7 +45,7 @@ test.for([
 )
 
 test('the proposed consent is valid, and allows no loss of the quorum', () => {
-  const fields = proposeConsent('apps/consent', SUBJECT, 'kill').matchAll(/(\w+)=(\S*)/g)
+  const fields = proposeConsent('apps/consent', SUBJECT).matchAll(/(\w+)=(\S*)/g)
   const stored = Object.fromEntries([...fields].map(([, key, value]) => [key, value]))
   expect(readConsent(stored, SUBJECT)).toMatchObject({ faults: ['kill'], quorum_faults: [] })
 })

@@ -1,5 +1,4 @@
 import { z } from 'zod'
-import type { Identity } from '../cluster/infrastructure.ts'
 import type { Fault } from '../faults/fault.ts'
 import { DURATION, formatMs, parseMs } from '../lib/time.ts'
 
@@ -12,8 +11,7 @@ const Duration = z.string().regex(DURATION, 'expected a duration such as 5min').
 const Consent = z.strictObject({
   by: z.string().min(1),
   cluster_id: z.string(),
-  hosts: List.optional(),
-  namespace_uid: List.optional(),
+  hosts: List,
   path: z.string(),
   faults: List,
   quorum_faults: List.default([]),
@@ -31,7 +29,8 @@ export type Consent = z.output<typeof Consent> & {
 /** What the pre-flight has found. */
 export type Subject = {
   readonly clusterId: string
-  readonly identity: Identity
+  /** The fingerprints of the ssh host keys. A copy of the cluster cannot have them. */
+  readonly hostKeys: readonly string[]
   /** `path` of the cluster's entry, with its namespace. */
   readonly path: string
   /** The later of the server's clock and ours, in milliseconds since 1970. */
@@ -42,7 +41,7 @@ export type Subject = {
  * Reads a stored consent.
  * @throws unless it is for this very cluster, and lasts longer than a drill
  */
-export function readConsent(stored: unknown, { clusterId, identity, path, now }: Subject): Consent {
+export function readConsent(stored: unknown, { clusterId, hostKeys, path, now }: Subject): Consent {
   const { data: consent, error } = Consent.safeParse(stored)
   if (consent === undefined) {
     const problems = error.issues.map((issue) => [...issue.path, issue.message].join(': '))
@@ -53,9 +52,9 @@ export function readConsent(stored: unknown, { clusterId, identity, path, now }:
       `the consent is for the cluster ${consent.cluster_id}, and this is ${clusterId}`,
     )
   }
-  if (consent[identity.key]?.toSorted().join() !== identity.values.toSorted().join()) {
+  if (consent.hosts.toSorted().join() !== hostKeys.toSorted().join()) {
     throw new Error(
-      `"${identity.key}" of the consent does not name this cluster. A restore copies the cluster ID and the consent, so check that this is not another one, such as production`,
+      `"hosts" of the consent does not name this cluster. A restore copies the cluster ID and the consent, so check that this is not another one, such as production`,
     )
   }
   if (consent.path !== path)
@@ -98,13 +97,13 @@ const countNodes = (faults: readonly Fault[], nodes: number): number =>
     .reduce((sum, count) => sum + count, 0)
 
 /** The command with which the owner gives a first consent, for a day. */
-export function proposeConsent(place: string, subject: Subject, fault: string): string {
-  const { clusterId, identity, path, now } = subject
+export function proposeConsent(place: string, subject: Subject): string {
+  const { clusterId, hostKeys, path, now } = subject
   const until = `${new Date(now + parseMs('1d')).toISOString().slice(0, 16)}:00Z`
   return [
     `vault kv put ${place} by=OWNER until=${until}`,
-    `faults=${fault} quorum_faults= longest_outage=2min longest_drill=15min backup_within=1h`,
+    `faults=kill quorum_faults= longest_outage=2min longest_drill=15min backup_within=1h`,
     `path=${path} cluster_id=${clusterId}`,
-    `${identity.key}=${identity.values.join(',')}`,
+    `hosts=${hostKeys.join(',')}`,
   ].join(' \\\n    ')
 }

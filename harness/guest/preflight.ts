@@ -55,19 +55,14 @@ export async function preflight(name: string, project: Project): Promise<Cleared
   const ofConsent = await step('consent', () => locate(place))
   await step(undefined, () => checkRights(api, folder, ofConsent))
   const claims = await step('nodes', () => readClaims(connection, entry))
-  const identity = await step(infrastructure.target.name, () => infrastructure.identify(claims))
+  const hostKeys = await step('ssh', () => infrastructure.identify(claims))
   const consentPath = `${ofConsent.mount}data/${ofConsent.path}`
   const consent = await step('consent', async () => {
     const now = await laterClock(api)
-    const subject = { clusterId, identity, path: `${folder.mount}${folder.path}`, now }
+    const subject = { clusterId, hostKeys, path: `${folder.mount}${folder.path}`, now }
     const stored = await readStoredConsent(api, consentPath)
     if (stored !== undefined) return readConsent(stored, subject)
-    const [fault = ''] = Object.keys(infrastructure.target.onlyFaults ?? {})
-    const command = proposeConsent(
-      namespace ? `-namespace=${namespace} ${place}` : place,
-      subject,
-      fault,
-    )
+    const command = proposeConsent(namespace ? `-namespace=${namespace} ${place}` : place, subject)
     throw new Error(
       `${entry.address} has no consent. Give its owner docs/own-cluster.md and this command, to check and adjust:\n  ${command}`,
     )

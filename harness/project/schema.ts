@@ -380,15 +380,6 @@ const SshEntry = z.strictObject({
     .describe('The folder of the Raft data. Default: `site.paths.data`.'),
 })
 
-const A_NAME = 'expected a name of Kubernetes'
-const KubectlEntry = z.strictObject({
-  context: Text.describe('The context of your kubeconfig.'),
-  namespace: z
-    .string(A_NAME)
-    .regex(/^[a-z0-9][a-z0-9-]*$/, A_NAME)
-    .describe('The namespace of the pods. The keys of `nodes` are their names.'),
-})
-
 const ClusterEntry = z.strictObject({
   address: ClusterUrl.describe('Where clients reach it. Only `http` sends the token without TLS.'),
   ca: Path.optional().describe(
@@ -411,7 +402,6 @@ const ClusterEntry = z.strictObject({
   ),
   consent: KvPath.optional().describe("For `run`: the secret with the owner's consent."),
   ssh: SshEntry.optional().describe('For `run`: the nodes are hosts with systemd.'),
-  kubectl: KubectlEntry.optional().describe('For `run`: the nodes are pods.'),
   backups: Location.optional().describe(
     'For `run`: where its snapshots are. Default: `backups.location`.',
   ),

@@ -1,5 +1,4 @@
 import { expect, test } from 'vitest'
-import { podDeleted } from '../faults/pods.ts'
 import { hostDestroyed, kill } from '../faults/processes.ts'
 import { DEFAULT_PROJECT, type Project } from '../project/project.ts'
 import { RUNBOOK } from '../runbook/built-in.ts'
@@ -13,20 +12,18 @@ const project: Project = {
   runbook: { ...DEFAULT_PROJECT.runbook, folder: RUNBOOK },
 }
 
-test.for<[string, Partial<Scenario>, string | undefined]>([
-  ['ssh', { fault: hostDestroyed('all'), repair: runbook('restore-cluster') }, undefined],
-  ['ssh', { fault: kill('all'), repair: runbook('restore-cluster') }, 'two clusters'],
-  ['ssh', { fault: hostDestroyed('standbys'), repair: runbook('recover-quorum') }, 'two clusters'],
-  ['ssh', { fault: kill('leader'), lastsMs: 1000 }, 'has no repair'],
-  ['ssh', { fault: hostDestroyed('standby') }, 'has no repair'],
-  ['ssh', { repair: runbook('backup') }, 'injects no fault'],
-  ['ssh', { fault: kill(), cluster: { nodes: 5 } }, 'a cluster or clients of its own'],
-  ['kubectl', { fault: podDeleted() }, undefined],
-  ['kubectl', { fault: podDeleted(), repair: runbook('start-nodes') }, 'runs a procedure'],
-])('on %s, scenario %#', ([target, parts, why]) => {
+test.for<[Partial<Scenario>, string | undefined]>([
+  [{ fault: hostDestroyed('all'), repair: runbook('restore-cluster') }, undefined],
+  [{ fault: kill('all'), repair: runbook('restore-cluster') }, 'two clusters'],
+  [{ fault: hostDestroyed('standbys'), repair: runbook('recover-quorum') }, 'two clusters'],
+  [{ fault: kill('leader'), lastsMs: 1000 }, 'has no repair'],
+  [{ fault: hostDestroyed('standby') }, 'has no repair'],
+  [{ repair: runbook('backup') }, 'injects no fault'],
+  [{ fault: kill(), cluster: { nodes: 5 } }, 'a cluster or clients of its own'],
+])('scenario %#', ([parts, why]) => {
   const misfit = misfitOfGuest(
     scenario('', { objectives: [], ...parts }),
-    targetOf({ target }),
+    targetOf({ target: 'ssh' }),
     project,
   )
   expect(misfit?.why).toEqual(why && expect.stringContaining(why))

@@ -15,7 +15,7 @@ const FORM_A_CLUSTER = ['monthly-drill', 'recover-quorum', 'restore-cluster']
  */
 export function misfitOfGuest(scenario: Scenario, target: Target, project: Project) {
   if (target.onlyFaults === undefined) return undefined
-  const why = whyNoPlan(scenario, target, project) ?? whyNoUndo(scenario, target, project)
+  const why = whyNoPlan(scenario, target, project) ?? whyNoUndo(scenario, project)
   if (why !== undefined) return { why, wayOut: 'Run it in the sandbox' }
   const { procedures } = runbookOf(project)
   const builtIn = Object.keys(proceduresOf(scenario)).find(
@@ -47,10 +47,9 @@ function whyNoPlan(scenario: Scenario, { onlyFaults = {}, title }: Target, { ser
   return needsMore ? 'needs a cluster or clients of its own' : undefined
 }
 
-function whyNoUndo(scenario: Scenario, { hasNoProcedures, title }: Target, { server }: Project) {
+function whyNoUndo(scenario: Scenario, { server }: Project) {
   const faults = [scenario.fault ?? []].flat()
   const procedures = Object.keys(proceduresOf(scenario))
-  if (hasNoProcedures && procedures.length > 0) return `runs a procedure, and ${title} run none`
   const isAllLost = faults.every(({ kind, selector }) => !kind.heal && selector === 'all')
   const forming = procedures.find((name) => FORM_A_CLUSTER.includes(name))
   if (forming !== undefined && !(isAllLost && scenario.repair?.procedure === forming)) {

@@ -15,8 +15,6 @@ import type { ClusterOptions } from '../record/plan.ts'
 import { DockerCluster } from './docker/docker-cluster.ts'
 import { startCluster } from './docker/start.ts'
 import { DOCKER } from './docker/target.ts'
-import { Pods } from './kubectl/pods.ts'
-import { KUBECTL } from './kubectl/target.ts'
 import { LocalCluster } from './kubernetes/local/local-cluster.ts'
 import {
   reinstallVault,
@@ -68,18 +66,17 @@ export const targetNamed = (name?: string): SandboxTarget => rowOf(name).target
 
 /** The target on which a cluster with these options runs. */
 export const targetOf = ({ target }: ClusterOptions): Target =>
-  [SSH, KUBECTL].find(({ name }) => name === target) ?? targetNamed(target)
+  target === SSH.name ? SSH : targetNamed(target)
 
 /**
- * The hosts or pods of an entry of `clusters`. Nothing is contacted yet.
- * @throws {WrongInput} unless the entry has one of `ssh` and `kubectl`
+ * The hosts of an entry of `clusters`. Nothing is contacted yet.
+ * @throws {WrongInput} unless the entry has `ssh`
  */
 export function infrastructureOf(name: string, project: Project): Infrastructure {
-  const { ssh, kubectl, nodes } = clusterEntryOf(name, project)
-  if (ssh && !kubectl) return new SshHosts(Object.keys(nodes), ssh, siteNamesOf(project))
-  if (kubectl && !ssh) return new Pods(kubectl)
+  const { ssh, nodes } = clusterEntryOf(name, project)
+  if (ssh) return new SshHosts(Object.keys(nodes), ssh, siteNamesOf(project))
   throw new WrongInput(
-    `${project.placeOf(['clusters', name])}: a fault needs either "ssh" or "kubectl": see docs/own-cluster.md`,
+    `${project.placeOf(['clusters', name])}: a fault needs "ssh": see docs/own-cluster.md. In Kubernetes, run "./drill watch ${name}" and delete the pod yourself`,
   )
 }
 

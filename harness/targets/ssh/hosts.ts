@@ -2,13 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { Cluster } from '../../cluster/cluster.ts'
-import type {
-  Claims,
-  Identity,
-  Infrastructure,
-  OldData,
-  Visit,
-} from '../../cluster/infrastructure.ts'
+import type { Claims, Infrastructure, OldData, Visit } from '../../cluster/infrastructure.ts'
 import type { ClusterEntry } from '../../project/clusters.ts'
 import type { SiteNames } from '../../record/plan.ts'
 import { type Guard, startGuard } from './guard.ts'
@@ -30,7 +24,7 @@ export class SshHosts implements Infrastructure {
     )
   }
 
-  async identify(claims: Claims): Promise<Identity> {
+  async identify(claims: Claims): Promise<readonly string[]> {
     const proven = await Promise.all(this.#hosts.map((ssh) => identifyHost(ssh, claims)))
     const values = proven.map(({ ssh }) => ssh.settings.key ?? '')
     if (new Set(proven.map(({ raft }) => raft.host)).size < proven.length) {
@@ -40,7 +34,7 @@ export class SshHosts implements Infrastructure {
       throw new Error('two hosts have the same ssh host key, so no consent can name them')
     }
     this.#proven = proven
-    return { key: 'hosts', values }
+    return values
   }
 
   async enter(visit: Visit): Promise<Cluster> {
