@@ -13,10 +13,17 @@ export type Setting = {
 export type Value = string | readonly Value[] | Block
 export type Block = { readonly settings: readonly Setting[] }
 
+/** These limits are far above any real configuration, and keep the reader within its stack. */
+const MAX_LENGTH = 1e6
+const MAX_DEPTH = 64
+
 const SPACE = /(?:\s|#.*|\/\/.*|\/\*[\s\S]*?\*\/)*/y
-/** A heredoc, quoted string, identifier, number or punctuation; empty at the end. */
+/**
+ * A heredoc, quoted string, identifier, number or punctuation; empty at the end. An interpolation
+ * has its own branch only if it has a quote. Otherwise an open string would take exponential time.
+ */
 const TOKEN =
-  /<<-?(\w+)\r?\n[\s\S]*?\n[^\S\n]*\1(?!\w)|"(?:\\.|\$\{[^}]*\}|[^"\\\n])*"|[\w+-][\w.+-]*|[{}[\],=:]|$/y
+  /<<-?(\w+)\r?\n[\s\S]*?\n[^\S\n]*\1(?!\w)|"(?:\\.|\$\{[^}$"\\\n]*"[^}$\n]*\}|[^"\\\n])*"|[\w+-][\w.+-]*|[{}[\],=:]|$/y
 
 const SCALAR = /^(<<[\s\S]*|"[\s\S]*|true|false|null|[+-]?\d[\d.]*(e[+-]?\d+)?|0x[\da-f]+)$/i
 
@@ -26,10 +33,11 @@ const SCALAR = /^(<<[\s\S]*|"[\s\S]*|true|false|null|[+-]?\d[\d.]*(e[+-]?\d+)?|0
  * @throws {NotHcl} with the line where it stops being HCL or JSON.
  */
 export function readHcl(text: string): readonly Setting[] {
+  if (text.length > MAX_LENGTH) throw new NotHcl(1, 'the file is larger than 1 MB')
   const tokens = new Tokens(text)
-  if (!tokens.is('{')) return readSettings(tokens, '')
+  if (!tokens.is('{')) return readSettings(tokens, '', 0)
   tokens.next()
-  const settings = readSettings(tokens, '}')
+  const settings = readSettings(tokens, '}', 0)
   if (!tokens.is('')) throw new NotHcl(tokens.line, 'unexpected text after the closing brace')
   return settings
 }
@@ -53,8 +61,9 @@ class Tokens {
   /** Advances, and returns the previous token. */
   next(): string {
     const last = this.#token
-    this.#at += this.#match(SPACE)?.length ?? 0
-    this.line = this.#text.slice(0, this.#at).split('\n').length
+    const space = this.#match(SPACE) ?? ''
+    this.#at += space.length
+    this.line += `${last}${space}`.split('\n').length - 1
     const token = this.#match(TOKEN)
     if (token === undefined) throw new NotHcl(this.line, 'expected a setting')
     this.#at += token.length
@@ -68,22 +77,22 @@ class Tokens {
   }
 }
 
-function readSettings(tokens: Tokens, end: '}' | ''): readonly Setting[] {
+function readSettings(tokens: Tokens, end: '}' | '', depth: number): readonly Setting[] {
   const from = tokens.line
   const settings: Setting[] = []
   while (!tokens.is(end)) {
     if (tokens.is('')) throw new NotHcl(from, 'the block that begins here is not closed')
-    const { value, ...rest } = readSetting(tokens)
+    const { value, ...rest } = readSetting(tokens, depth)
     // JSON repeats a block as a list.
     const isList = Array.isArray(value) && value.length > 0 && value.every(isBlock)
-    settings.push(...(isList ? value : [value]).map((each) => ({ ...rest, value: each })))
+    for (const each of isList ? value : [value]) settings.push({ ...rest, value: each })
     if (tokens.is(',')) tokens.next()
   }
   tokens.next()
   return settings
 }
 
-function readSetting(tokens: Tokens): Setting {
+function readSetting(tokens: Tokens, depth: number): Setting {
   const { line } = tokens
   const names: string[] = []
   let isQuoted = false
@@ -93,19 +102,23 @@ function readSetting(tokens: Tokens): Setting {
   }
   const [name, ...labels] = names
   if (name === undefined) throw new NotHcl(line, 'expected a setting')
+  const shortName = name.slice(0, 100)
   if (tokens.is('=') || (isQuoted && tokens.is(':'))) tokens.next()
-  else if (!tokens.is('{')) throw new NotHcl(line, `"=" is missing after ${name}`)
+  else if (!tokens.is('{')) throw new NotHcl(line, `"=" is missing after ${shortName}`)
   const value = labels.reduceRight<Value>(
     (inner, label) => ({ settings: [{ name: label, value: inner, line }] }),
-    readValue(tokens, name),
+    readValue(tokens, shortName, depth + labels.length),
   )
   return { name, value, line }
 }
 
-function readValue(tokens: Tokens, name: string): Value {
+function readValue(tokens: Tokens, name: string, depth: number): Value {
+  if (depth > MAX_DEPTH) {
+    throw new NotHcl(tokens.line, `${name} is nested more than ${MAX_DEPTH} levels deep`)
+  }
   if (tokens.is('{')) {
     tokens.next()
-    return { settings: readSettings(tokens, '}') }
+    return { settings: readSettings(tokens, '}', depth + 1) }
   }
   if (!tokens.is('[')) {
     if (tokens.is(SCALAR)) return tokens.next()
@@ -114,7 +127,7 @@ function readValue(tokens: Tokens, name: string): Value {
   tokens.next()
   const list: Value[] = []
   while (!tokens.is(']')) {
-    list.push(readValue(tokens, name))
+    list.push(readValue(tokens, name, depth + 1))
     if (tokens.is(',')) tokens.next()
   }
   tokens.next()
