@@ -30,10 +30,10 @@ export function spanAt(buffer: Buffer, at: number): Span | undefined {
   return { start: length.end, end: length.end + length.number }
 }
 
-/** A varint. `undefined` if it is truncated. */
+/** A varint. `undefined` if it is truncated, or longer than the 10 bytes of a 64-bit number. */
 export function varintAt(buffer: Buffer, at: number): { number: number; end: number } | undefined {
   let number = 0
-  for (let i = 0; at + i < buffer.length; i++) {
+  for (let i = 0; i < 10 && at + i < buffer.length; i++) {
     const byte = buffer[at + i] as number
     number += (byte & 127) * 128 ** i
     if (byte < 128) return { number, end: at + i + 1 }

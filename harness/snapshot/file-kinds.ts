@@ -29,7 +29,10 @@ export type FileKeys = {
 }
 
 const LOCKED = { isLocked: true }
-const GPG = { command: 'gpg --batch --quiet --decrypt' }
+/** With some settings in `gpg.conf`, a file could name a path to write, or a server to ask for a key. */
+const GPG = {
+  command: 'gpg --batch --quiet --no-use-embedded-filename --no-auto-key-retrieve --decrypt',
+}
 const GPG_ENCRYPTED = {
   ...GPG,
   ...LOCKED,

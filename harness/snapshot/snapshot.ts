@@ -1,14 +1,18 @@
 import { createHash } from 'node:crypto'
-import tar from 'tar-stream'
-import { fieldsOf, type Span, spanAt } from '../lib/protobuf.ts'
+import { z } from 'zod'
+import { fieldsOf, type Span, spanAt, varintAt } from '../lib/protobuf.ts'
 import { messageOf } from '../lib/until.ts'
 import type { Amounts } from '../record/amounts.ts'
 import type { Product } from '../record/plan.ts'
 import { compareVersions } from '../vault/products.ts'
+import { Budget } from './budget.ts'
 import { PACK_AGAIN } from './file-kinds.ts'
-import { type Content, isOfSystem, peek, run, through } from './unpack.ts'
+import { type Content, isOfSystem, peek, readTar, run } from './unpack.ts'
 
-/** What can be read in a Raft snapshot without a server. Most of its values are encrypted. */
+/**
+ * What can be read in a Raft snapshot without a server. Most of its values are encrypted. These facts
+ * are not: they are well-formed, but whoever can write the file can forge them.
+ */
 export type Snapshot = {
   /** What the file is instead, or what is wrong with it. Missing: it is valid. */
   readonly problem?: string | undefined
@@ -77,14 +81,21 @@ const FILES = ['meta.json', 'state.bin', 'SHA256SUMS', 'SHA256SUMS.sealed']
 /** Those that were read to their end. */
 type Files = Map<string, { readonly sha256: string; readonly text: string; readonly at: Date }>
 
-type Meta = {
-  readonly ID?: string
-  readonly Configuration?: {
-    readonly Servers: readonly { readonly ID: string; readonly Suffrage: number }[]
-  }
+const Meta = z.object({
+  Configuration: z
+    .object({ Servers: z.array(z.object({ ID: z.string(), Suffrage: z.number() })).nullish() })
+    .optional(),
+})
+
+/** The limit for each part that is held in memory. Real ones have a few kB. */
+const MAX_PART_BYTES = 2 ** 20
+
+/** No server writes such a file. The message quotes nothing of it. */
+class Malformed extends Error {
+  override readonly name = 'Malformed'
 }
 
-/** Reads a snapshot in one pass and in constant memory. @throws when its download breaks off */
+/** Reads a snapshot in one pass and in bounded memory. @throws when its download breaks off */
 export async function readSnapshot(content: Content): Promise<Snapshot> {
   const [head, all] = await peek(content)
   const files: Files = new Map()
@@ -102,20 +113,25 @@ export async function readSnapshot(content: Content): Promise<Snapshot> {
     else problem = describeDamage(error as Error, head)
     isTruncated = ENDS_EARLY.test(messageOf(error))
   }
-  const { Configuration } = parse<Meta>(files.get('meta.json')?.text)
-  const peers = (Configuration?.Servers ?? []).map(({ ID, Suffrage }) => ({
-    id: ID,
-    voter: Suffrage === 0,
-  }))
-  return {
-    problem: problem ?? findDamage(files),
+  problem ??= findDamage(files)
+  const ofFile = {
     ...(isTruncated && { isTruncated }),
     warning,
     savedAt: files.get('meta.json')?.at.toISOString(),
-    peers,
-    ...state.facts(),
+  }
+  try {
+    const meta = parse('meta.json', files.get('meta.json')?.text, Meta)
+    const servers = meta?.Configuration?.Servers ?? []
+    const peers = servers.map(({ ID, Suffrage }) => ({ id: ID, voter: Suffrage === 0 }))
+    return { problem: problem ?? state.findProblem(), ...ofFile, peers, ...state.facts() }
+  } catch (error) {
+    if (!(error instanceof Malformed)) throw error
+    return { ...noSnapshot(problem ?? describeForgery(error.message)), ...ofFile }
   }
 }
+
+const describeForgery = (reason: string): string =>
+  `a damaged or forged snapshot: ${reason}. Check who can write to its location`
 
 class OfConsul extends Error {
   override readonly name = 'OfConsul'
@@ -128,26 +144,29 @@ async function readArchive(
   state: State,
 ): Promise<string | undefined> {
   let failure: unknown
+  const budget = new Budget(MAX_PART_BYTES)
   const unpacked = async function* () {
     try {
-      yield* run('gzip -dc', content)
+      yield* run('gzip -dc', budget.countPacked(content))
     } catch (error) {
       failure = error // later: an error would hide the files before it
     }
   }
-  for await (const entry of through(tar.extract(), unpacked())) {
+  for await (const entry of readTar(budget.countUnpacked(unpacked()))) {
     const { name, mtime: at = new Date(), type } = entry.header
     if (type === 'directory') continue
-    if (!FILES.includes(name)) return describeForeignFile(name, files.size > 0)
+    if (!FILES.includes(name)) return describeForeignFile(name.slice(0, 200), files.size > 0)
     if (files.has(name)) {
       return 'several snapshots one after the other, of which servers restore the oldest: let the job write with ">", not ">>"'
     }
+    if (Number.isNaN(at.getTime())) return describeForgery(`${name} has an invalid date`)
     const hash = createHash('sha256')
     let text = ''
     for await (const chunk of entry as Content) {
       hash.update(chunk)
       if (name === 'state.bin') state.push(chunk)
       else text += chunk.toString('latin1')
+      if (text.length > MAX_PART_BYTES) return describeForgery(`${name} is too large`)
     }
     if (name === 'meta.json' && !text.includes('"ID":"bolt-snapshot"')) {
       throw new OfConsul('a snapshot of Consul or Nomad, not of Vault')
@@ -208,40 +227,86 @@ const ENTITY_BYTES = 185
 /** No entry of a good file is longer. */
 const LONGEST_ENTRY = 64 * 1024 * 1024
 
+/** BoltDB, in which the servers store the entries, has this limit. */
+const LONGEST_KEY = 32_768
+
+/** The memory for the names of mounts, policies and plugins: about 400,000 usual ones. */
+const MAX_NAMES_BYTES = 64 * 1024 * 1024
+
+/** The entries whose values are needed, and those of which only the keys are. */
+const KEPT_VALUE = /^core\/(seal-config|recovery-config|hsm\/barrier-unseal-keys)$/
+const KEPT_KEY = /^core\/(root-key$|master$|versions\/|plugin-catalog\/)|^sys\/policy\//
+
+const INVALID_ENTRY = 'state.bin has an invalid entry'
+
+const VERSION = /^v?\d{1,4}\.\d{1,4}\.\d{1,4}([+~-][\w.+~-]{1,60})?$/
+
 /** Reads `state.bin`: each key of the storage and its value, as protobuf. Keys are not encrypted. */
 class State {
-  #unread: Buffer = Buffer.alloc(0)
+  #unread: Buffer[] = []
+  /** The chunks of a long entry are joined only once, when this many more bytes have come. */
+  #missingBytes = 0
+  #namesBytes = 0
+  /** Ends the parsing. The caller still reads on, because a wrong checksum explains more. */
+  #defect: string | undefined
   readonly #mounts = new Map<string, { entries: number; secrets: number; hasData: boolean }>()
-  /** The entries below `core/` and `sys/policy/`. */
-  readonly #system = new Map<string, Buffer>()
+  readonly #system = new Map<string, Buffer | undefined>()
   readonly #size = { bytes: 0, entries: 0 }
   readonly #counted = { userEntries: 0, leases: 0, entityBytes: 0 }
 
   push(chunk: Buffer): void {
     this.#size.bytes += chunk.length
-    if (this.#unread.length > LONGEST_ENTRY) return
-    this.#unread = Buffer.concat([this.#unread, chunk])
+    if (this.#defect) return
+    this.#unread.push(chunk)
+    this.#missingBytes -= chunk.length
+    if (this.#missingBytes > 0) return
+    const buffer = Buffer.concat(this.#unread)
     let at = 0
-    for (let entry = spanAt(this.#unread, at); entry; entry = spanAt(this.#unread, at)) {
-      this.#add(this.#unread, entry)
+    for (let entry = spanAt(buffer, at); entry; entry = spanAt(buffer, at)) {
+      this.#add(buffer, entry)
       at = entry.end
     }
-    this.#unread = this.#unread.subarray(at)
+    const rest = buffer.subarray(at)
+    const length = varintAt(rest, 0)?.number ?? (rest.length < 10 ? 0 : Infinity)
+    this.#unread = rest.length > 0 ? [rest] : []
+    this.#missingBytes = length - rest.length
+    if (length > LONGEST_ENTRY) this.#defect = INVALID_ENTRY
+    if (this.#namesBytes > MAX_NAMES_BYTES)
+      this.#defect = 'state.bin has too many mounts and policies'
+  }
+
+  /** Says why the whole file was not parsed, after its last chunk. */
+  findProblem(): string | undefined {
+    if (this.#defect === undefined && this.#unread.length === 0) return undefined
+    return describeForgery(this.#defect ?? INVALID_ENTRY)
   }
 
   /** It runs millions of times, so it creates no buffer. The key and the value each follow a tag of one byte. */
   #add(buffer: Buffer, entry: Span): void {
     this.#size.entries++
     const name = spanAt(buffer, entry.start + 1)
-    if (name === undefined || name.end > entry.end) return
+    if (name === undefined || name.end > Math.min(entry.end, name.start + LONGEST_KEY)) {
+      this.#defect = INVALID_ENTRY
+      return
+    }
     const key = buffer.toString('utf8', name.start, name.end)
     const valueStart = Math.min(spanAt(buffer, name.end + 1)?.start ?? entry.end, entry.end)
     const [prefix, id] = /^(?:namespaces\/[^/]+\/)?(?:logical|auth)\/([^/]+)\/?/.exec(key) ?? []
     if (prefix !== undefined && id !== undefined) {
+      if (!this.#mounts.has(id)) this.#countName(key)
       this.#addToMount(id, key.slice(prefix.length), entry.end - valueStart)
-    } else if (/^(core|sys\/policy)\//.test(key)) {
-      this.#system.set(key, Buffer.from(buffer.subarray(valueStart, entry.end)))
+    } else if (KEPT_VALUE.test(key)) {
+      if (entry.end - valueStart > MAX_PART_BYTES) this.#defect = `${key} is too large`
+      else this.#system.set(key, Buffer.from(buffer.subarray(valueStart, entry.end)))
+    } else if (KEPT_KEY.test(key)) {
+      this.#countName(key)
+      this.#system.set(key, undefined)
     } else if (key.includes('sys/expire/id/')) this.#counted.leases++
+  }
+
+  /** An item of a map takes about 128 bytes beside its key. */
+  #countName(key: string): void {
+    this.#namesBytes += key.length + 128
   }
 
   #addToMount(id: string, key: string, valueBytes: number): void {
@@ -254,6 +319,7 @@ class State {
     this.#counted.userEntries++
   }
 
+  /** @throws {Malformed} */
   facts(): Pick<
     Snapshot,
     'product' | 'version' | 'seal' | 'mounts' | 'policies' | 'plugins' | 'size' | 'amounts'
@@ -263,10 +329,15 @@ class State {
       [...system.keys()]
         .filter((key) => key.startsWith(folder))
         .map((key) => key.slice(folder.length))
-    const seal = parse<SealConfig>(system.get('core/seal-config'))
-    const keys = system.has('core/recovery-config')
-      ? parse<SealConfig>(system.get('core/recovery-config'))
-      : seal
+    const readConfig = (key: string) => parse(key, system.get(key), SealConfig)
+    const seal = readConfig('core/seal-config')
+    const keys = system.has('core/recovery-config') ? readConfig('core/recovery-config') : seal
+    const keyIds = keyIdsOf(system.get('core/hsm/barrier-unseal-keys'))
+    if (keyIds.join().length > 8192) throw new Malformed('the ID of its seal key is too long')
+    const versions = below('core/versions/')
+    if (versions.length > 1000 || !versions.every((version) => VERSION.test(version))) {
+      throw new Malformed('its version is not a release number')
+    }
     return {
       // OpenBao renamed the root key.
       product: system.has('core/root-key')
@@ -274,16 +345,15 @@ class State {
         : system.has('core/master')
           ? 'vault'
           : undefined,
-      version: below('core/versions/').sort(compareVersions).at(-1),
-      seal:
-        seal.type === undefined
-          ? undefined
-          : {
-              type: seal.type,
-              shares: keys.secret_shares ?? 0,
-              threshold: keys.secret_threshold ?? 0,
-              keyIds: keyIdsOf(system.get('core/hsm/barrier-unseal-keys')),
-            },
+      version: versions.sort(compareVersions).at(-1),
+      seal: !seal?.type
+        ? undefined
+        : {
+            type: seal.type,
+            shares: keys?.secret_shares ?? 0,
+            threshold: keys?.secret_threshold ?? 0,
+            keyIds,
+          },
       mounts: [...this.#mounts].map(([id, counts]) => ({ id, ...counts })),
       policies: below('sys/policy/'),
       plugins: below('core/plugin-catalog/').map((key) => key.split('/')[1] ?? key),
@@ -298,14 +368,26 @@ class State {
   }
 }
 
-type SealConfig = { type: string; secret_shares: number; secret_threshold: number }
+/** Shamir's scheme allows 255 shares. */
+const KeyCount = z.int().min(0).max(255)
+const SealConfig = z
+  .object({
+    type: z.string().regex(/^[\w-]{0,40}$/),
+    secret_shares: KeyCount,
+    secret_threshold: KeyCount,
+  })
+  .partial()
 
-/** Nothing where the file is damaged. */
-function parse<T>(json: Buffer | string | undefined): Partial<T> {
+/**
+ * Returns `undefined` for a part that is missing, or encrypted.
+ * @throws {Malformed} when it is JSON of another shape
+ */
+function parse<T>(name: string, json: Buffer | string | undefined, schema: z.ZodType<T>) {
   try {
-    return JSON.parse(String(json))
-  } catch {
-    return {}
+    return schema.parse(JSON.parse(String(json)))
+  } catch (error) {
+    if (error instanceof SyntaxError) return undefined
+    throw new Malformed(`${name} has invalid fields`)
   }
 }
 

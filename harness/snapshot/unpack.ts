@@ -6,13 +6,15 @@ import { writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type Duplex, pipeline, Readable } from 'node:stream'
-import { buffer, text } from 'node:stream/consumers'
+import { buffer } from 'node:stream/consumers'
 import { constants, createGzip, createZstdDecompress, gunzipSync } from 'node:zlib'
 import tar from 'tar-stream'
 import { openPromise as openZip } from 'yauzl'
 import { hostProgram } from '../images/host-programs.ts'
+import { quoteIfNeeded } from '../lib/quoted.ts'
 import { maskSecrets, Secret } from '../lib/secret.ts'
 import { messageOf } from '../lib/until.ts'
+import { Budget, LimitExceeded } from './budget.ts'
 import { DATA_FOLDER, type FileKeys, isOfDataFolder, type Kind, kindOf } from './file-kinds.ts'
 
 export type Content = AsyncIterable<Buffer>
@@ -56,15 +58,48 @@ export async function* unpack(
   content: Content,
   folder: string,
   keys: FileKeys = {},
-  isPacked = false,
 ): AsyncGenerator<Item> {
+  const budget = new Budget(FREE_BYTES)
+  try {
+    yield* unpackLayer(name, budget.countPacked(content), { folder, keys, budget, depth: 0 })
+  } catch (error) {
+    if (!(error instanceof LimitExceeded)) throw error
+    const is = `beyond a limit: ${error.message}. If you trust it, extract the snapshot yourself`
+    yield { name, is, isLocked: true }
+  }
+}
+
+/** An archive may also have logs and sparse files, which shrink much more than a snapshot. */
+const FREE_BYTES = 64 * 2 ** 20
+/** Starting a program takes as long as unpacking this much. */
+const PROGRAM_BYTES = 2 ** 18
+/** An archive can contain itself. */
+const MAX_LAYERS = 8
+const MAX_MEMBERS = 20_000
+const MAX_NAME_LENGTH = 4096
+
+type Layer = {
+  readonly folder: string
+  readonly keys: FileKeys
+  /** All layers of a file share it. */
+  readonly budget: Budget
+  readonly depth: number
+}
+
+async function* unpackLayer(name: string, content: Content, layer: Layer): AsyncGenerator<Item> {
+  const { folder, keys, budget, depth } = layer
+  if (depth > MAX_LAYERS) throw new LimitExceeded(`the file has more than ${MAX_LAYERS} layers`)
+  if (name.length > MAX_NAME_LENGTH) throw new LimitExceeded('the name of a member is too long')
   const [head, all] = await peek(content)
   const unpacked = startOfGzip(head)
+  const inner = { ...layer, depth: depth + 1 }
   const inside = (next: Content, member = '') =>
-    unpack(`${name}${member && `: ${member}`}`, next, folder, keys, true)
+    unpackLayer(`${name}${member && `: ${member}`}`, budget.countUnpacked(next), inner)
   if (unpacked === 'damaged' || (unpacked && isSnapshot(unpacked))) {
-    yield { name, content: all, isPacked }
+    budget.spend(PROGRAM_BYTES)
+    yield { name, content: all, isPacked: depth > 0 }
   } else if (isSnapshot(head)) {
+    budget.spend(PROGRAM_BYTES)
     yield { name, content: through(createGzip(), all), isPacked: true }
   } else if (isTar(head) || isZip(head)) {
     try {
@@ -73,7 +108,7 @@ export async function* unpack(
         : unpackZip(name, await save(all, folder), inside)
       yield* withoutDataFiles(name, members)
     } catch (error) {
-      if (isOfSystem(error)) throw error
+      if (isOfSystem(error) || error instanceof LimitExceeded) throw error
       yield {
         name,
         is: `an archive that is truncated or damaged: ${messageOf(error)}`,
@@ -86,11 +121,12 @@ export async function* unpack(
     const command = key ? withKey.command : kind.command
     const keyMissing = !key && withoutKey && `${is}; ${withoutKey}`
     if (command === undefined) return yield { name, is: keyMissing || is, isLocked }
+    budget.spend(PROGRAM_BYTES)
     const output = run(command, all, key)
     try {
       yield* inside(output)
     } catch (error) {
-      if (isOfSystem(error)) throw error
+      if (isOfSystem(error) || error instanceof LimitExceeded) throw error
       const why = keyMissing || `${is}, and cannot be read: ${messageOf(error)}`
       yield { name, is: why, isLocked: isLocked || error instanceof ProgramMissing }
     } finally {
@@ -107,6 +143,9 @@ async function* withoutDataFiles(name: string, members: AsyncIterable<Item>): As
   for await (const member of members) {
     if (member.content) yield member
     else others.push(member)
+    if (others.length > MAX_MEMBERS) {
+      throw new LimitExceeded(`the archive has more than ${MAX_MEMBERS} members`)
+    }
   }
   const isData = others.some((other) => isOfDataFolder(other.name.slice(`${name}: `.length)))
   yield* isData ? [{ name, is: DATA_FOLDER, isLocked: true }] : others
@@ -115,7 +154,7 @@ async function* withoutDataFiles(name: string, members: AsyncIterable<Item>): As
 type Inside = (content: Content, member: string) => AsyncGenerator<Item>
 
 async function* unpackTar(content: Content, inside: Inside): AsyncGenerator<Item> {
-  for await (const entry of through(tar.extract(), content)) {
+  for await (const entry of readTar(content)) {
     if (entry.header.type === 'file') yield* inside(entry as Content, entry.header.name)
     entry.resume()
   }
@@ -130,7 +169,7 @@ async function* unpackZip(name: string, path: string, inside: Inside): AsyncGene
       yield* inside(await zip.openReadStreamPromise(entry), fileName)
     } else {
       const how = entry.isEncrypted() ? 'encrypted with a password' : 'compressed in a rare way'
-      const command = `unzip -p FILE ${fileName} | ./drill snapshot test -`
+      const command = `unzip -p FILE ${quoteIfNeeded(fileName)} | ./drill snapshot test -`
       yield { name: `${name}: ${fileName}`, is: `${how}: ${command}`, isLocked: true }
     }
   }
@@ -213,17 +252,28 @@ export function savedAtOf(head: Buffer): number | undefined {
   if (start === undefined || start === 'damaged' || !isSnapshot(start)) return undefined
   const [, id = 'bolt-snapshot'] = /"ID":"(.*?)"/.exec(start.toString('latin1', 0, 4096)) ?? []
   if (id !== 'bolt-snapshot') return undefined // of Consul or Nomad
-  return 1000 * Number.parseInt(start.toString('latin1', 136, 147), 8) // of the first file
+  const seconds = Number.parseInt(start.toString('latin1', 136, 147), 8) // of the first file
+  return Number.isNaN(seconds) ? undefined : 1000 * seconds
 }
 
 /** `undefined`: it is not compressed with gzip. */
 function startOfGzip(head: Buffer): Buffer | 'damaged' | undefined {
   if (head[0] !== 0x1f || head[1] !== 0x8b) return undefined
   try {
-    return gunzipSync(head, { finishFlush: constants.Z_SYNC_FLUSH })
+    // These bytes unpack to 8 MB at most.
+    return gunzipSync(head.subarray(0, 2 * HEADER_BYTES), { finishFlush: constants.Z_SYNC_FLUSH })
   } catch {
     return 'damaged'
   }
+}
+
+/**
+ * Returns the members of a tar archive. It ignores a global header, as the servers do. tar-stream would
+ * copy that for each member, and a small file could then take hours.
+ */
+export function readTar(content: Content): tar.Extract {
+  const ignored = { get: () => null, set: () => {} }
+  return through(Object.defineProperty(tar.extract(), '_paxGlobal', ignored), content)
 }
 
 /** Sends a content through a stream, and returns that stream. */
@@ -251,7 +301,10 @@ export async function* run(
   await once(child, 'spawn').catch(() => {
     throw new ProgramMissing(`install ${program}`)
   })
-  const printed = text(child.stderr)
+  let printed = ''
+  child.stderr.setEncoding('utf8').on('data', (more) => {
+    printed = `${printed}${more}`.slice(-65_536)
+  })
   const ended = once(child, 'close')
   pipeline(Readable.from(key?.reveal() ?? []), child.stdio[3] as Duplex, () => {})
   // A download that breaks off looks like a truncated file to the program.
@@ -268,7 +321,7 @@ export async function* run(
     yield* child.stdout
     const [exitCode] = await ended
     if (ofInput !== undefined) throw ofInput
-    if (exitCode !== 0) throw new Error(reasonIn(await printed, key))
+    if (exitCode !== 0) throw new Error(reasonIn(printed, key))
   } finally {
     child.kill()
   }
