@@ -46,7 +46,7 @@ export async function findBackupIn(
   folder: string,
 ): Promise<Backup> {
   // Copying a folder changes the times of its files. So the times inside the snapshots count.
-  const newest = Math.max(...all.map(({ savedAt = 0 }) => savedAt))
+  const newest = all.reduce((latest, { savedAt = 0 }) => Math.max(latest, savedAt), 0)
   const wanted = all.filter(({ savedAt = newest }) => savedAt === newest)
   const sources = wanted.filter(({ savedAt }, i) => savedAt !== undefined || i < MOST_FILES)
   const skipped: OtherFile[] = []

@@ -1,6 +1,15 @@
-import { createReadStream, existsSync, globSync, realpathSync, type Stats, statSync } from 'node:fs'
+import {
+  createReadStream,
+  existsSync,
+  globSync,
+  lstatSync,
+  realpathSync,
+  type Stats,
+  statSync,
+} from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { say } from '../../lib/say.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
 import { type Source, withSavedAt } from '../../snapshot/unpack.ts'
 
@@ -20,7 +29,18 @@ export async function filesOnDisk(place: string): Promise<readonly Source[]> {
   if (stat === undefined) throw new WrongInput(`there is no file or folder ${place}`)
   if (stat.isFile()) return completeOf(fileAt(place))
   if (!stat.isDirectory()) return [{ ...pipe, open: async () => createReadStream(place) }]
-  return Array.fromAsync(await completeOf(pathsBelow(place).flatMap(fileAt)), withSavedAt)
+  const files = await completeOf(pathsBelow(place).flatMap(fileAt))
+  return (await Array.fromAsync(files, withSavedAt)).filter(mayBeRead)
+}
+
+/** Whoever can write to the folder could link any file of this host, to have it decrypted or quoted. */
+function mayBeRead({ name, savedAt }: Source): boolean {
+  const isLink = lstatSync(name, { throwIfNoEntry: false })?.isSymbolicLink()
+  if (!isLink || savedAt !== undefined) return true
+  say(
+    `skipped ${JSON.stringify(name)}: the link leaves the folder, and its target is not a plain snapshot`,
+  )
+  return false
 }
 
 const statOf = (path: string): Stats | undefined => statSync(path, { throwIfNoEntry: false })

@@ -23,6 +23,7 @@ export async function sourcesOf(
 ): Promise<readonly Source[]> {
   const sources = await list(place, endpoint)
   return sources
+    .filter(({ name }) => !leavesLocation(name, place))
     .filter(({ name }) => sources.length === 1 || !isCompanion(name))
     .map((source) => ({ ...source, keys }))
     .toSorted((a, b) => b.at - a.at || byName.compare(b.name, a.name))
@@ -49,3 +50,7 @@ const byName = new Intl.Collator('en', { numeric: true })
 
 /** Checksum and signature files. */
 const isCompanion = (name: string): boolean => /\.(sha\d+(sum)?|md5|sig)$/i.test(name)
+
+/** An object may have `..` in its name. A client or proxy that resolves it would read another bucket. */
+const leavesLocation = (name: string, place: string): boolean =>
+  name.slice(place.length).split('/').includes('..')

@@ -5,6 +5,7 @@ import {
   paginateListObjectsV2,
   S3Client,
 } from '@aws-sdk/client-s3'
+import { quoteIfNeeded } from '../../lib/quoted.ts'
 import { messageOf } from '../../lib/until.ts'
 import type { Source } from '../../snapshot/unpack.ts'
 import { advice, settings } from '../user-aws.ts'
@@ -35,7 +36,13 @@ export async function filesInBucket(url: string, endpoint?: string): Promise<rea
     forcePathStyle: true, // S3-compatible stores seldom have a host name for each bucket
   })
   const failure = (verb: 'ls' | 'cp', name: string, cause: unknown) => {
-    const words = ['s3', verb, name, verb === 'cp' && '.', endpoint && `--endpoint-url ${endpoint}`]
+    const words = [
+      's3',
+      verb,
+      quoteIfNeeded(name),
+      verb === 'cp' && '.',
+      endpoint && `--endpoint-url ${endpoint}`,
+    ]
     const wayOut = advice(words.filter(Boolean).join(' '))
     return new StoreFailed(`${name} cannot be read: ${messageOf(cause)}. ${wayOut}`, { cause })
   }

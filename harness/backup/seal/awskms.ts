@@ -9,12 +9,18 @@ import type { Connection, Stanza } from './stanza.ts'
 /** With these, the server would look for credentials in its own files, or call STS. */
 const OF_HOST = /^(role_|web_identity_|shared_creds_)/
 
+/** The region becomes part of a host name, and the whole ID a setting and a word of our hints. */
+const KEY_ID = /^(arn:aws[a-z-]*:kms:[a-z]+(-[a-z]+)+-\d+:\d{12}:)?\w[\w/-]*$/
+
 /**
  * The seal is a key of AWS KMS. What the stanza leaves open is found as the `aws` command finds it.
  * @throws {RestoreFailed} when the key of the snapshot is disabled, pending deletion, or deleted
  */
 export async function connectKms(stanza: Stanza, { keyIds }: Seal): Promise<Connection> {
   const [named = ''] = keyIds
+  if (!KEY_ID.test(named)) {
+    throw new Error('the snapshot names no valid KMS key. Check who can write to its location')
+  }
   stanza.fill('region', /^arn:[^:]+:kms:([^:]+)/.exec(named)?.[1], 'the snapshot')
   // A replica of a multi-Region key decrypts as well.
   const keyId = named.replace(/(?<=:kms:)[^:]+(?=:\d+:key\/mrk-)/, stanza.get('region'))

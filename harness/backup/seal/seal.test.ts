@@ -113,3 +113,18 @@ test('a configuration for a disk has no secret of a seal', () => {
     `${transit(`token = "${token}"`)}seal "static" { current_key = "${key}" previous_key = "env://OLD" }`
   expect(withoutSealSecrets(config('hvs.xy', '/b+Z=='))).toBe(config('aaaaaa', 'aaaa=='))
 })
+
+test.each([
+  'arn:aws:kms:a.example/:000000000000:key/a',
+  'file:///etc/passwd',
+  'a; id',
+  '--profile',
+])('the KMS key %s of a snapshot is refused', async (keyId) => {
+  const seal = { type: 'awskms', shares: 5, threshold: 3, keyIds: [keyId] }
+  const config = 'seal "awskms" { endpoint = "http://127.0.0.1:1" access_key = "a" }'
+  await expect(accessToSeal(seal, config)).rejects.toThrow('names no valid KMS key')
+})
+
+test('a seal that is named like a property of every object is unknown', async () => {
+  await expect(accessTo('constructor', '')).rejects.toThrow('can use only shamir')
+})

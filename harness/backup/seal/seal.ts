@@ -105,7 +105,7 @@ const SEALS: Readonly<Record<string, SealType>> = {
  */
 export async function accessToSeal(seal: Seal, config: string): Promise<SealAccess | undefined> {
   if (seal.type === 'shamir') return undefined
-  const type = SEALS[seal.type]
+  const type = Object.hasOwn(SEALS, seal.type) ? SEALS[seal.type] : undefined
   if (type === undefined) {
     const known = ['shamir', ...Object.keys(SEALS)].join(', ')
     throw new Error(`it needs ${describeKeys(seal)}, and a snapshot test can use only ${known}`)
