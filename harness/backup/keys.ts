@@ -1,6 +1,6 @@
-import { readFileSync } from 'node:fs'
 import { createInterface } from 'node:readline'
 import { Writable } from 'node:stream'
+import { readDescriptor } from '../lib/descriptors.ts'
 import { Secret } from '../lib/secret.ts'
 import type { Seal } from '../snapshot/snapshot.ts'
 import { keysIn, rootTokenIn, wordsIn } from '../vault/init-output.ts'
@@ -20,6 +20,15 @@ export type KeySource = {
 /** npx and Docker pass on only descriptor 0. */
 const howToGive = (option: string): string =>
   `${option} 0 < FILE, or ${option} 3 3< FILE when the snapshot comes through a pipe`
+
+const tooFewKeys = (threshold: number, given: number): Error =>
+  new Error(`it needs ${threshold} keys, and got ${given}: ${howToGive('--shares-fd')}`)
+
+/** Reads no key. @throws when unseal keys are needed, and there is no descriptor or terminal for them */
+export function checkKeySource({ type, threshold }: Seal, { sharesFd }: KeySource): void {
+  const hasSource = sharesFd !== undefined || process.stdin.isTTY
+  if (type === 'shamir' && !hasSource) throw tooFewKeys(threshold, 0)
+}
 
 /**
  * Reads the keys that unseal a snapshot, or prompts for them.
@@ -45,8 +54,7 @@ export async function askForKeys(
     }
   }
   if (shares.length < threshold && (type === 'shamir' || shares.length > 0)) {
-    const need = `it needs ${threshold} keys, and got ${shares.length}`
-    throw new Error(`${need}: ${howToGive('--shares-fd')}`)
+    throw tooFewKeys(threshold, shares.length)
   }
   if (shares.some((share) => /^wc[A-Z]MA/.test(share.reveal()))) {
     throw new Error('its keys are still encrypted: decrypt each with "base64 -d | gpg --decrypt"')
@@ -66,7 +74,7 @@ function readSecrets(
   if (fd === undefined) return []
   let text: string
   try {
-    text = readFileSync(fd, 'utf8')
+    text = readDescriptor(fd)
   } catch {
     throw new Error(
       `file descriptor ${fd} cannot be read; open it, as with ${fd}< FILE. npx and Docker pass on only 0: --shares-fd 0 < FILE`,

@@ -1,6 +1,6 @@
-import { readFileSync } from 'node:fs'
 import { Option } from 'commander'
 import type { LocationOptions } from '../backup/locations/locations.ts'
+import { readDescriptor } from '../lib/descriptors.ts'
 import { Secret } from '../lib/secret.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { endpointOf } from '../project/location.ts'
@@ -68,7 +68,7 @@ function readKey(option: string, fd: number | undefined): Secret | undefined {
   const wayOut = `use ${option} 4 4< FILE. npx and Docker pass on only 0: ${option} 0 < FILE`
   let text: string
   try {
-    text = readFileSync(fd, 'utf8')
+    text = readDescriptor(fd)
   } catch {
     throw new WrongInput(`the file descriptor of ${option} cannot be read; ${wayOut}`)
   }

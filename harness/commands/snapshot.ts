@@ -4,6 +4,7 @@ import { contentsOf, isNamedLike } from '../backup/find-backup.ts'
 import { sourcesOf } from '../backup/locations/locations.ts'
 import { formatBytes } from '../lib/bytes.ts'
 import { count } from '../lib/count.ts'
+import { hideFromChildren } from '../lib/descriptors.ts'
 import { formatMs } from '../lib/time.ts'
 import { describeKeys, noSnapshot, readSnapshot, type Snapshot } from '../snapshot/snapshot.ts'
 import { inNewFolder, type Source } from '../snapshot/unpack.ts'
@@ -25,6 +26,10 @@ export const snapshotCommand = (): Command =>
     .description(
       'restore your Raft snapshots in an isolated server, measure their RPO, or inspect them',
     )
+    .hook('preAction', (_, command) => {
+      const options = Object.entries(command.opts())
+      hideFromChildren(options.filter(([name]) => name.endsWith('Fd')).map(([, fd]) => fd))
+    })
     .addCommand(snapshotTestCommand())
     .addCommand(snapshotRpoCommand())
     .addCommand(

@@ -1,0 +1,44 @@
+import { closeSync, readdirSync, readFileSync, statSync } from 'node:fs'
+
+const O_CLOEXEC = 0o2000000
+
+/** The text of the descriptors that {@link hideFromChildren} had to close, or why it has none. */
+const closed = new Map<number, string | Error>()
+
+/**
+ * Keeps these file descriptors, and their duplicates, from all child processes. On Linux, Node sets
+ * close-on-exec only up to descriptor 15, and has no call for it. So others are read now, and closed.
+ */
+export function hideFromChildren(descriptors: readonly number[]): void {
+  if (process.platform !== 'linux') return // on macOS, Node passes on no descriptor by default
+  const files = descriptors.flatMap((fd) => identifyFile(fd) ?? [])
+  const exposed = readdirSync('/proc/self/fd')
+    .map(Number)
+    .filter((fd) => fd > 2 && files.includes(identifyFile(fd) ?? '') && isInheritable(fd))
+  for (const fd of exposed) {
+    try {
+      if (descriptors.includes(fd)) closed.set(fd, readFileSync(fd, 'utf8'))
+    } catch (error) {
+      closed.set(fd, error as Error)
+    }
+    closeSync(fd)
+  }
+}
+
+/** Reads a file descriptor to its end. @throws when it is not open for reading */
+export function readDescriptor(fd: number): string {
+  const text = closed.get(fd) ?? readFileSync(fd, 'utf8')
+  if (text instanceof Error) throw text
+  return text
+}
+
+function identifyFile(fd: number): string | undefined {
+  const stat = statSync(`/proc/self/fd/${fd}`, { throwIfNoEntry: false })
+  return stat && `${stat.dev}:${stat.ino}`
+}
+
+function isInheritable(fd: number): boolean {
+  const [, flags = ''] =
+    /^flags:\s*(\d+)/m.exec(readFileSync(`/proc/self/fdinfo/${fd}`, 'utf8')) ?? []
+  return (Number.parseInt(flags, 8) & O_CLOEXEC) === 0
+}
