@@ -112,7 +112,7 @@ function killGroup(pid: number): void {
 const givenPorts = new Set<number>()
 
 async function findFreePort(): Promise<number> {
-  const server = createServer().listen(0)
+  const server = createServer().listen(0, '127.0.0.1')
   await once(server, 'listening')
   const { port } = server.address() as AddressInfo
   await once(server.close(), 'close')

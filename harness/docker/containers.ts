@@ -62,7 +62,7 @@ export type ContainerSpec = {
   readonly hosts?: readonly string[]
   /** DNS server for names that Docker does not know. */
   readonly dns?: string
-  /** Volume name → path inside. */
+  /** Volume name → path inside. As in Compose, `PATH:ro` is read-only. */
   readonly volumes?: Readonly<Record<string, string>>
   /** Ports that are published on the host's loopback address. */
   readonly publish?: readonly number[]
@@ -71,6 +71,8 @@ export type ContainerSpec = {
   /** ID of the user and group of its processes. Root unless given. */
   readonly user?: number
   readonly capabilities?: readonly string[]
+  /** The container gets only `capabilities`, none of Docker's defaults, and cannot gain more. */
+  readonly dropsPrivileges?: true
   /** Turns seccomp off. */
   readonly isUnconfined?: true
   /** It runs nested containers. */
@@ -95,6 +97,8 @@ export type ContainerState = {
 type ExecOptions = {
   readonly withinMs: number
   readonly env?: Readonly<Record<string, string>>
+  /** ID of another user than the container's. Only root has capabilities. */
+  readonly user?: number
   readonly input?: string | Buffer
   readonly encoding?: 'utf8' | 'latin1'
 }
@@ -191,11 +195,12 @@ export class Container {
    */
   async exec(
     command: readonly string[],
-    { withinMs, env = {}, input, encoding = 'utf8' }: ExecOptions,
+    { withinMs, env = {}, user, input, encoding = 'utf8' }: ExecOptions,
   ): Promise<{ readonly exitCode: number; readonly output: string }> {
     const exec = await this.raw.exec({
       Cmd: [...command],
       Env: Object.entries(env).map(([name, value]) => `${name}=${value}`),
+      ...(user && { User: `${user}:${user}` }),
       AttachStdin: input !== undefined,
       AttachStdout: true,
       AttachStderr: true,
@@ -368,16 +373,17 @@ export async function createContainer(docker: Dockerode, spec: ContainerSpec): P
       ...(spec.endsWith && { PidMode: `container:${spec.endsWith}` }),
       ExtraHosts: [...(spec.hosts ?? [])],
       ...(spec.dns && { Dns: [spec.dns] }),
-      Mounts: Object.entries(spec.volumes ?? {}).map(([Source, Target]) => ({
-        Type: 'volume',
-        Source,
-        Target,
-      })),
+      Mounts: toMounts(spec.volumes),
       PortBindings: Object.fromEntries(
         publish.map((port) => [`${port}/tcp`, [{ HostIp: '127.0.0.1', HostPort: '' }]]),
       ),
       // The binary in some Vault images, such as 2.0.1, does not start without it.
       CapAdd: ['IPC_LOCK', ...(spec.capabilities ?? [])],
+      ...(spec.dropsPrivileges && {
+        CapDrop: ['ALL'],
+        CapAdd: [...(spec.capabilities ?? [])],
+        SecurityOpt: ['no-new-privileges'],
+      }),
       ...(spec.isUnconfined && { SecurityOpt: ['seccomp=unconfined'] }),
       ...(spec.nestsContainers && NESTING),
       ...(spec.cpuShares && { CpuShares: spec.cpuShares }),
@@ -396,6 +402,15 @@ export async function createContainer(docker: Dockerode, spec: ContainerSpec): P
   if (spec.files !== undefined) await container.put(spec.files, spec.folders)
   return container
 }
+
+/** Converts `volumes` of a {@link ContainerSpec} for Docker's API. */
+export const toMounts = (volumes: ContainerSpec['volumes'] = {}): Dockerode.MountSettings[] =>
+  Object.entries(volumes).map(([Source, path]) => {
+    const ReadOnly = path.endsWith(':ro')
+    // Docker would copy the image's files into an empty volume, even through a read-only mount.
+    const VolumeOptions = { NoCopy: ReadOnly } as never
+    return { Type: 'volume', Source, Target: path.replace(/:ro$/, ''), ReadOnly, VolumeOptions }
+  })
 
 /** Docker reports each health check as an exec event, which would look like an external change. */
 export const NO_HEALTH_CHECK = { Test: ['NONE'] }

@@ -11,11 +11,13 @@ import { type ImageRef, resolveImages } from './images.ts'
 /**
  * A volume with the binaries of all versions; each is both server and CLI. All nodes and the
  * operator's host mount it, so installing a version takes a symlink instead of a copy of 400 MB. It
- * is kept for later runs.
+ * is kept for later runs, so only the copiers in this file may write to it. The former volume
+ * `vault-drill-programs` was writable for procedures, and must never be used again.
  */
-const VOLUME = 'vault-drill-programs'
+const VOLUME = 'vault-drill-read-only-programs'
 const FOLDER = '/opt/programs'
-export const PROGRAMS = { [VOLUME]: FOLDER }
+export const PROGRAMS = { [VOLUME]: `${FOLDER}:ro` }
+const WRITABLE = { [VOLUME]: FOLDER }
 
 /**
  * In the operator's image: the programs whose usual paths the stubs take. The harness's own scripts
@@ -36,7 +38,8 @@ export async function provideProgram(
 ): Promise<{ readonly id: string; readonly path: string }> {
   const { Id: id } = await docker.getImage(server.reference).inspect()
   const [source = ''] = server.entrypoint
-  const path = `${FOLDER}/${id.slice(7, 19)}/${basename(source)}`
+  // Another image could be made to have the same short ID.
+  const path = `${FOLDER}/${id.slice(7)}/${basename(source)}`
   if (await viewer.has(path)) return { id, path }
   // Docker fills a new volume with the image's files at the mount point.
   const name = `drill-${run}-program-${id.slice(7, 19)}`
@@ -45,14 +48,14 @@ export async function provideProgram(
   const common = { name, labels, network: { name: 'none' } }
   const filler = await createContainer(docker, {
     ...common,
-    image: server,
+    image: { ...server, reference: id },
     volumes: { [name]: dirname(source) },
   })
   await filler.remove()
   const copier = await createContainer(docker, {
     ...common,
     image: toolbox,
-    volumes: { [name]: '/from', ...PROGRAMS },
+    volumes: { [name]: '/from', ...WRITABLE },
   })
   await copier.start()
   // Two runs may do this at the same time, and one may be killed.
@@ -85,7 +88,7 @@ export async function provideSystem(
     labels: labelsOf(run),
     network: { name: 'none' },
     image,
-    volumes: PROGRAMS,
+    volumes: WRITABLE,
   })
   await copier.start()
   // Two runs may do this at the same time, and one may be killed.

@@ -10,6 +10,7 @@ import {
   ignore,
   NO_DNS,
   NO_HEALTH_CHECK,
+  toMounts,
 } from '../../docker/containers.ts'
 import { OF_APPLICATION } from '../../docker/external-changes.ts'
 import { labelsOf } from '../../docker/sweep.ts'
@@ -129,12 +130,14 @@ async function createMember(
   const isServer = spec.image === SERVER_IMAGE
   const { entrypoint = isServer ? SERVER_ENTRYPOINT : undefined, command, user, workingDir } = spec
   const [Name = 'no', retries] = spec.restart.split(':')
-  const mounts = [
-    ...spec.mounts.map((each) => ({ ...each, volume: `${netns.name}-${each.volume}` })),
-    ...Object.entries(isServer ? PROGRAMS : {}).map(([volume, target]) => {
-      return { volume, target, isReadOnly: true }
-    }),
-  ]
+  const mounts = spec.mounts.map(({ volume, target, isReadOnly }): Dockerode.MountSettings => {
+    return {
+      Type: 'volume',
+      Source: `${netns.name}-${volume}`,
+      Target: target,
+      ReadOnly: isReadOnly,
+    }
+  })
   const container = new Container(docker, `${netns.name}-${spec.name}`)
   await docker.createContainer({
     name: container.name,
@@ -153,9 +156,7 @@ async function createMember(
       // The binary in some Vault images does not start without it.
       CapAdd: ['IPC_LOCK'],
       RestartPolicy: { Name, ...(retries && { MaximumRetryCount: Number(retries) }) },
-      Mounts: mounts.map(({ volume, target, isReadOnly }) => {
-        return { Type: 'volume', Source: volume, Target: target, ReadOnly: isReadOnly }
-      }),
+      Mounts: [...mounts, ...toMounts(isServer ? PROGRAMS : {})],
       LogConfig: { Type: 'json-file', Config: { 'max-size': '50m' } },
     },
   })

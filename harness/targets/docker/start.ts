@@ -210,7 +210,14 @@ export async function startAws(
   signal?.throwIfAborted()
   // Otherwise testcontainers pulls it from a mirror, which lacks locally built images.
   const image = images.localstack.reference.replace(/^(?!localhost\/)[^.:/]+\//, 'docker.io/$&')
-  const container = await new GenericContainer(image)
+  // testcontainers publishes ports on all interfaces, and has no setting for the address.
+  class LoopbackContainer extends GenericContainer {
+    protected override async beforeContainerCreated(): Promise<void> {
+      const bindings: Record<string, { HostIp?: string }[]> = this.hostConfig.PortBindings
+      for (const binding of Object.values(bindings).flat()) binding.HostIp = '127.0.0.1'
+    }
+  }
+  const container = await new LoopbackContainer(image)
     .withName(`drill-${run}-aws`)
     .withAutoCleanup(false) // `sweep` does the work of Ryuk
     .withNetworkMode(`drill-${run}`)
@@ -218,16 +225,12 @@ export async function startAws(
     .withHealthCheck({ test: NO_HEALTH_CHECK.Test } as never)
     .withExposedPorts(...(own === undefined ? [AWS_PORT] : []))
     .withEnvironment(localStackSettings(cluster))
-    .withWaitStrategy(
-      own === undefined
-        ? Wait.forHttp('/_localstack/health', AWS_PORT)
-        : Wait.forLogMessage('Ready.'),
-    )
+    .withWaitStrategy(Wait.forLogMessage('Ready.'))
     .withStartupTimeout(90_000)
     .start()
   const awsUrl =
     own === undefined
-      ? `http://${container.getHost()}:${container.getMappedPort(AWS_PORT)}`
+      ? `http://127.0.0.1:${container.getMappedPort(AWS_PORT)}`
       : `http://${container.getIpAddress(`drill-${run}`)}:${AWS_PORT}`
   return { awsUrl, sealKeyId: await prepareAccount(awsUrl, namesOf(cluster), cluster.secondRegion) }
 }
