@@ -1,16 +1,21 @@
 import { createContainer } from '../docker/containers.ts'
 import type { Engine } from '../docker/engine.ts'
 import { labelsOf } from '../docker/sweep.ts'
-import { type Image, ImageMissing, resolveImages } from '../images/images.ts'
+import { type Image, ImageMissing, resolveImages, restrictPrivileges } from '../images/images.ts'
+import { versionOf } from '../images/recipe.ts'
 import { NotYet, until } from '../lib/until.ts'
 import type { Product } from '../record/plan.ts'
 import type { Snapshot } from '../snapshot/snapshot.ts'
 import { compareVersions } from '../vault/products.ts'
 import { titleOf } from './upgrade.ts'
 
+type Declared = { readonly product?: Product | undefined; readonly version?: string | undefined }
+
 export type ImageOptions = {
   /** Missing: the product that wrote the backup. */
   readonly product?: Product | undefined
+  /** `server` of the project. */
+  readonly declared: Declared
   /** The container image of the user's servers. */
   readonly image?: string | undefined
   /** A newer release, or its image, that is then started on the same data. */
@@ -25,13 +30,14 @@ export type ImageOptions = {
 export type Images = Awaited<ReturnType<typeof chooseImages>>
 
 /**
- * The images of a snapshot test. Another version restores the snapshot if its own is not available.
+ * The images of a snapshot test. Another version restores the snapshot if its own is not available,
+ * or not allowed.
  * @throws {ImageMissing} for a release that the user has named
  */
 export async function chooseImages(
   engine: Engine,
   { product = 'vault', version, seal }: Snapshot,
-  { product: wanted, image, upgradeTo, procedure, offline, signal }: ImageOptions,
+  { product: wanted, declared, image, upgradeTo, procedure, offline, signal }: ImageOptions,
   note: (text: string) => void,
 ) {
   const target = wanted ?? product
@@ -53,14 +59,25 @@ export async function chooseImages(
   if (newer && target === source && compareVersions(newer.version, version ?? '') < 0) {
     throw new Error(`${version} wrote it, and Raft data cannot be downgraded to ${newer.version}`)
   }
-  const original = image ?? version
-  const first = newer && !original ? Promise.resolve(newer) : get(source, original)
-  const server = await first.catch(async (error) => {
-    if (!(error instanceof ImageMissing) || image !== undefined) throw error
+  const substitute = async (why: string, hint = '') => {
     const other = newer ?? (await get(source))
-    note(`${source} ${version} is not available here, so only ${titleOf(other)} restores it`)
+    note(`${source} ${version} ${why}, so only ${titleOf(other)} restores it${hint}`)
     return other
-  })
+  }
+  const chooseServer = async () => {
+    if (image !== undefined) return get(source, image)
+    if (version === undefined) return newer ?? get(source)
+    if (!isAllowedRelease(source, version, declared)) {
+      const hint =
+        '. If your servers run that version, set server.product and server.version, or use --image'
+      return substitute('is not a recent release', hint)
+    }
+    return get(source, version).catch((error) => {
+      if (!(error instanceof ImageMissing)) throw error
+      return substitute('is not available here')
+    })
+  }
+  const server = await chooseServer()
   const others = await resolveImages(
     engine,
     [
@@ -75,11 +92,37 @@ export async function chooseImages(
   return { ...others, server, newer }
 }
 
+/**
+ * Whether the official image of the version in a snapshot may get the keys. A forged version must not
+ * select a release with known vulnerabilities. So it must be a final release, and not older than the
+ * project's version, or without one the previous pinned release. The current one is always allowed.
+ */
+export function isAllowedRelease(product: Product, version: string, declared: Declared): boolean {
+  const ofProject = (declared.product ?? 'vault') === product ? declared.version : undefined
+  const minimums = [versionOf(product, ofProject ?? 'previous'), versionOf(product)]
+  const isFinal = /^\d+\.\d+\.\d+$/.test(version)
+  return isFinal && minimums.some((minimum) => compareVersions(version, minimum) >= 0)
+}
+
+/** Returns a line for each image that can see keys or data, with its ID and its registry digests. */
+export async function describeImages(
+  { docker }: Engine,
+  images: Images,
+): Promise<readonly string[]> {
+  const { server, newer, ...helpers } = images
+  const all = new Set([server, newer ?? server, ...Object.values(helpers)])
+  return Array.fromAsync(all, async ({ name, reference, id }) => {
+    const { RepoDigests } = await docker.getImage(id).inspect()
+    return `${name} image: ${reference} (${[id, ...(RepoDigests ?? [])].join(', ')})`
+  })
+}
+
 /** The version that the binary reports. The tag of a user's image may be `prod`, or a digest. */
 async function versionIn(engine: Engine, image: Image): Promise<string> {
   await using program = await createContainer(engine.docker, {
     name: `drill-version-${process.pid}`,
     image,
+    ...restrictPrivileges(image),
     command: ['version'],
     labels: labelsOf(`version-${process.pid}`),
     network: { name: 'none' },

@@ -2,15 +2,16 @@ import { type Container, createContainer } from '../docker/containers.ts'
 import type { Engine } from '../docker/engine.ts'
 import { joinNetwork, ownContainer } from '../docker/own-container.ts'
 import { labelsOf } from '../docker/sweep.ts'
-import type { Image } from '../images/images.ts'
+import { type Image, restrictPrivileges } from '../images/images.ts'
 import { kmsPluginOf, PROGRAMS, provideProgram } from '../images/programs.ts'
 import { HOME } from '../lib/files.ts'
 import { HttpClient } from '../lib/http.ts'
+import { quoted } from '../lib/quoted.ts'
 import type { Secret } from '../lib/secret.ts'
 import { until } from '../lib/until.ts'
 import { VaultApi } from '../vault/api.ts'
 import { pluginStanza } from '../vault/config.ts'
-import { type Route, startRelay } from './seal/relay.ts'
+import { NOBODY, type Route, startRelay } from './seal/relay.ts'
 import { collectorsIn, failuresIn } from './server-log.ts'
 import { type Limits, type Listener, limitsOf, settingsFor } from './upload.ts'
 
@@ -91,7 +92,8 @@ export async function startIsolatedServer(
     const plugin = autoUnseal?.type === 'awskms' && (await kmsPluginOf(image.name, image.version))
     const server = await createContainer(engine.docker, {
       name: `drill-${run}-server`,
-      image,
+      image: { ...image, reference: image.id }, // its tag may have moved since the user saw the ID
+      ...restrictPrivileges(image),
       command: ['server', '-config=/memory/server.json', ...(plugin ? [`-config=${PLUGIN}`] : [])],
       env: { ...autoUnseal?.env, TMPDIR: '/memory' }, // an uploaded snapshot is unpacked there
       labels: labelsOf(run),
@@ -136,28 +138,34 @@ export async function startIsolatedServer(
 async function startNamespace(engine: Engine, run: string, toolbox: Image) {
   const memory = await createTmpfs(engine, run, 'memory')
   const sockets = await createTmpfs(engine, run, 'sockets')
+  // On Docker's default bridge, any other container could intercept the key shares.
+  const network = `drill-${run}-isolated`
+  await engine.docker.createNetwork({ Name: network, Labels: { ...labelsOf(run) } })
   const netns = await createContainer(engine.docker, {
     name: `drill-${run}-netns`,
     image: toolbox,
     entrypoint: ['cat'], // it exits when its input closes
     hasInput: true,
     labels: labelsOf(run),
-    network: { name: 'bridge' },
+    network: { name: network },
     publish: (await ownContainer(engine.docker)) ? [] : PORTS,
     volumes: { [memory]: '/memory', [sockets]: '/sockets' },
+    dropsPrivileges: true,
     capabilities: ['NET_ADMIN'],
-    files: [{ path: '/audit.py', content: RECEIVE_AUDIT }],
   })
   // Docker closes this connection when our process ends, even by SIGKILL.
   const input = await netns.raw.attach({ stream: true, stdin: true, hijack: true })
   input.on('error', () => {}) // the container was removed
   await netns.start()
   const { Networks } = (await netns.raw.inspect()).NetworkSettings
-  const [network = ''] = Object.keys(Networks) // Podman does not call it "bridge"
   const joined = await joinNetwork(engine.docker, network)
   const caller = joined ?? Networks[network]?.Gateway ?? ''
   await netns.script(firewall(caller))
-  await netns.script('nohup python3 /audit.py >/dev/null 2>&1 &')
+  const audit = await netns.exec(['python3', '-c', RECEIVE_AUDIT], {
+    user: NOBODY,
+    withinMs: 30_000,
+  })
+  if (audit.exitCode !== 0) throw new Error(`the audit receiver does not start: ${audit.output}`)
   await netns.script('mkdir /memory/data /memory/seal')
   return { netns, memory, sockets }
 }
@@ -220,8 +228,10 @@ def forget(receiver):
 syslog = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
 syslog.bind("/sockets/syslog")
 os.chmod("/sockets/syslog", 0o777)
-threading.Thread(target=forget, args=[syslog]).start()
 collector = socket.create_server(("127.0.0.1", 9514))
+if os.fork(): os._exit(0)
+os.closerange(0, 3)
+threading.Thread(target=forget, args=[syslog]).start()
 while True: threading.Thread(target=forget, args=[collector.accept()[0]]).start()
 `
 
@@ -267,6 +277,8 @@ export async function startShell(
   const shell = await createContainer(engine.docker, {
     name: `drill-${run}-shell`,
     image: images.operator,
+    dropsPrivileges: true, // with NET_RAW, a procedure could bypass the firewall
+    capabilities: ['CHOWN', 'DAC_OVERRIDE', 'FOWNER', 'IPC_LOCK', 'SETGID', 'SETUID'], // for tar, sudo and the CLI
     labels: labelsOf(run),
     network: { of: `drill-${run}-netns` },
     endsWith: `drill-${run}-netns`,
@@ -279,17 +291,23 @@ export async function startShell(
   const { path } = await provideProgram(engine.docker, run, images, shell)
   for (const name of ['vault', 'bao']) await shell.link(`/usr/bin/${name}`, path)
   await shell.put([
-    { path: `${HOME}/.token`, content: `export VAULT_TOKEN='${token.reveal()}'\n`, mode: 0o600 },
+    {
+      path: `${HOME}/.token`,
+      content: `export VAULT_TOKEN=${quoted(token.reveal())}\n`,
+      mode: 0o600,
+    },
   ])
   return shell
 }
 
 /**
  * Refused, not dropped: a restored server calls databases to revoke expired leases.
+ * Docker's resolver at 127.0.0.11 would forward queries to the outside.
  * @param caller the address from which this process calls the server
  */
 const firewall = (caller: string): string => `set -e
 iptables -A INPUT -i lo -j ACCEPT
+iptables -A OUTPUT -d 127.0.0.11 -j REJECT
 iptables -A OUTPUT -o lo -j ACCEPT
 for port in ${PORTS.join(' ')}; do
   iptables -A INPUT -s ${caller} -p tcp --dport $port -j ACCEPT

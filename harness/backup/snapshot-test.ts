@@ -2,10 +2,10 @@ import { randomBytes } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { hostname, platform, userInfo } from 'node:os'
 import { connectEngine, type Engine, memoryFor } from '../docker/engine.ts'
-import { leaveNetwork, ownContainer } from '../docker/own-container.ts'
 import { removeRun, sweep } from '../docker/sweep.ts'
 import type { Image } from '../images/images.ts'
 import { fingerprint } from '../lib/code-version.ts'
+import { say } from '../lib/say.ts'
 import type { Secret } from '../lib/secret.ts'
 import type { Clock } from '../lib/time.ts'
 import { isBug, messageOf } from '../lib/until.ts'
@@ -20,7 +20,7 @@ import { describeKeys, type Seal } from '../snapshot/snapshot.ts'
 import type { VaultApi } from '../vault/api.ts'
 import { generateRootToken } from '../vault/root-token.ts'
 import type { ChosenBackup } from './choose-backup.ts'
-import { chooseImages, type ImageOptions, type Images } from './choose-images.ts'
+import { chooseImages, describeImages, type ImageOptions, type Images } from './choose-images.ts'
 import type { Expected } from './expectations.ts'
 import type { Backup } from './find-backup.ts'
 import {
@@ -29,7 +29,7 @@ import {
   startIsolatedServer,
   startShell,
 } from './isolated-server.ts'
-import { askForKeys, type KeySource, type Keys } from './keys.ts'
+import { askForKeys, checkKeySource, type KeySource, type Keys } from './keys.ts'
 import { checkMemory } from './memory.ts'
 import { type Excuse, readContents } from './read-contents.ts'
 import { acceptsToken, RestoreFailed, restore } from './restore.ts'
@@ -114,7 +114,7 @@ type Context = SnapshotTest & {
 
 /** The whole test, in order. */
 async function runSteps(context: Context, engine: Engine | Error): Promise<void> {
-  const { backup, events, step } = context
+  const { backup, procedure, signal, events, step, secrets } = context
   const note = (text: string) => events.add({ type: 'note', text })
   const file = await step('Read the snapshot', async () => validFileOf(backup), 0)
   // Before anyone is asked for keys. A lost seal key is found without Docker too.
@@ -123,10 +123,14 @@ async function runSteps(context: Context, engine: Engine | Error): Promise<void>
     note(checkMemory(backup.snapshot.size, memory))
   }
   const access = await getAccess(context)
+  checkKeySource(access.seal, context.keys)
   if (engine instanceof Error) throw engine
   const images = await chooseImages(engine, backup.snapshot, context, note)
+  for (const line of await describeImages(engine, images)) say(line)
+  const keys = await askForKeys(access.seal, context.keys, procedure !== undefined, signal)
+  secrets.push(...keys.shares, ...(keys.token ? [keys.token] : []))
   await using run = await reserveRun(engine)
-  const sandbox = { ...context, ...access, engine, images, run: run.name }
+  const sandbox = { ...context, ...access, ...keys, engine, images, run: run.name }
 
   const server = await startServer(sandbox)
   await restoreFile(sandbox, server, file)
@@ -145,8 +149,8 @@ function validFileOf({ file, snapshot }: Backup): File {
   throw new RestoreFailed(`it cannot be restored: it is ${snapshot.problem}`)
 }
 
-/** The keys of a backup, and access to its seal. */
-type Access = Keys & {
+/** The seal of a backup, and access to it. */
+type Access = {
   readonly seal: Seal
   /** Missing under Shamir. */
   readonly autoUnseal: SealAccess | undefined
@@ -154,7 +158,7 @@ type Access = Keys & {
 
 /** @throws when something is missing, with the way out. */
 async function getAccess(context: Context): Promise<Access> {
-  const { backup, config, procedure, signal, events, step, secrets } = context
+  const { backup, config, events, step, secrets } = context
   const { seal } = backup.snapshot
   if (seal === undefined) throw new Error('it does not say which keys unseal it')
   const checkSeal = async () => {
@@ -167,28 +171,20 @@ async function getAccess(context: Context): Promise<Access> {
   if (autoUnseal?.replacements.length) {
     events.add({ type: 'note', text: `seal "${seal.type}": ${autoUnseal.replacements.join('; ')}` })
   }
-  const keys = await askForKeys(seal, context.keys, procedure !== undefined, signal)
-  secrets.push(...keys.shares, ...(keys.token ? [keys.token] : []))
-  return { ...keys, seal, autoUnseal }
+  return { seal, autoUnseal }
 }
 
 /** A name for the containers and volumes of this test. Disposing of it removes them. */
 async function reserveRun({ docker }: Engine) {
   await sweep(docker)
   const name = `${NAME}-${randomBytes(3).toString('hex')}`
-  const container = await ownContainer(docker)
-  const remove = async () => {
-    await removeRun(docker, name)
-    // Docker's own network stays, and our container may have joined it only for this server.
-    if (container && !container.NetworkSettings.Networks.bridge)
-      await leaveNetwork(docker, 'bridge')
-  }
-  return { name, [Symbol.asyncDispose]: remove }
+  return { name, [Symbol.asyncDispose]: () => removeRun(docker, name) }
 }
 
 /** A test that has all it needs to start containers. */
 type Sandbox = Context &
-  Access & { readonly engine: Engine; readonly images: Images; readonly run: string }
+  Access &
+  Keys & { readonly engine: Engine; readonly images: Images; readonly run: string }
 
 async function startServer(sandbox: Sandbox): Promise<IsolatedServer> {
   const { engine, run, images, autoUnseal, signal, limits, events, step } = sandbox

@@ -174,6 +174,8 @@ test.each<readonly [string, Obstacle]>([
     const keys = (await saved).map((key) => key.reveal())
     writeFileSync(join(folder, 'keys'), keys.join('\n'))
     if (config !== undefined) writeFileSync(join(folder, 'vault.hcl'), config)
+    const project = { objectives: { rto: '1h', rpo: '1h' }, server: { product, version: from } }
+    writeFileSync(join(folder, 'vault-drill.yaml'), JSON.stringify(project))
     const cli = join(import.meta.dirname, '../cli.ts')
     const command = `exec node ${cli} snapshot test ${path} --product ${to} --upgrade-to ${image} --shares-fd 3 3<keys --out ${folder}${config === undefined ? '' : ' --vault-config vault.hcl'}`
     const { stdout, status } = spawnSync('sh', ['-c', command], { cwd: folder, encoding: 'utf8' })

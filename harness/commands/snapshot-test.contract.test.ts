@@ -8,7 +8,7 @@ import { PutObjectCommand } from '@aws-sdk/client-s3'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { CREDENTIALS, REGION, s3Client } from '../aws/aws.ts'
 import { connectEngine } from '../docker/engine.ts'
-import { KEPT_BY, removeRun, SANDBOX } from '../docker/sweep.ts'
+import { KEPT_BY, RUN, removeRun, SANDBOX } from '../docker/sweep.ts'
 import { localImage, releaseOf } from '../images/images.ts'
 import { Secret } from '../lib/secret.ts'
 import { NotYet, until } from '../lib/until.ts'
@@ -16,6 +16,7 @@ import type { Product } from '../record/plan.ts'
 import { imagesOf, resolveClusterImages } from '../run/clusters.ts'
 import type { DockerCluster } from '../targets/docker/docker-cluster.ts'
 import { startCluster } from '../targets/docker/start.ts'
+import { callDrill } from '../test-support/call-drill.ts'
 
 const engine = await connectEngine()
 const folder = mkdtempSync(join(tmpdir(), 'snapshot-test-'))
@@ -162,6 +163,22 @@ for (const product of ['openbao', 'vault'] as const satisfies readonly Product[]
       expect(exitCode).toBe(0)
     })
 
+    test.runIf(seal === 'shamir')('the image is shown before a key is read', async () => {
+      const args = ['snapshot', 'test', backup, '--shares-fd', '99999', '--out', join(folder, run)]
+      const { stdout, stderr, status } = await callDrill(args)
+      expect(stderr).toContain((await localImage(engine, product))?.id)
+      expect(stdout).toContain('file descriptor 99999 cannot be read')
+      expect(status).toBe(2)
+    })
+
+    test.runIf(seal === 'shamir')('its cluster publishes ports only on loopback', async () => {
+      const containers = await engine.docker.listContainers({
+        filters: { label: [`${RUN}=${run}`] },
+      })
+      const addresses = containers.flatMap(({ Ports }) => Ports).flatMap(({ IP }) => IP ?? [])
+      expect([...new Set(addresses)]).toEqual(['127.0.0.1'])
+    })
+
     test('another release starts on the same data', async () => {
       const { version } = cluster.data
       const options = [...SHARES, '--upgrade-to', version]
@@ -260,10 +277,10 @@ for (const product of ['openbao', 'vault'] as const satisfies readonly Product[]
             /snapshot-test-.*-server$/.test(Names[0] ?? ''),
           )
           if (found === undefined) throw new NotYet('none')
-          return found.Image
+          return found.ImageID
         }
         const used = await until('the isolated server is there', server, { withinMs: 120_000 })
-        expect(used).toBe('our-servers:1')
+        expect(used).toBe((await image.inspect()).Id)
         child.kill('SIGKILL')
         await untilNoDataIsLeft()
       },

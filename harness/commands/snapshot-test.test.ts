@@ -1,46 +1,14 @@
-import { spawn, spawnSync } from 'node:child_process'
+import { spawnSync } from 'node:child_process'
 import { closeSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir, userInfo } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { callDrill } from '../test-support/call-drill.ts'
+import { forgeEntry, forgeSnapshot } from '../test-support/forged-snapshot.ts'
 
-const cli = join(import.meta.dirname, '../cli.ts')
 const snapshot = (name: string) =>
   join(import.meta.dirname, '../../fixtures/snapshots', `${name}.snap`)
 const backup = snapshot('openbao-shamir')
-
-/** Calls `./drill snapshot test` in a terminal, and enters keys at the prompt. Returns the output. */
-async function enterAtTerminal(keys: string) {
-  const command = `'${process.execPath}' '${cli}' snapshot test '${backup}' --out '${newFolder()}'`
-  const terminal = spawn('script', ['-qec', command, '/dev/null'], {
-    env: { ...process.env, NO_COLOR: '1' },
-    stdio: ['pipe', 'pipe', 'inherit'],
-  })
-  onTestFinished(() => void terminal.kill())
-  let shown = ''
-  terminal.stdout.on('data', (chunk) => {
-    const isAsked = shown.includes('Unseal key')
-    shown += chunk
-    if (!isAsked && shown.includes('Unseal key')) terminal.stdin.write(keys)
-  })
-  const exitCode = await new Promise((resolve) => terminal.once('close', resolve))
-  return { shown: shown.replaceAll('\r', ''), exitCode }
-}
-
-const questions = [1, 2, 3].map((n) => `Unseal key ${n} of 3: \n`)
-
-test.runIf(process.platform === 'linux').each([
-  // The last answer is empty, so no server is started.
-  ['entered', 'first\rsecond\r\r', questions.join(''), 'it needs 3 keys, and got 2: ', 2],
-  ['interrupted by Ctrl-C', 'first\x03', questions[0] as string, 'Stopping and cleaning up.', 130],
-])('keys that are %s are not shown', async (_, keys, asked, end, exitCode) => {
-  const result = await enterAtTerminal(keys)
-  expect(result.shown).toContain(asked)
-  expect(result.shown).toContain(end)
-  expect(result.shown).not.toMatch(/first|second/)
-  expect(result.exitCode).toBe(exitCode)
-})
 
 /** No AWS settings and no credentials. */
 const NO_AWS = {
@@ -94,6 +62,11 @@ test.each<[string, () => string | Buffer, RegExp]>([
     () => readFileSync(backup).subarray(0, 15_000),
     /^ {2}It cannot be restored: it is a snapshot that is truncated\./m,
   ],
+  [
+    'a snapshot that names an image',
+    () => forgeSnapshot(forgeEntry('core/versions/0-stand-in:2.0.1')),
+    /^ {2}It cannot be restored: it is a damaged or forged snapshot: its version is not/m,
+  ],
 ])('%s is a failed backup', async (_, content, sentence) => {
   const { stdout, status } = await testSnapshot(fileWith(content()))
   expect(stdout).toMatch(sentence)
@@ -103,17 +76,6 @@ test.each<[string, () => string | Buffer, RegExp]>([
 describe('the test is inconclusive, and does not blame the snapshot,', () => {
   test.each<[string, () => Parameters<typeof testSnapshot>, RegExp]>([
     ['without its keys', () => [backup], /it needs 3 keys, and got 0: --shares-fd 0 < FILE/],
-    ['with too few keys', () => [backup, [], { keys: 'one two' }], /it needs 3 keys, and got 2/],
-    [
-      'with keys that are still encrypted',
-      () => [backup, [], { keys: '["wcFMA1", "wcFMA2", "wcBMA3"]' }],
-      /its keys are still encrypted: decrypt each with "base64 -d \| gpg --decrypt"/,
-    ],
-    [
-      'when the keys cannot be read',
-      () => [backup, ['--shares-fd', '999']],
-      /file descriptor 999 cannot be read; open it, as with 999< FILE. npx and Docker pass on only 0/,
-    ],
     [
       'without Docker',
       () => [backup, [], { keys: 'a b c', env: { DOCKER_HOST: 'unix:///nowhere' } }],

@@ -129,6 +129,7 @@ async function run(named: string | undefined, options: Options): Promise<void> {
       location: place,
       clock,
       product,
+      declared: project.server,
       image,
       upgradeTo,
       config,

@@ -34,10 +34,3 @@ export async function joinNetwork(docker: Dockerode, name: string): Promise<stri
   await docker.getNetwork(name).connect({ Container: own.Id })
   return addressIn(await docker.getContainer(own.Id).inspect())
 }
-
-/** A network can be removed only when no container is attached. */
-export async function leaveNetwork(docker: Dockerode, name: string): Promise<void> {
-  const own = await ownContainer(docker)
-  if (own?.NetworkSettings.Networks[name] === undefined) return
-  await docker.getNetwork(name).disconnect({ Container: own.Id })
-}

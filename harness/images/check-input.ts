@@ -9,7 +9,7 @@ import { messageOf, NotYet, until } from '../lib/until.ts'
 import { type ClusterOptions, DEFAULT_NAMES, DEFAULT_PATHS, type Product } from '../record/plan.ts'
 import { serverConfig } from '../vault/config.ts'
 import { listenersOf } from '../vault/user-config.ts'
-import type { Image, ImageRef } from './images.ts'
+import { type Image, type ImageRef, restrictPrivileges } from './images.ts'
 
 /** Why a server rejects the configuration, or the named policy. */
 export type Refusal = { readonly policy?: string; readonly says: string }
@@ -105,6 +105,7 @@ async function createServer(
   return createContainer(engine.docker, {
     name: `drill-${run}`,
     image,
+    ...restrictPrivileges(image),
     command: ['server', `-config=${path}`],
     env,
     labels: labelsOf(run),

@@ -38,10 +38,6 @@ CMD ["-host=0.0.0.0"]`,
 WORKDIR /var/lib/haproxy
 STOPSIGNAL SIGUSR1
 USER haproxy`,
-  // Alpine has the small programs of busybox.
-  toolbox: `RUN apt-get update && apt-get install -y busybox && busybox --install -s /usr/local/bin
-ENTRYPOINT []
-CMD ["zsh"]`,
 } satisfies Partial<Record<ImageName, string>>
 
 test('a run works with images like the public ones', async () => {

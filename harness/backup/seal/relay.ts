@@ -40,6 +40,9 @@ export async function checkRoute({ url, port }: Route): Promise<void> {
   }
 }
 
+/** Helpers that read what the server sends run as this user, who cannot change the firewall. */
+export const NOBODY = 65_534
+
 /** The relay listens on one port for each route, from this one up. */
 const FIRST_PORT = 9600
 
@@ -53,6 +56,7 @@ export async function startRelay(netns: Container, routes: readonly Route[]): Pr
   await netns.script(['set -e', ...routes.map(redirect)].join('\n'))
   const exec = await netns.raw.exec({
     Cmd: ['python3', '-c', RELAY, String(FIRST_PORT), String(routes.length)],
+    User: `${NOBODY}:${NOBODY}`,
     AttachStdin: true,
     AttachStdout: true,
   })
