@@ -277,10 +277,7 @@ export function readTar(content: Content): tar.Extract {
 }
 
 /** Sends a content through a stream, and returns that stream. */
-export function through<Stream extends Duplex | tar.Extract>(
-  stream: Stream,
-  content: Content,
-): Stream {
+function through<Stream extends Duplex | tar.Extract>(stream: Stream, content: Content): Stream {
   pipeline(Readable.from(content), stream as Duplex, () => {}) // `stream` has the error as well
   return stream
 }
