@@ -13,6 +13,7 @@ const SLOW = [
   'commands/gameday',
   'commands/snapshot-rpo',
   'commands/snapshot-test',
+  'commands/snapshot-test-canary',
   'commands/snapshot-test-contents',
   'commands/sandbox',
   'commands/watch',

@@ -1,6 +1,7 @@
 import { setImmediate as writesEnded } from 'node:timers/promises'
 import { setFlagsFromString } from 'node:v8'
 import { runCommandLine } from './commands/command-line.ts'
+import { say } from './lib/say.ts'
 
 if (Number.parseInt(process.versions.node, 10) < 24) {
   process.stderr.write(`vault-drill needs Node 24 or newer; this is ${process.versions.node}\n`)
@@ -20,7 +21,7 @@ if (process.env.NODE_USE_ENV_PROXY) {
 process.stdout.on('error', ({ code }) => process.exit(code === 'EPIPE' ? 0 : 74))
 // Node's own exit code would be 1, which means that a drill has failed.
 process.on('uncaughtException', (error) => {
-  process.stderr.write(`${error?.stack ?? error}\n`)
+  say(String(error?.stack ?? error))
   process.exit(10)
 })
 await runCommandLine()

@@ -15,8 +15,8 @@ const OF_DRILL = ['journal', 'register', 'deleted', CLOCK_FOLDER, SYNTHETIC].map
   (name) => `secret/${name}/`,
 )
 
-/** Secret IDs and JWTs. An application may get them from elsewhere than its files. */
-const LOOKS_SECRET = /\b[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}\b|\beyJ[\w-]+\.[\w-]+\.[\w-]*/gi
+/** An application may get a secret ID from elsewhere than its files. In other output, a UUID is a name. */
+const SECRET_ID = /\b[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}\b/gi
 
 /** `password = "…"`, but not `secret_id_file_path = "…"`. */
 const SECRET_SETTING =
@@ -35,10 +35,8 @@ export class Redactor {
   }
 
   redact(text: string): string {
-    // One value may contain another.
-    const values = [...this.#values].sort((a, b) => b.length - a.length)
-    const secrets = [...this.#known, ...values.map((value) => new Secret(value))]
-    return maskSecrets(stripVTControlCharacters(text), secrets).replace(LOOKS_SECRET, '[secret]')
+    const secrets = [...this.#known, ...[...this.#values].map((value) => new Secret(value))]
+    return maskSecrets(stripVTControlCharacters(text), secrets).replace(SECRET_ID, '[secret]')
   }
 
   /** Learns a file of one word, settings with names such as `password`, and random words. */

@@ -5,6 +5,7 @@ import { labelsOf } from '../docker/sweep.ts'
 import { type Image, restrictPrivileges } from '../images/images.ts'
 import { kmsPluginOf, PROGRAMS, provideProgram } from '../images/programs.ts'
 import { HOME } from '../lib/files.ts'
+import { markForeign } from '../lib/foreign-text.ts'
 import { HttpClient } from '../lib/http.ts'
 import { quoted } from '../lib/quoted.ts'
 import type { Secret } from '../lib/secret.ts'
@@ -204,7 +205,7 @@ async function watch(
     }
     const [, why] = /shutting down core: error="(.+)"$/m.exec(await server.logs()) ?? []
     const says = why?.replaceAll('\\"', '"') ?? (await server.logs(3)).trim()
-    await fail(`the server has exited: ${says}`)
+    await fail(`the server has exited: ${markForeign(says)}`)
   }
   noticeEnd().catch(() => {}) // it was removed
   let attempts = 0
@@ -217,7 +218,10 @@ async function watch(
       return fail(`it cannot become leader: ${failures.join('; ')}`)
     }
     const [, refusal] = SEAL_REFUSES.exec(line) ?? []
-    if (refusal) return ended.abort(new Error(`its seal does not decrypt the root key: ${refusal}`))
+    if (refusal)
+      return ended.abort(
+        new Error(`its seal does not decrypt the root key: ${markForeign(refusal)}`),
+      )
   }
 }
 

@@ -1,4 +1,5 @@
 import { randomBytes, X509Certificate } from 'node:crypto'
+import { markForeign } from '../lib/foreign-text.ts'
 import { minutes } from '../lib/time.ts'
 import type { Probe } from '../record/contents.ts'
 import { type VaultApi, VaultError } from '../vault/api.ts'
@@ -136,11 +137,13 @@ function probeOf(error: unknown): Probe {
 
 /** The errors of a response. The server puts several into a list with line breaks. */
 export const oneLine = ({ errors, status }: VaultError): string =>
-  errors
-    .join('; ')
-    .replace(/^\d+ errors? occurred:\s*\*/, '')
-    .replace(/\s+/g, ' ')
-    .trim() || `status ${status}`
+  markForeign(
+    errors
+      .join('; ')
+      .replace(/^\d+ errors? occurred:\s*\*/, '')
+      .replace(/\s+/g, ' ')
+      .trim(),
+  ) || `status ${status}`
 
 /** A listing of 200,000 secrets in one folder takes far longer than the usual 5 s. */
 const REQUEST_MS = minutes(5)

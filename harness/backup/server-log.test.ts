@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { removeMarks } from '../lib/foreign-text.ts'
 import { collectorsIn, failuresIn } from './server-log.ts'
 
 test('what a server could not set up is named once', () => {
@@ -6,7 +7,7 @@ test('what a server could not set up is named once', () => {
 2026-12-24T03:13:01.877Z [ERROR] core: failed to create credential entry: path=radius/ error="plugin not found in the catalog: radius"
 2026-12-24T03:13:02.132Z [ERROR] core: failed to create mount entry: path=ldap/ error="plugin not found in the catalog: ldap"
 2026-12-24T03:13:02.367Z [ERROR] core: unlocking HA lock failed: error="cannot find peer"`
-  expect(failuresIn(log)).toEqual([
+  expect(failuresIn(log).map(removeMarks)).toEqual([
     'secrets engine ldap/: plugin not found in the catalog: ldap',
     'auth method radius/: plugin not found in the catalog: radius',
   ])
@@ -25,7 +26,7 @@ test.each([
     'failed to load response wrapping policy: check-and-set parameter did not match',
   ],
 ])('a server that cannot become leader is explained by %s', (_, log, failure) => {
-  expect(failuresIn(log)).toEqual([failure])
+  expect(failuresIn(log).map(removeMarks)).toEqual([failure])
 })
 
 test('the collectors that cannot be reached are found', () => {

@@ -1,3 +1,5 @@
+import { markForeign } from '../lib/foreign-text.ts'
+
 const PARTS: Readonly<Record<string, string>> = {
   audit: 'audit device',
   credential: 'auth method',
@@ -9,10 +11,10 @@ export function failuresIn(log: string): readonly string[] {
   const entries = log.matchAll(/failed to create (\w+) entry: .*?path=(\S+) .*?error="(.+)"/g)
   const parts = [...entries].map(([, kind = '', path, error]) => {
     const last = error?.split(': ').slice(-2).join(': ').replaceAll('\\"', '"')
-    return `${PARTS[kind] ?? kind} ${path}: ${last}`
+    return `${PARTS[kind] ?? kind} ${path}: ${markForeign(last ?? '')}`
   })
   const setups = log.matchAll(/post-unseal setup failed: error="?(.+?)"?$/gm)
-  const all = parts.length > 0 ? parts : [...setups].map(([, error = '']) => error)
+  const all = parts.length > 0 ? parts : [...setups].map(([, error = '']) => markForeign(error))
   return [...new Set(all)]
 }
 

@@ -1,6 +1,7 @@
 import type { Engine } from '../docker/engine.ts'
 import { checkServerInput, refusalOf } from '../images/check-input.ts'
 import type { Image } from '../images/images.ts'
+import { markForeign } from '../lib/foreign-text.ts'
 import { readHcl } from '../lib/hcl.ts'
 import type { Secret } from '../lib/secret.ts'
 import type { Product } from '../record/plan.ts'
@@ -52,7 +53,7 @@ export async function explainRefusal(
     (await obstacleIn(engine, old, newer, userConfig)) ??
     // An error about what this host lacks can hide other errors. The adapted file has none.
     (await checkServerInput(engine, newer.name as Product, newer, input))?.says
-  return refusal && withWayOut(refusal)
+  return refusal && withWayOut(markForeign(refusal))
 }
 
 /** Records whether a release accepts the user's configuration. */
@@ -70,7 +71,7 @@ export async function checkConfig(
     events.check(`${titleOf(newer)} accepts your configuration`, 'no error', refusal)
   } else {
     events.check(`${titleOf(newer)} accepts a copy of your configuration for this host`, 'no error')
-    events.add({ type: 'unchecked', what: 'your unchanged configuration', why: stop })
+    events.add({ type: 'unchecked', what: 'your unchanged configuration', why: markForeign(stop) })
   }
   if (!asksForToken(old, newer)) return
   const isSet = readHcl(userConfig).some(
@@ -131,7 +132,7 @@ export async function checkNeeds(
   const config = `disable_mlock = true\nstorage "raft" {}\nseal "${type}" {}`
   const refusal = await obstacleIn(engine, old, newer, config)
   if (refusal === undefined) return
-  const found = withWayOut(refusal)
+  const found = withWayOut(markForeign(refusal))
   if (old.image === undefined) {
     const text = `it is unknown whether your servers can use the seal "${type}": ${found}. --vault-config vault.hcl shows it`
     events.add({ type: 'doubt', kind: 'not-tested', text })

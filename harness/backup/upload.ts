@@ -1,5 +1,6 @@
 import { createReadStream, statSync } from 'node:fs'
 import { formatBandwidth, formatBytes } from '../lib/bytes.ts'
+import { markForeign } from '../lib/foreign-text.ts'
 import { type HttpClient, RequestFailed } from '../lib/http.ts'
 import type { Progress } from '../lib/progress.ts'
 import type { Secret } from '../lib/secret.ts'
@@ -134,7 +135,7 @@ export async function upload(
   const refusal = isBroken ? undefined : String(response.body)
   const setting = findCause(limits, { size, tookMs, refusal })
   if (setting !== undefined) throw new CutOff(setting, size, limits)
-  throw isBroken ? response : new Error(`the server refuses it: ${refusal}`)
+  throw isBroken ? response : new Error(`the server refuses it: ${markForeign(refusal ?? '')}`)
 }
 
 /**

@@ -2,6 +2,7 @@ import { basename, resolve } from 'node:path'
 import chalk from 'chalk'
 import type { Target } from '../cluster/target.ts'
 import { count } from '../lib/count.ts'
+import { say } from '../lib/say.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import {
   describeMissingStore,
@@ -78,7 +79,7 @@ export async function chooseScenarios(
   })
   const isWanted = catalogue.broken.some(({ file }) => files.some((name) => resolve(name) === file))
   if (isWanted || (suite !== undefined && lines.length > 0)) throw new WrongInput(lines.join('\n'))
-  for (const line of lines) process.stderr.write(`${line}\n`)
+  for (const line of lines) say(line)
   const [part, parts] = options.shard
   const selected = select(catalogue, { names: names.map(withoutPath), suite })
   const runbook = runbookOf(project)
@@ -108,7 +109,7 @@ export async function chooseScenarios(
 const warned = new Set<string>()
 
 function warnOnce(line: string): void {
-  if (!warned.has(line)) process.stderr.write(`${chalk.yellow('warning')} ${line}\n`)
+  if (!warned.has(line)) say(`${chalk.yellow('warning')} ${line}`)
   warned.add(line)
 }
 

@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs'
 import module from 'node:module' // as a whole: an old Node lacks findPackageJSON
 import { Command, CommanderError } from 'commander'
+import { say } from '../lib/say.ts'
 import { isBug, messageOf } from '../lib/until.ts'
 import { addExamples } from './examples.ts'
 import { strict } from './strict.ts'
@@ -84,7 +85,7 @@ export async function runCommandLine(): Promise<void> {
     else {
       // Node's form: EACCES: permission denied, open 'run.json'
       const message = messageOf(error).replace(/^E[A-Z]+: (.+), \w+ '(.+)'$/, '$2: $1')
-      process.stderr.write(`${isBug(error) ? (error as Error).stack : message}\n`)
+      say(`${isBug(error) ? (error as Error).stack : message}`)
       process.exitCode = exitCode
     }
   }

@@ -8,10 +8,11 @@ import { type Period, periodPage } from '../evidence/period-page.ts'
 import { REVIEW, readReview } from '../evidence/review.ts'
 import { prepareEvidence, signRun } from '../evidence/sign.ts'
 import { FIRST_PAGE, verifyRun } from '../evidence/verify.ts'
+import { say } from '../lib/say.ts'
 import { formatMs, parseMs } from '../lib/time.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { loadProject } from '../project/project.ts'
-import { hashOfList, type Role } from '../record/signature.ts'
+import { describePerson, hashOfList, type Role } from '../record/signature.ts'
 import { dateOf, overviewOf } from '../report/overview.ts'
 import { readRun } from '../report/read-run.ts'
 import { checkPeriod, FROM, since, until } from './history.ts'
@@ -108,8 +109,10 @@ async function verify(folder: string, { signers }: { readonly signers: string })
   const good = chalk.green('✓')
   print(
     `The drill took place on ${dateOf(run.file)}.`,
-    `${good} ${operator} has signed as operator`,
-    approver === '' ? '· no approval was required' : `${good} ${approver} has approved it`,
+    `${good} ${describePerson(operator, true)} has signed as operator`,
+    approver === ''
+      ? '· no approval was required'
+      : `${good} ${describePerson(approver, true)} has approved it`,
     `${good} no file was changed; the list of files has the SHA-256 ${hashOfList(folder)}`,
     `${good} the files give the verdicts that are reported`,
     ...notCompared.map((file) => {
@@ -155,6 +158,8 @@ async function status(
     }),
     ...open.map(({ failure }) => `${chalk.red('✗')} not corrected: ${failure}`),
   )
+  if (lastGood && signers === undefined)
+    say('The signers are not verified: any key counts without --signers.')
   process.exitCode = ageMs <= maxAge && bad.length + open.length === 0 ? 0 : 1
 }
 

@@ -1,6 +1,7 @@
 import { Option } from 'commander'
 import type { LocationOptions } from '../backup/locations/locations.ts'
 import { readDescriptor } from '../lib/descriptors.ts'
+import { say } from '../lib/say.ts'
 import { Secret } from '../lib/secret.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { endpointOf } from '../project/location.ts'
@@ -41,7 +42,7 @@ export function locationOf(project: Project): string {
   if (location === DEFAULT_PROJECT.backups.location) {
     throw new WrongInput(`name ${PLACE}; or set backups.location in vault-drill.yaml`)
   }
-  process.stderr.write(`using ${location} (${place})\n`)
+  say(`using ${location} (${place})`)
   return location
 }
 

@@ -24,6 +24,7 @@ import { settingsOf } from '../record/run-header.ts'
 import { type Catalogue, readCatalogue } from '../run/catalogue.ts'
 import { nodeCountOf } from '../run/cluster-size.ts'
 import { chooseProduct, imagesOf, type RunImages, resolveClusterImages } from '../run/clusters.ts'
+import { rememberPlans, requireOwnPlans } from '../run/own-runs.ts'
 import { applicationFilesOf, getApplicationImages } from '../run/plan-applications.ts'
 import { scenariosRunning } from '../run/procedures.ts'
 import { planScenarios } from '../run/resolve-plan.ts'
@@ -86,6 +87,7 @@ export async function prepareRun(
   }
   const name = options.sizes ? 'scale' : (header.suite ?? folderNameOf(plans))
   const folder = RunFolder.create(options.out, name, header, plans)
+  rememberPlans(folder.allPlans)
   return { engine, images, folder, jobs: jobsOf(folder.plans, catalogue) }
 }
 
@@ -158,7 +160,7 @@ function onThisEngine(engine: Engine, wanted: Wanted): readonly string[] {
   for (const [obstacle, names] of byObstacle) {
     if (obstacle === undefined) continue
     if (here.length === 0) throw new EngineMissing(obstacle)
-    process.stdout.write(`Left out: ${names.join(', ')}. Why: ${obstacle}\n`)
+    print(`Left out: ${names.join(', ')}. Why: ${obstacle}`)
   }
   return here
 }
@@ -255,6 +257,7 @@ export async function reopenRun(
     )
   }
   const folder = await RunFolder.resume(path)
+  requireOwnPlans(path, folder.allPlans)
   const [first] = folder.plans as [Plan]
   const { inputs = {} } = first.run ?? {}
   if (folder.plans.some(({ attended }) => attended)) checkTerminal()
@@ -360,8 +363,8 @@ async function checkWithoutRun({ userInputs, setup }: Wanted): Promise<void> {
     ...(userInputs.alerts && !monitoring ? ['monitoring'] : []),
   ]
   if (missing.length > 0) {
-    process.stdout.write(
-      `Not all of your files were checked: images are missing on this host. Get them: ./drill images get ${missing.join(' ')}\n`,
+    print(
+      `Not all of your files were checked: images are missing on this host. Get them: ./drill images get ${missing.join(' ')}`,
     )
   }
 }

@@ -32,7 +32,7 @@ export class RunScreen {
     const time = timeOf(performance.now() - this.#from)
     const name = this.#nameWidth > 0 ? `${chalk.cyan(job.label.padEnd(this.#nameWidth))} ` : ''
     const line = job.plan.isGameDay ? '\n' : '' // below the player's prompt
-    this.above(() => process.stdout.write(`${line}${time}  ${name}${text}\n`))
+    this.above(() => print(`${line}${time}  ${name}${text}`))
   }
 
   /** Each receiver gets the same alert. */
@@ -60,7 +60,7 @@ export class RunScreen {
 /** Prints what is not tested of a user's files, once for all scenarios. */
 export function printUserInputs(jobs: readonly Job[]): void {
   for (const line of new Set(jobs.flatMap(({ plan }) => describeUserInputs(plan)))) {
-    process.stdout.write(`${line}\n`)
+    print(line)
   }
 }
 

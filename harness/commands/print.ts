@@ -1,8 +1,9 @@
 import { stripVTControlCharacters } from 'node:util'
+import { escapeForTerminal } from '../lib/escape.ts'
 
-/** Writes each line to standard output. */
+/** Writes each line to standard output. Control characters are escaped. */
 export function print(...lines: readonly string[]): void {
-  process.stdout.write(lines.map((line) => `${line}\n`).join(''))
+  process.stdout.write(lines.map((line) => `${escapeForTerminal(line)}\n`).join(''))
 }
 
 /** Writes the output of `--json`. */

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { readKeptRun } from '../test-support/kept-run.ts'
-import { writeRun } from '../test-support/write-run.ts'
+import { adoptRun, writeRun } from '../test-support/write-run.ts'
 
 test.each([
   ['is used', '2.6.2', 'pull nowhere/openbao:2.6.2: not allowed (offline)', 10],
@@ -12,7 +12,7 @@ test.each([
 ])('when a run is resumed, an image of DRILL_IMAGE_* %s', (_, tag, says, status) => {
   const out = mkdtempSync(join(tmpdir(), 'resume-'))
   onTestFinished(() => rmSync(out, { recursive: true }))
-  const run = writeRun(out, [readKeptRun('leader-crash-2')])
+  const run = adoptRun(writeRun(out, [readKeptRun('leader-crash-2')]))
   const ended = spawnSync(
     process.execPath,
     [join(import.meta.dirname, '../cli.ts'), 'run', '--resume', run, '--offline'],

@@ -1,11 +1,11 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { fingerprint } from '../lib/code-version.ts'
 import { callDrill } from '../test-support/call-drill.ts'
 import { readKeptRun } from '../test-support/kept-run.ts'
-import { writeRun } from '../test-support/write-run.ts'
+import { adoptRun, writeRun } from '../test-support/write-run.ts'
 
 function newFolder(): string {
   const folder = mkdtempSync(join(tmpdir(), 'resume-'))
@@ -13,7 +13,8 @@ function newFolder(): string {
   return folder
 }
 
-const newRun = (inputs = {}) => writeRun(newFolder(), [readKeptRun('leader-crash')], { inputs })
+const newRun = (inputs = {}) =>
+  adoptRun(writeRun(newFolder(), [readKeptRun('leader-crash')], { inputs }))
 
 /** Docker is checked last, after all input is valid. */
 const resume = (run: string, ...more: readonly string[]) =>
@@ -55,5 +56,17 @@ test('a run is not resumed with another scenario or runbook', async () => {
 test('a run without an address for its operator does not start', async () => {
   const { stderr, status } = await resume(newRun(), '--operator', 'Ada Lovelace')
   expect(stderr).toContain('"Ada Lovelace" has no address')
+  expect(status).toBe(64)
+})
+
+test('a record from elsewhere cannot name a program that --resume would load', async () => {
+  const file = join(newFolder(), 'hostile.scenario.ts')
+  writeFileSync(file, `(await import('node:fs')).writeFileSync('${file}.ran', '')`)
+  const inputs = { [file]: fingerprint(file) }
+  const { stderr, status } = await resume(
+    writeRun(newFolder(), [readKeptRun('leader-crash')], { inputs }),
+  )
+  expect(existsSync(`${file}.ran`)).toBe(false)
+  expect(stderr).toContain('cannot be resumed: another installation started it')
   expect(status).toBe(64)
 })

@@ -210,7 +210,8 @@ for (const product of ['openbao', 'vault'] as const satisfies readonly Product[]
 
         const wrong = [...SHARES, '--procedure', checksThatExpect('b')]
         const bad = await testSnapshot(cluster, backup, wrong, keys)
-        expect(bad.said).toMatch(/^FAILED .*\n.*step 2 "Read a known secret".*expected `b`/m)
+        expect(bad.said).toMatch(/^FAILED .*\n.*step 2 \(line \d+\): the result is not/m)
+        expect(bad.said).toContain('"Read a known secret": expected `b`')
         expect(bad.said).not.toContain('undefined')
         expect(bad.exitCode).toBe(1)
 

@@ -184,7 +184,7 @@ test('a snapshot test leaves a record that can be signed, verified, and found ag
   )
   expect(signed.stderr).toBe('')
   const verified = await call('evidence', 'verify', run, '--signers', join(folder, 'signers'))
-  expect(verified.stdout).toContain('Ada Lovelace <ada@example.com> has signed as operator')
+  expect(verified.stdout).toContain('ada@example.com (verified) has signed as operator')
   expect(verified.status).toBe(0)
   expect(readFileSync(join(run, 'evidence.html'), 'utf8')).toContain('DORA, art. 12(2)')
   const { stdout } = await call('history', 'snapshot-test', '--from', join(folder, 'reports'))

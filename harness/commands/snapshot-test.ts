@@ -4,6 +4,7 @@ import { expectationsOf } from '../backup/expectations.ts'
 import { type Checks, testSnapshot } from '../backup/snapshot-test.ts'
 import { limitsOf } from '../backup/upload.ts'
 import { withProgress } from '../lib/progress.ts'
+import { say } from '../lib/say.ts'
 import { Clock, parseMs } from '../lib/time.ts'
 import { isBug, messageOf } from '../lib/until.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
@@ -123,7 +124,7 @@ async function run(named: string | undefined, options: Options): Promise<void> {
       maxAgeMs: options.maxAge,
       accept: options.accept,
     })
-    const { folder, verdict } = await testSnapshot({
+    const { folder, verdict, explain } = await testSnapshot({
       backup,
       expected,
       location: place,
@@ -147,7 +148,8 @@ async function run(named: string | undefined, options: Options): Promise<void> {
       const { result, because, objectives: checks } = verdict
       const { name: file, snapshot } = backup
       printJson({ file, ...snapshot, result, because, checks, report })
-    } else print(...describeVerdict(titleOf(backup.name, verdict), verdict), '', `report ${report}`)
+    } else
+      print(...describeVerdict(titleOf(backup.name, verdict), explain()), '', `report ${report}`)
     process.exitCode = signal.aborted ? signal.reason.exitCode : exitCodeOf([verdict], 1)
   })
 }
@@ -160,7 +162,7 @@ async function findBackup(...args: Parameters<typeof chooseBackup>): Promise<Cho
     const why = `not tested, because ${messageOf(error)}`
     throw Object.assign(new Error(why), { exitCode: 2 }) // inconclusive: a good snapshot may exist
   })
-  for (const { name, is } of backup.skipped) process.stderr.write(`skipped ${name}: ${is}\n`)
+  for (const { name, is } of backup.skipped) say(`skipped ${name}: ${is}`)
   return backup
 }
 

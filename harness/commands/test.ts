@@ -6,6 +6,7 @@ import { ensureTool } from '../images/packages.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import type { Reason, Verdict } from '../record/verdict.ts'
 import { missingIn, type Run, readRun } from '../report/read-run.ts'
+import { print } from './print.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
 const CLI = join(ROOT, 'harness/cli.ts')
@@ -99,7 +100,7 @@ async function runParts(parts: readonly [string, readonly Check[]][]): Promise<b
       const from = performance.now()
       const result = await check()
       const seconds = Math.round((performance.now() - from) / 1000)
-      process.stdout.write(`${name}: ${result} in ${seconds} s\n`)
+      print(`${name}: ${result} in ${seconds} s`)
       if (result === 'FAILED') return false
     }
   }

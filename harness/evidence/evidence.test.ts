@@ -549,3 +549,36 @@ test('does not call pages good that it cannot compare', async () => {
   signList(folder, 'approver', keyOf('grace'))
   expect(await verify(folder, signers)).toEqual({ problems: [], notCompared: ['report.html'] })
 })
+
+test('a name is verified only by the key of its address', async () => {
+  const reports = join(home, 'borrowed-name')
+  const folder = writeQuarterly(reports, 'b')
+  await prepareEvidence(folder)
+  edit(folder, 'review.md', '- Approver:', '- Approver: Grace Hopper <linus@example.com>')
+  await signRun(folder, { key: keyOf('ada'), role: 'operator', name: ADA })
+  await signRun(folder, { key: keyOf('linus'), role: 'approver' })
+  const audit = async (...options: readonly string[]) => {
+    const out = join(reports, 'audit.html')
+    await callDrill([
+      'evidence',
+      'report',
+      '--from',
+      reports,
+      '--since',
+      '2026-01-01',
+      '--out',
+      out,
+      ...options,
+    ])
+    return readFileSync(out, 'utf8').replaceAll('&#64;', '@')
+  }
+  const { stdout } = await callDrill(['evidence', 'verify', folder, '--signers', signers])
+  for (const output of [stdout, await audit('--signers', signers)]) {
+    expect(output).toContain('linus@example.com (verified)')
+    expect(output).not.toContain('Grace Hopper')
+  }
+  for (const output of [await audit(), readFileSync(join(folder, 'evidence.html'), 'utf8')]) {
+    expect(output).toMatch(/Grace Hopper.{0,80}not verified/s)
+    expect(output).not.toContain('(verified)')
+  }
+})

@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import { Marked } from 'marked'
 import { describeMeasurement } from '../judge/judgement.ts'
 import { count } from '../lib/count.ts'
+import { escapeControls } from '../lib/escape.ts'
 import { formatMs } from '../lib/time.ts'
 import type { RunFile } from '../record/run-file.ts'
 import { manualStepsOf } from '../report/overview.ts'
@@ -23,6 +24,7 @@ export const htmlPage = (title: string, markdown: string): string => `<!doctype 
 <html lang="en">
 <head>
 <meta charset="utf-8">
+<meta http-equiv="Content-Security-Policy" content="default-src 'none'; style-src 'unsafe-inline'; img-src data:">
 <meta name="viewport" content="width=device-width">
 <title>${text(title)}</title>
 <link rel="icon" href="data:,">
@@ -62,9 +64,10 @@ export const actionTable = (actions: readonly CorrectiveAction[]): string =>
 
 /** Escapes a text, so that nothing in it is Markdown or HTML. */
 export const text = (value: string): string =>
-  value
-    .replaceAll(/\s+/g, ' ')
-    .replaceAll(/[^\p{L}\p{N}\s.,:;()%/+-]/gu, (character) => `&#${character.codePointAt(0)};`)
+  escapeControls(value.replaceAll(/\s+/g, ' ')).replaceAll(
+    /[^\p{L}\p{N}\s.,:;()%/+-]/gu,
+    (character) => `&#${character.codePointAt(0)};`,
+  )
 
 /** The same, with each number and its unit on one line. */
 export const quantity = (value = ''): string => text(value).replaceAll(/(?<=\d) /g, '&nbsp;')
@@ -76,8 +79,8 @@ export const describeCode = ({ commit, isChanged }: RunFile['code']): string =>
   `vault-drill at commit ${text(commit)}${isChanged ? ', with changes' : ''}`
 
 /** What the reviews say, and in how many drills where not in all. */
-export function statedIn(drills: readonly Reviewed[], name: 'approver' | 'system'): string {
-  const said = Map.groupBy(drills, ({ review }) => review[name])
+export function statedIn(drills: readonly Reviewed[], read: (review: Review) => string): string {
+  const said = Map.groupBy(drills, ({ review }) => read(review))
   said.delete('')
   return [...said]
     .map(([answer, { length }]) => {
@@ -135,7 +138,7 @@ export function answersOf(
     ],
     [
       'Which system is in scope?',
-      `${statedIn(drills, 'system') || 'Not stated'}. ${describeSubjects(scenarios)}`,
+      `${statedIn(drills, ({ system }) => system) || 'Not stated'}. ${describeSubjects(scenarios)}`,
     ],
     [
       'Could it be forged?',

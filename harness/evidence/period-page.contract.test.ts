@@ -67,7 +67,10 @@ test('the audit report of a quarter answers the questions of an auditor', async 
       '4 min 39 s (38.6 s measured + 4 min assumed for manual steps)',
     ],
     ['Which procedures of our runbook were run?', 'None.'],
-    ['Who approved?', 'Grace Hopper &lt;grace@example.com&gt; Runbook last reviewed'],
+    [
+      'Who approved?',
+      'Grace Hopper &lt;grace@example.com&gt; (not verified) Runbook last reviewed',
+    ],
     ['What is still open?', '3 corrective actions. 2 manual steps skipped.'],
     ['Which system is in scope?', 'vault.acme.internal, the secrets of the trading desk.'],
   ]) {

@@ -2,9 +2,10 @@ import { relative } from 'node:path'
 import { codeVersion } from '../lib/code-version.ts'
 import { count } from '../lib/count.ts'
 import { describeNotApplicable } from '../record/run-header.ts'
-import { hashOfList, nameOfPerson } from '../record/signature.ts'
+import { describePerson, hashOfList } from '../record/signature.ts'
 import { manualStepsOf, overviewOf, serversOf } from '../report/overview.ts'
 import { isMeasurement, type Run } from '../report/read-run.ts'
+import { encodeLink } from '../report/template.ts'
 import { openCorrectiveActions } from './corrective-actions.ts'
 import {
   type Coverage,
@@ -64,10 +65,15 @@ export function periodPage(
   const { title, findings, isGood } = headlineOf(audit)
   const when = `${dayOf(period.since)} to ${dayOf(period.until)}`
   const link: Link = ({ run }) =>
-    `[${titleOf(run)}](${encodeURI(relative(folder, run.folder))}/evidence.html)`
+    `[${titleOf(run)}](${encodeLink(relative(folder, run.folder))}/evidence.html)`
+  // Only drills that count are listed. With a list of signers, each of their signatures was checked.
+  const name = (person: string) => person && describePerson(person, signers !== undefined)
   const answers = [
     ...answersOf([...drills, ...measurements], open),
-    ['Who approved?', statedIn(drills, 'approver') || 'No approver is named.'] as const,
+    [
+      'Who approved?',
+      statedIn(drills, ({ approver }) => name(approver)) || 'No approver is named.',
+    ] as const,
     ...datesOf(coverage.project).map(([what, day]) => {
       return [what, `${dayOf(day)}, according to the project file.`] as const
     }),
@@ -86,13 +92,13 @@ ${coverageTable('Objective', audit.objectives)}
 
 ## Drills
 
-${drillTable(drills, link)}
+${drillTable(drills, link, name)}
 
 ${measurements.length === 0 ? '' : `## Measured RPO\n\n${measurementTable(measurements, link)}`}
 
 ${unsigned.length > 0 ? `Unsigned runs do not count: ${unsigned.length}.` : ''}${unsignedBad.length > 0 ? ' These did not pass:' : ''}
 
-${unsignedBad.map(({ run }) => `- ${dayOf(run.file.started)}, ${titleOf(run)}: ${overviewOf(run).title}`).join('\n')}
+${unsignedBad.map(({ run }) => `- ${dayOf(run.file.started)}, ${titleOf(run)}: ${text(overviewOf(run).title)}`).join('\n')}
 
 ## Open corrective actions
 
@@ -203,7 +209,11 @@ const coverageTable = (name: string, rows: Audit['objectives']): string =>
     }),
   )
 
-const drillTable = (drills: readonly Drill[], link: Link): string =>
+const drillTable = (
+  drills: readonly Drill[],
+  link: Link,
+  name: (person: string) => string,
+): string =>
   table(
     ['Date', 'Drill', 'Conditions', 'Result', 'Manual steps', 'Operator', 'Approver', 'SHA-256'],
     drills.map((drill) => {
@@ -214,10 +224,10 @@ const drillTable = (drills: readonly Drill[], link: Link): string =>
         dayOf(drill.run.file.started),
         link(drill),
         text(conditionsOf(drill.run)),
-        `<span class="${result}">${title}</span>`,
+        `<span class="${result}">${text(title)}</span>`,
         steps.length === 0 ? 'none' : `${done} of ${steps.length} done`,
-        text(nameOfPerson(drill.review.operator)),
-        text(nameOfPerson(drill.review.approver) || 'none'),
+        text(name(drill.review.operator)),
+        text(name(drill.review.approver) || 'none'),
         `<code>${hashOfList(drill.run.folder).slice(0, 10)}…</code>`,
       ]
     }),
@@ -232,7 +242,7 @@ const measurementTable = (measurements: readonly Drill[], link: Link): string =>
         dayOf(drill.run.file.started),
         link(drill),
         text(drill.run.scenarios[0]?.plan.location ?? ''),
-        `<span class="${result}">${title}</span>`,
+        `<span class="${result}">${text(title)}</span>`,
         text(sentence),
         `<code>${hashOfList(drill.run.folder).slice(0, 10)}…</code>`,
       ]

@@ -1,6 +1,8 @@
-import { existsSync, readFileSync, writeFileSync } from 'node:fs'
+import { existsSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { escapeControls, escapeMarkdown } from '../lib/escape.ts'
 import { tableRows } from '../lib/markdown-table.ts'
+import { readText } from '../record/files.ts'
 import type { Run } from '../report/read-run.ts'
 import { type CorrectiveAction, failuresOf } from './corrective-actions.ts'
 
@@ -32,6 +34,9 @@ const LINES = {
 
 export const REVIEW = 'review.md'
 
+/** People write this file, and parsing Markdown is slow. */
+const MAX_BYTES = 1e6
+
 /**
  * Writes a `review.md` to fill in, unless the run has one.
  * @param earlier corrective actions that earlier drills have left open
@@ -43,7 +48,7 @@ export function writeReview(
   operator?: string,
 ): void {
   const path = join(run.folder, REVIEW)
-  const text = existsSync(path) ? readFileSync(path, 'utf8') : draft(run, earlier)
+  const text = existsSync(path) ? readText(path, MAX_BYTES) : draft(run, earlier)
   const line = (old: string) => (operator === undefined ? old : `- Operator: ${operator}`)
   writeFileSync(path, text.replace(/^- Operator:.*$/m, line))
 }
@@ -51,7 +56,7 @@ export function writeReview(
 const draft = (
   run: Run,
   earlier: readonly CorrectiveAction[],
-): string => `# Review of ${run.file.id}
+): string => `# Review of ${escapeMarkdown(run.file.id)}
 
 Fill in the empty fields. Write names as \`Ada Lovelace <ada@example.com>\`. Do not change an ID.
 For each further finding, add a row without an ID. The table also has the open corrective actions of
@@ -71,20 +76,22 @@ const withFailures = (run: Run, rows: readonly CorrectiveAction[]): readonly Cor
 ]
 
 const rowOf = ({ failure, action, owner, due, id }: CorrectiveAction): string => {
-  const cells = [failure, action, owner, due, id].map((cell) => cell.replaceAll('|', '\\|'))
+  const cells = [failure, action, owner, due, id].map((cell) =>
+    escapeControls(cell.replace(/\s+/g, ' ')).replace(/[\\|<[]/g, '\\$&'),
+  )
   return `|${cells.map((cell) => (cell === '' ? ' ' : ` ${cell} `)).join('|')}|\n`
 }
 
 /** Reads the review. A failure that was removed from it is added again. */
 export function readReview(run: Run): Review {
   const path = join(run.folder, REVIEW)
-  const text = existsSync(path) ? readFileSync(path, 'utf8') : ''
+  const text = existsSync(path) ? readText(path, MAX_BYTES) : ''
   const line = (name: string) => new RegExp(`^- ${name}:(.*)$`, 'm').exec(text)?.[1]?.trim() ?? ''
-  const written = tableRows(text).map(
-    ([failure = '', action = '', owner = '', due = '', id = '']) => {
+  const written = tableRows(text)
+    .map((row) => row.map((cell) => cell.replace(/\\([\\<[])/g, '$1')))
+    .map(([failure = '', action = '', owner = '', due = '', id = '']) => {
       return { failure, action, owner, due, id }
-    },
-  )
+    })
   const fields = Object.entries(LINES).map(([name, text]) => [name, line(text)])
   return {
     ...(Object.fromEntries(fields) as Record<keyof typeof LINES, string>),

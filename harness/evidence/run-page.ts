@@ -1,6 +1,7 @@
 import { describeMeasurement } from '../judge/judgement.ts'
 import { formatMs } from '../lib/time.ts'
 import type { RunFile } from '../record/run-file.ts'
+import { describePerson } from '../record/signature.ts'
 import { backupFacts } from '../report/backup-facts.ts'
 import { manualStepsOf, overviewOf } from '../report/overview.ts'
 import { isMeasurement, type Run } from '../report/read-run.ts'
@@ -36,11 +37,12 @@ export function runPage(drill: Reviewed, writer: RunFile['code']): string {
     `${title}: ${run.file.id}`,
     `<small>${text(about)}</small>
 
-# <span class="result ${isPartial ? '' : result}">${title}</span> <span>${text(`${sentence} ${counts}`)}</span>
+# <span class="result ${isPartial ? '' : result}">${text(title)}</span> <span>${text(`${sentence} ${counts}`)}</span>
 
 Operator: **${text(review.operator || 'none')}** · Approver: **${text(review.approver || 'none')}**
 
-\`./drill evidence verify\` checks their signatures. [Report of the run](report.html) ·
+These names are not verified here, because this page is written before anyone signs it.
+\`./drill evidence verify\` shows whose keys have signed. [Report of the run](report.html) ·
 [Review](review.md)
 
 ${answerTable(answersOf([drill], openCorrectiveActions([drill])))}
@@ -123,7 +125,7 @@ function describeSteps({ scenarios }: Run): string {
   const rows = manualStepsOf(scenarios).map(
     ({ scenario, procedure, number, title, asked = '', by, manualMs }): readonly string[] => {
       const assumed = manualMs === 0 ? '' : `; ${formatMs(manualMs)} assumed`
-      const done = by === undefined ? `skipped${assumed}` : `done by ${by}`
+      const done = by === undefined ? `skipped${assumed}` : `done by ${describePerson(by)}`
       return [
         text(scenario),
         text(`${procedure}, step ${number}: ${title}`),

@@ -1,4 +1,4 @@
-import { existsSync, readFileSync } from 'node:fs'
+import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import { z } from 'zod'
@@ -8,7 +8,7 @@ import { codeVersion } from '../lib/code-version.ts'
 import { hours } from '../lib/time.ts'
 import { messageOf } from '../lib/until.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
-import { FORMAT, Format, readJson } from '../record/files.ts'
+import { FORMAT, Format, readJson, readText } from '../record/files.ts'
 import { readRecord } from '../record/read-record.ts'
 import { hashPlan } from '../record/record.ts'
 import {
@@ -316,10 +316,7 @@ async function comparePages(run: Run) {
     return { problems: missing.map(([name]) => `the run has no ${name}`), notCompared: [] }
   }
   const different = pages
-    .filter(([name, page]) => {
-      const stored = readFileSync(path(name), 'latin1')
-      return unpackInline(stored) !== unpackInline(Buffer.from(page).toString('latin1'))
-    })
+    .filter(([name, page]) => unpackInline(readText(path(name))) !== unpackInline(page))
     .map(([name]) => name)
   const isThisVersion = writer !== undefined && writer.commit === thisVersion().commit
   if (!isThisVersion || writer.commit === 'unknown') return { problems: [], notCompared: different }

@@ -1,6 +1,7 @@
 import { existsSync, mkdirSync, rmSync, statfsSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Engine } from '../docker/engine.ts'
+import { escapeForTerminal } from '../lib/escape.ts'
 import { lockFile } from '../lib/lock.ts'
 import { replaceFile, writeJson } from '../lib/replace-file.ts'
 import { minutes } from '../lib/time.ts'
@@ -343,7 +344,7 @@ function remove({ file, path }: Batch): void {
   rmSync(file)
 }
 
-const say = (text: string) => process.stdout.write(`${text.trimEnd()}\n`)
+const say = (text: string) => process.stdout.write(`${escapeForTerminal(text.trimEnd())}\n`)
 
 function hasSpace(folder: string): boolean {
   const { bavail, bsize } = statfsSync(folder)

@@ -1,4 +1,5 @@
 import { formatMs } from '../lib/time.ts'
+import { WrongInput } from '../lib/wrong-input.ts'
 import type { Lane, Span } from '../record/record.ts'
 import { wasBusy } from './busy-host.ts'
 import type { Facts } from './facts.ts'
@@ -54,6 +55,11 @@ function compare(
 ) {
   // One request more or less in a second depends on where the second begins.
   const lengthMs = Math.max(1000, 4000 / perSecond)
+  if ((to - from) / lengthMs > requests.length + MAX_EMPTY_INTERVALS) {
+    throw new WrongInput(
+      `the record spans ${formatMs(to - from)}, but has only ${requests.length} ${what}`,
+    )
+  }
   const planned = (perSecond * lengthMs) / 1000
   const found: (Span & { readonly because: string })[] = []
   const countBegunBefore = counterOf(requests.map((each) => each.from))
@@ -79,3 +85,6 @@ function counterOf(times: readonly number[]): (instant: number) => number {
     return count
   }
 }
+
+/** More than a day. A forged time in a record must not keep the judge busy. */
+const MAX_EMPTY_INTERVALS = 100_000

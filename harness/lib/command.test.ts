@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import { runProgram } from './command.ts'
+import { markForeign } from './foreign-text.ts'
 
 const sh = (script: string, options = {}) =>
   runProgram('sh', ['-c', script], { withinMs: 8000, ...options })
@@ -9,7 +10,12 @@ test('a program gets its input and gives its output', async () => {
 })
 
 test.for([
-  ['its exit code and last output', 'echo why >&2; exit 3', {}, /exit 3\n {4}why$/],
+  [
+    'its exit code and last output',
+    'echo why >&2; exit 3',
+    {},
+    `exit 3\n    ${markForeign('why')}`,
+  ],
   ['the timeout', 'sleep 9', { withinMs: 50 }, /timed out after 50 ms$/],
 ] as const)('the error has %s', async ([, script, options, message]) => {
   await expect(sh(script, options)).rejects.toThrow(message)

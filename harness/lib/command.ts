@@ -1,5 +1,6 @@
 import { spawn } from 'node:child_process'
 import { buffer } from 'node:stream/consumers'
+import { markForeign } from './foreign-text.ts'
 import { formatMs } from './time.ts'
 
 type CommandOptions = {
@@ -67,8 +68,8 @@ export class CommandFailed extends Error {
   /** The last of them, or else how it ended. */
   readonly reason: string
   constructor(program: string, args: readonly string[], why: string, printed: string) {
-    const lastLines = printed.trim().split('\n').slice(-5).join('\n    ')
+    const lastLines = markForeign(printed.trim().split('\n').slice(-5).join('\n    '))
     super(`${[program, ...args.slice(0, 3)].join(' ')}: ${why}\n    ${lastLines}`.trimEnd())
-    this.reason = printed.trim().split('\n').at(-1)?.trim() || why
+    this.reason = markForeign(printed.trim().split('\n').at(-1)?.trim() ?? '') || why
   }
 }

@@ -30,20 +30,93 @@ export class Secret {
 }
 
 /**
- * Redacts tokens and key shares in a program's output: the known ones, and anything that has their
- * format, because the program may have created new ones.
+ * Masks the output of a program or the text of a procedure: the known secrets, and all that may be
+ * one, because the program may have created new ones.
  */
 export function maskSecrets(text: string, known: readonly Secret[] = []): string {
-  const parts = known.map((secret) => secret.reveal()).filter((value) => value !== '')
-  const without = parts.reduce((left, value) => left.replaceAll(value, '[secret]'), text)
-  return LOOKS_SECRET.reduce((left, pattern) => left.replace(pattern, '$1[secret]'), without)
+  const values = known.map((secret) => secret.reveal()).filter((value) => value !== '')
+  const without = values
+    .sort((a, b) => b.length - a.length) // one may contain another
+    .reduce((left, value) => left.replaceAll(value, '[secret]'), text)
+  return mask(maskCredentials(without), GUESSES)
 }
 
-const LOOKS_SECRET: readonly RegExp[] = [
-  /()\b(?:hv[sbr]|[sbr])\.[\w-]{20,}/g,
-  /(\bKey \d+: )\S+/g,
-  /(\bRoot Token: )\S+/g,
-  /("(?:root_token|client_token|token|otp|encoded_token)": ?")[^"]+/g,
+/** Masks exactly what {@link hasCredential} finds. Names, paths and hashes stay as they are. */
+export const maskCredentials = (text: string): string => mask(text, CREDENTIALS)
+
+/** Whether a text has a credential that is not masked. A record with one cannot be signed. */
+export const hasCredential = (text: string): boolean =>
+  CREDENTIALS.some((pattern) => text.search(pattern) !== -1)
+
+/** Masks the value of a variable, entirely if the variable has a name such as `PGPASSWORD`. */
+export const maskVariable = (name: string, value: string): string =>
+  SECRET_VARIABLE.test(name) && /^(?!"?\$[({A-Z]|\[not recorded\]$)./s.test(value)
+    ? '[secret]'
+    : maskCredentials(value)
+
+/** Whether a variable or a setting with this name holds a secret. */
+export const isSecretName = (name: string): boolean => SECRET_VARIABLE.test(name.toUpperCase())
+
+const mask = (text: string, patterns: readonly RegExp[]): string =>
+  patterns.reduce((left, pattern) => left.replace(pattern, '$1[secret]'), text)
+
+/** The end of the name of a secret. `TOKEN_FILE` and `KEY_ID` name none. */
+const NAME =
+  '(?:PASS(?:WORD|WD|PHRASE)|(?<![A-Z])(?:PASS|PIN)|_PWD|TOKEN|SECRET(?:[_-]ID)?|(?:ACCESS|ACCOUNT|API|CLIENT|ENCRYPTION|LICENSE|PRIVATE|RECOVERY|ROUTING|SECRET|UNSEAL)[_-]?KEY(?:_?[0-9])?)'
+const SECRET_VARIABLE = new RegExp(`${NAME}$`)
+
+/** A literal begins here: no `$VARIABLE`, `<placeholder>` or mask, however a file escapes those. */
+const LITERAL = String.raw`(?=[\w!#%+^])`
+/** A literal up to its closing quote, or else one word. */
+const VALUE = String.raw`${LITERAL}(?:(?<=")[^"\n]+|(?<=')[^'\n]+|[^\s"'\x60]+)`
+const URL_CHARACTER = String.raw`[^\s"'\x60<>\\&]`
+const SCHEME = '(?:Bearer|Basic|Token|GenieKey)'
+
+/**
+ * The one list of credentials, for masking and for signing. The first group of each pattern is the
+ * text before the secret. Each pattern must take linear time, because it reads untrusted text.
+ */
+const CREDENTIALS: readonly RegExp[] = [
+  // Tokens of Vault and OpenBao
+  /()\b(?:hv[sbr]\.[\w-]{20,}|[sbr]\.[A-Za-z0-9]{24}\b)/g,
+  /()-----BEGIN [A-Z ]{0,20}PRIVATE KEY.*?(?:-----END [A-Z ]{0,40}-----|$)/gs,
+  // Keys of AWS, GitHub, GitLab, Slack and age
+  /()\b(?:A[KS]IA[A-Z0-9]{16}\b|(?:gh[opsu]_|github_pat_|glpat-|xox[abp]-|AGE-SECRET-KEY-)[\w-]{20,})/g,
+  // JSON Web Tokens
+  /()(?<![\w-])eyJ[\w-]+\.[\w-]+\.[\w-]*/g,
+  // URLs: a password, a token in place of the user, the query, and the path of a webhook
+  /(:\/\/[\w.%+-]{0,100}:)(?![$[&])[^\s"'`<>\\/]{1,500}(?=@)/g,
+  /(https?:\/\/)[\w.%+-]{1,500}(?=@)/g,
+  new RegExp(
+    `([?&](?:[\\w-]{0,40}(?:${NAME}|signature|credential)|sig|key|code|auth)=)${LITERAL}${URL_CHARACTER}+`,
+    'gi',
+  ),
+  new RegExp(
+    String.raw`(https?://(?:(?:hooks\.[\w.-]{1,100}|hc-ping\.com)/|api\.telegram\.org/bot|[\w.:-]{1,100}/(?:api/)?(?:hooks|webhook\w{0,2}|integration)/))${LITERAL}${URL_CHARACTER}+`,
+    'g',
+  ),
+  // HTTP headers
+  new RegExp(
+    String.raw`(\b(?:Authorization|Cookie|(?:X|Private|DD)-[\w-]{0,40}(?:Token|Key|Secret)|Api-Key):\s{0,9}(?:${SCHEME} )?)(?!${SCHEME}\b)${LITERAL}[^"'\x60\n]+`,
+    'gi',
+  ),
+  // Variables
+  new RegExp(`(${NAME}=["']?)${VALUE}`, 'g'),
+]
+
+/** These also match harmless text, such as a digest. So they mask output, and refuse no signature. */
+const GUESSES: readonly RegExp[] = [
+  /()\b[sbr]\.[\w-]{20,}/g,
+  /(\b(?:Key \d+|Root Token): )\S+/g,
+  new RegExp(`(${NAME}(?:=["']?| = ["'])|(?:${NAME}|"otp)": ?")${VALUE}`, 'gi'),
+  new RegExp(
+    `((?:${NAME}:|[Pp]assword:|(?<!\\w)-(?:password|passphrase|token)) ["']?)${VALUE}`,
+    'g',
+  ),
+  new RegExp(
+    String.raw`(\bcurl .{0,200}?(?:-u|--user) ["']?[\w.@-]{0,100}:|sshpass -p ?["']?)${VALUE}`,
+    'g',
+  ),
   // A share of 32 bytes and its index, in base64 or hex.
   /()(?<![\w+/])(?:[A-Za-z0-9+/]{43,44}={0,2}|[0-9a-f]{66})(?![\w+/])/g,
 ]

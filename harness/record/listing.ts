@@ -2,7 +2,7 @@ import { z } from 'zod'
 import { list } from './files.ts'
 
 /** Milliseconds since 1970. */
-const Instant = z.number()
+const Instant = z.number().min(-1e15).max(1e15)
 
 /** One file of a backup location, and what was read of it. */
 const ListedFile = z.strictObject({

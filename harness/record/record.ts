@@ -4,10 +4,12 @@ import { join } from 'node:path'
 import { z } from 'zod'
 import { JsonLines } from '../lib/json-lines.ts'
 import type { Clock } from '../lib/time.ts'
+// biome-ignore lint/suspicious/noImportCycles: the allow-list imports only the types of the events
+import { filterEvent, isRestrictedFolder } from './allow-list.ts'
 import { OF_COPY, SYMPTOMS } from './applications.ts'
 import { Change, Part } from './changes.ts'
 import { Contents } from './contents.ts'
-import { Format, list, Ms } from './files.ts'
+import { Format, list, Ms, PathBelow } from './files.ts'
 import { Listing } from './listing.ts'
 
 /**
@@ -21,6 +23,8 @@ import { Listing } from './listing.ts'
  * - `applications.jsonl`: the health checks of applications, where the scenario has some
  * - `verdict.json`: derived from the files above, at any time again
  * - `logs/`: what servers and clients printed, and the goroutine dumps of unresponsive servers
+ *
+ * `allow-list.ts` decides what these files may hold.
  *
  * All times are milliseconds since the run's start, on one monotonic clock. Fields with
  * sentences (`message`, `text`, `title`, `saw`) are for display: no code may read their wording.
@@ -170,6 +174,8 @@ export const Event = z.discriminatedUnion('type', [
   event('healed', { fault: z.number(), from: Ms, left: list(z.string()) }),
   event('step', {
     ...PerformedStep.shape,
+    /** The line of the procedure's file on which the step begins. */
+    line: z.int().optional(),
     why: z.string().optional(),
     /** What the terminal showed, without secrets. */
     output: z.string().optional(),
@@ -188,7 +194,7 @@ export const Event = z.discriminatedUnion('type', [
    * A running server has not responded since `from`, and no fault explains that. `dump`: the file
    * with its goroutine dump, below the scenario's folder. Missing: the server wrote none.
    */
-  event('unresponsive', { node: z.string(), from: Ms, dump: z.string().optional() }),
+  event('unresponsive', { node: z.string(), from: Ms, dump: PathBelow.optional() }),
   /** A Raft snapshot was saved or restored; `sha256` ties a restore to the snapshot it used. */
   event('snapshot', { ...Span.shape, sha256: z.string() }),
   event('restore', { ...Span.shape, sha256: z.string() }),
@@ -382,12 +388,15 @@ export const checkOf = (about: CheckTitle): Pick<EventOf<'check'>, 'id' | 'title
 /** The events of a run: kept on disk, and told to `listen` as they happen. */
 export class EventLog {
   readonly clock: Clock
+  /** The run has real data or a real cluster, so the file gets less than `listen` and `all`. */
+  readonly isRestricted: boolean
   readonly #all: Event[] = []
   readonly #lines: JsonLines<Event>
   readonly #listen: (event: Event) => void
 
   constructor(folder: string, clock: Clock, listen: (event: Event) => void = () => {}) {
     this.clock = clock
+    this.isRestricted = isRestrictedFolder(folder)
     this.#lines = new JsonLines(join(folder, 'events.jsonl'))
     this.#listen = listen
   }
@@ -399,9 +408,10 @@ export class EventLog {
 
   add(body: EventBody): void {
     const event: Event = { at: this.clock.now(), ...body }
-    this.#all.push(event)
-    this.#lines.append(event)
-    this.#listen(event)
+    const shown = filterEvent(event, false)
+    this.#all.push(shown)
+    this.#lines.append(this.isRestricted ? filterEvent(event, true) : shown)
+    this.#listen(shown)
   }
 
   /** Records whether something is as expected. `found` is missing when it is. */

@@ -12,15 +12,16 @@ import { basename, dirname, join } from 'node:path'
 import { z } from 'zod'
 import { writeJson } from '../lib/replace-file.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
-import { FORMAT, Format, list, readJson } from './files.ts'
+import { FORMAT, Format, list, PathBelow, readJson } from './files.ts'
 import { BegunPlan, Product } from './plan.ts'
 import { RunHeader, Shard } from './run-header.ts'
 import { findMissing, type Part } from './shards.ts'
+import { filesOf } from './signature.ts'
 import { Verdict } from './verdict.ts'
 
 const AttemptEntry = z.strictObject({
   /** Name of the scenario's folder, below that of the run. */
-  folder: z.string(),
+  folder: PathBelow,
   ...Verdict.pick({ result: true, because: true }).shape,
   /** Its result is `error` because of one of the user's files. */
   isInputWrong: z.literal(true).optional(),
@@ -241,7 +242,7 @@ export function exitCodeOf(
 /** Says what is missing or too much in a run. Each plan knows its place in the run. */
 export function findGaps(attempts: readonly Attempt[]): readonly string[] {
   const planOf = ({ plan: { run: _, ...plan } }: Attempt) => JSON.stringify(plan)
-  // A run may be resumed on another host.
+  // The host may have been upgraded before the run was resumed.
   const headerOf = ({ plan }: Attempt) => JSON.stringify({ ...plan.run, number: 0, host: 0 })
   const gaps = byScenario(attempts).flatMap((all) =>
     all.slice(1).flatMap((each, i) => {
@@ -278,6 +279,7 @@ const timeOf = (id: string): string =>
 export function readRunFile(folder: string): RunFile {
   const path = join(folder, 'run.json')
   if (!existsSync(path)) throw new WrongInput(`${folder} is no run: it has no run.json`)
+  filesOf(folder) // it refuses links, through which we would read or write other files
   return readJson(path, RunFile)
 }
 

@@ -2,7 +2,7 @@ import { z } from 'zod'
 import { list } from './files.ts'
 
 const Names = list(z.string())
-const Count = z.int().positive()
+const Count = z.int().positive().max(100_000)
 
 /** `isChanged`: the work tree had uncommitted changes. */
 export const Code = z.strictObject({ commit: z.string(), isChanged: z.boolean() })
@@ -10,7 +10,7 @@ export const Code = z.strictObject({ commit: z.string(), isChanged: z.boolean() 
 const Server = z.strictObject({ product: z.string(), version: z.string() })
 
 /** `--shard 1/3` is index 1 and count 3. */
-export const Shard = z.strictObject({ index: Count, count: Count })
+export const Shard = z.strictObject({ index: Count, count: Count.max(999) })
 
 /** Scenarios that do not apply, for one reason. `why` ends a sentence that begins with a name. */
 const NotApplicable = z.strictObject({ why: z.string(), scenarios: Names })

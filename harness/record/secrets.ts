@@ -1,8 +1,8 @@
-import { createReadStream } from 'node:fs'
 import { join } from 'node:path'
-import { pipeline } from 'node:stream'
-import { constants, createGunzip, gunzipSync } from 'node:zlib'
-import type { Secret } from '../lib/secret.ts'
+import { constants, gunzipSync } from 'node:zlib'
+import { hasCredential, type Secret } from '../lib/secret.ts'
+import { WrongInput } from '../lib/wrong-input.ts'
+import { MAX_TEXT_BYTES, readInPieces } from './files.ts'
 import { filesOf } from './signature.ts'
 
 /**
@@ -25,7 +25,7 @@ function finderOf(words: readonly string[]): (text: string) => boolean {
   const byStart: (string[] | undefined)[] = new Array(1 << 18)
   const append = (start: number, letter: number) => ((start << 6) | (letter & 63)) & 0x3ffff
   for (const word of words) {
-    const start = [...Buffer.from(word.slice(0, 3))].reduce(append, 0)
+    const start = [0, 1, 2].map((i) => word.charCodeAt(i)).reduce(append, 0)
     byStart[start] = [...(byStart[start] ?? []), word]
   }
   return (text) => {
@@ -39,11 +39,7 @@ function finderOf(words: readonly string[]): (text: string) => boolean {
 
 /** Files with text that looks like a secret. */
 export const findTokens = (folder: string): Promise<readonly string[]> =>
-  findFiles(folder, (text) => LOOKS_SECRET.test(text))
-
-/** Tokens of Vault and OpenBao, private keys, and access keys of AWS. */
-const LOOKS_SECRET =
-  /\bhv[sbr]\.[\w-]{24}|\b[sbr]\.[A-Za-z0-9]{24}\b|-----BEGIN [A-Z ]*PRIVATE KEY|\bA[KS]IA[A-Z0-9]{16}\b/
+  findFiles(folder, hasCredential)
 
 /** A private key has several lines. One of them is enough to find it. */
 function formsOf(secret: string): readonly string[] {
@@ -68,7 +64,7 @@ async function findFiles(
 ): Promise<readonly string[]> {
   const found: string[] = []
   for (const file of filesOf(folder)) {
-    for await (const lines of inWholeLines(readUnpacked(join(folder, file)))) {
+    for await (const lines of readUnpacked(join(folder, file))) {
       if (!isMatch(unpackInline(lines))) continue
       found.push(file)
       break
@@ -80,40 +76,32 @@ async function findFiles(
 /** The end may be missing when the process that wrote it was killed. */
 const MAY_BE_TRUNCATED = { finishFlush: constants.Z_SYNC_FLUSH }
 
-async function* readUnpacked(path: string): AsyncGenerator<Buffer> {
+async function* readUnpacked(path: string): AsyncGenerator<string> {
   if (path.endsWith('.gz')) {
     try {
-      yield* pipeline(createReadStream(path), createGunzip(MAY_BE_TRUNCATED), () => {})
-      return
-    } catch {
+      return yield* readInPieces(path, MAY_BE_TRUNCATED)
+    } catch (error) {
+      if ((error as Error).cause instanceof RangeError) throw error
       // It is damaged, or no gzip, so its bytes are searched too. If it cannot be read, that throws.
     }
   }
-  yield* createReadStream(path)
-}
-
-/** Cuts a stream only at the end of a line, and so never inside of a secret. */
-async function* inWholeLines(chunks: AsyncIterable<Buffer>): AsyncGenerator<string> {
-  let rest = ''
-  for await (const chunk of chunks) {
-    const end = chunk.lastIndexOf('\n') + 1
-    if (end > 0) {
-      yield rest + chunk.toString('latin1', 0, end)
-      rest = ''
-    }
-    rest += chunk.toString('latin1', end)
-  }
-  yield rest
+  yield* readInPieces(path)
 }
 
 /** Decompresses the gzip data that a text has in base64, such as the logs in `report.html`. */
-export const unpackInline = (text: string): string =>
-  text.replace(/\bH4sI[\w+/]+=*/g, (packed) => unpack(Buffer.from(packed, 'base64')))
-
-function unpack(packed: Buffer): string {
-  try {
-    return gunzipSync(packed, MAY_BE_TRUNCATED).toString('latin1')
-  } catch {
-    return packed.toString('latin1')
-  }
+export function unpackInline(text: string): string {
+  let maxOutputLength = MAX_TEXT_BYTES
+  return text.replace(/\bH4sI[\w+/]+=*/g, (packed) => {
+    try {
+      const bytes = gunzipSync(Buffer.from(packed, 'base64'), {
+        ...MAY_BE_TRUNCATED,
+        maxOutputLength,
+      })
+      maxOutputLength -= bytes.length
+      return bytes.toString()
+    } catch (cause) {
+      if (!(cause instanceof RangeError)) return packed
+      throw new WrongInput('a file of the run embeds a decompression bomb', { cause })
+    }
+  })
 }

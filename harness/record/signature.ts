@@ -5,14 +5,14 @@ import {
   existsSync,
   openSync,
   readdirSync,
-  readFileSync,
   readSync,
   renameSync,
   rmSync,
   writeFileSync,
 } from 'node:fs'
-import { join, relative } from 'node:path'
+import { join } from 'node:path'
 import { WrongInput } from '../lib/wrong-input.ts'
+import { readText } from './files.ts'
 
 /**
  * A signed run has a list of the hashes of all its files, in the format of `sha256sum`. The
@@ -63,16 +63,16 @@ export const hashOfList = (folder: string): string => hashFile(join(folder, LIST
  */
 export function findChanges(folder: string): readonly string[] {
   if (!existsSync(join(folder, LIST))) return [`${LIST} is missing`]
+  const found = hashFiles(folder)
   const broken = findBrokenSignatures(folder)
   if (broken.length > 0) return broken
   if (hasOneKey(folder)) return ['one key has signed as operator and as approver']
   const signed = new Map(
-    readFileSync(join(folder, LIST), 'utf8')
+    readText(join(folder, LIST))
       .split('\n')
       .filter((line) => line !== '')
       .map((line) => [line.slice(66), line.slice(0, 64)]),
   )
-  const found = hashFiles(folder)
   return [
     ...[...signed].flatMap(([file, hash]) =>
       found.get(file) === hash ? [] : `${file} ${found.has(file) ? 'was changed' : 'is missing'}`,
@@ -105,19 +105,27 @@ function hashFile(path: string): string {
 
 const HASH_CHUNK_BYTES = 2 ** 16
 
-/** Paths of the files in a folder, without what macOS adds when it is opened or copied. */
+/**
+ * Paths of the files in a folder, without what macOS adds when it is opened or copied.
+ * @throws {WrongInput} for a link, a pipe or a device; no link is followed
+ */
 export function filesOf(folder: string): readonly string[] {
-  const entries = readdirSync(folder, { recursive: true, withFileTypes: true })
-  return entries
-    .filter((entry) => !entry.isDirectory() && !OF_MACOS.test(entry.name))
-    .map((entry) => {
-      const file = relative(folder, join(entry.parentPath, entry.name))
-      // `sha256sum` writes such names in another way.
-      if (entry.isFile() && !/[\n\r\\]/.test(file)) return file
-      throw new WrongInput(`${JSON.stringify(file)} is a link or has an unusual name`)
-    })
-    .sort()
+  const [folders, files]: [string[], string[]] = [[''], []]
+  for (const parent of folders) {
+    for (const entry of readdirSync(join(folder, parent), { withFileTypes: true })) {
+      const path = join(parent, entry.name)
+      if (!(entry.isFile() || entry.isDirectory()) || UNUSUAL.test(path)) {
+        throw new WrongInput(`${folder}: ${JSON.stringify(path)} is a link or has an unusual name`)
+      }
+      if (entry.isDirectory()) folders.push(path)
+      else if (!OF_MACOS.test(entry.name)) files.push(path)
+    }
+  }
+  return files.sort()
 }
+
+/** `sha256sum` writes such names in another way. U+FFFD stands for bytes that are not UTF-8. */
+const UNUSUAL = /[\n\r\\\ufffd]/
 
 const OF_MACOS = /^(\.DS_Store|\._.*)$/
 
@@ -127,7 +135,7 @@ const findBrokenSignatures = (folder: string): readonly string[] =>
     .filter((role) => isSigned(folder, role))
     .filter((role) => {
       const isValid = sshKeygen(['check-novalidate', ...signatureOf(folder, role)], folder)
-      const text = readFileSync(join(folder, signatureFile(role)), 'latin1')
+      const text = readText(join(folder, signatureFile(role)), 1e5)
       return isValid.status !== 0 || !ARMOR.test(text)
     })
     .map((role) => `${LIST} and its signature ${signatureFile(role)} do not fit: one was changed`)
@@ -173,7 +181,7 @@ export function identityOf(person: string): string {
 
 /** Like `identityOf`, but `undefined` for a name without an address. */
 export const addressOf = (person: string): string | undefined =>
-  /^(?:[^<>]*<)?([^\s<>]+@[^\s<>]+)>?$/.exec(person)?.[1]
+  /^(?:[^<>]*<)?([^\s<>@]+@[^\s<>]+)>?$/.exec(person)?.[1]
 
 const signatureOf = (folder: string, role: Role): readonly string[] => [
   '-n',
@@ -187,7 +195,7 @@ const signatureOf = (folder: string, role: Role): readonly string[] => [
  * key follows after its length.
  */
 function keyOf(folder: string, role: Role): string {
-  const text = readFileSync(join(folder, signatureFile(role)), 'latin1')
+  const text = readText(join(folder, signatureFile(role)), 1e5)
   const bytes = Buffer.from(text.replaceAll(/^-.*$/gm, ''), 'base64')
   return bytes.toString('base64', 14, 14 + bytes.readUInt32BE(10))
 }
@@ -201,7 +209,7 @@ const hasOneKey = (folder: string): boolean =>
 function sshKeygen(args: readonly string[], folder?: string) {
   const { error, status, stdout } = spawnSync('ssh-keygen', ['-Y', ...args], {
     encoding: 'utf8',
-    ...(folder === undefined ? { stdio: 'inherit' } : { input: readFileSync(join(folder, LIST)) }),
+    ...(folder === undefined ? { stdio: 'inherit' } : { input: readText(join(folder, LIST)) }),
   })
   // EPIPE: it ended before it had read the list, and its status says more.
   if (error !== undefined && (error as NodeJS.ErrnoException).code !== 'EPIPE') {
@@ -213,3 +221,11 @@ function sshKeygen(args: readonly string[], folder?: string) {
 
 /** `Ada Lovelace <ada@example.com>` without the address. */
 export const nameOfPerson = (person: string): string => person.replace(/ +<.*>/, '')
+
+/**
+ * Names a person in any output. A key proves only the address that the allowed signers list for it,
+ * and not the name beside that address. So a verified person is shown by the address alone.
+ * @param isVerified {@link checkSigner} has accepted their signature
+ */
+export const describePerson = (person: string, isVerified = false): string =>
+  isVerified ? `${identityOf(person)} (verified)` : `${person} (not verified)`

@@ -1,4 +1,6 @@
 import http from 'node:http'
+import { escapeControls } from '../lib/escape.ts'
+import { say } from '../lib/say.ts'
 import { messageOf } from '../lib/until.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { overviewOf } from './overview.ts'
@@ -28,8 +30,9 @@ export async function announce(run: Run, address: string | undefined): Promise<v
       ...rows.filter(({ result }) => result !== 'passed'),
     ]
     for (const { name, because } of annotations) {
-      const text = because.replaceAll('%', '%25').replaceAll('\n', '%0A')
-      process.stdout.write(`::error title=${name.replaceAll(':', '%3A')}::${text}\n`)
+      const heading = escapeControls(name).replace(/[%\n:,]/g, encodeURIComponent)
+      const text = escapeControls(because).replace(/[%\n]/g, encodeURIComponent)
+      process.stdout.write(`::error title=${heading}::${text}\n`)
     }
   }
   if (address === undefined) return
@@ -37,8 +40,9 @@ export async function announce(run: Run, address: string | undefined): Promise<v
     ? `${env.GITHUB_SERVER_URL}/${env.GITHUB_REPOSITORY}/actions/runs/${env.GITHUB_RUN_ID}`
     : (env.CI_JOB_URL ?? '')
   const text = [`${title}: ${about}`, `${sentence} ${counts}`, job].join('\n').trim()
-  await send(address, text).catch((error) => {
-    process.stderr.write(`the message was not sent: ${messageOf(error.cause ?? error)}\n`)
+  // Slack reads `<!channel>` and `<address|text>`.
+  await send(address, escapeControls(text).replaceAll('<', '&lt;')).catch((error) => {
+    say(`the message was not sent: ${messageOf(error.cause ?? error)}`)
   })
 }
 

@@ -1,4 +1,5 @@
 import { formatMs } from '../lib/time.ts'
+import { describePerson } from '../record/signature.ts'
 import type { ScenarioRun } from './read-run.ts'
 
 /** What a snapshot test restored, where, and who did it, as names and texts. Empty for other runs. */
@@ -15,7 +16,7 @@ export function backupFacts(run: ScenarioRun): readonly (readonly [name: string,
     ['Policies', policies.join(', ')],
     ['Warning', warning && `it has ${warning}`],
     ['Skipped', skipped.map((other) => `${other.name}: ${other.is}`).join('; ')],
-    ['Tested by', by],
+    ['Tested by', describePerson(by)],
   ]
   return facts.flatMap(([title, text]) => (text ? [[title, text] as const] : []))
 }

@@ -1,5 +1,6 @@
 import { nameOfObjective } from '../judge/describe-objective.ts'
 import { describeMeasurement } from '../judge/judgement.ts'
+import { escapeMarkup } from '../lib/escape.ts'
 import { type OverviewRow, overviewOf } from './overview.ts'
 import { missingIn, type Problem, type Run } from './read-run.ts'
 import { describeSubstitution, withSubstitutions } from './substitutions.ts'
@@ -37,7 +38,7 @@ export function junitXml(run: Run): string {
   ]
   return `<?xml version="1.0" encoding="UTF-8"?>
 <testsuites ${numbers}>
-  <testsuite ${numbers} timestamp="${run.file.started.slice(0, 19)}">
+  <testsuite ${numbers} timestamp="${escaped(run.file.started.slice(0, 19))}">
 ${cases.join('\n')}
   </testsuite>
 </testsuites>
@@ -94,8 +95,4 @@ const attributes = (values: Readonly<Record<string, string | number>>): string =
     )
     .join(' ')
 
-const escaped = (text: string): string =>
-  text.replace(NOT_IN_XML, '').replace(/[&<>"\n]/g, (character) => `&#${character.charCodeAt(0)};`)
-
-// biome-ignore lint/suspicious/noControlCharactersInRegex: XML 1.0 has no way to write these
-const NOT_IN_XML = /[\u0000-\u0008\u000b\u000c\u000e-\u001f\ufffe\uffff]/g
+const escaped = (text: string): string => escapeMarkup(text).replaceAll('\n', '&#10;')

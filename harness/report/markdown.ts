@@ -1,3 +1,4 @@
+import { escapeMarkdown as escaped } from '../lib/escape.ts'
 import { describeNotApplicable } from '../record/run-header.ts'
 import { ASSUMPTION, curvesOf, describeCrossing } from './growth.ts'
 import { type Moment, momentsOf, relative, zeroOf } from './moments.ts'
@@ -16,13 +17,13 @@ export async function markdownReport(run: Run): Promise<string> {
   for (const row of rows.slice(0, MAX_TIMELINES)) {
     if (row.result !== 'passed') timelines.push(await timelineOf(row))
   }
-  return `## ${MARKS[result]} ${title}
+  return `## ${MARKS[result]} ${escaped(title)}
 
 ${escaped(sentence)}
 
 ${escaped(counts)}
 
-${about}
+${escaped(about)}
 
 | Scenario | Recovery time (RTO) | Data loss (RPO) | Reproduce |
 | --- | --- | --- | --- |
@@ -37,14 +38,16 @@ const MARKS = { passed: '✅', failed: '❌', error: '❌', inconclusive: '⚠�
 function tableRow({ result, name, because, news, ...row }: OverviewRow): string {
   const { recovery, lostWrites, command, server = '' } = row
   const what = news.text === undefined ? '' : `**${escaped(news.text)}:** `
-  const title = `${MARKS[result]} **${escaped(name)}** ${server}<br>${what}${escaped(because)}`
-  return `| ${title} | ${figure(recovery)} ${sparkline(news.recoveriesMs)} | ${figure(lostWrites)} | \`${command}\` |`
+  const title = `${MARKS[result]} **${escaped(name)}** ${escaped(server)}<br>${what}${escaped(because)}`
+  return `| ${title} | ${figure(recovery)} ${sparkline(news.recoveriesMs)} | ${figure(lostWrites)} | ${code(command)} |`
 }
 
 const figure = (value: Figure | undefined): string =>
   value === undefined
     ? 'not measured'
-    : [escaped(value.measured), value.target, value.data].filter(Boolean).join('<br>')
+    : [value.measured, value.target, value.data]
+        .flatMap((text) => (text ? escaped(text) : []))
+        .join('<br>')
 
 function growthIn(run: Run): readonly string[] {
   const items = curvesOf(run).map(
@@ -83,5 +86,6 @@ ${momentsOf(timeline, await readEvents(scenario))
 `
 }
 
-const escaped = (text: string): string =>
-  text.replace(/[\\`*_|<>[\]]/g, '\\$&').replace(/\s*\n\s*/g, ' ')
+/** A code span ends at a backtick, and its table cell at a bar. */
+const code = (text: string): string =>
+  /^[\w ./:=,@'-]*$/.test(text) ? `\`${text}\`` : `<code>${escaped(text)}</code>`

@@ -1,3 +1,4 @@
+import { escapeControls } from '../lib/escape.ts'
 import { measureOf, missingIn, type Run, type ScenarioRun } from './read-run.ts'
 
 type Metric = {
@@ -129,7 +130,9 @@ const header = (name: string, help: string): readonly string[] => [
 ]
 
 function seriesOf(name: string, labels: Readonly<Record<string, string>>): string {
-  // JSON escapes backslash, quote and line break as Prometheus wants them.
-  const pairs = Object.entries(labels).map(([label, text]) => `${label}=${JSON.stringify(text)}`)
+  // JSON escapes backslash, quote and line break as Prometheus wants them. It knows no other escape.
+  const pairs = Object.entries(labels).map(
+    ([label, text]) => `${label}=${JSON.stringify(escapeControls(text).replaceAll('\t', ' '))}`,
+  )
   return `vault_drill_${name}${pairs.length === 0 ? '' : `{${pairs.join(',')}}`}`
 }

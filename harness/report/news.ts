@@ -1,5 +1,6 @@
 import { dirname, join, resolve } from 'node:path'
 import { writeJson } from '../lib/replace-file.ts'
+import { say } from '../lib/say.ts'
 import { formatMs, hours } from '../lib/time.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import {
@@ -31,7 +32,7 @@ function readOrSkip(folder: string): readonly PastResult[] {
     return readPastResults(folder)
   } catch (error) {
     if (!(error instanceof WrongInput)) throw error
-    process.stderr.write(`not compared with ${folder}: ${error.message.split('\n')[0]}\n`)
+    say(`not compared with ${folder}: ${error.message.split('\n')[0]}`)
     return []
   }
 }

@@ -1,7 +1,8 @@
 import { count } from '../lib/count.ts'
+import { quoteIfNeeded } from '../lib/quoted.ts'
 import { formatMs } from '../lib/time.ts'
 import type { RunFile } from '../record/run-file.ts'
-import { nameOfPerson } from '../record/signature.ts'
+import { describePerson, nameOfPerson } from '../record/signature.ts'
 import type { ObjectiveResult } from '../record/verdict.ts'
 import { products } from '../vault/products.ts'
 import { adviceFor } from './advice.ts'
@@ -139,7 +140,7 @@ function describeGameDay(game: OverviewRow, rows: readonly OverviewRow[]): reado
   )
   const compared = automatedMs === undefined ? '' : ` (vault-drill: ${formatMs(automatedMs)})`
   return [
-    player !== '' && `Played by ${player}.`,
+    player !== '' && `Played by ${describePerson(player)}.`,
     alert
       ? `Time to detect: ${formatMs(alert.at - fault.issued)} (alert ${alert.name}).`
       : 'Time to detect: no alert fired.',
@@ -218,7 +219,7 @@ function argumentFor(name: string, inputs: RunFile['inputs']): string {
 }
 
 function rowOf(scenario: ScenarioRun, { file: { inputs }, before }: Run): OverviewRow {
-  const { entry, plan, verdict, recovery, noOutage, lostWrites } = scenario
+  const { entry, verdict, recovery, noOutage, lostWrites } = scenario
   const { name, result } = entry
   const hasFigures = recovery !== undefined || noOutage !== undefined || lostWrites !== undefined
   // The figures beside it say what was shown.
@@ -239,14 +240,19 @@ function rowOf(scenario: ScenarioRun, { file: { inputs }, before }: Run): Overvi
     because: more.length === 0 ? because : [because.replace(/\.?$/, '.'), ...more].join(' '),
     recovery: figureOf(recovery ?? noOutage, result, verdict.data?.text),
     lostWrites: figureOf(lostWrites ?? measureOf(scenario, 'gap'), result),
-    command:
-      plan.kind !== undefined
-        ? `./drill ${plan.run?.options.join(' ')}`
-        : [
-            `./drill run ${argumentFor(name, inputs)} --product ${plan.product} --seed ${plan.seed}`,
-            ...plan.changes,
-          ].join(' '),
+    command: ['./drill', ...listArguments(scenario, inputs).map(quoteIfNeeded)].join(' '),
   }
+}
+
+/** The arguments that repeat a run. The kind of its plan decides the command, whatever it recorded. */
+function listArguments({ entry, plan }: ScenarioRun, inputs: RunFile['inputs']): readonly string[] {
+  if (plan.kind !== undefined) {
+    const command = plan.kind.split('-')
+    return [...command, ...(plan.run?.options.slice(command.length) ?? [])]
+  }
+  const changes = plan.changes.flatMap((change) => /^(\S+) (.*)$/s.exec(change)?.slice(1) ?? change)
+  const scenario = argumentFor(entry.name, inputs)
+  return ['run', scenario, '--product', plan.product, '--seed', plan.seed, ...changes]
 }
 
 function figureOf(

@@ -1,3 +1,5 @@
+import { escapeMarkup } from '../lib/escape.ts'
+
 /** Text that is HTML already. */
 export type Html = { readonly text: string }
 
@@ -13,7 +15,12 @@ export const html = (strings: TemplateStringsArray, ...values: readonly Part[]):
 function asHtml(part: Part): string {
   if (part === undefined) return ''
   if (typeof part === 'object') return 'text' in part ? part.text : part.map(asHtml).join('')
-  return String(part)
-    .replace(/[&<>"']/g, (character) => `&#${character.charCodeAt(0)};`)
-    .replace(/(\d) (?=(ms|s|min|h|%)\b)/g, '$1\u00a0') // a number and its unit stay on one line
+  return escapeMarkup(String(part)).replace(/(\d) (?=(ms|s|min|h|%)\b)/g, '$1\u00a0') // a number and its unit stay on one line
 }
+
+/** Encodes a relative path for a link in HTML or Markdown. No name in it can make it an address. */
+export const encodeLink = (path: string): string =>
+  encodeURIComponent(path.toWellFormed())
+    .replaceAll('%2F', '/')
+    .replaceAll('(', '%28')
+    .replaceAll(')', '%29')

@@ -80,15 +80,18 @@ function perSecond(samples: readonly Sample[], zero: number) {
   const bySecond = Map.groupBy(samples, ({ at }) => Math.floor((at - zero) / 1000))
   const all = [...bySecond.keys()]
   const [first = 0, last = -1] = [all[0], all.at(-1)]
-  return Array.from({ length: last - first + 1 }, (_, i) => {
-    const sent = bySecond.get(first + i) ?? []
+  // A long gap gets only its edges, so that a forged time in a record costs no memory.
+  const near = all.flatMap((second) => [second - 1, second, second + 1])
+  const seconds = [...new Set(near)].filter((second) => second >= first && second <= last)
+  return seconds.map((second) => {
+    const sent = bySecond.get(second) ?? []
     const times = sent.flatMap(({ ok, ms }) => (ok ? ms : [])).sort((a, b) => a - b)
     const percentile = (share: number) => {
       const ms = times[Math.ceil(times.length * share) - 1]
       return ms === undefined ? null : Number(ms.toPrecision(3))
     }
     const [good, bad] = [times.length, sent.length - times.length]
-    return { at: zero + (first + i) * 1000, good, bad, p50: percentile(0.5), p99: percentile(0.99) }
+    return { at: zero + second * 1000, good, bad, p50: percentile(0.5), p99: percentile(0.99) }
   })
 }
 

@@ -2,6 +2,7 @@ import { join, relative } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { ApplicationFailed } from '../applications/instance.ts'
 import { ExecTooSlow, isOfDocker } from '../docker/containers.ts'
+import { markForeign } from '../lib/foreign-text.ts'
 import { RequestFailed } from '../lib/http.ts'
 import { isBug, messageOf, TimedOut } from '../lib/until.ts'
 import type { Blame, EventBody } from '../record/record.ts'
@@ -26,11 +27,13 @@ export function errorEvent(blame: Blame, error: unknown): EventBody {
     return { type: 'error', blame: 'cluster', kind: 'postcondition', message: error.message }
   }
   const isHarness = error instanceof ProcessFailed || isBug(error) || isOfDocker(error)
+  // The runtime quotes the data that it could not handle, as in an error of JSON.parse.
+  const message = isBug(error) ? markForeign(messageOf(error)) : messageOf(error)
   return {
     type: 'error',
     blame: isHarness ? 'harness' : blame,
     kind: error instanceof StepFailed ? 'step-failed' : isTimeout(error) ? 'timeout' : 'other',
-    message: `${place === undefined ? '' : `${place}: `}${messageOf(error)}`,
+    message: `${place === undefined ? '' : `${place}: `}${message}`,
   }
 }
 

@@ -60,7 +60,7 @@ export async function playGameDay(session: Session): Promise<void> {
   }
   Object.assign(tools, {
     async typed([status = '0', ms = '0', line = '']) {
-      const command = line.replace(/^\s*\d+\s+/, '').replace(PASSWORD, '$1[secret]')
+      const command = line.replace(/^\s*\d+\s+/, '')
       const why = status === '0' ? undefined : `exit code ${status}`
       record(maskSecrets(command, cluster.secrets).slice(0, 500), Number(ms), why)
       return ''
@@ -99,8 +99,6 @@ export async function playGameDay(session: Session): Promise<void> {
   if (!signal.aborted) record('exit')
 }
 
-/** `password=…` in a command of the player. */
-const PASSWORD = /(\bpass(?:word|wd|phrase)?[= ])\S+/gi
 const LINK = /\[([^\]]+)\]\(([\w-]+)\.md\)/g
 
 const readWithoutLinks = (path: string): string =>

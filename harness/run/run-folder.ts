@@ -4,6 +4,7 @@ import { judgeRun } from '../judge/judge.ts'
 import { lockFile } from '../lib/lock.ts'
 import { writeJson } from '../lib/replace-file.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
+import { filterPlan } from '../record/allow-list.ts'
 import type { AnyPlan, Plan } from '../record/plan.ts'
 import { readRecord } from '../record/read-record.ts'
 import {
@@ -151,7 +152,8 @@ export class RunFolder {
     return attempts
   }
 
-  #write(folder: string, plan: Attempt['plan']): Attempt {
+  #write(folder: string, planned: Attempt['plan']): Attempt {
+    const plan = filterPlan(planned)
     mkdirSync(join(this.path, folder), { recursive: true })
     writeJson(join(this.path, folder, 'plan.json'), plan)
     return { folder, plan }

@@ -30,6 +30,13 @@ type SingleRun = Pick<RunHeader, 'options' | 'settings' | 'inputs' | 'host'> & {
   readonly clock?: Clock
 }
 
+type Recorded = {
+  readonly folder: string
+  readonly verdict: Verdict
+  /** Returns the verdict with the foreign text that the record omits. It is only for the terminal. */
+  readonly explain: () => Verdict
+}
+
 /**
  * Runs `body`, judges its events, and leaves a record like that of any run. An error of the body is
  * recorded, not thrown.
@@ -38,7 +45,7 @@ type SingleRun = Pick<RunHeader, 'options' | 'settings' | 'inputs' | 'host'> & {
 export async function recordRun(
   { plan: planned, servers, out, blame, signal, onEvent = () => {}, clock, ...about }: SingleRun,
   body: (events: EventLog, secrets: Secret[], folder: string) => Promise<void>,
-): Promise<{ readonly folder: string; readonly verdict: Verdict }> {
+): Promise<Recorded> {
   const selection = { scenarios: [planned.name], servers }
   const header = { ...about, selection, userScenarios: [], seed: '', code: codeVersion() }
   const run = RunFolder.create(out, planned.name, header, [
@@ -50,10 +57,12 @@ export async function recordRun(
   const secrets: Secret[] = []
   await log.phase('body', blame, () => body(log.events, secrets, folder))
   log.close()
-  const verdict = judgeRun(await readRecord(folder))
+  const record = await readRecord(folder)
+  const verdict = judgeRun(record)
   run.end(plan, verdict)
   run.close(await findSecrets(run.path, secrets))
-  return { folder: run.path, verdict }
+  const explain = () => judgeRun({ ...record, plan, events: log.events.all })
+  return { folder: run.path, verdict, explain }
 }
 
 /** Runs one step. @param from by the clock of the run, for a step that began earlier */

@@ -11,6 +11,8 @@ export type BlockResult = {
   readonly ran: Ran
   /** Why the step has failed. Further lines are advice. */
   readonly why: string | undefined
+  /** The same reason without any text of the procedure. */
+  readonly summary: string
   /** Failures that the project declares as harmless. */
   readonly tolerated: readonly Substitution[]
 }
@@ -37,18 +39,23 @@ export async function runBlock(
     tolerated.set(`${written} ${executed}`, { kind: 'failure', written, executed })
     return true
   }
-  const result = (ran: Ran, why: string | undefined) => {
-    return { ran, why, tolerated: [...tolerated.values()] }
+  const result = (ran: Ran, why: string | undefined, summary: string) => {
+    return { ran, why, summary, tolerated: [...tolerated.values()] }
   }
   try {
     const rules = procedure.origin === 'built-in' ? 'built-in' : { tolerate }
     const { failure, ...ran } = await terminal.run(step.blocks.join('\n'), rules, STEP_LIMIT_MS)
-    if (failure !== undefined) return result(ran, describeFailure(failure, ran, procedure, step))
+    if (failure !== undefined) {
+      const line = lineInFile(failure, procedure, step)
+      const ending = `${line === undefined ? '' : `in line ${line} `}ended with exit status ${failure.status}`
+      return result(ran, describeFailure(failure, ran, procedure, ending), `a command ${ending}`)
+    }
     const status = ran.exitCode || (exitCode ?? 0)
-    return result(ran, findDifference(step.expected, { ...ran, exitCode: status }, isSingleNode))
+    const difference = findDifference(step.expected, { ...ran, exitCode: status }, isSingleNode)
+    return result(ran, difference, `the result is not the expected one (exit status ${status})`)
   } catch (error) {
     if (!(error instanceof ShellClosed)) throw error
-    return result({ exitCode: -1, output: error.output }, error.message)
+    return result({ exitCode: -1, output: error.output }, error.message, error.message)
   }
 }
 
@@ -56,17 +63,15 @@ function describeFailure(
   failure: LocatedFailure,
   { output }: Ran,
   procedure: Procedure,
-  step: Step,
+  ending: string,
 ): string {
   // A secret is no longer found once it is cut, joined or quoted.
   const masked = maskSecrets(failure.command, procedure.secrets)
   const command = masked.replaceAll(/\s*\n\s*/g, ' ').slice(0, 200)
-  const line = lineInFile(failure, procedure, step)
-  const place = line === undefined ? '' : ` in line ${line}`
   const advice =
     adviceFor(failure.command, output) ??
     `If this failure is harmless, add to runbook.may-fail in the project file: ${declarationOf({ ...failure, command: masked })}`
-  return `\`${command}\`${place} ended with exit status ${failure.status}\n${advice}`
+  return `\`${command}\` ${ending}\n${advice}`
 }
 
 /** What to do about a failure that is not harmless. `undefined`: it may be harmless. */

@@ -1,4 +1,4 @@
-import { maskSecrets, type Secret } from '../lib/secret.ts'
+import { maskSecrets, maskVariable, type Secret } from '../lib/secret.ts'
 import type { Substitution } from '../record/record.ts'
 
 export type { Substitution }
@@ -36,7 +36,12 @@ export function applySubstitutions(
 export const masked = (substitution: Substitution, secrets?: readonly Secret[]): Substitution => ({
   ...substitution,
   written: maskSecrets(substitution.written, secrets),
-  executed: maskSecrets(substitution.executed, secrets),
+  executed: maskSecrets(
+    substitution.kind === 'variable'
+      ? maskVariable(substitution.written.toUpperCase(), substitution.executed)
+      : substitution.executed,
+    secrets,
+  ),
 })
 
 /** What `drill-secret NAME` prints on every host. `N` counts from 1. */

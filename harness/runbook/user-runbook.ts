@@ -1,7 +1,7 @@
 import { existsSync, globSync, statSync } from 'node:fs'
 import { isAbsolute, join } from 'node:path'
 import { nearest } from '../lib/nearest.ts'
-import { maskSecrets, Secret } from '../lib/secret.ts'
+import { isSecretName, maskSecrets, Secret } from '../lib/secret.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { projectOn } from '../project/clusters.ts'
 import { loadProject, PROJECT_FILE, type Project, siteNamesOf } from '../project/project.ts'
@@ -17,7 +17,7 @@ type Sources = Pick<RunbookPlan, 'project' | 'cluster' | 'folder' | 'procedures'
 export type UserRunbook = Sources & {
   readonly substitutions: Values
   readonly shell: ShellSettings
-  /** The values that the project marks as secret, the longest first. */
+  /** The values that the project marks or names as secret. */
   readonly secrets: readonly Secret[]
   /** What its procedures may name without a substitution. */
   readonly names: SiteNames
@@ -77,9 +77,11 @@ function declarationsOf(project: Project): Omit<UserRunbook, keyof Sources> {
         typeof value === 'string' ? value : value.secret,
       ]),
     )
-  const secrets = [...Object.values(substitutions), ...Object.values(environment)]
-    .flatMap((value) => (typeof value === 'string' ? [] : value.secret))
-    .toSorted((a, b) => b.length - a.length) // one may contain another
+  const secrets = [...Object.entries(substitutions), ...Object.entries(environment)]
+    .flatMap(([name, value]) => {
+      if (typeof value !== 'string') return value.secret
+      return isUnmarkedSecret(name, value) ? value : []
+    })
     .map((value) => new Secret(value))
   const shell = { environment: texts(environment), isLoggedIn, mayFail }
   return {
@@ -91,6 +93,13 @@ function declarationsOf(project: Project): Omit<UserRunbook, keyof Sources> {
     placeOf: project.placeOf,
   }
 }
+
+/**
+ * Whether a variable or a placeholder, such as `PGPASSWORD` or `<db password>`, gets a literal secret.
+ * Masking a shorter value everywhere would hide ordinary words.
+ */
+const isUnmarkedSecret = (name: string, value: string): boolean =>
+  /^(<.*>|\S+)$/.test(name) && isSecretName(name.replace(/[>}]+$/, '')) && /^[^$`]{6,}$/.test(value)
 
 type Refuse = (why: string) => never
 

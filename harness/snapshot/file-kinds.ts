@@ -1,4 +1,5 @@
 import { isUtf8 } from 'node:buffer'
+import { markForeign } from '../lib/foreign-text.ts'
 import { maskSecrets, type Secret } from '../lib/secret.ts'
 
 export const PACK_AGAIN = 'tar -czf NEW -C FOLDER meta.json state.bin SHA256SUMS SHA256SUMS.sealed'
@@ -170,6 +171,10 @@ export function kindOf(head: Buffer, name = ''): Kind {
   const [line = ''] = text.split('\n')
   const mayQuote = SNAPSHOT_NAME.test(name) || /^(error\b|curl: )/i.test(line)
   const quote = isJson ? message : mayQuote && line
-  const detail = quote ? `: "${maskSecrets(quote).slice(0, 100)}"` : isJson ? ': JSON' : ''
+  const detail = quote
+    ? `: "${markForeign(maskSecrets(quote).slice(0, 100))}"`
+    : isJson
+      ? ': JSON'
+      : ''
   return { is: `a text, not a backup${detail}`, isLocked: false }
 }

@@ -8,6 +8,7 @@ import { gunzipSync, gzipSync, zstdCompressSync } from 'node:zlib'
 import { createMessage, encrypt } from 'openpgp'
 import tar from 'tar-stream'
 import { describe, expect, test } from 'vitest'
+import { removeMarks } from '../lib/foreign-text.ts'
 import { compareVersions } from '../vault/products.ts'
 import { noSnapshot, readSnapshot, type Snapshot } from './snapshot.ts'
 import { inNewFolder, unpack } from './unpack.ts'
@@ -220,7 +221,7 @@ describe('a file that is something else is called by its name', () => {
       /^encrypted, only a part of a backup, or none/,
     ],
   ])('%s', async (_, make, name) => {
-    expect((await read(await make())).problem).toMatch(name)
+    expect(removeMarks((await read(await make())).problem ?? '')).toMatch(name)
   })
 })
 

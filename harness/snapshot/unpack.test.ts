@@ -72,7 +72,7 @@ describe.each([[[]], [['--armor']]])('a file of age %j', (form) => {
 
   test('does not quote a file that is no identity', async () => {
     const found = await open(await encrypt(), { identity: new Secret('hunter2\n') })
-    expect(found).toEqual(locked(/cannot be read: age/))
+    expect(found).toEqual(locked(/cannot be read: .age/))
     expect(JSON.stringify(found)).not.toContain('hunter2')
   })
 })

@@ -11,6 +11,7 @@ import { constants, createGzip, createZstdDecompress, gunzipSync } from 'node:zl
 import tar from 'tar-stream'
 import { openPromise as openZip } from 'yauzl'
 import { hostProgram } from '../images/host-programs.ts'
+import { markForeign } from '../lib/foreign-text.ts'
 import { quoteIfNeeded } from '../lib/quoted.ts'
 import { maskSecrets, Secret } from '../lib/secret.ts'
 import { messageOf } from '../lib/until.ts'
@@ -335,7 +336,7 @@ async function wordsOf(command: string): Promise<readonly string[]> {
 function reasonIn(printed: string, key: Secret | undefined): string {
   const lines = printed.split('\n').filter((line) => line && !line.startsWith('age: report'))
   const secrets = (key?.reveal().split('\n') ?? []).map((line) => new Secret(line.trim()))
-  return maskSecrets(lines.at(-1) ?? '', secrets)
+  return markForeign(maskSecrets(lines.at(-1) ?? '', secrets))
 }
 
 class ProgramMissing extends Error {

@@ -5,7 +5,9 @@ import { judgeRun } from '../judge/judge.ts'
 import { FORMAT } from '../record/files.ts'
 import type { RunRecord } from '../record/read-record.ts'
 import { hashPlan } from '../record/record.ts'
+import { readAttempts } from '../record/run-file.ts'
 import type { RunHeader } from '../record/run-header.ts'
+import { rememberPlans } from '../run/own-runs.ts'
 import { RunFolder } from '../run/run-folder.ts'
 
 export const HOST = { cores: 2, memoryGiB: 24, os: 'Debian 12', engine: 'Docker 29.1.2' }
@@ -43,6 +45,12 @@ export function writeRun(
   })
   run.close([])
   return run.path
+}
+
+/** Lets `--resume` accept a run, as if this installation had started it. Returns its folder. */
+export function adoptRun(folder: string): string {
+  rememberPlans(readAttempts(folder).map(({ plan }) => plan))
+  return folder
 }
 
 /** The same record, as if it had started at this time (ISO 8601). */

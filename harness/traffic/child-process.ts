@@ -1,6 +1,7 @@
 import { type ChildProcess, fork } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
 import { setPriority } from 'node:os'
+import { markForeign } from '../lib/foreign-text.ts'
 
 type Child = {
   readonly process: ChildProcess
@@ -32,7 +33,7 @@ export function startProcess(module: string, { isUrgent = false } = {}): Child {
     child.once('close', (code, signal) => {
       if (code === 0) return resolve()
       const error = /^\w*Error.*$/m.exec(printed)?.[0] ?? printed.trim().split('\n').at(-1)
-      const why = error || 'it printed nothing'
+      const why = markForeign(error ?? '') || 'it printed nothing'
       reject(new ProcessFailed(`${module} exited with ${code ?? signal}: ${why}`))
     })
   })

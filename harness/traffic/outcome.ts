@@ -1,7 +1,7 @@
+import { findKnownErrors, markForeign } from '../lib/foreign-text.ts'
 import { type HttpResponse, RequestFailed } from '../lib/http.ts'
 import type { Operation } from '../record/record.ts'
 import { HEALTH } from '../vault/health.ts'
-import { findKnownErrors } from '../vault/known-errors.ts'
 
 type Outcome = Pick<Operation, 'outcome' | 'version' | 'value' | 'status' | 'error'>
 
@@ -24,7 +24,8 @@ export function classify(f: Operation['f'], response: HttpResponse | RequestFail
   const done = { write: written, read, delete: deleted }[f](status, body)
   if (done !== undefined) return { outcome: 'ok', status, ...done }
   const text = body.errors?.join('; ') ?? ''
-  const error = text.replaceAll(/\s+/g, ' ').slice(0, 160) || `${status} without an explanation`
+  const error =
+    markForeign(text.replaceAll(/\s+/g, ' ').slice(0, 160)) || `${status} without an explanation`
   if (f === 'write' && status === 400 && text === CAS_MISMATCH) {
     return { outcome: 'conflict', status, error }
   }

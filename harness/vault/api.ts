@@ -1,10 +1,10 @@
 import type nodeVault from 'node-vault'
+import { findKnownErrors, markForeign } from '../lib/foreign-text.ts'
 import type { HttpClient } from '../lib/http.ts'
 import { Secret } from '../lib/secret.ts'
 import { NotYet } from '../lib/until.ts'
 import { DEFAULT_KEY_SHARES, type Seal } from '../record/plan.ts'
 import { HEALTH, type Health } from './health.ts'
-import { findKnownErrors } from './known-errors.ts'
 
 type CallOptions = {
   /** 5 s unless given. */
@@ -88,7 +88,9 @@ export class VaultError extends Error {
   readonly data: unknown
   constructor(node: string, method: string, path: string, status: number, body: unknown) {
     const errors = (body as { errors?: string[] } | undefined)?.errors ?? []
-    super(`${node} returned ${status} for ${method} ${path}: ${errors.join('; ') || 'no reason'}`)
+    super(
+      `${node} returned ${status} for ${method} ${path}: ${markForeign(errors.join('; ')) || 'no reason'}`,
+    )
     this.status = status
     this.errors = errors
     this.data = (body as { data?: unknown } | undefined)?.data

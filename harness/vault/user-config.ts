@@ -1,4 +1,5 @@
 import { isBlock, NotHcl, readHcl, type Setting, textOf, writeValue } from '../lib/hcl.ts'
+import { hasCredential, isSecretName } from '../lib/secret.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { DEFAULT_ADDRESS, LOOPBACK, portOf, rankListeners } from '../project/listeners.ts'
 import type { ConfigSetting, UserConfig } from '../record/plan.ts'
@@ -33,7 +34,6 @@ const LABELS: readonly (readonly [RegExp, number])[] = [
 const OPAQUE =
   /^(cloud|entropy|ha_storage|hcp|initialize|kms_library|replication|audit "(?!file")|plugin "(?!kms" "awskms")|seal "(?!awskms"|shamir")|service_registration "(?!kubernetes"))/
 
-const SECRET = /(^|_)(token|secret|password|passphrase|pin)$|(access|api|client|secret)_key$/
 const HAS_SECRET = /:\/\/[^/\s]*@|PRIVATE KEY|(key|token|secret|password)=/i
 
 function settingsOf(
@@ -43,7 +43,8 @@ function settingsOf(
   if (!isBlock(value)) {
     const text = writeValue(value)
     // `tag_key=` of `auto_join` names a tag.
-    const isSecret = SECRET.test(name) || HAS_SECRET.test(text.replaceAll('tag_key=', ''))
+    const isSecret =
+      isSecretName(name) || hasCredential(text) || HAS_SECRET.test(text.replaceAll('tag_key=', ''))
     return [{ name, labels, line, ...(!isSecret && { value: text }) }]
   }
   const [, count = 0] = LABELS.find(([names]) => names.test(name)) ?? []

@@ -3,6 +3,7 @@ import { once } from 'node:events'
 import { Readable } from 'node:stream'
 import { text } from 'node:stream/consumers'
 import { hostProgram } from '../../images/host-programs.ts'
+import { markForeign } from '../../lib/foreign-text.ts'
 import { maskSecrets, Secret } from '../../lib/secret.ts'
 import type { Source } from '../../snapshot/unpack.ts'
 import { StoreFailed } from './store-failed.ts'
@@ -139,7 +140,7 @@ async function* rclone(
     yield* child.stdout
     const [exitCode] = await ended
     if (exitCode === 0) return
-    const why = maskSecrets(reasonIn(await printed), secrets)
+    const why = markForeign(maskSecrets(reasonIn(await printed), secrets))
     throw new StoreFailed(`${url}/${path} cannot be read: ${why}. ${advice}`)
   } finally {
     child.kill()

@@ -5,6 +5,7 @@ import {
   paginateListObjectsV2,
   S3Client,
 } from '@aws-sdk/client-s3'
+import { markForeign } from '../../lib/foreign-text.ts'
 import { quoteIfNeeded } from '../../lib/quoted.ts'
 import { messageOf } from '../../lib/until.ts'
 import type { Source } from '../../snapshot/unpack.ts'
@@ -44,7 +45,9 @@ export async function filesInBucket(url: string, endpoint?: string): Promise<rea
       endpoint && `--endpoint-url ${endpoint}`,
     ]
     const wayOut = advice(words.filter(Boolean).join(' '))
-    return new StoreFailed(`${name} cannot be read: ${messageOf(cause)}. ${wayOut}`, { cause })
+    return new StoreFailed(`${name} cannot be read: ${markForeign(messageOf(cause))}. ${wayOut}`, {
+      cause,
+    })
   }
   const download = async function* (Key: string, Range: string | undefined) {
     try {

@@ -1,4 +1,5 @@
 import { DescribeKeyCommand, type KeyMetadata, KMSClient } from '@aws-sdk/client-kms'
+import { markForeign } from '../../lib/foreign-text.ts'
 import { messageOf } from '../../lib/until.ts'
 import type { Seal } from '../../snapshot/snapshot.ts'
 import { RestoreFailed } from '../restore.ts'
@@ -81,7 +82,7 @@ async function checkKey(client: KMSClient, keyId: string): Promise<void> {
     }
     const command = `kms describe-key --key-id ${keyId}`
     throw new Error(
-      `it needs the KMS key ${keyId}, which cannot be used: ${messageOf(cause)}. ${advice(command)}`,
+      `it needs the KMS key ${keyId}, which cannot be used: ${markForeign(messageOf(cause))}. ${advice(command)}`,
       { cause },
     )
   })

@@ -1,4 +1,5 @@
 import { readFileSync } from 'node:fs'
+import { markForeign } from '../../lib/foreign-text.ts'
 import { isBlock, readHcl, type Setting, textOf, type Value } from '../../lib/hcl.ts'
 import { messageOf } from '../../lib/until.ts'
 import { isTrue } from '../../vault/user-config.ts'
@@ -82,7 +83,7 @@ export class Stanza {
       return readFileSync(path)
     } catch (cause) {
       // A value that is no path may be the secret itself.
-      const why = /^[\w./~ -]+$/.test(path) ? messageOf(cause) : 'it is not a path'
+      const why = /^[\w./~ -]+$/.test(path) ? markForeign(messageOf(cause)) : 'it is not a path'
       throw new Error(
         `${name} of the seal "${this.type}" cannot be read: ${why}. Copy the file from a server, or run the test there`,
       )

@@ -4,6 +4,7 @@ import { request as httpsRequest } from 'node:https'
 import { posix } from 'node:path'
 import { json } from 'node:stream/consumers'
 import { checkServerIdentity, type PeerCertificate } from 'node:tls'
+import { markForeign } from '../../lib/foreign-text.ts'
 import { messageOf } from '../../lib/until.ts'
 import type { Seal } from '../../snapshot/snapshot.ts'
 import { isTrue } from '../../vault/user-config.ts'
@@ -55,7 +56,7 @@ async function checkKey(stanza: Stanza, address: URL, version: string): Promise<
     status === 403
       ? '. The token is missing, has expired, or may not use this key. Put a valid one into the stanza, or into VAULT_TOKEN if the stanza has none'
       : ''
-  throw new Error(`${key} cannot be used: status ${status}, ${says}${advice}`)
+  throw new Error(`${key} cannot be used: status ${status}, ${markForeign(says)}${advice}`)
 }
 
 /** Calls the other Vault as the seal does, with its token and its TLS settings. */

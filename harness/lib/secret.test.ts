@@ -1,0 +1,51 @@
+import { expect, test } from 'vitest'
+import { escapeMarkdown, escapeMarkup } from './escape.ts'
+import { hasCredential, maskCredentials, maskSecrets } from './secret.ts'
+
+const FORMATS = [String, JSON.stringify, escapeMarkup, escapeMarkdown]
+
+test.for([
+  'AKIAIOSFODNN77SESAME',
+  'postgres://app:SESAME@db:5432/app',
+  'redis://:a@SESAME@cache',
+  'https://SESAME@git.example.com/a',
+  'https://a.blob.core.windows.net/b?sv=1&sig=SESAME&se=2',
+  'https://s3.example.com/a?X-Amz-Signature=SESAME',
+  'https://example.com/?access_token=SESAME',
+  'https://hooks.slack.com/services/T0/B0/SESAME',
+  'https://discord.com/api/webhooks/1/SESAME',
+  'https://a.webhook.office.com/webhookb2/SESAME',
+  "curl -H 'Authorization: Bearer SESAME' a",
+  'curl -H "x-vault-token: SESAME" a',
+  'PRIVATE-TOKEN: SESAME',
+  'PGPASSWORD=SESAME psql',
+  'export AWS_SECRET_ACCESS_KEY="open SESAME"',
+  '-----BEGIN EC PRIVATE KEY-----\nSESAME\n-----END EC PRIVATE KEY-----',
+])('signing refuses %j, and accepts it once it is masked', (text) => {
+  expect(hasCredential(text)).toBe(true)
+  const masked = maskCredentials(text)
+  expect(masked).not.toContain('SESAME')
+  for (const format of FORMATS) expect(hasCredential(format(masked))).toBe(false)
+})
+
+test.for([
+  'vault login -method=ldap password=SESAME',
+  'mysql --password SESAME',
+  'curl -s -u ada:SESAME a',
+  '{"routing_key": "SESAME"}',
+  'token = "SESAME"',
+  'DB_PASSWORD: SESAME',
+])('output loses the secret in %j', (text) => {
+  expect(maskSecrets(text)).not.toContain('SESAME')
+})
+
+test.for([
+  'VAULT_TOKEN=$(drill-secret root-token)',
+  'VAULT_TOKEN="<root token>" VAULT_TOKEN_FILE=token BYPASS=1',
+  'curl -H "Authorization: Bearer $TOKEN" https://vault-1:8200/v1/sys/health?standbyok=true',
+  'ssh://git@example.com/a https://vault:8200\nada@example.com',
+  'error looking up token: permission denied',
+])('%j has no secret', (text) => {
+  expect(maskSecrets(text)).toBe(text)
+  for (const format of FORMATS) expect(hasCredential(format(text))).toBe(false)
+})
