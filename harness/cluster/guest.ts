@@ -3,6 +3,7 @@
 import type { Readable } from 'node:stream'
 import type { EventLog } from '../record/record.ts'
 import type { OpenProcess } from './shell.ts'
+import type { StopSwitch } from './stop-switch.ts'
 
 export type Events = Pick<EventLog, 'add'>
 
@@ -10,7 +11,9 @@ export type Guest = {
   /** The UUID of the clients' mount. A snapshot of this cluster has it too. */
   readonly mountId: string
   readonly backups: Backups
-  readonly isInProcedure: boolean
+  readonly stop: StopSwitch
+  /** Repeats the checks whose result may have changed since the pre-flight. @throws if one fails */
+  checkBeforeFault(): Promise<void>
   /** Call it before each procedure, and dispose of the result at its end. */
   beginProcedure(events: Events): Promise<Disposable>
   /** Starts a shell of a procedure, with the user's own rights. @throws {HostUnreachable} */
@@ -48,4 +51,6 @@ export type Backups = {
   readonly location: string
   /** The files that were written since the drill began, the newest last. */
   listNew(): Promise<readonly BackupFile[]>
+  /** All files, the newest first. */
+  listAll(): Promise<readonly BackupFile[]>
 }

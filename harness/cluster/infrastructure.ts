@@ -1,7 +1,8 @@
 import type { Endpoint } from '../lib/http.ts'
-import type { Cluster, ClusterData } from './cluster.ts'
+import type { Health } from '../vault/health.ts'
+import type { ClusterData } from './cluster.ts'
 import type { Backups, Events } from './guest.ts'
-import type { Target } from './target.ts'
+import type { StopSwitch } from './stop-switch.ts'
 
 /** One confirmed scenario on the user's cluster. */
 export type Visit = {
@@ -16,11 +17,9 @@ export type Visit = {
   readonly clientPath: string
   readonly mountId: string
   readonly backups: Backups
-  /** That of a procedure on this host. */
+  /** The environment of a procedure on this host. */
   readonly environment: NodeJS.ProcessEnv
-  /** Aborts when the drill is stopped. */
-  readonly signal: AbortSignal
-  stop(why: string): void
+  readonly stop: StopSwitch
   /** Stops the drill if a procedure or the project file is no longer the confirmed one. */
   checkInputs(): void
   /** Ends the watch for stop conditions, and removes the clients' secrets. */
@@ -33,41 +32,42 @@ export type Claims = {
   readonly seal: string
   /** `host:port` of each Raft peer. */
   readonly peers: readonly string[]
-  /** By node: its API, and since when it leads. That time is unique, and empty for a standby. */
-  readonly nodes: Readonly<Record<string, { readonly url: URL; readonly leadsSince: string }>>
+  /** Since when each node leads. That time is unique, and empty for a standby. */
+  readonly leadsSince: Readonly<Record<string, string>>
 }
 
-/** The Raft data of one node, from before a fault. */
-export type OldData = {
+/** What a host reports about its own server and data. Reading it needs no token. */
+export type HostState = {
   readonly node: string
-  /** Where it stays for good. */
-  readonly folder: string
-  /** A procedure has started the node without it. */
-  readonly hasSuccessor: boolean
-  /** Kills the server. */
-  halt(): Promise<unknown>
-  /** Gives a copy to the halted server. Its present data is kept in `FOLDER.newer`. */
-  putBack(): Promise<unknown>
-  start(): Promise<unknown>
-  /** Marks it as no longer needed. */
-  close(): Promise<unknown>
+  /** The fingerprint of its ssh host key. */
+  readonly key: string
+  /** `unresponsive`: the process runs, and does not answer. */
+  readonly health: Health | 'stopped' | 'unresponsive'
+  /** Only an unsealed server reports its cluster ID. */
+  readonly clusterId?: string | undefined
+  /** The ID of the drill that is running there. */
+  readonly runningDrill?: string | undefined
+  /** A drill may have a fault in force there. */
+  readonly hasUndo: boolean
+  /** What the data folder holds. `old`: the copy of `oldData` that `heal` has put there. */
+  readonly data: 'none' | 'old' | 'other'
+  readonly oldData?: OldData | undefined
 }
 
-/** The hosts or pods of one of the user's clusters. */
-export type Infrastructure = {
-  readonly target: Target
-  /**
-   * Lets each host or pod prove that it is that node. It changes nothing.
-   * @throws with what is wrong
-   */
-  identify(claims: Claims): Promise<readonly string[]>
-  /** Takes the lock, on what {@link identify} has found. @throws if another drill has it */
-  enter(visit: Visit): Promise<Cluster>
-  /** Stops a drill, and undoes what it has left, except for data. It needs no API. */
-  undoFaults(say: (line: string) => void): Promise<void>
-  /** The data that a drill has moved aside, and that no healthy cluster has replaced yet. */
-  findOldData(): Promise<readonly OldData[]>
+/** Raft data that a drill has moved aside, and that no healthy cluster has replaced yet. */
+type OldData = {
+  /** The ID of that drill. */
+  readonly drill: string
+  /** Where the data stays for good. Until then, the name of the folder ends in `.open`. */
+  readonly folder: string
+  readonly clusterId: string
+  readonly bytes: number
+  /** The free space of its file system. */
+  readonly freeBytes: number
 }
+
+/** The ID of a visit, such as `drill-20270131t180000-5e1f07c2`. It names folders and secrets. */
+export const VISIT_ID = /^drill-\d{8}t\d{6}-[0-9a-f]{8}$/
 
 /** `active_time` of `sys/leader`, if that node leads. */
 export const leadsSince = (leader: { is_self?: boolean; active_time?: string }): string =>

@@ -1,6 +1,8 @@
+import { createInterface } from 'node:readline/promises'
 import { Command } from 'commander'
 import { faultKind } from '../faults/catalogue.ts'
 import { aim, nameOf, type PlannedFault, probe, untilGone } from '../faults/fault.ts'
+import { isConfirmed } from '../guest/confirmation.ts'
 import { seconds } from '../lib/time.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { loadProject } from '../project/project.ts'
@@ -56,19 +58,40 @@ export const healCommand = (): Command =>
   new Command('heal')
     .description('undo all active faults, in the sandbox or on your own cluster')
     .argument('[cluster]', 'a name below "clusters" in the project file (default: the sandbox)')
-    .option('--old-data', 'put back data that a drill moved aside, even if a repair has begun')
+    .option(
+      '--old-data',
+      'replace the data of an unfinished repair with the data from before the fault',
+    )
+    .option('--yes <code>', 'confirm the plan for your own cluster')
     .addOption(PROJECT)
-    .action(async (name: string | undefined, options: { oldData?: true; project?: string }) => {
-      if (name === undefined) {
-        if (Object.keys(options).length > 0) throw new WrongInput('name the cluster to heal')
-        return healSandbox()
-      }
-      const { heal } = await import('../guest/heal.ts')
-      await heal(name, loadProject(options.project), {
-        oldData: options.oldData === true,
-        say: print,
-      })
-    })
+    .action(
+      async (
+        name: string | undefined,
+        options: { oldData?: true; yes?: string; project?: string },
+      ) => {
+        if (name === undefined) {
+          if (Object.keys(options).length > 0) throw new WrongInput('name the cluster to heal')
+          return healSandbox()
+        }
+        const { heal } = await import('../guest/heal.ts')
+        await heal(name, loadProject(options.project), {
+          oldData: options.oldData === true,
+          say: print,
+          confirm: (code) => confirmPlan(name, code, options.yes),
+        })
+      },
+    )
+
+/** @throws {WrongInput} unless `--yes` has the code of the plan, or a person at a terminal agrees */
+async function confirmPlan(name: string, code: string, yes: string | undefined): Promise<void> {
+  if (isConfirmed({ yes }, code)) return
+  if (process.stdin.isTTY) {
+    using terminal = createInterface({ input: process.stdin, output: process.stdout })
+    const answer = await terminal.question(`Type "${name}" to apply this plan: `).catch(() => '')
+    if (answer.trim() === name) return
+  }
+  throw new WrongInput(`This plan was not applied. To apply it, add --yes ${code}`)
+}
 
 async function healSandbox(): Promise<void> {
   const sandbox = await openSandbox()

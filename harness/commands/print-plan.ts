@@ -37,8 +37,11 @@ export function describePlans({ file }: Project, jobs: readonly Job[]): readonly
   ]
 }
 
-/** The lines of one scenario. */
-export function describeJob({ plan, scenario }: Job): readonly string[] {
+/** The lines of one scenario. `rehearsal` describes what a live drill does before the fault. */
+export function describeJob(
+  { plan, scenario }: Job,
+  rehearsal: readonly string[] = [],
+): readonly string[] {
   const { name, title, source, runbook, objectives, changes } = plan
   const { onlyFaults, operator } = targetOf(plan.cluster)
   const faults = [scenario.fault ?? []].flat().map((fault) => {
@@ -53,6 +56,7 @@ export function describeJob({ plan, scenario }: Job): readonly string[] {
   const sections = {
     Cluster: plan.cluster.guest ? [] : [describeCluster(plan)],
     Data: describeSize(plan.cluster),
+    Rehearsal: rehearsal,
     Fault: faults.length === 0 && scenario.body ? ["any that the scenario's code injects"] : faults,
     Apps: (plan.applications ?? []).map(describeApplication),
     Procedures: procedures.flatMap((each) => describeProcedure(each, operator)),
@@ -86,7 +90,10 @@ const describeApplication = (application: Application): string =>
     : `${application.name}: ${application.command}  (on this host, not confined)`
 
 /** It has the steps if they were inferred from free-form text, or if they run on the user's host. */
-function describeProcedure(procedure: Procedure, { isReal }: OperatorHost): readonly string[] {
+export function describeProcedure(
+  procedure: Procedure,
+  { isReal }: Pick<OperatorHost, 'isReal'>,
+): readonly string[] {
   const { name, origin, isFreeForm, before, steps } = procedure
   const opening = { number: 0, title: 'Before you start', line: 1, text: '', blocks: before }
   const shown = isFreeForm || isReal ? [...(before.length > 0 ? [opening] : []), ...steps] : []

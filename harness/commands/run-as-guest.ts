@@ -3,9 +3,13 @@ import { platform } from 'node:os'
 import { createInterface } from 'node:readline/promises'
 import chalk from 'chalk'
 import type { Command } from 'commander'
+import { computeCode, isConfirmed } from '../guest/confirmation.ts'
+import { describeConsent } from '../guest/consent.ts'
 import { clearAgain, drive } from '../guest/drive.ts'
-import { checkJob, codeOf, subjectOf } from '../guest/plan.ts'
+import { checkJob, type LiveJob, subjectOf } from '../guest/plan.ts'
 import { type Cleared, preflight } from '../guest/preflight.ts'
+import { findScripts } from '../guest/shell-input.ts'
+import { hashInput } from '../lib/code-version.ts'
 import { formatMs } from '../lib/time.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { loadProject } from '../project/project.ts'
@@ -16,7 +20,7 @@ import { askWho, checkTerminal } from './attend.ts'
 import { chooseScenarios, forProducts } from './choose-scenarios.ts'
 import { describeWhole, folderNameOf, jobsOf, planAll } from './prepare-run.ts'
 import { align, print } from './print.ts'
-import { describeJob } from './print-plan.ts'
+import { describeJob, describeProcedure } from './print-plan.ts'
 import { RunScreen } from './print-run.ts'
 import { listNotApplicable } from './print-verdict.ts'
 import type { Options } from './run-options.ts'
@@ -48,13 +52,15 @@ export async function runAsGuest(
 ): Promise<{ readonly path: string; readonly file: RunFile } | undefined> {
   checkOptions(names, options, command)
   let cleared = await preflight(options.on, loadProject(options.project))
-  const { header, jobs, wanted } = await plan(cleared, names, options)
-  const code = codeOf(jobs, header.inputs)
-  if (options.yes !== code || options.dryRun) {
-    print(...listNotApplicable(wanted.notApplicable), ...describePlan(cleared, jobs), '')
+  const { header, jobs, live, wanted } = await plan(cleared, names, options)
+  const unseeded = jobs.map((job) => ({ ...job.plan, seed: '', run: undefined }))
+  const code = computeCode([unseeded, live, header.inputs])
+  if (!isConfirmed(options, code)) {
+    print(...listNotApplicable(wanted.notApplicable), ...describePlan(cleared, jobs, live), '')
     const next = `Nothing was changed. To run this plan, add --yes ${code}`
     if (options.dryRun) return void print(next)
-    throw new WrongInput(options.yes ? `${options.yes} is the code of another plan. ${next}` : next)
+    const other = `${options.yes} is the code of another plan: a file, the consent or an environment variable differs`
+    throw new WrongInput(options.yes ? `${other}. ${next}` : next)
   }
   if (await confirmDataLoss(cleared, jobs, signal)) cleared = await clearAgain(cleared)
   const plans = jobs.map((job) => job.plan)
@@ -93,39 +99,51 @@ async function plan(cleared: Cleared, names: readonly string[], options: Options
   const servers = [{ product, version: cleared.version.replace(/\+.*/, '') }]
   const seed = options.seed ?? randomBytes(4).toString('hex')
   const jobs = jobsOf(planAll(wanted, servers, seed, options), wanted.catalogue)
-  for (const job of jobs) await checkJob(cleared, job)
+  const live: LiveJob[] = []
+  for (const job of jobs) live.push(await checkJob(cleared, job))
+  const scripts = live.flatMap(({ procedures, environment }) =>
+    procedures.flatMap((procedure) => findScripts(procedure, environment)),
+  )
+  const files = [scripts, cleared.entry.ssh?.config ?? []].flat()
+  const hashes = Object.fromEntries(files.map((file) => [file, hashInput(file) ?? '']))
   const whole = describeWhole(wanted, servers, names, options)
   const header = {
     ...whole,
+    inputs: { ...whole.inputs, ...hashes },
     settings: { ...whole.settings, cluster: name },
     options: process.argv.slice(2),
     seed,
     host: { ...hostOf({ os: platform(), version: '' }), engine: 'no containers' },
   }
-  return { header, jobs, wanted }
+  return { header, jobs, live, wanted }
 }
 
-function describePlan(cleared: Cleared, jobs: readonly Job[]): readonly string[] {
+function describePlan(
+  cleared: Cleared,
+  jobs: readonly Job[],
+  live: readonly LiveJob[],
+): readonly string[] {
   const { name, address, clusterId, consent, backups, entry, infrastructure } = cleared
   const stops = [
     `an outage of ${formatMs(consent.longest_outage)}`,
     `${formatMs(consent.longest_drill)} for a scenario`,
     'a second node that fails',
     'a change of the consent',
+    'a refused token',
     ...(entry['stop-command'] ? ['a failure of stop-command'] : []),
-    'Ctrl-C',
   ]
   const { write, read, fresh, register, burst } = (jobs[0] as Job).plan.clients
   const rows = [
     ['Cluster', `${name}: ${address}, cluster ID ${clusterId}, seal ${cleared.seal}`],
     ['Nodes', Object.keys(entry.nodes).join(', ')],
-    ['Consent', `by ${consent.by}, until ${consent.until}`],
+    ['Consent', `${describeConsent(consent, entry.consent ?? '')}, until ${consent.until}`],
     ['Backup', backups.newest],
     [
       'Clients',
       `${write + read + fresh + register} requests a second, and ${burst} writes a second around a fault. They write below ${entry.path}/, and remove that`,
     ],
     ['Stops at', stops.join(', ')],
+    ['', 'Once a repair has begun, these only rule out further faults. Ctrl-C ends a repair too'],
   ]
   const warnings = [
     'Procedures are not confined. They run on this host with your rights, and the consent does not limit them. Read each command above.',
@@ -133,9 +151,19 @@ function describePlan(cleared: Cleared, jobs: readonly Job[]): readonly string[]
   ]
   return [
     ...align(rows),
-    ...jobs.flatMap((job) => ['', ...describeJob(job)]),
+    ...jobs.flatMap((job, i) => ['', ...describeJob(job, describeRehearsal(live[i] as LiveJob))]),
     '',
     ...warnings.map((text) => chalk.yellow(text)),
+  ]
+}
+
+function describeRehearsal({ rehearsal, procedures: [first] }: LiveJob): readonly string[] {
+  if (rehearsal === undefined) return []
+  const line = 'restarts one standby first. If it does not come back, no fault is injected'
+  if (!rehearsal.procedure || !first) return [line]
+  return [
+    `${line}. This procedure starts and unseals it:`,
+    ...describeProcedure(first, { isReal: true }),
   ]
 }
 

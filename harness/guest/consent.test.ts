@@ -1,20 +1,8 @@
 import { expect, test } from 'vitest'
 import { partition } from '../faults/network.ts'
 import { kill, stop } from '../faults/processes.ts'
-import { checkFaults, proposeConsent, readConsent, type Subject } from './consent.ts'
-
-const SUBJECT: Subject = {
-  clusterId: '5e1f',
-  hostKeys: ['SHA256:a', 'SHA256:b', 'SHA256:c'],
-  path: 'apps/drill',
-  now: Date.parse('2027-01-04T09:00:00Z'),
-}
-
-const STORED = {
-  ...{ by: 'grace', cluster_id: '5e1f', hosts: 'SHA256:c, SHA256:a,SHA256:b', path: 'apps/drill' },
-  ...{ faults: 'kill,stop,partition', quorum_faults: 'stop', until: '2027-01-04T10:00:00Z' },
-  ...{ longest_outage: '2min', longest_drill: '15min', backup_within: '1h' },
-}
+import { CONSENT, STORED, SUBJECT } from '../test-support/example-consent.ts'
+import { checkFaults, describeConsent, proposeConsent, readConsent } from './consent.ts'
 
 test.for<[string, object, RegExp]>([
   ['a further host', { hosts: `${STORED.hosts},SHA256:d` }, /does not name this cluster/],
@@ -22,6 +10,7 @@ test.for<[string, object, RegExp]>([
   ['no hosts', { hosts: '' }, /does not name this cluster/],
   ['an end during the drill', { until: '2027-01-04T09:10:00Z' }, /before a drill of 15 min/],
   ['an end without a time zone', { until: '2027-01-04T10:00:00' }, /until: expected a time/],
+  ['a name with a line break', { by: 'grace\n(verified)' }, /by: expected a name/],
   ['a misspelled key', { quorum_fault: 'kill' }, /quorum_fault/],
   ['a folder above the path', { path: 'apps' }, /is for the path apps,/],
 ])('a consent with %s is refused', ([, changes, says]) => {
@@ -48,4 +37,16 @@ test('the proposed consent is valid, and allows no loss of the quorum', () => {
   const fields = proposeConsent('apps/consent', SUBJECT).matchAll(/(\w+)=(\S*)/g)
   const stored = Object.fromEntries([...fields].map(([, key, value]) => [key, value]))
   expect(readConsent(stored, SUBJECT)).toMatchObject({ faults: ['kill'], quorum_faults: [] })
+})
+
+test('a cluster ID from the server cannot add a command to the proposal', () => {
+  expect(() => proposeConsent('apps/consent', { ...SUBJECT, clusterId: '$(id)' })).toThrow(
+    'invalid',
+  )
+})
+
+test('the record names where the consent was, and does not vouch for its author', () => {
+  expect(describeConsent(CONSENT, 'apps/copy')).toBe(
+    'the consent at apps/copy, which names grace (not verified)',
+  )
 })

@@ -9,7 +9,7 @@ const Duration = z.string().regex(DURATION, 'expected a duration such as 5min').
 
 /** Each value is a text, as `vault kv put` writes it. */
 const Consent = z.strictObject({
-  by: z.string().min(1),
+  by: z.string().regex(/^\P{C}{1,200}$/u, 'expected a name on one line'),
   cluster_id: z.string(),
   hosts: List,
   path: z.string(),
@@ -80,16 +80,26 @@ export function checkFaults(consent: Consent, faults: readonly Fault[], nodes: n
       `the consent does not allow "${other}", only ${consent.faults.join(', ') || 'none'}`,
     )
   }
-  const affected = Math.min(nodes, countNodes(faults, nodes))
   const [unnamed] = namesOutside(consent.quorum_faults)
-  if (unnamed !== undefined && nodes - affected <= nodes / 2) {
+  if (unnamed !== undefined && mayCostQuorum(faults, nodes)) {
+    const affected = Math.min(nodes, countNodes(faults, nodes))
     throw new Error(
       `"${unnamed}" affects ${affected} of ${nodes} nodes, so the quorum may be lost. The consent must name it in "quorum_faults"`,
     )
   }
 }
 
-/** At most. Two selectors may turn out to be the same node. */
+/** Whether these faults may leave less than a majority of the nodes. */
+export function mayCostQuorum(faults: readonly Fault[], nodes: number): boolean {
+  const affected = countNodes(faults, nodes)
+  return nodes - affected <= nodes / 2
+}
+
+/** Anybody who can write the secret chooses the name in it, and no key has signed it. */
+export const describeConsent = ({ by }: Consent, place: string): string =>
+  `the consent at ${place}, which names ${by} (not verified)`
+
+/** Counts the nodes that the faults affect at most. Two selectors may turn out to be the same node. */
 const countNodes = (faults: readonly Fault[], nodes: number): number =>
   faults
     .flatMap(({ selector }) => selector.split(','))
@@ -100,6 +110,9 @@ const countNodes = (faults: readonly Fault[], nodes: number): number =>
 export function proposeConsent(place: string, subject: Subject): string {
   const { clusterId, hostKeys, path, now } = subject
   const until = `${new Date(now + parseMs('1d')).toISOString().slice(0, 16)}:00Z`
+  // The owner pastes this command into a shell, and the server has chosen these values.
+  if (!/^[\w@./-]+$/.test(clusterId + path))
+    throw new Error('the cluster ID or the mount is invalid')
   return [
     `vault kv put ${place} by=OWNER until=${until}`,
     `faults=kill quorum_faults= longest_outage=2min longest_drill=15min backup_within=1h`,

@@ -10,7 +10,9 @@ import type { Job } from '../run/run.ts'
 import type { RunFolder } from '../run/run-folder.ts'
 import { runScenario } from '../run/run-scenario.ts'
 import type { ProcedureOptions } from '../runbook/operator.ts'
+import { checkJob } from './plan.ts'
 import { type Cleared, preflight } from './preflight.ts'
+import { rehearse } from './rehearsal.ts'
 import { enter } from './visit.ts'
 
 type Drive = {
@@ -27,8 +29,9 @@ type Drive = {
 }
 
 /**
- * Runs scenarios on one of the user's clusters, one after the other, until one does not pass.
- * @throws {WrongInput} when a pre-flight fails. The folder has the scenarios before it.
+ * Runs scenarios on one of the user's clusters, one after the other, until one does not pass or
+ * meets a stop condition.
+ * @throws {WrongInput} when a pre-flight or a rehearsal fails. The folder has the scenarios before it.
  */
 export async function drive(options: Drive): Promise<RunFile> {
   const { folder, jobs, signal } = options
@@ -52,25 +55,33 @@ export async function clearAgain({ name, project, consent }: Cleared): Promise<C
   throw new WrongInput('the consent has changed since the plan was confirmed')
 }
 
-/** Returns whether the scenario passed. */
+/** Returns whether a further scenario may run. */
 async function runJob(job: Job, options: Drive, secrets: Secret[]): Promise<boolean> {
-  const { cleared, folder, host, askWho, onEvent, onVerdict } = options
-  const { cluster, signal } = await enter(cleared, job, options.signal)
+  const { folder, host, askWho, onVerdict } = options
+  const onEvent = (event: Event) => options.onEvent(job, event)
+  const { faults, rehearsal } = await checkJob(options.cleared, job)
+  const rehearsedOn =
+    rehearsal && (await rehearse(rehearsal, options.cleared, job.plan, { ...options, onEvent }))
+  // The consent, the token and the backup have aged during the rehearsal.
+  const cleared = rehearsal ? await clearAgain(options.cleared) : options.cleared
+  const names = faults.map(({ kind }) => kind.name)
+  const cluster = await enter(cleared, job.plan, names, options.signal)
+  const { signal, noFurtherFault } = cluster.stop
   try {
     const verdict = await runScenario({
       ...job,
       folder: folder.begin(job.plan, host),
-      started: Promise.resolve({ cluster }),
+      started: Promise.resolve({ cluster, rehearsedOn }),
       signal,
       askWho: askWho?.(signal),
-      onEvent: (event) => onEvent(job, event),
+      onEvent,
     })
     folder.end(job.plan, verdict)
     onVerdict(job, verdict, true)
-    return verdict.result === 'passed'
+    return verdict.result === 'passed' && !noFurtherFault.aborted
   } finally {
     // It has left already, unless it failed before its clients ran.
-    await cluster.guest?.leave({ add: () => {} })
+    await cluster.leave({ add: () => {} })
     secrets.push(...cluster.secrets)
     cluster.close()
   }

@@ -3,12 +3,7 @@ import { randomNumber } from '../lib/choose.ts'
 import { seconds } from '../lib/time.ts'
 import { pause } from '../lib/until.ts'
 import { Staging } from '../test-support/staging.ts'
-import {
-  activeFaults,
-  healWithKeyHolders,
-  secretsLeft,
-  startDrill,
-} from '../test-support/staging-drill.ts'
+import { activeFaults, healAsTold, secretsLeft, startDrill } from '../test-support/staging-drill.ts'
 
 /** The drill is killed, or loses its network, at random moments. DRILL_SEED repeats them. */
 
@@ -52,7 +47,7 @@ test.for(MOMENTS)(`$scenario $how after $afterMs ms, seed ${SEED}`, async (momen
   await drill.result()
   await expect.poll(() => staging.ada('pgrep -u ada -f "terminal.s[h] /tmp" || :')).toBe('')
 
-  await healWithKeyHolders(staging)
+  await healAsTold(staging)
   expect(await secretsLeft(staging)).toBe('')
   const tenants = await staging.ada('vault kv list -format=json apps/tenants | jq length')
   expect(tenants).toBe('100')

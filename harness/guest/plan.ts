@@ -1,18 +1,20 @@
-import { hash } from 'node:crypto'
+import type { Fault } from '../faults/fault.ts'
 import { readFile } from '../lib/read-file.ts'
-import { WrongInput } from '../lib/wrong-input.ts'
 import { projectOn } from '../project/clusters.ts'
 import type { Project } from '../project/project.ts'
 import { Seal } from '../record/plan.ts'
-import type { RunHeader } from '../record/run-header.ts'
 import { readProcedures } from '../run/procedures.ts'
 import type { Job } from '../run/run.ts'
 import type { UserInputs } from '../run/user-inputs.ts'
+import { findProcedure } from '../runbook/find-procedure.ts'
 import type { Procedure } from '../runbook/procedure.ts'
 import { runbookOf } from '../runbook/user-runbook.ts'
 import { multiplierOf, readUserConfig } from '../vault/user-config.ts'
-import { checkFaults } from './consent.ts'
+import { checkFaults, describeConsent } from './consent.ts'
 import type { Cleared } from './preflight.ts'
+import { planRehearsal, type Rehearsal } from './rehearsal.ts'
+import { buildEnvironment, checkNames } from './shell-input.ts'
+import { listShells, tryShell } from './try-shells.ts'
 
 /** Vault's default. */
 const RAFT_MULTIPLIER = 5
@@ -30,7 +32,8 @@ export function subjectOf(cleared: Cleared): { project: Project; inputs: UserInp
     guest: { cluster: name, address, clusterId, consent: consent.written },
     raftMultiplier: config ? multiplierOf(readFile(config, readUserConfig)) : RAFT_MULTIPLIER,
     caveats: [
-      `this is no sandbox: it is ${name} at ${address}, with the cluster ID ${clusterId} and the consent of ${consent.by}`,
+      `this is not a sandbox: it is ${name} at ${address}, with the cluster ID ${clusterId}`,
+      `the drill ran with ${describeConsent(consent, cleared.entry.consent ?? '')}`,
       "only the secrets of the drill's clients are verified. The disks are not compared, and side effects of procedures are not checked",
       ...(applications.length > 0
         ? [`these run only in the sandbox: ${applications.join(', ')}`]
@@ -40,46 +43,44 @@ export function subjectOf(cleared: Cleared): { project: Project; inputs: UserInp
   return { project: { ...project, server: { ...project.server, seal } }, inputs: { ofTarget } }
 }
 
-const proceduresIn = ({ name, project, infrastructure }: Cleared, { scenario }: Job) =>
-  readProcedures(scenario, runbookOf(projectOn(name, project)), infrastructure.target.operator)
-
-/** @throws {WrongInput} unless the consent allows a scenario, and its procedures are for this cluster */
-export async function checkJob(cleared: Cleared, job: Job): Promise<void> {
-  const { consent, nodes, step } = cleared
-  const faults = [job.scenario.fault ?? []].flat()
-  await step('consent', async () => checkFaults(consent, faults, Object.keys(nodes).length))
-  for (const procedure of proceduresIn(cleared, job)) checkNames(procedure, cleared)
+/** What a scenario does on a live cluster, beyond what its plan holds. It may contain secrets. */
+export type LiveJob = {
+  readonly faults: readonly Fault[]
+  readonly rehearsal: Rehearsal | undefined
+  /** The procedures after all substitutions. The rehearsal's procedure comes first. */
+  readonly procedures: readonly Procedure[]
+  readonly environment: NodeJS.ProcessEnv
 }
 
-/** A runbook is written for production. This finds its most obvious names, and is no confinement. */
-function checkNames(
-  { name, before, steps }: Procedure,
-  { name: cluster, entry, project }: Cleared,
-) {
-  const hostsOf = ({ address, nodes, ssh }: typeof entry) => [
-    ...[address, ...Object.values(nodes)].map((url) => new URL(url).hostname),
-    ...Object.keys(nodes),
-    ...Object.values(ssh?.hosts ?? {}).map((destination) => destination.replace(/.*@/, '')),
+/**
+ * The pre-flight of one scenario: the consent allows its faults, its procedures are for this cluster,
+ * their shells work, and the disks have room for the repair. It changes nothing.
+ * @throws {WrongInput}
+ */
+export async function checkJob(cleared: Cleared, { scenario }: Job): Promise<LiveJob> {
+  const { name, project, consent, seal, step, infrastructure } = cleared
+  const nodes = Object.keys(cleared.nodes)
+  const faults = [scenario.fault ?? []].flat()
+  await step('consent', async () => checkFaults(consent, faults, nodes.length))
+  const runbook = runbookOf(projectOn(name, project))
+  const { operator } = infrastructure.target
+  const rehearsal = planRehearsal(
+    faults,
+    { nodes: nodes.length, seal },
+    Object.keys(runbook.procedures),
+  )
+  const procedures = [
+    ...(rehearsal?.procedure ? [findProcedure(rehearsal.procedure, { runbook, operator })] : []),
+    ...readProcedures(scenario, runbook, operator),
   ]
-  const { hosts = [], address } = project.site
-  const others = [
-    ...hosts,
-    ...(address ? [new URL(address).hostname] : []),
-    ...Object.values(project.clusters).flatMap(hostsOf),
-  ].filter((host) => !hostsOf(entry).includes(host))
-  const text = [...before, ...steps.flatMap(({ blocks, host = '' }) => [...blocks, host])].join(
-    '\n',
+  const environment = buildEnvironment(cleared.entry, process.env)
+  for (const procedure of procedures) checkNames(procedure, environment, name, project)
+  const shells = listShells(procedures, nodes).map((shell) =>
+    tryShell(shell, async (command) => infrastructure.spawn(command, shell, environment)),
   )
-  const words = new Set(text.match(/[\w.-]+/g))
-  const [found] = [...others, 'drill-secret', 'drill-app'].filter((word) => words.has(word))
-  if (found === undefined) return
-  throw new WrongInput(
-    `${name} names ${found}, which is not part of ${cluster}. Replace it in clusters.${cluster}.runbook.substitutions of ${project.file}`,
-  )
-}
-
-/** The code that confirms a plan. It changes with the cluster, the consent, a file, or a limit. */
-export function codeOf(jobs: readonly Job[], inputs: RunHeader['inputs']): string {
-  const plans = jobs.map(({ plan }) => ({ ...plan, seed: '', run: undefined }))
-  return hash('sha256', JSON.stringify([plans, inputs])).slice(0, 8)
+  await Promise.all(shells)
+  if (faults.some(({ kind }) => kind.name === 'host-destroyed')) {
+    await step('ssh', () => infrastructure.checkDataCanMove())
+  }
+  return { faults, rehearsal, procedures, environment }
 }

@@ -1,6 +1,6 @@
 import { dirname } from 'node:path'
 import { chooseBackup } from '../backup/choose-backup.ts'
-import { type Claims, type Infrastructure, leadsSince } from '../cluster/infrastructure.ts'
+import { type Claims, leadsSince } from '../cluster/infrastructure.ts'
 import { runProgram } from '../lib/command.ts'
 import { HttpClient } from '../lib/http.ts'
 import { formatMs, seconds } from '../lib/time.ts'
@@ -8,12 +8,13 @@ import { WrongInput } from '../lib/wrong-input.ts'
 import { type ClusterEntry, clusterEntryOf } from '../project/clusters.ts'
 import type { Project } from '../project/project.ts'
 import { NodeCount } from '../record/plan.ts'
+import type { Snapshot } from '../snapshot/snapshot.ts'
 import { inNewFolder } from '../snapshot/unpack.ts'
-import { infrastructureOf } from '../targets/index.ts'
+import { infrastructureOf, type SshHosts } from '../targets/index.ts'
 import { autopilot, health, VaultApi, VaultError } from '../vault/api.ts'
 import { type Connection, connect, type KvPath } from '../watch/preflight.ts'
 import { type Consent, proposeConsent, readConsent } from './consent.ts'
-import { checkRights } from './rights.ts'
+import { verifyRights } from './rights.ts'
 
 /** One of the user's clusters, which the drill may enter now. */
 export type Cleared = Connection & {
@@ -22,7 +23,7 @@ export type Cleared = Connection & {
   readonly entry: ClusterEntry
   /** As it was loaded. */
   readonly project: Project
-  readonly infrastructure: Infrastructure
+  readonly infrastructure: SshHosts
   /** As the server names it: `shamir`, `gcpckms` and so on. */
   readonly seal: string
   /** `path` of the entry. */
@@ -53,8 +54,8 @@ export async function preflight(name: string, project: Project): Promise<Cleared
   const api = connection.api.withToken(token.current)
   const folder = await step('path', () => locate(path))
   const ofConsent = await step('consent', () => locate(place))
-  await step(undefined, () => checkRights(api, folder, ofConsent))
-  const claims = await step('nodes', () => readClaims(connection, entry))
+  await step(undefined, () => verifyRights(api, folder, ofConsent))
+  const claims = await step('nodes', () => readClaims(connection))
   const hostKeys = await step('ssh', () => infrastructure.identify(claims))
   const consentPath = `${ofConsent.mount}data/${ofConsent.path}`
   const consent = await step('consent', async () => {
@@ -69,7 +70,12 @@ export async function preflight(name: string, project: Project): Promise<Cleared
   })
   await step(undefined, () => checkLifetime(api, consent))
   const location = entry.backups ?? project.backups.location
-  const newest = await step('backups', () => checkBackup(location, project, folder, consent))
+  const newest = await step('backups', () =>
+    inNewFolder(async (temporary) => {
+      const backup = await chooseBackup(location, temporary, project.backups)
+      return checkBackup(backup, folder.mountId, consent, Date.now())
+    }),
+  )
   await step('stop-command', () => runStopCommand(entry, project))
   const found = { folder, consent, consentPath, backups: { location, newest }, seal: claims.seal }
   return { ...connection, name, entry, project, infrastructure, ...found }
@@ -99,7 +105,7 @@ export async function runStopCommand(entry: ClusterEntry, { file = '.' }: Projec
 }
 
 /** @throws unless the listed nodes are all Raft peers, and healthy voters */
-export async function readClaims(connection: Connection, entry: ClusterEntry): Promise<Claims> {
+async function readClaims(connection: Connection): Promise<Claims> {
   const { clusterId, token } = connection
   const api = connection.api.withToken(token.current)
   const nodes = Object.entries(connection.nodes).map(async ([node, endpoint]) => {
@@ -107,10 +113,7 @@ export async function readClaims(connection: Connection, entry: ClusterEntry): P
     const state = await health(ofNode).catch((error) => `unreachable (${error.message})`)
     if (state !== 'leader' && state !== 'standby') throw new Error(`${node} is ${state}`)
     const leader = await ofNode.call<object>('GET', 'sys/leader')
-    return [
-      node,
-      { url: new URL(entry.nodes[node] ?? ''), leadsSince: leadsSince(leader) },
-    ] as const
+    return [node, leadsSince(leader)] as const
   })
   const claimed = await Promise.all(nodes)
   type Raft = { data: { config: { servers: readonly { address: string }[] } } }
@@ -125,11 +128,11 @@ export async function readClaims(connection: Connection, entry: ClusterEntry): P
       `not all nodes are healthy voters: ${unhealthy.join(', ') || `${voters.length} vote`}`,
     )
   }
-  if (claimed.filter(([, node]) => node.leadsSince !== '').length !== 1) {
+  if (claimed.filter(([, since]) => since !== '').length !== 1) {
     throw new Error('they do not have exactly one leader')
   }
   const { type: seal } = await api.call<{ type: string }>('GET', 'sys/seal-status')
-  return { clusterId, seal, peers, nodes: Object.fromEntries(claimed) }
+  return { clusterId, seal, peers, leadsSince: Object.fromEntries(claimed) }
 }
 
 /** A wrong clock on this host must not prolong a consent. */
@@ -148,19 +151,33 @@ async function checkLifetime(api: VaultApi, { longest_drill: drillMs }: Consent)
   )
 }
 
-/** Returns the name and age of the newest snapshot. @throws unless it is valid, recent, and of this cluster */
-function checkBackup(location: string, project: Project, { mountId }: KvPath, consent: Consent) {
-  return inNewFolder(async (folder) => {
-    const { name, snapshot } = await chooseBackup(location, folder, project.backups)
-    const refuse = (is: string): never => {
-      throw new Error(`the newest backup, ${name}, is ${is}`)
-    }
-    if (snapshot.problem !== undefined) refuse(snapshot.problem)
-    if (!snapshot.mounts.some(({ id }) => id === mountId)) refuse('of another cluster')
-    const ageMs = Date.now() - Date.parse(snapshot.savedAt ?? '')
-    if (!(ageMs <= consent.backup_within)) {
-      refuse(`${formatMs(ageMs)} old, and the consent allows ${formatMs(consent.backup_within)}`)
-    }
-    return `${name}, ${formatMs(Math.max(0, ageMs))} old`
-  })
+type Backup = {
+  readonly name: string
+  readonly snapshot: Pick<Snapshot, 'problem' | 'savedAt'> & {
+    readonly mounts: readonly { readonly id: string }[]
+  }
+}
+
+/**
+ * Returns the name and age of the newest backup.
+ * @param now in milliseconds since 1970
+ * @throws unless the backup is valid, recent, and has the mount of this cluster
+ */
+export function checkBackup(
+  { name, snapshot }: Backup,
+  mountId: string,
+  consent: Consent,
+  now: number,
+): string {
+  const refuse = (is: string): never => {
+    throw new Error(`the newest backup, ${name}, is ${is}`)
+  }
+  if (snapshot.problem !== undefined) refuse(snapshot.problem)
+  if (!snapshot.mounts.some(({ id }) => id === mountId)) refuse('of another cluster')
+  const ageMs = now - Date.parse(snapshot.savedAt ?? '')
+  if (ageMs < -seconds(60)) refuse('dated in the future')
+  if (!(ageMs <= consent.backup_within)) {
+    refuse(`${formatMs(ageMs)} old, and the consent allows ${formatMs(consent.backup_within)}`)
+  }
+  return `${name}, ${formatMs(Math.max(0, ageMs))} old`
 }

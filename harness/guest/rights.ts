@@ -3,11 +3,18 @@ import type { KvPath } from '../watch/preflight.ts'
 
 type Rule = readonly [path: string, capabilities: readonly string[]]
 
-/**
- * Checks that the token can do what a drill needs, and cannot change the consent. It writes nothing.
- * @throws with the policy that it needs
- */
-export async function checkRights(api: VaultApi, folder: KvPath, consent: KvPath): Promise<void> {
+/** The capabilities of a token, by API path. */
+type Granted = Readonly<Record<string, readonly string[]>>
+
+/** Asks the server for the capabilities of the token. @throws as {@link checkRights} does */
+export async function verifyRights(api: VaultApi, folder: KvPath, consent: KvPath): Promise<void> {
+  const { needed, ofConsent } = listRules(folder, consent)
+  const body = { paths: [...needed.map(([path]) => path), ...ofConsent] }
+  const { data } = await api.call<{ data: Granted }>('POST', 'sys/capabilities-self', { body })
+  checkRights(data, folder, consent)
+}
+
+function listRules(folder: KvPath, consent: KvPath) {
   const at = ({ mount, path }: KvPath, kind: string) => `${mount}${kind}/${path}`
   const needed: readonly Rule[] = [
     [`${at(folder, 'data')}/*`, ['create', 'read', 'update', 'delete']],
@@ -17,12 +24,16 @@ export async function checkRights(api: VaultApi, folder: KvPath, consent: KvPath
     ['sys/storage/raft/autopilot/state', ['read']],
   ]
   const ofConsent = ['data', 'metadata', 'undelete'].map((kind) => at(consent, kind))
-  const paths = [...needed.map(([path]) => path), ...ofConsent]
-  type Capabilities = { readonly data: Readonly<Record<string, readonly string[]>> }
-  const { data } = await api.call<Capabilities>('POST', 'sys/capabilities-self', {
-    body: { paths },
-  })
-  const has = (path: string, capability: string) => data[path]?.includes(capability) === true
+  return { needed, ofConsent }
+}
+
+/**
+ * Checks that a token can do what a drill needs, and cannot change the consent.
+ * @throws with the policy that it needs
+ */
+export function checkRights(granted: Granted, folder: KvPath, consent: KvPath): void {
+  const { needed, ofConsent } = listRules(folder, consent)
+  const has = (path: string, capability: string) => granted[path]?.includes(capability) === true
   const policy = needed.map(([path, capabilities]) => {
     return `\n  path "${path}" { capabilities = ${JSON.stringify(capabilities).replaceAll(',', ', ')} }`
   })

@@ -3,7 +3,7 @@ import { NODES, Staging } from '../test-support/staging.ts'
 import {
   activeFaults,
   confirmed,
-  healWithKeyHolders,
+  healAsTold,
   nodeWith,
   secretsLeft,
   startDrill,
@@ -70,6 +70,28 @@ describe('it is refused, and nothing is changed', () => {
     await expectRefused(scenario, says)
   })
 
+  test('the code of a plan with another environment', async () => {
+    const options = await confirmed(staging, 'leader-crash')
+    const { output } = await staging.desk(`AWS_PROFILE=production drill run ${options}`)
+    expect(output).toContain('is the code of another plan')
+  })
+
+  test.for([
+    ['a link in the place of the folder for old data', 'ln -s /etc/tls', 'rm'],
+    ['a folder for old data that the service user owns', 'install -d -m 700 -o vault', 'rmdir'],
+  ])('%s', async ([, create, remove], { onTestFinished }) => {
+    const [host, folder] = [staging.host('kv-b'), '/srv/vault/raft-data.vault-drill']
+    onTestFinished(async () => void (await host.script(`${remove} ${folder}`)))
+    await host.script(`${create} ${folder}`)
+    await expectRefused('full-restore', /kv-b.*must be a real folder that root owns/)
+  })
+
+  test('a node on which the shell of the repair does not start', async ({ onTestFinished }) => {
+    onTestFinished(async () => void (await staging.host('kv-c').script('chmod 1777 /tmp')))
+    await staging.host('kv-c').script('chmod 755 /tmp')
+    await expectRefused('leader-crash', /need a shell on kv-c.*Permission denied/s)
+  })
+
   test('no consent', async ({ onTestFinished }) => {
     onTestFinished(() => staging.consent())
     await staging.ada('vault kv metadata delete apps/drill-consent')
@@ -112,6 +134,11 @@ describe('it is refused, and nothing is changed', () => {
       'a missing node',
       entry({ 'nodes.kv-b': undefined, 'nodes.kv-c': undefined }),
       /Raft peers are/,
+    ],
+    [
+      'the address of production in a variable',
+      entry({ 'runbook.environment': { VAULT_ADDR: 'https://10.9.9.9:8200' } }),
+      /VAULT_ADDR is not an address of staging/,
     ],
     ['a failing stop-command', entry({ 'stop-command': 'false' }), /stop-command has failed/],
     [
@@ -173,7 +200,7 @@ describe('a running drill', () => {
     [
       'the owner stops its unit on another node',
       async () => (await standby()).script('systemctl stop vault-drill'),
-      /the unit vault-drill on kv-. has ended/,
+      /somebody has stopped the unit vault-drill on kv-./,
     ],
     ['stop-command fails', () => staging.ada('touch ~/alarm'), /stop-command has failed/],
     [
@@ -198,19 +225,26 @@ describe('a running drill', () => {
     const second = await standby()
     await second.script('systemctl stop vault', 60_000)
     expect((await drill.result()).output).toMatch(
-      /stopped because kv-. is unreachable, and no fault/,
+      /stopped because kv-. does not serve, and no fault/,
     )
     // It undoes only its own faults.
     expect(await activeFaults(staging)).toBe('stopped')
     await second.script('systemctl reset-failed; systemctl start vault', 60_000)
   })
 
-  test('stops when the outage is too long', async () => {
-    await staging.consent({ longest_outage: '2s' })
-    const { output } = await (await startDrill(staging, 'full-restore')).result()
-    expect(output).toMatch(/host-destroyed.*the outage has taken longest_outage/s)
-    await healWithKeyHolders(staging)
+  test('stops when its token is revoked', async () => {
+    await staging.ada('vault token create -policy=drill -field=token > ~/other-token')
+    const project = await withChanges(staging, {
+      'clusters.staging.token-command': 'cat ~/other-token',
+    })
+    const drill = await startDrill(staging, `network:standby-isolated ${project}`)
+    await drill.prints(/seen: /)
+    await staging.ada('VAULT_TOKEN=$(< ~/other-token) vault token revoke -self')
+    expect((await drill.result()).output).toContain(
+      "stopped because the cluster refuses the drill's token",
+    )
     expect(await activeFaults(staging)).toBe('')
+    await healAsTold(staging)
   })
 
   test('keeps a second one out, and its hosts refuse what its plan lacks', async () => {

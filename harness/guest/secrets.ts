@@ -1,10 +1,12 @@
+import { VISIT_ID } from '../cluster/infrastructure.ts'
 import { pause } from '../lib/until.ts'
 import { listKeys, type VaultApi, VaultError } from '../vault/api.ts'
 import { ignoreFailure } from '../watch/access.ts'
 import type { KvPath } from '../watch/preflight.ts'
 
-/** The name of a visit, and of the folder of its clients: `drill-20270131t180000-5e1f07c2`. */
-const VISIT_ID = /^drill-\d{8}t\d{6}-[0-9a-f]{8}$/
+/** The clients use only such names, and at most this many folders. A server may list anything. */
+const KEY = /^\w[\w.-]*\/?$/
+const MAX_FOLDERS = 100
 
 const AT_ONCE = 4
 
@@ -15,8 +17,13 @@ export async function removeSecrets(api: VaultApi, folder: KvPath, id: string): 
   const secrets: string[] = []
   for (const parent of folders) {
     for (const key of await listKeys(api, `${metadata}${parent}`)) {
+      if (!KEY.test(key) || folders.length > MAX_FOLDERS) {
+        throw new Error(
+          `${metadata}${id} has entries that no drill has written; remove it yourself`,
+        )
+      }
       const list = key.endsWith('/') ? folders : secrets
-      list.push(`${parent}${encodeURI(key).replaceAll(/[?#]/g, encodeURIComponent)}`)
+      list.push(`${parent}${key}`)
     }
   }
   const queue = secrets.values() // all take from the same one

@@ -406,7 +406,7 @@ const ClusterEntry = z.strictObject({
     'For `run`: where its snapshots are. Default: `backups.location`.',
   ),
   'stop-command': Text.optional().describe(
-    'For `run`: it runs every 5 s. When it fails, the drill stops and undoes its fault.',
+    'For `run`: it runs every 5 s. When it fails, the drill undoes its fault and injects no further one.',
   ),
   objectives: TargetObjectives,
   runbook: z

@@ -9,6 +9,7 @@ import { describe, expect, onTestFinished, test } from 'vitest'
 import { oneLine } from '../backup/probes.ts'
 import { failuresIn } from '../backup/server-log.ts'
 import type { Guest } from '../cluster/guest.ts'
+import { StopSwitch } from '../cluster/stop-switch.ts'
 import { judgeRun } from '../judge/judge.ts'
 import { CommandFailed } from '../lib/command.ts'
 import { markForeign } from '../lib/foreign-text.ts'
@@ -100,6 +101,7 @@ const runProcedure =
       JSON.stringify({ objectives: { rto: '1h', rpo: '1h' }, runbook: settings }),
     )
     const thisHost: Partial<Guest> = {
+      stop: new StopSwitch(),
       beginProcedure: async () => new DisposableStack(),
       spawn: async ([program = '', ...args]) => {
         const child = spawn(program, args, { cwd, detached: true })

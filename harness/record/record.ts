@@ -155,6 +155,8 @@ export const Event = z.discriminatedUnion('type', [
     leader: z.string(),
     /** How long the start took; 0 for a cluster that an earlier scenario left healthy. Missing: it is the user's. */
     bootMs: Ms.optional(),
+    /** The standby that a live drill has restarted, to prove that a node can start again. */
+    rehearsedOn: z.string().optional(),
     /** Name and version of the user's chart, such as `vault-0.31.0`. */
     chart: z.string().optional(),
   }),
@@ -195,7 +197,10 @@ export const Event = z.discriminatedUnion('type', [
    * with its goroutine dump, below the scenario's folder. Missing: the server wrote none.
    */
   event('unresponsive', { node: z.string(), from: Ms, dump: PathBelow.optional() }),
-  /** A Raft snapshot was saved or restored; `sha256` ties a restore to the snapshot it used. */
+  /**
+   * A Raft snapshot was saved or restored; `sha256` ties a restore to the snapshot it used. A backup
+   * that is older than the run has negative times.
+   */
   event('snapshot', { ...Span.shape, sha256: z.string() }),
   event('restore', { ...Span.shape, sha256: z.string() }),
   /** These CronJobs existed after a procedure. They may store a backup at any time. */
@@ -277,6 +282,8 @@ export const Event = z.discriminatedUnion('type', [
    * the version after it was written, at the latest. The snapshot was taken between the two.
    */
   event('canary', { writtenAt: Ms, nextBy: Ms.optional() }),
+  /** A stop condition was met during the repair of a live drill. The repair went on. */
+  event('no-further-fault', { why: z.string() }),
   /** The user's node is repaired, and its data from before the fault stays on its host. */
   event('old-data', { node: z.string(), folder: z.string() }),
   /** The secrets of the clients could not be removed from the user's cluster. */

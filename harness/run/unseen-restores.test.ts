@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import type { Event } from '../record/record.ts'
-import { findUnseenRestores, findUnseenSnapshots } from './unseen-restores.ts'
+import { dateOlderBackups, findUnseenRestores, findUnseenSnapshots } from './unseen-restores.ts'
 
 /** Both forms in which a server writes its log. */
 const json = (time: string) =>
@@ -79,4 +79,13 @@ test.each([
     { at: 200_000, type: 'restore', from: 190_000, to: 200_000, sha256: 'a' },
   ]
   expect(findUnseenSnapshots(events, [stored('a', bytes, 100_000)])).toMatchObject([{ from }])
+})
+
+test('of older backups with the same size, any may have been restored', () => {
+  const older = [stored('new', 7, -60_000), stored('old', 7, -90_000), stored('other', 8, -99_000)]
+  const logs = { a: `copied to local snapshot: bytes=7\n${text('08:00:20.500')}` }
+  const restores = findUnseenRestores(logs, [START], [], older).map((each) => ({ ...each, at: 0 }))
+  expect(dateOlderBackups([START, ...restores], older)).toEqual([
+    { type: 'snapshot', from: -95_000, to: -59_000, sha256: 'old' },
+  ])
 })

@@ -33,10 +33,61 @@ export async function recordUnseenRestores(
 ): Promise<void> {
   if (findUnseenRestores(logs, events.all, []).length > 0) {
     const stored = await readStored(await listBackups(cluster))
-    for (const restore of findUnseenRestores(logs, events.all, stored)) events.add(restore)
+    const older = await readOlderBackups(cluster, events.all, logs, stored)
+    for (const restore of findUnseenRestores(logs, events.all, stored, older)) events.add(restore)
+    for (const snapshot of dateOlderBackups(events.all, older)) events.add(snapshot)
   }
   await recordUnseenSnapshots(cluster, events)
 }
+
+/** A search through the user's backups downloads at most this many files. */
+const MAX_OLDER_FILES = 200
+
+/**
+ * Searches the user's location for restored backups that are older than the run. An idle cluster has
+ * backups of equal size, so the search ends only at the first one that differs again.
+ * @returns the backups that fit a restore; none if the search reached its limit
+ */
+async function readOlderBackups(
+  { guest }: Cluster,
+  events: readonly Event[],
+  logs: Readonly<Record<string, string>>,
+  stored: readonly StoredSnapshot[],
+): Promise<readonly StoredSnapshot[]> {
+  const isOlder = ({ savedAt }: StoredSnapshot) => savedAt <= originOf(events)
+  const sizes = Object.values(logs)
+    .flatMap(findRestoresIn)
+    .map(({ bytes }) => bytes)
+    .filter((bytes) => !stored.some((each) => each.bytes === bytes && !isOlder(each)))
+  if (guest === undefined || sizes.length === 0) return []
+  const files = await guest.backups.listAll()
+  const found: StoredSnapshot[] = []
+  for (const file of files.slice(0, MAX_OLDER_FILES)) {
+    // The store may have archived or deleted an old file.
+    const older = (await readStored([file]).catch(() => [])).filter(isOlder)
+    const fitting = older.filter(({ bytes }) => sizes.includes(bytes))
+    found.push(...fitting)
+    const hasAll = sizes.every((size) => found.some(({ bytes }) => bytes === size))
+    if (hasAll && fitting.length < older.length) return found
+  }
+  return files.length > MAX_OLDER_FILES ? [] : found
+}
+
+/** Dates the restored backups that are older than the run. Equal sizes widen the interval. */
+export const dateOlderBackups = (
+  events: readonly Event[],
+  older: readonly StoredSnapshot[],
+): readonly Omit<EventOf<'snapshot'>, 'at'>[] =>
+  findUnknownFiles(events).flatMap((sha256) => {
+    const { bytes } = older.find((each) => each.sha256 === sha256) ?? {}
+    if (bytes === undefined) return []
+    const times = older
+      .filter((each) => each.bytes === bytes)
+      .map(({ savedAt }) => savedAt - originOf(events))
+    const from = earliestStart(Math.min(...times), bytes, [])
+    const to = Math.min(0, Math.max(...times) + ROUNDING_MS)
+    return { type: 'snapshot', from, to, sha256 } as const
+  })
 
 /** Adds the restored snapshots that the record lacks, if they were saved during this run. */
 export async function recordUnseenSnapshots(cluster: Cluster, events: EventLog): Promise<void> {
@@ -53,11 +104,13 @@ const TIME = /\d{4}-\d\d-\d\dT[\d:.]+(?:Z|[+-]\d\d:?\d\d)/
 /**
  * The restores in the logs that the record lacks. The server logs the size of the snapshot, and
  * clients write all the time, so the size identifies it. `sha256` is empty unless exactly one fits.
+ * @param older backups from before the run. Of several that fit, the oldest is assumed.
  */
 export function findUnseenRestores(
   logs: Readonly<Record<string, string>>,
   events: readonly Event[],
   stored: readonly StoredSnapshot[],
+  older: readonly StoredSnapshot[] = [],
 ): readonly Omit<EventOf<'restore'>, 'at'>[] {
   const reported = ofType(events, 'restore')
     .map(({ from }) => from)
@@ -79,7 +132,9 @@ export function findUnseenRestores(
       // An interrupted step may have no time to report it.
       .filter(({ at }) => !interrupted.some(({ from, to }) => from <= at && at <= to + seconds(5)))
       .map(({ at, bytes }) => {
-        const fitting = stored.filter((each) => each.bytes === bytes)
+        const fits = (each: StoredSnapshot) => each.bytes === bytes
+        const [oldest] = older.filter(fits).toSorted((a, b) => a.savedAt - b.savedAt)
+        const fitting = oldest ? [oldest] : stored.filter(fits)
         const [sha256 = '', other] = new Set(fitting.map((each) => each.sha256))
         return { type: 'restore', from: at, to: at, sha256: other ? '' : sha256 } as const
       })

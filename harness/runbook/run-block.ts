@@ -23,6 +23,7 @@ export async function runBlock(
   procedure: Procedure,
   step: Step,
   isSingleNode = false,
+  withinMs = STEP_LIMIT_MS,
 ): Promise<BlockResult> {
   const tolerated = new Map<string, Substitution>()
   const expectedStatus = Number(/\bexit status (\d+)/i.exec(step.expected ?? '')?.[1])
@@ -44,7 +45,7 @@ export async function runBlock(
   }
   try {
     const rules = procedure.origin === 'built-in' ? 'built-in' : { tolerate }
-    const { failure, ...ran } = await terminal.run(step.blocks.join('\n'), rules, STEP_LIMIT_MS)
+    const { failure, ...ran } = await terminal.run(step.blocks.join('\n'), rules, withinMs)
     if (failure !== undefined) {
       const line = lineInFile(failure, procedure, step)
       const ending = `${line === undefined ? '' : `in line ${line} `}ended with exit status ${failure.status}`

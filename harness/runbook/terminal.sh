@@ -16,7 +16,7 @@ while IFS=' ' read -r _drill_rules _drill_step <> "$_drill_folder/steps"; do
     eval "$(< "$_drill_step")"
     trap - ERR
   elif [[ $_drill_rules == program ]]; then
-    sed -i '/./,$!d' "$_drill_step" && chmod +x "$_drill_step" && "$_drill_step" || _drill_status=$?
+    chmod +x "$_drill_step" && "$_drill_step" || _drill_status=$?
   elif ! "$BASH" -O extglob -n "$_drill_step"; then
     _drill_status=2
   elif [[ $_drill_rules == script ]]; then

@@ -1,7 +1,6 @@
 /** Where clusters run. Other folders import only this file, and use clusters by their capabilities. */
 
 import type { Cluster } from '../cluster/cluster.ts'
-import type { Infrastructure } from '../cluster/infrastructure.ts'
 import type { SandboxTarget, Target } from '../cluster/target.ts'
 import type { Engine } from '../docker/engine.ts'
 import { removeRun } from '../docker/sweep.ts'
@@ -28,6 +27,7 @@ import { SSH } from './ssh/target.ts'
 export { COMPOSE_USAGE, writeCompose } from './docker/compose.ts'
 export { adaptValues } from './kubernetes/values.ts'
 export { findingsInValues } from './kubernetes/values-findings.ts'
+export type { HealVerb, SshHosts } from './ssh/hosts.ts'
 
 /** A target, and how its clusters come about. */
 type Row = {
@@ -72,9 +72,9 @@ export const targetOf = ({ target }: ClusterOptions): Target =>
  * The hosts of an entry of `clusters`. Nothing is contacted yet.
  * @throws {WrongInput} unless the entry has `ssh`
  */
-export function infrastructureOf(name: string, project: Project): Infrastructure {
+export function infrastructureOf(name: string, project: Project): SshHosts {
   const { ssh, nodes } = clusterEntryOf(name, project)
-  if (ssh) return new SshHosts(Object.keys(nodes), ssh, siteNamesOf(project))
+  if (ssh) return new SshHosts(nodes, ssh, siteNamesOf(project))
   throw new WrongInput(
     `${project.placeOf(['clusters', name])}: a fault needs "ssh": see docs/own-cluster.md. In Kubernetes, run "./drill watch ${name}" and delete the pod yourself`,
   )

@@ -65,13 +65,42 @@ export const nodeWith = (staging: Staging, status: 200 | 429): Promise<string> =
     `for node in ${NODES.join(' ')}; do ! cluster is $node ${status} || break; done; echo $node`,
   )
 
-/** Runs `heal`, and follows its advice for a repair that has begun. No drill can unseal, so Ada does. */
-export async function healWithKeyHolders(staging: Staging): Promise<void> {
-  const { exitCode, output } = await staging.desk(`
-    while sleep 1; do
-      for node in ${NODES.join(' ')}; do cluster give_shares ~/keys.json $node; done
-    done > /dev/null 2>&1 &
-    trap "kill $!" EXIT
-    drill heal staging 2> ~/heal.log || { cat ~/heal.log; grep -q old-data ~/heal.log && drill heal staging --old-data; }`)
+/** Runs `heal`, and confirms each plan. No drill can unseal, so Ada does that meanwhile. */
+export async function confirmHeal(staging: Staging, options = '') {
+  const run = (more: string) =>
+    staging.desk(`
+      (until grep -qs 'unseal them now' ~/heal.log; do sleep 0.2; done; ${GIVE_SHARES}) > /dev/null 2>&1 &
+      trap "kill $! 2> /dev/null; cat ~/heal.log; rm ~/heal.log" EXIT
+      drill heal staging ${options} ${more} > ~/heal.log 2>&1`)
+  let result = await run('')
+  // Undoing the faults may lead to a second plan, for the data.
+  for (let plans = 0; plans < 2; plans++) {
+    const [yes] = /--yes \w+/.exec(result.output) ?? []
+    if (yes !== undefined) result = await run(yes)
+  }
+  return result
+}
+
+const GIVE_SHARES = `for node in ${NODES.join(' ')}; do
+  cluster retry is $node '[1-9]' && cluster retry give_shares ~/keys.json $node
+done`
+
+/** Runs `heal`, and does only what it tells a person to do, until it reports a serving cluster. */
+export async function healAsTold(staging: Staging): Promise<void> {
+  let { exitCode, output } = await confirmHeal(staging)
+  for (let round = 0; round < 3 && exitCode !== 0; round++) {
+    const onEach = async (advice: RegExp, script: string) => {
+      const nodes = output.match(advice)?.join().match(/kv-./g) ?? []
+      await staging.ada(`for node in ${nodes.join(' ')}; do ${script}; done`)
+    }
+    await onEach(/stop the server on .* yourself/g, 'ssh -n $node sudo systemctl stop vault')
+    await onEach(/kv-. is stopped/g, 'cluster start $node')
+    await onEach(/kv-. is (sealed|uninitialized)/g, 'cluster unseal ~/keys.json $node')
+    ;({ exitCode, output } = await confirmHeal(
+      staging,
+      output.includes('add --old-data') ? '--old-data' : '',
+    ))
+  }
   expect(exitCode, output).toBe(0)
+  await staging.ada('cluster wait-for-voters')
 }

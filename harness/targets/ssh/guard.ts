@@ -16,13 +16,17 @@ export async function startGuard(ssh: Ssh, visit: Visit): Promise<Guard> {
   const { node } = ssh.settings
   const title = `vault-drill ${visit.data.run}`
   const child = ssh.open('guard', title, Math.ceil(visit.longestMs / 1000), ...visit.faults)
+  let output = ''
   let errors = ''
   let isExpected = false
   const armed = Promise.withResolvers<void>()
   const closed = new Promise((resolve) => child.on('close', resolve))
   child.on('error', (error) => armed.reject(error))
   child.stderr.on('data', (text) => (errors += text))
-  child.stdout.on('data', (text) => String(text).includes('armed') && armed.resolve())
+  child.stdout.on('data', (text) => {
+    output += text
+    if (output.includes('armed')) armed.resolve()
+  })
   void closed.then(() => {
     const why = /already (exists|loaded)/.test(errors) ? 'another drill runs there' : errors.trim()
     armed.reject(new HostUnreachable(`${node}: ${why || 'its guard did not start'}`))
@@ -32,8 +36,10 @@ export async function startGuard(ssh: Ssh, visit: Visit): Promise<Guard> {
   const heartbeat = setInterval(() => child.stdin.write('\n'), 1000)
   void closed.then(() => {
     clearInterval(heartbeat)
-    if (!isExpected)
-      visit.stop(`the unit vault-drill on ${node} has ended, or its connection is lost`)
+    if (isExpected) return
+    const unit = `the unit vault-drill on ${node}`
+    if (output.includes('stopped-by-person')) visit.stop.byPerson(`somebody has stopped ${unit}`)
+    else visit.stop.automatically(`${unit} has ended, or its connection is lost`)
   })
   return {
     async end() {

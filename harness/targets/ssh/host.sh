@@ -8,7 +8,7 @@ main() {
   export LC_ALL=C
   local key=$2 verb=$6
   id=$3 unit=$4 data=$5 guard=vault-drill.service
-  state=/run/vault-drill-$id
+  state=/run/vault-drill-$id real=$(realpath -m "$data")
   shift 6
   [ "$key" = any ] || [ "$key" = "$(host_key)" ] || fail 'this is another host than in the pre-flight'
   "$verb" "$@"
@@ -31,39 +31,85 @@ property() { systemctl show --value -p "$1" "${2:-$unit}"; }
 
 # facts URL NAME...: what proves that this host is the node at URL, and which names are its own.
 facts() {
-  local url=$1 pid name program own
+  local url=$1 pid name program
   shift
   for program in curl flock getent ip logger nft ss systemd-run timeout; do
     command -v $program > /dev/null || fail "it lacks the program $program"
   done
   pid=$(property MainPID)
-  own=$(ip -o address show scope global | awk '{ sub(/\/.*/, "", $4); print $4 }')
-  [ -n "$own" ] || fail 'it has no network address'
-  echo "key=$(host_key)"
-  echo "addresses=$(xargs <<< "$own")"
-  for name; do
-    if grep -qxF -e "$own" -e 127.0.0.1 -e 127.0.1.1 <<< "$(getent ahosts "$name" | cut -d' ' -f1)"; then
-      echo "name=$name"
-    fi
-  done
+  echo "addresses=$(addresses | xargs)"
+  for name; do if is_own_name "$name"; then echo "name=$name"; fi; done
   ss -Hltnp | awk -v pid="pid=$pid," 'index($0, pid) { sub(/.*:/, "", $4); print "port=" $4 }'
-  for name in /proc/"$pid"/fd/*; do [ ! "$name" -ef "$data/vault.db" ] || echo hasData=yes; done
-  # No token is sent, and the name is checked above, so the certificate does not matter.
-  echo "health=$(curl -sk --noproxy '*' -m 3 "$url/v1/sys/health")"
-  echo "leader=$(curl -sk --noproxy '*' -m 3 "$url/v1/sys/leader")"
+  if is_open "$data/vault.db"; then echo hasData=yes; fi
+  echo "leader=$(ask "$url" leader)"
   if [ "$(property NeedDaemonReload)" = yes ] || [[ $(readlink "/proc/$pid/exe") == *'(deleted)' ]]; then
     echo hasChanged=yes
   fi
-  leftovers
 }
 
-leftovers() {
-  local folder
-  if systemctl is-active -q "$guard"; then echo "guard=$(property Description "$guard")"; fi
-  for folder in /run/vault-drill-*/undo; do [ ! -d "$folder" ] || echo "undo=$folder"; done
-  for folder in "$(aside)"/*.open; do [ ! -d "$folder" ] || echo "aside=$folder"; done
-  [ ! -e "$data/vault.db" ] || echo hasFile=yes
+addresses() { ip -o address show scope global | awk '{ sub(/\/.*/, "", $4); print $4 }'; }
+
+is_own_name() {
+  local found
+  found=$(getent -- ahosts "$1" | cut -d' ' -f1)
+  [ -n "$found" ] && grep -qxF -e "$(addresses)" -e 127.0.0.1 -e 127.0.1.1 <<< "$found"
 }
+
+is_open() {
+  local file
+  for file in /proc/"$(property MainPID)"/fd/*; do [ ! "$file" -ef "$1" ] || return 0; done
+  return 1
+}
+
+# ask URL ENDPOINT: prints the response and its status on one line, so that it cannot forge a fact.
+# No token is sent, and the name belongs to this host, so the certificate does not matter.
+ask() {
+  curl -qsk --noproxy '*' -m 3 -w ' %{http_code}' "$1/v1/sys/$2" | head -c 65536 | tr -cd ' -~' || :
+}
+
+# observe URL NAME: the state of the server at URL, its data, and what a drill has left here.
+observe() {
+  local folder
+  is_own_name "$2" || fail "this host is not that node: $2 is none of its addresses"
+  echo "key=$(host_key)"
+  if systemctl is-active -q "$guard"; then echo "guard=$(property Description "$guard")"; fi
+  for folder in /run/vault-drill-*/undo; do [ ! -d "$folder" ] || echo hasUndo=yes; done
+  if enter_aside; then describe_aside; fi
+  echo "pid=$(property MainPID)"
+  echo "health=$(ask "$1" health)"
+  if has_data "$data"; then echo "disk=$(identify_data "$data")"; fi
+}
+
+describe_aside() {
+  local folder
+  for folder in drill-*.open; do
+    [[ -d $folder && $folder =~ ^[a-z0-9-]+\.open$ ]] || continue
+    echo "aside=$PWD/${folder%.open}"
+    [ ! -f "$folder/cluster-id" ] || echo "asideCluster=$(head -c 64 "$folder/cluster-id" | tr -cd 'a-f0-9-')"
+    [ ! -f "$folder/copy-id" ] || echo "asideCopy=$(head -c 64 "$folder/copy-id" | tr -cd '0-9-')"
+    echo "asideBytes=$(used_bytes "$folder")"
+    # A new copy replaces the copy of an interrupted "heal".
+    echo "freeBytes=$(($(free_bytes .) + $(used_bytes "${folder%.open}.copy")))"
+  done
+}
+
+# Fails unless a rename can move the data aside, and prints its size and the free space.
+measure_data() {
+  open_data
+  require_movable
+  if [ -e "$(aside)" ] || [ -L "$(aside)" ]; then enter_private_aside; fi
+  echo "dataBytes=$(used_bytes "$pinned/vault.db" "$pinned/raft")"
+  echo "freeBytes=$(free_bytes "$pinned/")"
+}
+
+used_bytes() { du -scB1 "$@" 2> /dev/null | tail -n 1 | cut -f1 || :; }
+
+free_bytes() { df -B1 --output=avail "$1" | tail -n 1 | xargs; }
+
+has_data() { [ -e "$1/vault.db" ] || [ -e "$1/raft" ]; }
+
+# A rename keeps the inode and the birth time, and a server never replaces its raft.db.
+identify_data() { stat -c %i-%W "$1/raft/raft.db" 2> /dev/null || echo partial; }
 
 clock() { date +%s%3N; }
 
@@ -73,7 +119,7 @@ server_state() {
   echo "pid=$pid"
   echo "status=$(property ExecMainStatus)"
   [ "$pid" = 0 ] || echo "process=$(ps -o etimes=,state= -p "$pid" | xargs)"
-  [ ! -e "$data/raft/raft.db" ] || echo "disk=$(stat -c %i-%W "$data/raft/raft.db")"
+  [ ! -e "$data/raft/raft.db" ] || echo "disk=$(identify_data "$data")"
 }
 
 # A host refuses a connection at once while its server is down. Only a partition makes it wait.
@@ -102,22 +148,29 @@ guard() {
   printf '%s\n' "${@:3}" > "$state/allowed"
   { declare -f; echo 'main "$@"'; } > "$state/host.sh"
   # shellcheck disable=SC2086 # The words have no spaces.
-  systemd-run --quiet --pipe --collect --unit $guard --description "$1" -p RuntimeMaxSec="$2" \
-    -p TimeoutStopSec=120 -p "ExecStopPost=$self undo_all" $self listen || :
+  systemd-run --quiet --pipe --collect --unit $guard --description "$1" \
+    -p TimeoutStopSec=120 -p "ExecStopPost=$self undo_all" $self listen "$2" || :
   [ -d "$state/undo" ] || rm -rf "$state"
 }
 
-# It ends with its connection, or after 10 s without a heartbeat.
+# listen SECONDS: ends with its connection, after 10 s without a heartbeat, or after SECONDS. During a
+# repair, the time limit only undoes the faults, so that the lock and the stop button stay.
 listen() {
+  trap '[ "$(systemctl is-system-running)" = stopping ] || echo stopped-by-person; exit' TERM
   mkdir "$state/undo"
   touch "$state/armed"
   echo armed
-  while read -r -t 10 _; do :; done
+  while read -r -t 10 _; do
+    [ "$SECONDS" -ge "$1" ] || continue
+    [ -e "$state/repairing" ] || break
+    (disarm)
+  done
 }
 
 lock() { exec 9< "$state"; flock 9; }
 
-undo_all() {
+# Undoes all faults, and refuses further ones.
+disarm() {
   local file
   exec < /dev/null > /dev/null 2>&1
   lock
@@ -125,9 +178,17 @@ undo_all() {
   for file in "$state"/undo/*; do
     bash "$state/host.sh" vault-drill any "$id" "$unit" "$data" undo "${file##*/}" || :
   done
+}
+
+undo_all() {
+  disarm
   # What could not be undone stays for "heal".
   rmdir "$state/undo" && rm -r "$state"
 }
+
+begin_repair() { require_guard; touch "$state/repairing"; }
+
+cancel_repair() { rm -f "$state/repairing"; }
 
 undo() {
   [ -e "$state/undo/$1" ] || return 0
@@ -186,12 +247,41 @@ END
 
 drop_table() { nft "add table inet $1; delete table inet $1"; }
 
+# --- Raft data ---
+# The service user owns the data folder and often its parent, so it can replace either with a link at
+# any time. Root therefore opens each folder once, checks what it has opened, and uses only that.
+
 # A procedure may empty or remove the data folder, so old data goes beside it. If that is another
 # file system, it goes inside, where "rm -r *" does not find it. A rename needs no time and no space.
 aside() {
-  local real
-  real=$(realpath -m "$data")
-  if [ -d "$real/.vault-drill" ] || mountpoint -q "$real"; then echo "$real/.vault-drill"; else echo "$real.vault-drill"; fi
+  if mountpoint -q "$real"; then echo "$real/.vault-drill"; else echo "$real.vault-drill"; fi
+}
+
+# Makes the folder for old data the working directory. Fails if it is missing or a link.
+enter_aside() {
+  cd -P "$(aside)" 2> /dev/null && [ "$(readlink /proc/self/cwd)" = "$(aside)" ] || return 1
+  # A command of an interrupted "heal" may still be running.
+  exec 8< .
+  [ "$(stat -c %u:%a .)" != 0:700 ] || flock -w 90 8 || fail "data is still being copied in $PWD; try again later"
+}
+
+enter_private_aside() {
+  enter_aside && [ "$(stat -c %u:%a .)" = 0:700 ] ||
+    fail "$(aside) must be a real folder that root owns, with mode 700. Check who has changed it, and correct it"
+}
+
+# Opens the data folder as $pinned.
+open_data() {
+  pinned=/proc/self/fd/7
+  exec 7< "$real/."
+  [ "$(readlink $pinned)" = "$real" ] || fail "$real was replaced with a link"
+}
+
+require_movable() {
+  is_open "$pinned/vault.db" && [ -d "$pinned/raft" ] || fail "$data does not have the Raft data of the server"
+  if [ -L "$pinned/vault.db" ] || [ -L "$pinned/raft" ] || mountpoint -q "$real/raft"; then
+    fail "vault.db or raft in $data is a link or a mount point, so the data cannot be moved aside"
+  fi
 }
 
 # move FROM TO: the Raft data, as far as FROM has it. It never replaces a file.
@@ -199,49 +289,89 @@ move() {
   local name
   for name in vault.db raft; do
     [ -e "$1/$name" ] || continue
-    [ ! -e "$2/$name" ] || fail "$2/$name exists"
-    mkdir -p "$2"
-    mv "$1/$name" "$2/"
+    [ ! -e "$2/$name" ] || fail "$name is already where the Raft data of $data has to go"
+    mv -T "$1/$name" "$2/$name"
   done
 }
 
-# The folder ends in ".open" until the cluster is healthy again.
+# data_aside CLUSTER_ID: the name of the folder ends in ".open" until the cluster is healthy again.
 data_aside() {
-  [ -f "$data/vault.db" ] && [ -d "$data/raft" ] || fail "$data has no Raft data"
-  begin host-destroyed data data_back_if_empty "$(aside)/$id.open"
-  install -d -m 700 "$(aside)"
+  begin host-destroyed data data_back
+  open_data
+  require_movable
+  mkdir -m 700 "$(aside)" 2> /dev/null || :
+  enter_private_aside
+  mkdir "$id.open"
+  echo "$1" > "$id.open/cluster-id"
   halt_server
-  move "$data" "$(aside)/$id.open"
+  move "$pinned" "$id.open"
 }
 
-data_back_if_empty() {
-  if [ -d "$1" ]; then
-    [ ! -e "$data/vault.db" ] || return 0 # somebody has started the server, so "heal" has to decide
-    move "$1" "$data"
-    rmdir "$1"
+data_back() {
+  # Once a procedure restores a node, old data on the others would form a second cluster.
+  [ ! -e "$state/repairing" ] || return 0
+  if [ -d "$(aside)/$id.open" ]; then
+    enter_private_aside
+    open_data
+    # Somebody has started the server without its data, so "heal" has to decide.
+    if [ -e "$id.open/vault.db" ] && [ -e "$pinned/vault.db" ]; then return 0; fi
+    move "$id.open" "$pinned"
+    rm -f "$id.open/cluster-id"
+    rmdir "$id.open"
   fi
   start_server
 }
 
-# For "heal", while the server is stopped. Data that a procedure has written is kept too. The old data
-# is copied, because a command of that procedure may still run, and empty the data folder.
-copy_data_back() {
-  local name=${1%.open}
-  rm -rf "$name.copy"
-  cp -a --reflink=auto "$1" "$name.copy"
-  move "$data" "$name.newer"
-  [ -d "$data" ] || install -d -m 700 -o "$(stat -c %u "$1/raft")" -g "$(stat -c %g "$1/raft")" "$data"
-  move "$name.copy" "$data"
-  rmdir "$name.copy"
-  close_aside "$1"
+# --- The steps of "heal". Each can be repeated. ---
+
+# The server gets a copy, because a command of a procedure may still run and empty the data folder.
+copy_old_data() {
+  enter_private_aside
+  rm -rf "$id.open/copy-id" "$id.copy"
+  mkdir "$id.copy"
+  cp -a --reflink=auto "$id.open/vault.db" "$id.open/raft" "$id.copy/" || { rm -rf "$id.copy"; exit 1; }
+  sync -f .
+  identify_data "$id.copy" > "$id.open/copy-id"
 }
 
-# Once a procedure restores a node, old data on the others would form a second cluster.
-keep_data_aside() { require_guard; rm -f "$state/undo/data"; }
+# halt_sealed_server URL: the key holders may have unsealed the server since it was observed.
+halt_sealed_server() {
+  [ "$(property MainPID)" = 0 ] || [[ $(ask "$1" health) =~ \ (501|503|530)$ ]] ||
+    fail 'the server is no longer sealed, so it was not stopped'
+  halt_server
+}
 
-close_aside() { mv -T "$1" "${1%.open}"; }
+require_stopped() { [ "$(property MainPID)" = 0 ] || fail 'somebody has started the server again'; }
 
-# For "heal": it stops a drill that still runs, and repeats each undo that has failed.
+keep_newer_data() {
+  enter_private_aside
+  require_stopped
+  has_data "$real" || return 0
+  open_data
+  move "$pinned" "$(mktemp -d "$id.newer-XXXX")"
+}
+
+install_old_data() {
+  enter_private_aside
+  require_stopped
+  [ "$(identify_data "$id.copy")" = "$(< "$id.open/copy-id")" ] || fail 'the copy of the old data is incomplete'
+  if [ ! -e "$real" ]; then
+    chown --reference="$id.open/raft" "$id.copy"
+    chmod 700 "$id.copy"
+    mv -T "$id.copy" "../${real##*/}"
+    return
+  fi
+  open_data
+  move "$id.copy" "$pinned"
+}
+
+close_aside() {
+  enter_aside || fail "$(aside) is missing"
+  rm -rf --one-file-system "$id.copy"
+  mv -T "$id.open" "$id"
+}
+
+# Stops a drill that still runs, and repeats each undo that has failed.
 undo_leftovers() {
   local script name
   systemctl stop "$guard" 2> /dev/null || :

@@ -1,29 +1,54 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import type { Cluster } from '../../cluster/cluster.ts'
-import type { Claims, Infrastructure, OldData, Visit } from '../../cluster/infrastructure.ts'
+import type { ShellPlace } from '../../cluster/guest.ts'
+import type { Claims, HostState, Visit } from '../../cluster/infrastructure.ts'
+import type { OpenProcess } from '../../cluster/shell.ts'
+import { onAbort } from '../../cluster/stop-switch.ts'
+import { hours } from '../../lib/time.ts'
+import { messageOf } from '../../lib/until.ts'
 import type { ClusterEntry } from '../../project/clusters.ts'
 import type { SiteNames } from '../../record/plan.ts'
 import { type Guard, startGuard } from './guard.ts'
+import { checkDataCanMove, observeHost } from './host-state.ts'
 import { identifyHost, type ProvenHost } from './identify.ts'
+import { spawnShell } from './spawn-shell.ts'
 import { Ssh } from './ssh.ts'
 import { SshCluster } from './ssh-cluster.ts'
 import { SSH } from './target.ts'
 
+/** The verbs of `host.sh` that `heal` uses. */
+export type HealVerb =
+  | 'undo_leftovers'
+  | 'copy_old_data'
+  | 'halt_sealed_server'
+  | 'keep_newer_data'
+  | 'install_old_data'
+  | 'start_server'
+  | 'close_aside'
+
 /** The hosts of one of the user's clusters. */
-export class SshHosts implements Infrastructure {
+export class SshHosts {
   readonly target = SSH
   readonly #hosts: readonly Ssh[]
   #proven: readonly ProvenHost[] = []
 
-  constructor(nodes: readonly string[], entry: NonNullable<ClusterEntry['ssh']>, site: SiteNames) {
+  constructor(
+    nodes: ClusterEntry['nodes'],
+    entry: NonNullable<ClusterEntry['ssh']>,
+    site: SiteNames,
+  ) {
     const { hosts, config, unit = site.unit, data = site.paths.data } = entry
-    this.#hosts = nodes.map(
-      (node) => new Ssh({ node, destination: hosts[node] ?? node, config, unit, data }),
+    this.#hosts = Object.entries(nodes).map(
+      ([node, url]) =>
+        new Ssh({ node, url: new URL(url), destination: hosts[node] ?? node, config, unit, data }),
     )
   }
 
+  /**
+   * Lets each host prove that it is that node, and returns their host keys. It changes nothing.
+   * @throws with what is wrong
+   */
   async identify(claims: Claims): Promise<readonly string[]> {
     const proven = await Promise.all(this.#hosts.map((ssh) => identifyHost(ssh, claims)))
     const values = proven.map(({ ssh }) => ssh.settings.key ?? '')
@@ -37,7 +62,22 @@ export class SshHosts implements Infrastructure {
     return values
   }
 
-  async enter(visit: Visit): Promise<Cluster> {
+  /** @throws unless the data of each node can be moved aside, and its disk has room for the repair */
+  checkDataCanMove(): Promise<void> {
+    return checkDataCanMove(this.#hosts)
+  }
+
+  /** Starts a shell as a procedure would get it. */
+  spawn(
+    command: readonly string[],
+    place: ShellPlace,
+    environment: NodeJS.ProcessEnv,
+  ): OpenProcess {
+    return spawnShell(command, place, environment, this.#hosts)
+  }
+
+  /** Takes the lock on the hosts that {@link identify} has found. @throws if another drill has it */
+  async enter(visit: Visit): Promise<SshCluster> {
     const sockets = mkdtempSync(join(tmpdir(), 'drill-'))
     const hosts = this.#proven.map((host, i) => {
       const ssh = host.ssh.with({ visit: { id: visit.data.run, socket: join(sockets, `${i}`) } })
@@ -58,35 +98,25 @@ export class SshHosts implements Infrastructure {
       await endGuards()
       throw error
     }
-    visit.signal.addEventListener('abort', endGuards)
+    onAbort(visit.stop.signal, endGuards)
     return new SshCluster(visit, hosts, endGuards)
   }
 
-  async undoFaults(say: (line: string) => void): Promise<void> {
-    const all = this.#hosts.map(async (ssh) => {
-      const { one } = await ssh.facts('leftovers')
-      if (!one('guard') && !one('undo')) return
-      await ssh.run('undo_leftovers')
-      say(`${ssh.settings.node}: ${one('guard') ? `stopped ${one('guard')}` : 'undid a fault'}`)
-    })
-    // One host that is down must not keep the others broken.
-    await Promise.allSettled(all)
-    await Promise.all(all)
+  /** Asks each host for its state. `failures` has a message for each host that has not told it. */
+  async observe(): Promise<{ readonly hosts: HostState[]; readonly failures: string[] }> {
+    const results = await Promise.allSettled(this.#hosts.map(observeHost))
+    return {
+      hosts: results.flatMap((each) => (each.status === 'fulfilled' ? each.value : [])),
+      failures: results.flatMap((each) =>
+        each.status === 'rejected' ? messageOf(each.reason) : [],
+      ),
+    }
   }
 
-  async findOldData(): Promise<readonly OldData[]> {
-    const found = this.#hosts.map(async (ssh) => {
-      const { all, one } = await ssh.facts('leftovers')
-      return all('aside').map((open) => ({
-        node: ssh.settings.node,
-        folder: open.replace(/\.open$/, ''),
-        hasSuccessor: one('hasFile') !== '',
-        halt: () => ssh.run('halt_server'),
-        putBack: () => ssh.run('copy_data_back', open),
-        start: () => ssh.run('start_server'),
-        close: () => ssh.run('close_aside', open),
-      }))
-    })
-    return (await Promise.all(found)).flat()
+  /** Runs a step of `heal` on the very host that was observed. @throws {HostUnreachable} */
+  async apply(verb: HealVerb, { node, key, oldData }: HostState): Promise<void> {
+    const ssh = this.#hosts.find(({ settings }) => settings.node === node) as Ssh
+    const visit = oldData && { id: oldData.drill }
+    await ssh.with({ key, visit, withinMs: hours(2) }).run(verb, ssh.settings.url.origin)
   }
 }

@@ -1,4 +1,6 @@
-import { type Claims, leadsSince } from '../../cluster/infrastructure.ts'
+import { isIP } from 'node:net'
+import { type Claims, type HostState, leadsSince } from '../../cluster/infrastructure.ts'
+import { hostName, observeHost, readResponse } from './host-state.ts'
 import type { Facts, Ssh } from './ssh.ts'
 
 /** A host that has proved which node it is. */
@@ -15,7 +17,7 @@ export type ProvenHost = {
 const MAX_SKEW_MS = 500
 
 const splitAddress = (address: string): ProvenHost['raft'] => {
-  const [, host = '', port] = /^\[?(.*?)\]?:(\d+)$/.exec(address) ?? []
+  const [, host = '', port] = /^\[?([\w.:-]*?)\]?:(\d+)$/.exec(address) ?? []
   return { host, port: Number(port) }
 }
 
@@ -24,25 +26,47 @@ const splitAddress = (address: string): ProvenHost['raft'] => {
  * @throws with the name of the node, and what is wrong
  */
 export async function identifyHost(ssh: Ssh, claims: Claims): Promise<ProvenHost> {
-  const { node, destination, unit, data } = ssh.settings
+  const { url } = ssh.settings
+  const state = await observeHost(ssh)
+  const bound = ssh.with({ key: state.key })
+  const peers = claims.peers.map((peer) => splitAddress(peer).host)
+  const facts = await bound.facts('facts', url.origin, ...peers)
+  const before = Date.now()
+  const clock = Number(await bound.run('clock'))
+  const skewMs = Math.max(before - clock, clock - Date.now())
+  return { ssh: bound, ...checkHost(ssh.settings, claims, { state, facts, skewMs }) }
+}
+
+type Report = { readonly state: HostState; readonly facts: Facts; readonly skewMs: number }
+
+/**
+ * Compares what a host reports with what the cluster's API claims.
+ * @throws with the name of the node, and what is wrong
+ */
+export function checkHost(
+  { node, url, destination, unit, data }: Ssh['settings'],
+  claims: Claims,
+  { state, facts, skewMs }: Report,
+): Omit<ProvenHost, 'ssh'> {
   const refuse = (why: string): never => {
     throw new Error(`${node} (ssh ${destination}): ${why}`)
   }
-  const { url, leadsSince: claimed } = claims.nodes[node] ?? refuse('it is no node')
-  const api = splitAddress(`${url.hostname}:${url.port || (url.protocol === 'http:' ? 80 : 443)}`)
+  const api = {
+    host: hostName(url),
+    port: Number(url.port || (url.protocol === 'http:' ? 80 : 443)),
+  }
   const peers = claims.peers.map(splitAddress)
-  const facts = await ssh.facts('facts', url.origin, api.host, ...peers.map(({ host }) => host))
+  const claimed = claims.leadsSince[node]
   const isOwn = ({ host }: typeof api) => facts.all('name').includes(host)
-  if (!isOwn(api)) refuse(`this host is not that node: ${api.host} is none of its addresses`)
   const [raft = refuse('this host is no Raft peer of the cluster'), ...more] = peers.filter(isOwn)
   if (more.length > 0) refuse('several Raft peers have an address of this host')
   const closed = [api, raft].find(({ port }) => !facts.all('port').includes(String(port)))
   if (closed)
     refuse(`the main process of the unit ${unit} does not listen on the port ${closed.port}`)
   if (!facts.one('hasData')) refuse(`the server does not use ${data}/vault.db; set ssh.data`)
-  const { cluster_id: id } = parse(facts.one('health'))
+  const id = state.clusterId
   // A copy of a cluster has its ID, and may have its names in another DNS.
-  if (id !== claims.clusterId || leadsSince(parse(facts.one('leader'))) !== claimed) {
+  if (id !== claims.clusterId || leadsSince(readResponse(facts.one('leader')).body) !== claimed) {
     refuse(`its server is not the one that responds to this host at ${url.origin}`)
   }
   if (facts.one('hasChanged')) {
@@ -50,27 +74,13 @@ export async function identifyHost(ssh: Ssh, claims: Claims): Promise<ProvenHost
       `the unit ${unit} or its program has changed on disk, so a restart would not start the same server`,
     )
   }
-  const trouble = describeLeftovers(facts)
-  if (trouble !== undefined) refuse(trouble)
-  const before = Date.now()
-  const clock = Number(await ssh.run('clock'))
-  if (!(clock > before - MAX_SKEW_MS && clock < Date.now() + MAX_SKEW_MS)) {
-    refuse('its clock differs from that of this host; synchronize both')
+  if (state.runningDrill) refuse(`another drill runs there: ${state.runningDrill}`)
+  if (state.hasUndo || state.oldData) {
+    refuse('an earlier drill has left a fault or old data; run "./drill heal" for this cluster')
   }
+  if (!(skewMs < MAX_SKEW_MS)) refuse('its clock differs from that of this host; synchronize both')
+  // Root puts these addresses into the firewall rules of the other hosts.
   const addresses = facts.one('addresses').split(' ')
-  return { ssh: ssh.with({ key: facts.one('key') }), addresses, apiPort: api.port, raft }
-}
-
-function describeLeftovers({ one }: Facts): string | undefined {
-  if (one('guard')) return `another drill runs there: ${one('guard')}`
-  const left = one('undo') || one('aside')
-  return left ? `an earlier drill has left ${left}; run "./drill heal" for this cluster` : undefined
-}
-
-function parse(json: string) {
-  try {
-    return JSON.parse(json) ?? {}
-  } catch {
-    return {}
-  }
+  if (!addresses.every(isIP)) refuse('it has reported no valid network address')
+  return { addresses, apiPort: api.port, raft }
 }

@@ -9,17 +9,18 @@ import { minutes } from '../../lib/time.ts'
 /** bash reads no further than this, so the rest of the input is for the verb. */
 const SCRIPT = `${readFileSync(join(import.meta.dirname, 'host.sh'), 'utf8')}\nmain "$@"; exit\n`
 
-/** No prompt, and a dead connection ends after 10 s. All else comes from the user's configuration. */
-const OPTIONS = [
-  'BatchMode=yes',
-  'ConnectTimeout=10',
-  'ServerAliveInterval=2',
-  'ServerAliveCountMax=5',
-  'ControlPersist=no',
-].flatMap((option) => ['-o', option])
+/** ssh never prompts. All other settings come from the user's configuration. */
+const OPTIONS = ['BatchMode=yes', 'ConnectTimeout=10', 'ServerAliveInterval=2', 'ControlPersist=no']
+
+/** The drill's own connections end after 10 s of silence. */
+const IMPATIENT = 'ServerAliveCountMax=5'
+/** A short network problem must not end a step of a repair, so its connection waits 10 min. */
+const PATIENT = 'ServerAliveCountMax=300'
 
 type Settings = {
   readonly node: string
+  /** The address of the node's API. */
+  readonly url: URL
   readonly destination: string
   /** For `ssh -F`. */
   readonly config: string | undefined
@@ -28,11 +29,20 @@ type Settings = {
   /** The fingerprint of its host key. With it, any other host refuses each verb. */
   readonly key?: string
   /** The ID of the visit, and the socket of its shared connection. */
-  readonly visit?: { readonly id: string; readonly socket: string } | undefined
+  readonly visit?: { readonly id: string; readonly socket?: string } | undefined
+  /** The time limit of a verb. The default is 2 min. */
+  readonly withinMs?: number
 }
 
 /** Lines `name=value` of a verb. A name may occur more than once. */
 export type Facts = { one(name: string): string; all(name: string): readonly string[] }
+
+/** Reads the output of a verb. The values are untrusted. */
+export function parseFacts(output: string): Facts {
+  const lines = [...output.matchAll(/^(\w+)=(.*)$/gm)]
+  const all = (name: string) => lines.flatMap(([, key, value = '']) => (key === name ? value : []))
+  return { all, one: (name) => all(name)[0] ?? '' }
+}
 
 /** A host of the user, through their own `ssh`. It runs the verbs of `host.sh`. */
 export class Ssh {
@@ -48,24 +58,21 @@ export class Ssh {
 
   /** Returns what the verb has printed. @throws {HostUnreachable} with the last line of its error */
   async run(verb: string, ...args: readonly (string | number)[]): Promise<string> {
-    const words = this.#arguments(this.#command(verb, args))
-    return runProgram('ssh', words, { input: SCRIPT, withinMs: minutes(2) }).catch((cause) => {
+    const { node, destination, withinMs = minutes(2) } = this.settings
+    const words = this.#arguments(this.#command(verb, args), 'ControlMaster=no', IMPATIENT)
+    return runProgram('ssh', words, { input: SCRIPT, withinMs }).catch((cause) => {
       if (!(cause instanceof CommandFailed)) throw cause
-      const { node, destination } = this.settings
       throw new HostUnreachable(`${node} (ssh ${destination}): ${cause.reason}`, { cause })
     })
   }
 
   async facts(verb: string, ...args: readonly string[]): Promise<Facts> {
-    const lines = [...(await this.run(verb, ...args)).matchAll(/^(\w+)=(.*)$/gm)]
-    const all = (name: string) =>
-      lines.flatMap(([, key, value = '']) => (key === name ? value : []))
-    return { all, one: (name) => all(name)[0] ?? '' }
+    return parseFacts(await this.run(verb, ...args))
   }
 
   /** Starts a verb whose input stays open. Other calls share its connection. */
   open(verb: string, ...args: readonly (string | number)[]): ChildProcessWithoutNullStreams {
-    const child = this.#spawn(this.#command(verb, args), 'yes')
+    const child = this.#spawn(this.#command(verb, args), 'ControlMaster=yes', IMPATIENT)
     child.stdin.write(SCRIPT)
     return child
   }
@@ -76,12 +83,15 @@ export class Ssh {
    */
   spawn(command: readonly string[]): ChildProcessWithoutNullStreams {
     const words = ['bash', '-lc', 'exec "$@"', 'bash', ...command]
-    return this.with({ visit: undefined }).#spawn(words, 'no')
+    return this.with({ visit: undefined }).#spawn(words, 'ControlMaster=no', PATIENT)
   }
 
-  #spawn(command: readonly string[], master: 'yes' | 'no'): ChildProcessWithoutNullStreams {
+  #spawn(
+    command: readonly string[],
+    ...options: readonly string[]
+  ): ChildProcessWithoutNullStreams {
     // Ctrl-C must reach only the drill, which decides in which order things end.
-    const child = spawn('ssh', this.#arguments(command, master), { detached: true })
+    const child = spawn('ssh', this.#arguments(command, ...options), { detached: true })
     child.stdin.on('error', () => {}) // the caller listens for `close`
     return child
   }
@@ -92,10 +102,11 @@ export class Ssh {
     return ['sudo', '-n', 'bash', '-s', 'vault-drill', ...context, verb, ...args.map(String)]
   }
 
-  #arguments(command: readonly string[], master = 'no'): readonly string[] {
+  #arguments(command: readonly string[], ...more: readonly string[]): readonly string[] {
     const { config, destination, visit } = this.settings
-    const sharing = ['-o', `ControlMaster=${master}`, '-S', visit?.socket ?? 'none']
-    const options = ['-T', ...(config ? ['-F', config] : []), ...OPTIONS, ...sharing]
+    const settings = [...OPTIONS, ...more].flatMap((option) => ['-o', option])
+    const sharing = ['-S', visit?.socket ?? 'none']
+    const options = ['-T', ...(config ? ['-F', config] : []), ...settings, ...sharing]
     return [...options, '--', destination, command.map(quoted).join(' ')]
   }
 }

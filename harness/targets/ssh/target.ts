@@ -21,9 +21,9 @@ export const SSH: Target = {
       'kills the server, stops its unit, and moves its Raft data aside. The host stays, and nothing is deleted. Once the repair has begun, only "./drill heal" puts the data back',
   },
   warnings: [
-    'A step on a node uses the same ssh login as the drill. A procedure that reboots or replaces a host stops the drill.',
+    'A step on a node uses the same ssh login as the drill. A step that reboots its own host fails.',
     'Your cloud may replace a host whose health check fails. Suspend that first.',
-    '"sudo systemctl stop vault-drill" on any node stops the drill.',
+    '"sudo systemctl stop vault-drill" on any node ends the drill, and a running repair too.',
   ],
   operator: { platform: 'systemd', stubs: [], isReal: true },
   namesOf: (site) => site,

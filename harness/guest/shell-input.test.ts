@@ -1,0 +1,98 @@
+import { spawn } from 'node:child_process'
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { describe, expect, test } from 'vitest'
+import { parse } from 'yaml'
+import { clusterEntryOf } from '../project/clusters.ts'
+import { DEFAULT_PROJECT } from '../project/project.ts'
+import { ProjectFile } from '../project/schema.ts'
+import type { Procedure, Step } from '../runbook/procedure.ts'
+import { buildEnvironment, checkNames, findScripts } from './shell-input.ts'
+import { listShells, tryShell } from './try-shells.ts'
+
+const TEAM = join(import.meta.dirname, '../../fixtures/staging/team')
+const { clusters, site } = ProjectFile.parse(
+  parse(readFileSync(join(TEAM, 'vault-drill.yaml'), 'utf8')),
+)
+const project = { ...DEFAULT_PROJECT, clusters, site }
+const PRODUCTION = 'https://secrets.prod.example.com:8443'
+
+const procedure = (block: string, environment = {}, step: Partial<Step> = {}): Procedure => ({
+  path: join(TEAM, 'runbook/DR.md'),
+  name: 'DR.md',
+  origin: 'user',
+  title: '',
+  before: [],
+  steps: [{ number: 1, title: '', line: 1, text: '', blocks: [block], ...step }],
+  shell: { environment, isLoggedIn: false, mayFail: {} },
+})
+
+describe('the check for the names of production', () => {
+  const check = (block: string, variables: object) => () =>
+    checkNames(procedure(block, variables), { INHERITED: PRODUCTION }, 'staging', project)
+
+  test.for<[string, object, string]>([
+    ['curl https://Secrets.Prod.example.com./', {}, 'names secrets.prod'],
+    ['./restore', { TARGET: PRODUCTION }, 'names secrets.prod'],
+    ['curl "$INHERITED"', {}, 'names secrets.prod'],
+    ['vault status', { VAULT_ADDR: PRODUCTION }, 'VAULT_ADDR is not an address of staging'],
+    ['bao status', { BAO_ADDR: 'https://unknown' }, 'BAO_ADDR is not an address of staging'],
+    ['vault status', { VAULT_ADDR: '$(cat address)' }, 'VAULT_ADDR is not an address of staging'],
+  ])('refuses %s with %o', ([block, variables, says]) =>
+    expect(check(block, variables)).toThrow(says),
+  )
+
+  test("accepts the cluster's own names", () => {
+    expect(check('ssh kv-b', { VAULT_ADDR: 'https://kv-a:8443' })).not.toThrow()
+  })
+})
+
+test('the environment leads to this cluster, and is the same for two commands of one shell', () => {
+  const entry = { ...clusterEntryOf('staging', project), 'token-command': undefined }
+  const inherited = {
+    BAO_ADDR: PRODUCTION,
+    VAULT_TOKEN: 'of the drill',
+    SHLVL: '2',
+    AWS_PROFILE: 'a',
+  }
+  expect(buildEnvironment(entry, inherited)).toEqual({
+    AWS_PROFILE: 'a',
+    VAULT_ADDR: 'https://secrets:8443',
+    VAULT_CACERT: '/etc/tls/ca.pem',
+  })
+})
+
+test.for<[string, object, readonly string[]]>([
+  ['lost=$(./cluster down) > DR.md', {}, ['runbook/cluster']],
+  ['source "../vault.hcl"', {}, ['vault.hcl']],
+  ['"$TOOL" down', { TOOL: './cluster' }, ['runbook/cluster']],
+  ['true', { BASH_ENV: '../vault.hcl' }, ['vault.hcl']],
+])('the plan covers the scripts of %s with %o', ([block, environment, files]) => {
+  expect(findScripts(procedure(block), { ...environment })).toEqual(
+    files.map((file) => join(TEAM, file)),
+  )
+})
+
+test('a step for the node that is down needs its shell on each node', () => {
+  const shells = listShells([procedure('true', {}, { host: 'down', user: 'root' })], ['a', 'b'])
+  expect(shells.map(({ user = '', node }) => `${user}@${node}`)).toEqual(['@', 'root@a', 'root@b'])
+})
+
+describe('the trial of a shell', () => {
+  const tryWith = (change: (script: string) => string) =>
+    tryShell(
+      { node: '', folder: '.', user: undefined, runsPrograms: true },
+      async ([program = '', ...args]) => {
+        const child = spawn(program, args.map(change), { detached: true })
+        return { stream: child.stdin, output: child.stdout.setEncoding('utf8') }
+      },
+    )
+
+  test('accepts the bash of this host', () => tryWith((script) => script))
+
+  test('refuses a bash that cannot parse the step loop, as bash 3.2 cannot', async () => {
+    await expect(tryWith((script) => script.replaceAll('[[ -v ', '[[ -Y '))).rejects.toThrow(
+      /need a shell on this host.*brew install bash/s,
+    )
+  })
+})
