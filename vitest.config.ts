@@ -22,6 +22,7 @@ const SLOW = [
   'package',
   'report/html',
   'runbook/backup-job',
+  'runbook/oncall-policy',
   'synthetic/fill',
   'targets/docker/stubs/stubs',
   'targets/docker/compose',

@@ -1,44 +1,38 @@
-# For on-call engineers: the permissions that the procedures of this runbook need.
-path "secret/*" { capabilities = ["create", "read", "update", "delete", "list"] }
-path "sys/storage/raft/*" { capabilities = ["create", "read", "update", "sudo"] }
+# The standing policy of on-call engineers. It cannot raise its own rights, or change the consent to a drill.
+# Permissions that could are in emergency/, and are granted for one procedure: see README.md.
+
+# Keep credentials for Vault itself, and for its hosts, in another mount.
+path "secret/data/*" { capabilities = ["create", "read", "update", "delete"] }
+path "secret/metadata/*" { capabilities = ["read", "list", "delete"] }
+path "secret/undelete/*" { capabilities = ["update"] }
+# The longer prefix takes precedence. If your consent has another path in this mount, change these three rules.
+path "secret/data/vault-drill-consent*" { capabilities = ["read"] }
+path "secret/metadata/vault-drill-consent*" { capabilities = ["read"] }
+path "secret/undelete/vault-drill-consent*" { capabilities = ["deny"] }
+
+# A snapshot is encrypted. Restoring one would bring back old policies, tokens and consents.
+path "sys/storage/raft/snapshot" { capabilities = ["read"] }
+path "sys/storage/raft/configuration" { capabilities = ["read"] }
+path "sys/storage/raft/autopilot/state" { capabilities = ["read"] }
+path "sys/storage/raft/autopilot/configuration" { capabilities = ["read"] }
+path "sys/storage/raft/remove-peer" { capabilities = ["update"] }
+path "sys/step-down" { capabilities = ["update", "sudo"] }
 path "sys/version-history" { capabilities = ["list"] }
 path "sys/namespaces" { capabilities = ["list"] }
-path "sys/step-down" { capabilities = ["update", "sudo"] }
-path "sys/rotate" { capabilities = ["update", "sudo"] }
-path "sys/rotate/*" { capabilities = ["create", "read", "update", "delete", "sudo"] }
-path "sys/rekey/*" { capabilities = ["create", "read", "update", "delete", "sudo"] }
-path "sys/rekey-recovery-key/*" { capabilities = ["create", "read", "update", "delete", "sudo"] }
+path "sys/auth" { capabilities = ["read"] }
 path "sys/metrics" { capabilities = ["read"] }
 path "sys/quotas/rate-limit/*" { capabilities = ["read", "list", "delete"] }
 path "sys/key-status" { capabilities = ["read"] }
-path "auth/token/create" { capabilities = ["update"] }
-path "sys/leases/revoke-force/*" { capabilities = ["update", "sudo"] }
-path "database/config/*" { capabilities = ["update"] }
-path "sys/audit-hash/*" { capabilities = ["update"] }
-path "auth/token/accessors" { capabilities = ["list", "sudo"] }
-path "auth/token/revoke-accessor" { capabilities = ["update"] }
-path "auth/+/role/+/secret-id" { capabilities = ["list"] }
-path "auth/+/role/+/secret-id-accessor/destroy" { capabilities = ["update"] }
-path "sys/locked-users" { capabilities = ["read"] }
-path "sys/locked-users/auth_approle_*" { capabilities = ["update"] }
-path "pki/certs" { capabilities = ["list"] }
-path "pki/revoke" { capabilities = ["update"] }
-# For repair-logins in Kubernetes. Who can rename an alias can log in as its entity: audit these writes.
-path "sys/auth" { capabilities = ["read"] }
-path "identity/entity-alias/id/*" {
-  capabilities       = ["read", "list", "update", "delete"]
-  allowed_parameters = { name = [], list = [] }
-}
-path "auth/+/config" {
-  capabilities = ["read", "update"]
-  allowed_parameters = {
-    kubernetes_host                   = ["https://kubernetes.default.svc"]
-    issuer                            = []
-    disable_iss_validation            = []
-    use_annotations_as_alias_metadata = []
-  }
-}
-path "auth/kubernetes/role/backup" {
+path "sys/rotate" { capabilities = ["update", "sudo"] }
+path "sys/rotate/keyring" { capabilities = ["update", "sudo"] }
+
+# These paths only accept key shares, and yield nothing without a quorum of them. Vault 1 requires no token for them.
+path "sys/generate-root/*" { capabilities = ["read", "update", "delete", "sudo"] }
+path "sys/generate-root-token/*" { capabilities = ["read", "update", "delete", "sudo"] }
+
+# With any other parameter, Vault could be made to send its database password to another host.
+path "database/config/*" {
   capabilities       = ["update"]
-  allowed_parameters = { bound_service_account_namespaces = [] }
+  allowed_parameters = { password = [] }
 }
+path "sys/leases/revoke-force/database/*" { capabilities = ["update", "sudo"] }

@@ -107,11 +107,16 @@ backup_is_unsealed() {
   unknown "$(jq -r .root_token init.json)"
 }
 
-# Prints a new root token. Uses the API, because the OpenBao CLI needs a token for this.
+# An API request with a token, which stays out of the process list: call_as TOKEN PUT sys/rotate < body
+call_as() { ask_vault -m 10 -H @<(echo "X-Vault-Token: $1") -X "$2" "$VAULT_ADDR/v1/$3" -d @- "${@:4}"; }
+
+# Prints a new root token, from the key shares of the generation $1. Uses the API, because the OpenBao CLI
+# needs a token for this. By default, newer servers accept the shares only with a token: that is $2.
 make_root_token() {
-  local begun made share
-  call() { ask_vault -m 10 -X "$1" "$VAULT_ADDR/v1/sys/generate-root/$2" -d @-; }
-  call DELETE attempt < /dev/null
+  local begun made share token=$2 path=sys/generate-root
+  call() { call_as "$token" "$1" "$path/$2" | jq '.data // .'; }
+  [[ -z $token || $(call GET attempt < /dev/null) != *unsupported* ]] || path=sys/generate-root-token   # OpenBao
+  call DELETE attempt < /dev/null > /dev/null
   begun=$(call PUT attempt <<< '{}')
   for share in $(three_shares "$1"); do
     made=$(jq -R --argjson begun "$begun" '{ key: ., nonce: $begun.nonce }' <<< "$share" | call PUT update)
@@ -120,4 +125,40 @@ make_root_token() {
   # The response is the token XOR the one-time password.
   jq -rs '.[0].encoded_token, .[1].otp' <<< "$made $begun" | python3 -c 'import base64
 print("".join(chr(a ^ b) for a, b in zip(base64.b64decode(input() + "=="), input().encode())))'
+}
+
+# --- Emergency access: the policy emergency/NAME.hcl, for one run of the procedure NAME ---
+
+# Runs a command with the emergency token. Without that token, the command must not fall back to yours.
+elevated() { local token; token=$(cat emergency-token) && VAULT_TOKEN=$token "$@"; }
+
+# Stores a token for two hours in emergency-token, unless an administrator or an earlier attempt has.
+# Restored data needs the key shares from the time of its backup, so older generations are tried too.
+begin_emergency() {
+  local root stage status own=${VAULT_TOKEN:-$(cat ~/.vault-token)}
+  ! elevated vault token lookup -format=json 2> /dev/null | jq -en 'input.data.ttl > 1800' &> /dev/null || return 0
+  root=$(make_root_token AWSCURRENT "$own") ||
+    for stage in $(list_generations | tac); do ! root=$(make_root_token $stage "$own") || break; done
+  [ -n "$root" ] || { echo 'STOP: the key shares generated no root token. See "Emergency access" in README.md'; return 1; }
+  issue_emergency_token "$root"
+  status=$?
+  wait_for 60 revoke_root && return $status
+}
+# Writes the policy and creates its token, with the administrator's token $1. The policy may delete itself.
+issue_emergency_token() {
+  local name=emergency-${PWD##*/}
+  { cat ~/runbook/emergency/"${PWD##*/}".hcl && echo "path \"sys/policies/acl/$name\" { capabilities = [\"delete\"] }"; } |
+    jq -Rs '{ policy: . }' | call_as "$1" PUT sys/policies/acl/$name -fS > /dev/null &&
+    jq -n --arg name $name '{ policies: [$name], display_name: $name, ttl: "2h", explicit_max_ttl: "2h" }' |
+    call_as "$1" POST auth/token/create-orphan -fS | jq -er .auth.client_token > emergency-token
+}
+revoke_root() { call_as "$root" POST auth/token/revoke-self -f < /dev/null || unknown "$root"; }
+
+# Deletes the policy, and revokes its token. A restore may have removed both.
+end_emergency() {
+  local token
+  [ -e emergency-token ] || return 0
+  token=$(cat emergency-token) && rm emergency-token || return
+  { call_as "$token" DELETE sys/policies/acl/emergency-${PWD##*/} -f && call_as "$token" POST auth/token/revoke-self -f; } < /dev/null ||
+    unknown "$token" || { echo 'STOP: the emergency token stays valid until it expires'; return 1; }
 }

@@ -1,0 +1,104 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { beforeAll, describe, expect, test } from 'vitest'
+import { stringify } from 'yaml'
+import { type Sandbox, startCluster } from '../index.ts'
+import { Secret } from '../lib/secret.ts'
+import { listKeys, type VaultApi, type VaultError } from '../vault/api.ts'
+
+/** With these defaults, both products accept key shares only together with a token. */
+const CONFIG = `
+api_addr     = "http://vault-1:8200"
+cluster_addr = "https://vault-1:8201"
+storage "raft" { path = "/opt/vault/data" }
+listener "tcp" {
+  address     = "0.0.0.0:8200"
+  tls_disable = true
+}`
+
+const ESCALATIONS = [
+  'auth/kubernetes/config',
+  'auth/kubernetes/role/backup',
+  'auth/token/create',
+  'auth/token/create-orphan',
+  'identity/entity-alias/id/any',
+  'identity/group',
+  'secret/config',
+  'sys/audit-hash/file',
+  'sys/audit/file',
+  'sys/policies/acl/oncall',
+  'sys/rekey-recovery-key/init',
+  'sys/rotate/recovery/init',
+  'sys/storage/raft/join',
+  'sys/storage/raft/snapshot-auto/config/any',
+  'sys/storage/raft/snapshot-force',
+]
+
+describe.each(['vault', 'openbao'] as const)('the on-call token of %s', (product) => {
+  let vault: Sandbox
+  let root: VaultApi
+  let onCall: VaultApi
+  const send = (method: string, path: string, body: object = {}) =>
+    onCall.call(method, path, { body }).then(
+      () => 200,
+      ({ status }: VaultError) => status,
+    )
+
+  beforeAll(async () => {
+    const project = mkdtempSync(join(tmpdir(), 'oncall-'))
+    const server = { nodes: 1, config: 'vault.hcl' }
+    writeFileSync(
+      join(project, 'vault.hcl'),
+      product === 'vault' ? `disable_mlock = true${CONFIG}` : CONFIG,
+    )
+    writeFileSync(
+      join(project, 'vault-drill.yaml'),
+      stringify({ server, objectives: { rto: '1h', rpo: '1h' } }),
+    )
+    vault = await startCluster({ product, project })
+    root = vault.cluster.vault('vault-1')
+    const { output } = await vault.exec('sh', '-c', 'cat ~/.vault-token')
+    onCall = root.withToken(new Secret(output.trim()))
+    return () => vault.stop().finally(() => rmSync(project, { recursive: true }))
+  })
+
+  test('cannot raise its rights', async () => {
+    const body = { paths: ESCALATIONS }
+    const { data } = await onCall.call<{ data: object }>('POST', 'sys/capabilities-self', { body })
+    expect(data).toEqual(Object.fromEntries(ESCALATIONS.map((path) => [path, ['deny']])))
+    expect(await send('POST', 'sys/storage/raft/snapshot')).toBe(403)
+    expect(await send('POST', 'database/config/app', { connection_url: 'other' })).toBe(403)
+  })
+
+  test('cannot change the consent, however it spells the path', async () => {
+    const name = 'vault-drill-consent'
+    await root.call('POST', `secret/data/${name}`, { body: { data: { by: 'Grace' } } })
+    await root.call('DELETE', `secret/data/${name}`)
+    const read = async () =>
+      (await root.call<{ data: object }>('GET', `secret/metadata/${name}`)).data
+    const before = await read()
+    const body = { data: { by: 'Bob' }, versions: [1], max_versions: 1 }
+    const prefixes = ['', '/', '%2F', './', '%2E/', '%2E%2F', 'a/../', 'a%2F%2E%2E%2F', '%20']
+    for (const path of [...prefixes.map((each) => each + name), `${name}/`, name.toUpperCase()]) {
+      for (const kind of ['data', 'undelete', 'destroy', 'metadata']) {
+        await send('POST', `secret/${kind}/${path}`, body)
+      }
+      await send('DELETE', `secret/metadata/${path}`)
+      expect(await read(), path).toEqual(before)
+    }
+    expect(await send('POST', 'secret/data/other', body)).toBe(200)
+  })
+
+  test('gets emergency access only with key shares, and leaves no token or policy', async () => {
+    const list = () =>
+      Promise.all(['auth/token/accessors', 'sys/policies/acl'].map((path) => listKeys(root, path)))
+    const before = await list()
+    const script = `. ~/runbook/lib.sh repair-logins; use_leader
+      (three_shares() { :; }; list_generations() { :; }; begin_emergency)
+      begin_emergency && elevated vault token capabilities identity/entity-alias/id/any && end_emergency`
+    const { exitCode, output } = await vault.exec('bash', '-c', script)
+    expect(output).toMatch(/STOP: the key shares.*delete, list, read, update/s)
+    expect([exitCode, await list()]).toEqual([0, before])
+  })
+})
