@@ -56,6 +56,8 @@ function startWatch(token: string, args: readonly string[], changes: object = {}
   for (const stream of [child.stdout, child.stderr]) stream.on('data', (text) => (printed += text))
   const closed = once(child, 'close')
   return {
+    folder,
+    kill: () => child.kill('SIGKILL'),
     type: (line: string) => child.stdin.write(`${line}\n`),
     prints: (text: RegExp) => expect.poll(() => printed, { timeout: 90_000 }).toMatch(text),
     ended: async () => ({ status: (await closed)[0], printed }),
@@ -109,6 +111,10 @@ describe.each<Product>(['vault', 'openbao'])('%s', (product) => {
     await call('PUT', 'sys/policies/acl/no-delete', { policy: noDelete })
     const setups: [token: string, changes: object, prints: RegExp][] = [
       [token, { ca: undefined }, /certificate/],
+      [token, { nodes: { gone: 'https://127.0.0.1:1' } }, /gone does not serve/],
+      [await newToken({ explicit_max_ttl: '1h' }), {}, /the token expires in/],
+      [await newToken({ period: '1h', explicit_max_ttl: '2h' }), {}, /the token expires in/],
+      [await newToken({ renewable: false }), {}, /the token expires in/],
       [token, { 'cluster-id': 'production' }, /is another cluster/],
       [await newToken({ policies: ['no-delete'] }), {}, /needs this policy:.*"delete"/s],
       [vault.env.VAULT_TOKEN, { path: 'old/drill' }, /no KV engine of version 2/],
@@ -131,14 +137,26 @@ describe.each<Product>(['vault', 'openbao'])('%s', (product) => {
   })
 
   test('a failover is measured, with a note, and can be signed', async () => {
-    const token = await newToken()
+    const token = await newToken({ period: '1h' })
     const watch = startWatch(token, ['--expect', 'failover'])
+    const strict = startWatch(vault.env.VAULT_TOKEN, ['--expect', 'failover', '--rate', '6'], {
+      nodes: {},
+      path: 'apps/strict',
+      objectives: { failover: '100ms' },
+    })
+    await strict.prints(/Warning: this is a root token/)
     await watch.prints(/is leader/)
     watch.type(`killing the leader, with ${token}`)
     await pause(2000)
     await vault.inject(kill('leader'))
     await watch.prints(/is leader.*is leader/s)
+    await strict.prints(/its leader was replaced/)
     await vault.runProcedure('start-nodes')
+    // This watch knows only the load balancer, has the cluster's own limit, and is killed.
+    strict.kill()
+    await strict.ended()
+    const report = spawnSync(process.execPath, [CLI, 'report'], { cwd: strict.folder })
+    expect([report.status, String(report.stderr)], String(report.stdout)).toEqual([1, ''])
     await pause(6000)
     watch.type('end')
     const { verdict, printed, path } = await watch.result()

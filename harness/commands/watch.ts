@@ -1,6 +1,7 @@
 import { clearLine, createInterface, cursorTo } from 'node:readline'
 import chalk from 'chalk'
 import { Command, Option } from 'commander'
+import { describeObjective } from '../judge/describe-objective.ts'
 import { formatMs, hours, parseMs, seconds } from '../lib/time.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { loadProject } from '../project/project.ts'
@@ -57,20 +58,32 @@ async function run(name: string, options: Options): Promise<void> {
     throw new WrongInput(`with --rate ${options.rate}, --for is at most ${formatMs(longestMs)}`)
   }
   const project = loadProject(options.project)
-  const watched = await preflight(name, project)
-  const { address, clusterId, folder } = watched
+  const request = { expects: options.expect, perSecond: options.rate, out: options.out }
+  const watched = await preflight(name, project, { ...request, forMs: options.for })
+  const { address, clusterId, folder, objectives, warnings } = watched
+  const limits = objectives
+    .filter(({ isInformational }) => !isInformational)
+    .map(describeObjective)
+    .flatMap(({ label, target }) => (target ? `${label} ${target}` : []))
   stayAwake()
   print(
     `Watching ${name}: ${address}, cluster ID ${clusterId}`,
     `It writes ${KEYS} secrets below ${folder.mount}${folder.path}/, and removes them at the end.`,
+    `The limits are: ${limits.join(', ')}.`,
+    ...warnings.map((warning) => chalk.yellow(`Warning: ${warning}.`)),
     'Type a note and Enter to add it to the timeline. "end" or Ctrl-C ends the watch.',
   )
   const screen = new WatchScreen()
   const timer = setTimeout(screen.end, options.for)
   const path = await watch({
-    ...{ name, watched, project, expects: options.expect, perSecond: options.rate },
-    ...{ out: options.out, options: process.argv.slice(2) },
-    end: AbortSignal.any([stopSignal('it leaves its secrets, and no verdict'), screen.ended]),
+    ...request,
+    name,
+    watched,
+    options: process.argv.slice(2),
+    end: AbortSignal.any([
+      stopSignal('its secrets then stay, and "./drill report" judges the record'),
+      screen.ended,
+    ]),
     onStart: screen.readNotes,
     onStatus: screen.show,
     onEvent: screen.event,
@@ -127,16 +140,18 @@ class WatchScreen {
 
   show = ({ at, nodes, outage }: WatchStatus): void => {
     if (outage !== undefined && this.#outageFrom === undefined) {
-      this.#print(outage.from, chalk.red(`an outage has begun: ${outage.error}`))
+      this.#print(outage.from, chalk.red(`probes fail: ${outage.error}`))
     } else if (outage === undefined && this.#outageFrom !== undefined) {
-      this.#print(at, `the outage has ended after about ${formatMs(at - this.#outageFrom)}`)
+      this.#print(at, `probes succeed again after about ${formatMs(at - this.#outageFrom)}`)
     }
     this.#outageFrom = outage?.from
     const whole = (ms: number) => formatMs(seconds(Math.max(1, Math.round(ms / 1000))))
     const states = [...nodes].map(([node, state]) =>
       (['leader', 'standby'].includes(state) ? String : chalk.red)(`${node} ${state}`),
     )
-    const service = outage ? chalk.red(`OUTAGE ${whole(at - outage.from)}`) : chalk.green('serving')
+    const service = outage
+      ? chalk.red(`FAILING ${whole(at - outage.from)}`)
+      : chalk.green('serving')
     const prompt = `${[whole(at), service, ...states].join(' · ')} > `
     if (prompt === this.#prompt) return
     this.#prompt = prompt

@@ -43,9 +43,10 @@ export function endingOf(facts: Facts): Ending | undefined {
     const { at, kind, message: because } = ofHarness
     return { result: 'error', reason: 'harness-error', kind, isLate: isLate(at), because }
   }
+  if (plan.watch !== undefined) return findWatchEnding(facts)
   const last = history.filter(({ lane }) => lane === 'write' || lane === 'read').slice(-20)
   const isRefused = last.length > 0 && last.every(({ status }) => status === 403)
-  if (isRefused && dataLosses.length === 0 && plan.watch === undefined) {
+  if (isRefused && dataLosses.length === 0) {
     const because = "the clients' token was refused until the end"
     // A procedure may have revoked it, or left an empty cluster.
     if (timeline.steps.length > 0 && errors.length === 0) {
@@ -81,4 +82,17 @@ export function endingOf(facts: Facts): Ending | undefined {
   }
   if (startOf(timeline, 'end') !== undefined) return undefined
   return { result: 'error', reason: 'no-end', because: 'the process that ran the scenario died' }
+}
+
+/** A watch that ended early is judged by what it recorded. It can fail, but it cannot pass. */
+function findWatchEnding({ history, timeline }: Facts): Ending | undefined {
+  if (startOf(timeline, 'end') === undefined) {
+    const because = `the watch was killed after ${formatMs(timeline.watched.to)}, so its last writes were not read back`
+    return { result: 'inconclusive', reason: 'short-watch', because }
+  }
+  if (history.findLast(({ f }) => f !== 'health')?.status !== 403) return undefined
+  // An empty cluster refuses the token too, and so does one that has lost it in a restore.
+  const because =
+    'the token was refused until the end. It may have expired, or be newer than the backup'
+  return { result: 'inconclusive', reason: 'token-refused', because }
 }

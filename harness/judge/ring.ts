@@ -11,6 +11,8 @@ export type Rollback = {
   readonly seenAt: number
   /** The newest write that it kept. Missing: the data is older than the watch. */
   readonly lastKept: Operation | undefined
+  /** A secret had a lower version than its last write. A deletion or `kv rollback` cannot cause that. */
+  readonly hasOldVersion: boolean
   /** In their order. */
   readonly lost: readonly [Operation, ...Operation[]]
 }
@@ -18,6 +20,7 @@ export type Rollback = {
 type Miss = {
   readonly write: Operation
   readonly found: Operation | undefined
+  readonly version: number | undefined
   readonly at: number
 }
 
@@ -35,7 +38,7 @@ export function findRingWrites(history: readonly Operation[]) {
   for (const [key, operations] of Map.groupBy(ofSecrets, (each) => each.key)) {
     let open: Operation | undefined
     for (const [i, operation] of operations.entries()) {
-      const { f, lane, outcome, value, call } = operation
+      const { f, lane, outcome, value, version, call } = operation
       if (outcome !== 'ok') continue
       if (f === 'write') {
         open = lane === 'write' ? operation : undefined
@@ -48,7 +51,7 @@ export function findRingWrites(history: readonly Operation[]) {
       if (open === undefined || !tookEffect(operations[i + 1])) continue
       // A later write without a response may have replaced it.
       if (seen !== undefined && seen.call >= open.call) continue
-      found.misses.push({ write: open, found: seen, at: call })
+      found.misses.push({ write: open, found: seen, version, at: call })
       open = undefined
     }
     if (open !== undefined) found.unread.push(open)
@@ -89,7 +92,10 @@ function rollbackOf(
     (write) => write.call > (lastKept?.call ?? -1) || missed.includes(write),
   )
   const seenAt = minOf(misses.map(({ at }) => at))
-  return { seenAt, lastKept, lost: lost as [Operation, ...Operation[]] }
+  const hasOldVersion = misses.some(
+    ({ write, version = Infinity }) => version < (write.version ?? 0),
+  )
+  return { seenAt, lastKept, hasOldVersion, lost: lost as [Operation, ...Operation[]] }
 }
 
 /** A time between two good probes, or after the last one. */
@@ -102,9 +108,6 @@ export type Gap = {
   readonly isOpen: boolean
 }
 
-/** Service is back only after this long without a failed request. */
-const SERVED_MS = 5000
-
 /**
  * The outages of a watch, and the times in which it was blind. A slow second of this host only makes
  * one of them longer.
@@ -112,7 +115,8 @@ const SERVED_MS = 5000
 export function findGaps(history: readonly Operation[], perSecond: number): readonly Gap[] {
   const blindMs = Math.max(1000, 3000 / perSecond)
   const gaps: { from: number; to: number; failed: Operation[]; isOpen: boolean }[] = []
-  const requests = history.filter(({ f }) => f !== 'health')
+  // A request has no end if the watch was killed while it was in flight.
+  const requests = history.filter(({ f, end }) => f !== 'health' && end !== undefined)
   let lastGood = requests[0]?.call ?? 0
   const addBlind = (to: number) => {
     if (to - lastGood > blindMs) gaps.push({ from: lastGood, to, failed: [], isOpen: false })
@@ -121,10 +125,8 @@ export function findGaps(history: readonly Operation[], perSecond: number): read
     const { f, outcome, call, end = call } = operation
     const last = gaps.at(-1)
     if (outcome !== 'ok' && outcome !== 'conflict') {
-      const goesOn = last?.failed.length && (last.isOpen || call - last.to < SERVED_MS)
-      const gap = goesOn ? last : { from: lastGood, to: end, failed: [], isOpen: true }
-      if (!goesOn) gaps.push(gap)
-      Object.assign(gap, { to: end, isOpen: true }).failed.push(operation)
+      if (last?.isOpen) Object.assign(last, { to: end }).failed.push(operation)
+      else gaps.push({ from: lastGood, to: end, failed: [operation], isOpen: true })
     } else if (f === 'write' && outcome === 'ok') {
       if (last?.isOpen) Object.assign(last, { to: end, isOpen: false })
       else addBlind(end)
@@ -135,25 +137,14 @@ export function findGaps(history: readonly Operation[], perSecond: number): read
   return gaps
 }
 
-/**
- * How long the cluster was certainly down in a gap, in milliseconds. A pause of this host proves
- * nothing, and neither does a refused token.
- */
-export function provenMs({ failed }: Gap): number {
-  const calls = failed.filter(({ status }) => status !== 403).map(({ call }) => call)
-  let [from = 0, longest] = [calls[0], 0]
-  for (const [i, call] of calls.entries()) {
-    if (call - (calls[i - 1] ?? call) > SERVED_MS) from = call
-    longest = Math.max(longest, call - from)
-  }
-  return longest
-}
+/** A refused token or a rate limit concerns one client, and is no downtime of the cluster. */
+export const isRejected = ({ status }: Operation): boolean => status === 403 || status === 429
 
 /** The gaps with failed requests, for the timeline. */
 export const outagesIn = (gaps: readonly Gap[]): readonly Outage[] =>
   gaps.flatMap(({ to, failed, isOpen }) => {
     const [first, last] = [failed[0], failed.at(-1)]
-    if (first === undefined || last === undefined) return []
+    if (first === undefined || last === undefined || failed.every(isRejected)) return []
     const times = { from: first.call, to, noticed: first.end ?? first.call, lastBad: last.call }
     const hasErrors = failed.some(({ status }) => status !== undefined)
     const lanes = failed.some(({ f }) => f === 'read') ? ['write', 'read'] : ['write']

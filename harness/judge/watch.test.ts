@@ -22,10 +22,39 @@ class Story {
     return this
   }
 
-  fail(ms: number, status = 503): this {
+  /** Vault itself refuses each probe, by default because it is sealed. */
+  fail(ms: number, status = 503, outcome: Operation['outcome'] = 'refused'): this {
     for (const end = this.now + ms; this.now < end; this.now += 500) {
-      this.#add({ lane: 'read', f: 'read', key: this.#nextKey(), outcome: 'refused', status })
+      this.#add({
+        lane: 'read',
+        f: 'read',
+        key: this.#nextKey(),
+        outcome,
+        status: status || undefined,
+      })
     }
+    return this
+  }
+
+  /** The connections are dropped, or a proxy responds with this status. */
+  cut(ms: number, status = 0): this {
+    return this.fail(ms, status, 'unknown')
+  }
+
+  /** Every second probe fails. */
+  flap(ms: number, status: number): this {
+    for (const end = this.now + ms; this.now < end; ) this.cut(500, status).serve(500)
+    return this
+  }
+
+  elect(change: 'replaced' | 'reactivated' = 'replaced'): this {
+    this.events.push({ type: 'leader', at: this.now, change })
+    return this
+  }
+
+  nodes(...states: readonly string[]): this {
+    for (const [i, state] of states.entries())
+      this.events.push({ type: 'node', at: this.now, node: `kv-${i}`, state })
     return this
   }
 
@@ -55,7 +84,14 @@ class Story {
   #probe(readLane: Lane, writeLane: Lane): void {
     const key = this.#nextKey()
     const { value = null, version = 0 } = this.store.get(key) ?? {}
-    this.#add({ lane: readLane, f: 'read', key, value, outcome: 'ok' })
+    this.#add({
+      lane: readLane,
+      f: 'read',
+      key,
+      value,
+      version: version || undefined,
+      outcome: 'ok',
+    })
     const written = { value: `${key} at ${this.now}`, version: version + 1 }
     this.store.set(key, written)
     this.#add({ lane: writeLane, f: 'write', key, ...written, outcome: 'ok' }, 10)
@@ -96,6 +132,115 @@ test.each([
   expect(verdict).toMatchObject({ result, reasons })
 })
 
+const FAILOVER = { ...rto(seconds(15)), isFailover: true } as Objective
+const LONG = seconds(19)
+const UP = ['leader', 'standby']
+const GONE = ['unreachable', 'unreachable']
+
+test.each<[string, string, string, (story: Story) => Story]>([
+  ['a dropped connection', 'inconclusive', 'inconclusive', (it) => it.cut(1500)],
+  ['a short 503 of a proxy', 'inconclusive', 'inconclusive', (it) => it.cut(1500, 503)],
+  ['a long 503 of a load balancer', 'inconclusive', 'failed', (it) => it.cut(LONG, 503)],
+  [
+    'a lost network',
+    'inconclusive',
+    'inconclusive',
+    (it) =>
+      it
+        .nodes(...UP)
+        .nodes(...GONE)
+        .cut(LONG)
+        .nodes(...UP),
+  ],
+  [
+    'an unreachable standby',
+    'inconclusive',
+    'inconclusive',
+    (it) => it.nodes(...UP).nodes('leader', 'unreachable'),
+  ],
+  ['redirects', 'inconclusive', 'inconclusive', (it) => it.nodes(...UP).cut(LONG, 307)],
+  [
+    'a rate limit after an election',
+    'inconclusive',
+    'inconclusive',
+    (it) => it.elect().fail(LONG, 429),
+  ],
+  [
+    'partial errors after an election',
+    'inconclusive',
+    'inconclusive',
+    (it) => it.elect().flap(LONG, 500),
+  ],
+  ['a fast election', 'passed', 'passed', (it) => it.cut(2000).elect()],
+  [
+    'an election that only the nodes report',
+    'passed',
+    'passed',
+    (it) =>
+      it
+        .nodes(...UP)
+        .cut(2000)
+        .nodes('standby', 'leader'),
+  ],
+  ['a slow election', 'failed', 'failed', (it) => it.cut(LONG).elect()],
+  ['a restart of the leader', 'inconclusive', 'passed', (it) => it.cut(2000).elect('reactivated')],
+  [
+    'a lost network after an election',
+    'inconclusive',
+    'inconclusive',
+    (it) => it.cut(2000).elect().serve(2000).cut(LONG),
+  ],
+  [
+    'an election while no node responds',
+    'inconclusive',
+    'failed',
+    (it) =>
+      it
+        .nodes(...GONE)
+        .cut(LONG)
+        .elect(),
+  ],
+])('%s is %s as a failover, and %s by the RTO', (_, asFailover, byRto, act) => {
+  const story = act(new Story().serve(5000)).serve(seconds(10)).readBack()
+  const results = [FAILOVER, rto(seconds(15))].map((each) => judge(story, [each]).result)
+  expect(results).toEqual([asFailover, byRto])
+})
+
+test('standbys that never elect a leader fail the failover', () => {
+  const story = new Story()
+    .nodes(...UP)
+    .serve(5000)
+    .nodes('unreachable', 'standby')
+    .cut(LONG)
+  expect(judge(story, [FAILOVER]).reasons).toEqual(['no-recovery'])
+})
+
+test('a rate limit is reported as an error rate, and not as an outage', () => {
+  const story = new Story().flap(seconds(24), 429).readBack()
+  const { result, because, timeline } = judge(story, [FAILOVER])
+  expect([result, timeline.outages]).toEqual(['inconclusive', []])
+  expect(because).toContain('24 of 56 probes failed (43 %), most often with "HTTP 429"')
+})
+
+test('a token that expires after the failover keeps its measurement, and prevents a pass', () => {
+  const story = new Story().serve(5000).cut(2000).elect().serve(9000).fail(LONG, 403)
+  expect(judge(story, [FAILOVER])).toMatchObject({
+    reasons: ['token-refused'],
+    objectives: [{ result: 'met', low: 1500 }],
+  })
+})
+
+test('old versions confirm a restore, and a deleted secret does not', () => {
+  const [restored, deleted] = [outage(0), outage(0)]
+  const backup = restored.backup()
+  restored.serve(5000).restore(backup)
+  deleted.store.delete(deleted.history.at(-1)?.key ?? '')
+  const results = [restored, deleted].map(
+    (story) => judge(story.readBack(), [rto(LONG), rpo(LONG)]).result,
+  )
+  expect(results).toEqual(['passed', 'inconclusive'])
+})
+
 test('a watch in which nothing happened proves nothing', () => {
   const { result, because } = judge(outage(0).readBack(), [rto(seconds(5)), NO_LOSS])
   expect(result).toBe('inconclusive')
@@ -103,7 +248,7 @@ test('a watch in which nothing happened proves nothing', () => {
 })
 
 test('one failed request and one slow health check are no drill', () => {
-  const story = outage(500)
+  const story = new Story().serve(seconds(10)).cut(500).serve(seconds(10))
   for (const [at, state] of [
     [0, 'leader'],
     [9000, 'unreachable'],
@@ -116,12 +261,12 @@ test('one failed request and one slow health check are no drill', () => {
 
 test('a token that ends during a long outage does not excuse it', () => {
   const story = new Story().serve(5000).fail(seconds(20)).fail(5000, 403)
-  expect(judge(story, [rto(seconds(10))]).reasons).toEqual(['no-recovery'])
+  expect(judge(story, [rto(seconds(10))]).reasons).toEqual(['no-recovery', 'token-refused'])
 })
 
 test('a refused token or a pause of the host proves no long outage', () => {
   for (const story of [
-    new Story().serve(5000).fail(seconds(20), 403),
+    new Story().serve(5000).elect().fail(seconds(20), 403),
     new Story().serve(5000).fail(500).sleep(seconds(20)).fail(500),
   ]) {
     const { reasons } = judge(story.serve(6000).readBack(), [rto(seconds(10))])
@@ -152,9 +297,9 @@ test.each([
   expect(numbers.writesLost).toBe(writesLost)
 })
 
-test('one good probe does not split an outage in two', () => {
+test('one good probe ends the proven downtime, but is no recovery', () => {
   const story = new Story().serve(5000).fail(4000).serve(500).fail(4000).serve(10_000).readBack()
-  expect(judge(story, [rto(seconds(6))]).result).toBe('failed')
+  expect(judge(story, [rto(seconds(6))]).result).toBe('inconclusive')
 })
 
 test('a slow second of the host widens the outage, and voids nothing', () => {

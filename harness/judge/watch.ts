@@ -7,8 +7,9 @@ import type { WatchPlan } from '../record/plan.ts'
 import type { Operation } from '../record/record.ts'
 import type { Facts } from './facts.ts'
 import { duration, type Judgement, unended, worstOf } from './judgement.ts'
-import { findGaps, type Gap, provenMs, type Rollback } from './ring.ts'
+import { findGaps, type Gap, type Rollback } from './ring.ts'
 import { ofType } from './timeline.ts'
+import { describeErrors, judgeOutages, untested } from './watch-outages.ts'
 import { countLost } from './writes.ts'
 
 type Watch = WatchPlan['watch']
@@ -29,96 +30,7 @@ export function judgeWatched(objective: Objective, watch: Watch, facts: Facts): 
   }
 }
 
-const lacking = (because: string, measured = 'not observed'): Judgement => ({
-  result: 'inconclusive',
-  reason: 'not-tested',
-  measured,
-  because,
-})
-
-/** Each outage counts from its own beginning, because nobody knows when its fault was injected. */
-function judgeOutages(
-  { withinMs, isFailover }: ObjectiveOf<'recovery'>,
-  gaps: readonly Gap[],
-  { nodes, perSecond }: Watch,
-  facts: Facts,
-): Judgement {
-  const outages = gaps.filter(({ failed }) => failed.length > 0)
-  const unseen = { from: 0, to: 1000 / perSecond, failed: [], isOpen: false }
-  const worst = worstOf([unseen, ...gaps].map((gap) => judgeGap(gap, withinMs))) as Judgement
-  if (worst.result !== 'met') return worst
-  const { hasNewLeader, wasNodeDown } = nodeChangesIn(facts)
-  if (isFailover && nodes.length > 0 && !hasNewLeader) {
-    return lacking('a failover was expected, and no other node became the leader')
-  }
-  // One failed request may be the network of this host.
-  if (!hasNewLeader && !wasNodeDown && !outages.some((gap) => provenMs(gap) > 0)) {
-    const nodesToo = nodes.length > 0 ? 'no node was down' : 'the cluster lists no "nodes"'
-    return lacking(`the watch saw no drill: no two requests in a row failed, and ${nodesToo}`)
-  }
-  if (outages.length < 2) return worst
-  const totalMs = outages.reduce((sum, { from, to }) => sum + to - from, 0)
-  return {
-    ...worst,
-    detail: `${count(outages.length, 'outage')}, at most ${formatMs(totalMs)} in all`,
-  }
-}
-
-/** A shorter time may be one slow response. */
-const NODE_DOWN_MS = 2500
-
 const isServing = (state: string): boolean => state === 'leader' || state === 'standby'
-
-function nodeChangesIn({ events }: Facts) {
-  const byNode = [...Map.groupBy(ofType(events, 'node'), ({ node }) => node).values()]
-  const end = ofType(events, 'phase').at(-1)?.at ?? 0
-  return {
-    hasNewLeader: byNode.some((states) => {
-      const elected = states.findIndex(({ state }) => state === 'leader')
-      return states.slice(0, Math.max(0, elected)).some(({ state }) => state === 'standby')
-    }),
-    wasNodeDown: byNode.some((states) =>
-      states.some(({ state, at }, i) => {
-        const back = states.slice(i).find((later) => isServing(later.state))?.at ?? end
-        return (
-          isServing(states[i - 1]?.state ?? '') && !isServing(state) && back - at > NODE_DOWN_MS
-        )
-      }),
-    ),
-  }
-}
-
-function judgeGap(gap: Gap, withinMs: number): Judgement {
-  const { from, to, failed, isOpen } = gap
-  const [first, last] = [failed[0], failed.at(-1)]
-  const [low, high] = [provenMs(gap), to - from]
-  const when = `${formatMs(first?.call ?? from)} after the start of the watch`
-  const target = `the target is ${formatMs(withinMs)}`
-  // An empty cluster refuses the token too, and so does one that has lost it in a restore.
-  if (isOpen && last?.status === 403 && low <= withinMs) {
-    const why =
-      'the token was refused until the end. It may have expired, or be newer than the backup'
-    return lacking(why, 'unknown')
-  }
-  if (isOpen) {
-    const because = `an outage that began ${when} did not end, and lasted at least ${formatMs(low)}; ${target}`
-    return low > withinMs
-      ? { result: 'missed', reason: 'no-recovery', ...unended(low), because }
-      : { result: 'inconclusive', reason: 'short-watch', ...unended(low), because }
-  }
-  const about = duration(high, low)
-  if (first === undefined) {
-    const measured = `no outage longer than ${formatMs(high)}`
-    if (high <= withinMs) return { result: 'met', ...about, measured }
-    const because = `no probe was completed for ${formatMs(high)}, ${when}; ${target}`
-    return { result: 'inconclusive', reason: 'hole', ...about, measured, because }
-  }
-  if (high <= withinMs) return { result: 'met', ...about }
-  const because = `clients were not served for ${about.measured}, ${when}; ${target}`
-  return low > withinMs
-    ? { result: 'missed', reason: 'slow-recovery', ...about, because }
-    : { result: 'inconclusive', reason: 'limit-inside', ...about, because }
-}
 
 function judgeLoss(
   objective: ObjectiveOf<'no-lost-writes' | 'rpo'>,
@@ -149,7 +61,7 @@ function judgeLoss(
     const because = `${unread.length} of ${count(acknowledged.length, 'acknowledged write')} could not be read back`
     return { result: 'inconclusive', reason: 'not-read-back', measured: about.measured, because }
   }
-  return judged ?? lacking('a restore was expected, and no write was lost')
+  return judged ?? untested('a restore was expected, and no write was lost')
 }
 
 const endOf = ({ call, end = call }: Operation): number => end
@@ -185,7 +97,7 @@ function judgeRollback(
     const about = { ...unended(low), measured: `at least ${formatMs(low)}`, detail }
     const why =
       'the restored backup is older than the watch, so its age is unknown. Add a "canary" to the cluster, or start the watch before the backup'
-    return low > withinMs ? { ...missed, ...about } : { ...lacking(why), ...about }
+    return low > withinMs ? { ...missed, ...about } : { ...untested(why), ...about }
   }
   const source = lastKept ? '' : '; older than the watch, dated by the canary'
   const about = { ...duration(stoppedAt - keptAt, low), detail: `${detail}${source}` }
@@ -218,11 +130,12 @@ export function describeWatchEnd({ events }: Facts): readonly string[] {
 }
 
 /** Which cluster it was, and what a watch cannot see. */
-export function describeWatchLimits({ plan: { watch } }: Facts): readonly string[] {
+export function describeWatchLimits({ plan: { watch }, history }: Facts): readonly string[] {
   if (watch === undefined) return []
   const { cluster, address, clusterId, nodes, perSecond } = watch
   return [
     `this is no sandbox: it is ${cluster} at ${address}, with the cluster ID ${clusterId}`,
+    ...describeErrors(history),
     'the watch did not see what people did, or when. Each outage counts from the last probe that succeeded, and includes the network of this host',
     `it sent ${count(perSecond, 'probe')} a second, so a shorter outage or loss may be unseen. It read only its own secrets, and compared no disks`,
     ...(nodes.length === 0 ? ['it did not see the nodes; list them in "nodes"'] : []),

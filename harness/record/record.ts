@@ -277,6 +277,8 @@ export const Event = z.discriminatedUnion('type', [
   event('remark', { text: z.string() }),
   /** A watched node has a new state, such as `leader`, `sealed` or `unreachable`. */
   event('node', { node: z.string(), state: z.string() }),
+  /** In a watch, `sys/leader` named no leader, another one, or the same one with a new active time. */
+  event('leader', { change: z.enum(['lost', 'replaced', 'reactivated']) }),
   /**
    * After a restore, this was the newest version of the canary from before the watch. `nextBy`: when
    * the version after it was written, at the latest. The snapshot was taken between the two.

@@ -96,6 +96,20 @@ export class RunFolder {
     }
   }
 
+  /**
+   * Judges and ends the record of a watch that was killed. Any other run is left as it is.
+   * @throws {WrongInput} when the watch is still running
+   */
+  static async endKilledWatch(path: string): Promise<void> {
+    if (isSigned(path) || readRunFile(path).ended !== undefined) return
+    const [attempt, ...others] = readAttempts(path)
+    if (attempt?.plan.kind !== 'watch' || others.length > 0) return
+    const run = new RunFolder(path)
+    run.#attempts.set(attempt.plan, [attempt])
+    run.end(attempt.plan, judgeRun(await readRecord(join(path, attempt.folder))))
+    run.close([])
+  }
+
   /** One for each scenario or test of snapshots, in the order asked for. */
   get allPlans(): readonly AnyPlan[] {
     return [...this.#attempts.keys()]

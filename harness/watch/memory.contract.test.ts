@@ -42,7 +42,8 @@ test('the memory of a watch is flat over the probes of 8 h', async ({ annotate }
   }
   using folder = mkdtempDisposableSync(join(tmpdir(), 'watch-'))
   const ca = await until('the server runs', findCa, { withinMs: 60_000, everyMs: 500 })
-  const dev = { address: `https://127.0.0.1:${endpoint.port}`, ca: 'ca.pem', path: 'secret/drill' }
+  const address = `https://127.0.0.1:${endpoint.port}`
+  const dev = { address, nodes: { dev: address }, ca: 'ca.pem', path: 'secret/drill' }
   const project = { objectives: { rto: '10min', rpo: '1h' }, clusters: { dev } }
   writeFileSync(join(folder.path, 'ca.pem'), ca)
   writeFileSync(join(folder.path, 'vault-drill.yaml'), stringify(project))

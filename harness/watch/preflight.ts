@@ -1,16 +1,22 @@
 import { randomBytes } from 'node:crypto'
+import { accessSync, constants, mkdirSync, statfsSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { z } from 'zod'
+import { formatBytes } from '../lib/bytes.ts'
 import { type Endpoint, HttpClient, RequestFailed } from '../lib/http.ts'
 import { isBug, messageOf } from '../lib/until.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
-import { clusterEntryOf } from '../project/clusters.ts'
+import { clusterEntryOf, projectOn } from '../project/clusters.ts'
+import { failover, noLostWrites, rpo, rto, slo } from '../project/objective-factories.ts'
+import { objectivesOf } from '../project/objectives.ts'
 import type { Project } from '../project/project.ts'
-import type { Product } from '../record/plan.ts'
-import { VaultApi, VaultError } from '../vault/api.ts'
-import { parseResponse, Token } from './access.ts'
+import type { Objective } from '../record/objectives.ts'
+import type { Product, WatchPlan } from '../record/plan.ts'
+import { health, VaultApi, VaultError } from '../vault/api.ts'
+import { ignoreFailure, parseResponse, Token } from './access.ts'
 import { Canary } from './canary.ts'
 import { resolveEndpoints, resolveNamespace } from './endpoints.ts'
+import { readLeader } from './leader.ts'
 
 /** One of the user's clusters, and the token for it. */
 export type Connection = {
@@ -34,6 +40,15 @@ export type Watched = Connection & {
   /** A new folder for the secrets of this watch. */
   readonly folder: KvPath
   readonly canary: Canary | undefined
+  readonly objectives: readonly Objective[]
+  /** Risks that do not prevent the watch. */
+  readonly warnings: readonly string[]
+}
+
+/** What the operator has asked for. `out` is where the folder of the run is created. */
+type WatchRequest = Pick<WatchPlan['watch'], 'expects' | 'perSecond'> & {
+  readonly forMs: number
+  readonly out: string
 }
 
 /** `mount` ends with a slash, and begins with its namespace. */
@@ -67,13 +82,23 @@ export async function connect(name: string, project: Project): Promise<Connectio
 }
 
 /**
- * Checks that a watch can do all that it has to: write, read, and remove what it wrote.
+ * Checks everything that the verdict will need, because nobody can repeat the drill.
  * @throws {WrongInput} with file, line and the way out
  */
-export async function preflight(name: string, project: Project): Promise<Watched> {
+export async function preflight(
+  name: string,
+  project: Project,
+  request: WatchRequest,
+): Promise<Watched> {
+  const { expects, perSecond, forMs } = request
   const entry = clusterEntryOf(name, project)
+  const objectives = resolveObjectives(name, project, expects)
+  checkOutput(request, Object.keys(entry.nodes).length)
   const connection = await connect(name, project)
   const { step, locate, token } = connection
+  await step('nodes', () => checkNodes(connection))
+  await step('address', () => checkWitness(connection, expects))
+  const tokenWarnings = await step(undefined, () => token.checkLifetime(connection.api, forMs))
   const api = connection.api.withToken(token.current)
   const id = `watch-${randomBytes(4).toString('hex')}`
   const folder = await step('path', () => locate(`${entry.path}/${id}`))
@@ -83,7 +108,86 @@ export async function preflight(name: string, project: Project): Promise<Watched
     const { mount, path } = await locate(entry.canary)
     return Canary.open(api, `${mount}metadata/${path}`, skewMs)
   })
-  return { ...connection, folder, canary }
+  const isTooSlow = objectives.some(
+    (each) => each.kind === 'recovery' && each.withinMs < 2000 / perSecond,
+  )
+  const warnings = [
+    ...tokenWarnings,
+    isTooSlow && 'the probes are too far apart to show that the limit is met; raise --rate',
+    expects === 'restore' &&
+      !canary &&
+      'without a "canary", only a backup that is taken during the watch can meet the RPO',
+  ].flatMap((warning) => warning || [])
+  return { ...connection, folder, canary, objectives, warnings }
+}
+
+const KINDS: readonly Objective['kind'][] = ['recovery', 'rpo', 'no-lost-writes', 'latency']
+
+function resolveObjectives(name: string, project: Project, expects: WatchRequest['expects']) {
+  const listed = [
+    expects === 'failover' ? failover() : rto(),
+    expects === 'restore' ? rpo() : noLostWrites(),
+    slo({ informational: true }), // the rate is too low for an SLO
+  ]
+  // The age of the real backup is measured, so no schedule is assumed.
+  const backups = { ...project.backups, every: undefined }
+  const objectives = objectivesOf(`watch-${name}`, listed, { ...projectOn(name, project), backups })
+  // These two ask for the witness. Without them, a watch of an untouched cluster would pass.
+  const optional = objectives.slice(0, 2).find(({ isInformational }) => isInformational)
+  if (optional !== undefined) {
+    throw new WrongInput(
+      `${project.placeOf(['clusters', name])}: the objective "${optional.id}" is informational, so it cannot judge the drill; set a limit in the cluster's "objectives"`,
+    )
+  }
+  return objectives.filter(({ kind }) => KINDS.includes(kind))
+}
+
+/** A probe adds three lines to the history, and a health check one. */
+const LINE_BYTES = 400
+
+function checkOutput({ out, forMs, perSecond }: WatchRequest, nodes: number): void {
+  const neededBytes = (forMs / 1000) * (3 * perSecond + nodes) * LINE_BYTES
+  try {
+    mkdirSync(out, { recursive: true })
+    accessSync(out, constants.W_OK)
+    const { bavail, bsize } = statfsSync(out)
+    if (bavail * bsize < neededBytes)
+      throw new Error(`less than ${formatBytes(neededBytes)} is free`)
+  } catch (cause) {
+    throw new WrongInput(
+      `${out} cannot hold the record (${messageOf(cause)}); name another folder with --out`,
+      { cause },
+    )
+  }
+}
+
+/** A node that is down from the start, or belongs to another cluster, would be a false witness. */
+async function checkNodes({ nodes, clusterId }: Connection): Promise<void> {
+  const leaders: string[] = []
+  for (const [node, endpoint] of Object.entries(nodes)) {
+    const api = new VaultApi(node, new HttpClient(endpoint, { keepAlive: false }))
+    const found = await identify(api).catch((cause) => {
+      throw new Error(
+        `${node} does not serve; repair it, or remove it from "nodes": ${messageOf(cause)}${suggestSetting(cause)}`,
+        { cause },
+      )
+    })
+    if (found.clusterId !== clusterId)
+      throw new Error(`${node} belongs to another cluster, with the ID ${found.clusterId}`)
+    if ((await health(api)) === 'leader') leaders.push(node)
+  }
+  if (leaders.length > 1)
+    throw new Error(
+      `${leaders.join(' and ')} each respond as the leader; give each node its own address`,
+    )
+}
+
+async function checkWitness({ api, nodes }: Connection, expects: WatchRequest['expects']) {
+  const leader = await readLeader(api).catch(ignoreFailure)
+  if (leader?.address || Object.keys(nodes).length > (expects === 'failover' ? 1 : 0)) return
+  throw new Error(
+    'sys/leader names no leader, so no server could confirm the drill; allow that path, or list all nodes in "nodes"',
+  )
 }
 
 /** Hints for the error codes of Node and OpenSSL. The first match applies. */
@@ -108,6 +212,8 @@ function suggestSetting(error: unknown): string {
   if (error instanceof VaultError && error.status < 400) {
     return '. Redirects are not followed; use the address of the active node or of a load balancer'
   }
+  if (error instanceof VaultError && error.status === 403)
+    return '. The token must be valid, and needs the "default" policy and the documented one'
   if (!(error instanceof RequestFailed)) return ''
   const { code = '' } = error.cause as NodeJS.ErrnoException
   return `. ${HINTS.find(([pattern]) => pattern.test(code))?.[1]}`

@@ -1,9 +1,5 @@
 import { platform } from 'node:os'
 import { maskSecrets } from '../lib/secret.ts'
-import { failover, noLostWrites, rpo, rto, slo } from '../project/objective-factories.ts'
-import { objectivesOf } from '../project/objectives.ts'
-import type { Project } from '../project/project.ts'
-import type { Objective } from '../record/objectives.ts'
 import type { WatchPlan } from '../record/plan.ts'
 import type { Event } from '../record/record.ts'
 import { settingsOf } from '../record/run-header.ts'
@@ -16,7 +12,6 @@ type Watch = {
   /** Its key below `clusters`. */
   readonly name: string
   readonly watched: Watched
-  readonly project: Project
   readonly expects: WatchPlan['watch']['expects']
   /** Probes. Each is a read and a write. */
   readonly perSecond: number
@@ -56,28 +51,16 @@ export async function watch(options: Watch): Promise<string> {
   return folder
 }
 
-const KINDS: readonly Objective['kind'][] = ['recovery', 'rpo', 'no-lost-writes', 'latency']
-
-function planOf({ name, watched, project, expects, perSecond }: Watch): SinglePlan<WatchPlan> {
-  const { product, version, address, clusterId, folder, nodes } = watched
-  const planName = `watch-${name}`
-  const listed = [
-    expects === 'failover' ? failover() : rto(),
-    expects === 'restore' ? rpo() : noLostWrites(),
-    slo({ informational: true }), // the rate is too low for an SLO
-  ]
-  // The age of the real backup is measured, so no schedule is assumed.
-  const unscheduled = { ...project, backups: { ...project.backups, every: undefined } }
+function planOf({ name, watched, expects, perSecond }: Watch): SinglePlan<WatchPlan> {
+  const { product, version, address, clusterId, folder, nodes, objectives } = watched
   return {
     kind: 'watch',
-    name: planName,
+    name: `watch-${name}`,
     title: `A drill by hand on ${name}, ${address}`,
     source: 'watch',
     product,
     version,
-    objectives: objectivesOf(planName, listed, unscheduled).filter(({ kind }) =>
-      KINDS.includes(kind),
-    ),
+    objectives,
     watch: {
       ...{ cluster: name, address, clusterId, nodes: Object.keys(nodes) },
       ...{ path: `${folder.mount}${folder.path}/`, perSecond, expects },

@@ -3,8 +3,9 @@ import { minutes } from '../lib/time.ts'
 import { messageOf, pause, until } from '../lib/until.ts'
 import type { EventLog } from '../record/record.ts'
 import { Recorder } from '../traffic/recorder.ts'
-import type { VaultApi } from '../vault/api.ts'
+import { VaultApi } from '../vault/api.ts'
 import { ignoreFailure } from './access.ts'
+import { LeaderTracker, readLeader } from './leader.ts'
 import type { Watched } from './preflight.ts'
 import { type ProbeResult, Probes } from './probes.ts'
 
@@ -36,6 +37,7 @@ export class Watcher {
   readonly #recorder: Recorder
   readonly #probes: Probes
   readonly #nodes = new Map<string, string>()
+  readonly #leader = new LeaderTracker()
   readonly #startedUtc: number
   #outage: WatchStatus['outage']
   /** When the newest probe with a result was sent. Probes end out of order. */
@@ -61,10 +63,12 @@ export class Watcher {
       events.add({ type: 'phase', name: 'steady' })
       await Promise.all([
         this.#every(1000 / perSecond, end, async (due) => this.#note(await this.#probes.send(due))),
+        this.#pollLeader(end),
         ...Object.keys(watched.nodes).map((node) => this.#pollHealth(node, end)),
       ])
       events.add({ type: 'phase', name: 'read-back' })
       await this.#probes.readBack(AbortSignal.timeout(LAST_WAIT_MS), (each) => this.#note(each))
+      await this.#checkLeader() // an outage may have ended during the read-back
       await this.#canaryRead
     } finally {
       await this.#removeSecrets()
@@ -92,6 +96,23 @@ export class Watcher {
     }
     await Promise.all(inFlight)
     if (failure !== undefined) throw failure
+  }
+
+  /** The requests are sequential, because a late response would look like another change. */
+  async #pollLeader(end: AbortSignal): Promise<void> {
+    while (!end.aborted) {
+      await this.#checkLeader()
+      await pause(1000, end).catch(() => {})
+    }
+  }
+
+  async #checkLeader(): Promise<void> {
+    const { watched, events } = this.#setup
+    // An old connection may lead to a former leader that is cut off.
+    const http = new HttpClient(watched.endpoint, { keepAlive: false })
+    const leader = await readLeader(new VaultApi(watched.address, http)).catch(ignoreFailure)
+    const change = leader && this.#leader.observe(leader)
+    if (change !== undefined) events.add({ type: 'leader', change })
   }
 
   async #pollHealth(node: string, end: AbortSignal): Promise<void> {
