@@ -167,6 +167,7 @@ const EVENTS: { readonly [Type in Event['type']]: Rules<Omit<EventOf<Type>, 'typ
   // A person types a remark in order to have it recorded.
   remark: { text: (text) => text },
   node: names('node', 'state'),
+  leader: names('change'),
   canary: {},
   'no-further-fault': { why: 'sentence' },
   'old-data': names('node', 'folder'),
