@@ -198,7 +198,7 @@ for (const product of ['openbao', 'vault'] as const satisfies readonly Product[]
       expect(exitCode).toBe(2)
     })
 
-    test.runIf(product === 'openbao' && seal === 'shamir')(
+    test.runIf(product === 'vault' && seal === 'shamir')(
       "a user's procedure runs, the keys do not leak, and no data is left when it is killed",
       async () => {
         const { keys } = cluster.data

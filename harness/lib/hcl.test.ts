@@ -2,7 +2,7 @@ import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { NotHcl, readHcl, scalarsIn, writeValue } from './hcl.ts'
 
-/** `FUZZ_RUNS=10000` searches longer, with a new seed. */
+/** `FUZZ_RUNS=3000` searches longer, with a new seed. */
 const { FUZZ_RUNS } = process.env
 const SEARCH = FUZZ_RUNS ? { numRuns: Number(FUZZ_RUNS) } : { numRuns: 300, seed: 1 }
 

@@ -7,7 +7,7 @@ import { forgeEntry, forgeFiles, forgeSnapshot, forgeTar } from '../test-support
 import { describeKeys, noSnapshot, readSnapshot, type Snapshot } from './snapshot.ts'
 import { inNewFolder, savedAtOf, unpack } from './unpack.ts'
 
-/** `FUZZ_RUNS=10000` searches longer, with a new seed. */
+/** `FUZZ_RUNS=3000` searches longer, with a new seed. */
 const { FUZZ_RUNS } = process.env
 const SEARCH = FUZZ_RUNS ? { numRuns: Number(FUZZ_RUNS) } : { numRuns: 60, seed: 1 }
 

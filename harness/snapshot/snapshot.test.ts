@@ -176,6 +176,7 @@ describe('a file that is something else is called by its name', () => {
       /^a text, not a backup: JSON$/,
     ],
     ['a text that is not English', text('Schlüssel fehlt\n'), /"Schlüssel fehlt"$/],
+    ['a text in an inner layer, which may be a key', () => gzipSync('key'), /not a backup$/],
     ['a GPG file', gpg('binary'), /^encrypted with GPG and a passphrase; give it/],
     ['an armoured GPG file', gpg('armored'), /^encrypted with GPG/],
     [

@@ -117,7 +117,9 @@ async function* unpackLayer(name: string, content: Content, layer: Layer): Async
       }
     }
   } else {
-    const { is, isLocked, withKey, withoutKey, ...kind } = unpacked ? GZIP : kindOf(head, name)
+    // A name like `a.snap` allows a quote. An inner layer may be a key share that we have just decrypted.
+    const outerName = depth === 0 ? name : ''
+    const { is, isLocked, withKey, withoutKey, ...kind } = unpacked ? GZIP : kindOf(head, outerName)
     const key = withKey && keys[withKey.key]
     const command = key ? withKey.command : kind.command
     const keyMissing = !key && withoutKey && `${is}; ${withoutKey}`
