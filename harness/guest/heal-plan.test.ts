@@ -72,7 +72,7 @@ test.for<[string, readonly Host[], boolean, string]>([
   [
     'gives a survivor its peers back',
     [untouched('standby'), lost, lost],
-    false,
+    true,
     'copy bc, halt bc, install bc, start bc',
   ],
 ])('heal %s', ([, hosts, oldData, steps]) => {
@@ -134,6 +134,30 @@ test.for<[string, readonly Host[], boolean, string]>([
     [untouched('leader'), {}, untouched('stopped')],
     true,
     'c is stopped',
+  ],
+  [
+    'a survivor may be the only voter by now',
+    [untouched('sealed'), lost, lost],
+    false,
+    'Recover the quorum on a',
+  ],
+  [
+    'old voters would outnumber a recovered leader',
+    [untouched('leader'), rolledBack('stopped'), rolledBack('stopped')],
+    true,
+    'the old data is on b, c',
+  ],
+  [
+    'a standby is in another cluster',
+    [untouched('leader'), {}, { clusterId: 'new' }],
+    true,
+    'another cluster runs on c',
+  ],
+  [
+    'the link to the data is gone',
+    [{ ...lost, oldData: undefined }],
+    true,
+    'was a link or a mount point',
   ],
   ['no election succeeds', [{}, {}, {}], true, 'none leads'],
 ])('heal changes nothing when %s', ([, hosts, oldData, says]) => {

@@ -41,15 +41,24 @@ export function planHeal({ hosts, failures }: Observed, mayReplaceData: boolean)
 
 /** A cluster that has a leader is never rolled back. */
 function planJoin(hosts: readonly HostState[], leader: HostState): HealPlan {
-  if (hosts.some(({ oldData }) => oldData && oldData.clusterId !== leader.clusterId)) {
+  if (hosts.some(({ oldData }) => oldData?.clusterId && oldData.clusterId !== leader.clusterId)) {
     return leaveToPerson(
       `${leader.node} leads a new cluster, into which no backup of yours was restored. Finish the restore with your runbook. ${describeRollback(hosts)}`,
     )
   }
+  const strangers = hosts.filter(
+    ({ health, clusterId }) => health === 'standby' && clusterId !== leader.clusterId,
+  )
+  if (strangers.length > 0) {
+    return leaveToPerson(
+      `${leader.node} leads, and another cluster runs on ${listNodes(strangers)}. Decide which has the right data, and replace the other nodes`,
+    )
+  }
   // Old data beside the data of a repair could form a second cluster.
-  const isRepaired = leader.oldData !== undefined && leader.data === 'other'
-  const stale = hosts.filter(({ data }) => isRepaired && data === 'old')
-  if (stale.length > 0) {
+  const stale = hosts.filter(({ data, health }) => data === 'old' && health !== 'standby')
+  // A survivor can lead without a majority only after a quorum recovery.
+  const isRepaired = leader.oldData ? leader.data === 'other' : stale.length > hosts.length / 2
+  if (isRepaired && stale.length > 0) {
     return leaveToPerson(
       `${leader.node} leads with the data of a repair, and the old data is on ${listNodes(stale)}. Replace those nodes with your runbook`,
     )
@@ -61,12 +70,18 @@ function planRollback(hosts: readonly HostState[], mayReplaceData: boolean): Hea
   const lacking = hosts.filter(({ oldData, data }) => oldData && data !== 'old')
   if (lacking.length === 0) return planStart(hosts)
   const repaired = lacking.filter(({ data }) => data === 'other')
-  const survivors = hosts.filter(({ oldData, data }) => !oldData && data !== 'none')
+  const survivors = findSurvivors(hosts)
   // A voter that goes back in time beside the others can make Raft lose committed writes.
-  if (repaired.length > 0 && survivors.length > 0) {
+  if (survivors.length > 0 && (repaired.length > 0 || !mayReplaceData)) {
+    const hasQuorum = survivors.length > hosts.length / 2
     return leaveToPerson(
       `No node leads, and the data on ${listNodes(survivors)} may be newer than the old data`,
-      ...advise(hosts),
+      ...(hasQuorum
+        ? advise(survivors)
+        : [`Recover the quorum on ${listNodes(survivors)} with your runbook`]),
+      repaired.length > 0
+        ? `--old-data is refused, because ${listNodes(repaired)} would forget what it has acknowledged`
+        : 'If nobody has changed the Raft peers since the fault, you can add --old-data instead',
     )
   }
   const isUnsealed = (repaired.length > 0 ? hosts : lacking).some(mayBeUnsealed)
@@ -99,11 +114,16 @@ function planStart(hosts: readonly HostState[]): HealPlan {
   return leaveToPerson(...advise(hosts))
 }
 
+const findSurvivors = (hosts: readonly HostState[]): readonly HostState[] =>
+  hosts.filter(({ oldData, data }) => !oldData && data !== 'none')
+
 /** Such a server may be about to lead, for example while it loads its data. */
 const mayBeUnsealed = ({ health }: HostState): boolean =>
   !['stopped', 'sealed', 'uninitialized', 'removed'].includes(health)
 
 function describeRollback(hosts: readonly HostState[]): string {
+  if (findSurvivors(hosts).length > 0)
+    return `Your data is still on ${listNodes(findSurvivors(hosts))}`
   const unsealed = hosts.filter(mayBeUnsealed)
   const stop = unsealed.length > 0 ? `stop the server on ${listNodes(unsealed)} yourself, and ` : ''
   return `To go back to the data from before the fault instead, ${stop}add --old-data`
@@ -115,16 +135,19 @@ const ADVICE: Readonly<Partial<Record<HostState['health'], string>>> = {
   uninitialized: 'Join it to the cluster, and unseal it',
   removed: 'Replace it with your runbook',
   unresponsive: 'Read its log, and restart it if it hangs',
-  failing: 'Read its log',
+  failing: 'Read its log, and check that it reaches the other nodes',
 }
 
 function advise(hosts: readonly HostState[]): readonly string[] {
-  const lines = hosts.flatMap(({ node, health }) =>
-    ADVICE[health] ? `${node} is ${health}. ${ADVICE[health]}` : [],
-  )
+  const lines = hosts.flatMap(({ node, health, data, oldData }) => {
+    if (data === 'none' && !oldData) {
+      return `${node} has no Raft data, and no old data beside its data folder. If that folder was a link or a mount point, restore it. Otherwise replace the node`
+    }
+    return ADVICE[health] ? `${node} is ${health}. ${ADVICE[health]}` : []
+  })
   if (lines.length > 0 || hosts.some(({ health }) => health === 'leader')) return lines
   return [
-    'All nodes are unsealed, and none leads. Read their logs, and check the network between them',
+    `${listNodes(hosts)} are unsealed, and none leads. Read their logs, and check the network between them`,
   ]
 }
 

@@ -49,6 +49,9 @@ test('a restore outlasts longest_outage, stop-command and a lost guard; no fault
   await drill.prints(/no further fault, because the outage has taken longest_outage/)
   await staging.ada('touch ~/alarm')
   await staging.host('kv-b').script('systemctl kill -s KILL vault-drill')
+  const countGuards = () =>
+    staging.host('kv-b').script('grep -Lw host-destroyed /run/vault-drill-*/allowed | wc -l')
+  await expect.poll(countGuards, { timeout: 30_000, interval: 500 }).toMatch('1')
   const { exitCode, output } = await drill.result()
   expect(output).toMatch(/PASSED full-restore/)
   expect(output).not.toMatch(/kill kv-/)

@@ -66,6 +66,9 @@ test.for<[string, object, readonly string[]]>([
   ['lost=$(./cluster down) > DR.md', {}, ['runbook/cluster']],
   ['source "../vault.hcl"', {}, ['vault.hcl']],
   ['"$TOOL" down', { TOOL: './cluster' }, ['runbook/cluster']],
+  ['cd ../..; ./install', {}, ['../install']],
+  ['"$D/host/boot"', { D: '../..' }, ['../host/boot']],
+  ['boot', { PATH: join(TEAM, '../host') }, ['../host/boot']],
   ['true', { BASH_ENV: '../vault.hcl' }, ['vault.hcl']],
 ])('the plan covers the scripts of %s with %o', ([block, environment, files]) => {
   expect(findScripts(procedure(block), { ...environment })).toEqual(

@@ -1,6 +1,6 @@
 /** What the shell of a live procedure receives: its environment, its commands and their scripts. */
 
-import { statSync } from 'node:fs'
+import { type Stats, statSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { dirname, resolve } from 'node:path'
 import { WrongInput } from '../lib/wrong-input.ts'
@@ -86,7 +86,13 @@ const listHosts = ({ address, nodes, ssh }: ClusterEntry): readonly string[] =>
     ...Object.values(ssh?.hosts ?? {}).map((destination) => destination.replace(/.*@/, '')),
   ].map((host) => host.toLowerCase())
 
-/** Returns the scripts and programs on this host that a procedure names by their path. */
+/** The programs of the operating system are not part of a plan. */
+const SYSTEM_FOLDER = /^(\/usr)?\/s?bin\/?$/
+
+/**
+ * Returns the scripts and programs on this host that a procedure names. `cd`, a variable or PATH may
+ * lead to them, so each name is also looked up in each folder that the procedure names.
+ */
 export function findScripts(
   procedure: Procedure,
   environment: NodeJS.ProcessEnv,
@@ -95,15 +101,28 @@ export function findScripts(
   const words = text
     .replaceAll(/["']/g, '')
     .replaceAll(/(~|\$HOME|\$\{HOME\})\//g, `${homedir()}/`)
+    .replaceAll(/\$\{?\w+\}?\//g, '')
     .split(/[^\w./@+-]+/)
-  return words.flatMap((word, i) => {
-    const path = resolve(dirname(procedure.path), word)
+  const named = ['.', ...words, ...(environment.PATH ?? '').split(':')]
+  const folders = [...new Set(named.map((word) => resolve(dirname(procedure.path), word)))].filter(
+    (path) => !SYSTEM_FOLDER.test(path) && inspect(path)?.isDirectory(),
+  )
+  const scripts = words.flatMap((word, i) => {
     const isRead = /^(\.|source|(ba)?sh)$/.test(words[i - 1] ?? '') || /\.(sh|py)$/.test(word)
-    try {
-      const stats = statSync(path)
-      return stats.isFile() && (isRead || (stats.mode & 0o111) !== 0) ? path : []
-    } catch {
-      return [] // most words are not paths
-    }
+    return folders
+      .map((folder) => resolve(folder, word))
+      .filter((path) => {
+        const stats = inspect(path)
+        return stats?.isFile() && (isRead || (stats.mode & 0o111) !== 0)
+      })
   })
+  return [...new Set(scripts)]
+}
+
+function inspect(path: string): Stats | undefined {
+  try {
+    return statSync(path)
+  } catch {
+    return undefined // most words are not paths
+  }
 }

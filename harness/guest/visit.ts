@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto'
 import { sourcesOf } from '../backup/locations/locations.ts'
 import type { BackupFile } from '../cluster/guest.ts'
 import type { Visit } from '../cluster/infrastructure.ts'
-import { StopSwitch } from '../cluster/stop-switch.ts'
+import { onAbort, StopSwitch } from '../cluster/stop-switch.ts'
 import { findChanged, isReadAgain } from '../lib/code-version.ts'
 import { seconds } from '../lib/time.ts'
 import { lastSeen, pause, until } from '../lib/until.ts'
@@ -33,6 +33,10 @@ export async function enter(
   const ended = new AbortController()
   const stop = new StopSwitch()
   stop.followProcess(interrupt)
+  // A lost terminal may have used up `interrupt`, and a person must still be able to end the repair.
+  onAbort(interrupt, () =>
+    process.once('SIGTERM', () => stop.byPerson('the process has received SIGTERM')),
+  )
   const { product, version, cluster: options } = plan
   const tokens = { rootToken: token, clientsToken: token, keys: [] }
   const api = cleared.api.withToken(token)

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import type { Event } from '../record/record.ts'
-import { dateOlderBackups, findUnseenRestores, findUnseenSnapshots } from './unseen-restores.ts'
+import { findUnseenRestores, findUnseenSnapshots, isRestoreOf } from './unseen-restores.ts'
 
 /** Both forms in which a server writes its log. */
 const json = (time: string) =>
@@ -81,11 +81,22 @@ test.each([
   expect(findUnseenSnapshots(events, [stored('a', bytes, 100_000)])).toMatchObject([{ from }])
 })
 
-test('of older backups with the same size, any may have been restored', () => {
-  const older = [stored('new', 7, -60_000), stored('old', 7, -90_000), stored('other', 8, -99_000)]
-  const logs = { a: `copied to local snapshot: bytes=7\n${text('08:00:20.500')}` }
-  const restores = findUnseenRestores(logs, [START], [], older).map((each) => ({ ...each, at: 0 }))
-  expect(dateOlderBackups([START, ...restores], older)).toEqual([
-    { type: 'snapshot', from: -95_000, to: -59_000, sha256: 'old' },
+test('an older backup is identified by its size and its Raft index', () => {
+  const backups = [
+    { bytes: 7, index: 3164 },
+    { bytes: 7, index: 3170 },
+    { bytes: 8, index: 3164 },
+    { bytes: 7 },
+  ]
+  expect(backups.filter((each) => isRestoreOf(each, { bytes: 7, index: 3165 }))).toEqual([
+    backups[0],
   ])
+})
+
+test('on a live cluster, a backup from before the run is dated by its file', () => {
+  const events = [START, { at: 9, type: 'restore', from: 9, to: 9, sha256: 'old' }] as const
+  expect(findUnseenSnapshots(events, [stored('old', 7, -90_000)], true)).toEqual([
+    { type: 'snapshot', from: -95_000, to: -89_000, sha256: 'old' },
+  ])
+  expect(findUnseenSnapshots(events, [], true)).toEqual([])
 })

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
 import type { Cluster } from '../cluster/cluster.ts'
-import type { BackupFile } from '../cluster/guest.ts'
+import type { BackupFile, Backups } from '../cluster/guest.ts'
 import { ofType } from '../judge/timeline.ts'
 import { seconds } from '../lib/time.ts'
 import type { Event, EventLog, EventOf } from '../record/record.ts'
@@ -20,6 +20,8 @@ export type StoredSnapshot = {
   readonly savedAt: number
   /** Size of its unpacked storage. */
   readonly bytes: number
+  /** The Raft index of its last entry. */
+  readonly index?: number | undefined
 }
 
 /**
@@ -32,10 +34,14 @@ export async function recordUnseenRestores(
   logs: Readonly<Record<string, string>>,
 ): Promise<void> {
   if (findUnseenRestores(logs, events.all, []).length > 0) {
+    const { guest } = cluster
     const stored = await readStored(await listBackups(cluster))
-    const older = await readOlderBackups(cluster, events.all, logs, stored)
-    for (const restore of findUnseenRestores(logs, events.all, stored, older)) events.add(restore)
-    for (const snapshot of dateOlderBackups(events.all, older)) events.add(snapshot)
+    const isOfRun = ({ savedAt }: StoredSnapshot) => savedAt > originOf(events.all)
+    const known = guest
+      ? await addOlderBackups(stored.filter(isOfRun), guest.backups, logs)
+      : stored
+    for (const restore of findUnseenRestores(logs, events.all, known)) events.add(restore)
+    for (const snapshot of findUnseenSnapshots(events.all, known, !!guest)) events.add(snapshot)
   }
   await recordUnseenSnapshots(cluster, events)
 }
@@ -43,51 +49,34 @@ export async function recordUnseenRestores(
 /** A search through the user's backups downloads at most this many files. */
 const MAX_OLDER_FILES = 200
 
-/**
- * Searches the user's location for restored backups that are older than the run. An idle cluster has
- * backups of equal size, so the search ends only at the first one that differs again.
- * @returns the backups that fit a restore; none if the search reached its limit
- */
-async function readOlderBackups(
-  { guest }: Cluster,
-  events: readonly Event[],
+/** Searches the user's location for the restored backups that this run has not saved. */
+async function addOlderBackups(
+  ofRun: readonly StoredSnapshot[],
+  backups: Backups,
   logs: Readonly<Record<string, string>>,
-  stored: readonly StoredSnapshot[],
 ): Promise<readonly StoredSnapshot[]> {
-  const isOlder = ({ savedAt }: StoredSnapshot) => savedAt <= originOf(events)
-  const sizes = Object.values(logs)
-    .flatMap(findRestoresIn)
-    .map(({ bytes }) => bytes)
-    .filter((bytes) => !stored.some((each) => each.bytes === bytes && !isOlder(each)))
-  if (guest === undefined || sizes.length === 0) return []
-  const files = await guest.backups.listAll()
-  const found: StoredSnapshot[] = []
-  for (const file of files.slice(0, MAX_OLDER_FILES)) {
+  const restores = Object.values(logs).flatMap(findRestoresIn)
+  const known = [...ofRun]
+  const findUnknown = () =>
+    restores.filter(({ bytes }) => !known.some((each) => each.bytes === bytes))
+  for (const file of (await backups.listAll()).slice(0, MAX_OLDER_FILES)) {
+    if (findUnknown().length === 0) break
     // The store may have archived or deleted an old file.
-    const older = (await readStored([file]).catch(() => [])).filter(isOlder)
-    const fitting = older.filter(({ bytes }) => sizes.includes(bytes))
-    found.push(...fitting)
-    const hasAll = sizes.every((size) => found.some(({ bytes }) => bytes === size))
-    if (hasAll && fitting.length < older.length) return found
+    for (const snapshot of await readStored([file]).catch(() => [])) {
+      if (findUnknown().some((restore) => isRestoreOf(snapshot, restore))) known.push(snapshot)
+    }
   }
-  return files.length > MAX_OLDER_FILES ? [] : found
+  return known
 }
 
-/** Dates the restored backups that are older than the run. Equal sizes widen the interval. */
-export const dateOlderBackups = (
-  events: readonly Event[],
-  older: readonly StoredSnapshot[],
-): readonly Omit<EventOf<'snapshot'>, 'at'>[] =>
-  findUnknownFiles(events).flatMap((sha256) => {
-    const { bytes } = older.find((each) => each.sha256 === sha256) ?? {}
-    if (bytes === undefined) return []
-    const times = older
-      .filter((each) => each.bytes === bytes)
-      .map(({ savedAt }) => savedAt - originOf(events))
-    const from = earliestStart(Math.min(...times), bytes, [])
-    const to = Math.min(0, Math.max(...times) + ROUNDING_MS)
-    return { type: 'snapshot', from, to, sha256 } as const
-  })
+type Position = { readonly bytes: number; readonly index?: number | undefined }
+
+/**
+ * Whether a logged restore has the data of this backup. Older backups often have the same size, so the
+ * Raft index has to fit too. A new cluster goes on with the index after that of the snapshot.
+ */
+export const isRestoreOf = (snapshot: Position, restore: Position): boolean =>
+  restore.bytes === snapshot.bytes && restore.index === Number(snapshot.index) + 1
 
 /** Adds the restored snapshots that the record lacks, if they were saved during this run. */
 export async function recordUnseenSnapshots(cluster: Cluster, events: EventLog): Promise<void> {
@@ -99,18 +88,17 @@ export async function recordUnseenSnapshots(cluster: Cluster, events: EventLog):
 /** Each restore is these two lines of the leader, on both products. */
 const RESTORE_LINES = /^.*\b(copied to local snapshot|restored user snapshot)\b.*$/gm
 const BYTES = /\bbytes"?[:=](\d+)/
+const INDEX = /\bindex"?[:=](\d+)/
 const TIME = /\d{4}-\d\d-\d\dT[\d:.]+(?:Z|[+-]\d\d:?\d\d)/
 
 /**
  * The restores in the logs that the record lacks. The server logs the size of the snapshot, and
  * clients write all the time, so the size identifies it. `sha256` is empty unless exactly one fits.
- * @param older backups from before the run. Of several that fit, the oldest is assumed.
  */
 export function findUnseenRestores(
   logs: Readonly<Record<string, string>>,
   events: readonly Event[],
   stored: readonly StoredSnapshot[],
-  older: readonly StoredSnapshot[] = [],
 ): readonly Omit<EventOf<'restore'>, 'at'>[] {
   const reported = ofType(events, 'restore')
     .map(({ from }) => from)
@@ -132,9 +120,7 @@ export function findUnseenRestores(
       // An interrupted step may have no time to report it.
       .filter(({ at }) => !interrupted.some(({ from, to }) => from <= at && at <= to + seconds(5)))
       .map(({ at, bytes }) => {
-        const fits = (each: StoredSnapshot) => each.bytes === bytes
-        const [oldest] = older.filter(fits).toSorted((a, b) => a.savedAt - b.savedAt)
-        const fitting = oldest ? [oldest] : stored.filter(fits)
+        const fitting = stored.filter((each) => each.bytes === bytes)
         const [sha256 = '', other] = new Set(fitting.map((each) => each.sha256))
         return { type: 'restore', from: at, to: at, sha256: other ? '' : sha256 } as const
       })
@@ -146,7 +132,11 @@ function findRestoresIn(log: string) {
   return lines.flatMap((line, i) => {
     if (!line.includes('restored user snapshot')) return []
     const bytes = Number(BYTES.exec(lines[i - 1] ?? '')?.[1])
-    return { utcMs: Date.parse(TIME.exec(line)?.[0] ?? ''), bytes }
+    return {
+      utcMs: Date.parse(TIME.exec(line)?.[0] ?? ''),
+      bytes,
+      index: Number(INDEX.exec(line)?.[1]),
+    }
   })
 }
 
@@ -157,17 +147,22 @@ const BYTES_PER_SECOND = 5_000_000
 /** An archive has whole seconds. */
 const ROUNDING_MS = seconds(1)
 
-/** The snapshots that were restored, are not in the record, and were saved during this run. */
+/**
+ * Dates the snapshots that were restored, and are not in the record.
+ * @param allowsOlder those from before the run count too, and get negative times
+ */
 export const findUnseenSnapshots = (
   events: readonly Event[],
   stored: readonly StoredSnapshot[],
+  allowsOlder = false,
 ): readonly Omit<EventOf<'snapshot'>, 'at'>[] =>
   findUnknownFiles(events).flatMap((sha256) => {
     const { savedAt = 0, bytes = 0 } = stored.find((each) => each.sha256 === sha256) ?? {}
     const at = savedAt - originOf(events)
-    if (!(at > 0)) return []
+    if (!(at > 0 || (allowsOlder && savedAt > 0))) return []
+    const to = at > 0 ? at + ROUNDING_MS : Math.min(0, at + ROUNDING_MS)
     const from = earliestStart(at, bytes, events)
-    return { type: 'snapshot', from, to: at + ROUNDING_MS, sha256 } as const
+    return { type: 'snapshot', from, to, sha256 } as const
   })
 
 /** A large snapshot may have begun long before its archive, but not before the step that saved it. */
@@ -197,9 +192,9 @@ const readStored = (files: readonly BackupFile[]): Promise<readonly StoredSnapsh
     for (const file of files) {
       for await (const { content } of unpackBackup(file, folder)) {
         if (content === undefined) continue
-        const { problem, savedAt = '', size, sha256 } = await readAndHash(content)
+        const { problem, savedAt = '', size, index, sha256 } = await readAndHash(content)
         if (problem !== undefined) continue
-        found.push({ sha256, savedAt: Date.parse(savedAt), bytes: size.bytes })
+        found.push({ sha256, savedAt: Date.parse(savedAt), bytes: size.bytes, index })
       }
     }
     return found

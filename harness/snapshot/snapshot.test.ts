@@ -54,6 +54,7 @@ describe('a valid snapshot tells', () => {
     const { mounts, ...facts } = await readSnapshot(createReadStream(fixture('openbao-shamir')))
     expect(facts).toEqual({
       savedAt: expect.stringMatching(/^2026-12-18T/),
+      index: 60,
       product: 'openbao',
       size: { bytes: 23_367, entries: 60 },
       amounts: { bytes: 23_367, secrets: 9, leases: 1, entities: 0 },

@@ -28,6 +28,8 @@ export type Snapshot = {
   /** Of the newest server that has been leader of this cluster. */
   readonly version?: string | undefined
   readonly seal?: Seal | undefined
+  /** The Raft index of its last entry. */
+  readonly index?: number | undefined
   readonly peers: readonly { readonly id: string; readonly voter: boolean }[]
   readonly mounts: readonly StoredMount[]
   readonly policies: readonly string[]
@@ -82,6 +84,7 @@ const FILES = ['meta.json', 'state.bin', 'SHA256SUMS', 'SHA256SUMS.sealed']
 type Files = Map<string, { readonly sha256: string; readonly text: string; readonly at: Date }>
 
 const Meta = z.object({
+  Index: z.number().optional(),
   Configuration: z
     .object({ Servers: z.array(z.object({ ID: z.string(), Suffrage: z.number() })).nullish() })
     .optional(),
@@ -123,7 +126,13 @@ export async function readSnapshot(content: Content): Promise<Snapshot> {
     const meta = parse('meta.json', files.get('meta.json')?.text, Meta)
     const servers = meta?.Configuration?.Servers ?? []
     const peers = servers.map(({ ID, Suffrage }) => ({ id: ID, voter: Suffrage === 0 }))
-    return { problem: problem ?? state.findProblem(), ...ofFile, peers, ...state.facts() }
+    return {
+      problem: problem ?? state.findProblem(),
+      ...ofFile,
+      index: meta?.Index,
+      peers,
+      ...state.facts(),
+    }
   } catch (error) {
     if (!(error instanceof Malformed)) throw error
     return { ...noSnapshot(problem ?? describeForgery(error.message)), ...ofFile }

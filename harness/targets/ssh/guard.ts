@@ -1,5 +1,7 @@
 import type { Visit } from '../../cluster/infrastructure.ts'
 import { HostUnreachable } from '../../cluster/shell.ts'
+import { hours } from '../../lib/time.ts'
+import { until } from '../../lib/until.ts'
 import type { Ssh } from './ssh.ts'
 
 /** The unit `vault-drill` on one host. When it ends, systemd undoes the faults there. */
@@ -18,7 +20,8 @@ export async function startGuard(ssh: Ssh, visit: Visit): Promise<Guard> {
   const child = ssh.open('guard', title, Math.ceil(visit.longestMs / 1000), ...visit.faults)
   let output = ''
   let errors = ''
-  let isExpected = false
+  let successor: Promise<Guard | undefined> | undefined
+  const ended = new AbortController()
   const armed = Promise.withResolvers<void>()
   const closed = new Promise((resolve) => child.on('close', resolve))
   child.on('error', (error) => armed.reject(error))
@@ -36,17 +39,23 @@ export async function startGuard(ssh: Ssh, visit: Visit): Promise<Guard> {
   const heartbeat = setInterval(() => child.stdin.write('\n'), 1000)
   void closed.then(() => {
     clearInterval(heartbeat)
-    if (isExpected) return
+    if (ended.signal.aborted) return
     const unit = `the unit vault-drill on ${node}`
     if (output.includes('stopped-by-person')) visit.stop.byPerson(`somebody has stopped ${unit}`)
     else visit.stop.automatically(`${unit} has ended, or its connection is lost`)
+    if (visit.stop.signal.aborted) return
+    // The repair goes on, so it needs its lock and its stop button back. This guard allows no fault.
+    const restart = () => startGuard(ssh, { ...visit, faults: [] })
+    const wait = { withinMs: hours(24), everyMs: 2000, signal: ended.signal }
+    successor = until(`${unit} runs again`, restart, wait).catch(() => undefined)
   })
   return {
     async end() {
-      isExpected = true
+      ended.abort()
       clearInterval(heartbeat)
       child.stdin.end()
       await closed
+      await (await successor)?.end()
     },
   }
 }

@@ -29,13 +29,15 @@ export function readHostState(node: string, { one, all }: Facts): HostState {
     )
   }
   const { status, body } = readResponse(one('health'))
+  // 474 is a standby that cannot reach the leader.
+  const reported = status === 474 ? 'failing' : (HEALTH[status] ?? 'failing')
   const silent = one('pid') === '0' ? 'stopped' : 'unresponsive'
   const guard = one('guard').replace('vault-drill ', '')
   const present = one('disk') === one('asideCopy') ? 'old' : 'other'
   return {
     node,
     key: checked('host key', one('key'), /^SHA256:[\w+/]+$/),
-    health: status === 0 ? silent : (HEALTH[status] ?? 'failing'),
+    health: status === 0 ? silent : reported,
     clusterId: body.cluster_id && checked('cluster ID', body.cluster_id, /^[\w-]+$/),
     runningDrill: guard ? checked('drill', guard, VISIT_ID) : undefined,
     hasUndo: one('hasUndo') !== '',

@@ -85,8 +85,10 @@ describe_aside() {
   for folder in drill-*.open; do
     [[ -d $folder && $folder =~ ^[a-z0-9-]+\.open$ ]] || continue
     echo "aside=$PWD/${folder%.open}"
-    [ ! -f "$folder/cluster-id" ] || echo "asideCluster=$(head -c 64 "$folder/cluster-id" | tr -cd 'a-f0-9-')"
-    [ ! -f "$folder/copy-id" ] || echo "asideCopy=$(head -c 64 "$folder/copy-id" | tr -cd '0-9-')"
+    if is_private; then
+      echo "asideCluster=$(cat "$folder/cluster-id" 2> /dev/null)"
+      echo "asideCopy=$(cat "$folder/copy-id" 2> /dev/null)"
+    fi
     echo "asideBytes=$(used_bytes "$folder")"
     # A new copy replaces the copy of an interrupted "heal".
     echo "freeBytes=$(($(free_bytes .) + $(used_bytes "${folder%.open}.copy")))"
@@ -172,7 +174,7 @@ lock() { exec 9< "$state"; flock 9; }
 # Undoes all faults, and refuses further ones.
 disarm() {
   local file
-  exec < /dev/null > /dev/null 2>&1
+  exec < /dev/null > /dev/null 2> "$state/errors"
   lock
   rm -f "$state/armed"
   for file in "$state"/undo/*; do
@@ -183,7 +185,7 @@ disarm() {
 undo_all() {
   disarm
   # What could not be undone stays for "heal".
-  rmdir "$state/undo" && rm -r "$state"
+  rmdir "$state/undo" 2> /dev/null && rm -r "$state"
 }
 
 begin_repair() { require_guard; touch "$state/repairing"; }
@@ -262,11 +264,13 @@ enter_aside() {
   cd -P "$(aside)" 2> /dev/null && [ "$(readlink /proc/self/cwd)" = "$(aside)" ] || return 1
   # A command of an interrupted "heal" may still be running.
   exec 8< .
-  [ "$(stat -c %u:%a .)" != 0:700 ] || flock -w 90 8 || fail "data is still being copied in $PWD; try again later"
+  ! is_private || flock -w 90 8 || fail "data is still being copied in $PWD; try again later"
 }
 
+is_private() { [ "$(stat -c %u:%a .)" = 0:700 ]; }
+
 enter_private_aside() {
-  enter_aside && [ "$(stat -c %u:%a .)" = 0:700 ] ||
+  enter_aside && is_private ||
     fail "$(aside) must be a real folder that root owns, with mode 700. Check who has changed it, and correct it"
 }
 
@@ -296,7 +300,7 @@ move() {
 
 # data_aside CLUSTER_ID: the name of the folder ends in ".open" until the cluster is healthy again.
 data_aside() {
-  begin host-destroyed data data_back
+  begin host-destroyed data data_back "$real"
   open_data
   require_movable
   mkdir -m 700 "$(aside)" 2> /dev/null || :
@@ -307,7 +311,9 @@ data_aside() {
   move "$pinned" "$id.open"
 }
 
+# data_back FOLDER: the data goes where it came from, even if a link leads elsewhere by now.
 data_back() {
+  real=$1
   # Once a procedure restores a node, old data on the others would form a second cluster.
   [ ! -e "$state/repairing" ] || return 0
   if [ -d "$(aside)/$id.open" ]; then
@@ -367,7 +373,7 @@ install_old_data() {
 
 close_aside() {
   enter_aside || fail "$(aside) is missing"
-  rm -rf --one-file-system "$id.copy"
+  if is_private; then rm -rf "$id.copy"; fi
   mv -T "$id.open" "$id"
 }
 
@@ -377,6 +383,7 @@ undo_leftovers() {
   systemctl stop "$guard" 2> /dev/null || :
   for script in /run/vault-drill-*/host.sh; do
     name=${script%/*}
-    [ ! -e "$script" ] || bash "$script" vault-drill any "${name#/run/vault-drill-}" "$unit" "$data" undo_all
+    [ ! -e "$script" ] || bash "$script" vault-drill any "${name#/run/vault-drill-}" "$unit" "$data" undo_all ||
+      fail "a fault cannot be undone: $(tail -n 1 "$name/errors")"
   done
 }

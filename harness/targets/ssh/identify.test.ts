@@ -82,6 +82,7 @@ test.for<[object, object]>([
     { health: '{} 503', disk: '1-2', asideCopy: '1-2' },
     { health: 'sealed', data: 'old' },
   ],
+  [{ health: '{} 474' }, { health: 'failing' }],
   [{ pid: '0' }, { health: 'leader' }],
 ])('the report %o means %o', ([changes, state]) => {
   expect(readHostState('a', report(changes))).toMatchObject(state)

@@ -201,7 +201,7 @@ export class SshCluster extends Cluster implements Guest {
     events.add({ type: 'no-further-fault', why })
     // The procedure must not get the credit for what the hosts undo. They do not put data back.
     if (this.#visit.faults.some((fault) => fault !== 'host-destroyed')) {
-      const text = `the hosts have undone the fault during the repair, because ${why}`
+      const text = `the hosts have undone whatever the repair had left of the fault, because ${why}`
       events.add({ type: 'doubt', kind: 'fault-ended', text })
     }
     void this.#runOnAll('disarm')
