@@ -37,7 +37,9 @@ test.for([
     await staging.host('desk').put([{ path: '/home/ada/team/runbook/repair.md', content }])
     const project = await withChanges(staging, {
       'runbook.procedures.start-nodes': `repair.md#Check ${CANARY}-heading`,
-      'clusters.staging.runbook': CANARY_SETTINGS,
+      'runbook.may-fail': CANARY_SETTINGS['may-fail'],
+      'clusters.staging.runbook.environment': CANARY_SETTINGS.environment,
+      'clusters.staging.runbook.substitutions': CANARY_SETTINGS.substitutions,
     })
     const options = await confirmed(staging, `standby-loss ${project}`)
     const { output } = await staging.desk(`drill run ${options}`)
