@@ -1,5 +1,5 @@
 import { spawn } from 'node:child_process'
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -283,4 +283,10 @@ test('no step is skipped when the writer of the step before closes the pipe late
   await sleep(1000)
   const next = await terminal.run('cat "$late"', 'built-in', 20_000)
   expect(next).toEqual({ exitCode: 0, output: 'closed\n' })
+})
+
+test('no file keeps the text of a failed step', async () => {
+  const { output } = await run('echo "$_drill_folder"; false')
+  expect(output).toMatch(/^\/tmp\/drill-/)
+  expect(globSync(`${output.trim()}/{step-*,message.*}`)).toEqual([])
 })
