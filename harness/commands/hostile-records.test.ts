@@ -238,3 +238,10 @@ test.for(['../../a', '/etc/passwd'])('an event cannot link to %s', (dump) => {
 test('the name of a file cannot make its link an address', () => {
   expect(encodeLink('javascript:alert(1)/a')).toBe('javascript%3Aalert%281%29/a')
 })
+
+test('a review with deeply nested Markdown is read', async () => {
+  const { run } = copyRun()
+  writeFileSync(join(run, 'review.md'), `${'>'.repeat(2e4)} a\n\n| a | b |\n|-|-|\n| c \\| d | e |`)
+  const { review } = await verifyRun(run)
+  expect(review.actions[0]).toMatchObject({ failure: 'c | d', action: 'e' })
+})

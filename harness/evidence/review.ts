@@ -34,7 +34,7 @@ const LINES = {
 
 export const REVIEW = 'review.md'
 
-/** People write this file, and parsing Markdown is slow. */
+/** People write this file, and each row becomes a row of a page. */
 const MAX_BYTES = 1e6
 
 /**

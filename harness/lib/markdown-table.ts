@@ -1,8 +1,16 @@
-import { marked, type Tokens } from 'marked'
-
-/** The rows of all tables in a Markdown text, without their headings. */
-export const tableRows = (markdown: string): readonly (readonly string[])[] =>
-  marked
-    .lexer(markdown)
-    .filter((token): token is Tokens.Table => token.type === 'table')
-    .flatMap(({ rows }) => rows.map((row) => row.map(({ text }) => text)))
+/**
+ * The rows of all tables in a Markdown text, without their headings. The text may be part of a record,
+ * and a full Markdown parser overflows the stack on deeply nested lists.
+ */
+export function tableRows(markdown: string): readonly (readonly string[])[] {
+  const rows: string[][] = []
+  let isInTable = false
+  for (const line of markdown.split('\n').map((each) => each.trim())) {
+    if (line === '' || line.startsWith('#')) isInTable = false
+    else if (isInTable) {
+      const cells = line.replace(/^\||(?<!\\)\|$/g, '').split(/(?<!\\)\|/)
+      rows.push(cells.map((cell) => cell.trim().replaceAll('\\|', '|')))
+    } else isInTable = /^[|: -]+$/.test(line) && line.includes('|') && line.includes('-')
+  }
+  return rows
+}

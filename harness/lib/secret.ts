@@ -78,10 +78,10 @@ const SCHEME = '(?:Bearer|Basic|Token|GenieKey)'
  */
 const CREDENTIALS: readonly RegExp[] = [
   // Tokens of Vault and OpenBao
-  /()\b(?:hv[sbr]\.[\w-]{20,}|[sbr]\.[A-Za-z0-9]{24}\b)/g,
+  /()\b(?:hv[sbr]\.[\w-]{20}[\w-]*|[sbr]\.[A-Za-z0-9]{24}\b)/g,
   /()-----BEGIN [A-Z ]{0,20}PRIVATE KEY.*?(?:-----END [A-Z ]{0,40}-----|$)/gs,
   // Keys of AWS, GitHub, GitLab, Slack and age
-  /()\b(?:A[KS]IA[A-Z0-9]{16}\b|(?:gh[opsu]_|github_pat_|glpat-|xox[abp]-|AGE-SECRET-KEY-)[\w-]{20,})/g,
+  /()\b(?:A[KS]IA[A-Z0-9]{16}\b|(?:gh[opsu]_|github_pat_|glpat-|xox[abp]-|AGE-SECRET-KEY-)[\w-]{20}[\w-]*)/g,
   // JSON Web Tokens
   /()(?<![\w-])eyJ[\w-]+\.[\w-]+\.[\w-]*/g,
   // URLs: a password, a token in place of the user, the query, and the path of a webhook
@@ -106,7 +106,7 @@ const CREDENTIALS: readonly RegExp[] = [
 
 /** These also match harmless text, such as a digest. So they mask output, and refuse no signature. */
 const GUESSES: readonly RegExp[] = [
-  /()\b[sbr]\.[\w-]{20,}/g,
+  /()\b[sbr]\.[\w-]{20}[\w-]*/g,
   /(\b(?:Key \d+|Root Token): )\S+/g,
   new RegExp(`(${NAME}(?:=["']?| = ["'])|(?:${NAME}|"otp)": ?")${VALUE}`, 'gi'),
   new RegExp(

@@ -220,7 +220,7 @@ function sshKeygen(args: readonly string[], folder?: string) {
 }
 
 /** `Ada Lovelace <ada@example.com>` without the address. */
-export const nameOfPerson = (person: string): string => person.replace(/ +<.*>/, '')
+export const nameOfPerson = (person: string): string => (person.split(' <')[0] ?? '').trimEnd()
 
 /**
  * Names a person in any output. A key proves only the address that the allowed signers list for it,

@@ -102,7 +102,7 @@ test.each([
   [
     'static',
     'seal "static" { current_key = "file:///none" }',
-    /current_key .* cannot be read: ENOENT/,
+    /current_key .* cannot be read: .ENOENT/,
   ],
 ])('%s with %j is refused with the way out', async (type, config, why) => {
   await expect(accessTo(type, config)).rejects.toThrow(why)
