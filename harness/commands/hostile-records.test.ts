@@ -200,6 +200,12 @@ test.for<[string, string, (path: string) => unknown, string]>([
     (path) => edit(path, (json) => json.replace('"folder": "', '"folder": "../')),
     'must be a path inside',
   ],
+  [
+    'an ID without a time',
+    'plan.json',
+    (path) => edit(path, (json) => json.replace(/"id": "\d{8}T/, '"id": "')),
+    'the time in run.id',
+  ],
   ['a huge file', 'plan.json', (path) => truncateSync(path, 1e9), 'is larger than'],
   ['a huge line', 'host.jsonl', (path) => truncateSync(path, 1e9), 'a line is longer than'],
   [

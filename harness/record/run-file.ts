@@ -12,7 +12,7 @@ import { basename, dirname, join } from 'node:path'
 import { z } from 'zod'
 import { writeJson } from '../lib/replace-file.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
-import { FORMAT, Format, list, PathBelow, readJson } from './files.ts'
+import { FORMAT, Format, PathBelow, list, readJson, validate } from './files.ts'
 import { BegunPlan, Product } from './plan.ts'
 import { RunHeader, Shard } from './run-header.ts'
 import { findMissing, type Part } from './shards.ts'
@@ -273,7 +273,11 @@ export const runId = (name: string, started: Date): string =>
 
 /** The time in the name of a run, as ISO 8601. */
 const timeOf = (id: string): string =>
-  id.replace(/^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z.*/s, '$1-$2-$3T$4:$5:$6.000Z')
+  validate(
+    id.replace(/^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z.*/s, '$1-$2-$3T$4:$5:$6.000Z'),
+    z.iso.datetime(),
+    'plan.json: the time in run.id',
+  )
 
 /** @throws {WrongInput} when there is no `run.json`, or with the field that is invalid */
 export function readRunFile(folder: string): RunFile {
