@@ -70,22 +70,38 @@ async function hangs(cluster: Cluster, node: string, signal: AbortSignal): Promi
 /**
  * On SIGUSR2, Vault and OpenBao write all goroutines to their log, and keep running. `sys/pprof`
  * would need the locks that a hung server holds.
- * @returns `undefined` when the server wrote no dump within 5 s
+ * @returns `undefined` when the server wrote no dump within 10 s
  */
 async function dumpGoroutines(cluster: Cluster, node: string): Promise<string | undefined> {
   const server = cluster.server(node)
   const { length } = await server.logs()
+  let earlier = ''
   const read = async () => {
-    const text = (await server.logs()).slice(length).split('\n').map(messageIn).join('\n')
-    const start = text.search(/goroutine \d+ \[/)
-    if (start === -1) throw new NotYet('the log has no dump')
-    return text.slice(start)
+    const log = (await server.logs()).slice(length)
+    const dump = findCompleteDump(log, earlier)
+    earlier = log
+    if (dump === undefined) throw new NotYet('the log has no complete dump')
+    return dump
   }
   const dumped = server.kill('SIGUSR2').then(() => {
-    return until(`${node} dumps its goroutines`, read, { withinMs: seconds(5), everyMs: 500 })
+    return until(`${node} dumps its goroutines`, read, { withinMs: seconds(10), everyMs: 500 })
   })
   return dumped.catch((error) => (isBug(error) ? Promise.reject(error) : undefined))
 }
+
+/**
+ * Returns the goroutine dump in a log, once it has stopped growing. The engine stores a long line in
+ * parts of 16 KiB, so a read may end in the middle of the dump.
+ * @param earlier the same log at the previous read
+ */
+export function findCompleteDump(log: string, earlier: string): string | undefined {
+  const count = (text: string) => text.split(GOROUTINE).length
+  const text = log.split('\n').slice(0, -1).map(messageIn).join('\n')
+  const start = text.search(GOROUTINE)
+  return start !== -1 && count(log) === count(earlier) ? text.slice(start) : undefined
+}
+
+const GOROUTINE = /goroutine \d+ \[/
 
 /** A server that logs JSON puts the whole dump into one line. */
 function messageIn(line: string): string {
