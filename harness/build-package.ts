@@ -18,6 +18,7 @@ const PARTS = [
   'load',
   'compose',
   'docs',
+  'SECURITY.md',
   'vault-drill.schema.json',
 ]
 const NOT_PACKED =
