@@ -1,6 +1,7 @@
 import { existsSync, globSync, realpathSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { inventoryOf, totalOf } from '../judge/expected-data.ts'
+import { maskCredentials } from '../lib/secret.ts'
 import { hours } from '../lib/time.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import type { Baseline, Expectations } from '../record/expectations.ts'
@@ -109,7 +110,9 @@ async function readTests({ out, location }: Search) {
 async function readTest(folder: string, location: string): Promise<EarlierTest | undefined> {
   const plan = readJson(join(folder, 'plan.json'), AnyPlan)
   const { backup, run } = plan
-  if (backup?.location !== location || backup.choice?.kind === 'random') return undefined
+  // A part of a location may resemble a credential, and is then masked in the plan.
+  if (backup?.location !== maskCredentials(location) || backup.choice?.kind === 'random')
+    return undefined
   const events = await Array.fromAsync(readLines(join(folder, 'events.jsonl'), Event))
   const inventory = inventoryOf({ plan, events })
   if (inventory === undefined || run === undefined) return undefined

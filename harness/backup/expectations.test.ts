@@ -6,6 +6,7 @@ import { Readable } from 'node:stream'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { judgeRun } from '../judge/judge.ts'
 import { hours } from '../lib/time.ts'
+import { filterPlan } from '../record/allow-list.ts'
 import type { Mount } from '../record/contents.ts'
 import type { Expectations } from '../record/expectations.ts'
 import type { SnapshotPlan } from '../record/plan.ts'
@@ -135,7 +136,10 @@ type Night = {
 }
 
 /** Judges one test a day, and leaves the records that the next one reads. */
-async function judgeNights(nights: readonly Night[]): Promise<readonly Verdict[]> {
+async function judgeNights(
+  nights: readonly Night[],
+  location = '/backups',
+): Promise<readonly Verdict[]> {
   const out = newFolder()
   const kept = readKeptRun<SnapshotPlan>('made-snapshot-test')
   const verdicts = []
@@ -145,7 +149,7 @@ async function judgeNights(nights: readonly Night[]): Promise<readonly Verdict[]
     const savedAt = dateOf(random ?? day)
     const earlier = await findBaselines({
       out,
-      location: '/backups',
+      location,
       accept: night.accept === undefined ? undefined : `${night.accept}-snapshot-test`,
       clusterId: stated?.clusterId,
       olderSavedAt: random === undefined ? undefined : savedAt,
@@ -158,7 +162,7 @@ async function judgeNights(nights: readonly Night[]): Promise<readonly Verdict[]
       backup: {
         ...kept.plan.backup,
         savedAt,
-        location: '/backups',
+        location,
         choice: random === undefined ? { kind: 'newest' } : { kind: 'random', of: 1 },
         mountsWithData: Object.keys(secrets),
         expected: { ...stated, ...earlier },
@@ -187,7 +191,10 @@ async function judgeNights(nights: readonly Night[]): Promise<readonly Verdict[]
     const verdict = judgeRun({ ...kept, plan, events })
     const folder = join(out, id, 'snapshot-test')
     mkdirSync(folder, { recursive: true })
-    writeFileSync(join(folder, 'plan.json'), night.isRecordDamaged ? '{' : JSON.stringify(plan))
+    writeFileSync(
+      join(folder, 'plan.json'),
+      night.isRecordDamaged ? '{' : JSON.stringify(filterPlan(plan)),
+    )
     writeFileSync(join(folder, 'verdict.json'), JSON.stringify(verdict))
     writeFileSync(join(folder, 'events.jsonl'), JSON.stringify(contents))
     verdicts.push(verdict)
@@ -309,4 +316,12 @@ test('in a store, old snapshots that are uploaded again do not hide the newest o
   const { name } = await findBackupIn(await dateLastUploads(listed), 'bucket', newFolder())
   expect(name).toBe('newest.snap')
   expect(opened.size).toBeLessThan(40)
+})
+
+test.for([
+  'https://a.blob.core.windows.net/integration/vault',
+  's3://backups/site-b.0123456789abcdef01234567',
+])('lost data fails at %s, which resembles a credential', async (location) => {
+  const verdicts = await judgeNights([kv(100), kv(1)], location)
+  expect(verdicts.map(({ result }) => result)).toEqual(['passed', 'failed'])
 })
