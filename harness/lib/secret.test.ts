@@ -7,6 +7,15 @@ const FORMATS = [String, JSON.stringify, escapeMarkup, escapeMarkdown]
 test.for([
   'AKIAIOSFODNN77SESAME',
   'postgres://app:SESAME@db:5432/app',
+  'postgres://app@server:SESAME@db/app',
+  '\u001b[0mhvs.SESAME0123456789abcdefgh',
+  '{"log":"a\\nhvs.SESAME0123456789abcdefgh"}',
+  'https://events.eu.pagerduty.com/integration/SESAME/enqueue',
+  "curl -H 'apikey: SESAME' a",
+  "curl -H 'Ocp-Apim-Subscription-Key: SESAME' a",
+  'SSHPASS=SESAME sshpass -e',
+  'DBPASS=SESAME',
+  'CONSUL_HTTP_AUTH=ada:SESAME',
   'redis://:a@SESAME@cache',
   'https://SESAME@git.example.com/a',
   'https://a.blob.core.windows.net/b?sv=1&sig=SESAME&se=2',
@@ -35,6 +44,15 @@ test.for([
   '{"routing_key": "SESAME"}',
   'token = "SESAME"',
   'DB_PASSWORD: SESAME',
+  'AWS_SECRET_ACCESS_KEY=/SESAME',
+  'PGPASSWORD="@ SESAME" psql',
+  "PGPASSWORD='$SESAME' psql",
+  'ssh db "PGPASSWORD=\\"SESAME\\" psql"',
+  `PGPASSWORD=\${PGPASSWORD:-SESAME}`,
+  'aws_secret_access_key = SESAME',
+  'aws configure set aws_secret_access_key SESAME',
+  '{"Authorization": "Bearer SESAME"}',
+  'root:SESAME@tcp(db:3306)/',
 ])('output loses the secret in %j', (text) => {
   expect(maskSecrets(text)).not.toContain('SESAME')
 })
@@ -44,6 +62,8 @@ test.for([
   'VAULT_TOKEN="<root token>" VAULT_TOKEN_FILE=token BYPASS=1',
   'curl -H "Authorization: Bearer $TOKEN" https://vault-1:8200/v1/sys/health?standbyok=true',
   'ssh://git@example.com/a https://vault:8200\nada@example.com',
+  `VAULT_TOKEN= VAULT_TOKEN='' grep "TOKEN="|cut -d= -f2`,
+  'https://a.blob.core.windows.net/integration/vault/1.snap',
   'error looking up token: permission denied',
 ])('%j has no secret', (text) => {
   expect(maskSecrets(text)).toBe(text)

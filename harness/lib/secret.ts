@@ -62,13 +62,14 @@ const mask = (text: string, patterns: readonly RegExp[]): string =>
 
 /** The end of the name of a secret. `TOKEN_FILE` and `KEY_ID` name none. */
 const NAME =
-  '(?:PASS(?:WORD|WD|PHRASE)|(?<![A-Z])(?:PASS|PIN)|_PWD|TOKEN|SECRET(?:[_-]ID)?|(?:ACCESS|ACCOUNT|API|CLIENT|ENCRYPTION|LICENSE|PRIVATE|RECOVERY|ROUTING|SECRET|UNSEAL)[_-]?KEY(?:_?[0-9])?)'
+  '(?:PASS(?:WORD|WD|PHRASE)|(?<![A-Z])(?:(?:DB|SSH)?PASS|PIN)|HTTP_AUTH|_PWD|TOKEN|SECRET(?:[_-]ID)?|(?:ACCESS|ACCOUNT|API|CLIENT|ENCRYPTION|LICENSE|PRIVATE|RECOVERY|ROUTING|SECRET|UNSEAL)[_-]?KEY(?:_?[0-9])?)'
 const SECRET_VARIABLE = new RegExp(`${NAME}$`)
 
 /** A literal begins here: no `$VARIABLE`, `<placeholder>` or mask, however a file escapes those. */
 const LITERAL = String.raw`(?=[\w!#%+^])`
-/** A literal up to its closing quote, or else one word. */
-const VALUE = String.raw`${LITERAL}(?:(?<=")[^"\n]+|(?<=')[^'\n]+|[^\s"'\x60]+)`
+/** The text up to its closing quote, or else one word. */
+const WORD = String.raw`(?:(?<=")[^"\n]+|(?<=')[^'\n]+|[^\s"'\x60]+)`
+const VALUE = `${LITERAL}${WORD}`
 const URL_CHARACTER = String.raw`[^\s"'\x60<>\\&]`
 const SCHEME = '(?:Bearer|Basic|Token|GenieKey)'
 
@@ -77,27 +78,28 @@ const SCHEME = '(?:Bearer|Basic|Token|GenieKey)'
  * text before the secret. Each pattern must take linear time, because it reads untrusted text.
  */
 const CREDENTIALS: readonly RegExp[] = [
-  // Tokens of Vault and OpenBao
-  /()\b(?:hv[sbr]\.[\w-]{20}[\w-]*|[sbr]\.[A-Za-z0-9]{24}\b)/g,
+  // Tokens of Vault and OpenBao. No word boundary follows a colour code, or `\n` in JSON.
+  /()(?:hv[sbr]\.[\w-]{20}[\w-]*|\b[sbr]\.[A-Za-z0-9]{24}\b)/g,
   /()-----BEGIN [A-Z ]{0,20}PRIVATE KEY.*?(?:-----END [A-Z ]{0,40}-----|$)/gs,
   // Keys of AWS, GitHub, GitLab, Slack and age
   /()\b(?:A[KS]IA[A-Z0-9]{16}\b|(?:gh[opsu]_|github_pat_|glpat-|xox[abp]-|AGE-SECRET-KEY-)[\w-]{20}[\w-]*)/g,
   // JSON Web Tokens
   /()(?<![\w-])eyJ[\w-]+\.[\w-]+\.[\w-]*/g,
-  // URLs: a password, a token in place of the user, the query, and the path of a webhook
-  /(:\/\/[\w.%+-]{0,100}:)(?![$[&])[^\s"'`<>\\/]{1,500}(?=@)/g,
+  // URLs: a password, a token in place of the user, the query, and the path of a webhook.
+  // An Azure container is not a webhook, whatever its name.
+  /(:\/\/[\w.%+@-]{0,100}:)(?![$[&])[^\s"'`<>\\/]{1,500}(?=@)/g,
   /(https?:\/\/)[\w.%+-]{1,500}(?=@)/g,
   new RegExp(
     `([?&](?:[\\w-]{0,40}(?:${NAME}|signature|credential)|sig|key|code|auth)=)${LITERAL}${URL_CHARACTER}+`,
     'gi',
   ),
   new RegExp(
-    String.raw`(https?://(?:(?:hooks\.[\w.-]{1,100}|hc-ping\.com)/|api\.telegram\.org/bot|[\w.:-]{1,100}/(?:api/)?(?:hooks|webhook\w{0,2}|integration)/))${LITERAL}${URL_CHARACTER}+`,
+    String.raw`(https?://(?!\w{1,24}\.blob\.core\.)(?:(?:hooks\.[\w.-]{1,100}|hc-ping\.com)/|api\.telegram\.org/bot|[\w.:-]{1,100}/(?:api/)?(?:hooks|webhook\w{0,2}|integration)/))${LITERAL}${URL_CHARACTER}+`,
     'g',
   ),
   // HTTP headers
   new RegExp(
-    String.raw`(\b(?:Authorization|Cookie|(?:X|Private|DD)-[\w-]{0,40}(?:Token|Key|Secret)|Api-Key):\s{0,9}(?:${SCHEME} )?)(?!${SCHEME}\b)${LITERAL}[^"'\x60\n]+`,
+    String.raw`(\b(?:Authorization|Cookie|(?:X|Private|DD|Ocp)-[\w-]{0,40}(?:Token|Key|Secret)|Api-?Key):\s{0,9}(?:${SCHEME} )?)(?!${SCHEME}\b)${LITERAL}[^"'\x60\n]+`,
     'gi',
   ),
   // Variables
@@ -117,6 +119,15 @@ const GUESSES: readonly RegExp[] = [
     String.raw`(\bcurl .{0,200}?(?:-u|--user) ["']?[\w.@-]{0,100}:|sshpass -p ?["']?)${VALUE}`,
     'g',
   ),
+  // In a shell, a value may begin with any symbol, be a default, or have escaped quotes.
+  new RegExp(
+    String.raw`(${NAME}(?:=|:[-=])(?:\\?["'])?)(?![\s"'\x60\\<[(){}|;&]|(?<!')\$|\$[({])${WORD}`,
+    'g',
+  ),
+  new RegExp(`(aws_(?:secret_access_key|session_token)[ =]{1,9})(?=[\\w/+])${WORD}`, 'g'),
+  new RegExp(`(Authorization["']: ?["']${SCHEME} )${VALUE}`, 'gi'),
+  // The connection URL of Vault's MySQL plugin
+  /(\w:)[^\s:"'${]{1,200}(?=@tcp\()/g,
   // A share of 32 bytes and its index, in base64 or hex.
   /()(?<![\w+/])(?:[A-Za-z0-9+/]{43,44}={0,2}|[0-9a-f]{66})(?![\w+/])/g,
 ]
