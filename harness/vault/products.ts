@@ -40,6 +40,12 @@ export function hasFeature(
   return first !== undefined && compareVersions(version, first) >= 0
 }
 
+/** Returns the version that a user's server has sent, or `unknown`. `redact_version` makes it empty. */
+export const readVersion = (sent: unknown): string =>
+  typeof sent === 'string' && /^\d{1,4}\.\d{1,4}\.\d{1,4}([+-][\w.+-]{1,32})?$/.test(sent)
+    ? sent
+    : 'unknown'
+
 /** For `sort`: `1.9.0` comes before `1.21.0`. */
 export const compareVersions = (a: string, b: string): number =>
   a.localeCompare(b, 'en', { numeric: true })

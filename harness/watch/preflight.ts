@@ -13,6 +13,7 @@ import type { Project } from '../project/project.ts'
 import type { Objective } from '../record/objectives.ts'
 import type { Product, WatchPlan } from '../record/plan.ts'
 import { health, VaultApi, VaultError } from '../vault/api.ts'
+import { readVersion } from '../vault/products.ts'
 import { ignoreFailure, parseResponse, Token } from './access.ts'
 import { Canary } from './canary.ts'
 import { resolveEndpoints, resolveNamespace } from './endpoints.ts'
@@ -221,11 +222,7 @@ function suggestSetting(error: unknown): string {
 
 const Id = z.string().regex(/^[0-9a-f-]{36}$/)
 const Health = z.looseObject({
-  /** A listener with `redact_version` sends an empty version. */
-  version: z
-    .string()
-    .regex(/^\d{1,4}\.\d{1,4}\.\d{1,4}([+-][\w.+-]{1,32})?$/)
-    .catch('unknown'),
+  version: z.string().catch('').transform(readVersion),
   cluster_id: Id,
 })
 

@@ -11,6 +11,7 @@ import { seconds } from '../../lib/time.ts'
 import { messageOf } from '../../lib/until.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
 import type { EventBody } from '../../record/record.ts'
+import { readVersion } from '../../vault/products.ts'
 import { checkDataCanMove, observeHost } from './host-state.ts'
 import type { ProvenHost } from './identify.ts'
 import { spawnShell } from './spawn-shell.ts'
@@ -127,7 +128,7 @@ export class SshCluster extends Cluster implements Guest {
 
   async runningOn(node: string): Promise<{ readonly version: string }> {
     const { version } = await this.vault(node).call<{ version: string }>('GET', 'sys/seal-status')
-    return { version }
+    return { version: readVersion(version) }
   }
 
   async logs(): Promise<Readonly<Record<string, string>>> {
