@@ -15,6 +15,7 @@ test.for([
   "curl -H 'Ocp-Apim-Subscription-Key: SESAME' a",
   'SSHPASS=SESAME sshpass -e',
   'DBPASS=SESAME',
+  'DB_PASSWORD_PROD=SESAME',
   'CONSUL_HTTP_AUTH=ada:SESAME',
   'redis://:a@SESAME@cache',
   'https://SESAME@git.example.com/a',
@@ -59,7 +60,7 @@ test.for([
 
 test.for([
   'VAULT_TOKEN=$(drill-secret root-token)',
-  'VAULT_TOKEN="<root token>" VAULT_TOKEN_FILE=token BYPASS=1',
+  'VAULT_TOKEN="<root token>" VAULT_TOKEN_FILE=token DB_PASSWORD_FILE=a BYPASS=1',
   'curl -H "Authorization: Bearer $TOKEN" https://vault-1:8200/v1/sys/health?standbyok=true',
   'ssh://git@example.com/a https://vault:8200\nada@example.com',
   `VAULT_TOKEN= VAULT_TOKEN='' grep "TOKEN="|cut -d= -f2`,

@@ -62,7 +62,7 @@ const mask = (text: string, patterns: readonly RegExp[]): string =>
 
 /** The end of the name of a secret. `TOKEN_FILE` and `KEY_ID` name none. */
 const NAME =
-  '(?:PASS(?:WORD|WD|PHRASE)|(?<![A-Z])(?:(?:DB|SSH)?PASS|PIN)|HTTP_AUTH|_PWD|TOKEN|SECRET(?:[_-]ID)?|(?:ACCESS|ACCOUNT|API|CLIENT|ENCRYPTION|LICENSE|PRIVATE|RECOVERY|ROUTING|SECRET|UNSEAL)[_-]?KEY(?:_?[0-9])?)'
+  '(?:PASS(?:WORD|WD|PHRASE)(?:_(?!FILE|PATH|COMMAND|CMD)[A-Z0-9]{1,20})?|(?<![A-Z])(?:(?:DB|SSH)?PASS|PIN)|HTTP_AUTH|_PWD|TOKEN|SECRET(?:[_-]ID)?|(?:ACCESS|ACCOUNT|API|CLIENT|ENCRYPTION|LICENSE|PRIVATE|RECOVERY|ROUTING|SECRET|UNSEAL)[_-]?KEY(?:_?[0-9])?)'
 const SECRET_VARIABLE = new RegExp(`${NAME}$`)
 
 /** A literal begins here: no `$VARIABLE`, `<placeholder>` or mask, however a file escapes those. */

@@ -1,5 +1,6 @@
 import type { Visit } from '../../cluster/infrastructure.ts'
 import { HostUnreachable } from '../../cluster/shell.ts'
+import { markForeign } from '../../lib/foreign-text.ts'
 import { hours } from '../../lib/time.ts'
 import { until } from '../../lib/until.ts'
 import type { Ssh } from './ssh.ts'
@@ -31,7 +32,9 @@ export async function startGuard(ssh: Ssh, visit: Visit): Promise<Guard> {
     if (output.includes('armed')) armed.resolve()
   })
   void closed.then(() => {
-    const why = /already (exists|loaded)/.test(errors) ? 'another drill runs there' : errors.trim()
+    const why = /already (exists|loaded)/.test(errors)
+      ? 'another drill runs there'
+      : markForeign(errors.trim())
     armed.reject(new HostUnreachable(`${node}: ${why || 'its guard did not start'}`))
   })
   const tooLate = setTimeout(() => child.kill(), 30_000)
