@@ -9,7 +9,7 @@ import type { Project } from '../project/project.ts'
 import type { Procedure } from '../runbook/procedure.ts'
 
 /** These variables tell the CLI which server it talks to. */
-const ADDRESS = /^(VAULT|BAO)_(AGENT_|PROXY_)?ADDR$/
+const ADDRESS = /^(VAULT|BAO)_(AGENT_)?ADDR$/
 
 /** A shell sets these variables itself, and they differ from one command to the next. */
 const VOLATILE = /^(_|SHLVL|PWD|OLDPWD|COLUMNS|LINES)$/
