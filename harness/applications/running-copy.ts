@@ -1,7 +1,7 @@
 import type { JsonLines } from '../lib/json-lines.ts'
 import { messageOf, NeverHappened, NotYet, pause, until } from '../lib/until.ts'
 import type { Copy, HealthCheck, Symptom } from '../record/applications.ts'
-import type { EventLog } from '../record/record.ts'
+import type { EventLog } from '../record/event-log.ts'
 import { ApplicationFailed, type Instance } from './instance.ts'
 import type { Redactor } from './redactor.ts'
 

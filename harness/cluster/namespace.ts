@@ -1,7 +1,7 @@
 import { Secret } from '../lib/secret.ts'
 import { seconds } from '../lib/time.ts'
 import { lastSeen, NeverHappened, NotYet, until } from '../lib/until.ts'
-import type { EventLog } from '../record/record.ts'
+import type { EventLog } from '../record/event-log.ts'
 import type { VaultApi } from '../vault/api.ts'
 import { hasFeature } from '../vault/products.ts'
 import type { Cluster } from './cluster.ts'

@@ -28,7 +28,7 @@ beforeAll(async () => {
     `mv ${DATA} /srv/old; mkdir ${DATA}; mount -t tmpfs -o size=200m tmpfs ${DATA}; cp -a /srv/old/. ${DATA}`,
   )
   const content = `${readFileSync(join(import.meta.dirname, '../targets/ssh/host.sh'))}\nmain "$@"`
-  for (const node of NODES) await staging.host(node).put([{ path: '/root/host.sh', content }])
+  for (const node of NODES) await staging.host(node).put([{ path: '/srv/host.sh', content }])
   return staging.stop
 })
 
@@ -41,7 +41,7 @@ async function loseAllData(): Promise<string> {
   const clusterId = await staging.ada('cluster api secrets sys/health | jq -r .cluster_id')
   const script = `set -e; state=/run/vault-drill-${id}
     mkdir -p $state/undo; touch $state/armed; echo host-destroyed > $state/allowed
-    bash /root/host.sh vault-drill any ${id} vault.service ${DATA} data_aside ${clusterId}
+    bash /srv/host.sh vault-drill any ${id} vault.service ${DATA} data_aside ${clusterId}
     rm -r $state`
   await Promise.all(NODES.map((node) => staging.host(node).script(script, 60_000)))
   return id

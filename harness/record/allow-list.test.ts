@@ -34,9 +34,9 @@ import { HEADER, HOST } from '../test-support/write-run.ts'
 import { Recorder } from '../traffic/recorder.ts'
 import { VaultError } from '../vault/api.ts'
 import { filterEvent, saveLog } from './allow-list.ts'
+import type { EventLog } from './event-log.ts'
 import { type AnyPlan, DEFAULT_NAMES, type Plan } from './plan.ts'
 import { readRecord } from './read-record.ts'
-import type { EventLog } from './record.ts'
 import { findTokens } from './secrets.ts'
 
 const SANDBOX: Plan = {

@@ -4,7 +4,6 @@ import { join } from 'node:path'
 import { markForeign, NOT_RECORDED, omitForeign, removeMarks } from '../lib/foreign-text.ts'
 import { maskCredentials, maskVariable } from '../lib/secret.ts'
 import type { AnyPlan, LocationPlan, Plan, SnapshotPlan, WatchPlan } from './plan.ts'
-// biome-ignore lint/suspicious/noImportCycles: the allow-list imports only the types of the events
 import type { Event, EventOf, Operation, Substitution } from './record.ts'
 
 /**

@@ -4,7 +4,7 @@ import { appliedIndexOf } from '../cluster/replication.ts'
 import { ofType } from '../judge/timeline.ts'
 import { formatMs, minutes, seconds } from '../lib/time.ts'
 import { isBug, lastSeen, NotYet, until } from '../lib/until.ts'
-import type { EventLog } from '../record/record.ts'
+import type { EventLog } from '../record/event-log.ts'
 
 /** A standby that applies nothing for this long is cut off. No busy host explains that. */
 const PROGRESS_WITHIN_MS = seconds(20)

@@ -4,7 +4,7 @@ import type { Cluster } from '../cluster/cluster.ts'
 import { RequestFailed } from '../lib/http.ts'
 import { seconds } from '../lib/time.ts'
 import { isBug, NotYet, pause, until } from '../lib/until.ts'
-import type { EventLog } from '../record/record.ts'
+import type { EventLog } from '../record/event-log.ts'
 
 type Watch = {
   readonly events: EventLog

@@ -1,7 +1,7 @@
 import { HttpClient } from '../lib/http.ts'
 import { minutes } from '../lib/time.ts'
 import { messageOf, pause, until } from '../lib/until.ts'
-import type { EventLog } from '../record/record.ts'
+import type { EventLog } from '../record/event-log.ts'
 import { Recorder } from '../traffic/recorder.ts'
 import { VaultApi } from '../vault/api.ts'
 import { ignoreFailure } from './access.ts'

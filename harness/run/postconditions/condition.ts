@@ -2,7 +2,7 @@ import type { Cluster } from '../../cluster/cluster.ts'
 import { seconds } from '../../lib/time.ts'
 import { isBug, lastSeen, until } from '../../lib/until.ts'
 import type { ChangeRule } from '../../record/changes.ts'
-import type { EventLog } from '../../record/record.ts'
+import type { EventLog } from '../../record/event-log.ts'
 import type { Procedure } from '../../runbook/procedure.ts'
 import type { Values } from '../../runbook/substitutions.ts'
 
