@@ -33,8 +33,13 @@ export function judgeOutages(
   facts: Facts,
 ): Judgement {
   const witnesses = findWitnesses(facts)
-  const isWitnessed = ({ from, to }: Gap) =>
-    witnesses.some(({ at }) => at >= from && at <= to + SETTLED_MS)
+  const failing = gaps.filter(({ failed }) => failed.length > 0)
+  // A late witness belongs to the next outage, if that has already begun.
+  const nextFailureAt = new Map(failing.map((gap, i) => [gap, failing[i + 1]?.failed[0]?.call]))
+  const isWitnessed = (gap: Gap) => {
+    const deadline = Math.min(gap.to + SETTLED_MS, nextFailureAt.get(gap) ?? Infinity)
+    return witnesses.some(({ at }) => at >= gap.from && at < deadline)
+  }
   const nodes = [...Map.groupBy(ofType(facts.events, 'node'), ({ node }) => node).values()]
   const measureProvenMs = (gap: Gap) => {
     const context = { isFailover, isOpen: gap.isOpen, isWitnessed: isWitnessed(gap) }
@@ -49,10 +54,11 @@ export function judgeOutages(
   // An expired token ends the measurement, and `ending.ts` reports that. Earlier outages still count.
   const isExpiry = (gap: Gap) =>
     gap.isOpen && !isWitnessed(gap) && gap.failed.every(({ status }) => status === 403)
-  const incidents = groupGaps(gaps.filter((gap) => !isExpiry(gap)))
+  const outages = groupGaps(failing.filter((gap) => !isExpiry(gap)))
+  const pauses = gaps.filter(({ failed }) => failed.length === 0).map((gap) => [gap])
   const unseen = { from: 0, to: 1000 / perSecond, failed: [], isOpen: false }
   const worst = worstOf(
-    [[unseen], ...incidents].map((parts) =>
+    [[unseen], ...outages, ...pauses].map((parts) =>
       judgeIncident(parts, maxOf(parts.map(measureProvenMs)), withinMs, facts),
     ),
   ) as Judgement
@@ -63,7 +69,6 @@ export function judgeOutages(
       : 'the watch saw no drill: no server reported an election, a sealed node or a restore'
     return untested([why, ...describeErrors(facts.history)].join('; '))
   }
-  const outages = incidents.filter(([first]) => first?.failed.length)
   if (outages.length < 2 || worst.detail !== undefined) return worst
   const totalMs = outages.flat().reduce((sum, { from, to }) => sum + to - from, 0)
   return {
@@ -138,7 +143,7 @@ function groupGaps(gaps: readonly Gap[]): readonly (readonly Gap[])[] {
   const incidents: Gap[][] = []
   for (const gap of gaps) {
     const [previous, first] = [incidents.at(-1)?.at(-1), gap.failed[0]]
-    const continues = previous?.failed.length && first && first.call - previous.to < SETTLED_MS
+    const continues = previous && first && first.call - previous.to < SETTLED_MS
     if (continues) incidents.at(-1)?.push(gap)
     else incidents.push([gap])
   }

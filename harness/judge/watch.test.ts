@@ -191,6 +191,18 @@ test.each<[string, string, string, (story: Story) => Story]>([
     (it) => it.cut(2000).elect().serve(2000).cut(LONG),
   ],
   [
+    'a lost network just before a fast election',
+    'inconclusive',
+    'inconclusive',
+    (it) => it.cut(LONG).serve(2000).fail(2000).elect(),
+  ],
+  [
+    'a relapse after two good probes and a pause',
+    'inconclusive',
+    'inconclusive',
+    (it) => it.fail(12_000).elect().serve(500).sleep(1500).serve(500).fail(12_000),
+  ],
+  [
     'an election while no node responds',
     'inconclusive',
     'failed',
