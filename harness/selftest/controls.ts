@@ -388,7 +388,11 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
   'rate-limit-after-failover': {
     scenario: 'load-slo:leader-killed',
     edits: [
-      ['runbook/oncall-policy.hcl', 'sys/step-down', 'sys/quotas/*'],
+      [
+        'runbook/oncall-policy.hcl',
+        'rate-limit/*" { capabilities = [',
+        'rate-limit/*" { capabilities = ["create", "update", ',
+      ],
       [
         'runbook/start-nodes.md',
         'healthy; states',
