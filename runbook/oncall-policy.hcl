@@ -5,10 +5,14 @@
 path "secret/data/*" { capabilities = ["create", "read", "update", "delete"] }
 path "secret/metadata/*" { capabilities = ["read", "list", "delete"] }
 path "secret/undelete/*" { capabilities = ["update"] }
-# The longer prefix takes precedence. If your consent has another path in this mount, change these three rules.
+# The longer prefix takes precedence. Keep the consent at this path, or in another mount.
 path "secret/data/vault-drill-consent*" { capabilities = ["read"] }
 path "secret/metadata/vault-drill-consent*" { capabilities = ["read"] }
 path "secret/undelete/vault-drill-consent*" { capabilities = ["deny"] }
+# OpenBao ignores a second slash when it stores a secret, so "%2F" would bypass the rules above.
+path "secret/data//*" { capabilities = ["deny"] }
+path "secret/metadata//*" { capabilities = ["deny"] }
+path "secret/undelete//*" { capabilities = ["deny"] }
 
 # A snapshot is encrypted. Restoring one would bring back old policies, tokens and consents.
 path "sys/storage/raft/snapshot" { capabilities = ["read"] }

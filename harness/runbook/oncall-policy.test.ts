@@ -35,6 +35,6 @@ test('each rule that writes secrets has an exception for the documented consent'
   const exceptions = rules.filter((rule) => !writable.includes(rule)).map(({ path }) => path)
   const needed = writable
     .filter(({ path }) => path.startsWith(`${mount}/`))
-    .map(({ path }) => path.replace('*', `${consent}*`))
+    .flatMap(({ path }) => [path.replace('*', `${consent}*`), path.replace('*', '/*')])
   expect(exceptions).toEqual(expect.arrayContaining(needed))
 })
