@@ -4,6 +4,7 @@ import type { Event, Operation } from '../record/record.ts'
 import { readKeptRun } from '../test-support/kept-run.ts'
 import { doubtsOf } from './doubts.ts'
 import { factsOf } from './facts.ts'
+import { judgeRun } from './judge.ts'
 import { judgeWrites } from './lost-writes.ts'
 
 const run = readKeptRun('full-restore')
@@ -41,6 +42,13 @@ test.for([
   expect(judged.result).toBe(result)
   expect(judged.low).toBeCloseTo(minutes(age) - 1506, -1)
   expect(judged.value).toBeCloseTo(minutes(age) + 5481, -1)
+})
+
+test('the verdict does not call a measured RPO assumed', () => {
+  const { events, history } = restore(minutes(2))
+  expect(judgeRun({ ...run, events, history }).limitations.join()).toContain(
+    'measured the age of one backup',
+  )
 })
 
 test('a recent backup does not excuse a schedule that misses the RPO', () => {
