@@ -31,6 +31,16 @@ objectives:
       repair-time: { limit: 15min, source: RB 4.2 }
     - scenarios: [applications:repaired]
       application: 30s
+    - scenarios: [load-slo:sustained]
+      # HLD's load test sends no lists, and only the p99 of all its requests decides.
+      latency:
+        rate: 180
+        read: 20ms
+        write: 50ms
+        source: &targets HLD, latency targets
+        informational: true
+    - scenarios: [load-slo:limits]
+      latency: { read: 20ms, write: 50ms, list: 100ms, source: *targets, informational: true }
 
     # Numbers of the documents that no cluster can meet.
     - scenarios: [leader-crash]

@@ -21,6 +21,7 @@ const SLOW = [
   'images/*',
   'package',
   'report/html',
+  'run/noise',
   'runbook/backup-job',
   'runbook/oncall-policy',
   'synthetic/fill',

@@ -8,6 +8,7 @@ import http from 'k6/http'
  */
 
 declare const __ENV: Record<string, string>
+declare const console: { log(text: string): void }
 declare const open: (path: string) => string
 
 const plan = JSON.parse(__ENV.LOAD ?? '{}')
@@ -35,11 +36,14 @@ export const options = {
     },
   },
   hosts: { balancer: ip },
-  systemTags: ['status', 'expected_response'],
+  discardResponseBodies: true,
+  systemTags: ['expected_response'],
 }
 
 export default function (): void {
   const n = exec.scenario.iterationInTest
+  // The harness waits for this line in k6's log.
+  if (n === 0) console.log('the load begins')
   const path = `${url}/v1/secret/data/tenants/load-${n % TENANTS}/credentials`
   const place = (n * 0.6180339887) % 1 // spreads writes and lists evenly
   const settings = { headers, timeout: TIMEOUT_MS, redirects: 0 }

@@ -24,18 +24,18 @@ const during = (title: string, parts: Pick<Scenario, 'objectives'> & Partial<Sce
 
 export default {
   // Light enough for two cores, so that the result is reproducible.
-  small: scenario('Latency SLO at 90 requests a second, for 15 s', {
+  small: scenario('Latency SLO under a short, light load', {
     suites: ['smoke', 'weekly'],
     load: { perSecond: 90, lengthMs: seconds(15), writes: 0.1 },
     objectives,
   }),
-  sustained: scenario('Latency SLO at 180 requests a second, for 5 min', {
+  sustained: scenario('Latency SLO under a sustained load', {
     suites: ['nightly'],
     load: { perSecond: 180, lengthMs: minutes(5), writes: 0.1 },
     objectives,
-    deadlineMs: minutes(7),
   }),
   'leader-killed': during('The leader is killed under load', {
+    suites: ['nightly'],
     fault: kill('leader'),
     repair: runbook('start-nodes'),
     objectives: [failover()],

@@ -41,6 +41,7 @@ export function describeVerdict(name: string, verdict: Verdict, isFinal = true):
     ...align(copies.map(cellsOf), Infinity),
     ...checks.map((check) => `${markOf(check)} ${check.label}: ${check.measured}`),
   ]
+  const usedBy = result === 'passed' ? undefined : verdict.clusterUsedBy
   const body = [
     ...(result === 'passed' ? [] : [because]),
     ...[...objectives, ...copies, ...checks].flatMap((each, i) => [
@@ -48,6 +49,7 @@ export function describeVerdict(name: string, verdict: Verdict, isFinal = true):
       ...explain(each, verdict),
     ]),
     ...(verdict.data === undefined ? [] : [`Data: ${verdict.data.text}`]),
+    ...(usedBy === undefined ? [] : [`The cluster had served: ${usedBy.join(', ')}`]),
     ...(procedures === undefined ? [] : [`Procedures: ${procedures || 'none'}`]),
     ...describeReplacements(verdict.replacements),
     ...(substitutions.length > 0 ? ['Substitutions:'] : []),

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { readRecord } from '../record/read-record.ts'
 import { runDrill } from '../test-support/run-drill.ts'
 import { isForgiven } from './test.ts'
 
@@ -6,7 +7,10 @@ test.each([
   ['leader-crash', 'openbao'],
   ['leader-crash', 'vault'],
   ['full-restore', 'vault'],
-])('%s passes on %s with the built-in runbook', (scenario, product) => {
-  const { verdict, printed } = runDrill(scenario, '--product', product)
+])('%s passes on %s with the built-in runbook', async (scenario, product) => {
+  const { verdict, printed, folder } = runDrill(scenario, '--product', product)
   expect(isForgiven(verdict), printed).toBe(true)
+  // Only a sampler that has recognized the cluster's containers knows the foreign share.
+  const { host } = await readRecord(folder)
+  expect(host.filter(({ foreign }) => foreign !== undefined).length).toBeGreaterThan(5)
 })

@@ -125,7 +125,7 @@ export function shellScripts(): readonly string[] {
 const LATEST = join(ROOT, 'reports/latest')
 
 /** Reasons that a busy host causes, whatever the harness does. */
-const BUSY_HOST_REASONS: readonly Reason[] = ['busy-host', 'slow-host', 'limit-inside']
+const BUSY_HOST_REASONS: readonly Reason[] = ['busy-host', 'limit-inside']
 
 /** Whether each scenario has passed, or would have on a host that is fast enough. */
 const isOnlyBusy = (run: Run): boolean =>

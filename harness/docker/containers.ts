@@ -56,6 +56,8 @@ export type ContainerSpec = {
   readonly network: { readonly name: string; readonly ip?: string } | { readonly of: string }
   /** Joins this container's PID namespace, so that the kernel kills both together. */
   readonly endsWith?: string
+  /** Joins the PID namespace of the engine's host. */
+  readonly seesHostProcesses?: true
   /** Keeps stdin open until the attached client exits. */
   readonly hasInput?: true
   /** Entries of /etc/hosts: `name:address`. */
@@ -371,6 +373,7 @@ export async function createContainer(docker: Dockerode, spec: ContainerSpec): P
     HostConfig: {
       NetworkMode: 'of' in network ? `container:${network.of}` : network.name,
       ...(spec.endsWith && { PidMode: `container:${spec.endsWith}` }),
+      ...(spec.seesHostProcesses && { PidMode: 'host' }),
       ExtraHosts: [...(spec.hosts ?? [])],
       ...(spec.dns && { Dns: [spec.dns] }),
       Mounts: toMounts(spec.volumes),

@@ -99,7 +99,8 @@ function isKept({ [KEPT_BY]: file = '', [RUN]: run = '', [EXPIRES]: end = '' }: 
   }
 }
 
-const STARTED = startOf(process.pid)
+/** When this process started. On Linux, it counts clock ticks since boot. */
+export const STARTED = startOf(process.pid)
 const processId = (): string => [thisPlace(), process.pid, STARTED].join('|')
 
 function thisPlace(): string {

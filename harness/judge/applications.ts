@@ -3,7 +3,7 @@ import { formatMs } from '../lib/time.ts'
 import { Copy, STABLE_MS, SYMPTOMS, type Symptom } from '../record/applications.ts'
 import type { ObjectiveOf } from '../record/objectives.ts'
 import type { CopyOnTimeline, Downtime, ObjectiveResult, Outage } from '../record/verdict.ts'
-import { excuseSlowness, hostDelay } from './busy-host.ts'
+import { applyBestCase, hostDelay } from './busy-host.ts'
 import { describeCopy } from './downtimes.ts'
 import type { Facts } from './facts.ts'
 import { duration, type Judgement, unended, worstOf } from './judgement.ts'
@@ -187,7 +187,7 @@ function judgeDowntime(
   }
   const because = `worked again only after ${formatMs(total)}, ${lag}; ${limit}; ${explain(copy, facts)}`
   const missed: Judgement = { result: 'missed', reason: 'slow-recovery', ...about, because }
-  return excuseSlowness(missed, overMs, hostDelay(facts, { from: since, to }))
+  return applyBestCase(missed, overMs, hostDelay(facts, { from: since, to }))
 }
 
 const REDEPLOY = 'redeploy it with a new secret ID (after-restore, step 3)'

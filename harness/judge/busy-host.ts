@@ -1,36 +1,76 @@
 import { formatMs } from '../lib/time.ts'
 import type { HostSample, Span } from '../record/record.ts'
+import { CLIENT_TIMEOUT_MS } from '../record/timeout.ts'
 import type { Outage } from '../record/verdict.ts'
 import type { JudgedRecord } from './judged-record.ts'
-import type { Judgement } from './judgement.ts'
+import { duration, type Judgement } from './judgement.ts'
 import { ofType } from './timeline.ts'
 
 /**
- * A busy host excuses slowness, and nothing else: a measured time that missed its limit by no more
- * than the host can explain during that same interval. An error, a wait that timed out and an outage
- * that did not end have no measured time, so they fail on any host.
+ * Noise widens an interval. The upper end of a time is what the clients saw, with all that they could
+ * not see counted against the cluster. The lower end is the best case: without all that the host may
+ * have caused. So a busy host never makes an objective met.
  */
 
 /**
  * How many milliseconds of an interval a busy host may have caused. A fixed wait inside the interval
  * would have taken as long on an idle host.
  */
-export function hostDelay({ host, events }: JudgedRecord, span: Span): number {
+export function hostDelay(record: JudgedRecord, span: Span): number {
+  const { host, events } = record
   const waits = ofType(events, 'wait').filter(({ from, to }) => from >= span.from && to <= span.to)
-  // The sample after a stall of the clients' process covers the whole stall.
-  const startOf = ({ at, delayMs }: HostSample) => at - Math.max(1000, delayMs)
-  const within = host.filter((sample) => sample.at > span.from && startOf(sample) < span.to)
-  const delays = within.map((sample) => {
-    const sampled = { from: startOf(sample), to: sample.at }
-    const waitedMs = sum(waits.map((wait) => overlap(sampled, wait)))
-    return Math.min(delayOfSecond(sample), Math.max(0, overlap(sampled, span) - waitedMs))
-  })
+  const inside = (noise: Span) =>
+    Math.max(0, overlap(noise, span) - sum(waits.map((wait) => overlap(noise, wait))))
+  const delays = [
+    ...host.map((sample) => Math.min(delayOfSecond(sample), inside(sampledSpan(sample)))),
+    ...findStalls(record).map(inside),
+  ]
   return Math.min(sum(delays), span.to - span.from)
 }
 
-const sum = (numbers: readonly number[]): number => numbers.reduce((a, b) => a + b, 0)
+/** Raft's leader lease lasts 500 ms, and the last heartbeat may be 100 ms old. */
+const LEASE_MS = 400
+/** The health checks of the load balancer time out after this long, whatever Raft's timing is. */
+const HEALTH_CHECK_MS = 900
+/** An election with one split vote, until the load balancer has found the new leader. */
+const ELECTION_MS = 6000
 
-const overlap = (a: Span, b: Span): number =>
+/**
+ * Finds where the host stood still for so long that a healthy cluster may have lost its leader. Each
+ * span lasts from the oldest request that was in flight until the end of an election.
+ */
+export function findStalls({ host, plan, history }: JudgedRecord): readonly Span[] {
+  const { raftMultiplier = 1 } = plan.cluster
+  return host
+    .filter(({ delayMs }) => delayMs >= Math.min(raftMultiplier * LEASE_MS, HEALTH_CHECK_MS))
+    .map(({ at, delayMs }) => {
+      const next = { from: at, to: at + raftMultiplier * 2000 }
+      const mayElect = delayMs >= raftMultiplier * LEASE_MS && !hasKeptLeader(history, next)
+      const afterMs = mayElect ? raftMultiplier * ELECTION_MS : CLIENT_TIMEOUT_MS
+      return { from: at - delayMs - CLIENT_TIMEOUT_MS, to: at + afterMs }
+    })
+}
+
+function hasKeptLeader(history: JudgedRecord['history'], span: Span): boolean {
+  const probes = history.filter(({ lane, call }) => lane === 'health' && isDuring([span], call))
+  const nodes = [...Map.groupBy(probes, ({ key }) => key).values()]
+  return nodes.some((ofNode) => ofNode.every(({ value }) => value === 'leader'))
+}
+
+/** Returns the time that a sample covers. */
+export const sampledSpan = ({ from, at, delayMs }: HostSample): Span => ({
+  from: from ?? at - Math.max(1000, delayMs),
+  to: at,
+})
+
+/** Whether one of the spans contains an instant. */
+export const isDuring = (spans: readonly Span[], at: number): boolean =>
+  spans.some(({ from, to }) => from <= at && at < to)
+
+export const sum = (numbers: readonly number[]): number => numbers.reduce((a, b) => a + b, 0)
+
+/** Returns how many milliseconds two spans have in common. */
+export const overlap = (a: Span, b: Span): number =>
   Math.max(0, Math.min(a.to, b.to) - Math.max(a.from, b.from))
 
 /**
@@ -43,8 +83,9 @@ export const SATURATED_MS = 500
  * How many ms of this second a busy host may have cost. One write of the cluster needs the disk about
  * ten times, so none may get through while the disk is slow.
  */
-export const delayOfSecond = ({ delayMs, idle, diskMs }: HostSample): number =>
+export const delayOfSecond = ({ delayMs, idle, diskMs, steal = 0 }: HostSample): number =>
   Math.max(
+    Math.min(1000, 2 * 1000 * steal), // all of it may have hit the leader's core
     delayMs > 25 ? delayMs : 0,
     idle < 0.1 ? SATURATED_MS : 0,
     diskMs > 50 ? Math.min(1000, 10 * diskMs) : 0,
@@ -61,19 +102,35 @@ const STARVED_MS = 4000
 
 /**
  * How many milliseconds of an outage a busy host may have caused. It can make all requests time out
- * for some seconds. It does not make a server respond with an error.
+ * for some seconds. Only a stall makes a server respond with an error.
  */
 export function outageDelay(record: JudgedRecord, outage: Outage): number {
   const lengthMs = outage.to - outage.from
-  const isStarved = !outage.hasErrors && lengthMs <= STARVED_MS && wasBusy(record, outage)
+  const isTimeout = !outage.hasErrors && lengthMs <= STARVED_MS
+  const isStarved = isTimeout && (wasBusy(record, outage) || haveClientsStalled(record, outage))
   return isStarved ? lengthMs : hostDelay(record, outage)
 }
 
-/** Makes a limit that was missed by `overMs` inconclusive when the host may have cost as much. */
-export function excuseSlowness(judged: Judgement, overMs: number, delayMs: number): Judgement {
+/** Requests also time out while the clients' own process stands still. */
+function haveClientsStalled({ history }: JudgedRecord, { from, to }: Span): boolean {
+  const calls = history.filter(({ call }) => call >= from && call <= to).map(({ call }) => call)
+  return calls.some((call, i) => call - (calls[i - 1] ?? call) > CLIENT_TIMEOUT_MS / 2)
+}
+
+/**
+ * Applies the best case to a time that missed its limit by `overMs`. If the host may have cost as
+ * much, the interval contains the limit, and the objective is inconclusive.
+ */
+export function applyBestCase(judged: Judgement, overMs: number, delayMs: number): Judgement {
   if (delayMs === 0 || overMs > delayMs) return judged
-  const because = `${judged.because}, and a busy host may have caused up to ${formatMs(delayMs)} of that`
-  return { ...judged, result: 'inconclusive', reason: 'busy-host', because }
+  const { value = 0, low = value } = judged
+  return {
+    ...judged,
+    ...duration(value, Math.max(0, low - delayMs)),
+    result: 'inconclusive',
+    reason: 'busy-host',
+    because: `${judged.because}, and a busy host may have caused up to ${formatMs(delayMs)} of that`,
+  }
 }
 
 /** Whether the host was busy for at least a quarter of the run. It never decides a result. */

@@ -1,6 +1,7 @@
 import { formatMs } from '../lib/time.ts'
 import type { EventOf } from '../record/record.ts'
 import type { Reason } from '../record/verdict.ts'
+import { findStalls, isDuring } from './busy-host.ts'
 import type { Facts } from './facts.ts'
 import { ofType, startOf } from './timeline.ts'
 
@@ -70,6 +71,10 @@ export function endingOf(facts: Facts): Ending | undefined {
     if (kind === 'assertion' || kind === 'postcondition') {
       return { result: 'failed', reason: 'check', kind, because: message }
     }
+    if (kind !== 'timeout' && hasStallCostLeader(facts, at)) {
+      const because = `the host stood still, the cluster lost its leader, and then: ${message}`
+      return { result: 'inconclusive', reason: 'busy-host', kind, because }
+    }
     const isTried =
       kind === 'step-failed' ||
       faults.some(({ issued }) => issued < at) ||
@@ -82,6 +87,14 @@ export function endingOf(facts: Facts): Ending | undefined {
   }
   if (startOf(timeline, 'end') !== undefined) return undefined
   return { result: 'error', reason: 'no-end', because: 'the process that ran the scenario died' }
+}
+
+/** A correct command fails during an election that the host has caused. */
+function hasStallCostLeader(facts: Facts, at: number): boolean {
+  const { outages, faults } = facts.timeline
+  const stalls = findStalls(facts).filter((stall) => isDuring([stall], at))
+  if (faults.some(({ issued }) => isDuring(stalls, issued))) return false
+  return outages.some(({ from, hasErrors }) => hasErrors && from < at && isDuring(stalls, from))
 }
 
 /** A watch that ended early is judged by what it recorded. It can fail, but it cannot pass. */

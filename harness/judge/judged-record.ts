@@ -10,10 +10,6 @@ export type JudgedRecord = RunRecord<
 /** The other kinds of runs draw nothing at random, and have neither a scenario's clients nor its cluster. */
 export function forJudging(record: RunRecord): JudgedRecord {
   const { plan } = record
-  if (plan.kind === undefined && plan.cluster.guest !== undefined) {
-    // The servers are on other hosts, so only a delay of the clients themselves explains anything.
-    return { ...record, plan, host: record.host.map((each) => ({ ...each, idle: 1, diskMs: 0 })) }
-  }
   if (plan.kind === undefined) return { ...record, plan }
   const none = { seed: '', clients: NO_CLIENTS, steadyMs: 0, holdMs: 0, cluster: {} }
   return { ...record, plan: { ...plan, ...none } }

@@ -13,6 +13,9 @@ import { ofType } from './timeline.ts'
 const DIFFERENT: Readonly<Record<string, readonly [Verdict['result'], why: string]>> = {
   'backup-job-broken-off': ['error', 'what the harness broke is no verdict on the cluster'],
   'bring-up': ['inconclusive', 'no data was read back'],
+  'busy-leader-crash': ['passed', 'the limit is met with all unsent requests counted as failed'],
+  'busy-standby-loss': ['passed', 'the verdict names its blind spot of 206 ms'],
+  'made-probe-paused': ['passed', 'an outage during the pause would have met the limit too'],
   'made-flapping': ['passed', 'clients were served for 1.9 s at the end, which is nearly the 2 s'],
   'made-harness-died': ['error', 'what the harness broke is no verdict on the cluster'],
   'made-load-slow-before': ['failed', 'the host was idle, and the SLO is enforced before a fault'],

@@ -1,8 +1,10 @@
 import { describe, expect, test } from 'vitest'
 import type { ObjectiveOf } from '../record/objectives.ts'
 import type { LoadPlan } from '../record/plan.ts'
+import type { HostSample } from '../record/record.ts'
 import type { Facts } from './facts.ts'
 import { judgeLoad } from './latency.ts'
+import { isLongEnough } from './set-aside.ts'
 
 const objective: ObjectiveOf<'latency'> = {
   id: 'p99',
@@ -18,13 +20,14 @@ const judge = (
   msAt: (second: number) => number,
   steps: readonly unknown[] = [],
   load?: LoadPlan,
+  host: readonly HostSample[] = [],
 ) => {
   const samples = Array.from({ length: 200 * seconds }, (_, i) => {
     return { at: 5 * i, ms: msAt(Math.floor(i / 200)), operation: 'read', ok: true }
   })
   const watched = { from: 0, to: 1000 * seconds }
   const timeline = { faults: [], steps, restarts: [], watched }
-  const facts = { plan: { load }, load: samples, host: [], recoveries: [], timeline }
+  const facts = { plan: { load, cluster: {} }, load: samples, host, recoveries: [], timeline }
   return judgeLoad(objective, facts as unknown as Facts)
 }
 
@@ -66,5 +69,65 @@ describe('a load that doubles every 10 s', () => {
   ])('%s', (_, msAt, result, measured) => {
     const judged = judge(30, msAt, [], load)
     expect(judged).toMatchObject({ result, measured: expect.stringContaining(measured) })
+  })
+})
+
+describe('on a shared host', () => {
+  type When = (second: number) => boolean
+  const sampleHost = (when: When, noise: Partial<HostSample>) =>
+    Array.from({ length: 60 }, (_, second) => ({
+      ...{ at: 1000 * (second + 1), delayMs: 1, diskMs: 1, idle: 0.6 },
+      ...{ steal: 0, foreign: 0, pressure: 0.2 },
+      ...(when(second) && noise),
+    }))
+  const sometimes: When = (second) => second % 10 === 5
+  const mostly: When = (second) => second % 10 > 3
+  const judgeOn = (isSlow: When, isNoisy: When, noise: Partial<HostSample>) =>
+    judge(60, (second) => (isSlow(second) ? 90 : 4), [], undefined, sampleHost(isNoisy, noise))
+
+  test.each<[string, Partial<HostSample>, string]>([
+    ['steal time', { steal: 0.04 }, 'met'],
+    ['little steal time', { steal: 0.03 }, 'inconclusive'],
+    ['hardly any steal time', { steal: 0.01 }, 'missed'],
+    ['other programs', { foreign: 0.3 }, 'met'],
+    ['other programs on spare cores', { foreign: 0.3, pressure: 0.01 }, 'missed'],
+    ['pressure from our own containers', { pressure: 0.9 }, 'missed'],
+    ['no idle time because of our own containers', { pressure: 1, idle: 0 }, 'inconclusive'],
+    ['a slow disk', { diskMs: 80 }, 'inconclusive'],
+  ])('slow seconds with %s', (_, noise, result) => {
+    expect(judgeOn(sometimes, sometimes, noise).result).toBe(result)
+  })
+
+  test('the verdict has both numbers and the share', () => {
+    expect(judgeOn(sometimes, sometimes, { steal: 0.1 })).toMatchObject({
+      value: 4,
+      detail: expect.stringMatching(/^13 % of the time was set aside .* 90 ms in 11400 requests$/),
+    })
+  })
+
+  test('a slow second without an outside cause counts', () => {
+    const isSlow: When = (second) => sometimes(second) || second === 30
+    expect(judgeOn(isSlow, sometimes, { steal: 0.1 }).result).toBe('missed')
+  })
+
+  test('a little steal time does not hide a pause of 300 ms', () => {
+    const host = sampleHost(sometimes, { steal: 0.04 })
+    const judged = judge(60, (second) => (sometimes(second) ? 300 : 4), [], undefined, host)
+    expect(judged.result).toBe('inconclusive')
+  })
+
+  test('at most half of the time is set aside', () => {
+    expect(judgeOn(mostly, mostly, { steal: 0.1 }).result).toBe('inconclusive')
+    expect(judgeOn(() => false, mostly, { steal: 0.1 }).result).toBe('met')
+  })
+
+  test.each<[string, When, number]>([
+    ['a quiet host', () => false, 20],
+    ['some noise', sometimes, 23],
+    ['constant noise', () => true, 40],
+  ])('a measurement of 20 s ends in time with %s', (_, isNoisy, seconds) => {
+    const host = sampleHost(isNoisy, { steal: 0.1 })
+    const isOver = (after: number) => isLongEnough(host, { from: 0, to: 1000 * after }, 20_000)
+    expect([isOver(seconds - 1), isOver(seconds)]).toEqual([false, true])
   })
 })

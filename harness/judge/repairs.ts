@@ -2,7 +2,7 @@ import { formatMs } from '../lib/time.ts'
 import type { ObjectiveOf } from '../record/objectives.ts'
 import { BY_HAND, type Operation } from '../record/record.ts'
 import type { ObjectiveResult } from '../record/verdict.ts'
-import { excuseSlowness, hostDelay } from './busy-host.ts'
+import { applyBestCase, hostDelay } from './busy-host.ts'
 import type { Facts } from './facts.ts'
 import { duration, faultName, type Judgement, NO_FAULT } from './judgement.ts'
 import { needsNoProcedure } from './postconditions.ts'
@@ -139,5 +139,5 @@ export function judgeRepairTime({ withinMs }: ObjectiveOf<'repair'>, facts: Fact
   }
   const because = `${last.procedure} ended only ${formatMs(value)} after the fault; the target is ${formatMs(withinMs)}`
   const missed: Judgement = { result: 'missed', reason: 'slow-recovery', ...about, because }
-  return excuseSlowness(missed, value - withinMs, hostDelay(facts, { from, to: last.to }))
+  return applyBestCase(missed, value - withinMs, hostDelay(facts, { from, to: last.to }))
 }

@@ -168,7 +168,7 @@ function judgeIncident(
     const about = { ...duration(high, low), measured: `no outage longer than ${formatMs(high)}` }
     if (high <= withinMs) return { result: 'met', ...about }
     const because = `no probe was completed for ${formatMs(high)}, ${when}; ${target}`
-    return { result: 'inconclusive', reason: 'hole', ...about, because }
+    return { result: 'inconclusive', reason: 'limit-inside', ...about, because }
   }
   const [begun = from, ended = to] = [failed[0]?.call, parts.at(-1)?.failed.at(-1)?.call]
   const [errors] = describeErrors(history.filter(({ call }) => call >= begun && call <= ended))

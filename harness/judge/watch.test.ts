@@ -323,7 +323,7 @@ test('a slow second of the host widens the outage, and voids nothing', () => {
 
 test('a time without probes that is longer than the limit could hide an outage', () => {
   const story = outage(1000).sleep(seconds(20)).serve(5000).readBack()
-  expect(judge(story, [rto(seconds(10))])).toMatchObject({ reasons: ['hole'] })
+  expect(judge(story, [rto(seconds(10))])).toMatchObject({ reasons: ['limit-inside'] })
 })
 
 test.each([

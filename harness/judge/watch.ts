@@ -107,9 +107,13 @@ function judgeRollback(
   return { result: 'inconclusive', reason: 'limit-inside', ...about, because }
 }
 
-function judgeLatency({ percentile, withinMs }: ObjectiveOf<'latency'>, facts: Facts): Judgement {
+function judgeLatency(
+  { percentile, withinMs, operation: wanted }: ObjectiveOf<'latency'>,
+  facts: Facts,
+): Judgement {
   const times = facts.history
     .filter(({ lane, outcome }) => (lane === 'read' || lane === 'write') && outcome === 'ok')
+    .filter(({ lane }) => wanted === undefined || lane === wanted)
     .map((operation) => endOf(operation) - operation.call)
     .sort((a, b) => a - b)
   const value = times[Math.ceil((percentile / 100) * times.length) - 1]

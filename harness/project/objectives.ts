@@ -126,10 +126,24 @@ const USUAL_SLO = { p99: 50, errors: 0.001, about: { source: 'default', isInform
 function sloOf(slo: Entry['latency'] = {}, file: string): readonly Objective[] {
   const about = (stated?: number) => (stated === undefined ? USUAL_SLO.about : aboutOf(slo, file))
   const { p99: withinMs = USUAL_SLO.p99, errors: atMost = USUAL_SLO.errors } = slo
+  const byOperation = (['read', 'write', 'list'] as const).flatMap((operation): Objective[] => {
+    const withinMs = slo[operation]
+    if (withinMs === undefined) return []
+    const id = `p99-${operation}`
+    return [{ id, kind: 'latency', percentile: 99, operation, withinMs, ...about(withinMs) }]
+  })
   return [
     { id: 'p99', kind: 'latency', percentile: 99, withinMs, ...about(slo.p99) },
     { id: 'errors', kind: 'errors', atMost, ...about(slo.errors) },
+    ...byOperation,
   ]
 }
 
-const isStated = (id: string, { latency = {} }: Entry): boolean => Object.hasOwn(latency, id)
+const isStated = (id: string, { latency = {} }: Entry): boolean =>
+  Object.hasOwn(latency, id.replace('p99-', ''))
+
+/** Returns the requests per second that a project sets for a scenario, if it sets any. */
+export const findRate = (scenario: string, project: Project): number | undefined =>
+  [project.objectives, ...entriesFor(scenario, project)]
+    .map(({ latency }) => latency?.rate)
+    .findLast((rate) => rate !== undefined)

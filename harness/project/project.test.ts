@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { beforeEach, describe, expect, test } from 'vitest'
-import { objectivesOf } from './objectives.ts'
+import { findRate, objectivesOf } from './objectives.ts'
 import { DEFAULT_PROJECT, findContradictions, loadProject, siteNamesOf } from './project.ts'
 
 beforeEach(() => {
@@ -156,6 +156,18 @@ describe('objectivesOf', () => {
     const all = objectivesOf('a', listed, load(`  alert: 1min\n${more}`))
     expect(all.map((each) => each.isInformational ?? false)).toEqual([false, true])
     expect(all).toMatchObject([{ withinMs: 60_000 }, { withinMs: 1000 }])
+  })
+
+  test('has a rate, and limits by operation, which an entry for the scenario replaces', () => {
+    const project = load(
+      '  latency: { rate: 50, read: 20ms, list: 100ms }\n  per-scenario: [{ scenarios: [heavy], latency: { rate: 500, read: 30ms } }]',
+    )
+    expect([findRate('light', project), findRate('heavy', project)]).toEqual([50, 500])
+    const slo = objectivesOf('heavy', [{ kind: 'project', name: 'latency' }], project)
+    expect(slo.filter((each) => !each.isInformational)).toMatchObject([
+      { operation: 'read', withinMs: 30 },
+      { operation: 'list', withinMs: 100 },
+    ])
   })
 
   test('enforces only the numbers of the SLO that the project states', () => {

@@ -216,6 +216,17 @@ const OBJECTIVES = {
   latency: z
     .strictObject({
       p99: Duration.optional().describe('Limit for the 99th percentile of the latency.'),
+      read: Duration.optional().describe('Limit for the 99th percentile of reads.'),
+      write: Duration.optional().describe('Limit for the 99th percentile of writes.'),
+      list: Duration.optional().describe(
+        'Limit for the 99th percentile of lists. It adds 5% lists to a load that has none.',
+      ),
+      rate: z
+        .int()
+        .min(1)
+        .max(10_000)
+        .optional()
+        .describe("Requests per second. Default: the scenario's rate, 90 or 180."),
       errors: Percentage.optional().describe('Limit for the error rate.'),
       ...ABOUT_OBJECTIVE,
     })

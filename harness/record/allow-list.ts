@@ -106,7 +106,7 @@ const EVENTS: { readonly [Type in Event['type']]: Rules<Omit<EventOf<Type>, 'typ
   plan: names('sha256'),
   phase: names('name'),
   clock: names('utc'),
-  cluster: names('nodes', 'leader', 'rehearsedOn', 'chart'),
+  cluster: names('nodes', 'leader', 'usedBy', 'rehearsedOn', 'chart'),
   server: names('node', 'version', 'image'),
   restart: names('node'),
   'service-manager': names('node', 'decision'),

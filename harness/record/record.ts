@@ -14,7 +14,7 @@ import { Listing } from './listing.ts'
  * - `plan.json`: the steps and the objectives, written before anything starts
  * - `events.jsonl`: what the harness did and saw
  * - `history.jsonl`: the clients' requests and the responses
- * - `host.jsonl`: once a second, how busy the host was; written by the clients' process
+ * - `host.jsonl`: once a second, the load of the host on which the containers ran
  * - `load.jsonl.gz`: the samples of k6, where the scenario has a load
  * - `applications.jsonl`: the health checks of applications, where the scenario has some
  * - `verdict.json`: derived from the files above, at any time again
@@ -151,6 +151,8 @@ export const Event = z.discriminatedUnion('type', [
     leader: z.string(),
     /** How long the start took; 0 for a cluster that an earlier scenario left healthy. Missing: it is the user's. */
     bootMs: Ms.optional(),
+    /** The scenarios that have used this cluster before, in their order. */
+    usedBy: list(z.string()).optional(),
     /** The standby that a live drill has restarted, to prove that a node can start again. */
     rehearsedOn: z.string().optional(),
     /** Name and version of the user's chart, such as `vault-0.31.0`. */
@@ -352,13 +354,21 @@ export const Operation = z.strictObject({
 })
 export type Operation = z.infer<typeof Operation>
 
-/** The second before `at`, on the host that the clients ran on. */
+/** About one second on the host of the containers. Shares are from 0 to 1. */
 export const HostSample = z.strictObject({
+  /** By default, the sample covers one second. */
+  from: Ms.optional(),
   at: Ms,
-  /** How late a request was sent at worst, because the clients' own process had to wait. */
+  /** How late a timer in a container fired at worst. A stall of more than 250 ms ends at `at`. */
   delayMs: Ms,
-  /** Idle share of all CPUs, from 0 to 1. */
+  /** The idle share of all CPUs. */
   idle: z.number(),
+  /** The share of all CPUs that the hypervisor took. */
+  steal: z.number().optional(),
+  /** The share of all CPUs that neither this cluster, vault-drill, the engine nor the kernel used. */
+  foreign: z.number().optional(),
+  /** The share of the time in which any task waited for a CPU (Linux PSI). */
+  pressure: z.number().optional(),
   /** How long it took to get a few bytes onto the disk. 1 ms is usual. */
   diskMs: Ms,
 })

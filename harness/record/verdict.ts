@@ -69,7 +69,6 @@ export const Reason = z.enum([
   'clients-silent',
   'clock-set',
   'cluster-error',
-  'dropped-requests',
   'empty-vault',
   'failed-requests',
   'false-alert',
@@ -80,7 +79,6 @@ export const Reason = z.enum([
   'node-down',
   'foreign-snapshot',
   'harness-error',
-  'hole',
   'late-alert',
   'limit-inside',
   'no-duration',
@@ -98,8 +96,6 @@ export const Reason = z.enum([
   'outage',
   'short-watch',
   'slow-dns',
-  'slow-host',
-  'slow-network',
   'slow-recovery',
   'slow-requests',
   'stopped',
@@ -252,6 +248,8 @@ export const Verdict = z.strictObject({
   /** Ids of the servers' images. */
   images: list(z.string()),
   seed: z.string(),
+  /** The scenarios that have used the cluster before, in their order. A new cluster has no list. */
+  clusterUsedBy: list(z.string()).optional(),
   started: Time,
   ended: Time,
   /**

@@ -10,15 +10,14 @@ type Advice = {
 export const ADVICE: readonly Advice[] = [
   {
     reasons: ['busy-host'],
-    cause:
-      'A time missed its target, or clients fell behind, by no more than a busy host explains.',
+    cause: 'The host was busy: the target is met in the best case and missed in the worst.',
     action:
       'Close other programs, and run it again. If it happens every night, use --parallel 1, or a host with more cores.',
   },
   {
-    reasons: ['slow-host', 'dropped-requests', 'few-samples'],
-    cause: 'The host is too slow for the load of k6.',
-    action: 'Close other programs, or use a host with more cores.',
+    reasons: ['few-samples'],
+    cause: 'k6 completed too few requests.',
+    action: 'Close other programs, or give the scenario a longer load.',
   },
   {
     reasons: ['limit-inside', 'short-watch'],
@@ -49,14 +48,9 @@ export const ADVICE: readonly Advice[] = [
     action: 'Choose a longer target, such as 1 s.',
   },
   {
-    reasons: ['few-writes', 'few-responses', 'hole'],
+    reasons: ['few-writes', 'few-responses'],
     cause: 'The clients sent or completed too few requests.',
     action: 'Free memory and CPU, and run it again alone.',
-  },
-  {
-    reasons: ['slow-network'],
-    cause: 'The network between the containers is slow.',
-    action: 'Run it again alone. If that does not help, restart Docker.',
   },
   {
     reasons: ['no-witness', 'fault-ended', 'not-healed'],

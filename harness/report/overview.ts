@@ -245,14 +245,30 @@ function rowOf(scenario: ScenarioRun, { file: { inputs }, before }: Run): Overvi
 }
 
 /** The arguments that repeat a run. The kind of its plan decides the command, whatever it recorded. */
-function listArguments({ entry, plan }: ScenarioRun, inputs: RunFile['inputs']): readonly string[] {
+function listArguments(
+  { entry, plan, verdict }: ScenarioRun,
+  inputs: RunFile['inputs'],
+): readonly string[] {
   if (plan.kind !== undefined) {
     const command = plan.kind.split('-')
     return [...command, ...(plan.run?.options.slice(command.length) ?? [])]
   }
   const changes = plan.changes.flatMap((change) => /^(\S+) (.*)$/s.exec(change)?.slice(1) ?? change)
-  const scenario = argumentFor(entry.name, inputs)
-  return ['run', scenario, '--product', plan.product, '--seed', plan.seed, ...changes]
+  // A red result may depend on what earlier scenarios left. One at a time, they share a cluster again.
+  const usedBy = entry.result === 'passed' ? [] : (verdict.clusterUsedBy ?? [])
+  const earlier = new Set(usedBy.filter((name) => name !== entry.name))
+  const scenarios = [...earlier, entry.name].map((name) => argumentFor(name, inputs))
+  const inTurn = earlier.size > 0 ? ['--parallel', '1'] : []
+  return [
+    'run',
+    ...scenarios,
+    ...inTurn,
+    '--product',
+    plan.product,
+    '--seed',
+    plan.seed,
+    ...changes,
+  ]
 }
 
 function figureOf(

@@ -261,6 +261,19 @@ const stepsThatFailed: Spoil = (run) => ({
   ),
 })
 
+/** The host stands still for `delayMs`, until this long after the fault. */
+const stall =
+  (after: number, delayMs: number): Spoil =>
+  (run) => ({ ...run, host: [{ at: faultOf(run) + after, delayMs, idle: 0.4, diskMs: 1 }] })
+/** No node leads for 2 s after a stall of 1 s. */
+const election =
+  (at: number): Spoil =>
+  (run) =>
+    operations(({ value }, after) =>
+      value === 'leader' && after > at && after < at + 2000 ? { value: 'standby' } : undefined,
+    )(stall(at, 1000)(run))
+const electionAfterStall = [recovery(60_000), election(8000), bad(8000, 10_000)]
+
 type Defect = readonly [Reason | 'nothing', string, ...Spoil[]]
 /** Short defects are tried at 20 moments, because clients ask only now and then. */
 const MOMENTS = Array.from({ length: 20 }, (_, i) => 37 * i)
@@ -595,18 +608,22 @@ const DEFECTS: readonly Defect[] = [
     const defect = `all requests fail for 50 ms, ${3000 + ms} ms after the fault`
     return ['outage', defect, inUsualCalm, bad(3000 + ms, 3050 + ms)]
   }),
-  ['hole', 'no request was sent for a fifth of each second', inUsualCalm, blinking],
-  ['hole', 'no request was sent for half a second', inCalm, silent(3000, 3500)],
-  ['hole', 'no client wrote for a second in the outage', silent(1000, 2000, 'write')],
-  ['hole', 'no health check was sent for some seconds', silent(6000, 9000, 'health')],
-  ['hole', 'no client read for some seconds', withObjectives(), silent(6000, 9000, 'read')],
-  [
-    'hole',
-    'no client made a new connection for some seconds',
-    withObjectives(),
-    silent(6000, 9000, 'fresh'),
-  ],
-  ['hole', 'k6 sent half of its requests', latency, loadPlan, load({ perSecond: 100 })],
+  ['limit-inside', 'no request was sent for a fifth of each second', inUsualCalm, blinking],
+  ['nothing', 'no request was sent for half a second', inCalm, silent(3000, 3500)],
+  ['limit-inside', 'no request was sent for longer than clients wait', inCalm, silent(3000, 4100)],
+  ['limit-inside', 'a blind spot exceeds the limit', inCalm, noOutageOf(400), silent(3000, 3500)],
+  ['nothing', 'no client wrote for a second in the outage', silent(1000, 2000, 'write')],
+  ['nothing', 'no health check was sent for some seconds', silent(6000, 9000, 'health')],
+  ['limit-inside', 'no client read for 3 s, which may hide a relapse', silent(6000, 9000, 'read')],
+  ['limit-inside', 'no client made a new connection for 3 s', silent(6000, 9000, 'fresh')],
+  ['nothing', 'the RTO is met even with such a relapse', recovery(60_000), silent(6000, 9000)],
+  ['outage', 'clients get errors after a short stall', inCalm, stall(3000, 300), bad(3000, 5500)],
+  ['busy-host', 'a long stall causes an election', inCalm, election(3000), bad(3000, 5500)],
+  ['outage', 'a leader survives a stall, and fails', inCalm, stall(3000, 1000), bad(4500, 6000)],
+  ['outage', 'the outage outlasts any election', inCalm, election(1000), bad(1000, 10_000)],
+  ['outage', 'the outage began before the stall', inCalm, election(6000), bad(1000, 7000)],
+  ['lost-write', 'a write is lost after a stall', stall(500, 1000), readBack({ value: null })],
+  ['few-samples', 'k6 sent half of its requests', latency, loadPlan, load({ perSecond: 100 })],
   ['too-few-requests', 'clients ask too seldom for the objective', inCalm, noOutageOf(50)],
   [
     'too-few-requests',
@@ -625,20 +642,15 @@ const DEFECTS: readonly Defect[] = [
     load({ after: 60 }),
     writes,
   ],
-  ['slow-host', 'one of 50 is slow on a busy host', latency, load({ slowest: 60, idle: 0.1 })],
+  ['busy-host', 'one of 50 is slow on a busy host', latency, load({ slowest: 60, idle: 0.1 })],
   ['slow-requests', 'all are slow on a busy host', latency, load({ after: 60, idle: 0.1 })],
   ['few-samples', 'there are too few to see one failure of 1,000', errors, load({ perSecond: 40 })],
   ['slow-requests', 'one of 50 requests takes 60 ms', latency, load({ slowest: 60 })],
   ['slow-requests', 'they took 60 ms only before the fault', latency, load({ before: 60 })],
   ['slow-requests', 'a busy host cannot explain 2 s', latency, load({ slowest: 2000, idle: 0.1 })],
-  ['dropped-requests', 'k6 could not send many requests', latency, load({ dropped: 50 })],
+  ['limit-inside', 'k6 could not send many requests', latency, load({ dropped: 50 })],
   ['nothing', 'k6 could not send too few to matter', latency, load({ dropped: 5 })],
-  [
-    'dropped-requests',
-    'those that k6 could not send may have failed',
-    errors,
-    load({ dropped: 50 }),
-  ],
+  ['limit-inside', 'those that k6 could not send may have failed', errors, load({ dropped: 50 })],
   ['clock-set', 'the clock was set while k6 sent requests', latency, loadPlan, load({}), clockSet],
   ['few-samples', 'k6 sent too few requests', latency, load({ perSecond: 20 })],
   ['failed-requests', 'requests fail after the fault', errors, load({ isOk: false })],
@@ -774,9 +786,9 @@ const DEFECTS: readonly Defect[] = [
   ['early-election', 'the leader changed before the fault', health('vault-2', 'leader')],
   ['node-down', 'another node was restarted', health('vault-3', undefined)],
   ['nothing', 'a node refuses only after a while, as on a busy host', refusesSlowly],
-  ['slow-network', 'reads are slower after the run', slower('read', 14_700, 30)],
-  ['slow-network', 'only writes are slower after the run', slower('write', 14_700, 60)],
-  ['slow-network', 'reads were slow from the start', slower('read', -60_000, 30)],
+  ['nothing', 'reads are slower after the run', slower('read', 14_700, 30)],
+  ['nothing', 'only writes are slower after the run', slower('write', 14_700, 60)],
+  ['nothing', 'reads were slow from the start', slower('read', -60_000, 30)],
   [
     'unexplained-outage',
     'there is an outage without a fault',
@@ -893,6 +905,17 @@ test.each<[Verdict['result'], string, readonly Spoil[]]>([
   ],
   ['failed', 'the RTO is missed, and then the run is stopped', [recovery(1000), error('stopped')]],
   ['failed', 'a step fails on a busy host', [busy, failure('step-failed')]],
+  [
+    'inconclusive',
+    'a step fails in an election that a stall caused',
+    [...electionAfterStall, failure('step-failed', 9000)],
+  ],
+  ['failed', 'a postcondition fails then', [...electionAfterStall, failure('postcondition', 9000)]],
+  [
+    'failed',
+    'a step fails after a stall without an election',
+    [stall(8000, 1000), failure('step-failed', 9000)],
+  ],
   ['failed', 'a wait times out on a busy host', [busy, failure('timeout')]],
   [
     'failed',

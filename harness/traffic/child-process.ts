@@ -1,6 +1,4 @@
 import { type ChildProcess, fork } from 'node:child_process'
-import { writeFileSync } from 'node:fs'
-import { setPriority } from 'node:os'
 import { markForeign } from '../lib/foreign-text.ts'
 
 type Child = {
@@ -15,7 +13,7 @@ type Child = {
  * Forks one of our modules. It gets its setup as a message: arguments and environment would expose
  * the token to other users of this host.
  */
-export function startProcess(module: string, { isUrgent = false } = {}): Child {
+export function startProcess(module: string): Child {
   const child = fork(new URL(module, import.meta.url), {
     env: { NODE_COMPILE_CACHE: process.env.NODE_COMPILE_CACHE },
     execArgv: [],
@@ -23,7 +21,6 @@ export function startProcess(module: string, { isUrgent = false } = {}): Child {
     detached: true,
     stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
   })
-  if (isUrgent && child.pid !== undefined) preferInScheduling(child.pid)
   let printed = ''
   child.stderr?.on('data', (chunk: Buffer) => {
     printed = `${printed}${chunk}`.slice(-4000)
@@ -43,13 +40,4 @@ export function startProcess(module: string, { isUrgent = false } = {}): Child {
 /** A child process of the harness failed. This says nothing about the cluster. */
 export class ProcessFailed extends Error {
   override readonly name = 'ProcessFailed'
-}
-
-/** Best effort: without the privilege, the priority stays normal. `host.jsonl` records any delays. */
-function preferInScheduling(pid: number): void {
-  try {
-    setPriority(pid, -20)
-    // Linux schedules by session first, and each session (autogroup) has its own priority.
-    writeFileSync(`/proc/${pid}/autogroup`, '-20')
-  } catch {}
 }

@@ -1,56 +1,141 @@
-import { fsync, openSync } from 'node:fs'
-import { cpus } from 'node:os'
+import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import type Dockerode from 'dockerode'
+import { Container, createContainer } from '../docker/containers.ts'
+import { labelsOf, RUN, STARTED } from '../docker/sweep.ts'
+import type { ImageRef } from '../images/images.ts'
 import { JsonLines } from '../lib/json-lines.ts'
-import type { Clock } from '../lib/time.ts'
+import { messageOf } from '../lib/until.ts'
+import type { EventLog } from '../record/event-log.ts'
 import type { HostSample } from '../record/record.ts'
 
-/** Samples the load of this host once a second, into `host.jsonl`. */
+/** The engine on which a cluster runs, and the image for the sampler. */
+export type SampledHost = { readonly docker: Dockerode; readonly toolbox: ImageRef }
+
+/** One line of `sample-host.py`. CPU times are summed over all cores. */
+export type Reading = {
+  /** The end of the interval, on the monotonic clock of the engine's host. */
+  readonly at: number
+  readonly lengthMs: number
+  readonly cores: number
+  readonly idleMs: number
+  readonly stealMs: number
+  readonly pressureMs?: number
+  readonly delayMs: number
+  readonly diskMs: number
+  /** CPU time by container IDs. The key `harness` includes the engine and the kernel's threads. */
+  readonly usedMs: Readonly<Record<string, number>>
+}
+
+const NOBODY = 65534
+
+/**
+ * Samples the host on which the containers run, into `host.jsonl`. With Docker Desktop that is not
+ * the host of this process, so the sampler is a container. If it cannot run, the record says so, and
+ * the judges excuse nothing.
+ */
 export class HostSampler {
-  readonly #lines: JsonLines<HostSample>
-  #worstDelayMs = 0
+  /** All samples so far. */
+  readonly samples: HostSample[] = []
+  readonly #host: SampledHost
+  readonly #run: string
+  readonly #container: Container
+  /** Whether each key of `usedMs` belongs to this cluster. */
+  readonly #isOurs = new Map<string, boolean>()
+  #isStopping = false
+  #sampling: Promise<unknown> | undefined
 
-  constructor(folder: string, clock: Clock) {
-    const path = join(folder, 'host.jsonl')
-    this.#lines = new JsonLines(path)
-    const file = openSync(path, 'r')
-    let before = cpuTimes()
-    let diskMs = 0
-    let syncing: number | undefined
-    setInterval(() => {
-      const now = cpuTimes()
-      const idle = (now.idle - before.idle) / Math.max(1, now.all - before.all)
-      before = now
-      const from = performance.now()
-      this.#lines.append({
-        at: clock.now(),
-        delayMs: Math.round(this.#worstDelayMs),
-        idle: Math.round(idle * 100) / 100,
-        diskMs: Math.round(syncing === undefined ? diskMs : from - syncing),
-      })
-      this.#worstDelayMs = 0
-      if (syncing !== undefined) return
-      syncing = from
-      fsync(file, () => {
-        diskMs = performance.now() - from
-        syncing = undefined
-      })
-    }, 1000)
+  /** @param run the ID in the labels of the cluster's containers */
+  constructor(host: SampledHost, run: string) {
+    this.#host = host
+    this.#run = run
+    this.#container = new Container(host.docker, `drill-${run}-sampler`)
   }
 
-  /** A request was sent this late, because the process was delayed. */
-  sawDelay(ms: number): void {
-    this.#worstDelayMs = Math.max(this.#worstDelayMs, ms)
+  /** Resolves when the container runs, or has failed to start. */
+  async start(folder: string, events: EventLog): Promise<void> {
+    const giveUp = (error: unknown) =>
+      events.add({ type: 'unchecked', what: "the host's load", why: messageOf(error) })
+    try {
+      const script = readFileSync(join(import.meta.dirname, 'sample-host.py'), 'utf8')
+      await createContainer(this.#host.docker, {
+        name: this.#container.name,
+        image: this.#host.toolbox,
+        entrypoint: ['python3', '-c', script, String(process.pid), STARTED ?? ''],
+        labels: labelsOf(this.#run),
+        network: { name: 'none' },
+        user: NOBODY,
+        dropsPrivileges: true,
+        seesHostProcesses: true,
+      })
+      await this.#container.start()
+      this.#sampling = this.#record(folder, events).catch(giveUp)
+    } catch (error) {
+      giveUp(error)
+    }
   }
 
-  close(): void {
-    this.#lines.close()
+  /** Removes the container, and resolves when the file is complete. */
+  async stop(): Promise<void> {
+    this.#isStopping = true
+    await this.#container.remove()
+    await this.#sampling
+  }
+
+  async #record(folder: string, { clock }: EventLog): Promise<void> {
+    const file = new JsonLines<HostSample>(join(folder, 'host.jsonl'))
+    let offsetMs = Number.POSITIVE_INFINITY
+    try {
+      for await (const line of this.#container.newLines()) {
+        const reading: Reading = JSON.parse(line)
+        // The fastest line shows the offset between the clocks. They may drift by 0.1 %.
+        offsetMs = Math.min(offsetMs + 1, clock.now() - reading.at)
+        const at = reading.at + offsetMs
+        const sample = toSample(reading, at, await this.#findOurs(Object.keys(reading.usedMs)))
+        this.samples.push(sample)
+        file.append(sample)
+      }
+      if (!this.#isStopping) throw new Error('the sampler has exited')
+    } finally {
+      file.close()
+    }
+  }
+
+  async #findOurs(owners: readonly string[]): Promise<readonly string[]> {
+    const unknown = owners.filter((owner) => !this.#isOurs.has(owner))
+    if (unknown.length > 0) {
+      const filters = { label: [`${RUN}=${this.#run}`] }
+      const containers = await this.#host.docker.listContainers({ all: true, filters })
+      for (const owner of unknown) {
+        const isOurs = containers.some(({ Id }) => owner.includes(Id))
+        this.#isOurs.set(owner, isOurs)
+      }
+    }
+    return owners.filter((owner) => this.#isOurs.get(owner))
   }
 }
 
-/** Milliseconds since boot, summed over all CPUs. */
-function cpuTimes(): { readonly idle: number; readonly all: number } {
-  const sum = (numbers: readonly number[]) => numbers.reduce((total, each) => total + each, 0)
-  const times = cpus().map((cpu) => cpu.times)
-  return { idle: sum(times.map(({ idle }) => idle)), all: sum(times.flatMap(Object.values)) }
+/**
+ * Converts CPU times to shares. What is neither idle, stolen nor ours is foreign: that includes
+ * processes that lived too briefly to be seen.
+ * @param at the end of the interval, on the clock of the run
+ * @param ours the keys of `usedMs` that belong to the cluster. Without any, the engine does not show
+ *   its containers in cgroups, and the foreign share is unknown
+ */
+export function toSample(reading: Reading, at: number, ours: readonly string[]): HostSample {
+  const { lengthMs, idleMs, stealMs, pressureMs, usedMs } = reading
+  const allMs = reading.cores * lengthMs
+  const share = (ms: number, of = allMs) =>
+    Math.round(1000 * Math.min(1, Math.max(0, ms / of))) / 1000
+  const ownMs = ['harness', ...ours].reduce((sum, owner) => sum + (usedMs[owner] ?? 0), 0)
+  return {
+    from: Math.round(at - lengthMs),
+    at: Math.round(at),
+    delayMs: Math.round(reading.delayMs),
+    diskMs: Math.round(reading.diskMs),
+    idle: share(idleMs),
+    steal: share(stealMs),
+    ...(ours.length > 0 && { foreign: share(allMs - idleMs - stealMs - ownMs) }),
+    ...(pressureMs !== undefined && { pressure: share(pressureMs, lengthMs) }),
+  }
 }

@@ -1,5 +1,6 @@
 import { type Endpoint, HttpClient, type Lookup } from '../lib/http.ts'
 import type { Lane, Operation } from '../record/record.ts'
+import { CLIENT_TIMEOUT_MS } from '../record/timeout.ts'
 import { type ClientRequest, isServed, type Recorder } from './recorder.ts'
 
 export type LaneStatus = {
@@ -16,7 +17,6 @@ export type LaneStatus = {
   readonly error?: string | undefined
 }
 
-const TIMEOUT_MS = 1000
 /** Long enough for a leader without a quorum to step down and return an error. */
 const REGISTER_TIMEOUT_MS = 5000
 
@@ -58,7 +58,7 @@ export class LaneClients {
     }
     const request = { client: name, lane, via, ...sent }
     this.#inFlight.add(request)
-    const timeoutMs = lane === 'register' ? REGISTER_TIMEOUT_MS : TIMEOUT_MS
+    const timeoutMs = lane === 'register' ? REGISTER_TIMEOUT_MS : CLIENT_TIMEOUT_MS
     const operation = await this.#recorder.send(http, request, timeoutMs)
     this.#inFlight.delete(request)
     const isRight = expected === undefined || operation.value === expected

@@ -1,20 +1,21 @@
 import { Readable } from 'node:stream'
-import { gzipSync } from 'node:zlib'
 import { expect, test } from 'vitest'
 import { convert } from './load.ts'
 
 const started = Date.parse('2026-01-18T02:00:00Z')
 /** What k6 writes of a request, or of requests that it could not send. */
-const point = (metric: string, value: number, endMs: number, sentMs?: number) => ({
-  metric,
-  type: 'Point',
-  data: {
-    time: new Date(started + endMs).toISOString(),
-    value,
-    tags: { operation: 'read', expected_response: String(value > 0) },
-    ...(sentMs !== undefined && { metadata: { sent: String(started + sentMs) } }),
-  },
-})
+const point = (metric: string, value: number, endMs: number, sentMs?: number) => {
+  const metadata = sentMs === undefined ? '' : `sent=${started + sentMs}`
+  return [metric, started + endMs, value, value > 0, 'operation=read', metadata].join()
+}
+const toCsv = (...points: readonly string[]) =>
+  Buffer.from(
+    [
+      'metric_name,timestamp,metric_value,expected_response,extra_tags,metadata',
+      ...points,
+      '',
+    ].join('\n'),
+  )
 
 test('k6 samples are converted to the clock of the run, which is slower than the wall clock', async () => {
   const points = [
@@ -23,7 +24,7 @@ test('k6 samples are converted to the clock of the run, which is slower than the
     point('dropped_iterations', 3, 10_000),
     point('iterations', 1, 10_000),
   ]
-  const samples = gzipSync(points.map((each) => JSON.stringify(each)).join('\n'))
+  const samples = toCsv(...points)
   const begun = { at: 2000, utc: started }
   const lines = await Array.fromAsync(
     convert(Readable.from([samples.subarray(0, 50), samples.subarray(50)]), begun, {
@@ -39,11 +40,11 @@ test('k6 samples are converted to the clock of the run, which is slower than the
 })
 
 test('k6 samples that break off are an error, and no shorter load', async () => {
-  const samples = gzipSync(JSON.stringify(point('http_req_duration', 4, 5010, 5000)).concat('\n'))
+  const samples = toCsv(point('http_req_duration', 4, 5010, 5000))
   const lines = convert(
     Readable.from([samples.subarray(0, -4)]),
     { at: 0, utc: 0 },
     { at: 1, utc: 1 },
   )
-  await expect(Array.fromAsync(lines)).rejects.toThrow('unexpected end of file')
+  await expect(Array.fromAsync(lines)).rejects.toThrow('breaks off')
 })

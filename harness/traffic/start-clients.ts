@@ -39,7 +39,7 @@ export class Clients {
     this.died = death.signal
     this.#waits = AbortSignal.any(signal === undefined ? [this.died] : [signal, this.died])
     this.#steadyMs = steadyMs
-    this.#child = startProcess('./clients.ts', { isUrgent: true })
+    this.#child = startProcess('./clients.ts')
     this.#child.send(setup)
     this.#child.process.on('message', (status: ClientsStatus) => {
       this.#latest = status
@@ -69,6 +69,19 @@ export class Clients {
   /** Sends more writes, for the time around a fault; see `ClientsPlan.burst`. */
   burst(isOn: boolean): void {
     this.#tell({ burst: isOn })
+  }
+
+  /**
+   * Waits until the last second had this many acknowledged writes, or clients lose service. It gives
+   * up after 5 s; the judge then sees that there were too few.
+   */
+  async written(count: number): Promise<void> {
+    const check = () => {
+      if (this.isServed && this.status.recentWrites < count) throw new NotYet('too few')
+    }
+    await this.#until('enough writes are acknowledged', check, 5000).catch(() =>
+      this.#waits.throwIfAborted(),
+    )
   }
 
   /**

@@ -31,6 +31,7 @@ export function balancerConfig(ip: string, nodes: readonly string[], names: Netw
   return `global
     log stdout format raw local0 notice
     maxconn 4000
+    nbthread 1
     stats socket ipv4@127.0.0.1:${BALANCER_STATS_PORT} level admin
     server-state-file ${BALANCER_STATES}
 

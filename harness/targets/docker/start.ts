@@ -244,7 +244,8 @@ export const netnsSpec = (
   name: `drill-${run}-${name}-netns`,
   image: images.toxiproxy,
   command: ['-host', '0.0.0.0'],
-  env: { LOG_LEVEL: 'warn' },
+  // Idle threads of Go spin, and take CPU time from the servers.
+  env: { LOG_LEVEL: 'warn', GOMAXPROCS: '1' },
   hostname: name,
   labels: labelsOf(run),
   network: { name: network, ip },

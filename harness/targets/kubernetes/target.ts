@@ -59,6 +59,7 @@ export const KUBERNETES: SandboxTarget = {
     'kms-outage:refused',
     'drain:your-values',
     'load-slo:small',
+    'load-slo:leader-killed',
     'manual-unseal',
     'runbook:backup',
     'full-restore',

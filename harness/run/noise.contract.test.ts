@@ -1,0 +1,44 @@
+import { execFileSync, spawn } from 'node:child_process'
+import { describe, expect, onTestFinished, test } from 'vitest'
+import { runDrill } from '../test-support/run-drill.ts'
+
+/** Takes all cores every 15 s, for at most 10 min. Real-time priority needs root. */
+function startNeighbour(seconds: number): void {
+  execFileSync('chrt', ['-f', '2', 'true'])
+  const stall = `chrt -f 2 timeout ${seconds} chrt -f 1 sh -c 'while :; do :; done'`
+  const script = `for i in $(seq 40); do for core in $(seq $(nproc)); do ${stall} & done; sleep 15; done`
+  const neighbour = spawn('sh', ['-c', script], { stdio: 'ignore' })
+  onTestFinished(() => void neighbour.kill())
+}
+
+describe.each([
+  ['latency', 'slow-requests'],
+  ['pauses', 'slow-requests'],
+  ['failover', 'slow-recovery'],
+])('the defect "%s"', (name, reason) => {
+  const run = () => runDrill(`fixtures/scenarios/twins.scenario.ts:${name}`)
+
+  test('fails on a quiet host', () => {
+    const { verdict, printed } = run()
+    expect([verdict.result, verdict.reasons[0]], printed).toEqual(['failed', reason])
+  })
+
+  test('does not pass beside a neighbour', () => {
+    startNeighbour(0.3)
+    const { verdict, printed } = run()
+    expect(verdict.result, printed).toBeOneOf(['failed', 'inconclusive'])
+  })
+})
+
+test("a healthy cluster meets its SLO beside a neighbour, and the verdict has the neighbour's share", () => {
+  startNeighbour(0.3)
+  const { verdict, printed } = runDrill('load-slo:small')
+  expect(verdict.result, printed).toBe('passed')
+  expect(verdict.objectives[0]?.detail).toMatch(/\d % of the time/)
+})
+
+test('an election that a neighbour causes is no failure', () => {
+  startNeighbour(1)
+  const { verdict, printed } = runDrill('load-slo:small')
+  expect(verdict.result, printed).toBeOneOf(['passed', 'inconclusive'])
+})
