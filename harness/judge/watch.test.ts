@@ -368,6 +368,10 @@ test('the RPO is the time from the backup to the outage, and each write in it is
   expect(judge(restoredAfter(seconds(30)), [rpo(seconds(29))]).reasons).toEqual(['old-loss'])
 })
 
+test('an RPO whose interval contains the limit is not met', () => {
+  expect(judge(restoredAfter(seconds(30)), [rpo(seconds(30))]).reasons).toEqual(['limit-inside'])
+})
+
 test('the worse of two restores counts', () => {
   const story = new Story().serve(seconds(10))
   const old = story.backup()

@@ -34,15 +34,38 @@ const procedures = globSync('*.md', { cwd: RUNBOOK })
   .map((file) => readProcedure(join(RUNBOOK, file)))
   .filter(({ before }) => before.some((block) => block.includes('lib.sh')))
 
-test.each([
-  ['the KMS key is disabled', 'aws() { echo Disabled; }'],
-  ['a node does not vote', 'vault() { echo "Healthy: false"; }'],
-])('a procedure that cannot begin says why, when %s', async (_, trouble) => {
-  const silent = procedures.map(async ({ path, before }) => {
+/** The procedures that refuse to begin. Each one has to say why, and each other one has to go on. */
+async function findRefusing(trouble: string): Promise<readonly string[]> {
+  const refusing = procedures.map(async ({ path, before }) => {
     const printed = await runBlocks(before, `${SERVING}\n${trouble}`)
-    return /STOP|ended with 0/.test(printed) ? [] : [basename(path)]
+    expect(printed, path).toMatch(/STOP|ended with 0/)
+    return printed.includes('STOP') ? [basename(path, '.md')] : []
   })
-  expect((await Promise.all(silent)).flat()).toEqual([])
+  return (await Promise.all(refusing)).flat().sort()
+}
+
+test.each<[string, string, string[]]>([
+  [
+    'the KMS key is disabled',
+    'aws() { echo Disabled; }',
+    [
+      'migrate-seal',
+      'raise-trailing-logs',
+      'replace-node',
+      'restore-node-id',
+      'rolling-restart',
+      'unlock-data-file',
+      'upgrade',
+    ],
+  ],
+  [
+    'a node does not vote',
+    'vault() { echo "Healthy: false"; }',
+    ['monthly-drill', 'rolling-restart', 'rotate-kms-key'],
+  ],
+])('guarded procedures refuse to begin when %s', async (_, trouble, guarded) => {
+  const [always, now] = await Promise.all([findRefusing(''), findRefusing(trouble)])
+  expect(now.filter((name) => !always.includes(name))).toEqual(guarded)
 })
 
 test('a second shell is told which procedure runs in the first one', async () => {
