@@ -8,7 +8,7 @@ import { formatMs } from '../lib/time.ts'
 import type { Project } from '../project/project.ts'
 import type { Application } from '../record/applications.ts'
 import type { Objective } from '../record/objectives.ts'
-import type { Plan } from '../record/plan.ts'
+import type { LoadPlan, Plan } from '../record/plan.ts'
 import { describeSubstitution } from '../report/substitutions.ts'
 import { readProcedures } from '../run/procedures.ts'
 import type { Job } from '../run/run.ts'
@@ -22,7 +22,11 @@ import { align } from './print.ts'
 
 /** The output of `run --dry-run`: the project, the plan of each scenario, and the total. */
 export function describePlans({ file }: Project, jobs: readonly Job[]): readonly string[] {
-  const times = jobs.flatMap(({ scenario }) => scenario.takesMs ?? [])
+  const times = jobs.flatMap(({ scenario: { takesMs, load }, plan }) => {
+    // The project's rate and limits can make a load longer.
+    const addedMs = (plan.load?.lengthMs ?? 0) - (load?.lengthMs ?? 0)
+    return takesMs === undefined ? [] : takesMs + addedMs
+  })
   const sumMs = times.reduce((sum, ms) => sum + ms, 0)
   const bound = times.length < jobs.length ? 'more than' : 'about'
   const total = [
@@ -56,6 +60,7 @@ export function describeJob(
   const sections = {
     Cluster: plan.cluster.guest ? [] : [describeCluster(plan)],
     Data: describeSize(plan.cluster),
+    Load: plan.load ? [describeLoad(plan.load)] : [],
     Rehearsal: rehearsal,
     Fault: faults.length === 0 && scenario.body ? ["any that the scenario's code injects"] : faults,
     Apps: (plan.applications ?? []).map(describeApplication),
@@ -70,6 +75,12 @@ export function describeJob(
       lines.map((line, i) => `  ${(i === 0 ? heading : '').padEnd(10)}  ${line}`),
     ),
   ]
+}
+
+function describeLoad({ perSecond, lengthMs, writes, lists = 0, doublings }: LoadPlan): string {
+  const mix = `${Math.round(100 * writes)} % writes, ${Math.round(100 * lists)} % lists`
+  const growth = doublings ? `, then doubled ${count(doublings, 'time')}` : ''
+  return `${count(perSecond, 'request')} a second (${mix}) for ${formatMs(lengthMs)}${growth}`
 }
 
 function describeCluster({ product, version, upgradeTo, cluster }: Plan): string {

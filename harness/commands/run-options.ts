@@ -96,7 +96,7 @@ export const commandWithOptions = (): Command =>
     .addOption(
       pairs(
         '--limit <objective=value>',
-        'replace the limit of rto, rpo, failover, application, p99, errors or alert',
+        'replace the limit of rto, rpo, failover, application, p99, p99-read, p99-write, p99-list, errors or alert',
         'rto=10min',
       ),
     )

@@ -226,7 +226,9 @@ const OBJECTIVES = {
         .min(1)
         .max(10_000)
         .optional()
-        .describe("Requests per second. Default: the scenario's rate, 90 or 180."),
+        .describe(
+          "Requests per second, from 1 to 10000. Default: the scenario's rate, 90 or 180. A load that doubles keeps its own.",
+        ),
       errors: Percentage.optional().describe('Limit for the error rate.'),
       ...ABOUT_OBJECTIVE,
     })

@@ -1022,3 +1022,17 @@ test('every reason has a defect that causes it', () => {
     [...Reason.options].sort(),
   )
 })
+
+test('steal time sets no failed request aside', () => {
+  const run = load({})(crash)
+  const from = faultOf(run) + 8000
+  const host = [{ at: from + 1000, delayMs: 1, diskMs: 1, idle: 0.5, steal: 0.05 }]
+  const failing = run.load.map((each) =>
+    'ms' in each && each.at > from && each.at < from + 1000 ? { ...each, ok: false } : each,
+  )
+  for (const objective of [latency, errors]) {
+    expect(judgeRun(objective({ ...run, host, load: failing })).reasons).toEqual([
+      'failed-requests',
+    ])
+  }
+})

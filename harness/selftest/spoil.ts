@@ -206,7 +206,8 @@ export const load =
       return { at, ms, operation: 'read', ok: isBefore || isOk } as const
     })
     const host = [{ at: start + 15_000, delayMs: 1, idle, diskMs: 1 }]
-    return { ...run, host, load: [...samples, { at: start + 15_000, dropped }] }
+    const lines = [...samples, { at: start + 15_000, dropped }]
+    return { ...run, host, load: lines.sort((a, b) => a.at - b.at) }
   }
 
 export const busy: Spoil = (run) => ({
