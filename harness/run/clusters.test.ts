@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest'
 import { judgeRun } from '../judge/judge.ts'
+import { failover, noOutage, rto } from '../project/objective-factories.ts'
 import { readKeptRun } from '../test-support/kept-run.ts'
-import { isLeftIntact } from './clusters.ts'
+import { isLeftIntact, timesElection } from './clusters.ts'
 
 test.each([
   ['made-leader-crash-passed', true],
@@ -16,4 +17,13 @@ test.each([
 test('a timeout on a busy host runs again, but may have left a repair half done', () => {
   const verdict = judgeRun(readKeptRun('vault-standby-loss-overloaded'))
   expect(isLeftIntact({ ...verdict, result: 'error', runAgainAlone: true })).toBe(false)
+})
+
+test.each([
+  ['a failover', failover(5000), true],
+  ['a planned step-down', noOutage({ ignoreBelowMs: 5000 }), true],
+  ['an RTO', rto(60_000), false],
+  ['any outage', noOutage(), false],
+])('a limit for %s: a new cluster or not', (_, objective, isNew) => {
+  expect(timesElection({ objectives: [objective] })).toBe(isNew)
 })
