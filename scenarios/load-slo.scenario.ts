@@ -34,10 +34,10 @@ export default {
     load: { perSecond: 180, lengthMs: minutes(5), writes: 0.1 },
     objectives,
   }),
+  // It has no repair, whose commands would take the new leader's cores. `node-replaced` has one.
   'leader-killed': during('The leader is killed under load', {
     suites: ['nightly'],
     fault: kill('leader'),
-    repair: runbook('start-nodes'),
     objectives: [failover()],
   }),
   'node-replaced': during('A standby is lost with its disk, and replaced under load', {

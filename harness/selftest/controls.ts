@@ -389,6 +389,11 @@ export const CONTROLS: Readonly<Record<string, Control>> = {
     scenario: 'load-slo:leader-killed',
     edits: [
       [
+        'scenarios/load-slo.scenario.ts',
+        "kill('leader'),",
+        "kill('leader'), repair: runbook('start-nodes'),",
+      ],
+      [
         'runbook/oncall-policy.hcl',
         'rate-limit/*" { capabilities = [',
         'rate-limit/*" { capabilities = ["create", "update", ',
