@@ -34,7 +34,7 @@ export default {
     load: { perSecond: 180, lengthMs: minutes(5), writes: 0.1 },
     objectives,
   }),
-  // It has no repair, whose commands would take the new leader's cores. `node-replaced` has one.
+  // A repair would take CPU time from the new leader. `node-replaced` measures a repair.
   'leader-killed': during('The leader is killed under load', {
     suites: ['nightly'],
     fault: kill('leader'),

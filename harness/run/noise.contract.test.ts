@@ -37,7 +37,7 @@ test("a healthy cluster meets its SLO beside a neighbour, and the verdict has th
   expect(verdict.objectives[0]?.detail).toMatch(/\d % of the time/)
 })
 
-test('an election that a neighbour causes is no failure', () => {
+test('an election that a neighbour causes does not fail the run', () => {
   startNeighbour(1)
   const { verdict, printed } = runDrill('load-slo:small')
   expect(verdict.result, printed).toBeOneOf(['passed', 'inconclusive'])
