@@ -37,13 +37,13 @@ const SLOW = [
 const KNOWN_BUGS = 'harness/run/known-bugs.contract.test.ts'
 
 /** Sabotage that each tested objective has to notice. */
-const CONTROLS = 'harness/selftest/controls.contract.test.ts'
+const CONTROLS = 'tests/driver/controls.contract.test.ts'
 
 /** Each scenario with `true` in the place of one of its procedures. */
-const IDLE = 'harness/selftest/idle.contract.test.ts'
+const IDLE = 'tests/driver/idle.contract.test.ts'
 
 /** Small projects, and the answer that each has to get. */
-const CASES = 'harness/selftest/cases.contract.test.ts'
+const CASES = 'tests/driver/cases.contract.test.ts'
 
 /** Every kind of fault, on one cluster for each target. */
 const FAULTS = 'harness/run/faults.contract.test.ts'
@@ -62,7 +62,7 @@ export default defineConfig({
       {
         test: {
           name: 'unit',
-          include: ['harness/**/*.test.ts'],
+          include: ['{harness,tests}/**/*.test.ts'],
           exclude: ['**/*.contract.test.ts'],
           ...NATIVE,
           // Files share their workers, so the libraries are loaded once.

@@ -3,9 +3,9 @@ import { join } from 'node:path'
 import type { Command } from 'commander'
 import { expect, test } from 'vitest'
 import { parse } from 'yaml'
+import { deadLinksIn } from '../tests/support/dead-links.ts'
 import { loadProgram } from './commands/command-line.ts'
 import { ProjectFile } from './project/schema.ts'
-import { deadLinksIn } from './test-support/dead-links.ts'
 
 const ROOT = join(import.meta.dirname, '..')
 const files = globSync(['*.md', '{docs,runbook,source-documents}/**/*.md'], { cwd: ROOT })

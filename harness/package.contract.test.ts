@@ -12,9 +12,9 @@ import {
 import { homedir, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { deadLinksIn } from '../tests/support/dead-links.ts'
 import { connectEngine } from './docker/engine.ts'
 import { resolveImages } from './images/images.ts'
-import { deadLinksIn } from './test-support/dead-links.ts'
 
 /** The packed file, installed in an empty folder: what a user has without this checkout. */
 const folder = mkdtempSync(join(tmpdir(), 'package-'))

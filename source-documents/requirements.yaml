@@ -1,6 +1,6 @@
 # The requirements of the disaster-recovery runbook (RB) and the high-availability design (HLD).
 # coverage.md is generated from this file. The keys are described in harness/project/requirements.ts.
-# Controls are names in harness/selftest/controls.ts.
+# Controls are names in tests/driver/controls.ts.
 
 - title: Service recovers after any disaster (RTO)
   source: RB 1

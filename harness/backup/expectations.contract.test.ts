@@ -2,8 +2,8 @@ import { closeSync, mkdirSync, mkdtempSync, openSync, rmSync, writeFileSync } fr
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { callDrill } from '../test-support/call-drill.ts'
-import { type OneServer, startOneServer } from '../test-support/one-server.ts'
+import { callDrill } from '../../tests/support/call-drill.ts'
+import { type OneServer, startOneServer } from '../../tests/support/one-server.ts'
 
 test('a location that loses data fails until that is accepted, and so does another cluster', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'expectations-'))

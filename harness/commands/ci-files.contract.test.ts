@@ -12,8 +12,8 @@ import { tmpdir } from 'node:os'
 import { dirname, join, matchesGlob } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { parse } from 'yaml'
-import { checkRecord } from '../test-support/check-record.ts'
-import { writeRun } from '../test-support/write-run.ts'
+import { checkRecord } from '../../tests/support/check-record.ts'
+import { writeRun } from '../../tests/support/write-run.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
 /** With the cache of compiled code, as `./drill` starts it: in half the time. */

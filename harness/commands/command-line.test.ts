@@ -1,6 +1,6 @@
 import type { Command } from 'commander'
 import { expect, test } from 'vitest'
-import { callDrill } from '../test-support/call-drill.ts'
+import { callDrill } from '../../tests/support/call-drill.ts'
 import { loadProgram } from './command-line.ts'
 import { pathOf } from './suggest.ts'
 

@@ -2,8 +2,8 @@ import { existsSync, globSync, mkdtempSync, readFileSync, rmSync, writeFileSync 
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { beforeEach, expect, test } from 'vitest'
+import { callDrill } from '../../tests/support/call-drill.ts'
 import { loadProject } from '../project/project.ts'
-import { callDrill } from '../test-support/call-drill.ts'
 
 beforeEach(() => {
   const [before, folder] = [process.cwd(), mkdtempSync(join(tmpdir(), 'init-'))]

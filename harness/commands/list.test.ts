@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { callDrill } from '../test-support/call-drill.ts'
+import { callDrill } from '../../tests/support/call-drill.ts'
 
 const list = async (...args: readonly string[]) => (await callDrill(['list', ...args])).stdout
 const rowsOf = async (...args: readonly string[]): Promise<readonly Record<string, unknown>[]> =>

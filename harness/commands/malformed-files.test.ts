@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { callDrill } from '../test-support/call-drill.ts'
+import { callDrill } from '../../tests/support/call-drill.ts'
 
 /** Each file that a user brings is refused in one line that names the file, and its line or field. */
 

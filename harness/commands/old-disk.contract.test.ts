@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { readRun } from '../report/read-run.ts'
 
-const scenario = join(import.meta.dirname, '../../fixtures/scenarios/old-disk.scenario.ts')
+const scenario = join(import.meta.dirname, '../../tests/scenarios/old-disk.scenario.ts')
 
 test('a node that returns with its disk from before a restore is found, though it reports that it is healthy', () => {
   const out = mkdtempSync(join(tmpdir(), 'old-disk-'))

@@ -3,11 +3,11 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { stripVTControlCharacters } from 'node:util'
 import { expect, onTestFinished, test } from 'vitest'
+import { checkRecord } from '../../tests/support/check-record.ts'
+import { writeRun } from '../../tests/support/write-run.ts'
 import { judgeRun } from '../judge/judge.ts'
 import type { ObjectiveResult, Verdict } from '../record/verdict.ts'
 import { readRun } from '../report/read-run.ts'
-import { checkRecord } from '../test-support/check-record.ts'
-import { writeRun } from '../test-support/write-run.ts'
 import { describeTotals, describeVerdict } from './print-verdict.ts'
 
 const RTO: ObjectiveResult = {

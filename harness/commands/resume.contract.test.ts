@@ -3,8 +3,8 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { readKeptRun } from '../test-support/kept-run.ts'
-import { adoptRun, writeRun } from '../test-support/write-run.ts'
+import { readKeptRun } from '../../tests/support/kept-run.ts'
+import { adoptRun, writeRun } from '../../tests/support/write-run.ts'
 
 test.each([
   ['is used', '2.6.2', 'pull nowhere/openbao:2.6.2: not allowed (offline)', 10],

@@ -2,10 +2,10 @@ import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
+import { callDrill } from '../../tests/support/call-drill.ts'
+import { readKeptRun } from '../../tests/support/kept-run.ts'
+import { adoptRun, writeRun } from '../../tests/support/write-run.ts'
 import { fingerprint } from '../lib/code-version.ts'
-import { callDrill } from '../test-support/call-drill.ts'
-import { readKeptRun } from '../test-support/kept-run.ts'
-import { adoptRun, writeRun } from '../test-support/write-run.ts'
 
 function newFolder(): string {
   const folder = mkdtempSync(join(tmpdir(), 'resume-'))

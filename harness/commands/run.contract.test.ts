@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
+import { runDrill } from '../../tests/support/run-drill.ts'
 import { readRecord } from '../record/read-record.ts'
-import { runDrill } from '../test-support/run-drill.ts'
 import { isForgiven } from './test.ts'
 
 test.each([

@@ -7,11 +7,11 @@ import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
 import { PutObjectCommand } from '@aws-sdk/client-s3'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
+import { callDrill } from '../../tests/support/call-drill.ts'
+import { datedSnapshot } from '../../tests/support/dated-snapshot.ts'
+import { type Store, startS3 } from '../../tests/support/store-emulators.ts'
 import { s3Client } from '../aws/aws.ts'
 import { minutes } from '../lib/time.ts'
-import { callDrill } from '../test-support/call-drill.ts'
-import { datedSnapshot } from '../test-support/dated-snapshot.ts'
-import { type Store, startS3 } from '../test-support/store-emulators.ts'
 
 /** 90 days of half-hourly backups. File 0 is the newest. */
 const FILES = 4320

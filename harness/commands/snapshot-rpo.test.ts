@@ -17,10 +17,10 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { expect, onTestFinished, test, vi } from 'vitest'
+import { callDrill } from '../../tests/support/call-drill.ts'
+import { datedSnapshot } from '../../tests/support/dated-snapshot.ts'
 import { hours, minutes } from '../lib/time.ts'
 import { LOCATION_REASONS, type Reason } from '../record/verdict.ts'
-import { callDrill } from '../test-support/call-drill.ts'
-import { datedSnapshot } from '../test-support/dated-snapshot.ts'
 
 const PROJECT = `objectives: { rto: 30min, rpo: 75min }
 backups: { location: primary, copy: copy, retention: 12h }

@@ -2,6 +2,7 @@ import { closeSync, mkdtempSync, openSync, rmSync, writeFileSync } from 'node:fs
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
+import { callDrill } from '../../tests/support/call-drill.ts'
 import { CREDENTIALS, REGION } from '../aws/aws.ts'
 import { connectEngine } from '../docker/engine.ts'
 import { removeRun } from '../docker/sweep.ts'
@@ -13,7 +14,6 @@ import { Drill } from '../run/drill.ts'
 import { resolvePlan } from '../run/resolve-plan.ts'
 import { scenario } from '../run/scenario.ts'
 import { startCluster } from '../targets/docker/start.ts'
-import { callDrill } from '../test-support/call-drill.ts'
 
 /** The one snapshot test of CI. `snapshot-test.contract.test.ts` has each product, seal and option. */
 

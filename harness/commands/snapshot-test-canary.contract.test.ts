@@ -3,14 +3,14 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { ask } from '../backup/probes.ts'
 import {
   CANARY,
   CANARY_SETTINGS,
   findCanary,
   writeCanaryProcedure,
-} from '../test-support/canary.ts'
-import { startOneServer } from '../test-support/one-server.ts'
+} from '../../tests/support/canary.ts'
+import { startOneServer } from '../../tests/support/one-server.ts'
+import { ask } from '../backup/probes.ts'
 
 const cwd = mkdtempSync(join(tmpdir(), 'canary-'))
 afterAll(() => rmSync(cwd, { recursive: true }))

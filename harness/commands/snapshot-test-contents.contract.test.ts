@@ -2,11 +2,11 @@ import { closeSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync }
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
+import { saveWithBallast } from '../../tests/support/ballast.ts'
+import { callDrill } from '../../tests/support/call-drill.ts'
+import { type OneServer, startOneServer } from '../../tests/support/one-server.ts'
 import { ask } from '../backup/probes.ts'
 import type { Secret } from '../lib/secret.ts'
-import { saveWithBallast } from '../test-support/ballast.ts'
-import { callDrill } from '../test-support/call-drill.ts'
-import { type OneServer, startOneServer } from '../test-support/one-server.ts'
 
 type Backup = { readonly path: string; readonly share: Secret; readonly token?: string | undefined }
 

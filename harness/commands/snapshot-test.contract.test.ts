@@ -6,6 +6,7 @@ import type { Readable } from 'node:stream'
 import { text } from 'node:stream/consumers'
 import { PutObjectCommand } from '@aws-sdk/client-s3'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+import { callDrill } from '../../tests/support/call-drill.ts'
 import { CREDENTIALS, REGION, s3Client } from '../aws/aws.ts'
 import { connectEngine } from '../docker/engine.ts'
 import { KEPT_BY, RUN, removeRun, SANDBOX } from '../docker/sweep.ts'
@@ -16,7 +17,6 @@ import type { Product } from '../record/plan.ts'
 import { imagesOf, resolveClusterImages } from '../run/clusters.ts'
 import type { DockerCluster } from '../targets/docker/docker-cluster.ts'
 import { startCluster } from '../targets/docker/start.ts'
-import { callDrill } from '../test-support/call-drill.ts'
 
 const engine = await connectEngine()
 const folder = mkdtempSync(join(tmpdir(), 'snapshot-test-'))

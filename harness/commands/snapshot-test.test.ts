@@ -3,8 +3,8 @@ import { closeSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync }
 import { tmpdir, userInfo } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { callDrill } from '../test-support/call-drill.ts'
-import { forgeEntry, forgeSnapshot } from '../test-support/forged-snapshot.ts'
+import { callDrill } from '../../tests/support/call-drill.ts'
+import { forgeEntry, forgeSnapshot } from '../../tests/support/forged-snapshot.ts'
 
 const snapshot = (name: string) =>
   join(import.meta.dirname, '../../fixtures/snapshots', `${name}.snap`)

@@ -3,7 +3,7 @@ import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSy
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { callDrill } from '../test-support/call-drill.ts'
+import { callDrill } from '../../tests/support/call-drill.ts'
 
 const fixtures = join(import.meta.dirname, '../../fixtures/snapshots')
 const fixture = join(fixtures, 'openbao-shamir.snap')

@@ -84,7 +84,7 @@ export const benchmarkCommand = (): Command =>
     .argument('[name...]', 'those of docs/performance.md (default: all)')
     .action((names: readonly string[]) => {
       checkRepository('benchmarks')
-      const program = join(ROOT, 'harness/selftest/benchmarks/benchmarks.ts')
+      const program = join(ROOT, 'tests/benchmarks/benchmarks.ts')
       process.exitCode = exitCodeOf(process.execPath, [program, ...names]) ?? 10
     })
 
@@ -114,7 +114,7 @@ const resultOf = (exitCode: number | null) => (exitCode === 0 ? 'passed' : 'FAIL
 
 /** Paths, relative to the repository, of all `*.sh` and all files whose `#!` line names a shell. */
 export function shellScripts(): readonly string[] {
-  const patterns = ['*', '{.ci,compose,docs,fixtures,harness,load,runbook,scenarios}/**']
+  const patterns = ['*', '{.ci,compose,docs,fixtures,harness,load,runbook,scenarios,tests}/**']
   return globSync(patterns, { cwd: ROOT, withFileTypes: true, exclude: ['compose/files'] })
     .filter((entry) => entry.isFile())
     .map(({ parentPath, name }) => resolve(ROOT, parentPath, name))

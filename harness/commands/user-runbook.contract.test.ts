@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { runDrill } from '../test-support/run-drill.ts'
+import { runDrill } from '../../tests/support/run-drill.ts'
 import { isForgiven } from './test.ts'
 
 /** Runs a scenario with the runbook of a fixture project. */

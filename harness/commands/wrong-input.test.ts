@@ -12,9 +12,9 @@ import {
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { callDrill } from '../test-support/call-drill.ts'
-import { checkRecord } from '../test-support/check-record.ts'
-import { writeRun } from '../test-support/write-run.ts'
+import { callDrill } from '../../tests/support/call-drill.ts'
+import { checkRecord } from '../../tests/support/check-record.ts'
+import { writeRun } from '../../tests/support/write-run.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
 

@@ -2,10 +2,10 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
+import { checkRecord } from '../../tests/support/check-record.ts'
+import { HEADER, HOST, writeRecord } from '../../tests/support/write-run.ts'
 import { judgeRun } from '../judge/judge.ts'
 import { RunFolder } from '../run/run-folder.ts'
-import { checkRecord } from '../test-support/check-record.ts'
-import { HEADER, HOST, writeRecord } from '../test-support/write-run.ts'
 import { isInvalid, verifyRun } from './verify.ts'
 
 const out = mkdtempSync(join(tmpdir(), 'second-attempt-'))

@@ -11,13 +11,13 @@ import {
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { callDrill } from '../../tests/support/call-drill.ts'
+import { checkRecord } from '../../tests/support/check-record.ts'
+import { HEADER, writeRun } from '../../tests/support/write-run.ts'
 import { hours } from '../lib/time.ts'
 import { mergeRuns } from '../record/run-file.ts'
 import type { RunHeader } from '../record/run-header.ts'
 import { signList } from '../record/signature.ts'
-import { callDrill } from '../test-support/call-drill.ts'
-import { checkRecord } from '../test-support/check-record.ts'
-import { HEADER, writeRun } from '../test-support/write-run.ts'
 import { signRun } from './sign.ts'
 
 // Attacks on all that sums up runs. Each table has a control: without the attack it is green.

@@ -1,8 +1,8 @@
 import { beforeAll, expect, test } from 'vitest'
+import { CANARY, CANARY_SETTINGS, writeCanaryProcedure } from '../../tests/support/canary.ts'
+import { NODES, Staging } from '../../tests/support/staging.ts'
+import { confirmed, withChanges } from '../../tests/support/staging-drill.ts'
 import { unpackInline } from '../record/secrets.ts'
-import { CANARY, CANARY_SETTINGS, writeCanaryProcedure } from '../test-support/canary.ts'
-import { NODES, Staging } from '../test-support/staging.ts'
-import { confirmed, withChanges } from '../test-support/staging-drill.ts'
 
 let staging: Staging
 

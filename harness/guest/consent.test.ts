@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
+import { CONSENT, STORED, SUBJECT } from '../../tests/support/example-consent.ts'
 import { partition } from '../faults/network.ts'
 import { kill, stop } from '../faults/processes.ts'
-import { CONSENT, STORED, SUBJECT } from '../test-support/example-consent.ts'
 import { checkFaults, describeConsent, proposeConsent, readConsent } from './consent.ts'
 
 test.for<[string, object, RegExp]>([

@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { beforeAll, expect, test } from 'vitest'
+import { NODES, Staging } from '../../tests/support/staging.ts'
+import { confirmHeal, healAsTold, unsealAll } from '../../tests/support/staging-drill.ts'
 import { randomNumber } from '../lib/choose.ts'
-import { NODES, Staging } from '../test-support/staging.ts'
-import { confirmHeal, healAsTold, unsealAll } from '../test-support/staging-drill.ts'
 
 /** `heal` is killed at random moments. DRILL_SEED repeats them. */
 

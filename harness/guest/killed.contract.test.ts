@@ -1,9 +1,14 @@
 import { beforeAll, expect, test } from 'vitest'
+import { Staging } from '../../tests/support/staging.ts'
+import {
+  activeFaults,
+  healAsTold,
+  secretsLeft,
+  startDrill,
+} from '../../tests/support/staging-drill.ts'
 import { randomNumber } from '../lib/choose.ts'
 import { seconds } from '../lib/time.ts'
 import { pause } from '../lib/until.ts'
-import { Staging } from '../test-support/staging.ts'
-import { activeFaults, healAsTold, secretsLeft, startDrill } from '../test-support/staging-drill.ts'
 
 /** The drill is killed, or loses its network, at random moments. DRILL_SEED repeats them. */
 

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
+import { CONSENT, SUBJECT } from '../../tests/support/example-consent.ts'
 import { partition } from '../faults/network.ts'
 import { hostDestroyed, kill } from '../faults/processes.ts'
-import { CONSENT, SUBJECT } from '../test-support/example-consent.ts'
 import { computeCode, isConfirmed } from './confirmation.ts'
 import { checkBackup } from './preflight.ts'
 import { planRehearsal } from './rehearsal.ts'

@@ -1,12 +1,12 @@
 import { beforeAll, beforeEach, expect, test } from 'vitest'
-import { NODES, Staging } from '../test-support/staging.ts'
+import { NODES, Staging } from '../../tests/support/staging.ts'
 import {
   activeFaults,
   confirmed,
   healAsTold,
   startDrill,
   withChanges,
-} from '../test-support/staging-drill.ts'
+} from '../../tests/support/staging-drill.ts'
 
 /** A live drill never prolongs an outage. */
 

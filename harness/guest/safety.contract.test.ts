@@ -1,5 +1,5 @@
 import { afterEach, beforeAll, describe, expect, test } from 'vitest'
-import { NODES, Staging } from '../test-support/staging.ts'
+import { NODES, Staging } from '../../tests/support/staging.ts'
 import {
   activeFaults,
   confirmed,
@@ -9,7 +9,7 @@ import {
   startDrill,
   unsealAll,
   withChanges,
-} from '../test-support/staging-drill.ts'
+} from '../../tests/support/staging-drill.ts'
 
 /** The safety rules of docs/own-cluster.md, on real hosts. */
 

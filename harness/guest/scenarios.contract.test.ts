@@ -1,6 +1,6 @@
 import { beforeAll, describe, expect, test } from 'vitest'
-import { Staging } from '../test-support/staging.ts'
-import { activeFaults, confirmed, secretsLeft } from '../test-support/staging-drill.ts'
+import { Staging } from '../../tests/support/staging.ts'
+import { activeFaults, confirmed, secretsLeft } from '../../tests/support/staging-drill.ts'
 
 /** Built-in scenarios run unchanged on real hosts, with the team's procedures. */
 

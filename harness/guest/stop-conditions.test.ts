@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
+import { CONSENT, STORED } from '../../tests/support/example-consent.ts'
 import { minutes } from '../lib/time.ts'
-import { CONSENT, STORED } from '../test-support/example-consent.ts'
 import { findStopReason, type Observation } from './stop-conditions.ts'
 
 const AT_THE_LIMITS: Observation = {

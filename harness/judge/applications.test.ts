@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest'
+import { allCopies, application, backAfter, type Health } from '../../tests/records/application.ts'
+import { crash, event, inRestored, type Spoil, withObjectives } from '../../tests/records/spoil.ts'
 import { rto } from '../project/objective-factories.ts'
 import { type Copy, SYMPTOMS, type Symptom } from '../record/applications.ts'
 import { Verdict } from '../record/verdict.ts'
-import { allCopies, application, backAfter, type Health } from '../selftest/application.ts'
-import { crash, event, inRestored, type Spoil, withObjectives } from '../selftest/spoil.ts'
 import { judgeRun } from './judge.ts'
 
 const judged = (...spoils: readonly Spoil[]) =>

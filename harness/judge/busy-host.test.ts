@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { readKeptRun } from '../test-support/kept-run.ts'
+import { readKeptRun } from '../../tests/support/kept-run.ts'
 import { judgeRun } from './judge.ts'
 
 // Real failures, recorded beside two busy loops. Each was once reported as "the host was busy".

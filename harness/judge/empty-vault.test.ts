@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { readKeptRun } from '../test-support/kept-run.ts'
+import { readKeptRun } from '../../tests/support/kept-run.ts'
 import { judgeRun } from './judge.ts'
 import { ofType } from './timeline.ts'
 

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest'
+import { keptRuns, readKeptRun } from '../../tests/support/kept-run.ts'
 import type { RunRecord } from '../record/read-record.ts'
 import type { Blame, EventBody, EventOf } from '../record/record.ts'
 import { Verdict } from '../record/verdict.ts'
-import { keptRuns, readKeptRun } from '../test-support/kept-run.ts'
 import { judgeRun } from './judge.ts'
 import { ofType } from './timeline.ts'
 

@@ -1,6 +1,13 @@
 import { describe, expect, test } from 'vitest'
+import {
+  busy,
+  crash,
+  event,
+  faultOf,
+  operations,
+  withObjectives,
+} from '../../tests/records/spoil.ts'
 import { failover } from '../project/objective-factories.ts'
-import { busy, crash, event, faultOf, operations, withObjectives } from '../selftest/spoil.ts'
 import { judgeRun } from './judge.ts'
 import { startOf, timelineOf } from './timeline.ts'
 

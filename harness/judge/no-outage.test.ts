@@ -1,5 +1,4 @@
 import { describe, expect, test } from 'vitest'
-import { noOutage } from '../project/objective-factories.ts'
 import {
   bad,
   clients,
@@ -9,7 +8,8 @@ import {
   type Spoil,
   silent,
   withObjectives,
-} from '../selftest/spoil.ts'
+} from '../../tests/records/spoil.ts'
+import { noOutage } from '../project/objective-factories.ts'
 import { judgeRun } from './judge.ts'
 import { timelineOf } from './timeline.ts'
 

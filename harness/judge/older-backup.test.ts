@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
+import { readKeptRun } from '../../tests/support/kept-run.ts'
 import { hours, minutes } from '../lib/time.ts'
 import type { Event, Operation } from '../record/record.ts'
-import { readKeptRun } from '../test-support/kept-run.ts'
 import { doubtsOf } from './doubts.ts'
 import { factsOf } from './facts.ts'
 import { judgeRun } from './judge.ts'

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
+import { checkRecord } from '../../tests/support/check-record.ts'
 import type { EventBody, EventOf } from '../record/record.ts'
-import { checkRecord } from '../test-support/check-record.ts'
 import { judgeRun } from './judge.ts'
 
 type Case = {

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
+import { checkRecord } from '../../tests/support/check-record.ts'
 import type { Lane, Operation } from '../record/record.ts'
-import { checkRecord } from '../test-support/check-record.ts'
 import { mayLagIn } from './standby-reads.ts'
 import { timelineOf } from './timeline.ts'
 

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
-import { callDrill } from '../test-support/call-drill.ts'
+import { callDrill } from '../../tests/support/call-drill.ts'
 import { describeMissingStore, loadProject } from './project.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'location-'))

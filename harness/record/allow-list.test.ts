@@ -6,6 +6,14 @@ import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
+import {
+  CANARY,
+  CANARY_SETTINGS,
+  findCanary,
+  writeCanaryProcedure,
+} from '../../tests/support/canary.ts'
+import { readKeptRun } from '../../tests/support/kept-run.ts'
+import { HEADER, HOST } from '../../tests/support/write-run.ts'
 import { oneLine } from '../backup/probes.ts'
 import { failuresIn } from '../backup/server-log.ts'
 import type { Guest } from '../cluster/guest.ts'
@@ -23,14 +31,6 @@ import { PhaseLog } from '../run/run-scenario.ts'
 import { Operator } from '../runbook/operator.ts'
 import { runbookOf } from '../runbook/user-runbook.ts'
 import { kindOf } from '../snapshot/file-kinds.ts'
-import {
-  CANARY,
-  CANARY_SETTINGS,
-  findCanary,
-  writeCanaryProcedure,
-} from '../test-support/canary.ts'
-import { readKeptRun } from '../test-support/kept-run.ts'
-import { HEADER, HOST } from '../test-support/write-run.ts'
 import { Recorder } from '../traffic/recorder.ts'
 import { VaultError } from '../vault/api.ts'
 import { filterEvent, saveLog } from './allow-list.ts'

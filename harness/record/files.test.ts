@@ -2,10 +2,10 @@ import { appendFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
+import { readKeptRun } from '../../tests/support/kept-run.ts'
+import { writeRun } from '../../tests/support/write-run.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { readRun } from '../report/read-run.ts'
-import { readKeptRun } from '../test-support/kept-run.ts'
-import { writeRun } from '../test-support/write-run.ts'
 import { readRecord } from './read-record.ts'
 
 const record = readKeptRun('made-leader-crash-passed')

@@ -2,8 +2,8 @@ import { mkdirSync, mkdtempSync, readlinkSync, rmSync, statSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { readKeptRun } from '../test-support/kept-run.ts'
-import { writeRun } from '../test-support/write-run.ts'
+import { readKeptRun } from '../../tests/support/kept-run.ts'
+import { writeRun } from '../../tests/support/write-run.ts'
 import { linkLatest, mergeRuns, readRunFile } from './run-file.ts'
 
 const reports = (): string => {

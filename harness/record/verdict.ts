@@ -57,7 +57,7 @@ export const LOCATION_REASONS = [
   'truncated-file',
 ] as const
 
-/** Every reason why a run does not pass. `harness/selftest/` has a corrupted record for each. */
+/** Every reason why a run does not pass. `tests/records/` has a corrupted record for each. */
 export const Reason = z.enum([
   ...DATA_REASONS,
   ...DOUBTS,

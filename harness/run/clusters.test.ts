@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
+import { readKeptRun } from '../../tests/support/kept-run.ts'
 import { judgeRun } from '../judge/judge.ts'
 import { failover, noOutage, rto } from '../project/objective-factories.ts'
-import { readKeptRun } from '../test-support/kept-run.ts'
 import { isLeftIntact, timesElection } from './clusters.ts'
 
 test.each([

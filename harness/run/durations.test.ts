@@ -2,11 +2,11 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
+import { checkRecord } from '../../tests/support/check-record.ts'
+import { startedAt, writeRun } from '../../tests/support/write-run.ts'
 import { minutes } from '../lib/time.ts'
 import type { LoadPlan } from '../record/plan.ts'
 import { readRun } from '../report/read-run.ts'
-import { checkRecord } from '../test-support/check-record.ts'
-import { startedAt, writeRun } from '../test-support/write-run.ts'
 import { readDurations, recordDurations, splitIntoShards } from './durations.ts'
 
 const home = mkdtempSync(join(tmpdir(), 'durations-'))

@@ -1,6 +1,6 @@
 import { execFileSync, spawn } from 'node:child_process'
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { runDrill } from '../test-support/run-drill.ts'
+import { runDrill } from '../../tests/support/run-drill.ts'
 
 /** Takes all cores every 15 s, for at most 10 min. Real-time priority needs root. */
 function startNeighbour(seconds: number): void {
@@ -16,7 +16,7 @@ describe.each([
   ['pauses', 'slow-requests'],
   ['failover', 'slow-recovery'],
 ])('the defect "%s"', (name, reason) => {
-  const run = () => runDrill(`fixtures/scenarios/twins.scenario.ts:${name}`)
+  const run = () => runDrill(`tests/scenarios/twins.scenario.ts:${name}`)
 
   test('fails on a quiet host', () => {
     const { verdict, printed } = run()

@@ -4,10 +4,10 @@ import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:f
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
+import { readKeptRun } from '../../tests/support/kept-run.ts'
+import { HEADER, HOST, writeRecord } from '../../tests/support/write-run.ts'
 import { judgeRun } from '../judge/judge.ts'
 import type { RunRecord } from '../record/read-record.ts'
-import { readKeptRun } from '../test-support/kept-run.ts'
-import { HEADER, HOST, writeRecord } from '../test-support/write-run.ts'
 import { RunFolder } from './run-folder.ts'
 
 const crash = readKeptRun('leader-crash-2')

@@ -3,10 +3,10 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { expect, onTestFinished, test } from 'vitest'
+import { readKeptRun } from '../../tests/support/kept-run.ts'
+import { HEADER } from '../../tests/support/write-run.ts'
 import { fingerprint } from '../lib/code-version.ts'
 import { NeverHappened } from '../lib/until.ts'
-import { readKeptRun } from '../test-support/kept-run.ts'
-import { HEADER } from '../test-support/write-run.ts'
 import { PhaseLog } from './run-scenario.ts'
 
 const ofDocker = (statusCode: number) =>

@@ -1,10 +1,10 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
+import { runDrill } from '../../tests/support/run-drill.ts'
 import { readEvents } from '../report/read-run.ts'
-import { runDrill } from '../test-support/run-drill.ts'
 
-const scenario = join(import.meta.dirname, '../../fixtures/scenarios/unresponsive.scenario.ts')
+const scenario = join(import.meta.dirname, '../../tests/scenarios/unresponsive.scenario.ts')
 
 test.each(['vault', 'openbao'])(
   '%s leaves a goroutine dump when it does not respond',

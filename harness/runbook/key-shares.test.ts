@@ -60,7 +60,7 @@ test.each([
   (name, procedure, isTimed, first) => {
     const folder = mkdtempSync(join(tmpdir(), 'drill-shares-'))
     onTestFinished(() => rmSync(folder, { recursive: true }))
-    cpSync(join(import.meta.dirname, '../../fixtures/cases', name), folder, { recursive: true })
+    cpSync(join(import.meta.dirname, '../../tests/cases', name), folder, { recursive: true })
     const path = join(folder, 'vault-drill.yaml')
     const text = readFileSync(path, 'utf8')
     const spoiled = text.replace(/ *Assemble.*\n/, '').replace('20min', '0')

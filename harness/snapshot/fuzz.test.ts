@@ -2,8 +2,13 @@ import { Readable } from 'node:stream'
 import { crc32, deflateRawSync, gzipSync, zstdCompressSync } from 'node:zlib'
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
+import {
+  forgeEntry,
+  forgeFiles,
+  forgeSnapshot,
+  forgeTar,
+} from '../../tests/support/forged-snapshot.ts'
 import { field, varint } from '../lib/protobuf.ts'
-import { forgeEntry, forgeFiles, forgeSnapshot, forgeTar } from '../test-support/forged-snapshot.ts'
 import { describeKeys, noSnapshot, readSnapshot, type Snapshot } from './snapshot.ts'
 import { inNewFolder, savedAtOf, unpack } from './unpack.ts'
 

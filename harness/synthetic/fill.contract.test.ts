@@ -3,9 +3,9 @@ import { createReadStream, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
+import { type OneServer, startOneServer } from '../../tests/support/one-server.ts'
 import { type Amounts, syntheticData } from '../record/amounts.ts'
 import { readSnapshot } from '../snapshot/snapshot.ts'
-import { type OneServer, startOneServer } from '../test-support/one-server.ts'
 import { fillCluster, findUnreadable } from './fill.ts'
 
 async function amountsIn(server: OneServer): Promise<Amounts> {

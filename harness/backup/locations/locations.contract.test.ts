@@ -6,9 +6,14 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { buffer, text } from 'node:stream/consumers'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
-import { callDrill } from '../../test-support/call-drill.ts'
-import { startOneServer } from '../../test-support/one-server.ts'
-import { type Store, startAzure, startGcs, startS3 } from '../../test-support/store-emulators.ts'
+import { callDrill } from '../../../tests/support/call-drill.ts'
+import { startOneServer } from '../../../tests/support/one-server.ts'
+import {
+  type Store,
+  startAzure,
+  startGcs,
+  startS3,
+} from '../../../tests/support/store-emulators.ts'
 import { chooseBackup } from '../choose-backup.ts'
 import { sourcesOf } from './locations.ts'
 

@@ -3,8 +3,8 @@ import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { expect, test } from 'vitest'
+import { callDrill } from '../../../tests/support/call-drill.ts'
 import { inNewFolder } from '../../snapshot/unpack.ts'
-import { callDrill } from '../../test-support/call-drill.ts'
 
 test('a link in a folder does not expose another file of this host', () =>
   inNewFolder(async (root) => {

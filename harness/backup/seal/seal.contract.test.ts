@@ -11,6 +11,8 @@ import { Readable } from 'node:stream'
 import { createServer } from 'node:tls'
 import { DisableKeyCommand, ScheduleKeyDeletionCommand } from '@aws-sdk/client-kms'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+import { callDrill } from '../../../tests/support/call-drill.ts'
+import { type OneServer, startOneServer } from '../../../tests/support/one-server.ts'
 import {
   CREDENTIALS,
   kmsClient,
@@ -27,8 +29,6 @@ import { createAuthority, issueCertificate } from '../../lib/certificates.ts'
 import { HttpClient } from '../../lib/http.ts'
 import { until } from '../../lib/until.ts'
 import { readSnapshot } from '../../snapshot/snapshot.ts'
-import { callDrill } from '../../test-support/call-drill.ts'
-import { type OneServer, startOneServer } from '../../test-support/one-server.ts'
 import { listKeys } from '../../vault/api.ts'
 import { startIsolatedServer } from '../isolated-server.ts'
 import { RestoreFailed, restore } from '../restore.ts'

@@ -284,10 +284,7 @@ describe('the values of a chart', () => {
   })
 
   test('keep a misplaced retry_join, with its line in the file', () => {
-    const file = join(
-      import.meta.dirname,
-      '../../../fixtures/cases/retry-join-misplaced/values.yaml',
-    )
+    const file = join(import.meta.dirname, '../../../tests/cases/retry-join-misplaced/values.yaml')
     const text = readFileSync(file, 'utf8')
     expect(configFor(text).match(/^ *retry_join/gm)).toEqual(['retry_join'])
     expect(explainNoJoin(adapt(text).config)).toContain('line 17 of values.yaml')

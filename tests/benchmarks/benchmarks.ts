@@ -1,0 +1,153 @@
+/**
+ * What `./drill benchmark` measures; docs/performance.md has its output. A time that misses its goal
+ * fails nothing, because it depends on the host. A scenario that does not pass does. It needs Linux.
+ */
+
+import { spawnSync } from 'node:child_process'
+import { mkdirSync, readFileSync, realpathSync } from 'node:fs'
+import { availableParallelism, cpus } from 'node:os'
+import { join } from 'node:path'
+import { print } from '../../harness/commands/print.ts'
+import { ofType } from '../../harness/judge/timeline.ts'
+import { formatBytes } from '../../harness/lib/bytes.ts'
+import { formatMs } from '../../harness/lib/time.ts'
+import type { Product } from '../../harness/record/plan.ts'
+import { curvesOf, describeCrossing, estimateOf } from '../../harness/report/growth.ts'
+import { type Run, readEvents, readRun, type ScenarioRun } from '../../harness/report/read-run.ts'
+import { benchmarkLongRecord } from './long-record.ts'
+import { describeProfile, profileRun } from './overhead.ts'
+
+type Benchmark = () => Promise<readonly string[]>
+
+const onBoth = (name: string, on: (product: Product) => Benchmark) => ({
+  [`${name}:vault`]: on('vault'),
+  [`${name}:openbao`]: on('openbao'),
+})
+
+const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
+  ...onBoth('restore', (product) => () => largeRestore('large:restore', product)),
+  ...onBoth('many-secrets', (product) => () => largeRestore('large:many-secrets', product)),
+  prediction,
+  'slow-upload:restore-cluster': () => verdictsOf('large:slow-restore'),
+  'slow-upload:restore-in-place': () => verdictsOf('large:slow-restore-in-place'),
+  'slow-upload:regions': () => verdictsOf('large:slow-region-failover'),
+  'slow-upload:kubernetes': () => verdictsOf('large:slow-restore', '--on', 'kubernetes'),
+  entities: () => verdictsOf('large:entities'),
+  'long-record': () => benchmarkLongRecord(drill('run', 'standby-loss').run.folder, 2_000_000),
+  nightly: async () => {
+    // One at a time: where two clusters saturate a host, each phase also waits for the other cluster.
+    const { run } = drill('run', '--suite', 'nightly', '--parallel', '1')
+    return describeProfile(await profileRun(run.folder))
+  },
+}
+
+async function largeRestore(name: string, product: Product): Promise<readonly string[]> {
+  const { run, peakBytes, cpuMs, wallMs } = drill('run', name, '--product', product)
+  const last = run.scenarios.at(-1) as ScenarioRun
+  const [{ bootMs = 0 } = {}] = ofType(await readEvents(last), 'cluster')
+  const { phases, total } = (await profileRun(run.folder)).sum
+  const checks = total - phases.start - phases.body
+  return [
+    ...(await describe(last)),
+    `three nodes serve after ${formatMs(bootMs)}`,
+    `harness: ${formatBytes(peakBytes)} of memory; ${percent(cpuMs / wallMs)} of ${formatMs(wallMs)} as CPU time, with its clients`,
+    `phases other than start, fault and repair: ${formatMs(1000 * checks)}, ${percent(checks / total)}`,
+  ]
+}
+
+/** The example project's regression guard is for small clusters. As a limit of its own, it has a curve. */
+const MEASURED = ['--product', 'vault', '--limit', 'automated-rto=30min']
+
+async function prediction(): Promise<readonly string[]> {
+  const { run } = drill('scale', 'full-restore', '--sizes', '10MB,100MB,175MB,250MB', ...MEASURED)
+  const curve = curvesOf(run).find(({ title }) => title.endsWith('Automated RTO'))
+  const estimate = curve && estimateOf(curve)?.(1e9)
+  if (curve === undefined || estimate === undefined)
+    return [curve ? describeCrossing(curve) : 'no time']
+  const large = drill('run', 'full-restore', '--data', 'bytes=1GB', ...MEASURED)
+  const last = large.run.scenarios.at(-1) as ScenarioRun
+  const ms = last.verdict.objectives.find(({ id }) => id === 'automated-rto')?.value ?? Number.NaN
+  const { low, likely, high } = estimate
+  return [
+    curve.points.map((each) => `${formatBytes(each.bytes)}: ${formatMs(each.ms)}`).join(', '),
+    `estimate for 1 GB: ${formatMs(likely)} (${formatMs(low)} to ${formatMs(high)})`,
+    `measured with 1 GB: ${formatMs(ms)}, ${last.verdict.result}; the estimate is off by ${percent(Math.abs(likely - ms) / ms)}`,
+    `harness: ${formatBytes(large.peakBytes)} of memory`,
+  ]
+}
+
+async function verdictsOf(...args: readonly string[]): Promise<readonly string[]> {
+  return (await Promise.all(drill('run', ...args).run.scenarios.map(describe))).flat()
+}
+
+async function describe(scenario: ScenarioRun): Promise<readonly string[]> {
+  const { result, name, product, version, because, data, objectives } = scenario.verdict
+  const restores = ofType(await readEvents(scenario), 'restore').map(({ from, to }) => to - from)
+  const { label, measured, detail } = scenario.recovery ?? {}
+  const restarts = objectives.filter(({ id }) => id === 'no-restart')
+  return [
+    `${result.toUpperCase()} ${name} (${product} ${version}), ${data?.text}`,
+    result === 'passed' ? `${label}: ${detail ?? measured}` : because,
+    ...(restores.length > 0 ? [`upload and restore: ${restores.map(formatMs).join(', ')}`] : []),
+    ...restarts.map((check) => `${check.label}: ${check.measured}`),
+  ]
+}
+
+const ROOT = join(import.meta.dirname, '../..')
+/** Prints the peak memory of the process in kB, on a descriptor of its own. */
+const PEAK = `data:text/javascript,import { writeSync } from 'node:fs'
+  if (process.argv[1].endsWith('cli.ts')) process.on('exit', () => writeSync(3, String(process.resourceUsage().maxRSS)))`
+
+/** Runs a command of vault-drill. Its output goes to standard error. */
+function drill(...args: readonly string[]): {
+  readonly run: Run
+  readonly peakBytes: number
+  /** Of the command and all its child processes. Containers are those of the engine. */
+  readonly cpuMs: number
+  readonly wallMs: number
+} {
+  const out = join(ROOT, 'reports/benchmarks')
+  mkdirSync(out, { recursive: true })
+  const [from, cpuBefore] = [performance.now(), childrenCpuMs()]
+  const preload = ['--import', PEAK.replaceAll('\n', ';')]
+  const command = [...preload, join(ROOT, 'harness/cli.ts'), ...args, '--out', out]
+  const { status, output } = spawnSync(process.execPath, command, {
+    cwd: ROOT,
+    stdio: ['ignore', 2, 2, 'pipe'],
+  })
+  // 1 and 2 are verdicts.
+  if (status === null || status > 2) {
+    process.stderr.write(`./drill ${args.join(' ')} has ended with an error\n`)
+    process.exit(status ?? 10)
+  }
+  if (status !== 0) process.exitCode = 1
+  return {
+    run: readRun(realpathSync(join(out, 'latest'))),
+    peakBytes: 1024 * Number(output[3]),
+    cpuMs: childrenCpuMs() - cpuBefore,
+    wallMs: performance.now() - from,
+  }
+}
+
+/** `cutime` and `cstime` of proc_pid_stat(5), in ticks of 10 ms. */
+function childrenCpuMs(): number {
+  const fields = readFileSync('/proc/self/stat', 'utf8').split(') ')[1]?.split(' ') ?? []
+  return 10 * (Number(fields[13]) + Number(fields[14]))
+}
+
+const percent = (share: number): string => `${Math.round(100 * share)} %`
+
+const names = process.argv.slice(2)
+const isWanted = (name: string, by: string) => name === by || name.startsWith(`${by}:`)
+const unknown = names.find((by) => !Object.keys(BENCHMARKS).some((name) => isWanted(name, by)))
+if (unknown !== undefined) {
+  process.stderr.write(
+    `there is no benchmark "${unknown}": ${Object.keys(BENCHMARKS).join(', ')}\n`,
+  )
+  process.exit(64)
+}
+print(`${availableParallelism()} cores, ${cpus()[0]?.model}`)
+for (const [name, measure] of Object.entries(BENCHMARKS)) {
+  if (names.length > 0 && !names.some((by) => isWanted(name, by))) continue
+  print(name, ...(await measure()).map((line) => `  ${line}`))
+}

@@ -1,0 +1,45 @@
+/**
+ * One step of `long-record.ts`. It is a process of its own, so that the peak memory is that of the
+ * step. Arguments: the step, the run, and one more that the step explains. Prints a `StepResult`.
+ */
+
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { signRun } from '../../harness/evidence/sign.ts'
+import { verifyRun } from '../../harness/evidence/verify.ts'
+import { judgeRun } from '../../harness/judge/judge.ts'
+import { writeJson } from '../../harness/lib/replace-file.ts'
+import { Secret } from '../../harness/lib/secret.ts'
+import { readRecord } from '../../harness/record/read-record.ts'
+import { findSecrets } from '../../harness/record/secrets.ts'
+
+export type StepResult = { readonly found: string; readonly peakBytes: number }
+export type StepName = keyof typeof STEPS
+
+const STEPS = {
+  async judge(run: string, scenario: string) {
+    const verdict = judgeRun(await readRecord(join(run, scenario)))
+    writeJson(join(run, scenario, 'verdict.json'), verdict)
+    return verdict.result === 'passed' ? 'passed' : `${verdict.result}: ${verdict.because}`
+  },
+  async search(run: string, secret: string) {
+    return `found in ${(await findSecrets(run, [new Secret(secret)])).join(', ') || 'no file'}`
+  },
+  async sign(run: string, key: string) {
+    await signRun(run, { key, role: 'operator', name: 'Benchmark <benchmark@example.com>' })
+    return 'signed'
+  },
+  async verify(run: string, signers: string) {
+    const drill = await verifyRun(run, { signers })
+    if (!drill.isSigned) return 'not signed'
+    return drill.run.problems.map(({ text }) => text).join('; ') || 'valid'
+  },
+}
+
+/** `process.resourceUsage()` would include the memory that the parent had at the fork. */
+const peakBytes = (): number =>
+  1024 * Number(/^VmHWM:\s*(\d+) kB/m.exec(readFileSync('/proc/self/status', 'utf8'))?.[1])
+
+const [step, run = '', argument = ''] = process.argv.slice(2)
+const found = await STEPS[step as StepName](run, argument)
+process.stdout.write(JSON.stringify({ found, peakBytes: peakBytes() } satisfies StepResult))

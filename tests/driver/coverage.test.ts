@@ -1,0 +1,169 @@
+import { globSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { expect, test } from 'vitest'
+import { parse } from 'yaml'
+import { describeLimit, readCoverage } from '../../harness/evidence/coverage.ts'
+import { isNamed } from '../../harness/project/objectives.ts'
+import { loadProject } from '../../harness/project/project.ts'
+import { readRequirements } from '../../harness/project/requirements.ts'
+import { readCatalogue } from '../../harness/run/catalogue.ts'
+import { findProcedure } from '../../harness/runbook/find-procedure.ts'
+import { runbookOf } from '../../harness/runbook/user-runbook.ts'
+import { targetNamed } from '../../harness/targets/index.ts'
+import { CONTROLS } from './controls.ts'
+import { sabotage } from './sabotage.ts'
+
+const ROOT = join(import.meta.dirname, '../..')
+
+const project = loadProject(ROOT)
+const { scenarios } = await readCatalogue([], project)
+const requirements = readRequirements(project)
+const tested = requirements.filter((each) => each['not-tested'] === undefined)
+const untested = requirements.filter((each) => !tested.includes(each))
+const named = requirements.flatMap((each) => each.scenarios)
+
+/** The source of a limit that neither document has. */
+const GUARD = 'regression guard'
+
+test('each scenario of a requirement exists, and enforces its limit', async () => {
+  await expect(readCoverage(project)).resolves.toBeDefined()
+})
+
+test('a limit is called a regression guard exactly where the project calls it so', async () => {
+  const rows = (await readCoverage(project)).requirements
+  const wrong = requirements.flatMap(({ title, limit, 'limit-source': source }, i) =>
+    (limit === undefined ? [] : (rows[i]?.tests ?? []))
+      .filter(({ objectives }) => {
+        return !objectives.some((each) => (each.source === GUARD) === (source === GUARD))
+      })
+      .map(({ scenario }) => `${title}: ${scenario}`),
+  )
+  expect(wrong).toEqual([])
+})
+
+/** Scenarios that test no requirement of the documents. `seal` means each `seal:…`. */
+const BEYOND_THE_DOCUMENTS = [
+  'applications:after-restore',
+  'applications:resilient',
+  'audit-blocked',
+  'damaged-backup',
+  'data-file-locked',
+  'documents',
+  'drain:no-budget',
+  'gameday',
+  'incident',
+  'interrupted',
+  'known-bug',
+  'large',
+  'load-slo:limits',
+  'monitoring:disk-hangs',
+  'monitoring:quiet',
+  'node-id-changed',
+  'old-backup:in-place',
+  'old-backup:region-lost',
+  'out-of-memory',
+  'seal',
+  'second-init',
+  'transit',
+  'standby-reads',
+  'service-manager',
+  'upgrade',
+]
+
+/** So the requirement is not forgotten when a scenario is added. */
+test('each scenario is named by a requirement, or listed as beyond the documents', () => {
+  const missing = [...scenarios.keys()].filter(
+    (name) => !named.includes(name) && !BEYOND_THE_DOCUMENTS.some((each) => isNamed(name, each)),
+  )
+  expect(missing).toEqual([])
+})
+
+test('each tested requirement has a control, and its controls sabotage its own scenarios', () => {
+  const wrong = tested.filter(({ controls, scenarios }) => {
+    const fits = (name: string) => scenarios.includes(CONTROLS[name]?.scenario ?? '')
+    return controls.length === 0 || !controls.every(fits)
+  })
+  expect(wrong.map(({ title }) => title)).toEqual([])
+})
+
+test('each control belongs to a requirement', () => {
+  const used = tested.flatMap(({ controls }) => controls)
+  expect(Object.keys(CONTROLS).filter((name) => !used.includes(name))).toEqual([])
+})
+
+test.for(globSync('source-documents/deficiencies/*.md', { cwd: ROOT, exclude: ['**/README.md'] }))(
+  '%s can run',
+  (file) => {
+    const { operator } = targetNamed(file.endsWith('kubernetes.md') ? 'kubernetes' : 'docker')
+    expect(() =>
+      findProcedure(join(ROOT, file), { runbook: runbookOf(project), operator }),
+    ).not.toThrow()
+  },
+)
+
+test.for(Object.entries(CONTROLS))('the sabotage %s still applies', ([, { edits }]) => {
+  expect(() => sabotage(ROOT, edits)).not.toThrow()
+})
+
+test.for([
+  ['is gone', 'no such line'],
+  ['is ambiguous', 'for: 1m'],
+] as const)('a sabotage is refused when its text %s', ([, from]) => {
+  expect(() => sabotage(ROOT, [['runbook/alerts.yml', from, '']])).toThrow('runbook/alerts.yml')
+})
+
+test('a scheduled example in docs/ci runs each scenario of a tested requirement', () => {
+  type Workflow = {
+    readonly on?: { readonly schedule?: unknown }
+    readonly jobs: Record<string, { readonly steps: readonly { with?: { suite?: string } }[] }>
+  }
+  const scheduled = globSync(join(ROOT, 'docs/ci/github*.yml'))
+    .map((file): Workflow => parse(readFileSync(file, 'utf8')))
+    .filter(({ on }) => on?.schedule !== undefined)
+    .flatMap(({ jobs }) => Object.values(jobs).flatMap(({ steps }) => steps))
+    .map((step) => step.with?.suite)
+  const neverRun = tested
+    .flatMap((each) => each.scenarios)
+    .filter((name) => !scenarios.get(name)?.suites?.some((suite) => scheduled.includes(suite)))
+  expect(neverRun).toEqual([])
+})
+
+test('source-documents/coverage.md is up to date (vitest --update writes it)', async () => {
+  await expect(coveragePage()).toMatchFileSnapshot(join(ROOT, 'source-documents/coverage.md'))
+})
+
+function coveragePage(): string {
+  const code = (names: readonly string[]) => names.map((name) => `\`${name}\``).join(', ')
+  const table = (cells: readonly (readonly string[])[]) =>
+    cells.map((row) => `| ${row.join(' | ')} |`).join('\n')
+  const testedRows = tested.map((each) => {
+    const { title, source, scenarios, controls } = each
+    return [title, describeLimit(each) ?? '', source, code(scenarios), code(controls)]
+  })
+  const untestedRows = untested.map(({ title, source, scenarios, 'not-tested': why = '' }) => {
+    return [title, source, scenarios.length > 0 ? `${code(scenarios)}: ${why}` : why]
+  })
+  return `<!-- Generated from requirements.yaml by tests/driver/coverage.test.ts. -->
+# Coverage of the source documents
+
+The requirements come from two documents of a trading platform: a disaster-recovery runbook (**RB**) and a high-availability design (**HLD**). \`./drill evidence coverage\` adds the last result of each.
+
+A recovery time runs from the fault until clients are served again without interruption. An RTO includes manual steps and the provisioning of hosts. A *regression guard* is a limit that neither document has.
+
+## Tested
+
+Each requirement has a *negative control*: a sabotage that must make one of its scenarios fail, for a stated reason. \`./drill test --only controls NAME\` runs one. The [scheduled examples](../docs/ci/) run all these scenarios.
+
+| Requirement | Limit | Source | Scenarios | Controls |
+|---|---|---|---|---|
+${table(testedRows)}
+
+## Not tested
+
+| Requirement | Source | Reason |
+|---|---|---|
+${table(untestedRows)}
+
+The documents have mistakes: see the [deficiencies](deficiencies/README.md). No cluster can meet some of their numbers, such as a failover in less than 1 s. These are *informational* objectives: they are measured, and fail no run.
+`
+}

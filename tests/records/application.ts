@@ -1,0 +1,55 @@
+import { ofType, timelineOf } from '../../harness/judge/timeline.ts'
+import type { Copy, HealthCheck, Symptom } from '../../harness/record/applications.ts'
+import type { Event } from '../../harness/record/record.ts'
+import { faultOf, type Spoil } from './spoil.ts'
+
+/** Whether a check passes, by the seconds since the fault, and since Vault has served again. */
+export type Health = (time: { readonly fault: number; readonly vault: number }) => boolean
+
+/** It fails from the fault until this many seconds after Vault. */
+export const backAfter =
+  (seconds: number): Health =>
+  ({ fault, vault }) =>
+    fault < 0 || vault >= seconds
+
+type Options = {
+  readonly limitMs?: number
+  /** How long after Vault the checks go on. */
+  readonly watchedMs?: number
+  readonly symptoms?: readonly Symptom[]
+}
+
+/** Adds the application `shop`, with these copies. */
+export const application =
+  (
+    copies: Partial<Record<Copy, Health>>,
+    { limitMs = 30_000, watchedMs = 40_000, symptoms = [] }: Options = {},
+  ): Spoil =>
+  (run) => {
+    const fault = faultOf(run)
+    const vault = Math.max(fault, ...timelineOf(run).outages.map(({ to }) => to))
+    const saved = ofType(run.events, 'snapshot')[0]?.at ?? fault - 2000
+    const starts = { first: saved - 3000, 'after-backup': saved + 1, 'in-outage': fault + 500 }
+    const [events, healthChecks]: [Event[], HealthCheck[]] = [[...run.events], []]
+    for (const [copy, isHealthyAt] of Object.entries(copies) as [Copy, Health][]) {
+      const about = { application: 'shop', copy }
+      events.push({ type: 'application', at: starts[copy], ...about, change: 'started', saw: '' })
+      for (let from = starts[copy]; from < vault + watchedMs; from += 1000) {
+        const isHealthy = isHealthyAt({
+          fault: (from - fault) / 1000,
+          vault: (from - vault) / 1000,
+        })
+        healthChecks.push({ ...about, from, to: from + 20, isHealthy })
+      }
+      const at = vault + watchedMs
+      events.push({ type: 'application-end', at, ...about, symptoms, saw: 'its log is empty' })
+    }
+    const objective = { kind: 'application', id: 'application', withinMs: limitMs } as const
+    const applications = [{ name: 'shop', compose: 'compose.yaml' }]
+    const plan = { ...run.plan, applications, objectives: [...run.plan.objectives, objective] }
+    return { ...run, plan, healthChecks, events: events.sort((a, b) => a.at - b.at) }
+  }
+
+/** All three copies behave in the same way. */
+export const allCopies = (health: Health) =>
+  ({ first: health, 'after-backup': health, 'in-outage': health }) as const

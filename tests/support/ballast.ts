@@ -1,0 +1,46 @@
+import { createWriteStream } from 'node:fs'
+import { readFile } from 'node:fs/promises'
+import { pipeline } from 'node:stream/promises'
+import type { Secret } from '../../harness/lib/secret.ts'
+import type { Product } from '../../harness/record/plan.ts'
+import { inNewFolder } from '../../harness/snapshot/unpack.ts'
+import { extendSnapshot, openSnapshot } from '../../harness/synthetic/barrier.ts'
+import { secretEntries } from '../../harness/synthetic/kinds.ts'
+import { withShares } from '../../harness/synthetic/seals.ts'
+import { startOneServer } from './one-server.ts'
+
+export type Ballast = {
+  /** How many secrets `secret/`, a KV version 2, has in one folder. */
+  readonly secrets: number
+  /** Length of each secret's `value`; 200 unless given. */
+  readonly bytesEach?: number
+  readonly product?: Product
+}
+
+/**
+ * Writes a large snapshot of a single server to `path`. Only a forced restore accepts the file.
+ * @returns its only unseal key, and its root token
+ */
+export async function saveWithBallast(
+  path: string,
+  { product = 'vault', secrets, bytesEach = 200 }: Ballast,
+): Promise<{ readonly share: Secret; readonly rootToken: Secret }> {
+  await using server = await startOneServer({ product, keyShares: { shares: 1, threshold: 1 } })
+  await server.enableKv2('secret')
+  // The first write creates the mount's key and salt.
+  await server.api.call('POST', 'secret/data/first', { body: { data: {} } })
+  await server.api.call('DELETE', 'secret/metadata/first')
+  const { data } = await server.api.call<{ data: { uuid: string } }>('GET', 'sys/mounts/secret')
+  await server.save(path)
+  const opened = await openSnapshot(await readFile(path), withShares(server.shares))
+  const wanted = { count: secrets, valueBytes: bytesEach, perFolder: secrets }
+  await inNewFolder(async (folder) => {
+    const { content } = await extendSnapshot(
+      opened,
+      secretEntries(opened, data.uuid, wanted),
+      folder,
+    )
+    await pipeline(content, createWriteStream(path))
+  })
+  return { share: server.shares[0] as Secret, rootToken: server.rootToken }
+}

@@ -1,0 +1,21 @@
+import { readdirSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { gunzipSync } from 'node:zlib'
+import type { AnyPlan, Plan } from '../../harness/record/plan.ts'
+import type { RunRecord } from '../../harness/record/read-record.ts'
+import type { Verdict } from '../../harness/record/verdict.ts'
+
+const FOLDER = join(import.meta.dirname, '../../fixtures/runs')
+
+/** The record of a real run, or of an invented one (`made-`), and the verdict that it once got. */
+type KeptRun<Planned> = RunRecord<Planned> & {
+  readonly verdict: { readonly result: Verdict['result']; readonly because: string }
+}
+
+export const keptRuns = (): readonly string[] =>
+  readdirSync(FOLDER).flatMap((file) => /^(.+)\.json\.gz$/.exec(file)?.[1] ?? [])
+
+export const readKeptRun = <Planned extends AnyPlan = Plan>(name: string): KeptRun<Planned> => {
+  const text = gunzipSync(readFileSync(join(FOLDER, `${name}.json.gz`))).toString()
+  return { ...JSON.parse(text), folder: name }
+}

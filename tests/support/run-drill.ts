@@ -1,0 +1,24 @@
+import { spawnSync } from 'node:child_process'
+import { existsSync, mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect, onTestFinished } from 'vitest'
+import { readRun, type ScenarioRun } from '../../harness/report/read-run.ts'
+
+const ROOT = join(import.meta.dirname, '../..')
+
+/**
+ * Runs `./drill run ARGS` for one scenario, in a process of its own. Its record is removed after the
+ * test. `printed` has both output streams.
+ */
+export function runDrill(...args: readonly string[]): ScenarioRun & { readonly printed: string } {
+  const out = mkdtempSync(join(tmpdir(), 'drill-run-'))
+  onTestFinished(() => rmSync(out, { recursive: true }))
+  const command = [join(ROOT, 'harness/cli.ts'), 'run', ...args, '--out', out]
+  const { stdout, stderr } = spawnSync(process.execPath, command, { encoding: 'utf8', cwd: ROOT })
+  const printed = stdout + stderr
+  expect(existsSync(join(out, 'latest')), printed).toBe(true)
+  const { scenarios } = readRun(join(out, 'latest'))
+  expect(scenarios, printed).toHaveLength(1)
+  return { ...(scenarios[0] as ScenarioRun), printed }
+}

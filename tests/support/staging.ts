@@ -1,0 +1,173 @@
+import { spawn } from 'node:child_process'
+import { readFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import type Dockerode from 'dockerode'
+import { Container } from '../../harness/docker/containers.ts'
+import { connectEngine, type Engine } from '../../harness/docker/engine.ts'
+import { labelsOf, removeRun } from '../../harness/docker/sweep.ts'
+import { untilDone } from '../../harness/images/assemble.ts'
+import { resolveImages } from '../../harness/images/images.ts'
+import { createAuthority, issueCertificate } from '../../harness/lib/certificates.ts'
+import type { File } from '../../harness/lib/files.ts'
+import { quoted } from '../../harness/lib/quoted.ts'
+import { hours, minutes } from '../../harness/lib/time.ts'
+import type { Product } from '../../harness/record/plan.ts'
+
+const ROOT = join(import.meta.dirname, '../..')
+const FIXTURE = join(ROOT, 'fixtures/staging')
+const fixture = (path: string) => readFileSync(join(FIXTURE, path))
+
+export const NODES = ['kv-a', 'kv-b', 'kv-c'] as const
+
+/** Ada's shell on the workstation. `drill` is this checkout. */
+const PROFILE = `export VAULT_ADDR=https://secrets:8443 VAULT_CACERT=/etc/tls/ca.pem NO_COLOR=1
+export PATH=$PATH:~/team/runbook NODE_COMPILE_CACHE=/tmp/compile-cache
+drill() { /opt/node/node /opt/vault-drill/harness/cli.ts "$@"; }
+cd ~/team`
+
+/** The cluster of `fixtures/staging`, in a network of its own without a way out. */
+export class Staging {
+  readonly #docker: Dockerode
+  readonly #run: string
+
+  private constructor(docker: Dockerode, run: string) {
+    this.#docker = docker
+    this.#run = run
+  }
+
+  /** @param original it is restored from a snapshot of this one, and so has its ID, consent and tokens */
+  static async start(product: Product, original?: Staging): Promise<Staging> {
+    const engine = await connectEngine()
+    const staging = new Staging(engine.docker, `staging-${process.pid}-${Date.now().toString(36)}`)
+    try {
+      await staging.#createHosts(await buildImage(engine, product))
+      await staging.#install(original)
+      return staging
+    } catch (error) {
+      await staging.stop()
+      throw error
+    }
+  }
+
+  stop = (): Promise<void> => removeRun(this.#docker, this.#run);
+
+  [Symbol.asyncDispose] = this.stop
+
+  /** A node, `secrets` (the load balancer), or `desk`. Its scripts run as root. */
+  host = (name: string): Container => new Container(this.#docker, `drill-${this.#run}-${name}`)
+
+  /** Runs a script as Ada, on the workstation. She has the root token. */
+  desk(script: string): Promise<{ readonly exitCode: number; readonly output: string }> {
+    const command = ['runuser', '-u', 'ada', '--', 'bash', '-c', `${PROFILE}\n${script}`]
+    return this.host('desk').exec(command, { withinMs: hours(1), env: { HOME: '/home/ada' } })
+  }
+
+  /** The same. Returns its output. @throws if a command fails */
+  async ada(script: string): Promise<string> {
+    const { exitCode, output } = await this.desk(`set -e\n${script}`)
+    if (exitCode !== 0) throw new Error(`${script} ended with ${exitCode}:\n${output}`)
+    return output.trim()
+  }
+
+  /** The owner allows all faults, and takes a backup. */
+  async consent(changes: Readonly<Record<string, string>> = {}): Promise<void> {
+    const findKey = 'ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub | cut -d" " -f2'
+    const keys = await Promise.all(NODES.map((node) => this.host(node).script(findKey)))
+    const consent = {
+      by: 'grace@example.com',
+      cluster_id: await this.ada('cluster api secrets sys/health | jq -r .cluster_id'),
+      hosts: keys.map((key) => key.trim()).join(),
+      path: 'apps/drill',
+      faults: 'kill,stop,freeze,isolated,partition,link-cut,one-way,host-destroyed',
+      quorum_faults: 'kill,link-cut,host-destroyed',
+      until: new Date(Date.now() + hours(4)).toISOString(),
+      ...{ longest_outage: '5min', longest_drill: '15min', backup_within: '2h', ...changes },
+    }
+    await this.ada(`cluster api secrets apps/data/drill-consent -f -H "X-Vault-Token: $(< ~/.vault-token)" -d ${quoted(JSON.stringify({ data: consent }))}
+      cluster api secrets sys/storage/raft/snapshot -f -H "X-Vault-Token: $(< ~/.vault-token)" -o ~/backups/vault-$(date +%s).snap`)
+  }
+
+  /** Drops all packets of the workstation, or lets them pass again. */
+  async setOffline(isOffline: boolean): Promise<void> {
+    const drop = 'add chain inet offline out { type filter hook output priority 0; policy drop; }'
+    const rules = isOffline ? `add table inet offline; ${drop}` : 'delete table inet offline'
+    await this.host('desk').script(`nft '${rules}'`)
+  }
+
+  async #createHosts(image: string): Promise<void> {
+    const network = `drill-${this.#run}`
+    await this.#docker.createNetwork({ Name: network, Internal: true, Labels: labelsOf(this.#run) })
+    const authority = await createAuthority()
+    const { cert, key } = await issueCertificate(authority, {
+      names: ['secrets', ...NODES],
+      ips: [],
+    })
+    const ca = { path: '/etc/tls/ca.pem', content: authority.ca }
+    const start = async (name: string, command: string[], files: File[], more = {}) => {
+      await this.#docker.createContainer({
+        ...{ name: this.host(name).name, Hostname: name, Image: image, Entrypoint: command },
+        Labels: labelsOf(this.#run),
+        HostConfig: { NetworkMode: network, ...more },
+        NetworkingConfig: { EndpointsConfig: { [network]: { Aliases: [name] } } },
+      })
+      await this.host(name).put(files)
+      await this.host(name).start()
+    }
+    const Binds = [`${ROOT}:/opt/vault-drill:ro`, `${dirname(process.execPath)}:/opt/node:ro`]
+    await start('desk', ['sleep', 'infinity'], [ca], {
+      Binds,
+      Init: true,
+      CapAdd: ['NET_ADMIN', 'IPC_LOCK'],
+    })
+    await this.host('desk').script(`cp -r /opt/vault-drill/fixtures/staging/team /home/ada
+      chown -R ada /home/ada; rm /etc/sudoers.d/ada`)
+    const makeKey = `ssh-keygen -q -t ed25519 -N '' -f ~/.ssh/id_ed25519; cat ~/.ssh/id_ed25519.pub`
+    const files = [
+      ca,
+      { path: '/etc/tls/cert.pem', content: cert },
+      { path: '/etc/tls/key.pem', content: key.reveal() },
+      { path: '/etc/vault.hcl', content: fixture('team/vault.hcl') },
+      { path: '/etc/ssh/team.pub', content: await this.ada(makeKey) },
+    ]
+    await Promise.all(NODES.map((node) => start(node, ['/usr/local/sbin/boot'], files, SYSTEMD)))
+    const config = { path: '/etc/balancer.cfg', content: fixture('haproxy.cfg') }
+    await start('secrets', ['haproxy', '-f', config.path], [config])
+  }
+
+  async #install(original: Staging | undefined): Promise<void> {
+    const install = '/opt/vault-drill/fixtures/staging/install'
+    if (original === undefined) return void (await this.ada(install))
+    await original.ada('vault operator raft snapshot save ~/copy.snap')
+    for (const name of ['copy.snap', 'keys.json', 'drill-token']) {
+      const path = `/home/ada/${name}`
+      await this.host('desk').put([{ path, content: await original.host('desk').read(path) }])
+    }
+    await this.ada(`${install} ~/copy.snap; cp ~/copy.snap ~/backups/`)
+  }
+}
+
+const SYSTEMD = {
+  // With SYS_PTRACE, root sees the sockets and files of the server, as on a real host.
+  CapAdd: ['SYS_ADMIN', 'NET_ADMIN', 'SYS_PTRACE', 'IPC_LOCK'],
+  CgroupnsMode: 'private',
+  SecurityOpt: ['apparmor=unconfined'],
+  Tmpfs: { '/run': 'exec', '/run/lock': '' },
+}
+
+/** Docker's cache makes each later build take a second. */
+async function buildImage(engine: Engine, product: Product): Promise<string> {
+  const images = await resolveImages(engine, ['base', product])
+  const { reference, entrypoint } = images[product]
+  const tag = `vault-drill/staging:${product}`
+  const files = spawn('tar', ['-C', join(FIXTURE, 'host'), '-c', '.']).stdout
+  const progress = await engine.docker.buildImage(files, {
+    t: tag,
+    labels: { 'vault-drill.component': 'staging' },
+    buildargs: { BASE: images.base.reference, SERVER: reference, PROGRAM: entrypoint[0] ?? '' },
+    networkmode: 'host',
+    forcerm: true,
+    abortSignal: AbortSignal.timeout(minutes(15)),
+  })
+  await untilDone(progress)
+  return tag
+}

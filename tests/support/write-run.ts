@@ -1,0 +1,80 @@
+import { mkdirSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { gzipSync } from 'node:zlib'
+import { judgeRun } from '../../harness/judge/judge.ts'
+import { FORMAT } from '../../harness/record/files.ts'
+import type { RunRecord } from '../../harness/record/read-record.ts'
+import { hashPlan } from '../../harness/record/record.ts'
+import { readAttempts } from '../../harness/record/run-file.ts'
+import type { RunHeader } from '../../harness/record/run-header.ts'
+import { rememberPlans } from '../../harness/run/own-runs.ts'
+import { RunFolder } from '../../harness/run/run-folder.ts'
+
+export const HOST = { cores: 2, memoryGiB: 24, os: 'Debian 12', engine: 'Docker 29.1.2' }
+export const HEADER = {
+  selection: { scenarios: [], servers: [] },
+  userScenarios: [],
+  options: ['run'],
+  settings: {},
+  seed: 'a',
+  code: { commit: 'cc43d69a1f', isChanged: false },
+  inputs: {},
+  host: HOST,
+}
+
+/** Writes a run with these records, as `./drill run` does, and returns its folder. */
+export function writeRun(
+  out: string,
+  records: readonly RunRecord[],
+  header: Partial<RunHeader> = {},
+): string {
+  const run = RunFolder.create(
+    out,
+    header.suite ?? 'run',
+    {
+      ...HEADER,
+      selection: { scenarios: records.map(({ plan }) => plan.name), servers: [] },
+      ...header,
+    },
+    records.map(({ plan }) => plan),
+  )
+  run.allPlans.forEach((plan, i) => {
+    const record = { ...(records[i] as RunRecord), plan }
+    writeRecord(run.begin(plan, HOST), record)
+    run.end(plan, judgeRun(record))
+  })
+  run.close([])
+  return run.path
+}
+
+/** Lets `--resume` accept a run, as if this installation had started it. Returns its folder. */
+export function adoptRun(folder: string): string {
+  rememberPlans(readAttempts(folder).map(({ plan }) => plan))
+  return folder
+}
+
+/** The same record, as if it had started at this time (ISO 8601). */
+export function startedAt<Planned>(
+  started: string,
+  record: RunRecord<Planned>,
+): RunRecord<Planned> {
+  const events = record.events.filter(({ type }) => type !== 'clock')
+  const clock = (at: number) => {
+    return { at, type: 'clock', utc: new Date(Date.parse(started) + at).toISOString() } as const
+  }
+  return { ...record, events: [clock(0), ...events, clock(events.at(-1)?.at ?? 0)] }
+}
+
+/** Writes all but the plan. */
+export function writeRecord(folder: string, record: Omit<RunRecord, 'plan' | 'folder'>): void {
+  const lines = (all: readonly object[]) => all.map((each) => `${JSON.stringify(each)}\n`).join('')
+  mkdirSync(join(folder, 'logs'), { recursive: true })
+  const plan = { at: 0, type: 'plan', format: FORMAT, sha256: hashPlan(folder) } as const
+  writeFileSync(join(folder, 'events.jsonl'), lines([plan, ...record.events]))
+  writeFileSync(join(folder, 'history.jsonl'), lines(record.history))
+  writeFileSync(join(folder, 'host.jsonl'), lines(record.host))
+  if (record.healthChecks?.length) {
+    writeFileSync(join(folder, 'applications.jsonl'), lines(record.healthChecks))
+  }
+  writeFileSync(join(folder, 'load.jsonl.gz'), gzipSync(lines(record.load)))
+}
