@@ -5,7 +5,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { crc32, gunzipSync } from 'node:zlib'
 import { afterAll, expect, test } from 'vitest'
-import { compareDisks, type Disk, readDisk } from './copies.ts'
+import { Clock } from '../lib/time.ts'
+import { EventLog } from '../record/event-log.ts'
+import { type Disk, readDisk, recordCopies } from './copies.ts'
 
 /**
  * Written by bbolt 1.4 in six transactions, with pages of 1 KiB: a tree of several levels, a value
@@ -32,6 +34,19 @@ function diskOf(content: Buffer, node = 'a', edit = (output: string, _: number) 
     return { exitCode: status ?? -1, output: edit(stdout + stderr, calls++) }
   }
   return { node, file, shell: { exec } }
+}
+
+/** Returns the comparison that a run records for nodes with these disks. */
+async function compareDisks(disks: readonly Disk[]) {
+  const tools = async (name: string): Promise<Disk['shell']> => {
+    const { file, shell } = disks.find(({ node }) => node === name) as Disk
+    return { exec: (command, options) => shell.exec(command.with(-1, file), options) }
+  }
+  const cluster = { nodes: disks.map(({ node }) => node), paths: { data: folder }, tools }
+  const events = new EventLog(mkdtempSync(join(folder, 'run-')), new Clock())
+  await recordCopies(cluster, events).finally(() => events.close())
+  const { entries, different } = events.all.find((event) => event.type === 'copies') ?? {}
+  return { entries, different }
 }
 
 const replaced = (old: string, now: string, file = good) =>

@@ -1,6 +1,7 @@
 import { seconds } from '../lib/time.ts'
 import { lastSeen, NeverHappened, NotYet, until } from '../lib/until.ts'
 import type { Cluster } from './cluster.ts'
+import * as decide from './replication.decide.ts'
 
 /**
  * Checks that nodes soon apply all that the leader has applied now. Autopilot does not show that: it
@@ -18,12 +19,8 @@ export async function checkReplication(
   const leader = cluster.nodes.find((node) => healths.get(node) === 'leader')
   if (leader === undefined) throw new NotYet('there is no leader')
   const wanted = await appliedIndexOf(cluster, leader)
-  const haveApplied = async () => {
-    for (const node of nodes) {
-      const missing = wanted - (await appliedIndexOf(cluster, node))
-      if (missing > 0) throw new NotYet(`${node} is at least ${missing} entries behind`)
-    }
-  }
+  const haveApplied = () =>
+    decide.haveApplied(wanted, nodes, (node) => appliedIndexOf(cluster, node))
   await until('they follow', haveApplied, { withinMs: seconds(2), signal }).catch((error) => {
     throw error instanceof NeverHappened ? new NotYet(lastSeen(error)) : error
   })

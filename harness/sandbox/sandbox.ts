@@ -23,6 +23,7 @@ import { loadProject } from '../project/project.ts'
 import { EventLog } from '../record/event-log.ts'
 import type { Event } from '../record/record.ts'
 import { Postconditions } from '../run/postconditions/postconditions.ts'
+import { conditionsOf } from '../run/postconditions/table.ts'
 import { findProcedure } from '../runbook/find-procedure.ts'
 import { type Operator, openOperator, type ProcedureOptions } from '../runbook/operator.ts'
 import { runInShell } from '../runbook/shell.ts'
@@ -174,7 +175,8 @@ export class Sandbox {
       runAgain: () => operator.run(procedure, { runbook, values }),
     }
     const run = () => operator.run(procedure, { ...options, runbook })
-    await new Postconditions(this.#stopping.signal).around(context, { lastStep }, run)
+    const postconditions = new Postconditions(this.#stopping.signal)
+    await postconditions.around(context, conditionsOf(procedure), { lastStep }, run)
   }
 
   /**

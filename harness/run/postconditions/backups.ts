@@ -10,7 +10,8 @@ import { StepFailed } from '../../runbook/operator.ts'
 import { type Damage, damageObject } from '../../snapshot/damage.ts'
 import { readSnapshot, type Snapshot } from '../../snapshot/snapshot.ts'
 import { type Item, inNewFolder, unpack } from '../../snapshot/unpack.ts'
-import { type Condition, type Context, Unchecked } from './condition.ts'
+import * as decide from './backups.decide.ts'
+import type { Condition, Context } from './condition.ts'
 import { stateOfKey } from './keys.ts'
 import { observe } from './service.ts'
 
@@ -23,32 +24,25 @@ type Stored = BackupFile & {
 const DAMAGED_BYTES = 512
 const middleOf = (bytes: number): number => Math.floor(bytes / 2)
 
-/** The snapshot of an empty cluster has about 20 KiB. Checksums and logs are smaller than this. */
-const SMALLEST_BYTES = 4096
-
 export const BACKUP_STORED: Condition = {
   id: 'backup-stored',
   title: 'a new, valid snapshot of this cluster is stored',
   isForGuests: true,
   prepare({ cluster, origin }) {
-    // The built-in procedures have their own layout of the bucket.
-    const prefix = origin === 'user' && !cluster.guest ? cluster.names.backupPrefix : undefined
+    const isGuest = cluster.guest !== undefined
+    const prefix = decide.requiredPrefix({ origin, isGuest }, cluster.names.backupPrefix)
     // Archives and S3 have whole seconds.
     const begunSeconds = Math.floor(cluster.now() / 1000)
     return (signal) =>
       inServingRegion(cluster, async (serving) => {
-        const added = await listAdded(serving, begunSeconds, prefix)
+        const where = { place: placeOf(serving), bucket: bucketOf(serving), prefix }
+        const added = decide.addedSince(begunSeconds, await listAll(serving), where)
         const source = await observe(serving, signal, () => identify(serving))
-        const findProblem = (snapshot: Snapshot) => whyUseless(snapshot, source, begunSeconds)
-        const found: Finding[] = []
+        const findProblem = (snapshot: Snapshot) =>
+          decide.whyUseless(snapshot, source, begunSeconds)
+        const found: decide.Finding[] = []
         for (const stored of added) found.push(...(await examine(stored, findProblem)))
-        const good = found.find(({ is }) => is === undefined)
-        if (good) return good.name
-        const describe = (all: Finding[]) =>
-          all.map(({ name, is }) => `${name} is ${is}`).join('; ')
-        const locked = found.filter(({ isLocked }) => isLocked)
-        if (locked.length > 0) throw new Unchecked(describe(locked))
-        throw new Error(describe(found) || `${added[0]?.name} is an empty archive`)
+        return decide.backupStored(added, found)
       })
   },
 }
@@ -62,45 +56,21 @@ export const BACKUP_SCHEDULED: Condition = {
     async () => {
       const host = await cluster.operator()
       const crontabs = await host.script('cat /var/spool/cron/crontabs/* 2> /dev/null || true')
-      // Only the schedule: the command may contain a token.
-      const [schedule] = /^[ \t]*(@(?!reboot)\w+|[\d*]\S*([ \t]+\S+){4})/m.exec(crontabs) ?? []
-      if (schedule === undefined) throw new Error('no crontab has a job')
-      if ((await host.script('pgrep -x cron || true')) === '')
-        throw new Error('cron is not running')
-      return schedule.trim()
+      return decide.backupScheduled(crontabs, () => host.script('pgrep -x cron || true'))
     },
-}
-
-/** @throws unless something was stored since then, below the prefix if there is one */
-async function listAdded(cluster: Cluster, sinceSeconds: number, prefix: string | undefined) {
-  const added = (await listAll(cluster)).filter(({ atSeconds }) => atSeconds >= sinceSeconds)
-  if (added.length === 0) throw new Error(`nothing new is in ${placeOf(cluster)}`)
-  if (prefix === undefined) return added
-  const location = `s3://${bucketOf(cluster)}/${prefix}`
-  const inside = added.filter(({ name }) => name.startsWith(location))
-  if (inside.length > 0) return inside
-  throw new Error(`${added.at(-1)?.name} is outside backups.location, ${location}`)
-}
-
-/** `is`: what a file is instead of a usable backup. `isLocked`: only the team can tell. */
-type Finding = {
-  readonly name: string
-  readonly is?: string | undefined
-  readonly isLocked?: boolean
 }
 
 async function examine(
   stored: BackupFile,
   findProblem: (snapshot: Snapshot) => Promise<string | undefined>,
-): Promise<readonly Finding[]> {
+): Promise<readonly decide.Finding[]> {
   return inNewFolder(async (folder) => {
-    const found: Finding[] = []
+    const found: decide.Finding[] = []
     for await (const item of unpackBackup(stored, folder)) {
       const { name } = item
       if (item.content)
         found.push({ name, is: await findProblem(await readSnapshot(item.content)) })
-      else if (!item.isLocked || stored.bytes >= SMALLEST_BYTES) found.push(item)
-      else found.push({ name, is: `too small for a snapshot: ${stored.bytes} bytes` })
+      else found.push(decide.describeUnreadable(item, stored))
     }
     return found
   })
@@ -116,36 +86,16 @@ export async function* unpackBackup(file: BackupFile, folder: string): AsyncGene
   }
 }
 
-type Source = {
-  readonly cluster: Cluster
-  readonly mount?: string | undefined
-  readonly seal: string
-}
-
 /** The cluster's ID is encrypted in a snapshot. The random ID of a mount is not. */
-async function identify(cluster: Cluster): Promise<Source> {
+async function identify(cluster: Cluster): Promise<decide.Source> {
   const vault = cluster.vault('balancer')
   type Mounts = { readonly data: Readonly<Record<string, { readonly uuid: string }>> }
   const findMount = async () =>
     (await vault.call<Mounts>('GET', 'sys/mounts')).data['secret/']?.uuid
   const { type } = await vault.call<{ readonly type: string }>('GET', 'sys/seal-status')
-  return { cluster, mount: cluster.guest?.mountId ?? (await findMount()), seal: type }
-}
-
-async function whyUseless(
-  { problem, mounts, savedAt = '', seal }: Snapshot,
-  source: Source,
-  begunSeconds: number,
-): Promise<string | undefined> {
-  if (problem !== undefined) return problem
-  if (!mounts.some(({ id }) => id === source.mount)) return 'a snapshot of another cluster'
-  if (!(Date.parse(savedAt) >= begunSeconds * 1000)) return `an old snapshot, saved at ${savedAt}`
-  if (seal?.type !== source.seal) return `a snapshot for the seal ${seal?.type}, not ${source.seal}`
-  for (const key of seal.type === 'awskms' && !source.cluster.guest ? seal.keyIds : []) {
-    const state = await stateOfKey(source.cluster, key)
-    if (state !== 'Enabled') return `a snapshot whose KMS key is ${state}`
-  }
-  return undefined
+  const mount = cluster.guest?.mountId ?? (await findMount())
+  const isGuest = cluster.guest !== undefined
+  return { mount, seal: type, isGuest, stateOfKey: (key) => stateOfKey(cluster, key) }
 }
 
 /**
@@ -158,17 +108,10 @@ const noticesDamage = (which: 'newest' | 'oldest'): Condition => ({
   isDisruptive: true,
   prepare: (context) => () =>
     inServingRegion(context.cluster, async (serving) => {
-      const stored = (await listStored(serving))
-        .filter(mayBeSnapshot)
-        .at(which === 'newest' ? -1 : 0)
-      if (stored === undefined) throw new Error(`it passed with no backup in ${placeOf(serving)}`)
+      const stored = decide.chooseBackup(which, await listStored(serving), placeOf(serving))
       const undo = await stored.damage()
       const step = await rerun(context, `with ${stored.name} damaged`).finally(undo)
-      if (step === undefined) throw new Error(`it passed with ${stored.name} damaged`)
-      if ((await rerun(context, 'with the backup intact')) !== undefined) {
-        throw new Unchecked('it fails on a rerun even when the backup is intact')
-      }
-      return `it stopped at step ${step}`
+      return decide.damageNoticed(stored.name, step, () => rerun(context, 'with the backup intact'))
     }),
 })
 
@@ -196,9 +139,7 @@ const placeOf = (cluster: Cluster): string =>
 
 /** What is stored and large enough for a snapshot, the newest last. */
 export const listBackups = async (cluster: Cluster): Promise<readonly BackupFile[]> =>
-  (await listAll(cluster)).filter(mayBeSnapshot)
-
-const mayBeSnapshot = ({ bytes }: BackupFile): boolean => bytes >= SMALLEST_BYTES
+  (await listAll(cluster)).filter(decide.mayBeSnapshot)
 
 const listAll = (cluster: Cluster): Promise<readonly BackupFile[]> =>
   cluster.guest?.backups.listNew() ?? listStored(cluster)

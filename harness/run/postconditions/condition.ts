@@ -5,6 +5,7 @@ import type { ChangeRule } from '../../record/changes.ts'
 import type { EventLog } from '../../record/event-log.ts'
 import type { Procedure } from '../../runbook/procedure.ts'
 import type { Values } from '../../runbook/substitutions.ts'
+import { VaultError } from '../../vault/api.ts'
 
 /** One row of the table: what has to be true after a procedure, built-in or the user's. */
 export type Postcondition = {
@@ -35,7 +36,8 @@ export type Condition = {
 }
 
 /**
- * Called once after the last step. It returns what it saw, for the record.
+ * Called once after the last step. It returns what it saw, for the record. It only observes: a
+ * function in `NAME.decide.ts` gets the observations, and returns or throws in its place.
  * @throws {Unchecked} if it cannot tell. Any other error says what was not done.
  */
 export type Check = (signal: AbortSignal) => Promise<string>
@@ -78,3 +80,10 @@ export async function takeSample<T>(
   if (!isRepair) await ended
   return () => sample
 }
+
+/** Returns a handler for `catch` that turns this HTTP status into `undefined`, and throws any other error. */
+export const ignoreStatus =
+  (status: number) =>
+  (error: unknown): undefined => {
+    if (!(error instanceof VaultError && error.status === status)) throw error
+  }

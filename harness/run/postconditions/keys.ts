@@ -1,13 +1,13 @@
 import { KEY_SHARES_SECRET, kmsClient, secretsClient } from '../../aws/aws.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
 import { restartNode } from '../../cluster/form-cluster.ts'
-import { Secret } from '../../lib/secret.ts'
+import type { Secret } from '../../lib/secret.ts'
 import { minutes } from '../../lib/time.ts'
-import { NotYet } from '../../lib/until.ts'
 import { fetchSnapshot } from '../../snapshot/from-server.ts'
-import { VaultError } from '../../vault/api.ts'
 import { generateRootToken } from '../../vault/root-token.ts'
-import { type Condition, type Context, takeSample, Unchecked } from './condition.ts'
+import { isTokenAccepted } from '../../vault/transit.ts'
+import { type Condition, type Context, ignoreStatus, takeSample } from './condition.ts'
+import * as decide from './keys.decide.ts'
 import { observe } from './service.ts'
 
 export const BARRIER_KEY_NEW: Condition = {
@@ -19,12 +19,8 @@ export const BARRIER_KEY_NEW: Condition = {
     const findTerm = async () =>
       (await cluster.vault('balancer').call<Status>('GET', 'sys/key-status')).data.term
     const sample = await takeSample(context, findTerm)
-    return async (signal) => {
-      const before = await sample()
-      const term = await observe(cluster, signal, findTerm)
-      if (term <= before) throw new Error(`new data is still encrypted with key ${term}`)
-      return `key ${term} has replaced key ${before}`
-    }
+    return async (signal) =>
+      decide.barrierKeyNew(await sample(), await observe(cluster, signal, findTerm))
   },
 }
 
@@ -36,28 +32,14 @@ export const SHARES_ROTATED: Condition = {
     cluster.isReusable &&= cluster.data.options.seal !== 'shamir'
     const sample = await takeSample(context, async () => {
       const stored = await readStoredShares(cluster)
-      // An earlier rotation on this cluster has replaced the first ones, and may have stored its own.
-      for (const old of [stored, cluster.data.keys]) {
-        if (await areAccepted(cluster, old)) return { stored, old }
-      }
-      throw new Error('an earlier rotation has not stored its shares')
+      const accepts = (shares: decide.Shares) => areAccepted(cluster, shares)
+      return { stored, old: await decide.findValidShares(stored, cluster.data.keys, accepts) }
     })
-    return async (signal) => {
-      const { stored, old } = await sample()
-      const accepts = (shares: readonly Secret[]) =>
-        observe(cluster, signal, () => areAccepted(cluster, shares))
-      if (await accepts(old)) throw new Error('the old shares still generate a root token')
-      const now = await readStoredShares(cluster)
-      // They may be with people, or lost.
-      if (now[0]?.reveal() === stored[0]?.reveal()) {
-        throw new Unchecked(
-          `the old shares are refused, but ${KEY_SHARES_SECRET} in Secrets Manager has no new ones to try`,
-        )
-      }
-      if (!(await accepts(now)))
-        throw new Error(`the new shares in ${KEY_SHARES_SECRET} are refused`)
-      return 'refused; the new ones generate a root token'
-    }
+    return async (signal) =>
+      decide.sharesRotated(await sample(), {
+        accepts: (shares) => observe(cluster, signal, () => areAccepted(cluster, shares)),
+        readStored: () => readStoredShares(cluster),
+      })
   },
 }
 
@@ -67,9 +49,7 @@ async function readStoredShares(cluster: Cluster): Promise<readonly Secret[]> {
   const { SecretString = '' } = await aws.send(
     new GetSecretValueCommand({ SecretId: KEY_SHARES_SECRET }),
   )
-  // A procedure may store them in any format: in base64 or hex, a share has 33 bytes.
-  const found = SecretString.match(/\b[0-9a-f]{66}\b|(?<![\w+/])[A-Za-z0-9+/]{44}(?![\w+/])/g)
-  const shares = (found ?? []).map((share) => new Secret(share))
+  const shares = decide.parseShares(SecretString)
   cluster.secrets.push(...shares)
   return shares
 }
@@ -77,10 +57,7 @@ async function readStoredShares(cluster: Cluster): Promise<readonly Secret[]> {
 /** Whether these shares generate a root token. It is revoked at once. */
 async function areAccepted(cluster: Cluster, shares: readonly Secret[]): Promise<boolean> {
   const leader = cluster.vault(await cluster.waitForLeader())
-  const token = await generateRootToken(leader, shares).catch((error) => {
-    if (error instanceof VaultError && error.status === 400) return undefined
-    throw error
-  })
+  const token = await generateRootToken(leader, shares).catch(ignoreStatus(400))
   if (token) await leader.withToken(token).call('POST', 'auth/token/revoke-self')
   return token !== undefined
 }
@@ -95,9 +72,7 @@ export const KMS_KEY_REPLACED: Condition = {
     return async (signal) => {
       const before = await sample()
       const now = await observe(cluster, signal, () => findSealKeys(cluster))
-      if (now.length === 0) throw new Error('the seal has no KMS key')
-      const kept = now.find((key) => before.includes(key))
-      if (kept) throw new Error(`the root key is still encrypted with ${kept}`)
+      decide.sealKeysReplaced(before, now)
       const node = await withoutKeys(cluster, before, () => restartOneNode(context, signal))
       return `${node} has unsealed with ${now.join(', ')}`
     }
@@ -108,10 +83,7 @@ export const KMS_KEY_REPLACED: Condition = {
 async function findSealKeys(cluster: Cluster): Promise<readonly string[]> {
   const { http } = cluster.vault(await cluster.waitForLeader())
   const { status, snapshot } = await fetchSnapshot(http, cluster.data.rootToken)
-  if (status !== 200) throw new NotYet(`the leader returned ${status} for a snapshot`)
-  const { seal, problem } = snapshot
-  if (problem !== undefined) throw new NotYet(`the leader returned ${problem}`)
-  return seal?.keyIds ?? []
+  return decide.sealKeysOf(status, snapshot)
 }
 
 /** Restarts a standby, or the only node. */
@@ -152,11 +124,11 @@ export const KMS_KEY_ENABLED: Condition = {
   title: 'the KMS key is enabled',
   prepare:
     ({ cluster }) =>
-    async () => {
-      const state = await stateOfKey(cluster, cluster.names.kmsAlias)
-      if (state !== 'Enabled') throw new Error(`its state is ${state}`)
-      return cluster.names.kmsAlias
-    },
+    async () =>
+      decide.kmsKeyEnabled(
+        cluster.names.kmsAlias,
+        await stateOfKey(cluster, cluster.names.kmsAlias),
+      ),
 }
 
 /** A careful procedure revokes the token, and the audit log omits these endpoints. */
@@ -166,14 +138,22 @@ export const ROOT_TOKEN_GENERATED: Condition = {
   async prepare(context) {
     const { cluster } = context
     const readLogs = async () => Object.values(await cluster.logs()).join('\n')
-    const count = (log: string) => log.match(/\broot generation finished\b/g)?.length ?? 0
     const sample = await takeSample(context, readLogs)
-    return async () => {
-      const before = count(await sample())
-      const log = await readLogs()
-      if (count(log) > before) return 'the leader has logged it'
-      if (!/\[INFO\]|"@level":"info"/.test(log)) throw new Unchecked('it needs log_level "info"')
-      throw new Error('no server has logged a completed generation')
-    }
+    return async () => decide.rootTokenGenerated(await sample(), await readLogs())
   },
+}
+
+export const SEAL_TOKEN_ACCEPTED: Condition = {
+  id: 'seal-token-accepted',
+  title: 'the unsealing server accepts the token of each node',
+  prepare:
+    ({ cluster }) =>
+    async () => {
+      const { api, tokenOf } = cluster.need('transit')
+      return decide.sealTokensAccepted(cluster.nodes, async (node) => {
+        const token = await tokenOf(node)
+        cluster.secrets.push(token)
+        return isTokenAccepted(api, token)
+      })
+    },
 }

@@ -2,7 +2,6 @@ import { describeMissed } from '../../judge/postconditions.ts'
 import { isBug, lastSeen } from '../../lib/until.ts'
 import type { ProcedureOptions } from '../../runbook/operator.ts'
 import { type Check, type Condition, type Context, Unchecked } from './condition.ts'
-import { conditionsOf } from './table.ts'
 
 type Prepared = { readonly context: Context; readonly condition: Condition; readonly check: Check }
 
@@ -35,12 +34,13 @@ export class Postconditions {
    */
   async around(
     context: Context,
+    conditions: readonly Condition[],
     { interrupt, lastStep }: Pick<ProcedureOptions, 'interrupt' | 'lastStep'>,
     run: () => Promise<void>,
   ): Promise<void> {
     const { procedure, values, isRepair } = context
     const job = JSON.stringify([procedure, values])
-    const prepared = this.#unfinished.get(job) ?? (await prepare(context))
+    const prepared = this.#unfinished.get(job) ?? (await prepare(context, conditions))
     this.#unfinished.set(job, prepared)
     await run()
     if (interrupt !== undefined || lastStep !== undefined) return
@@ -70,8 +70,8 @@ export class Postconditions {
   }
 }
 
-async function prepare(context: Context): Promise<readonly Prepared[]> {
-  const all = conditionsOf(context.procedure).map(async (condition) => {
+async function prepare(context: Context, conditions: readonly Condition[]): Promise<Prepared[]> {
+  const all = conditions.map(async (condition) => {
     const isAllowed = condition.isForGuests || context.cluster.guest === undefined
     const check = isAllowed ? await condition.prepare(context) : lacksRights
     return check === undefined ? [] : [{ context, condition, check }]

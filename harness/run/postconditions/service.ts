@@ -5,9 +5,10 @@ import { checkReplication } from '../../cluster/replication.ts'
 import { inServingRegion } from '../../cluster/serving-region.ts'
 import { HttpClient } from '../../lib/http.ts'
 import { seconds } from '../../lib/time.ts'
-import { lastSeen, NeverHappened, NotYet, until } from '../../lib/until.ts'
-import { VaultApi, VaultError } from '../../vault/api.ts'
+import { until } from '../../lib/until.ts'
+import { VaultApi } from '../../vault/api.ts'
 import { type Condition, takeSample, Unchecked } from './condition.ts'
+import * as decide from './service.decide.ts'
 
 /** The folder of `secret/` to which checks write. No client uses it. */
 export const PROBES = 'postconditions'
@@ -28,11 +29,8 @@ export function eventually<T>(
 
 /** Reads a fact that a check needs. @throws {Unchecked} if the cluster does not tell it */
 export const observe = <T>(cluster: Cluster, signal: AbortSignal, read: () => Promise<T>) =>
-  eventually(cluster, signal, read).catch((cause) => {
-    throw cause instanceof NeverHappened ? new Unchecked(lastSeen(cause), { cause }) : cause
-  })
+  eventually(cluster, signal, read).catch(decide.uncheckedOnTimeout)
 
-/** @param areLostOnesBack `false`: a node whose host is gone is left to another procedure */
 const nodesServe = (id: string, title: string, areLostOnesBack: boolean): Condition => ({
   id,
   title,
@@ -41,32 +39,40 @@ const nodesServe = (id: string, title: string, areLostOnesBack: boolean): Condit
     ({ cluster, mayBeUnreachable }) =>
     (signal) =>
       inServingRegion(cluster, async (serving) => {
-        const expected: string[] = []
-        for (const node of serving.nodes.filter((each) => !mayBeUnreachable(each))) {
-          const isLost = (await serving.can.machine?.exists(node)) === false
-          if (areLostOnesBack || !isLost) expected.push(node)
-        }
-        await eventually(serving, signal, () => checkUnsealed(serving, expected))
-        const others = serving.nodes.filter((node) => !expected.includes(node))
-        if (others.length > 0) return `all but ${others.join(', ')}, which another fault affects`
-        await serving.waitUntilHealthy({ signal })
-        await eventually(serving, signal, () => checkReplication(serving, signal))
-        return `${expected.length} healthy voters`
+        const exists = async (node: string) => serving.can.machine?.exists(node)
+        const expected = await decide.expectedNodes(serving.nodes, {
+          areLostOnesBack,
+          mayBeUnreachable,
+          exists,
+        })
+        await eventually(serving, signal, async () =>
+          decide.nodesUnsealed(expected, await serving.healths()),
+        )
+        return decide.nodesVote(serving.nodes, expected, async () => {
+          await serving.waitUntilHealthy({ signal })
+          await eventually(serving, signal, () => checkReplication(serving, signal))
+        })
       }),
 })
 
-/** @throws {NotYet} with the state of each node that is neither the leader nor a standby */
-async function checkUnsealed(cluster: Cluster, nodes: readonly string[]): Promise<void> {
-  const healths = await cluster.healths()
-  const down = nodes.filter((node) => !['leader', 'standby'].includes(healths.get(node) ?? ''))
-  if (down.length === 0) return
-  throw new NotYet(
-    down.map((node) => `${node} is ${healths.get(node) ?? 'unreachable'}`).join(', '),
-  )
-}
-
 export const NODES_STARTED = nodesServe('nodes-started', 'the node of each host serves', false)
 export const ALL_NODES_VOTE = nodesServe('all-nodes-vote', 'all nodes are healthy voters', true)
+
+/** A standby that was stopped is left to `replace-node`. */
+export const NO_STANDBY_BEHIND: Condition = {
+  id: 'no-standby-behind',
+  title: 'each standby that responds applies new writes',
+  prepare:
+    ({ cluster }) =>
+    (signal) =>
+      eventually(cluster, signal, async () => {
+        const body = { data: {} }
+        await cluster.vault('balancer').call('POST', `secret/data/${PROBES}/write`, { body })
+        const standbys = decide.standbysOf(cluster.nodes, await cluster.healths())
+        await checkReplication(cluster, signal, standbys)
+        return standbys.join(', ')
+      }),
+}
 
 /** As a client does it: with its token, on a new connection, through the load balancer. */
 async function write(cluster: Cluster): Promise<void> {
@@ -85,10 +91,7 @@ export const writesSucceed = (count = 3): Condition => ({
     ({ cluster }) =>
     (signal) =>
       inServingRegion(cluster, (serving) =>
-        eventually(serving, signal, async () => {
-          for (let i = 0; i < count; i++) await write(serving)
-          return `${count} writes in a row were acknowledged`
-        }),
+        eventually(serving, signal, () => decide.writesSucceed(count, () => write(serving))),
       ),
 })
 
@@ -101,8 +104,7 @@ const dnsLeadsTo = (region: { readonly name: string }, which: string): Condition
       requireTwoRegions(cluster)
       return eventually(cluster, signal, async () => {
         const name = await inServingRegion(cluster, async (each) => each.need('regions').own.name)
-        if (name !== region.name) throw new NotYet(`it leads to ${name}`)
-        return name
+        return decide.dnsLeadsTo(region.name, name)
       })
     },
 })
@@ -117,14 +119,9 @@ export const SECOND_REGION_CLOSED: Condition = {
     ({ cluster }) =>
     (signal) => {
       requireTwoRegions(cluster)
-      return eventually(cluster, signal, async () => {
-        const isOpen = await write(cluster.need('regions').second()).then(
-          () => true,
-          () => false,
-        )
-        if (isOpen) throw new NotYet('it has acknowledged a write')
-        return 'a write failed'
-      })
+      return eventually(cluster, signal, () =>
+        decide.regionClosed(write(cluster.need('regions').second())),
+      )
     },
 }
 
@@ -141,14 +138,7 @@ export const DATA_REPLACED: Condition = {
     const written = await takeSample(context, () => call('POST', { data: {} }))
     return async (signal) => {
       await written()
-      return eventually(cluster, signal, async () => {
-        const error = await call('GET').then(
-          () => new NotYet('a secret that is newer than every backup is still there'),
-          (thrown: unknown) => thrown,
-        )
-        if (!(error instanceof VaultError && error.status === 404)) throw error
-        return 'a secret that is newer than every backup is gone'
-      })
+      return eventually(cluster, signal, () => decide.dataReplaced(call('GET')))
     }
   },
 }

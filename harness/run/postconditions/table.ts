@@ -10,6 +10,7 @@ import {
   KMS_KEY_ENABLED,
   KMS_KEY_REPLACED,
   ROOT_TOKEN_GENERATED,
+  SEAL_TOKEN_ACCEPTED,
   SHARES_ROTATED,
 } from './keys.ts'
 import {
@@ -22,7 +23,6 @@ import {
   SEAL_MIGRATED,
   UPGRADED,
 } from './nodes.ts'
-import { NO_STANDBY_BEHIND } from './replication.ts'
 import {
   ORPHANS_DROPPED,
   REVOCATIONS_REPEATED,
@@ -34,12 +34,12 @@ import {
   ALL_NODES_VOTE,
   DATA_REPLACED,
   FIRST_REGION_SERVES,
+  NO_STANDBY_BEHIND,
   NODES_STARTED,
   SECOND_REGION_CLOSED,
   SECOND_REGION_SERVES,
   writesSucceed,
 } from './service.ts'
-import { SEAL_TOKEN_ACCEPTED } from './transit.ts'
 import { BACKUPS_CONTINUE, PODS_LOG_IN } from './workloads.ts'
 
 /** The clients' token exists only in this cluster's data. So an empty cluster does not pass. */

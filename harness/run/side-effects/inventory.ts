@@ -1,19 +1,10 @@
-import { hash } from 'node:crypto'
-import {
-  KEY_SHARES_SECRET,
-  kmsClient,
-  REGION,
-  REPLICA_REGION,
-  s3Client,
-  secretsClient,
-} from '../../aws/aws.ts'
+import { kmsClient, REGION, REPLICA_REGION, s3Client, secretsClient } from '../../aws/aws.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
-import { isBug, messageOf, NotYet } from '../../lib/until.ts'
+import { isBug, messageOf } from '../../lib/until.ts'
 import type { Part } from '../../record/changes.ts'
 import { listNamespaces, type VaultApi } from '../../vault/api.ts'
-
-/** Name → the settings that are compared. */
-export type Items = Readonly<Record<string, Readonly<Record<string, unknown>>>>
+import type { Items } from './inventory.decide.ts'
+import * as decide from './inventory.decide.ts'
 
 /** Each part is in `items`, or `unread` says why it is not. */
 export type Inventory = {
@@ -29,10 +20,15 @@ export const IN_SNAPSHOT = {
   policies: inEachNamespace(readPolicies),
   'secrets-engines': inEachNamespace((api, namespace) => readMounts(api, `${namespace}sys/mounts`)),
   'auth-methods': inEachNamespace((api, namespace) => readMounts(api, `${namespace}sys/auth`)),
-  autopilot: readAutopilot,
+  autopilot: async (api) =>
+    decide.autopilot(await get(api, 'sys/storage/raft/autopilot/configuration')),
 } satisfies Partial<Record<Part, Reader<VaultApi>>>
 
-const OF_LEADER = { ...IN_SNAPSHOT, 'raft-peers': readPeers }
+const OF_LEADER = {
+  ...IN_SNAPSHOT,
+  'raft-peers': async (api: VaultApi) =>
+    decide.peers(await get(api, 'sys/storage/raft/configuration')),
+}
 
 const OF_ACCOUNT: Record<Exclude<Part, keyof typeof OF_LEADER>, Reader<Cluster>> = {
   backups: readBackups,
@@ -67,9 +63,7 @@ export async function readInventory(cluster: Cluster): Promise<Inventory> {
 
 /** Not the load balancer: a fault or a procedure may have closed it. */
 async function leaderOf(cluster: Cluster): Promise<VaultApi> {
-  const leaders = [...(await cluster.healths())].filter(([, health]) => health === 'leader')
-  if (leaders.length !== 1) throw new NotYet(`${leaders.length} nodes report that they lead`)
-  return cluster.vault(leaders[0]?.[0] ?? '')
+  return cluster.vault(decide.onlyLeader(await cluster.healths()))
 }
 
 /** Names in a namespace begin with it: `team/secret/`. */
@@ -89,26 +83,8 @@ function inEachNamespace(
 const get = async <Data>(api: VaultApi, path: string): Promise<Data> =>
   (await api.call<{ data: Data }>('GET', path)).data
 
-const mapValues = <From, To>(record: Readonly<Record<string, From>>, map: (value: From) => To) =>
-  Object.fromEntries(Object.entries(record).map(([name, value]) => [name, map(value)]))
-
-type Mount = {
-  readonly type: string
-  readonly accessor?: string
-  readonly options?: object | null
-  readonly config?: object
-}
-
-/** Nobody can disable these engines, and a new release may add or tune them. */
-const BUILT_IN = /^(ns_)?(system|identity|cubbyhole|agent[_-]registry)$/
-
-/** A mount that was disabled and enabled again has lost its data. Only its accessor shows that. */
 async function readMounts(api: VaultApi, path: string): Promise<Items> {
-  const mounts = await get<Record<string, Mount> | null>(api, path)
-  const ofUsers = Object.entries(mounts ?? {}).filter(([, { type }]) => !BUILT_IN.test(type))
-  return mapValues(Object.fromEntries(ofUsers), ({ type, accessor, options, config }) => {
-    return { type, accessor, ...options, ...config }
-  })
+  return decide.mounts(await get(api, path))
 }
 
 async function readPolicies(api: VaultApi, namespace: string): Promise<Items> {
@@ -118,24 +94,9 @@ async function readPolicies(api: VaultApi, namespace: string): Promise<Items> {
   for (const name of keys.filter((each) => each !== 'root')) {
     const path = `${namespace}sys/policies/acl/${encodeURIComponent(name)}`
     const { policy } = await get<{ policy: string }>(api, path)
-    policies[name] = { 'hash of text': hash('sha256', policy.trim()).slice(0, 12) }
+    policies[name] = decide.policy(policy)
   }
   return policies
-}
-
-async function readAutopilot(api: VaultApi): Promise<Items> {
-  const settings = await get<Record<string, unknown>>(
-    api,
-    'sys/storage/raft/autopilot/configuration',
-  )
-  return mapValues(settings, (value) => ({ value }))
-}
-
-/** By address: a node without `node_id` gets a new ID with a new disk. */
-async function readPeers(api: VaultApi): Promise<Items> {
-  type Peers = { config: { servers: { address: string; voter: boolean }[] } }
-  const { config } = await get<Peers>(api, 'sys/storage/raft/configuration')
-  return Object.fromEntries(config.servers.map(({ address, voter }) => [address, { voter }]))
 }
 
 /** `BUCKET/KEY` of each object. Deleting the current version counts as removing it. */
@@ -183,34 +144,20 @@ async function readKeys(kms: Kms): Promise<Items> {
   const { Keys = [] } = await kms.send(new ListKeysCommand({}))
   const keys = Keys.map(async ({ KeyId = '' }) => {
     const { KeyMetadata } = await kms.send(new DescribeKeyCommand({ KeyId }))
-    // S3 creates its own key at the first upload with `--sse aws:kms`.
-    const isOfAws = KeyMetadata?.Description?.startsWith('Default key that protects')
-    return isOfAws ? [] : [[KeyId, { state: KeyMetadata?.KeyState }] as const]
+    return { ...KeyMetadata, KeyId }
   })
-  return Object.fromEntries((await Promise.all(keys)).flat())
+  return decide.kmsKeys(await Promise.all(keys))
 }
 
 async function readAliases(kms: Kms): Promise<Items> {
   const { ListAliasesCommand } = await import('@aws-sdk/client-kms')
   const { Aliases = [] } = await kms.send(new ListAliasesCommand({}))
-  return Object.fromEntries(
-    Aliases.filter(({ AliasName }) => !AliasName?.startsWith('alias/aws/')).map(
-      ({ AliasName = '', TargetKeyId }) => [AliasName, { key: TargetKeyId }],
-    ),
-  )
+  return decide.kmsAliases(Aliases)
 }
 
-/** The version that each stage, such as `AWSCURRENT`, points to. No share is read. */
 async function readKeyShares({ data }: Cluster): Promise<Items> {
   const { ListSecretsCommand } = await import('@aws-sdk/client-secrets-manager')
   using aws = await secretsClient(data.awsUrl)
   const { SecretList = [] } = await aws.send(new ListSecretsCommand({}))
-  const secret = SecretList.find(
-    ({ Name, DeletedDate }) => Name === KEY_SHARES_SECRET && !DeletedDate,
-  )
-  return Object.fromEntries(
-    Object.entries(secret?.SecretVersionsToStages ?? {}).flatMap(([version, stages]) =>
-      stages.map((stage) => [stage, { version }]),
-    ),
-  )
+  return decide.keyShares(SecretList)
 }

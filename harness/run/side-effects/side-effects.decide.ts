@@ -1,18 +1,23 @@
-import type { Cluster } from '../../cluster/cluster.ts'
-import type { PlannedFault } from '../../faults/fault.ts'
+import { isDeepStrictEqual } from 'node:util'
 import { ofType } from '../../judge/timeline.ts'
 import { seconds } from '../../lib/time.ts'
 import { NeverHappened, NotYet, until } from '../../lib/until.ts'
 import { type Change, type ChangeRule, covers, Part } from '../../record/changes.ts'
-import type { EventLog } from '../../record/event-log.ts'
 import type { Plan } from '../../record/plan.ts'
-import type { EventOf } from '../../record/record.ts'
+import type { Event, EventBody, EventOf } from '../../record/record.ts'
 import { POSTCONDITIONS } from '../postconditions/table.ts'
-import { findChanges } from './compare.ts'
-import { IN_SNAPSHOT, type Inventory, type Items, readInventory } from './inventory.ts'
+import type { Items } from './inventory.decide.ts'
+import { IN_SNAPSHOT, type Inventory } from './inventory.ts'
 
 /** Procedures that have run since a part was last compared, and when the first one began. */
 type Window = { readonly from: number; readonly procedures: Set<string> }
+
+type Parts = {
+  readonly plan: Pick<Plan, 'sideEffects'>
+  readonly events: { all: readonly Event[]; clock: { now(): number }; add(event: EventBody): void }
+  readonly isGuest: boolean
+  readonly read: () => Promise<Inventory>
+}
 
 /** A procedure may end during an election. */
 const READABLE_WITHIN_MS = seconds(20)
@@ -24,9 +29,8 @@ const READABLE_WITHIN_MS = seconds(20)
  * It needs the root token, so it does nothing on the user's own cluster.
  */
 export class SideEffects {
-  readonly #cluster: Cluster
-  readonly #events: EventLog
-  readonly #declared: NonNullable<Plan['sideEffects']>
+  readonly #parts: Parts
+  readonly #events: Parts['events']
   readonly #readings: (Inventory & { readonly at: number })[] = []
   readonly #baseline: Partial<Record<Part, Items>> = {}
   readonly #windows = new Map<Part, Window>()
@@ -34,15 +38,14 @@ export class SideEffects {
   /** A procedure is running, or has stopped half-way. Its next attempt may undo what it has changed. */
   #isUnfinished = false
 
-  constructor(parts: { cluster: Cluster; events: EventLog; plan: Pick<Plan, 'sideEffects'> }) {
-    this.#cluster = parts.cluster
+  constructor(parts: Parts) {
+    this.#parts = parts
     this.#events = parts.events
-    this.#declared = parts.plan.sideEffects ?? {}
   }
 
   /** Reads a new baseline. A part that cannot be read, or is yet to be compared, keeps its old one. */
   async sample(): Promise<void> {
-    if (this.#cluster.guest !== undefined) return
+    if (this.#parts.isGuest) return
     const { items } = await this.#read()
     for (const part of Part.options) {
       if (items[part] && !this.#windows.has(part)) this.#baseline[part] = items[part]
@@ -50,8 +53,8 @@ export class SideEffects {
   }
 
   /** Leaves out what a fault or its healing changes, for the rest of the run. */
-  exclude(fault: PlannedFault): void {
-    this.#ofFaults.push(...(fault.kind.changes?.(this.#cluster, fault) ?? []))
+  exclude(changes: readonly ChangeRule[] = []): void {
+    this.#ofFaults.push(...changes)
   }
 
   /**
@@ -67,7 +70,7 @@ export class SideEffects {
     run: () => Promise<void>,
     signal: AbortSignal,
   ): Promise<void> {
-    if (this.#cluster.guest !== undefined) return run()
+    if (this.#parts.isGuest) return run()
     if (!isRepair || this.#readings.length === 0) await this.sample()
     const from = this.#events.clock.now()
     for (const part of Part.options) {
@@ -105,7 +108,7 @@ export class SideEffects {
   }
 
   async #read(): Promise<Inventory> {
-    const inventory = await readInventory(this.#cluster)
+    const inventory = await this.#parts.read()
     this.#readings.push({ ...inventory, at: this.#events.clock.now() })
     return inventory
   }
@@ -184,6 +187,29 @@ export class SideEffects {
     const isIn = (rulesOf: (procedure: string) => readonly string[] | undefined) =>
       procedures.some((procedure) => rulesOf(procedure)?.some((rule) => covers(rule, change)))
     if (isIn((procedure) => POSTCONDITIONS[procedure]?.changes)) return 'job'
-    return isIn((procedure) => this.#declared[procedure]) ? 'declared' : 'no'
+    return isIn((procedure) => this.#parts.plan.sideEffects?.[procedure]) ? 'declared' : 'no'
   }
+}
+
+/**
+ * The items of a part that are as in none of the baselines.
+ * @param baselines the states that are no change. A change is described against the first one
+ */
+export function findChanges(
+  part: Part,
+  baselines: readonly [Items, ...Items[]],
+  after: Items,
+): readonly Change[] {
+  const names = new Set([...baselines, after].flatMap((items) => Object.keys(items)))
+  return [...names].sort().flatMap((name): Change | [] => {
+    const [was, is] = [baselines[0][name], after[name]]
+    if (baselines.some((items) => isDeepStrictEqual(items[name], is))) return []
+    if (is === undefined) return { verb: 'removes', part, name }
+    if (was === undefined) return { verb: 'adds', part, name }
+    const detail = Object.keys({ ...was, ...is })
+      .filter((key) => !isDeepStrictEqual(was[key], is[key]))
+      .map((key) => `${key} is ${is[key] ?? 'not set'}, was ${was[key] ?? 'not set'}`)
+      .join('; ')
+    return { verb: 'changes', part, name, detail }
+  })
 }

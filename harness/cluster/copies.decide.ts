@@ -1,0 +1,97 @@
+import { varintAt } from '../lib/protobuf.ts'
+import { NotYet } from '../lib/until.ts'
+import type { EventOf } from '../record/record.ts'
+
+type Comparison = Pick<EventOf<'copies'>, 'entries' | 'different'>
+
+/** Sums of all parts behind a key, or the entries of ranges. Empty: only the position. */
+export type Request = { readonly after?: string; readonly ranges?: readonly Range[] }
+
+/** `items` end at the server's next write. `position` is null if that came first. */
+export type Response<Item> = { readonly position: string | null; readonly items: readonly Item[] }
+
+/** Returns at least one item for each node. All are of the same index. */
+type ReadAll = <Item>(request: Request) => Promise<(readonly Item[])[]>
+
+/** Of keys, as Latin-1. */
+type Range = { readonly after: string; readonly last: string }
+type Part = Range & { readonly entries: number; readonly sum: string }
+type Entry = readonly [key: string, sha256: string]
+
+/** The `last` of the last part. */
+const END = '\u0100'
+/** About 16,000 entries. */
+const RANGES_PER_REQUEST = 64
+
+/**
+ * Each node sums up its own file in parts. Entries are fetched only where the sums differ. A write
+ * ends a scan, and the next one continues there: all nodes read a range at the same index.
+ */
+export async function compare(nodes: readonly string[], readAll: ReadAll): Promise<Comparison> {
+  let { entries, unequal } = await compareSums(readAll)
+  const found = nodes.map((node) => ({ node, entries: 0, example: '' }))
+  while (unequal.length > 0) {
+    const ranges = unequal.slice(0, RANGES_PER_REQUEST)
+    const listed = await readAll<readonly Entry[]>({ ranges })
+    const count = Math.min(...listed.map(({ length }) => length))
+    const copies = listed.map((lists) => new Map(lists.slice(0, count).flat()))
+    for (const key of new Set(copies.flatMap((copy) => [...copy.keys()]))) {
+      entries++
+      const values = copies.map((copy) => copy.get(key))
+      for (const own of found.filter((_, i) => isUnlikeMost(i, values))) {
+        own.entries++
+        own.example ||= `data/${key}`
+      }
+    }
+    unequal = unequal.slice(count)
+  }
+  return { entries, different: found.filter((own) => own.entries > 0) }
+}
+
+/** Counts the entries of the parts that all nodes agree on, and returns the other ranges. */
+async function compareSums(readAll: ReadAll) {
+  const unequal: Range[] = []
+  let entries = 0
+  let after = ''
+  while (after !== END) {
+    const scans = await readAll<Part>({ after })
+    const [reached = END] = scans.map((parts) => parts.at(-1)?.last).sort()
+    // A node that lacks the last key of a part has one part in place of two.
+    const byLast = Map.groupBy(scans.flat(), ({ last }) => last)
+    for (const last of [...byLast.keys()].filter((key) => key <= reached).sort()) {
+      const parts = byLast.get(last) ?? []
+      const same = parts.filter((part) => part.after === after && part.sum === parts[0]?.sum)
+      if (same.length === scans.length) entries += same[0]?.entries ?? 0
+      else unequal.push({ after, last })
+      after = last
+    }
+  }
+  return { entries, unequal }
+}
+
+const isUnlikeMost = (i: number, values: readonly (string | undefined)[]): boolean =>
+  values.filter((value) => value === values[i]).length <= values.length / 2
+
+/** Returns the items of each node. @throws {NotYet} unless all nodes are at the same position */
+export function atSameIndex<Item>(nodes: readonly string[], responses: readonly Response<Item>[]) {
+  const positions = Map.groupBy(nodes, (_, i) => responses[i]?.position)
+  if (positions.size === 1) return responses.map(({ items }) => items)
+  const seen = [...positions].map(([position, on]) => `${on.join(' and ')} ${describe(position)}`)
+  throw new NotYet(seen.join(', '))
+}
+
+/** Returns the scans. @throws {NotYet} if a write has ended one before its first item */
+export function requireProgress<Item>(scans: (readonly Item[])[]) {
+  if (scans.some(({ length }) => length === 0)) throw new NotYet('the servers keep writing')
+  return scans
+}
+
+/** The last applied entry, such as `at entry 247 of term 4`. It is stored with the data. */
+function describe(position: string | null | undefined): string {
+  if (typeof position !== 'string') return 'in a write'
+  const stored = Buffer.from(position, 'hex')
+  // Protobuf: field 1 is the term, field 2 the index. Each follows a one-byte tag.
+  const term = varintAt(stored, 1)
+  const index = varintAt(stored, (term?.end ?? 0) + 1)
+  return `at entry ${index?.number} of term ${term?.number}`
+}

@@ -1,0 +1,20 @@
+import { ExecTooSlow, isOfDocker } from '../docker/containers.ts'
+import { isBug, messageOf } from '../lib/until.ts'
+import { type CheckTitle, checkOf } from '../record/record.ts'
+
+/** Returns the event of `drill.check`. A check holds if both values have the same JSON. */
+export function check(title: CheckTitle, expected: unknown, found: unknown) {
+  const holds = JSON.stringify(expected) === JSON.stringify(found)
+  const texts = { expected: asText(expected), found: asText(found) }
+  return { type: 'check', ...checkOf(title), ...texts, holds } as const
+}
+
+const asText = (value: unknown): string =>
+  typeof value === 'string' ? value : (JSON.stringify(value) ?? 'nothing')
+
+/** Turns an error into what a check has found. @throws an error that says nothing about the cluster */
+export function describeFailure(error: unknown): string {
+  // A job that hangs is a result, too.
+  if (isBug(error) || (isOfDocker(error) && !(error instanceof ExecTooSlow))) throw error
+  return `failed: ${messageOf(error)}`
+}
