@@ -41,10 +41,10 @@ testDecision(decide.nodesVote, [
   ['only one is expected', [nodes, ['a'], notAsked], 'all but b, c, which another fault affects'],
 ])
 
-function failingAt(number: number) {
+function failingAt(...numbers: number[]) {
   let writes = 0
   return async () => {
-    if (++writes === number) throw failure(503)
+    if (numbers.includes(++writes)) throw failure(503)
   }
 }
 
@@ -60,8 +60,9 @@ testDecision(decide.dnsLeadsTo, [
 ])
 
 testDecision(decide.regionClosed, [
-  ['the write fails', [rejected(failure(503))], 'a write failed'],
-  ['it succeeds', [Promise.resolve()], new NotYet('it has acknowledged a write')],
+  ['three writes fail', [failingAt(1, 2, 3)], '3 writes in a row failed'],
+  ['only two fail', [failingAt(1, 2)], new NotYet('it has acknowledged a write')],
+  ['none fails', [failingAt()], new NotYet('it has acknowledged a write')],
 ])
 
 testDecision(decide.dataReplaced, [

@@ -60,11 +60,16 @@ export function dnsLeadsTo(wanted: string, serving: string): string {
   return serving
 }
 
-/** A write to the old region must fail. */
-export async function regionClosed(write: Promise<unknown>): Promise<string> {
-  const [{ status }] = await Promise.allSettled([write])
-  if (status === 'fulfilled') throw new NotYet('it has acknowledged a write')
-  return 'a write failed'
+/** The check is repeated until it holds, so a single timeout of an open region must not count. */
+const FAILED_WRITES = 3
+
+/** Several writes in a row to the old region must fail. */
+export async function regionClosed(write: () => Promise<void>): Promise<string> {
+  for (let i = 0; i < FAILED_WRITES; i++) {
+    const [{ status }] = await Promise.allSettled([write()])
+    if (status === 'fulfilled') throw new NotYet('it has acknowledged a write')
+  }
+  return `${FAILED_WRITES} writes in a row failed`
 }
 
 /** A read of the secret that no backup has must return 404. */

@@ -120,7 +120,7 @@ export const SECOND_REGION_CLOSED: Condition = {
     (signal) => {
       requireTwoRegions(cluster)
       return eventually(cluster, signal, () =>
-        decide.regionClosed(write(cluster.need('regions').second())),
+        decide.regionClosed(() => write(cluster.need('regions').second())),
       )
     },
 }
