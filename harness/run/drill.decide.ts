@@ -4,13 +4,17 @@ import { type CheckTitle, checkOf } from '../record/record.ts'
 
 /** Returns the event of `drill.check`. A check holds if both values have the same JSON. */
 export function check(title: CheckTitle, expected: unknown, found: unknown) {
-  const holds = JSON.stringify(expected) === JSON.stringify(found)
+  const holds = toJson(expected) === toJson(found)
   const texts = { expected: asText(expected), found: asText(found) }
   return { type: 'check', ...checkOf(title), ...texts, holds } as const
 }
 
+/** Plain JSON has `{}` for every Set and Map, which would make all of them equal. */
+const toJson = (value: unknown): string | undefined =>
+  JSON.stringify(value, (_, it) => (it instanceof Set || it instanceof Map ? [...it].sort() : it))
+
 const asText = (value: unknown): string =>
-  typeof value === 'string' ? value : (JSON.stringify(value) ?? 'nothing')
+  typeof value === 'string' ? value : (toJson(value) ?? 'nothing')
 
 /** Turns an error into what a check has found. @throws an error that says nothing about the cluster */
 export function describeFailure(error: unknown): string {
