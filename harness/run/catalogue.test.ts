@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { loadProject } from '../project/project.ts'
+import { TARGETS } from '../targets/index.ts'
 import { readCatalogue, select } from './catalogue.ts'
 
 /** A file in a folder of a user. */
@@ -65,6 +66,12 @@ test.each<[string, { names: readonly string[]; suite?: string }, readonly string
   ],
 ])('%s selects its scenarios', async (_, wanted, selected) => {
   expect(select(await readCatalogue([], projectWith(suites)), wanted)).toEqual(selected)
+})
+
+test.each(TARGETS)("a user's scenario keeps its suite on $name", async (target) => {
+  const text = "export default { title: 'Mine', suites: ['nightly'], objectives: [] }"
+  const known = await readCatalogue([fileWith('mine.scenario.ts', text)], undefined, target)
+  expect(select(known, { names: [], suite: 'nightly' })).toContain('mine')
 })
 
 test('a project can have scenarios, and name them in its suites', async () => {

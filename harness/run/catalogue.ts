@@ -84,7 +84,12 @@ export async function readCatalogue(
   }
   checkNames(project, { scenarios, broken })
   checkEntries(project, scenarios)
-  return { scenarios, suites: suitesOf(scenarios, project, target), userScenarios, broken }
+  return {
+    scenarios,
+    suites: suitesOf({ scenarios, userScenarios }, project, target),
+    userScenarios,
+    broken,
+  }
 }
 
 const baseOf = (file: string): string => basename(file).replace(/(\.scenario)?\.[jt]s$/, '')
@@ -134,14 +139,15 @@ const namedBy = (name: string, scenarios: Catalogue['scenarios']): readonly stri
   [...scenarios.keys()].filter((each) => isNamed(each, name))
 
 function suitesOf(
-  scenarios: Catalogue['scenarios'],
+  { scenarios, userScenarios }: Pick<Catalogue, 'scenarios' | 'userScenarios'>,
   project: Project,
   target?: Target,
 ): Catalogue['suites'] {
   const builtIn = Object.entries(suites).map(([suite, description]) => {
-    const members = [...scenarios].filter(([name, each]) =>
-      suitesOn(target, name, each).some((its) => its === suite),
-    )
+    const members = [...scenarios].filter(([name, each]) => {
+      const labels = userScenarios.includes(name) ? each.suites : suitesOn(target, name, each)
+      return labels?.some((label) => label === suite)
+    })
     return [suite, { description, scenarios: members.map(([name]) => name) }] as const
   })
   const ofProject = Object.entries(project.suites).map(([suite, names]) => {
@@ -151,7 +157,7 @@ function suitesOf(
   return new Map<string, { description: string; scenarios: string[] }>([...builtIn, ...ofProject])
 }
 
-/** The built-in suites of a scenario. A target may divide `nightly` and `weekly` differently. */
+/** The suites of a built-in scenario. A target may divide `nightly` and `weekly` differently. */
 function suitesOn(
   target: Target | undefined,
   name: string,
