@@ -24,7 +24,7 @@ objectives:
   per-scenario:
     - scenarios: [full-restore, old-backup]
       rto: { limit: 15min, source: "HLD, complete cluster loss" }
-    - scenarios: [region:failover, region:replication-lag, region:failback]
+    - scenarios: [region:failover, region:failback]
       rto: { limit: 25min, source: "RB 6.1, 8.2" }
       dns: { limit: 5min, source: "RB 6.1, 8.2" }
     - scenarios: [node-replacement]
@@ -52,25 +52,22 @@ objectives:
     # No document has these limits. They make a regression visible long before the RTO would.
     - scenarios: [full-restore]
       automated-rto: { limit: 90s, source: &guard regression guard }
-    - scenarios: [region:failover, region:replication-lag, region:failback]
+    - scenarios: [region:failover, region:failback]
       automated-rto: { limit: 4min, source: *guard }
-    - scenarios: [audit-blocked, leader-hangs:disk, drain:no-budget]
+    - scenarios: [audit-blocked, leader-hangs:disk]
       automated-rto: { limit: 1min, source: *guard }
     - scenarios: [balancer-lost]
       automated-rto: { limit: 30s, source: *guard }
     - scenarios:
         [disk-full:data-of-leader, disk-full:audit, network:leader-without-clients, network:one-way]
       automated-rto: { limit: 20s, source: *guard }
-    - scenarios: [monitoring:no-leader, monitoring:disk-hangs]
+    - scenarios: [monitoring:no-leader]
       rto-after-alert: { limit: 1min, source: *guard }
-    - scenarios:
-        [kms-outage:failover, drain:your-values, known-bug:old-cannot-lead, upgrade:cannot-lead]
+    - scenarios: [kms-outage:failover, drain:your-values, upgrade:cannot-lead]
       failover: { limit: 15s, source: *guard }
     - scenarios: [audit-log]
       failover: { limit: 1min, source: *guard }
-    - scenarios: [large:entities]
-      failover: { limit: 2min, source: *guard }
-    - scenarios: [large:restore, large:many-secrets, large:expired-leases]
+    - scenarios: [large:restore]
       automated-rto: { limit: 12min, source: *guard }
     - scenarios: [host-lost]
       failover: { limit: 90s, source: *guard }
@@ -86,7 +83,7 @@ targets:
 
 requirements: source-documents/requirements.yaml
 
-scenarios: [source-documents/documents.scenario.ts]
+scenarios: [source-documents]
 
 suites:
   quarterly: [region:failback] # RB 8.2

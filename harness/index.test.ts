@@ -30,14 +30,18 @@ test('each public export has a docstring with an example', () => {
 test('docs/reference.md is up to date (vitest --update writes it)', async () => {
   const { scenarios, suites, broken } = await readCatalogue()
   expect(broken).toEqual([])
-  const suiteRows = [...suites].map(([name, { description, scenarios }]) => {
-    return row(code(name), description, String(scenarios.length))
+  const onTargets = await Promise.all(TARGETS.map(readSuitesOn))
+  const suiteRows = [...suites].map(([name, { description }]) => {
+    const counts = onTargets.map(
+      (on) => [...on.values()].filter((its) => its.includes(name)).length,
+    )
+    return row(code(name), description, ...counts.map(String))
   })
-  const scenarioRows = [...scenarios].map(([name, scenario]) => {
-    const { title, suites = [], takesMs } = scenario
-    const targets = targetsWhere((target) => !missingOn(target, scenario))
-    return row(code(name), title, targets, suites.join(', '), takesMs ? formatMs(takesMs) : '')
+  const scenarioRows = [...scenarios].map(([name, { title, takesMs }]) => {
+    const cells = onTargets.map((on) => (on.get(name) ?? ['cannot run']).join(', ') || 'by name')
+    return row(code(name), title, ...cells, takesMs ? formatMs(takesMs) : '')
   })
+  const targets = TARGETS.map(({ title }) => title)
   const objectives = EXPORTS.filter(
     ({ name, file }) => file.endsWith('objective-factories.ts') && name in api,
   )
@@ -51,14 +55,12 @@ A [scenario](#scenarios) injects [faults](#faults), runs procedures, and checks 
 
 Run one with \`vault-drill run NAME\`, and a suite with \`vault-drill run --suite NAME\`. A name before a colon selects its whole group.
 
-| Suite | Purpose | Scenarios |
-|---|---|---|
+${header('Suite', 'Purpose', ...targets.map((each) => `Scenarios in ${each}`))}
 ${suiteRows.join('\n')}
 
-Suites and durations are those of Docker. Durations are estimates for two cores, and include the start of the cluster.
+The column of a target names the suites that run the scenario there. Durations are estimates for two cores, and include the start of the cluster.
 
-| Scenario | What happens | Targets | Suites | Duration |
-|---|---|---|---|---|
+${header('Scenario', 'What happens', ...targets, 'Duration')}
 ${scenarioRows.join('\n')}
 
 ## Faults
@@ -96,6 +98,15 @@ Import these functions from \`vault-drill\`, and list them under \`objectives\` 
 ${objectives.map(objectiveSection).join('\n\n')}
 `).toMatchFileSnapshot('../docs/reference.md')
 })
+
+/** The scenarios that can run on a target, each with its suites there. */
+async function readSuitesOn(target: Target): Promise<ReadonlyMap<string, readonly string[]>> {
+  const { scenarios, suites } = await readCatalogue([], undefined, target)
+  const suitesOf = (name: string) =>
+    [...suites].flatMap(([suite, each]) => (each.scenarios.includes(name) ? suite : []))
+  const runnable = [...scenarios].filter(([, each]) => !missingOn(target, each))
+  return new Map(runnable.map(([name]) => [name, suitesOf(name)]))
+}
 
 type Export = {
   readonly name: string
@@ -167,3 +178,5 @@ const objectiveSection = ({ name, text, params, examples }: Export): string =>
 
 const code = (text: string): string => `\`${text}\``
 const row = (...cells: readonly string[]): string => `| ${cells.join(' | ')} |`
+const header = (...cells: readonly string[]): string =>
+  `${row(...cells)}\n|${'---|'.repeat(cells.length)}`

@@ -12,13 +12,18 @@ import {
 } from 'vault-drill'
 import { shipAuditLogs } from './support/changes-after-backup.ts'
 
-const example = (path: string): string => join(import.meta.dirname, 'applications', path)
-const setup = example('setup.sh')
-const inCompose = (name: string) => ({ name, compose: example(`${name}/compose.yaml`), setup })
+/** The absolute path of a file of the example clients. */
+export const example = (path: string): string => join(import.meta.dirname, 'applications', path)
+export const setup = example('setup.sh')
+/** The example client in the folder of this name. */
+export const inCompose = (name: string) => ({
+  name,
+  compose: example(`${name}/compose.yaml`),
+  setup,
+})
 
-const FULL_RESTORE = {
+export const FULL_RESTORE = {
   keywords: ['clients', 'vault agent', 'proxy', 'hvac', 'node-vault', 'approle', 'lockout'],
-  suites: ['weekly'],
   before: runbook('backup'),
   fault: hostDestroyed('all'),
   repair: runbook('restore-cluster'),
@@ -28,6 +33,7 @@ const FULL_RESTORE = {
 
 const WITH_AFTER_RESTORE = {
   ...FULL_RESTORE,
+  suites: ['weekly'],
   needs: ['logins'], // the nodes forward their audit logs
   procedures: { backup: {}, 'restore-cluster': {}, 'after-restore': {} },
   async before(drill) {
@@ -43,21 +49,6 @@ const WITH_AFTER_RESTORE = {
 } satisfies Partial<Scenario>
 
 export default {
-  resilient: scenario('Example clients recover from a restore by themselves', {
-    ...FULL_RESTORE,
-    applications: [
-      inCompose('hvac'),
-      {
-        name: 'node-vault',
-        command: 'node service.js',
-        url: 'http://127.0.0.1:$PORT/',
-        folder: example('node-vault'),
-        setup,
-      },
-      { ...inCompose('agent-template'), setup: example('short-tokens.sh') },
-      { ...inCompose('proxy'), setup: example('short-tokens.sh') },
-    ],
-  }),
   repaired: scenario('after-restore brings back example clients that a restore has broken', {
     ...WITH_AFTER_RESTORE,
     applications: [

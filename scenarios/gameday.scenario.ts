@@ -44,7 +44,7 @@ const level = (
   title: string,
   disasters: typeof oneFault,
   repair: (drill: Drill, procedures: readonly string[]) => Promise<void>,
-  parts: Partial<Scenario>,
+  parts: Partial<Scenario> = {},
 ): Scenario =>
   scenario(title, {
     cluster: { monitoring: 'quick', auditMiB: 64 },
@@ -70,15 +70,11 @@ const level = (
     ...parts,
   })
 
+/** `gameday` runs it after the player, and compares the two times. */
 const automated = (title: string, disasters: typeof oneFault) =>
-  level(
-    `${title}, and vault-drill runs the procedures`,
-    disasters,
-    async (drill, procedures) => {
-      for (const procedure of procedures) await drill.runProcedure(procedure)
-    },
-    { suites: ['weekly'] },
-  )
+  level(`${title}, and vault-drill runs the procedures`, disasters, async (drill, procedures) => {
+    for (const procedure of procedures) await drill.runProcedure(procedure)
+  })
 
 const byHand = (title: string, disasters: typeof oneFault) =>
   level(

@@ -1,7 +1,7 @@
 import { failover, hostLost, noLostWrites, runbook, scenario, seconds } from 'vault-drill'
 
 export default scenario('Failover without an operator: the host of the leader loses power', {
-  suites: ['nightly'],
+  suites: ['weekly'],
   fault: hostLost('leader'),
   aloneMs: seconds(95),
   repair: runbook('host-lost'),

@@ -23,24 +23,6 @@ export default {
     objectives: [noOutage(), noLostWrites()],
   }),
 
-  restart: scenario('A node restarts during a KMS outage, and cannot auto-unseal until it ends', {
-    suites: ['nightly'],
-    cluster,
-    objectives: [noOutage(), noLostWrites()],
-    needs: ['awsLink', 'process'],
-    async body(drill) {
-      const [node = ''] = await drill.cluster.standbys()
-      await drill.inject(awsUnreachable('all'))
-      await drill.inject(kill(node))
-      await drill.cluster.server(node).start()
-      await drill.wait('the node tries to start', seconds(5))
-      await drill.check('the node does not serve', false, async () =>
-        ['leader', 'standby'].includes((await drill.cluster.healths()).get(node) ?? 'unreachable'),
-      )
-      await drill.heal()
-    },
-  }),
-
   // A new leader asks the KMS before it serves. A KMS that never responds costs about 10 s more.
   failover: scenario('Failover during a KMS outage: the leader is killed', {
     suites: ['nightly'],

@@ -9,7 +9,6 @@ import {
   noAlert,
   noLostWrites,
   noOutage,
-  partition,
   procedureOfAlert,
   rpo,
   rto,
@@ -22,17 +21,17 @@ import { repairDeadBackupJob } from './support/dead-backup-job.ts'
 
 const suites = ['weekly'] as const
 /** Every `for`, interval and wait of the rules is a tenth as long; so are the limits here. */
-const cluster = { monitoring: 'quick' } as const
+export const cluster = { monitoring: 'quick' } as const
 
 /**
  * The alert fires within its `for`, one scrape, one evaluation and Alertmanager's `group_wait`.
  * @param lateMs until its metric shows the fault
  */
-const fires = (alert: string, forMs: number, lateMs = 0) =>
+export const fires = (alert: string, forMs: number, lateMs = 0) =>
   alertWithin(alert, lateMs + (forMs + seconds(15 + 15 + 10)) / 10, { source: 'the rule', lateMs })
 
 /** Nothing has to be repaired: the fault ends when the alert was delivered. */
-const only = (title: string, fault: Fault, alert: string, forMs: number, lateMs = 0) =>
+export const only = (title: string, fault: Fault, alert: string, forMs: number, lateMs = 0) =>
   scenario(title, {
     suites,
     cluster,
@@ -71,14 +70,6 @@ export default {
     'VaultSlowRequests',
     minutes(5),
     seconds(1),
-  ),
-
-  lag: only(
-    'A standby is partitioned, and its replication lags',
-    partition('standby'),
-    'VaultReplicationLag',
-    minutes(1),
-    seconds(2),
   ),
 
   // Heartbeats need no disk, so the standby stays in contact.
@@ -133,38 +124,6 @@ export default {
     'VaultBackupNotVerified',
     minutes(5),
   ),
-
-  // All nodes report that they are healthy. The canary writes every 5 s, waits 5 s, and is missed after
-  // 15 s.
-  'disk-hangs': scenario('The disk of the leader hangs, and only the canary notices', {
-    needs: ['disk'],
-    suites,
-    cluster,
-    objectives: [fires('VaultWritesFail', minutes(1), seconds(15)), rto(), noLostWrites()],
-    procedures: { 'writes-fail': {}, 'start-nodes': {} },
-    async body(drill) {
-      await drill.operator()
-      await drill.inject(diskHangs())
-      await procedureOfAlert('VaultWritesFail')(drill)
-      await drill.heal()
-      await drill.runProcedure('start-nodes')
-    },
-  }),
-
-  'alertmanager-restarts': scenario('Alertmanager restarts while an alert is firing', {
-    suites,
-    cluster,
-    objectives: [fires('VaultSealedOrDown', minutes(1)), noLostWrites()],
-    procedures: { 'start-nodes': {} },
-    async body(drill) {
-      await drill.operator()
-      await drill.inject(seal())
-      const { name, procedure } = await drill.alert('VaultSealedOrDown')
-      await drill.cluster.need('monitoring').restartAlertmanager()
-      await drill.runProcedure(procedure)
-      await drill.alert(name, 'resolved')
-    },
-  }),
 
   quiet: scenario('The cluster is healthy, and no alert fires', {
     suites,

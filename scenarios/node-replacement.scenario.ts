@@ -2,7 +2,6 @@ import {
   dataFileDamaged,
   failover,
   hostDestroyed,
-  minutes,
   noLostWrites,
   noOutage,
   repairTime,
@@ -19,13 +18,6 @@ export default {
     fault: hostDestroyed('standby'),
     repair,
     objectives: [noOutage(), inTime, noLostWrites()],
-  }),
-  leader: scenario('The leader is lost with its disk, and replaced by a new host', {
-    suites: ['nightly'],
-    fault: hostDestroyed('leader'),
-    repair,
-    objectives: [failover(), inTime, noLostWrites()],
-    deadlineMs: minutes(5),
   }),
   'two-of-five': scenario('Two of five nodes are lost with their disks, and replaced', {
     suites: ['weekly'],

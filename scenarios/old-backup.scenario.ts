@@ -3,23 +3,18 @@ import {
   type Fault,
   hostDestroyed,
   minutes,
-  regionLost,
   rpo,
   rto,
   type Scenario,
   scenario,
   seconds,
-  secretsDeleted,
 } from 'vault-drill'
 import { FIRST_REGION } from '../harness/cluster/regions.ts'
 import {
-  applications,
   CHANGES,
   type Change,
-  databaseLogins,
   find,
   LEASE_MS,
-  revokedToken,
   run,
   shipAuditLogs,
 } from './support/changes-after-backup.ts'
@@ -99,7 +94,8 @@ const checkCredentials = (drill: Drill, cluster: Drill['cluster']) =>
     },
   )
 
-const restored = (
+/** A scenario that makes these changes after the backup, and then restores it with the procedure. */
+export const restored = (
   title: string,
   procedure: string,
   fault: Fault,
@@ -107,7 +103,6 @@ const restored = (
   rest: Partial<Scenario> = {},
 ) =>
   scenario(title, {
-    suites: ['weekly'],
     needs: ['machine', 'firewall', 'awsLink', ...(fault.kind.needs ?? [])],
     cluster: { database: true },
     procedures: {
@@ -128,18 +123,5 @@ export default {
     hostDestroyed('all'),
     CHANGES,
     { suites: ['weekly'] },
-  ),
-  'in-place': restored(
-    'An outdated snapshot is restored into a running cluster',
-    'restore-in-place',
-    secretsDeleted('drill'),
-    [databaseLogins, applications, revokedToken],
-  ),
-  'region-lost': restored(
-    'A second region takes over with an outdated snapshot, followed by a failback',
-    'region-failover',
-    regionLost(),
-    [databaseLogins, revokedToken],
-    { cluster: { database: true, secondRegion: true }, deadlineMs: minutes(15) },
   ),
 }

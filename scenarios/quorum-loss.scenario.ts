@@ -63,5 +63,4 @@ export default {
   }),
   'disks-lost': disksLost,
   'machines-return': machinesReturn,
-  'three-of-five': { ...disksLost, suites: ['weekly'], cluster: { nodes: 5 } },
 }

@@ -8,12 +8,10 @@ import {
   rto,
   runbook,
   scenario,
-  seconds,
 } from 'vault-drill'
-import { KEY_SHARES_SECRET, replicaOf } from '../harness/aws/aws.ts'
 
 const objectives = [rto(), dnsFailover(), rpo()]
-const common = {
+export const common = {
   objectives,
   needs: ['firewall', 'awsLink', 'balancer', 'machine'] as const,
   cluster: { secondRegion: true },
@@ -38,21 +36,6 @@ export default {
     async repair(drill) {
       await drill.runProcedure('region-failover')
       await drill.served() // as long as the region is lost
-    },
-  }),
-
-  'replication-lag': scenario('Region failover: the newest snapshot was not replicated in time', {
-    ...common,
-    suites: ['weekly'],
-    async body(drill) {
-      await drill.runProcedure('backup')
-      await drill.wait('clients write what only the second backup has', seconds(5))
-      await drill.startNewCopies()
-      const copied = Date.now()
-      await drill.runProcedure('backup')
-      await drill.inject(regionLost({ lagMs: Date.now() - copied }))
-      await drill.runProcedure('region-failover')
-      await drill.served()
     },
   }),
 
@@ -90,60 +73,6 @@ export default {
         { id: 'one-region-writes', title: 'steps at which both regions accepted writes' },
         [],
         async () => both,
-      )
-    },
-  }),
-
-  'not-ready': scenario('The procedure destroys nothing when the second region cannot take over', {
-    ...common,
-    suites: ['nightly'],
-    objectives: [],
-    async body(drill) {
-      const { cluster } = drill
-      const regions = cluster.need('regions')
-      const refuses = (reason: string, sentence: string) =>
-        drill.check(reason, sentence, async () => {
-          const refusal = await drill
-            .runProcedure('region-failover')
-            .then(() => 'it went on', String)
-          return refusal.includes(sentence) ? sentence : refusal
-        })
-      const host = await drill.operator().then(() => cluster.operator())
-      const replica = replicaOf(cluster.names.bucket)
-      const inWest = (command: string) =>
-        host.script(
-          `export AWS_ENDPOINT_URL=http://aws-west:4566 AWS_DEFAULT_REGION=us-west-2
-           bucket=s3://${replica}; ${command}`,
-          60_000,
-        )
-      await drill.runProcedure('backup')
-      await refuses('the first region is still up', 'STOP: us-east-1 is alive')
-      await regions.freezeDns()
-      await refuses('the DNS server is unreachable', 'STOP: DNS has no address')
-      await regions.thawDns()
-      await drill.inject(regionLost())
-      if (cluster.data.options.seal === 'shamir') {
-        await inWest(`aws secretsmanager delete-secret --secret-id ${KEY_SHARES_SECRET}`)
-        await refuses('the key shares are only in the first region', 'us-west-2 has none')
-        await inWest(`aws secretsmanager restore-secret --secret-id ${KEY_SHARES_SECRET}`)
-      } else {
-        await inWest(`aws kms disable-key --key-id ${regions.sealKeyId}`)
-        await refuses('the KMS key is only in the first region', 'without the KMS key')
-        await inWest(`aws kms enable-key --key-id ${regions.sealKeyId}`)
-      }
-      await inWest('echo bad | aws s3 cp - $bucket/$(aws s3 ls $bucket | cut -c 32-)')
-      await refuses('the newest backup is damaged', 'is not the file that was saved')
-      await inWest('aws s3 rm --recursive $bucket')
-      await refuses('no backup was replicated', `${replica} has no backup`)
-      const findHosts = async () => {
-        const { nodes } = regions.second()
-        const there = await Promise.all(nodes.map(cluster.need('machine').exists))
-        return nodes.filter((_, i) => there[i])
-      }
-      await drill.check(
-        { id: 'no-new-hosts', title: 'hosts that were provisioned in us-west-2' },
-        [],
-        findHosts,
       )
     },
   }),

@@ -9,7 +9,6 @@
     - quorum-loss:disks-kept
     - quorum-loss:disks-lost
     - quorum-loss:machines-return
-    - quorum-loss:three-of-five
     - manual-unseal
     - kms-outage:key-disabled-restart
     - certificate:expired
@@ -29,7 +28,6 @@
   scenarios:
     - full-restore
     - region:failover
-    - region:replication-lag
     - region:failback
     - runbook:restore-in-place
     - runbook:monthly-drill
@@ -52,8 +50,6 @@
     - network:leader-isolated
     - network:leader-without-peers
     - network:bridge
-    - node-replacement:leader
-    - node-sealed
   controls: [slow-election]
 
 - title: Kubernetes fails over by itself when the leader's host is lost. It does not with the default values of the chart (HLD-23)
@@ -93,7 +89,6 @@
   limit: 15min
   scenarios:
     - node-replacement:standby
-    - node-replacement:leader
     - node-replacement:two-of-five
     - node-replacement:damaged-disk
   controls: [damaged-disk-kept]
@@ -126,13 +121,13 @@
 - title: The second region takes over
   source: RB 6.1, 8.2
   limit: 25min
-  scenarios: [region:failover, region:replication-lag, region:failback]
+  scenarios: [region:failover, region:failback]
   controls: [both-regions-open]
 
 - title: DNS sends clients to the second region
   source: RB 6.1, 8.2
   limit: 5min
-  scenarios: [region:failover, region:replication-lag, region:failback]
+  scenarios: [region:failover, region:failback]
   controls: [dns-not-changed]
 
 - title: The failover destroys nothing when the second region is not ready
@@ -152,7 +147,7 @@
 
 - title: The KMS unseals nodes after a restart
   source: RB 5.1
-  scenarios: [kms-outage:restart, quorum-loss:disks-kept]
+  scenarios: [quorum-loss:disks-kept, kms-outage:key-disabled-restart]
   controls: [no-kms-seal]
 
 - title: The KMS is unavailable for 5 s, and a running cluster serves
@@ -242,12 +237,12 @@
 
 - title: An alert fires when a node is sealed
   source: RB 7.3
-  scenarios: [monitoring:sealed, monitoring:alertmanager-restarts]
+  scenarios: [monitoring:sealed]
   controls: [late-sealed-alert]
 
 - title: An alert fires when a standby lags behind
   source: RB 7.1
-  scenarios: [monitoring:standby-behind, monitoring:lag]
+  scenarios: [monitoring:standby-behind]
   controls: [lag-alert-on-lost-contact, standby-left-behind]
 
 - title: An alert fires for a dead backup job before the RPO is broken

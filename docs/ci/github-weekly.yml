@@ -5,21 +5,29 @@ on:
   workflow_dispatch:
 jobs:
   drill:
-    runs-on: ubuntu-latest # large:* needs 9 GB of free memory and 22 GB of disk
+    runs-on: ubuntu-latest # large:* needs up to 9 GB of free memory and 22 GB of disk
     timeout-minutes: 180
     strategy:
       fail-fast: false
-      matrix: { shard: [1/3, 2/3, 3/3] }
+      matrix:
+        # Your Vault does not run in Kubernetes? Delete that target.
+        target: &targets [docker, kubernetes]
+        shard: [1/3, 2/3, 3/3]
     steps:
       - uses: actions/checkout@v4
       - uses: OWNER/vault-drill@v0.1.0
         continue-on-error: true # the job below has the result of all shards
-        with: { suite: weekly, shard: '${{ matrix.shard }}' }
+        with: { suite: weekly, target: '${{ matrix.target }}', shard: '${{ matrix.shard }}' }
   report:
     needs: [drill]
     if: always()
     runs-on: ubuntu-latest
+    strategy:
+      fail-fast: false
+      matrix:
+        target: *targets
     steps:
       - uses: OWNER/vault-drill/docs/ci/report@v0.1.0
         with:
           suite: weekly # it fails unless all shards ran
+          target: ${{ matrix.target }}

@@ -191,7 +191,6 @@ export type CapabilitiesOf<Cluster> = {
     readonly pending: readonly string[]
     /** Calls `onAlert` for each new notification, until the cluster is removed. */
     receiveAlerts(onAlert: (alert: Alert) => void): Promise<void>
-    restartAlertmanager(): Promise<void>
   }
   readonly regions: {
     /** The region of this cluster's nodes. */

@@ -11,7 +11,7 @@ afterAll(() => rmSync(home, { recursive: true }))
 
 const OPTIONS: Options = { product: 'vault', limit: {}, repeat: 1, out: home, shard: [1, 2] }
 
-async function headerOf(change: Partial<Options>, names = ['leader-crash', 'node-sealed']) {
+async function headerOf(change: Partial<Options>, names = ['leader-crash', 'out-of-memory']) {
   const options = { ...OPTIONS, ...change }
   const wanted = await readWanted(names, options)
   return describeWhole(wanted, [{ product: 'vault', version: '2.0.1' }], names, options)
@@ -19,18 +19,18 @@ async function headerOf(change: Partial<Options>, names = ['leader-crash', 'node
 
 test('each shard records the whole list of scenarios, wherever it writes', async () => {
   const first = await headerOf({})
-  expect(first.selection.scenarios).toEqual(['leader-crash', 'node-sealed'])
+  expect(first.selection.scenarios).toEqual(['leader-crash', 'out-of-memory'])
   expect(await headerOf({ shard: [2, 2], out: 'elsewhere', parallel: 3 })).toEqual(first)
 })
 
 test('the recorded durations decide which shard has a scenario', async () => {
-  const names = ['leader-crash', 'node-sealed', 'standby-loss']
+  const names = ['leader-crash', 'out-of-memory', 'standby-loss']
   const durations = join(home, 'durations.json')
   writeFileSync(durations, JSON.stringify({ docker: { 'standby-loss': 3600 } }))
   const chosenBy = async (index: number) =>
     (await readWanted(names, { ...OPTIONS, durations, shard: [index, 2] })).chosen
   expect(await chosenBy(1)).toEqual(['standby-loss'])
-  expect(await chosenBy(2)).toEqual(['leader-crash', 'node-sealed'])
+  expect(await chosenBy(2)).toEqual(['leader-crash', 'out-of-memory'])
 })
 
 test('a shard records its limits, and the content of its configuration', async () => {

@@ -96,8 +96,8 @@ test.each<[string, () => readonly string[], RegExp]>([
   ],
   [
     'a scenario of the other product, beside one that applies',
-    () => ['leader-crash', 'upgrade:cannot-start', '--product', 'vault', '--dry-run'],
-    /^upgrade:cannot-start runs only on openbao\. Run it with --product openbao$/,
+    () => ['leader-crash', 'standby-reads:restore', '--product', 'vault', '--dry-run'],
+    /^standby-reads:restore runs only on openbao\. Run it with --product openbao$/,
   ],
   [
     'an option that is given twice',
@@ -111,7 +111,7 @@ test.each<[string, () => readonly string[], RegExp]>([
   ],
   [
     'more shards than scenarios',
-    () => ['leader-crash', 'node-sealed', '--shard', '3/3'],
+    () => ['leader-crash', 'out-of-memory', '--shard', '3/3'],
     /^more shards than scenarios: use at most --shard N\/2$/,
   ],
   ['a name that is like no other', () => ['database'], /"database"; \.\/drill list shows all$/],
@@ -152,12 +152,12 @@ test('run warns of an impossible RPO, and refuses only a scenario that has it', 
 })
 
 test('run takes a suite and names together', async () => {
-  const { stdout } = await drill('run', '--dry-run', 'node-sealed', '--suite', 'quarterly')
-  expect(namesIn(stdout)).toEqual(['region:failback', 'node-sealed'])
+  const { stdout } = await drill('run', '--dry-run', 'out-of-memory', '--suite', 'quarterly')
+  expect(namesIn(stdout)).toEqual(['region:failback', 'out-of-memory'])
 })
 
 test.each([
-  ['node-sealed.scenario.ts', 'node-sealed'],
+  ['out-of-memory.scenario.ts', 'out-of-memory'],
   ['seal.scenario.ts:to-kms', 'seal:to-kms'],
 ])('run takes the path %s, as the shell completes it', async (path, name) => {
   const { stdout } = await drill('run', '--dry-run', join(ROOT, 'scenarios', path))
@@ -183,14 +183,14 @@ test('a broken file in scenarios/ is named, and all others can be listed and run
 
 test('--version is that of vault-drill, and --vault-version that of the servers', async () => {
   expect((await drill('--version')).stdout).toMatch(/^\d+\.\d+\.\d+\n$/)
-  const { stdout } = await drill('run', '--dry-run', 'node-sealed', '--vault-version', '1.19.0')
+  const { stdout } = await drill('run', '--dry-run', 'out-of-memory', '--vault-version', '1.19.0')
   expect(stdout).toMatch(/Cluster .* 1\.19\.0, /)
 })
 
 test('with --json, standard output has nothing else', async () => {
   const { stdout, stderr } = await drill('run', '--suite', 'nightly', '--dry-run', '--json')
   expect(JSON.parse(stdout)).toContainEqual(expect.objectContaining({ name: 'leader-crash' }))
-  expect(stderr).toMatch(/not applicable: needs what Docker lacks: power .*\n .*host-lost/)
+  expect(stderr).toMatch(/not applicable: needs what Docker lacks: power .*\n .*machines-return/)
 })
 
 test('an old Node is refused in one sentence', () => {

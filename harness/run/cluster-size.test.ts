@@ -1,5 +1,6 @@
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
+import { TEST_PROJECT } from '../../tests/scenarios/project.ts'
 import { minutes, seconds } from '../lib/time.ts'
 import { loadProject } from '../project/project.ts'
 import { readCatalogue } from './catalogue.ts'
@@ -7,7 +8,7 @@ import { minNodesOf } from './cluster-size.ts'
 import { resolvePlan } from './resolve-plan.ts'
 import type { Scenario } from './scenario.ts'
 
-const { scenarios } = await readCatalogue()
+const { scenarios } = await readCatalogue([], TEST_PROJECT)
 const single = loadProject(join(import.meta.dirname, '../../fixtures/projects/one-node'))
 
 function plan(name: string, nodes: 1 | 3) {
@@ -22,7 +23,7 @@ test.each([
   ['network:latency-100ms', 3, 'its fault is between nodes'],
   ['upgrade:half-way', 3, 'it replaces a node'],
   ['old-backup:region-lost', 3, 'it has a second region'],
-  ['kms-outage:restart', 3, 'its body declares nothing'],
+  ['transit:down', 3, 'its body declares nothing'],
   ['node-replacement:two-of-five', 5, 'it has a size of its own'],
   ['runbook:backup', 1, 'its body declares it'],
   ['full-restore', 1, 'it needs no other node'],

@@ -46,7 +46,7 @@ test("the user's durations come before the built-in ones, and the target's befor
   ]
   expect(['mine', 'leader-crash', 'constructor'].map(inDocker)).toEqual([1000, 2000, undefined])
   expect(inKubernetes('mine')).toBe(3000)
-  expect(inDocker('node-sealed')).toBe(readDurations()('node-sealed'))
+  expect(inDocker('out-of-memory')).toBe(readDurations()('out-of-memory'))
 })
 
 test('a malformed file is refused with its field', () => {

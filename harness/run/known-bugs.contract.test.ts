@@ -26,7 +26,14 @@ test.for(pairs)('$scenario on $release: $result', ({ scenario, release, result }
   onTestFinished(() => rmSync(out, { recursive: true }))
   const [product = '', version = ''] = release.toLowerCase().split(' ')
   const command = [join(ROOT, 'harness/cli.ts'), 'run', scenario, '--out', out]
-  const options = ['--product', product, '--vault-version', version]
+  const options = [
+    '--product',
+    product,
+    '--vault-version',
+    version,
+    '--project',
+    join(ROOT, 'tests/scenarios'),
+  ]
   const { stderr } = spawnSync(process.execPath, [...command, ...options], { encoding: 'utf8' })
   if (stderr.includes('There is no image for')) skip(`${release} can't be had: ${stderr}`)
   const [run] = readRun(join(out, 'latest')).scenarios

@@ -52,7 +52,7 @@ describe("the checkout's project", () => {
     ['leader-crash', { failover: seconds(5) }],
     ['full-restore', { rto: minutes(15), 'automated-rto': seconds(90), rpo }],
     ['region:failback', { rto: minutes(25), 'automated-rto': minutes(4), dns: minutes(5), rpo }],
-    ['node-replacement:leader', { failover: seconds(5), 'repair-time': minutes(15) }],
+    ['node-replacement:two-of-five', { failover: seconds(5), 'repair-time': minutes(15) }],
     ['network:one-way', { rto: minutes(30), 'automated-rto': seconds(20) }],
     ['load-slo:small', { p99: 50, errors: 0.001 }],
     ['runbook:rolling-restart', { failover: seconds(5) }],

@@ -103,7 +103,7 @@ const EXAMPLES: Readonly<Record<string, string>> = {
   failover: 'leader-crash',
   'repair-time': 'node-replacement',
   dns: 'region:failover',
-  application: 'applications:resilient',
+  application: 'applications:repaired',
   p99: 'load-slo:small',
   errors: 'load-slo:small',
   alert: 'monitoring:sealed',

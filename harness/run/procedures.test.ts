@@ -1,6 +1,7 @@
-import { readFileSync } from 'node:fs'
+import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
+import { TEST_PROJECT } from '../../tests/scenarios/project.ts'
 import { loadProject } from '../project/project.ts'
 import { findProcedure } from '../runbook/find-procedure.ts'
 import { runbookOf } from '../runbook/user-runbook.ts'
@@ -10,7 +11,7 @@ import { firstTargetOf } from './needs.ts'
 import { proceduresOf, readProcedures } from './procedures.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
-const { scenarios } = await readCatalogue([])
+const { scenarios } = await readCatalogue([], TEST_PROJECT)
 const scenario = (name: string) => {
   const found = scenarios.get(name)
   if (found === undefined) throw new Error(`there is no scenario ${name}`)
@@ -21,7 +22,10 @@ const runbook = (name: string) => runbookOf(loadProject(join(ROOT, 'fixtures/run
 test('each scenario names the procedures that its body runs', () => {
   const files = Map.groupBy(scenarios.entries(), ([name]) => name.split(':')[0] as string)
   const missing = [...files].flatMap(([file, all]) => {
-    const text = readFileSync(join(ROOT, `scenarios/${file}.scenario.ts`), 'utf8')
+    const paths = globSync(
+      join(ROOT, `{scenarios,source-documents,tests/scenarios}/${file}.scenario.ts`),
+    )
+    const text = paths.map((path) => readFileSync(path, 'utf8')).join()
     const run = [...text.matchAll(/runProcedure\('([a-z-]+)'/g)].map(
       ([, procedure = '']) => procedure,
     )

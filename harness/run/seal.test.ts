@@ -31,7 +31,7 @@ test.each([
   ['network:bridge', 'seal: shamir', 'shamir'],
   ['runbook:backup', 'seal: shamir', 'shamir'],
   ['full-restore', 'seal: shamir', 'shamir'],
-  ['node-sealed', 'seal: shamir', 'shamir'],
+  ['monitoring:sealed', 'seal: shamir', 'shamir'],
   ['network:bridge', 'seal: awskms', undefined],
   ['transit:down', '', 'transit'],
   ['full-restore', 'seal: transit', 'transit'],

@@ -3,15 +3,12 @@ import {
   type Cluster,
   type Fault,
   type FaultKind,
-  minutes,
   NotYet,
   type PlannedFault,
 } from 'vault-drill'
-import { nodeServes } from '../../harness/cluster/form-cluster.ts'
 import { startTools } from '../../harness/faults/fault.ts'
 import { checkUnreachable, each } from '../../harness/faults/processes.ts'
 import { WrongInput } from '../../harness/lib/wrong-input.ts'
-import { nodeIdOf } from '../../harness/project/network.ts'
 import { VaultError } from '../../harness/vault/api.ts'
 
 const RATE_LIMITED: FaultKind = {
@@ -37,27 +34,6 @@ const RATE_LIMITED: FaultKind = {
   ],
 }
 
-const AUDIT_LOG_OF_ROOT: FaultKind = {
-  name: 'audit-log-of-root',
-  description: 'gives the audit log of each node to root, and makes the leader step down',
-  selectors: ['all'],
-  isRepairable: true,
-  prepare: prepareOwnerChange,
-  async inject(cluster, { on }) {
-    const { audit } = cluster.paths
-    const leader = await cluster.waitForLeader()
-    await runOn(cluster, on, `touch ${audit} && chown 0:0 ${audit} && chmod 600 ${audit}`)
-    await cluster.vault(leader).call('PUT', 'sys/step-down')
-  },
-  witness: (cluster, { on }) => [
-    async () => {
-      const healths = [...(await cluster.healths()).values()]
-      if (healths.includes('leader')) throw new NotYet('a node leads')
-      return `no node leads, and ${await findDenial(cluster, on, cluster.paths.audit)}`
-    },
-  ],
-}
-
 const DATA_OF_ROOT: FaultKind<'process'> = {
   needs: ['process'],
   name: 'data-of-root',
@@ -77,59 +53,20 @@ const DATA_OF_ROOT: FaultKind<'process'> = {
     }),
 }
 
-/** Nothing listens there. */
-const loopbackOf = ({ names }: Cluster): string => `127.0.0.1:${names.clusterPort}`
-
-const DEAD_VOTER: FaultKind<'process'> = {
-  needs: ['process'],
-  name: 'dead-voter',
-  description: 'restarts the cluster with a further Raft voter, whose host does not exist',
-  selectors: ['all'],
-  isRepairable: true,
-  prepare: startTools,
-  async inject(cluster) {
-    await each(cluster.nodes, cluster.can.process.stop)
-    await writePeers(cluster, [
-      ...peersOf(cluster),
-      { id: 'retired', address: loopbackOf(cluster) },
-    ])
-    await startNodes(cluster, cluster.nodes)
-  },
-  witness: (cluster) => [() => findLoopbackVoter(cluster)],
-}
-
-const LOOPBACK_ADDRESS: FaultKind<'process'> = {
-  needs: ['process'],
-  name: 'loopback-address',
-  description:
-    'restarts the cluster with the loopback address as the Raft address of the last node',
-  selectors: ['all'],
-  isRepairable: true,
-  async inject(cluster) {
-    const node = cluster.nodes.at(-1) ?? ''
-    const wrong = { id: nodeIdOf(node, cluster.names), address: loopbackOf(cluster) }
-    const others = cluster.nodes.filter((each) => each !== node)
-    await each(cluster.nodes, cluster.can.process.stop)
-    await writePeers(cluster, [...peersOf(cluster, others), wrong])
-    // It can still reach the others, so it could win the election. It starts after that.
-    await startNodes(cluster, others)
-    await startNodes(cluster, [node])
-  },
-  witness: (cluster) => [() => findLoopbackVoter(cluster)],
-}
-
-async function prepareOwnerChange(cluster: Cluster, fault: PlannedFault) {
+/** @throws {WrongInput} when the servers run as root, who may open every file */
+export async function prepareOwnerChange(cluster: Cluster, fault: PlannedFault) {
   if (cluster.names.user === 'root') {
     throw new WrongInput(`"${fault.kind.name}" needs servers that do not run as root (site.user)`)
   }
   return startTools(cluster, fault)
 }
 
-const runOn = (cluster: Cluster, nodes: readonly string[], script: string): Promise<void> =>
+/** Runs a script on each of these nodes. */
+export const runOn = (cluster: Cluster, nodes: readonly string[], script: string): Promise<void> =>
   each(nodes, async (node) => (await cluster.tools(node)).script(script))
 
 /** @throws {NotYet} unless the log of one of these nodes says that it may not open the file */
-async function findDenial(cluster: Cluster, nodes: readonly string[], file: string) {
+export async function findDenial(cluster: Cluster, nodes: readonly string[], file: string) {
   const denial = `${file}: permission denied`
   for (const node of nodes) {
     if ((await cluster.server(node).logs(300)).includes(denial)) return `${node} logs "${denial}"`
@@ -137,49 +74,8 @@ async function findDenial(cluster: Cluster, nodes: readonly string[], file: stri
   throw new NotYet(`no log has "${denial}"`)
 }
 
-type Peer = { readonly id: string; readonly address: string }
-
-const peersOf = ({ names, nodes: all }: Cluster, nodes = all): readonly Peer[] =>
-  nodes.map((node) => ({ id: nodeIdOf(node, names), address: `${node}:${names.clusterPort}` }))
-
-function writePeers(cluster: Cluster, peers: readonly Peer[]): Promise<void> {
-  const folder = `${cluster.paths.data}/raft`
-  const script = `echo '${JSON.stringify(peers)}' > ${folder}/peers.json
-    chown --reference=${folder} ${folder}/peers.json`
-  return runOn(cluster, cluster.nodes, script)
-}
-
-async function startNodes(cluster: Cluster, nodes: readonly string[]): Promise<void> {
-  await each(nodes, async (node) => {
-    await cluster.server(node).start()
-    await nodeServes(cluster, node, { withinMs: minutes(1) })
-  })
-  await cluster.waitForLeader()
-}
-
-async function findLoopbackVoter(cluster: Cluster): Promise<string> {
-  type Server = { readonly node_id: string; readonly address: string; readonly voter: boolean }
-  type Response = { readonly data: { readonly config: { readonly servers: readonly Server[] } } }
-  const leader = cluster.vault(await cluster.waitForLeader())
-  const { data } = await leader.call<Response>('GET', 'sys/storage/raft/configuration')
-  const found = data.config.servers.find(
-    (each) => each.voter && each.address === loopbackOf(cluster),
-  )
-  if (found === undefined) throw new NotYet('no voter has the loopback address')
-  return `the leader lists the voter ${found.node_id} at ${found.address}`
-}
-
 /** A quota rejects almost all requests for secrets. */
 export const rateLimited = (): Fault => aim(RATE_LIMITED)
 
-/** No node can open its audit log, so none can become the leader. */
-export const auditLogOfRoot = (): Fault => aim(AUDIT_LOG_OF_ROOT)
-
 /** No server can open its data, so none starts. */
 export const dataOfRoot = (): Fault => aim(DATA_OF_ROOT)
-
-/** Raft counts one voter more than there are nodes. */
-export const deadVoter = (): Fault => aim(DEAD_VOTER)
-
-/** The leader cannot reach the last node, which still reports `standby`. */
-export const loopbackAddress = (): Fault => aim(LOOPBACK_ADDRESS)

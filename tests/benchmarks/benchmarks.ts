@@ -19,6 +19,8 @@ import { describeProfile, profileRun } from './overhead.ts'
 
 type Benchmark = () => Promise<readonly string[]>
 
+const ALL_SCENARIOS = ['--project', join(import.meta.dirname, '../scenarios')]
+
 const onBoth = (name: string, on: (product: Product) => Benchmark) => ({
   [`${name}:vault`]: on('vault'),
   [`${name}:openbao`]: on('openbao'),
@@ -42,7 +44,13 @@ const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
 }
 
 async function largeRestore(name: string, product: Product): Promise<readonly string[]> {
-  const { run, peakBytes, cpuMs, wallMs } = drill('run', name, '--product', product)
+  const { run, peakBytes, cpuMs, wallMs } = drill(
+    'run',
+    name,
+    '--product',
+    product,
+    ...ALL_SCENARIOS,
+  )
   const last = run.scenarios.at(-1) as ScenarioRun
   const [{ bootMs = 0 } = {}] = ofType(await readEvents(last), 'cluster')
   const { phases, total } = (await profileRun(run.folder)).sum
@@ -77,7 +85,9 @@ async function prediction(): Promise<readonly string[]> {
 }
 
 async function verdictsOf(...args: readonly string[]): Promise<readonly string[]> {
-  return (await Promise.all(drill('run', ...args).run.scenarios.map(describe))).flat()
+  return (
+    await Promise.all(drill('run', ...args, ...ALL_SCENARIOS).run.scenarios.map(describe))
+  ).flat()
 }
 
 async function describe(scenario: ScenarioRun): Promise<readonly string[]> {

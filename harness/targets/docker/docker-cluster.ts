@@ -104,7 +104,6 @@ function capabilitiesOf(cluster: DockerStack): Partial<Capabilities> {
       monitoring: {
         ...monitoring,
         receiveAlerts: (onAlert) => receiveAlerts(cluster, onAlert),
-        restartAlertmanager: () => cluster.container('alertmanager').restart(),
       },
     }),
     ...(dns !== undefined && { regions: regionsOf(cluster, dns) }),

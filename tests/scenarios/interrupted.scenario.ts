@@ -10,7 +10,7 @@ import {
   StepFailed,
   scenario,
 } from 'vault-drill'
-import { PATH } from '../harness/cluster/shell.ts'
+import { PATH } from '../../harness/cluster/shell.ts'
 
 /**
  * Runs a procedure and interrupts it: the terminal closes, or the leader crashes. The seed chooses which,
@@ -63,14 +63,12 @@ const interrupted = (
   procedure: string,
   options: {
     fault?: Fault
-    suite?: 'nightly' | 'weekly'
     isRestore?: boolean
     values?: Readonly<Record<string, string>>
   } = {},
 ) => {
-  const { fault, suite = 'weekly', isRestore = false, values = {} } = options
+  const { fault, isRestore = false, values = {} } = options
   return scenario(`The procedure ${procedure} is interrupted, and run again`, {
-    suites: [suite],
     objectives: [isRestore ? rpo() : noLostWrites()],
     needs: ['process', ...(fault?.kind.needs ?? [])],
     deadlineMs: minutes(10),
@@ -88,13 +86,9 @@ const interrupted = (
 export default {
   'restore-cluster': interrupted('restore-cluster', {
     fault: hostDestroyed('all'),
-    suite: 'nightly',
     isRestore: true,
   }),
-  'replace-node': interrupted('replace-node', {
-    fault: hostDestroyed('standby'),
-    suite: 'nightly',
-  }),
+  'replace-node': interrupted('replace-node', { fault: hostDestroyed('standby') }),
   'restore-in-place': interrupted('restore-in-place', { isRestore: true }),
   'rolling-restart': interrupted('rolling-restart'),
   'rotate-recovery-keys': interrupted('rotate-recovery-keys'),

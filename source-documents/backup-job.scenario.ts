@@ -11,7 +11,7 @@ import {
 } from 'vault-drill'
 import { PATH } from '../harness/cluster/shell.ts'
 import { HOME } from '../harness/lib/files.ts'
-import { failedStepOf } from './support/failed-step.ts'
+import { failedStepOf } from '../scenarios/support/failed-step.ts'
 
 const JOB = `${HOME}/runbook/job.sh backup`
 const COPIES = '/var/vault/backups'
@@ -97,6 +97,7 @@ const UPLOAD_IS_CUT = jobWith(
 
 export default scenario('The backup job fails in eight ways, and no bad file becomes a backup', {
   suites: ['weekly'],
+  takesMs: minutes(5.5),
   needs: ['awsLink', 'shaping'],
   objectives: [noLostWrites()],
   deadlineMs: minutes(10),

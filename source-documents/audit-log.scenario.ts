@@ -7,12 +7,13 @@ import {
   run,
   shipAuditLogs,
   tenantAccess,
-} from './support/changes-after-backup.ts'
+} from '../scenarios/support/changes-after-backup.ts'
 
 export default scenario(
   'The leader crashes while the log host is down, and no audit entry is lost',
   {
     suites: ['weekly'],
+    takesMs: seconds(90),
     needs: ['process', 'logins'],
     procedures: { backup: {}, 'start-nodes': {} },
     objectives: [failover(), noLostWrites()],

@@ -1,0 +1,29 @@
+/** RB 3.2, for the built-in procedure: the checks name its steps. */
+
+import { minutes, noLostWrites, plannedFailover, scenario } from 'vault-drill'
+import { failedStepOf } from '../scenarios/support/failed-step.ts'
+import { backup } from '../scenarios/upgrade.scenario.ts'
+
+export default {
+  // The procedure stops before it installs anything, so this release need not exist.
+  'needs-backup': scenario('The upgrade does not begin without a recent backup', {
+    suites: ['weekly'],
+    minNodes: 1,
+    objectives: [plannedFailover(), noLostWrites()],
+    procedures: { backup, upgrade: { version: '99.0.0' } },
+    async body(drill) {
+      const failedStep = () => failedStepOf(drill.runProcedure('upgrade', { lastStep: 2 }))
+      await drill.operator()
+      await drill.check('without a backup, the upgrade stops in step', 2, failedStep)
+      const old = `s3://${drill.cluster.names.bucket}/manual/vault-manual-20200101-020000.snap`
+      await (await drill.cluster.operator()).script(`echo | aws s3 cp - ${old}`, minutes(1))
+      await drill.check(
+        { id: 'old-backup-refused', title: 'with an old backup, the upgrade stops in step' },
+        2,
+        failedStep,
+      )
+      await drill.runProcedure('backup')
+      await drill.runProcedure('upgrade', { lastStep: 2 })
+    },
+  }),
+}

@@ -1,0 +1,46 @@
+/** Public reports that test the guards of the built-in procedures. See docs/incidents.md. */
+
+import { hostDestroyed, runbook, seconds } from 'vault-drill'
+import { checkStops, incident } from '../../scenarios/incident.scenario.ts'
+import { auditLogOfRoot, deadVoter, loopbackAddress } from './support/incident-faults.ts'
+
+export default {
+  'audit-log-owner': incident(2083, 'No node can open its audit log, so none becomes the leader', {
+    keywords: ['permission denied', 'post-unseal'],
+    minNodes: 3,
+    fault: auditLogOfRoot(),
+    repair: runbook('repair-ownership'),
+  }),
+
+  'dead-voter': incident(18004, 'A dead voter is left in Raft, so one lost node costs the quorum', {
+    keywords: ['peers.json', 'autopilot'],
+    cluster: { nodes: 3 },
+    needs: ['process', 'machine', 'logins'],
+    procedures: { 'writes-fail': {}, 'recover-quorum': {} },
+    async body(drill) {
+      await drill.operator()
+      await drill.inject(deadVoter())
+      await checkStops(drill, 'writes-fail')
+      await drill.inject(hostDestroyed('standby'))
+      await drill.wait('time for elections that nobody wins', seconds(10))
+      await drill.check('the quorum is lost', false, async () =>
+        [...(await drill.cluster.healths()).values()].includes('leader'),
+      )
+      await drill.runProcedure('recover-quorum')
+    },
+  }),
+
+  'loopback-address': incident(10361, 'Raft has a standby under 127.0.0.1, and cannot reach it', {
+    keywords: ['cluster_addr'],
+    cluster: { nodes: 3 },
+    needs: ['process', 'logins'],
+    procedures: { 'replace-node': {} },
+    async body(drill) {
+      const [other = '', , node = ''] = drill.cluster.nodes
+      await drill.operator()
+      await drill.inject(loopbackAddress())
+      await checkStops(drill, 'replace-node', { node: other })
+      await drill.runProcedure('replace-node', { values: { node } })
+    },
+  }),
+}

@@ -1,0 +1,28 @@
+import { join } from 'node:path'
+import { expect, test } from 'vitest'
+import { loadProject, type Project, withObjectivesOf } from '../../harness/project/project.ts'
+import { readCatalogue } from '../../harness/run/catalogue.ts'
+import { objectivesWithApplications } from '../../harness/run/plan-applications.ts'
+import { TARGETS } from '../../harness/targets/index.ts'
+import { TEST_PROJECT } from './project.ts'
+
+const example = loadProject(join(import.meta.dirname, '../..'))
+const ofExample = await readCatalogue([], example)
+
+test('the scenarios of this folder can be read, and are in no suite', async () => {
+  const { scenarios, broken } = await readCatalogue([], TEST_PROJECT)
+  expect(broken).toEqual([])
+  const own = [...scenarios].filter(([name]) => !ofExample.scenarios.has(name))
+  expect(own).not.toEqual([])
+  expect(own.filter(([, { suites = [] }]) => suites.length > 0).map(([name]) => name)).toEqual([])
+})
+
+test.each(TARGETS)('on $name, this project has the limits of the example project', (target) => {
+  const objectivesIn = (project: Project) => {
+    const there = withObjectivesOf(target.name, { ...project, file: '', applications: {} })
+    return [...ofExample.scenarios].map(([name, scenario]) => {
+      return { name, objectives: objectivesWithApplications(name, scenario, there) }
+    })
+  }
+  expect(objectivesIn(TEST_PROJECT)).toEqual(objectivesIn(example))
+})

@@ -1,0 +1,59 @@
+/** Branches of the built-in upgrade procedures that the scenarios of the package do not reach. */
+
+import { hostDestroyed, minutes, noLostWrites, plannedRestart, rto, scenario } from 'vault-drill'
+import { failedStepOf } from '../../scenarios/support/failed-step.ts'
+import builtIn, {
+  backup,
+  runUpgrade,
+  upgradeAndRollBack,
+} from '../../scenarios/upgrade.scenario.ts'
+import { letNewNodeLead } from './support/upgrade.ts'
+
+export default {
+  shamir: {
+    ...builtIn.rolling,
+    title: 'Rolling upgrade with a Shamir seal: key holders unseal each node',
+    suites: [],
+    cluster: { seal: 'shamir' },
+  },
+
+  // Two nodes with OpenBao 2.6 cannot lead then, so the host cannot be replaced.
+  'half-way': scenario('Only the leader is upgraded, and its host is lost', {
+    upgradeTo: 'current',
+    deadlineMs: minutes(15),
+    // A StatefulSet would replace the host by itself, before the procedure meets the gap.
+    needs: ['release', 'logins'],
+    objectives: [rto(), noLostWrites()],
+    procedures: { backup, upgrade: {}, 'replace-node': {} },
+    async before(drill) {
+      await drill.runProcedure('backup')
+      await letNewNodeLead(drill)
+    },
+    fault: hostDestroyed('leader'),
+    async repair(drill) {
+      await drill.check('the step at which the procedure upgrade stops', 1, () =>
+        failedStepOf(runUpgrade(drill)),
+      )
+      await drill.runProcedure('replace-node')
+      await runUpgrade(drill)
+    },
+  }),
+
+  // Since 2.7, OpenBao needs a plugin for AWS KMS. Without one, this is what happens.
+  'cannot-start': scenario('The new version does not start, and the node is rolled back', {
+    upgradeTo: 'current',
+    deadlineMs: minutes(10),
+    product: 'openbao',
+    cluster: { seal: 'awskms' },
+    needs: ['logins'],
+    objectives: [plannedRestart(), noLostWrites()],
+    procedures: { backup, upgrade: {}, 'undo-upgrade': {} },
+    async body(drill) {
+      for (const node of drill.cluster.nodes) {
+        const host = await drill.cluster.tools(node)
+        await host.script(`sed -i '/^plugin "kms"/,/^}/d' ${drill.cluster.paths.config}`)
+      }
+      await upgradeAndRollBack(drill, 3)
+    },
+  }),
+}
