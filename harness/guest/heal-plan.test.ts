@@ -68,6 +68,30 @@ test.for<[string, readonly Host[], boolean, string]>([
     true,
     'start c',
   ],
+  [
+    'lets old data join a survivor',
+    [untouched('leader'), rolledBack('standby'), rolledBack('stopped')],
+    false,
+    'start c',
+  ],
+  [
+    'lets old data join a leader with old data',
+    [rolledBack('leader'), rolledBack('stopped'), rolledBack('stopped')],
+    false,
+    'start bc',
+  ],
+  [
+    'ignores the cluster ID of a stopped server',
+    [untouched('leader'), {}, { ...lost, clusterId: '' }],
+    false,
+    'start c',
+  ],
+  [
+    'stops no server that has its old data',
+    [rolledBack('standby'), { ...lost, health: 'uninitialized' }, { ...lost, health: 'removed' }],
+    false,
+    'copy bc, halt bc, install bc, start abc',
+  ],
   ['lets empty nodes join a leader', [repaired('leader'), lost, lost], true, 'start bc'],
   [
     'gives a survivor its peers back',
@@ -159,9 +183,40 @@ test.for<[string, readonly Host[], boolean, string]>([
     true,
     'was a link or a mount point',
   ],
+  [
+    'a new cluster leads beside a survivor',
+    [{ ...repaired('leader'), clusterId: 'new' }, untouched('sealed'), lost],
+    true,
+    'Your data is still on b',
+  ],
+  [
+    'nodes have left the cluster',
+    [untouched('leader'), untouched('uninitialized'), untouched('removed')],
+    true,
+    'c is removed',
+  ],
+  [
+    'servers hang or fail',
+    [untouched('leader'), untouched('unresponsive'), untouched('failing')],
+    true,
+    'c is failing',
+  ],
+  [
+    'a repaired node is stopped',
+    [repaired('leader'), {}, repaired('stopped')],
+    true,
+    'c is stopped',
+  ],
+  [
+    'old data is unsealed beside a repair',
+    [repaired('sealed'), rolledBack('standby'), lost],
+    true,
+    'stop the server on b',
+  ],
   ['no election succeeds', [{}, {}, {}], true, 'none leads'],
 ])('heal changes nothing when %s', ([, hosts, oldData, says]) => {
   expect(plan(hosts, oldData)).toEqual({ steps: '', manual: expect.stringContaining(says) })
+  expect(plan(hosts, oldData).manual).toMatchSnapshot()
 })
 
 test('an unreachable host prevents a rollback, and does not prevent an undo', () => {

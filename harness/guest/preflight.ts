@@ -11,7 +11,7 @@ import { NodeCount } from '../record/plan.ts'
 import type { Snapshot } from '../snapshot/snapshot.ts'
 import { inNewFolder } from '../snapshot/unpack.ts'
 import { infrastructureOf, type SshHosts } from '../targets/index.ts'
-import { autopilot, health, VaultApi, VaultError } from '../vault/api.ts'
+import { type Autopilot, autopilot, health, VaultApi, VaultError } from '../vault/api.ts'
 import { type Connection, connect, type KvPath } from '../watch/preflight.ts'
 import { type Consent, proposeConsent, readConsent } from './consent.ts'
 import { verifyRights } from './rights.ts'
@@ -68,7 +68,8 @@ export async function preflight(name: string, project: Project): Promise<Cleared
       `${entry.address} has no consent. Give its owner docs/own-cluster.md and this command, to check and adjust:\n  ${command}`,
     )
   })
-  await step(undefined, () => checkLifetime(api, consent))
+  const lookUp = () => api.call<{ data: Lifetime }>('GET', 'auth/token/lookup-self')
+  await step(undefined, async () => checkLifetime((await lookUp()).data, consent.longest_drill))
   const location = entry.backups ?? project.backups.location
   const newest = await step('backups', () =>
     inNewFolder(async (temporary) => {
@@ -104,7 +105,6 @@ export async function runStopCommand(entry: ClusterEntry, { file = '.' }: Projec
   )
 }
 
-/** @throws unless the listed nodes are all Raft peers, and healthy voters */
 async function readClaims(connection: Connection): Promise<Claims> {
   const { clusterId, token } = connection
   const api = connection.api.withToken(token.current)
@@ -119,20 +119,27 @@ async function readClaims(connection: Connection): Promise<Claims> {
   type Raft = { data: { config: { servers: readonly { address: string }[] } } }
   const { servers } = (await api.call<Raft>('GET', 'sys/storage/raft/configuration')).data.config
   const peers = servers.map(({ address }) => address)
+  const { type: seal } = await api.call<{ type: string }>('GET', 'sys/seal-status')
+  const claims = { clusterId, seal, peers, leadsSince: Object.fromEntries(claimed) }
+  return checkClaims(claims, await autopilot(api))
+}
+
+/** @throws unless the listed nodes are all Raft peers, are healthy voters, and have one leader */
+export function checkClaims(claims: Claims, { healthy, voters, unhealthy }: Autopilot): Claims {
+  const { peers } = claims
+  const claimed = Object.values(claims.leadsSince)
   if (peers.length !== claimed.length) {
     throw new Error(`it lists ${claimed.length}, and the Raft peers are ${peers.join(', ')}`)
   }
-  const { healthy, voters, unhealthy } = await autopilot(api)
   if (!healthy || voters.length !== peers.length) {
     throw new Error(
       `not all nodes are healthy voters: ${unhealthy.join(', ') || `${voters.length} vote`}`,
     )
   }
-  if (claimed.filter(([, since]) => since !== '').length !== 1) {
+  if (claimed.filter((since) => since !== '').length !== 1) {
     throw new Error('they do not have exactly one leader')
   }
-  const { type: seal } = await api.call<{ type: string }>('GET', 'sys/seal-status')
-  return { clusterId, seal, peers, leadsSince: Object.fromEntries(claimed) }
+  return claims
 }
 
 /** A wrong clock on this host must not prolong a consent. */
@@ -141,10 +148,10 @@ async function laterClock({ http }: VaultApi): Promise<number> {
   return Math.max(Date.now(), Date.parse(headers.date ?? '') || 0)
 }
 
+type Lifetime = { readonly ttl: number; readonly expire_time: string | null }
+
 /** The clients keep one token. A restore takes a renewal back, so its present lifetime has to do. */
-async function checkLifetime(api: VaultApi, { longest_drill: drillMs }: Consent): Promise<void> {
-  type Lookup = { readonly data: { readonly ttl: number; readonly expire_time: string | null } }
-  const { ttl, expire_time } = (await api.call<Lookup>('GET', 'auth/token/lookup-self')).data
+export function checkLifetime({ ttl, expire_time }: Lifetime, drillMs: number): void {
   if (expire_time === null || seconds(ttl) > drillMs) return
   throw new Error(
     `the token expires in ${formatMs(seconds(ttl))}, and a drill may take ${formatMs(drillMs)}; renew it`,
@@ -175,6 +182,7 @@ export function checkBackup(
   if (snapshot.problem !== undefined) refuse(snapshot.problem)
   if (!snapshot.mounts.some(({ id }) => id === mountId)) refuse('of another cluster')
   const ageMs = now - Date.parse(snapshot.savedAt ?? '')
+  if (Number.isNaN(ageMs)) refuse('of unknown age')
   if (ageMs < -seconds(60)) refuse('dated in the future')
   if (!(ageMs <= consent.backup_within)) {
     refuse(`${formatMs(ageMs)} old, and the consent allows ${formatMs(consent.backup_within)}`)

@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { parse } from 'yaml'
+import { expectRefusal } from '../../tests/support/refusal.ts'
 import { clusterEntryOf } from '../project/clusters.ts'
 import { DEFAULT_PROJECT } from '../project/project.ts'
 import { ProjectFile } from '../project/schema.ts'
@@ -14,7 +15,7 @@ const TEAM = join(import.meta.dirname, '../../fixtures/staging/team')
 const { clusters, site } = ProjectFile.parse(
   parse(readFileSync(join(TEAM, 'vault-drill.yaml'), 'utf8')),
 )
-const project = { ...DEFAULT_PROJECT, clusters, site }
+const project = { ...DEFAULT_PROJECT, file: 'vault-drill.yaml', clusters, site }
 const PRODUCTION = 'https://secrets.prod.example.com:8443'
 
 const procedure = (block: string, environment = {}, step: Partial<Step> = {}): Procedure => ({
@@ -33,13 +34,15 @@ describe('the check for the names of production', () => {
 
   test.for<[string, object, string]>([
     ['curl https://Secrets.Prod.example.com./', {}, 'names secrets.prod'],
+    ['drill-secret a', {}, 'names drill-secret'],
+    ['drill-app restart', {}, 'names drill-app'],
     ['./restore', { TARGET: PRODUCTION }, 'names secrets.prod'],
     ['curl "$INHERITED"', {}, 'names secrets.prod'],
     ['vault status', { VAULT_ADDR: PRODUCTION }, 'VAULT_ADDR is not an address of staging'],
     ['bao status', { BAO_ADDR: 'https://unknown' }, 'BAO_ADDR is not an address of staging'],
     ['vault status', { VAULT_ADDR: '$(cat address)' }, 'VAULT_ADDR is not an address of staging'],
   ])('refuses %s with %o', ([block, variables, says]) =>
-    expect(check(block, variables)).toThrow(says),
+    expectRefusal(check(block, variables), says),
   )
 
   test("accepts the cluster's own names", () => {
@@ -69,6 +72,8 @@ test.for<[string, object, readonly string[]]>([
   ['cd ../..; ./install', {}, ['../install']],
   ['"$D/host/boot"', { D: '../..' }, ['../host/boot']],
   ['boot', { PATH: join(TEAM, '../host') }, ['../host/boot']],
+  ['bash DR.md; sh ../vault.hcl', {}, ['runbook/DR.md', 'vault.hcl']],
+  ['ssh DR.md; shred DR.md', { PATH: '/bin:/usr/bin:/usr/sbin' }, []],
   ['true', { BASH_ENV: '../vault.hcl' }, ['vault.hcl']],
 ])('the plan covers the scripts of %s with %o', ([block, environment, files]) => {
   expect(findScripts(procedure(block), { ...environment })).toEqual(
@@ -98,4 +103,35 @@ describe('the trial of a shell', () => {
       /need a shell on this host.*brew install bash/s,
     )
   })
+})
+
+test.for(['prod-1', 'lb.prod', 'node.prod', 'node', 'ssh.prod'])(
+  'a step on the host %s is refused',
+  (host) => {
+    const staging = clusterEntryOf('staging', project)
+    const ssh = staging.ssh && { ...staging.ssh, hosts: { node: 'root@SSH.prod' } }
+    const prod = {
+      ...staging,
+      address: 'https://lb.prod',
+      nodes: { node: 'https://node.prod' },
+      ssh,
+    }
+    const both = { ...project, clusters: { staging, prod }, site: { ...site, hosts: ['PROD-1'] } }
+    expect(() => checkNames(procedure('true', {}, { host }), {}, 'staging', both)).toThrow(
+      `names ${host},`,
+    )
+  },
+)
+
+test.for<[string, boolean]>([
+  ['VAULT_TOKEN', true],
+  ['VAULT_NAMESPACE', false],
+  ['VAULT_AGENT_ADDR', false],
+  ['OLD_VAULT_ADDR', true],
+  ['VAULT_ADDRESS', true],
+  ['OLD_VAULT_NAMESPACE', true],
+  ['DB_PWD', true],
+  ['PWD_FILE', true],
+])('with a token-command, whether a procedure inherits %s', ([name, isKept]) => {
+  expect(name in buildEnvironment(clusterEntryOf('staging', project), { [name]: 'a' })).toBe(isKept)
 })

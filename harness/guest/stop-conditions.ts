@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { Cluster } from '../cluster/cluster.ts'
-import { formatMs, seconds } from '../lib/time.ts'
+import { Clock, formatMs, seconds } from '../lib/time.ts'
 import { messageOf, pause } from '../lib/until.ts'
 import { VaultError } from '../vault/api.ts'
 import type { Consent } from './consent.ts'
@@ -45,16 +45,53 @@ export function findStopReason(consent: Consent, seen: Observation): string | un
   return `${node} does not serve, and no fault was aimed at it`
 }
 
-/** Measures how long a condition has been true without a break. */
-class Streak {
-  #since: number | undefined
+type Healths = ReadonlyMap<string, string | undefined>
 
-  note(isTrue: boolean): void {
-    this.#since = isTrue ? (this.#since ?? performance.now()) : undefined
+/** Turns the results of probes into how long each state has lasted without a break. */
+export class Observer {
+  readonly #since = new Map<string, number>()
+  readonly #nodes: readonly string[]
+  #procedureAt = Number.NEGATIVE_INFINITY
+  #stored: unknown
+
+  constructor(nodes: readonly string[], consent: Consent) {
+    this.#nodes = nodes
+    this.#stored = consent.written
   }
 
-  get ms(): number {
-    return this.#since === undefined ? 0 : performance.now() - this.#since
+  /** Each `now` is in milliseconds since the start of the drill. */
+  noteNodes(healths: Healths, touched: ReadonlySet<string>, now: number): void {
+    this.#note('no leader', ![...healths.values()].includes('leader'), now)
+    for (const node of this.#nodes) {
+      const isServing = ['leader', 'standby'].includes(healths.get(node) ?? '')
+      this.#note(`${node} down`, !isServing && !touched.has(node), now)
+    }
+  }
+
+  noteConsent(read: PromiseSettledResult<unknown>, now: number): void {
+    if (read.status === 'fulfilled') this.#stored = read.value
+    const failure = read.status === 'rejected' && read.reason
+    this.#note('unserved', read.status === 'rejected', now)
+    this.#note('token refused', failure instanceof VaultError && failure.status === 403, now)
+  }
+
+  observe(isInProcedure: boolean, now: number): Observation {
+    if (isInProcedure) this.#procedureAt = now
+    const measure = (state: string) => now - (this.#since.get(state) ?? now)
+    return {
+      drillMs: now,
+      noLeaderMs: measure('no leader'),
+      unservedMs: measure('unserved'),
+      tokenRefusedMs: measure('token refused'),
+      downMs: Object.fromEntries(this.#nodes.map((node) => [node, measure(`${node} down`)])),
+      sinceProcedureMs: now - this.#procedureAt,
+      stored: this.#stored,
+    }
+  }
+
+  #note(state: string, isTrue: boolean, now: number): void {
+    if (!isTrue) this.#since.delete(state)
+    else if (!this.#since.has(state)) this.#since.set(state, now)
   }
 }
 
@@ -68,44 +105,21 @@ export async function supervise(
   stop: (why: string) => void,
   signal: AbortSignal,
 ): Promise<void> {
-  const begun = performance.now()
-  const [noLeader, unserved, tokenRefused] = [new Streak(), new Streak(), new Streak()]
-  const down = cluster.nodes.map((node) => [node, new Streak()] as const)
-  let procedureAt = Number.NEGATIVE_INFINITY
-  let stored: unknown = consent.written
+  const clock = new Clock()
+  const observer = new Observer(cluster.nodes, consent)
 
   async function probeNodes(): Promise<void> {
-    const healths = await cluster.healths()
-    noLeader.note(![...healths.values()].includes('leader'))
-    for (const [node, streak] of down) {
-      const isServing = ['leader', 'standby'].includes(healths.get(node) ?? '')
-      streak.note(!isServing && !cluster.touched.has(node))
-    }
+    observer.noteNodes(await cluster.healths(), cluster.touched, clock.now())
   }
 
   async function probeConsent(): Promise<void> {
-    let failure: unknown
-    try {
-      stored = await readStoredConsent(cluster.vault('balancer'), consentPath)
-    } catch (error) {
-      failure = error
-    }
-    unserved.note(failure !== undefined)
-    tokenRefused.note(failure instanceof VaultError && failure.status === 403)
+    const api = cluster.vault('balancer')
+    const [read] = await Promise.allSettled([readStoredConsent(api, consentPath)])
+    observer.noteConsent(read, clock.now())
   }
 
   function decide(): void {
-    const now = performance.now()
-    if (cluster.isInProcedure) procedureAt = now
-    const why = findStopReason(consent, {
-      drillMs: now - begun,
-      noLeaderMs: noLeader.ms,
-      unservedMs: unserved.ms,
-      tokenRefusedMs: tokenRefused.ms,
-      downMs: Object.fromEntries(down.map(([node, { ms }]) => [node, ms])),
-      sinceProcedureMs: now - procedureAt,
-      stored,
-    })
+    const why = findStopReason(consent, observer.observe(cluster.isInProcedure, clock.now()))
     if (why !== undefined) stop(why)
   }
 

@@ -158,7 +158,7 @@ export async function initialize(
   return { rootToken: new Secret(response.root_token), keys: keys.map((key) => new Secret(key)) }
 }
 
-type Autopilot = {
+export type Autopilot = {
   readonly healthy: boolean
   /** The ID of each, and the first label of its address. */
   readonly voters: readonly { readonly id: string; readonly host: string }[]

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { expectRefusal } from '../../../tests/support/refusal.ts'
 import { readHostState } from './host-state.ts'
 import { checkHost } from './identify.ts'
 import { parseFacts } from './ssh.ts'
@@ -52,6 +53,8 @@ test('a host proves that it is its node', () => {
 test.for<[string, object, string]>([
   ['another cluster', { health: '{"cluster_id":"0000"} 200' }, 'is not the one that responds'],
   ['a copy of the cluster', { leader: '{"is_self":false} 200' }, 'is not the one that responds'],
+  ['two Raft addresses', { name: 'a\nname=b' }, 'several Raft peers'],
+  ['a command after its address', { addresses: '10.0.0.1 flush' }, 'no valid network address'],
   ['no Raft address', { name: 'd' }, 'no Raft peer'],
   ['a unit that does not listen', { port: '8200' }, 'does not listen on the port 8201'],
   ['another data folder', { hasData: '' }, 'does not use /data/vault.db'],
@@ -66,7 +69,7 @@ test.for<[string, object, string]>([
   ['a command as its host key', { key: 'SHA256:$(id)' }, 'invalid host key'],
   ['a path as the name of a drill', { aside: '/old/..' }, 'invalid drill'],
   ['a control sequence in a folder', { aside: `/\x1b[2J/${DRILL}` }, 'invalid folder'],
-])('a host with %s is refused', ([, changes, says]) => expect(() => check(changes)).toThrow(says))
+])('a host with %s is refused', ([, changes, says]) => expectRefusal(() => check(changes), says))
 
 test.for([500, Number.NaN])('a host whose clock is off by %s ms is refused', (skewMs) => {
   expect(() => check({}, skewMs)).toThrow('its clock differs')
@@ -87,3 +90,19 @@ test.for<[object, object]>([
 ])('the report %o means %o', ([changes, state]) => {
   expect(readHostState('a', report(changes))).toMatchObject(state)
 })
+
+test.for([
+  ['http://a', 80],
+  ['https://a', 443],
+] as const)(
+  'a host at %s listens on the port %i, and may have an IPv6 address',
+  ([url, apiPort]) => {
+    const facts = report({ name: 'fd00::1', port: `${apiPort}\nport=8201` })
+    const claims = { ...CLAIMS, peers: ['[fd00::1]:8201'] }
+    const found = { state: readHostState('a', facts), facts, skewMs: 499 }
+    expect(checkHost({ ...SETTINGS, url: new URL(url) }, claims, found)).toMatchObject({
+      apiPort,
+      raft: { host: 'fd00::1', port: 8201 },
+    })
+  },
+)
