@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { keptRuns, readKeptRun } from '../../tests/support/kept-run.ts'
+import { formatVerdict } from '../../tests/support/verdict-text.ts'
 import type { RunRecord } from '../record/read-record.ts'
 import type { Blame, EventBody, EventOf } from '../record/record.ts'
 import { Verdict } from '../record/verdict.ts'
@@ -21,12 +22,18 @@ const DIFFERENT: Readonly<Record<string, readonly [Verdict['result'], why: strin
   'made-load-slow-before': ['failed', 'the host was idle, and the SLO is enforced before a fault'],
 }
 
-test.each(keptRuns())('%s gets the verdict that it once got, or there is a reason', (name) => {
-  const run = readKeptRun(name)
-  const { result, because } = Verdict.parse(JSON.parse(JSON.stringify(judgeRun(run))))
-  const [expected = run.verdict.result] = DIFFERENT[name] ?? []
-  expect(result, `${because}\nIt was: ${run.verdict.because}`).toBe(expected)
-})
+test.each(keptRuns())(
+  '%s gets the verdict that it once got, or there is a reason',
+  async (name) => {
+    const run = readKeptRun(name)
+    const verdict = Verdict.parse(JSON.parse(JSON.stringify(judgeRun(run))))
+    const [expected = run.verdict.result] = DIFFERENT[name] ?? []
+    expect(verdict.result, `${verdict.because}\nIt was: ${run.verdict.because}`).toBe(expected)
+    await expect(`${formatVerdict(verdict)}\n`).toMatchFileSnapshot(
+      `../../fixtures/runs/${name}.verdict.txt`,
+    )
+  },
+)
 
 /** Fields of a record and of a verdict that hold text for display. */
 const WORDING = new Set([

@@ -11,6 +11,7 @@ import {
 } from '../../harness/record/verdict.ts'
 import { adviceFor } from '../../harness/report/advice.ts'
 import { allCopies, application } from './application.ts'
+import { judgeSpoiled } from './judge-spoiled.ts'
 import {
   bad,
   busy,
@@ -863,15 +864,11 @@ const DEFECTS: readonly Defect[] = [
   ],
 ]
 
-test.each(DEFECTS.map(([reason, defect, ...spoils]) => ({ reason, defect, spoils })))(
-  '$reason is the reason when $defect',
-  ({ reason, spoils }) => {
-    const spoiled = spoils.reduce((run, spoil) => spoil(run), crash)
-    const verdict = judgeRun(spoiled)
-    expect(verdict.reasons).toEqual(reason === 'nothing' ? [] : [reason])
-    if (verdict.result === 'inconclusive') expect(adviceFor(verdict)).toBeDefined()
-  },
-)
+test.for(DEFECTS)('%s is the reason when %s', ([reason, , ...spoils]) => {
+  const verdict = judgeSpoiled(...spoils)
+  expect(verdict.reasons).toEqual(reason === 'nothing' ? [] : [reason])
+  if (verdict.result === 'inconclusive') expect(adviceFor(verdict)).toBeDefined()
+})
 
 /** From 15.5 s after the fault, clients are not served for longer than the limit. */
 const lateOutage: readonly Spoil[] = [
@@ -979,7 +976,7 @@ test.each<[Verdict['result'], string, readonly Spoil[]]>([
     ],
   ],
 ])('the result is %s when %s', (result, _, spoils) => {
-  expect(judgeRun(spoils.reduce((run, spoil) => spoil(run), crash)).result).toBe(result)
+  expect(judgeSpoiled(...spoils).result).toBe(result)
 })
 
 test('"no outage" is not said about a time in which no client asked', () => {

@@ -15,7 +15,10 @@ type KeptRun<Planned> = RunRecord<Planned> & {
 export const keptRuns = (): readonly string[] =>
   readdirSync(FOLDER).flatMap((file) => /^(.+)\.json\.gz$/.exec(file)?.[1] ?? [])
 
+/** Returns the file of a kept run, which `tests/records/keep.ts` writes. */
+export const pathOfKeptRun = (name: string): string => join(FOLDER, `${name}.json.gz`)
+
 export const readKeptRun = <Planned extends AnyPlan = Plan>(name: string): KeptRun<Planned> => {
-  const text = gunzipSync(readFileSync(join(FOLDER, `${name}.json.gz`))).toString()
+  const text = gunzipSync(readFileSync(pathOfKeptRun(name))).toString()
   return { ...JSON.parse(text), folder: name }
 }

@@ -1,0 +1,32 @@
+/** Keeps the record of one scenario in `fixtures/runs`: `node tests/records/keep.ts FOLDER NAME`. */
+
+import { writeFileSync } from 'node:fs'
+import { homedir, hostname, tmpdir } from 'node:os'
+import { join, resolve } from 'node:path'
+import { gzipSync } from 'node:zlib'
+import { readJson } from '../../harness/record/files.ts'
+import { readRecord } from '../../harness/record/read-record.ts'
+import { findTokens } from '../../harness/record/secrets.ts'
+import { Verdict } from '../../harness/record/verdict.ts'
+import { pathOfKeptRun } from '../support/kept-run.ts'
+
+const [folder, name] = process.argv.slice(2)
+if (!folder || !name) throw new Error('usage: node tests/records/keep.ts reports/RUN/SCENARIO NAME')
+const [leak] = await findTokens(folder)
+if (leak !== undefined) throw new Error(`${leak} has text that looks like a credential`)
+
+const record = await readRecord(folder)
+const { result, because } = readJson(join(folder, 'verdict.json'), Verdict)
+const kept = {
+  ...record,
+  folder: undefined,
+  // No judge reads the description of the host, or what a step has printed.
+  plan: { ...record.plan, run: undefined },
+  events: record.events.map((event) => ({ ...event, output: undefined })),
+  verdict: { result, because },
+}
+const places = [resolve(folder, '../../..'), process.cwd(), homedir(), tmpdir()]
+const text = JSON.stringify(kept)
+  .replaceAll(new RegExp(`(?<![\\w/:])(${places.map(RegExp.escape).join('|')})/`, 'g'), './')
+  .replaceAll(new RegExp(`[\\w.-]+@${RegExp.escape(hostname())}\\b`, 'g'), 'ada@laptop')
+writeFileSync(pathOfKeptRun(name), gzipSync(text, { level: 9 }))

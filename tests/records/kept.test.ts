@@ -1,0 +1,61 @@
+import { expect, test } from 'vitest'
+import type { z } from 'zod'
+import { AnyPlan } from '../../harness/record/plan.ts'
+import { Event } from '../../harness/record/record.ts'
+import { TARGETS } from '../../harness/targets/index.ts'
+import { keptRuns, readKeptRun } from '../support/kept-run.ts'
+
+/** What no real record has yet, and what produces it. Keep such a run with `keep.ts`, and remove its row. */
+const MISSING_KINDS = {
+  'drill on kubernetes': './drill run leader-crash --target kubernetes',
+  'live drill': 'guest/scenarios.contract.test.ts',
+  watch: 'commands/watch.contract.test.ts',
+}
+
+const MISSING_EVENTS: Partial<Record<Event['type'], string>> = {
+  application: 'the case logs-in-once',
+  'application-end': 'the case logs-in-once',
+  'came-back': './drill run old-backup',
+  canary: 'a watch of a restore whose backup is older than the watch, with a canary',
+  contents: './drill snapshot test, with keys',
+  'cron-jobs': 'the case kubernetes-restore',
+  'game-day': 'commands/gameday.contract.test.ts',
+  leader: 'a watch of a failover',
+  'left-behind': 'a watch whose token is revoked',
+  'no-further-fault': 'guest/repair.contract.test.ts',
+  node: 'a watch of a cluster with "nodes"',
+  'not-witnessed': 'a scenario whose fault has no effect',
+  'old-data': 'a live drill that destroys a host',
+  remark: 'a watch in which a person types a line',
+  skipped: 'a sequence with an impossible step',
+  unchecked: './drill snapshot test --upgrade-to, without --vault-config',
+  unresponsive: 'run/unresponsive.contract.test.ts',
+}
+
+const real = keptRuns()
+  .filter((name) => !name.startsWith('made-'))
+  .map((name) => {
+    const { plan, events } = readKeptRun<AnyPlan>(name)
+    return { kind: nameKind(plan), types: events.map(({ type }) => type) }
+  })
+
+function nameKind({ kind, cluster }: AnyPlan): string {
+  return kind ?? (cluster.guest ? 'live drill' : `drill on ${cluster.target ?? 'docker'}`)
+}
+
+test('each kind of run has a real record, or is listed as missing', () => {
+  const plans = (AnyPlan as unknown as z.ZodUnion<z.ZodObject[]>).options
+  const kinds = [
+    ...TARGETS.map(({ name }) => `drill on ${name}`),
+    'live drill',
+    ...plans.flatMap(({ shape }) => shape.kind.value ?? []),
+  ]
+  const missing = kinds.filter((kind) => !real.some((run) => run.kind === kind))
+  expect(missing.sort()).toEqual(Object.keys(MISSING_KINDS).sort())
+})
+
+test('each type of event has a real record, or is listed as missing', () => {
+  const types = Event.options.map(({ shape }) => shape.type.value)
+  const missing = types.filter((type) => !real.some((run) => run.types.includes(type)))
+  expect(missing.sort()).toEqual(Object.keys(MISSING_EVENTS).sort())
+})
