@@ -15,6 +15,10 @@ test.each([
   [{ kind: 'no-outage', ignoreBelowMs: 200 }, 'Longest outage (target 200 ms)'],
   [{ kind: 'latency', percentile: 99, withinMs: 50 }, 'p99 latency (target 50 ms)'],
   [{ kind: 'errors', atMost: 0.007 }, 'Error rate (target 0.7 %)'],
+  [{ kind: 'application', withinMs: 5000 }, 'Applications after Vault (target 5 s)'],
+  [{ kind: 'snapshot-age', maxAgeMs: 5000 }, 'Snapshot age (target 5 s)'],
+  [{ kind: 'snapshot-age' }, 'Snapshot age'],
+  [{ kind: 'expected-data' }, 'Data'],
 ])('%j reads: %s', (objective, text) => {
   expect(nameOfObjective(describeObjective(objective as Objective))).toBe(text)
 })

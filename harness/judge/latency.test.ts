@@ -1,7 +1,17 @@
 import { describe, expect, test } from 'vitest'
+import {
+  BUSY,
+  fault,
+  type Parts,
+  second,
+  smallFacts,
+  step,
+  traffic,
+} from '../../tests/records/small-run.ts'
+import { expectJudgement, formatValue, type Outcome } from '../../tests/support/verdict-text.ts'
 import type { ObjectiveOf } from '../record/objectives.ts'
 import type { LoadPlan } from '../record/plan.ts'
-import type { HostSample } from '../record/record.ts'
+import type { HostSample, LoadLine, LoadSample } from '../record/record.ts'
 import type { Facts } from './facts.ts'
 import { judgeLoad } from './latency.ts'
 import { isLongEnough } from './set-aside.ts'
@@ -28,7 +38,9 @@ const judge = (
   const watched = { from: 0, to: 1000 * seconds }
   const timeline = { faults: [], steps, restarts: [], watched }
   const facts = { plan: { load, cluster: {} }, load: samples, host, recoveries: [], timeline }
-  return judgeLoad(objective, facts as unknown as Facts)
+  const judged = judgeLoad(objective, facts as unknown as Facts)
+  expect(formatValue(judged)).toMatchSnapshot()
+  return judged
 }
 
 describe('a procedure that runs from 10 to 20 s', () => {
@@ -130,4 +142,115 @@ describe('on a shared host', () => {
     const isOver = (after: number) => isLongEnough(host, { from: 0, to: 1000 * after }, 20_000)
     expect([isOver(seconds - 1), isOver(seconds)]).toEqual([false, true])
   })
+})
+
+/** After the warm-up, k6 sends 1,000 requests in 10 s. So many of them differ, from 8 s on. */
+const send = (count: number, change: Partial<LoadSample> = {}): readonly LoadLine[] =>
+  Array.from({ length: 1300 }, (_, i) => ({
+    at: 10 * i,
+    ms: 4,
+    operation: 'read',
+    ok: true,
+    ...(i >= 800 && i < 800 + count && change),
+  }))
+
+const ERRORS = { id: 'errors', kind: 'errors', atMost: 0.01 } as const
+const P90 = { ...objective, percentile: 90 }
+const SLOW = send(11, { ms: 100 })
+const FAILING = send(11, { ok: false })
+const planned = (lengthMs: number, doublings?: number) => ({
+  load: { perSecond: 100, lengthMs, writes: 0, doublings },
+})
+
+test.each<[string, ObjectiveOf<'latency' | 'errors'>, Parts, Outcome]>([
+  ['has its p99 at the limit', objective, { load: send(11, { ms: 50 }) }, 'met'],
+  ['has 1 % of slow requests', objective, { load: send(10, { ms: 100 }) }, 'met'],
+  ['has more slow reads', { ...objective, operation: 'read' }, { load: SLOW }, 'slow-requests'],
+  ['is one request short', objective, { load: send(0).slice(0, -1) }, 'few-samples'],
+  ['has too few requests for p90', P90, { load: send(0).slice(0, 399) }, 'few-samples'],
+  ['has its error rate at the limit', ERRORS, { load: send(10, { ok: false }) }, 'met'],
+  [
+    'may exceed it by an unsent request',
+    ERRORS,
+    { load: [...send(10, { ok: false }), { at: 13_000, dropped: 1 }] },
+    'limit-inside',
+  ],
+  ['may have no error, and has none', { ...ERRORS, atMost: 0 }, { load: send(0) }, 'met'],
+  [
+    'fails during a stall',
+    ERRORS,
+    { load: FAILING, host: [second(9000, { delayMs: 500 })] },
+    'busy-host',
+  ],
+  [
+    'fails with constant steal time',
+    objective,
+    { load: FAILING, host: BUSY.map(({ at }) => second(at, { steal: 0.1 })) },
+    'failed-requests',
+  ],
+  [
+    'drops requests during steal time',
+    ERRORS,
+    { load: [...send(0), { at: 13_000, dropped: 50 }], host: [second(13_000, { steal: 0.1 })] },
+    'met',
+  ],
+  [
+    'is fast during steal time',
+    objective,
+    { load: send(0), host: [second(9000, { steal: 0.1 })] },
+    'met',
+  ],
+  [
+    'is slow in the backlog of a delay',
+    objective,
+    { load: SLOW, host: [second(7801, { delayMs: 100 })] },
+    'busy-host',
+  ],
+  [
+    'is slow after that backlog',
+    objective,
+    { load: SLOW, host: [second(7800, { delayMs: 100 })] },
+    'slow-requests',
+  ],
+  [
+    'is slow into a delay',
+    objective,
+    { load: SLOW, host: [second(9199, { delayMs: 100 })] },
+    'busy-host',
+  ],
+  [
+    'is slow before a delay',
+    objective,
+    { load: SLOW, host: [second(9200, { delayMs: 100 })] },
+    'slow-requests',
+  ],
+  [
+    'is slow with a third of the CPUs idle',
+    objective,
+    { load: SLOW, host: [0.9, 0.2, 0.33].map((idle) => second(5000, { idle })) },
+    'slow-requests',
+  ],
+  [
+    'is slow on a host that is tight at other times',
+    objective,
+    { load: SLOW, host: [2999, 61_001].map((at) => second(at, { idle: 0.2 })) },
+    'slow-requests',
+  ],
+  ['is 99 % of the planned one', objective, { load: send(0), plan: planned(13_130) }, 'met'],
+  [
+    'is less of the planned one',
+    objective,
+    { load: send(0), plan: planned(13_140) },
+    'few-samples',
+  ],
+  ['ends before it has doubled', objective, { load: send(0), plan: planned(13_000, 1) }, 'met'],
+  ['ends with its procedure', P90, { load: send(0), events: [step(5000, 12_990)] }, 'met'],
+  [
+    'has two outages',
+    P90,
+    { ...traffic([6000, 7000], [9000, 9500]), load: send(0), events: [fault(5000)] },
+    'met',
+  ],
+])('a load that %s', (_, slo, parts, outcome) => {
+  expectJudgement(judgeLoad(slo, smallFacts(parts)), outcome)
 })

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import { readKeptRun } from '../../tests/support/kept-run.ts'
+import { formatValue } from '../../tests/support/verdict-text.ts'
 import { hours, minutes } from '../lib/time.ts'
 import type { Event, Operation } from '../record/record.ts'
 import { doubtsOf } from './doubts.ts'
@@ -40,6 +41,7 @@ test.for([
 ] as const)('a backup that is %s min old has that RPO, and 1 h is %s', ([age, result]) => {
   const judged = judgeWrites(RPO, restore(minutes(age)))
   expect(judged.result).toBe(result)
+  expect(formatValue(judged)).toMatchSnapshot()
   expect(judged.low).toBeCloseTo(minutes(age) - 1506, -1)
   expect(judged.value).toBeCloseTo(minutes(age) + 5481, -1)
 })

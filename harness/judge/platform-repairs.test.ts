@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import { checkRecord } from '../../tests/support/check-record.ts'
+import { formatValue } from '../../tests/support/verdict-text.ts'
 import type { EventBody, EventOf } from '../record/record.ts'
 import { judgeRun } from './judge.ts'
 
@@ -51,6 +52,7 @@ function judge(
   const { objectives } = judgeRun({ ...record, plan: { ...plan, objectives: [time] } })
   return ids.map((id) => {
     const found = objectives.find((each) => each.id === id)
+    expect(formatValue(found)).toMatchSnapshot(id)
     return found?.isInformational ? 'no credit' : String(found?.result)
   })
 }

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import { checkRecord } from '../../tests/support/check-record.ts'
+import { formatValue } from '../../tests/support/verdict-text.ts'
 import type { EventBody, EventOf } from '../record/record.ts'
 import { judgeRun } from './judge.ts'
 
@@ -32,6 +33,6 @@ test.each<[string, string, readonly EventBody[], number]>([
 ])('a run whose postcondition %s is %s', (_, result, events, limitations) => {
   const verdict = judgeRun(checkRecord('backup', { events }))
   expect(verdict.result).toBe(result)
-  expect(verdict.objectives.map(({ id }) => id)).toContain('postcondition:backup-stored')
+  expect(formatValue(verdict.objectives[0])).toMatchSnapshot()
   expect(verdict.limitations.filter((each) => each.includes('a.enc'))).toHaveLength(limitations)
 })

@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest'
+import { formatValue } from '../../tests/support/verdict-text.ts'
 import type { SnapshotPlan } from '../record/plan.ts'
 import type { EventBody } from '../record/record.ts'
 import { judgeRun } from './judge.ts'
@@ -98,6 +99,8 @@ describe('a snapshot test', () => {
       'Its secrets can be read: expected 4, found 3.',
     ],
   ])('%s', (_, events, result, because) => {
-    expect(judge(...events)).toMatchObject({ result, because })
+    const verdict = judge(...events)
+    expect(verdict).toMatchObject({ result, because })
+    expect(formatValue(verdict.objectives)).toMatchSnapshot()
   })
 })

@@ -1,7 +1,13 @@
 import { expect, test } from 'vitest'
+import {
+  expectJudgement,
+  formatChanges,
+  formatVerdict,
+  type Outcome,
+} from '../../tests/support/verdict-text.ts'
 import { seconds } from '../lib/time.ts'
 import { FORMAT } from '../record/files.ts'
-import type { Objective } from '../record/objectives.ts'
+import type { Objective, ObjectiveOf } from '../record/objectives.ts'
 import type { WatchPlan } from '../record/plan.ts'
 import type { Event, Lane, Operation } from '../record/record.ts'
 import { judgeRun } from './judge.ts'
@@ -31,6 +37,7 @@ class Story {
         key: this.#nextKey(),
         outcome,
         status: status || undefined,
+        error: status ? undefined : 'ECONNRESET',
       })
     }
     return this
@@ -110,7 +117,7 @@ const rto = (withinMs: number): Objective => {
 const rpo = (withinMs: number): Objective => ({ kind: 'rpo', id: 'rpo', withinMs })
 const NO_LOSS: Objective = { kind: 'no-lost-writes', id: 'lost-writes' }
 
-function judge(story: Story, objectives: Objective[], nodes: readonly string[] = []) {
+function judgeStory(story: Story, objectives: Objective[], nodes: readonly string[] = []) {
   const watch = { cluster: 'staging', address: 'https://staging.test', clusterId: 'c1', nodes }
   const plan: WatchPlan = {
     ...{ format: FORMAT, kind: 'watch', name: 'watch-staging', title: 'A drill', source: 'watch' },
@@ -119,6 +126,13 @@ function judge(story: Story, objectives: Objective[], nodes: readonly string[] =
   }
   const events: Event[] = [...story.events, { type: 'phase', name: 'end', at: story.now }]
   return judgeRun({ folder: '', plan, events, history: story.history, host: [], load: [] })
+}
+
+/** The test's snapshot has all that differs from the verdict of a watch without probes. */
+function judge(...given: Parameters<typeof judgeStory>) {
+  const verdict = judgeStory(...given)
+  expect(formatChanges(verdict, judgeStory(new Story(), []))).toMatchSnapshot()
+  return verdict
 }
 
 const outage = (ms: number) => new Story().serve(seconds(10)).fail(ms).serve(seconds(10))
@@ -405,4 +419,72 @@ test('the headline names a node that does not serve at the end', () => {
   story.events.push({ type: 'node', at: story.now, node: 'kv-a', state: 'sealed' })
   const { notChecked } = judge(story.readBack(), [rto(seconds(10))], ['kv-a'])
   expect(notChecked).toEqual(['kv-a is sealed at the end'])
+})
+
+test('the verdict of a watch names its cluster, its remarks, and what it cannot see', () => {
+  const story = outage(2000).readBack()
+  story.events.push({ type: 'remark', at: story.now, text: 'kv-a is unsealed' })
+  story.events.push({ type: 'left-behind', at: story.now, path: 'secret/drill/', why: '403' })
+  expect(formatVerdict(judgeStory(story, [rto(LONG)]))).toMatchSnapshot()
+})
+
+test.each<[string, Story, Objective, Outcome]>([
+  ['the upper end of an outage', outage(2000), rto(2510), 'met'],
+  ['the lower end of an outage', outage(2000), rto(1500), 'limit-inside'],
+  ['the time between two probes', outage(0).elect(), rto(500), 'met'],
+  ['the upper end of a loss', restoredAfter(5000), rpo(5490), 'met'],
+  ['the lower end of a loss', restoredAfter(5000), rpo(4500), 'limit-inside'],
+])('a limit that equals %s is not missed', (_, story, objective, outcome) => {
+  expectJudgement(judgeStory(story, [objective]).objectives[0], outcome)
+})
+
+test.each<[string, Story, Outcome]>([
+  ['a sealed node', outage(0).nodes('sealed'), 'met'],
+  ['an uninitialized node', outage(0).nodes('uninitialized'), 'met'],
+  ['a removed node', outage(0).nodes('removed'), 'met'],
+  ['a 500 of Vault', outage(0).fail(500, 500).serve(500), 'met'],
+  ['two separate outages', outage(1000).fail(2000).serve(500), 'met'],
+  ['an election 4.5 s after an outage', outage(0).cut(LONG).serve(4500).elect(), 'slow-recovery'],
+  ['an election 5.5 s after an outage', outage(0).cut(LONG).serve(5500).elect(), 'limit-inside'],
+  ['failing nodes until the end', outage(0).nodes('failing').cut(LONG), 'not-tested'],
+  [
+    'a leader that clients cannot reach',
+    outage(0)
+      .nodes(...UP)
+      .cut(LONG),
+    'not-tested',
+  ],
+  ['a 500 of a proxy until the end', outage(0).cut(LONG, 500), 'no-recovery'],
+  ['conflicts only', outage(0).fail(500, 400, 'conflict').serve(500), 'not-tested'],
+])('the RTO of a watch that sees %s', (_, story, outcome) => {
+  expectJudgement(judgeStory(story, [rto(seconds(15))]).objectives[0], outcome)
+})
+
+test('a refused write that took effect fails a watch', () => {
+  const story = outage(0)
+  story.history.push({ ...(story.history.pop() as Operation), outcome: 'refused' })
+  expect(judge(story.readBack(), [NO_LOSS]).reasons).toEqual(['refused-write'])
+})
+
+test('a restore that keeps a write between two lost ones mixes two moments', () => {
+  const story = outage(0)
+  for (const key of ['drill/1', 'drill/3']) story.store.delete(key)
+  expect(judge(story.readBack(), [rpo(LONG)]).reasons).toEqual(['mixed-data'])
+})
+
+test('a watch without a write does not show that none is lost', () => {
+  expect(judge(new Story().fail(500), [NO_LOSS]).reasons).toEqual(['not-read-back'])
+})
+
+test.each<[number, ObjectiveOf<'latency'>['operation'], Outcome]>([
+  [100, undefined, 'missed'],
+  [95, undefined, 'met'],
+  [95, 'read', 'missed'],
+  [100, 'write', 'met'],
+  [100, 'list', 'inconclusive'],
+])('with one slow read in ten probes, p%i of %s is %s', (percentile, operation, outcome) => {
+  const story = new Story().serve(5000).fail(500).readBack()
+  story.history[0] = { ...(story.history[0] as Operation), end: 90 }
+  const objective = { id: 'p', kind: 'latency', percentile, withinMs: 10, operation } as const
+  expectJudgement(judgeStory(story, [objective]).objectives[0], outcome)
 })

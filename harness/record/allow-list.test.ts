@@ -1,4 +1,5 @@
 import { spawn } from 'node:child_process'
+import { hash } from 'node:crypto'
 import { once } from 'node:events'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
@@ -6,6 +7,8 @@ import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
+import type { z } from 'zod'
+import { request, step } from '../../tests/records/small-run.ts'
 import {
   CANARY,
   CANARY_SETTINGS,
@@ -33,10 +36,12 @@ import { runbookOf } from '../runbook/user-runbook.ts'
 import { kindOf } from '../snapshot/file-kinds.ts'
 import { Recorder } from '../traffic/recorder.ts'
 import { VaultError } from '../vault/api.ts'
-import { filterEvent, saveLog } from './allow-list.ts'
+import { filterEvent, filterOperation, filterPlan, saveLog } from './allow-list.ts'
 import type { EventLog } from './event-log.ts'
-import { type AnyPlan, DEFAULT_NAMES, type Plan } from './plan.ts'
+import { AnyPlan, DEFAULT_NAMES, type Plan } from './plan.ts'
 import { readRecord } from './read-record.ts'
+import { Event, Operation, type Substitution } from './record.ts'
+import { RunHeader } from './run-header.ts'
 import { findTokens } from './secrets.ts'
 
 const SANDBOX: Plan = {
@@ -239,4 +244,84 @@ test('a sandbox masks unmarked credentials in the terminal and all files, and ca
   expect(shown).not.toContain(CANARY)
   expect(leaks).toEqual([])
   expect(await findTokens(path)).toEqual([])
+})
+
+/** Returns a value with every field of a schema. Each text has a part of ours, and a quotation. */
+function fill(schema: z.core.$ZodType): unknown {
+  const { def } = (schema as z.core.$ZodTypes)._zod
+  if ('innerType' in def) return fill(def.innerType)
+  switch (def.type) {
+    case 'object':
+      return Object.fromEntries(Object.entries(def.shape).map(([key, each]) => [key, fill(each)]))
+    case 'union':
+      return Object.assign({}, ...def.options.map(fill))
+    case 'array':
+      return [fill(def.element)]
+    case 'record':
+      return { name: fill(def.valueType) }
+    case 'literal':
+      return def.values[0]
+    case 'enum':
+      return Object.values(def.entries).at(-1)
+    case 'string':
+      return `ours ${markForeign('theirs')}`
+    case 'number':
+      return 1
+    default:
+      return undefined
+  }
+}
+
+/** Lists each text of a value with its path. A text that has only lost its quotation is just named. */
+function listTexts(value: unknown, path: string): readonly string[] {
+  if (value === 'ours [not recorded]') return [path]
+  if (typeof value === 'string') return [`${path} = ${value}`]
+  return Object.entries(value ?? {}).flatMap(([key, each]) => listTexts(each, `${path}.${key}`))
+}
+
+test('a restricted record holds these texts, and no other', () => {
+  const events = Event.options.map((schema) => fill(schema) as Event)
+  const plans = (AnyPlan as unknown as z.ZodUnion).options.map((schema) => fill(schema) as AnyPlan)
+  const texts = [
+    ...events.flatMap((event) => listTexts(filterEvent(event, true), event.type)),
+    ...plans.flatMap((plan) => listTexts(filterPlan(plan), plan.kind ?? 'drill')),
+    ...listTexts(
+      filterOperation({ ...(fill(Operation) as Operation), f: 'read' }, true),
+      'request',
+    ),
+  ]
+  expect(texts.join('\n')).toMatchSnapshot()
+})
+
+test.for<[Substitution['kind'], string, readonly string[]]>([
+  [undefined, 'b', ['[text 1 at start-nodes:7]', '[not recorded]']],
+  [undefined, '', ['[text 1 at start-nodes:7]', '']],
+  ['variable', 'b', ['a', '[not recorded]']],
+  ['login', 'b', ['a', '[not recorded]']],
+  ['failure', '2', ['[text 1 at start-nodes:7]', '2']],
+])(
+  'what remains of a substitution of the kind %s with "%s"',
+  ([kind, given, [written, executed]]) => {
+    const event = step(1, 2, { line: 7, substitutions: [{ kind, written: 'a', executed: given }] })
+    expect(filterEvent(event, true)).toEqual({
+      ...event,
+      substitutions: [{ kind, written, executed }],
+    })
+  },
+)
+
+test.for([
+  ['health', 'leader', true],
+  ['read', null, true],
+  ['read', `a, sha256 ${hash('sha256', 'a')}`, true],
+  ['read', `b, sha256 ${hash('sha256', 'a')}`, false],
+] as const)('whether a restricted history keeps what %s returns: %s', ([lane, value, isKept]) => {
+  const operation = request(lane, 1, { value })
+  expect(filterOperation(operation, true).value).toBe(isKept ? value : '[not recorded]')
+  expect(filterOperation(operation, false)).toEqual(operation)
+})
+
+test('a restricted plan has no query of a URL', () => {
+  const run = { ...(fill(RunHeader) as RunHeader), options: ['https://host/a?b=c why?'] }
+  expect(filterPlan({ ...LIVE, run }).run.options).toEqual(['https://host/a why?'])
 })

@@ -1,0 +1,140 @@
+/** Records with round times in milliseconds, for the boundaries that no real run hits exactly. */
+
+import { type Facts, factsOf } from '../../harness/judge/facts.ts'
+import type { AnyPlan, Plan } from '../../harness/record/plan.ts'
+import { NO_CLIENTS } from '../../harness/record/rates.ts'
+import type { RunRecord } from '../../harness/record/read-record.ts'
+import type { EventOf, HostSample, Lane, Operation } from '../../harness/record/record.ts'
+
+export type Parts = Partial<RunRecord<Partial<Plan> | Partial<AnyPlan>>>
+
+const PLAN: Plan = {
+  format: 1,
+  name: 'small',
+  title: 'A small run',
+  product: 'vault',
+  version: '2.0.1',
+  objectives: [],
+  changes: [],
+  seed: 'a',
+  clients: NO_CLIENTS,
+  steadyMs: 3000,
+  holdMs: 0,
+  deadlineMs: 60_000,
+  cluster: {},
+}
+
+/** Returns a run of 60 s on the nodes `a`, `b` and `c`, in which only the given things happen. */
+export function smallRun({ plan, events = [], history = [], ...rest }: Parts = {}): RunRecord {
+  const all: RunRecord['events'] = [
+    { type: 'cluster', at: 0, nodes: ['a', 'b', 'c'], leader: 'a' },
+    { type: 'phase', at: 0, name: 'steady' },
+    ...events,
+    { type: 'phase', at: 60_000, name: 'end' },
+  ]
+  return {
+    folder: '',
+    plan: { ...PLAN, ...plan } as AnyPlan,
+    events: all.toSorted((a, b) => a.at - b.at),
+    history: history.toSorted((a, b) => a.call - b.call),
+    host: [],
+    load: [],
+    ...rest,
+  }
+}
+
+/** Returns what the judges read of a small run. */
+export const smallFacts = (parts?: Parts): Facts => factsOf(smallRun(parts))
+
+export const GUEST = { cluster: 'staging', address: 'https://kv', clusterId: 'c1', consent: {} }
+export const BACKUP = { name: 'a.snap', peers: [], policies: [], skipped: [], by: 'ada' }
+
+/** By default, the node `a` is killed. The number of a fault is its time. */
+export const fault = (at: number, rest?: Partial<EventOf<'fault'>>): EventOf<'fault'> => ({
+  type: 'fault',
+  at,
+  fault: at,
+  kind: 'kill',
+  nodes: ['a'],
+  issued: at,
+  effective: at,
+  isFinal: false,
+  ...rest,
+})
+
+/** A witness sees the fault of that time. */
+export const witnessed = (at: number) => ({ type: 'witnessed', at, fault: at, saw: 'it' }) as const
+
+/** The harness heals the fault with this number. */
+export const healed = (fault: number, at: number, ...left: readonly string[]) =>
+  ({ type: 'healed', at, fault, from: at, left }) as const
+
+/** By default, a step of `start-nodes` succeeds. */
+export const step = (
+  from: number,
+  to: number,
+  rest?: Partial<EventOf<'step'>>,
+): EventOf<'step'> => ({
+  type: 'step',
+  at: to,
+  from,
+  to,
+  procedure: 'start-nodes',
+  origin: 'built-in',
+  number: 1,
+  title: 'Start',
+  outcome: 'done',
+  ...rest,
+})
+
+/** A snapshot is saved or restored. */
+export const transfer = (type: 'snapshot' | 'restore', from: number, to: number, sha256 = 'one') =>
+  ({ type, at: to, from, to, sha256 }) as const
+
+/** An error ends a phase. */
+export const error = (
+  at: number,
+  blame: EventOf<'error'>['blame'],
+  kind: EventOf<'error'>['kind'],
+) => ({ type: 'error', at, blame, kind, message: `${blame}: ${kind}` }) as const
+
+/** By default, a request succeeds after 10 ms. */
+export const request = (lane: Lane, call: number, rest?: Partial<Operation>): Operation => ({
+  id: call,
+  client: lane,
+  lane,
+  f: lane === 'write' || lane === 'health' ? lane : 'read',
+  key: 'key',
+  via: 'balancer',
+  due: call,
+  call,
+  end: call + 10,
+  outcome: 'ok',
+  ...rest,
+})
+
+/** A node reports its state. Without a state, it refuses the connection. */
+export const probe = (key: string, call: number, value?: string): Operation =>
+  request('health', call, { key, value, outcome: value ? 'ok' : 'refused' })
+
+/** Clients write and read every 100 ms for 60 s. They get a 503 in these half-open intervals. */
+export function traffic(...outages: readonly (readonly [from: number, to: number])[]) {
+  const history = Array.from({ length: 601 }, (_, i) => 100 * i).flatMap((call) => {
+    const isDown = outages.some(([from, to]) => from <= call && call < to)
+    const response = isDown ? ({ outcome: 'unknown', status: 503 } as const) : {}
+    return [request('write', call, response), request('read', call, response)]
+  })
+  return { plan: { clients: { ...NO_CLIENTS, write: 10, read: 10 } }, history }
+}
+
+/** By default, the host is idle in the second before `at`. */
+export const second = (at: number, rest?: Partial<HostSample>): HostSample => ({
+  at,
+  delayMs: 1,
+  idle: 0.5,
+  diskMs: 1,
+  ...rest,
+})
+
+/** A host that has no idle CPU during the whole run. */
+export const BUSY = Array.from({ length: 60 }, (_, i) => second(1000 * (i + 1), { idle: 0 }))
