@@ -13,7 +13,7 @@ import {
   traffic,
   transfer,
 } from '../../tests/records/small-run.ts'
-import type { Event } from '../record/record.ts'
+import type { Event, Operation } from '../record/record.ts'
 import { endingOf } from './ending.ts'
 import { factsOf } from './facts.ts'
 
@@ -114,4 +114,13 @@ test('a watch that was killed cannot pass', () => {
     reason: 'short-watch',
     because: 'the watch was killed after 5 s, so its last writes were not read back',
   })
+})
+
+test.each<[string, Operation, boolean]>([
+  ['a read-back has succeeded', request('read-back', 9), true],
+  ['a read-back has failed', request('read-back', 9, { outcome: 'unknown' }), false],
+  ['the read-back begins', request('read-back', 10), false],
+])('whether an error of the harness is late when %s', (_, read, isLate) => {
+  const facts = smallFacts({ history: [read], events: [error(10, 'harness', 'other')] })
+  expect(endingOf(facts)?.isLate).toBe(isLate)
 })

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { readKeptRun } from '../../tests/support/kept-run.ts'
-import { formatValue } from '../../tests/support/verdict-text.ts'
+import { expectJudgement, formatValue } from '../../tests/support/verdict-text.ts'
 import { hours, minutes } from '../lib/time.ts'
 import type { Event, Operation } from '../record/record.ts'
 import { doubtsOf } from './doubts.ts'
@@ -59,7 +59,7 @@ test('a recent backup does not excuse a schedule that misses the RPO', () => {
 })
 
 test('a backup of unknown age neither meets nor misses the RPO', () => {
-  expect(judgeWrites(RPO, restore(undefined)).result).toBe('inconclusive')
+  expectJudgement(judgeWrites(RPO, restore(undefined)), 'foreign-snapshot')
 })
 
 test.for([minutes(2), undefined])(

@@ -906,6 +906,22 @@ test.each<[Verdict['result'], string, readonly Spoil[]]>([
     [failure('step-failed', 4000), error('stopped')],
   ],
   ['failed', 'the RTO is missed, and then the run is stopped', [recovery(1000), error('stopped')]],
+  [
+    'inconclusive',
+    'the run is stopped, and then a check fails',
+    [error('stopped'), event(9000, check)],
+  ],
+  ['failed', 'the run is stopped in an outage beyond the RTO', [bad(0, 60_000), error('stopped')]],
+  [
+    'inconclusive',
+    'a disturbed run misses the RTO, and is stopped',
+    [paused, recovery(1000), error('stopped')],
+  ],
+  [
+    'passed',
+    'the scenario lists an objective of every run',
+    [withObjectives(objectives.consistency({ source }))],
+  ],
   ['failed', 'a step fails on a busy host', [busy, failure('step-failed')]],
   [
     'inconclusive',
