@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import type { Command } from 'commander'
 import { expect, test } from 'vitest'
 import { parse } from 'yaml'
+import { testCommand } from '../tests/runner/command.ts'
 import { deadLinksIn } from '../tests/support/dead-links.ts'
 import { loadProgram } from './commands/command-line.ts'
 import { ProjectFile } from './project/schema.ts'
@@ -16,7 +17,8 @@ test('each relative link has a target', () => {
 })
 
 test('each command line has only commands and options that exist', async () => {
-  const program = await loadProgram()
+  const program = (await loadProgram()).addCommand(testCommand())
+  program.command('benchmark')
   const wrong = files.flatMap((file) =>
     [...read(file).matchAll(/\.\/drill ([^`#|<\n]+)/g)].flatMap(([line, args = '']) =>
       unknownWords(program, args.trim().split(/ +/)).map((word) => `${file}: ${line}: ${word}`),

@@ -1,6 +1,6 @@
 # The requirements of the disaster-recovery runbook (RB) and the high-availability design (HLD).
 # coverage.md is generated from this file. The keys are described in harness/project/requirements.ts.
-# Controls are names in tests/driver/controls.ts.
+# Controls are names in tests/cases/controls/case.yaml.
 
 - title: Service recovers after any disaster (RTO)
   source: RB 1

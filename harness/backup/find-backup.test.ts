@@ -14,6 +14,7 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
+import { ensureTool } from '../images/packages.ts'
 import { chooseBackup } from './choose-backup.ts'
 
 const fixtures = join(import.meta.dirname, '../../fixtures')
@@ -99,14 +100,12 @@ test.each<[string, string, readonly unknown[]]>([
   expect(await findIn(outputOf(job))).toEqual({ name, problem: undefined, skipped })
 })
 
-test.runIf(spawnSync('restic', ['version']).status === 0)(
-  'a repository of restic says how to get the backup out',
-  async () => {
-    await expect(findIn(outputOf('restic'))).rejects.toThrow(
-      /is a repository of restic: restic dump latest FILE \| \.\/drill snapshot test -$/,
-    )
-  },
-)
+test('a repository of restic says how to get the backup out', async () => {
+  await ensureTool('restic', ['version'], ['restic'])
+  await expect(findIn(outputOf('restic'))).rejects.toThrow(
+    /is a repository of restic: restic dump latest FILE \| \.\/drill snapshot test -$/,
+  )
+})
 
 test.runIf(process.platform === 'linux')(
   'a backup that had to be decrypted leaves no file when the command is killed',

@@ -109,19 +109,21 @@ describe.each(['vault', 'openbao'] as const)('the contents of %s', (product) => 
     expect(gaps[0]).toBe('41 of 42 secrets not read (a random sample of 1 was read)')
   })
 
-  test.runIf(product === 'openbao')('include nested namespaces', async () => {
-    await post('sys/namespaces/team')
-    await post('team/sys/namespaces/app')
-    await post('team/app/sys/mounts/inner', { type: 'kv' })
-    await post('team/app/inner/a', { a: 'b' })
-    const { mount, rows, gaps } = await read(server.rootToken)
-    expect(mount('inner/')).toMatchObject({
-      namespace: 'team/app/',
-      secrets: { stored: 1, returned: 1 },
+  if (product === 'openbao') {
+    test('include nested namespaces', async () => {
+      await post('sys/namespaces/team')
+      await post('team/sys/namespaces/app')
+      await post('team/app/sys/mounts/inner', { type: 'kv' })
+      await post('team/app/inner/a', { a: 'b' })
+      const { mount, rows, gaps } = await read(server.rootToken)
+      expect(mount('inner/')).toMatchObject({
+        namespace: 'team/app/',
+        secrets: { stored: 1, returned: 1 },
+      })
+      expect(gaps).toEqual(['3 mounts not checked'])
+      expect(rows['secrets-read']?.result).toBe('met')
     })
-    expect(gaps).toEqual(['3 mounts not checked'])
-    expect(rows['secrets-read']?.result).toBe('met')
-  })
+  }
 
   test('fail when a stored secret or role is damaged', async () => {
     const { mount } = await read(server.rootToken)

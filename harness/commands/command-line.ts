@@ -41,8 +41,6 @@ const GROUPS: Readonly<Record<string, Commands>> = {
   },
   [HIDDEN]: {
     images: async () => (await import('./images.ts')).imagesCommand(),
-    test: async () => (await import('./test.ts')).testCommand(),
-    benchmark: async () => (await import('./test.ts')).benchmarkCommand(),
   },
 }
 

@@ -111,8 +111,6 @@ const EXAMPLES: Readonly<Record<string, readonly Example[]>> = {
   images: [['images list'], ['images get vault']],
   'images list': [['images list --names']],
   'images get': [['images get vault monitoring']],
-  test: [['test --only unit']],
-  benchmark: [['benchmark restore:vault prediction']],
 }
 
 /** Ends the help of a command, and of each subcommand, with its examples. */

@@ -123,8 +123,7 @@ umask 077
 }
 
 for (const product of ['openbao', 'vault'] as const satisfies readonly Product[]) {
-  const isHere = (await localImage(engine, product)) !== undefined
-  describe.runIf(isHere).each(['awskms', 'shamir'] as const)(`${product} under %s`, (seal) => {
+  describe.each(['awskms', 'shamir'] as const)(`${product} under %s`, (seal) => {
     const run = `snapshot-source-${product}-${seal}`
     const backup = join(folder, `${run}.snap`)
     // a, b, c, one that the start of the cluster wrote, and three in OpenBao's namespace
@@ -163,21 +162,31 @@ for (const product of ['openbao', 'vault'] as const satisfies readonly Product[]
       expect(exitCode).toBe(0)
     })
 
-    test.runIf(seal === 'shamir')('the image is shown before a key is read', async () => {
-      const args = ['snapshot', 'test', backup, '--shares-fd', '99999', '--out', join(folder, run)]
-      const { stdout, stderr, status } = await callDrill(args)
-      expect(stderr).toContain((await localImage(engine, product))?.id)
-      expect(stdout).toContain('file descriptor 99999 cannot be read')
-      expect(status).toBe(2)
-    })
-
-    test.runIf(seal === 'shamir')('its cluster publishes ports only on loopback', async () => {
-      const containers = await engine.docker.listContainers({
-        filters: { label: [`${RUN}=${run}`] },
+    if (seal === 'shamir') {
+      test('the image is shown before a key is read', async () => {
+        const args = [
+          'snapshot',
+          'test',
+          backup,
+          '--shares-fd',
+          '99999',
+          '--out',
+          join(folder, run),
+        ]
+        const { stdout, stderr, status } = await callDrill(args)
+        expect(stderr).toContain((await localImage(engine, product))?.id)
+        expect(stdout).toContain('file descriptor 99999 cannot be read')
+        expect(status).toBe(2)
       })
-      const addresses = containers.flatMap(({ Ports }) => Ports).flatMap(({ IP }) => IP ?? [])
-      expect([...new Set(addresses)]).toEqual(['127.0.0.1'])
-    })
+
+      test('its cluster publishes ports only on loopback', async () => {
+        const containers = await engine.docker.listContainers({
+          filters: { label: [`${RUN}=${run}`] },
+        })
+        const addresses = containers.flatMap(({ Ports }) => Ports).flatMap(({ IP }) => IP ?? [])
+        expect([...new Set(addresses)]).toEqual(['127.0.0.1'])
+      })
+    }
 
     test('another release starts on the same data', async () => {
       const { version } = cluster.data
@@ -189,18 +198,19 @@ for (const product of ['openbao', 'vault'] as const satisfies readonly Product[]
       expect(exitCode).toBe(0)
     })
 
-    test.runIf(seal === 'shamir')('other keys do not unseal it', async () => {
-      const [first, ...others] = cluster.data.keys.map((key) => key.reveal())
-      const changed = `${first?.startsWith('A') ? 'B' : 'A'}${first?.slice(1)}`
-      const wrong = [changed, ...others].map((key) => new Secret(key))
-      const { said, exitCode } = await testSnapshot(cluster, backup, SHARES, wrong)
-      expect(said).toMatch(/^ {2}Not tested, because these are not its keys/m)
-      expect(exitCode).toBe(2)
-    })
+    if (seal === 'shamir') {
+      test('other keys do not unseal it', async () => {
+        const [first, ...others] = cluster.data.keys.map((key) => key.reveal())
+        const changed = `${first?.startsWith('A') ? 'B' : 'A'}${first?.slice(1)}`
+        const wrong = [changed, ...others].map((key) => new Secret(key))
+        const { said, exitCode } = await testSnapshot(cluster, backup, SHARES, wrong)
+        expect(said).toMatch(/^ {2}Not tested, because these are not its keys/m)
+        expect(exitCode).toBe(2)
+      })
+    }
 
-    test.runIf(product === 'vault' && seal === 'shamir')(
-      "a user's procedure runs, the keys do not leak, and no data is left when it is killed",
-      async () => {
+    if (product === 'vault' && seal === 'shamir') {
+      test("a user's procedure runs, the keys do not leak, and no data is left when it is killed", async () => {
         const { keys } = cluster.data
         const procedure = checksThatExpect('a')
         const options = [...SHARES, '--json', '--procedure', procedure]
@@ -231,43 +241,42 @@ for (const product of ['openbao', 'vault'] as const satisfies readonly Product[]
         for (const key of keys) expect(JSON.stringify([known, written])).not.toContain(key.reveal())
         child.kill('SIGKILL')
         await untilNoDataIsLeft()
-      },
-    )
+      })
+    }
 
-    test.runIf(seal === 'awskms')('the newest of a bucket is taken', async () => {
-      const s3 = await s3Client(cluster.data.awsUrl)
-      const put = (Key: string, Body: string) =>
-        s3.send(new PutObjectCommand({ Bucket: cluster.names.bucket, Key, Body }))
-      await put('nightly/2.snap', 'older')
-      await new Promise((resolve) => setTimeout(resolve, 1100)) // S3 counts seconds
-      await put('nightly/1.snap', '{"errors":["permission denied"]}')
-      const { said, exitCode } = await testSnapshot(
-        cluster,
-        `s3://${cluster.names.bucket}/nightly/`,
-      )
-      expect(said).toMatch(/nightly\/1.snap.*\n {2}It cannot be restored: .* token was refused/)
-      expect(exitCode).toBe(1)
-    })
+    if (seal === 'awskms') {
+      test('the newest of a bucket is taken', async () => {
+        const s3 = await s3Client(cluster.data.awsUrl)
+        const put = (Key: string, Body: string) =>
+          s3.send(new PutObjectCommand({ Bucket: cluster.names.bucket, Key, Body }))
+        await put('nightly/2.snap', 'older')
+        await new Promise((resolve) => setTimeout(resolve, 1100)) // S3 counts seconds
+        await put('nightly/1.snap', '{"errors":["permission denied"]}')
+        const { said, exitCode } = await testSnapshot(
+          cluster,
+          `s3://${cluster.names.bucket}/nightly/`,
+        )
+        expect(said).toMatch(/nightly\/1.snap.*\n {2}It cannot be restored: .* token was refused/)
+        expect(exitCode).toBe(1)
+      })
 
-    test.runIf(seal === 'awskms')('a job that writes to S3 is tested', async () => {
-      const s3 = await s3Client(cluster.data.awsUrl)
-      const put = (Key: string, Body: Buffer | string) =>
-        s3.send(new PutObjectCommand({ Bucket: cluster.names.bucket, Key, Body }))
-      await put('cronjob/vaultsnapshot-2026-12-23-02-00-00.snap', readFileSync(backup))
-      await new Promise((resolve) => setTimeout(resolve, 1100)) // S3 counts seconds
-      await put('cronjob/last-run.json', '{"status":"ok"}')
-      const { said, exitCode } = await testSnapshot(
-        cluster,
-        `s3://${cluster.names.bucket}/cronjob/`,
-      )
-      expect(said).toMatch(/^PASSED s3:.*vaultsnapshot-2026-12-23-02-00-00\.snap/m)
-      expect(said).toContain(`${stored} of ${stored} secrets not read`)
-      expect(exitCode).toBe(0)
-    })
+      test('a job that writes to S3 is tested', async () => {
+        const s3 = await s3Client(cluster.data.awsUrl)
+        const put = (Key: string, Body: Buffer | string) =>
+          s3.send(new PutObjectCommand({ Bucket: cluster.names.bucket, Key, Body }))
+        await put('cronjob/vaultsnapshot-2026-12-23-02-00-00.snap', readFileSync(backup))
+        await new Promise((resolve) => setTimeout(resolve, 1100)) // S3 counts seconds
+        await put('cronjob/last-run.json', '{"status":"ok"}')
+        const { said, exitCode } = await testSnapshot(
+          cluster,
+          `s3://${cluster.names.bucket}/cronjob/`,
+        )
+        expect(said).toMatch(/^PASSED s3:.*vaultsnapshot-2026-12-23-02-00-00\.snap/m)
+        expect(said).toContain(`${stored} of ${stored} secrets not read`)
+        expect(exitCode).toBe(0)
+      })
 
-    test.runIf(seal === 'awskms')(
-      "a user's image is used, and no data is left after a kill",
-      async () => {
+      test("a user's image is used, and no data is left after a kill", async () => {
         const image = engine.docker.getImage(cluster.data.images.server.reference)
         await image.tag({ repo: 'our-servers', tag: '1' })
         onTestFinished(() => void engine.docker.getImage('our-servers:1').remove())
@@ -284,7 +293,7 @@ for (const product of ['openbao', 'vault'] as const satisfies readonly Product[]
         expect(used).toBe((await image.inspect()).Id)
         child.kill('SIGKILL')
         await untilNoDataIsLeft()
-      },
-    )
+      })
+    }
   })
 }

@@ -1,6 +1,5 @@
 import { expect, test } from 'vitest'
 import { runDrill } from '../../tests/support/run-drill.ts'
-import { isForgiven } from './test.ts'
 
 /** Runs a scenario with the runbook of a fixture project. */
 const runWith = (runbook: string, scenario: string) =>
@@ -26,8 +25,7 @@ test.each([
   ],
 ])("a user's runbook %s, run as written", (_, runbook, scenario, procedure, steps) => {
   const { verdict, printed } = runWith(runbook, scenario)
-  // A busy host may leave the recovery time open; the runbook has worked all the same.
-  expect(isForgiven(verdict), printed).toBe(true)
+  expect(verdict.result, printed).toBe('passed')
   expect(verdict.procedures).toBe(procedure)
   expect(verdict.timeline.steps.filter(({ number }) => number > 0)).toMatchObject(steps)
 })

@@ -1,34 +1,30 @@
-import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { pathToFileURL } from 'node:url'
 import type { AxeResults } from 'axe-core'
-import { type Browser, chromium, type Page } from 'playwright-core'
-import { afterAll, beforeAll, expect, onTestFinished, type TestContext, test } from 'vitest'
+import type { Browser, Page } from 'playwright-core'
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { openPage, startBrowser } from '../../tests/support/browser.ts'
 import { writeExampleRun } from '../../tests/support/example-run.ts'
 import { readKeptRun } from '../../tests/support/kept-run.ts'
 import { writeRun } from '../../tests/support/write-run.ts'
 import { readRun } from './read-run.ts'
 import { writeReport } from './report.ts'
 
-const BROWSERS = ['/usr/bin/chromium', '/usr/bin/google-chrome', '/usr/bin/chromium-browser']
 const axe = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8')
 const folder = mkdtempSync(join(tmpdir(), 'report-'))
-let browser: Browser | undefined
+let browser: Browser
 let report = ''
 
 beforeAll(async () => {
-  const executablePath = BROWSERS.find((path) => existsSync(path))
-  if (executablePath !== undefined) {
-    browser = await chromium.launch({ executablePath, args: ['--no-sandbox', '--disable-quic'] })
-  }
+  browser = await startBrowser()
   const run = writeExampleRun(folder, [
     { name: 'leader-crash', recoveryMs: 7310 },
     { name: 'full-restore', story: 'restore', recoveryMs: 24_800 },
     { name: 'load', story: 'load', result: 'inconclusive' },
   ])
-  report = pathToFileURL(await writeReport(readRun(run))).href
+  report = await writeReport(readRun(run))
 })
 
 afterAll(async () => {
@@ -36,32 +32,11 @@ afterAll(async () => {
   rmSync(folder, { recursive: true })
 })
 
-/** Opens the report. The test fails when the page complains or asks the network for anything. */
-async function openReport(
-  { skip }: TestContext,
-  { width = 1280, isDark = false, url = report } = {},
-): Promise<Page> {
-  if (browser === undefined) {
-    // Vitest itself prints a file whose tests were all skipped like one that passed.
-    process.stderr.write('NOT TESTED: there is no Chromium here (apt-get install chromium)\n')
-    return skip()
-  }
-  const page = await browser.newPage({
+async function openReport({ width = 1280, isDark = false, path = report } = {}): Promise<Page> {
+  const page = await openPage(browser, path, {
     viewport: { width, height: 800 },
     colorScheme: isDark ? 'dark' : 'light',
   })
-  page.setDefaultTimeout(0) // the test has a limit of its own
-  const complaints: string[] = []
-  page.on('console', (message) => complaints.push(message.text()))
-  page.on('pageerror', ({ message }) => complaints.push(message))
-  page.on('request', (request) => {
-    if (!/^(file|data):/.test(request.url())) complaints.push(`asked for ${request.url()}`)
-  })
-  onTestFinished(async () => {
-    await page.close()
-    expect(complaints).toEqual([])
-  })
-  await page.goto(url)
   await page.locator('.lines .chosen').first().waitFor()
   return page
 }
@@ -70,8 +45,8 @@ for (const [name, options] of [
   ['wide and light', { width: 1280 }],
   ['narrow and dark', { width: 390, isDark: true }],
 ] as const) {
-  test(`a ${name} page is accessible and needs no horizontal scrolling`, async (context) => {
-    const page = await openReport(context, options)
+  test(`a ${name} page is accessible and needs no horizontal scrolling`, async () => {
+    const page = await openReport(options)
     await page.evaluate(axe)
     // Axe takes 10 s for hundreds of log lines that are all alike.
     const { violations } = await page.evaluate<AxeResults>(
@@ -82,8 +57,8 @@ for (const [name, options] of [
   })
 }
 
-test('dragging over the timeline zooms, and a click shows the logs of that moment', async (context) => {
-  const page = await openReport(context)
+test('dragging over the timeline zooms, and a click shows the logs of that moment', async () => {
+  const page = await openReport()
   const scenario = page.locator('#full-restore')
   const plot = scenario.locator('.u-over')
   const { width = 0 } = (await plot.boundingBox()) ?? {}
@@ -96,8 +71,8 @@ test('dragging over the timeline zooms, and a click shows the logs of that momen
   expect(await scenario.locator('.lines .chosen').textContent()).toMatch(/^\+1[01]\.\d+ s/)
 })
 
-test('the filter of the logs leaves the lines of one source that have all its words', async (context) => {
-  const logs = (await openReport(context)).locator('#full-restore .logs')
+test('the filter of the logs leaves the lines of one source that have all its words', async () => {
+  const logs = (await openReport()).locator('#full-restore .logs')
   const shown = logs.locator('.lines div:visible')
   await logs.getByRole('searchbox').fill('NUMBER=17 lease')
   expect(await shown.allTextContents()).toEqual([expect.stringContaining('number=17')])
@@ -107,24 +82,24 @@ test('the filter of the logs leaves the lines of one source that have all its wo
   expect(new Set(await shown.locator('b').allTextContents())).toEqual(new Set(['operator']))
 })
 
-test('informational objectives are collapsed until they are opened', async (context) => {
+test('informational objectives are collapsed until they are opened', async () => {
   const run = writeRun(join(folder, 'informational'), [readKeptRun('vault-leader-crash')])
-  const url = pathToFileURL(await writeReport(readRun(run))).href
-  const details = (await openReport(context, { url })).locator('.informational')
+  const path = await writeReport(readRun(run))
+  const details = (await openReport({ path })).locator('.informational')
   expect(await details.count()).toBe(1)
   expect(await details.locator('table').isVisible()).toBe(false)
   await details.locator('summary').click()
   expect(await details.locator('table').isVisible()).toBe(true)
 })
 
-test('a filter above more than ten rows leaves those with all its words', async (context) => {
+test('a filter above more than ten rows leaves those with all its words', async () => {
   const scenarios = Array.from({ length: 11 }, (_, i) => ({
     name: `crash-${i}`,
     recoveryMs: i * 1000,
   }))
   const run = writeExampleRun(join(folder, 'many'), scenarios)
-  const page = await openReport(context, {
-    url: pathToFileURL(await writeReport(readRun(run))).href,
+  const page = await openReport({
+    path: await writeReport(readRun(run)),
   })
   await page.locator('.filter').fill('FAILED crash-1')
   expect(await page.locator('.overview tbody tr:visible a').allTextContents()).toEqual(['crash-10'])

@@ -30,8 +30,9 @@ import { writeJson } from '../lib/replace-file.ts'
 import { Clock, minutes } from '../lib/time.ts'
 import { NotYet, until } from '../lib/until.ts'
 import { EventLog } from '../record/event-log.ts'
+import type { Product } from '../record/plan.ts'
 import type { Event } from '../record/record.ts'
-import { startAnyCluster, TARGETS } from '../targets/index.ts'
+import { startAnyCluster, TARGETS, targetNamed } from '../targets/index.ts'
 import { imagesOf, resolveClusterImages } from './clusters.ts'
 import { Drill } from './drill.ts'
 import { resolvePlan } from './resolve-plan.ts'
@@ -42,7 +43,7 @@ import { readUserInputs } from './user-inputs.ts'
 
 /**
  * The conformance test. Each target starts one cluster, and gets each fault whose needs it offers.
- * For one target: `vitest run --project faults -t Kubernetes`.
+ * For one target: `vitest run run/faults -t Kubernetes`.
  */
 
 const folder = mkdtempSync(join(tmpdir(), 'drill-faults-'))
@@ -109,13 +110,18 @@ const DISASTERS = ['namespace-lost', 'kubernetes-lost']
 /** It would need a further cluster, with another seal. The scenarios `transit` inject its faults. */
 const LEFT_OUT: Capability = 'transit'
 
-describe.for(TARGETS)('$title', (target) => {
+const SYSTEMS = [
+  ...TARGETS.map((target) => ({ target, product: 'vault' }) as const),
+  { target: targetNamed('docker'), product: 'openbao' } as const,
+]
+
+describe.for(SYSTEMS)('$product in $target.title', ({ target, product }) => {
   const offers: readonly Capability[] = target.offers.filter((name) => name !== LEFT_OUT)
-  const run = `faults-${target.name}-${process.pid}`
+  const run = `faults-${target.name}-${product}-${process.pid}`
   const isOffered = ({ needs = [] }: FaultKind) => needs.every((name) => offers.includes(name))
   const offered = FAULTS.filter(isOffered)
 
-  beforeAll(() => start(target, run))
+  beforeAll(() => start(target, product, run))
 
   afterAll(async () => {
     await drill?.close()
@@ -160,8 +166,8 @@ describe.for(TARGETS)('$title', (target) => {
     )
 
     if (target.offers.includes('drain')) testDrain()
-    // How a drill treats faults does not depend on the target.
-    if (target === TARGETS[0]) testDrill()
+    // How a drill treats faults does not depend on the target or the product.
+    if (target === TARGETS[0] && product === 'vault') testDrill()
   })
 
   test.for(offered.filter(({ name }) => DISASTERS.includes(name)))(
@@ -170,10 +176,10 @@ describe.for(TARGETS)('$title', (target) => {
   )
 })
 
-async function start({ name, offers }: Target, run: string): Promise<void> {
+async function start({ name, offers }: Target, product: Product, run: string): Promise<void> {
   const options = Object.assign({}, ...offers.map((capability) => OPTIONS[capability]))
   const plan = resolvePlan(scenario('', { source: '', cluster: options, objectives: [] }), {
-    ...{ name: '', product: 'openbao', version: releaseOf('openbao'), seed: '', limits: {} },
+    ...{ name: '', product, version: releaseOf(product), seed: '', limits: {} },
     ...readUserInputs({ on: name }),
   })
   const images = imagesOf(plan, await resolveClusterImages(engine, [plan], {}))

@@ -1,5 +1,5 @@
 import { execFileSync, spawn } from 'node:child_process'
-import { describe, expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import { runDrill } from '../../tests/support/run-drill.ts'
 
 /** Takes all cores every 15 s, for at most 10 min. Real-time priority needs root. */
@@ -11,24 +11,15 @@ function startNeighbour(seconds: number): void {
   onTestFinished(() => void neighbour.kill())
 }
 
-describe.each([
-  ['latency', 'slow-requests'],
-  ['pauses', 'slow-requests'],
-  ['failover', 'slow-recovery'],
-])('the defect "%s"', (name, reason) => {
-  const run = () => runDrill(`tests/scenarios/twins.scenario.ts:${name}`)
-
-  test('fails on a quiet host', () => {
-    const { verdict, printed } = run()
-    expect([verdict.result, verdict.reasons[0]], printed).toEqual(['failed', reason])
-  })
-
-  test('does not pass beside a neighbour', () => {
+// The case `defects` shows that each of them fails on a quiet host.
+test.each(['latency', 'pauses', 'failover'])(
+  'the defect "%s" does not pass beside a neighbour',
+  (name) => {
     startNeighbour(0.3)
-    const { verdict, printed } = run()
+    const { verdict, printed } = runDrill(`tests/scenarios/twins.scenario.ts:${name}`)
     expect(verdict.result, printed).toBeOneOf(['failed', 'inconclusive'])
-  })
-})
+  },
+)
 
 test("a healthy cluster meets its SLO beside a neighbour, and the verdict has the neighbour's share", () => {
   startNeighbour(0.3)

@@ -7,6 +7,7 @@ import { spawnSync } from 'node:child_process'
 import { mkdirSync, readFileSync, realpathSync } from 'node:fs'
 import { availableParallelism, cpus } from 'node:os'
 import { join } from 'node:path'
+import { Command } from 'commander'
 import { print } from '../../harness/commands/print.ts'
 import { ofType } from '../../harness/judge/timeline.ts'
 import { formatBytes } from '../../harness/lib/bytes.ts'
@@ -147,7 +148,10 @@ function childrenCpuMs(): number {
 
 const percent = (share: number): string => `${Math.round(100 * share)} %`
 
-const names = process.argv.slice(2)
+const { args: names } = new Command('./drill benchmark')
+  .description('measure vault-drill with large data sets; each benchmark takes minutes')
+  .argument('[name...]', `${Object.keys(BENCHMARKS).join(', ')} (default: all)`)
+  .parse()
 const isWanted = (name: string, by: string) => name === by || name.startsWith(`${by}:`)
 const unknown = names.find((by) => !Object.keys(BENCHMARKS).some((name) => isWanted(name, by)))
 if (unknown !== undefined) {

@@ -10,8 +10,7 @@ import { readCatalogue } from '../../harness/run/catalogue.ts'
 import { findProcedure } from '../../harness/runbook/find-procedure.ts'
 import { runbookOf } from '../../harness/runbook/user-runbook.ts'
 import { targetNamed } from '../../harness/targets/index.ts'
-import { CONTROLS } from './controls.ts'
-import { sabotage } from './sabotage.ts'
+import { readCases, scenarioOf } from './cases.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
 
@@ -21,6 +20,12 @@ const requirements = readRequirements(project)
 const tested = requirements.filter((each) => each['not-tested'] === undefined)
 const untested = requirements.filter((each) => !tested.includes(each))
 const named = requirements.flatMap((each) => each.scenarios)
+/** The scenario of each negative control, by the control's name. */
+const CONTROLS = new Map(
+  readCases()
+    .filter(({ folder, result }) => folder === 'controls' && result === 'failed')
+    .map((run) => [run.name ?? run.id, scenarioOf(run)]),
+)
 
 /** The source of a limit that neither document has. */
 const GUARD = 'regression guard'
@@ -73,7 +78,7 @@ test('each scenario is named by a requirement, or listed as beyond the documents
 
 test('each tested requirement has a control, and its controls sabotage its own scenarios', () => {
   const wrong = tested.filter(({ controls, scenarios }) => {
-    const fits = (name: string) => scenarios.includes(CONTROLS[name]?.scenario ?? '')
+    const fits = (name: string) => scenarios.includes(CONTROLS.get(name) ?? '')
     return controls.length === 0 || !controls.every(fits)
   })
   expect(wrong.map(({ title }) => title)).toEqual([])
@@ -81,7 +86,7 @@ test('each tested requirement has a control, and its controls sabotage its own s
 
 test('each control belongs to a requirement', () => {
   const used = tested.flatMap(({ controls }) => controls)
-  expect(Object.keys(CONTROLS).filter((name) => !used.includes(name))).toEqual([])
+  expect([...CONTROLS.keys()].filter((name) => !used.includes(name))).toEqual([])
 })
 
 test.for(globSync('source-documents/deficiencies/*.md', { cwd: ROOT, exclude: ['**/README.md'] }))(
@@ -93,17 +98,6 @@ test.for(globSync('source-documents/deficiencies/*.md', { cwd: ROOT, exclude: ['
     ).not.toThrow()
   },
 )
-
-test.for(Object.entries(CONTROLS))('the sabotage %s still applies', ([, { edits }]) => {
-  expect(() => sabotage(ROOT, edits)).not.toThrow()
-})
-
-test.for([
-  ['is gone', 'no such line'],
-  ['is ambiguous', 'for: 1m'],
-] as const)('a sabotage is refused when its text %s', ([, from]) => {
-  expect(() => sabotage(ROOT, [['runbook/alerts.yml', from, '']])).toThrow('runbook/alerts.yml')
-})
 
 test('a scheduled example in docs/ci runs each scenario of a tested requirement', () => {
   type Workflow = {
@@ -145,7 +139,7 @@ A recovery time runs from the fault until clients are served again without inter
 
 ## Tested
 
-Each requirement has a *negative control*: a sabotage that must make one of its scenarios fail, for a stated reason. \`./drill test --only controls NAME\` runs one. The [scheduled examples](../docs/ci/) run all these scenarios.
+Each requirement has a *negative control*: a sabotage that must make one of its scenarios fail, for a stated reason. \`./drill test controls/NAME\` runs one. The [scheduled examples](../docs/ci/) run all these scenarios.
 
 | Requirement | Limit | Source | Scenarios | Controls |
 |---|---|---|---|---|

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished } from 'vitest'
 import { readRun, type ScenarioRun } from '../../harness/report/read-run.ts'
+import { SUPERVISED } from './run-shell.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
 
@@ -15,7 +16,8 @@ export function runDrill(...args: readonly string[]): ScenarioRun & { readonly p
   const out = mkdtempSync(join(tmpdir(), 'drill-run-'))
   onTestFinished(() => rmSync(out, { recursive: true }))
   const command = [join(ROOT, 'harness/cli.ts'), 'run', ...args, '--out', out]
-  const { stdout, stderr } = spawnSync(process.execPath, command, { encoding: 'utf8', cwd: ROOT })
+  const [program = '', ...rest] = [...SUPERVISED, process.execPath, ...command]
+  const { stdout, stderr } = spawnSync(program, rest, { encoding: 'utf8', cwd: ROOT })
   const printed = stdout + stderr
   expect(existsSync(join(out, 'latest')), printed).toBe(true)
   const { scenarios } = readRun(join(out, 'latest'))

@@ -3,19 +3,16 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
+import { ensureTool } from '../../images/packages.ts'
 import { minutes, seconds } from '../../lib/time.ts'
 import { until } from '../../lib/until.ts'
 
 /** New versions are a part of `docker`, old ones a program of their own. */
-const compose = [['docker', 'compose'], ['docker-compose']].find(
-  ([program = '', ...args]) => spawnSync(program, [...args, 'version']).status === 0,
-)
+const hasPlugin = spawnSync('docker', ['compose', 'version']).status === 0
+const compose = hasPlugin ? ['docker', 'compose'] : ['docker-compose']
 
-test('Docker Compose starts the stack, and a secret can be read, also after a restart', async ({
-  skip,
-}) => {
-  if (compose === undefined)
-    return skip('Docker Compose is missing: apt-get install docker-compose')
+test('Docker Compose starts the stack, and a secret can be read, also after a restart', async () => {
+  if (!hasPlugin) await ensureTool('docker-compose', ['version'], ['docker-compose'])
   const cwd = mkdtempSync(join(tmpdir(), 'compose-'))
   onTestFinished(() => rmSync(cwd, { recursive: true }))
   const run = (program: string, ...args: readonly string[]): string => {

@@ -12,9 +12,10 @@ import {
 import { homedir, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { deadLinksIn } from '../tests/support/dead-links.ts'
-import { connectEngine } from './docker/engine.ts'
-import { resolveImages } from './images/images.ts'
+import { connectEngine } from '../harness/docker/engine.ts'
+import { resolveImages } from '../harness/images/images.ts'
+import { deadLinksIn } from './support/dead-links.ts'
+import { installPackage } from './support/install-package.ts'
 
 /** The packed file, installed in an empty folder: what a user has without this checkout. */
 const folder = mkdtempSync(join(tmpdir(), 'package-'))
@@ -25,14 +26,8 @@ afterAll(() => rmSync(folder, { recursive: true }))
 
 const image = (await resolveImages(await connectEngine(), ['operator'])).operator.reference
 
-beforeAll(() => {
-  const cwd = join(import.meta.dirname, '..')
-  execFileSync('npm', ['pack', '--pack-destination', folder], { cwd, stdio: 'ignore' })
-  writeFileSync(join(folder, 'package.json'), '{ "type": "module" }')
-  // Nothing is downloaded, so users get the tested versions. They may have no compiler.
-  const offline = '--offline --cache ./empty'
-  const env = { ...process.env, CC: 'false', CXX: 'false' }
-  execSync(`npm install ${offline} ./vault-drill-*.tgz`, { cwd: folder, env })
+beforeAll(async () => {
+  await installPackage(folder)
   execSync(
     'npm install --ignore-scripts typescript@7 @types/node@24 vitest@5 testcontainers@12 node-vault@0.12',
     { cwd: folder },

@@ -1,0 +1,37 @@
+name: all tests
+on:
+  schedule: [{ cron: '0 2 * * 6' }]
+  push: { tags: ['v*'] }
+  workflow_dispatch:
+permissions: { contents: read }
+jobs:
+  shard:
+    runs-on: ubuntu-latest
+    timeout-minutes: 240
+    strategy:
+      fail-fast: false
+      matrix:
+        shard: [1, 2, 3, 4, 5, 6, 7, 8]
+    steps:
+      - uses: actions/checkout@v4
+      # As root, the tests install the programs that they need.
+      - run: sudo env "PATH=$PATH" ./drill test --all --shard ${{ matrix.shard }}/8
+      - uses: actions/upload-artifact@v4
+        if: always()
+        with:
+          name: results-${{ matrix.shard }}
+          path: reports/tests
+  # This job runs what a shard has not finished, and prints one table. It repeats no failed test.
+  summary:
+    needs: [shard]
+    if: ${{ !cancelled() }}
+    runs-on: ubuntu-latest
+    timeout-minutes: 240
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/download-artifact@v4
+        with:
+          pattern: results-*
+          path: reports/tests
+          merge-multiple: true
+      - run: sudo env "PATH=$PATH" ./drill test --all --resume

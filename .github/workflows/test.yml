@@ -1,0 +1,13 @@
+name: test
+on:
+  push: { branches: [main] }
+  pull_request:
+permissions: { contents: read }
+jobs:
+  test:
+    runs-on: ubuntu-latest
+    timeout-minutes: 90
+    steps:
+      - uses: actions/checkout@v4
+      # As root, the tests install the programs that they need.
+      - run: sudo env "PATH=$PATH" .ci/run

@@ -1,0 +1,24 @@
+about: These scenarios contain a defect of the cluster, which the run must find.
+files: checkout
+runs:
+  - name: latency
+    command: run twins:latency --project tests/scenarios --product vault
+    result: failed
+    fails-with: [{ objective: p99, reason: slow-requests }]
+  - name: pauses
+    command: run twins:pauses --project tests/scenarios --product vault
+    result: failed
+    fails-with: [{ objective: p99, reason: slow-requests }]
+  - name: failover
+    command: run twins:failover --project tests/scenarios --product vault
+    result: failed
+    fails-with: [{ objective: failover, reason: slow-recovery }]
+  - name: old-disk-vault
+    command: run old-disk --project tests/scenarios --product vault
+    result: failed
+    # The node has other data than its peers, or it never applies their writes.
+    prints: &diverged [[have different data on disk, all nodes have applied the same writes]]
+  - name: old-disk-openbao
+    command: run old-disk --project tests/scenarios --product openbao
+    result: failed
+    prints: *diverged

@@ -1,0 +1,31 @@
+import { globSync, readFileSync } from 'node:fs'
+import { relative, resolve } from 'node:path'
+import { expect, test } from 'vitest'
+import { ensureTool } from '../harness/images/packages.ts'
+import { quoted } from '../harness/lib/quoted.ts'
+import { CHECKOUT } from './support/checkout.ts'
+import { shell } from './support/run-shell.ts'
+
+test.concurrent.for(['biome ci .', 'tsc --noEmit', 'tsc -p load --noEmit', 'knip'])(
+  '%s',
+  async (command) => {
+    await shell(`node_modules/.bin/${command}`, CHECKOUT)
+  },
+)
+
+test.concurrent('shellcheck', async () => {
+  const scripts = findShellScripts()
+  expect(scripts).toEqual(expect.arrayContaining(['drill', '.ci/run', 'runbook/lib.sh']))
+  await ensureTool('shellcheck', ['--version'], ['shellcheck'])
+  await shell(`shellcheck ${scripts.map(quoted).join(' ')}`, CHECKOUT)
+})
+
+/** Paths, relative to the repository, of all `*.sh` and all files whose `#!` line names a shell. */
+function findShellScripts(): readonly string[] {
+  const patterns = ['*', '{.ci,compose,docs,fixtures,harness,load,runbook,scenarios,tests}/**']
+  return globSync(patterns, { cwd: CHECKOUT, withFileTypes: true, exclude: ['compose/files'] })
+    .filter((entry) => entry.isFile())
+    .map(({ parentPath, name }) => resolve(CHECKOUT, parentPath, name))
+    .filter((path) => path.endsWith('.sh') || /^#!.*\b(ba)?sh\b/.test(readFileSync(path, 'latin1')))
+    .map((path) => relative(CHECKOUT, path))
+}

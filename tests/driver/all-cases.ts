@@ -1,0 +1,100 @@
+import { readFileSync } from 'node:fs'
+import { join, relative } from 'node:path'
+import { loadProject } from '../../harness/project/project.ts'
+import { readCatalogue } from '../../harness/run/catalogue.ts'
+import { firstTargetOf } from '../../harness/run/needs.ts'
+import { judgesApplications } from '../../harness/run/plan-applications.ts'
+import { scenariosRunning } from '../../harness/run/procedures.ts'
+import type { Scenario } from '../../harness/run/scenario.ts'
+import { builtInPath, procedureNames } from '../../harness/runbook/built-in.ts'
+import { CHECKOUT } from '../support/checkout.ts'
+import { type Case, type CaseRun, readCases, runsOf, scenarioOf } from './cases.ts'
+
+const TEST_PROJECT = 'tests/scenarios'
+
+async function readScenarios(project: string): Promise<ReadonlyMap<string, Scenario>> {
+  const { scenarios, broken } = await readCatalogue([], loadProject(join(CHECKOUT, project)))
+  if (broken[0]) throw new Error(`${broken[0].file}: ${broken[0].why}`)
+  return scenarios
+}
+
+const ofCheckout = await readScenarios('.')
+
+/** The built-in scenarios, those of the example project, and those that only tests use. */
+export const ALL_SCENARIOS = await readScenarios(TEST_PROJECT)
+
+const written = readCases()
+
+/** A written case states the result of these on the unchanged checkout, which may be a failure. */
+const stated = written
+  .filter(({ files, edits }) => files === 'checkout' && edits.length === 0)
+  .map(scenarioOf)
+
+/** A game day needs a person. Each has an automated form, and a contract test plays level 1. */
+const unattended = new Map([...ALL_SCENARIOS].filter(([, each]) => !each.isGameDay))
+
+const scenarioCase: Case = {
+  about: 'Each scenario passes with the built-in runbook.',
+  files: 'checkout',
+  runs: [...unattended.keys()]
+    .filter((name) => !stated.includes(name))
+    .map((name) => ({ name, command: commandFor(name), result: 'passed' })),
+}
+
+const idleCase: Case = {
+  about: 'A procedure that does nothing misses its postcondition.',
+  files: 'checkout',
+  runs: procedureNames().map((name) => {
+    // A game day draws its faults, so it may not need the procedure.
+    const scenario = scenariosRunning(name, unattended).find((each) => !each.startsWith('gameday'))
+    if (scenario === undefined) throw new Error(`no scenario runs the procedure ${name}`)
+    const { platform } = firstTargetOf(unattended.get(scenario) as Scenario).operator
+    const path = builtInPath(name, platform) as string
+    const text = readFileSync(path, 'utf8')
+    return {
+      name,
+      edits: [[relative(CHECKOUT, path), text, makeIdle(text)]],
+      command: commandFor(scenario),
+      result: 'failed',
+      prints: [`the procedure ${name} did not do its job`],
+    }
+  }),
+}
+
+/** The written cases, and two that are derived, so that no scenario or procedure is forgotten. */
+export const ALL_CASES: readonly CaseRun[] = [
+  ...runsOf('scenarios', scenarioCase),
+  ...written,
+  ...runsOf('idle-procedures', idleCase),
+]
+
+function commandFor(name: string): string {
+  const scenario = ALL_SCENARIOS.get(name) as Scenario
+  // Only the test project has an application of its own.
+  const needsApplication = judgesApplications(scenario) && !scenario.applications
+  const project = ofCheckout.has(name) && !needsApplication ? '' : ` --project ${TEST_PROJECT}`
+  const product = scenario.product ?? 'vault'
+  return `run ${name} --product ${product} --on ${firstTargetOf(scenario).name}${project}`
+}
+
+/** Returns a procedure whose only step is `true`. It keeps the variables that scenarios set. */
+function makeIdle(markdown: string): string {
+  const [opening = ''] = markdown.split('\n## Procedure\n')
+  const variables = opening.match(/^\w+=[\w./'-]+(?= |$)/gm) ?? []
+  return `# Idle
+
+## Before you start
+
+\`\`\`sh
+${[...variables, 'true'].join('\n')}
+\`\`\`
+
+## Procedure
+
+1. Do nothing
+
+   \`\`\`sh
+   true
+   \`\`\`
+`
+}

@@ -1,0 +1,46 @@
+import { appendFileSync, mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect, onTestFinished, test } from 'vitest'
+import { readRecord } from '../../harness/record/read-record.ts'
+import { readRun, type ScenarioRun } from '../../harness/report/read-run.ts'
+import { openPage, startBrowser } from '../support/browser.ts'
+import { installPackage } from '../support/install-package.ts'
+import { runShell, shell } from '../support/run-shell.ts'
+
+const DRILL = 'node_modules/.bin/vault-drill'
+
+test('the packed file runs a drill, whose report opens in a browser and can be signed', async () => {
+  const home = mkdtempSync(join(tmpdir(), 'package-'))
+  onTestFinished(() => rmSync(home, { recursive: true }))
+  await installPackage(home)
+
+  await shell(`${DRILL} init --rto 10min --rpo 15min`, home)
+  await shell(`${DRILL} run leader-crash --product vault --limit failover=30s`, home)
+  const { verdict, folder } = readRun(join(home, 'reports/latest')).scenarios[0] as ScenarioRun
+  const failover = verdict.objectives.find(({ id }) => id === 'failover')
+  expect(failover?.low).toBeGreaterThan(0)
+  // Only a sampler that has recognized the cluster's containers knows the foreign share.
+  const { host } = await readRecord(folder)
+  expect(host.filter(({ foreign }) => foreign !== undefined).length).toBeGreaterThan(5)
+
+  await using browser = await startBrowser()
+  const page = await openPage(browser, join(home, 'reports/latest/report.html'))
+  await page.locator('#leader-crash canvas').first().waitFor()
+  const row = page.locator('#leader-crash tr', { hasText: 'Failover' }).first()
+  expect((await row.textContent())?.replaceAll(/\s+/g, ' ')).toContain(failover?.measured)
+
+  const verify = `${DRILL} evidence verify reports/latest --signers signers`
+  await shell(
+    `ssh-keygen -q -t ed25519 -N '' -f key
+    echo "ada@example.com $(cat key.pub)" > signers
+    ${DRILL} evidence sign reports/latest --key key --operator 'Ada <ada@example.com>'
+    ${verify}`,
+    home,
+  )
+  appendFileSync(join(folder, 'plan.json'), '\n')
+  expect(await runShell(verify, home)).toEqual({
+    status: 1,
+    printed: expect.stringContaining('plan.json'),
+  })
+})

@@ -1,0 +1,14 @@
+import { Command } from 'commander'
+import { say } from '../../harness/lib/say.ts'
+import { WrongInput } from '../../harness/lib/wrong-input.ts'
+import { testCommand } from './command.ts'
+
+try {
+  await new Command('./drill').addCommand(testCommand()).parseAsync()
+} catch (error) {
+  if (!(error instanceof WrongInput)) throw error
+  say(error.message)
+  process.exitCode = error.exitCode
+}
+// Connections to Docker that are kept alive must not keep the process alive.
+process.exit()

@@ -1,0 +1,30 @@
+import { Command } from 'commander'
+import { needsContainers } from '../driver/cases.ts'
+import { CHECKOUT } from '../support/checkout.ts'
+
+const HELP = `
+The projects check, unit and e2e run on every commit. --all adds contract and cases.
+The exit code is 1 if a test failed, and 2 if a test has not run on this commit.
+
+Examples:
+  ./drill test check unit
+  ./drill test guest/ controls/slow-election scenarios/leader-crash
+  ./drill test --all --shard 1/8
+  ./drill test --all --resume`
+
+/** The command `./drill test`, which only a checkout has. */
+export const testCommand = (): Command =>
+  new Command('test')
+    .description('run the tests of vault-drill itself')
+    .argument('[filter...]', "a project, or a part of a test file's path or of a case's name")
+    .option('--all', 'run every test, case and scenario; this takes hours')
+    .option('--shard <i/n>', 'run only this share of the tests')
+    .option('--resume', 'keep the results in reports/tests, except failures on other commits')
+    .addHelpText('after', HELP)
+    .action(async (filters: readonly string[], options) => {
+      process.chdir(CHECKOUT)
+      const { ALL_CASES } = await import('../driver/all-cases.ts')
+      const { runTests } = await import('./run-tests.ts')
+      const caseIds = ALL_CASES.filter(needsContainers).map(({ id }) => id)
+      process.exitCode = await runTests({ ...options, filters }, caseIds)
+    })

@@ -1,0 +1,51 @@
+import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect, onTestFinished, test } from 'vitest'
+import { CHECKOUT } from '../support/checkout.ts'
+import { runShell, shell } from '../support/run-shell.ts'
+
+const projects = ['unit', 'cases'].map((name) => ({
+  test: { name, include: [`*.${name}.mjs`], globals: true },
+}))
+
+const FILES = {
+  '.gitignore': '*',
+  'vitest.config.mjs': `export default ${JSON.stringify({ test: { projects } })}`,
+  'run.mjs': `import { runTests } from ${JSON.stringify(join(import.meta.dirname, './run-tests.ts'))}
+    process.exit(await runTests(JSON.parse(process.argv[2]), ['good/1', 'bad/1']))`,
+  'good.unit.mjs': "test('passes', () => {})",
+  'skips.unit.mjs': "test('passes', () => {}); test.skip('needs a tool', () => {})",
+  'hook.unit.mjs': "test('passes', () => {}); afterAll(() => expect(1).toBe(2))",
+  'crashes.unit.mjs': "test('is killed', () => process.kill(process.pid, 'SIGKILL'))",
+  'snapshot.unit.mjs': "test('has no snapshot', () => expect(1).toMatchSnapshot())",
+  'rejects.unit.mjs': `test('passes', () => {
+    Promise.reject(new Error('unhandled'))
+    return new Promise((resolve) => setTimeout(resolve))
+  })`,
+  'all.cases.mjs': "test('good/1', () => {}); test('bad/1', () => expect(1).toBe(2))",
+}
+
+test('the summary and the exit code account for failures, skips and other commits', async () => {
+  const folder = mkdtempSync(join(tmpdir(), 'run-tests-'))
+  onTestFinished(() => rmSync(folder, { recursive: true }))
+  for (const [name, text] of Object.entries(FILES)) writeFileSync(join(folder, name), text)
+  symlinkSync(join(CHECKOUT, 'node_modules'), join(folder, 'node_modules'))
+  const commit = 'git -c user.name=a -c user.email=a commit --no-gpg-sign --allow-empty -m a'
+  await shell(`git init; ${commit}`, folder)
+  const resume = (...filters: readonly string[]) =>
+    runShell(`node run.mjs '${JSON.stringify({ filters, all: true, resume: true })}'`, folder)
+
+  const first = await resume()
+  expect(first.printed).toContain('not run: skips.unit.mjs\n  needs a tool (skipped)')
+  expect(first.printed).toMatch(/^unit +1 +4 +1 .* \w{8}\ncases +1 +1 +0 .* \w{8}\n$/m)
+  expect(first.status).toBe(1)
+  expect(await resume('skips')).toMatchObject({ status: 2 })
+
+  // The file is ignored, so the test now passes on the same commit, as a flaky test would.
+  writeFileSync(join(folder, 'all.cases.mjs'), "test('good/1', () => {}); test('bad/1', () => {})")
+  expect(await resume('bad/1')).toMatchObject({ status: 1 })
+  await shell(commit, folder)
+  expect(await resume('bad/1')).toMatchObject({ status: 0 })
+  expect(await resume('cases')).toMatchObject({ status: 2 })
+})

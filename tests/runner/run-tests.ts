@@ -1,0 +1,65 @@
+import { spawnSync } from 'node:child_process'
+import { hash } from 'node:crypto'
+import { createVitest } from 'vitest/node'
+import { print } from '../../harness/commands/print.ts'
+import { CASES, nameOf, Recorder } from './recorder.ts'
+import { exitCodeOf, forgetResult, isPending, readResult, summarize } from './results.ts'
+import { type Item, type Selection, select } from './selection.ts'
+
+/**
+ * Runs tests of the Vitest configuration in the working directory, and prints the summary.
+ * @param caseIds the titles of the tests in the project `cases`
+ * @returns the exit code: see `exitCodeOf`
+ * @throws {WrongInput} for an invalid selection
+ */
+export async function runTests(
+  options: Selection & { readonly resume?: boolean },
+  caseIds: readonly string[],
+): Promise<number> {
+  const commit = describeCommit()
+  const recorder = new Recorder(commit)
+  const vitest = await createVitest({
+    watch: false,
+    update: 'none',
+    allowOnly: false,
+    reporters: ['default', recorder],
+    onUnhandledError: (error) => recorder.onUnhandledError(error),
+  })
+  await using cleanUp = new AsyncDisposableStack()
+  cleanUp.defer(() => vitest.close())
+  const files = await vitest.globTestSpecifications()
+  const items = vitest.projects.flatMap(({ name: project }): readonly Item[] => {
+    const paths = files.filter((file) => file.project.name === project).map(nameOf)
+    return (project === CASES ? caseIds : paths.sort()).map((name) => ({ project, name }))
+  })
+  const selected = select(items, options)
+  const pending = selected.filter((item) => !options.resume || isPending(readResult(item), commit))
+  for (const item of pending) forgetResult(item)
+
+  // Vitest exits on Ctrl-C, and an interrupted run needs its summary most.
+  process.once('exit', () => print(...summarize(selected.map(readResult))))
+  const names = new Set(pending.map(({ name }) => name))
+  const testNames = caseIds.filter((id) => names.has(id))
+  const specifications = files.flatMap((file) => {
+    if (file.project.name !== CASES) return names.has(nameOf(file)) ? file : []
+    return testNames.length > 0
+      ? file.project.createSpecification(file.moduleId, { testNames })
+      : []
+  })
+  if (specifications.length > 0) {
+    await vitest.standalone()
+    await vitest.runTestSpecifications(specifications)
+  }
+  // Vitest also fails for errors that belong to no item.
+  return process.exitCode ? 1 : exitCodeOf(selected.map(readResult), commit)
+}
+
+/** Returns `0a1b2c3d`, or `0a1b2c3d+4e5f` with a checksum of uncommitted changes. */
+function describeCommit(): string {
+  const git = (...args: readonly string[]) =>
+    spawnSync('git', args, { encoding: 'utf8', maxBuffer: Infinity }).stdout?.trim() ?? ''
+  const commit = git('rev-parse', '--short=8', 'HEAD') || 'unknown'
+  const untracked = git('ls-files', '-z', '--others', '--exclude-standard').split('\0').slice(0, -1)
+  const changes = git('diff', 'HEAD') + untracked.join() + git('hash-object', '--', ...untracked)
+  return changes === '' ? commit : `${commit}+${hash('sha256', changes).slice(0, 4)}`
+}
