@@ -91,13 +91,16 @@ export const delayOfSecond = ({ delayMs, idle, diskMs, steal = 0 }: HostSample):
     diskMs > 50 ? Math.min(1000, 10 * diskMs) : 0,
   )
 
+/** Samples last a little more than a second, and do not join exactly. */
+const COVERED = 0.9
+
 /** Whether the host was busy for all of an interval, so that clients could send or complete little. */
 export function wasBusy(record: JudgedRecord, span: Span): boolean {
   const delayMs = hostDelay(record, span)
-  return delayMs > 0 && delayMs >= (SATURATED_MS / 1000) * (span.to - span.from)
+  return delayMs > 0 && delayMs >= COVERED * (SATURATED_MS / 1000) * (span.to - span.from)
 }
 
-/** Lack of CPU has made requests time out for up to 2.6 s in a row. A longer outage is a hang. */
+/** Lack of CPU has made requests time out for up to 2.6 s in a row. A longer outage may be a hang. */
 const STARVED_MS = 4000
 
 /**
@@ -109,6 +112,39 @@ export function outageDelay(record: JudgedRecord, outage: Outage): number {
   const isTimeout = !outage.hasErrors && lengthMs <= STARVED_MS
   const isStarved = isTimeout && (wasBusy(record, outage) || haveClientsStalled(record, outage))
   return isStarved ? lengthMs : hostDelay(record, outage)
+}
+
+/**
+ * How many milliseconds the best case of an outage is shorter. On an overloaded host, each timeout
+ * costs a new TLS handshake, and the load balancer's health checks time out too. That can go on until
+ * the load ends. A hang looks similar, so this may lower a bound, but must never dismiss an outage.
+ */
+export function bestCaseDelay(record: JudgedRecord, outage: Outage): number {
+  const isStarved = wasOverloaded(record, outage) && wasLeaderOnlySlow(record, outage)
+  return isStarved && !outage.isOpen ? outage.to - outage.from : outageDelay(record, outage)
+}
+
+/** Whether tasks waited for a CPU all the time, and not only because of the cluster's own load. */
+function wasOverloaded({ host }: JudgedRecord, span: Span): boolean {
+  const averageOf = (read: (sample: HostSample) => number) =>
+    sum(host.map((each) => read(each) * overlap(sampledSpan(each), span))) / (span.to - span.from)
+  return (
+    averageOf(({ pressure = 0 }) => pressure) >= 0.9 &&
+    averageOf(({ foreign = 0, steal = 0 }) => foreign + steal) > 0.1
+  )
+}
+
+/** Whether one node stayed the leader, no server returned an error, and none was found to hang. */
+function wasLeaderOnlySlow({ history, events }: JudgedRecord, outage: Outage): boolean {
+  const during = history.filter(({ call }) => isDuring([outage], call))
+  const probes = during.filter(({ lane, call, end = call }) => {
+    return lane === 'health' && end - call < HEALTH_CHECK_MS
+  })
+  return (
+    hasKeptLeader(probes, outage) &&
+    !during.some(({ lane, status = 0 }) => lane === outage.lane && status >= 400) &&
+    !ofType(events, 'unresponsive').some(({ from, at }) => overlap({ from, to: at }, outage) > 0)
+  )
 }
 
 /** Requests also time out while the clients' own process stands still. */

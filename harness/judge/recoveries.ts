@@ -1,6 +1,6 @@
 import { maxOf, minOf } from '../lib/extremes.ts'
 import type { FaultOnTimeline, Outage, Timeline } from '../record/verdict.ts'
-import { outageDelay } from './busy-host.ts'
+import { bestCaseDelay } from './busy-host.ts'
 import type { JudgedRecord } from './judged-record.ts'
 import { faultName } from './judgement.ts'
 import { firstAct } from './timeline.ts'
@@ -105,7 +105,7 @@ function measure(
   // A later outage that the host alone explains may not have happened on an idle one.
   const certain = outages.filter((outage) => {
     const isLater = outage.from > (outages[0]?.to ?? 0)
-    return !isLater || outageDelay(record, outage) < outage.to - outage.from
+    return !isLater || bestCaseDelay(record, outage) < outage.to - outage.from
   })
   const lastBad = maxOf([0, ...certain.map((outage) => outage.lastBad ?? 0)])
   // As in the run, from the last bad request: the first successful response may come late.

@@ -5,7 +5,7 @@ import { Container, createContainer } from '../docker/containers.ts'
 import { labelsOf, RUN, STARTED } from '../docker/sweep.ts'
 import type { ImageRef } from '../images/images.ts'
 import { JsonLines } from '../lib/json-lines.ts'
-import { messageOf } from '../lib/until.ts'
+import { messageOf, NotYet, until } from '../lib/until.ts'
 import type { EventLog } from '../record/event-log.ts'
 import type { HostSample } from '../record/record.ts'
 
@@ -52,7 +52,7 @@ export class HostSampler {
     this.#container = new Container(host.docker, `drill-${run}-sampler`)
   }
 
-  /** Resolves when the container runs, or has failed to start. */
+  /** Resolves with the first sample, or when the sampler has failed. */
   async start(folder: string, events: EventLog): Promise<void> {
     const giveUp = (error: unknown) =>
       events.add({ type: 'unchecked', what: "the host's load", why: messageOf(error) })
@@ -70,6 +70,10 @@ export class HostSampler {
       })
       await this.#container.start()
       this.#sampling = this.#record(folder, events).catch(giveUp)
+      const hasSample = async () => {
+        if (this.samples.length === 0) throw new NotYet('it has sent nothing')
+      }
+      await until('the sampler reports', hasSample, { withinMs: 30_000 })
     } catch (error) {
       giveUp(error)
     }

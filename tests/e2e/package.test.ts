@@ -21,8 +21,9 @@ test('the packed file runs a drill, whose report opens in a browser and can be s
   const failover = verdict.objectives.find(({ id }) => id === 'failover')
   expect(failover?.low).toBeGreaterThan(0)
   // Only a sampler that has recognized the cluster's containers knows the foreign share.
-  const { host } = await readRecord(folder)
+  const { host, history } = await readRecord(folder)
   expect(host.filter(({ foreign }) => foreign !== undefined).length).toBeGreaterThan(5)
+  expect(host[0]?.from).toBeLessThan(history[0]?.call ?? 0)
 
   await using browser = await startBrowser()
   const page = await openPage(browser, join(home, 'reports/latest/report.html'))
