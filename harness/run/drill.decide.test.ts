@@ -1,5 +1,6 @@
 import { testDecision } from '../../tests/support/test-decision.ts'
 import { ExecTooSlow } from '../docker/containers.ts'
+import { Secret } from '../lib/secret.ts'
 import * as decide from './drill.decide.ts'
 
 const event = (expected: string, found: string, holds: boolean) => ({
@@ -18,6 +19,11 @@ testDecision(decide.check, [
   ['sets are equal', ['it', new Set([1, 2]), new Set([2, 1])], event('[1,2]', '[1,2]', true)],
   ['sets differ', ['it', new Set([1]), new Set()], event('[1]', '[]', false)],
   ['maps differ', ['it', new Map([[1, 2]]), new Map()], event('[[1,2]]', '[]', false)],
+  [
+    'secrets differ',
+    ['it', new Secret('first-secret'), new Secret('other-secret')],
+    event('"[secret]"', '"[secret]"', false),
+  ],
   ['only the type differs', ['it', 1, '1'], event('1', '1', false)],
   ['nothing is found', ['it', null, undefined], event('null', 'nothing', false)],
   ['it has an ID', [{ id: 'x', title: 'it' }, 0, 0], { ...event('0', '0', true), id: 'x' }],

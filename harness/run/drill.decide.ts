@@ -1,17 +1,23 @@
 import { ExecTooSlow, isOfDocker } from '../docker/containers.ts'
+import { Secret } from '../lib/secret.ts'
 import { isBug, messageOf } from '../lib/until.ts'
 import { type CheckTitle, checkOf } from '../record/record.ts'
 
 /** Returns the event of `drill.check`. A check holds if both values have the same JSON. */
 export function check(title: CheckTitle, expected: unknown, found: unknown) {
-  const holds = toJson(expected) === toJson(found)
+  const holds = toJson(expected, reveal) === toJson(found, reveal)
   const texts = { expected: asText(expected), found: asText(found) }
   return { type: 'check', ...checkOf(title), ...texts, holds } as const
 }
 
-/** Plain JSON has `{}` for every Set and Map, which would make all of them equal. */
-const toJson = (value: unknown): string | undefined =>
-  JSON.stringify(value, (_, it) => (it instanceof Set || it instanceof Map ? [...it].sort() : it))
+/** In plain JSON, all Sets, all Maps and all Secrets are equal. */
+const toJson = (value: unknown, show: (secret: Secret) => string = String): string | undefined =>
+  JSON.stringify(value, function (key, it) {
+    if (this[key] instanceof Secret) return show(this[key])
+    return it instanceof Set || it instanceof Map ? [...it].sort() : it
+  })
+
+const reveal = (secret: Secret): string => secret.reveal()
 
 const asText = (value: unknown): string =>
   typeof value === 'string' ? value : (toJson(value) ?? 'nothing')
