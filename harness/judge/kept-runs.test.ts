@@ -51,7 +51,11 @@ const REWORDINGS = [
 test.each(keptRuns())('no wording in the record of %s changes its verdict', (name) => {
   const run = readKeptRun(name)
   const factsOf = (record: RunRecord) =>
-    JSON.stringify(judgeRun(record), (key, value) => (WORDING.has(key) ? undefined : value))
+    JSON.stringify(judgeRun(record), (key, value) => {
+      // The limitations of a watch quote the most frequent error.
+      if (key === 'limitations') return value.map((each: string) => each.replace(/".*"/, ''))
+      return WORDING.has(key) ? undefined : value
+    })
   const facts = factsOf(run)
   for (const text of REWORDINGS) {
     const reword = <Item extends object>(item: Item): Item => {

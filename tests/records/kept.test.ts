@@ -6,24 +6,13 @@ import { TARGETS } from '../../harness/targets/index.ts'
 import { keptRuns, readKeptRun } from '../support/kept-run.ts'
 
 /** What no real record has yet, and what produces it. Keep such a run with `keep.ts`, and remove its row. */
-const MISSING_KINDS = {
-  'drill on kubernetes': './drill run leader-crash --target kubernetes',
-  'live drill': 'guest/scenarios.contract.test.ts',
-  watch: 'commands/watch.contract.test.ts',
-}
-
 const MISSING_EVENTS: Partial<Record<Event['type'], string>> = {
-  application: 'the case logs-in-once',
-  'application-end': 'the case logs-in-once',
   'came-back': './drill run old-backup',
   canary: 'a watch of a restore whose backup is older than the watch, with a canary',
-  contents: './drill snapshot test, with keys',
   'cron-jobs': 'the case kubernetes-restore',
   'game-day': 'commands/gameday.contract.test.ts',
-  leader: 'a watch of a failover',
   'left-behind': 'a watch whose token is revoked',
   'no-further-fault': 'guest/repair.contract.test.ts',
-  node: 'a watch of a cluster with "nodes"',
   'not-witnessed': 'a scenario whose fault has no effect',
   'old-data': 'a live drill that destroys a host',
   remark: 'a watch in which a person types a line',
@@ -43,7 +32,7 @@ function nameKind({ kind, cluster }: AnyPlan): string {
   return kind ?? (cluster.guest ? 'live drill' : `drill on ${cluster.target ?? 'docker'}`)
 }
 
-test('each kind of run has a real record, or is listed as missing', () => {
+test('each kind of run has a real record', () => {
   const plans = (AnyPlan as unknown as z.ZodUnion<z.ZodObject[]>).options
   const kinds = [
     ...TARGETS.map(({ name }) => `drill on ${name}`),
@@ -51,7 +40,7 @@ test('each kind of run has a real record, or is listed as missing', () => {
     ...plans.flatMap(({ shape }) => shape.kind.value ?? []),
   ]
   const missing = kinds.filter((kind) => !real.some((run) => run.kind === kind))
-  expect(missing.sort()).toEqual(Object.keys(MISSING_KINDS).sort())
+  expect(missing).toEqual([])
 })
 
 test('each type of event has a real record, or is listed as missing', () => {
