@@ -18,7 +18,6 @@ const MISSING_EVENTS: Partial<Record<Event['type'], string>> = {
   remark: 'a watch in which a person types a line',
   skipped: 'a sequence with an impossible step',
   unchecked: './drill snapshot test --upgrade-to, without --vault-config',
-  unresponsive: 'run/unresponsive.contract.test.ts',
 }
 
 const real = keptRuns()
