@@ -13,7 +13,7 @@ export type Response<Item> = { readonly position: string | null; readonly items:
 /** Returns at least one item for each node. All are of the same index. */
 type ReadAll = <Item>(request: Request) => Promise<(readonly Item[])[]>
 
-/** Of keys, as Latin-1. */
+/** The keys are read as Latin-1. */
 type Range = { readonly after: string; readonly last: string }
 type Part = Range & { readonly entries: number; readonly sum: string }
 type Entry = readonly [key: string, sha256: string]

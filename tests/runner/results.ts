@@ -10,7 +10,7 @@ const STATES = ['passed', 'failed', 'not run'] as const
 /** An item counts as "not run" if any of its tests was skipped. */
 export type Result = Item & {
   readonly state: (typeof STATES)[number]
-  /** It is unset if the item has not ended. */
+  /** The commit is unset if the item has not ended. */
   readonly commit?: string
   readonly durationMs: number
   /** The titles of the tests that failed or were skipped. */

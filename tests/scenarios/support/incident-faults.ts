@@ -64,7 +64,7 @@ const LOOPBACK_ADDRESS: FaultKind<'process'> = {
     const others = cluster.nodes.filter((each) => each !== node)
     await each(cluster.nodes, cluster.can.process.stop)
     await writePeers(cluster, [...peersOf(cluster, others), wrong])
-    // It can still reach the others, so it could win the election. It starts after that.
+    // This node could still reach the others and win the election, so it starts afterwards.
     await startNodes(cluster, others)
     await startNodes(cluster, [node])
   },
