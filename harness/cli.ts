@@ -1,6 +1,6 @@
-import { setImmediate as writesEnded } from 'node:timers/promises'
 import { setFlagsFromString } from 'node:v8'
 import { runCommandLine } from './commands/command-line.ts'
+import { exitWhenIdle } from './lib/exit.ts'
 import { say } from './lib/say.ts'
 
 if (Number.parseInt(process.versions.node, 10) < 24) {
@@ -25,6 +25,4 @@ process.on('uncaughtException', (error) => {
   process.exit(10)
 })
 await runCommandLine()
-await writesEnded() // a full disk is reported only then
-// Sockets that are kept alive must not keep the process alive.
-process.exit()
+exitWhenIdle()

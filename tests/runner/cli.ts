@@ -1,4 +1,5 @@
 import { Command } from 'commander'
+import { exitWhenIdle } from '../../harness/lib/exit.ts'
 import { say } from '../../harness/lib/say.ts'
 import { WrongInput } from '../../harness/lib/wrong-input.ts'
 import { testCommand } from './command.ts'
@@ -10,5 +11,4 @@ try {
   say(error.message)
   process.exitCode = error.exitCode
 }
-// Connections to Docker that are kept alive must not keep the process alive.
-process.exit()
+exitWhenIdle()
