@@ -13,7 +13,7 @@ runs:
     - name: Name the set of images
       id: set
       shell: bash
-      run: echo "name=$(find ${{ github.action_path }}/compose ${{ github.action_path }}/harness/images -type f | sort | xargs cat | sha256sum | cut -c 1-16)" >> "$GITHUB_OUTPUT"
+      run: echo "name=$(find ${{ github.action_path }}/compose ${{ github.action_path }}/harness/sandbox/images ${{ github.action_path }}/harness/lib/packages -type f | sort | xargs cat | sha256sum | cut -c 1-16)" >> "$GITHUB_OUTPUT"
     - name: Get the images of an earlier run
       id: images
       uses: actions/cache/restore@v4

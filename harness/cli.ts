@@ -1,5 +1,5 @@
 import { setFlagsFromString } from 'node:v8'
-import { runCommandLine } from './commands/command-line.ts'
+import { runCommandLine } from './cli/command-line.ts'
 import { exitWhenIdle } from './lib/exit.ts'
 import { say } from './lib/say.ts'
 

@@ -5,7 +5,7 @@ import { expect, test } from 'vitest'
 import { parse } from 'yaml'
 import { testCommand } from '../tests/runner/command.ts'
 import { deadLinksIn } from '../tests/support/dead-links.ts'
-import { loadProgram } from './commands/command-line.ts'
+import { loadProgram } from './cli/command-line.ts'
 import { ProjectFile } from './project/schema.ts'
 
 const ROOT = join(import.meta.dirname, '..')

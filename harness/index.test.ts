@@ -3,13 +3,13 @@ import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { REQUIREMENTS } from './cluster/capabilities.ts'
 import type { Target } from './cluster/target.ts'
-import { FAULTS } from './faults/catalogue.ts'
-import type { Fault, FaultKind } from './faults/fault.ts'
+import { FAULTS } from './drill/faults/catalogue.ts'
+import type { Fault, FaultKind } from './drill/faults/fault.ts'
+import { readCatalogue } from './drill/plan/catalogue.ts'
+import { missingOn } from './drill/plan/needs.ts'
 import * as api from './index.ts'
 import { formatMs } from './lib/time.ts'
-import { readCatalogue } from './run/catalogue.ts'
-import { missingOn } from './run/needs.ts'
-import { TARGETS } from './targets/index.ts'
+import { TARGETS } from './sandbox/targets.ts'
 
 const EXPORTS = readExports()
 

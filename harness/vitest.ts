@@ -5,12 +5,12 @@ import { once } from 'node:events'
 import { text } from 'node:stream/consumers'
 import { fileURLToPath } from 'node:url'
 import { test as base, type TestContext } from 'vitest'
-import { describeVerdict } from './commands/print-verdict.ts'
+import { describeVerdict } from './cli/print-verdict.ts'
+import type { Sandbox } from './drill/library/sandbox.ts'
+import { type StartOptions, startCluster } from './drill/library/start.ts'
 import { minutes } from './lib/time.ts'
-import type { Verdict } from './record/verdict.ts'
 import { readRun } from './report/read-run.ts'
-import type { Sandbox } from './sandbox/sandbox.ts'
-import { type StartOptions, startCluster } from './sandbox/start.ts'
+import type { Verdict } from './verdict/record/verdict.ts'
 
 /** `report`: the path of `report.html`. */
 export type ScenarioResult = { readonly verdict: Verdict; readonly report: string }

@@ -13,8 +13,8 @@ import {
   transitSealed,
   transitTokenRevoked,
 } from 'vault-drill'
-import { listBackups } from '../harness/run/postconditions/backups.ts'
-import { fetchSnapshot } from '../harness/snapshot/from-server.ts'
+import { fetchSnapshot } from '../harness/cluster/snapshot/from-server.ts'
+import { listBackups } from '../harness/drill/checks/postconditions/backups.ts'
 import { failedStepOf } from './support/failed-step.ts'
 import { checkRestore } from './support/restore-backup.ts'
 

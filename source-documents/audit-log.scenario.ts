@@ -1,6 +1,6 @@
 import { type Drill, failover, kill, minutes, noLostWrites, scenario, seconds } from 'vault-drill'
 import { disksOf } from '../harness/cluster/disks.ts'
-import { secretsBelow } from '../harness/faults/data.ts'
+import { secretsBelow } from '../harness/drill/faults/data.ts'
 import {
   COLLECT_LOGS,
   find,

@@ -1,7 +1,7 @@
 /** RB 6.1, for the built-in procedure: the checks quote its messages. */
 
 import { regionLost, scenario, seconds } from 'vault-drill'
-import { KEY_SHARES_SECRET, replicaOf } from '../harness/aws/aws.ts'
+import { KEY_SHARES_SECRET, replicaOf } from '../harness/cluster/aws/aws.ts'
 import { common } from '../scenarios/region.scenario.ts'
 
 export default {

@@ -1,7 +1,7 @@
 import { globSync, readFileSync } from 'node:fs'
 import { relative, resolve } from 'node:path'
 import { expect, test } from 'vitest'
-import { ensureTool } from '../harness/images/packages.ts'
+import { ensureTool } from '../harness/lib/packages/packages.ts'
 import { quoted } from '../harness/lib/quoted.ts'
 import { CHECKOUT } from './support/checkout.ts'
 import { shell } from './support/run-shell.ts'

@@ -12,8 +12,8 @@ import {
 import { homedir, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { connectEngine } from '../harness/docker/engine.ts'
-import { resolveImages } from '../harness/images/images.ts'
+import { connectEngine } from '../harness/sandbox/engine/engine.ts'
+import { resolveImages } from '../harness/sandbox/images/images.ts'
 import { deadLinksIn } from './support/dead-links.ts'
 import { installPackage } from './support/install-package.ts'
 
@@ -63,7 +63,7 @@ test("a user's scenario loads, and finds its types", () => {
 test('it knows its version, and keeps nothing in its own folder', () => {
   const { version } = JSON.parse(readFileSync(join(import.meta.dirname, '../package.json'), 'utf8'))
   expect(run('vault-drill', '--version').stdout).toBe(`${version}\n`)
-  const file = join(folder, 'node_modules/vault-drill/dist/harness/docker/sweep.js')
+  const file = join(folder, 'node_modules/vault-drill/dist/harness/sandbox/engine/sweep.js')
   const script = `console.log((await import('${file}')).SANDBOX)`
   const { stdout } = spawnSync(process.execPath, ['--input-type=module', '--eval', script])
   expect(String(stdout)).toMatch(new RegExp(`^${homedir()}/`))

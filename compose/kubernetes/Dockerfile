@@ -1,4 +1,4 @@
-# Control plane and machines of a throw-away Kubernetes; harness/targets/kubernetes/ has the scripts that start them.
+# Control plane and machines of a throw-away Kubernetes; harness/sandbox/kubernetes/ has the scripts that start them.
 ARG BASE=base
 FROM ${BASE}
 RUN apt-get update && apt-get install -y --no-install-recommends \

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { versionOf } from '../images/recipe.ts'
+import { versionOf } from '../lib/packages/recipe.ts'
 import { isAllowedRelease } from './choose-images.ts'
 
 test.each<[string, Parameters<typeof isAllowedRelease>[2], boolean]>([

@@ -1,12 +1,17 @@
-import { createContainer } from '../docker/containers.ts'
-import type { Engine } from '../docker/engine.ts'
-import { labelsOf } from '../docker/sweep.ts'
-import { type Image, ImageMissing, resolveImages, restrictPrivileges } from '../images/images.ts'
-import { versionOf } from '../images/recipe.ts'
+import type { Snapshot } from '../cluster/snapshot/snapshot.ts'
+import { compareVersions } from '../cluster/vault/products.ts'
+import { versionOf } from '../lib/packages/recipe.ts'
 import { NotYet, until } from '../lib/until.ts'
-import type { Product } from '../record/plan.ts'
-import type { Snapshot } from '../snapshot/snapshot.ts'
-import { compareVersions } from '../vault/products.ts'
+import { createContainer } from '../sandbox/engine/containers.ts'
+import type { Engine } from '../sandbox/engine/engine.ts'
+import { labelsOf } from '../sandbox/engine/sweep.ts'
+import {
+  type Image,
+  ImageMissing,
+  resolveImages,
+  restrictPrivileges,
+} from '../sandbox/images/images.ts'
+import type { Product } from '../verdict/record/plan.ts'
 import { titleOf } from './upgrade.ts'
 
 type Declared = { readonly product?: Product | undefined; readonly version?: string | undefined }

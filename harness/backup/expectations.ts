@@ -1,8 +1,8 @@
 import { hours } from '../lib/time.ts'
 import { normalizeLocation, storeOf } from '../project/location.ts'
 import { isExample, type Project } from '../project/project.ts'
-import type { Choice, Expectations } from '../record/expectations.ts'
-import type { Objective } from '../record/objectives.ts'
+import type { Choice, Expectations } from '../verdict/record/expectations.ts'
+import type { Objective } from '../verdict/record/objectives.ts'
 import { findBaselines } from './baselines.ts'
 import type { ChosenBackup } from './choose-backup.ts'
 

@@ -14,7 +14,7 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
-import { ensureTool } from '../images/packages.ts'
+import { ensureTool } from '../lib/packages/packages.ts'
 import { chooseBackup } from './choose-backup.ts'
 
 const fixtures = join(import.meta.dirname, '../../fixtures')

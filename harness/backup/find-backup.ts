@@ -2,9 +2,14 @@ import { createHash } from 'node:crypto'
 import { createReadStream, statSync } from 'node:fs'
 import { basename } from 'node:path'
 import { pipeline } from 'node:stream/promises'
-import { DATA_FOLDER, isOfDataFolder, PACK_AGAIN, SNAPSHOT_NAME } from '../snapshot/file-kinds.ts'
-import { noSnapshot, readSnapshot, type Snapshot } from '../snapshot/snapshot.ts'
-import { type Item, isOfSystem, type Source, save, unpack } from '../snapshot/unpack.ts'
+import {
+  DATA_FOLDER,
+  isOfDataFolder,
+  PACK_AGAIN,
+  SNAPSHOT_NAME,
+} from '../cluster/snapshot/file-kinds.ts'
+import { noSnapshot, readSnapshot, type Snapshot } from '../cluster/snapshot/snapshot.ts'
+import { type Item, isOfSystem, type Source, save, unpack } from '../cluster/snapshot/unpack.ts'
 
 export type Backup = {
   /** A path, `s3://bucket/key`, or `backup.zip: vault.db` for a file in an archive. */

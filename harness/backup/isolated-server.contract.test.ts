@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import type { Container } from '../docker/containers.ts'
-import { connectEngine } from '../docker/engine.ts'
-import { removeRun } from '../docker/sweep.ts'
-import { resolveImages } from '../images/images.ts'
 import { Secret } from '../lib/secret.ts'
+import type { Container } from '../sandbox/engine/containers.ts'
+import { connectEngine } from '../sandbox/engine/engine.ts'
+import { removeRun } from '../sandbox/engine/sweep.ts'
+import { resolveImages } from '../sandbox/images/images.ts'
 import { startIsolatedServer, startShell } from './isolated-server.ts'
 
 const engine = await connectEngine()

@@ -3,15 +3,15 @@ import { once } from 'node:events'
 import { open, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
+import { inNewFolder } from '../cluster/snapshot/unpack.ts'
 import { quoted } from '../lib/quoted.ts'
-import { inNewFolder } from '../snapshot/unpack.ts'
 import { askForKeys } from './keys.ts'
 
 const SEAL = { type: 'shamir', shares: 5, threshold: 3, keyIds: [] }
 
 /** Enters keys at the prompt of a real terminal, and returns what it shows. */
 async function enterAtTerminal(keys: string): Promise<string> {
-  const script = `const signal = require('../commands/stop-signal.ts').stopSignal()
+  const script = `const signal = require('../cli/stop-signal.ts').stopSignal()
     require('./keys.ts').askForKeys(${JSON.stringify(SEAL)}, {}, false, signal)
       .catch(({ message, exitCode }) => { console.log(exitCode ?? message); process.exit() })`
   const command = [process.execPath, '-e', script].map(quoted).join(' ')

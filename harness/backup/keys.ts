@@ -1,9 +1,9 @@
 import { createInterface } from 'node:readline'
 import { Writable } from 'node:stream'
+import type { Seal } from '../cluster/snapshot/snapshot.ts'
+import { keysIn, rootTokenIn, wordsIn } from '../cluster/vault/init-output.ts'
 import { readDescriptor } from '../lib/descriptors.ts'
 import { Secret } from '../lib/secret.ts'
-import type { Seal } from '../snapshot/snapshot.ts'
-import { keysIn, rootTokenIn, wordsIn } from '../vault/init-output.ts'
 
 export type Keys = {
   /** Unseal keys under Shamir, else recovery keys or none. */

@@ -1,5 +1,5 @@
+import type { StateSize } from '../cluster/snapshot/snapshot.ts'
 import { formatBytes } from '../lib/bytes.ts'
-import type { StateSize } from '../snapshot/snapshot.ts'
 
 /** In bytes. */
 export type Memory = {

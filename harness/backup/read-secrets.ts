@@ -1,5 +1,5 @@
-import type { Mount, SecretCounts } from '../record/contents.ts'
-import { type VaultApi, VaultError } from '../vault/api.ts'
+import { type VaultApi, VaultError } from '../cluster/vault/api.ts'
+import type { Mount, SecretCounts } from '../verdict/record/contents.ts'
 import { ask, list, oneLine } from './probes.ts'
 
 /** A KV mount. `url`: its path with the namespace. `stored`: its secrets in the snapshot file. */

@@ -1,10 +1,10 @@
+import type { Seal, Snapshot } from '../cluster/snapshot/snapshot.ts'
+import { health, initialize, type VaultApi, VaultError } from '../cluster/vault/api.ts'
+import { compareVersions } from '../cluster/vault/products.ts'
 import type { Progress } from '../lib/progress.ts'
 import type { Secret } from '../lib/secret.ts'
 import { minutes } from '../lib/time.ts'
 import { isBug, messageOf, NotYet, pause, until } from '../lib/until.ts'
-import type { Seal, Snapshot } from '../snapshot/snapshot.ts'
-import { health, initialize, type VaultApi, VaultError } from '../vault/api.ts'
-import { compareVersions } from '../vault/products.ts'
 import { type IsolatedServer, ServerFailed } from './isolated-server.ts'
 import { CutOff, upload } from './upload.ts'
 

@@ -1,5 +1,14 @@
 import { basename } from 'node:path'
 import { buffer } from 'node:stream/consumers'
+import { kindOf, SNAPSHOT_NAME } from '../cluster/snapshot/file-kinds.ts'
+import { readSnapshot, type Snapshot } from '../cluster/snapshot/snapshot.ts'
+import {
+  HEADER_BYTES,
+  type Packing,
+  packingOf,
+  type Source,
+  savedAtOf,
+} from '../cluster/snapshot/unpack.ts'
 import { isBug, messageOf } from '../lib/until.ts'
 import {
   isMisdated,
@@ -8,16 +17,7 @@ import {
   patternOf,
   TOLERANCE_MS,
   timeOfFile,
-} from '../record/listing.ts'
-import { kindOf, SNAPSHOT_NAME } from '../snapshot/file-kinds.ts'
-import { readSnapshot, type Snapshot } from '../snapshot/snapshot.ts'
-import {
-  HEADER_BYTES,
-  type Packing,
-  packingOf,
-  type Source,
-  savedAtOf,
-} from '../snapshot/unpack.ts'
+} from '../verdict/record/listing.ts'
 import { contentsOf, isNamedLike } from './find-backup.ts'
 
 /** Limits for one location. docs/rpo.md states them. */
@@ -49,7 +49,7 @@ type Found = Pick<File, 'content' | 'savedAt' | 'is' | 'mounts' | 'packing'>
 
 /**
  * Finds out what the files of a backup location are, with few downloads. It only collects facts;
- * `judge/recovery-points.ts` decides which files count.
+ * `verdict/judge/recovery-points.ts` decides which files count.
  * @param sources the listing of `location`, the newest file first
  */
 export async function survey(

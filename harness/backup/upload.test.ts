@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { readUserConfig } from '../vault/user-config.ts'
+import { readUserConfig } from '../cluster/vault/user-config.ts'
 import { describeLimits, findCause, limitsOf } from './upload.ts'
 
 const listener = (settings = '') => `listener "tcp" { ${settings} }`

@@ -1,4 +1,5 @@
 import { createReadStream, statSync } from 'node:fs'
+import { settingsAt, valueAt } from '../cluster/vault/user-config.ts'
 import { formatBandwidth, formatBytes } from '../lib/bytes.ts'
 import { markForeign } from '../lib/foreign-text.ts'
 import { type HttpClient, RequestFailed } from '../lib/http.ts'
@@ -6,8 +7,7 @@ import type { Progress } from '../lib/progress.ts'
 import type { Secret } from '../lib/secret.ts'
 import { formatMs, hours, minutes, seconds } from '../lib/time.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
-import type { ConfigSetting, UserConfig } from '../record/plan.ts'
-import { settingsAt, valueAt } from '../vault/user-config.ts'
+import type { ConfigSetting, UserConfig } from '../verdict/record/plan.ts'
 
 /** The limits of the listener that receives a snapshot. */
 export type Limits = {

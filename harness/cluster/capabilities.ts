@@ -1,11 +1,11 @@
 import type { Readable } from 'node:stream'
 import type { File } from '../lib/files.ts'
 import type { Secret } from '../lib/secret.ts'
-import type { VaultApi } from '../vault/api.ts'
 import type { Alert, MonitoringUrls } from './monitoring.ts'
 import type { Pod, PodSpec } from './pod.ts'
 import type { Region } from './regions.ts'
 import type { Login, Shell } from './shell.ts'
+import type { VaultApi } from './vault/api.ts'
 
 /**
  * What only some targets can do. Each target implements these in `targets/`, and all other code

@@ -1,10 +1,10 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { connectEngine } from '../docker/engine.ts'
-import { removeRun } from '../docker/sweep.ts'
-import { resolveImages } from '../images/images.ts'
-import { DEFAULT_PATHS } from '../record/plan.ts'
-import type { DockerCluster } from '../targets/docker/docker-cluster.ts'
-import { startCluster } from '../targets/docker/start.ts'
+import type { DockerCluster } from '../sandbox/docker/docker-cluster.ts'
+import { startCluster } from '../sandbox/docker/start.ts'
+import { connectEngine } from '../sandbox/engine/engine.ts'
+import { removeRun } from '../sandbox/engine/sweep.ts'
+import { resolveImages } from '../sandbox/images/images.ts'
+import { DEFAULT_PATHS } from '../verdict/record/plan.ts'
 import { compareCopies } from './copies.ts'
 
 const run = `copies-test-${process.pid}`

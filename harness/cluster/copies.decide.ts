@@ -1,6 +1,6 @@
 import { varintAt } from '../lib/protobuf.ts'
 import { NotYet } from '../lib/until.ts'
-import type { EventOf } from '../record/record.ts'
+import type { EventOf } from '../verdict/record/record.ts'
 
 type Comparison = Pick<EventOf<'copies'>, 'entries' | 'different'>
 

@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { crc32, gunzipSync } from 'node:zlib'
 import { afterAll, expect, test } from 'vitest'
 import { Clock } from '../lib/time.ts'
-import { EventLog } from '../record/event-log.ts'
+import { EventLog } from '../verdict/record/event-log.ts'
 import { type Disk, readDisk, recordCopies } from './copies.ts'
 
 /**

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { DEFAULT_PATHS } from '../record/plan.ts'
+import { DEFAULT_PATHS } from '../verdict/record/plan.ts'
 import { disksOf } from './disks.ts'
 
 const tlsIn = (folder: string) => ({

@@ -1,6 +1,6 @@
 import { dirname } from 'node:path/posix'
 import type { Folder } from '../lib/files.ts'
-import { isSystemFolder, type SitePaths } from '../record/plan.ts'
+import { isSystemFolder, type SitePaths } from '../verdict/record/plan.ts'
 
 /** User and group ID of the service user, in a node's server and in its shell. */
 export const SERVICE_UID = 900

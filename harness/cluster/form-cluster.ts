@@ -1,8 +1,8 @@
 import type { Secret } from '../lib/secret.ts'
 import { NotYet, until, type Wait } from '../lib/until.ts'
-import { health, type Initialized, initialize, type VaultApi } from '../vault/api.ts'
 import type { Cluster } from './cluster.ts'
 import { checkReplication } from './replication.ts'
+import { health, type Initialized, initialize, type VaultApi } from './vault/api.ts'
 
 /** Initializes the first node, whose server is running. Returns when it is the leader. */
 export async function firstLeader(

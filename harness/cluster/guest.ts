@@ -1,7 +1,7 @@
 /** What the drill has on one of the user's clusters, where it is a guest. */
 
 import type { Readable } from 'node:stream'
-import type { EventLog } from '../record/event-log.ts'
+import type { EventLog } from '../verdict/record/event-log.ts'
 import type { OpenProcess } from './shell.ts'
 import type { StopSwitch } from './stop-switch.ts'
 

@@ -1,5 +1,5 @@
 import { aliasesOf } from '../project/network.ts'
-import type { SiteNames } from '../record/plan.ts'
+import type { SiteNames } from '../verdict/record/plan.ts'
 import { balancerNameOf, FIRST_REGION, nodesIn, SECOND_REGION } from './regions.ts'
 
 /** The hosts that `ssh` reaches in the sandbox of a project: each name → a node, or a region's balancer. */

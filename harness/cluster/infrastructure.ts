@@ -1,8 +1,8 @@
 import type { Endpoint } from '../lib/http.ts'
-import type { Health } from '../vault/health.ts'
 import type { ClusterData } from './cluster.ts'
 import type { Backups, Events } from './guest.ts'
 import type { StopSwitch } from './stop-switch.ts'
+import type { Health } from './vault/health.ts'
 
 /** One confirmed scenario on the user's cluster. */
 export type Visit = {

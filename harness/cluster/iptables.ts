@@ -1,4 +1,4 @@
-import type { NetworkNames } from '../record/plan.ts'
+import type { NetworkNames } from '../verdict/record/plan.ts'
 import type { Partition } from './capabilities.ts'
 import type { Capabilities } from './cluster.ts'
 

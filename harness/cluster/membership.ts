@@ -1,5 +1,5 @@
-import type { VaultApi } from '../vault/api.ts'
 import type { Cluster } from './cluster.ts'
+import type { VaultApi } from './vault/api.ts'
 
 /** Nodes that belong together. Two groups have the same ID if one was restored from the other. */
 export type Members = { readonly id: string; readonly nodes: readonly string[] }

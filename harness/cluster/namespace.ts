@@ -1,10 +1,10 @@
 import { Secret } from '../lib/secret.ts'
 import { seconds } from '../lib/time.ts'
 import { lastSeen, NeverHappened, NotYet, until } from '../lib/until.ts'
-import type { EventLog } from '../record/event-log.ts'
-import type { VaultApi } from '../vault/api.ts'
-import { hasFeature } from '../vault/products.ts'
+import type { EventLog } from '../verdict/record/event-log.ts'
 import type { Cluster } from './cluster.ts'
+import type { VaultApi } from './vault/api.ts'
+import { hasFeature } from './vault/products.ts'
 
 /** A namespace has its own mounts, policies and tokens in the storage. A restore can lose just these. */
 const NAMESPACE = 'team'

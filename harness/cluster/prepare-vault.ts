@@ -1,9 +1,9 @@
 import { Secret } from '../lib/secret.ts'
 import { until } from '../lib/until.ts'
-import type { ClusterOptions, Product } from '../record/plan.ts'
-import type { VaultApi } from '../vault/api.ts'
-import { hasFeature, products } from '../vault/products.ts'
+import type { ClusterOptions, Product } from '../verdict/record/plan.ts'
 import { seedNamespace } from './namespace.ts'
+import type { VaultApi } from './vault/api.ts'
+import { hasFeature, products } from './vault/products.ts'
 
 type Wanted = Pick<ClusterOptions, 'policies'> & {
   readonly product: Product

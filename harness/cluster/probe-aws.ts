@@ -1,4 +1,4 @@
-import { AWS_PORT } from '../aws/aws.ts'
+import { AWS_PORT } from './aws/aws.ts'
 import type { Shell } from './shell.ts'
 
 /**

@@ -1,5 +1,5 @@
-import { REGION, REPLICA_REGION } from '../aws/aws.ts'
-import type { NetworkNames } from '../record/plan.ts'
+import type { NetworkNames } from '../verdict/record/plan.ts'
+import { REGION, REPLICA_REGION } from './aws/aws.ts'
 
 /** A region and its load balancer's container. Host names are unique in the stack. */
 export type Region = {

@@ -6,10 +6,10 @@ import type {
   SiteNames,
   UserAlerts,
   UserConfig,
-} from '../record/plan.ts'
-import type { Sandbox } from '../vault/adapt-config.ts'
+} from '../verdict/record/plan.ts'
 import type { Capability } from './capabilities.ts'
 import type { Stub } from './stubs/stub.ts'
+import type { Sandbox } from './vault/adapt-config.ts'
 
 /** What manages the servers. The runbook has the verbs of each in `lib/<platform>.sh`. */
 export const PLATFORMS = ['systemd', 'kubernetes'] as const

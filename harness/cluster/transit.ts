@@ -1,9 +1,9 @@
 import type { File } from '../lib/files.ts'
 import type { Endpoint } from '../lib/http.ts'
 import type { Secret } from '../lib/secret.ts'
-import type { ClusterOptions } from '../record/plan.ts'
-import type { AutoUnseal, KmsSeal } from '../vault/adapt-config.ts'
-import { TRANSIT, type TransitSeal } from '../vault/transit.ts'
+import type { ClusterOptions } from '../verdict/record/plan.ts'
+import type { AutoUnseal, KmsSeal } from './vault/adapt-config.ts'
+import { TRANSIT, type TransitSeal } from './vault/transit.ts'
 
 /** The unsealing server of a cluster with a transit seal. */
 export type TransitData = {

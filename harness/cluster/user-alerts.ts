@@ -4,7 +4,7 @@ import { checkShape, Scalar } from '../lib/check-shape.ts'
 import { minutes, parseMs } from '../lib/time.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { plainValueOf } from '../lib/yaml.ts'
-import type { Replacement, UserAlerts } from '../record/plan.ts'
+import type { Replacement, UserAlerts } from '../verdict/record/plan.ts'
 
 /** Only the fields that we read. Prometheus validates the rest. */
 const Rule = z.object({ alert: Scalar, record: Scalar, for: Scalar, expr: Scalar })

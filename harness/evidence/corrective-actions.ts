@@ -1,9 +1,9 @@
 import { hash } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
-import { nameOfObjective } from '../judge/describe-objective.ts'
-import { coversSize } from '../record/amounts.ts'
+import { compareVersions } from '../cluster/vault/products.ts'
 import { isBuiltIn, missingIn, type Run, type ScenarioRun } from '../report/read-run.ts'
-import { compareVersions } from '../vault/products.ts'
+import { nameOfObjective } from '../verdict/judge/describe-objective.ts'
+import { coversSize } from '../verdict/record/amounts.ts'
 
 /** One row of the table in a review. */
 export type CorrectiveAction = {

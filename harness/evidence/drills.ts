@@ -1,7 +1,7 @@
-import { isSigned } from '../record/signature.ts'
 import { runFoldersIn } from '../report/history.ts'
 import { overviewOf } from '../report/overview.ts'
 import { isMeasurement, type ScenarioRun } from '../report/read-run.ts'
+import { isSigned } from '../verdict/record/signature.ts'
 import { type OpenAction, openCorrectiveActions } from './corrective-actions.ts'
 import { type Drill, isInvalid, verifyRun } from './verify.ts'
 

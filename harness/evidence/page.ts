@@ -1,11 +1,9 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { Marked } from 'marked'
-import { describeMeasurement } from '../judge/judgement.ts'
 import { count } from '../lib/count.ts'
 import { escapeControls } from '../lib/escape.ts'
 import { formatMs } from '../lib/time.ts'
-import type { RunFile } from '../record/run-file.ts'
 import { manualStepsOf } from '../report/overview.ts'
 import { measureOf, type Run, type ScenarioRun } from '../report/read-run.ts'
 import {
@@ -13,6 +11,8 @@ import {
   substitutionsIn,
   withSubstitutions,
 } from '../report/substitutions.ts'
+import { describeMeasurement } from '../verdict/judge/judgement.ts'
+import type { RunFile } from '../verdict/record/run-file.ts'
 import type { CorrectiveAction } from './corrective-actions.ts'
 import type { Review } from './review.ts'
 

@@ -1,11 +1,11 @@
 import { relative } from 'node:path'
 import { codeVersion } from '../lib/code-version.ts'
 import { count } from '../lib/count.ts'
-import { describeNotApplicable } from '../record/run-header.ts'
-import { describePerson, hashOfList } from '../record/signature.ts'
 import { manualStepsOf, overviewOf, serversOf } from '../report/overview.ts'
 import { isMeasurement, type Run } from '../report/read-run.ts'
 import { encodeLink } from '../report/template.ts'
+import { describeNotApplicable } from '../verdict/record/run-header.ts'
+import { describePerson, hashOfList } from '../verdict/record/signature.ts'
 import { openCorrectiveActions } from './corrective-actions.ts'
 import {
   type Coverage,

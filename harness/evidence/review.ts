@@ -2,8 +2,8 @@ import { existsSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { escapeControls, escapeMarkdown } from '../lib/escape.ts'
 import { tableRows } from '../lib/markdown-table.ts'
-import { readText } from '../record/files.ts'
 import type { Run } from '../report/read-run.ts'
+import { readText } from '../verdict/record/files.ts'
 import { type CorrectiveAction, failuresOf } from './corrective-actions.ts'
 
 /** The review of a run: its file `review.md`, filled in before the run is signed. */

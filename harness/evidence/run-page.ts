@@ -1,11 +1,11 @@
-import { describeMeasurement } from '../judge/judgement.ts'
 import { formatMs } from '../lib/time.ts'
-import type { RunFile } from '../record/run-file.ts'
-import { describePerson } from '../record/signature.ts'
 import { backupFacts } from '../report/backup-facts.ts'
 import { manualStepsOf, overviewOf } from '../report/overview.ts'
 import { isMeasurement, type Run } from '../report/read-run.ts'
 import { REPLACEMENT_COLUMNS, replacementRows } from '../report/replacements.ts'
+import { describeMeasurement } from '../verdict/judge/judgement.ts'
+import type { RunFile } from '../verdict/record/run-file.ts'
+import { describePerson } from '../verdict/record/signature.ts'
 import { openCorrectiveActions } from './corrective-actions.ts'
 import {
   actionTable,

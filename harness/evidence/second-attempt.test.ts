@@ -4,8 +4,8 @@ import { join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
 import { checkRecord } from '../../tests/support/check-record.ts'
 import { HEADER, HOST, writeRecord } from '../../tests/support/write-run.ts'
-import { judgeRun } from '../judge/judge.ts'
-import { RunFolder } from '../run/run-folder.ts'
+import { RunFolder } from '../drill/run-folder.ts'
+import { judgeRun } from '../verdict/judge/judge.ts'
 import { isInvalid, verifyRun } from './verify.ts'
 
 const out = mkdtempSync(join(tmpdir(), 'second-attempt-'))

@@ -15,9 +15,9 @@ import { callDrill } from '../../tests/support/call-drill.ts'
 import { checkRecord } from '../../tests/support/check-record.ts'
 import { HEADER, writeRun } from '../../tests/support/write-run.ts'
 import { hours } from '../lib/time.ts'
-import { mergeRuns } from '../record/run-file.ts'
-import type { RunHeader } from '../record/run-header.ts'
-import { signList } from '../record/signature.ts'
+import { mergeRuns } from '../verdict/record/run-file.ts'
+import type { RunHeader } from '../verdict/record/run-header.ts'
+import { signList } from '../verdict/record/signature.ts'
 import { signRun } from './sign.ts'
 
 // Attacks on all that sums up runs. Each table has a control: without the attack it is green.

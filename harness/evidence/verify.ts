@@ -2,36 +2,10 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import { z } from 'zod'
-import { judgeRun } from '../judge/judge.ts'
-import { ofType } from '../judge/timeline.ts'
 import { codeVersion } from '../lib/code-version.ts'
 import { hours } from '../lib/time.ts'
 import { messageOf } from '../lib/until.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
-import { FORMAT, Format, readJson, readText } from '../record/files.ts'
-import { readRecord } from '../record/read-record.ts'
-import { hashPlan } from '../record/record.ts'
-import {
-  type Attempt,
-  callOf,
-  describeRun,
-  findGaps,
-  partsOf,
-  type RunFile,
-  readAttempts,
-} from '../record/run-file.ts'
-import { Code } from '../record/run-header.ts'
-import { unpackInline } from '../record/secrets.ts'
-import { findDisagreements } from '../record/shards.ts'
-import {
-  addressOf,
-  checkSigner,
-  findChanges,
-  isSigned,
-  roles,
-  signatureFile,
-} from '../record/signature.ts'
-import type { Verdict } from '../record/verdict.ts'
 import { htmlReport } from '../report/html.ts'
 import { junitXml } from '../report/junit.ts'
 import { markdownReport } from '../report/markdown.ts'
@@ -42,6 +16,32 @@ import {
   readRun,
   scenarioOf,
 } from '../report/read-run.ts'
+import { judgeRun } from '../verdict/judge/judge.ts'
+import { ofType } from '../verdict/judge/timeline.ts'
+import { FORMAT, Format, readJson, readText } from '../verdict/record/files.ts'
+import { readRecord } from '../verdict/record/read-record.ts'
+import { hashPlan } from '../verdict/record/record.ts'
+import {
+  type Attempt,
+  callOf,
+  describeRun,
+  findGaps,
+  partsOf,
+  type RunFile,
+  readAttempts,
+} from '../verdict/record/run-file.ts'
+import { Code } from '../verdict/record/run-header.ts'
+import { unpackInline } from '../verdict/record/secrets.ts'
+import { findDisagreements } from '../verdict/record/shards.ts'
+import {
+  addressOf,
+  checkSigner,
+  findChanges,
+  isSigned,
+  roles,
+  signatureFile,
+} from '../verdict/record/signature.ts'
+import type { Verdict } from '../verdict/record/verdict.ts'
 import { REVIEW, type Review, readReview } from './review.ts'
 import { runPage } from './run-page.ts'
 

@@ -1,6 +1,6 @@
 import { dirname } from 'node:path'
 import { WrongInput } from '../lib/wrong-input.ts'
-import type { Application } from '../record/applications.ts'
+import type { Application } from '../verdict/record/applications.ts'
 import type { ProjectFile } from './schema.ts'
 import type { KeyPath } from './yaml-file.ts'
 

@@ -1,6 +1,6 @@
 import { nearest } from '../lib/nearest.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
-import type { NodeCount } from '../record/plan.ts'
+import type { NodeCount } from '../verdict/record/plan.ts'
 import type { Project } from './project.ts'
 
 /** One of the user's own clusters. */

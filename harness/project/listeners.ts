@@ -1,4 +1,4 @@
-import { DEFAULT_NAMES } from '../record/plan.ts'
+import { DEFAULT_NAMES } from '../verdict/record/plan.ts'
 
 /** Reads a setting of a `listener "tcp"` block, without its quotes. */
 type ReadSetting<Block> = (block: Block, name: string) => string | undefined

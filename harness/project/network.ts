@@ -1,6 +1,6 @@
 import { isBlock, readHclOrNothing, type Setting, textOf, type Value } from '../lib/hcl.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
-import { DEFAULT_NAMES, type NetworkNames, type NodeCount } from '../record/plan.ts'
+import { DEFAULT_NAMES, type NetworkNames, type NodeCount } from '../verdict/record/plan.ts'
 import { portOf, rankListeners } from './listeners.ts'
 import type { ProjectFile } from './schema.ts'
 import { readText, type YamlFile } from './yaml-file.ts'

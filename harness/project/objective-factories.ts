@@ -1,5 +1,5 @@
 /** The functions with which a scenario lists its objectives. Durations are in milliseconds. */
-import type { Objective } from '../record/objectives.ts'
+import type { Objective } from '../verdict/record/objectives.ts'
 import { type ProjectObjective, TIMED } from './objectives.ts'
 
 /**

@@ -1,5 +1,5 @@
 import { minutes } from '../lib/time.ts'
-import type { Objective } from '../record/objectives.ts'
+import type { Objective } from '../verdict/record/objectives.ts'
 import type { Project } from './project.ts'
 
 /** An objective of a scenario whose limit is in the project file. */

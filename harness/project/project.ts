@@ -9,7 +9,7 @@ import {
   OFFICIAL_SERVICE,
   type ServicePolicy,
   type SiteNames,
-} from '../record/plan.ts'
+} from '../verdict/record/plan.ts'
 import { applicationsOf } from './applications.ts'
 import { storeOf } from './location.ts'
 import { networkOf } from './network.ts'

@@ -2,7 +2,7 @@ import { dirname, normalize } from 'node:path/posix'
 import { z } from 'zod'
 import { BANDWIDTH, parseBandwidth, parseBytes, SIZE } from '../lib/bytes.ts'
 import { DURATION, parseMs } from '../lib/time.ts'
-import { CHANGE_RULE, Part } from '../record/changes.ts'
+import { CHANGE_RULE, Part } from '../verdict/record/changes.ts'
 import {
   BACKUP_KEY,
   DEFAULT_NAMES,
@@ -12,7 +12,7 @@ import {
   OFFICIAL_SERVICE,
   Product,
   Seal,
-} from '../record/plan.ts'
+} from '../verdict/record/plan.ts'
 import { problemOfEndpoint, problemOfProjectLocation } from './location.ts'
 
 /**
@@ -249,7 +249,7 @@ const TargetObjectives = z
   .default({})
   .describe('Limits that replace the general ones on this target.')
 
-/** The settings of each folder of `harness/targets/`. */
+/** The settings of each folder of `harness/sandbox/`. */
 const TARGETS = {
   docker: z
     .strictObject({ objectives: TargetObjectives })

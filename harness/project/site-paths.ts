@@ -1,6 +1,6 @@
 import { isBlock, readHclOrNothing, scalarsIn, textOf } from '../lib/hcl.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
-import { DEFAULT_PATHS, type SitePaths } from '../record/plan.ts'
+import { DEFAULT_PATHS, type SitePaths } from '../verdict/record/plan.ts'
 import { type ProjectFile, ProjectPaths } from './schema.ts'
 import { readText, type YamlFile } from './yaml-file.ts'
 

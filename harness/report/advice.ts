@@ -1,4 +1,4 @@
-import type { Reason, Verdict } from '../record/verdict.ts'
+import type { Reason, Verdict } from '../verdict/record/verdict.ts'
 
 type Advice = {
   readonly reasons: readonly Reason[]

@@ -1,5 +1,5 @@
 import { formatMs } from '../lib/time.ts'
-import { describePerson } from '../record/signature.ts'
+import { describePerson } from '../verdict/record/signature.ts'
 import type { ScenarioRun } from './read-run.ts'
 
 /** What a snapshot test restored, where, and who did it, as names and texts. Empty for other runs. */

@@ -2,7 +2,7 @@
 
 import { formatBytes } from '../lib/bytes.ts'
 import { formatMs } from '../lib/time.ts'
-import type { ObjectiveResult, Reason, Verdict } from '../record/verdict.ts'
+import type { ObjectiveResult, Reason, Verdict } from '../verdict/record/verdict.ts'
 import type { Run, ScenarioRun } from './read-run.ts'
 
 type Point = {

@@ -1,6 +1,6 @@
-import { nameOfObjective } from '../judge/describe-objective.ts'
-import { describeMeasurement } from '../judge/judgement.ts'
 import { escapeMarkup } from '../lib/escape.ts'
+import { nameOfObjective } from '../verdict/judge/describe-objective.ts'
+import { describeMeasurement } from '../verdict/judge/judgement.ts'
 import { type OverviewRow, overviewOf } from './overview.ts'
 import { missingIn, type Problem, type Run } from './read-run.ts'
 import { describeSubstitution, withSubstitutions } from './substitutions.ts'

@@ -1,3 +1,4 @@
+import { formatMs } from '../lib/time.ts'
 import {
   endsOfGaps,
   gapsOf,
@@ -5,10 +6,9 @@ import {
   type Points,
   pointsOf,
   utcOf,
-} from '../judge/recovery-points.ts'
-import { formatMs } from '../lib/time.ts'
-import type { AnyPlan } from '../record/plan.ts'
-import type { Event, Span } from '../record/record.ts'
+} from '../verdict/judge/recovery-points.ts'
+import type { AnyPlan } from '../verdict/record/plan.ts'
+import type { Event, Span } from '../verdict/record/record.ts'
 import { type Html, html } from './template.ts'
 
 /** The period of `snapshot rpo`, in milliseconds since 1970. */

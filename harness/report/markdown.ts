@@ -1,5 +1,5 @@
 import { escapeMarkdown as escaped } from '../lib/escape.ts'
-import { describeNotApplicable } from '../record/run-header.ts'
+import { describeNotApplicable } from '../verdict/record/run-header.ts'
 import { ASSUMPTION, curvesOf, describeCrossing } from './growth.ts'
 import { type Moment, momentsOf, relative, zeroOf } from './moments.ts'
 import { sparkline } from './news.ts'

@@ -1,4 +1,4 @@
-import type { Replacement } from '../record/plan.ts'
+import type { Replacement } from '../verdict/record/plan.ts'
 
 /** Why the sandbox differs from a user's file. */
 const REASONS: Readonly<Record<Replacement['reason'], string>> = {

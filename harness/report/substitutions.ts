@@ -1,5 +1,5 @@
-import type { Substitution } from '../record/record.ts'
-import type { Verdict } from '../record/verdict.ts'
+import type { Substitution } from '../verdict/record/record.ts'
+import type { Verdict } from '../verdict/record/verdict.ts'
 
 /** `with 3 substitutions`, or `with 3 substitutions and 1 unchecked script` */
 export function withSubstitutions(all: readonly Substitution[]): string {

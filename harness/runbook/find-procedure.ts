@@ -6,7 +6,12 @@ import { quoted } from '../lib/quoted.ts'
 import { maskSecrets } from '../lib/secret.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { DEFAULT_PROJECT } from '../project/project.ts'
-import { DEFAULT_NAMES, type Seal, type SiteNames, type UserProcedure } from '../record/plan.ts'
+import {
+  DEFAULT_NAMES,
+  type Seal,
+  type SiteNames,
+  type UserProcedure,
+} from '../verdict/record/plan.ts'
 import { builtInPath, procedureNames } from './built-in.ts'
 import { findEndless } from './endless.ts'
 import {

@@ -1,6 +1,6 @@
 import { minutes } from '../lib/time.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
-import type { UserProcedure } from '../record/plan.ts'
+import type { UserProcedure } from '../verdict/record/plan.ts'
 import { usesKeyShares } from './library.ts'
 import { type Procedure, pathFromHere, type Step } from './procedure.ts'
 

@@ -1,10 +1,10 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { AWS_PORT, CREDENTIALS, REGION } from '../aws/aws.ts'
+import { AWS_PORT, CREDENTIALS, REGION } from '../cluster/aws/aws.ts'
 import { addressOf, nodeAddressOf } from '../project/network.ts'
-import { BACKUP_KEY, DEFAULT_NAMES } from '../record/plan.ts'
-import { nodesOf } from '../targets/kubernetes/nodes.ts'
+import { nodesOf } from '../sandbox/kubernetes/nodes.ts'
+import { BACKUP_KEY, DEFAULT_NAMES } from '../verdict/record/plan.ts'
 
 const page = readFileSync(join(import.meta.dirname, '../../docs/names.md'), 'utf8')
 

@@ -3,9 +3,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { beforeAll, describe, expect, test } from 'vitest'
 import { stringify } from 'yaml'
+import { listKeys, type VaultApi, type VaultError } from '../cluster/vault/api.ts'
 import { type Sandbox, startCluster } from '../index.ts'
 import { Secret } from '../lib/secret.ts'
-import { listKeys, type VaultApi, type VaultError } from '../vault/api.ts'
 
 /** With these defaults, both products accept key shares only together with a token. */
 const CONFIG = `

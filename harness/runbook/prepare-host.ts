@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { KEY_SHARES_SECRET, REGION, REPLICA_REGION, secretsClient } from '../aws/aws.ts'
+import { KEY_SHARES_SECRET, REGION, REPLICA_REGION, secretsClient } from '../cluster/aws/aws.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import { seedSecrets } from '../cluster/seed-secrets.ts'
 import { PATH, type Shell } from '../cluster/shell.ts'

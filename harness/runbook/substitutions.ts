@@ -1,5 +1,5 @@
 import { maskSecrets, maskVariable, type Secret } from '../lib/secret.ts'
-import type { Substitution } from '../record/record.ts'
+import type { Substitution } from '../verdict/record/record.ts'
 
 export type { Substitution }
 

@@ -6,10 +6,10 @@ import {
   NotYet,
   type PlannedFault,
 } from 'vault-drill'
-import { startTools } from '../../harness/faults/fault.ts'
-import { checkUnreachable, each } from '../../harness/faults/processes.ts'
+import { VaultError } from '../../harness/cluster/vault/api.ts'
+import { startTools } from '../../harness/drill/faults/fault.ts'
+import { checkUnreachable, each } from '../../harness/drill/faults/processes.ts'
 import { WrongInput } from '../../harness/lib/wrong-input.ts'
-import { VaultError } from '../../harness/vault/api.ts'
 
 const RATE_LIMITED: FaultKind = {
   name: 'rate-limited',

@@ -1,5 +1,5 @@
 import { type Drill, Secret } from 'vault-drill'
-import { VaultError } from '../../harness/vault/api.ts'
+import { VaultError } from '../../harness/cluster/vault/api.ts'
 
 const NAMESPACE = 'drill-app'
 const SECRET = 'secret/data/drill/app'

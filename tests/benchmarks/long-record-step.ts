@@ -7,11 +7,11 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { signRun } from '../../harness/evidence/sign.ts'
 import { verifyRun } from '../../harness/evidence/verify.ts'
-import { judgeRun } from '../../harness/judge/judge.ts'
 import { writeJson } from '../../harness/lib/replace-file.ts'
 import { Secret } from '../../harness/lib/secret.ts'
-import { readRecord } from '../../harness/record/read-record.ts'
-import { findSecrets } from '../../harness/record/secrets.ts'
+import { judgeRun } from '../../harness/verdict/judge/judge.ts'
+import { readRecord } from '../../harness/verdict/record/read-record.ts'
+import { findSecrets } from '../../harness/verdict/record/secrets.ts'
 
 export type StepResult = { readonly found: string; readonly peakBytes: number }
 export type StepName = keyof typeof STEPS

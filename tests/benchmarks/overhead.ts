@@ -1,9 +1,9 @@
 import { join } from 'node:path'
-import { align } from '../../harness/commands/print.ts'
-import { ofType } from '../../harness/judge/timeline.ts'
-import { readLines } from '../../harness/record/files.ts'
-import { Event, Phase, type Span } from '../../harness/record/record.ts'
-import { readAttempts } from '../../harness/record/run-file.ts'
+import { align } from '../../harness/cli/print.ts'
+import { ofType } from '../../harness/verdict/judge/timeline.ts'
+import { readLines } from '../../harness/verdict/record/files.ts'
+import { Event, Phase, type Span } from '../../harness/verdict/record/record.ts'
+import { readAttempts } from '../../harness/verdict/record/run-file.ts'
 
 const PHASES = Phase.exclude(['end']).options
 type TimedPhase = (typeof PHASES)[number]

@@ -4,9 +4,9 @@ import { join } from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import { maxOf } from '../../harness/lib/extremes.ts'
 import { WrongInput } from '../../harness/lib/wrong-input.ts'
-import type { ClientsPlan } from '../../harness/record/rates.ts'
-import { readRecord } from '../../harness/record/read-record.ts'
-import type { Event, Operation } from '../../harness/record/record.ts'
+import type { ClientsPlan } from '../../harness/verdict/record/rates.ts'
+import { readRecord } from '../../harness/verdict/record/read-record.ts'
+import type { Event, Operation } from '../../harness/verdict/record/record.ts'
 
 /**
  * Rewrites the record of a scenario as if its clients had gone on before the read-back, at their
@@ -66,7 +66,7 @@ function* scheduleOf(rates: ClientsPlan, sent: readonly Operation[], from: numbe
   }
 }
 
-/** As in `traffic/clients.ts`. */
+/** As in `drill/traffic/clients.ts`. */
 const OPERATIONS_PER_REGISTER = 200
 const LATENCY_MS = 2
 

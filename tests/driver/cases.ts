@@ -2,7 +2,7 @@ import { globSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { parse } from 'yaml'
 import { z } from 'zod'
-import { Reason } from '../../harness/record/verdict.ts'
+import { Reason } from '../../harness/verdict/record/verdict.ts'
 import { CHECKOUT } from '../support/checkout.ts'
 
 export const CASES = join(CHECKOUT, 'tests/cases')

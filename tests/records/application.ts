@@ -1,6 +1,6 @@
-import { ofType, timelineOf } from '../../harness/judge/timeline.ts'
-import type { Copy, HealthCheck, Symptom } from '../../harness/record/applications.ts'
-import type { Event } from '../../harness/record/record.ts'
+import { ofType, timelineOf } from '../../harness/verdict/judge/timeline.ts'
+import type { Copy, HealthCheck, Symptom } from '../../harness/verdict/record/applications.ts'
+import type { Event } from '../../harness/verdict/record/record.ts'
 import { faultOf, type Spoil } from './spoil.ts'
 
 /** Whether a check passes, by the seconds since the fault, and since Vault has served again. */

@@ -1,15 +1,15 @@
 import { expect, test } from 'vitest'
-import { judgeRun } from '../../harness/judge/judge.ts'
-import { ofType } from '../../harness/judge/timeline.ts'
 import * as objectives from '../../harness/project/objective-factories.ts'
-import type { Blame, EventOf, Operation } from '../../harness/record/record.ts'
+import { adviceFor } from '../../harness/report/advice.ts'
+import { judgeRun } from '../../harness/verdict/judge/judge.ts'
+import { ofType } from '../../harness/verdict/judge/timeline.ts'
+import type { Blame, EventOf, Operation } from '../../harness/verdict/record/record.ts'
 import {
   LOCATION_REASONS,
   Reason,
   SNAPSHOT_REASONS,
   type Verdict,
-} from '../../harness/record/verdict.ts'
-import { adviceFor } from '../../harness/report/advice.ts'
+} from '../../harness/verdict/record/verdict.ts'
 import { allCopies, application } from './application.ts'
 import { judgeSpoiled } from './judge-spoiled.ts'
 import {

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
 import type { z } from 'zod'
-import { AnyPlan } from '../../harness/record/plan.ts'
-import { Event } from '../../harness/record/record.ts'
-import { TARGETS } from '../../harness/targets/index.ts'
+import { TARGETS } from '../../harness/sandbox/targets.ts'
+import { AnyPlan } from '../../harness/verdict/record/plan.ts'
+import { Event } from '../../harness/verdict/record/record.ts'
 import { keptRuns, readKeptRun } from '../support/kept-run.ts'
 
 /** What no real record has yet, and what produces it. Keep such a run with `keep.ts`, and remove its row. */
@@ -10,9 +10,9 @@ const MISSING_EVENTS: Partial<Record<Event['type'], string>> = {
   'came-back': './drill run old-backup',
   canary: 'a watch of a restore whose backup is older than the watch, with a canary',
   'cron-jobs': 'the case kubernetes-restore',
-  'game-day': 'commands/gameday.contract.test.ts',
+  'game-day': 'cli/gameday.contract.test.ts',
   'left-behind': 'a watch whose token is revoked',
-  'no-further-fault': 'guest/repair.contract.test.ts',
+  'no-further-fault': 'live/repair.contract.test.ts',
   'not-witnessed': 'a scenario whose fault has no effect',
   'old-data': 'a live drill that destroys a host',
   remark: 'a watch in which a person types a line',

@@ -1,10 +1,10 @@
 /** Records with round times in milliseconds, for the boundaries that no real run hits exactly. */
 
-import { type Facts, factsOf } from '../../harness/judge/facts.ts'
-import type { AnyPlan, Plan } from '../../harness/record/plan.ts'
-import { NO_CLIENTS } from '../../harness/record/rates.ts'
-import type { RunRecord } from '../../harness/record/read-record.ts'
-import type { EventOf, HostSample, Lane, Operation } from '../../harness/record/record.ts'
+import { type Facts, factsOf } from '../../harness/verdict/judge/facts.ts'
+import type { AnyPlan, Plan } from '../../harness/verdict/record/plan.ts'
+import { NO_CLIENTS } from '../../harness/verdict/record/rates.ts'
+import type { RunRecord } from '../../harness/verdict/record/read-record.ts'
+import type { EventOf, HostSample, Lane, Operation } from '../../harness/verdict/record/record.ts'
 
 export type Parts = Partial<RunRecord<Partial<Plan> | Partial<AnyPlan>>>
 

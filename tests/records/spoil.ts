@@ -1,9 +1,9 @@
-import { ofType } from '../../harness/judge/timeline.ts'
-import type * as objectives from '../../harness/record/objectives.ts'
-import type { Plan } from '../../harness/record/plan.ts'
-import type { ClientsPlan } from '../../harness/record/rates.ts'
-import type { RunRecord } from '../../harness/record/read-record.ts'
-import type { Event, EventBody, Lane, Operation } from '../../harness/record/record.ts'
+import { ofType } from '../../harness/verdict/judge/timeline.ts'
+import type * as objectives from '../../harness/verdict/record/objectives.ts'
+import type { Plan } from '../../harness/verdict/record/plan.ts'
+import type { ClientsPlan } from '../../harness/verdict/record/rates.ts'
+import type { RunRecord } from '../../harness/verdict/record/read-record.ts'
+import type { Event, EventBody, Lane, Operation } from '../../harness/verdict/record/record.ts'
 import { readKeptRun } from '../support/kept-run.ts'
 
 /** They were recorded on a busy host. It counts as idle here, so that a miss is believed. */

@@ -1,6 +1,6 @@
 import { relative } from 'node:path'
 import type { Reporter, TestCase, TestModule, TestRunEndReason } from 'vitest/node'
-import { print } from '../../harness/commands/print.ts'
+import { print } from '../../harness/cli/print.ts'
 import { type Result, readResult, saveResult } from './results.ts'
 import type { Item } from './selection.ts'
 

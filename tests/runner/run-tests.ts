@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process'
 import { hash } from 'node:crypto'
 import { createVitest } from 'vitest/node'
-import { print } from '../../harness/commands/print.ts'
+import { print } from '../../harness/cli/print.ts'
 import { CASES, nameOf, Recorder } from './recorder.ts'
 import { exitCodeOf, forgetResult, isPending, readResult, summarize } from './results.ts'
 import { type Item, type Selection, select } from './selection.ts'

@@ -17,7 +17,7 @@ import {
   syntheticData,
 } from 'vault-drill'
 import { limitUploads } from '../../harness/cluster/bandwidth.ts'
-import { listKeys } from '../../harness/vault/api.ts'
+import { listKeys } from '../../harness/cluster/vault/api.ts'
 import builtIn from '../../scenarios/large.scenario.ts'
 
 /** At this rate, the snapshot takes over 70 s, as 9 GB do at 1 Gbit/s. It meets the same timeouts, and needs no CPU. */

@@ -1,9 +1,9 @@
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
+import { readCatalogue } from '../../harness/drill/plan/catalogue.ts'
+import { objectivesWithApplications } from '../../harness/drill/plan/plan-applications.ts'
 import { loadProject, type Project, withObjectivesOf } from '../../harness/project/project.ts'
-import { readCatalogue } from '../../harness/run/catalogue.ts'
-import { objectivesWithApplications } from '../../harness/run/plan-applications.ts'
-import { TARGETS } from '../../harness/targets/index.ts'
+import { TARGETS } from '../../harness/sandbox/targets.ts'
 import { TEST_PROJECT } from './project.ts'
 
 const example = loadProject(join(import.meta.dirname, '../..'))

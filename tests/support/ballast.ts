@@ -1,12 +1,12 @@
 import { createWriteStream } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { pipeline } from 'node:stream/promises'
+import { inNewFolder } from '../../harness/cluster/snapshot/unpack.ts'
 import type { Secret } from '../../harness/lib/secret.ts'
-import type { Product } from '../../harness/record/plan.ts'
-import { inNewFolder } from '../../harness/snapshot/unpack.ts'
-import { extendSnapshot, openSnapshot } from '../../harness/synthetic/barrier.ts'
-import { secretEntries } from '../../harness/synthetic/kinds.ts'
-import { withShares } from '../../harness/synthetic/seals.ts'
+import { extendSnapshot, openSnapshot } from '../../harness/sandbox/synthetic/barrier.ts'
+import { secretEntries } from '../../harness/sandbox/synthetic/kinds.ts'
+import { withShares } from '../../harness/sandbox/synthetic/seals.ts'
+import type { Product } from '../../harness/verdict/record/plan.ts'
 import { startOneServer } from './one-server.ts'
 
 export type Ballast = {

@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs'
 import { pathToFileURL } from 'node:url'
 import { type Browser, type BrowserContextOptions, chromium, type Page } from 'playwright-core'
 import { expect, onTestFinished } from 'vitest'
-import { ensureTool } from '../../harness/images/packages.ts'
+import { ensureTool } from '../../harness/lib/packages/packages.ts'
 
 const BROWSERS = ['/usr/bin/google-chrome', '/usr/bin/chromium-browser']
 

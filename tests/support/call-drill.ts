@@ -1,5 +1,5 @@
 import { stripVTControlCharacters } from 'node:util'
-import { runCommandLine } from '../../harness/commands/command-line.ts'
+import { runCommandLine } from '../../harness/cli/command-line.ts'
 
 type Called = { readonly stdout: string; readonly stderr: string; readonly status: number }
 

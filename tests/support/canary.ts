@@ -1,5 +1,5 @@
 import { Secret } from '../../harness/lib/secret.ts'
-import { findSecrets } from '../../harness/record/secrets.ts'
+import { findSecrets } from '../../harness/verdict/record/secrets.ts'
 
 /** No pattern recognizes this value, and no project marks it as secret. */
 export const CANARY = 'yellowbird'

@@ -1,9 +1,9 @@
-import type { Plan, SnapshotPlan } from '../../harness/record/plan.ts'
-import { NO_CLIENTS } from '../../harness/record/rates.ts'
-import type { RunRecord } from '../../harness/record/read-record.ts'
-import type { EventBody, Operation } from '../../harness/record/record.ts'
-import { resolvePlan } from '../../harness/run/resolve-plan.ts'
-import { scenario } from '../../harness/run/scenario.ts'
+import { resolvePlan } from '../../harness/drill/plan/resolve-plan.ts'
+import { scenario } from '../../harness/drill/scenario.ts'
+import type { Plan, SnapshotPlan } from '../../harness/verdict/record/plan.ts'
+import { NO_CLIENTS } from '../../harness/verdict/record/rates.ts'
+import type { RunRecord } from '../../harness/verdict/record/read-record.ts'
+import type { EventBody, Operation } from '../../harness/verdict/record/record.ts'
 
 const READ_BACK: Operation = {
   id: 1,

@@ -1,4 +1,4 @@
-import { readConsent, type Subject } from '../../harness/guest/consent.ts'
+import { readConsent, type Subject } from '../../harness/live/consent.ts'
 
 export const SUBJECT: Subject = {
   clusterId: '5e1f',

@@ -1,6 +1,6 @@
-import { connectEngine } from '../../harness/docker/engine.ts'
-import { resolveImages } from '../../harness/images/images.ts'
-import { STACK_IMAGES } from '../../harness/run/clusters.ts'
+import { STACK_IMAGES } from '../../harness/drill/clusters.ts'
+import { connectEngine } from '../../harness/sandbox/engine/engine.ts'
+import { resolveImages } from '../../harness/sandbox/images/images.ts'
 
 /** Gets the common images before the first test, because a build would starve a running cluster. */
 export default async function getImages(): Promise<void> {

@@ -1,9 +1,9 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { gunzipSync } from 'node:zlib'
-import type { AnyPlan, Plan } from '../../harness/record/plan.ts'
-import type { RunRecord } from '../../harness/record/read-record.ts'
-import type { Verdict } from '../../harness/record/verdict.ts'
+import type { AnyPlan, Plan } from '../../harness/verdict/record/plan.ts'
+import type { RunRecord } from '../../harness/verdict/record/read-record.ts'
+import type { Verdict } from '../../harness/verdict/record/verdict.ts'
 
 const FOLDER = join(import.meta.dirname, '../../fixtures/runs')
 

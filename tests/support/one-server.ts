@@ -1,16 +1,16 @@
 import { randomBytes } from 'node:crypto'
 import { writeFile } from 'node:fs/promises'
-import { type Container, createContainer } from '../../harness/docker/containers.ts'
-import { connectEngine } from '../../harness/docker/engine.ts'
-import { joinNetwork, ownContainer } from '../../harness/docker/own-container.ts'
-import { labelsOf } from '../../harness/docker/sweep.ts'
-import { resolveImages } from '../../harness/images/images.ts'
+import { health, initialize, VaultApi } from '../../harness/cluster/vault/api.ts'
 import { HttpClient } from '../../harness/lib/http.ts'
 import type { Secret } from '../../harness/lib/secret.ts'
 import { minutes } from '../../harness/lib/time.ts'
 import { NotYet, until } from '../../harness/lib/until.ts'
-import { DEFAULT_KEY_SHARES, type Product } from '../../harness/record/plan.ts'
-import { health, initialize, VaultApi } from '../../harness/vault/api.ts'
+import { type Container, createContainer } from '../../harness/sandbox/engine/containers.ts'
+import { connectEngine } from '../../harness/sandbox/engine/engine.ts'
+import { joinNetwork, ownContainer } from '../../harness/sandbox/engine/own-container.ts'
+import { labelsOf } from '../../harness/sandbox/engine/sweep.ts'
+import { resolveImages } from '../../harness/sandbox/images/images.ts'
+import { DEFAULT_KEY_SHARES, type Product } from '../../harness/verdict/record/plan.ts'
 
 type Options = {
   /** Vault unless given. */

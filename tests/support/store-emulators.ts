@@ -12,17 +12,17 @@ import {
   localStackSettings,
   REGION,
   s3Client,
-} from '../../harness/aws/aws.ts'
-import { createContainer } from '../../harness/docker/containers.ts'
-import { connectEngine } from '../../harness/docker/engine.ts'
-import { joinNetwork, ownContainer } from '../../harness/docker/own-container.ts'
-import { labelsOf } from '../../harness/docker/sweep.ts'
-import { hostProgram, TOOLS } from '../../harness/images/host-programs.ts'
-import { resolveImages } from '../../harness/images/images.ts'
-import { pinned } from '../../harness/images/recipe.ts'
+} from '../../harness/cluster/aws/aws.ts'
 import { runProgram } from '../../harness/lib/command.ts'
+import { hostProgram, TOOLS } from '../../harness/lib/packages/host-programs.ts'
+import { pinned } from '../../harness/lib/packages/recipe.ts'
 import { minutes } from '../../harness/lib/time.ts'
 import { until } from '../../harness/lib/until.ts'
+import { createContainer } from '../../harness/sandbox/engine/containers.ts'
+import { connectEngine } from '../../harness/sandbox/engine/engine.ts'
+import { joinNetwork, ownContainer } from '../../harness/sandbox/engine/own-container.ts'
+import { labelsOf } from '../../harness/sandbox/engine/sweep.ts'
+import { resolveImages } from '../../harness/sandbox/images/images.ts'
 
 /** An emulator with the empty bucket or container `backups`. */
 export type Store = {

@@ -1,6 +1,6 @@
 import { expect } from 'vitest'
-import type { Judgement } from '../../harness/judge/judgement.ts'
-import type { Reason, Verdict } from '../../harness/record/verdict.ts'
+import type { Judgement } from '../../harness/verdict/judge/judgement.ts'
+import type { Reason, Verdict } from '../../harness/verdict/record/verdict.ts'
 
 /** Returns a whole verdict as text, with one line for each field or item, so that a diff is readable. */
 export function formatVerdict({ timeline: { service, ...timeline }, ...verdict }: Verdict): string {

@@ -1,7 +1,7 @@
 import { appendFileSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { prepareEvidence, signRun } from '../../harness/evidence/sign.ts'
-import type { RunRecord } from '../../harness/record/read-record.ts'
+import type { RunRecord } from '../../harness/verdict/record/read-record.ts'
 import { readKeptRun } from './kept-run.ts'
 import { startedAt, writeRun } from './write-run.ts'
 

@@ -1,14 +1,14 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
-import { judgeRun } from '../../harness/judge/judge.ts'
-import { FORMAT } from '../../harness/record/files.ts'
-import type { RunRecord } from '../../harness/record/read-record.ts'
-import { hashPlan } from '../../harness/record/record.ts'
-import { readAttempts } from '../../harness/record/run-file.ts'
-import type { RunHeader } from '../../harness/record/run-header.ts'
-import { rememberPlans } from '../../harness/run/own-runs.ts'
-import { RunFolder } from '../../harness/run/run-folder.ts'
+import { rememberPlans } from '../../harness/drill/own-runs.ts'
+import { RunFolder } from '../../harness/drill/run-folder.ts'
+import { judgeRun } from '../../harness/verdict/judge/judge.ts'
+import { FORMAT } from '../../harness/verdict/record/files.ts'
+import type { RunRecord } from '../../harness/verdict/record/read-record.ts'
+import { hashPlan } from '../../harness/verdict/record/record.ts'
+import { readAttempts } from '../../harness/verdict/record/run-file.ts'
+import type { RunHeader } from '../../harness/verdict/record/run-header.ts'
 
 export const HOST = { cores: 2, memoryGiB: 24, os: 'Debian 12', engine: 'Docker 29.1.2' }
 export const HEADER = {

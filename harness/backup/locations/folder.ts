@@ -9,9 +9,9 @@ import {
 } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { type Source, withSavedAt } from '../../cluster/snapshot/unpack.ts'
 import { say } from '../../lib/say.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
-import { type Source, withSavedAt } from '../../snapshot/unpack.ts'
 
 /** A file that has not grown for this long counts as complete. */
 const QUIET_MS = 1000

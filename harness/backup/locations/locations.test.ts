@@ -4,7 +4,7 @@ import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { expect, test } from 'vitest'
 import { callDrill } from '../../../tests/support/call-drill.ts'
-import { inNewFolder } from '../../snapshot/unpack.ts'
+import { inNewFolder } from '../../cluster/snapshot/unpack.ts'
 
 test('a link in a folder does not expose another file of this host', () =>
   inNewFolder(async (root) => {

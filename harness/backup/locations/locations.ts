@@ -1,7 +1,7 @@
+import type { FileKeys } from '../../cluster/snapshot/file-kinds.ts'
+import type { Source } from '../../cluster/snapshot/unpack.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
 import { problemOfEndpoint, problemOfLocation, storeOf } from '../../project/location.ts'
-import type { FileKeys } from '../../snapshot/file-kinds.ts'
-import type { Source } from '../../snapshot/unpack.ts'
 import { filesOnDisk } from './folder.ts'
 import { filesInAzure, filesInGcs } from './rclone.ts'
 

@@ -2,10 +2,10 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { Readable } from 'node:stream'
 import { text } from 'node:stream/consumers'
-import { hostProgram } from '../../images/host-programs.ts'
+import type { Source } from '../../cluster/snapshot/unpack.ts'
 import { markForeign } from '../../lib/foreign-text.ts'
+import { hostProgram } from '../../lib/packages/host-programs.ts'
 import { maskSecrets, Secret } from '../../lib/secret.ts'
-import type { Source } from '../../snapshot/unpack.ts'
 import { StoreFailed } from './store-failed.ts'
 
 /** How rclone reaches a bucket or container. */

@@ -5,10 +5,10 @@ import {
   paginateListObjectsV2,
   S3Client,
 } from '@aws-sdk/client-s3'
+import type { Source } from '../../cluster/snapshot/unpack.ts'
 import { markForeign } from '../../lib/foreign-text.ts'
 import { quoteIfNeeded } from '../../lib/quoted.ts'
 import { messageOf } from '../../lib/until.ts'
-import type { Source } from '../../snapshot/unpack.ts'
 import { advice, settings } from '../user-aws.ts'
 import { StoreFailed } from './store-failed.ts'
 

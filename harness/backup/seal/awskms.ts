@@ -1,7 +1,7 @@
 import { DescribeKeyCommand, type KeyMetadata, KMSClient } from '@aws-sdk/client-kms'
+import type { Seal } from '../../cluster/snapshot/snapshot.ts'
 import { markForeign } from '../../lib/foreign-text.ts'
 import { messageOf } from '../../lib/until.ts'
-import type { Seal } from '../../snapshot/snapshot.ts'
 import { RestoreFailed } from '../restore.ts'
 import { advice, settings } from '../user-aws.ts'
 import { routeTo } from './relay.ts'

@@ -2,8 +2,8 @@ import { once } from 'node:events'
 import { connect, isIPv4, type Socket } from 'node:net'
 import { createInterface } from 'node:readline'
 import { Readable } from 'node:stream'
-import { type Container, unframe } from '../../docker/containers.ts'
 import { messageOf } from '../../lib/until.ts'
+import { type Container, unframe } from '../../sandbox/engine/containers.ts'
 
 /** An endpoint of a seal. */
 export type Route = {

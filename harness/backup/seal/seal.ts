@@ -1,7 +1,7 @@
 import { homedir } from 'node:os'
+import { describeKeys, type Seal } from '../../cluster/snapshot/snapshot.ts'
 import { scalarsIn, textOf } from '../../lib/hcl.ts'
 import { Secret } from '../../lib/secret.ts'
-import { describeKeys, type Seal } from '../../snapshot/snapshot.ts'
 import type { SealAccess } from '../isolated-server.ts'
 import { checkRoute, routeTo } from './relay.ts'
 import { type Connection, Stanza, sealsIn } from './stanza.ts'

@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs'
+import { isTrue } from '../../cluster/vault/user-config.ts'
 import { markForeign } from '../../lib/foreign-text.ts'
 import { isBlock, readHcl, type Setting, textOf, type Value } from '../../lib/hcl.ts'
 import { messageOf } from '../../lib/until.ts'
-import { isTrue } from '../../vault/user-config.ts'
 import type { Route } from './relay.ts'
 
 /** On the tmpfs of the isolated server: the files that its seal reads. */

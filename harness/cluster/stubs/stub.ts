@@ -1,6 +1,6 @@
 import type { File } from '../../lib/files.ts'
-import type { EventLog } from '../../record/event-log.ts'
-import type { SiteNames } from '../../record/plan.ts'
+import type { EventLog } from '../../verdict/record/event-log.ts'
+import type { SiteNames } from '../../verdict/record/plan.ts'
 import type { Shell } from '../shell.ts'
 
 /**

@@ -1,6 +1,6 @@
 import { type Document, isMap, parseDocument, stringify } from 'yaml'
 import type { OperatorHost } from '../../cluster/target.ts'
-import type { UserProcedure } from '../../record/plan.ts'
+import type { UserProcedure } from '../../verdict/record/plan.ts'
 import type { UserRunbook } from '../user-runbook.ts'
 
 /** Which procedure is read, and for which project. */

@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
-import { replicaOf } from '../../aws/aws.ts'
+import { replicaOf } from '../../cluster/aws/aws.ts'
 import { addressesOf } from '../../cluster/host-names.ts'
 import { innermost, readBash, type ShellCommand, type Variable } from '../bash.ts'
 import { procedureNames } from '../built-in.ts'

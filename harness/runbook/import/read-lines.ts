@@ -1,4 +1,4 @@
-import type { UserProcedure } from '../../record/plan.ts'
+import type { UserProcedure } from '../../verdict/record/plan.ts'
 import { readBash } from '../bash.ts'
 import { type Part, titleOf } from './markdown.ts'
 import * as rules from './rules.ts'

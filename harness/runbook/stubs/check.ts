@@ -9,7 +9,7 @@ import {
   Unsupported,
 } from '../../cluster/stubs/stub.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
-import type { SiteNames } from '../../record/plan.ts'
+import type { SiteNames } from '../../verdict/record/plan.ts'
 import { readBash, type ShellCommand } from '../bash.ts'
 import { type Procedure, pathFromHere, type Step } from '../procedure.ts'
 import { pathBeside } from '../unchecked.ts'

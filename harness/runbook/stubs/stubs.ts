@@ -12,7 +12,7 @@ import {
 } from '../../cluster/stubs/stub.ts'
 import { maskSecrets } from '../../lib/secret.ts'
 import { isBug, messageOf } from '../../lib/until.ts'
-import type { EventLog } from '../../record/event-log.ts'
+import type { EventLog } from '../../verdict/record/event-log.ts'
 import { openProcess, Terminal } from '../terminal.ts'
 import { currentDeployments, type Deployments } from './applications.ts'
 import { currentKeyring, Keyring } from './keys.ts'

@@ -7,7 +7,7 @@ runs:
     edits:
       - [runbook/unseal-nodes.md, about 20 min, about 45 min]
       # A run refuses an objective that arithmetic rules out, but this control tests the judge.
-      - &no-arithmetic [harness/run/plan-objectives.ts, if (why !== undefined), if (false)]
+      - &no-arithmetic [harness/drill/plan/plan-objectives.ts, if (why !== undefined), if (false)]
     command: run manual-unseal --product vault
     result: failed
     fails-with:
@@ -53,7 +53,7 @@ runs:
 
   - name: slow-election
     edits:
-      - [harness/run/resolve-plan.ts, wanted.raftMultiplier ?? 1, "10"]
+      - [harness/drill/plan/resolve-plan.ts, wanted.raftMultiplier ?? 1, "10"]
     command: run leader-crash --product vault
     result: failed
     fails-with:
@@ -239,7 +239,7 @@ runs:
 
   - name: balancer-takes-standbys
     edits:
-      - [harness/targets/docker/balancer.ts, expect status 200, "expect status 200,429"]
+      - [harness/sandbox/docker/balancer.ts, expect status 200, "expect status 200,429"]
     command: run balancer-lost --product vault
     result: failed
     fails-with:
@@ -372,7 +372,7 @@ runs:
 
   - name: weak-listeners
     edits:
-      - [harness/vault/config.ts, '"tls13"', '"tls12"']
+      - [harness/cluster/vault/config.ts, '"tls13"', '"tls12"']
       - [scenarios/certificate.scenario.ts, client_cert = true, client_cert = false]
     command: run certificate:renewed --product vault
     result: failed
@@ -437,7 +437,7 @@ runs:
   # This is the counterpart of that control: the corrected value passes.
   - name: service-drops-lost-pod
     edits:
-      - - harness/targets/kubernetes/chart/values.yaml
+      - - harness/sandbox/kubernetes/chart/values.yaml
         - "publishNotReadyAddresses: true"
         - "publishNotReadyAddresses: false"
     command: run host-lost --product vault --on kubernetes
@@ -453,7 +453,7 @@ runs:
 
   - name: pod-starts-late
     edits:
-      - - harness/targets/kubernetes/chart/templates/vault.tpl
+      - - harness/sandbox/kubernetes/chart/templates/vault.tpl
         - exec /usr/local/bin/
         - test ! -e /vault/data/vault.db || sleep 30; exec /usr/local/bin/
     command: run pod-deleted --product vault --on kubernetes
@@ -463,7 +463,7 @@ runs:
 
   - name: no-disruption-budget
     edits:
-      - - harness/targets/kubernetes/chart/values.yaml
+      - - harness/sandbox/kubernetes/chart/values.yaml
         - "enabled: true, maxUnavailable"
         - "enabled: false, maxUnavailable"
     command: run drain:your-values --product vault --on kubernetes

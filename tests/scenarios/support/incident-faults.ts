@@ -1,7 +1,7 @@
 import { aim, type Cluster, type Fault, type FaultKind, minutes, NotYet } from 'vault-drill'
 import { nodeServes } from '../../../harness/cluster/form-cluster.ts'
-import { startTools } from '../../../harness/faults/fault.ts'
-import { each } from '../../../harness/faults/processes.ts'
+import { startTools } from '../../../harness/drill/faults/fault.ts'
+import { each } from '../../../harness/drill/faults/processes.ts'
 import { nodeIdOf } from '../../../harness/project/network.ts'
 import {
   findDenial,

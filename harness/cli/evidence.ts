@@ -1,0 +1,170 @@
+import { writeFileSync } from 'node:fs'
+import { dirname, join, resolve } from 'node:path'
+import chalk from 'chalk'
+import { Command, Option } from 'commander'
+import { readCoverage, wasLooser } from '../evidence/coverage.ts'
+import { readDrills, standingOf } from '../evidence/drills.ts'
+import { type Period, periodPage } from '../evidence/period-page.ts'
+import { REVIEW, readReview } from '../evidence/review.ts'
+import { prepareEvidence, signRun } from '../evidence/sign.ts'
+import { FIRST_PAGE, verifyRun } from '../evidence/verify.ts'
+import { say } from '../lib/say.ts'
+import { formatMs, parseMs } from '../lib/time.ts'
+import { WrongInput } from '../lib/wrong-input.ts'
+import { loadProject } from '../project/project.ts'
+import { dateOf, overviewOf } from '../report/overview.ts'
+import { readRun } from '../report/read-run.ts'
+import { describePerson, hashOfList, type Role } from '../verdict/record/signature.ts'
+import { checkPeriod, FROM, since, until } from './history.ts'
+import { print } from './print.ts'
+import { describeCoverage } from './print-coverage.ts'
+import { PROJECT } from './run-options.ts'
+
+const signers = () =>
+  new Option('--signers <file>', 'who may sign: an allowed signers file of ssh-keygen')
+
+/** `evidence sign`, `verify`, `report`, `status` and `coverage`. */
+export function evidenceCommand(): Command {
+  const evidence = new Command('evidence').description(
+    'sign and verify runs, and write the audit report',
+  )
+  evidence
+    .command('sign')
+    .description('sign a run; without --key, write its review form')
+    .argument('<folder>', 'a run')
+    .option('--key <file>', 'your SSH key')
+    .addOption(
+      new Option('--as <role>', 'the approver signs after the operator')
+        .choices(['operator', 'approver'])
+        .default('operator'),
+    )
+    .option('--operator <person>', 'who ran the drill: "Ada Lovelace <ada@example.com>"')
+    .action(sign)
+  evidence
+    .command('verify')
+    .description('check the signatures of a run, and derive its verdicts again')
+    .argument('<folder>', 'a signed run')
+    .addOption(signers().makeOptionMandatory())
+    .action(verify)
+  evidence
+    .command('report')
+    .description('write the audit report of a period; exit with 1 unless it shows no gap')
+    .addOption(FROM)
+    .addOption(PROJECT)
+    .addOption(since(startOfQuarter(), 'the start of this quarter'))
+    .addOption(until())
+    .addOption(signers())
+    .option('--out <file>', 'where to write it', 'audit-report.html')
+    .action(report)
+  evidence
+    .command('status')
+    .description('exit with 1 if the last signed pass is too old, or a later drill did not pass')
+    .argument('[scenario]', 'only drills with this scenario')
+    .addOption(FROM)
+    .addOption(PROJECT)
+    .addOption(
+      new Option('--max-age <duration>', 'the oldest pass that counts')
+        .argParser(parseMs)
+        .default(parseMs('90d'), '90d'),
+    )
+    .addOption(signers())
+    .action(status)
+  evidence
+    .command('coverage')
+    .description('list each objective with its scenarios and their last results')
+    .addOption(FROM)
+    .addOption(PROJECT)
+    .action(async ({ from, project }: Runs) =>
+      print(...(await describeCoverage(from, loadProject(project)))),
+    )
+  return evidence
+}
+
+type SignOptions = { readonly key?: string; readonly as: Role; readonly operator?: string }
+
+async function sign(folder: string, { key, as: role, operator }: SignOptions): Promise<void> {
+  if (key === undefined) {
+    await prepareEvidence(folder, operator)
+    print(`Fill in ${join(folder, REVIEW)}. Then sign with --key.`)
+    return
+  }
+  const hash = await signRun(folder, { key, role, name: operator })
+  print(`${chalk.green('✓')} signed as ${role}; the list of files has the SHA-256 ${hash}`)
+  const { approver, actions } = readReview(readRun(folder))
+  if (role === 'operator' && approver !== '') print(`· ${approver} has to sign --as approver`)
+  const open = actions.filter(({ owner, due }) => owner === '' || due === '').length
+  if (open > 0) print(`· corrective actions in ${REVIEW} without an owner or a due date: ${open}`)
+}
+
+async function verify(folder: string, { signers }: { readonly signers: string }): Promise<void> {
+  const { run, review, isSigned, notCompared } = await verifyRun(folder, { signers })
+  if (!isSigned) throw new WrongInput(`${folder} is not signed`)
+  for (const { text } of run.problems) print(`${chalk.red('✗')} ${text}`)
+  if (run.problems.length > 0) {
+    process.exitCode = 1
+    return
+  }
+  const { operator, approver } = review
+  const { title, sentence, counts } = overviewOf(run)
+  const good = chalk.green('✓')
+  print(
+    `The drill took place on ${dateOf(run.file)}.`,
+    `${good} ${describePerson(operator, true)} has signed as operator`,
+    approver === ''
+      ? '· no approval was required'
+      : `${good} ${describePerson(approver, true)} has approved it`,
+    `${good} no file was changed; the list of files has the SHA-256 ${hashOfList(folder)}`,
+    `${good} the files give the verdicts that are reported`,
+    ...notCompared.map((file) => {
+      return `${chalk.yellow('?')} ${file} was not compared with the files: another version wrote it`
+    }),
+    '',
+    `What the run shows: ${title}. ${sentence} ${counts}`.trimEnd(),
+    `Read ${join(folder, FIRST_PAGE)} first.`,
+  )
+  if (notCompared.length > 0) process.exitCode = 2
+}
+
+type Runs = { readonly project?: string; readonly from: string; readonly signers?: string }
+
+async function report(options: Runs & Period & { readonly out: string }): Promise<void> {
+  const { from, signers, out, since, until } = options
+  checkPeriod(options)
+  const drills = await readDrills(from, { signers })
+  const coverage = await readCoverage(loadProject(options.project))
+  const place = { coverage, folder: dirname(resolve(out)), signers }
+  const { html, isGood, summary } = periodPage(drills, { since, until }, place)
+  writeFileSync(out, html)
+  print(summary, `report ${out}`)
+  process.exitCode = isGood ? 0 : 1
+}
+
+async function status(
+  scenario: string | undefined,
+  { from, project, signers, maxAge }: Runs & { readonly maxAge: number },
+): Promise<void> {
+  const what = `signed drill${scenario === undefined ? '' : ` with ${scenario}`} that met the project's objectives`
+  const coverage = await readCoverage(loadProject(project))
+  const drills = await readDrills(from, { signers })
+  const { lastGood, bad, open } = standingOf(drills, scenario, (run) => !wasLooser(run, coverage))
+  const ageMs = lastGood ? Date.now() - Date.parse(lastGood.run.file.started) : Infinity
+  print(
+    lastGood === undefined
+      ? `there is no ${what}`
+      : `the last ${what} is ${formatMs(ageMs)} old: ${lastGood.run.folder}`,
+    ...bad.map(({ run }) => {
+      const { title, sentence, counts } = overviewOf(run)
+      return `${chalk.red('✗')} ${run.folder}: ${title}. ${sentence} ${counts}`.trimEnd()
+    }),
+    ...open.map(({ failure }) => `${chalk.red('✗')} not corrected: ${failure}`),
+  )
+  if (lastGood && signers === undefined)
+    say('The signers are not verified: any key counts without --signers.')
+  process.exitCode = ageMs <= maxAge && bad.length + open.length === 0 ? 0 : 1
+}
+
+function startOfQuarter(): string {
+  const now = new Date()
+  const month = now.getUTCMonth() - (now.getUTCMonth() % 3)
+  return new Date(Date.UTC(now.getUTCFullYear(), month)).toISOString().slice(0, 10)
+}

@@ -1,0 +1,86 @@
+import { Command, Option } from 'commander'
+import { resolveClusterImages } from '../drill/clusters.ts'
+import { Search } from '../drill/explore/search.ts'
+import { setupOf } from '../drill/plan/user-inputs.ts'
+import { KINDS, type Kind } from '../drill/sequence.ts'
+import { parseMs } from '../lib/time.ts'
+import { WrongInput } from '../lib/wrong-input.ts'
+import { loadProject } from '../project/project.ts'
+import { connectEngine } from '../sandbox/engine/engine.ts'
+import type { Product } from '../verdict/record/plan.ts'
+import { chooseProducts, prepareRun } from './prepare-run.ts'
+import { count, PROJECT, VERSION } from './run-options.ts'
+import { stayAwake } from './stay-awake.ts'
+import { stopSignal } from './stop-signal.ts'
+
+type Options = {
+  readonly for: number
+  readonly seed: string
+  readonly steps: number
+  readonly kinds: readonly Kind[]
+  readonly procedures?: true
+  readonly product: Product | 'auto' | 'both'
+  readonly project?: string
+  readonly vaultVersion?: string
+  readonly parallel?: number
+}
+
+export const exploreCommand = (): Command =>
+  new Command('explore')
+    .description('chaos testing: run random fault sequences, and shrink failures')
+    .addOption(
+      new Option('--for <duration>', 'how long, such as 8h')
+        .argParser(parseMs)
+        .default(parseMs('1h'), '1h'),
+    )
+    .option(
+      '--seed <text>',
+      'the same seed draws the same rounds, and continues where it stopped',
+      'a',
+    )
+    .option('--steps <n>', 'steps in a round', count(50), 4)
+    .addOption(
+      new Option('--kinds <kinds...>', 'kinds of faults').choices(KINDS).default(KINDS, 'all'),
+    )
+    .option('--procedures', 'also run procedures of the runbook')
+    .addOption(
+      new Option('--product <product>', '"both" gives each half of the time')
+        .choices(['openbao', 'vault', 'both', 'auto'])
+        .default('auto'),
+    )
+    .addOption(VERSION)
+    .addOption(PROJECT)
+    .option('--parallel <n>', 'rounds at the same time (default: by cores and memory)', count(32))
+    .action(explore)
+
+async function explore(options: Options): Promise<void> {
+  const project = loadProject(options.project)
+  if (project.server.nodes === 1) {
+    throw new WrongInput(
+      'explore tests elections, so it needs at least 3 nodes, and your cluster has 1. Run what applies: ./drill run --suite nightly',
+    )
+  }
+  const setup = setupOf(project, options)
+  const signal = stopSignal()
+  stayAwake()
+  const engine = await connectEngine()
+  const products = await chooseProducts(engine, setup, signal)
+  // Of both products, before the first one has used its half of the time.
+  const clusters = products.map((each) => ({ ...each, cluster: {} }))
+  await resolveClusterImages(engine, clusters, { version: setup.version, signal })
+  const searches = products
+    .map(({ product, version }) => {
+      const prepare = (file: string, out: string, repeat: number) =>
+        prepareRun([file], { ...options, product, limit: {}, repeat, out, shard: [1, 1] }, signal)
+      return new Search(engine, { ...options, product, prepare }, version, signal)
+    })
+    // The search may always be stopped early, so the one with fewer rounds is first.
+    .sort((a, b) => a.rounds - b.rounds)
+  const codes: number[] = []
+  for (const search of searches) {
+    if (!signal.aborted) codes.push(await search.run(options.for / searches.length))
+  }
+  // What was found (1) counts more than a search that shows nothing (2).
+  const code = codes.includes(1) ? 1 : Math.max(...codes)
+  process.exitCode = signal.aborted ? signal.reason.exitCode : code
+}

@@ -1,0 +1,55 @@
+import { Argument, Command } from 'commander'
+import { products } from '../cluster/vault/products.ts'
+import { STACK_IMAGES } from '../drill/clusters.ts'
+import { imageNames } from '../lib/packages/recipe.ts'
+import { connectEngine } from '../sandbox/engine/engine.ts'
+import { type ImageName, localImage, releaseOf, resolveImages } from '../sandbox/images/images.ts'
+import { print } from './print.ts'
+import { stopSignal } from './stop-signal.ts'
+
+/** `images list` and `images get`; for the rest Docker's own commands are named in the help. */
+export function imagesCommand(): Command {
+  const images = new Command('images').description(
+    'list, pull or build the container images of runs',
+  )
+  images
+    .command('list')
+    .description('show which images Docker has')
+    .option('--names', 'only the names of the images that Docker has')
+    .action(list)
+  images
+    .command('get')
+    .description('pull or build images before a run needs them')
+    .addArgument(
+      new Argument('[name...]', 'without names: all that a run on OpenBao needs').choices(
+        imageNames,
+      ),
+    )
+    .action(get)
+  return images.addHelpText('after', HELP)
+}
+
+const HELP = `
+For a CI cache, or an air-gapped host:
+  docker save $(./drill images list --names) | gzip > images.tar.gz
+  docker load -i images.tar.gz
+Remove the built images:
+  docker image prune --all --filter label=vault-drill.component`
+
+async function list({ names }: { names?: true }): Promise<void> {
+  const engine = await connectEngine()
+  const previous = Object.keys(products).map((name) => [name as ImageName, 'previous'] as const)
+  for (const [name, release] of [...imageNames.map((name) => [name] as const), ...previous]) {
+    const image = await localImage(engine, name, release)
+    const where = image?.reference ?? 'missing; it is pulled or built when a run needs it'
+    if (!names) print(`${name.padEnd(11)} ${releaseOf(name, release).padEnd(8)} ${where}`)
+    else if (image !== undefined) print(image.reference)
+  }
+}
+
+async function get(names: readonly ImageName[]): Promise<void> {
+  const wanted = names.length === 0 ? (['openbao', 'awskms', ...STACK_IMAGES] as const) : names
+  const options = { signal: stopSignal() }
+  const images = await resolveImages<ImageName>(await connectEngine(), wanted, options)
+  for (const { reference } of Object.values(images)) print(reference)
+}

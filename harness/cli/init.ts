@@ -1,0 +1,150 @@
+import { cpSync, existsSync, writeFileSync } from 'node:fs'
+import { join, relative, resolve } from 'node:path'
+import { Command } from 'commander'
+import { parse, parseDocument } from 'yaml'
+import { findingsInConfig } from '../cluster/vault/config-findings.ts'
+import { readUserConfig } from '../cluster/vault/user-config.ts'
+import { replaceFile } from '../lib/replace-file.ts'
+import { WrongInput } from '../lib/wrong-input.ts'
+import { projectFileText, REQUIRED_KEYS, type Settings, whyInvalid } from '../project/init.ts'
+import { findContradictions, loadProject, PROJECT_FILE } from '../project/project.ts'
+import { ProjectFile } from '../project/schema.ts'
+import { readText, readYamlFile } from '../project/yaml-file.ts'
+import { RUNBOOK } from '../runbook/built-in.ts'
+import { adaptValues, findingsInValues } from '../sandbox/targets.ts'
+import { print } from './print.ts'
+
+type Options = {
+  readonly rto?: string
+  readonly rpo?: string
+  readonly failover?: string
+  readonly backupEvery?: string
+  readonly vaultConfig?: string
+  readonly helmValues?: string
+  readonly runbook?: true
+}
+
+const SCHEMA = join(import.meta.dirname, '../../vault-drill.schema.json')
+const COPY = 'runbook/'
+
+/** `init`: writes a project file, and on request a copy of the built-in runbook. */
+export const initCommand = (): Command =>
+  new Command('init')
+    .summary(`write ${PROJECT_FILE}: your Vault, your RTO and RPO`)
+    .description(`Writes ${PROJECT_FILE} into the working directory. It overwrites nothing.`)
+    .option('--rto <duration>', 'recovery time objective, such as 10min', duration('--rto'))
+    .option('--rpo <duration>', 'recovery point objective, such as 15min', duration('--rpo'))
+    .option('--failover <duration>', 'limit for a leader failover', duration('--failover'))
+    .option('--backup-every <duration>', 'time between two backups', duration('--backup-every'))
+    .option('--vault-config <file>', 'take settings from your server configuration')
+    .option('--helm-values <file>', 'take settings from your values of the Helm chart')
+    .option('--runbook', `copy the built-in runbook to ${COPY}, also into an existing project`)
+    .action(init)
+
+const duration = (option: string) => (text: string) => {
+  const why = whyInvalid('backups.every', text)
+  if (why !== undefined) throw new WrongInput(`${option} ${text}: ${why}`)
+  return text
+}
+
+function init({ runbook, ...options }: Options): void {
+  if (runbook && existsSync(COPY)) {
+    throw new WrongInput(
+      `${COPY} exists already. To use it, set runbook.folder in ${PROJECT_FILE}; for a new copy, move it away`,
+    )
+  }
+  if (!existsSync(PROJECT_FILE)) writeProject(options, runbook)
+  else if (runbook && Object.keys(options).length === 0) addRunbook()
+  else
+    throw new WrongInput(`${PROJECT_FILE} exists already. Edit it, or run init in another folder`)
+  const contradictions = findContradictions(loadProject(PROJECT_FILE))
+  for (const each of contradictions) print(`warning: ${each}`)
+  print(`\nNext${contradictions.length > 0 ? ', after you have corrected that' : ''}:
+  ./drill run full-restore${options.helmValues ? ' --on kubernetes' : ''}    # destroy a test cluster, restore it, and measure RTO and RPO
+  ./drill report --open`)
+}
+
+function writeProject(options: Options, hasRunbook = false): void {
+  const settings: Settings = {
+    // Helm values come last and win: `replicas` is more reliable than `retry_join`.
+    ...takeFrom(options.vaultConfig, 'server.config', findingsInConfig, readUserConfig),
+    ...takeFrom(options.helmValues, 'targets.kubernetes.values', findingsInValues, adaptValues),
+    'objectives.rto': options.rto,
+    'objectives.rpo': options.rpo,
+    'objectives.failover': options.failover,
+    'backups.every': options.backupEvery,
+    'runbook.folder': hasRunbook ? COPY : undefined,
+  }
+  // An installation below this folder is at the same place for everybody who checks it out.
+  const schema = relative('.', SCHEMA).startsWith('..') ? SCHEMA : `./${relative('.', SCHEMA)}`
+  writeFileSync(PROJECT_FILE, projectFileText(settings, schema), { flag: 'wx' })
+  print(`Wrote ${PROJECT_FILE}.`)
+  if (hasRunbook) copyRunbook()
+  for (const key of REQUIRED_KEYS.filter((each) => settings[each] === undefined)) {
+    print(`${key} is an example: replace it with yours.`)
+  }
+  if (options.backupEvery === undefined) {
+    print(
+      'Set backups.every: without it, the RPO of a drill is unknown, and a restore is INCONCLUSIVE.',
+    )
+  }
+}
+
+/**
+ * The valid settings that a file of the user implies. Prints each one, and each that is left out.
+ * @param pathKey names the file itself in the project, unless `validate` refuses it
+ */
+function takeFrom(
+  file: string | undefined,
+  pathKey: string,
+  findingsIn: typeof findingsInConfig,
+  validate: (text: string, file: string) => unknown,
+): Settings {
+  if (file === undefined) return {}
+  const text = readText(file)
+  const path = relative('.', resolve(file))
+  const taken: Record<string, string | number> = {}
+  print(`From ${file}:`)
+  try {
+    for (const { key, value, from } of findingsIn(text)) {
+      if (key in taken) continue
+      const why = whyInvalid(key, value)
+      if (why === undefined) taken[key] = value
+      print(
+        why ? `  not taken: ${key}: ${value} (${from}): ${why}` : `  ${key}: ${value} (${from})`,
+      )
+    }
+    validate(text, file)
+    taken[pathKey] = path.startsWith('..') ? file : path
+    print(`  ${pathKey}: ${taken[pathKey]}`)
+  } catch (error) {
+    if (!(error instanceof WrongInput)) throw error
+    print(`  not taken: ${pathKey}: ${error.message}`)
+  }
+  return taken
+}
+
+/** The section `runbook:` without a value, and the example that `init` wrote into it. */
+const EMPTY_SECTION = /^runbook: *(?:\r?\n|$)(?: +# folder: .*\r?\n)?/m
+
+/** Sets `runbook.folder`, unless the project has runbook settings that the folder would affect. */
+function addRunbook(): void {
+  readYamlFile(PROJECT_FILE, ProjectFile) // refuses an invalid file before anything is copied
+  const text = readText(PROJECT_FILE)
+  const section = `runbook:\n  folder: ${COPY}\n`
+  const edited = EMPTY_SECTION.test(text)
+    ? text.replace(EMPTY_SECTION, section)
+    : `${text}\n${section}`
+  copyRunbook()
+  if (parse(text).runbook || parseDocument(edited).errors.length > 0) {
+    print(`To use it, set "runbook.folder: ${COPY}" in ${PROJECT_FILE}.`)
+    return
+  }
+  replaceFile(PROJECT_FILE, edited)
+  print(`Set runbook.folder in ${PROJECT_FILE}.`)
+}
+
+function copyRunbook(): void {
+  cpSync(RUNBOOK, COPY, { recursive: true, force: false, errorOnExist: true })
+  print(`Copied the built-in runbook to ${COPY}.`)
+}

@@ -1,0 +1,103 @@
+import { createInterface } from 'node:readline/promises'
+import { Command } from 'commander'
+import { faultKind } from '../drill/faults/catalogue.ts'
+import { aim, nameOf, type PlannedFault, probe, untilGone } from '../drill/faults/fault.ts'
+import { seconds } from '../lib/time.ts'
+import { WrongInput } from '../lib/wrong-input.ts'
+import { isConfirmed } from '../live/confirmation.ts'
+import { loadProject } from '../project/project.ts'
+import { print } from './print.ts'
+import { PROJECT, pairs } from './run-options.ts'
+import { openSandbox } from './sandbox.ts'
+import { stopSignal } from './stop-signal.ts'
+
+export const injectCommand = (): Command =>
+  new Command('inject')
+    .description('inject a fault')
+    .argument('<fault>', 'a name from "./drill list --faults"')
+    .argument('[target]', 'leader, standby, a node, …; optional if the fault has only one')
+    .addOption(pairs('--set <name=value>', 'a setting of the fault', 'how=timeout'))
+    .action(inject)
+
+type Options = { readonly set: Readonly<Record<string, string>> }
+
+async function inject(name: string, target: string | undefined, { set }: Options): Promise<void> {
+  const kind = faultKind(name)
+  const { selectors } = kind
+  if (target === undefined && selectors.length > 1) {
+    throw new WrongInput(
+      `name a target: ./drill inject ${name} ${selectors[0]} (or ${selectors.slice(1).join(', ')})`,
+    )
+  }
+  const fault = aim(kind, target, set)
+  const signal = stopSignal()
+  const sandbox = await openSandbox({ signal })
+  const { cluster } = sandbox
+  const restarted = new Set<string>()
+  cluster.watchRestarts((node) => restarted.add(node))
+  const [planned] = (await sandbox.inject(fault)) as [PlannedFault]
+  if (kind.endsWithRestart && restarted.size > 0) {
+    // The service manager ends with this process.
+    const withinMs = seconds(cluster.names.service.restartSec + 30)
+    await untilGone(cluster, planned, { withinMs, signal })
+    sandbox.forget(planned)
+    print(`the service manager has restarted ${[...restarted].join(', ')}`)
+  } else if (kind.heal !== undefined) print('undo it: ./drill heal')
+  else
+    print(
+      kind.isRepairable
+        ? ONLY_REPAIR
+        : './drill heal cannot undo it; see what happens: ./drill status',
+    )
+}
+
+const ONLY_REPAIR =
+  'only a procedure repairs it: ./drill runbook run PROCEDURE (see ./drill runbook list)'
+
+export const healCommand = (): Command =>
+  new Command('heal')
+    .description('undo all active faults, in the sandbox or on your own cluster')
+    .argument('[cluster]', 'a name below "clusters" in the project file (default: the sandbox)')
+    .option(
+      '--old-data',
+      'replace the data of an unfinished repair with the data from before the fault',
+    )
+    .option('--yes <code>', 'confirm the plan for your own cluster')
+    .addOption(PROJECT)
+    .action(
+      async (
+        name: string | undefined,
+        options: { oldData?: true; yes?: string; project?: string },
+      ) => {
+        if (name === undefined) {
+          if (Object.keys(options).length > 0) throw new WrongInput('name the cluster to heal')
+          return healSandbox()
+        }
+        const { heal } = await import('../live/heal.ts')
+        await heal(name, loadProject(options.project), {
+          oldData: options.oldData === true,
+          say: print,
+          confirm: (code) => confirmPlan(name, code, options.yes),
+        })
+      },
+    )
+
+/** @throws {WrongInput} unless `--yes` has the code of the plan, or a person at a terminal agrees */
+async function confirmPlan(name: string, code: string, yes: string | undefined): Promise<void> {
+  if (isConfirmed({ yes }, code)) return
+  if (process.stdin.isTTY) {
+    using terminal = createInterface({ input: process.stdin, output: process.stdout })
+    const answer = await terminal.question(`Type "${name}" to apply this plan: `).catch(() => '')
+    if (answer.trim() === name) return
+  }
+  throw new WrongInput(`This plan was not applied. To apply it, add --yes ${code}`)
+}
+
+async function healSandbox(): Promise<void> {
+  const sandbox = await openSandbox()
+  print(`healed: ${(await sandbox.heal()).map(nameOf).join(', ') || 'nothing'}`)
+  for (const fault of sandbox.faults) {
+    const { seen } = await probe(sandbox.cluster, fault)
+    if (seen.length > 0) print(`still active: ${nameOf(fault)}; ${ONLY_REPAIR}`)
+  }
+}

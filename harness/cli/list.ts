@@ -1,0 +1,166 @@
+import chalk from 'chalk'
+import { Command, Option } from 'commander'
+import { FAULTS } from '../drill/faults/catalogue.ts'
+import { type Catalogue, readCatalogue, search, select } from '../drill/plan/catalogue.ts'
+import { missingOn } from '../drill/plan/needs.ts'
+import { findMisfit, type Subject } from '../drill/plan/scenario-fit.ts'
+import { readUserInputs, setupOf } from '../drill/plan/user-inputs.ts'
+import type { Scenario } from '../drill/scenario.ts'
+import { say } from '../lib/say.ts'
+import { formatMs } from '../lib/time.ts'
+import { WrongInput } from '../lib/wrong-input.ts'
+import { loadProject, type Project } from '../project/project.ts'
+import { runbookOf } from '../runbook/user-runbook.ts'
+import { TARGETS, targetNamed } from '../sandbox/targets.ts'
+import { align, print, printJson, wrap } from './print.ts'
+import { ON, PROJECT } from './run-options.ts'
+
+export const listCommand = (): Command =>
+  new Command('list')
+    .description('list scenarios and suites, or faults')
+    .argument('[text...]', 'only those with these words in their name, title or keywords')
+    .option('--suite <suite>', 'only the scenarios of this suite')
+    .addOption(
+      new Option('--faults', 'list faults, with their targets and settings').conflicts('suite'),
+    )
+    .option('--json', 'print JSON')
+    .addOption(ON)
+    .addOption(PROJECT)
+    .action(async (words: readonly string[], options: Options) => {
+      await (options.faults ? listFaults : listScenarios)(words.join(' '), options)
+    })
+
+type Options = {
+  readonly suite?: string
+  readonly on?: string
+  readonly faults?: true
+  readonly json?: true
+  readonly project?: string
+}
+
+const COLUMNS = 100
+
+/** The headings of the list, each with its scenario files. */
+const GROUPS = {
+  Failover:
+    'leader-crash leader-hangs step-down standby-loss balancer-lost host-lost pod-deleted drain',
+  'Node and quorum loss': 'node-replacement quorum-loss disk-full out-of-memory service-manager',
+  'Operator mistakes': 'second-init data-file-locked node-id-changed incident',
+  'Snapshots and restore':
+    'full-restore namespace-lost kubernetes-lost old-backup damaged-backup deleted-secrets',
+  'Much data': 'large',
+  Applications: 'applications',
+  'Region failover': 'region',
+  'Network partitions and degradation': 'network',
+  'Reads at standbys (OpenBao)': 'standby-reads',
+  'Seal, KMS and certificates': 'kms-outage manual-unseal seal transit certificate',
+  'Audit devices': 'audit-blocked',
+  Upgrades: 'upgrade',
+  'Runbook procedures': 'runbook',
+  'Load and SLO': 'load-slo',
+  Alerts: 'monitoring',
+  'Game days': 'gameday',
+}
+const [OTHER, PROJECT_GROUP] = ['Other', 'Scenarios of this project']
+const HEADINGS = [...Object.keys(GROUPS), OTHER, PROJECT_GROUP]
+
+async function listScenarios(text: string, options: Options): Promise<void> {
+  const { suite, json } = options
+  const project = loadProject(options.project)
+  const target = targetNamed(options.on)
+  const catalogue = await readCatalogue([], project, target)
+  const { scenarios, suites, broken } = catalogue
+  for (const { file, why } of broken) {
+    say(`${chalk.yellow('not readable')} ${file}: ${why}`)
+  }
+  const names = suite === undefined ? scenarios.keys() : select(catalogue, { names: [], suite })
+  const found = search(text, scenarios)
+  const subject = subjectOf(project, options.on)
+  const rows = [...names]
+    .filter((name) => found.includes(name))
+    .map((name) => rowOf(name, catalogue, subject))
+  if (rows.length === 0)
+    throw new WrongInput(`no scenario matches "${text}"; ./drill list shows all`)
+  if (json) {
+    printJson(rows)
+    return
+  }
+  for (const heading of HEADINGS) {
+    const group = rows.filter((row) => row.group === heading)
+    if (group.length > 0) print(chalk.bold(heading), ...describeGroup(group), '')
+  }
+  if (text !== '' || suite !== undefined) return
+  const about = [...suites].map(([name, { description, scenarios }]) => {
+    return [`  ${chalk.cyan(name)}`, String(scenarios.length).padStart(3), description]
+  })
+  print(chalk.bold('Suites, with their number of scenarios'), ...align(about))
+}
+
+function subjectOf(project: Project, on: string | undefined): Subject {
+  const { product } = project.server
+  const inputs = readUserInputs(setupOf(project, { on }))
+  return { ...inputs, project, ...(product && { products: [product] }) }
+}
+
+function rowOf(name: string, { scenarios, suites, userScenarios }: Catalogue, subject: Subject) {
+  const runbook = runbookOf(subject.project)
+  const scenario = scenarios.get(name) as Scenario
+  const { title, takesMs } = scenario
+  const [file = ''] = name.split(':')
+  const [topic = OTHER] =
+    Object.entries(GROUPS).find(([, files]) => files.split(' ').includes(file)) ?? []
+  return {
+    name,
+    title,
+    takesMs,
+    group: userScenarios.includes(name) ? PROJECT_GROUP : topic,
+    targets: TARGETS.filter((each) => !missingOn(each, scenario, runbook)).map((each) => each.name),
+    notApplicable: findMisfit(name, scenario, subject),
+    suites: [...suites].filter(([, each]) => each.scenarios.includes(name)).map(([each]) => each),
+  }
+}
+
+function describeGroup(rows: readonly ReturnType<typeof rowOf>[]): readonly string[] {
+  const nameWidth = Math.max(...rows.map(({ name }) => name.length))
+  return rows.flatMap(({ name, title, takesMs, notApplicable }) => {
+    const duration = (takesMs === undefined ? '' : roughly(takesMs)).padStart(6)
+    const indent = `  ${name.padEnd(nameWidth)}  ${duration}  `.length
+    const width = Math.max(COLUMNS - indent, 20)
+    const { why, wayOut } = notApplicable ?? {}
+    const needs = why ? wrap(`Not applicable: ${why}${wayOut ? `. ${wayOut}` : ''}`, width) : []
+    const [first, ...rest] = [...wrap(title, width), ...needs.map((line) => chalk.yellow(line))]
+    return [
+      `  ${chalk.cyan(name.padEnd(nameWidth))}  ${chalk.dim(duration)}  ${first}`,
+      ...rest.map((line) => `${' '.repeat(indent)}${line}`),
+    ]
+  })
+}
+
+/** `40 s`, `3 min` */
+const roughly = (ms: number): string =>
+  ms < 60_000 ? formatMs(ms) : `${Math.round(ms / 60_000)} min`
+
+function listFaults(text: string, { json }: Options): void {
+  const faults = FAULTS.filter(({ name, description }) =>
+    `${name} ${description}`.toLowerCase().includes(text.toLowerCase()),
+  ).map((kind) => {
+    const { name, description, selectors, settings = {}, needs = [] } = kind
+    return { name, description, targets: selectors, settings, needs }
+  })
+  if (faults.length === 0) throw new WrongInput(`no fault matches "${text}"`)
+  if (json) {
+    printJson(faults)
+    return
+  }
+  for (const { name, description, targets, settings, needs } of faults) {
+    const details = [
+      `${description}${needs.length > 0 ? ` (needs ${needs.join(', ')})` : ''}`,
+      ...Object.entries(settings).map(
+        ([key, { default: value, description, choices }]) =>
+          `--set ${key}=${value}  ${description}${choices ? `: ${choices.join(', ')}` : ''}`,
+      ),
+    ]
+    const lines = details.flatMap((each) => wrap(each, COLUMNS - 4)).map((line) => `    ${line}`)
+    print(`${chalk.cyan(name)} ${targets.join(' | ')}`, ...lines)
+  }
+}

@@ -1,0 +1,123 @@
+import chalk from 'chalk'
+import type { OperatorHost } from '../cluster/target.ts'
+import { products } from '../cluster/vault/products.ts'
+import { describeFault } from '../drill/faults/fault.ts'
+import { readProcedures } from '../drill/plan/procedures.ts'
+import type { Job } from '../drill/run.ts'
+import { count } from '../lib/count.ts'
+import { formatMs } from '../lib/time.ts'
+import type { Project } from '../project/project.ts'
+import { describeSubstitution } from '../report/substitutions.ts'
+import { describeStep } from '../runbook/describe-procedure.ts'
+import type { Procedure } from '../runbook/procedure.ts'
+import { loadRunbook } from '../runbook/user-runbook.ts'
+import { plannedSubstitutions } from '../runbook/user-shell.ts'
+import { targetOf } from '../sandbox/targets.ts'
+import { describeSize } from '../verdict/judge/data.ts'
+import { describeObjective } from '../verdict/judge/describe-objective.ts'
+import type { Application } from '../verdict/record/applications.ts'
+import type { Objective } from '../verdict/record/objectives.ts'
+import type { LoadPlan, Plan } from '../verdict/record/plan.ts'
+import { align } from './print.ts'
+
+/** The output of `run --dry-run`: the project, the plan of each scenario, and the total. */
+export function describePlans({ file }: Project, jobs: readonly Job[]): readonly string[] {
+  const times = jobs.flatMap(({ scenario: { takesMs, load }, plan }) => {
+    // The project's rate and limits can make a load longer.
+    const addedMs = (plan.load?.lengthMs ?? 0) - (load?.lengthMs ?? 0)
+    return takesMs === undefined ? [] : takesMs + addedMs
+  })
+  const sumMs = times.reduce((sum, ms) => sum + ms, 0)
+  const bound = times.length < jobs.length ? 'more than' : 'about'
+  const total = [
+    `${jobs.length} ${jobs.length === 1 ? 'scenario' : 'scenarios'}`,
+    ...(sumMs > 0 ? [`${bound} ${formatMs(sumMs)}${jobs.length > 1 ? ' one at a time' : ''}`] : []),
+  ]
+  return [
+    `Project: ${file ?? 'none, so the default objectives apply; "./drill init" writes one'}`,
+    ...jobs.flatMap((job) => ['', ...describeJob(job)]),
+    '',
+    `Total: ${total.join(', ')}. Nothing was started.`,
+  ]
+}
+
+/** The lines of one scenario. `rehearsal` describes what a live drill does before the fault. */
+export function describeJob(
+  { plan, scenario }: Job,
+  rehearsal: readonly string[] = [],
+): readonly string[] {
+  const { name, title, source, runbook, objectives, changes } = plan
+  const { onlyFaults, operator } = targetOf(plan.cluster)
+  const faults = [scenario.fault ?? []].flat().map((fault) => {
+    return [describeFault(fault), onlyFaults?.[fault.kind.name] ?? []].flat().join(': ')
+  })
+  const procedures = readProcedures(
+    scenario,
+    runbook && loadRunbook(runbook),
+    operator,
+    plan.cluster.seal,
+  )
+  const sections = {
+    Cluster: plan.cluster.guest ? [] : [describeCluster(plan)],
+    Data: describeSize(plan.cluster),
+    Load: plan.load ? [describeLoad(plan.load)] : [],
+    Rehearsal: rehearsal,
+    Fault: faults.length === 0 && scenario.body ? ["any that the scenario's code injects"] : faults,
+    Apps: (plan.applications ?? []).map(describeApplication),
+    Procedures: procedures.flatMap((each) => describeProcedure(each, operator)),
+    Substitute: [...new Set(procedures.flatMap(plannedSubstitutions).map(describeSubstitution))],
+    Objectives: align(objectives.map(cellsOf)),
+    Options: changes,
+  }
+  return [
+    `${chalk.bold(name)}  ${title}${source === undefined ? '' : chalk.dim(`  [${source}]`)}`,
+    ...Object.entries(sections).flatMap(([heading, lines]) =>
+      lines.map((line, i) => `  ${(i === 0 ? heading : '').padEnd(10)}  ${line}`),
+    ),
+  ]
+}
+
+function describeLoad({ perSecond, lengthMs, writes, lists = 0, doublings }: LoadPlan): string {
+  const mix = `${Math.round(100 * writes)} % writes, ${Math.round(100 * lists)} % lists`
+  const growth = doublings ? `, then doubled ${count(doublings, 'time')}` : ''
+  return `${count(perSecond, 'request')} a second (${mix}) for ${formatMs(lengthMs)}${growth}`
+}
+
+function describeCluster({ product, version, upgradeTo, cluster }: Plan): string {
+  const { nodes = 3, seal = 'awskms', secondRegion, monitoring, config } = cluster
+  return [
+    `${products[product].title} ${version}${upgradeTo ? ` → ${upgradeTo}` : ''}`,
+    `${count(nodes, 'node')} in ${targetOf(cluster).title}`,
+    { awskms: 'AWS KMS auto-unseal', shamir: 'Shamir seal', transit: 'transit auto-unseal' }[seal],
+    ...(config ? ['your configuration'] : []),
+    ...(secondRegion ? ['second region'] : []),
+    ...(monitoring ? ['monitoring'] : []),
+  ].join(', ')
+}
+
+const describeApplication = (application: Application): string =>
+  'compose' in application
+    ? `${application.name}: ${application.compose}`
+    : `${application.name}: ${application.command}  (on this host, not confined)`
+
+/** It has the steps if they were inferred from free-form text, or if they run on the user's host. */
+export function describeProcedure(
+  procedure: Procedure,
+  { isReal }: Pick<OperatorHost, 'isReal'>,
+): readonly string[] {
+  const { name, origin, isFreeForm, before, steps } = procedure
+  const opening = { number: 0, title: 'Before you start', line: 1, text: '', blocks: before }
+  const shown = isFreeForm || isReal ? [...(before.length > 0 ? [opening] : []), ...steps] : []
+  const lines = shown.flatMap((step) => describeStep(step, procedure))
+  return [
+    `${name} (${origin})`,
+    ...lines.flatMap((text) => text.split('\n')).map((line) => `  ${line}`),
+  ]
+}
+
+function cellsOf(objective: Objective): readonly string[] {
+  const { label, target } = describeObjective(objective)
+  const { source, isInformational } = objective
+  const notes = [isInformational && 'informational', source && chalk.dim(`[${source}]`)]
+  return [label, target === undefined ? '' : `target ${target}`, notes.filter(Boolean).join('  ')]
+}

@@ -1,0 +1,80 @@
+import chalk from 'chalk'
+import type { Job } from '../drill/run.ts'
+import { momentOf } from '../report/moments.ts'
+import { describeUserInputs } from '../verdict/judge/user-inputs.ts'
+import type { Event } from '../verdict/record/record.ts'
+import type { Verdict } from '../verdict/record/verdict.ts'
+import { print } from './print.ts'
+import { describeVerdict } from './print-verdict.ts'
+import { StatusLine } from './status-line.ts'
+
+/** Prints what happens in a run: a line for each event, and each verdict. */
+export class RunScreen {
+  readonly #status: StatusLine
+  readonly #nameWidth: number
+  readonly #from = performance.now()
+  readonly #alerts = new Map<string, string>()
+
+  /** `hasStatus`: the last line says what each scenario does now. */
+  constructor(jobs: readonly Job[], hasStatus: boolean) {
+    printUserInputs(jobs)
+    this.#status = new StatusLine(jobs.length, hasStatus)
+    this.#nameWidth = jobs.length > 1 ? Math.max(...jobs.map(({ label }) => label.length)) : 0
+  }
+
+  event = (job: Job, event: Event): void => {
+    this.#status.follow(job, event)
+    if (job.plan.isGameDay && !isShownToPlayer(event)) return
+    if (['note', 'diagnosis', 'skipped'].includes(event.type)) return
+    if (event.type === 'alert' && this.#isRepeated(`${job.label} ${event.name}`, event)) return
+    const text = describeEvent(event)
+    if (text === undefined) return
+    const time = timeOf(performance.now() - this.#from)
+    const name = this.#nameWidth > 0 ? `${chalk.cyan(job.label.padEnd(this.#nameWidth))} ` : ''
+    const line = job.plan.isGameDay ? '\n' : '' // below the player's prompt
+    this.above(() => print(`${line}${time}  ${name}${text}`))
+  }
+
+  /** Each receiver gets the same alert. */
+  #isRepeated(alert: string, { status }: { readonly status: string }): boolean {
+    const before = this.#alerts.get(alert)
+    this.#alerts.set(alert, status)
+    return before === status
+  }
+
+  verdict = (job: Job, verdict: Verdict, isFinal: boolean): void => {
+    this.#status.finish(job, isFinal)
+    this.above(() => print(...describeVerdict(job.plan.name, verdict, isFinal)))
+  }
+
+  /** Lets `write` print whole lines. */
+  above<Result>(write: () => Result): Result {
+    return this.#status.above(write)
+  }
+
+  close(): void {
+    this.#status.close()
+  }
+}
+
+/** Prints what is not tested of a user's files, once for all scenarios. */
+export function printUserInputs(jobs: readonly Job[]): void {
+  for (const line of new Set(jobs.flatMap(({ plan }) => describeUserInputs(plan)))) {
+    print(line)
+  }
+}
+
+/** Whether the player of a game day may see this event. */
+const isShownToPlayer = (event: Event): boolean =>
+  ['alert', 'cluster'].includes(event.type) || (event.type === 'step' && event.origin !== 'shell')
+
+/** The time since the start of a run, in front of a line. */
+export const timeOf = (ms: number): string => chalk.dim(`${(ms / 1000).toFixed(1).padStart(6)} s`)
+
+/** The line of an event, in its colour. `undefined`: it is not printed. */
+export function describeEvent(event: Event): string | undefined {
+  const moment = momentOf(event)
+  return moment && PAINT[moment.tone](moment.text)
+}
+
+const PAINT = { fault: chalk.red, bad: chalk.red, doubt: chalk.yellow, good: String, plain: String }

@@ -1,0 +1,72 @@
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { stripVTControlCharacters } from 'node:util'
+import { expect, onTestFinished, test } from 'vitest'
+import { checkRecord } from '../../tests/support/check-record.ts'
+import { writeRun } from '../../tests/support/write-run.ts'
+import { readRun } from '../report/read-run.ts'
+import { judgeRun } from '../verdict/judge/judge.ts'
+import type { ObjectiveResult, Verdict } from '../verdict/record/verdict.ts'
+import { describeTotals, describeVerdict } from './print-verdict.ts'
+
+const RTO: ObjectiveResult = {
+  id: 'rto',
+  kind: 'recovery',
+  label: 'RTO',
+  target: '5 min',
+  source: 'DR policy 4.2; agreed in May',
+  isInformational: false,
+  result: 'met',
+  measured: '2 min 33 s',
+}
+
+function linesOf(parts: Partial<Verdict>): readonly string[] {
+  const verdict = { ...judgeRun(checkRecord('one')), product: 'openbao', version: '2.6.2' } as const
+  return describeVerdict('one', { ...verdict, data: undefined, ...parts }).map(
+    stripVTControlCharacters,
+  )
+}
+
+test('a verdict says with how much data it was measured', () => {
+  expect(linesOf({ data: { text: 'an unknown amount' } })).toContain('  Data: an unknown amount')
+})
+
+test('a verdict is an aligned table, whatever the titles of its checks', () => {
+  const title = 'every tenant can read the secrets that it wrote before the restore'
+  const objectives: readonly ObjectiveResult[] = [
+    { ...RTO, kind: 'check', label: title, measured: 'yes', target: undefined },
+    { ...RTO, detail: '33 s measured' },
+    { ...RTO, label: 'Failover', measured: '3 s', isInformational: true, result: 'missed' },
+    { ...RTO, label: 'Lost writes', measured: '0 of 916 acknowledged writes', target: undefined },
+  ]
+  expect(linesOf({ objectives })).toEqual([
+    'PASSED one (OpenBao 2.6.2)',
+    '  ✓ RTO          2 min 33 s  target 5 min  33 s measured  [DR policy 4.2]',
+    '  · Failover     3 s         target 5 min  informational, missed  [DR policy 4.2]',
+    '  ✓ Lost writes  0 of 916 acknowledged writes',
+    `  ✓ ${title}: yes`,
+  ])
+})
+
+test('a verdict that did not pass has its reason, and so has each "?", once', () => {
+  const unclear = (because: string) => ({ ...RTO, result: 'inconclusive', because }) as const
+  const objectives = [unclear('the host was busy'), unclear('too few requests')]
+  expect(linesOf({ result: 'inconclusive', because: 'The host was busy.', objectives })).toEqual([
+    'INCONCLUSIVE one (OpenBao 2.6.2)',
+    '  The host was busy.',
+    expect.stringMatching(/^ {2}\? RTO /),
+    expect.stringMatching(/^ {2}\? RTO /),
+    '      too few requests',
+  ])
+})
+
+test('totals name what did not pass, and count each result', () => {
+  const out = mkdtempSync(join(tmpdir(), 'totals-'))
+  onTestFinished(() => rmSync(out, { recursive: true }))
+  const records = ['a', 'b', 'c'].map((name) => checkRecord(name, { holds: name !== 'b' }))
+  expect(describeTotals(readRun(writeRun(out, records))).map(stripVTControlCharacters)).toEqual([
+    expect.stringMatching(/^FAILED {2}b {2}\S/),
+    expect.stringMatching(/^3 scenarios in .*: 2 passed, 1 failed$/),
+  ])
+})

@@ -1,0 +1,96 @@
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { dirname, resolve } from 'node:path'
+import { pathToFileURL } from 'node:url'
+import { Command, Option } from 'commander'
+import { recordDurations } from '../drill/durations.ts'
+import { RunFolder } from '../drill/run-folder.ts'
+import { isInvalid, verifyRun } from '../evidence/verify.ts'
+import { replaceFile } from '../lib/replace-file.ts'
+import { say } from '../lib/say.ts'
+import { WrongInput } from '../lib/wrong-input.ts'
+import { announce, notifyAddress } from '../report/announce.ts'
+import { prometheusText } from '../report/metrics.ts'
+import { exitCodeOfRun } from '../report/read-run.ts'
+import { writeReport } from '../report/report.ts'
+import { mergeRuns } from '../verdict/record/run-file.ts'
+import { print } from './print.ts'
+import { describeTotals } from './print-verdict.ts'
+
+type Options = {
+  readonly open?: true
+  readonly out?: string
+  readonly metrics?: string
+  readonly durations?: string
+  readonly notify?: true
+  readonly expect?: readonly string[]
+}
+
+export const reportCommand = (): Command =>
+  new Command('report')
+    .description(
+      'derive the verdicts of a run again, and write its HTML, Markdown and JUnit reports',
+    )
+    .argument('[folder...]', 'a run, or several shards with --out', ['reports/latest'])
+    .option('--open', 'open the HTML report in your browser')
+    .option('--out <folder>', 'write to this folder instead of into the run')
+    .option('--notify', 'send the result to the webhook in the variable DRILL_NOTIFY')
+    .addOption(
+      new Option('--metrics <file>', 'write Prometheus metrics instead of reports').conflicts(
+        'open',
+      ),
+    )
+    .option('--durations <file>', 'record how long each scenario took, for "run --durations"')
+    .option('--expect <suite...>', 'exit with 0 only if these suites ran')
+    .action(report)
+
+async function report(folders: readonly string[], options: Options): Promise<void> {
+  const { out, metrics, durations, notify, expect, open } = options
+  const address = notify ? notifyAddress() : undefined
+  const folder = folders.length > 1 ? await merge(folders, out) : (folders[0] as string)
+  await RunFolder.endKilledWatch(folder)
+  const { run, notCompared } = await verifyRun(folder, { suites: expect })
+  if (metrics === undefined) {
+    const path = await writeReport(run, out).catch(suggestFolder)
+    const notes = notCompared.map((file) => `${file} differs: another version wrote it`)
+    print(...describeTotals(run), ...notes, `report ${path}`)
+    if (open) await openInBrowser(path)
+  } else replaceFile(metrics, prometheusText(run))
+  if (durations !== undefined) recordDurations(durations, run.scenarios)
+  await announce(run, address)
+  for (const { text } of run.problems) say(`the run does not count: ${text}`)
+  process.exitCode = exitCodeOfRun(run)
+}
+
+/** A missing browser does not change the exit code, which is the result of the run. */
+async function openInBrowser(path: string): Promise<void> {
+  const opener = process.platform === 'darwin' ? 'open' : 'xdg-open'
+  const child = spawn(opener, [resolve(path)], { detached: true, stdio: 'ignore' })
+  child.unref()
+  await once(child, 'spawn').catch(() => {
+    say(`${opener} is not installed; open ${pathToFileURL(path)} in a browser`)
+  })
+}
+
+/** Verifies each shard first: the merged `run.json` would hide an edit to that of a shard. */
+async function merge(folders: readonly string[], out: string | undefined): Promise<string> {
+  if (out === undefined) throw new WrongInput('name a new folder for all of them: --out FOLDER')
+  for (const folder of folders) {
+    const shard = await verifyRun(folder)
+    if (!isInvalid(shard)) continue
+    const lines = shard.run.problems.map(({ text }) => `\n  ${text}`)
+    throw new WrongInput(
+      `${folder} is not as it was recorded, so nothing was merged:${lines.join('')}`,
+    )
+  }
+  mergeRuns(folders, out)
+  return out
+}
+
+/** A run may be on read-only storage. */
+function suggestFolder(error: NodeJS.ErrnoException): never {
+  if (!['EACCES', 'EPERM', 'EROFS'].includes(error.code ?? '')) throw error
+  throw new WrongInput(
+    `${dirname(error.path ?? '')} cannot be written; name another folder: --out FOLDER`,
+  )
+}

@@ -1,0 +1,179 @@
+import { randomBytes } from 'node:crypto'
+import { platform } from 'node:os'
+import { createInterface } from 'node:readline/promises'
+import chalk from 'chalk'
+import type { Command } from 'commander'
+import { hostOf, type Job } from '../drill/run.ts'
+import { RunFolder } from '../drill/run-folder.ts'
+import { hashInput } from '../lib/code-version.ts'
+import { formatMs } from '../lib/time.ts'
+import { WrongInput } from '../lib/wrong-input.ts'
+import { computeCode, isConfirmed } from '../live/confirmation.ts'
+import { describeConsent } from '../live/consent.ts'
+import { clearAgain, drive } from '../live/drive.ts'
+import { checkJob, type LiveJob, subjectOf } from '../live/plan.ts'
+import { type Cleared, preflight } from '../live/preflight.ts'
+import { findScripts } from '../live/shell-input.ts'
+import { loadProject } from '../project/project.ts'
+import type { RunFile } from '../verdict/record/run-file.ts'
+import { askWho, checkTerminal } from './attend.ts'
+import { chooseScenarios, forProducts } from './choose-scenarios.ts'
+import { describeWhole, folderNameOf, jobsOf, planAll } from './prepare-run.ts'
+import { align, print } from './print.ts'
+import { describeJob, describeProcedure } from './print-plan.ts'
+import { RunScreen } from './print-run.ts'
+import { listNotApplicable } from './print-verdict.ts'
+import type { Options } from './run-options.ts'
+
+/** The cluster decides these, or they would repeat a fault without a new confirmation. */
+const ONLY_IN_SANDBOX = [
+  'vaultVersion',
+  'upgradeTo',
+  'parallel',
+  'repeat',
+  'shard',
+  'durations',
+  'data',
+  'bandwidth',
+  'resume',
+  'keep',
+]
+
+/**
+ * `run --on CLUSTER`: checks the cluster, and shows the plan. With its code, it runs it.
+ * @returns `undefined` for a dry run
+ * @throws {WrongInput} with nothing changed, unless an earlier scenario has run
+ */
+export async function runAsGuest(
+  names: readonly string[],
+  options: Options & { readonly on: string },
+  command: Command,
+  signal: AbortSignal,
+): Promise<{ readonly path: string; readonly file: RunFile } | undefined> {
+  checkOptions(names, options, command)
+  let cleared = await preflight(options.on, loadProject(options.project))
+  const { header, jobs, live, wanted } = await plan(cleared, names, options)
+  const unseeded = jobs.map((job) => ({ ...job.plan, seed: '', run: undefined }))
+  const code = computeCode([unseeded, live, header.inputs])
+  if (!isConfirmed(options, code)) {
+    print(...listNotApplicable(wanted.notApplicable), ...describePlan(cleared, jobs, live), '')
+    const next = `Nothing was changed. To run this plan, add --yes ${code}`
+    if (options.dryRun) return void print(next)
+    const other = `${options.yes} is the code of another plan: a file, the consent or an environment variable differs`
+    throw new WrongInput(options.yes ? `${other}. ${next}` : next)
+  }
+  if (await confirmDataLoss(cleared, jobs, signal)) cleared = await clearAgain(cleared)
+  const plans = jobs.map((job) => job.plan)
+  const folder = RunFolder.create(options.out, header.suite ?? folderNameOf(plans), header, plans)
+  const begun = jobsOf(folder.plans, wanted.catalogue)
+  const screen = new RunScreen(begun, process.stdout.isTTY && !options.attended)
+  const file = await drive({
+    ...{ cleared, folder, host: header.host, jobs: begun, signal },
+    ...(options.attended && { askWho }),
+    onEvent: screen.event,
+    onVerdict: screen.verdict,
+  }).finally(() => screen.close())
+  return { path: folder.path, file }
+}
+
+function checkOptions(names: readonly string[], options: Options, command: Command): void {
+  const other = command.options.find((option) => {
+    const key = option.attributeName()
+    return command.getOptionValueSource(key) === 'cli' && ONLY_IN_SANDBOX.includes(key)
+  })
+  if (other !== undefined) throw new WrongInput(`${other.long} works only in the sandbox`)
+  if (names.length === 0 && options.suite === undefined) {
+    throw new WrongInput(`name the scenarios for ${options.on}, such as leader-crash`)
+  }
+  if (options.attended) checkTerminal()
+}
+
+async function plan(cleared: Cleared, names: readonly string[], options: Options) {
+  const { name, product, infrastructure } = cleared
+  if (![product, 'auto'].includes(options.product)) {
+    throw new WrongInput(`${name} runs ${product}; leave out --product`)
+  }
+  const setup = { product, version: undefined }
+  const subject = { ...subjectOf(cleared), setup, target: infrastructure.target }
+  const wanted = forProducts(await chooseScenarios(subject, names, options), [product], names)
+  const servers = [{ product, version: cleared.version.replace(/\+.*/, '') }]
+  const seed = options.seed ?? randomBytes(4).toString('hex')
+  const jobs = jobsOf(planAll(wanted, servers, seed, options), wanted.catalogue)
+  const live: LiveJob[] = []
+  for (const job of jobs) live.push(await checkJob(cleared, job))
+  const scripts = live.flatMap(({ procedures, environment }) =>
+    procedures.flatMap((procedure) => findScripts(procedure, environment)),
+  )
+  const files = [scripts, cleared.entry.ssh?.config ?? []].flat()
+  const hashes = Object.fromEntries(files.map((file) => [file, hashInput(file) ?? '']))
+  const whole = describeWhole(wanted, servers, names, options)
+  const header = {
+    ...whole,
+    inputs: { ...whole.inputs, ...hashes },
+    settings: { ...whole.settings, cluster: name },
+    options: process.argv.slice(2),
+    seed,
+    host: { ...hostOf({ os: platform(), version: '' }), engine: 'no containers' },
+  }
+  return { header, jobs, live, wanted }
+}
+
+function describePlan(
+  cleared: Cleared,
+  jobs: readonly Job[],
+  live: readonly LiveJob[],
+): readonly string[] {
+  const { name, address, clusterId, consent, backups, entry, infrastructure } = cleared
+  const stops = [
+    `an outage of ${formatMs(consent.longest_outage)}`,
+    `${formatMs(consent.longest_drill)} for a scenario`,
+    'a second node that fails',
+    'a change of the consent',
+    'a refused token',
+    ...(entry['stop-command'] ? ['a failure of stop-command'] : []),
+  ]
+  const { write, read, fresh, register, burst } = (jobs[0] as Job).plan.clients
+  const rows = [
+    ['Cluster', `${name}: ${address}, cluster ID ${clusterId}, seal ${cleared.seal}`],
+    ['Nodes', Object.keys(entry.nodes).join(', ')],
+    ['Consent', `${describeConsent(consent, entry.consent ?? '')}, until ${consent.until}`],
+    ['Backup', backups.newest],
+    [
+      'Clients',
+      `${write + read + fresh + register} requests a second, and ${burst} writes a second around a fault. They write below ${entry.path}/, and remove that`,
+    ],
+    ['Stops at', stops.join(', ')],
+    ['', 'Once a repair has begun, these only rule out further faults. Ctrl-C ends a repair too'],
+  ]
+  const warnings = [
+    'Procedures are not confined. They run on this host with your rights, and the consent does not limit them. Read each command above.',
+    ...(infrastructure.target.warnings ?? []),
+  ]
+  return [
+    ...align(rows),
+    ...jobs.flatMap((job, i) => ['', ...describeJob(job, describeRehearsal(live[i] as LiveJob))]),
+    '',
+    ...warnings.map((text) => chalk.yellow(text)),
+  ]
+}
+
+function describeRehearsal({ rehearsal, procedures: [first] }: LiveJob): readonly string[] {
+  if (rehearsal === undefined) return []
+  const line = 'restarts one standby first. If it does not come back, no fault is injected'
+  if (!rehearsal.procedure || !first) return [line]
+  return [
+    `${line}. This procedure starts and unseals it:`,
+    ...describeProcedure(first, { isReal: true }),
+  ]
+}
+
+/** In a terminal, a person confirms once more that nodes lose their data. Returns whether it has asked. */
+async function confirmDataLoss({ name }: Cleared, jobs: readonly Job[], signal: AbortSignal) {
+  const kinds = jobs.flatMap(({ scenario }) => scenario.fault ?? []).map(({ kind }) => kind)
+  if (!process.stdin.isTTY || !kinds.some(({ isRepairable, heal }) => isRepairable && !heal))
+    return false
+  using terminal = createInterface({ input: process.stdin, output: process.stdout })
+  const question = `Nodes will lose their data, and only your procedure repairs that. Type "${name}" to go on: `
+  if ((await terminal.question(question, { signal })).trim() === name) return true
+  throw new WrongInput('Nothing was changed.')
+}

@@ -1,0 +1,187 @@
+import { Command, InvalidArgumentError, Option } from 'commander'
+import { suites } from '../drill/scenario.ts'
+import { parseBandwidth, parseBytes } from '../lib/bytes.ts'
+import { TARGETS } from '../sandbox/targets.ts'
+import { type Amounts, syntheticData } from '../verdict/record/amounts.ts'
+import type { Product } from '../verdict/record/plan.ts'
+
+export type Options = {
+  readonly project?: string
+  readonly suite?: string
+  readonly product: Product | 'both' | 'auto'
+  readonly vaultVersion?: string
+  readonly upgradeTo?: string
+  readonly parallel?: number
+  readonly limit: Readonly<Record<string, string>>
+  readonly data?: Amounts | undefined
+  /** In bits a second. */
+  readonly bandwidth?: number
+  /** Only from `scale`: each scenario runs with each of these. */
+  readonly sizes?: readonly Amounts[]
+  readonly seed?: string
+  readonly repeat: number
+  readonly out: string
+  readonly dryRun?: true
+  readonly json?: true
+  readonly failFast?: true
+  readonly offline?: boolean
+  readonly operator?: string
+  readonly attended?: boolean
+  readonly keep?: 'failed'
+  readonly notify?: true
+  readonly shard: readonly [number, number]
+  readonly durations?: string
+  readonly resume?: string
+  readonly on?: string
+  readonly yes?: string
+}
+
+/**
+ * Reads `v2.0.1+ent`, as servers print it, as 2.0.1. Refuses `2.0` and `latest`: procedures compare the
+ * version with what servers print.
+ */
+export function release(text: string): string {
+  const version = text.replace(/^v(?=\d)/, '').replace(/^([\d.]+)\+.*/, '$1')
+  if (!/^(\d+(\.\d+)?|latest)$/.test(version)) return version
+  throw new InvalidArgumentError('Write all three numbers, such as 2.0.1.')
+}
+
+export const VERSION = new Option(
+  '--vault-version <version>',
+  'the release of Vault or OpenBao: its number, or "previous" (default: server.version)',
+).argParser(release)
+
+export const ON = new Option(
+  '--on <target>',
+  `where the clusters run; default: ${TARGETS[0].name}`,
+).choices(TARGETS.map(({ name }) => name))
+
+export const PROJECT = new Option(
+  '--project <file>',
+  'the project file (default: the nearest vault-drill.yaml)',
+)
+
+/** `./drill run` with all its options, and without what it does. */
+export const commandWithOptions = (): Command =>
+  new Command('run')
+    .description('inject a failure, run the runbook, and check the objectives')
+    .argument(
+      '[scenario...]',
+      'names from "./drill list", or files such as ./my.scenario.ts (default: the smoke suite)',
+    )
+    .addOption(PROJECT)
+    .option(
+      '--suite <suite>',
+      `all scenarios of a suite: ${Object.keys(suites).join(', ')}, or one of the project`,
+    )
+    .addOption(
+      new Option(
+        '--product <product>',
+        'auto: server.product, or else Vault where it is available, or else OpenBao',
+      )
+        .choices(['openbao', 'vault', 'both', 'auto'])
+        .default('auto'),
+    )
+    .addOption(VERSION)
+    .addOption(
+      new Option('--upgrade-to <version>', 'the target release of upgrade scenarios').argParser(
+        release,
+      ),
+    )
+    .option(
+      '--parallel <n>',
+      'scenarios at the same time (default: by cores and memory)',
+      count(32),
+    )
+    .addOption(
+      pairs(
+        '--limit <objective=value>',
+        'replace the limit of rto, rpo, failover, application, p99, p99-read, p99-write, p99-list, errors or alert',
+        'rto=10min',
+      ),
+    )
+    .option(
+      '--data <amounts>',
+      'in place of the project\'s "data": bytes=500MB,secrets=100000,leases=2000,entities=50',
+      amounts,
+    )
+    .option('--bandwidth <rate>', 'in place of backups.bandwidth: 100Mbit/s', parseBandwidth)
+    .option('--seed <text>', 'repeat the random choices of a run')
+    .option('--repeat <n>', 'how many times each scenario runs', count(1000), 1)
+    .option('--out <folder>', 'where to create the folder of the run', 'reports')
+    .addOption(
+      new Option('--shard <i/n>', 'run only this shard, for several CI runners')
+        .argParser(shard)
+        .default([1, 1], '1/1'),
+    )
+    .option('--durations <file>', 'balance the shards by this file of "report --durations"')
+    .option('--resume <folder>', 'continue an interrupted run, with its scenarios and options')
+    .option('--fail-fast', 'start no further scenario after one that did not pass')
+    .option('--offline', 'pull nothing from a container registry')
+    .option(
+      '--operator <person>',
+      'who is responsible for the run: "Ada Lovelace <ada@example.com>"',
+    )
+    .option('--attended', 'stop at each manual step, and ask who did it')
+    .option(
+      '--on <target>',
+      `${TARGETS.map(({ name }) => name).join(', ')}, or one of your "clusters" in the project file; default: ${TARGETS[0].name}`,
+    )
+    .option('--yes <code>', 'confirm the plan for your own cluster')
+    .addOption(
+      new Option('--keep <which>', 'keep the first cluster that fails as the sandbox').choices([
+        'failed',
+      ]),
+    )
+    .option('--notify', 'send the result to the webhook in the variable DRILL_NOTIFY')
+    .option('--dry-run', 'show the plan and start nothing')
+    .option('--json', 'print the result as JSON, and progress on standard error')
+
+/** Reads a whole number from 1 to `max`. */
+export function count(max: number): (text: string) => number {
+  return (text) => {
+    const number = Number(text)
+    if (!Number.isInteger(number) || number < 1 || number > max) {
+      throw new InvalidArgumentError(`It is a whole number from 1 to ${max}.`)
+    }
+    return number
+  }
+}
+
+function amounts(text: string): Amounts {
+  const stated = text.split(',').map((part) => {
+    const [, name, value = ''] =
+      /^(bytes(?==)|(?:secrets|leases|entities)(?==\d{1,12}$))=(.+)$/.exec(part) ?? []
+    if (name === undefined)
+      throw new InvalidArgumentError('Write it like bytes=500MB,leases=20000.')
+    return [name, name === 'bytes' ? parseBytes(value) : Number(value)]
+  })
+  const byName = Object.fromEntries(stated)
+  if (Object.keys(byName).length < stated.length) {
+    throw new InvalidArgumentError('Give each amount once.')
+  }
+  const complete = syntheticData(byName)
+  if (complete.bytes === 0) throw new InvalidArgumentError('At least one amount must be above 0.')
+  return complete
+}
+
+function shard(text: string): readonly [number, number] {
+  const [, i = '0', n = '0'] = /^(\d+)\/(\d{1,3})$/.exec(text) ?? []
+  if (Number(i) < 1 || Number(i) > Number(n)) {
+    throw new InvalidArgumentError('Write it like 1/3.')
+  }
+  return [Number(i), Number(n)]
+}
+
+/** An option that can be given several times, each time with another name. */
+export const pairs = (flags: string, description: string, example: string): Option =>
+  new Option(flags, `${description}, such as ${example}`)
+    .default({}, 'none')
+    .argParser((text, before) => {
+      const [, name, value] = /^([^=]+)=(.*)$/s.exec(text) ?? []
+      if (name === undefined) throw new InvalidArgumentError(`Write it like ${example}.`)
+      if (Object.hasOwn(before as object, name)) {
+        throw new InvalidArgumentError(`${name} is given twice.`)
+      }
+      return { ...(before as object), [name]: value }
+    })

@@ -1,0 +1,147 @@
+import type { Command } from 'commander'
+import type { Cluster } from '../cluster/cluster.ts'
+import { defaultParallelism } from '../drill/clusters.ts'
+import { runAll } from '../drill/run.ts'
+import { prepareReview } from '../evidence/sign.ts'
+import { WrongInput } from '../lib/wrong-input.ts'
+import { loadProject } from '../project/project.ts'
+import { announce, notifyAddress } from '../report/announce.ts'
+import { readRun } from '../report/read-run.ts'
+import { describeReplacements } from '../report/replacements.ts'
+import { writeReport } from '../report/report.ts'
+import { suggest } from '../runbook/user-runbook.ts'
+import { resolveImages } from '../sandbox/images/images.ts'
+import { TARGETS, targetNamed } from '../sandbox/targets.ts'
+import { filterPlan } from '../verdict/record/allow-list.ts'
+import type { RunFile } from '../verdict/record/run-file.ts'
+import { identityOf } from '../verdict/record/signature.ts'
+import { askWho } from './attend.ts'
+import { planDry, prepareRun, reopenRun, type Work } from './prepare-run.ts'
+import { print, printResultAsJson } from './print.ts'
+import { describePlans } from './print-plan.ts'
+import { printUserInputs, RunScreen } from './print-run.ts'
+import { describeGrowth, describeTotals } from './print-verdict.ts'
+import { commandWithOptions, type Options } from './run-options.ts'
+import { keepCluster } from './sandbox.ts'
+import { stayAwake } from './stay-awake.ts'
+import { stopSignal } from './stop-signal.ts'
+
+export const runCommand = (): Command =>
+  commandWithOptions().action(
+    async (names: readonly string[], options: Options, command: Command) => {
+      if (options.operator !== undefined) identityOf(options.operator)
+      const isGuest = ownClusterOf(options) !== undefined
+      if (options.yes !== undefined && !isGuest) {
+        throw new WrongInput('--yes confirms a plan for your own cluster; name that with --on')
+      }
+      const isDry = options.dryRun && options.resume === undefined && !isGuest
+      const work = () => (isDry ? showPlans(names, options) : run(names, options, command))
+      await (options.json ? printResultAsJson(work) : work())
+    },
+  )
+
+/** The key below `clusters` that `--on` names. `undefined`: the run is in a sandbox. */
+function ownClusterOf({ on, project }: Options): string | undefined {
+  const targets = TARGETS.map(({ name }) => name)
+  if (on === undefined || targets.includes(on)) return undefined
+  const clusters = Object.keys(loadProject(project).clusters)
+  if (clusters.includes(on)) return on
+  const all = [...targets, ...clusters]
+  throw new WrongInput(`--on: there is no target or cluster "${on}"; ${suggest(on, all)}`)
+}
+
+/** @returns the output of `--json` */
+async function showPlans(names: readonly string[], options: Options) {
+  const jobs = await planDry(names, options)
+  printUserInputs(jobs)
+  const replacements = describeReplacements(jobs.flatMap(({ plan }) => plan.replacements ?? []))
+  if (replacements.length > 0) print(...replacements)
+  print(...describePlans(loadProject(options.project), jobs))
+  return jobs.map(({ plan }) => filterPlan(plan))
+}
+
+/**
+ * Runs scenarios, writes their report, and sets the exit code.
+ * @returns the output of `--json`: `run.json`, with the objectives of each scenario
+ */
+export async function run(names: readonly string[], options: Options, command: Command) {
+  const address = options.notify ? notifyAddress() : undefined
+  const on = ownClusterOf(options)
+  const signal = stopSignal(
+    on && `the hosts undo their faults, and "./drill heal ${on}" does the rest`,
+  )
+  stayAwake()
+  const ran =
+    on === undefined
+      ? await runInSandbox(names, options, command, signal)
+      : await (await import('./run-as-guest.ts')).runAsGuest(
+          names,
+          { ...options, on },
+          command,
+          signal,
+        )
+  if (ran === undefined) return {}
+  const { path } = ran
+  const { exitCode = 2, asked, scenarios, missing } = ran.file
+  const run = readRun(path)
+  if (options.operator !== undefined) await prepareReview(run, options.operator)
+  const report = await writeReport(run)
+  const hasTotals = asked.length > 1 || run.file.notApplicable !== undefined
+  print('', ...(hasTotals ? describeTotals(run) : []), ...describeGrowth(run), `report ${report}`)
+  // A shard does not announce: the merged report does.
+  if (missing === undefined) await announce(readRun(path), address)
+  if (on === undefined && (signal.aborted || scenarios.length < asked.length)) {
+    print(`to continue: ./drill run --resume ${path}`)
+  }
+  process.exitCode = signal.aborted ? signal.reason.exitCode : exitCode
+  const results = run.scenarios.map(({ entry, verdict: { product, objectives } }) => {
+    return { ...entry, product, objectives }
+  })
+  return { ...run.file, scenarios: results, folder: path, report }
+}
+
+async function runInSandbox(
+  names: readonly string[],
+  options: Options,
+  command: Command,
+  signal: AbortSignal,
+): Promise<{ readonly path: string; readonly file: RunFile }> {
+  const work =
+    options.resume === undefined
+      ? await prepareRun(names, options, signal)
+      : await reopenRun(options.resume, names, options, command, signal)
+  return { path: work.folder.path, file: await runAndShow(work, options, signal) }
+}
+
+/** Runs what has no result yet, and prints what happens. */
+async function runAndShow(work: Work, options: Options, signal: AbortSignal): Promise<RunFile> {
+  const open = work.jobs.filter(({ plan }) => work.folder.stateOf(plan) !== 'done')
+  const isAttended = open.some(({ plan }) => plan.attended)
+  const isGameDay = open.some(({ plan }) => plan.isGameDay)
+  const target = targetNamed(work.jobs[0]?.plan.cluster.target)
+  // The status line would overwrite the user's input.
+  const screen = new RunScreen(open, process.stdout.isTTY && !isAttended && !isGameDay)
+  try {
+    return await runAll({
+      ...work,
+      getLoadImage: () => resolveImages(work.engine, ['k6'], { ...options, signal }),
+      keep: options.keep && ((cluster) => screen.above(() => keepFailed(cluster))),
+      // One person can attend only one scenario at a time.
+      parallel:
+        isAttended || isGameDay ? 1 : (options.parallel ?? defaultParallelism(work.engine, target)),
+      failFast: options.failFast,
+      ...(isAttended && { askWho: askWho(signal) }),
+      signal,
+      onEvent: screen.event,
+      onVerdict: screen.verdict,
+    })
+  } finally {
+    screen.close()
+  }
+}
+
+function keepFailed(cluster: Cluster): boolean {
+  if (!keepCluster(cluster)) return false
+  print('The cluster stays: ./drill status, ./drill shell, ./drill down')
+  return true
+}

@@ -1,0 +1,153 @@
+import { readFileSync, writeFileSync } from 'node:fs'
+import chalk from 'chalk'
+import { Command } from 'commander'
+import { readCatalogue } from '../drill/plan/catalogue.ts'
+import { missingOn } from '../drill/plan/needs.ts'
+import { scenariosRunning } from '../drill/plan/procedures.ts'
+import type { Scenario } from '../drill/scenario.ts'
+import { WrongInput } from '../lib/wrong-input.ts'
+import { isExample, loadProject, PROJECT_FILE, type Project } from '../project/project.ts'
+import { procedureNames } from '../runbook/built-in.ts'
+import { noteOn } from '../runbook/describe-procedure.ts'
+import { mergeInto, yamlOf } from '../runbook/import/findings.ts'
+import { type FileImport, importFile } from '../runbook/import/import-file.ts'
+import { isBuiltInFormat, readMarkdown } from '../runbook/procedure.ts'
+import { runbookOf, SNAPSHOT_CHECKS, splitHeading, suggest } from '../runbook/user-runbook.ts'
+import { targetNamed } from '../sandbox/targets.ts'
+import { align, print, printJson } from './print.ts'
+import { ON, PROJECT } from './run-options.ts'
+
+type Options = {
+  readonly project?: string
+  readonly as?: string
+  readonly on?: string
+  readonly write?: true
+  readonly json?: true
+}
+
+export const importCommand = (): Command =>
+  new Command('import')
+    .description('say what each line of your Markdown is, and propose entries for the project file')
+    .argument('<file>', 'FILE, or FILE#HEADING for one procedure')
+    .addOption(PROJECT)
+    .option('--as <procedure>', 'the built-in procedure that it replaces')
+    .addOption(ON)
+    .option('--write', 'add the proposals to the project file; its values and comments stay')
+    .option('--json', 'print JSON')
+    .action(runImport)
+
+async function runImport(reference: string, options: Options): Promise<void> {
+  const known = [...procedureNames(), SNAPSHOT_CHECKS]
+  if (options.as !== undefined && !known.includes(options.as)) {
+    throw new WrongInput(
+      `--as: there is no procedure "${options.as}"; ${suggest(options.as, known)}`,
+    )
+  }
+  const { file } = splitHeading(reference)
+  if (isBuiltInFormat(readMarkdown(file))) {
+    throw new WrongInput(
+      `${file} has the format of the built-in procedures; "./drill runbook show ${file}" checks it`,
+    )
+  }
+  const project = loadProject(options.project)
+  const imported = importFile(reference, project, {
+    as: options.as,
+    operator: targetNamed(options.on).operator,
+  })
+  const { pieces, sections, findings, needsSection, procedure } = imported
+  if (options.write) write(imported, project)
+  if (options.json) {
+    const lines = pieces.map(({ line, text, kind, rule }) => ({ line, text, kind, rule }))
+    printJson({ lines, steps: procedure.steps, sections, needsSection, findings })
+    return
+  }
+  printLines(imported)
+  print('', chalk.bold('Sections with commands, and the procedure that each may replace'))
+  const rows = sections.map(({ title, line, depth, replaces = '' }) => {
+    return [`${line}`.padStart(5), '  '.repeat(Math.min(depth, 5) - 1) + title, replaces]
+  })
+  print(...(rows.length > 0 ? align(rows) : ['  none']))
+  if (needsSection) {
+    print(
+      '',
+      `Choose one procedure: ./drill runbook import "${file}#TITLE". If all sections are steps of one, write "${file}#*".`,
+    )
+    return
+  }
+  printFindings(imported, project, options)
+  await printScenarios(imported, project, options)
+}
+
+/** Says how to test the procedure. */
+async function printScenarios({ replaces }: FileImport, project: Project, { on }: Options) {
+  if (replaces === undefined || replaces === SNAPSHOT_CHECKS) return
+  const { scenarios } = await readCatalogue([], project)
+  const [first, ...others] = scenariosRunning(replaces, scenarios).filter((name) => {
+    const scenario = scenarios.get(name) as Scenario
+    return missingOn(targetNamed(on), scenario, runbookOf(project)) === undefined
+  })
+  if (first === undefined) {
+    print('', `No scenario runs ${replaces}. In a sandbox: ./drill runbook run ${replaces}`)
+    return
+  }
+  const command = `./drill run ${first}${on ? ` --on ${on}` : ''} --dry-run`
+  print('', `Next: "${command}" also checks hosts, units and other calls of stubs.`)
+  if (others.length > 0) print(`Other scenarios with ${replaces}: ${others.slice(0, 5).join(', ')}`)
+}
+
+const COLORS = {
+  command: chalk.green,
+  output: chalk.dim,
+  manual: chalk.yellow,
+  prose: chalk.dim,
+  skipped: chalk.yellow,
+  'not understood': chalk.red,
+}
+
+/** A row for each statement, each other line, and each `command` in a sentence. */
+function printLines({ pieces, procedure: { steps } }: FileImport): void {
+  const waiting = [...steps]
+  for (const { line, kind, text } of pieces) {
+    for (const step of waiting.splice(0, waiting.filter((each) => each.line <= line).length)) {
+      print(chalk.cyan(`Step ${step.number} "${step.title}"${noteOn(step)}`))
+    }
+    const [first = '', ...more] = text.trim().split('\n')
+    const range = more.length === 0 ? `${line}` : `${line}-${line + more.length}`
+    const short = first.replace(/^(.{70}).{3,}/, '$1 …')
+    print(`${range.padStart(9)}  ${COLORS[kind](kind.padEnd(14))}  ${short}`)
+  }
+  const kinds = [...Map.groupBy(pieces, ({ kind }) => kind)]
+  print(kinds.map(([kind, all]) => `${all.length} ${kind}`).join(', '))
+}
+
+function printFindings(
+  { findings }: FileImport,
+  { file = PROJECT_FILE }: Project,
+  options: Options,
+): void {
+  const section = (title: string, lines: readonly string[]) => {
+    if (lines.length > 0) print('', chalk.bold(title), ...lines)
+  }
+  const listed = (stops: boolean) =>
+    findings
+      .filter((each) => (stops ? each.stops : !each.stops && each.entry === undefined))
+      .map(({ line, says }) => `  line ${line}: ${says}`)
+  section('No run starts because of', listed(true))
+  section('Check', listed(false))
+  const title = options.write
+    ? `Added to ${file}, except`
+    : `Proposed for ${file}. --write adds all but`
+  section(`${title} the entries that are comments: these need your value`, yamlOf(findings))
+  if (findings.length === 0) print('', `Nothing is proposed for ${file}.`)
+}
+
+function write({ findings, needsSection }: FileImport, project: Project): void {
+  const { file } = project
+  if (file === undefined || isExample(project)) {
+    throw new WrongInput('--write needs a project file of your own; "./drill init" writes one')
+  }
+  if (findings.some(({ entry }) => entry?.keys[2] === 'NAME')) {
+    throw new WrongInput('--write needs --as, with a name from "./drill runbook list"')
+  }
+  if (!needsSection) writeFileSync(file, mergeInto(readFileSync(file, 'utf8'), findings))
+}

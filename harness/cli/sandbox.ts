@@ -1,0 +1,76 @@
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { dirname } from 'node:path'
+import { Command } from 'commander'
+import type { Cluster } from '../cluster/cluster.ts'
+import { Sandbox, type SandboxSetup } from '../drill/library/sandbox.ts'
+import { openShell } from '../runbook/shell.ts'
+import { connectEngine } from '../sandbox/engine/engine.ts'
+import { SANDBOX } from '../sandbox/engine/sweep.ts'
+import { loadCluster, saveCluster } from '../sandbox/targets.ts'
+import type { Event } from '../verdict/record/record.ts'
+import { print } from './print.ts'
+import { describeEvent } from './print-run.ts'
+
+/**
+ * The sandbox of the command line stays until `down`. Its state and secrets are in a folder that
+ * only its user can read.
+ */
+
+export const FOLDER = dirname(SANDBOX)
+
+/** Makes a cluster the one that `status`, `shell`, `runbook run` and `down` work with. */
+export function keepCluster(cluster: Cluster): boolean {
+  if (existsSync(SANDBOX)) return false
+  mkdirSync(FOLDER, { recursive: true, mode: 0o700 })
+  writeFileSync(SANDBOX, saveCluster(cluster), { mode: 0o600 })
+  return true
+}
+
+type Options = Pick<SandboxSetup, 'project' | 'signal'>
+
+/** The sandbox of `up`. `undefined`: there is none, or this host was restarted since. */
+export async function findSandbox(options?: Options): Promise<Sandbox | undefined> {
+  if (!existsSync(SANDBOX)) return undefined
+  const { docker } = await connectEngine()
+  const cluster = loadCluster(docker, readFileSync(SANDBOX, 'utf8'))
+  const sandbox = new Sandbox(cluster, { ...options, folder: FOLDER, onEvent: printEvent })
+  if (await cluster.isUp()) return sandbox
+  print('The cluster of the last ./drill up has stopped, so it is removed')
+  await sandbox.stop()
+  return undefined
+}
+
+/** @throws if there is none */
+export async function openSandbox(options?: Options): Promise<Sandbox> {
+  const sandbox = await findSandbox(options)
+  if (sandbox !== undefined) return sandbox
+  throw Object.assign(new Error('no cluster is up: ./drill up'), { exitCode: 1 })
+}
+
+function printEvent(event: Event): void {
+  if (['witnessed', 'postcondition', 'note'].includes(event.type)) print(`${describeEvent(event)}`)
+  if (event.type === 'step' && event.output) print(event.output)
+}
+
+export const shellCommand = (): Command =>
+  new Command('shell')
+    .description("open a shell on the operator's host, or run one command there")
+    .argument('[command...]', 'after --: a command, whose exit code becomes that of vault-drill')
+    .action(async (command: readonly string[]) => {
+      const sandbox = await openSandbox()
+      const operator = await sandbox.openOperator()
+      if (command.length === 0) await openShell(await sandbox.cluster.operator())
+      else {
+        const { output, exitCode } = await sandbox.exec(...command)
+        process.stdout.write(output)
+        process.exitCode = exitCode
+      }
+      await operator.close()
+    })
+
+export const downCommand = (): Command =>
+  new Command('down').description('remove the sandbox cluster').action(async () => {
+    const sandbox = await findSandbox()
+    await sandbox?.stop()
+    print(sandbox === undefined ? 'no cluster was up' : 'removed')
+  })

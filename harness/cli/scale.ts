@@ -1,0 +1,110 @@
+import { Command, InvalidArgumentError } from 'commander'
+import { nodeCountOf } from '../drill/plan/cluster-size.ts'
+import { formatBytes, parseBytes } from '../lib/bytes.ts'
+import { WrongInput } from '../lib/wrong-input.ts'
+import { loadProject } from '../project/project.ts'
+import { connectEngine } from '../sandbox/engine/engine.ts'
+import { largestSize, resourcesOf } from '../sandbox/synthetic/capacity.ts'
+import {
+  type Amounts,
+  describeAmounts,
+  scaleAmounts,
+  syntheticData,
+} from '../verdict/record/amounts.ts'
+import type { ClusterOptions } from '../verdict/record/plan.ts'
+import { readWanted } from './choose-scenarios.ts'
+import { print } from './print.ts'
+import { run } from './run.ts'
+import { commandWithOptions, type Options } from './run-options.ts'
+
+/** Restore, node replacement and failover. */
+const SCENARIOS = ['full-restore', 'node-replacement:standby', 'leader-crash']
+
+/** Without `data` in the project: secrets of 4 kB. */
+const DEFAULT_SHAPE = syntheticData({ bytes: 250e6 })
+
+/** Shares of the largest size. The ends decide the slope, and the others show whether it is a line. */
+const STEPS = [0.04, 0.4, 0.7, 1]
+
+/** The options of `run` that apply here too. */
+const OF_RUN = [
+  'project',
+  'product',
+  'vaultVersion',
+  'on',
+  'data',
+  'bandwidth',
+  'limit',
+  'repeat',
+  'out',
+  'offline',
+]
+
+export function scaleCommand(): Command {
+  const command = new Command('scale')
+    .description('find the amount of data at which an objective is missed')
+    .argument('[scenario...]', `names from "./drill list" (default: ${SCENARIOS.join(', ')})`)
+    .option(
+      '--sizes <sizes>',
+      'such as 10MB,100MB,250MB (default: four, up to your size or what this host can hold)',
+      parseSizes,
+    )
+  for (const option of commandWithOptions().options) {
+    if (OF_RUN.includes(option.attributeName())) command.addOption(option)
+  }
+  return command.action(scale)
+}
+
+function parseSizes(text: string): readonly number[] {
+  const sizes = [...new Set(text.split(',').map(parseBytes))].sort((a, b) => a - b)
+  if (sizes.length < 2) throw new InvalidArgumentError('Name at least two different sizes.')
+  if ((sizes[0] as number) < 1e6) throw new InvalidArgumentError('The smallest size is 1MB.')
+  return sizes
+}
+
+async function scale(
+  names: readonly string[],
+  given: Omit<Options, 'sizes' | 'shard'> & { readonly sizes?: readonly number[] },
+  command: Command,
+): Promise<void> {
+  const { clusters, server } = loadProject(given.project)
+  if (given.on !== undefined && Object.hasOwn(clusters, given.on)) {
+    throw new WrongInput(`scale writes synthetic data, so it never runs on your ${given.on}`)
+  }
+  const scenarios = names.length > 0 ? names : SCENARIOS.slice(0, server.nodes === 1 ? 1 : 3)
+  // A second cluster would bend the curve.
+  const options = { ...given, sizes: [], shard: [1, 1], parallel: 1 } as const
+  const {
+    catalogue,
+    chosen,
+    amounts: own,
+    project,
+    userInputs,
+  } = await readWanted(scenarios, options)
+  const wanted = chosen.map((name): ClusterOptions => {
+    const { cluster } = catalogue.scenarios.get(name) ?? {}
+    if (cluster?.synthetic)
+      throw new WrongInput(`${name} has its own data; use ./drill run ${name}`)
+    return { nodes: nodeCountOf(project, userInputs), ...cluster }
+  })
+  const shape = own ?? DEFAULT_SHAPE
+  const sizes = given.sizes ?? (await chooseSizes(shape, wanted))
+  print(
+    `Shape: ${describeAmounts(shape)}${own ? '' : '. For yours, add "data" to the project file'}`,
+    `Sizes: ${sizes.map(formatBytes).join(', ')}`,
+  )
+  const amounts = sizes.map((bytes) => scaleAmounts(shape, bytes))
+  await run(scenarios, { ...options, data: own, sizes: amounts }, command)
+}
+
+/** Below this, the sizes would differ too little. The run refuses it if it does not fit. */
+const LEAST_BYTES = 25e6
+
+async function chooseSizes(shape: Amounts, clusters: readonly ClusterOptions[]) {
+  const { memory, disk } = resourcesOf(await connectEngine())
+  // What is free changes until the run checks it again.
+  const free = { memory: 0.9 * memory, disk: 0.9 * disk }
+  const fitting = clusters.map((cluster) => largestSize(shape, cluster, free))
+  const largest = Math.max(LEAST_BYTES, Math.min(...fitting))
+  return STEPS.map((share) => (share === 1 ? largest : Number((share * largest).toPrecision(2))))
+}

@@ -1,0 +1,102 @@
+import chalk from 'chalk'
+import { Command } from 'commander'
+import { measureRpo } from '../backup/measure-rpo.ts'
+import { replaceFile } from '../lib/replace-file.ts'
+import { parseMs } from '../lib/time.ts'
+import { loadProject } from '../project/project.ts'
+import { type Period, periodOf, slotsOf, TONES } from '../report/location.ts'
+import { prometheusText } from '../report/metrics.ts'
+import { readEvents, readRun, type ScenarioRun } from '../report/read-run.ts'
+import { writeReport } from '../report/report.ts'
+import { utcOf } from '../verdict/judge/recovery-points.ts'
+import { exitCodeOf } from '../verdict/record/run-file.ts'
+import {
+  ENDPOINT,
+  IDENTITY_FD,
+  type LocationFlags,
+  locationOf,
+  locationOptionsOf,
+  PASSPHRASE_FD,
+} from './location-options.ts'
+import { print, printJson } from './print.ts'
+import { describeVerdict } from './print-verdict.ts'
+import { PROJECT } from './run-options.ts'
+import { stopSignal } from './stop-signal.ts'
+
+type Options = LocationFlags & {
+  readonly period?: number
+  readonly metrics?: string
+  readonly project?: string
+  readonly out: string
+  readonly json?: true
+}
+
+export const snapshotRpoCommand = (): Command =>
+  new Command('rpo')
+    .description('measure the RPO from the files of a backup location; needs no keys and no Docker')
+    .argument('[location]', 'a folder or a bucket (default: backups.location of the project)')
+    .option('--period <duration>', 'how far back to look for gaps (default: 7d)', parseMs)
+    .addOption(ENDPOINT)
+    .addOption(PASSPHRASE_FD)
+    .addOption(IDENTITY_FD)
+    .option('--metrics <file>', 'also write Prometheus metrics')
+    .option('--out <folder>', 'where to create the folder of the run', 'reports')
+    .addOption(PROJECT)
+    .option('--json', 'print JSON')
+    .action(measure)
+
+async function measure(named: string | undefined, options: Options): Promise<void> {
+  const { period: periodMs, metrics, out, json } = options
+  const project = loadProject(options.project)
+  const location = named ?? locationOf(project)
+  const access = locationOptionsOf(location, options, project)
+  const signal = stopSignal()
+  const run = readRun(
+    await measureRpo({
+      location,
+      access,
+      project,
+      periodMs,
+      out,
+      options: process.argv.slice(2),
+      signal,
+    }),
+  )
+  const report = await writeReport(run)
+  if (metrics !== undefined) replaceFile(metrics, prometheusText(run))
+  const [scenario] = run.scenarios as [ScenarioRun]
+  const { verdict } = scenario
+  const period = periodOf(scenario.plan, await readEvents(scenario))
+  if (json) {
+    const { result, because, reasons, objectives, limitations } = verdict
+    const { downloads } = period?.points.listing ?? {}
+    printJson({ location, result, because, reasons, objectives, limitations, downloads, report })
+  } else {
+    const lines =
+      period === undefined ? [] : ['', ...drawPeriod(period), '', ...verdict.limitations]
+    const indented = lines.map((line) => line && `  ${line}`)
+    print(...describeVerdict(location, verdict), ...indented, '', `report ${report}`)
+  }
+  process.exitCode = signal.aborted ? signal.reason.exitCode : exitCodeOf([verdict], 1)
+}
+
+const COLUMNS = 72
+
+/** They differ without colours too. */
+const MARKS: Readonly<Record<keyof typeof TONES, string>> = {
+  covered: chalk.green('█'),
+  unproven: chalk.yellow('?'),
+  gap: chalk.red('_'),
+  bad: chalk.red('x'),
+  none: chalk.dim('·'),
+}
+
+function drawPeriod(period: Period): readonly string[] {
+  const slots = slotsOf(period, COLUMNS)
+  const [from, to] = [utcOf(period.from), utcOf(period.to)]
+  return [
+    slots.map((tone) => MARKS[tone]).join(''),
+    `${from}${to.padStart(COLUMNS - from.length)}`,
+    [...new Set(slots)].map((tone) => `${MARKS[tone]} ${TONES[tone]}`).join('   '),
+  ]
+}

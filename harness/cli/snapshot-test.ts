@@ -1,0 +1,192 @@
+import { Command, Option } from 'commander'
+import { type ChosenBackup, chooseBackup } from '../backup/choose-backup.ts'
+import { expectationsOf } from '../backup/expectations.ts'
+import { type Checks, testSnapshot } from '../backup/snapshot-test.ts'
+import { limitsOf } from '../backup/upload.ts'
+import { inNewFolder } from '../cluster/snapshot/unpack.ts'
+import { readUserInputs } from '../drill/plan/user-inputs.ts'
+import { withProgress } from '../lib/progress.ts'
+import { say } from '../lib/say.ts'
+import { Clock, parseMs } from '../lib/time.ts'
+import { isBug, messageOf } from '../lib/until.ts'
+import { WrongInput } from '../lib/wrong-input.ts'
+import { loadProject, type Project } from '../project/project.ts'
+import { readRun } from '../report/read-run.ts'
+import { writeReport } from '../report/report.ts'
+import { findProcedure } from '../runbook/find-procedure.ts'
+import { runbookOf, SNAPSHOT_CHECKS } from '../runbook/user-runbook.ts'
+import type { Product } from '../verdict/record/plan.ts'
+import type { Event } from '../verdict/record/record.ts'
+import { exitCodeOf } from '../verdict/record/run-file.ts'
+import type { Verdict } from '../verdict/record/verdict.ts'
+import {
+  ENDPOINT,
+  IDENTITY_FD,
+  type LocationFlags,
+  locationOf,
+  locationOptionsOf,
+  PASSPHRASE_FD,
+  PLACE,
+} from './location-options.ts'
+import { print, printJson } from './print.ts'
+import { describeEvent, timeOf } from './print-run.ts'
+import { describeVerdict } from './print-verdict.ts'
+import { PROJECT, release } from './run-options.ts'
+import { stopSignal } from './stop-signal.ts'
+
+type Options = LocationFlags & {
+  readonly product?: Product
+  readonly image?: string
+  readonly upgradeTo?: string
+  readonly vaultConfig?: string
+  readonly project?: string
+  readonly sharesFd?: number
+  readonly tokenFd?: number
+  readonly procedure?: string
+  readonly maxAge?: number
+  readonly random?: true
+  readonly accept?: string
+  readonly offline?: boolean
+  readonly out: string
+  readonly json?: true
+}
+
+/** `./drill snapshot test`. */
+export const snapshotTestCommand = (): Command =>
+  new Command('test')
+    .description('restore the latest snapshot in an isolated server, and read its secrets')
+    .argument('[location]', `${PLACE} (default: backups.location of the project)`)
+    .addOption(
+      new Option('--product <product>', 'default: the one that wrote the snapshot').choices([
+        'openbao',
+        'vault',
+      ]),
+    )
+    .option('--image <reference>', 'the container image of your servers')
+    .option(
+      '--upgrade-to <release>',
+      'then start this version or image on the same data',
+      (text) => (/[:/]/.test(text) ? text : release(text)),
+    )
+    .option(
+      '--vault-config <file>',
+      'the configuration of your servers, for the seal and the listener (default: server.config)',
+    )
+    .option(
+      '--shares-fd <n>',
+      'file descriptor with unseal or recovery keys: one per line, or the output of "operator init"',
+      Number,
+    )
+    .option(
+      '--token-fd <n>',
+      'file descriptor with a token that is older than the snapshot',
+      Number,
+    )
+    .option(
+      '--procedure <file>',
+      `your checks of the restored data (default: ${SNAPSHOT_CHECKS} of the project's runbook)`,
+    )
+    .option(
+      '--max-age <duration>',
+      'fail if the snapshot is older (default for the newest: the RPO, or 25h)',
+      parseMs,
+    )
+    .option('--random', 'test a random older backup instead of the newest')
+    .option('--accept <run>', 'accept the change of data that failed this earlier test')
+    .addOption(ENDPOINT)
+    .addOption(PASSPHRASE_FD)
+    .addOption(IDENTITY_FD)
+    .option('--offline', 'pull nothing from a container registry')
+    .option('--out <folder>', 'where to create the folder of the run', 'reports')
+    .addOption(PROJECT)
+    .option('--json', 'print JSON')
+    .action(run)
+
+async function run(named: string | undefined, options: Options): Promise<void> {
+  const { product, image, upgradeTo, sharesFd, tokenFd, offline = false, out } = options
+  const { vaultConfig, json } = options
+  const project = loadProject(options.project)
+  const place = named ?? locationOf(project)
+  const config = vaultConfig ?? project.server.config
+  const limits = limitsOf(readUserInputs({ config }).config)
+  const access = locationOptionsOf(place, options, project)
+  const signal = stopSignal()
+  const procedure = findChecks(options.procedure, project)
+  const clock = new Clock()
+  await inNewFolder(async (temporary) => {
+    const how = { ...access, isRandom: options.random ?? false, isNamed: named !== undefined }
+    const backup = await findBackup(place, temporary, how)
+    const expected = await expectationsOf(backup, {
+      place,
+      endpoint: access.endpoint,
+      project,
+      out,
+      maxAgeMs: options.maxAge,
+      accept: options.accept,
+    })
+    const { folder, verdict, explain } = await testSnapshot({
+      backup,
+      expected,
+      location: place,
+      clock,
+      product,
+      declared: project.server,
+      image,
+      upgradeTo,
+      config,
+      limits,
+      keys: { sharesFd, tokenFd },
+      procedure,
+      offline,
+      out,
+      options: process.argv.slice(2),
+      signal,
+      onEvent: json ? () => {} : printEvent,
+    })
+    const report = await writeReport(readRun(folder))
+    if (json) {
+      const { result, because, objectives: checks } = verdict
+      const { name: file, snapshot } = backup
+      printJson({ file, ...snapshot, result, because, checks, report })
+    } else
+      print(...describeVerdict(titleOf(backup.name, verdict), explain()), '', `report ${report}`)
+    process.exitCode = signal.aborted ? signal.reason.exitCode : exitCodeOf([verdict], 1)
+  })
+}
+
+/** Chooses the backup, and names the files that it skips. Without one, nothing is tested. */
+async function findBackup(...args: Parameters<typeof chooseBackup>): Promise<ChosenBackup> {
+  const find = () => chooseBackup(...args)
+  const backup = await withProgress('Read the snapshot', find).catch((error) => {
+    if (error instanceof WrongInput || isBug(error)) throw error
+    const why = `not tested, because ${messageOf(error)}`
+    throw Object.assign(new Error(why), { exitCode: 2 }) // inconclusive: a good snapshot may exist
+  })
+  for (const { name, is } of backup.skipped) say(`skipped ${name}: ${is}`)
+  return backup
+}
+
+/** The verdict has all the rest, but not the last lines of a failed step. */
+function printEvent(event: Event): void {
+  const isFailedStep = event.type === 'error' && event.kind === 'step-failed'
+  if (event.type !== 'step' && event.type !== 'note' && !isFailedStep) return
+  const text = describeEvent(event)
+  if (text !== undefined) print(`${timeOf(event.at)}  ${text}`)
+}
+
+/** `vault.snap, 200 days old`. */
+function titleOf(name: string, { objectives }: Verdict): string {
+  const age = objectives.find(({ kind }) => kind === 'snapshot-age')
+  return age?.value === undefined ? name : `${name}, ${age.measured} old`
+}
+
+/**
+ * The user's checks: the named file, or else the project's procedure for them, if it has one.
+ * @throws {WrongInput} when the procedure is missing or invalid
+ */
+function findChecks(file: string | undefined, project: Project): Checks | undefined {
+  const runbook = runbookOf(project)
+  if (file === undefined && runbook.procedures[SNAPSHOT_CHECKS] === undefined) return undefined
+  const name = file ?? SNAPSHOT_CHECKS
+  return { name, runbook, path: findProcedure(name, { runbook }).path }
+}

@@ -1,0 +1,115 @@
+import chalk from 'chalk'
+import { Command } from 'commander'
+import { contentsOf, isNamedLike } from '../backup/find-backup.ts'
+import { sourcesOf } from '../backup/locations/locations.ts'
+import {
+  describeKeys,
+  noSnapshot,
+  readSnapshot,
+  type Snapshot,
+} from '../cluster/snapshot/snapshot.ts'
+import { inNewFolder, type Source } from '../cluster/snapshot/unpack.ts'
+import { products } from '../cluster/vault/products.ts'
+import { formatBytes } from '../lib/bytes.ts'
+import { count } from '../lib/count.ts'
+import { hideFromChildren } from '../lib/descriptors.ts'
+import { formatMs } from '../lib/time.ts'
+import {
+  ENDPOINT,
+  IDENTITY_FD,
+  type LocationFlags,
+  locationOptionsOf,
+  PASSPHRASE_FD,
+  PLACE,
+} from './location-options.ts'
+import { print, printJson } from './print.ts'
+import { snapshotRpoCommand } from './snapshot-rpo.ts'
+import { snapshotTestCommand } from './snapshot-test.ts'
+
+export const snapshotCommand = (): Command =>
+  new Command('snapshot')
+    .description(
+      'restore your Raft snapshots in an isolated server, measure their RPO, or inspect them',
+    )
+    .hook('preAction', (_, command) => {
+      const options = Object.entries(command.opts())
+      hideFromChildren(options.filter(([name]) => name.endsWith('Fd')).map(([, fd]) => fd))
+    })
+    .addCommand(snapshotTestCommand())
+    .addCommand(snapshotRpoCommand())
+    .addCommand(
+      new Command('inspect')
+        .description('check that snapshots are valid, and show their contents; needs no keys')
+        .argument('<location>', PLACE)
+        .addOption(ENDPOINT)
+        .addOption(PASSPHRASE_FD)
+        .addOption(IDENTITY_FD)
+        .option('--json', 'print JSON: a list, or one object for a single file')
+        .action(inspect),
+    )
+
+async function inspect(
+  place: string,
+  { json, ...flags }: LocationFlags & { readonly json?: true },
+): Promise<void> {
+  const all: Seen[] = []
+  const listed = await sourcesOf(place, locationOptionsOf(place, flags))
+  const sources = listed.toSorted((a, b) => a.name.localeCompare(b.name))
+  // A folder may have hundreds of snapshots.
+  const describe = sources.length > 1 ? summary : details
+  await inNewFolder(async (folder) => {
+    for (const source of sources) {
+      for await (const item of contentsOf(source, folder)) {
+        const { name, is, content } = item
+        const isLocked = content === undefined && item.isLocked
+        const snapshot = content === undefined ? noSnapshot(is) : await readSnapshot(content)
+        all.push({ name, source, snapshot, isOther: content === undefined, isLocked })
+        if (!json) print(`${name}: ${describe(snapshot)}`)
+      }
+    }
+  })
+  const list = all.map(({ name, snapshot }) => ({ file: name, ...snapshot }))
+  if (json) printJson(sources[0]?.name === place && list.length === 1 ? list[0] : list)
+  const bad = all.filter((each) => isBad(each, all))
+  if (bad.length > 0) process.exitCode = bad.every(({ isLocked }) => isLocked) ? 2 : 1
+}
+
+type Seen = {
+  readonly name: string
+  readonly source: Source
+  readonly snapshot: Snapshot
+  readonly isOther: boolean
+  /** It may be a good backup that could not be opened. */
+  readonly isLocked: boolean
+}
+
+/** Other files are ignored, unless their names look like those of snapshots. */
+function isBad(seen: Seen, all: readonly Seen[]): boolean {
+  const backups = all.filter(({ isOther }) => !isOther)
+  return seen.isOther
+    ? backups.length === 0 || backups.some(({ source }) => isNamedLike(source, seen))
+    : seen.snapshot.problem !== undefined
+}
+
+function summary({ problem, warning, savedAt, seal }: Snapshot): string {
+  if (problem !== undefined) return chalk.red(problem)
+  const facts = `saved ${formatMs(Date.now() - Date.parse(savedAt ?? ''))} ago, needs ${seal ? describeKeys(seal) : 'unknown keys'}`
+  return `${chalk.green('valid')}, ${facts}${warning ? `. ${chalk.yellow(`But it has ${warning}`)}` : ''}`
+}
+
+function details(snapshot: Snapshot): string {
+  const { product, version, peers, mounts, policies, amounts } = snapshot
+  const { bytes, secrets, leases, entities } = amounts
+  if (product === undefined) return summary(snapshot)
+  const names = peers.map(({ id, voter }) => (voter ? id : `${id} (non-voter)`))
+  const contents = mounts.map(({ id, entries, secrets }) => {
+    const kv = secrets ? `, ${count(secrets, 'KV v2 secret')}` : ''
+    return `\n            ${id}: ${count(entries, 'entry', 'entries')}${kv}`
+  })
+  return `${summary(snapshot)}
+  server    ${products[product].title} ${version}
+  peers     ${names.join(', ')}
+  policies  ${policies.join(', ')}
+  data      { bytes: ${formatBytes(bytes)}, secrets: ${secrets}, leases: ${leases}, entities: ${entities} }
+  mounts    ${mounts.length}, by UUID: their paths are encrypted${contents.join('')}`
+}

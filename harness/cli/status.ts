@@ -1,0 +1,82 @@
+import chalk from 'chalk'
+import { Command } from 'commander'
+import type { Cluster } from '../cluster/cluster.ts'
+import { describeClusters, findClusters } from '../cluster/membership.ts'
+import { autopilot, health } from '../cluster/vault/api.ts'
+import { inShort, nameOf, probe } from '../drill/faults/fault.ts'
+import type { Sandbox } from '../drill/library/sandbox.ts'
+import { count } from '../lib/count.ts'
+import { formatMs } from '../lib/time.ts'
+import { messageOf } from '../lib/until.ts'
+import { align, print, printJson } from './print.ts'
+import { openSandbox } from './sandbox.ts'
+
+export const statusCommand = (): Command =>
+  new Command('status')
+    .description('show nodes, Raft health and active faults, and try a write')
+    .option('--json', 'print JSON')
+    .action(async ({ json }: { readonly json?: true }) => {
+      const status = await readStatus(await openSandbox())
+      if (json) printJson(status)
+      else print(...describeStatus(status))
+      process.exitCode = status.write.error === undefined && status.clusters.length < 2 ? 0 : 1
+    })
+
+async function readStatus({ cluster, faults: injected }: Sandbox) {
+  const nodes = await Array.fromAsync(cluster.nodes, async (name) => ({
+    name,
+    process: await describeProcess(cluster, name),
+    health: await health(cluster.vault(name)).catch(({ cause }) => {
+      return `unreachable: ${messageOf(cause)}`
+    }),
+  }))
+  const clusters = await findClusters(cluster)
+  const write = await tryToWrite(cluster)
+  const raft = await autopilot(cluster.vault('balancer'), { withinMs: 2000 }).then(
+    ({ voters, healthy }) => ({ voters: voters.map(({ id }) => id), healthy }),
+    () => undefined,
+  )
+  const faults = await Array.fromAsync(injected, async (fault) => {
+    const { seen } = await probe(cluster, fault).catch((error) => ({ seen: [messageOf(error)] }))
+    return { name: nameOf(fault), seen }
+  })
+  return { nodes, clusters, write, raft, faults: faults.filter(({ seen }) => seen.length > 0) }
+}
+
+async function describeProcess(cluster: Cluster, node: string): Promise<string> {
+  const state = await cluster.server(node).state()
+  if (state === undefined) return 'not running'
+  if ((await cluster.can.process?.find(node))?.isFrozen) return 'frozen'
+  return state.running ? 'running' : `exited with ${state.exitCode}`
+}
+
+/** A leader whose disk hangs still reports that it is healthy. Only a write shows the fault. */
+async function tryToWrite(cluster: Cluster) {
+  const from = performance.now()
+  const error = await cluster
+    .vault('balancer')
+    .call('POST', 'secret/data/drill/canary', { body: { data: {} }, withinMs: 5000 })
+    .then(() => undefined, messageOf)
+  return { tookMs: Math.round(performance.now() - from), error }
+}
+
+type Status = Awaited<ReturnType<typeof readStatus>>
+
+function describeStatus({ nodes, clusters, write, raft, faults }: Status): readonly string[] {
+  const paint = (health: string) =>
+    health === 'leader' || health === 'standby' ? chalk.green(health) : chalk.red(health)
+  const result =
+    write.error === undefined
+      ? chalk.green(`acknowledged in ${formatMs(write.tookMs)}`)
+      : chalk.red(write.error)
+  const raftHealth = raft?.healthy ? 'healthy' : chalk.red('not healthy')
+  return [
+    ...align(nodes.map((node) => [node.name, node.process, paint(node.health)])),
+    ...(clusters.length > 1
+      ? [chalk.red(`${describeClusters(clusters)}; see the procedure two-clusters`)]
+      : []),
+    `a write through the load balancer: ${result}`,
+    ...(raft ? [`${count(raft.voters.length, 'voter')}, ${raftHealth}`] : []),
+    ...faults.map(({ name, seen }) => `active fault: ${name} (${inShort(seen)})`),
+  ]
+}

@@ -1,0 +1,230 @@
+import type { KMSClient } from '@aws-sdk/client-kms'
+import type { S3Client } from '@aws-sdk/client-s3'
+import type { SecretsManagerClient } from '@aws-sdk/client-secrets-manager'
+import { minutes } from '../../lib/time.ts'
+import { BACKUP_KEY, type SiteNames } from '../../verdict/record/plan.ts'
+
+/**
+ * LocalStack provides the AWS services of a stack. Nothing here reads the user's profile or
+ * environment, so no call can reach a real account.
+ */
+export const REGION = 'us-east-1'
+export const REPLICA_REGION = 'us-west-2'
+
+/** LocalStack uses a 12-digit access key as the account ID, and ignores the secret. */
+export const CREDENTIALS = { accessKeyId: '123456789012', secretAccessKey: 'test' }
+
+/** The secret in Secrets Manager with the key shares. runbook/lib/keys.sh has the same name. */
+export const KEY_SHARES_SECRET = 'vault-recovery-keys'
+
+/** The bucket in the second region to which backups are replicated. S3 allows 63 characters. */
+export const replicaOf = (bucket: string): string => `${bucket.slice(0, 60)}-dr`
+
+const settings = (endpoint: string, region: string) => ({
+  endpoint,
+  region,
+  credentials: CREDENTIALS,
+  maxAttempts: 1,
+  requestHandler: { requestTimeout: 10_000 },
+})
+
+/** `using` closes its connections at the end of a block. */
+const closing = <Client extends { destroy(): void }>(client: Client): Client & Disposable =>
+  Object.assign(client, { [Symbol.dispose]: () => client.destroy() })
+
+/** Loads the SDK lazily, because that takes 0.2 s. `endpoint` is a URL. */
+export async function kmsClient(
+  endpoint: string,
+  region = REGION,
+): Promise<KMSClient & Disposable> {
+  const { KMSClient } = await import('@aws-sdk/client-kms')
+  return closing(new KMSClient(settings(endpoint, region)))
+}
+
+export async function s3Client(endpoint: string, region = REGION): Promise<S3Client & Disposable> {
+  const { S3Client } = await import('@aws-sdk/client-s3')
+  return closing(
+    new S3Client({
+      ...settings(endpoint, region),
+      forcePathStyle: true,
+      // A backup may have gigabytes. LocalStack responds when it has copied or stored all of them.
+      requestHandler: { requestTimeout: minutes(5) },
+      requestChecksumCalculation: 'WHEN_REQUIRED',
+      responseChecksumValidation: 'WHEN_REQUIRED',
+    }),
+  )
+}
+
+export async function secretsClient(
+  endpoint: string,
+  region = REGION,
+): Promise<SecretsManagerClient & Disposable> {
+  const { SecretsManagerClient } = await import('@aws-sdk/client-secrets-manager')
+  return closing(new SecretsManagerClient(settings(endpoint, region)))
+}
+
+/**
+ * Creates the auto-unseal key, the backup key and the bucket. Returns the ID of the auto-unseal
+ * key. A second region gets its own bucket and backup key, and a replica of the auto-unseal key.
+ */
+export async function prepareAccount(
+  endpoint: string,
+  names: SiteNames,
+  hasSecondRegion = false,
+): Promise<string> {
+  const { CreateKeyCommand, ReplicateKeyCommand } = await import('@aws-sdk/client-kms')
+  using kms = await kmsClient(endpoint)
+  const { KeyMetadata } = await kms.send(new CreateKeyCommand({ MultiRegion: hasSecondRegion }))
+  const KeyId = KeyMetadata?.KeyId ?? ''
+  const regions = [prepareRegion(endpoint, REGION, names, KeyId)]
+  if (hasSecondRegion) {
+    await kms.send(new ReplicateKeyCommand({ KeyId, ReplicaRegion: REPLICA_REGION }))
+    const replica = { ...names, bucket: replicaOf(names.bucket) }
+    regions.push(prepareRegion(endpoint, REPLICA_REGION, replica, KeyId))
+  }
+  await Promise.all(regions)
+  return KeyId
+}
+
+async function prepareRegion(
+  endpoint: string,
+  region: string,
+  { kmsAlias, bucket: Bucket }: SiteNames,
+  sealKey: string,
+) {
+  const { CreateAliasCommand, CreateKeyCommand } = await import('@aws-sdk/client-kms')
+  const { CreateBucketCommand, PutBucketVersioningCommand } = await import('@aws-sdk/client-s3')
+  using kms = await kmsClient(endpoint, region)
+  using s3 = await s3Client(endpoint, region)
+  const { KeyMetadata } = await kms.send(new CreateKeyCommand({}))
+  for (const [AliasName, TargetKeyId] of [
+    [kmsAlias, sealKey],
+    [BACKUP_KEY, KeyMetadata?.KeyId],
+  ]) {
+    await kms.send(new CreateAliasCommand({ AliasName, TargetKeyId }))
+  }
+  // S3 rejects us-east-1 as a location constraint.
+  const LocationConstraint = region === REGION ? undefined : (region as 'us-west-2')
+  await s3.send(
+    new CreateBucketCommand({ Bucket, CreateBucketConfiguration: { LocationConstraint } }),
+  )
+  const VersioningConfiguration = { Status: 'Enabled' } as const
+  await s3.send(new PutBucketVersioningCommand({ Bucket, VersioningConfiguration }))
+}
+
+/** Deletes all versions of all objects. */
+export async function emptyBucket(endpoint: string, bucket: string): Promise<void> {
+  const { DeleteObjectCommand, ListObjectVersionsCommand } = await import('@aws-sdk/client-s3')
+  using s3 = await s3Client(endpoint)
+  const at = { Bucket: bucket }
+  const { Versions = [], DeleteMarkers = [] } = await s3.send(new ListObjectVersionsCommand(at))
+  for (const { Key, VersionId } of [...Versions, ...DeleteMarkers]) {
+    if (Key && VersionId) await s3.send(new DeleteObjectCommand({ ...at, Key, VersionId }))
+  }
+}
+
+/**
+ * Copies the backups stored before `until` to the second region, as S3 replication does. LocalStack
+ * accepts a replication configuration but copies nothing.
+ */
+export async function copyBackups(endpoint: string, bucket: string, until: Date): Promise<void> {
+  const { DescribeKeyCommand } = await import('@aws-sdk/client-kms')
+  const { CopyObjectCommand, ListObjectsV2Command } = await import('@aws-sdk/client-s3')
+  using kms = await kmsClient(endpoint, REPLICA_REGION)
+  using s3 = await s3Client(endpoint, REPLICA_REGION)
+  const { KeyMetadata } = await kms.send(new DescribeKeyCommand({ KeyId: BACKUP_KEY }))
+  const { Contents = [] } = await s3.send(new ListObjectsV2Command({ Bucket: bucket }))
+  for (const { Key, LastModified } of Contents) {
+    if (LastModified === undefined || LastModified > until) continue
+    await s3.send(
+      new CopyObjectCommand({
+        Bucket: replicaOf(bucket),
+        Key,
+        CopySource: `${bucket}/${Key}`,
+        ServerSideEncryption: 'aws:kms',
+        SSEKMSKeyId: KeyMetadata?.Arn,
+      }),
+    )
+  }
+}
+
+// --- Route 53 ----------------------------------------------------------------------------------
+
+type DnsRecord = {
+  /** Fully qualified, with the trailing dot. */
+  readonly name: string
+  readonly ttl: number
+  readonly address: string
+}
+
+/** Creates the hosted zone with these records. */
+export async function createZone(
+  endpoint: string,
+  domain: string,
+  records: readonly DnsRecord[],
+): Promise<void> {
+  const zone = await callRoute53(
+    endpoint,
+    'hostedzone',
+    `<CreateHostedZoneRequest xmlns="${XMLNS}"><Name>${domain}</Name><CallerReference>drill</CallerReference></CreateHostedZoneRequest>`,
+  )
+  const changes = records.map(
+    ({ name, ttl, address }) =>
+      `<Change><Action>UPSERT</Action><ResourceRecordSet><Name>${name}</Name><Type>A</Type><TTL>${ttl}</TTL><ResourceRecords><ResourceRecord><Value>${address}</Value></ResourceRecord></ResourceRecords></ResourceRecordSet></Change>`,
+  )
+  await callRoute53(
+    endpoint,
+    `hostedzone/${idOf(zone)}/rrset/`,
+    `<ChangeResourceRecordSetsRequest xmlns="${XMLNS}"><ChangeBatch><Changes>${changes.join('')}</Changes></ChangeBatch></ChangeResourceRecordSetsRequest>`,
+  )
+}
+
+/** The A records of the zone. LocalStack stores them but serves no DNS queries. */
+export async function readZone(endpoint: string): Promise<readonly DnsRecord[]> {
+  const id = idOf(await callRoute53(endpoint, 'hostedzone'))
+  const sets = (await callRoute53(endpoint, `hostedzone/${id}/rrset`)).split('<ResourceRecordSet>')
+  return sets.flatMap((set) => {
+    const value = (tag: string) => new RegExp(`<${tag}>([^<]*)<`).exec(set)?.[1] ?? ''
+    if (value('Type') !== 'A') return []
+    return [{ name: value('Name'), ttl: Number(value('TTL')), address: value('Value') }]
+  })
+}
+
+const idOf = (xml: string): string => /<Id>\/hostedzone\/(\w+)</.exec(xml)?.[1] ?? ''
+
+const XMLNS = 'https://route53.amazonaws.com/doc/2013-04-01/'
+
+async function callRoute53(endpoint: string, path: string, body?: string): Promise<string> {
+  const scope = `${CREDENTIALS.accessKeyId}/20260101/${REGION}/route53/aws4_request`
+  const response = await fetch(`${endpoint}/2013-04-01/${path}`, {
+    method: body === undefined ? 'GET' : 'POST',
+    headers: {
+      authorization: `AWS4-HMAC-SHA256 Credential=${scope}, SignedHeaders=host, Signature=unchecked`,
+    },
+    ...(body !== undefined && { body }),
+  })
+  const text = await response.text()
+  if (!response.ok) throw new Error(`Route 53 returned ${response.status} for ${path}: ${text}`)
+  return text
+}
+
+export const AWS_PORT = 4566
+
+/** The environment of LocalStack's container. */
+export const localStackSettings = ({
+  secondRegion,
+}: {
+  readonly secondRegion?: boolean | undefined
+}) => ({
+  SERVICES: `kms,s3,secretsmanager,sts${secondRegion ? ',route53' : ''}`,
+  EAGER_SERVICE_LOADING: '0',
+  GATEWAY_LISTEN: `0.0.0.0:${AWS_PORT}`,
+  DISABLE_EVENTS: '1',
+  SKIP_SSL_CERT_DOWNLOAD: '1',
+  DNS_ADDRESS: '0',
+  // Validate an object's KMS key, as AWS does.
+  S3_SKIP_KMS_KEY_VALIDATION: '0',
+  // Nothing may leave the stack.
+  API_ENDPOINT: 'http://127.0.0.1:9',
+  ANALYTICS_API: 'http://127.0.0.1:9',
+})

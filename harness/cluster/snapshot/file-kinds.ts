@@ -1,0 +1,180 @@
+import { isUtf8 } from 'node:buffer'
+import { markForeign } from '../../lib/foreign-text.ts'
+import { maskSecrets, type Secret } from '../../lib/secret.ts'
+
+export const PACK_AGAIN = 'tar -czf NEW -C FOLDER meta.json state.bin SHA256SUMS SHA256SUMS.sealed'
+
+/** `vault.snap.tmp` is meant to be a snapshot, whatever the other backups are called. */
+export const SNAPSHOT_NAME = /\.snap(shot)?(\.(gz|zst|xz|bz2|gpg|age|enc|tmp|part|partial|new))*$/i
+
+/** Says what kind of file it is, when it is not a snapshot. */
+export type Kind = {
+  /** As the end of "it is …", with the way out. */
+  readonly is: string
+  /** A program that unpacks or decrypts it, from its input to its output. */
+  readonly command?: string | undefined
+  /** It may be a good backup, and only the user can read it: with a key, or with another program. */
+  readonly isLocked: boolean
+  /** The key that decrypts it, and the command that reads that key from file descriptor 3. */
+  readonly withKey?: { readonly key: keyof FileKeys; readonly command: string }
+  /** Replaces the error of `command` when that key was not given. */
+  readonly withoutKey?: string
+}
+
+/** What decrypts the files of a backup job. */
+export type FileKeys = {
+  /** Of GPG: for the file itself, or for the secret key in the user's keyring. */
+  readonly passphrase?: Secret | undefined
+  /** The content of an identity file of age. */
+  readonly identity?: Secret | undefined
+}
+
+const LOCKED = { isLocked: true }
+/** With some settings in `gpg.conf`, a file could name a path to write, or a server to ask for a key. */
+const GPG = {
+  command: 'gpg --batch --quiet --no-use-embedded-filename --no-auto-key-retrieve --decrypt',
+}
+const GPG_ENCRYPTED = {
+  ...GPG,
+  ...LOCKED,
+  withKey: {
+    key: 'passphrase',
+    command: `${GPG.command} --no-symkey-cache --pinentry-mode loopback --passphrase-fd 3`,
+  },
+} as const
+/** GPG itself says "No secret key", and there is none to look for. */
+const GPG_SYMMETRIC = {
+  ...GPG_ENCRYPTED,
+  withoutKey: 'give it with --passphrase-fd 4 4< FILE',
+}
+const AGE = {
+  ...LOCKED,
+  withKey: { key: 'identity', command: 'age --decrypt --identity' },
+  withoutKey: 'give its identity file with --identity-fd 4 4< FILE',
+} as const
+
+/** Files that each data folder has: of file storage, and of Raft. */
+export const isOfDataFolder = (path: string): boolean =>
+  /(^|\/)(core\/_keyring|raft\/raft\.db)$/.test(path)
+
+export const DATA_FOLDER =
+  "a copy of a server's data folder, and only Raft snapshots can be tested. Test the copy by starting a server on it, or back up with: vault operator raft snapshot save"
+
+type Row = readonly [begins: RegExp, is: string, more?: Partial<Omit<Kind, 'is'>>]
+
+/** Other files that backup jobs produce: their first bytes in hex. */
+const BINARIES: readonly Row[] = [
+  [/^(0[9ad]|20)*$/, 'empty: the backup job failed. Read its log'],
+  [/^(00)+$/, 'nothing but zeros: the disk or a copy lost its content. Take another backup'],
+  [/^28b52ffd/, 'compressed with zstd', { command: 'zstd -dc' }],
+  [/^fd377a585a00/, 'compressed with xz', { command: 'xz -dc' }],
+  [/^425a68/, 'compressed with bzip2', { command: 'bzip2 -dc' }],
+  [/^04224d18/, 'compressed with lz4', { command: 'lz4 -dc' }],
+  [/^377abcaf/, 'a 7z archive: 7z x -so FILE MEMBER | ./drill snapshot test -', LOCKED],
+  [/^(84..|85....|c1..|c1....)03/, 'encrypted with GPG', GPG_ENCRYPTED],
+  [/^(8c|c3)..0[4-6]/, 'encrypted with GPG and a passphrase', GPG_SYMMETRIC],
+  [/^a30[0-3]/, 'signed with GPG', GPG],
+  [/^(88..|89....)04/, 'the signature of another file'],
+  [
+    /^30(80|8[1-4](..){1,4}?)06092a864886f70d0107/,
+    'encrypted with OpenSSL: openssl cms -decrypt',
+    LOCKED,
+  ],
+  [
+    /^.{32}edda0ced/,
+    'a database of a server (vault.db, raft.db), not a snapshot: a copy from a running server is damaged',
+  ],
+  [
+    /^1fefbfbd|^fffe/,
+    'a backup that PowerShell has written as text because of ">": it is lost. Let the vault command write the file',
+  ],
+  [
+    /^485454502f([2-7].|0[9ad])+1f8b08/,
+    'a snapshot after the headers of an HTTP response, which servers refuse: leave out -i of curl',
+  ],
+  [
+    /^(0[9ad]|1b|[2-9a-f].)+1f8b08/,
+    'a snapshot after log output of the job, which servers refuse: leave out "2>&1"',
+  ],
+]
+
+const TEXTS: readonly Row[] = [
+  [
+    /^-----BEGIN PGP MESSAGE.*?\n\r?\n(j[A-P]|w[w-z0-9])/s, // 8c or c3 in base64
+    'encrypted with GPG and a passphrase',
+    GPG_SYMMETRIC,
+  ],
+  [/^-----BEGIN PGP MESSAGE/, 'encrypted with GPG', GPG_ENCRYPTED],
+  [
+    // age reads a passphrase only from a terminal. The second form is the first one in base64.
+    /^age-encryption\.org\/v1\n-> scrypt|^-----BEGIN AGE.*\sYWdlLWVuY3J5cHRpb24ub3JnL3YxCi0\+IHNjcnlw/,
+    'encrypted with age and a passphrase: age --decrypt FILE | ./drill snapshot test -',
+    LOCKED,
+  ],
+  [/^age-encryption\.org|^-----BEGIN AGE/, 'encrypted with age', AGE],
+  [
+    /^-----BEGIN (CMS|PKCS7)|^MIME-Version.*pkcs7-mime/s,
+    'encrypted with OpenSSL: openssl cms -decrypt',
+    LOCKED,
+  ],
+  [
+    /^\{.*"ENC\[AES256_GCM/s,
+    'encrypted with SOPS: sops --decrypt FILE | ./drill snapshot test -',
+    LOCKED,
+  ],
+  [
+    /^(Salted__|U2FsdGVkX1)/,
+    'encrypted with "openssl enc": decrypt it with the options of the backup job',
+    LOCKED,
+  ],
+  [/^\$ANSIBLE_VAULT/, 'encrypted with Ansible: ansible-vault decrypt FILE', LOCKED],
+  [/^H4sI/, 'encoded with base64', { command: 'base64 -d' }],
+  [
+    /^\{\s*"errors":.*(permission denied|token)/s,
+    "an error response of Vault: the job's token was refused",
+  ],
+  [/^\{\s*"errors":.*sealed/s, 'an error response of Vault: the node was sealed'],
+  [/^\{\s*"errors":/, 'an error response of Vault: let the job check the status (curl --fail)'],
+  [
+    /"(root_token|unseal_keys_b64|recovery_keys_b64|keys_base64)"|^(Unseal|Recovery) Key 1:/,
+    'a list of unencrypted keys, not a backup. Together they expose every secret: store it elsewhere',
+  ],
+  [/^<a href=.*Redirect/, 'the redirect of a standby: call the leader, or follow it (curl -L)'],
+  [/^<\?xml.*<Error>/s, 'an error response of the object store'],
+  [/^\s*<(!doctype|html)/i, 'a web page, of a proxy or a login: call the leader'],
+  [/^version https:\/\/git-lfs/, 'a pointer of Git LFS: git lfs pull'],
+  [
+    /^(\{"Version":1,"ID":"bolt-snapshot"|.{1,3}\n.(audit|auth|core|logical|sys)\/)/s,
+    `one file of an unpacked snapshot: ${PACK_AGAIN}`,
+  ],
+  [/^[0-9a-f]{32,128} [ *]\S/, 'the checksum of another file'],
+  [/^-----BEGIN PGP SIGNATURE/, 'the signature of another file'],
+]
+
+/**
+ * Says what a file is that is neither a snapshot nor an archive. The result is recorded, and a file
+ * beside the backups may be a key. So it quotes only error messages, and files named as snapshots.
+ * @param head its first bytes
+ */
+export function kindOf(head: Buffer, name = ''): Kind {
+  const hex = head.toString('hex')
+  const text = head.toString().trim()
+  const kind =
+    BINARIES.find(([begins]) => begins.test(hex)) ?? TEXTS.find(([begins]) => begins.test(text))
+  if (kind !== undefined) return { is: kind[1], isLocked: false, ...kind[2] }
+  if (!isUtf8(head) || !/^(0[9ad]|1b|[2-9a-f].)+$/.test(hex)) {
+    return { is: 'encrypted, only a part of a backup, or none at all', isLocked: true }
+  }
+  // Only a message is quoted: an export of secrets is JSON too.
+  const [, message] = /^[[{].*?"message": ?"(.*?[^\\])"/s.exec(text) ?? []
+  const isJson = /^[[{]/.test(text)
+  const [line = ''] = text.split('\n')
+  const mayQuote = SNAPSHOT_NAME.test(name) || /^(error\b|curl: )/i.test(line)
+  const quote = isJson ? message : mayQuote && line
+  const detail = quote
+    ? `: "${markForeign(maskSecrets(quote).slice(0, 100))}"`
+    : isJson
+      ? ': JSON'
+      : ''
+  return { is: `a text, not a backup${detail}`, isLocked: false }
+}

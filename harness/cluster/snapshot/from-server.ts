@@ -1,0 +1,31 @@
+import { createReadStream, createWriteStream } from 'node:fs'
+import { join } from 'node:path'
+import { finished } from 'node:stream/promises'
+import type { HttpClient } from '../../lib/http.ts'
+import type { Secret } from '../../lib/secret.ts'
+import { minutes } from '../../lib/time.ts'
+import { readSnapshot, type Snapshot } from './snapshot.ts'
+import { inNewFolder } from './unpack.ts'
+
+/**
+ * Asks a server for a snapshot, and reads what it returns, whatever the status.
+ * @throws {RequestFailed} when there is no complete response
+ */
+export const fetchSnapshot = (
+  http: HttpClient,
+  token: Secret,
+): Promise<{ readonly status: number; readonly bytes: number; readonly snapshot: Snapshot }> =>
+  inNewFolder(async (folder) => {
+    const path = join(folder, 'snapshot')
+    const into = createWriteStream(path)
+    const sent = http.send({
+      method: 'GET',
+      path: '/v1/sys/storage/raft/snapshot',
+      headers: { 'X-Vault-Token': token.reveal() },
+      withinMs: minutes(5),
+      into,
+    })
+    const [{ status }] = await Promise.all([sent, finished(into)]).finally(() => into.destroy())
+    const snapshot = await readSnapshot(createReadStream(path))
+    return { status, bytes: into.bytesWritten, snapshot }
+  })

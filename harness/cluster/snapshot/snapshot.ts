@@ -1,0 +1,427 @@
+import { createHash } from 'node:crypto'
+import { z } from 'zod'
+import { fieldsOf, type Span, spanAt, varintAt } from '../../lib/protobuf.ts'
+import { messageOf } from '../../lib/until.ts'
+import type { Amounts } from '../../verdict/record/amounts.ts'
+import type { Product } from '../../verdict/record/plan.ts'
+import { compareVersions } from '../vault/products.ts'
+import { Budget } from './budget.ts'
+import { PACK_AGAIN } from './file-kinds.ts'
+import { type Content, isOfSystem, peek, readTar, run } from './unpack.ts'
+
+/**
+ * What can be read in a Raft snapshot without a server. Most of its values are encrypted. These facts
+ * are not: they are well-formed, but whoever can write the file can forge them.
+ */
+export type Snapshot = {
+  /** What the file is instead, or what is wrong with it. Missing: it is valid. */
+  readonly problem?: string | undefined
+  /** Its problem is that Consul or Nomad wrote it. They use the same format. */
+  readonly isOfConsul?: true
+  /** Its problem is that it ends too early. */
+  readonly isTruncated?: true
+  /** It can be restored, but the user should know this. */
+  readonly warning?: string | undefined
+  /** ISO 8601. */
+  readonly savedAt?: string | undefined
+  readonly product?: Product | undefined
+  /** Of the newest server that has been leader of this cluster. */
+  readonly version?: string | undefined
+  readonly seal?: Seal | undefined
+  /** The Raft index of its last entry. */
+  readonly index?: number | undefined
+  readonly peers: readonly { readonly id: string; readonly voter: boolean }[]
+  readonly mounts: readonly StoredMount[]
+  readonly policies: readonly string[]
+  /** Names of the external plugins in its catalog. Their binaries are not in a snapshot. */
+  readonly plugins: readonly string[]
+  readonly size: StateSize
+  /**
+   * What synthetic data of its shape has. Two entries of any mount count as one secret, and the entities
+   * are estimated from the size of their buckets.
+   */
+  readonly amounts: Amounts
+}
+
+/** Of the unpacked storage. */
+export type StateSize = { readonly bytes: number; readonly entries: number }
+
+export type Seal = {
+  /** `shamir`, `awskms`, `transit`, … */
+  readonly type: string
+  /** Of the unseal keys under Shamir, else of the recovery keys. */
+  readonly shares: number
+  readonly threshold: number
+  /** The KMS keys that a restore needs. */
+  readonly keyIds: readonly string[]
+}
+
+type StoredMount = {
+  /** `uuid` in the server's list of mounts. Its path is encrypted. */
+  readonly id: string
+  readonly entries: number
+  /** Of a KV version 2, soft-deleted ones too. */
+  readonly secrets: number
+  /** It has more entries than a server writes by itself. */
+  readonly hasData: boolean
+}
+
+/** For a file that is not a snapshot. `problem` says what it is; see `file-kinds.ts`. */
+export const noSnapshot = (problem: string): Snapshot => {
+  return {
+    problem,
+    peers: [],
+    mounts: [],
+    policies: [],
+    plugins: [],
+    size: { bytes: 0, entries: 0 },
+    amounts: { bytes: 0, secrets: 0, leases: 0, entities: 0 },
+  }
+}
+
+const FILES = ['meta.json', 'state.bin', 'SHA256SUMS', 'SHA256SUMS.sealed']
+/** Those that were read to their end. */
+type Files = Map<string, { readonly sha256: string; readonly text: string; readonly at: Date }>
+
+const Meta = z.object({
+  Index: z.number().optional(),
+  Configuration: z
+    .object({ Servers: z.array(z.object({ ID: z.string(), Suffrage: z.number() })).nullish() })
+    .optional(),
+})
+
+/** The limit for each part that is held in memory. Real ones have a few kB. */
+const MAX_PART_BYTES = 2 ** 20
+
+/** No server writes such a file. The message quotes nothing of it. */
+class Malformed extends Error {
+  override readonly name = 'Malformed'
+}
+
+/** Reads a snapshot in one pass and in bounded memory. @throws when its download breaks off */
+export async function readSnapshot(content: Content): Promise<Snapshot> {
+  const [head, all] = await peek(content)
+  const files: Files = new Map()
+  const state = new State()
+  let warning: string | undefined
+  let problem: string | undefined
+  let isTruncated = false
+  try {
+    problem = await readArchive(all, files, state)
+  } catch (error) {
+    if (isOfSystem(error)) throw error
+    if (error instanceof OfConsul) return { ...noSnapshot(error.message), isOfConsul: true }
+    const hasMore = messageOf(error).includes('trailing garbage')
+    if (hasMore) warning = 'log output of the job at its end: let the job leave out "2>&1"'
+    else problem = describeDamage(error as Error, head)
+    isTruncated = ENDS_EARLY.test(messageOf(error))
+  }
+  problem ??= findDamage(files)
+  const ofFile = {
+    ...(isTruncated && { isTruncated }),
+    warning,
+    savedAt: files.get('meta.json')?.at.toISOString(),
+  }
+  try {
+    const meta = parse('meta.json', files.get('meta.json')?.text, Meta)
+    const servers = meta?.Configuration?.Servers ?? []
+    const peers = servers.map(({ ID, Suffrage }) => ({ id: ID, voter: Suffrage === 0 }))
+    return {
+      problem: problem ?? state.findProblem(),
+      ...ofFile,
+      index: meta?.Index,
+      peers,
+      ...state.facts(),
+    }
+  } catch (error) {
+    if (!(error instanceof Malformed)) throw error
+    return { ...noSnapshot(problem ?? describeForgery(error.message)), ...ofFile }
+  }
+}
+
+const describeForgery = (reason: string): string =>
+  `a damaged or forged snapshot: ${reason}. Check who can write to its location`
+
+class OfConsul extends Error {
+  override readonly name = 'OfConsul'
+}
+
+/** Returns what the file is when it is not a snapshot. @throws {OfConsul}, or what gzip and tar say */
+async function readArchive(
+  content: Content,
+  files: Files,
+  state: State,
+): Promise<string | undefined> {
+  let failure: unknown
+  const budget = new Budget(MAX_PART_BYTES)
+  const unpacked = async function* () {
+    try {
+      yield* run('gzip -dc', budget.countPacked(content))
+    } catch (error) {
+      failure = error // later: an error would hide the files before it
+    }
+  }
+  for await (const entry of readTar(budget.countUnpacked(unpacked()))) {
+    const { name, mtime: at = new Date(), type } = entry.header
+    if (type === 'directory') continue
+    if (!FILES.includes(name)) return describeForeignFile(name.slice(0, 200), files.size > 0)
+    if (files.has(name)) {
+      return 'several snapshots one after the other, of which servers restore the oldest: let the job write with ">", not ">>"'
+    }
+    if (Number.isNaN(at.getTime())) return describeForgery(`${name} has an invalid date`)
+    const hash = createHash('sha256')
+    let text = ''
+    for await (const chunk of entry as Content) {
+      hash.update(chunk)
+      if (name === 'state.bin') state.push(chunk)
+      else text += chunk.toString('latin1')
+      if (text.length > MAX_PART_BYTES) return describeForgery(`${name} is too large`)
+    }
+    if (name === 'meta.json' && !text.includes('"ID":"bolt-snapshot"')) {
+      throw new OfConsul('a snapshot of Consul or Nomad, not of Vault')
+    }
+    files.set(name, { sha256: hash.digest('hex'), text, at })
+  }
+  if (failure !== undefined) throw failure
+  return undefined
+}
+
+/** The first cause why servers would refuse it. */
+function findDamage(files: Files): string | undefined {
+  const missing = FILES.find((name) => !files.has(name))
+  if (missing === 'SHA256SUMS.sealed') {
+    return 'an unfinished snapshot: the seal was unavailable when it was saved. Save it again'
+  }
+  if (missing !== undefined) return `a snapshot without ${missing}. Save it again`
+  const sums = files.get('SHA256SUMS')?.text
+  const changed = FILES.slice(0, 2).find(
+    (name) => !sums?.includes(`${files.get(name)?.sha256}  ${name}`),
+  )
+  return changed && `a damaged snapshot: ${changed} is not what was saved`
+}
+
+/** What gzip and tar say. */
+const ENDS_EARLY = /unexpected end/i
+
+function describeDamage({ message }: Error, head: Buffer): string {
+  if (ENDS_EARLY.test(message)) {
+    return 'a snapshot that is truncated. Was the disk full, did the job time out, or could the leader not use its seal?'
+  }
+  // A terminal writes CR LF for each LF.
+  const lines = head.toString('latin1').split('\n').slice(0, -1)
+  if (lines.length > 8 && lines.every((line) => line.endsWith('\r'))) {
+    return 'a snapshot that a terminal has changed: leave out -t of "kubectl exec" or "docker exec"'
+  }
+  return `a damaged snapshot: it cannot be unpacked (${message})`
+}
+
+const describeForeignFile = (path: string, isInSnapshot: boolean): string =>
+  isInSnapshot
+    ? `a snapshot that was packed with ${path}, which servers refuse: save it again`
+    : `an unpacked snapshot that was packed with its folder: ${PACK_AGAIN}`
+
+/** Entries that are no user's data, by their key within a mount. */
+const SERVER_ENTRIES = [
+  /^[0-9a-f-]{36}\/(archive\/metadata|policy\/metadata|config|salt|upgrading)$/, // a new KV version 2
+  /^(oidc_provider|oidc_tokens|packer\/(buckets|group|local-aliases))\/|^casesensitivity$/, // identity
+  /^[A-Za-z0-9]{24}\/(response|wrapinfo)$/, // a wrapped response in a cubbyhole
+  /^config\/legacyMigrationBundleLog$/, // a new PKI
+]
+
+const isWrittenByServer = (key: string): boolean => SERVER_ENTRIES.some((entry) => entry.test(key))
+
+/** What an entity with one alias takes in a compressed bucket. fill.contract.test.ts checks it. */
+const ENTITY_BYTES = 185
+
+/** No entry of a good file is longer. */
+const LONGEST_ENTRY = 64 * 1024 * 1024
+
+/** BoltDB, in which the servers store the entries, has this limit. */
+const LONGEST_KEY = 32_768
+
+/** The memory for the names of mounts, policies and plugins: about 400,000 usual ones. */
+const MAX_NAMES_BYTES = 64 * 1024 * 1024
+
+/** The entries whose values are needed, and those of which only the keys are. */
+const KEPT_VALUE = /^core\/(seal-config|recovery-config|hsm\/barrier-unseal-keys)$/
+const KEPT_KEY = /^core\/(root-key$|master$|versions\/|plugin-catalog\/)|^sys\/policy\//
+
+const INVALID_ENTRY = 'state.bin has an invalid entry'
+
+const VERSION = /^v?\d{1,4}\.\d{1,4}\.\d{1,4}([+~-][\w.+~-]{1,60})?$/
+
+/** Reads `state.bin`: each key of the storage and its value, as protobuf. Keys are not encrypted. */
+class State {
+  #unread: Buffer[] = []
+  /** The chunks of a long entry are joined only once, when this many more bytes have come. */
+  #missingBytes = 0
+  #namesBytes = 0
+  /** Ends the parsing. The caller still reads on, because a wrong checksum explains more. */
+  #defect: string | undefined
+  readonly #mounts = new Map<string, { entries: number; secrets: number; hasData: boolean }>()
+  readonly #system = new Map<string, Buffer | undefined>()
+  readonly #size = { bytes: 0, entries: 0 }
+  readonly #counted = { userEntries: 0, leases: 0, entityBytes: 0 }
+
+  push(chunk: Buffer): void {
+    this.#size.bytes += chunk.length
+    if (this.#defect) return
+    this.#unread.push(chunk)
+    this.#missingBytes -= chunk.length
+    if (this.#missingBytes > 0) return
+    const buffer = Buffer.concat(this.#unread)
+    let at = 0
+    for (let entry = spanAt(buffer, at); entry; entry = spanAt(buffer, at)) {
+      this.#add(buffer, entry)
+      at = entry.end
+    }
+    const rest = buffer.subarray(at)
+    const length = varintAt(rest, 0)?.number ?? (rest.length < 10 ? 0 : Infinity)
+    this.#unread = rest.length > 0 ? [rest] : []
+    this.#missingBytes = length - rest.length
+    if (length > LONGEST_ENTRY) this.#defect = INVALID_ENTRY
+    if (this.#namesBytes > MAX_NAMES_BYTES)
+      this.#defect = 'state.bin has too many mounts and policies'
+  }
+
+  /** Says why the whole file was not parsed, after its last chunk. */
+  findProblem(): string | undefined {
+    if (this.#defect === undefined && this.#unread.length === 0) return undefined
+    return describeForgery(this.#defect ?? INVALID_ENTRY)
+  }
+
+  /** It runs millions of times, so it creates no buffer. The key and the value each follow a tag of one byte. */
+  #add(buffer: Buffer, entry: Span): void {
+    this.#size.entries++
+    const name = spanAt(buffer, entry.start + 1)
+    if (name === undefined || name.end > Math.min(entry.end, name.start + LONGEST_KEY)) {
+      this.#defect = INVALID_ENTRY
+      return
+    }
+    const key = buffer.toString('utf8', name.start, name.end)
+    const valueStart = Math.min(spanAt(buffer, name.end + 1)?.start ?? entry.end, entry.end)
+    const [prefix, id] = /^(?:namespaces\/[^/]+\/)?(?:logical|auth)\/([^/]+)\/?/.exec(key) ?? []
+    if (prefix !== undefined && id !== undefined) {
+      if (!this.#mounts.has(id)) this.#countName(key)
+      this.#addToMount(id, key.slice(prefix.length), entry.end - valueStart)
+    } else if (KEPT_VALUE.test(key)) {
+      if (entry.end - valueStart > MAX_PART_BYTES) this.#defect = `${key} is too large`
+      else this.#system.set(key, Buffer.from(buffer.subarray(valueStart, entry.end)))
+    } else if (KEPT_KEY.test(key)) {
+      this.#countName(key)
+      this.#system.set(key, undefined)
+    } else if (key.includes('sys/expire/id/')) this.#counted.leases++
+  }
+
+  /** An item of a map takes about 128 bytes beside its key. */
+  #countName(key: string): void {
+    this.#namesBytes += key.length + 128
+  }
+
+  #addToMount(id: string, key: string, valueBytes: number): void {
+    const mount = this.#mounts.get(id) ?? { entries: 0, secrets: 0, hasData: false }
+    if (mount.entries++ === 0) this.#mounts.set(id, mount)
+    if (/^[0-9a-f-]{36}\/metadata\//.test(key)) mount.secrets++
+    if (key.startsWith('packer/buckets/')) this.#counted.entityBytes += valueBytes
+    if (isWrittenByServer(key)) return
+    mount.hasData = true
+    this.#counted.userEntries++
+  }
+
+  /** @throws {Malformed} */
+  facts(): Pick<
+    Snapshot,
+    'product' | 'version' | 'seal' | 'mounts' | 'policies' | 'plugins' | 'size' | 'amounts'
+  > {
+    const system = this.#system
+    const below = (folder: string) =>
+      [...system.keys()]
+        .filter((key) => key.startsWith(folder))
+        .map((key) => key.slice(folder.length))
+    const readConfig = (key: string) => parse(key, system.get(key), SealConfig)
+    const seal = readConfig('core/seal-config')
+    const keys = system.has('core/recovery-config') ? readConfig('core/recovery-config') : seal
+    const keyIds = keyIdsOf(system.get('core/hsm/barrier-unseal-keys'))
+    if (keyIds.join().length > 8192) throw new Malformed('the ID of its seal key is too long')
+    const versions = below('core/versions/')
+    if (versions.length > 1000 || !versions.every((version) => VERSION.test(version))) {
+      throw new Malformed('its version is not a release number')
+    }
+    return {
+      // OpenBao renamed the root key.
+      product: system.has('core/root-key')
+        ? 'openbao'
+        : system.has('core/master')
+          ? 'vault'
+          : undefined,
+      version: versions.sort(compareVersions).at(-1),
+      seal: !seal?.type
+        ? undefined
+        : {
+            type: seal.type,
+            shares: keys?.secret_shares ?? 0,
+            threshold: keys?.secret_threshold ?? 0,
+            keyIds,
+          },
+      mounts: [...this.#mounts].map(([id, counts]) => ({ id, ...counts })),
+      policies: below('sys/policy/'),
+      plugins: below('core/plugin-catalog/').map((key) => key.split('/')[1] ?? key),
+      size: this.#size,
+      amounts: {
+        bytes: this.#size.bytes,
+        secrets: Math.ceil(this.#counted.userEntries / 2),
+        leases: this.#counted.leases,
+        entities: Math.round(this.#counted.entityBytes / ENTITY_BYTES),
+      },
+    }
+  }
+}
+
+/** Shamir's scheme allows 255 shares. */
+const KeyCount = z.int().min(0).max(255)
+const SealConfig = z
+  .object({
+    type: z.string().regex(/^[\w-]{0,40}$/),
+    secret_shares: KeyCount,
+    secret_threshold: KeyCount,
+  })
+  .partial()
+
+/**
+ * Returns `undefined` for a part that is missing, or encrypted.
+ * @throws {Malformed} when it is JSON of another shape
+ */
+function parse<T>(name: string, json: Buffer | string | undefined, schema: z.ZodType<T>) {
+  try {
+    return schema.parse(JSON.parse(String(json)))
+  } catch (error) {
+    if (error instanceof SyntaxError) return undefined
+    throw new Malformed(`${name} has invalid fields`)
+  }
+}
+
+/** What unseals a snapshot, as the end of a sentence. */
+export function describeKeys({ type, threshold, shares, keyIds }: Seal): string {
+  const ids = keyIds.join(', ')
+  if (type === 'shamir') return `${threshold} of ${shares} unseal keys`
+  if (type === 'awskms') return `the KMS key ${ids}`
+  if (type === 'transit') {
+    return `version ${ids.replaceAll(/[^\s,]*v(?=\d+(,|$))/g, '')} of a transit key, whose name and server are in the old configuration`
+  }
+  return `the ${type} key ${ids}`
+}
+
+/** The encrypted forms of a value. Vault may wrap it with several seals (multi-seal). */
+export function sealedValuesOf(sealed: Buffer): readonly Buffer[] {
+  const prefix = 'multiwrapvalue:1'
+  return sealed.toString('latin1').startsWith(prefix)
+    ? fieldsOf(sealed.subarray(prefix.length + 4), 2)
+    : [sealed]
+}
+
+/** The names of the KMS keys that encrypted a value. */
+const keyIdsOf = (sealed: Buffer = Buffer.alloc(0)): readonly string[] =>
+  sealedValuesOf(sealed)
+    .flatMap((value) => fieldsOf(value, 5))
+    .flatMap((keyInfo) => fieldsOf(keyInfo, 3))
+    .map(String)

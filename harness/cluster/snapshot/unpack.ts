@@ -1,0 +1,346 @@
+import { spawn } from 'node:child_process'
+import { hash, randomUUID } from 'node:crypto'
+import { once } from 'node:events'
+import { existsSync, mkdtempSync, openSync, rmSync } from 'node:fs'
+import { writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { type Duplex, pipeline, Readable } from 'node:stream'
+import { buffer } from 'node:stream/consumers'
+import { constants, createGzip, createZstdDecompress, gunzipSync } from 'node:zlib'
+import tar from 'tar-stream'
+import { openPromise as openZip } from 'yauzl'
+import { markForeign } from '../../lib/foreign-text.ts'
+import { hostProgram } from '../../lib/packages/host-programs.ts'
+import { quoteIfNeeded } from '../../lib/quoted.ts'
+import { maskSecrets, Secret } from '../../lib/secret.ts'
+import { messageOf } from '../../lib/until.ts'
+import { Budget, LimitExceeded } from './budget.ts'
+import { DATA_FOLDER, type FileKeys, isOfDataFolder, type Kind, kindOf } from './file-kinds.ts'
+
+export type Content = AsyncIterable<Buffer>
+
+/** A file that may be a backup. */
+export type Source = {
+  readonly name: string
+  /** When it was written, in milliseconds since 1970. */
+  readonly at: number
+  /** Its size. A pipe has none. */
+  readonly bytes: number | undefined
+  /** The ETag or MD5 from the listing of a store. Equal digests mean equal content. */
+  readonly digest?: string | undefined
+  /** With `firstBytes`, no more than these are downloaded. A pipe ignores it. */
+  readonly open: (range?: { readonly firstBytes?: number }) => Promise<Readable>
+  /** What decrypts it. */
+  readonly keys?: FileKeys | undefined
+  /** Path of a file on this host. It needs no copy. */
+  readonly path?: string
+  /** When its snapshot was saved. Missing when the file is packed or has no snapshot. */
+  readonly savedAt?: number | undefined
+}
+
+/** A file, or a member of an archive: a snapshot with its content, or what else it is. */
+export type Item = {
+  /** `backup.zip: vault.db` is a member of an archive. */
+  readonly name: string
+} & (
+  | { readonly content: Content; readonly isPacked: boolean; readonly is?: never }
+  | (Pick<Kind, 'is' | 'isLocked'> & { readonly content?: never })
+)
+
+/**
+ * Finds the snapshots in a file: below compression and encryption, and in archives. It calls the
+ * user's `gpg`, `xz` and the like. The content of an item has to be read before the next one is
+ * asked for.
+ * @param folder for the copy of a zip archive while it is read
+ */
+export async function* unpack(
+  name: string,
+  content: Content,
+  folder: string,
+  keys: FileKeys = {},
+): AsyncGenerator<Item> {
+  const budget = new Budget(FREE_BYTES)
+  try {
+    yield* unpackLayer(name, budget.countPacked(content), { folder, keys, budget, depth: 0 })
+  } catch (error) {
+    if (!(error instanceof LimitExceeded)) throw error
+    const is = `beyond a limit: ${error.message}. If you trust it, extract the snapshot yourself`
+    yield { name, is, isLocked: true }
+  }
+}
+
+/** An archive may also have logs and sparse files, which shrink much more than a snapshot. */
+const FREE_BYTES = 64 * 2 ** 20
+/** Starting a program takes as long as unpacking this much. */
+const PROGRAM_BYTES = 2 ** 18
+/** An archive can contain itself. */
+const MAX_LAYERS = 8
+const MAX_MEMBERS = 20_000
+const MAX_NAME_LENGTH = 4096
+
+type Layer = {
+  readonly folder: string
+  readonly keys: FileKeys
+  /** All layers of a file share it. */
+  readonly budget: Budget
+  readonly depth: number
+}
+
+async function* unpackLayer(name: string, content: Content, layer: Layer): AsyncGenerator<Item> {
+  const { folder, keys, budget, depth } = layer
+  if (depth > MAX_LAYERS) throw new LimitExceeded(`the file has more than ${MAX_LAYERS} layers`)
+  if (name.length > MAX_NAME_LENGTH) throw new LimitExceeded('the name of a member is too long')
+  const [head, all] = await peek(content)
+  const unpacked = startOfGzip(head)
+  const inner = { ...layer, depth: depth + 1 }
+  const inside = (next: Content, member = '') =>
+    unpackLayer(`${name}${member && `: ${member}`}`, budget.countUnpacked(next), inner)
+  if (unpacked === 'damaged' || (unpacked && isSnapshot(unpacked))) {
+    budget.spend(PROGRAM_BYTES)
+    yield { name, content: all, isPacked: depth > 0 }
+  } else if (isSnapshot(head)) {
+    budget.spend(PROGRAM_BYTES)
+    yield { name, content: through(createGzip(), all), isPacked: true }
+  } else if (isTar(head) || isZip(head)) {
+    try {
+      const members = isTar(head)
+        ? unpackTar(all, inside)
+        : unpackZip(name, await save(all, folder), inside)
+      yield* withoutDataFiles(name, members)
+    } catch (error) {
+      if (isOfSystem(error) || error instanceof LimitExceeded) throw error
+      yield {
+        name,
+        is: `an archive that is truncated or damaged: ${messageOf(error)}`,
+        isLocked: false,
+      }
+    }
+  } else {
+    // A name like `a.snap` allows a quote. An inner layer may be a key share that we have just decrypted.
+    const outerName = depth === 0 ? name : ''
+    const { is, isLocked, withKey, withoutKey, ...kind } = unpacked ? GZIP : kindOf(head, outerName)
+    const key = withKey && keys[withKey.key]
+    const command = key ? withKey.command : kind.command
+    const keyMissing = !key && withoutKey && `${is}; ${withoutKey}`
+    if (command === undefined) return yield { name, is: keyMissing || is, isLocked }
+    budget.spend(PROGRAM_BYTES)
+    const output = run(command, all, key)
+    try {
+      yield* inside(output)
+    } catch (error) {
+      if (isOfSystem(error) || error instanceof LimitExceeded) throw error
+      const why = keyMissing || `${is}, and cannot be read: ${messageOf(error)}`
+      yield { name, is: why, isLocked: isLocked || error instanceof ProgramMissing }
+    } finally {
+      await output.return(undefined) // not all of it may be wanted
+    }
+  }
+}
+
+const GZIP: Kind = { is: 'compressed', command: 'gzip -dc', isLocked: false }
+
+/** A data folder has thousands of files and no snapshot, and yet may be a good backup. */
+async function* withoutDataFiles(name: string, members: AsyncIterable<Item>): AsyncGenerator<Item> {
+  const others: Item[] = []
+  for await (const member of members) {
+    if (member.content) yield member
+    else others.push(member)
+    if (others.length > MAX_MEMBERS) {
+      throw new LimitExceeded(`the archive has more than ${MAX_MEMBERS} members`)
+    }
+  }
+  const isData = others.some((other) => isOfDataFolder(other.name.slice(`${name}: `.length)))
+  yield* isData ? [{ name, is: DATA_FOLDER, isLocked: true }] : others
+}
+
+type Inside = (content: Content, member: string) => AsyncGenerator<Item>
+
+async function* unpackTar(content: Content, inside: Inside): AsyncGenerator<Item> {
+  for await (const entry of readTar(content)) {
+    if (entry.header.type === 'file') yield* inside(entry as Content, entry.header.name)
+    entry.resume()
+  }
+}
+
+async function* unpackZip(name: string, path: string, inside: Inside): AsyncGenerator<Item> {
+  const zip = await openZip(path)
+  for await (const entry of zip.eachEntry()) {
+    const { fileName } = entry
+    if (fileName.endsWith('/')) continue
+    if (entry.canDecodeFileData()) {
+      yield* inside(await zip.openReadStreamPromise(entry), fileName)
+    } else {
+      const how = entry.isEncrypted() ? 'encrypted with a password' : 'compressed in a rare way'
+      const command = `unzip -p FILE ${quoteIfNeeded(fileName)} | ./drill snapshot test -`
+      yield { name: `${name}: ${fileName}`, is: `${how}: ${command}`, isLocked: true }
+    }
+  }
+}
+
+/** Passes a temporary folder to `act`, and removes it afterwards. */
+export async function inNewFolder<T>(act: (folder: string) => Promise<T>): Promise<T> {
+  const folder = mkdtempSync(join(tmpdir(), 'vault-drill-'))
+  try {
+    return await act(folder)
+  } finally {
+    rmSync(folder, { recursive: true, force: true })
+  }
+}
+
+/**
+ * Writes a content to a new file, and returns a path for this process. On Linux the file has no
+ * name in its folder, so the kernel removes it when this process ends, even by SIGKILL.
+ */
+export async function save(content: Content, folder: string): Promise<string> {
+  const named = join(folder, randomUUID())
+  const unnamed = `/proc/self/fd/${openSync(named, 'wx', 0o600)}`
+  const path = existsSync(unnamed) ? unnamed : named
+  if (path === unnamed) rmSync(named)
+  await writeFile(path, content)
+  return path
+}
+
+/** The first bytes of a stream, and all of it. */
+export async function peek(content: Content): Promise<[head: Buffer, all: Content]> {
+  const chunks = content[Symbol.asyncIterator]()
+  let head = Buffer.alloc(0)
+  while (head.length < 64 * 1024) {
+    const { value, done } = await chunks.next()
+    if (done) break
+    head = Buffer.concat([head, value])
+  }
+  const all = async function* () {
+    yield head
+    yield* { [Symbol.asyncIterator]: () => chunks }
+  }
+  return [head, all()]
+}
+
+const isTar = (head: Buffer): boolean => head.toString('latin1', 257, 262) === 'ustar'
+const isZip = (head: Buffer): boolean => head.toString('latin1', 0, 4) === 'PK\x03\x04'
+
+/** How a file is packed or encrypted, and a digest of its first bytes. */
+export type Packing = { readonly format: string; readonly start: string }
+
+/** Ignores the header of gzip, which differs each time that the same file is compressed. */
+export function packingOf(head: Buffer): Packing {
+  const inner = startOfGzip(head)
+  const start = hash('sha256', Buffer.isBuffer(inner) ? inner.subarray(0, 2048) : head)
+  if (inner !== undefined) return { format: inner === 'damaged' ? inner : 'gzip', start }
+  if (isTar(head)) return { format: 'tar', start }
+  return { format: isZip(head) ? 'zip' : kindOf(head).is, start }
+}
+
+/** The network, or a full disk here, says nothing about a backup. */
+export const isOfSystem = (error: unknown): boolean =>
+  /^E(?!RR_)/.test(String((error as NodeJS.ErrnoException).code))
+
+/** One of its files is among the first ones of the archive. */
+const isSnapshot = (head: Buffer): boolean =>
+  isTar(head) && /\b(meta\.json|state\.bin)\0/.test(head.toString('latin1', 0, 4096))
+
+/** The start of a file that is enough for {@link savedAtOf}. */
+export const HEADER_BYTES = 4096
+
+/** Adds `savedAt` from the first bytes of a file. An unreadable file fails later, when it is used. */
+export async function withSavedAt(source: Source): Promise<Source> {
+  const read = source.open({ firstBytes: HEADER_BYTES }).then(buffer)
+  return { ...source, savedAt: savedAtOf(await read.catch(() => Buffer.alloc(0))) }
+}
+
+/** When a snapshot was saved, in milliseconds since 1970. `undefined`: these bytes begin none. */
+export function savedAtOf(head: Buffer): number | undefined {
+  const start = startOfGzip(head)
+  if (start === undefined || start === 'damaged' || !isSnapshot(start)) return undefined
+  const [, id = 'bolt-snapshot'] = /"ID":"(.*?)"/.exec(start.toString('latin1', 0, 4096)) ?? []
+  if (id !== 'bolt-snapshot') return undefined // of Consul or Nomad
+  const seconds = Number.parseInt(start.toString('latin1', 136, 147), 8) // of the first file
+  return Number.isNaN(seconds) ? undefined : 1000 * seconds
+}
+
+/** `undefined`: it is not compressed with gzip. */
+function startOfGzip(head: Buffer): Buffer | 'damaged' | undefined {
+  if (head[0] !== 0x1f || head[1] !== 0x8b) return undefined
+  try {
+    // These bytes unpack to 8 MB at most.
+    return gunzipSync(head.subarray(0, 2 * HEADER_BYTES), { finishFlush: constants.Z_SYNC_FLUSH })
+  } catch {
+    return 'damaged'
+  }
+}
+
+/**
+ * Returns the members of a tar archive. It ignores a global header, as the servers do. tar-stream would
+ * copy that for each member, and a small file could then take hours.
+ */
+export function readTar(content: Content): tar.Extract {
+  const ignored = { get: () => null, set: () => {} }
+  return through(Object.defineProperty(tar.extract(), '_paxGlobal', ignored), content)
+}
+
+/** Sends a content through a stream, and returns that stream. */
+function through<Stream extends Duplex | tar.Extract>(stream: Stream, content: Content): Stream {
+  pipeline(Readable.from(content), stream as Duplex, () => {}) // `stream` has the error as well
+  return stream
+}
+
+/**
+ * Sends a content through a program, and yields its output. If it fails, the error comes last.
+ * `gzip -dc` gives the whole snapshot in spite of trailing garbage; Node's zlib does not.
+ * @param key the program reads it from file descriptor 3
+ */
+export async function* run(
+  command: string,
+  content: Content,
+  key?: Secret,
+): AsyncGenerator<Buffer> {
+  if (command === 'zstd -dc') return yield* through(createZstdDecompress(), content)
+  const [program = '', ...args] = await wordsOf(command)
+  const child = spawn(program, args, { stdio: ['pipe', 'pipe', 'pipe', 'pipe'] })
+  await once(child, 'spawn').catch(() => {
+    throw new ProgramMissing(`install ${program}`)
+  })
+  let printed = ''
+  child.stderr.setEncoding('utf8').on('data', (more) => {
+    printed = `${printed}${more}`.slice(-65_536)
+  })
+  const ended = once(child, 'close')
+  pipeline(Readable.from(key?.reveal() ?? []), child.stdio[3] as Duplex, () => {})
+  // A download that breaks off looks like a truncated file to the program.
+  let ofInput: unknown
+  const input = async function* () {
+    try {
+      for await (const chunk of content) yield chunk
+    } catch (error) {
+      ofInput = error
+    }
+  }
+  pipeline(input, child.stdin, () => {}) // its exit status says more
+  try {
+    yield* child.stdout
+    const [exitCode] = await ended
+    if (ofInput !== undefined) throw ofInput
+    if (exitCode !== 0) throw new Error(reasonIn(printed, key))
+  } finally {
+    child.kill()
+  }
+}
+
+/** age opens its identity by name. Node's descriptors are sockets, which have none: Bash relays it. */
+async function wordsOf(command: string): Promise<readonly string[]> {
+  const [program = '', ...args] = command.split(' ')
+  if (program !== 'age') return [program, ...args]
+  return ['bash', '-c', 'exec "$0" "$@" <(cat <&3)', await hostProgram('age'), ...args]
+}
+
+/** The last line of a program's errors. age may quote a line of the key, and ends with a link. */
+function reasonIn(printed: string, key: Secret | undefined): string {
+  const lines = printed.split('\n').filter((line) => line && !line.startsWith('age: report'))
+  const secrets = (key?.reveal().split('\n') ?? []).map((line) => new Secret(line.trim()))
+  return markForeign(maskSecrets(lines.at(-1) ?? '', secrets))
+}
+
+class ProgramMissing extends Error {
+  override readonly name = 'ProgramMissing'
+}

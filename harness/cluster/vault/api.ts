@@ -1,0 +1,193 @@
+import type nodeVault from 'node-vault'
+import { findKnownErrors, markForeign } from '../../lib/foreign-text.ts'
+import type { HttpClient } from '../../lib/http.ts'
+import { Secret } from '../../lib/secret.ts'
+import { NotYet } from '../../lib/until.ts'
+import { DEFAULT_KEY_SHARES, type Seal } from '../../verdict/record/plan.ts'
+import { HEALTH, type Health } from './health.ts'
+
+type CallOptions = {
+  /** 5 s unless given. */
+  readonly withinMs?: number
+  readonly signal?: AbortSignal | undefined
+}
+
+/**
+ * The API of one node, or of the leader through the load balancer. `call` sends one request.
+ * `verbs` is node-vault on top of `call`, because node-vault's transport follows redirects and uses
+ * proxies from the environment.
+ */
+export class VaultApi {
+  readonly name: string
+  readonly http: HttpClient
+  readonly #token: Secret | undefined
+
+  constructor(name: string, http: HttpClient, token?: Secret) {
+    this.name = name
+    this.http = http
+    this.#token = token
+  }
+
+  withToken(token: Secret | undefined): VaultApi {
+    return new VaultApi(this.name, this.http, token)
+  }
+
+  /**
+   * @param path below `/v1/`, with its query.
+   * @throws {VaultError} for every status but 2xx; {RequestFailed} when there is no response.
+   */
+  async call<T>(
+    method: string,
+    path: string,
+    { body, withinMs = 5000, signal }: CallOptions & { readonly body?: unknown } = {},
+  ): Promise<T> {
+    const response = await this.http.send({
+      method,
+      path: `/v1/${path}`,
+      headers: this.#token === undefined ? {} : { 'X-Vault-Token': this.#token.reveal() },
+      body: body === undefined ? undefined : JSON.stringify(body),
+      withinMs,
+      signal,
+    })
+    const parsed = parseJson(response.body)
+    if (response.status < 200 || response.status > 299) {
+      const reason = this.http.endpoint.isUntrusted
+        ? { errors: findKnownErrors(String(response.body)) }
+        : parsed
+      throw new VaultError(this.name, method, path, response.status, reason)
+    }
+    return parsed as T
+  }
+
+  async verbs(options: CallOptions = {}): Promise<nodeVault.client> {
+    // Loaded only here: it costs 0.1 s.
+    const { default: createClient } = await import('node-vault')
+    type Sent = { method: string; path: string; json?: unknown }
+    const send = async ({ method, path, json }: Sent) => ({
+      statusCode: 200,
+      request: { path },
+      body: await this.call(method, path.replace(/^\//, ''), {
+        ...options,
+        ...(typeof json === 'object' && { body: json }),
+      }),
+    })
+    return createClient({
+      endpoint: 'http://unused',
+      'request-promise': { defaults: () => send },
+      debug: () => {}, // the default prints bodies
+    } as never)
+  }
+}
+
+/** A response with an error status. */
+export class VaultError extends Error {
+  override readonly name = 'VaultError'
+  readonly status: number
+  readonly errors: readonly string[]
+  /** `data` of the response, such as the metadata of a deleted secret. */
+  readonly data: unknown
+  constructor(node: string, method: string, path: string, status: number, body: unknown) {
+    const errors = (body as { errors?: string[] } | undefined)?.errors ?? []
+    super(
+      `${node} returned ${status} for ${method} ${path}: ${markForeign(errors.join('; ')) || 'no reason'}`,
+    )
+    this.status = status
+    this.errors = errors
+    this.data = (body as { data?: unknown } | undefined)?.data
+  }
+}
+
+function parseJson(body: Buffer): unknown {
+  try {
+    return body.length === 0 ? undefined : JSON.parse(body.toString('utf8'))
+  } catch {
+    return undefined
+  }
+}
+
+/** `GET sys/health`. @throws {RequestFailed} when the node does not respond within 1 s. */
+export async function health(api: VaultApi): Promise<Health> {
+  const { status } = await api.http.send({ method: 'GET', path: '/v1/sys/health', withinMs: 1000 })
+  return HEALTH[status] ?? 'failing'
+}
+
+/** `LIST` of a path below `/v1/`. Folders end with a slash. An empty or missing path has no keys. */
+export async function listKeys(api: VaultApi, path: string): Promise<readonly string[]> {
+  try {
+    return (await api.call<{ data: { keys?: readonly string[] } }>('LIST', path)).data.keys ?? []
+  } catch (error) {
+    if (error instanceof VaultError && error.status === 404) return []
+    throw error
+  }
+}
+
+/** `''`, `team/`, `team/app/`. A server without namespaces responds with 404, and has only the first. */
+export async function listNamespaces(api: VaultApi): Promise<readonly string[]> {
+  const namespaces = ['']
+  for (const parent of namespaces) {
+    const children = await listKeys(api, `${parent}sys/namespaces`)
+    namespaces.push(...children.map((child) => `${parent}${child}`))
+  }
+  return namespaces
+}
+
+export type Initialized = {
+  readonly rootToken: Secret
+  /** With auto-unseal these are recovery keys: they can generate a root token, but not unseal. */
+  readonly keys: readonly Secret[]
+}
+
+/** `PUT sys/init`, by default with 5 shares and a threshold of 3. */
+export async function initialize(
+  api: VaultApi,
+  seal: Seal,
+  signal?: AbortSignal,
+  { shares, threshold } = DEFAULT_KEY_SHARES,
+): Promise<Initialized> {
+  const kind = seal === 'shamir' ? 'secret' : 'recovery'
+  const response = await api.call<{
+    root_token: string
+    keys_base64?: readonly string[]
+    recovery_keys_base64?: readonly string[]
+  }>('PUT', 'sys/init', {
+    body: { [`${kind}_shares`]: shares, [`${kind}_threshold`]: threshold },
+    withinMs: 30_000,
+    signal,
+  })
+  const keys = (seal === 'shamir' ? response.keys_base64 : response.recovery_keys_base64) ?? []
+  return { rootToken: new Secret(response.root_token), keys: keys.map((key) => new Secret(key)) }
+}
+
+export type Autopilot = {
+  readonly healthy: boolean
+  /** The ID of each, and the first label of its address. */
+  readonly voters: readonly { readonly id: string; readonly host: string }[]
+  /** `vault-2 at entry 460`: nodes that are not healthy, usually because they lag. */
+  readonly unhealthy: readonly string[]
+}
+
+type AutopilotServer = {
+  readonly address: string
+  readonly healthy: boolean
+  readonly last_index: number
+}
+
+/** `GET sys/storage/raft/autopilot/state` of the leader. @throws {NotYet} while it has none. */
+export async function autopilot(api: VaultApi, options: CallOptions = {}): Promise<Autopilot> {
+  type State = {
+    readonly healthy?: boolean
+    readonly voters?: readonly string[]
+    readonly servers?: Readonly<Record<string, AutopilotServer>>
+  }
+  const path = 'sys/storage/raft/autopilot/state'
+  const response = await api.call<{ readonly data?: State | null }>('GET', path, options)
+  if (response?.data?.servers == null) throw new NotYet('autopilot has no state yet')
+  const { healthy = false, voters, servers } = response.data
+  const unhealthy = Object.values(servers)
+    .filter((server) => !server.healthy)
+    .map(({ address, last_index }) => `${hostOf(address)} at entry ${last_index}`)
+  const named = (voters ?? []).map((id) => ({ id, host: hostOf(servers[id]?.address) }))
+  return { healthy, voters: named, unhealthy }
+}
+
+const hostOf = (address = ''): string => /^[\w-]*/.exec(address)?.[0] ?? ''

@@ -1,0 +1,148 @@
+import { hash } from 'node:crypto'
+import { basename, dirname } from 'node:path'
+import { aliasesOf, nodeAddressOf, nodeIdOf } from '../../project/network.ts'
+import type { ClusterOptions, NetworkNames, Product, SitePaths } from '../../verdict/record/plan.ts'
+import { type AutoUnseal, adaptConfig, type Sandbox, sealStanza } from './adapt-config.ts'
+import { products } from './products.ts'
+
+type ServerConfig = {
+  readonly product: Product
+  readonly version: string
+  readonly clusterName: string
+  /** All nodes of its region. */
+  readonly peers: readonly string[]
+  /** Its host name. */
+  readonly node: string
+  /** The node's address. Not `0.0.0.0`: its links listen on the other addresses. */
+  readonly ip: string
+  readonly paths: SitePaths
+  readonly network: NetworkNames
+  /** Missing: a Shamir seal. */
+  readonly seal?: AutoUnseal | undefined
+  /** Content of `KMS_PLUGIN`, where OpenBao needs it. Also with Shamir, for a seal migration. */
+  readonly plugin?: string | Buffer | undefined
+  /** Audit devices: name → file. Used where the API cannot create them. */
+  readonly audit: Readonly<Record<string, string>>
+  readonly options: Pick<ClusterOptions, 'config' | 'raftMultiplier' | 'settings'>
+}
+
+export const KMS_PLUGIN = '/etc/vault.d/plugins/openbao-plugin-kms-aws'
+
+/** The configuration of one server: the user's or the built-in one. Peers resolve to its links. */
+export function serverConfig(server: ServerConfig): string {
+  const { config } = server.options
+  return config === undefined ? builtInConfig(server) : adaptConfig(config, sandboxOf(server)).text
+}
+
+/** What may take the place of the user's values on a host. */
+export function sandboxOf(server: ServerConfig): Sandbox {
+  const { product, version, paths, network, peers, node, ip, seal, plugin, audit } = server
+  const { port, clusterPort, tls: hasTls } = network
+  return {
+    ...{ product, version, ip, port, clusterPort, hasTls, peers, seal, audit },
+    host: node,
+    nodeId: nodeIdOf(node, network),
+    publicHost: network.hostname,
+    nameOf: (host) => peers.find((peer) => aliasesOf(peer, network).includes(host)),
+    files: paths,
+    plugin: pluginOf(plugin),
+  }
+}
+
+/** @param content of the file `KMS_PLUGIN` */
+export const pluginOf = (content: string | Buffer | undefined): Sandbox['plugin'] =>
+  content === undefined
+    ? undefined
+    : {
+        folder: dirname(KMS_PLUGIN),
+        command: basename(KMS_PLUGIN),
+        sha256: hash('sha256', content),
+      }
+
+function builtInConfig(config: ServerConfig): string {
+  const { product, paths, node, ip, network, seal, plugin, audit } = config
+  const { raftMultiplier = 1, settings = {} } = config.options
+  return `cluster_name  = "${config.clusterName}"
+disable_mlock = true
+api_addr      = "${nodeAddressOf(node, network)}"
+cluster_addr  = "https://${node}:${network.clusterPort}"
+log_level     = "info"
+log_format    = "json"
+
+storage "raft" {
+  path                         = "${paths.data}"
+  node_id                      = "${nodeIdOf(node, network)}"
+  performance_multiplier       = ${raftMultiplier}
+  # A new node becomes a voter sooner than with the default 10 s and 2 s.
+  autopilot_reconcile_interval = "500ms"
+  autopilot_update_interval    = "500ms"
+${settings.trailingLogs === undefined ? '' : shortLog(settings.trailingLogs)}}
+
+listener "tcp" {
+  address         = "${ip}:${network.port}"
+  cluster_address = "${ip}:${network.clusterPort}"
+${network.tls ? listenerTls(paths) : '  tls_disable     = true'}
+  telemetry {
+    unauthenticated_metrics_access = true
+  }
+${product === 'openbao' ? LISTENER_GENERATE_ROOT : ''}}
+
+telemetry {
+  prometheus_retention_time = "${settings.metricsRetention ?? '24h'}"
+  disable_hostname          = true
+}
+${product === 'vault' && !settings.generateRootNeedsToken ? GENERATE_ROOT : ''}
+${sealStanza(seal)}${plugin === undefined ? '' : pluginStanza(plugin)}${auditStanzas(product, audit)}`
+}
+
+const shortLog = (entries: number): string => `  trailing_logs      = ${entries}
+  snapshot_threshold = ${entries}
+  snapshot_interval  = "1s"
+`
+
+const listenerTls = ({ cert, key }: SitePaths): string => `  tls_cert_file   = "${cert}"
+  tls_key_file    = "${key}"
+  tls_min_version = "tls13"`
+
+/** For the listener of OpenBao. */
+export const LISTENER_GENERATE_ROOT = `  # Lets recovery keys generate a root token.
+  disable_unauthed_generate_root_endpoints = false
+`
+
+export const GENERATE_ROOT = `
+# Lets recovery keys generate a root token. Vault 2 denies that by default.
+enable_unauthenticated_access = ["generate-root"]
+`
+
+/** @param content of the file `KMS_PLUGIN` */
+export const pluginStanza = (content: string | Buffer): string => `
+plugin_directory = "${dirname(KMS_PLUGIN)}"
+plugin "kms" "awskms" {
+  command   = "${basename(KMS_PLUGIN)}"
+  sha256sum = "${hash('sha256', content)}"
+}
+`
+
+/** Audit devices: name → file on each node. */
+export const auditFilesOf = (
+  paths: SitePaths,
+  { secondAudit }: ClusterOptions,
+): ServerConfig['audit'] => ({
+  file: paths.audit,
+  // Not on the audit disk, so that a fault of that disk leaves this device working.
+  ...(secondAudit && { second: `${dirname(paths.config)}/second-audit.log` }),
+})
+
+/** Empty for a product whose API creates audit devices. */
+export const auditStanzas = (product: Product, files: ServerConfig['audit']): string =>
+  Object.entries(products[product].auditBy === 'config' ? files : {})
+    .map(
+      ([name, file]) => `
+audit "file" "${name}" {
+  options {
+    file_path = "${file}"
+  }
+}
+`,
+    )
+    .join('')

@@ -1,0 +1,51 @@
+import type { Product } from '../../verdict/record/plan.ts'
+
+/** What differs between HashiCorp Vault (community edition) and OpenBao. */
+
+type ProductFacts = {
+  /** Display name. */
+  readonly title: string
+  /** The binary, which is both server and CLI. */
+  readonly program: string
+  /** `config`: audit devices are declared in the configuration, and the API cannot create them. */
+  readonly auditBy: 'api' | 'config'
+  /** The first release whose standbys serve reads by default. */
+  readonly standbyReadsFrom?: string
+  /** The first release in which a cluster can create a namespace safely. */
+  readonly namespacesFrom?: string
+}
+
+export const products: Readonly<Record<Product, ProductFacts>> = {
+  vault: {
+    title: 'HashiCorp Vault',
+    program: 'vault',
+    auditBy: 'api',
+  },
+  openbao: {
+    title: 'OpenBao',
+    program: 'bao',
+    auditBy: 'config',
+    standbyReadsFrom: '2.5.0',
+    // They exist since 2.3. Until 2.6.1, a new one can be fatal for standbys (openbao #3662).
+    namespacesFrom: '2.6.2',
+  },
+}
+
+/** Whether a release has a feature, by default. */
+export function hasFeature(
+  { product, version }: { readonly product: Product; readonly version: string },
+  feature: 'standbyReads' | 'namespaces',
+): boolean {
+  const first = products[product][`${feature}From`]
+  return first !== undefined && compareVersions(version, first) >= 0
+}
+
+/** Returns the version that a user's server has sent, or `unknown`. `redact_version` makes it empty. */
+export const readVersion = (sent: unknown): string =>
+  typeof sent === 'string' && /^\d{1,4}\.\d{1,4}\.\d{1,4}([+-][\w.+-]{1,32})?$/.test(sent)
+    ? sent
+    : 'unknown'
+
+/** For `sort`: `1.9.0` comes before `1.21.0`. */
+export const compareVersions = (a: string, b: string): number =>
+  a.localeCompare(b, 'en', { numeric: true })

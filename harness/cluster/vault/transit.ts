@@ -1,0 +1,75 @@
+import { Secret } from '../../lib/secret.ts'
+import { type VaultApi, VaultError } from './api.ts'
+
+/** The transit seal of a sandbox. The site settings in runbook/lib.sh have the same names. */
+export const TRANSIT = {
+  mount: 'transit',
+  /** The name of the key, and of the policy and the token role that go with it. */
+  key: 'vault-seal',
+  /** On the nodes and on the operator's host: the CA certificate of the unsealing server. */
+  caFile: '/etc/vault.d/transit-ca.pem',
+} as const
+
+/** How a node reaches the unsealing server. Without `token`, it reads `VAULT_TOKEN`. */
+export type TransitSeal = { readonly address: string; readonly token?: Secret | undefined }
+
+/** The settings of the stanza `seal "transit"`. */
+export const transitSettingsOf = ({ address, token }: TransitSeal): Record<string, string> => ({
+  address,
+  ...(token && { token: token.reveal() }),
+  mount_path: TRANSIT.mount,
+  key_name: TRANSIT.key,
+  tls_ca_cert: TRANSIT.caFile,
+})
+
+const ENCRYPT = `${TRANSIT.mount}/encrypt/${TRANSIT.key}`
+const DECRYPT = `${TRANSIT.mount}/decrypt/${TRANSIT.key}`
+const ISSUE = `auth/token/create/${TRANSIT.key}`
+
+/**
+ * Creates the key of the seal on a new unsealing server.
+ * @returns `token`: the nodes' periodic token. `issuerToken`: it can only create more of these.
+ */
+export async function prepareTransit(root: VaultApi, signal: AbortSignal | undefined) {
+  const post = <T>(path: string, body: object) =>
+    root.call<T>('POST', path, { body, signal, withinMs: 30_000 })
+  const allow = (name: string, paths: readonly string[]) => {
+    const rules = paths.map((path) => `path "${path}" { capabilities = ["update"] }\n`)
+    return post(`sys/policies/acl/${name}`, { policy: rules.join('') })
+  }
+  const createToken = async (path: string, body: object) =>
+    new Secret((await post<{ auth: { client_token: string } }>(path, body)).auth.client_token)
+
+  await post(`sys/mounts/${TRANSIT.mount}`, { type: 'transit' })
+  await post(`${TRANSIT.mount}/keys/${TRANSIT.key}`, {})
+  await allow(TRANSIT.key, [ENCRYPT, DECRYPT, 'auth/token/renew-self'])
+  await allow('issuer', [ISSUE])
+  await post(`auth/token/roles/${TRANSIT.key}`, {
+    allowed_policies: [TRANSIT.key],
+    token_no_default_policy: true,
+    token_period: '24h',
+    orphan: true,
+  })
+  return {
+    token: await createToken(ISSUE, {}),
+    issuerToken: await createToken('auth/token/create-orphan', { policies: ['issuer'] }),
+  }
+}
+
+/**
+ * Whether the unsealing server encrypts and decrypts for a token, as a node needs it to.
+ * @throws if that server is unreachable or sealed
+ */
+export async function isTokenAccepted(server: VaultApi, token: Secret): Promise<boolean> {
+  const api = server.withToken(token)
+  try {
+    const { data } = await api.call<{ data: { ciphertext: string } }>('POST', ENCRYPT, {
+      body: { plaintext: btoa('test') },
+    })
+    await api.call('POST', DECRYPT, { body: { ciphertext: data.ciphertext } })
+    return true
+  } catch (error) {
+    if (error instanceof VaultError && error.status === 403) return false
+    throw error
+  }
+}

@@ -1,0 +1,233 @@
+import { isBlock, NotHcl, readHcl, type Setting, textOf, writeValue } from '../../lib/hcl.ts'
+import { hasCredential, isSecretName } from '../../lib/secret.ts'
+import { WrongInput } from '../../lib/wrong-input.ts'
+import { DEFAULT_ADDRESS, LOOPBACK, portOf, rankListeners } from '../../project/listeners.ts'
+import type { ConfigSetting, UserConfig } from '../../verdict/record/plan.ts'
+
+/** Reads the user's server configuration, and answers questions about it. It changes no setting. */
+
+/**
+ * Parses a configuration, without the values of secrets: each plan stores the result.
+ * @param text HCL or JSON, as the server reads it
+ * @param file its name in messages
+ * @throws {BadConfig} for a mistake in a line
+ * @throws {WrongInput} for other input, and unless it has integrated storage and a TCP listener
+ */
+export function readUserConfig(text: string, file: string): UserConfig {
+  const config = { file, settings: read(text).flatMap((each) => settingsOf(each)) }
+  checkStorage(config)
+  multiplierOf(config)
+  if (listenersOf(config).length === 0) {
+    throw new WrongInput(`it has no listener "tcp", so no client can reach the server; ${JOIN}`)
+  }
+  return config
+}
+
+/** How many labels the blocks have that have any. */
+const LABELS: readonly (readonly [RegExp, number])[] = [
+  [/^(audit|plugin)$/, 2],
+  [/^(backend|entropy|ha_storage|initialize|kms_library|listener|seal|storage)$/, 1],
+  [/^(service_registration|user_lockout)$/, 1],
+]
+
+/** Blocks about services that the sandbox does not have. Any value in them may be a secret. */
+const OPAQUE =
+  /^(cloud|entropy|ha_storage|hcp|initialize|kms_library|replication|audit "(?!file")|plugin "(?!kms" "awskms")|seal "(?!awskms"|shamir")|service_registration "(?!kubernetes"))/
+
+const HAS_SECRET = /:\/\/[^/\s]*@|PRIVATE KEY|(key|token|secret|password)=/i
+
+function settingsOf(
+  { name, value, line }: Setting,
+  labels: readonly string[] = [],
+): readonly ConfigSetting[] {
+  if (!isBlock(value)) {
+    const text = writeValue(value)
+    // `tag_key=` of `auto_join` names a tag.
+    const isSecret =
+      isSecretName(name) || hasCredential(text) || HAS_SECRET.test(text.replaceAll('tag_key=', ''))
+    return [{ name, labels, line, ...(!isSecret && { value: text }) }]
+  }
+  const [, count = 0] = LABELS.find(([names]) => names.test(name)) ?? []
+  const hasLabel = value.settings.length > 0 && value.settings.every((each) => isBlock(each.value))
+  if (labels.length < count && hasLabel) {
+    return value.settings.flatMap((each) => settingsOf({ ...each, name }, [...labels, each.name]))
+  }
+  const block = { name, labels, line }
+  const isRead = (each: Setting) => !isOpaque(block) || each.name === 'disabled'
+  return [{ ...block, settings: value.settings.filter(isRead).flatMap((each) => settingsOf(each)) }]
+}
+
+/** Whether the content of a block is not recorded. */
+export const isOpaque = (block: ConfigSetting): boolean =>
+  block.value === undefined && OPAQUE.test(titleOf(block))
+
+/** `seal "awskms"`, `api_addr`. */
+export const titleOf = ({ name, labels }: ConfigSetting): string =>
+  [/^[a-z_]\w*$/i.test(name) ? name : `"${name}"`, ...labels.map((each) => `"${each}"`)].join(' ')
+
+type Parent = { readonly settings?: readonly ConfigSetting[] | undefined } | undefined
+
+/** The settings at a path of names, such as `telemetry`, `disable_hostname`. */
+export const settingsAt = (parent: Parent, ...[name, ...rest]: string[]): ConfigSetting[] =>
+  (parent?.settings ?? [])
+    .filter((each) => each.name === name)
+    .flatMap((each) => (rest.length === 0 ? [each] : settingsAt(each, ...rest)))
+
+/** The value at a path of names, without its quotes. */
+export function valueAt(parent: Parent, ...path: string[]): string | undefined {
+  const value = settingsAt(parent, ...path).at(-1)?.value
+  return value && textOf(value)
+}
+
+/** As the servers read a boolean. */
+export const isTrue = (value = ''): boolean => /^(1|t|true)$/i.test(value)
+
+/** All settings at any depth. */
+export const allIn = (parent: Parent): readonly ConfigSetting[] =>
+  (parent?.settings ?? []).flatMap((each) => [each, ...allIn(each)])
+
+const storagesOf = (config: UserConfig) =>
+  ['storage', 'backend'].flatMap((name) => settingsAt(config, name))
+
+/** The block `storage "raft"`. */
+export const storageOf = (config: UserConfig): ConfigSetting | undefined => storagesOf(config)[0]
+
+const JOIN = 'if the configuration has several files, join them: cat /etc/vault.d/*.hcl > all.hcl'
+
+function checkStorage(config: UserConfig): void {
+  const [storage, second] = storagesOf(config)
+  if (storage === undefined) throw new WrongInput(`it has no storage block; ${JOIN}`)
+  if (second !== undefined) throw new BadConfig(second.line, 'a second storage block')
+  if (storage.labels[0] !== 'raft') {
+    throw new BadConfig(
+      storage.line,
+      `the storage backend is "${storage.labels[0]}", and vault-drill supports only integrated storage. To test the other settings, write here: storage "raft" { path = "/opt/vault/data" }`,
+    )
+  }
+}
+
+/** `performance_multiplier`; 5 where the file has none, as in the products. */
+export function multiplierOf(config: UserConfig): number {
+  const [setting] = settingsAt(storageOf(config), 'performance_multiplier')
+  if (setting === undefined) return 5
+  if (TEMPLATE.test(setting.value ?? '')) throw new BadConfig(setting.line, IS_TEMPLATE)
+  const multiplier = Number(textOf(setting.value ?? ''))
+  if (Number.isInteger(multiplier) && multiplier >= 1 && multiplier <= 10) return multiplier
+  throw new BadConfig(setting.line, 'performance_multiplier must be a whole number from 1 to 10')
+}
+
+/** Whether it has `disable_standby_reads = true`. Only OpenBao knows this setting. */
+export const disablesStandbyReads = (config: UserConfig): boolean =>
+  settingsAt(config, 'disable_standby_reads').some(({ value = '' }) => textOf(value) === 'true')
+
+export type Listener = {
+  readonly block: ConfigSetting
+  readonly port: number
+  readonly clusterPort: number
+  readonly hasTls: boolean
+  readonly isLoopback: boolean
+  /** It serves metrics without a token, and so also while the server is sealed. */
+  readonly showsMetrics: boolean
+}
+
+/** The TCP listeners. That of the clients is first. */
+export function listenersOf(config: UserConfig): readonly Listener[] {
+  const blocks = settingsAt(config, 'listener').filter(({ labels }) => labels[0] === 'tcp')
+  return rankListeners(blocks, valueAt(config, 'api_addr'), valueAt).map((block) => {
+    const address = valueAt(block, 'address') ?? DEFAULT_ADDRESS
+    const port = portOf(address) ?? 8200
+    return {
+      block,
+      port,
+      clusterPort: portOf(valueAt(block, 'cluster_address')) ?? port + 1,
+      hasTls: !isTrue(valueAt(block, 'tls_disable')),
+      isLoopback: LOOPBACK.test(address),
+      showsMetrics: isTrue(valueAt(block, 'telemetry', 'unauthenticated_metrics_access')),
+    }
+  })
+}
+
+/** The listener at which another host gets metrics without a token. */
+export const metricsListenerOf = (config: UserConfig | undefined): Listener | undefined =>
+  config && listenersOf(config).find((each) => each.showsMetrics && !each.isLoopback)
+
+/** Whether the servers show metrics only to a token. A sealed one then shows none. */
+export const hidesMetrics = (config: UserConfig | undefined): boolean =>
+  config !== undefined && metricsListenerOf(config) === undefined
+
+/** Whether the servers keep metrics for Prometheus. */
+export const hasMetrics = (config: UserConfig): boolean =>
+  settingsAt(config, 'telemetry').length > 0 &&
+  Number.parseFloat(valueAt(config, 'telemetry', 'prometheus_retention_time') ?? '24h') !== 0
+
+/** The block of the auto-unseal that is in use. `undefined`: the servers need key shares. */
+export const autoUnsealOf = (config: UserConfig): ConfigSetting | undefined =>
+  settingsAt(config, 'seal').find(
+    (seal) => seal.labels[0] !== 'shamir' && !isTrue(valueAt(seal, 'disabled')),
+  )
+
+/** Why a node with an empty disk may not join by itself, with the line and the way out. */
+export function explainNoJoin(config: UserConfig): string {
+  const { file } = config
+  const storage = storageOf(config)
+  const [join] = settingsAt(storage, 'retry_join')
+  if (join !== undefined) {
+    return `no retry_join has reached the leader: check the scheme, host, port and CA from line ${join.line} of ${file}`
+  }
+  const where = `the block storage "raft" in line ${storage?.line}`
+  const misplaced = allIn(config).find(({ name }) => name === 'retry_join')
+  return misplaced === undefined
+    ? `${file} has no retry_join, so no node joins by itself: add one for each node to ${where}`
+    : `the server ignores retry_join in line ${misplaced.line} of ${file}, so no node joins by itself: move it into ${where}`
+}
+
+/** The setting that a server's message is about, by its name or its value. */
+export const settingIn = (config: UserConfig, message: string): ConfigSetting | undefined =>
+  allIn(config).findLast(
+    ({ name, value }) =>
+      value !== undefined &&
+      (new RegExp(`\\b${RegExp.escape(name)}\\b`).test(message) ||
+        message.includes(`"${textOf(value)}"`)),
+  )
+
+export const TEMPLATE = /\$\{|%\{|\{\{|\{%|<%/
+
+function read(text: string): readonly Setting[] {
+  try {
+    const settings = readHcl(text)
+    if (settings.length === 0) throw new WrongInput('it has no settings')
+    return settings
+  } catch (error) {
+    if (!(error instanceof NotHcl)) throw error
+    const lines = text.split('\n')
+    const line = lines[error.line - 1] ?? ''
+    if (TEMPLATE.test(line)) throw new BadConfig(error.line, IS_TEMPLATE)
+    if (text.startsWith('#!')) throw new WrongInput(`this is a script; ${RENDERED}`)
+    if (/^\s*(---|(- )?[\w.-]+:(\s|$))/.test(line)) {
+      const inside = lines.findIndex((each) => /^\s*(storage|listener) +"/.test(each))
+      const above = lines.slice(0, inside).findLastIndex((each) => /[|>]-?\s*$/.test(each))
+      const wayOut =
+        above < 0
+          ? 'name the file that the server reads, such as /vault/config/local.json in a container'
+          : `save the text below line ${above + 1} as a separate file`
+      throw new BadConfig(error.line, `this is YAML, and no server reads it; ${wayOut}`)
+    }
+    throw new BadConfig(error.line, `${error.message}: ${line.trim().slice(0, 60)}`)
+  }
+}
+
+const RENDERED =
+  "use the text that was rendered from it: /etc/vault.d/vault.hcl on a server, or in Kubernetes: kubectl -n vault get configmap vault-config -o jsonpath='{.data.*}' > vault.hcl"
+export const IS_TEMPLATE = `this is a template; ${RENDERED}`
+
+/** Why a line of a configuration cannot be used, and how to fix it. */
+export class BadConfig extends WrongInput {
+  readonly line: number
+  readonly problem: string
+
+  constructor(line: number, problem: string) {
+    super(`line ${line}: ${problem}`)
+    this.line = line
+    this.problem = problem
+  }
+}

@@ -1,0 +1,28 @@
+import type { Cluster } from '../../cluster/cluster.ts'
+import { inServingRegion } from '../../cluster/serving-region.ts'
+import { isBug, pause } from '../../lib/until.ts'
+
+/** Below `secret/`. */
+export const CLOCK_FOLDER = 'drill-clock'
+
+/** The variable `DRILL_CLOCK`: a secret whose key `now` is the Unix time, in seconds. */
+export const CLOCK_PATH = `secret/data/${CLOCK_FOLDER}/time`
+
+/**
+ * Writes the time into a secret once a second. With it, a health check can tell a fresh value from a
+ * cached one. Returns when `signal` aborts.
+ */
+export async function keepTime(cluster: Cluster, signal: AbortSignal): Promise<void> {
+  const write = (serving: Cluster) => {
+    const body = { data: { now: String(Math.floor(cluster.now() / 1000)) } }
+    const api = serving.vault('balancer').withToken(cluster.data.clientsToken)
+    return api.call('POST', CLOCK_PATH, { body, withinMs: 1000, signal })
+  }
+  while (!signal.aborted) {
+    // Writes fail during each outage.
+    await inServingRegion(cluster, write).catch((error) => {
+      if (isBug(error)) throw error
+    })
+    await pause(1000, signal).catch(() => {})
+  }
+}

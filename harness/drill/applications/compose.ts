@@ -1,0 +1,303 @@
+/** Reads the keys of a Compose file that decide how a client behaves. Compose itself is not needed. */
+
+import { existsSync } from 'node:fs'
+import { dirname, join, posix } from 'node:path'
+import { parseEnv } from 'node:util'
+import { z } from 'zod'
+import { WrongInput } from '../../lib/wrong-input.ts'
+import { type KeyPath, readText, readYamlFile } from '../../project/yaml-file.ts'
+import type { InCompose } from '../../verdict/record/applications.ts'
+import type { Replacement } from '../../verdict/record/plan.ts'
+import { CHECK_TIMEOUT_MS, inheritedVariables } from './instance.ts'
+
+/** A service, with its variables interpolated. Paths are relative to the folder of its file. */
+export type Service = {
+  readonly name: string
+  /** `compose.yaml:3: services.shop`, for the start of a message. */
+  readonly place: string
+  readonly image: string
+  readonly entrypoint: readonly string[] | undefined
+  readonly command: readonly string[] | undefined
+  readonly user: string | undefined
+  readonly workingDir: string | undefined
+  readonly restart: string
+  readonly envFiles: readonly string[]
+  readonly environment: Readonly<Record<string, string>>
+  readonly mounts: readonly Mount[]
+  readonly dependsOn: Readonly<Record<string, z.infer<typeof Condition>>>
+  readonly check: { readonly command: readonly string[]; readonly withinMs: number } | undefined
+  readonly startPeriodMs: number
+}
+
+/** `source` is a path, or else the name of a volume. */
+export type Mount = {
+  readonly source: string
+  readonly isPath: boolean
+  readonly target: string
+  readonly isReadOnly: boolean
+}
+
+type Variables = Readonly<Record<string, string | undefined>>
+
+const Scalar = z.union([z.string(), z.number(), z.boolean()]).transform(String)
+const Words = z.union([z.string(), z.array(Scalar)])
+const Condition = z.enum(['service_started', 'service_healthy', 'service_completed_successfully'])
+
+const A_DURATION = 'expected a duration such as 10s or 1m30s'
+const DURATION_PART = /(\d+(?:\.\d+)?)(ms|s|m|h)/g
+const UNITS: Readonly<Record<string, number>> = { ms: 1, s: 1000, m: 60_000, h: 3_600_000 }
+const Duration = z
+  .string(A_DURATION)
+  .regex(new RegExp(`^(${DURATION_PART.source})+$`), A_DURATION)
+  .transform((text) =>
+    [...text.matchAll(DURATION_PART)].reduce(
+      (sum, [, count, unit = '']) => sum + Number(count) * (UNITS[unit] ?? 0),
+      0,
+    ),
+  )
+
+const Healthcheck = z.looseObject({
+  test: Words.optional(),
+  disable: z.boolean().optional(),
+  timeout: Duration.optional(),
+  start_period: Duration.optional(),
+})
+
+const LongMount = z.looseObject({
+  type: z.string().optional(),
+  source: z.string().optional(),
+  target: z.string(),
+  read_only: z.boolean().optional(),
+})
+
+const WrittenService = z.looseObject({
+  image: z.string().optional(),
+  entrypoint: Words.optional(),
+  command: Words.optional(),
+  user: Scalar.optional(),
+  working_dir: z.string().optional(),
+  restart: z
+    .string()
+    .regex(/^(no|always|unless-stopped|on-failure(:\d+)?)$/, 'expected a policy such as always')
+    .optional(),
+  env_file: z.union([z.string(), z.array(z.string())]).optional(),
+  environment: z.union([z.array(z.string()), z.record(z.string(), Scalar.optional())]).optional(),
+  volumes: z.array(z.union([z.string(), LongMount])).optional(),
+  depends_on: z
+    .union([z.array(z.string()), z.record(z.string(), z.looseObject({ condition: Condition }))])
+    .optional(),
+  healthcheck: Healthcheck.optional(),
+})
+type WrittenService = z.infer<typeof WrittenService>
+
+const ComposeFile = z.looseObject({ services: z.record(z.string(), WrittenService) })
+
+/**
+ * The services of an application, and the keys that the drill leaves out.
+ * @param given the drill's variables, for `${VAULT_ADDR}`
+ * @throws {WrongInput} with file, line and the way out
+ */
+export function readCompose({ compose, services: wanted }: InCompose, given: Variables) {
+  const { value, placeOf, lineOf } = readYamlFile(compose, ComposeFile)
+  const names = wanted ?? Object.keys(value.services)
+  const dotEnv = join(dirname(compose), '.env')
+  const ofFile = existsSync(dotEnv) ? parseEnv(readText(dotEnv)) : {}
+  const variables = { ...ofFile, ...inheritedVariables(), ...given }
+  const read = names.map((name) => {
+    const written = value.services[name]
+    if (written === undefined) {
+      const all = Object.keys(value.services).join(', ')
+      throw new WrongInput(`${placeOf(['services'])}: there is no "${name}", only ${all}`)
+    }
+    const place = (...keys: KeyPath) => placeOf(['services', name, ...keys])
+    const leftOut = findLeftOut(written, names).map((keys): Replacement => {
+      const path = ['services', name, ...keys]
+      const about = { file: compose, line: lineOf(path), setting: path.join('.') }
+      return { ...about, written: keys.join('.'), reason: 'compose' }
+    })
+    return { service: readService(name, written, { place, variables, names }), leftOut }
+  })
+  const services = read.map(({ service }) => service)
+  if (services.every(({ check }) => check === undefined)) {
+    throw new WrongInput(
+      `${placeOf(['services'])}: no service has a health check. Add one that needs Vault: healthcheck: { test: COMMAND }`,
+    )
+  }
+  checkMounts(services)
+  checkDependencies(services)
+  return { services, leftOut: read.flatMap(({ leftOut }) => leftOut) }
+}
+
+function findLeftOut(written: WrittenService, running: readonly string[]) {
+  const unknownIn = (object: object, { shape }: { readonly shape: object }) =>
+    Object.keys(object).filter((key) => !(key in shape))
+  const absent = Object.keys(dependenciesOf(written)).filter((name) => !running.includes(name))
+  const ofMounts = (written.volumes ?? []).flatMap((mount, i) => {
+    if (typeof mount === 'string') return []
+    // Each other type, such as tmpfs, becomes a volume.
+    const ofType = ['bind', 'volume'].includes(mount.type ?? 'volume') ? [] : ['type']
+    return [...ofType, ...unknownIn(mount, LongMount)].map((key) => ['volumes', i, key])
+  })
+  return [
+    ...unknownIn(written, WrittenService).map((key) => [key]),
+    ...unknownIn(written.healthcheck ?? {}, Healthcheck).map((key) => ['healthcheck', key]),
+    ...ofMounts,
+    ...absent.map((name) => ['depends_on', name]),
+  ]
+}
+
+const dependenciesOf = ({ depends_on = [] }: WrittenService): Service['dependsOn'] =>
+  Object.fromEntries(
+    Array.isArray(depends_on)
+      ? depends_on.map((name) => [name, 'service_started'])
+      : Object.entries(depends_on).map(([name, { condition }]) => [name, condition]),
+  )
+
+type Context = {
+  readonly place: (...keys: KeyPath) => string
+  readonly variables: Variables
+  /** Of the services that run. */
+  readonly names: readonly string[]
+}
+
+function readService(name: string, written: WrittenService, context: Context): Service {
+  const { place, variables, names } = context
+  const { image, user, working_dir, env_file = [], volumes = [], healthcheck = {} } = written
+  if (image === undefined) {
+    throw new WrongInput(`${place()}: the drill builds no image. Build it, and name it in "image"`)
+  }
+  const textAt = (text: string, ...keys: KeyPath) => interpolate(text, variables, place(...keys))
+  const wordsAt = (key: 'entrypoint' | 'command') => {
+    const words = written[key]
+    if (typeof words === 'string') return splitWords(textAt(words, key))
+    return words?.map((word) => textAt(word, key))
+  }
+  const test = testOf(healthcheck, place('healthcheck', 'test'))
+  const running = Object.entries(dependenciesOf(written)).filter(([each]) => names.includes(each))
+  return {
+    name,
+    place: place(),
+    image: textAt(image, 'image'),
+    entrypoint: wordsAt('entrypoint'),
+    command: wordsAt('command'),
+    user: user && textAt(user, 'user'),
+    workingDir: working_dir && textAt(working_dir, 'working_dir'),
+    restart: written.restart ?? 'no',
+    envFiles: [env_file].flat().map((path) => posix.normalize(textAt(path, 'env_file'))),
+    environment: environmentOf(written, context),
+    mounts: volumes.map((volume, i) =>
+      readMount(volume, `${name}-${i}`, (text) => textAt(text, 'volumes', i), place('volumes', i)),
+    ),
+    dependsOn: Object.fromEntries(running),
+    check: test && {
+      command: test.map((word) => textAt(word, 'healthcheck', 'test')),
+      withinMs: healthcheck.timeout ?? CHECK_TIMEOUT_MS,
+    },
+    startPeriodMs: healthcheck.start_period ?? 0,
+  }
+}
+
+/** `$$`, `$NAME`, `${NAME}`, and `${NAME:-default}` or `${NAME:?message}`, with or without the colon. */
+const VARIABLE = /\$(?:\$|([A-Za-z_]\w*)|\{([A-Za-z_]\w*)(?:(:?)([-?])([^${}]*))?\}|\{)/g
+
+/** Compose puts an empty text in the place of an unset variable. That may disable a health check. */
+function interpolate(text: string, variables: Variables, place: string): string {
+  return text.replace(VARIABLE, (whole, plain, braced, colon, operator, fallback) => {
+    if (whole === '$$') return '$'
+    const name = plain ?? braced
+    if (name === undefined) throw new WrongInput(`${place}: this form of \${…} is not supported`)
+    const value = colon ? variables[name] || undefined : variables[name]
+    if (value !== undefined) return value
+    if (operator === '-') return fallback
+    throw new WrongInput(
+      `${place}: the variable ${name} is not set. Set it, or write $$${name} for the container's shell`,
+    )
+  })
+}
+
+const WORD = /(?:[^\s"'\\]|\\.|"(?:[^"\\]|\\.)*"|'[^']*')+/gs
+const QUOTED = /\\(.)|"((?:[^"\\]|\\.)*)"|'([^']*)'/gs
+
+/** Splits a command as Compose does: quotes count, and nothing is expanded. */
+const splitWords = (text: string): readonly string[] =>
+  (text.match(WORD) ?? []).map((word) =>
+    word.replace(QUOTED, (_, escaped, double, single) => {
+      return escaped ?? single ?? double.replace(/\\(.)/gs, '$1')
+    }),
+  )
+
+function testOf({ test, disable }: z.infer<typeof Healthcheck>, place: string) {
+  const [form, ...words] = typeof test === 'string' ? ['CMD-SHELL', test] : (test ?? ['NONE'])
+  if (disable || form === 'NONE') return undefined
+  if (form === 'CMD-SHELL' && words.length > 0) return ['/bin/sh', '-c', ...words]
+  if (form === 'CMD' && words.length > 0) return words
+  throw new WrongInput(`${place}: expected a text, or a list that begins with CMD or CMD-SHELL`)
+}
+
+/** A variable without a value gets that of the drill, if there is one. */
+function environmentOf({ environment = {} }: WrittenService, { place, variables }: Context) {
+  const pairs = Array.isArray(environment)
+    ? environment.map((line) => line.split(/=(.*)/s))
+    : Object.entries(environment)
+  const set = pairs.flatMap(([name = '', text]) => {
+    const value =
+      text === undefined
+        ? variables[name]
+        : interpolate(text, variables, place('environment', name))
+    return value === undefined ? [] : [[name, value] as const]
+  })
+  return Object.fromEntries(set)
+}
+
+/** @param anonymous the name for a volume without a source */
+function readMount(
+  written: string | z.infer<typeof LongMount>,
+  anonymous: string,
+  expand: (text: string) => string,
+  place: string,
+): Mount {
+  const parts =
+    typeof written === 'string'
+      ? expand(written).split(':')
+      : [written.source ?? anonymous, written.target, written.read_only ? 'ro' : ''].map(expand)
+  const [named = '', target = '', mode = ''] = parts.length === 1 ? [anonymous, ...parts] : parts
+  const source = posix.normalize(named).replace(/(?<=.)\/$/, '')
+  if (/^([/~]|\.\.(\/|$))/.test(source)) {
+    throw new WrongInput(
+      `${place}: ${named} is outside of the folder of this file. Each copy gets its own files from that folder, and none of this host`,
+    )
+  }
+  const isPath = named.startsWith('.') || (typeof written !== 'string' && written.type === 'bind')
+  return { source, isPath, target, isReadOnly: /\bro\b/.test(mode) }
+}
+
+/** Each path becomes a volume of its own, so two services would not see each other's changes. */
+function checkMounts(services: readonly Service[]): void {
+  const all = services.flatMap(({ name, place, mounts }) =>
+    mounts.filter(({ isPath }) => isPath).map(({ source }) => ({ name, place, source })),
+  )
+  for (const { name, place, source } of all) {
+    const outer = all.find((each) => each.name !== name && isBelow(source, each.source))
+    if (outer === undefined) continue
+    throw new WrongInput(
+      `${place}: its volume ${source} is part of ${outer.source}, which ${outer.name} mounts. Mount the same folder in both, or separate ones`,
+    )
+  }
+}
+
+/** Whether a relative path is inside a folder. */
+export const isBelow = (path: string, folder: string): boolean =>
+  path !== folder && (folder === '.' || path.startsWith(`${folder}/`))
+
+function checkDependencies(services: readonly Service[]): void {
+  const visit = ({ name, place, dependsOn }: Service, above: readonly string[]): void => {
+    if (above.includes(name)) throw new WrongInput(`${place}: it depends on itself`)
+    for (const other of services.filter((each) => each.name in dependsOn)) {
+      if (dependsOn[other.name] === 'service_healthy' && other.check === undefined) {
+        throw new WrongInput(`${other.place}: ${name} waits for its health check; add one`)
+      }
+      visit(other, [...above, name])
+    }
+  }
+  for (const service of services) visit(service, [])
+}

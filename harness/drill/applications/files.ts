@@ -1,0 +1,34 @@
+import { readdirSync, readFileSync, statSync } from 'node:fs'
+import { join } from 'node:path'
+import type { File } from '../../lib/files.ts'
+
+/** An application may be in the root of a project, beside the runs. */
+const NEVER_COPIED = /^(\.git|\.drill|\d{8}T\d{6}Z-.*)$/
+
+/** The relative paths of the files below a folder. Symbolic links are left out. */
+export function listFiles(folder: string, leftOut?: RegExp): readonly string[] {
+  return readdirSync(folder, { withFileTypes: true })
+    .filter(({ name }) => !NEVER_COPIED.test(name) && !leftOut?.test(name))
+    .flatMap((entry) => {
+      if (!entry.isDirectory()) return entry.isFile() ? entry.name : []
+      return listFiles(join(folder, entry.name), leftOut).map((path) => `${entry.name}/${path}`)
+    })
+}
+
+/** A file with its mode. Its path stays relative to `folder`. */
+export const readFile = (folder: string, path: string): File => ({
+  path,
+  content: readFileSync(join(folder, path)),
+  mode: statSync(join(folder, path)).mode & 0o777,
+})
+
+export const readFolder = (folder: string): readonly File[] =>
+  listFiles(folder).map((path) => readFile(folder, path))
+
+/** Variables as a file with `NAME=value` in each line. */
+export const asFile = (variables: Readonly<Record<string, string>>): File => ({
+  path: 'variables.env',
+  content: Object.entries(variables)
+    .map((pair) => `${pair.join('=')}\n`)
+    .join(''),
+})

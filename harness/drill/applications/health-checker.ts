@@ -1,0 +1,81 @@
+import { randomUUID } from 'node:crypto'
+import type { PodContainer } from '../../cluster/pod.ts'
+import type { OpenProcess } from '../../cluster/shell.ts'
+import { quoted } from '../../lib/quoted.ts'
+import { formatMs } from '../../lib/time.ts'
+import { messageOf } from '../../lib/until.ts'
+import type { CheckResult } from './instance.ts'
+
+type Check = { readonly command: readonly string[]; readonly withinMs: number }
+
+/**
+ * Runs the health check of a container. An exec takes a tenth of a second of CPU time, and a dozen
+ * of them each second would slow down the recovery. So one shell stays open, where the image has one.
+ */
+export class HealthChecker {
+  readonly #container: PodContainer
+  readonly #check: Check
+  #hasShell: boolean | undefined
+  #shell: OpenProcess | undefined
+  #running: Promise<CheckResult> | undefined
+
+  constructor(container: PodContainer, check: Check) {
+    this.#container = container
+    this.#check = check
+  }
+
+  /** Concurrent callers share one result. A container that is down fails its check. */
+  run(): Promise<CheckResult> {
+    this.#running ??= this.#execute()
+      .then(({ exitCode, output }) => ({ isHealthy: exitCode === 0, output }))
+      .catch((error) => {
+        this.close()
+        const isDown = (error as { statusCode?: number }).statusCode === 409
+        return { isHealthy: false, output: isDown ? 'its container is down' : messageOf(error) }
+      })
+      .finally(() => {
+        this.#running = undefined
+      })
+    return this.#running
+  }
+
+  /** The next check opens a new shell. */
+  close(): void {
+    this.#shell?.stream.end()
+    this.#shell = undefined
+  }
+
+  async #execute(): Promise<{ readonly exitCode: number; readonly output: string }> {
+    const { command, withinMs } = this.#check
+    this.#hasShell ??= await this.#container.has('/bin/sh')
+    if (!this.#hasShell) return this.#container.exec(command, { withinMs })
+    if (this.#shell === undefined || this.#shell.output.closed) {
+      this.#shell = await this.#container.open(['/bin/sh'], { env: {}, cwd: '' })
+      this.#shell.stream.on('error', () => {}) // its output ends too
+    }
+    return runIn(this.#shell, this.#check)
+  }
+}
+
+async function runIn({ stream, output: from }: OpenProcess, { command, withinMs }: Check) {
+  const mark = randomUUID()
+  const end = new RegExp(`${mark} (\\d+)\\n`)
+  const { promise, resolve, reject } = Promise.withResolvers<RegExpExecArray>()
+  let output = ''
+  const onData = (text: string) => {
+    output = `${output}${text}`.slice(-4000)
+    const found = end.exec(output)
+    if (found !== null) resolve(found)
+  }
+  const onClose = () => reject(new Error('its container is down'))
+  const timer = setTimeout(() => reject(new Error(`no result in ${formatMs(withinMs)}`)), withinMs)
+  from.on('data', onData).on('close', onClose)
+  try {
+    stream.write(`(exec ${command.map(quoted).join(' ')}) < /dev/null 2>&1; echo ${mark} $?\n`)
+    const found = await promise
+    return { exitCode: Number(found[1]), output: output.slice(0, found.index) }
+  } finally {
+    clearTimeout(timer)
+    from.off('data', onData).off('close', onClose)
+  }
+}

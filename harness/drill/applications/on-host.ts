@@ -1,0 +1,122 @@
+import { type ChildProcess, spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { type AddressInfo, createServer } from 'node:net'
+import { tmpdir } from 'node:os'
+import { dirname, join } from 'node:path'
+import { createInterface } from 'node:readline'
+import type { Readable } from 'node:stream'
+import { writeHostEnvironment } from '../../cluster/client-environment.ts'
+import type { Cluster } from '../../cluster/cluster.ts'
+import type { File } from '../../lib/files.ts'
+import { HttpClient } from '../../lib/http.ts'
+import { minutes } from '../../lib/time.ts'
+import { messageOf } from '../../lib/until.ts'
+import type { OnHost } from '../../verdict/record/applications.ts'
+import { CLOCK_PATH } from './clock.ts'
+import { asFile } from './files.ts'
+import { CHECK_TIMEOUT_MS, type Instance, inheritedVariables } from './instance.ts'
+
+/** Descriptor 3 closes when vault-drill ends, even by SIGKILL. The whole process group then ends too. */
+const GUARDED = '(read -r _ <&3; kill -KILL 0) > /dev/null 2>&1 & exec sh -c "$1" 3<&-'
+
+/** More is a dump, or a loop of errors. The last lines are kept. */
+const MAX_LINES = 50_000
+
+/**
+ * Prepares one copy as a process on this host, without starting it. Nothing confines it.
+ * @param written the files of its scripts; it finds them in `$DRILL_FILES`
+ */
+export async function createOnHost(
+  cluster: Cluster,
+  { command, url, folder }: OnHost,
+  written: readonly File[],
+): Promise<Instance> {
+  const temporary = mkdtempSync(join(tmpdir(), 'vault-drill-application-'))
+  const files = join(temporary, 'files')
+  mkdirSync(files)
+  for (const { path, content, mode } of written) {
+    mkdirSync(dirname(join(files, path)), { recursive: true })
+    writeFileSync(join(files, path), content, { mode })
+  }
+  const port = await findFreePort()
+  const env = {
+    ...inheritedVariables(),
+    ...writeHostEnvironment(cluster, temporary),
+    PORT: String(port),
+    DRILL_CLOCK: CLOCK_PATH,
+    DRILL_FILES: files,
+  }
+  const { hostname, pathname, search } = new URL(url.replace(/\$\{?PORT\}?/, env.PORT))
+  const client = new HttpClient(
+    { host: hostname.replace(/[[\]]/g, ''), port },
+    { keepAlive: false },
+  )
+  const lines: string[] = []
+  const log = (line: string) => {
+    lines.push(`${new Date(cluster.now()).toISOString()} ${line}\n`)
+    if (lines.length > 2 * MAX_LINES) lines.splice(0, MAX_LINES)
+  }
+  let child: ChildProcess | undefined
+  const stop = async () => {
+    if (child?.pid === undefined) return
+    const ended = child.exitCode ?? child.signalCode ?? once(child, 'exit')
+    killGroup(child.pid)
+    child = undefined
+    await ended
+  }
+  return {
+    images: '',
+    startsWithinMs: minutes(1),
+    settings: [...written, asFile(env)],
+    async start() {
+      const stdio = ['ignore', 'pipe', 'pipe', 'pipe'] as const
+      const options = { cwd: folder, env, detached: true }
+      child = spawn('sh', ['-c', GUARDED, 'sh', command], { ...options, stdio: [...stdio] })
+      for (const input of [child.stdout, child.stderr] as Readable[]) {
+        createInterface({ input }).on('line', log)
+      }
+      await once(child, 'spawn')
+    },
+    stop,
+    check: () =>
+      client.send({ method: 'GET', path: pathname + search, withinMs: CHECK_TIMEOUT_MS }).then(
+        ({ status, body }) => ({
+          isHealthy: status >= 200 && status < 300,
+          output: `${status} ${body}`,
+        }),
+        (error) => ({ isHealthy: false, output: messageOf(error) }),
+      ),
+    async findExit() {
+      const status = child?.exitCode || child?.signalCode
+      return status ? `its command has exited with ${status}` : undefined
+    },
+    logs: async () => lines.join(''),
+    async remove() {
+      await stop()
+      client.close()
+      rmSync(temporary, { recursive: true, force: true })
+    },
+  }
+}
+
+function killGroup(pid: number): void {
+  try {
+    process.kill(-pid, 'SIGKILL')
+  } catch {
+    // the group has ended
+  }
+}
+
+/** A copy listens on its port only later. No other copy may get it meanwhile, and answer for both. */
+const givenPorts = new Set<number>()
+
+async function findFreePort(): Promise<number> {
+  const server = createServer().listen(0, '127.0.0.1')
+  await once(server, 'listening')
+  const { port } = server.address() as AddressInfo
+  await once(server.close(), 'close')
+  if (givenPorts.has(port)) return findFreePort()
+  givenPorts.add(port)
+  return port
+}

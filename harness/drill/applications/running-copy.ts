@@ -1,0 +1,228 @@
+import type { JsonLines } from '../../lib/json-lines.ts'
+import { messageOf, NeverHappened, NotYet, pause, until } from '../../lib/until.ts'
+import type { Copy, HealthCheck, Symptom } from '../../verdict/record/applications.ts'
+import type { EventLog } from '../../verdict/record/event-log.ts'
+import { ApplicationFailed, type Instance } from './instance.ts'
+import type { Redactor } from './redactor.ts'
+
+type Setup = {
+  readonly application: string
+  readonly copy: Copy
+  /** Deploys it, without starting it. */
+  readonly create: () => Promise<Instance>
+  readonly events: EventLog
+  /** Unix time on the clock of its log, in milliseconds. */
+  readonly now: () => number
+  readonly checks: JsonLines<HealthCheck>
+  readonly redactor: Redactor
+}
+
+const CHECK_EVERY_MS = 1000
+
+/** What Vault, OpenBao, their agents and the usual SDKs print. */
+const PATTERNS: readonly (readonly [Symptom, RegExp])[] = [
+  ['secret-id-refused', /invalid (role or )?secret.?id/i],
+  ['secret-id-missing', /no known secret id/i],
+  [
+    'login-refused',
+    /\/login\b[\s\S]{0,200}(permission denied|\b403\b)|permission denied.*\/login\b/i,
+  ],
+  ['token-refused', /permission denied|invalid token|forbidden|(?<![\w.:-])403(?![\w.:-]\w)/i],
+]
+
+/** Such a line says "permission denied" of a file. */
+const OF_FILE = /EACCES|Errno 13|\b(open|mkdir|remove) \S+: permission|: Permission denied/
+
+/** One copy of an application. Its health check runs once a second, also while it is redeployed. */
+export class RunningCopy {
+  readonly application: string
+  readonly copy: Copy
+  readonly #setup: Setup
+  readonly #closed = new AbortController()
+  #instance: Instance
+  #start = new AbortController()
+  #starting: Promise<void> = Promise.resolve()
+  #startError: string | undefined
+  #watch: Promise<void> | undefined
+  /** The logs of its earlier deployments. */
+  #oldLogs = ''
+  /** The end of the newest health check, and since when all have passed. */
+  #last: { readonly to: number; readonly since?: number } | undefined
+  /** The newest one that failed. `utc`: its end, on the clock of the log. */
+  #failure = { output: '', utc: '' }
+
+  private constructor(setup: Setup, instance: Instance) {
+    this.application = setup.application
+    this.copy = setup.copy
+    this.#setup = setup
+    this.#instance = instance
+  }
+
+  /** Deploys a copy, without starting it. */
+  static async create(setup: Setup): Promise<RunningCopy> {
+    return new RunningCopy(setup, await setup.create())
+  }
+
+  /** Returns at once. An error of the start shows in {@link waitUntilHealthy}, and in its checks. */
+  start(): void {
+    this.#record('started', this.#instance.images)
+    this.#launch()
+    this.#watch = this.#runChecks()
+  }
+
+  async restart(): Promise<void> {
+    this.#record('restarted', '')
+    await this.#cancelStart()
+    await this.#instance.stop()
+    this.#launch()
+  }
+
+  /** Replaces it with a new deployment, which has new files. */
+  async redeploy(): Promise<void> {
+    const next = await this.#setup.create()
+    if (this.#closed.signal.aborted) return next.remove()
+    this.#record('redeployed', next.images)
+    await this.#cancelStart()
+    const old = this.#instance
+    this.#oldLogs += await old.logs()
+    this.#instance = next
+    await old.remove()
+    this.#launch()
+  }
+
+  /** Whether its health check has passed for this long, since an instant on the clock of the run. */
+  wasHealthy(since: number, forMs: number): boolean {
+    const last = this.#last
+    return last?.since !== undefined && last.to - Math.max(last.since, since) >= forMs
+  }
+
+  /** @throws {ApplicationFailed} with its last lines */
+  async waitUntilHealthy(signal: AbortSignal): Promise<void> {
+    const findEnd = async () => {
+      if (this.#last?.since !== undefined) return undefined
+      const end = this.#startError ?? (await this.#instance.findExit())
+      if (end === undefined) throw new NotYet('its health check fails')
+      return end
+    }
+    const wait = { withinMs: this.#instance.startsWithinMs, everyMs: 200, signal }
+    const why = await until('its health check passes', findEnd, wait).catch((error) => {
+      if (error instanceof NeverHappened) return 'its health check did not pass in time'
+      throw error
+    })
+    if (why === undefined) return
+    const lines = await this.#lastLines()
+    // A copy that follows a healthy one fails for what they share.
+    const hint =
+      this.copy === 'first' ? '' : '. If each instance needs its own credentials, add "deploy"'
+    const headline = `the application ${this.application} does not work before the fault: ${why}; ${this.#describe(lines)}${hint}`
+    throw new ApplicationFailed([headline, ...lines.map(this.#redact)].join('\n    '))
+  }
+
+  /** Ends its health checks. The one in progress is not recorded. */
+  endChecks(): void {
+    this.#closed.abort()
+  }
+
+  /**
+   * Records its state, and removes it. Returns its log, without secrets.
+   * @param lockedRoles role IDs
+   */
+  async close(lockedRoles: readonly string[]): Promise<string> {
+    this.endChecks()
+    try {
+      await this.#cancelStart()
+      if (this.#watch !== undefined) await this.#recordEnd(lockedRoles)
+      return this.#setup.redactor.redact(this.#oldLogs + (await this.#instance.logs()))
+    } finally {
+      await this.#instance.remove()
+      await this.#watch
+    }
+  }
+
+  #launch(): void {
+    if (this.#closed.signal.aborted) return
+    this.#start = new AbortController()
+    this.#startError = undefined
+    const { signal } = this.#start
+    this.#starting = this.#instance.start(signal).catch((error) => {
+      if (!signal.aborted) this.#startError = messageOf(error)
+    })
+  }
+
+  async #cancelStart(): Promise<void> {
+    this.#start.abort()
+    await this.#starting
+  }
+
+  async #runChecks(): Promise<void> {
+    const { application, copy, events, checks } = this.#setup
+    const { signal } = this.#closed
+    while (!signal.aborted) {
+      const from = events.clock.now()
+      const { isHealthy, output } = await this.#instance.check()
+      if (signal.aborted) return
+      const to = events.clock.now()
+      checks.append({ application, copy, from, to, isHealthy })
+      const since = this.#last?.since
+      this.#last = { to, ...(isHealthy && { since: since ?? to }) }
+      if (!isHealthy) this.#failure = { output, utc: new Date(this.#setup.now()).toISOString() }
+      if (isHealthy && since === undefined) this.#record('passes', '')
+      if (!isHealthy && since !== undefined) this.#record('fails', this.#checkOutput())
+      await pause(Math.max(0, CHECK_EVERY_MS - (to - from)), signal).catch(() => {})
+    }
+  }
+
+  #record(change: 'started' | 'restarted' | 'redeployed' | 'passes' | 'fails', saw: string): void {
+    const { application, copy, events } = this.#setup
+    events.add({ type: 'application', application, copy, change, saw })
+  }
+
+  async #recordEnd(lockedRoles: readonly string[]): Promise<void> {
+    const { application, copy, events } = this.#setup
+    const lines = await this.#lastLines()
+    const printed = [...lines, this.#failure.output]
+      .filter((line) => !OF_FILE.test(line))
+      .join('\n')
+    const words = this.#instance.settings.flatMap(({ content }) => String(content).split(/[^\w.-]/))
+    const symptoms: Symptom[] = PATTERNS.flatMap(([name, text]) => (text.test(printed) ? name : []))
+    if (lockedRoles.some((role) => words.includes(role))) symptoms.push('locked-out')
+    if (await this.#instance.findExit()) symptoms.push('exited')
+    // An agent logs its back-off before each wait, and several lines after a login.
+    if (/\bbackoff"?[=:]/.test(lines.slice(-3).join())) symptoms.push('backing-off')
+    events.add({ type: 'application-end', application, copy, symptoms, saw: this.#describe(lines) })
+  }
+
+  /** Without their times. If it works again, they are those from before that. */
+  async #lastLines(): Promise<readonly string[]> {
+    const isDown = this.#last?.since === undefined
+    return (await this.#instance.logs())
+      .split('\n')
+      .filter((line) => isDown || line < this.#failure.utc)
+      .map((line) => line.replace(/^\S+ ?/, ''))
+      .filter((line) => /\w/.test(line))
+      .slice(-10)
+  }
+
+  #redact = (line: string): string => this.#setup.redactor.redact(line).slice(0, 500)
+
+  #checkOutput(): string {
+    const output = this.#setup.redactor.redact(this.#failure.output)
+    return shorten(output.trim().split('\n').at(-1) ?? '')
+  }
+
+  /** The last output of its health check, and the last line of its log that names an error. */
+  #describe(lines: readonly string[]): string {
+    const isError = (line: string) => /error|denied|fail|invalid|exception/i.test(line)
+    const line = lines.findLast(isError) ?? lines.at(-1)
+    const output = this.#checkOutput()
+    const logged =
+      line === undefined ? 'its log is empty' : `its log says "${shorten(this.#redact(line))}"`
+    return output === '' ? logged : `its health check says "${output}", and ${logged}`
+  }
+}
+
+const shorten = (line: string): string =>
+  line
+    .replace(/^[\s|*]+/, '')
+    .trimEnd()
+    .slice(0, 200)

@@ -1,0 +1,74 @@
+import { randomUUID } from 'node:crypto'
+import { statSync } from 'node:fs'
+import { basename, dirname, join, posix } from 'node:path'
+import { buffer } from 'node:stream/consumers'
+import tar from 'tar-stream'
+import type { Cluster } from '../../cluster/cluster.ts'
+import type { File } from '../../lib/files.ts'
+import { minutes } from '../../lib/time.ts'
+import { WrongInput } from '../../lib/wrong-input.ts'
+import { CLOCK_PATH } from './clock.ts'
+import { listFiles, readFile } from './files.ts'
+
+const MAX_FILES = 1000
+const LARGEST_FILE_BYTES = 2 ** 20
+
+/**
+ * The files that a script finds in its working directory: the small ones beside it and below it.
+ * @throws {WrongInput} if it is in the root of a large project
+ */
+export function listFilesBeside(script: string): readonly string[] {
+  const folder = dirname(script)
+  const paths = listFiles(folder, /^(node_modules|\.venv|\.terraform)$/)
+  if (paths.length > MAX_FILES) {
+    throw new WrongInput(
+      `${script} gets a copy of its folder, and that has ${paths.length} files. Move it to a folder with at most ${MAX_FILES}`,
+    )
+  }
+  return paths.filter((path) => statSync(join(folder, path)).size <= LARGEST_FILE_BYTES)
+}
+
+const LOG_IN = `export VAULT_ADDR=$VAULT_PUBLIC_ADDR
+[ ! -e "$VAULT_CA_FILE" ] || export VAULT_CACERT=$VAULT_CA_FILE CURL_CA_BUNDLE=$VAULT_CA_FILE`
+
+/**
+ * Runs a script with `bash -e` and the root token, on the operator's host. So it cannot reach a real
+ * cluster. Afterwards nothing of it stays there.
+ * @param earlier the files of an earlier script
+ * @returns those, and the files that it has written. Paths are relative.
+ */
+export async function runScript(cluster: Cluster, script: string, earlier: readonly File[]) {
+  const host = await cluster.operator()
+  const folder = `/tmp/application-${randomUUID()}`
+  const beside = listFilesBeside(script).map((path) => readFile(dirname(script), path))
+  await host.put(
+    [...beside, ...earlier].map((file) => ({ ...file, path: `${folder}/${file.path}` })),
+  )
+  const { exitCode, output } = await host.exec(
+    ['bash', '-c', `${LOG_IN}\ncd ${folder} && bash -e -- "$1" 2>&1`, 'bash', basename(script)],
+    {
+      withinMs: minutes(5),
+      env: { VAULT_TOKEN: cluster.data.rootToken.reveal(), DRILL_CLOCK: CLOCK_PATH },
+    },
+  )
+  const pack = `tar -c -C ${folder} . 2> /dev/null; rm -r ${folder}`
+  const packed = await host.exec(['sh', '-c', pack], { withinMs: minutes(1), encoding: 'latin1' })
+  const files = (await unpack(Buffer.from(packed.output, 'latin1'))).filter(
+    ({ path, content }) =>
+      !beside.some((each) => each.path === path && content.equals(Buffer.from(each.content))),
+  )
+  return { exitCode, output, files }
+}
+
+async function unpack(archive: Buffer) {
+  const extract = tar.extract()
+  extract.end(archive)
+  const files: (File & { readonly content: Buffer })[] = []
+  for await (const entry of extract) {
+    const { name, type, mode = 0o644 } = entry.header
+    const [path, content] = [posix.normalize(name), await buffer(entry)]
+    // A local command gets these files on this host, so none may leave its folder.
+    if (type === 'file' && !/^(\/|\.\.\/)/.test(path)) files.push({ path, content, mode })
+  }
+  return files
+}

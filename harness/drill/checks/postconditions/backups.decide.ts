@@ -1,0 +1,117 @@
+import type { BackupFile } from '../../../cluster/guest.ts'
+import type { Snapshot } from '../../../cluster/snapshot/snapshot.ts'
+import { type Context, Unchecked } from './condition.ts'
+
+type Listed = Omit<BackupFile, 'open'>
+
+/** The snapshot of an empty cluster has about 20 KiB. Checksums and logs are smaller than this. */
+const SMALLEST_BYTES = 4096
+
+/** Whether a file is large enough for a snapshot. */
+export const mayBeSnapshot = ({ bytes }: Listed): boolean => bytes >= SMALLEST_BYTES
+
+/** The prefix binds only a user's procedure in a sandbox. The built-in ones have their own layout. */
+export const requiredPrefix = (
+  { origin, isGuest }: Pick<Context, 'origin'> & { isGuest: boolean },
+  prefix: string | undefined,
+) => (origin === 'user' && !isGuest ? prefix : undefined)
+
+/** Returns the files that were stored since then, below the prefix if there is one. There must be one. */
+export function addedSince<File extends Listed>(
+  sinceSeconds: number,
+  files: readonly File[],
+  { place, bucket, prefix }: { place: string; bucket: string; prefix: string | undefined },
+): readonly File[] {
+  const added = files.filter(({ atSeconds }) => atSeconds >= sinceSeconds)
+  if (added.length === 0) throw new Error(`nothing new is in ${place}`)
+  if (prefix === undefined) return added
+  const location = `s3://${bucket}/${prefix}`
+  const inside = added.filter(({ name }) => name.startsWith(location))
+  if (inside.length > 0) return inside
+  throw new Error(`${added.at(-1)?.name} is outside backups.location, ${location}`)
+}
+
+/** `is`: what a file is instead of a usable backup. `isLocked`: only the team can tell. */
+export type Finding = {
+  readonly name: string
+  readonly is?: string | undefined
+  readonly isLocked?: boolean
+}
+
+/** An encrypted file may be a backup only if it is large enough. */
+export function describeUnreadable(item: Finding, file: Listed): Finding {
+  if (!item.isLocked || mayBeSnapshot(file)) return item
+  return { name: item.name, is: `too small for a snapshot: ${file.bytes} bytes` }
+}
+
+/** The cluster that a snapshot must be of. A guest cannot ask KMS for the state of a key. */
+export type Source = {
+  readonly mount: string | undefined
+  readonly seal: string
+  readonly isGuest: boolean
+  readonly stateOfKey: (key: string) => Promise<string | undefined>
+}
+
+type Examined = Pick<Snapshot, 'problem' | 'savedAt' | 'seal'> & {
+  mounts: readonly { id: string }[]
+}
+
+/** Returns what a snapshot is instead of a new, restorable backup of the source. */
+export async function whyUseless(
+  { problem, mounts, savedAt = '', seal }: Examined,
+  source: Source,
+  begunSeconds: number,
+): Promise<string | undefined> {
+  if (problem !== undefined) return problem
+  if (!mounts.some(({ id }) => id === source.mount)) return 'a snapshot of another cluster'
+  if (!(Date.parse(savedAt) >= begunSeconds * 1000)) return `an old snapshot, saved at ${savedAt}`
+  if (seal?.type !== source.seal) return `a snapshot for the seal ${seal?.type}, not ${source.seal}`
+  for (const key of seal.type === 'awskms' && !source.isGuest ? seal.keyIds : []) {
+    const state = await source.stateOfKey(key)
+    if (state !== 'Enabled') return `a snapshot whose KMS key is ${state}`
+  }
+  return undefined
+}
+
+/** One usable snapshot in the added files is enough. */
+export function backupStored(added: readonly Listed[], found: Finding[]): string {
+  const good = found.find(({ is }) => is === undefined)
+  if (good) return good.name
+  const describe = (all: Finding[]) => all.map(({ name, is }) => `${name} is ${is}`).join('; ')
+  const locked = found.filter(({ isLocked }) => isLocked)
+  if (locked.length > 0) throw new Unchecked(describe(locked))
+  throw new Error(describe(found) || `${added[0]?.name} is an empty archive`)
+}
+
+/** A crontab must have a recurring job, and cron must run. */
+export async function backupScheduled(crontabs: string, findCronPids: () => Promise<string>) {
+  // Only the schedule: the command may contain a token.
+  const [schedule] = /^[ \t]*(@(?!reboot)\w+|[\d*]\S*([ \t]+\S+){4})/m.exec(crontabs) ?? []
+  if (schedule === undefined) throw new Error('no crontab has a job')
+  if ((await findCronPids()) === '') throw new Error('cron is not running')
+  return schedule.trim()
+}
+
+/** Returns the backup to damage. @param files the newest last */
+export function chooseBackup<File extends Listed>(
+  which: 'newest' | 'oldest',
+  files: readonly File[],
+  place: string,
+): File {
+  const chosen = files.filter(mayBeSnapshot).at(which === 'newest' ? -1 : 0)
+  if (chosen === undefined) throw new Error(`it passed with no backup in ${place}`)
+  return chosen
+}
+
+/** A step must have failed with the damaged backup, and none may fail with the intact one. */
+export async function damageNoticed(
+  name: string,
+  failedStep: number | undefined,
+  rerunIntact: () => Promise<number | undefined>,
+): Promise<string> {
+  if (failedStep === undefined) throw new Error(`it passed with ${name} damaged`)
+  if ((await rerunIntact()) !== undefined) {
+    throw new Unchecked('it fails on a rerun even when the backup is intact')
+  }
+  return `it stopped at step ${failedStep}`
+}

@@ -1,0 +1,219 @@
+import type { Readable } from 'node:stream'
+import { replicaOf, s3Client } from '../../../cluster/aws/aws.ts'
+import type { Cluster } from '../../../cluster/cluster.ts'
+import type { BackupFile } from '../../../cluster/guest.ts'
+import { SECOND_REGION } from '../../../cluster/regions.ts'
+import { inServingRegion } from '../../../cluster/serving-region.ts'
+import { type Damage, damageObject } from '../../../cluster/snapshot/damage.ts'
+import { readSnapshot, type Snapshot } from '../../../cluster/snapshot/snapshot.ts'
+import { type Item, inNewFolder, unpack } from '../../../cluster/snapshot/unpack.ts'
+import { quoted } from '../../../lib/quoted.ts'
+import { minutes } from '../../../lib/time.ts'
+import { StepFailed } from '../../../runbook/operator.ts'
+import * as decide from './backups.decide.ts'
+import type { Condition, Context } from './condition.ts'
+import { stateOfKey } from './keys.ts'
+import { observe } from './service.ts'
+
+/** An object in the bucket, or a file in the project's backup folder. */
+type Stored = BackupFile & {
+  /** Overwrites its middle with zeros, and returns the function that undoes this. */
+  readonly damage: () => Promise<() => Promise<unknown>>
+}
+
+const DAMAGED_BYTES = 512
+const middleOf = (bytes: number): number => Math.floor(bytes / 2)
+
+export const BACKUP_STORED: Condition = {
+  id: 'backup-stored',
+  title: 'a new, valid snapshot of this cluster is stored',
+  isForGuests: true,
+  prepare({ cluster, origin }) {
+    const isGuest = cluster.guest !== undefined
+    const prefix = decide.requiredPrefix({ origin, isGuest }, cluster.names.backupPrefix)
+    // Archives and S3 have whole seconds.
+    const begunSeconds = Math.floor(cluster.now() / 1000)
+    return (signal) =>
+      inServingRegion(cluster, async (serving) => {
+        const where = { place: placeOf(serving), bucket: bucketOf(serving), prefix }
+        const added = decide.addedSince(begunSeconds, await listAll(serving), where)
+        const source = await observe(serving, signal, () => identify(serving))
+        const findProblem = (snapshot: Snapshot) =>
+          decide.whyUseless(snapshot, source, begunSeconds)
+        const found: decide.Finding[] = []
+        for (const stored of added) found.push(...(await examine(stored, findProblem)))
+        return decide.backupStored(added, found)
+      })
+  },
+}
+
+/** The operator's host starts without a crontab, so each entry is from a procedure. */
+export const BACKUP_SCHEDULED: Condition = {
+  id: 'backup-scheduled',
+  title: "cron runs on the operator's host, and has a job",
+  prepare:
+    ({ cluster }) =>
+    async () => {
+      const host = await cluster.operator()
+      const crontabs = await host.script('cat /var/spool/cron/crontabs/* 2> /dev/null || true')
+      return decide.backupScheduled(crontabs, () => host.script('pgrep -x cron || true'))
+    },
+}
+
+async function examine(
+  stored: BackupFile,
+  findProblem: (snapshot: Snapshot) => Promise<string | undefined>,
+): Promise<readonly decide.Finding[]> {
+  return inNewFolder(async (folder) => {
+    const found: decide.Finding[] = []
+    for await (const item of unpackBackup(stored, folder)) {
+      const { name } = item
+      if (item.content)
+        found.push({ name, is: await findProblem(await readSnapshot(item.content)) })
+      else found.push(decide.describeUnreadable(item, stored))
+    }
+    return found
+  })
+}
+
+/** The snapshots in a backup, as `unpack` finds them. It ends the download when the loop ends. */
+export async function* unpackBackup(file: BackupFile, folder: string): AsyncGenerator<Item> {
+  const content = await file.open()
+  try {
+    yield* unpack(file.name, content, folder)
+  } finally {
+    content.destroy()
+  }
+}
+
+/** The cluster's ID is encrypted in a snapshot. The random ID of a mount is not. */
+async function identify(cluster: Cluster): Promise<decide.Source> {
+  const vault = cluster.vault('balancer')
+  type Mounts = { readonly data: Readonly<Record<string, { readonly uuid: string }>> }
+  const findMount = async () =>
+    (await vault.call<Mounts>('GET', 'sys/mounts')).data['secret/']?.uuid
+  const { type } = await vault.call<{ readonly type: string }>('GET', 'sys/seal-status')
+  const mount = cluster.guest?.mountId ?? (await findMount())
+  const isGuest = cluster.guest !== undefined
+  return { mount, seal: type, isGuest, stateOfKey: (key) => stateOfKey(cluster, key) }
+}
+
+/**
+ * A procedure that only reads leaves no trace. It does its job if it can tell a good backup from a
+ * damaged one. So it is run again with a damaged one, and once more without: it may fail on any rerun.
+ */
+const noticesDamage = (which: 'newest' | 'oldest'): Condition => ({
+  id: 'damage-noticed',
+  title: `it fails when the ${which} backup is damaged`,
+  isDisruptive: true,
+  prepare: (context) => () =>
+    inServingRegion(context.cluster, async (serving) => {
+      const stored = decide.chooseBackup(which, await listStored(serving), placeOf(serving))
+      const undo = await stored.damage()
+      const step = await rerun(context, `with ${stored.name} damaged`).finally(undo)
+      return decide.damageNoticed(stored.name, step, () => rerun(context, 'with the backup intact'))
+    }),
+})
+
+export const NEWEST_BACKUP_TESTED = noticesDamage('newest')
+export const EVERY_BACKUP_TESTED = noticesDamage('oldest')
+
+/** Returns the number of the step that failed. */
+async function rerun({ events, procedure, runAgain }: Context, how: string) {
+  events.add({ type: 'note', text: `${procedure} is run again, ${how}` })
+  try {
+    await runAgain()
+    return undefined
+  } catch (error) {
+    if (error instanceof StepFailed) return error.number
+    throw error
+  }
+}
+
+const bucketOf = ({ can, names }: Cluster): string =>
+  can.regions?.own === SECOND_REGION ? replicaOf(names.bucket) : names.bucket
+
+const placeOf = (cluster: Cluster): string =>
+  cluster.guest?.backups.location ??
+  [`s3://${bucketOf(cluster)}`, cluster.names.backupFolder].filter(Boolean).join(' or ')
+
+/** What is stored and large enough for a snapshot, the newest last. */
+export const listBackups = async (cluster: Cluster): Promise<readonly BackupFile[]> =>
+  (await listAll(cluster)).filter(decide.mayBeSnapshot)
+
+const listAll = (cluster: Cluster): Promise<readonly BackupFile[]> =>
+  cluster.guest?.backups.listNew() ?? listStored(cluster)
+
+const listStored = async (cluster: Cluster): Promise<readonly Stored[]> =>
+  [...(await listObjects(cluster)), ...(await listFiles(cluster))].sort(
+    (a, b) => a.atSeconds - b.atSeconds,
+  )
+
+async function listObjects(cluster: Cluster): Promise<readonly Stored[]> {
+  const sdk = await import('@aws-sdk/client-s3')
+  const region = cluster.can.regions?.own.name
+  const connect = () => s3Client(cluster.data.awsUrl, region)
+  const Bucket = bucketOf(cluster)
+  const open = async (Key: string) => {
+    const s3 = await connect()
+    try {
+      const { Body } = await s3.send(new sdk.GetObjectCommand({ Bucket, Key }))
+      return (Body as Readable).once('close', () => s3.destroy())
+    } catch (error) {
+      s3.destroy()
+      throw error
+    }
+  }
+  const damage = async (Key: string) => {
+    const zeros: Damage = (file, bytes) =>
+      file.write(Buffer.alloc(DAMAGED_BYTES), 0, DAMAGED_BYTES, middleOf(bytes))
+    using s3 = await connect()
+    const VersionId = await damageObject(s3, { Bucket, Key }, zeros, 'updated')
+    return async () => {
+      using again = await connect()
+      await again.send(new sdk.DeleteObjectCommand({ Bucket, Key, VersionId }))
+    }
+  }
+  using client = await connect()
+  const pages = await Array.fromAsync(sdk.paginateListObjectsV2({ client }, { Bucket }))
+  return pages
+    .flatMap(({ Contents = [] }) => Contents)
+    .map(({ Key = '', LastModified, Size = 0 }) => ({
+      name: `s3://${Bucket}/${Key}`,
+      atSeconds: Number(LastModified) / 1000,
+      bytes: Size,
+      open: () => open(Key),
+      damage: () => damage(Key),
+    }))
+}
+
+/** The folder may be on the operator's host or on a node. */
+async function listFiles(cluster: Cluster): Promise<readonly Stored[]> {
+  const folder = cluster.names.backupFolder
+  if (folder === undefined) return []
+  const hosts = ['operator', ...cluster.nodes].map(async (host) => {
+    const shell = await (host === 'operator' ? cluster.operator() : cluster.tools(host))
+    const find = ['find', folder, '-type', 'f', '-printf', String.raw`%T@ %s %p\n`]
+    const { output } = await shell.exec(find, { withinMs: 15_000 })
+    return [...output.matchAll(/^([\d.]+) (\d+) (.+)$/gm)].map(
+      ([, at, bytes, path = '']): Stored => {
+        const [file, intact] = [quoted(path), '/var/tmp/.intact-backup']
+        // In place, so that the file keeps its owner and its time.
+        const change = (script: string) =>
+          shell.script(`${script} && touch -d @${at} ${file}`, minutes(5))
+        return {
+          name: `${host}:${path}`,
+          atSeconds: Number(at),
+          bytes: Number(bytes),
+          open: () => shell.openFile(path),
+          async damage() {
+            const where = `bs=1 seek=${middleOf(Number(bytes))} count=${DAMAGED_BYTES}`
+            await change(`cp ${file} ${intact} && dd if=/dev/zero of=${file} ${where} conv=notrunc`)
+            return () => change(`cat ${intact} > ${file} && rm ${intact}`)
+          },
+        }
+      },
+    )
+  })
+  return (await Promise.all(hosts)).flat()
+}

@@ -1,0 +1,89 @@
+import type { Cluster } from '../../../cluster/cluster.ts'
+import { VaultError } from '../../../cluster/vault/api.ts'
+import { seconds } from '../../../lib/time.ts'
+import { isBug, lastSeen, until } from '../../../lib/until.ts'
+import type { Procedure } from '../../../runbook/procedure.ts'
+import type { Values } from '../../../runbook/substitutions.ts'
+import type { ChangeRule } from '../../../verdict/record/changes.ts'
+import type { EventLog } from '../../../verdict/record/event-log.ts'
+
+/** One row of the table: what has to be true after a procedure, built-in or the user's. */
+export type Postcondition = {
+  /** Checked in this order. The first one that is missed ends the scenario. */
+  readonly conditions: readonly Condition[]
+  /** What it is meant to change. Any other change is a side effect, and fails the run. */
+  readonly changes?: readonly ChangeRule[]
+}
+
+/** A fact about the cluster or its account. It never depends on the commands of a procedure. */
+export type Condition = {
+  /** Stable: reports, controls and requirements name it. */
+  readonly id: string
+  /** A statement: `the barrier key is new`. */
+  readonly title: string
+  /**
+   * Its check restarts a node or takes seconds. After a repair it waits until no further procedure
+   * follows: until the next fault, the healing or the end of the scenario.
+   */
+  readonly isDisruptive?: true
+  /** It needs no more than a guest has: the states of the nodes, the clients' path, and the backups. */
+  readonly isForGuests?: true
+  /**
+   * Called before the first step. It reads the cluster only through {@link takeSample}.
+   * @returns `undefined`: the condition does not apply to this cluster
+   */
+  readonly prepare: (context: Context) => Promise<Check | undefined> | Check | undefined
+}
+
+/**
+ * Called once after the last step. It returns what it saw, for the record. It only observes: a
+ * function in `NAME.decide.ts` gets the observations, and returns or throws in its place.
+ * @throws {Unchecked} if it cannot tell. Any other error says what was not done.
+ */
+export type Check = (signal: AbortSignal) => Promise<string>
+
+export type Context = {
+  readonly cluster: Cluster
+  readonly events: EventLog
+  /** The name of the procedure, and the variables that it is run with. */
+  readonly procedure: string
+  readonly values: Values
+  readonly origin: Procedure['origin']
+  /** A fault was injected, and is not known to be gone. Clients may have no service. */
+  readonly isRepair: boolean
+  /** Whether a fault that no procedure can repair, such as a partition, keeps a node away. */
+  readonly mayBeUnreachable: (node: string) => boolean
+  /** Runs the procedure once more, unattended and unchecked. @throws {StepFailed} */
+  readonly runAgain: () => Promise<void>
+}
+
+/** A condition can be neither confirmed nor refuted. The verdict says so. */
+export class Unchecked extends Error {
+  override readonly name = 'Unchecked'
+}
+
+/**
+ * Reads what a check compares with. Before a repair it reads once, while the procedure starts, so that
+ * it delays nothing. Without a sample the procedure still runs: it may be one that has to refuse.
+ * @returns a function for the check. It throws {@link Unchecked} if there is no sample.
+ */
+export async function takeSample<T>(
+  { isRepair }: Context,
+  read: () => Promise<T>,
+): Promise<() => Promise<T>> {
+  const wait = { withinMs: isRepair ? 0 : seconds(20), everyMs: 250 }
+  const sample = until('there is a sample', read, wait).catch((cause) => {
+    if (isBug(cause)) throw cause
+    throw new Unchecked(`there is no sample from before it: ${lastSeen(cause)}`, { cause })
+  })
+  const ended = sample.catch(() => {}) // thrown by the check
+  if (!isRepair) await ended
+  return () => sample
+}
+
+/** Returns a handler for `catch` that turns this HTTP status into `undefined`, and throws any other error. */
+export const ignoreStatus =
+  (status: number) =>
+  (error: unknown): undefined => {
+    if (!(error instanceof VaultError && error.status === status)) throw error
+  }

@@ -1,0 +1,159 @@
+import { KEY_SHARES_SECRET, kmsClient, secretsClient } from '../../../cluster/aws/aws.ts'
+import type { Cluster } from '../../../cluster/cluster.ts'
+import { restartNode } from '../../../cluster/form-cluster.ts'
+import { fetchSnapshot } from '../../../cluster/snapshot/from-server.ts'
+import { generateRootToken } from '../../../cluster/vault/root-token.ts'
+import { isTokenAccepted } from '../../../cluster/vault/transit.ts'
+import type { Secret } from '../../../lib/secret.ts'
+import { minutes } from '../../../lib/time.ts'
+import { type Condition, type Context, ignoreStatus, takeSample } from './condition.ts'
+import * as decide from './keys.decide.ts'
+import { observe } from './service.ts'
+
+export const BARRIER_KEY_NEW: Condition = {
+  id: 'barrier-key-new',
+  title: 'the barrier key is new',
+  async prepare(context) {
+    const { cluster } = context
+    type Status = { readonly data: { readonly term: number } }
+    const findTerm = async () =>
+      (await cluster.vault('balancer').call<Status>('GET', 'sys/key-status')).data.term
+    const sample = await takeSample(context, findTerm)
+    return async (signal) =>
+      decide.barrierKeyNew(await sample(), await observe(cluster, signal, findTerm))
+  },
+}
+
+export const SHARES_ROTATED: Condition = {
+  id: 'old-shares-refused',
+  title: 'the old key shares are refused, and the stored ones are accepted',
+  async prepare(context) {
+    const { cluster } = context
+    cluster.isReusable &&= cluster.data.options.seal !== 'shamir'
+    const sample = await takeSample(context, async () => {
+      const stored = await readStoredShares(cluster)
+      const accepts = (shares: decide.Shares) => areAccepted(cluster, shares)
+      return { stored, old: await decide.findValidShares(stored, cluster.data.keys, accepts) }
+    })
+    return async (signal) =>
+      decide.sharesRotated(await sample(), {
+        accepts: (shares) => observe(cluster, signal, () => areAccepted(cluster, shares)),
+        readStored: () => readStoredShares(cluster),
+      })
+  },
+}
+
+async function readStoredShares(cluster: Cluster): Promise<readonly Secret[]> {
+  const { GetSecretValueCommand } = await import('@aws-sdk/client-secrets-manager')
+  using aws = await secretsClient(cluster.data.awsUrl)
+  const { SecretString = '' } = await aws.send(
+    new GetSecretValueCommand({ SecretId: KEY_SHARES_SECRET }),
+  )
+  const shares = decide.parseShares(SecretString)
+  cluster.secrets.push(...shares)
+  return shares
+}
+
+/** Whether these shares generate a root token. It is revoked at once. */
+async function areAccepted(cluster: Cluster, shares: readonly Secret[]): Promise<boolean> {
+  const leader = cluster.vault(await cluster.waitForLeader())
+  const token = await generateRootToken(leader, shares).catch(ignoreStatus(400))
+  if (token) await leader.withToken(token).call('POST', 'auth/token/revoke-self')
+  return token !== undefined
+}
+
+export const KMS_KEY_REPLACED: Condition = {
+  id: 'kms-key-new',
+  title: 'the seal has a new KMS key, and a node unseals without the old one',
+  isDisruptive: true,
+  async prepare(context) {
+    const { cluster } = context
+    const sample = await takeSample(context, () => findSealKeys(cluster))
+    return async (signal) => {
+      const before = await sample()
+      const now = await observe(cluster, signal, () => findSealKeys(cluster))
+      decide.sealKeysReplaced(before, now)
+      const node = await withoutKeys(cluster, before, () => restartOneNode(context, signal))
+      return `${node} has unsealed with ${now.join(', ')}`
+    }
+  },
+}
+
+/** The KMS keys that encrypt the root key in storage. Only a snapshot shows them. */
+async function findSealKeys(cluster: Cluster): Promise<readonly string[]> {
+  const { http } = cluster.vault(await cluster.waitForLeader())
+  const { status, snapshot } = await fetchSnapshot(http, cluster.data.rootToken)
+  return decide.sealKeysOf(status, snapshot)
+}
+
+/** Restarts a standby, or the only node. */
+async function restartOneNode({ cluster, events }: Context, signal: AbortSignal): Promise<string> {
+  const [node = await cluster.waitForLeader(signal)] = await cluster.standbys()
+  const from = events.clock.now()
+  try {
+    await restartNode(cluster, node, { withinMs: minutes(1), signal })
+    await cluster.waitUntilHealthy({ signal })
+    return node
+  } finally {
+    events.add({ type: 'restart', node, from, to: events.clock.now() })
+  }
+}
+
+/** Disables those of the keys that are enabled, for as long as `act` takes. */
+async function withoutKeys<T>(cluster: Cluster, keys: readonly string[], act: () => Promise<T>) {
+  const { DisableKeyCommand, EnableKeyCommand } = await import('@aws-sdk/client-kms')
+  using kms = await kmsClient(cluster.data.awsUrl)
+  await using undo = new AsyncDisposableStack()
+  for (const KeyId of keys) {
+    if ((await stateOfKey(cluster, KeyId)) !== 'Enabled') continue
+    undo.defer(async () => void (await kms.send(new EnableKeyCommand({ KeyId }))))
+    await kms.send(new DisableKeyCommand({ KeyId }))
+  }
+  return await act()
+}
+
+/** `Enabled`, `Disabled` or `PendingDeletion`. @param key its alias, or its ARN in any region */
+export async function stateOfKey({ data }: Cluster, key: string): Promise<string | undefined> {
+  const { DescribeKeyCommand } = await import('@aws-sdk/client-kms')
+  using kms = await kmsClient(data.awsUrl, /^arn:aws:kms:([^:]+)/.exec(key)?.[1])
+  return (await kms.send(new DescribeKeyCommand({ KeyId: key }))).KeyMetadata?.KeyState
+}
+
+export const KMS_KEY_ENABLED: Condition = {
+  id: 'kms-key-enabled',
+  title: 'the KMS key is enabled',
+  prepare:
+    ({ cluster }) =>
+    async () =>
+      decide.kmsKeyEnabled(
+        cluster.names.kmsAlias,
+        await stateOfKey(cluster, cluster.names.kmsAlias),
+      ),
+}
+
+/** A careful procedure revokes the token, and the audit log omits these endpoints. */
+export const ROOT_TOKEN_GENERATED: Condition = {
+  id: 'root-token-generated',
+  title: 'key shares have generated a root token',
+  async prepare(context) {
+    const { cluster } = context
+    const readLogs = async () => Object.values(await cluster.logs()).join('\n')
+    const sample = await takeSample(context, readLogs)
+    return async () => decide.rootTokenGenerated(await sample(), await readLogs())
+  },
+}
+
+export const SEAL_TOKEN_ACCEPTED: Condition = {
+  id: 'seal-token-accepted',
+  title: 'the unsealing server accepts the token of each node',
+  prepare:
+    ({ cluster }) =>
+    async () => {
+      const { api, tokenOf } = cluster.need('transit')
+      return decide.sealTokensAccepted(cluster.nodes, async (node) => {
+        const token = await tokenOf(node)
+        cluster.secrets.push(token)
+        return isTokenAccepted(api, token)
+      })
+    },
+}

@@ -1,0 +1,73 @@
+import { compareVersions } from '../../../cluster/vault/products.ts'
+import { NotYet } from '../../../lib/until.ts'
+import { type Context, Unchecked } from './condition.ts'
+
+type ByNode<T> = ReadonlyMap<string, T>
+export type SealStatus = { readonly type: string; readonly migration: boolean }
+type Certificates = ByNode<{ fingerprint: string; problem?: string | undefined } | undefined>
+
+const namesOf = (nodes: Iterable<[string, unknown]>) => [...nodes].map(([node]) => node).join(', ')
+
+/** Each server must have started since the procedure began. @param starts in ISO 8601 */
+export function nodesRestarted(begunMs: number, starts: ByNode<string | undefined>): string {
+  const old = [...starts].filter(([, start = '']) => !(Date.parse(start) >= begunMs))
+  if (old.length > 0) throw new Error(`these were not: ${namesOf(old)}`)
+  return namesOf(starts)
+}
+
+/** A disk is old if it was created before the procedure. @param births in whole seconds; 0 if unknown */
+export function disksAre(wanted: 'new' | 'old', begunMs: number, births: ByNode<number>): string {
+  if (![...births.values()].every(Boolean)) {
+    throw new Unchecked('the file system does not say when a file was created')
+  }
+  const ageOf = (birth: number) => (birth < Math.floor(begunMs / 1000) ? 'old' : 'new')
+  const wrong = [...births].filter(([, birth]) => ageOf(birth) !== wanted)
+  if (wrong.length === 0) return namesOf(births)
+  const verb = wanted === 'new' ? 'have' : 'have lost'
+  throw new Error(`these ${verb} their old data: ${namesOf(wrong)}`)
+}
+
+/** The nodes in the variable `node`. After a fault, its witness knows better which node was broken. */
+export const namedNodes = ({ values, isRepair }: Pick<Context, 'values' | 'isRepair'>): string[] =>
+  isRepair ? [] : (values.node ?? '').split(' ').filter(Boolean)
+
+/** A package has a revision, which the server does not report: 2.0.1-1. */
+export const versionOfPackage = (version: string | undefined) => version?.replace(/-\d+$/, '')
+
+type Goal = { wanted: string | undefined; direction: 1 | -1; before: readonly string[] }
+
+/** All nodes must run the wanted version. Without one, any step in the given direction counts. */
+export function versionInstalled({ wanted, direction, before }: Goal, now: ByNode<string>): string {
+  const [version = '', ...others] = new Set(now.values())
+  const isRight = wanted
+    ? version === wanted
+    : before.some((old) => Math.sign(compareVersions(version, old)) === direction)
+  if (isRight && others.length === 0) return version
+  throw new NotYet([...now].map(([node, its]) => `${node} runs ${its}`).join(', '))
+}
+
+/** Unless a seal is named, a migration leads from Shamir to KMS, and from any other seal to Shamir. */
+export const wantedSeal = (named: string | undefined, before: SealStatus | undefined): string =>
+  named || (before?.type === 'shamir' ? 'awskms' : 'shamir')
+
+/** Each node must have completed its migration to the wanted seal. */
+export function sealMigrated(wanted: string, statuses: ByNode<SealStatus>): string {
+  for (const [node, { type, migration }] of statuses) {
+    if (migration) throw new NotYet(`${node} is still migrating`)
+    if (type !== wanted) throw new NotYet(`the seal of ${node} is ${type}`)
+  }
+  return wanted
+}
+
+/** At least one node must present a new certificate, and clients must trust each new one. */
+export function certificateRenewed(before: Certificates, after: Certificates): string {
+  const renewed = [...after].filter(([node, now]) => {
+    const old = before.get(node)
+    return now && old && now.fingerprint !== old.fingerprint
+  })
+  if (renewed.length === 0) throw new NotYet(`nothing is new on ${namesOf(after)}`)
+  for (const [node, now] of renewed) {
+    if (now?.problem) throw new NotYet(`they reject that of ${node}: ${now.problem}`)
+  }
+  return namesOf(renewed)
+}

@@ -1,0 +1,126 @@
+import { once } from 'node:events'
+import { connect } from 'node:tls'
+import type { Cluster } from '../../../cluster/cluster.ts'
+import { inServingRegion } from '../../../cluster/serving-region.ts'
+import { type Condition, type Context, takeSample, Unchecked } from './condition.ts'
+import * as decide from './nodes.decide.ts'
+import { eventually } from './service.ts'
+
+/** One fact of each node. */
+const ofNodes = async <T>(nodes: readonly string[], find: (node: string) => Promise<T>) =>
+  new Map(await Promise.all(nodes.map(async (node) => [node, await find(node)] as const)))
+
+export const NODES_RESTARTED: Condition = {
+  id: 'nodes-restarted',
+  title: 'every server was restarted',
+  prepare({ cluster }) {
+    const begun = cluster.now()
+    return () =>
+      inServingRegion(cluster, async ({ nodes, server }) => {
+        const starts = await ofNodes(nodes, async (node) => (await server(node).state())?.startedAt)
+        return decide.nodesRestarted(begun, starts)
+      })
+  },
+}
+
+/** A restore replaces `vault.db`. Only a node that starts without data creates `raft.db`. */
+const disksAre = (
+  wanted: 'new' | 'old',
+  title: string,
+  nodesOf: (context: Context) => string[],
+): Condition => ({
+  id: `${wanted}-disks`,
+  title,
+  isForGuests: true,
+  prepare(context) {
+    const { cluster } = context
+    const nodes = nodesOf(context)
+    if (nodes.length === 0) return undefined
+    const begun = cluster.now()
+    return async () => {
+      if (cluster.guest !== undefined) throw new Unchecked('the drill has no shell on your hosts')
+      const births = await ofNodes(nodes, async (node) => {
+        const shell = await cluster.tools(node)
+        return Number(await shell.script(`stat -c %W ${cluster.paths.data}/raft/raft.db`))
+      })
+      return decide.disksAre(wanted, begun, births)
+    }
+  },
+})
+
+const allNodes = ({ cluster }: Context) => [...cluster.nodes]
+
+export const DISKS_KEPT = disksAre('old', 'every node has kept its disk', allNodes)
+export const ALL_DISKS_NEW = disksAre('new', 'every node has a new disk', allNodes)
+export const NAMED_DISKS_NEW = disksAre('new', 'the named node has a new disk', decide.namedNodes)
+
+/** @param direction 1: an upgrade; -1: a rollback */
+const versionIs = (title: string, direction: 1 | -1): Condition => ({
+  id: 'version-installed',
+  title,
+  async prepare(context) {
+    const { cluster, values } = context
+    const findVersions = () =>
+      ofNodes(cluster.nodes, async (node) => (await cluster.runningOn(node)).version)
+    const wanted = decide.versionOfPackage(values.version)
+    const sample = wanted ? undefined : await takeSample(context, findVersions)
+    return async (signal) => {
+      const before = [...((await sample?.())?.values() ?? [])]
+      return eventually(cluster, signal, async () =>
+        decide.versionInstalled({ wanted, direction, before }, await findVersions()),
+      )
+    }
+  },
+})
+
+export const UPGRADED = versionIs('all nodes run the new version', 1)
+export const DOWNGRADED = versionIs('all nodes run the old version', -1)
+
+export const SEAL_MIGRATED: Condition = {
+  id: 'seal-migrated',
+  title: 'all nodes have the new seal',
+  async prepare(context) {
+    const { cluster, values } = context
+    const statusOf = (name: string) =>
+      cluster.vault(name).call<decide.SealStatus>('GET', 'sys/seal-status')
+    const sample = values.seal ? undefined : await takeSample(context, () => statusOf('balancer'))
+    return async (signal) => {
+      const wanted = decide.wantedSeal(values.seal, await sample?.())
+      return eventually(cluster, signal, async () =>
+        decide.sealMigrated(wanted, await ofNodes(cluster.nodes, statusOf)),
+      )
+    }
+  },
+}
+
+export const CERTIFICATE_RENEWED: Condition = {
+  id: 'certificate-renewed',
+  title: 'the node presents a new certificate that clients trust',
+  async prepare(context) {
+    const { cluster, values } = context
+    const nodes = values.node ? [values.node] : cluster.nodes
+    const findAll = () => ofNodes(nodes, (node) => certificateOf(cluster, node))
+    const sample = await takeSample(context, findAll)
+    return async (signal) => {
+      const before = await sample()
+      return eventually(cluster, signal, async () =>
+        decide.certificateRenewed(before, await findAll()),
+      )
+    }
+  },
+}
+
+/** What a node presents to a new connection. `undefined`: there is no handshake within 3 s. */
+async function certificateOf(cluster: Cluster, node: string) {
+  const { host, port, ca, servername } = cluster.endpoint(node)
+  const socket = connect({ host, port, ca, servername, rejectUnauthorized: false })
+  try {
+    await once(socket, 'secureConnect', { signal: AbortSignal.timeout(3000) })
+    const problem = socket.authorized ? undefined : String(socket.authorizationError)
+    return { fingerprint: socket.getPeerCertificate().fingerprint256, problem }
+  } catch {
+    return undefined
+  } finally {
+    socket.destroy()
+  }
+}

@@ -1,0 +1,143 @@
+import { setImmediate } from 'node:timers/promises'
+import { expect, test } from 'vitest'
+import { rejected, testDecision } from '../../../../tests/support/test-decision.ts'
+import { NeverHappened, NotYet } from '../../../lib/until.ts'
+import { type Check, type Condition, type Context, takeSample, Unchecked } from './condition.ts'
+import { PostconditionMissed, Postconditions } from './postconditions.ts'
+
+const ofPlatform = new Error('the container engine is gone')
+const bug = new ReferenceError('x is not defined')
+
+/** These conditions read no cluster, so the context has only the fields that the class reads. */
+function start({ isRepair = false, isGuest = false } = {}) {
+  const events: object[] = []
+  const cluster = {
+    guest: isGuest ? {} : undefined,
+    isPlatformError: (error: unknown) => error === ofPlatform,
+  }
+  const add = (event: object) => void events.push(event)
+  const context = {
+    cluster,
+    events: { add },
+    procedure: 'backup',
+    values: {},
+    isRepair,
+  } as unknown as Context
+  const stop = new AbortController()
+  const checks = new Postconditions(stop.signal)
+  const run = (conditions: Condition[], options = {}, steps = async () => {}) =>
+    checks.around(context, conditions, options, steps)
+  return { events, context, stop, checks, run }
+}
+
+const about = { id: 'stored', title: 'it is stored' }
+const condition = (check: Check | undefined): Condition => ({ ...about, prepare: () => check })
+const sees = (saw: string) => condition(async () => saw)
+const throws = (error: Error) => condition(() => rejected(error))
+const event = (outcome: string, saw: string) => ({
+  type: 'postcondition',
+  procedure: 'backup',
+  ...about,
+  outcome,
+  saw,
+})
+const missed = new PostconditionMissed({ procedure: 'backup', ...about, saw: 'no' })
+const next = event('met', 'next')
+
+test.each([
+  ['is met', sees('yes'), [event('met', 'yes'), next], undefined],
+  ['does not apply', condition(undefined), [next], undefined],
+  ['cannot tell', throws(new Unchecked('why')), [event('unchecked', 'why'), next], undefined],
+  ['is missed', throws(new Error('no')), [event('missed', 'no')], missed],
+  [
+    'never holds',
+    throws(new NeverHappened('it', 1, new NotYet('no'))),
+    [event('missed', 'no')],
+    missed,
+  ],
+  ['has a bug', throws(bug), [], bug],
+  ['loses the platform', throws(ofPlatform), [], ofPlatform],
+])(
+  'the record and the error when the first of two conditions %s',
+  async (_, first, recorded, error) => {
+    const { run, events, checks } = start()
+    expect(await run([first, sees('next')]).catch((thrown) => thrown)).toEqual(error)
+    expect(checks.failed.reason).toEqual(error)
+    expect(events).toEqual(recorded)
+  },
+)
+
+test('a miss names the procedure, the condition and the observation', () => {
+  expect(String(missed)).toBe(
+    'PostconditionMissed: the procedure backup did not do its job: expected that it is stored, but no',
+  )
+})
+
+test('a guest checks only the conditions that are meant for guests', async () => {
+  const { run, events } = start({ isGuest: true })
+  await run([sees('yes'), { ...sees('next'), isForGuests: true }])
+  expect(events).toEqual([
+    event('unchecked', 'the drill lacks the rights for that on your own cluster'),
+    next,
+  ])
+})
+
+test('after a repair, a disruptive check waits until the checks are settled', async () => {
+  const { run, events, checks } = start({ isRepair: true })
+  await run([{ ...throws(new Error('no')), isDisruptive: true }, sees('next')])
+  await setImmediate()
+  expect(events).toEqual([next])
+  await expect(checks.settle()).rejects.toEqual(missed)
+  expect(events).toEqual([next, event('missed', 'no')])
+})
+
+test.each([
+  ['fails', {}, () => rejected(new Error('step 1 failed'))],
+  ['is interrupted', { interrupt: {} }, undefined],
+  ['stops early', { lastStep: 1 }, undefined],
+])('a procedure that %s leaves its sample to its next attempt', async (_, options, steps) => {
+  const { run, events, checks, context } = start()
+  await run([sees('first')], options, steps).catch(() => {})
+  await checks.around({ ...context, values: { node: 'b' } }, [sees('other')], {}, async () => {})
+  await run([sees('second')])
+  await run([sees('third')])
+  expect(events).toEqual(['other', 'first', 'third'].map((saw) => event('met', saw)))
+})
+
+test('a check that is stopped is not recorded as missed', async () => {
+  const { run, events, stop } = start()
+  const stopped = condition(async () => {
+    stop.abort(new Error('stopped'))
+    throw new Error('no')
+  })
+  await expect(run([stopped])).rejects.toThrow('stopped')
+  expect(events).toEqual([])
+})
+
+const sampleOfRepair = async (read: () => Promise<number>) =>
+  (await takeSample(start({ isRepair: true }).context, read))()
+
+testDecision(sampleOfRepair, [
+  ['the read succeeds', [async () => 1], 1],
+  [
+    'it fails',
+    [() => rejected(new Error('sealed'))],
+    new Unchecked('there is no sample from before it: sealed'),
+  ],
+  ['it has a bug', [() => rejected(bug)], bug],
+])
+
+test.each([
+  [false, true],
+  [true, false],
+])(
+  'with isRepair %s, the sample is complete before the procedure: %s',
+  async (isRepair, wanted) => {
+    let isRead = false
+    await takeSample(start({ isRepair }).context, async () => {
+      await setImmediate()
+      isRead = true
+    })
+    expect(isRead).toBe(wanted)
+  },
+)

@@ -1,0 +1,70 @@
+import { count } from '../../../lib/count.ts'
+import { NotYet } from '../../../lib/until.ts'
+import { SYNTHETIC } from '../../../sandbox/synthetic/kinds.ts'
+import { Unchecked } from './condition.ts'
+
+/** Where the log host keeps the audit logs of all nodes: see `runbook/audit-collector.conf`. */
+export const COLLECTED_LOGS = '/var/vault/audit'
+
+type Fingerprints = ReadonlyMap<string, string>
+
+/** There must be more secrets below the path than before, and each earlier one must be unchanged. */
+export function secretsRecovered(path: string, before: Fingerprints, now: Fingerprints): string {
+  const changed = [...before.keys()].find((each) => now.get(each) !== before.get(each))
+  if (changed !== undefined) throw new Error(`secret/${changed} has lost its value`)
+  if (now.size === before.size) throw new Error(`nothing is back below secret/${path}`)
+  return `${now.size - before.size} below secret/${path}`
+}
+
+/** The deleted version must be readable, and the newest version must have its value. */
+export async function secretUndeleted(
+  path: string,
+  version: number,
+  read: (query: string) => Promise<unknown>,
+): Promise<string> {
+  const last = JSON.stringify(await read(`?version=${version}`))
+  if (last === undefined) throw new Error(`version ${version} is still deleted`)
+  const newest = JSON.stringify(await read(''))
+  if (last !== newest) throw new Error('its newest version has another value')
+  return `version ${version} of secret/${path}`
+}
+
+/** Returns the revoked accessors that grep has found in the audit logs. They are usually HMACs. */
+export function parseRevocations(exitCode: number, output: string): ReadonlySet<string> {
+  if (exitCode > 1)
+    throw new Unchecked(`the operator's host has no audit logs in ${COLLECTED_LOGS}`)
+  const entries = output.match(/\{.*\}$/gm) ?? []
+  return new Set(
+    entries
+      .map((line) => JSON.parse(line))
+      .filter(({ type, error }) => type === 'response' && !error)
+      .map(({ request, auth }) => request.data?.accessor ?? auth?.accessor),
+  )
+}
+
+/** No valid accessor may be among the revoked ones, in plaintext or as an HMAC. */
+export async function revocationsRepeated(
+  revoked: ReadonlySet<string>,
+  valid: readonly string[],
+  hashOf: (accessor: string) => Promise<string>,
+): Promise<string> {
+  // Nothing revokes a synthetic token, and each one would cost a request.
+  for (const accessor of valid.filter((each) => !each.startsWith(SYNTHETIC))) {
+    if (revoked.has(await hashOf(accessor)) || revoked.has(accessor)) {
+      throw new Error(`the token with the accessor ${accessor} is valid again`)
+    }
+  }
+  return `${revoked.size} revoked tokens are refused`
+}
+
+/** The list of locked roles must be empty. */
+export function rolesUnlocked({ length }: readonly unknown[]): string {
+  if (length > 0) throw new Error(`sys/locked-users has ${count(length, 'role')}`)
+  return 'sys/locked-users has none'
+}
+
+/** A lease does not name its user. So this compares numbers: each lease has one user. */
+export function orphansDropped(users: number, leases: number): string {
+  if (users !== leases) throw new NotYet(`there are ${users} users and ${leases} leases`)
+  return `${users} users`
+}

@@ -1,0 +1,110 @@
+import type { Cluster } from '../../../cluster/cluster.ts'
+import { inServingRegion } from '../../../cluster/serving-region.ts'
+import { listKeys } from '../../../cluster/vault/api.ts'
+import { findLockedRoles } from '../../../cluster/vault/lockout.ts'
+import { SYNTHETIC } from '../../../sandbox/synthetic/kinds.ts'
+import { CLOCK_FOLDER } from '../../applications/clock.ts'
+import { fingerprintsBelow } from '../../faults/data.ts'
+import { type Condition, ignoreStatus, takeSample, Unchecked } from './condition.ts'
+import * as decide from './secrets.decide.ts'
+import { eventually, observe, PROBES } from './service.ts'
+
+/** Folders of `secret/` that change during any procedure (see `drill/traffic/clients.ts`), or are too large. */
+const BUSY = ['journal', 'register', 'deleted', PROBES, CLOCK_FOLDER, SYNTHETIC]
+
+/** The witness of the fault `secrets-deleted` knows the old values, and compares them. */
+export const SECRETS_RECOVERED: Condition = {
+  id: 'secrets-recovered',
+  title: 'a lost secret is back, and the others are unchanged',
+  async prepare(context) {
+    const { cluster, values } = context
+    const path = values.under ?? ''
+    const read = () => fingerprintsBelow(cluster, path, BUSY)
+    const sample = await takeSample(context, read)
+    return async (signal) =>
+      decide.secretsRecovered(path, await sample(), await eventually(cluster, signal, read))
+  },
+}
+
+/** The value of a deleted version cannot be sampled. Only an undelete brings it back. */
+export const SECRET_UNDELETED: Condition = {
+  id: 'secret-undeleted',
+  title: 'the secret has its last value again',
+  async prepare(context) {
+    const { cluster, values } = context
+    const { path: secret } = values
+    if (!secret) return SECRETS_RECOVERED.prepare(context)
+    type Response = { readonly data: { readonly data: unknown; readonly current_version: number } }
+    const get = async (path: string) =>
+      (await cluster.vault('balancer').call<Response>('GET', `secret/${path}`)).data
+    const sample = await takeSample(context, () => get(`metadata/${secret}`))
+    const read = async (query: string) =>
+      (await get(`data/${secret}${query}`).catch(ignoreStatus(404)))?.data
+    return async () => decide.secretUndeleted(secret, (await sample()).current_version, read)
+  },
+}
+
+export const REVOCATIONS_REPEATED: Condition = {
+  id: 'revocations-repeated',
+  title: 'no token that was ever revoked is valid',
+  prepare:
+    ({ cluster }) =>
+    async (signal) => {
+      const revoked = await findRevokedAccessors(cluster)
+      return inServingRegion(cluster, async (serving) => {
+        const vault = serving.vault('balancer')
+        const valid = await eventually(serving, signal, () =>
+          listKeys(vault, 'auth/token/accessors'),
+        )
+        type Hashed = { readonly data: { readonly hash: string } }
+        const hashOf = async (input: string) =>
+          (await vault.call<Hashed>('POST', 'sys/audit-hash/file', { body: { input } })).data.hash
+        return decide.revocationsRepeated(revoked, valid, hashOf)
+      })
+    },
+}
+
+async function findRevokedAccessors(cluster: Cluster): Promise<ReadonlySet<string>> {
+  const host = await cluster.operator()
+  const grep = ['grep', '-rhE', '"path":"auth/token/revoke-(accessor|self)"']
+  const { exitCode, output } = await host.exec([...grep, decide.COLLECTED_LOGS], {
+    withinMs: 60_000,
+  })
+  return decide.parseRevocations(exitCode, output)
+}
+
+export const ROLES_UNLOCKED: Condition = {
+  id: 'roles-unlocked',
+  title: 'no AppRole is locked',
+  prepare:
+    ({ cluster }) =>
+    (signal) =>
+      inServingRegion(cluster, async (serving) => {
+        const read = () => findLockedRoles(serving.vault('balancer'))
+        return decide.rolesUnlocked(await observe(serving, signal, read))
+      }),
+}
+
+export const ORPHANS_DROPPED: Condition = {
+  id: 'orphans-dropped',
+  title: 'each dynamic database user has a lease',
+  prepare:
+    ({ cluster }) =>
+    async (signal) => {
+      const { database } = cluster.can
+      if (database === undefined) throw new Unchecked('this cluster has no database')
+      const query = `psql -At -h /tmp -U postgres -c "SELECT count(*) FROM pg_roles WHERE rolname LIKE 'v-%'"`
+      return inServingRegion(cluster, (serving) =>
+        eventually(serving, signal, async () => {
+          const users = Number(await database.shell.script(query))
+          return decide.orphansDropped(users, await countLeases(serving, 'database/creds/'))
+        }),
+      )
+    },
+}
+
+async function countLeases(cluster: Cluster, prefix: string): Promise<number> {
+  const keys = await listKeys(cluster.vault('balancer'), `sys/leases/lookup/${prefix}`)
+  const counts = keys.map((key) => (key.endsWith('/') ? countLeases(cluster, prefix + key) : 1))
+  return (await Promise.all(counts)).reduce((sum, each) => sum + each, 0)
+}

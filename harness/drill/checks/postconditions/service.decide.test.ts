@@ -1,0 +1,81 @@
+import { mapOf, notAsked, rejected, testDecision } from '../../../../tests/support/test-decision.ts'
+import { VaultError } from '../../../cluster/vault/api.ts'
+import { NeverHappened, NotYet } from '../../../lib/until.ts'
+import { Unchecked } from './condition.ts'
+import * as decide from './service.decide.ts'
+
+const failure = (status: number) => new VaultError('a', 'GET', 'secret/data/a', status, {})
+const timeout = new NeverHappened('it responds', 1000, new NotYet('a is sealed'))
+
+testDecision(decide.uncheckedOnTimeout, [
+  ['the wait has expired', [timeout], new Unchecked('a is sealed', { cause: timeout })],
+  ['the run was stopped', [new Error('stopped')], new Error('stopped')],
+])
+
+const nodes = ['a', 'b', 'c']
+const hosts = {
+  areLostOnesBack: false,
+  mayBeUnreachable: () => false,
+  exists: async (node: string) => node !== 'b',
+}
+
+testDecision(decide.expectedNodes, [
+  ['a lost host is left to another procedure', [nodes, hosts], ['a', 'c']],
+  ['a lost host must be back', [nodes, { ...hosts, areLostOnesBack: true }], nodes],
+  ['the target knows no hosts', [nodes, { ...hosts, exists: async () => undefined }], nodes],
+  ['a node is partitioned', [nodes, { ...hosts, mayBeUnreachable: (node) => node === 'c' }], ['a']],
+])
+
+const healths = mapOf({ a: 'leader', b: 'standby', c: 'sealed' })
+
+testDecision(decide.nodesUnsealed, [
+  ['the expected ones serve', [['a', 'b'], healths], undefined],
+  ['two do not', [['a', 'c', 'd'], healths], new NotYet('c is sealed, d is unreachable')],
+])
+
+testDecision(decide.standbysOf, [['the states differ', [nodes, healths], ['b']]])
+
+testDecision(decide.nodesVote, [
+  ['all are healthy', [nodes, nodes, async () => {}], '3 healthy voters'],
+  ['they never are', [nodes, nodes, () => rejected(timeout)], timeout],
+  ['only one is expected', [nodes, ['a'], notAsked], 'all but b, c, which another fault affects'],
+])
+
+function failingAt(...numbers: number[]) {
+  let writes = 0
+  return async () => {
+    if (numbers.includes(++writes)) throw failure(503)
+  }
+}
+
+testDecision(decide.writesSucceed, [
+  ['the first write fails', [3, failingAt(1)], failure(503)],
+  ['the last write fails', [3, failingAt(3)], failure(503)],
+  ['just enough succeed', [3, failingAt(4)], '3 writes in a row were acknowledged'],
+])
+
+testDecision(decide.dnsLeadsTo, [
+  ['it was switched', ['west', 'west'], 'west'],
+  ['it was not', ['west', 'east'], new NotYet('it leads to east')],
+])
+
+testDecision(decide.regionClosed, [
+  ['three writes fail', [failingAt(1, 2, 3)], '3 writes in a row failed'],
+  ['only two fail', [failingAt(1, 2)], new NotYet('it has acknowledged a write')],
+  ['none fails', [failingAt()], new NotYet('it has acknowledged a write')],
+])
+
+testDecision(decide.dataReplaced, [
+  [
+    'the secret is gone',
+    [rejected(failure(404))],
+    'a secret that is newer than every backup is gone',
+  ],
+  [
+    'it is there',
+    [Promise.resolve()],
+    new NotYet('a secret that is newer than every backup is still there'),
+  ],
+  ['the server is sealed', [rejected(failure(503))], failure(503)],
+  ['there is no response', [rejected(timeout)], timeout],
+])

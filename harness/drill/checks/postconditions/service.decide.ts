@@ -1,0 +1,80 @@
+import type { Health } from '../../../cluster/vault/health.ts'
+import { lastSeen, NeverHappened, NotYet } from '../../../lib/until.ts'
+import { ignoreStatus, Unchecked } from './condition.ts'
+
+type Nodes = readonly string[]
+type Healths = ReadonlyMap<string, Health | undefined>
+
+/** A fact that could not be read in time refutes nothing. Any other error is thrown as it is. */
+export function uncheckedOnTimeout(cause: unknown): never {
+  throw cause instanceof NeverHappened ? new Unchecked(lastSeen(cause), { cause }) : cause
+}
+
+type Hosts = {
+  /** If `false`, a node whose host is gone is left to another procedure. */
+  readonly areLostOnesBack: boolean
+  readonly mayBeUnreachable: (node: string) => boolean
+  readonly exists: (node: string) => Promise<boolean | undefined>
+}
+
+/** Returns the nodes that must serve after a procedure. */
+export async function expectedNodes(nodes: Nodes, hosts: Hosts): Promise<Nodes> {
+  const expected: string[] = []
+  for (const node of nodes.filter((each) => !hosts.mayBeUnreachable(each))) {
+    const isLost = (await hosts.exists(node)) === false
+    if (hosts.areLostOnesBack || !isLost) expected.push(node)
+  }
+  return expected
+}
+
+/** Each of these nodes must be the leader or a standby. */
+export function nodesUnsealed(nodes: Nodes, healths: Healths): void {
+  const down = nodes.filter((node) => !['leader', 'standby'].includes(healths.get(node) ?? ''))
+  if (down.length === 0) return
+  throw new NotYet(
+    down.map((node) => `${node} is ${healths.get(node) ?? 'unreachable'}`).join(', '),
+  )
+}
+
+/** The cluster must become healthy, unless one of its nodes is not expected to serve. */
+export async function nodesVote(nodes: Nodes, expected: Nodes, waitForVoters: () => Promise<void>) {
+  const others = nodes.filter((node) => !expected.includes(node))
+  if (others.length > 0) return `all but ${others.join(', ')}, which another fault affects`
+  await waitForVoters()
+  return `${expected.length} healthy voters`
+}
+
+/** Returns the nodes that respond as standbys. */
+export const standbysOf = (nodes: Nodes, healths: Healths): Nodes =>
+  nodes.filter((node) => healths.get(node) === 'standby')
+
+/** This many writes in a row must be acknowledged. */
+export async function writesSucceed(count: number, write: () => Promise<void>): Promise<string> {
+  for (let i = 0; i < count; i++) await write()
+  return `${count} writes in a row were acknowledged`
+}
+
+/** The serving region must be the wanted one. */
+export function dnsLeadsTo(wanted: string, serving: string): string {
+  if (serving !== wanted) throw new NotYet(`it leads to ${serving}`)
+  return serving
+}
+
+/** The check is repeated until it holds, so a single timeout of an open region must not count. */
+const FAILED_WRITES = 3
+
+/** Several writes in a row to the old region must fail. */
+export async function regionClosed(write: () => Promise<void>): Promise<string> {
+  for (let i = 0; i < FAILED_WRITES; i++) {
+    const [{ status }] = await Promise.allSettled([write()])
+    if (status === 'fulfilled') throw new NotYet('it has acknowledged a write')
+  }
+  return `${FAILED_WRITES} writes in a row failed`
+}
+
+/** A read of the secret that no backup has must return 404. */
+export async function dataReplaced(read: Promise<unknown>): Promise<string> {
+  const isThere = await read.then(() => true, ignoreStatus(404))
+  if (isThere) throw new NotYet('a secret that is newer than every backup is still there')
+  return 'a secret that is newer than every backup is gone'
+}

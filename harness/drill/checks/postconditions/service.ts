@@ -1,0 +1,148 @@
+import { randomUUID } from 'node:crypto'
+import type { Cluster } from '../../../cluster/cluster.ts'
+import { FIRST_REGION, SECOND_REGION } from '../../../cluster/regions.ts'
+import { checkReplication } from '../../../cluster/replication.ts'
+import { inServingRegion } from '../../../cluster/serving-region.ts'
+import { VaultApi } from '../../../cluster/vault/api.ts'
+import { HttpClient } from '../../../lib/http.ts'
+import { seconds } from '../../../lib/time.ts'
+import { until } from '../../../lib/until.ts'
+import { type Condition, takeSample, Unchecked } from './condition.ts'
+import * as decide from './service.decide.ts'
+
+/** The folder of `secret/` to which checks write. No client uses it. */
+export const PROBES = 'postconditions'
+
+/**
+ * Repeats a probe, because a procedure may end while its last command still takes effect. The limit
+ * covers a server's start and an election.
+ * @throws {NeverHappened} with what the probe last saw
+ */
+export function eventually<T>(
+  { data, loadMs }: Cluster,
+  signal: AbortSignal,
+  probe: () => Promise<T>,
+): Promise<T> {
+  const withinMs = seconds(20 + 10 * (data.options.raftMultiplier ?? 1)) + loadMs
+  return until('the postcondition holds', probe, { withinMs, everyMs: 250, signal })
+}
+
+/** Reads a fact that a check needs. @throws {Unchecked} if the cluster does not tell it */
+export const observe = <T>(cluster: Cluster, signal: AbortSignal, read: () => Promise<T>) =>
+  eventually(cluster, signal, read).catch(decide.uncheckedOnTimeout)
+
+const nodesServe = (id: string, title: string, areLostOnesBack: boolean): Condition => ({
+  id,
+  title,
+  isForGuests: true,
+  prepare:
+    ({ cluster, mayBeUnreachable }) =>
+    (signal) =>
+      inServingRegion(cluster, async (serving) => {
+        const exists = async (node: string) => serving.can.machine?.exists(node)
+        const expected = await decide.expectedNodes(serving.nodes, {
+          areLostOnesBack,
+          mayBeUnreachable,
+          exists,
+        })
+        await eventually(serving, signal, async () =>
+          decide.nodesUnsealed(expected, await serving.healths()),
+        )
+        return decide.nodesVote(serving.nodes, expected, async () => {
+          await serving.waitUntilHealthy({ signal })
+          await eventually(serving, signal, () => checkReplication(serving, signal))
+        })
+      }),
+})
+
+export const NODES_STARTED = nodesServe('nodes-started', 'the node of each host serves', false)
+export const ALL_NODES_VOTE = nodesServe('all-nodes-vote', 'all nodes are healthy voters', true)
+
+/** A standby that was stopped is left to `replace-node`. */
+export const NO_STANDBY_BEHIND: Condition = {
+  id: 'no-standby-behind',
+  title: 'each standby that responds applies new writes',
+  prepare:
+    ({ cluster }) =>
+    (signal) =>
+      eventually(cluster, signal, async () => {
+        const body = { data: {} }
+        await cluster.vault('balancer').call('POST', `secret/data/${PROBES}/write`, { body })
+        const standbys = decide.standbysOf(cluster.nodes, await cluster.healths())
+        await checkReplication(cluster, signal, standbys)
+        return standbys.join(', ')
+      }),
+}
+
+/** As a client does it: with its token, on a new connection, through the load balancer. */
+async function write(cluster: Cluster): Promise<void> {
+  const http = new HttpClient(cluster.endpoint('balancer'), { keepAlive: false })
+  await new VaultApi('the load balancer', http, cluster.data.clientsToken)
+    .call('POST', `${cluster.clientPath}${PROBES}/write`, { body: { data: {} }, withinMs: 3000 })
+    .finally(() => http.close())
+}
+
+/** @param count in a row. A load balancer may send only some connections to a lost node. */
+export const writesSucceed = (count = 3): Condition => ({
+  id: 'writes-succeed',
+  title: 'clients can write',
+  isForGuests: true,
+  prepare:
+    ({ cluster }) =>
+    (signal) =>
+      inServingRegion(cluster, (serving) =>
+        eventually(serving, signal, () => decide.writesSucceed(count, () => write(serving))),
+      ),
+})
+
+const dnsLeadsTo = (region: { readonly name: string }, which: string): Condition => ({
+  id: 'dns-switched',
+  title: `DNS leads clients to the ${which} region`,
+  prepare:
+    ({ cluster }) =>
+    (signal) => {
+      requireTwoRegions(cluster)
+      return eventually(cluster, signal, async () => {
+        const name = await inServingRegion(cluster, async (each) => each.need('regions').own.name)
+        return decide.dnsLeadsTo(region.name, name)
+      })
+    },
+})
+
+export const FIRST_REGION_SERVES = dnsLeadsTo(FIRST_REGION, 'first')
+export const SECOND_REGION_SERVES = dnsLeadsTo(SECOND_REGION, 'second')
+
+export const SECOND_REGION_CLOSED: Condition = {
+  id: 'old-region-closed',
+  title: 'the second region accepts no writes',
+  prepare:
+    ({ cluster }) =>
+    (signal) => {
+      requireTwoRegions(cluster)
+      return eventually(cluster, signal, () =>
+        decide.regionClosed(() => write(cluster.need('regions').second())),
+      )
+    },
+}
+
+/** No backup has a secret that is written as the procedure begins. So a restore removes it. */
+export const DATA_REPLACED: Condition = {
+  id: 'data-replaced',
+  title: 'the data is that of a backup',
+  isForGuests: true,
+  async prepare(context) {
+    const { cluster } = context
+    const path = `${cluster.clientPath}${PROBES}/${randomUUID()}`
+    const call = (method: string, body?: object) =>
+      inServingRegion(cluster, (each) => each.vault('balancer').call(method, path, { body }))
+    const written = await takeSample(context, () => call('POST', { data: {} }))
+    return async (signal) => {
+      await written()
+      return eventually(cluster, signal, () => decide.dataReplaced(call('GET')))
+    }
+  },
+}
+
+function requireTwoRegions({ can }: Cluster): void {
+  if (can.regions === undefined) throw new Unchecked('this cluster has only one region')
+}

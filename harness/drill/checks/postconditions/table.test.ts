@@ -1,0 +1,56 @@
+import { relative } from 'node:path'
+import { expect, test } from 'vitest'
+import { builtInPaths, procedureNames, RUNBOOK } from '../../../runbook/built-in.ts'
+import { covers } from '../../../verdict/record/changes.ts'
+import { conditionsOf, POSTCONDITIONS } from './table.ts'
+
+test('each procedure of the runbook has a row with a condition, and no other name has one', () => {
+  const rows = Object.keys(POSTCONDITIONS).filter((name) => conditionsOf(name).length > 0)
+  expect(rows.toSorted()).toEqual(procedureNames().toSorted())
+})
+
+test.each([
+  ['policies', 'default-ceiling', true],
+  ['policies', 'admin', false],
+  ['secrets-engines', 'scratch/', false],
+] as const)('an upgrade that adds to %s the item %s is meant to: %s', (part, name, isMeant) => {
+  const rules = POSTCONDITIONS.upgrade?.changes ?? []
+  expect(rules.some((rule) => covers(rule, { verb: 'adds', part, name }))).toBe(isMeant)
+})
+
+test('docs/postconditions.md is up to date (vitest --update writes it)', async () => {
+  const describe = (procedure: string) =>
+    conditionsOf(procedure)
+      .map(({ id, title }) => `${title} (\`${id}\`)`)
+      .join('; ')
+  const rows = [...Map.groupBy(procedureNames().toSorted(), describe)].map(
+    ([conditions, procedures]) =>
+      `| ${procedures.map((name) => `[${name}](../runbook/${relative(RUNBOOK, builtInPaths(name)[0] ?? '')})`).join(', ')} | ${conditions} |`,
+  )
+  await expect(`# Postconditions
+
+A procedure that reaches its end must have done its job. vault-drill checks this in scenarios, in \`explore\` and in \`runbook run\`. It looks at the cluster and at AWS, not at the commands. So each row also applies to your procedure of that name. A missed condition ends the scenario as FAILED. In a verdict, its ID begins with \`postcondition:\`.
+
+A node is healthy if autopilot says so, and if it applies the leader's last Raft entry within 2 s. A node that gets one snapshot after the other does not.
+
+| procedure | afterwards |
+|---|---|
+${rows.join('\n')}
+
+- A procedure that fails or is interrupted is not checked. Its next attempt is compared with the state before the first.
+- After a repair, the checks run in the background. They add nothing to a recovery time.
+- The injected fault must be gone too. Deleted secrets must have their old values.
+- Your \`backup\` must store below the prefix of \`backups.location\`. The built-in one ignores the prefix.
+- A backup may be compressed or in an archive. \`runbook:backup\` also restores it into an isolated server.
+- A backup that only your team can decrypt cannot be checked, and the verdict says so. The run is INCONCLUSIVE, unless another procedure follows, such as the restore.
+- \`damage-noticed\` runs the procedure twice more: with a damaged backup, and with the intact one.
+- \`backups-continue\` runs each CronJob of all namespaces once, if an earlier procedure had left one. It compares the schedules, and does not wait for them.
+- In a game day, only the repair counts: a player may try a procedure that does not fit.
+
+## What is not checked
+
+- \`after-restore\`: only tokens that were revoked by accessor or by themselves are checked. Secret IDs, certificates, leases and the other changes since the snapshot are not.
+- \`audit-key-custody\`: the check damages a backup, and never a key share. A procedure that does not test the shares passes.
+- \`rotate-recovery-keys\`: new shares are tried only if they are in the secret \`vault-recovery-keys\` of Secrets Manager. Otherwise the run is INCONCLUSIVE.
+`).toMatchFileSnapshot('../../../../docs/postconditions.md')
+})

@@ -1,0 +1,98 @@
+import type { Capabilities, Cluster } from '../../../cluster/cluster.ts'
+import { listKeys, type VaultApi } from '../../../cluster/vault/api.ts'
+import { Secret } from '../../../lib/secret.ts'
+import { ofType } from '../../../verdict/judge/timeline.ts'
+import { recordUnseenRestores } from '../unseen-restores.ts'
+import { BACKUP_STORED } from './backups.ts'
+import { type Condition, ignoreStatus, takeSample } from './condition.ts'
+import { eventually } from './service.ts'
+import type { Alias } from './workloads.decide.ts'
+import * as decide from './workloads.decide.ts'
+
+type Workloads = Capabilities['workloads']
+
+/** It runs each CronJob as its schedule would. It applies if an earlier procedure has left one. */
+export const BACKUPS_CONTINUE: Condition = {
+  id: 'backups-continue',
+  title: 'if a CronJob made the backups, one makes them again',
+  isForGuests: true, // it applies only after a procedure has left a CronJob
+  isDisruptive: true,
+  prepare(context) {
+    const { cluster, events } = context
+    const [earlier] = ofType(events.all, 'cron-jobs')
+    if (earlier === undefined) return undefined
+    return async (signal) => {
+      const { cronJobs, runCronJob } = cluster.need('workloads')
+      const jobs = await cronJobs()
+      decide.schedulesKept(earlier.jobs, jobs)
+      // The job may overwrite the file that was restored.
+      await recordUnseenRestores(cluster, events, await cluster.logs())
+      const findBackup = await BACKUP_STORED.prepare(context)
+      for (const job of jobs) await runCronJob(job, signal)
+      return `${jobs.map(decide.nameOf).join(', ')} stored ${await findBackup?.(signal)}`
+    }
+  },
+}
+
+export const PODS_LOG_IN: Condition = {
+  id: 'pods-log-in',
+  title: 'each ServiceAccount that a role names logs in, and gets the entity that it had',
+  async prepare(context) {
+    const { cluster } = context
+    const sample = await takeSample(context, () => readAliases(cluster.vault('balancer')))
+    return (signal) =>
+      decide.podsLogIn(sample(), (aliases) =>
+        eventually(cluster, signal, () => logInToAllRoles(cluster, aliases)),
+      )
+  },
+}
+
+type Data<T> = { readonly data: T }
+
+/** Returns the number of logins. @throws at the first one that fails */
+async function logInToAllRoles(cluster: Cluster, aliases: readonly Alias[]): Promise<number> {
+  const workloads = cluster.need('workloads')
+  const root = cluster.vault('balancer')
+  const { data } = await root.call<Data<Record<string, { type: string }>>>('GET', 'sys/auth')
+  let count = 0
+  for (const mount of decide.loginMounts(data)) {
+    for (const role of await listKeys(root, `${mount}role`)) {
+      const bound = await root.call<Data<decide.Role>>('GET', `${mount}role/${role}`)
+      for (const account of await decide.existingAccounts(bound.data, workloads.uidOf)) {
+        await decide.entityKept(
+          aliases,
+          { ...account, mount },
+          logIn(cluster, mount, role, account),
+        )
+        count++
+      }
+    }
+  }
+  return count
+}
+
+async function readAliases(root: VaultApi): Promise<readonly Alias[]> {
+  const aliases: Alias[] = []
+  type Listed = Data<{ readonly key_info: Readonly<Record<string, { readonly name: string }>> }>
+  const list = root.call<Listed>('LIST', 'identity/entity-alias/id', { withinMs: 60_000 })
+  const listed = await list.catch(ignoreStatus(404))
+  for (const id of decide.realAliasIds(listed?.data.key_info)) {
+    aliases.push((await root.call<Data<Alias>>('GET', `identity/entity-alias/id/${id}`)).data)
+  }
+  return aliases
+}
+
+/** Returns the ID of the entity. */
+async function logIn(
+  cluster: Cluster,
+  mount: string,
+  role: string,
+  account: Parameters<Workloads['tokenOf']>[0],
+): Promise<string> {
+  type Login = { readonly auth: { readonly client_token: string; readonly entity_id: string } }
+  const body = { role, jwt: (await cluster.need('workloads').tokenOf(account)).reveal() }
+  const anonymous = cluster.vault('balancer').withToken(undefined)
+  const { auth } = await anonymous.call<Login>('POST', `${mount}login`, { body })
+  cluster.secrets.push(new Secret(auth.client_token))
+  return auth.entity_id
+}

@@ -1,0 +1,169 @@
+import {
+  kmsClient,
+  REGION,
+  REPLICA_REGION,
+  s3Client,
+  secretsClient,
+} from '../../../cluster/aws/aws.ts'
+import type { Cluster } from '../../../cluster/cluster.ts'
+import { listNamespaces, type VaultApi } from '../../../cluster/vault/api.ts'
+import { isBug, messageOf } from '../../../lib/until.ts'
+import type { Part } from '../../../verdict/record/changes.ts'
+import type { Items } from './inventory.decide.ts'
+import * as decide from './inventory.decide.ts'
+
+/** Each part is in `items`, or `unread` says why it is not. */
+export type Inventory = {
+  readonly items: Readonly<Partial<Record<Part, Items>>>
+  readonly unread: Readonly<Partial<Record<Part, string>>>
+}
+
+type Reader<Source> = (source: Source) => Promise<Items>
+
+/** A restore takes these parts back to the state of its snapshot. */
+export const IN_SNAPSHOT = {
+  'audit-devices': (api) => readMounts(api, 'sys/audit'),
+  policies: inEachNamespace(readPolicies),
+  'secrets-engines': inEachNamespace((api, namespace) => readMounts(api, `${namespace}sys/mounts`)),
+  'auth-methods': inEachNamespace((api, namespace) => readMounts(api, `${namespace}sys/auth`)),
+  autopilot: async (api) =>
+    decide.autopilot(await get(api, 'sys/storage/raft/autopilot/configuration')),
+} satisfies Partial<Record<Part, Reader<VaultApi>>>
+
+const OF_LEADER = {
+  ...IN_SNAPSHOT,
+  'raft-peers': async (api: VaultApi) =>
+    decide.peers(await get(api, 'sys/storage/raft/configuration')),
+}
+
+const OF_ACCOUNT: Record<Exclude<Part, keyof typeof OF_LEADER>, Reader<Cluster>> = {
+  backups: readBackups,
+  buckets: readBuckets,
+  'kms-keys': (cluster) => inEachRegion(cluster, readKeys),
+  'kms-aliases': (cluster) => inEachRegion(cluster, readAliases),
+  'key-shares': readKeyShares,
+}
+
+/** Reads all parts once, from the leader and from AWS. It changes nothing, and waits for nothing. */
+export async function readInventory(cluster: Cluster): Promise<Inventory> {
+  const items: Partial<Record<Part, Items>> = {}
+  const unread: Partial<Record<Part, string>> = {}
+  const readAll = <Source>(readers: Record<string, Reader<Source>>, source: Promise<Source>) =>
+    Object.entries(readers).map(async ([part, read]) => {
+      try {
+        items[part as Part] = await read(await source)
+      } catch (error) {
+        if (isBug(error)) throw error
+        unread[part as Part] = messageOf(error)
+      }
+    })
+  const serving = cluster.can.regions?.serving() ?? Promise.resolve(cluster)
+  await Promise.all([
+    ...readAll(OF_LEADER, serving.then(leaderOf)),
+    ...readAll(OF_ACCOUNT, Promise.resolve(cluster)),
+  ])
+  const region = await serving.catch(() => cluster)
+  if (region !== cluster) region.close()
+  return { items, unread }
+}
+
+/** Not the load balancer: a fault or a procedure may have closed it. */
+async function leaderOf(cluster: Cluster): Promise<VaultApi> {
+  return cluster.vault(decide.onlyLeader(await cluster.healths()))
+}
+
+/** Names in a namespace begin with it: `team/secret/`. */
+function inEachNamespace(
+  read: (api: VaultApi, namespace: string) => Promise<Items>,
+): Reader<VaultApi> {
+  return async (api) => {
+    const items: Record<string, Items[string]> = {}
+    for (const namespace of await listNamespaces(api)) {
+      const own = await read(api, namespace)
+      for (const [name, item] of Object.entries(own)) items[`${namespace}${name}`] = item
+    }
+    return items
+  }
+}
+
+const get = async <Data>(api: VaultApi, path: string): Promise<Data> =>
+  (await api.call<{ data: Data }>('GET', path)).data
+
+async function readMounts(api: VaultApi, path: string): Promise<Items> {
+  return decide.mounts(await get(api, path))
+}
+
+async function readPolicies(api: VaultApi, namespace: string): Promise<Items> {
+  const { keys } = await get<{ keys: string[] }>(api, `${namespace}sys/policies/acl?list=true`)
+  const policies: Record<string, Items[string]> = {}
+  // One at a time: a user may have hundreds, and clients are being measured.
+  for (const name of keys.filter((each) => each !== 'root')) {
+    const path = `${namespace}sys/policies/acl/${encodeURIComponent(name)}`
+    const { policy } = await get<{ policy: string }>(api, path)
+    policies[name] = decide.policy(policy)
+  }
+  return policies
+}
+
+/** `BUCKET/KEY` of each object. Deleting the current version counts as removing it. */
+async function readBackups({ data }: Cluster): Promise<Items> {
+  const { ListBucketsCommand, paginateListObjectsV2 } = await import('@aws-sdk/client-s3')
+  using client = await s3Client(data.awsUrl)
+  const { Buckets = [] } = await client.send(new ListBucketsCommand({}))
+  const objects: Record<string, Items[string]> = {}
+  for (const { Name: Bucket } of Buckets) {
+    for await (const { Contents = [] } of paginateListObjectsV2({ client }, { Bucket })) {
+      for (const { Key, ETag, Size } of Contents)
+        objects[`${Bucket}/${Key}`] = { bytes: Size, ETag }
+    }
+  }
+  return objects
+}
+
+async function readBuckets({ data }: Cluster): Promise<Items> {
+  const { GetBucketVersioningCommand, ListBucketsCommand } = await import('@aws-sdk/client-s3')
+  using s3 = await s3Client(data.awsUrl)
+  const { Buckets = [] } = await s3.send(new ListBucketsCommand({}))
+  const buckets = Buckets.map(async ({ Name: Bucket = '' }) => {
+    const { Status } = await s3.send(new GetBucketVersioningCommand({ Bucket }))
+    return [Bucket, { versioning: Status }] as const
+  })
+  return Object.fromEntries(await Promise.all(buckets))
+}
+
+type Kms = Awaited<ReturnType<typeof kmsClient>>
+
+/** Names in the second region end with it: `alias/vault-unseal (us-west-2)`. */
+async function inEachRegion({ data }: Cluster, read: Reader<Kms>): Promise<Items> {
+  const regions = data.options.secondRegion ? [REGION, REPLICA_REGION] : [REGION]
+  const all = regions.map(async (region) => {
+    using kms = await kmsClient(data.awsUrl, region)
+    return Object.entries(await read(kms)).map(
+      ([name, item]) => [region === REGION ? name : `${name} (${region})`, item] as const,
+    )
+  })
+  return Object.fromEntries((await Promise.all(all)).flat())
+}
+
+async function readKeys(kms: Kms): Promise<Items> {
+  const { DescribeKeyCommand, ListKeysCommand } = await import('@aws-sdk/client-kms')
+  const { Keys = [] } = await kms.send(new ListKeysCommand({}))
+  const keys = Keys.map(async ({ KeyId = '' }) => {
+    const { KeyMetadata } = await kms.send(new DescribeKeyCommand({ KeyId }))
+    return { ...KeyMetadata, KeyId }
+  })
+  return decide.kmsKeys(await Promise.all(keys))
+}
+
+async function readAliases(kms: Kms): Promise<Items> {
+  const { ListAliasesCommand } = await import('@aws-sdk/client-kms')
+  const { Aliases = [] } = await kms.send(new ListAliasesCommand({}))
+  return decide.kmsAliases(Aliases)
+}
+
+async function readKeyShares({ data }: Cluster): Promise<Items> {
+  const { ListSecretsCommand } = await import('@aws-sdk/client-secrets-manager')
+  using aws = await secretsClient(data.awsUrl)
+  const { SecretList = [] } = await aws.send(new ListSecretsCommand({}))
+  return decide.keyShares(SecretList)
+}

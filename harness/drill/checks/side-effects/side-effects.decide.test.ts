@@ -1,0 +1,252 @@
+import { expect, test } from 'vitest'
+import { judgeSideEffects } from '../../../verdict/judge/side-effects.ts'
+import { covers, Part } from '../../../verdict/record/changes.ts'
+import type { Event, EventBody, EventOf } from '../../../verdict/record/record.ts'
+import type { Inventory } from './inventory.ts'
+import { findChanges, SideEffects } from './side-effects.decide.ts'
+
+const [v1, v2, v3] = [{ text: 1 }, { text: 2 }, { text: 3 }]
+
+test.each([
+  ['nothing differs', [{ a: v1 }], { a: v1 }, []],
+  ['an item is new', [{}], { a: v1 }, ['adds a']],
+  ['an item is gone', [{ a: v1 }], {}, ['removes a']],
+  ['a setting differs', [{ a: v1 }], { a: v2 }, ['changes a']],
+  ['a restore went back to its snapshot', [{ a: v2, b: v1 }, { a: v1 }], { a: v1 }, []],
+  [
+    'an item is neither as before nor as restored',
+    [{ a: v2 }, { a: v1 }],
+    { a: v3 },
+    ['changes a'],
+  ],
+  ['an item of the snapshot is gone', [{ a: v2 }, { a: v1 }], {}, ['removes a']],
+] as const)('the changes when %s', (_, baselines, after, wanted) => {
+  const found = findChanges('policies', baselines, after)
+  expect(found.map(({ verb, name }) => `${verb} ${name}`)).toEqual(wanted)
+})
+
+const change = { verb: 'removes', part: 'policies', name: 'app.read' } as const
+
+test.each([
+  ['removes policies', true],
+  ['removes policies app.*', true],
+  ['removes policies app', false],
+  ['removes policies a.p*', false],
+  ['adds policies', false],
+  ['removes backups', false],
+])('whether "%s" covers the removal of the policy app.read', (rule, wanted) => {
+  expect(covers(rule, change)).toBe(wanted)
+})
+
+const recordWith = (found: Partial<EventOf<'side-effects'>>) => ({
+  events: [
+    { type: 'side-effects', at: 1, procedures: ['backup'], changes: [], unread: [], ...found },
+  ] as const,
+})
+
+test.each([
+  ['a change that is the job', { changes: [{ ...change, meant: 'job' }] }, 'met'],
+  ['a declared change', { changes: [{ ...change, meant: 'declared' }] }, 'met'],
+  ['any other change', { changes: [{ ...change, meant: 'no' }] }, 'missed'],
+  ['a part that cannot be read', { unread: [{ part: 'policies', why: '403' }] }, 'inconclusive'],
+] as const)('the result of %s', (_, found, result) => {
+  expect(judgeSideEffects(recordWith(found))).toMatchObject([{ result }])
+})
+
+test('a side effect is named with the entry that declares it', () => {
+  const [{ because } = {}] = judgeSideEffects(recordWith({ changes: [{ ...change, meant: 'no' }] }))
+  expect(because).toContain('removed the policy app.read')
+  expect(because).toContain('backup: ["removes policies app.read"]')
+})
+
+test('only a declared change is listed beside the verdict', () => {
+  const listed = (meant: 'job' | 'declared') =>
+    judgeSideEffects(recordWith({ changes: [{ ...change, meant }] }))[0]?.measured
+  expect(listed('declared')).toContain('app.read')
+  expect(listed('job')).toBe('none')
+})
+
+test('changes are sorted by name, and describe each setting that differs', () => {
+  const before = { b: { same: 1, other: 1, gone: 1 } }
+  expect(findChanges('policies', [before], { a: v1, b: { same: 1, other: 2, added: 0 } })).toEqual([
+    { verb: 'adds', part: 'policies', name: 'a' },
+    {
+      verb: 'changes',
+      part: 'policies',
+      name: 'b',
+      detail: 'other is 2, was 1; gone is not set, was 1; added is 0, was not set',
+    },
+  ])
+})
+
+/** An inventory in which all other parts are empty. */
+function inventoryOf(items: Inventory['items'] = {}, unread: Inventory['unread'] = {}): Inventory {
+  const empty = Part.options.filter((part) => !unread[part]).map((part) => [part, {}])
+  return { items: { ...Object.fromEntries(empty), ...items }, unread }
+}
+
+const { signal } = new AbortController()
+const empty = inventoryOf()
+const withPolicy = inventoryOf({ policies: { a: v1 } })
+const withBackup = inventoryOf({ backups: { a: v1 } })
+const denied = inventoryOf({}, { policies: '403' })
+
+/** @param readings in their order. The clock shows how many were taken, and all must be taken. */
+function start(readings: readonly Inventory[], { plan = {}, isGuest = false } = {}) {
+  let taken = 0
+  const all: Event[] = []
+  const add = (body: EventBody, at = taken) => void all.push({ at, ...body })
+  const events = { all, add, clock: { now: () => taken } }
+  const read = async () => readings[taken++] ?? expect.unreachable('there is no further reading')
+  const effects = new SideEffects({ plan, events, isGuest, read })
+  const run = (procedure: string, how = {}, steps = async () => {}) =>
+    effects.around({ procedure, isRepair: false, isPartial: false, ...how }, steps, signal)
+  const recorded = () => {
+    expect(taken).toBe(readings.length)
+    return all.filter(({ type }) => type === 'side-effects').map(({ at, type, ...rest }) => rest)
+  }
+  return { effects, add, run, recorded }
+}
+
+const REPAIR = { isRepair: true }
+const found = (procedures: string[], ...changes: object[]) => ({ procedures, changes, unread: [] })
+const adds = (part: Part, meant = 'no') => ({ verb: 'adds', part, name: 'a', meant })
+
+test.each([
+  ['is the job', 'backup', { backup: ['adds backups'] }, 'job'],
+  ['is declared', 'own', { own: ['adds policies', 'adds backups'] }, 'declared'],
+  ['is declared for another procedure', 'own', { other: ['adds backups'] }, 'no'],
+  ['is not the declared one', 'own', { own: ['removes backups'] }, 'no'],
+  ['is not the job', 'generate-root-token', undefined, 'no'],
+])('who meant a change that %s', async (_, procedure, sideEffects, meant) => {
+  const { run, recorded } = start([empty, withBackup], { plan: { sideEffects } })
+  await run(procedure)
+  expect(recorded()).toEqual([found([procedure], adds('backups', meant))])
+})
+
+test('a change between two procedures is not a side effect', async () => {
+  const { run, recorded } = start([empty, empty, withBackup, withBackup])
+  await run('one')
+  await run('two')
+  expect(recorded()).toEqual([found(['one']), found(['two'])])
+})
+
+test('repairs are compared together and once, with the state before the fault', async () => {
+  const { effects, run, recorded } = start([empty, withBackup, withBackup])
+  await effects.sample()
+  await run('one', REPAIR)
+  await run('backup', REPAIR)
+  await effects.settle(signal)
+  await run('two', REPAIR)
+  await effects.settle(signal)
+  await effects.settle(signal)
+  await effects.conclude(signal, true)
+  expect(recorded()).toEqual([found(['one', 'backup'], adds('backups', 'job')), found(['two'])])
+})
+
+test.each([
+  ['stops early', { isPartial: true }, undefined],
+  ['fails', {}, () => Promise.reject(new Error('step 1 failed'))],
+])('a procedure that %s keeps its baseline for its next attempt', async (_, how, steps) => {
+  const { effects, run, recorded } = start([empty, withBackup, withBackup])
+  await run('one', how, steps).catch(() => {})
+  await effects.settle(signal)
+  await run('one')
+  expect(recorded()).toEqual([found(['one'], adds('backups'))])
+})
+
+test('what a fault or a CronJob changes is left out', async () => {
+  const after = inventoryOf({ backups: { a: v1 }, policies: { a: v1, b: v1 } })
+  const { effects, add, run, recorded } = start([empty, after])
+  effects.exclude(['adds policies b'])
+  add({ type: 'cron-jobs', jobs: [] })
+  await run('one')
+  expect(recorded()).toEqual([found(['one'], adds('policies'))])
+})
+
+test.each([
+  ['policies', denied, withPolicy],
+  [
+    'raft-peers',
+    inventoryOf({ 'raft-peers': { b: v1 } }),
+    inventoryOf({ 'raft-peers': { a: v1 } }),
+  ],
+] as const)('%s that are not ready are compared later', async (part, meanwhile, last) => {
+  const { effects, run, recorded } = start([empty, meanwhile, last])
+  await run('one', REPAIR)
+  await effects.settle(signal)
+  await run('two', REPAIR)
+  await effects.conclude(signal, true)
+  expect(recorded()).toEqual([found(['one']), found(['one', 'two'], adds(part)), found(['two'])])
+})
+
+test.each([
+  [
+    'before',
+    [denied, withPolicy],
+    false,
+    [{ part: 'policies', why: 'it could not be read before' }],
+  ],
+  ['on a broken cluster', [withPolicy, denied], false, [{ part: 'policies', why: '403' }]],
+  ['during an election', [empty, denied, empty], true, []],
+])('the record of a part that is unreadable %s', async (_, readings, isServed, unread) => {
+  const { effects, run, recorded } = start(readings)
+  await run('one', REPAIR)
+  await effects.conclude(signal, isServed)
+  expect(recorded()).toEqual([{ ...found(['one']), unread }])
+})
+
+test('a comparison that is stopped records nothing', async () => {
+  const { effects, run, recorded } = start([empty])
+  await run('one', REPAIR)
+  await expect(effects.settle(AbortSignal.abort(new Error('stopped')))).rejects.toThrow('stopped')
+  expect(recorded()).toEqual([])
+})
+
+// Reading n has the text n. The snapshot ends at reading 2, and the procedure begins at reading 5.
+test.each([
+  ['just before the snapshot', 'policies', 2, 'saved', 5, false],
+  ['just after the snapshot', 'policies', 3, 'saved', 5, false],
+  ['long before the snapshot', 'policies', 1, 'saved', 5, true],
+  ['long after the snapshot', 'policies', 4, 'saved', 5, true],
+  ['at a snapshot that was not restored', 'policies', 2, 'other', 5, true],
+  ['at a snapshot that was restored earlier', 'policies', 2, 'saved', 4, true],
+  ['at a snapshot that cannot hold it', 'buckets', 2, 'saved', 5, true],
+] as const)(
+  'whether an item that is as %s has changed',
+  async (_, part, last, sha256, at, hasChanged) => {
+    const { effects, add, run, recorded } = start(
+      [1, 2, 3, 4, 5, last].map((text) => inventoryOf({ [part]: { a: { text } } })),
+    )
+    for (let i = 0; i < 4; i++) await effects.sample()
+    add({ type: 'snapshot', from: 2, to: 2, sha256: 'saved' }, 2)
+    add({ type: 'restore', from: at, to: at, sha256 }, at)
+    await run('one')
+    const changed = { ...adds(part), verb: 'changes', detail: `text is ${last}, was 5` }
+    expect(recorded()).toEqual([{ ...found(['one']), changes: hasChanged ? [changed] : [] }])
+  },
+)
+
+test('the reading after a restore is not taken for the state at its snapshot', async () => {
+  const { add, run, recorded } = start([empty, withPolicy])
+  for (const type of ['snapshot', 'restore'] as const) add({ type, from: 1, to: 1, sha256: 's' }, 1)
+  await run('one')
+  expect(recorded()).toEqual([found(['one'], adds('policies'))])
+})
+
+test('a KMS key is named by its alias, if it has one', async () => {
+  const aliases = { 'kms-aliases': { 'alias/seal': { key: 'a' } } }
+  const after = inventoryOf({ ...aliases, policies: { a: v1 }, 'kms-keys': { a: v1, b: v1 } })
+  const { run, recorded } = start([inventoryOf(aliases), after])
+  await run('one')
+  const keys = ['alias/seal', 'b'].map((name) => ({ ...adds('kms-keys'), name }))
+  expect(recorded()).toEqual([found(['one'], adds('policies'), ...keys)])
+})
+
+test("on the user's cluster, the procedure runs and nothing is read", async () => {
+  const { effects, run, recorded } = start([], { isGuest: true })
+  await effects.sample()
+  await expect(run('one', {}, () => Promise.reject(new Error('it ran')))).rejects.toThrow('it ran')
+  await effects.conclude(signal, true)
+  expect(recorded()).toEqual([])
+})

@@ -1,0 +1,216 @@
+import { createHash } from 'node:crypto'
+import type { Cluster } from '../../cluster/cluster.ts'
+import type { BackupFile, Backups } from '../../cluster/guest.ts'
+import { readSnapshot } from '../../cluster/snapshot/snapshot.ts'
+import { type Content, inNewFolder } from '../../cluster/snapshot/unpack.ts'
+import { seconds } from '../../lib/time.ts'
+import { ofType } from '../../verdict/judge/timeline.ts'
+import type { EventLog } from '../../verdict/record/event-log.ts'
+import type { Event, EventOf } from '../../verdict/record/record.ts'
+import { listBackups, unpackBackup } from './postconditions/backups.ts'
+
+/**
+ * Only the CLI and `curl` on the operator's host report a save or a restore. This file finds the
+ * others, such as those inside a pod: a restore in the server's log, and a save in the stored file.
+ */
+
+/** A snapshot in the backup location. */
+export type StoredSnapshot = {
+  readonly sha256: string
+  /** The time in its archive, in milliseconds since 1970. */
+  readonly savedAt: number
+  /** Size of its unpacked storage. */
+  readonly bytes: number
+  /** The Raft index of its last entry. */
+  readonly index?: number | undefined
+}
+
+/**
+ * Adds the restores that the record lacks, and the snapshots that they have restored. Idempotent.
+ * @param logs of the servers: name → text
+ */
+export async function recordUnseenRestores(
+  cluster: Cluster,
+  events: EventLog,
+  logs: Readonly<Record<string, string>>,
+): Promise<void> {
+  if (findUnseenRestores(logs, events.all, []).length > 0) {
+    const { guest } = cluster
+    const stored = await readStored(await listBackups(cluster))
+    const isOfRun = ({ savedAt }: StoredSnapshot) => savedAt > originOf(events.all)
+    const known = guest
+      ? await addOlderBackups(stored.filter(isOfRun), guest.backups, logs)
+      : stored
+    for (const restore of findUnseenRestores(logs, events.all, known)) events.add(restore)
+    for (const snapshot of findUnseenSnapshots(events.all, known, !!guest)) events.add(snapshot)
+  }
+  await recordUnseenSnapshots(cluster, events)
+}
+
+/** A search through the user's backups downloads at most this many files. */
+const MAX_OLDER_FILES = 200
+
+/** Searches the user's location for the restored backups that this run has not saved. */
+async function addOlderBackups(
+  ofRun: readonly StoredSnapshot[],
+  backups: Backups,
+  logs: Readonly<Record<string, string>>,
+): Promise<readonly StoredSnapshot[]> {
+  const restores = Object.values(logs).flatMap(findRestoresIn)
+  const known = [...ofRun]
+  const findUnknown = () =>
+    restores.filter(({ bytes }) => !known.some((each) => each.bytes === bytes))
+  for (const file of (await backups.listAll()).slice(0, MAX_OLDER_FILES)) {
+    if (findUnknown().length === 0) break
+    // The store may have archived or deleted an old file.
+    for (const snapshot of await readStored([file]).catch(() => [])) {
+      if (findUnknown().some((restore) => isRestoreOf(snapshot, restore))) known.push(snapshot)
+    }
+  }
+  return known
+}
+
+type Position = { readonly bytes: number; readonly index?: number | undefined }
+
+/**
+ * Whether a logged restore has the data of this backup. Older backups often have the same size, so the
+ * Raft index has to fit too. A new cluster goes on with the index after that of the snapshot.
+ */
+export const isRestoreOf = (snapshot: Position, restore: Position): boolean =>
+  restore.bytes === snapshot.bytes && restore.index === Number(snapshot.index) + 1
+
+/** Adds the restored snapshots that the record lacks, if they were saved during this run. */
+export async function recordUnseenSnapshots(cluster: Cluster, events: EventLog): Promise<void> {
+  if (findUnknownFiles(events.all).length === 0) return
+  const stored = await readStored(await listBackups(cluster))
+  for (const snapshot of findUnseenSnapshots(events.all, stored)) events.add(snapshot)
+}
+
+/** Each restore is these two lines of the leader, on both products. */
+const RESTORE_LINES = /^.*\b(copied to local snapshot|restored user snapshot)\b.*$/gm
+const BYTES = /\bbytes"?[:=](\d+)/
+const INDEX = /\bindex"?[:=](\d+)/
+const TIME = /\d{4}-\d\d-\d\dT[\d:.]+(?:Z|[+-]\d\d:?\d\d)/
+
+/**
+ * The restores in the logs that the record lacks. The server logs the size of the snapshot, and
+ * clients write all the time, so the size identifies it. `sha256` is empty unless exactly one fits.
+ */
+export function findUnseenRestores(
+  logs: Readonly<Record<string, string>>,
+  events: readonly Event[],
+  stored: readonly StoredSnapshot[],
+): readonly Omit<EventOf<'restore'>, 'at'>[] {
+  const reported = ofType(events, 'restore')
+    .map(({ from }) => from)
+    .sort((a, b) => a - b)
+  const interrupted = ofType(events, 'step').filter(({ outcome }) => outcome === 'interrupted')
+  return (
+    Object.values(logs)
+      .flatMap(findRestoresIn)
+      .map(({ utcMs, bytes }) => ({ at: utcMs - originOf(events), bytes }))
+      // An earlier run may have restored a backup on this cluster, and synthetic data arrives as one.
+      .filter(({ at }) => at > (ofType(events, 'cluster')[0]?.at ?? 0))
+      .sort((a, b) => a.at - b.at)
+      .filter(({ at }) => {
+        // The command may return before the server has done it.
+        const isReported = reported[0] !== undefined && reported[0] <= at
+        if (isReported) reported.shift()
+        return !isReported
+      })
+      // An interrupted step may have no time to report it.
+      .filter(({ at }) => !interrupted.some(({ from, to }) => from <= at && at <= to + seconds(5)))
+      .map(({ at, bytes }) => {
+        const fitting = stored.filter((each) => each.bytes === bytes)
+        const [sha256 = '', other] = new Set(fitting.map((each) => each.sha256))
+        return { type: 'restore', from: at, to: at, sha256: other ? '' : sha256 } as const
+      })
+  )
+}
+
+function findRestoresIn(log: string) {
+  const lines = log.match(RESTORE_LINES) ?? []
+  return lines.flatMap((line, i) => {
+    if (!line.includes('restored user snapshot')) return []
+    const bytes = Number(BYTES.exec(lines[i - 1] ?? '')?.[1])
+    return {
+      utcMs: Date.parse(TIME.exec(line)?.[0] ?? ''),
+      bytes,
+      index: Number(INDEX.exec(line)?.[1]),
+    }
+  })
+}
+
+/** The server reads all its data once to get the size, and only then takes the time for the archive. */
+const BEFORE_ARCHIVE_MS = seconds(5)
+/** That pass, at its slowest. An overloaded host needed 73 s for both passes over 500 MB. */
+const BYTES_PER_SECOND = 5_000_000
+/** An archive has whole seconds. */
+const ROUNDING_MS = seconds(1)
+
+/**
+ * Dates the snapshots that were restored, and are not in the record.
+ * @param allowsOlder those from before the run count too, and get negative times
+ */
+export const findUnseenSnapshots = (
+  events: readonly Event[],
+  stored: readonly StoredSnapshot[],
+  allowsOlder = false,
+): readonly Omit<EventOf<'snapshot'>, 'at'>[] =>
+  findUnknownFiles(events).flatMap((sha256) => {
+    const { savedAt = 0, bytes = 0 } = stored.find((each) => each.sha256 === sha256) ?? {}
+    const at = savedAt - originOf(events)
+    if (!(at > 0 || (allowsOlder && savedAt > 0))) return []
+    const to = at > 0 ? at + ROUNDING_MS : Math.min(0, at + ROUNDING_MS)
+    const from = earliestStart(at, bytes, events)
+    return { type: 'snapshot', from, to, sha256 } as const
+  })
+
+/** A large snapshot may have begun long before its archive, but not before the step that saved it. */
+function earliestStart(at: number, bytes: number, events: readonly Event[]): number {
+  const ofSmall = at - BEFORE_ARCHIVE_MS
+  const bySize = ofSmall - seconds(Math.floor(bytes / BYTES_PER_SECOND))
+  const step = ofType(events, 'step').find(({ from, to }) => from <= at + ROUNDING_MS && at <= to)
+  return Math.min(ofSmall, Math.max(bySize, step?.from ?? bySize))
+}
+
+/** The hashes of restored files that no recorded save has produced. */
+function findUnknownFiles(events: readonly Event[]): readonly string[] {
+  const known = ['', ...ofType(events, 'snapshot').map(({ sha256 }) => sha256)]
+  const restored = new Set(ofType(events, 'restore').map(({ sha256 }) => sha256))
+  return [...restored].filter((sha256) => !known.includes(sha256))
+}
+
+/** When the run began, in milliseconds since 1970. */
+function originOf(events: readonly Event[]): number {
+  const [clock] = ofType(events, 'clock')
+  return Date.parse(clock?.utc ?? '') - (clock?.at ?? 0)
+}
+
+const readStored = (files: readonly BackupFile[]): Promise<readonly StoredSnapshot[]> =>
+  inNewFolder(async (folder) => {
+    const found: StoredSnapshot[] = []
+    for (const file of files) {
+      for await (const { content } of unpackBackup(file, folder)) {
+        if (content === undefined) continue
+        const { problem, savedAt = '', size, index, sha256 } = await readAndHash(content)
+        if (problem !== undefined) continue
+        found.push({ sha256, savedAt: Date.parse(savedAt), bytes: size.bytes, index })
+      }
+    }
+    return found
+  })
+
+async function readAndHash(content: Content) {
+  const hash = createHash('sha256')
+  const chunks = content[Symbol.asyncIterator]()
+  const next = async () => {
+    const result = await chunks.next()
+    if (!result.done) hash.update(result.value)
+    return result
+  }
+  // Without `return`, the content stays open: the hash needs what follows the archive, too.
+  const snapshot = await readSnapshot({ [Symbol.asyncIterator]: () => ({ next }) })
+  while (!(await next()).done);
+  return { ...snapshot, sha256: hash.digest('hex') }
+}

@@ -1,0 +1,270 @@
+import { availableParallelism } from 'node:os'
+import type { Cluster } from '../cluster/cluster.ts'
+import { allOrNone } from '../lib/all-or-none.ts'
+import { say } from '../lib/say.ts'
+import type { Secret } from '../lib/secret.ts'
+import { hours, minutes } from '../lib/time.ts'
+import { type Engine, EngineMissing, memoryFor } from '../sandbox/engine/engine.ts'
+import { removeRun } from '../sandbox/engine/sweep.ts'
+import {
+  type Image,
+  ImageMissing,
+  type ImageName,
+  type ImageOptions,
+  resolveImages,
+} from '../sandbox/images/images.ts'
+import {
+  isReplaceable,
+  replaceCluster,
+  startAnyCluster,
+  TARGETS,
+  targetNamed,
+} from '../sandbox/targets.ts'
+import type { Plan, Product } from '../verdict/record/plan.ts'
+import type { EventOf } from '../verdict/record/record.ts'
+import { isAboutData, type Verdict } from '../verdict/record/verdict.ts'
+
+/** The images that every cluster needs, beside that of the server. */
+export const STACK_IMAGES = ['localstack', 'toxiproxy', 'haproxy', 'toolbox', 'operator'] as const
+
+/** `servers` has one image for each product and release, in the order of the plans. */
+export type RunImages = Readonly<Record<(typeof STACK_IMAGES)[number], Image>> &
+  Readonly<Partial<Record<ImageName, Image>>> & { readonly servers: readonly Image[] }
+
+/**
+ * Gets all images that these clusters need.
+ * @throws {EngineMissing} when the engine cannot run such clusters
+ */
+export async function resolveClusterImages(
+  engine: Engine,
+  plans: readonly ClusterPlan[],
+  options: ImageOptions,
+): Promise<RunImages> {
+  const clusters = plans.map(({ cluster }) => cluster)
+  const parts: Readonly<Partial<Record<ImageName, boolean>>> = {
+    awskms: plans.some(({ product }) => product === 'openbao'),
+    monitoring: clusters.some(({ monitoring }) => monitoring !== undefined),
+    dns: clusters.some(({ secondRegion }) => secondRegion),
+    database: clusters.some(({ database }) => database),
+  }
+  const obstacle = clusters
+    .map((cluster) => targetNamed(cluster.target).obstacle(engine, cluster))
+    .find(Boolean)
+  if (obstacle !== undefined) throw new EngineMissing(obstacle)
+  const ofTargets = new Set(
+    clusters.flatMap((cluster) => targetNamed(cluster.target).images as ImageName[]),
+  )
+  const wanted = [
+    ...(Object.keys(parts) as ImageName[]).filter((name) => parts[name]),
+    ...ofTargets,
+  ]
+  const releases = plans.flatMap(({ product, version, upgradeTo = version }) => [
+    { product, version },
+    { product, version: upgradeTo },
+  ])
+  const different = new Map(releases.map((each) => [`${each.product} ${each.version}`, each]))
+  const getServers = [...different.values()].map(
+    ({ product, version }) =>
+      async (signal: AbortSignal) =>
+        (await resolveImages(engine, [product], { ...options, version, signal }))[product],
+  )
+  const [images, ...servers] = await allOrNone(options.signal, [
+    (signal) =>
+      resolveImages<ImageName>(engine, [...STACK_IMAGES, ...wanted], { ...options, signal }),
+    ...getServers,
+  ])
+  return { ...images, servers }
+}
+
+/** The images for a cluster on this release. */
+export function imagesOf({ product, version }: Pick<Plan, 'product' | 'version'>, all: RunImages) {
+  const server = all.servers.find((image) => image.name === product && image.version === version)
+  if (server === undefined) throw new Error(`there is no image of ${product} ${version}`)
+  return { ...all, server }
+}
+
+/** HashiCorp Vault where it is available, else OpenBao. */
+export async function chooseProduct(engine: Engine, options: ImageOptions): Promise<Product> {
+  try {
+    // With all the others: on a new host each of them takes a minute.
+    await resolveImages(engine, ['vault', ...STACK_IMAGES], options)
+    return 'vault'
+  } catch (error) {
+    if (!(error instanceof ImageMissing && error.image === 'vault')) throw error
+    say(error.message)
+    say(
+      'vault-drill uses OpenBao instead. To require Vault, set server.product, or add --product vault.',
+    )
+    return 'openbao'
+  }
+}
+
+/**
+ * The clusters of one run. One that is healthy after a scenario is used for the next one. Where a
+ * target is slow to start, any other is replaced in the same place.
+ */
+export class Clusters {
+  readonly #engine: Engine
+  readonly #run = `${process.pid.toString(36)}${Date.now().toString(36).slice(-5)}`
+  readonly #images: RunImages
+  readonly #signal: AbortSignal
+  readonly #restart: boolean
+  readonly #maxAgeMs: number
+  readonly #free: { readonly key: string; readonly cluster: Cluster }[] = []
+  /** Spoiled clusters in whose place another can be installed. */
+  readonly #spoiled: Cluster[] = []
+  readonly #names = new Set<string>()
+  /** With the key of its plan, and the time of its start. */
+  readonly #started = new Map<Cluster, { readonly key: string; readonly from: number }>()
+  /** The scenarios that each cluster has served, in their order. */
+  readonly #usedBy = new Map<Cluster, readonly string[]>()
+  readonly #starts: Promise<unknown>[] = []
+
+  /** How many scenarios have yet to ask for a cluster of each key. */
+  readonly #wanted = new Map<string, number>()
+
+  /**
+   * @param restart for many short scenarios: clusters are used after a failure too. Their servers
+   *   are restarted after each scenario, because some bugs live in the memory of a server
+   */
+  constructor(engine: Engine, images: RunImages, signal: AbortSignal, { restart = false } = {}) {
+    this.#engine = engine
+    this.#images = images
+    this.#signal = signal
+    this.#restart = restart
+    this.#maxAgeMs = restart ? minutes(10) : hours(1)
+  }
+
+  /** Announces scenarios: a cluster that none of them needs is removed at once. */
+  expect(plans: readonly ClusterPlan[]): void {
+    for (const plan of plans) this.#count(keyOf(plan), 1)
+  }
+
+  /** Tokens and keys of all clusters of this run. None of them may appear in its files. */
+  get secrets(): readonly Secret[] {
+    return [...this.#started.keys()].flatMap(({ secrets }) => secrets)
+  }
+
+  #count(key: string, by: number): void {
+    this.#wanted.set(key, (this.#wanted.get(key) ?? 0) + by)
+  }
+
+  async take(plan: ClusterPlan): Promise<Taken> {
+    const key = keyOf(plan)
+    this.#count(key, -1)
+    const index = this.#free.findIndex((free) => free.key === key)
+    const [known] = index < 0 ? [] : this.#free.splice(index, 1)
+    if (known !== undefined && !timesElection(plan)) {
+      return { cluster: known.cluster, bootMs: 0, usedBy: this.#usedBy.get(known.cluster) }
+    }
+    const start = this.#start(plan, this.#starts.length + 1, known?.cluster)
+    this.#starts.push(start.catch(() => {}))
+    return start
+  }
+
+  /** @param retired a used cluster whose place the new one takes */
+  async #start(plan: ClusterPlan, number: number, retired?: Cluster) {
+    this.#signal.throwIfAborted()
+    const from = performance.now()
+    const options = { ...plan, images: imagesOf(plan, this.#images), signal: this.#signal }
+    const used = retired ?? this.#takeReplaceable()
+    let cluster = used && isReplaceable(used) ? await replaceCluster(used, options) : undefined
+    if (cluster === undefined) {
+      if (used !== undefined) await this.#remove(used.data.run)
+      this.#signal.throwIfAborted()
+      const run = `${this.#run}-${number}`
+      this.#names.add(run)
+      cluster = await startAnyCluster(this.#engine, { ...options, run })
+    }
+    // Latency depends on what a cluster holds and has been through, so each load gets a new one.
+    if (plan.load !== undefined) cluster.isReusable = false
+    this.#started.set(cluster, { key: keyOf(plan), from })
+    return { cluster, bootMs: Math.round(performance.now() - from) }
+  }
+
+  /** A free cluster with other options goes too: while it is idle, it takes CPU time. */
+  #takeReplaceable(): Cluster | undefined {
+    const index = this.#free.findIndex(({ cluster }) => isReplaceable(cluster))
+    return this.#spoiled.pop() ?? (index < 0 ? undefined : this.#free.splice(index, 1)[0]?.cluster)
+  }
+
+  /** Takes a cluster back after a scenario. */
+  async giveBack(cluster: Cluster, verdict: Verdict): Promise<void> {
+    this.#usedBy.set(cluster, [...(this.#usedBy.get(cluster) ?? []), verdict.name])
+    const restart = this.#restart
+    const { key = '', from = 0 } = this.#started.get(cluster) ?? {}
+    const isUsable = isLeftIntact(verdict) || (restart && !verdict.reasons.some(isAboutData))
+    const isTidy =
+      isUsable && cluster.isReusable && this.#isFit(key, from) && (await cluster.reset({ restart }))
+    const waiting = [...this.#wanted.values()].reduce((sum, count) => sum + count, 0)
+    const isNeeded = this.#spoiled.length < waiting && !this.#signal.aborted
+    // During the reset, the last scenario that wanted it may have started another cluster.
+    if (isTidy && this.#isFit(key, from)) this.#free.push({ key, cluster })
+    else if (isNeeded && isReplaceable(cluster)) this.#spoiled.push(cluster)
+    // `close` tries again. The other scenarios, and their results, must not end with this one.
+    else await this.#remove(cluster.data.run).catch(() => {})
+  }
+
+  #isFit(key: string, from: number): boolean {
+    // The read-back takes longer as the data grows.
+    const isYoung = performance.now() - from < this.#maxAgeMs
+    // Even an idle cluster takes CPU time from the others.
+    const isWanted =
+      this.#free.filter((free) => free.key === key).length < (this.#wanted.get(key) ?? 0)
+    return isYoung && isWanted && !this.#signal.aborted
+  }
+
+  /** `close` leaves this cluster alone: the user keeps it. */
+  forget(cluster: Cluster): void {
+    this.#names.delete(cluster.data.run)
+  }
+
+  async #remove(run: string): Promise<void> {
+    await removeRun(this.#engine.docker, run)
+    this.#names.delete(run)
+  }
+
+  /** Removes all clusters, those in use too. */
+  async close(): Promise<void> {
+    await Promise.all(this.#starts)
+    await Promise.all([...this.#names].map((run) => this.#remove(run)))
+  }
+}
+
+/**
+ * Whether a scenario has done all its repairs, and found no damage. That holds too where a busy host
+ * has only blurred a time. A new cluster would make the host busier, and blur the neighbour's times.
+ */
+export const isLeftIntact = ({ result, runAgainAlone }: Verdict): boolean =>
+  result === 'passed' || (result === 'inconclusive' && runAgainAlone)
+
+/**
+ * Whether a scenario needs a new cluster, because it has a limit for a failover. A server keeps up to
+ * three Raft connections to a peer that an earlier scenario has restarted, and each dead one costs it
+ * a round of the next election.
+ */
+export const timesElection = ({ objectives = [] }: Pick<ClusterPlan, 'objectives'>): boolean =>
+  objectives.some(
+    (each) =>
+      (each.kind === 'recovery' && each.isFailover) ||
+      (each.kind === 'no-outage' && each.ignoreBelowMs > 0),
+  )
+
+type ClusterPlan = Partial<Pick<Plan, 'objectives'>> &
+  Pick<Plan, 'product' | 'version' | 'upgradeTo' | 'cluster' | 'load'>
+
+type Taken = { readonly cluster: Cluster } & Pick<EventOf<'cluster'>, 'bootMs' | 'usedBy'>
+
+/** Equal for scenarios that can share a cluster. */
+export const keyOf = ({ product, version, upgradeTo, cluster, load }: ClusterPlan): string =>
+  JSON.stringify([product, version, upgradeTo, cluster, load])
+
+/**
+ * How many scenarios run at the same time: one for each core, and each one takes 0.75 GiB. With three
+ * on two cores, many verdicts were inconclusive and had to be measured again.
+ */
+export const defaultParallelism = (engine: Engine, target = TARGETS[0]): number => {
+  const cores = Math.min(availableParallelism(), engine.cores)
+  const fits = Math.min(cores, Math.floor(memoryFor(engine) / (0.75 * 2 ** 30)))
+  return Math.max(1, Math.min(12, Math.floor(fits / target.cores)))
+}

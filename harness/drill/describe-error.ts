@@ -1,0 +1,57 @@
+import { join, relative } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import { markForeign } from '../lib/foreign-text.ts'
+import { RequestFailed } from '../lib/http.ts'
+import { isBug, messageOf, TimedOut } from '../lib/until.ts'
+import { StepFailed } from '../runbook/operator.ts'
+import { ExecTooSlow, isOfDocker } from '../sandbox/engine/containers.ts'
+import type { Blame, EventBody } from '../verdict/record/record.ts'
+import { ApplicationFailed } from './applications/instance.ts'
+import { PostconditionMissed } from './checks/postconditions/postconditions.ts'
+import { ProcessFailed } from './traffic/child-process.ts'
+
+/**
+ * Turns what a phase threw into its event. The judge reads only `blame` and `kind`.
+ * @param blame the cause, unless the harness itself has failed
+ */
+export function errorEvent(blame: Blame, error: unknown): EventBody {
+  const place = isBug(error) ? placeInScenario(error as Error) : undefined
+  if (place !== undefined && (error as Error).name === 'AssertionError') {
+    const message = `${place}: ${messageOf(error).replaceAll(/\s+/g, ' ').trim()}`
+    return { type: 'error', blame: 'cluster', kind: 'assertion', message }
+  }
+  if (error instanceof ApplicationFailed) {
+    return { type: 'error', blame: 'input', kind: 'other', message: error.message }
+  }
+  if (error instanceof PostconditionMissed) {
+    return { type: 'error', blame: 'cluster', kind: 'postcondition', message: error.message }
+  }
+  const isHarness = error instanceof ProcessFailed || isBug(error) || isOfDocker(error)
+  // The runtime quotes the data that it could not handle, as in an error of JSON.parse.
+  const message = isBug(error) ? markForeign(messageOf(error)) : messageOf(error)
+  return {
+    type: 'error',
+    blame: isHarness ? 'harness' : blame,
+    kind: error instanceof StepFailed ? 'step-failed' : isTimeout(error) ? 'timeout' : 'other',
+    message: `${place === undefined ? '' : `${place}: `}${message}`,
+  }
+}
+
+const isTimeout = (error: unknown): boolean =>
+  error instanceof TimedOut ||
+  error instanceof ExecTooSlow ||
+  (error instanceof RequestFailed && error.isTimeout)
+
+const HARNESS = join(import.meta.dirname, '..')
+
+/** `my.scenario.ts:12`: the innermost frame of the stack that is outside of the harness and libraries. */
+function placeInScenario({ stack = '' }: Error): string | undefined {
+  for (const [, file = '', line] of stack.matchAll(
+    /^\s+at (?:.* \(?)??((?:file:\/\/)?\/.+):(\d+):\d+\)?$/gm,
+  )) {
+    const path = file.startsWith('file:') ? fileURLToPath(file) : file
+    if (path.startsWith(HARNESS) || path.includes('/node_modules/')) continue
+    return `${relative('.', path)}:${line}`
+  }
+  return undefined
+}

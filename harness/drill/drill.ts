@@ -1,0 +1,620 @@
+import type { Cluster } from '../cluster/cluster.ts'
+import { nodeServes, restartNode } from '../cluster/form-cluster.ts'
+import { type Alert, procedureOf } from '../cluster/monitoring.ts'
+import { choose } from '../lib/choose.ts'
+import { hours, minutes, seconds } from '../lib/time.ts'
+import { lastSeen, NotYet, pause, until } from '../lib/until.ts'
+import { findProcedure, originOf } from '../runbook/find-procedure.ts'
+import { type Operator, openOperator, type ProcedureOptions } from '../runbook/operator.ts'
+import type { Procedure, Step } from '../runbook/procedure.ts'
+import type { Tool } from '../runbook/stubs/stubs.ts'
+import type { Values } from '../runbook/substitutions.ts'
+import { loadRunbook, type UserRunbook } from '../runbook/user-runbook.ts'
+import { isOfDocker } from '../sandbox/engine/containers.ts'
+import { faultsOf, ofType } from '../verdict/judge/timeline.ts'
+import type { EventLog } from '../verdict/record/event-log.ts'
+import type { Plan } from '../verdict/record/plan.ts'
+import { BY_HAND, type CheckTitle, type EventOf } from '../verdict/record/record.ts'
+import { nameOfPerson } from '../verdict/record/signature.ts'
+import type { Applications } from './applications/applications.ts'
+import { Postconditions } from './checks/postconditions/postconditions.ts'
+import { conditionsOf } from './checks/postconditions/table.ts'
+import { readInventory } from './checks/side-effects/inventory.ts'
+import { SideEffects } from './checks/side-effects/side-effects.decide.ts'
+import { recordUnseenSnapshots } from './checks/unseen-restores.ts'
+import * as decide from './drill.decide.ts'
+import {
+  describeFault,
+  type Fault,
+  healFaults,
+  injectFaults,
+  inShort,
+  nameOf,
+  type PlannedFault,
+  planFault,
+  probe,
+  untilGone,
+} from './faults/fault.ts'
+import { freeze, stepDown } from './faults/processes.ts'
+import { playGameDay } from './game-day.ts'
+import type { Clients } from './traffic/start-clients.ts'
+import { timeForFailover, timeForRecovery } from './waits.ts'
+
+/** Just after a procedure, a request may still fail. So checks wait up to this long. */
+const AFTER_PROCEDURE_MS = seconds(20)
+
+type Parts = {
+  readonly cluster: Cluster
+  readonly events: EventLog
+  /** Missing where no client watches the run. */
+  readonly clients: Clients | undefined
+  /** Missing where the scenario has none. */
+  readonly applications?: Applications | undefined
+  /** All that were delivered so far. */
+  readonly alerts: readonly Alert[]
+  readonly plan: Plan
+  /** Variables for the procedures that the scenario's body runs. */
+  readonly procedures?: Readonly<Record<string, Values>> | undefined
+  /** Throws for a fault that the scenario may not inject. */
+  readonly checkFaults?: (faults: readonly Fault[]) => void
+  readonly askWho?: ProcedureOptions['askWho']
+  readonly signal: AbortSignal
+}
+
+type HealOptions = { readonly only?: string; readonly signal?: AbortSignal }
+
+/**
+ * What the `before`, `repair` and `body` of a scenario can do. Each call is recorded in the run.
+ * Durations are in milliseconds.
+ * @example
+ * async body(drill: Drill) {
+ *   await drill.inject(kill('standbys'))
+ *   await drill.runProcedure('start-nodes')
+ * }
+ */
+export class Drill {
+  readonly cluster: Cluster
+  readonly signal: AbortSignal
+  readonly #parts: Parts
+  readonly #runbook: UserRunbook | undefined
+  /** Faults that are not healed yet, and what was done about them since. */
+  readonly #inForce = new Map<PlannedFault, 'nothing' | 'a procedure failed' | 'a procedure ran'>()
+  /** Nodes whose faults were healed, and that no procedure had to bring back. */
+  readonly #healedNodes = new Set<string>()
+  #operator: Promise<Operator> | undefined
+  /** Programs for a person at the operator's shell. */
+  readonly #tools: Record<string, Tool> = {}
+  readonly #postconditions: Postconditions
+  readonly #sideEffects: SideEffects
+  readonly #endRestartWatch: () => void
+  #faults = 0
+  #hasRunBackup = false
+
+  constructor(parts: Parts) {
+    this.#parts = parts
+    this.#runbook = parts.plan.runbook && loadRunbook(parts.plan.runbook)
+    this.cluster = parts.cluster
+    const isGuest = parts.cluster.guest !== undefined
+    const read = () => readInventory(parts.cluster)
+    this.#sideEffects = new SideEffects({ ...parts, isGuest, read })
+    this.#postconditions = new Postconditions(parts.signal)
+    this.signal = AbortSignal.any([parts.signal, this.#postconditions.failed])
+    this.#endRestartWatch = parts.cluster.watchRestarts((node, decision) =>
+      parts.events.add({ type: 'service-manager', node, decision }),
+    )
+  }
+
+  /** Injects faults at the same time, and returns when each one was witnessed. */
+  async inject(...faults: readonly Fault[]): Promise<void> {
+    const { plan, clients, applications, events, checkFaults, signal } = this.#parts
+    checkFaults?.(faults)
+    await this.checkPostconditions()
+    await this.startNewCopies()
+    await this.cluster.guest?.checkBeforeFault()
+    // The baseline of a repair. Preparing the operator's host adds policies, so that comes first.
+    if (this.#inForce.size === 0 && (await this.#operator)) await this.#sideEffects.sample()
+    const planned = await Promise.all(
+      faults.map((fault) => planFault(this.cluster, fault, ++this.#faults)),
+    )
+    for (const fault of planned)
+      this.#sideEffects.exclude(fault.kind.changes?.(this.cluster, fault))
+    for (const fault of faults) {
+      const { name, description } = fault.kind
+      const effect = this.cluster.target.onlyFaults?.[name] ?? description
+      events.add({ type: 'note', text: `${describeFault(fault)}: ${effect}` })
+    }
+    if (!planned.every(({ kind }) => kind.keepsWrites)) {
+      // A crash can lose only the writes acknowledged just before it, so there have to be many.
+      clients?.burst(true)
+      await pause(1000, signal)
+      // A sequence keeps its timing, and a live drill acts on the state that it has just checked.
+      if (!plan.isSequence && !this.cluster.guest) await clients?.written(0.65 * plan.clients.burst)
+      setTimeout(() => clients?.burst(false), 1500).unref()
+    }
+    for (const fault of planned) this.#inForce.set(fault, 'nothing')
+    await injectFaults(this.cluster, planned, events, signal)
+    applications?.afterFault()
+  }
+
+  /**
+   * Starts the copies of applications that are newer than the backup. That takes seconds. The first
+   * `inject` does it, so call it earlier only where the instant of the fault matters.
+   */
+  async startNewCopies(): Promise<void> {
+    const { applications, events, signal } = this.#parts
+    // A snapshot that is saved inside a pod shows only after its restore.
+    const hasBackup = this.#hasRunBackup || ofType(events.all, 'snapshot').length > 0
+    await applications?.beforeFault(hasBackup, signal)
+  }
+
+  /**
+   * Records for each fault whether the procedure that ran since has repaired it. Call it after
+   * the repair, and before anything is healed: a procedure gets no credit for that.
+   */
+  async checkRepairs(signal = this.signal): Promise<void> {
+    const attempted = [...this.#inForce].filter(([{ kind }, since]) => {
+      return since === 'a procedure ran' && kind.isRepairable
+    })
+    const checks = attempted.map(async ([fault]) => {
+      const gone = untilGone(this.cluster, fault, { withinMs: AFTER_PROCEDURE_MS, signal })
+      const left = await gone
+        .then(() => ({}))
+        .catch((error) => {
+          if (isOfDocker(error)) throw error
+          return { left: lastSeen(error) }
+        })
+      this.#parts.events.add({ type: 'repair', fault: fault.id, ...left })
+      // Later procedures have nothing to do with it.
+      if (fault.kind.heal === undefined) this.#inForce.delete(fault)
+    })
+    await Promise.all(checks)
+    await this.#sideEffects.settle(signal)
+  }
+
+  /**
+   * Waits for the postconditions of repairs, which are checked while the scenario goes on.
+   * @throws {PostconditionMissed}
+   * @internal
+   */
+  async checkPostconditions(): Promise<void> {
+    await this.#sideEffects.settle(this.signal)
+    await this.#postconditions.settle()
+  }
+
+  /**
+   * Records the side effects that could not be compared earlier. Call it once, at the end.
+   * @internal
+   */
+  concludeSideEffects(signal: AbortSignal, isServed: boolean): Promise<void> {
+    return this.#sideEffects.conclude(signal, isServed)
+  }
+
+  /** @internal */
+  get hasMissedPostcondition(): boolean {
+    return this.#postconditions.failed.aborted
+  }
+
+  /**
+   * Heals all faults. After a procedure, it first waits until clients are served, so that the record
+   * shows what the procedure alone has repaired. Returns what could not be undone.
+   * @param only faults of this kind; a later procedure gets no credit for them
+   */
+  async heal({ only, signal = this.signal }: HealOptions = {}): Promise<readonly string[]> {
+    const { clients, events, plan } = this.#parts
+    const entries = [...this.#inForce].filter(([{ kind }]) => {
+      return kind.heal !== undefined && (only === undefined || kind.name === only)
+    })
+    // A missed one aborts `signal` of the drill. The faults are healed all the same.
+    await this.checkPostconditions().catch(() => {})
+    if (entries.some(([, since]) => since === 'a procedure ran')) {
+      // If they are not served, the judge sees that in the record.
+      await clients?.served(events.clock.now(), 500, AFTER_PROCEDURE_MS).catch(() => {})
+    }
+    // In a sequence, one fault may end another: a server that is killed is no longer frozen.
+    const alone = entries.filter(([, since]) => since === 'nothing' && !plan.isSequence)
+    await Promise.all(alone.map(([fault]) => this.#checkStillActive(fault)))
+    const faults = entries.map(([fault]) => fault)
+    for (const fault of faults) this.#inForce.delete(fault)
+    for (const [{ kind, on }, since] of entries) {
+      const hadProcedure = since !== 'nothing' && !plan.isSequence
+      if (hadProcedure && kind.isRepairable) continue
+      // The procedure may have restarted a node and left it sealed. Healing is not the cause of that.
+      const sealed = hadProcedure ? await this.#sealedByShamir() : []
+      for (const node of on) if (!sealed.includes(node)) this.#healedNodes.add(node)
+    }
+    return healFaults(this.cluster, faults, events, signal)
+  }
+
+  /** The nodes that wait for key holders. */
+  async #sealedByShamir(): Promise<readonly string[]> {
+    if (this.cluster.data.options.seal !== 'shamir') return []
+    const healths = await this.cluster.healths()
+    return this.cluster.nodes.filter((node) => healths.get(node) === 'sealed')
+  }
+
+  /**
+   * With a Shamir seal: unseals, in the place of the key holders, the nodes that a fault or its healing
+   * has restarted. It leaves out those that a procedure had to bring back. That takes no time in
+   * the record, so call it only when no recovery is being measured.
+   * @internal
+   */
+  async unsealRestartedNodes(signal = this.signal): Promise<void> {
+    const { cluster } = this
+    if (cluster.data.options.seal !== 'shamir' || cluster.guest !== undefined) return
+    const ofPlatform = [...this.#inForce].flatMap(([fault, since]) =>
+      since === 'nothing' && this.#endsByItself(fault) ? fault.on : [],
+    )
+    const healths = await cluster.healths()
+    const nodes = cluster.nodes
+      .filter((node) => this.#healedNodes.has(node) || ofPlatform.includes(node))
+      .filter((node) => !['leader', 'standby'].includes(healths.get(node) ?? ''))
+    this.#healedNodes.clear()
+    if (nodes.length === 0) return
+    this.note(`vault-drill stands in for the key holders of ${nodes.join(', ')}`)
+    // A host may have to boot first.
+    const wait = { withinMs: minutes(3), everyMs: 250, signal }
+    await Promise.all(nodes.map((node) => nodeServes(cluster, node, wait)))
+  }
+
+  /** Whether the platform or the service manager takes care of a fault, as far as the record shows. */
+  #endsByItself({ id }: PlannedFault): boolean {
+    return faultsOf(this.#parts.events.all).some((each) => each.fault === id && each.endsByItself)
+  }
+
+  async #checkStillActive(fault: PlannedFault): Promise<void> {
+    if (this.#endsByItself(fault)) return
+    const { missing } = await probe(this.cluster, fault).catch(() => ({ missing: [] }))
+    if (missing.length === 0) return
+    const text = `${nameOf(fault)} was over before it was healed: ${inShort(missing)}`
+    this.#parts.events.add({ type: 'doubt', kind: 'fault-ended', text })
+  }
+
+  /**
+   * Whether a fault is in force that may keep a running server from responding, such as a partition.
+   * Once a procedure repairs a fault, the fault no longer explains a hang.
+   * @internal
+   */
+  mayBeUnreachable = (node: string): boolean =>
+    [...this.#inForce].some(([{ kind, on }, since]) => {
+      const mayBeRepaired = kind.isRepairable && since !== 'nothing'
+      return on.includes(node) && kind.heal !== undefined && !mayBeRepaired
+    })
+
+  /**
+   * Runs a procedure of the runbook on the operator's host, and checks its postcondition.
+   * @throws {StepFailed} when a step fails
+   * @throws {PostconditionMissed} when it has not done its job; after a fault, a later call throws it
+   */
+  async runProcedure(procedure: string, options: ProcedureOptions = {}): Promise<void> {
+    const { askWho, procedures, plan, events } = this.#parts
+    const runbook = this.#runbook
+    const values = { ...procedures?.[procedure], ...options.values }
+    this.signal.throwIfAborted()
+    const operator = await this.operator()
+    const faults = [...this.#inForce.keys()]
+    for (const fault of faults) this.#inForce.set(fault, 'a procedure failed')
+    this.#healedNodes.clear()
+    // Closing the shell ends its running command.
+    const stop = () => void operator.close().catch(() => {})
+    this.signal.addEventListener('abort', stop)
+    const { cluster, mayBeUnreachable } = this
+    const isRepair = faults.length > 0
+    const runAgain = () => operator.run(procedure, { runbook, site: plan.site, values })
+    const origin = originOf(procedure, runbook)
+    const context = {
+      cluster,
+      events,
+      procedure,
+      values,
+      origin,
+      isRepair,
+      mayBeUnreachable,
+      runAgain,
+    }
+    const isPartial = (options.interrupt ?? options.lastStep) !== undefined
+    const run = async () => {
+      const onStep = this.#withTimeForApplications(options.onStep)
+      await operator.run(procedure, {
+        runbook,
+        askWho,
+        site: plan.site,
+        ...options,
+        values,
+        onStep,
+      })
+      this.#hasRunBackup ||= procedure === 'backup'
+      // A scenario may have healed one meanwhile.
+      for (const fault of faults.filter((each) => this.#inForce.has(each))) {
+        this.#inForce.set(fault, 'a procedure ran')
+      }
+      await recordUnseenSnapshots(cluster, events)
+      const jobs = (await cluster.can.workloads?.cronJobs()) ?? []
+      if (jobs.length > 0) events.add({ type: 'cron-jobs', jobs })
+    }
+    try {
+      const compared = () =>
+        this.#sideEffects.around({ procedure, isRepair, isPartial }, run, this.signal)
+      // A player may try a procedure that does not fit the fault. Only the repair counts there.
+      await (plan.isGameDay
+        ? compared()
+        : this.#postconditions.around(context, conditionsOf(procedure), options, compared))
+    } catch (error) {
+      this.signal.throwIfAborted()
+      throw error
+    } finally {
+      this.signal.removeEventListener('abort', stop)
+    }
+  }
+
+  /**
+   * A manual step takes no time here. An application that would recover during it seems to need the
+   * commands after it, and its RTO would include the step. So it gets its time, once in a procedure.
+   */
+  #withTimeForApplications(onStep: ProcedureOptions['onStep']) {
+    const { applications, clients, askWho } = this.#parts
+    let hasWaited = askWho !== undefined
+    return async (step: Step, procedure: Procedure) => {
+      await onStep?.(step, procedure)
+      const isBetweenCommands =
+        step.blocks.length === 0 &&
+        procedure.steps.some(({ number, blocks }) => number > step.number && blocks.length > 0)
+      if (hasWaited || !isBetweenCommands || !applications || !clients?.isServed) return
+      hasWaited = true
+      await applications.waitForChecks(minutes(step.minutes ?? 0), this.signal)
+    }
+  }
+
+  /** The procedure that `runProcedure` runs: the user's, or else the built-in one. */
+  findProcedure(procedure: string): Procedure {
+    return findProcedure(procedure, {
+      runbook: this.#runbook,
+      operator: this.cluster.target.operator,
+    })
+  }
+
+  /**
+   * Gives the operator's shell to a person, who finds out what is broken and repairs it. It returns
+   * when clients were served for 10 s since the repair, or when the person leaves.
+   * @param procedures that repair it, for hints
+   */
+  async playGameDay(procedures: readonly string[]): Promise<void> {
+    const { signal } = this
+    const faults = [...this.#inForce.keys()]
+    const done = new AbortController()
+    const ends = AbortSignal.any([signal, done.signal])
+    const wait = { withinMs: hours(12), everyMs: 1000, signal: ends }
+    const repaired = until('all is repaired', () => this.#checkRepaired(faults), wait)
+    repaired.then(
+      () => done.abort(),
+      () => {}, // the person has left
+    )
+    await this.operator()
+    const player = nameOfPerson(this.#parts.plan.run?.operator ?? BY_HAND)
+    const play = () =>
+      playGameDay({
+        player,
+        cluster: this.cluster,
+        events: this.#parts.events,
+        tools: this.#tools,
+        hints: [
+          'Run "runbook list", then the first command that it shows',
+          ...procedures.map((procedure) => `Read this procedure: ${procedure}`),
+          `This is broken: ${faults.map(nameOf).join(', ')}`,
+        ],
+        pathOf: (procedure) => this.findProcedure(procedure).path,
+        // A player who runs a procedure has made the decisions of its manual steps.
+        run: (procedure) => this.runProcedure(procedure, { askWho: async () => player }),
+        signal: ends,
+      })
+    const attempt = { procedure: player, isRepair: true, isPartial: false }
+    await this.#sideEffects.around(attempt, play, signal)
+    done.abort()
+    signal.throwIfAborted()
+    for (const fault of faults) this.#inForce.set(fault, 'a procedure ran')
+  }
+
+  /** @throws {NotYet} for what is still broken, and when a request failed in the last 10 s */
+  async #checkRepaired(faults: readonly PlannedFault[]): Promise<void> {
+    const repairable = faults.filter(({ kind }) => kind.isRepairable)
+    for (const fault of repairable) {
+      const { seen } = await probe(this.cluster, fault)
+      if (seen.length > 0) throw new NotYet(inShort(seen))
+    }
+    if (repairable.length === faults.length) await this.cluster.waitUntilHealthy({ withinMs: 0 })
+    const { clients, events } = this.#parts
+    await clients?.served(events.clock.now(), seconds(10), seconds(15))
+  }
+
+  /**
+   * Restarts a node on purpose, for example after an upgrade, and waits until it
+   * serves again. With a Shamir seal, it unseals the node. The record says so; otherwise the judge would suspect interference.
+   */
+  async restart(node: string, withinMs = minutes(1)): Promise<void> {
+    const { cluster } = this
+    const { events } = this.#parts
+    await this.checkPostconditions()
+    const from = events.clock.now()
+    try {
+      await restartNode(cluster, node, { withinMs, signal: this.signal })
+    } finally {
+      events.add({ type: 'restart', node, from, to: events.clock.now() })
+    }
+  }
+
+  /**
+   * Makes one of three nodes the leader, within 1 min. Raft transfers leadership to the node with the
+   * longest log, and breaks a tie always the same way. So the third node is frozen until it lags.
+   * Sometimes the old leader wins anyway, and has to step down again.
+   * @throws {NeverHappened} with the node that led instead
+   */
+  async letLead(node: string): Promise<void> {
+    const { cluster, signal } = this
+    const leader = await cluster.waitForLeader(signal)
+    if (leader === node) return
+    const third = cluster.nodes.filter((each) => each !== node && each !== leader)
+    await this.inject(freeze(third.join(',')))
+    await this.until(`${node} leads`, async () => {
+      const leads = await cluster.waitForLeader(signal)
+      if (leads === node) return
+      await this.inject(stepDown())
+      throw new NotYet(`${leads} led`)
+    })
+    await this.heal({ only: 'freeze' })
+  }
+
+  /** Variables of the procedure `upgrade`: the target release. */
+  get upgrade() {
+    const { product } = this.cluster
+    return { package: product, version: this.#parts.plan.upgradeTo ?? '' }
+  }
+
+  /** Makes the operator's host ready. It takes a second or two, so do it before the fault. */
+  operator(): Promise<Operator> {
+    const { events, applications: deployments } = this.#parts
+    this.#operator ??= openOperator(this.cluster, events, { tools: this.#tools, deployments })
+    return this.#operator
+  }
+
+  /**
+   * Waits until clients are served for 5 s without an error.
+   * @param withinMs default: 2 min, or the tightest recovery objective if that is longer
+   * @throws when the timeout expires
+   */
+  async served(withinMs = Math.max(minutes(2), timeForRecovery(this.#parts.plan))): Promise<void> {
+    const { clients, events } = this.#parts
+    await clients?.served(events.clock.now(), seconds(5), withinMs, this.signal)
+  }
+
+  /**
+   * Waits for a recovery without a repair. If there is none, it records why.
+   * @param withinMs extended until a failover objective is missed, so that no repair can meet one
+   */
+  async leaveAlone(withinMs: number): Promise<void> {
+    this.note('no repair is attempted')
+    const { clock } = this.#parts.events
+    const from = clock.now()
+    await this.served(Math.max(withinMs, timeForFailover(this.#parts.plan))).catch(async () => {
+      this.#parts.events.add({ type: 'wait', from, to: clock.now() })
+      await this.diagnose()
+    })
+  }
+
+  /**
+   * Records why clients may not be served now, where the cluster can tell. A verdict quotes it only
+   * for an outage that missed its limit.
+   * @internal
+   */
+  async diagnose(): Promise<void> {
+    const text = await this.cluster.reasonOfOutage()
+    if (text !== undefined) this.#parts.events.add({ type: 'diagnosis', text })
+  }
+
+  /** Waits for a fixed time, and records why. */
+  async wait(why: string, ms: number): Promise<void> {
+    this.note(why)
+    const { events } = this.#parts
+    const from = events.clock.now()
+    await pause(ms, this.signal)
+    events.add({ type: 'wait', from, to: events.clock.now() })
+  }
+
+  /** Repeats `check` until it returns. It throws {@link NotYet} with what it saw instead. */
+  async until<T>(what: string, check: () => T | Promise<T>, withinMs = 60_000): Promise<T> {
+    return until(what, check, { withinMs, signal: this.signal })
+  }
+
+  /** The objectives of this run, with the limits of the project and of the command line. */
+  get objectives(): Plan['objectives'] {
+    return this.#parts.plan.objectives
+  }
+
+  /** All alerts that were delivered so far. */
+  get alerts(): readonly Alert[] {
+    return this.#parts.alerts
+  }
+
+  /**
+   * Waits until an alert is delivered to the person on call. Without a name: any alert. Where the
+   * project names its own alert for this scenario, only that one counts, with the procedure of `name`.
+   */
+  async alert(name?: string, status: Alert['status'] = 'firing'): Promise<Alert> {
+    const { alerts } = this
+    // It waits longer than the objective, so that the judge can say how late an alert was.
+    const limits = this.#parts.plan.objectives.map((each) =>
+      each.kind === 'alert' ? each.withinMs + seconds(30) : 0,
+    )
+    const wanted = name && (this.#parts.plan.alert ?? name)
+    const isAny = wanted === undefined
+    const wasPending = (alert: Alert) =>
+      alerts.some((each) => each.name === alert.name && each.status === 'pending')
+    const find = () => {
+      const found = alerts.find(
+        (each) => each.status === status && (isAny ? !wasPending(each) : each.name === wanted),
+      )
+      if (found === undefined) {
+        throw new NotYet(
+          [...new Set(alerts.map((each) => `${each.name} is ${each.status}`))].join(', ') || 'none',
+        )
+      }
+      // The user's rules need not link to a procedure.
+      const procedure = this.cluster.data.options.alerts && name && procedureOf(name)
+      return procedure ? { ...found, procedure } : found
+    }
+    const what = isAny ? 'an alert' : `the alert ${wanted}`
+    return this.until(`${what} is ${status}`, find, Math.max(minutes(3), ...limits))
+  }
+
+  /**
+   * Records whether something is as expected, and returns it. The scenario goes on; the judge
+   * decides.
+   */
+  async check(
+    title: CheckTitle,
+    expected: unknown,
+    find: () => Promise<unknown>,
+  ): Promise<boolean> {
+    const found = await find().catch((error: unknown) => {
+      this.signal.throwIfAborted()
+      return decide.describeFailure(error)
+    })
+    const event = decide.check(title, expected, found)
+    this.#parts.events.add(event)
+    return event.holds
+  }
+
+  /** Records the state of something after a restore. It is reported, and changes no verdict. */
+  cameBack(about: Omit<EventOf<'came-back'>, 'at' | 'type'>): void {
+    this.#parts.events.add({ type: 'came-back', ...about })
+  }
+
+  /** Says why the run cannot prove its objectives. It then cannot pass, and can still fail. */
+  inconclusive(text: string): void {
+    this.#parts.events.add({ type: 'doubt', kind: 'doubt', text })
+  }
+
+  /**
+   * Records that a step of a sequence was impossible. Unless it `maySkip`, the run cannot pass.
+   * @internal
+   */
+  skipped(step: string, why: string, maySkip: boolean): void {
+    const { events } = this.#parts
+    events.add({ type: 'skipped', step, why })
+    if (!maySkip)
+      events.add({ type: 'doubt', kind: 'step-skipped', text: `skipped "${step}": ${why}` })
+  }
+
+  /** Adds a sentence to the record. It does not change the verdict. */
+  note(text: string): void {
+    this.#parts.events.add({ type: 'note', text })
+  }
+
+  /** Chooses at random, and the same again in every run with the same seed. */
+  choose<T>(purpose: string, from: readonly [T, ...T[]]): T {
+    return choose(this.#parts.plan.seed, purpose, from)
+  }
+
+  async close(): Promise<void> {
+    this.#endRestartWatch()
+    await (await this.#operator?.catch(() => undefined))?.close()
+  }
+}

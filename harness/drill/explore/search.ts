@@ -1,0 +1,361 @@
+import { existsSync, mkdirSync, rmSync, statfsSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { escapeForTerminal } from '../../lib/escape.ts'
+import { lockFile } from '../../lib/lock.ts'
+import { replaceFile, writeJson } from '../../lib/replace-file.ts'
+import { minutes } from '../../lib/time.ts'
+import { isBug, messageOf, pause } from '../../lib/until.ts'
+import { WrongInput } from '../../lib/wrong-input.ts'
+import { readRun } from '../../report/read-run.ts'
+import { writeReport } from '../../report/report.ts'
+import type { Engine } from '../../sandbox/engine/engine.ts'
+import { readJson } from '../../verdict/record/files.ts'
+import type { Product } from '../../verdict/record/plan.ts'
+import type { Verdict } from '../../verdict/record/verdict.ts'
+import { Clusters, defaultParallelism } from '../clusters.ts'
+import { runAll } from '../run.ts'
+import { drawSteps, type Kind, shrink } from '../sequence.ts'
+import { readRounds } from './findings.ts'
+import { describeAll, type Problem, Summary } from './summary.ts'
+
+/** What to search for, and where. */
+export type SearchOptions = {
+  readonly seed: string
+  /** In each round. */
+  readonly steps: number
+  readonly kinds: readonly Kind[]
+  readonly procedures?: true
+  readonly product: Product
+  readonly project?: string
+  readonly vaultVersion?: string
+  readonly parallel?: number
+  /** Plans a run of the scenarios in `file`, `repeat` times each, below the folder `out`. */
+  readonly prepare: (file: string, out: string, repeat: number) => Promise<Prepared>
+}
+
+type Prepared = Pick<Parameters<typeof runAll>[0], 'engine' | 'images' | 'folder' | 'jobs'>
+
+/** Attempts to reproduce a failure, which also depends on timing. */
+const ATTEMPTS = 3
+const MOST = 2
+/** The search ends after this many attempts in a row that could not run: the host is broken. */
+const ERRORS = 5
+/** Rounds with the same failure that stay on the disk. */
+const KEPT = 10
+/** A round needs 10 MB while it runs, and Docker may use the same disk. */
+const FREE_GIB = 2
+
+/**
+ * 1: a new failure was found. 0: there were rounds, and all of them passed. 2: inconclusive, because
+ * a round has no clear result, or the search ended early, for example with a full disk.
+ */
+export function exitCodeOfSearch(
+  results: ReadonlySet<Verdict['result']>,
+  hasUsedItsTime: boolean,
+): number {
+  if (results.has('failed')) return 1
+  return hasUsedItsTime && results.size === 1 && results.has('passed') ? 0 : 2
+}
+
+/** A run of one file with scenarios. */
+type Batch = {
+  readonly file: string
+  readonly path: string
+  readonly rounds: Awaited<ReturnType<typeof readRounds>>
+}
+
+/** A batch that tries to reproduce a failure. `isNew`: it has shown another, new failure. */
+type Attempt = Batch & { readonly times: number; readonly isNew: boolean }
+
+/** A failure, with its key in the summary. */
+type Wanted = readonly [key: string, failure: Problem]
+
+/** The search on one release of a product. It continues with what earlier calls have seen. */
+export class Search {
+  readonly #options: SearchOptions
+  readonly #version: string
+  readonly #signal: AbortSignal
+  readonly #parallel: number
+  readonly #folder: string
+  readonly #summary: Summary
+  /** Of this call. A failure that is known does not count. */
+  readonly #results = new Set<Verdict['result']>()
+  /** On the clock of `performance.now()`. */
+  #end = 0
+  /** Batches in a row that could not run. */
+  #errors = 0
+  #clusters: Clusters | undefined
+
+  /** @throws {WrongInput} if another search uses its folder */
+  constructor(engine: Engine, options: SearchOptions, version: string, signal: AbortSignal) {
+    this.#options = options
+    this.#version = version
+    this.#signal = signal
+    this.#parallel = options.parallel ?? defaultParallelism(engine)
+    this.#folder = join('reports', `explore-${options.seed}-${options.product}-${version}`)
+    mkdirSync(this.#folder, { recursive: true })
+    // It is unlocked when this process ends.
+    if (lockFile(join(this.#folder, 'lock')) === undefined) {
+      throw new WrongInput(`another search writes to ${this.#folder}: choose another --seed`)
+    }
+    const json = join(this.#folder, 'summary.json')
+    const none: Summary = { drawn: 0, rounds: 0, passed: 0, attempts: 0, problems: {} }
+    this.#summary = existsSync(json) ? readJson(json, Summary) : none
+  }
+
+  /** The number of rounds so far, with those of earlier calls. */
+  get rounds(): number {
+    return this.#summary.rounds
+  }
+
+  /** Returns the exit code: 1 when something was found, 2 when it is inconclusive. */
+  async run(forMs: number): Promise<number> {
+    this.#end = performance.now() + forMs
+    const close = async () => {
+      // It must not hide why the search ended.
+      await this.#clusters?.close().catch((error) => say(messageOf(error)))
+    }
+    await using _ = { [Symbol.asyncDispose]: close }
+    this.#save()
+    const text = join(this.#folder, 'summary.txt')
+    say(`A round on ${this.#release} takes about a minute. What was seen so far: ${text}`)
+    say('Ctrl-C ends the search, and the same command continues it.')
+    const { problems } = this.#summary
+    while (!this.#isOver() && hasSpace(this.#folder) && this.#errors < ERRORS) {
+      // Docker may be starting again.
+      if (this.#errors > 0) await pause(minutes(1), this.#signal)
+      const found = Object.entries(problems).find(([, problem]) => problem.forms)
+      try {
+        if (found === undefined) await this.#playRounds()
+        else await this.#shrink(found)
+      } catch (error) {
+        if (this.#signal.aborted || isBug(error)) throw error
+        say(messageOf(error))
+        this.#errors++
+      }
+    }
+    if (this.#errors >= ERRORS)
+      say('The search ends, because nothing can run here: the line above says why.')
+    say(this.#describe())
+    if (Object.values(problems).some(({ about }) => about === 'failed'))
+      say('What to do with a failure: docs/bugs.md')
+    return exitCodeOfSearch(this.#results, performance.now() >= this.#end)
+  }
+
+  async #playRounds(): Promise<void> {
+    const { seed, steps, kinds, procedures = false } = this.#options
+    const from = this.#summary.drawn + 1
+    const drawn = Array.from({ length: this.#parallel }, (_, i) =>
+      drawSteps(`${seed} ${from + i}`, { steps, kinds, procedures }),
+    )
+    const code = drawn.map((its, i) => `'${from + i}': ${inCode('Random faults', its, true)}`)
+    const batch = await this.#play(`rounds-${from}`, `{ ${code.join(', ')} }`)
+    this.#summary.drawn += this.#parallel
+    const kept = batch.rounds.map((round) =>
+      this.#countRound(round, batch.path, drawn[round.number - from] ?? []),
+    )
+    this.#save()
+    if (!kept.includes(true)) remove(batch)
+  }
+
+  /** Adds a round to the summary. Returns whether its run has to stay on the disk. */
+  #countRound(round: Batch['rounds'][number], run: string, steps: readonly string[]): boolean {
+    const { number, result, because, problems, skipped } = round
+    const summary = this.#summary
+    const { key: first = '', about } = problems[0] ?? {}
+    const isKnown = about === 'known'
+    const isFailure = result === 'failed' && !isKnown
+    const why =
+      result === 'passed' || isKnown ? problems.map(({ title }) => title).join('; ') : because
+    say(`round ${number}  ${result}  ${why}`)
+    summary.rounds++
+    if (result === 'passed') summary.passed++
+    if (!isKnown) this.#results.add(result)
+    const { command, times: met = 0 } = summary.problems[first] ?? {}
+    // Another failure may miss the same objective.
+    let isKept = isFailure && (command === undefined || met < KEPT)
+    for (const { key, ...finding } of problems) {
+      const before = summary.problems[key]
+      isKept ||= before === undefined
+      const times = (before?.times ?? 0) + 1
+      summary.problems[key] = { ...finding, firstRound: number, run, ...before, times }
+    }
+    const failure = isFailure ? summary.problems[first] : undefined
+    if (failure !== undefined && (failure.command ?? failure.forms) === undefined) {
+      const forms = [without(steps, skipped)]
+      summary.problems[first] = { ...failure, firstRound: number, run, forms }
+    }
+    return isKept
+  }
+
+  /**
+   * Leaves out one fault after the other while the same failure comes back. It may be stopped at any
+   * time, and the next call continues with the shortest steps so far.
+   */
+  async #shrink(wanted: Wanted): Promise<void> {
+    const [, failure] = wanted
+    const { forms = [], tooFew = [] } = failure
+    failure.tooFew = tooFew
+    const [steps = []] = forms
+    say(`trying to reproduce: ${failure.title}`)
+    if (await this.#isReproduced(wanted, steps, 1)) {
+      await shrink(steps, async (fewer) => {
+        if (tooFew.includes(fewer.join())) return false
+        const isEnough = await this.#isReproduced(wanted, fewer, MOST)
+        if (isEnough) forms.unshift(fewer)
+        else if (!this.#isOver() && this.#errors === 0) tooFew.push(fewer.join())
+        this.#save()
+        return isEnough
+      })
+    }
+    const best = await this.#findBest(wanted, forms)
+    // The next call tries them again.
+    if ((this.#isOver() || this.#errors > 0) && (best?.times ?? 0) < MOST) return drop(best)
+    failure.forms = undefined
+    failure.tooFew = undefined
+    failure.again = 'it was not reproduced'
+    if (best !== undefined) {
+      const { product, project, vaultVersion } = this.#options
+      const release = vaultVersion === undefined ? '' : ` --vault-version ${this.#version}`
+      const ofProject = project === undefined ? '' : ` --project ${project}`
+      failure.command = `./drill run ${best.file} --product ${product}${release}${ofProject}`
+      failure.again = `it was reproduced in ${best.times} of ${ATTEMPTS} attempts: ${await writeReport(readRun(best.path))}`
+    }
+    this.#save()
+    say(`  ${failure.again}`)
+  }
+
+  /** Whether the failure comes back in `times` of the attempts. */
+  async #isReproduced(wanted: Wanted, form: readonly string[], times: number): Promise<boolean> {
+    // Parallel attempts take no longer than one.
+    const atOnce = Math.min(this.#parallel, ATTEMPTS)
+    let [back, missed] = [0, 0]
+    while (back < times && missed <= ATTEMPTS - times) {
+      if (this.#isOver()) return false
+      const again = await this.#attempt(wanted, form, 'again', atOnce)
+      drop(again)
+      back += again.times
+      missed += atOnce - again.times
+    }
+    if (back < times) return false
+    say(`  reproduced with: ${form.join(', ') || 'no fault at all'}`)
+    return true
+  }
+
+  /** A short form may have come back by luck. Then a longer one shows the failure better. */
+  async #findBest(wanted: Wanted, forms: readonly (readonly string[])[]) {
+    let best: Attempt | undefined
+    for (const form of forms) {
+      if (this.#isOver() || (best?.times ?? 0) >= MOST) break
+      const shown = await this.#attempt(wanted, form, `found-${wanted[1].firstRound}`, ATTEMPTS)
+      const isBetter = shown.times > (best?.times ?? 0)
+      drop(isBetter ? best : shown)
+      if (isBetter) best = shown
+    }
+    return best
+  }
+
+  async #attempt(
+    wanted: Wanted,
+    form: readonly string[],
+    prefix: string,
+    repeat: number,
+  ): Promise<Attempt> {
+    const [name, { firstRound, title }] = wanted
+    // Node reads a file of the same name only once.
+    const file = `${prefix}-${++this.#summary.attempts}`
+    const code = inCode(`Found in round ${firstRound}: ${title}`, form)
+    const batch = await this.#play(file, code, repeat)
+    const shown = batch.rounds.filter(({ problems }) => problems.some(({ key }) => key === name))
+    if (shown.length > 0) this.#results.add('failed')
+    return { ...batch, times: shown.length, isNew: this.#countOthers(batch, wanted, form) }
+  }
+
+  /**
+   * Notes other failures than the one that is looked for. They are shrunk next.
+   * Returns whether one of them is new. Then this attempt has to stay on the disk.
+   */
+  #countOthers(
+    { path, rounds }: Batch,
+    [name, { firstRound }]: Wanted,
+    form: readonly string[],
+  ): boolean {
+    const known = this.#summary.problems
+    let isNew = false
+    for (const { problems } of rounds) {
+      const { key: other = '', title = '', about } = problems[0] ?? {}
+      if (about !== 'failed' || other === name) continue
+      this.#results.add('failed')
+      say(`  another failure: ${title}`)
+      isNew ||= known[other] === undefined
+      const first: Problem = { title, about, run: path, times: 0, firstRound, forms: [form] }
+      const seen = known[other] ?? first
+      known[other] = { ...seen, times: seen.times + 1 }
+    }
+    if (isNew) this.#save()
+    return isNew
+  }
+
+  /** Writes a file with scenarios, and runs it like any other. */
+  async #play(name: string, code: string, repeat = 1): Promise<Batch> {
+    const [signal, parallel] = [this.#signal, this.#parallel]
+    const file = join(this.#folder, `${name}.scenario.ts`)
+    writeFileSync(file, `import { sequence } from 'vault-drill'\n\nexport default ${code}\n`)
+    const work = await this.#options.prepare(file, this.#folder, repeat)
+    if (this.#clusters === undefined) {
+      this.#clusters = new Clusters(work.engine, work.images, signal, { restart: true })
+      this.#clusters.expect(work.jobs.map(({ plan }) => plan)) // so some are left for the next rounds
+    }
+    await runAll({ ...work, clusters: this.#clusters, parallel, onlyOnce: true, signal })
+    const { path } = work.folder
+    const rounds = await readRounds(path)
+    this.#errors = rounds.every(({ result }) => result === 'error') ? this.#errors + 1 : 0
+    return { file, path, rounds }
+  }
+
+  get #release(): string {
+    return `${this.#options.product} ${this.#version}`
+  }
+
+  #describe = (): string => `${this.#release}: ${describeAll(this.#summary)}`
+
+  #isOver = (): boolean => this.#signal.aborted || performance.now() >= this.#end
+
+  #save(): void {
+    writeJson(join(this.#folder, 'summary.json'), this.#summary)
+    replaceFile(join(this.#folder, 'summary.txt'), `${this.#describe()}\n`)
+  }
+}
+
+/** Leaves out the last ones: a step that was done once may be impossible later. */
+function without(steps: readonly string[], skipped: readonly string[]): readonly string[] {
+  const left = [...steps]
+  for (const step of skipped) if (left.includes(step)) left.splice(left.lastIndexOf(step), 1)
+  return left
+}
+
+/** Removes an attempt, unless it has shown a new failure. */
+function drop(attempt: Attempt | undefined): void {
+  if (attempt?.isNew === false) remove(attempt)
+}
+
+function remove({ file, path }: Batch): void {
+  rmSync(path, { recursive: true })
+  rmSync(file)
+}
+
+const say = (text: string) => process.stdout.write(`${escapeForTerminal(text.trimEnd())}\n`)
+
+function hasSpace(folder: string): boolean {
+  const { bavail, bsize } = statfsSync(folder)
+  const isEnough = bavail * bsize > FREE_GIB * 2 ** 30
+  if (!isEnough)
+    say(`The search ends, because ${folder} has less than ${FREE_GIB} GiB of free disk.`)
+  return isEnough
+}
+
+const quote = (text: string) => `'${text.replaceAll(/['\\]/g, '\\$&')}'`
+
+/** A sequence as source code. */
+const inCode = (title: string, steps: readonly string[], maySkip = false): string =>
+  `sequence(${quote(title)}, [\n${steps.map((step) => `  ${quote(step)},\n`).join('')}]${maySkip ? ', { maySkip: true }' : ''})`

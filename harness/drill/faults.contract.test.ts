@@ -1,0 +1,373 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { PutObjectCommand } from '@aws-sdk/client-s3'
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest'
+import { s3Client } from '../cluster/aws/aws.ts'
+import type { Capability } from '../cluster/capabilities.ts'
+import type { Cluster } from '../cluster/cluster.ts'
+import { askPrometheus, reportSuccess } from '../cluster/monitoring.ts'
+import type { Target } from '../cluster/target.ts'
+import { writeJson } from '../lib/replace-file.ts'
+import { Clock, minutes } from '../lib/time.ts'
+import { NotYet, until } from '../lib/until.ts'
+import { connectEngine } from '../sandbox/engine/engine.ts'
+import { removeRun } from '../sandbox/engine/sweep.ts'
+import { releaseOf } from '../sandbox/images/images.ts'
+import { startAnyCluster, TARGETS, targetNamed } from '../sandbox/targets.ts'
+import { EventLog } from '../verdict/record/event-log.ts'
+import type { Product } from '../verdict/record/plan.ts'
+import type { Event } from '../verdict/record/record.ts'
+import { imagesOf, resolveClusterImages } from './clusters.ts'
+import { Drill } from './drill.ts'
+import { kmsKeyPendingDeletion } from './faults/aws.ts'
+import { FAULTS } from './faults/catalogue.ts'
+import { certificateExpired, secretsDeleted } from './faults/data.ts'
+import { drained } from './faults/drain.ts'
+import {
+  aim,
+  type FaultKind,
+  type PlannedFault,
+  planFault,
+  probe,
+  untilGone,
+} from './faults/fault.ts'
+import { isolated } from './faults/network.ts'
+import { podDeleted } from './faults/pods.ts'
+import { kill } from './faults/processes.ts'
+import { resolvePlan } from './plan/resolve-plan.ts'
+import { readUserInputs } from './plan/user-inputs.ts'
+import { runScenario } from './run-scenario.ts'
+import { type Scenario, scenario } from './scenario.ts'
+import { sequence } from './sequence.ts'
+
+/**
+ * The conformance test. Each target starts one cluster, and gets each fault whose needs it offers.
+ * For one target: `vitest run run/faults -t Kubernetes`.
+ */
+
+const folder = mkdtempSync(join(tmpdir(), 'drill-faults-'))
+const engine = await connectEngine()
+const { signal } = new AbortController()
+const events: Event[] = []
+let cluster: Cluster
+let drill: Drill
+
+afterAll(() => rmSync(folder, { recursive: true }))
+
+/** A cluster has these capabilities only if its options ask for them. */
+const OPTIONS: Readonly<Partial<Record<Capability, Scenario['cluster']>>> = {
+  disk: { dataMiB: 256, auditMiB: 64 },
+  monitoring: { monitoring: 'quick' },
+  regions: { secondRegion: true },
+  database: { database: true },
+}
+
+/** What has to exist before a fault can damage it. */
+const VICTIMS: Readonly<Record<string, () => Promise<unknown>>> = {
+  'secrets-deleted': () =>
+    cluster.vault('balancer').call('POST', 'secret/data/tenants/1', { body: { data: {} } }),
+  async 'job-fails'() {
+    const monitoring = cluster.need('monitoring')
+    await reportSuccess(monitoring, 'backup', Date.now())
+    const isScraped = async () => {
+      const [at] = await askPrometheus(monitoring, 'vault_backup_success_timestamp')
+      if (at === undefined) throw new NotYet('it has no such metric')
+    }
+    await until('Prometheus knows of a backup', isScraped, { withinMs: minutes(1) })
+  },
+  async 'backup-damaged'() {
+    using s3 = await s3Client(cluster.data.awsUrl)
+    const backup = { Bucket: cluster.names.bucket, Key: 'victim.snap', Body: 'a snapshot' }
+    await s3.send(new PutObjectCommand(backup))
+  },
+}
+
+/** Writes a procedure with these commands, and returns its path. */
+function writeProcedure(name: string, commands: string): string {
+  const path = join(folder, `${name}.md`)
+  const block = `\`\`\`sh\n${commands}\n\`\`\``.replaceAll('\n', '\n   ')
+  writeFileSync(path, `# ${name}\n## Before you start\n## Procedure\n\n1. Run it\n\n   ${block}\n`)
+  return path
+}
+
+const WRITE_BACK = `. ~/runbook/lib.sh write-back && use_leader
+vault write secret/data/tenants/1 - <<< '{ "data": {} }'`
+
+/** What repairs a fault that cannot be healed. Nothing is left of the others. */
+const PROCEDURES: Readonly<Record<string, string>> = {
+  'host-destroyed': 'replace-node',
+  'data-file-damaged': 'replace-node',
+  'node-id-changed': 'restore-node-id',
+  'second-init': 'two-clusters',
+  'secrets-deleted': writeProcedure('write-back', WRITE_BACK),
+  'job-fails': 'backup',
+}
+
+/** No cluster is left after these, so they come last. Their scenarios test the recovery. */
+const DISASTERS = ['namespace-lost', 'kubernetes-lost']
+
+/** It would need a further cluster, with another seal. The scenarios `transit` inject its faults. */
+const LEFT_OUT: Capability = 'transit'
+
+const SYSTEMS = [
+  ...TARGETS.map((target) => ({ target, product: 'vault' }) as const),
+  { target: targetNamed('docker'), product: 'openbao' } as const,
+]
+
+describe.for(SYSTEMS)('$product in $target.title', ({ target, product }) => {
+  const offers: readonly Capability[] = target.offers.filter((name) => name !== LEFT_OUT)
+  const run = `faults-${target.name}-${product}-${process.pid}`
+  const isOffered = ({ needs = [] }: FaultKind) => needs.every((name) => offers.includes(name))
+  const offered = FAULTS.filter(isOffered)
+
+  beforeAll(() => start(target, product, run))
+
+  afterAll(async () => {
+    await drill?.close()
+    cluster?.close()
+    await removeRun(engine.docker, run)
+  })
+
+  beforeEach(() => {
+    events.length = 0
+  })
+
+  test('its cluster has the capabilities that it offers, and no others', () => {
+    expect(Object.keys(cluster.can).sort()).toEqual(offers.toSorted())
+  })
+
+  test.for(FAULTS.filter((kind) => !isOffered(kind)))('$name is refused', async (kind) => {
+    await expect(drill.inject(aim(kind))).rejects.toThrow('needs the capability')
+  })
+
+  describe('on a healthy cluster', () => {
+    let before: readonly string[]
+
+    beforeAll(async () => {
+      before = await findTraces()
+    })
+
+    // A test that fails must not leave its faults to the next one.
+    afterEach(async () => {
+      await drill.heal()
+      await waitForRecovery()
+    })
+
+    test.for(offered.filter(({ name }) => !DISASTERS.includes(name)))(
+      '$name is witnessed, ends, and leaves nothing',
+      async (kind) => {
+        await VICTIMS[kind.name]?.()
+        await injectAndWitness(kind)
+        await repairAndHeal(kind)
+        await waitForRecovery()
+        expect(await findTraces()).toEqual(before)
+      },
+    )
+
+    if (target.offers.includes('drain')) testDrain()
+    // How a drill treats faults does not depend on the target or the product.
+    if (target === TARGETS[0] && product === 'vault') testDrill()
+  })
+
+  test.for(offered.filter(({ name }) => DISASTERS.includes(name)))(
+    '$name is witnessed',
+    injectAndWitness,
+  )
+})
+
+async function start({ name, offers }: Target, product: Product, run: string): Promise<void> {
+  const options = Object.assign({}, ...offers.map((capability) => OPTIONS[capability]))
+  const plan = resolvePlan(scenario('', { source: '', cluster: options, objectives: [] }), {
+    ...{ name: '', product, version: releaseOf(product), seed: '', limits: {} },
+    ...readUserInputs({ on: name }),
+  })
+  const images = imagesOf(plan, await resolveClusterImages(engine, [plan], {}))
+  cluster = await startAnyCluster(engine, { ...plan, run, images })
+  const log = new EventLog(folder, new Clock(), (event) => events.push(event))
+  drill = new Drill({ plan, cluster, events: log, clients: undefined, alerts: [], signal })
+  await drill.operator()
+  await waitForRecovery()
+}
+
+/** A platform may report a server some time after it has joined. */
+async function waitForRecovery(): Promise<void> {
+  const allRun = async () => {
+    for (const node of cluster.nodes) {
+      if (!(await cluster.server(node).state())?.running) throw new NotYet(`${node} does not run`)
+    }
+  }
+  await until('all servers run', allRun, { withinMs: minutes(3) })
+  await cluster.waitUntilHealthy({ withinMs: minutes(3) })
+}
+
+async function injectAndWitness(kind: FaultKind): Promise<void> {
+  await drill.inject(aim(kind))
+  const own = events.filter(({ type }) => type !== 'service-manager')
+  expect(own).toMatchObject([{ type: 'note' }, { type: 'fault' }, { type: 'witnessed' }])
+}
+
+async function repairAndHeal({ name }: FaultKind): Promise<void> {
+  const procedure = PROCEDURES[name]
+  if (procedure !== undefined) await drill.runProcedure(procedure)
+  await drill.checkRepairs(signal)
+  expect(await drill.heal()).toEqual([])
+  expect(events.filter(({ type }) => type === 'doubt' || type === 'repair')).toEqual(
+    procedure === undefined ? [] : [expect.not.objectContaining({ left: expect.anything() })],
+  )
+}
+
+/** What a fault may leave: firewall rules, a broken link, a cordoned machine, containers. */
+async function findTraces(): Promise<readonly string[]> {
+  const { firewall, awsLink, power, drain } = cluster.can
+  const ofHosts = [...cluster.nodes, 'balancer', 'operator'].map(async (host) => {
+    // kube-proxy has rules for the pods of the moment.
+    const list = 'iptables -w -S | grep -v KUBE-'
+    return `${host}: ${await (await firewall?.shell(host))?.script(list)}`
+  })
+  const ofLinks = [...cluster.nodes, 'operator'].map(async (host) => {
+    return `${host} gets ${await awsLink?.probe(host)}`
+  })
+  const ofNodes = cluster.nodes.map(async (node) => {
+    await cluster.tools(node) // otherwise its container would count as a trace
+    const isCordoned = power && (await drain?.isCordoned(await power.machineOf(node)))
+    return `${node} is cordoned: ${isCordoned}`
+  })
+  const traces = await Promise.all([...ofHosts, ...ofLinks, ...ofNodes])
+  const filters = JSON.stringify({ label: [`vault-drill.run=${cluster.data.run}`] })
+  const containers = await engine.docker.listContainers({ all: true, filters })
+  return [
+    ...traces,
+    ...(await cluster.findLeftovers()).map((event) => JSON.stringify(event)),
+    ...containers.map(({ Names }) => Names[0] ?? '').sort(),
+  ]
+}
+
+function testDrain(): void {
+  test('a pod that is back on its machine does not count as drained', async () => {
+    const [node = ''] = await cluster.standbys()
+    const drain = await planFault(cluster, drained(node), 0)
+    // The other machines have a server each, so the new pod can only come back.
+    await drill.inject(podDeleted(node))
+    await waitForRecovery()
+    const why = `${node} is back on ${drain.found[node]}, because server.tolerations allow it`
+    expect(await probe(cluster, drain)).toEqual({
+      seen: [],
+      missing: [expect.stringContaining(why)],
+    })
+  })
+}
+
+function testDrill(): void {
+  test('a scenario may bring its own kind of fault', async () => {
+    const kind = { ...kill().kind, name: 'a kind that a scenario brings itself' }
+    await drill.inject(aim(kind, 'standby'))
+    await repairAndHeal(kind)
+  })
+
+  test('a procedure that changes nothing gets no credit', async () => {
+    await drill.inject(kill('standby'))
+    await drill.runProcedure(writeProcedure('nothing', 'true'))
+    await drill.checkRepairs(signal)
+    expect(events.filter(({ type }) => type === 'repair')).toMatchObject([
+      { left: expect.stringContaining('exited with code 137') },
+    ])
+    expect(await drill.heal()).toEqual([])
+  })
+
+  test('a procedure gets no credit for half a repair, nor for what was healed before it', async () => {
+    const [killed = '', node = ''] = await cluster.standbys()
+    for (const path of ['tenants/1', 'tenants/2']) {
+      await cluster.vault('balancer').call('POST', `secret/data/${path}`, { body: { data: {} } })
+    }
+    await drill.inject(
+      kmsKeyPendingDeletion(),
+      certificateExpired(node),
+      secretsDeleted('tenants'),
+      kill(killed),
+    )
+    expect(await drill.heal({ only: 'kill' })).toEqual([])
+    // An untrusted certificate, one of two secrets, and a key that is disabled.
+    const procedure = writeProcedure(
+      'half',
+      `${WRITE_BACK}
+id=$(aws kms describe-key --key-id ${cluster.names.kmsAlias} --query KeyMetadata.KeyId --output text)
+aws kms cancel-key-deletion --key-id $id
+on ${node} sudo openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=${node} -keyout ${cluster.paths.key} -out ${cluster.paths.cert}
+on ${node} sudo systemctl reload vault`,
+    )
+    await drill.runProcedure(procedure)
+    await drill.checkRepairs(signal)
+    const left = events.flatMap((event) => (event.type === 'repair' ? [event.left] : [])).sort()
+    expect(left).toEqual([
+      '1 of 2 secrets below secret/tenants are gone, such as tenants/2',
+      expect.stringContaining('self-signed certificate'),
+      'the state of the KMS key is Disabled',
+    ])
+    expect(await drill.heal()).toEqual([])
+  })
+
+  test('a fault that ends too soon is a doubt', async () => {
+    const short = isolated('standby')
+    const { promise, resolve } = Promise.withResolvers<PlannedFault>()
+    const inject: FaultKind['inject'] = (on, fault) => {
+      resolve(fault)
+      return short.kind.inject(on, fault)
+    }
+    await drill.inject({ ...short, kind: { ...short.kind, inject } })
+    expect(events.at(-1)?.type).toBe('witnessed')
+    const planned = await promise
+    await short.kind.heal?.(cluster, planned)
+    await untilGone(cluster, planned, { withinMs: 60_000 })
+    expect(await drill.heal()).toEqual([])
+    expect(events).toContainEqual(expect.objectContaining({ type: 'doubt' }))
+  })
+
+  test('a fault that is in force already is refused, and healed once', async () => {
+    await drill.inject(isolated('vault-2'))
+    await expect(drill.inject(isolated('vault-2'))).rejects.toThrow('is active already')
+    expect(await drill.heal()).toEqual([])
+    expect(events.filter(({ type }) => type === 'healed')).toHaveLength(1)
+  })
+
+  test('when one of two injections fails, the other one is healed all the same', async () => {
+    const failing = kill('vault-1')
+    const inject = () => Promise.reject(new Error('it cannot be injected'))
+    const both = drill.inject(kill('vault-2'), { ...failing, kind: { ...failing.kind, inject } })
+    await expect(both).rejects.toThrow('it cannot be injected')
+    expect(await drill.heal()).toEqual([])
+    expect((await cluster.server('vault-2').state())?.running).toBe(true)
+  })
+
+  test('a sequence with a step that was skipped is inconclusive, and lets each node lead', async () => {
+    // Until it restarts, a server that has lost an election in an earlier test may give up the lead:
+    // known-bug:gives-up-lead.
+    await Promise.all(cluster.nodes.map(cluster.need('process').stop))
+    await Promise.all(cluster.nodes.map((node) => cluster.server(node).start()))
+    await cluster.waitUntilHealthy()
+    const skips = sequence('', ['kill vault-2', 'kill vault-2'])
+    const { product, version } = cluster.data
+    const plan = resolvePlan(skips, { name: 'skips', product, version, seed: '', limits: {} })
+    const record = mkdtempSync(join(folder, 'skips-'))
+    writeJson(join(record, 'plan.json'), plan)
+    const verdict = await runScenario({
+      scenario: skips,
+      plan,
+      folder: record,
+      started: Promise.resolve({ cluster, bootMs: 0 }),
+      signal,
+    })
+    const because = expect.stringContaining(
+      'Skipped "kill vault-2": cannot inject "kill": vault-2 is not running',
+    )
+    expect(verdict).toMatchObject({ result: 'inconclusive', because })
+    expect(new Set(verdict.timeline.leaders.map(({ node }) => node)).size).toBe(3)
+  })
+
+  test('faults at the same time can use the tools of the same node', async () => {
+    const { name } = await cluster.tools('vault-2')
+    await engine.docker.getContainer(name).remove({ force: true })
+    const all = await Promise.all(Array.from({ length: 5 }, () => cluster.tools('vault-2')))
+    for (const tools of all) expect(await tools.script('echo works')).toBe('works\n')
+  })
+}

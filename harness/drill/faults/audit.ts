@@ -1,0 +1,91 @@
+import type { Cluster } from '../../cluster/cluster.ts'
+import { deleteRules } from '../../cluster/iptables.ts'
+import { health, VaultError } from '../../cluster/vault/api.ts'
+import { products } from '../../cluster/vault/products.ts'
+import { NotYet } from '../../lib/until.ts'
+import { aim, type Fault, type FaultKind } from './fault.ts'
+import { cutting } from './network.ts'
+import { each } from './processes.ts'
+
+/** Nothing listens on this port. Until packets are dropped, connections are refused, so nothing blocks. */
+const LOG_PORT = 514
+const PATH = 'remote'
+
+const LOG_HOST = cutting({
+  name: '',
+  description: '',
+  selectors: ['all'],
+  cuts: ({ on }) =>
+    on.map((host) => ({ host, chain: 'OUTPUT', condition: `-p tcp --dport ${LOG_PORT}` })),
+  proof: () => [],
+})
+
+const AUDIT_BLOCKED: FaultKind<'firewall' | 'logins'> = {
+  ...LOG_HOST,
+  needs: ['firewall', 'logins'], // it edits the configuration file on each host
+  name: 'audit-blocked',
+  description:
+    'blocks a socket audit device: the leader reports healthy, and every request waits for seconds',
+  isRepairable: true,
+  keepsWrites: true,
+  changes: () => [`adds audit-devices ${PATH}/`, `removes audit-devices ${PATH}/`],
+  async inject(cluster, fault) {
+    await LOG_HOST.inject(cluster, fault)
+    const options = {
+      address: `${await cluster.can.firewall.ip('operator')}:${LOG_PORT}`,
+      socket_type: 'tcp',
+      skip_test: 'true',
+    }
+    if (products[cluster.product].auditBy === 'api') {
+      const body = { type: 'socket', options }
+      await cluster.vault('balancer').call('PUT', `sys/audit/${PATH}`, { body, withinMs: 30_000 })
+      return
+    }
+    const lines = Object.entries(options).map(([name, value]) => `    ${name} = "${value}"`)
+    const stanza = `audit "socket" "${PATH}" {\n  options {\n${lines.join('\n')}\n  }\n}`
+    await configure(cluster, `cat >> ${cluster.paths.config} << 'END'\n${stanza}\nEND`)
+  },
+  witness: (cluster) => [
+    async () => {
+      const api = cluster.vault('balancer')
+      const status = await health(api)
+      const hasResponded = await api
+        .call('GET', 'secret/data/drill/canary', { withinMs: 3000 })
+        .then(
+          () => true,
+          (error) => {
+            // A sealed or leaderless server responds at once, and serves no request.
+            if (error instanceof VaultError && error.status >= 500) throw error
+            return error instanceof VaultError
+          },
+        )
+      if (hasResponded) throw new NotYet('requests get a response')
+      return `the ${status} reports healthy, and a request got no response within 3 s`
+    },
+  ],
+  async heal(cluster, fault) {
+    await LOG_HOST.heal?.(cluster, fault)
+    // A procedure may have added rules for the same log host.
+    await each(fault.on, (node) => deleteRules(cluster.can.firewall, node, `dport ${LOG_PORT}`))
+    if (products[cluster.product].auditBy === 'api') {
+      await cluster.vault('balancer').call('DELETE', `sys/audit/${PATH}`, { withinMs: 30_000 })
+    } else await configure(cluster, `sed -i '/^audit "socket"/,/^}/d' ${cluster.paths.config}`)
+  },
+}
+
+/** Changes the configuration of all nodes, and reloads it. */
+async function configure(cluster: Cluster, script: string): Promise<void> {
+  for (const node of cluster.nodes) {
+    await (await cluster.tools(node)).script(script)
+    await cluster.server(node).kill('SIGHUP')
+  }
+}
+
+export const AUDIT_FAULTS = [AUDIT_BLOCKED]
+
+/**
+ * Adds a socket audit device whose log host drops all packets. Every request waits for seconds,
+ * while the health checks pass. Needs `firewall` and `logins`.
+ * @example fault: auditBlocked()
+ */
+export const auditBlocked = (): Fault => aim(AUDIT_BLOCKED)

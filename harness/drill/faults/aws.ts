@@ -1,0 +1,147 @@
+import { kmsClient } from '../../cluster/aws/aws.ts'
+import { type AwsError, BLOCKAGES, type Blockage } from '../../cluster/capabilities.ts'
+import type { Cluster, ClusterWith } from '../../cluster/cluster.ts'
+import { NotYet } from '../../lib/until.ts'
+import {
+  aim,
+  type Fault,
+  type FaultKind,
+  type PlannedFault,
+  type Selector,
+  type Settings,
+} from './fault.ts'
+
+/**
+ * Faults of AWS, for one host or for all. Nodes call only the KMS. The operator's host also calls
+ * S3, so a fault on `operator` breaks backups.
+ */
+
+const UNREACHABLE: FaultKind<'awsLink'> = {
+  needs: ['awsLink'],
+  name: 'aws-unreachable',
+  description:
+    'makes AWS unreachable from a host: the KMS for a node, and also S3 for the operator',
+  keepsWrites: true,
+  selectors: ['all', 'operator', '<node>'],
+  settings: {
+    how: { default: 'refused', description: 'how connections fail', choices: BLOCKAGES },
+  },
+  prepare: prepareLinks,
+  async inject({ can }, { id, on, settings }) {
+    for (const host of on) await can.awsLink.block(host, settings.how as Blockage, id)
+  },
+  witness: (cluster, { on }) =>
+    on.map((host) => async () => {
+      const response = await cluster.can.awsLink.probe(host)
+      if (response.startsWith('HTTP')) throw new NotYet(`${host} reaches AWS`)
+      const { ok } = await fetch(`${cluster.data.awsUrl}/_localstack/health`)
+      if (!ok) throw new Error('LocalStack itself is down')
+      return `${host} gets no response from AWS (${response}), and other hosts do`
+    }),
+  async heal({ can }, { id, on, settings }) {
+    for (const host of on) await can.awsLink.unblock(host, settings.how as Blockage, id)
+  },
+}
+
+async function prepareLinks({ can }: ClusterWith<'awsLink'>, { on }: PlannedFault) {
+  await Promise.all(on.map(can.awsLink.prepare))
+  return {}
+}
+
+const ERRORS = {
+  throttled: { status: 400, type: 'ThrottlingException' },
+  denied: { status: 400, type: 'AccessDeniedException' },
+  internal: { status: 500, type: 'KMSInternalException' },
+} as const
+
+const errorOf = ({ error }: Settings): AwsError => ERRORS[error as keyof typeof ERRORS]
+
+const ERROR: FaultKind<'awsLink'> = {
+  needs: ['awsLink'],
+  name: 'aws-error',
+  description: 'makes every AWS call of a host fail with an API error',
+  keepsWrites: true,
+  selectors: ['all', 'operator', '<node>'],
+  settings: {
+    error: { default: 'throttled', description: 'the API error', choices: Object.keys(ERRORS) },
+  },
+  prepare: prepareLinks,
+  inject: ({ can }, { id, on, settings }) => can.awsLink.failWith(on, errorOf(settings), id),
+  witness: (cluster, { on, settings }) =>
+    on.map((host) => async () => {
+      const { status, type } = errorOf(settings)
+      const response = await cluster.can.awsLink.probe(host)
+      if (response.includes(` ${status} `)) return `${host} gets ${status} (${type}) from AWS`
+      if (response.startsWith('HTTP')) throw new NotYet(`${host} gets ${response} from AWS`)
+      throw new Error(`${host} gets no response from AWS (${response})`)
+    }),
+  heal: ({ can }, { id, on }) => can.awsLink.endFailure(on, id),
+}
+
+const KEY_PENDING_DELETION: FaultKind = {
+  name: 'kms-key-pending-deletion',
+  description: 'schedules the KMS key for deletion in 7 days: a node that restarts stays sealed',
+  selectors: ['all'],
+  isRepairable: true,
+  keepsWrites: true,
+  changes: (_, { found }) => [`changes kms-keys ${found.key}`],
+  // A procedure may have rotated the cluster's original key.
+  prepare: async (cluster) => ({ key: (await sealKey(cluster))?.KeyId ?? '' }),
+  async inject(cluster, { found }) {
+    const { ScheduleKeyDeletionCommand } = await import('@aws-sdk/client-kms')
+    using kms = await kmsClient(cluster.data.awsUrl)
+    const KeyId = String(found.key)
+    await kms.send(new ScheduleKeyDeletionCommand({ KeyId, PendingWindowInDays: 7 }))
+  },
+  witness: (cluster) => [
+    async () => {
+      // A key whose deletion was cancelled is disabled, so the fault is still active.
+      const state = (await sealKey(cluster))?.KeyState
+      if (state === 'Enabled') throw new NotYet('the key is enabled')
+      return `the state of the KMS key is ${state}`
+    },
+  ],
+  async heal(cluster, { found }) {
+    const { CancelKeyDeletionCommand, EnableKeyCommand } = await import('@aws-sdk/client-kms')
+    using kms = await kmsClient(cluster.data.awsUrl)
+    const KeyId = String(found.key)
+    await kms.send(new CancelKeyDeletionCommand({ KeyId })).catch(() => {}) // it was not pending
+    await kms.send(new EnableKeyCommand({ KeyId }))
+  },
+}
+
+/** The key that the seal's alias points to. */
+async function sealKey({ data, names }: Cluster) {
+  const { DescribeKeyCommand } = await import('@aws-sdk/client-kms')
+  using kms = await kmsClient(data.awsUrl)
+  return (await kms.send(new DescribeKeyCommand({ KeyId: names.kmsAlias }))).KeyMetadata
+}
+
+export const AWS_FAULTS = [UNREACHABLE, ERROR, KEY_PENDING_DELETION]
+
+/**
+ * Makes AWS unreachable: the KMS for a node, and also S3 for `operator`. Needs `awsLink`.
+ * @param how connections fail; `refused` by default
+ * @throws {WrongInput} for an unknown mode
+ * @example fault: awsUnreachable('all', 'timeout')
+ */
+export const awsUnreachable = <const S extends string>(
+  selector: Selector<S>,
+  how: Blockage = 'refused',
+): Fault => aim(UNREACHABLE, selector, { how })
+
+/**
+ * Makes every AWS call of a host fail with an API error. Needs `awsLink`.
+ * @throws {WrongInput} for an unknown error
+ * @example fault: awsError('operator', 'denied')
+ */
+export const awsError = <const S extends string>(
+  selector: Selector<S>,
+  error: 'throttled' | 'denied' | 'internal',
+): Fault => aim(ERROR, selector, { error })
+
+/**
+ * Schedules the auto-unseal key for deletion. A node that restarts stays sealed.
+ * @example fault: [kmsKeyPendingDeletion(), kill('all')]
+ */
+export const kmsKeyPendingDeletion = (): Fault => aim(KEY_PENDING_DELETION)

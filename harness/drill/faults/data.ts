@@ -1,0 +1,360 @@
+import { hash } from 'node:crypto'
+import { s3Client } from '../../cluster/aws/aws.ts'
+import type { Cluster } from '../../cluster/cluster.ts'
+import { auditDiskOf, dataDiskOf } from '../../cluster/disks.ts'
+import { type Damage, damageObject } from '../../cluster/snapshot/damage.ts'
+import { health, listKeys, VaultApi, VaultError } from '../../cluster/vault/api.ts'
+import { HttpClient } from '../../lib/http.ts'
+import { minutes } from '../../lib/time.ts'
+import { messageOf, NotYet, pause } from '../../lib/until.ts'
+import { WrongInput } from '../../lib/wrong-input.ts'
+import type { SitePaths } from '../../verdict/record/plan.ts'
+import { aim, type Fault, type FaultKind, type Selector, startTools } from './fault.ts'
+import { each } from './processes.ts'
+
+/** Faults of disks, stored data, certificates and backups. */
+
+const FILLING = '.drill-filling'
+
+function diskFull(
+  name: string,
+  description: string,
+  diskOf: (paths: SitePaths) => string,
+  option: string,
+): FaultKind<'disk'> {
+  return {
+    needs: ['disk'],
+    name,
+    description,
+    selectors: ['leader', 'standby', '<node>'],
+    async prepare(cluster, { on }) {
+      for (const node of on) {
+        const tools = await cluster.tools(node)
+        // Fill only a small tmpfs, never the disk of the Docker host.
+        const isLimited = (
+          await tools.script(`grep -c ' ${diskOf(cluster.paths)} tmpfs' /proc/mounts || true`)
+        ).trim()
+        if (isLimited !== '1')
+          throw new WrongInput(
+            `${node} has no size-limited disk: set cluster.${option} in the scenario`,
+          )
+      }
+      return {}
+    },
+    async inject(cluster, { on }) {
+      const file = `${diskOf(cluster.paths)}/${FILLING}`
+      const script = `dd if=/dev/zero of=${file} bs=1M 2>/dev/null; dd if=/dev/zero of=${file} bs=4k oflag=append conv=notrunc 2>/dev/null; true`
+      for (const node of on) await (await cluster.tools(node)).script(script, 60_000)
+    },
+    witness: (cluster, { on }) =>
+      on.map((node) => async () => {
+        const tools = await cluster.tools(node)
+        const free = (
+          await tools.script(`df --output=avail ${diskOf(cluster.paths)} | tail -1`)
+        ).trim()
+        if (free !== '0') throw new NotYet(`${free} KiB are free on ${node}`)
+        return `df reports 0 bytes free on ${node}`
+      }),
+    async heal(cluster, { on }) {
+      for (const node of on) {
+        await (await cluster.tools(node)).script(`rm -f ${diskOf(cluster.paths)}/${FILLING}`)
+        // The server may have exited because its disk was full.
+        await cluster.server(node).start()
+      }
+    },
+  }
+}
+
+const DATA_DISK_FULL = diskFull(
+  'data-disk-full',
+  'fills the data disk of a node',
+  dataDiskOf,
+  'dataMiB',
+)
+
+const AUDIT_DISK_FULL = diskFull(
+  'audit-disk-full',
+  'fills the audit disk of a node: requests fail, and the node reports healthy',
+  auditDiskOf,
+  'auditMiB',
+)
+
+const DISK_HANGS: FaultKind<'disk'> = {
+  needs: ['disk'],
+  name: 'disk-hangs',
+  description:
+    'makes writes to the data disk of a node hang without an error: a leader stays the leader',
+  selectors: ['leader', 'standby', '<node>'],
+  prepare: startTools,
+  inject: ({ can }, { id, on }) => each(on, (node) => can.disk.holdWrites(node, id)),
+  // Every node writes client data to its disk, standbys too.
+  witness: (cluster, fault) =>
+    fault.on.map((node) => async () => {
+      const why = await cluster.can.disk.whyNotHeld(node, fault.id)
+      if (why !== undefined) throw new NotYet(why)
+      // A procedure may have stopped this server.
+      if (!(await cluster.server(node).state())?.running) throw new NotYet(`${node} is not running`)
+      const newest = `find ${cluster.paths.data} -type f -printf '%T@\\n' | sort -n | tail -n 1`
+      const tools = await cluster.tools(node)
+      const before = await tools.script(newest)
+      const body = { data: {} }
+      await Promise.all([
+        cluster
+          .vault('balancer')
+          .call('POST', 'secret/data/drill/canary', { body })
+          .catch(() => {}),
+        pause(2000),
+      ])
+      if ((await tools.script(newest)) !== before)
+        throw new NotYet(`the disk of ${node} accepts writes`)
+      return `${node} is running, and no write reached its disk for 2 s`
+    }),
+  heal: ({ can }, { id, on }) => each(on, (node) => can.disk.releaseWrites(node, id)),
+}
+
+const DATA_FILE_DAMAGED: FaultKind = {
+  name: 'data-file-damaged',
+  description: 'kills a node, overwrites the first 8 MiB of vault.db, and starts the node again',
+  selectors: ['standby', 'leader', '<node>'],
+  isRepairable: true,
+  prepare: startTools,
+  async inject(cluster, { on }) {
+    // More than the two meta pages: Kubernetes may restart the server, which rewrites them.
+    const script = `dd if=/dev/urandom of=${cluster.paths.data}/vault.db bs=1M count=8 conv=notrunc 2>/dev/null`
+    for (const node of on) {
+      const tools = await cluster.tools(node)
+      await cluster.server(node).kill('SIGKILL')
+      await tools.script(script)
+      // Not `start`: after earlier crashes, the kubelet's back-off would outlast the wait for the witness.
+      await cluster.server(node).restart()
+    }
+  },
+  witness: (cluster, { on }) =>
+    on.map((node) => async () => {
+      if ((await cluster.server(node).state())?.running) {
+        // A server with a corrupt file runs for a moment, but it does not respond.
+        throw new NotYet(`${node} is ${await health(cluster.vault(node))}`)
+      }
+      const log = await cluster.server(node).logs(20)
+      const line = log.split('\n').find((each) => /invalid database|bolt|checksum/i.test(each))
+      if (line === undefined) throw new Error(`the log of ${node} does not name its data file`)
+      return `${node} has exited: ${line.trim().slice(0, 160)}`
+    }),
+}
+
+const CERTIFICATE_EXPIRED: FaultKind<'certificates'> = {
+  needs: ['certificates'],
+  name: 'certificate-expired',
+  description:
+    'installs an expired TLS certificate on a node: a leader stays the leader, and new connections fail',
+  selectors: ['leader', 'standby', 'all', '<node>'],
+  isRepairable: true,
+  keepsWrites: true,
+  async prepare({ names }) {
+    if (!names.tls) throw new WrongInput('"certificate-expired" needs TLS, and the nodes have none')
+    return {}
+  },
+  // One after the other: none may still be under way when an error starts the healing.
+  async inject({ can }, { on }) {
+    for (const node of on) await can.certificates.install(node, -minutes(1))
+  },
+  witness: (cluster, { on }) =>
+    on.map((node) => async () => {
+      const http = new HttpClient(cluster.endpoint(node), { keepAlive: false })
+      const status = await health(new VaultApi(node, http)).catch((error) => {
+        if (messageOf(error).includes('certificate has expired')) return undefined
+        throw error
+      })
+      if (status === undefined) return `clients reject ${node}: its certificate has expired`
+      throw new NotYet(`clients trust ${node}, and it is ${status}`)
+    }),
+  heal: ({ can }, { on }) => each(on, can.certificates.install),
+}
+
+const SECRETS_DELETED: FaultKind = {
+  name: 'secrets-deleted',
+  description: 'deletes all secrets under a path, with their metadata and all versions',
+  selectors: ['leader'],
+  settings: { path: { default: 'tenants', description: 'path in the mount secret/' } },
+  isRepairable: true,
+  async prepare(cluster, { settings: { path } }) {
+    const secrets = await fingerprintsBelow(cluster, String(path))
+    if (secrets.size === 0) throw new WrongInput(`there is no secret below secret/${path}`)
+    return Object.fromEntries(secrets)
+  },
+  async inject(cluster, { found }) {
+    for (const secret of Object.keys(found)) {
+      await cluster.vault('balancer').call('DELETE', `secret/metadata/${encodePath(secret)}`)
+    }
+  },
+  // A secret is back only with the value that it had before the fault.
+  witness: (cluster, { found, settings: { path } }) => [
+    async () => {
+      const now = await fingerprintsBelow(cluster, String(path))
+      const all = Object.keys(found)
+      const [first, ...more] = all.filter((secret) => now.get(secret) !== found[secret])
+      if (first === undefined)
+        throw new NotYet(`all secrets below secret/${path} have their values`)
+      const example = now.has(first) ? `${first}, which has another value` : first
+      return `${more.length + 1} of ${all.length} secrets below secret/${path} are gone, such as ${example}`
+    },
+  ],
+}
+
+/**
+ * The paths of all secrets below `secret/PATH`, recursively.
+ * @param path of a folder, with or without the last slash; empty: the whole mount
+ * @param skipped folders that are left out
+ */
+export async function secretsBelow(
+  cluster: Cluster,
+  path: string,
+  skipped: readonly string[] = [],
+): Promise<readonly string[]> {
+  const folder = path.replace(/(?<=[^/])$/, '/')
+  if (skipped.includes(folder.slice(0, -1))) return []
+  const keys = await listKeys(cluster.vault('balancer'), `secret/metadata/${encodePath(folder)}`)
+  const below = keys.map((key) =>
+    key.endsWith('/') ? secretsBelow(cluster, folder + key, skipped) : [folder + key],
+  )
+  return (await Promise.all(below)).flat()
+}
+
+/** Those of {@link secretsBelow} that are not deleted: path → hash of its keys and values. */
+export async function fingerprintsBelow(
+  ...[cluster, ...where]: Parameters<typeof secretsBelow>
+): Promise<ReadonlyMap<string, string>> {
+  type Response = { readonly data: { readonly data: object } }
+  const vault = cluster.vault('balancer')
+  const found = new Map<string, string>()
+  for (const secret of await secretsBelow(cluster, ...where)) {
+    try {
+      const { data } = await vault.call<Response>('GET', `secret/data/${encodePath(secret)}`)
+      found.set(secret, hash('sha256', JSON.stringify(data.data))) // the server sorts the keys
+    } catch (error) {
+      if (!(error instanceof VaultError && error.status === 404)) throw error
+    }
+  }
+  return found
+}
+
+const encodePath = (path: string): string => path.split('/').map(encodeURIComponent).join('/')
+
+const DAMAGES: Readonly<Record<string, Damage>> = {
+  cut: (file, bytes) => file.truncate(Math.floor(bytes * 0.9)),
+  async flipped(file, bytes) {
+    const middle = Math.floor(bytes / 2)
+    const { buffer } = await file.read(Buffer.alloc(1), 0, 1, middle)
+    await file.write(Buffer.of(buffer.readUInt8() ^ 1), 0, 1, middle)
+  },
+  empty: (file) => file.truncate(0),
+}
+
+const BACKUP_DAMAGED: FaultKind = {
+  name: 'backup-damaged',
+  description: 'overwrites the newest backup in the bucket with a corrupt copy, or deletes it',
+  keepsWrites: true,
+  selectors: ['operator'],
+  settings: {
+    how: {
+      default: 'cut',
+      description: 'the kind of damage',
+      choices: [...Object.keys(DAMAGES), 'deleted'],
+    },
+  },
+  changes: (_, { found, settings }) => [
+    `${settings.how === 'deleted' ? 'removes' : 'changes'} backups */${found.key}`,
+  ],
+  async prepare(cluster) {
+    const newest = await newestBackup(cluster)
+    if (newest === undefined) throw new WrongInput('there is no backup')
+    return newest
+  },
+  async inject(cluster, { found: { key }, settings: { how } }) {
+    const { DeleteObjectCommand } = await import('@aws-sdk/client-s3')
+    using s3 = await s3Client(cluster.data.awsUrl)
+    const at = { Bucket: cluster.names.bucket, Key: String(key) }
+    if (how === 'deleted') await s3.send(new DeleteObjectCommand(at))
+    else await damageObject(s3, at, DAMAGES[String(how)] as Damage, 'kept')
+  },
+  witness: (cluster, { found: { key, etag } }) => [
+    async () => {
+      const now = await newestBackup(cluster)
+      if (now?.key === key && now?.etag === etag) throw new NotYet(`${key} is unchanged`)
+      return `${key} was changed or deleted in the bucket`
+    },
+  ],
+}
+
+async function newestBackup(cluster: Cluster): Promise<{ key: string; etag: string } | undefined> {
+  const { ListObjectsV2Command } = await import('@aws-sdk/client-s3')
+  using s3 = await s3Client(cluster.data.awsUrl)
+  const { Contents = [] } = await s3.send(
+    new ListObjectsV2Command({ Bucket: cluster.names.bucket }),
+  )
+  const sorted = Contents.toSorted((a, b) => Number(b.LastModified) - Number(a.LastModified))
+  const [newest] = sorted
+  return newest && { key: newest.Key ?? '', etag: newest.ETag ?? '' }
+}
+
+export const DATA_FAULTS = [
+  DATA_DISK_FULL,
+  AUDIT_DISK_FULL,
+  DISK_HANGS,
+  DATA_FILE_DAMAGED,
+  CERTIFICATE_EXPIRED,
+  SECRETS_DELETED,
+  BACKUP_DAMAGED,
+]
+
+/**
+ * Fills the data disk of a node; by default of the leader. Needs `disk` and `cluster.dataMiB`.
+ * @example scenario('Disk full', { cluster: { dataMiB: 256 }, fault: dataDiskFull('leader'), … })
+ */
+export const dataDiskFull = <const S extends string>(selector?: Selector<S>): Fault =>
+  aim(DATA_DISK_FULL, selector)
+
+/**
+ * Fills the audit disk of a node; by default of the leader. Requests fail, and the node reports
+ * healthy. Needs `disk` and `cluster.auditMiB`.
+ * @example scenario('Audit full', { cluster: { auditMiB: 64 }, fault: auditDiskFull('leader'), … })
+ */
+export const auditDiskFull = <const S extends string>(selector?: Selector<S>): Fault =>
+  aim(AUDIT_DISK_FULL, selector)
+
+/**
+ * Makes writes to the data disk of a node hang; by default of the leader. Needs `disk`, and a
+ * kernel with userfaultfd.
+ * @example fault: diskHangs('leader')
+ */
+export const diskHangs = <const S extends string>(selector?: Selector<S>): Fault =>
+  aim(DISK_HANGS, selector)
+
+/**
+ * Corrupts `vault.db` of a node; by default of one standby. Only a procedure can repair it.
+ * @example fault: dataFileDamaged('standby')
+ */
+export const dataFileDamaged = <const S extends string>(selector?: Selector<S>): Fault =>
+  aim(DATA_FILE_DAMAGED, selector)
+
+/**
+ * Installs an expired TLS certificate on a node; by default on the leader. Needs `certificates`.
+ * @example fault: certificateExpired('leader')
+ */
+export const certificateExpired = <const S extends string>(selector?: Selector<S>): Fault =>
+  aim(CERTIFICATE_EXPIRED, selector)
+
+/**
+ * Deletes all secrets under `secret/PATH`, with all versions. The injection fails if there are none.
+ * @example fault: secretsDeleted('tenants')
+ */
+export const secretsDeleted = (path: string): Fault => aim(SECRETS_DELETED, undefined, { path })
+
+/**
+ * Damages the newest backup in the bucket. The injection fails if there is none.
+ * @param how `cut` truncates it to 90 %, `flipped` flips one bit
+ * @throws {WrongInput} for an unknown kind of damage
+ * @example fault: backupDamaged('flipped')
+ */
+export const backupDamaged = (how: 'cut' | 'flipped' | 'empty' | 'deleted'): Fault =>
+  aim(BACKUP_DAMAGED, undefined, { how })

@@ -1,0 +1,397 @@
+import { type Capability, REQUIREMENTS } from '../../cluster/capabilities.ts'
+import type { Cluster, ClusterWith } from '../../cluster/cluster.ts'
+import { nearest } from '../../lib/nearest.ts'
+import { lastSeen, NotYet, until, type Wait } from '../../lib/until.ts'
+import { WrongInput } from '../../lib/wrong-input.ts'
+import { findNode } from '../../project/network.ts'
+import type { ChangeRule } from '../../verdict/record/changes.ts'
+import type { EventLog } from '../../verdict/record/event-log.ts'
+import type { NetworkNames } from '../../verdict/record/plan.ts'
+
+/**
+ * A fault as a scenario or a user requests it. Nothing happens until it is injected.
+ * @example const fault: Fault = kill('leader')
+ */
+export type Fault = {
+  readonly kind: FaultKind
+  /** See `Selector`. It is resolved to hosts at the time of the injection. */
+  readonly selector: string
+  readonly settings: Settings
+}
+
+/**
+ * Selects the hosts of a fault: `leader`, `standby` (one), `standbys`, `all` (nodes), `first`,
+ * `second` or `third` (of `site.hosts`), a node name, `balancer`, `operator`, or a comma-separated list.
+ * The compiler finds a misspelled word. Node names are checked when the fault is planned.
+ * @example const marker = <const S extends string>(selector: Selector<S>) => aim(MARKER, selector)
+ */
+export type Selector<S extends string> = [UnknownParts<S>] extends [never] ? S : SelectorPart
+
+type SelectorPart = (typeof ROLES)[number] | `${string}${'-' | '.' | number}${string}`
+
+type UnknownParts<S extends string> = string extends S
+  ? never
+  : S extends `${infer First},${infer Rest}`
+    ? UnknownParts<First> | UnknownParts<Rest>
+    : S extends ` ${infer Trimmed}`
+      ? UnknownParts<Trimmed>
+      : Exclude<S, SelectorPart>
+
+export type Settings = Readonly<Record<string, number | string>>
+
+/**
+ * A fault whose selector is resolved. Each function of a `FaultKind` gets it.
+ * @example inject: (cluster, { on: [node] }: PlannedFault) => cluster.server(node).restart()
+ */
+export type PlannedFault = {
+  /** Unique within the cluster. Names what the fault creates, such as a firewall chain. */
+  readonly id: number
+  readonly kind: FaultKind
+  /** The selected hosts. */
+  readonly on: readonly [string, ...string[]]
+  /** Validated, with the defaults filled in. */
+  readonly settings: Settings
+  /** The result of `prepare`. */
+  readonly found: Readonly<Record<string, string | number>>
+}
+
+/**
+ * Defines a fault: how to inject it, how to prove that it is active, and how to heal it.
+ * @example
+ * const MARKER: FaultKind = {
+ *   name: 'marker',
+ *   description: 'creates a file on a node',
+ *   selectors: ['leader', '<node>'],
+ *   async inject(cluster, { on }) {
+ *     for (const node of on) await (await cluster.tools(node)).script('touch /tmp/marker')
+ *   },
+ *   witness: (cluster, { on }) =>
+ *     on.map((node) => async () => {
+ *       if (await (await cluster.tools(node)).has('/tmp/marker')) return `${node} has the file`
+ *       throw new NotYet(`${node} has no such file`)
+ *     }),
+ * }
+ */
+export type FaultKind<C extends Capability = never> = Needs<C> & {
+  readonly name: string
+  /** One sentence that says what it does. */
+  readonly description: string
+  /** The useful selectors, for the documentation. The first one is the default. */
+  readonly selectors: readonly [string, ...string[]]
+  /** Its settings, with their defaults and bounds. */
+  readonly settings?: Readonly<Record<string, Setting>>
+  /** A procedure can repair it, so it must be gone after the procedure. Others can only be mitigated. */
+  readonly isRepairable?: true
+  /** A restart of its servers ends it, so a service manager may do that without anybody's help. */
+  readonly endsWithRestart?: true
+  /** It cannot lose an acknowledged write, so no burst of writes precedes it. */
+  readonly keepsWrites?: true
+  /** Whether it acts between nodes, and so cannot affect a single one. */
+  isBetweenNodes?(fault: Pick<Fault, 'selector' | 'settings'>): boolean
+  /** The metric that it changes, where only an alert rule on that metric can notice it. */
+  metricOf?(settings: Settings): string
+  /** What it or its healing changes, such as `adds audit-devices remote/`. No procedure is blamed for that. */
+  changes?(cluster: ClusterWith<C>, fault: PlannedFault): readonly ChangeRule[]
+  /** Collects what the other functions need, and starts their tools. Changes nothing else. */
+  prepare?(cluster: ClusterWith<C>, fault: PlannedFault): Promise<PlannedFault['found']>
+  inject(cluster: ClusterWith<C>, fault: PlannedFault): Promise<void>
+  /** Proves the fault by other means than `inject` uses: one probe for each affected place. */
+  witness(cluster: ClusterWith<C>, fault: PlannedFault): readonly Probe[]
+  /**
+   * Finds where it is still active; by default, the witness does. For a witness that stays true after
+   * a repair, such as "this process is gone".
+   */
+  remains?(cluster: ClusterWith<C>, fault: PlannedFault): readonly Probe[]
+  /** Timeout of the witness in milliseconds; 30 s by default. */
+  seenWithinMs?(fault: PlannedFault): number
+  /**
+   * Must be idempotent, and must work after a partial injection. A fault without it can only be
+   * repaired by a procedure.
+   */
+  heal?(cluster: ClusterWith<C>, fault: PlannedFault): Promise<void>
+}
+
+/** The capabilities that a fault uses. Its functions find them in `cluster.can`. */
+type Needs<C extends Capability> = [C] extends [never]
+  ? { readonly needs?: readonly Capability[] }
+  : { readonly needs: readonly C[] }
+
+/**
+ * Checks that a fault is active in one place, and returns the evidence as a sentence for the report.
+ * @throws {NotYet} if it is not active. Any other error means that the state is unknown.
+ * @example
+ * const isStopped: Probe = async () => {
+ *   if ((await cluster.server(node).state())?.running) throw new NotYet(`${node} is running`)
+ *   return `${node} has exited`
+ * }
+ */
+export type Probe = () => Promise<string>
+
+type Setting = {
+  readonly default: number | string
+  readonly description: string
+  /** The allowed values of a string. */
+  readonly choices?: readonly string[]
+  readonly min?: number
+  readonly max?: number
+}
+
+/**
+ * Creates a fault from its kind, a selector (see `Selector`) and settings. Both have defaults in the kind.
+ * @throws {WrongInput} for an unknown setting, or a value out of bounds
+ * @example fault: aim(MARKER, 'standbys')
+ */
+export function aim(kind: FaultKind, selector = kind.selectors[0], settings: Settings = {}): Fault {
+  const known = kind.settings ?? {}
+  for (const name of Object.keys(settings)) {
+    if (!(name in known)) {
+      const names = Object.keys(known).join(', ') || 'none'
+      throw new WrongInput(`${kind.name} has no setting "${name}"; it has: ${names}`)
+    }
+  }
+  const values = Object.entries(known).map(([name, setting]) => {
+    const value = settings[name] ?? setting.default
+    const { choices, min = 0, max = Number.MAX_SAFE_INTEGER } = setting
+    if (choices?.includes(String(value)) === false) {
+      throw new WrongInput(`${name} of ${kind.name} is ${choices.join(' or ')}, not "${value}"`)
+    }
+    if (typeof setting.default === 'string') return [name, String(value)]
+    const number = Number(value)
+    if (value === '' || !(number >= min && number <= max)) {
+      throw new WrongInput(
+        `${name} of ${kind.name} is a number from ${min} to ${max}, not "${value}"`,
+      )
+    }
+    return [name, number]
+  })
+  return { kind, selector, settings: Object.fromEntries(values) }
+}
+
+const POSITIONS = ['first', 'second', 'third'] as const
+const ROLES = [
+  'leader',
+  'standby',
+  'standbys',
+  'all',
+  ...POSITIONS,
+  'balancer',
+  'operator',
+] as const
+
+/**
+ * Checks a selector against the nodes of a cluster, which are `names.hosts`.
+ * @throws {WrongInput} with the nearest valid selector
+ */
+export function checkSelector(selector: string, names: NetworkNames): void {
+  const known: readonly string[] = [...ROLES, ...names.hosts]
+  const unknown = partsOf(selector).find((part) => !known.includes(findNode(part, names) ?? part))
+  if (unknown === undefined) return
+  const [near] = nearest(unknown, ROLES)
+  const hint = near === undefined ? 'use' : `did you mean ${near}? Use`
+  throw new WrongInput(`unknown selector "${unknown}"; ${hint} one of: ${known.join(', ')}`)
+}
+
+const OF_PEERS: readonly string[] = ['standby', 'standbys', 'second', 'third']
+
+/** Whether a fault needs a cluster of several nodes. */
+export const needsPeers = (fault: Fault): boolean =>
+  fault.kind.isBetweenNodes?.(fault) === true ||
+  partsOf(fault.selector).some((part) => OF_PEERS.includes(part))
+
+const partsOf = (selector: string): readonly string[] =>
+  selector.split(',').map((part) => part.trim())
+
+/**
+ * Resolves the selector and prepares the fault. The cluster is not changed yet.
+ * @throws {WrongInput} if it cannot be injected, or is already active: the witness would then prove
+ *   nothing.
+ */
+export async function planFault(
+  cluster: Cluster,
+  { kind, selector, settings }: Fault,
+  id: number,
+): Promise<PlannedFault> {
+  const lacking = kind.needs?.find((name) => cluster.can[name] === undefined)
+  if (lacking !== undefined) {
+    const need = `the capability "${lacking}", which this cluster lacks: ${REQUIREMENTS[lacking]}`
+    throw new WrongInput(`"${kind.name}" needs ${need}`)
+  }
+  if (cluster.nodes.length === 1 && needsPeers({ kind, selector, settings })) {
+    throw new WrongInput(
+      `"${kind.name} ${selector}" needs at least 3 nodes, and this cluster has 1`,
+    )
+  }
+  const chosen = { id, kind, on: await resolveSelector(cluster, selector), settings, found: {} }
+  const planned = { ...chosen, found: (await kind.prepare?.(cluster, chosen)) ?? {} }
+  const what = `the witness can tell whether ${nameOf(planned)} is active already`
+  const { seen, missing } = await until(what, () => probe(cluster, planned), { withinMs: 15_000 })
+  if (missing.length > 0) return planned
+  throw new WrongInput(`${nameOf(planned)} is active already: ${inShort(seen)}`)
+}
+
+/**
+ * Finds out once where a fault is active, and where it is not.
+ * @throws if a probe cannot tell
+ */
+export const probe = (cluster: Cluster, fault: PlannedFault): Promise<Findings> =>
+  runProbes(fault.kind.remains?.(cluster, fault) ?? fault.kind.witness(cluster, fault))
+
+type Findings = { readonly seen: readonly string[]; readonly missing: readonly string[] }
+
+async function runProbes(probes: readonly Probe[]): Promise<Findings> {
+  const results = probes.map(async (check) => {
+    try {
+      return { saw: await check() }
+    } catch (error) {
+      if (error instanceof NotYet) return { missing: error.message }
+      throw error
+    }
+  })
+  const all = await Promise.all(results)
+  return {
+    seen: all.flatMap(({ saw }) => saw ?? []),
+    missing: all.flatMap(({ missing }) => missing ?? []),
+  }
+}
+
+/** Whether the platform ends this fault, without a procedure and before it is healed. */
+const endsByItself = (cluster: Cluster, { kind }: PlannedFault): boolean =>
+  cluster.restartsServers && kind.endsWithRestart === true
+
+/** Waits until a fault is no longer active anywhere. @throws {NeverHappened} with what is still seen */
+export const untilGone = (cluster: Cluster, fault: PlannedFault, wait: Wait): Promise<void> =>
+  until(
+    `${nameOf(fault)} is over`,
+    async () => {
+      const { seen } = await probe(cluster, fault)
+      if (seen.length > 0) throw new NotYet(inShort(seen))
+    },
+    wait,
+  )
+
+/**
+ * Injects planned faults concurrently, and waits until each one is witnessed everywhere. Events
+ * record when each was issued and when it took effect.
+ */
+export async function injectFaults(
+  cluster: Cluster,
+  faults: readonly PlannedFault[],
+  events: EventLog,
+  signal?: AbortSignal,
+): Promise<void> {
+  const injections = faults.map(async (fault) => {
+    const { id, kind, on } = fault
+    for (const node of on) cluster.touched.add(node)
+    const issued = events.clock.now()
+    await kind.inject(cluster, fault)
+    events.add({
+      type: 'fault',
+      fault: id,
+      kind: kind.name,
+      nodes: on,
+      issued,
+      effective: events.clock.now(),
+      isFinal: kind.heal === undefined,
+      ...(kind.keepsWrites && { keepsWrites: true }),
+      ...(kind.endsWithRestart && { endsWithRestart: true }),
+      ...(endsByItself(cluster, fault) && { endsByItself: true }),
+    })
+    const probeEverywhere = async () => {
+      const { seen, missing } = await runProbes(kind.witness(cluster, fault))
+      if (missing.length > 0) throw new NotYet(inShort(missing))
+      return inShort(seen)
+    }
+    const wait = { withinMs: kind.seenWithinMs?.(fault) ?? 30_000, signal }
+    await until(`a witness sees ${nameOf(fault)}`, probeEverywhere, wait).then(
+      (saw) => events.add({ type: 'witnessed', fault: id, saw }),
+      (error) => {
+        signal?.throwIfAborted()
+        events.add({ type: 'not-witnessed', fault: id, saw: lastSeen(error) })
+      },
+    )
+  })
+  // Wait for all, even if one fails: a pending injection could finish after the healing.
+  await Promise.allSettled(injections)
+  await Promise.all(injections)
+}
+
+/**
+ * Heals all faults, and only then waits until each is gone: one active fault can trigger the witness
+ * of another. Never throws: it records and returns what it could not heal.
+ */
+export async function healFaults(
+  cluster: Cluster,
+  faults: readonly PlannedFault[],
+  events: EventLog,
+  signal?: AbortSignal,
+): Promise<readonly string[]> {
+  const healing: { fault: PlannedFault; from: number; undone: Promise<void> }[] = []
+  // A server that starts without its KMS or its network exits again, so heal those first.
+  for (const fault of faults.toSorted((a, b) => rank(a) - rank(b))) {
+    const from = events.clock.now()
+    const undone = fault.kind.heal?.(cluster, fault)
+    if (undone !== undefined) healing.push({ fault, from, undone })
+    await undone?.catch(() => {}) // reported below
+  }
+  const wait = { withinMs: 60_000, signal }
+  const left = healing.map(async ({ fault, from, undone }) => {
+    // Some faults can be healed only after a later healing has started a server.
+    const undo = async () => fault.kind.heal?.(cluster, fault)
+    const again = () => until(`${nameOf(fault)} is undone`, undo, { ...wait, everyMs: 1000 })
+    const gone = undone.catch(again).then(() => untilGone(cluster, fault, wait))
+    const failures = await gone.then(() => []).catch((error) => [lastSeen(error)])
+    events.add({ type: 'healed', fault: fault.id, from, left: failures })
+    return failures
+  })
+  return (await Promise.all(left)).flat()
+}
+
+const rank = ({ kind }: PlannedFault): number => (kind.isRepairable ? 1 : 0)
+
+/** Summarizes the results of several probes in one sentence. */
+export const inShort = ([first = '', ...more]: readonly string[]): string =>
+  more.length === 0 ? first : `${first}; ${more.length} more like this`
+
+/** `"kill vault-1, vault-2"`. */
+export const nameOf = ({ kind, on }: PlannedFault): string => `"${kind.name} ${on.join(', ')}"`
+
+/** For `prepare`: maps each node to the result of `find`, or to an empty string. */
+export async function findForEach(
+  nodes: readonly string[],
+  find: (node: string) => Promise<string | undefined>,
+): Promise<PlannedFault['found']> {
+  const found = nodes.map(async (node) => [node, (await find(node)) ?? ''] as const)
+  return Object.fromEntries(await Promise.all(found))
+}
+
+/** For `prepare`. Starting a container takes CPU time from the servers, so do it before the fault. */
+export async function startTools(
+  cluster: Cluster,
+  { on }: PlannedFault,
+): Promise<PlannedFault['found']> {
+  await Promise.all(on.map((host) => cluster.tools(host)))
+  return {}
+}
+
+async function resolveSelector(cluster: Cluster, selector: string): Promise<PlannedFault['on']> {
+  const names = { ...cluster.names, hosts: cluster.nodes }
+  checkSelector(selector, names)
+  const parts = partsOf(selector).map(async (part): Promise<readonly string[]> => {
+    if (part === 'all') return cluster.nodes
+    if (part === 'leader') return [await cluster.waitForLeader()]
+    if (part === 'standbys') return cluster.standbys()
+    if (part === 'standby') return (await cluster.standbys()).slice(0, 1)
+    const position = (POSITIONS as readonly string[]).indexOf(part)
+    return [cluster.nodes[position] ?? findNode(part, names) ?? part]
+  })
+  const [first, ...more] = new Set((await Promise.all(parts)).flat())
+  if (first === undefined) throw new WrongInput(`no running node matches "${selector}"`)
+  return [first, ...more]
+}
+
+export const describeFault = ({ kind, selector, settings }: Fault): string =>
+  [
+    kind.name,
+    selector,
+    ...Object.entries(settings).map(([name, value]) => `${name}=${value}`),
+  ].join(' ')

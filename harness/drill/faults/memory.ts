@@ -1,0 +1,52 @@
+import { NotYet } from '../../lib/until.ts'
+import { aim, type Fault, type FaultKind, type Selector } from './fault.ts'
+import { checkUnreachable, each } from './processes.ts'
+
+/** Enough for the container runtime, and too little for either product to start. */
+const LIMIT_MIB = 10
+
+const OUT_OF_MEMORY: FaultKind<'memory' | 'process'> = {
+  needs: ['memory', 'process'],
+  name: 'out-of-memory',
+  description:
+    'restarts a server with a memory limit that is too low: the kernel kills it at each start',
+  selectors: ['leader', 'standby', 'all', '<node>'],
+  isRepairable: true,
+  // cgroup v1 refuses a limit below the current usage, so the server ends first.
+  inject: (cluster, { on }) =>
+    each(on, async (node) => {
+      await cluster.server(node).kill('SIGKILL')
+      await cluster.can.memory.limit(node, LIMIT_MIB * 2 ** 20)
+      await cluster.server(node).start()
+    }),
+  witness: (cluster, { on }) =>
+    on.map((node) => async () => {
+      if (!(await cluster.can.memory.wasKilled(node))) throw new NotYet(`${node} had no OOM kill`)
+      await checkUnreachable(cluster, node)
+      return `the kernel has killed ${node} for lack of memory`
+    }),
+  // A start clears the record of the kill, and repairs nothing.
+  remains: ({ can }, { on }) =>
+    on.map((node) => async () => {
+      const bytes = (await can.memory.limitOf(node)) ?? Number.POSITIVE_INFINITY
+      if (bytes <= LIMIT_MIB * 2 ** 20) return `${node} may use only ${LIMIT_MIB} MiB`
+      if (await can.memory.wasKilled(node)) return `${node} is down after an OOM kill`
+      throw new NotYet(`${node} has enough memory`)
+    }),
+  heal: (cluster, { on }) =>
+    each(on, async (node) => {
+      if ((await cluster.server(node).state()) === undefined) return // its host was destroyed
+      await cluster.can.memory.limit(node, undefined)
+      await cluster.server(node).start()
+    }),
+}
+
+export const MEMORY_FAULTS = [OUT_OF_MEMORY]
+
+/**
+ * Restarts a server with a cgroup limit of 10 MiB; by default the leader. The kernel kills it at each
+ * start, until the limit is raised. Needs `memory` and `process`.
+ * @example fault: outOfMemory('leader')
+ */
+export const outOfMemory = <const S extends string>(selector?: Selector<S>): Fault =>
+  aim(OUT_OF_MEMORY, selector)

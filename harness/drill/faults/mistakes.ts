@@ -1,0 +1,152 @@
+import type { Cluster } from '../../cluster/cluster.ts'
+import { firstLeader, nodeIs, nodeServes, unseal } from '../../cluster/form-cluster.ts'
+import { describeClusters, findClusters } from '../../cluster/membership.ts'
+import { minutes } from '../../lib/time.ts'
+import { NotYet } from '../../lib/until.ts'
+import { aim, type Fault, type FaultKind, type Selector, startTools } from './fault.ts'
+import { checkUnreachable, each } from './processes.ts'
+
+/**
+ * Mistakes of people and their scripts on the host of a node. They need `logins`, because a pod has no
+ * host that outlives its server.
+ */
+
+const SECOND_INIT: FaultKind<'machine' | 'firewall' | 'logins'> = {
+  needs: ['machine', 'firewall', 'logins'],
+  name: 'second-init',
+  description:
+    'replaces a node with an empty one, and initializes it instead of joining it: it leads a second cluster',
+  selectors: ['standby', '<node>'],
+  isRepairable: true,
+  inject: (cluster, { on }) =>
+    each(on, async (node) => {
+      const { machine, firewall } = cluster.can
+      // With retry_join, the empty node would join before anybody can initialize it.
+      const peers = await Promise.all(cluster.nodes.filter((it) => it !== node).map(firewall.ip))
+      const rule = `OUTPUT -p tcp -d ${peers.join()} --dport ${cluster.names.port} -j REJECT`
+      await (await firewall.shell(node)).script(`iptables -w -I ${rule}`)
+      try {
+        await machine.provide(node)
+        const { rootToken, keys } = await firstLeader(cluster, node, undefined)
+        cluster.secrets.push(rootToken, ...keys)
+      } finally {
+        await (await firewall.shell(node)).script(`iptables -w -D ${rule}`)
+      }
+    }),
+  witness: (cluster) => [
+    async () => {
+      const clusters = await findClusters(cluster)
+      if (clusters.length < 2) throw new NotYet('the nodes that serve belong to one cluster')
+      return describeClusters(clusters)
+    },
+  ],
+}
+
+/** Has the process group of the holder. */
+const HOLDER = '/run/drill-holder'
+
+const DATA_FILE_LOCKED: FaultKind<'process' | 'logins'> = {
+  needs: ['process', 'logins'],
+  name: 'data-file-locked',
+  description: 'restarts a server while another process holds the lock on vault.db: it exits again',
+  selectors: ['standby', 'leader', '<node>'],
+  isRepairable: true,
+  prepare: startTools,
+  inject: (cluster, { on }) =>
+    each(on, async (node) => {
+      const tools = await cluster.tools(node)
+      await cluster.can.process.stop(node)
+      // The child of flock inherits the lock, so a procedure has to end both processes.
+      await tools.script(`setsid flock ${dataFileOf(cluster)} sleep infinity < /dev/null > /dev/null 2>&1 &
+        echo $! > ${HOLDER}
+        while flock -n ${dataFileOf(cluster)} true; do sleep 0.05; done`)
+      await cluster.server(node).start()
+    }),
+  witness: (cluster, { on }) =>
+    on.map((node) => async () => {
+      await checkUnreachable(cluster, node)
+      const [line] =
+        /failed to open bolt file: timeout/.exec(await cluster.server(node).logs(5)) ?? []
+      if (line === undefined) throw new NotYet(`the log of ${node} does not name the lock`)
+      return `${node} is unreachable, and logs "${line}"`
+    }),
+  // The log keeps the message. A server that responds holds the lock itself.
+  remains: (cluster, { on }) =>
+    on.map((node) => async () => {
+      await checkUnreachable(cluster, node)
+      const tools = await cluster.tools(node)
+      const held = await tools.script(`flock -n ${dataFileOf(cluster)} true || echo held`)
+      if (held.trim() !== 'held') throw new NotYet(`the data file of ${node} is not locked`)
+      return `${node} is unreachable, and its data file is locked`
+    }),
+  heal: (cluster, { on }) =>
+    each(on, async (node) => {
+      const tools = await cluster.tools(node)
+      await tools.script(`kill -9 -$(cat ${HOLDER}) 2> /dev/null; rm -f ${HOLDER}`)
+      await cluster.server(node).start()
+      await nodeServes(cluster, node, { withinMs: minutes(1) })
+    }),
+}
+
+const dataFileOf = ({ paths }: Cluster): string => `${paths.data}/vault.db`
+
+const NODE_ID_CHANGED: FaultKind<'process' | 'logins'> = {
+  needs: ['process', 'logins'],
+  name: 'node-id-changed',
+  description:
+    'restarts a node with its data and another node ID, as after a change of node_id or the loss of the file node-id',
+  selectors: ['standby', 'all', '<node>'],
+  isRepairable: true,
+  prepare: startTools,
+  async inject(cluster, { on }) {
+    const { config, data } = cluster.paths
+    // All stop first: a Vault leader removes each node that calls it with an unknown ID.
+    await each(on, cluster.can.process.stop)
+    await each(on, async (node) => {
+      const id = otherIdOf(node)
+      await (await cluster.tools(node)).script(`set -e
+        sed -i -E 's/^(\\s*node_id\\s*=\\s*)"[^"]*"/\\1"${id}"/' ${config}
+        [ ! -e ${data}/node-id ] || printf ${id} > ${data}/node-id`)
+      await cluster.server(node).start()
+      if (cluster.data.options.seal !== 'shamir') return
+      await nodeIs(cluster, node, 'sealed', undefined)
+      await unseal(cluster.vault(node), cluster.data.keys)
+    })
+  },
+  // A server logs its ID each time it starts Raft. No endpoint tells it.
+  witness: (cluster, { on }) =>
+    on.map((node) => async () => {
+      const ids = [...(await cluster.server(node).logs()).matchAll(/LocalID:\\*"([^"\\]+)/g)]
+      const id = ids.at(-1)?.[1] ?? 'unknown'
+      if (id !== otherIdOf(node)) throw new NotYet(`the Raft ID of ${node} is ${id}`)
+      return `${node} has started Raft as ${id}`
+    }),
+}
+
+const otherIdOf = (node: string): string => `renamed-${node}`
+
+export const MISTAKE_FAULTS = [SECOND_INIT, DATA_FILE_LOCKED, NODE_ID_CHANGED]
+
+/**
+ * Replaces a node, by default one standby, with an empty one, and initializes that. Two clusters are
+ * then behind the load balancer. Only a procedure can repair it. Needs `machine`, `firewall` and `logins`.
+ * @example fault: secondInit('standby')
+ */
+export const secondInit = <const S extends string>(selector?: Selector<S>): Fault =>
+  aim(SECOND_INIT, selector)
+
+/**
+ * Lets another process lock `vault.db` of a node, by default of one standby, so that its server does
+ * not start. Needs `process` and `logins`.
+ * @example fault: dataFileLocked('standby')
+ */
+export const dataFileLocked = <const S extends string>(selector?: Selector<S>): Fault =>
+  aim(DATA_FILE_LOCKED, selector)
+
+/**
+ * Restarts a node, by default one standby, with its data and a node ID that Raft does not know. Only a
+ * procedure can repair it. Needs `process` and `logins`.
+ * @example fault: nodeIdChanged('all')
+ */
+export const nodeIdChanged = <const S extends string>(selector?: Selector<S>): Fault =>
+  aim(NODE_ID_CHANGED, selector)

@@ -1,0 +1,48 @@
+import { askPrometheus, reportSuccess } from '../../cluster/monitoring.ts'
+import { formatMs, hours } from '../../lib/time.ts'
+import { NotYet } from '../../lib/until.ts'
+import { aim, type Fault, type FaultKind } from './fault.ts'
+
+const metricOf = ({ job }: Fault['settings']): string => `vault_${job}_success_timestamp`
+
+const JOB_FAILS: FaultKind<'monitoring'> = {
+  needs: ['monitoring'],
+  name: 'job-fails',
+  description: 'backdates or deletes the success metric of a scheduled job in Prometheus',
+  keepsWrites: true,
+  selectors: ['operator'],
+  settings: {
+    job: { default: 'backup', description: 'the job that fails', choices: ['backup', 'verify'] },
+    hours: { default: 26, description: 'hours since its last success; 0 means never' },
+  },
+  isRepairable: true,
+  metricOf,
+  async inject({ can: { monitoring } }, { settings }) {
+    const job = String(settings.job)
+    const ageHours = Number(settings.hours)
+    if (ageHours > 0) await reportSuccess(monitoring, job, Date.now() - hours(ageHours))
+    else await fetch(`${monitoring.pushgateway}/metrics/job/vault-${job}`, { method: 'DELETE' })
+  },
+  witness: ({ can: { monitoring } }, { settings }) => [
+    async () => {
+      const query = `time() - ${metricOf(settings)}`
+      const [age] = await askPrometheus(monitoring, query)
+      if (age === undefined) return 'Prometheus has no successful run'
+      if (settings.hours === 0 || age < 3600 * Number(settings.hours)) {
+        throw new NotYet(`the last success was ${age.toFixed(0)} s ago`)
+      }
+      return `Prometheus has no successful run in the last ${formatMs(hours(Number(settings.hours)))}`
+    },
+  ],
+}
+
+export const MONITORING_FAULTS = [JOB_FAILS]
+
+/**
+ * Makes Prometheus see a scheduled job as failing. Needs `cluster.monitoring`.
+ * @param ageHours hours since the last success; 0 means that it never succeeded
+ * @throws {WrongInput} for an unknown job or a negative age
+ * @example fault: jobFails('backup', 26)
+ */
+export const jobFails = (job: 'backup' | 'verify', ageHours: number): Fault =>
+  aim(JOB_FAILS, undefined, { job, hours: ageHours })

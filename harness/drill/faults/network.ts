@@ -1,0 +1,338 @@
+import type { Destination, Partition, Shape } from '../../cluster/capabilities.ts'
+import type { Cluster } from '../../cluster/cluster.ts'
+import {
+  addRules,
+  bothWays,
+  chainOf,
+  connects,
+  deleteRules,
+  type Rule,
+} from '../../cluster/iptables.ts'
+import { NotYet } from '../../lib/until.ts'
+import { WrongInput } from '../../lib/wrong-input.ts'
+import {
+  aim,
+  type Fault,
+  type FaultKind,
+  type PlannedFault,
+  type Selector,
+  type Settings,
+} from './fault.ts'
+import { each } from './processes.ts'
+
+/**
+ * Network faults. Firewall rules drop packets. Toxiproxy slows links down, because not every kernel
+ * has netem. The harness still reaches each node, so it keeps polling its health.
+ */
+
+// --- dropped packets ---------------------------------------------------------------------------
+
+type Pair = readonly [from: string, to: string]
+
+type Facts = Pick<FaultKind, 'name' | 'description' | 'selectors' | 'keepsWrites'>
+
+const cannotConnect = (pairs: readonly Pair[], connect: (...pair: Pair) => Promise<boolean>) =>
+  pairs.map(([from, to]) => async () => {
+    if (await connect(from, to)) throw new NotYet(`${from} reaches ${to}`)
+    return `${from} cannot connect to ${to}`
+  })
+
+type Cutting = Facts & {
+  readonly cuts: (fault: PlannedFault) => readonly (Rule & { readonly host: string })[]
+  /** Connections that the witness tries. All must fail. */
+  readonly proof: (fault: PlannedFault) => readonly Pair[]
+}
+
+/** A fault that drops packets of any host, by rules of its own. */
+export function cutting({ cuts, proof, ...facts }: Cutting): FaultKind<'firewall'> {
+  const byHost = (fault: PlannedFault) => Map.groupBy(cuts(fault), ({ host }) => host)
+  return {
+    needs: ['firewall'],
+    ...facts,
+    // Starting a container takes CPU time from the servers, so it is done before the fault.
+    async prepare({ can }, fault) {
+      const sources = proof(fault).map(([from]) => from)
+      await each([...new Set([...byHost(fault).keys(), ...sources])], can.firewall.shell)
+      return {}
+    },
+    async inject({ can }, fault) {
+      const all = [...byHost(fault)]
+      await Promise.all(all.map(([host, rules]) => addRules(can.firewall, host, fault.id, rules)))
+    },
+    witness: ({ can }, fault) =>
+      cannotConnect(proof(fault), (from, to) => connects(can.firewall, from, to)),
+    heal: ({ can }, fault) =>
+      each([...byHost(fault).keys()], (host) => deleteRules(can.firewall, host, chainOf(fault.id))),
+  }
+}
+
+type Partitioning = Facts & {
+  readonly scope: Partition['scope']
+  /** The nodes that drop packets, and those that they lose. Default: the selected ones, and all others. */
+  readonly sides?: (fault: PlannedFault) => Sides
+}
+
+type Sides = readonly [own: readonly string[], peers: readonly string[]]
+
+/** A fault between nodes. The target chooses the rules. */
+function partitioning({ scope, sides, ...facts }: Partitioning): FaultKind<'partitions'> {
+  function sidesOf({ nodes }: Cluster, fault: PlannedFault): Sides {
+    const others = nodes.filter((node) => !fault.on.includes(node))
+    const [own, peers] = sides?.(fault) ?? [fault.on, others]
+    if (peers.length === 0) throw new WrongInput('no other node is left; select other nodes')
+    return [own, peers]
+  }
+  function pairsOf(cluster: Cluster, fault: PlannedFault): readonly Pair[] {
+    const [own, peers] = sidesOf(cluster, fault)
+    const outbound = own.flatMap((node) => peers.map((peer) => [node, peer] as const))
+    const inbound = outbound.map(([node, peer]) => [peer, node] as const)
+    return scope === 'everything' ? [...outbound, ...inbound] : outbound
+  }
+  return {
+    needs: ['partitions'],
+    ...facts,
+    isBetweenNodes: () => true,
+    async prepare(cluster, fault) {
+      const sources = new Set(pairsOf(cluster, fault).map(([from]) => from))
+      await each([...sources], cluster.can.partitions.prepare)
+      return {}
+    },
+    inject(cluster, fault) {
+      const [own, peers] = sidesOf(cluster, fault)
+      return each(own, (node) => cluster.can.partitions.add(node, fault.id, { scope, peers }))
+    },
+    witness: (cluster, fault) =>
+      cannotConnect(pairsOf(cluster, fault), cluster.can.partitions.connects),
+    heal: (cluster, fault) =>
+      each(sidesOf(cluster, fault)[0], (node) => cluster.can.partitions.remove(node, fault.id)),
+  }
+}
+
+const ISOLATED = partitioning({
+  name: 'isolated',
+  description: 'partitions a node from everything: other nodes, load balancer, operator and AWS',
+  selectors: ['leader', 'standby', '<node>'],
+  scope: 'everything',
+})
+
+const PARTITION = partitioning({
+  name: 'partition',
+  description: 'partitions nodes from the other nodes; clients and AWS still reach them',
+  selectors: ['leader', 'standby', '<nodes>'],
+  scope: 'peers',
+})
+
+const LINK_CUT = partitioning({
+  name: 'link-cut',
+  description: 'partial partition: two nodes cannot reach each other, and the third reaches both',
+  selectors: ['leader,standby', '<node>,<node>'],
+  scope: 'peers',
+  sides: ({ on }) => [on.slice(0, 1), on.slice(1, 2)],
+})
+
+const ONE_WAY = partitioning({
+  name: 'one-way',
+  description:
+    'asymmetric partition: a node cannot connect to the other nodes, but they can connect to it',
+  selectors: ['leader', 'standby', '<node>'],
+  scope: 'outbound',
+})
+
+const CLIENTS_CUT = cutting({
+  name: 'clients-cut',
+  description: 'partitions a node from the load balancer; the other nodes still reach it',
+  keepsWrites: true,
+  selectors: ['leader', '<node>'],
+  cuts: ({ on }) => on.flatMap((host) => bothWays('balancer').map((rule) => ({ host, ...rule }))),
+  proof: ({ on }) => on.map((node) => ['balancer', node]),
+})
+
+const PACKET_LOSS: FaultKind<'firewall'> = {
+  needs: ['firewall'],
+  name: 'packet-loss',
+  description: 'drops a percentage of the inbound packets of a node',
+  keepsWrites: true,
+  selectors: ['leader', 'standby', 'all', '<node>'],
+  settings: {
+    percent: { default: 30, description: 'percentage of dropped packets', min: 1, max: 99 },
+  },
+  async prepare({ can }, { on }) {
+    await each(on, can.firewall.shell)
+    return {}
+  },
+  async inject(cluster, { on, settings }) {
+    const share = Number(settings.percent) / 100
+    const rule = `INPUT ! -i lo -p tcp -m statistic --mode random --probability ${share} -j DROP`
+    await each(on, async (host) =>
+      (await cluster.can.firewall.shell(host)).script(`iptables -w -A ${rule}`),
+    )
+  },
+  witness: (cluster, { on }) =>
+    on.map((host) => async () => {
+      const script = `iptables -w -nvxL INPUT | awk '/statistic/ { print $1 }'`
+      const dropped = Number((await (await cluster.can.firewall.shell(host)).script(script)).trim())
+      if (!(dropped > 0)) throw new NotYet(`${host} has dropped no packet`)
+      return `the kernel of ${host} has dropped ${dropped} packets`
+    }),
+  heal: ({ can }, { on }) => each(on, (host) => deleteRules(can.firewall, host, 'statistic')),
+}
+
+// --- slow links --------------------------------------------------------------------------------
+
+type Slowing = Pick<FaultKind, 'name' | 'description' | 'settings'> & {
+  readonly shape: (settings: Settings) => Shape
+  /** The minimum response time with this shape. */
+  readonly leastMs: (settings: Settings) => number
+}
+
+/** A fault that makes links slow. */
+function slow({ shape, leastMs, ...facts }: Slowing): FaultKind<'shaping'> {
+  const toOf = ({ settings }: PlannedFault) => settings.to as Destination
+  return {
+    needs: ['shaping'],
+    ...facts,
+    keepsWrites: true,
+    isBetweenNodes: ({ selector, settings }) =>
+      settings.to !== 'aws' && !['balancer', 'operator'].includes(selector),
+    selectors: ['all', 'leader', 'balancer', 'operator', '<node>'],
+    settings: {
+      ...facts.settings,
+      to: {
+        default: 'nodes',
+        description: 'the destination of the links',
+        choices: ['nodes', 'aws'],
+      },
+    },
+    async prepare({ can }, fault) {
+      await each(fault.on, (host) => can.shaping.prepare(host, toOf(fault)))
+      return {}
+    },
+    // One after the other, so that none is still being changed when an error ends the injection.
+    async inject({ can }, fault) {
+      for (const host of fault.on)
+        await can.shaping.add(host, toOf(fault), fault.id, shape(fault.settings))
+    },
+    witness: ({ can }, fault) =>
+      fault.on.map((host) => async () => {
+        const tookMs = await can.shaping.responseMs(host, toOf(fault))
+        const least = leastMs(fault.settings)
+        if (tookMs < least) throw new NotYet(`a response took ${tookMs} ms at ${host}`)
+        return `a response through the links of ${host} took ${tookMs} ms, at least ${least} ms`
+      }),
+    heal: ({ can }, fault) =>
+      each(fault.on, (host) => can.shaping.remove(host, toOf(fault), fault.id)),
+  }
+}
+
+const LATENCY = slow({
+  name: 'latency',
+  description: 'adds latency to the network links of a host',
+  settings: {
+    ms: { default: 100, description: 'added latency in milliseconds', min: 1, max: 5000 },
+    jitterMs: {
+      default: 0,
+      description: 'jitter in milliseconds, in both directions',
+      max: 5000,
+    },
+  },
+  shape: ({ ms, jitterMs }) => ({ latencyMs: Number(ms), jitterMs: Number(jitterMs) }),
+  leastMs: ({ ms, jitterMs }) => Math.max(1, Number(ms) - Number(jitterMs)),
+})
+
+const BANDWIDTH = slow({
+  name: 'bandwidth',
+  description: 'limits the bandwidth of the network links of a host',
+  settings: {
+    kbPerSecond: {
+      default: 32,
+      description: 'the limit in kilobytes per second',
+      min: 1,
+      max: 1_000_000,
+    },
+  },
+  shape: ({ kbPerSecond }) => ({ kbPerSecond: Number(kbPerSecond) }),
+  // The witness measures a TLS handshake, or HTTP responses, of about 1 KB.
+  leastMs: ({ kbPerSecond }) => Math.floor(800 / Number(kbPerSecond)),
+})
+
+export const NETWORK_FAULTS = [
+  ISOLATED,
+  PARTITION,
+  LINK_CUT,
+  ONE_WAY,
+  CLIENTS_CUT,
+  PACKET_LOSS,
+  LATENCY,
+  BANDWIDTH,
+]
+
+/**
+ * Partitions a node from all other hosts and from AWS; by default the leader. Needs `partitions`.
+ * @example fault: isolated('leader')
+ */
+export const isolated = <const S extends string>(selector?: Selector<S>): Fault =>
+  aim(ISOLATED, selector)
+
+/**
+ * Partitions nodes from the other nodes; by default the leader. Clients still reach them.
+ * Needs `partitions`.
+ * @example fault: partition('leader')
+ */
+export const partition = <const S extends string>(selector?: Selector<S>): Fault =>
+  aim(PARTITION, selector)
+
+/**
+ * A partial partition between two nodes; by default the leader and one standby. Needs `partitions`.
+ * @example fault: linkCut('leader,standby')
+ */
+export const linkCut = <const S extends string>(selector?: Selector<S>): Fault =>
+  aim(LINK_CUT, selector)
+
+/**
+ * An asymmetric partition: a node accepts connections from the other nodes, but cannot connect to
+ * them; by default the leader. Needs `partitions`.
+ * @example fault: oneWay('leader')
+ */
+export const oneWay = <const S extends string>(selector?: Selector<S>): Fault =>
+  aim(ONE_WAY, selector)
+
+/**
+ * Partitions a node from the load balancer; by default the leader. Needs `firewall`.
+ * @example fault: clientsCut('leader')
+ */
+export const clientsCut = <const S extends string>(selector?: Selector<S>): Fault =>
+  aim(CLIENTS_CUT, selector)
+
+/**
+ * Drops inbound TCP packets of a node at random. Needs `firewall`.
+ * @param percent from 1 to 99
+ * @throws {WrongInput} for a percentage out of bounds
+ * @example fault: packetLoss('leader', 30)
+ */
+export const packetLoss = <const S extends string>(selector: Selector<S>, percent: number): Fault =>
+  aim(PACKET_LOSS, selector, { percent })
+
+/** Which links of a host are affected; `nodes` by default. */
+type Direction = { readonly to?: Destination }
+
+/**
+ * Adds latency to the links of a host. Needs `shaping`.
+ * @param settings `ms`: 1 to 5000 milliseconds, 100 by default; `jitterMs`: 0 to 5000, 0 by default
+ * @throws {WrongInput} for an unknown setting, or a value out of bounds
+ * @example fault: latencyAdded('operator', { to: 'aws', ms: 500 })
+ */
+export const latencyAdded = <const S extends string>(
+  selector: Selector<S>,
+  settings: Direction & { readonly ms?: number; readonly jitterMs?: number },
+): Fault => aim(LATENCY, selector, settings)
+
+/**
+ * Limits the bandwidth of the links of a host. Needs `shaping`.
+ * @param settings `kbPerSecond`: kilobytes per second, 32 by default
+ * @throws {WrongInput} for an unknown setting, or a value out of bounds
+ * @example fault: bandwidthLimited('all', { kbPerSecond: 32 })
+ */
+export const bandwidthLimited = <const S extends string>(
+  selector: Selector<S>,
+  settings: Direction & { readonly kbPerSecond?: number },
+): Fault => aim(BANDWIDTH, selector, settings)

@@ -1,0 +1,295 @@
+import type { Cluster, ClusterWith } from '../../cluster/cluster.ts'
+import { health } from '../../cluster/vault/api.ts'
+import { RequestFailed } from '../../lib/http.ts'
+import { NotYet } from '../../lib/until.ts'
+import { WrongInput } from '../../lib/wrong-input.ts'
+import {
+  aim,
+  type Fault,
+  type FaultKind,
+  findForEach,
+  type PlannedFault,
+  type Probe,
+  type Selector,
+} from './fault.ts'
+
+/** Faults of server processes and their hosts. Their network links stay. */
+
+/** The server has exited, and its disk is intact. */
+const EXITED = {
+  needs: ['process'],
+  selectors: ['leader', 'standby', 'standbys', 'all', '<node>'],
+  isRepairable: true,
+  endsWithRestart: true,
+  prepare: findProcesses,
+  witness: processIsGone,
+  remains: hasNoProcess,
+  heal: startServers,
+} as const
+
+const KILL: FaultKind<'process'> = {
+  ...EXITED,
+  name: 'kill',
+  description:
+    'kills a server with SIGKILL, without a step-down; its unit stays down, but a kubelet restarts it',
+  inject: (cluster, { on }) => each(on, (node) => cluster.server(node).kill('SIGKILL')),
+}
+
+const CRASH: FaultKind<'process'> = {
+  ...EXITED,
+  name: 'crash',
+  description: 'kills a server with SIGKILL, and leaves it to its service manager',
+  inject: ({ can }, { on }) => each(on, can.process.crash),
+}
+
+const STOP: FaultKind<'process'> = {
+  ...EXITED,
+  name: 'stop',
+  description: 'stops a server with SIGTERM: a leader steps down first',
+  inject: ({ can }, { on }) => each(on, can.process.stop),
+}
+
+const FREEZE: FaultKind<'process'> = {
+  needs: ['process'],
+  name: 'freeze',
+  description: 'freezes a server process: it accepts connections, and never responds',
+  selectors: ['leader', 'standby', '<node>'],
+  isRepairable: true,
+  prepare: findProcesses,
+  inject: ({ can }, { on }) => each(on, can.process.freeze),
+  witness: (cluster, { on }) =>
+    on.map((node) => async () => {
+      if (!(await cluster.can.process.find(node))?.isFrozen)
+        throw new NotYet(`${node} is not frozen`)
+      await checkUnreachable(cluster, node)
+      return `${node} is frozen, and does not respond`
+    }),
+  heal: ({ can }, { on }) => each(on, can.process.thaw),
+}
+
+const HOST_DESTROYED: FaultKind<'machine'> = {
+  needs: ['machine'],
+  name: 'host-destroyed',
+  description: 'destroys the host of a node, with its disks',
+  selectors: ['standby', 'leader', 'all', '<node>'],
+  isRepairable: true,
+  endsWithRestart: true,
+  prepare: ({ can }, { on }) => findForEach(on, can.machine.diskOf),
+  inject: ({ can }, { on }) => each(on, can.machine.destroy),
+  witness: (cluster, { on, found }) =>
+    on.map((node) => async () => {
+      const disk = await cluster.can.machine.diskOf(node)
+      if (disk === found[node]) throw new NotYet(`${node} still has its disk`)
+      if (disk === undefined) await checkUnreachable(cluster, node)
+      return `the disk ${shortId(found[node])} of ${node} is gone`
+    }),
+  remains: ({ can }, { on }) =>
+    on.map((node) => async () => {
+      if (await can.machine.exists(node)) throw new NotYet(`${node} has a host`)
+      return `${node} has no host`
+    }),
+}
+
+const STEP_DOWN: FaultKind = {
+  name: 'step-down',
+  isBetweenNodes: () => true,
+  description: 'makes the leader step down, as before maintenance',
+  selectors: ['leader'],
+  inject: (cluster, { on }) =>
+    each(on, (leader) => cluster.vault(leader).call('PUT', 'sys/step-down')),
+  prepare: async (cluster, { on: [leader] }) => ({ since: await leadsSince(cluster, leader) }),
+  witness: (cluster, { on, found }) => [
+    async () => {
+      const healths = await cluster.healths()
+      const now = cluster.nodes.find((node) => healths.get(node) === 'leader')
+      if (now === undefined) {
+        const left = cluster.nodes.filter((node) => healths.get(node) === 'standby').length
+        if (left > cluster.nodes.length / 2) throw new NotYet('there is no leader')
+        return `there is no leader, because only ${left} of ${cluster.nodes.length} nodes are left`
+      }
+      if (!on.includes(now)) return `${now} is the leader`
+      const since = await leadsSince(cluster, now)
+      if (since === '' || since === found.since) throw new NotYet(`${now} is still the leader`)
+      return `${now} was elected again`
+    },
+  ],
+}
+
+/** When a node became the leader. Empty if it has just stepped down, and its health status lags. */
+async function leadsSince(cluster: Cluster, node: string): Promise<string> {
+  type Leader = { readonly is_self: boolean; readonly active_time: string }
+  const { is_self, active_time } = await cluster.vault(node).call<Leader>('GET', 'sys/leader')
+  return is_self ? active_time : ''
+}
+
+const SEAL: FaultKind = {
+  name: 'seal',
+  description: 'seals the leader through the API: it serves no request until it is restarted',
+  selectors: ['leader'],
+  isRepairable: true,
+  inject: (cluster, { on }) =>
+    each(on, async (node) => {
+      try {
+        await cluster.vault(node).call('PUT', 'sys/seal')
+      } catch (error) {
+        // Vault sometimes hangs while it seals. The witness then reports that the node is not sealed.
+        if (!(error instanceof RequestFailed && error.isSent)) throw error
+      }
+    }),
+  witness: (cluster, { on }) =>
+    on.map((node) => async () => {
+      const status = await health(cluster.vault(node))
+      if (status === 'sealed') return `${node} reports that it is sealed`
+      if (status === 'leader' || status === 'standby') throw new NotYet(`${node} is ${status}`)
+      throw new Error(`${node} is ${status}`)
+    }),
+  heal: (cluster, { on }) =>
+    each(on, async (node) => {
+      const status = await health(cluster.vault(node)).catch(() => undefined)
+      if (status === undefined || status === 'sealed') await cluster.server(node).restart()
+    }),
+}
+
+const BALANCER_KILLED: FaultKind<'balancer'> = {
+  needs: ['balancer'],
+  name: 'balancer-killed',
+  description: 'kills the load balancer: the cluster is healthy, and no client can reach it',
+  keepsWrites: true,
+  selectors: ['balancer'],
+  isRepairable: true,
+  inject: ({ can }) => can.balancer.kill(),
+  witness: (cluster) => [
+    async () => {
+      await checkUnreachable(cluster, 'balancer')
+      return 'the load balancer is unreachable'
+    },
+  ],
+  heal: ({ can }) => can.balancer.start(),
+}
+
+export const PROCESS_FAULTS = [
+  KILL,
+  CRASH,
+  STOP,
+  FREEZE,
+  HOST_DESTROYED,
+  STEP_DOWN,
+  SEAL,
+  BALANCER_KILLED,
+]
+
+/**
+ * Kills a server with SIGKILL; by default the leader. Its disk stays intact. Its unit is stopped too,
+ * so that a procedure has something to repair. Needs `process`.
+ * @example fault: kill('leader')
+ */
+export const kill = <const S extends string>(selector?: Selector<S>): Fault => aim(KILL, selector)
+
+/**
+ * Kills a server with SIGKILL; by default the leader. The service manager restarts it, as
+ * `site.service` says, and no procedure gets the credit for that. Needs `process`.
+ * @example fault: crash('leader')
+ */
+export const crash = <const S extends string>(selector?: Selector<S>): Fault => aim(CRASH, selector)
+
+/**
+ * Stops a server gracefully with SIGTERM; by default the leader. Needs `process`.
+ * @example fault: stop('standbys')
+ */
+export const stop = <const S extends string>(selector?: Selector<S>): Fault => aim(STOP, selector)
+
+/**
+ * Freezes a server; by default the leader. It accepts connections, and never responds.
+ * Needs `process`.
+ * @example fault: freeze('leader')
+ */
+export const freeze = <const S extends string>(selector?: Selector<S>): Fault =>
+  aim(FREEZE, selector)
+
+/**
+ * Destroys the host of a node with its disks; by default of one standby. Its data is lost. In
+ * Kubernetes, that is its pod and its claim. Needs `machine`.
+ * @example fault: hostDestroyed('all')
+ */
+export const hostDestroyed = <const S extends string>(selector?: Selector<S>): Fault =>
+  aim(HOST_DESTROYED, selector)
+
+/**
+ * Makes the leader step down, as `vault operator step-down` does.
+ * @example fault: stepDown()
+ */
+export const stepDown = (): Fault => aim(STEP_DOWN)
+
+/**
+ * Seals the leader, as `vault operator seal` does. It stays sealed until it is restarted.
+ * @example fault: seal()
+ */
+export const seal = (): Fault => aim(SEAL)
+
+/**
+ * Kills the load balancer. The cluster stays healthy. Needs `balancer`.
+ * @example fault: balancerKilled()
+ */
+export const balancerKilled = (): Fault => aim(BALANCER_KILLED)
+
+export const each = async (
+  nodes: readonly string[],
+  act: (node: string) => Promise<unknown>,
+): Promise<void> => {
+  await Promise.all(nodes.map((node) => act(node)))
+}
+
+type WithProcesses = ClusterWith<'process'>
+
+function findProcesses({ can }: WithProcesses, { on, kind }: PlannedFault) {
+  return findForEach(on, async (node) => {
+    const process = await can.process.find(node)
+    if (process !== undefined) return process.id
+    throw new WrongInput(`cannot inject "${kind.name}": ${node} is not running`)
+  })
+}
+
+/** That is true whether or not the platform has started another process since. */
+function processIsGone(cluster: WithProcesses, { on, found }: PlannedFault): readonly Probe[] {
+  return on.map((node) => async () => {
+    const now = await cluster.can.process.find(node)
+    if (now?.id === found[node]) throw new NotYet(`${node} is running`)
+    const gone = `the process ${shortId(found[node])} is gone`
+    if (now !== undefined) return `${gone}, and ${node} has another one`
+    return `${gone}: ${await describeExit(cluster, node)}`
+  })
+}
+
+function hasNoProcess(cluster: WithProcesses, { on }: PlannedFault): readonly Probe[] {
+  return on.map((node) => async () => {
+    if ((await cluster.can.machine?.exists(node)) === false) throw new NotYet(`${node} has no host`)
+    if (await cluster.can.process.find(node)) throw new NotYet(`${node} is running`)
+    return describeExit(cluster, node)
+  })
+}
+
+/**
+ * A server that does not stop within 10 s is killed, which gives the exit code 137.
+ * @throws {NotYet} if the node responds
+ */
+async function describeExit(cluster: Cluster, node: string): Promise<string> {
+  await checkUnreachable(cluster, node)
+  const state = await cluster.server(node).state()
+  const code = state?.running === false ? ` with code ${state.exitCode}` : ''
+  return `${node} exited${code}, and is unreachable`
+}
+
+const shortId = (id: unknown): string => String(id).slice(0, 8)
+
+/** @throws {NotYet} if the host responds */
+export async function checkUnreachable(cluster: Cluster, name: string): Promise<void> {
+  const status = await health(cluster.vault(name)).catch(() => undefined)
+  if (status !== undefined) throw new NotYet(`${name} responds`)
+}
+
+/** A node that was destroyed in the meantime has no server to start. */
+async function startServers(cluster: Cluster, { on }: PlannedFault): Promise<void> {
+  await each(on, async (node) => {
+    if ((await cluster.server(node).state()) !== undefined) await cluster.server(node).start()
+  })
+}

@@ -1,0 +1,74 @@
+import { copyBackups, replicaOf } from '../../cluster/aws/aws.ts'
+import { NotYet } from '../../lib/until.ts'
+import { aim, type Fault, type FaultKind } from './fault.ts'
+import { cutting } from './network.ts'
+
+const HOSTS = cutting({
+  name: '',
+  description: '',
+  selectors: ['all'],
+  cuts: ({ on }) =>
+    [...on, 'balancer'].flatMap((host) => [
+      { host, chain: 'INPUT', condition: '! -i lo' } as const,
+      { host, chain: 'OUTPUT', condition: '! -o lo' } as const,
+    ]),
+  proof: ({ on }) => [...on, 'balancer'].map((host) => ['operator', host]),
+})
+
+const LOST: FaultKind<'firewall' | 'awsLink' | 'balancer'> = {
+  ...HOSTS,
+  needs: ['firewall', 'awsLink', 'balancer'],
+  name: 'region-lost',
+  description:
+    'makes the primary region unreachable: nodes, load balancer, KMS and S3. Its data stays intact',
+  settings: {
+    lagMs: {
+      default: 1000,
+      description: 'replication lag of backups to the second region, in milliseconds',
+    },
+  },
+  // It stands in for S3 replication.
+  changes: ({ names }) => [`adds backups ${replicaOf(names.bucket)}/*`],
+  async prepare(cluster, fault) {
+    const until = Date.now() - Number(fault.settings.lagMs)
+    await HOSTS.prepare?.(cluster, fault)
+    return { until }
+  },
+  async inject(cluster, fault) {
+    // Nothing reads the replicas while the primary region is up, so they are copied only now.
+    const { awsUrl, options } = cluster.data
+    const until = new Date(Number(fault.found.until))
+    if (options.secondRegion) await copyBackups(awsUrl, cluster.names.bucket, until)
+    await Promise.all([
+      HOSTS.inject(cluster, fault),
+      cluster.can.awsLink.block('operator', 'timeout', fault.id),
+    ])
+  },
+  witness: (cluster, fault) => [
+    ...HOSTS.witness(cluster, fault),
+    async () => {
+      const response = await cluster.can.awsLink.probe('operator')
+      if (response.startsWith('HTTP')) throw new NotYet('its KMS and S3 respond')
+      return 'operator cannot reach its KMS and S3'
+    },
+  ],
+  async heal(cluster, fault) {
+    await Promise.all([
+      HOSTS.heal?.(cluster, fault),
+      cluster.can.awsLink.unblock('operator', 'timeout', fault.id),
+    ])
+  },
+}
+
+export const REGION_FAULTS = [LOST]
+
+/**
+ * Makes the primary region unreachable: nodes, load balancer, KMS and S3.
+ * Needs `firewall`, `awsLink` and `balancer`.
+ * @param settings `lagMs`: replication lag of backups in milliseconds, 1000 by default. Newer backups
+ *   are missing in the second region (`cluster.secondRegion`).
+ * @throws {WrongInput} for an unknown setting or a negative lag
+ * @example fault: regionLost({ lagMs: minutes(5) })
+ */
+export const regionLost = (settings: { readonly lagMs?: number } = {}): Fault =>
+  aim(LOST, 'all', settings)

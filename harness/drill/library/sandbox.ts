@@ -1,0 +1,284 @@
+import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import tls from 'node:tls'
+import { containerEnvironmentOf, writeHostEnvironment } from '../../cluster/client-environment.ts'
+import type { Cluster } from '../../cluster/cluster.ts'
+import { say } from '../../lib/say.ts'
+import { Clock, minutes } from '../../lib/time.ts'
+import { until } from '../../lib/until.ts'
+import { WrongInput } from '../../lib/wrong-input.ts'
+import { loadProject } from '../../project/project.ts'
+import { findProcedure } from '../../runbook/find-procedure.ts'
+import { type Operator, openOperator, type ProcedureOptions } from '../../runbook/operator.ts'
+import { runInShell } from '../../runbook/shell.ts'
+import { runbookOf } from '../../runbook/user-runbook.ts'
+import { connectEngine } from '../../sandbox/engine/engine.ts'
+import { removeRun } from '../../sandbox/engine/sweep.ts'
+import { ofType } from '../../verdict/judge/timeline.ts'
+import { EventLog } from '../../verdict/record/event-log.ts'
+import type { Event } from '../../verdict/record/record.ts'
+import { Postconditions } from '../checks/postconditions/postconditions.ts'
+import { conditionsOf } from '../checks/postconditions/table.ts'
+import { faultKind } from '../faults/catalogue.ts'
+import {
+  type Fault,
+  healFaults,
+  injectFaults,
+  nameOf,
+  type PlannedFault,
+  planFault,
+} from '../faults/fault.ts'
+
+export type SandboxSetup = {
+  /** For its state. Only its user can read it, and it is removed with the cluster. */
+  readonly folder: string
+  /** The project file with the runbook. Default: the nearest one. */
+  readonly project?: string | undefined
+  readonly onEvent?: ((event: Event) => void) | undefined
+  /** Ends an injection, which is then healed. */
+  readonly signal?: AbortSignal | undefined
+}
+
+/** The methods of a `GenericContainer` of testcontainers that {@link Sandbox.join} calls. */
+type Joinable<Self> = {
+  withNetworkMode(name: string): Self
+  withExtraHosts(hosts: { host: string; ipAddress: string }[]): Self
+  withEnvironment(variables: Record<string, string>): Self
+  withCopyContentToContainer(files: { content: string; target: string }[]): Self
+}
+
+/**
+ * A running cluster, for tests and for manual experiments. It measures and judges nothing.
+ * `await using` removes it at the end of a block.
+ * @example
+ * const vault: Sandbox = await startCluster()
+ * await vault.runProcedure('backup')
+ * await vault.stop()
+ */
+export class Sandbox {
+  /** Its nodes, their shells and their API. */
+  readonly cluster: Cluster
+  /**
+   * For an application on this host that logs in: `VAULT_ADDR`, and the CA certificate under the names
+   * that curl and the SDKs read. This process trusts that certificate too.
+   */
+  readonly clientEnv: Readonly<Record<string, string>> & { readonly VAULT_ADDR: string }
+  /** The same with the root token, which survives each restore. */
+  readonly env: Sandbox['clientEnv'] & { readonly VAULT_TOKEN: string }
+  readonly #setup: SandboxSetup
+  readonly #events: EventLog
+  readonly #faults = new Map<number, PlannedFault>()
+  readonly #stopping = new AbortController()
+  #operator: Promise<Operator> | undefined
+  #stopped: Promise<void> | undefined
+
+  /** A folder that another process has used has its faults. @internal */
+  constructor(cluster: Cluster, setup: SandboxSetup) {
+    const { folder, onEvent } = setup
+    this.cluster = cluster
+    this.#setup = setup
+    const token = cluster.data.rootToken.reveal()
+    const { VAULT_ADDR = '', ...others } = writeHostEnvironment(cluster, folder)
+    this.clientEnv = { VAULT_ADDR, ...others }
+    this.env = { ...this.clientEnv, VAULT_TOKEN: token, BAO_TOKEN: token }
+    this.#events = new EventLog(folder, new Clock(), onEvent)
+    mkdirSync(this.#faultFolder, { recursive: true })
+    for (const file of readdirSync(this.#faultFolder)) {
+      const saved = JSON.parse(readFileSync(join(this.#faultFolder, file), 'utf8'))
+      this.#faults.set(saved.id, { ...saved, kind: faultKind(saved.kind.name) })
+    }
+    trust(cluster.endpoint('balancer').ca)
+  }
+
+  /** Those that were not healed, the oldest first. A procedure may have repaired them since. */
+  get faults(): readonly PlannedFault[] {
+    return [...this.#faults.values()].sort((a, b) => a.id - b.id)
+  }
+
+  /**
+   * Injects faults at the same time, and returns when a witness has seen each one.
+   * @throws if one does not take effect; those that need no procedure are then healed
+   * @example await vault.inject(kill('leader'))
+   */
+  async inject(...faults: readonly Fault[]): Promise<readonly PlannedFault[]> {
+    const { cluster } = this
+    const { signal } = this.#stopping
+    signal.throwIfAborted()
+    const planned = await Promise.all(
+      faults.map((each) => planFault(cluster, each, this.#nextId())),
+    )
+    for (const fault of planned) {
+      // Saved first, so that another process can heal it if this one is killed.
+      writeFileSync(this.#fileOf(fault), JSON.stringify(fault))
+      this.#faults.set(fault.id, fault)
+    }
+    try {
+      await injectFaults(
+        cluster,
+        planned,
+        this.#events,
+        AbortSignal.any([signal, this.#setup.signal ?? signal]),
+      )
+      for (const fault of planned) this.#checkWitnessed(fault)
+    } catch (error) {
+      signal.throwIfAborted()
+      const healable = planned.filter(({ kind }) => kind.heal !== undefined)
+      if ((await healFaults(cluster, healable, this.#events)).length === 0) this.forget(...healable)
+      throw error
+    } finally {
+      this.forget(...planned.filter(({ kind }) => kind.heal === undefined && !kind.isRepairable))
+    }
+    return planned
+  }
+
+  /**
+   * Undoes all faults that need no procedure, and returns them.
+   * @throws with what it could not undo
+   */
+  async heal(): Promise<readonly PlannedFault[]> {
+    const faults = this.faults.filter(({ kind }) => kind.heal !== undefined)
+    const left = await healFaults(this.cluster, faults, this.#events, this.#stopping.signal)
+    if (left.length > 0) throw new NotDone(left.map((line) => `not undone: ${line}`).join('\n'))
+    this.forget(...faults)
+    return faults
+  }
+
+  /**
+   * Runs a procedure of the project's runbook, or else the built-in one, and checks its
+   * postcondition. Manual steps are skipped.
+   * @param options `values`: its variables, such as `{ node: 'vault-2' }`
+   * @throws {StepFailed} when a step fails; {PostconditionMissed} when it has not done its job
+   * @example await vault.runProcedure('restore-cluster')
+   */
+  async runProcedure(
+    procedure: string,
+    options: Pick<ProcedureOptions, 'values' | 'lastStep' | 'onStep'> = {},
+  ): Promise<void> {
+    const { cluster } = this
+    const { values = {}, lastStep } = options
+    const runbook = runbookOf(loadProject(this.#setup.project))
+    const place = { operator: cluster.target.operator, names: cluster.names }
+    const { origin, steps } = findProcedure(procedure, { runbook, values, ...place })
+    const last = steps.at(-1)?.number ?? 0
+    if (lastStep !== undefined && lastStep > last) {
+      throw new WrongInput(`--last-step ${lastStep}: ${procedure} has steps 1 to ${last}`)
+    }
+    if (origin === 'built-in' && runbook.folder !== undefined) {
+      const text = `Your runbook has no procedure for ${procedure}, so the built-in one runs`
+      this.#events.add({ type: 'note', text })
+    }
+    const operator = await this.openOperator()
+    const context = {
+      ...{ cluster, events: this.#events, procedure, values, origin },
+      isRepair: false, // no client measures a recovery here
+      mayBeUnreachable: () => false,
+      runAgain: () => operator.run(procedure, { runbook, values }),
+    }
+    const run = () => operator.run(procedure, { ...options, runbook })
+    const postconditions = new Postconditions(this.#stopping.signal)
+    await postconditions.around(context, conditionsOf(procedure), { lastStep }, run)
+  }
+
+  /**
+   * Runs a command on the operator's host, with the on-call token. `output` has both streams.
+   * @example const { exitCode, output } = await vault.exec('vault', 'status')
+   */
+  async exec(...command: readonly string[]): Promise<{ exitCode: number; output: string }> {
+    await this.openOperator()
+    return runInShell(await this.cluster.operator(), command)
+  }
+
+  /**
+   * Waits until a write through the load balancer succeeds, such as after a failover.
+   * @throws {NeverHappened} with the last error, after `withinMs`; default: 1 min
+   */
+  async waitUntilServing(withinMs = minutes(1)): Promise<void> {
+    const { signal } = this.#stopping
+    const write = () =>
+      this.cluster
+        .vault('balancer')
+        .call('POST', 'secret/data/drill/canary', { body: { data: {} }, withinMs: 1000, signal })
+    await until('a write succeeds', write, { withinMs, everyMs: 100, signal })
+  }
+
+  /**
+   * Puts a container of testcontainers into the cluster's network, with the variables of
+   * {@link clientEnv} for that place.
+   * @example await using shop = await vault.join(new GenericContainer('shop:4.2')).start()
+   */
+  join<Container extends Joinable<Container>>(container: Container): Container {
+    const { network, hosts } = this.cluster.need('applications')
+    const { variables, files } = containerEnvironmentOf(this.cluster)
+    const contents = files.map(({ path, content }) => ({ content: String(content), target: path }))
+    return container
+      .withNetworkMode(network)
+      .withExtraHosts(Object.entries(hosts).map(([host, ipAddress]) => ({ host, ipAddress })))
+      .withEnvironment({ ...variables })
+      .withCopyContentToContainer(contents)
+  }
+
+  /** Removes the cluster, and ends all calls that are in progress. Idempotent. */
+  stop(): Promise<void> {
+    this.#stopped ??= this.#remove()
+    return this.#stopped
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.stop()
+  }
+
+  /** Serves the stubs of the operator's host, until this process ends. @internal */
+  openOperator(): Promise<Operator> {
+    this.#stopping.signal.throwIfAborted()
+    this.#operator ??= openOperator(this.cluster, this.#events)
+    return this.#operator
+  }
+
+  /** These faults are over. @internal */
+  forget(...faults: readonly PlannedFault[]): void {
+    for (const fault of faults) {
+      this.#faults.delete(fault.id)
+      rmSync(this.#fileOf(fault), { force: true })
+    }
+  }
+
+  get #faultFolder(): string {
+    return join(this.#setup.folder, 'faults')
+  }
+
+  #fileOf = ({ id }: PlannedFault): string => join(this.#faultFolder, `${id}.json`)
+
+  #lastId = 0
+
+  #nextId(): number {
+    this.#lastId = Math.max(this.#lastId, ...this.#faults.keys()) + 1
+    return this.#lastId
+  }
+
+  #checkWitnessed(fault: PlannedFault): void {
+    const miss = ofType(this.#events.all, 'not-witnessed').find((each) => each.fault === fault.id)
+    if (miss !== undefined) throw new NotDone(`${nameOf(fault)} did not take effect: ${miss.saw}`)
+  }
+
+  async #remove(): Promise<void> {
+    this.#stopping.abort(new Error('the cluster was stopped'))
+    // The host of the operator may be broken, and goes anyway.
+    await this.#operator?.then((operator) => operator.close()).catch(() => {})
+    this.cluster.close()
+    await removeRun((await connectEngine()).docker, this.cluster.data.run)
+    this.#events.close()
+    rmSync(this.#setup.folder, { recursive: true, force: true })
+  }
+}
+
+/** Node reads `NODE_EXTRA_CA_CERTS` only at its start. */
+function trust(ca: string | undefined): void {
+  if (ca === undefined) return
+  if (tls.setDefaultCACertificates) tls.setDefaultCACertificates([...tls.getCACertificates(), ca])
+  else say('this process cannot trust the CA of the cluster: that needs Node 24.5 or newer')
+}
+
+class NotDone extends Error {
+  override readonly name = 'NotDone'
+  readonly exitCode = 1
+}

@@ -1,0 +1,155 @@
+import { randomBytes } from 'node:crypto'
+import { mkdtempSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { multiplierOf } from '../../cluster/vault/user-config.ts'
+import { say } from '../../lib/say.ts'
+import { WrongInput } from '../../lib/wrong-input.ts'
+import { loadProject, seededSecretsOf, siteNamesOf } from '../../project/project.ts'
+import { describeReplacements } from '../../report/replacements.ts'
+import { connectEngine, EngineMissing } from '../../sandbox/engine/engine.ts'
+import { sweep } from '../../sandbox/engine/sweep.ts'
+import { releaseOf } from '../../sandbox/images/images.ts'
+import { checkCapacity, resourcesOf } from '../../sandbox/synthetic/capacity.ts'
+import { amountsOf } from '../../sandbox/synthetic/count.ts'
+import { startAnyCluster, TARGETS, targetNamed } from '../../sandbox/targets.ts'
+import { describeUserInputs } from '../../verdict/judge/user-inputs.ts'
+import type { ClusterOptions, Product } from '../../verdict/record/plan.ts'
+import { chooseProduct, imagesOf, resolveClusterImages } from '../clusters.ts'
+import { nodeCountOf } from '../plan/cluster-size.ts'
+import { replacementsOf } from '../plan/replacements.ts'
+import { sealOptionsOf, withSealOf } from '../plan/seal.ts'
+import { readUserInputs, setupOf } from '../plan/user-inputs.ts'
+import { Sandbox } from './sandbox.ts'
+
+/**
+ * What {@link startCluster} starts. The project file decides about all else: size, seal, names,
+ * configuration and runbook.
+ * @example const options: StartOptions = { product: 'openbao', project: 'dr/vault-drill.yaml' }
+ */
+export type StartOptions = {
+  /** The project file or its folder. Default: the nearest `vault-drill.yaml`, if there is one. */
+  readonly project?: string | undefined
+  /** Default: `server.product`, or else Vault where it is available, or else OpenBao. */
+  readonly product?: Product | undefined
+  /** Such as `2.0.1`, or `previous`. Default: `server.version`. */
+  readonly vaultVersion?: string | undefined
+  /** `docker`, the default, or `kubernetes`. */
+  readonly on?: string | undefined
+  /** With Prometheus and Alertmanager. */
+  readonly monitoring?: boolean | undefined
+  /** Pulls nothing from a container registry. */
+  readonly offline?: boolean | undefined
+  /** Aborts the start, and removes what has started. */
+  readonly signal?: AbortSignal | undefined
+}
+
+/**
+ * Starts a Raft cluster behind a load balancer, with KMS and S3. Each call gets its own, so test files
+ * can run in parallel. It takes about 15 s, and some minutes while the images are missing.
+ * @throws {WrongInput} for a mistake in the project; {EngineMissing} without Docker
+ * @example
+ * await using vault = await startCluster()
+ * const shop = await startShop(vault.clientEnv)
+ * await vault.inject(kill('leader'))
+ */
+export async function startCluster(options: StartOptions = {}): Promise<Sandbox> {
+  const prepared = await prepareSandbox(options, say)
+  const makeFolder = () => mkdtempSync(join(tmpdir(), 'vault-drill-sandbox-'))
+  return startSandbox(prepared, `test-${randomBytes(4).toString('hex')}`, makeFolder)
+}
+
+type Prepared = Awaited<ReturnType<typeof prepareSandbox>>
+
+/**
+ * Reads the project, and gets the images. Nothing starts.
+ * @param tell gets a line for each difference from the user's files
+ * @param check may refuse the cluster before any image is built
+ */
+export async function prepareSandbox(
+  options: StartOptions,
+  tell: (line: string) => void,
+  check?: (cluster: ClusterOptions) => void,
+) {
+  const { offline = false, signal } = options
+  const { cluster, setup, inputs } = await readOptions(options)
+  check?.(cluster)
+  for (const line of describeUserInputs({ cluster })) tell(line)
+  const engine = await connectEngine()
+  const obstacle = targetNamed(options.on).obstacle(engine, cluster)
+  if (obstacle !== undefined) throw new EngineMissing(obstacle)
+  checkCapacity(cluster, resourcesOf(engine))
+  await sweep(engine.docker) // a test runner may have been killed
+  const { product: chosen, version } = setup
+  const wanted = { version, offline, ...(signal && { signal }) }
+  const product =
+    chosen === 'vault' || chosen === 'openbao' ? chosen : await chooseProduct(engine, wanted)
+  const release = { product, version: releaseOf(product, version) }
+  const images = await resolveClusterImages(engine, [{ ...release, cluster }], wanted)
+  for (const line of describeReplacements(replacementsOf(cluster, release, inputs))) tell(line)
+  return { engine, options, cluster, parts: { ...release, images: imagesOf(release, images) } }
+}
+
+async function readOptions(options: StartOptions) {
+  const { on = TARGETS[0].name, product, monitoring } = options
+  // JavaScript callers have no compiler.
+  checkChoice(
+    'on',
+    on,
+    TARGETS.map(({ name }) => name),
+  )
+  checkChoice('product', product, ['vault', 'openbao'])
+  const written = loadProject(options.project)
+  const setup = setupOf(written, options)
+  const inputs = readUserInputs(setup)
+  const { ofTarget, config, policies, alerts } = inputs
+  const project = withSealOf(config, written)
+  const target = targetNamed(on)
+  if (monitoring && !target.offers.includes('monitoring')) {
+    throw new WrongInput(`--monitoring does not work with --on ${target.name}`)
+  }
+  // `quick` suits only the built-in rules and telemetry.
+  const pace = alerts || config ? 'real-time' : 'quick'
+  const cluster: ClusterOptions = {
+    ...ofTarget,
+    ...(target.offers.includes('disk') && { dataMiB: 256, auditMiB: 64 }),
+    nodes: nodeCountOf(project, inputs),
+    ...(monitoring && { monitoring: pace, alerts }),
+    ...sealOptionsOf(project),
+    ...seededSecretsOf(project),
+    synthetic: await amountsOf(project),
+    bandwidth: project.backups.bandwidth,
+    names: target.namesOf(siteNamesOf(project)),
+    config,
+    policies,
+    raftMultiplier: config ? multiplierOf(config) : 1,
+  }
+  return { cluster, setup, inputs }
+}
+
+function checkChoice(name: string, value: string | undefined, choices: readonly string[]): void {
+  if (value === undefined || choices.includes(value)) return
+  throw new WrongInput(`${name} is ${choices.join(' or ')}, not "${value}"`)
+}
+
+/**
+ * Starts the cluster, and prepares the operator's host: that needs a healthy cluster.
+ * @param run the ID in the names of its resources
+ * @param folderOf for its state; called when the cluster has started
+ */
+export async function startSandbox(
+  { engine, options: { project, signal }, cluster: wanted, parts }: Prepared,
+  run: string,
+  folderOf: () => string,
+): Promise<Sandbox> {
+  const cluster = await startAnyCluster(engine, { ...parts, run, cluster: wanted, signal })
+  const sandbox = new Sandbox(cluster, { folder: folderOf(), project })
+  try {
+    await sandbox.openOperator()
+    signal?.throwIfAborted()
+    return sandbox
+  } catch (error) {
+    await sandbox.stop()
+    throw error
+  }
+}

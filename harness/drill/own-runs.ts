@@ -1,0 +1,32 @@
+import { hash } from 'node:crypto'
+import { existsSync, mkdirSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { STATE } from '../lib/state-folder.ts'
+import { WrongInput } from '../lib/wrong-input.ts'
+import type { AnyPlan } from '../verdict/record/plan.ts'
+
+/**
+ * A plan names images, files and commands, and anyone can write a record. So a run is resumed only
+ * if the state folder has the hash of its plans.
+ */
+const FOLDER = join(STATE, 'runs')
+
+/** Notes that this installation has made the plans of a run. */
+export function rememberPlans(plans: readonly AnyPlan[]): void {
+  mkdirSync(FOLDER, { recursive: true })
+  writeFileSync(locateMarker(plans), '')
+}
+
+/** @throws {WrongInput} unless {@link rememberPlans} has seen exactly these plans */
+export function requireOwnPlans(path: string, plans: readonly AnyPlan[]): void {
+  if (existsSync(locateMarker(plans))) return
+  throw new WrongInput(
+    `${path} cannot be resumed: another installation started it, or its plans were edited or had a credential masked. Start a new run`,
+  )
+}
+
+function locateMarker(plans: readonly AnyPlan[]): string {
+  // Each attempt records the host again, whose engine may have been upgraded.
+  const withoutHost = plans.map((plan) => ({ ...plan, run: { ...plan.run, host: undefined } }))
+  return join(FOLDER, hash('sha256', JSON.stringify(withoutHost)))
+}

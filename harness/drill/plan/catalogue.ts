@@ -1,0 +1,235 @@
+import { existsSync, readdirSync } from 'node:fs'
+import { registerHooks } from 'node:module'
+import { basename, join, resolve } from 'node:path'
+import { pathToFileURL } from 'node:url'
+import type { Target } from '../../cluster/target.ts'
+import { nearest } from '../../lib/nearest.ts'
+import { messageOf } from '../../lib/until.ts'
+import { WrongInput } from '../../lib/wrong-input.ts'
+import { isNamed } from '../../project/objectives.ts'
+import { DEFAULT_PROJECT, type Project } from '../../project/project.ts'
+import { readDurations } from '../durations.ts'
+import { type Scenario, type Suite, suites } from '../scenario.ts'
+import { checkScenario } from './check-scenario.ts'
+
+const FOLDER = join(import.meta.dirname, '../../../scenarios')
+
+// A scenario in any folder can import { scenario, kill, … } from 'vault-drill'.
+const LIBRARY = new URL('../../index.ts', import.meta.url).href
+registerHooks({
+  resolve: (name, context, next) =>
+    name === 'vault-drill' ? { url: LIBRARY, shortCircuit: true } : next(name, context),
+})
+
+export type Catalogue = {
+  readonly scenarios: ReadonlyMap<string, Scenario>
+  /** The built-in suites and those of the project, with the names of their scenarios. */
+  readonly suites: ReadonlyMap<
+    string,
+    { readonly description: string; readonly scenarios: readonly string[] }
+  >
+  /** Names of the scenarios that are not built in. */
+  readonly userScenarios: readonly string[]
+  /** Files that could not be read. */
+  readonly broken: readonly { readonly file: string; readonly why: string }[]
+}
+
+/**
+ * Reads the built-in scenarios, those of the project, and further files. A file exports one scenario
+ * as its default, named after the file, or several by name: `kms-outage:refused`.
+ * @param durations path of the user's recorded durations
+ * @throws {WrongInput} when the project names a scenario that does not exist
+ */
+export async function readCatalogue(
+  more: readonly string[] = [],
+  project = DEFAULT_PROJECT,
+  target?: Target,
+  durations?: string,
+): Promise<Catalogue> {
+  const durationOf = readDurations(target?.name, durations)
+  const files = readdirSync(FOLDER).filter((file) => /\.scenario\.[jt]s$/.test(file))
+  const builtIn = files.map((file) => join(FOLDER, file))
+  const paths = [...builtIn, ...[...project.scenarios, ...more].map((file) => resolve(file))]
+  const scenarios = new Map<string, Scenario>()
+  const userScenarios: string[] = []
+  const broken: { file: string; why: string }[] = []
+  for (const file of new Set(paths)) {
+    const base = baseOf(file)
+    try {
+      if (!existsSync(file)) throw new Error('there is no such file')
+      const { default: value } = await import(pathToFileURL(file).href)
+      const exported: Readonly<Record<string, unknown>> = isScenario(value)
+        ? { [base]: value }
+        : Object.fromEntries(
+            Object.entries(value ?? {}).map(([name, each]) => [`${base}:${name}`, each]),
+          )
+      const named = Object.entries(exported)
+      if (named.length === 0 || !named.every(([, each]) => isScenario(each))) {
+        throw new Error('it exports no scenario as its default')
+      }
+      for (const [name, each] of named) {
+        checkScenario(name, each)
+        if (scenarios.has(name)) {
+          throw new Error(`there is another scenario "${name}"; give this file another name`)
+        }
+        const scenario = each as Scenario
+        // A person decides how long a game day takes.
+        const takesMs = scenario.isGameDay ? undefined : durationOf(name)
+        scenarios.set(name, { ...scenario, ...(takesMs && { takesMs }) })
+        if (!builtIn.includes(file)) userScenarios.push(name)
+      }
+    } catch (error) {
+      broken.push({ file, why: `${lineIn(file, error)}${messageOf(error)}` })
+    }
+  }
+  checkNames(project, { scenarios, broken })
+  checkEntries(project, scenarios)
+  return {
+    scenarios,
+    suites: suitesOf({ scenarios, userScenarios }, project, target),
+    userScenarios,
+    broken,
+  }
+}
+
+const baseOf = (file: string): string => basename(file).replace(/(\.scenario)?\.[jt]s$/, '')
+
+/** A misspelt name would silently shorten a suite, or leave an objective unenforced. */
+function checkNames(
+  project: Project,
+  { scenarios, broken }: Pick<Catalogue, 'scenarios' | 'broken'>,
+): void {
+  const lists = [
+    ...Object.entries(project.suites).map(([suite, names]) => ({ keys: ['suites', suite], names })),
+    ...Object.entries(project.applications).map(([name, { scenarios: names = [] }]) => {
+      return { keys: ['applications', name, 'scenarios'], names }
+    }),
+    ...project.objectives['per-scenario'].map(({ scenarios: names }, i) => {
+      return { keys: ['objectives', 'per-scenario', i, 'scenarios'], names }
+    }),
+  ]
+  for (const { keys, names } of lists) {
+    for (const [i, name] of names.entries()) {
+      // The error of an unreadable file is the more useful one.
+      const isBroken = broken.some(({ file }) => isNamed(name, baseOf(file)))
+      if (isBroken || namedBy(name, scenarios).length > 0) continue
+      throw new WrongInput(`${project.placeOf([...keys, i])}: ${describeUnknown(name, scenarios)}`)
+    }
+  }
+}
+
+/** A limit for an alert or for latency needs a scenario that measures it. */
+function checkEntries({ objectives, placeOf }: Project, scenarios: Catalogue['scenarios']): void {
+  for (const [i, entry] of objectives['per-scenario'].entries()) {
+    for (const name of entry.scenarios) {
+      const named = namedBy(name, scenarios).flatMap((each) => scenarios.get(each) ?? [])
+      if (named.length === 0) continue // its file is unreadable
+      const refuse = (key: string, why: string): never => {
+        const place = placeOf(['objectives', 'per-scenario', i, key])
+        throw new WrongInput(`${place}: "${name}" ${why}, so nothing would judge this limit`)
+      }
+      const hasAlert = named.some((each) => each.objectives.some(({ kind }) => kind === 'alert'))
+      if (entry.alert && !hasAlert) refuse('alert', 'waits for no alert')
+      if (entry.latency && !named.some(({ load }) => load)) refuse('latency', 'has no load')
+    }
+  }
+}
+
+const namedBy = (name: string, scenarios: Catalogue['scenarios']): readonly string[] =>
+  [...scenarios.keys()].filter((each) => isNamed(each, name))
+
+function suitesOf(
+  { scenarios, userScenarios }: Pick<Catalogue, 'scenarios' | 'userScenarios'>,
+  project: Project,
+  target?: Target,
+): Catalogue['suites'] {
+  const builtIn = Object.entries(suites).map(([suite, description]) => {
+    const members = [...scenarios].filter(([name, each]) => {
+      const labels = userScenarios.includes(name) ? each.suites : suitesOn(target, name, each)
+      return labels?.some((label) => label === suite)
+    })
+    return [suite, { description, scenarios: members.map(([name]) => name) }] as const
+  })
+  const ofProject = Object.entries(project.suites).map(([suite, names]) => {
+    const members = names.flatMap((name) => namedBy(name, scenarios))
+    return [suite, { description: `from ${project.file}`, scenarios: members }] as const
+  })
+  return new Map<string, { description: string; scenarios: string[] }>([...builtIn, ...ofProject])
+}
+
+/** The suites of a built-in scenario. A target may divide `nightly` and `weekly` differently. */
+function suitesOn(
+  target: Target | undefined,
+  name: string,
+  { suites = [] }: Scenario,
+): readonly Suite[] {
+  if (target?.nightly === undefined) return suites
+  const scheduled = target.nightly.includes(name) ? 'nightly' : 'weekly'
+  return suites.map((suite) => (suite === 'smoke' ? suite : scheduled))
+}
+
+/** `line 3: `, where the stack of an error leads through the file. */
+function lineIn(file: string, error: unknown): string {
+  const names = [file, pathToFileURL(file).href].map((name) => RegExp.escape(name))
+  const place = new RegExp(`(?:${names.join('|')}):(\\d+)`)
+  const [, line] = place.exec((error as Error | undefined)?.stack ?? '') ?? []
+  return line === undefined ? '' : `line ${line}: `
+}
+
+const isScenario = (value: unknown): boolean =>
+  typeof (value as Partial<Scenario> | undefined)?.title === 'string'
+
+/**
+ * Names of scenarios: `leader-crash`, `kms-outage` for all of its file, or those of a suite.
+ * @throws {WrongInput} for an unknown scenario or suite
+ */
+export function select(
+  { scenarios, suites }: Pick<Catalogue, 'scenarios' | 'suites'>,
+  { names, suite }: { readonly names: readonly string[]; readonly suite?: string | undefined },
+): readonly string[] {
+  const ofSuite = suite === undefined ? [] : suites.get(suite)?.scenarios
+  if (ofSuite === undefined) {
+    throw new WrongInput(
+      `there is no suite "${suite}"; there are: ${[...suites.keys()].join(', ')}`,
+    )
+  }
+  const named = names.flatMap((name) => {
+    const found = namedBy(name, scenarios)
+    if (found.length > 0) return found
+    if (suites.has(name)) throw new WrongInput(`"${name}" is a suite: ./drill run --suite ${name}`)
+    throw new WrongInput(describeUnknown(name, scenarios))
+  })
+  return [...new Set([...ofSuite, ...named])]
+}
+
+/** The scenarios whose keywords, name or title have each word of a text; the best match first. */
+export function search(text: string, scenarios: Catalogue['scenarios']): readonly string[] {
+  const words = text.toLowerCase().split(/[\s:-]+/)
+  const matches = (within: string) => words.every((word) => within.toLowerCase().includes(word))
+  const ranked = [...scenarios].map(([name, { title, keywords = [] }]) => {
+    const texts = [keywords.join(' '), name, `${name} ${title} ${keywords.join(' ')}`]
+    return { name, rank: texts.findIndex(matches) }
+  })
+  return ranked
+    .filter(({ rank }) => rank >= 0)
+    .toSorted((a, b) => a.rank - b.rank)
+    .map(({ name }) => name)
+}
+
+const MAX_SUGGESTIONS = 6
+
+function describeUnknown(name: string, scenarios: Catalogue['scenarios']): string {
+  const names = [...scenarios.keys()].flatMap((each) => [each.replace(/:.*/, ''), each])
+  const found = search(name, scenarios)
+  const near = found.length > 0 ? found : nearest(name, [...new Set(names)])
+  const unknown = `there is no scenario "${name}"`
+  if (near.length === 0) return `${unknown}; ./drill list shows all`
+  if (near.length === 1) return `${unknown}; did you mean "${near[0]}"?`
+  const shown = near.slice(0, MAX_SUGGESTIONS)
+  const width = Math.max(...shown.map(({ length }) => length))
+  const lines = shown.map((each) =>
+    `  ${each.padEnd(width)}  ${scenarios.get(each)?.title ?? ''}`.trimEnd(),
+  )
+  const more = found.length > shown.length ? [`  All ${found.length}: ./drill list ${name}`] : []
+  return [`${unknown}; did you mean one of these?`, ...lines, ...more].join('\n')
+}

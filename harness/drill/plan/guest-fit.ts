@@ -1,0 +1,63 @@
+import type { Target } from '../../cluster/target.ts'
+import type { Project } from '../../project/project.ts'
+import { runbookOf } from '../../runbook/user-runbook.ts'
+import { FAULTS } from '../faults/catalogue.ts'
+import { isProcedureCall, type Scenario } from '../scenario.ts'
+import { proceduresOf } from './procedures.ts'
+
+/** After these, a node that a dead man's switch starts with its old data would form a second cluster. */
+const FORM_A_CLUSTER = ['monthly-drill', 'recover-quorum', 'restore-cluster']
+
+/**
+ * On the user's own cluster, a scenario runs only if a plan can show all that it does, and a host can
+ * undo its faults at any time.
+ * @returns as a `Misfit`. `undefined`: it may run, or the target is a sandbox
+ */
+export function misfitOfGuest(scenario: Scenario, target: Target, project: Project) {
+  if (target.onlyFaults === undefined) return undefined
+  const why = whyNoPlan(scenario, target, project) ?? whyNoUndo(scenario, project)
+  if (why !== undefined) return { why, wayOut: 'Run it in the sandbox' }
+  const { procedures } = runbookOf(project)
+  const builtIn = Object.keys(proceduresOf(scenario)).find(
+    (name) => !Object.hasOwn(procedures, name),
+  )
+  if (builtIn === undefined) return undefined
+  return {
+    why: `runs the procedure ${builtIn}, and on your own cluster only your procedures run`,
+    wayOut: `Add "${builtIn}: FILE.md" to runbook.procedures in ${project.file}`,
+  }
+}
+
+function whyNoPlan(scenario: Scenario, { onlyFaults = {}, title }: Target, { server }: Project) {
+  const { before, repair, body, fault = [], cluster = {}, load, applications } = scenario
+  if (body || [before, repair].some((action) => action && !isProcedureCall(action))) {
+    return 'has code, which no plan can show'
+  }
+  const kinds = [fault].flat().map(({ kind }) => kind)
+  const other = kinds.find(
+    (kind) => !FAULTS.includes(kind) || !Object.hasOwn(onlyFaults, kind.name),
+  )
+  if (other !== undefined || kinds.length === 0) {
+    const offered = Object.keys(onlyFaults).join(', ')
+    return `injects ${other ? `"${other.name}"` : 'no fault'}, and ${title} offer only ${offered}`
+  }
+  const { nodes = server.nodes, seal: _, ...options } = cluster
+  const isOther = nodes !== server.nodes || Object.keys(options).length > 0
+  const needsMore = isOther || load || applications || scenario.version || scenario.upgradeTo
+  return needsMore ? 'needs a cluster or clients of its own' : undefined
+}
+
+function whyNoUndo(scenario: Scenario, { server }: Project) {
+  const faults = [scenario.fault ?? []].flat()
+  const procedures = Object.keys(proceduresOf(scenario))
+  const isAllLost = faults.every(({ kind, selector }) => !kind.heal && selector === 'all')
+  const forming = procedures.find((name) => FORM_A_CLUSTER.includes(name))
+  if (forming !== undefined && !(isAllLost && scenario.repair?.procedure === forming)) {
+    return `runs ${forming} while nodes have their old data, so a stopped drill could leave two clusters`
+  }
+  const lasting = faults.find(({ kind }) =>
+    kind.heal ? server.seal === 'shamir' && kind.endsWithRestart : kind.isRepairable,
+  )
+  if (lasting === undefined || scenario.repair !== undefined) return undefined
+  return `has no repair, and the drill cannot bring a node back after "${lasting.kind.name}"`
+}

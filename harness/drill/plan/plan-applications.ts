@@ -1,0 +1,109 @@
+import { relative } from 'node:path'
+import { CLIENT_VARIABLES } from '../../cluster/client-environment.ts'
+import { SERVER_IMAGE } from '../../cluster/pod.ts'
+import { messageOf } from '../../lib/until.ts'
+import { WrongInput } from '../../lib/wrong-input.ts'
+import { applicationsOf } from '../../project/applications.ts'
+import { applicationRecovery } from '../../project/objective-factories.ts'
+import { isNamed, objectivesOf } from '../../project/objectives.ts'
+import type { Project } from '../../project/project.ts'
+import type { Engine } from '../../sandbox/engine/engine.ts'
+import { type ImageOptions, provideImage } from '../../sandbox/images/images.ts'
+import type { Application } from '../../verdict/record/applications.ts'
+import type { Plan } from '../../verdict/record/plan.ts'
+import { readCompose } from '../applications/compose.ts'
+import { listFilesBeside } from '../applications/scripts.ts'
+import type { Scenario } from '../scenario.ts'
+
+/** The applications that run in a scenario: its own, or else those of the project. */
+export function applicationsIn(
+  name: string,
+  scenario: Scenario,
+  project: Project,
+): Pick<Plan, 'applications' | 'applicationsLeftOut'> {
+  const { fault, body, load, isSequence, isGameDay, cluster } = scenario
+  // They would disturb k6, and nobody has to repair a sequence.
+  const isUsual = (fault ?? body) !== undefined && !load && !isSequence && !isGameDay
+  const wanted =
+    scenario.applications?.map(withRelativePaths) ??
+    applicationsOf(project)
+      .filter(({ scenarios }) => scenarios?.some((each) => isNamed(name, each)) ?? isUsual)
+      .map(({ application }) => application)
+  const applications = wanted.filter((each) => 'compose' in each || !cluster?.secondRegion)
+  const why = 'a command on this host cannot follow the DNS failover of the sandbox'
+  const leftOut = wanted.flatMap((each) =>
+    applications.includes(each) ? [] : { name: each.name, why },
+  )
+  return {
+    ...(applications.length > 0 && { applications }),
+    ...(leftOut.length > 0 && { applicationsLeftOut: leftOut }),
+  }
+}
+
+/** Whether a scenario lists an objective for applications. */
+export const judgesApplications = ({ objectives }: Scenario): boolean =>
+  objectives.some((each) => (each.kind === 'project' ? each.name : each.kind) === 'application')
+
+/** The objectives of a scenario in a project. It has one for applications exactly where some run. */
+export function objectivesWithApplications(name: string, scenario: Scenario, project: Project) {
+  const { applications } = applicationsIn(name, scenario, project)
+  const implicit = judgesApplications(scenario) ? [] : [applicationRecovery()]
+  return objectivesOf(name, [...scenario.objectives, ...implicit], project).filter(
+    ({ kind }) => kind !== 'application' || applications !== undefined,
+  )
+}
+
+/** A record names no path of the host on which it was made. */
+function withRelativePaths(application: Application): Application {
+  const entries = Object.entries(application).map(([key, value]) => {
+    const isPath = ['compose', 'setup', 'deploy', 'folder'].includes(key) && value !== undefined
+    return [key, isPath ? relative('.', String(value)) || '.' : value]
+  })
+  return Object.fromEntries(entries)
+}
+
+/** Only the cluster knows their values. */
+const VARIABLES = Object.fromEntries(
+  [...CLIENT_VARIABLES, 'DRILL_CLOCK'].map((name) => [name, 'unknown']),
+)
+
+const composeFilesOf = (applications: readonly Application[]) =>
+  applications.flatMap((each) => ('compose' in each ? readCompose(each, VARIABLES) : []))
+
+const scriptsOf = ({ setup, deploy }: Application): readonly string[] =>
+  [setup, deploy].filter((path) => path !== undefined)
+
+/**
+ * Reads the files of applications. Returns what the drill leaves out of them.
+ * @throws {WrongInput} with file, line and the way out
+ */
+export function checkApplications(applications: readonly Application[] = []) {
+  for (const script of applications.flatMap(scriptsOf)) listFilesBeside(script)
+  return composeFilesOf(applications).flatMap(({ leftOut }) => leftOut)
+}
+
+/** The files that describe the project's applications, for the inputs of a run. */
+export const applicationFilesOf = (project: Project): readonly string[] =>
+  applicationsOf(project).flatMap(({ application }) => [
+    ...('compose' in application ? [application.compose] : []),
+    ...scriptsOf(application),
+  ])
+
+/** Pulls the images of applications that this host lacks. @throws {WrongInput} with file and line */
+export async function getApplicationImages(
+  engine: Engine,
+  plans: readonly Plan[],
+  options: ImageOptions,
+): Promise<void> {
+  const files = composeFilesOf(plans.flatMap(({ applications = [] }) => applications))
+  const services = files.flatMap((file) => file.services)
+  for (const [image, place] of new Map(services.map((each) => [each.image, each.place]))) {
+    if (image === SERVER_IMAGE) continue
+    await provideImage(engine, image, options).catch((error) => {
+      options.signal?.throwIfAborted()
+      throw new WrongInput(
+        `${place}: this host has no image ${image}. Build or load it. Its pull has failed: ${messageOf(error)}`,
+      )
+    })
+  }
+}

@@ -1,0 +1,33 @@
+import { seconds } from '../../lib/time.ts'
+import { countNeeded } from '../../verdict/judge/latency.ts'
+import type { Objective } from '../../verdict/record/objectives.ts'
+import type { LoadPlan } from '../../verdict/record/plan.ts'
+
+const ADDED_LISTS = 0.05
+/** Requests before a fault and during its outage do not count for the time after it. */
+const FAULT_SECONDS = 30
+
+/**
+ * Fits a scenario's load to a project. The load gets the project's rate, and lists if they have a
+ * limit. It lasts until each enforced objective has enough requests.
+ * @param options `rate`: requests per second; `hasFault`: the scenario changes the cluster
+ */
+export function planLoad(
+  load: LoadPlan,
+  objectives: readonly Objective[],
+  { rate = load.perSecond, hasFault }: { rate?: number | undefined; hasFault: boolean },
+): LoadPlan {
+  if (load.doublings) return load // it searches for a rate
+  const limits = objectives.filter((each) => each.kind === 'latency' || each.kind === 'errors')
+  const hasListLimit = limits.some((each) => each.kind === 'latency' && each.operation === 'list')
+  const lists = load.lists || (hasListLimit ? Math.min(ADDED_LISTS, 1 - load.writes) : 0)
+  const shares = { read: 1 - load.writes - lists, write: load.writes, list: lists }
+  const lengths = limits.map((each) => {
+    const share = each.kind === 'latency' && each.operation ? shares[each.operation] : 1
+    if (each.isInformational || share < 0.001) return 0
+    const needed = Math.ceil((1.1 * countNeeded(each)) / (rate * share))
+    return seconds(hasFault ? Math.ceil(1.2 * needed) + FAULT_SECONDS : needed)
+  })
+  const lengthMs = Math.max(load.lengthMs, ...lengths)
+  return { ...load, perSecond: rate, lengthMs, ...(lists > 0 && { lists }) }
+}

@@ -1,0 +1,191 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { describe, expect, onTestFinished, test } from 'vitest'
+import { hours, minutes, seconds } from '../../lib/time.ts'
+import { failover, slo } from '../../project/objective-factories.ts'
+import { loadProject, withObjectivesOf } from '../../project/project.ts'
+import type { Plan } from '../../verdict/record/plan.ts'
+import { kill } from '../faults/processes.ts'
+import { type Scenario, scenario } from '../scenario.ts'
+import { timeForFailover, timeForRecovery } from '../waits.ts'
+import { readCatalogue } from './catalogue.ts'
+import { firstTargetOf } from './needs.ts'
+import type { Limits } from './plan-objectives.ts'
+import { planScenarios, resolvePlan } from './resolve-plan.ts'
+import { readUserInputs } from './user-inputs.ts'
+
+const checkout = loadProject(join(import.meta.dirname, '../../..'))
+const { scenarios } = await readCatalogue([], checkout)
+const server = { product: 'vault', version: '2.0.1' } as const
+
+function projectWith(text: string) {
+  const folder = mkdtempSync(join(tmpdir(), 'project-'))
+  onTestFinished(() => rmSync(folder, { recursive: true }))
+  writeFileSync(join(folder, 'vault-drill.yaml'), text)
+  return loadProject(folder)
+}
+
+const plan = (name: string, project = checkout, limits: Limits = {}) =>
+  planScenarios(scenarios, [name], [server], {
+    seed: 'a',
+    project,
+    limits,
+    isVersionChosen: false,
+  })[0] as Plan
+
+/** The enforced limits of a plan, by the id of their objective. */
+const limitsOf = ({ objectives }: Plan) =>
+  Object.fromEntries(
+    objectives.flatMap((each) => {
+      if (each.isInformational) return []
+      if ('withinMs' in each) return [[each.id, each.withinMs]]
+      if ('atMost' in each) return [[each.id, each.atMost]]
+      return 'ignoreBelowMs' in each ? [[each.id, each.ignoreBelowMs]] : []
+    }),
+  )
+
+const rpo = hours(1)
+
+describe("the checkout's project", () => {
+  test.each([
+    ['leader-crash', { failover: seconds(5) }],
+    ['full-restore', { rto: minutes(15), 'automated-rto': seconds(90), rpo }],
+    ['region:failback', { rto: minutes(25), 'automated-rto': minutes(4), dns: minutes(5), rpo }],
+    ['node-replacement:two-of-five', { failover: seconds(5), 'repair-time': minutes(15) }],
+    ['network:one-way', { rto: minutes(30), 'automated-rto': seconds(20) }],
+    ['load-slo:small', { p99: 50, errors: 0.001 }],
+    ['runbook:rolling-restart', { failover: seconds(5) }],
+    ['upgrade:cannot-lead', { failover: seconds(15) }],
+  ])('enforces the limits of %s', (name, limits) => {
+    expect(limitsOf(plan(name))).toEqual(limits)
+  })
+})
+
+test('no built-in scenario has a limit or a source of its own, except that of an alert rule', async () => {
+  const project = projectWith(
+    `objectives: { rto: 7h, rpo: 7h, failover: 7h, application: 7h, latency: { p99: 7h, errors: 7% } }
+applications: { shop: { command: shop, url: "http://localhost:$PORT/" } }`,
+  )
+  for (const [name, each] of (await readCatalogue()).scenarios) {
+    const { objectives, ...rest } = resolvePlan(each, {
+      ...server,
+      ...readUserInputs({ on: firstTargetOf(each).name }),
+      name,
+      seed: '',
+      limits: {},
+      project,
+    })
+    const others = objectives.filter(({ source }) => source !== 'the rule')
+    const limits = Object.values(limitsOf({ ...rest, objectives: others }))
+    expect(
+      limits.filter((limit) => ![0, 0.07, hours(7)].includes(limit as number)),
+      name,
+    ).toEqual([])
+    expect(each.source, name).toBeUndefined()
+  }
+})
+
+test('the deadline leaves the whole RTO to the recovery', () => {
+  const project = projectWith('objectives: { rto: 4h, rpo: 24h }')
+  expect(plan('manual-unseal', project).deadlineMs).toBe(hours(4) + minutes(5))
+})
+
+test('a run waits as long as its enforced objectives allow', () => {
+  const project = projectWith('objectives: { rto: 4h, rpo: 24h, failover: 3min }')
+  expect(timeForFailover(plan('network:leader-isolated', project))).toBe(minutes(3) + seconds(5))
+  expect(timeForFailover(plan('full-restore', project))).toBe(0)
+  expect(timeForRecovery(plan('full-restore', project))).toBe(hours(4))
+  expect(timeForRecovery(plan('leader-crash'))).toBe(seconds(5))
+})
+
+test('the site and the backup schedule of the project are in the plan', () => {
+  const project = projectWith(`objectives: { rto: 1h, rpo: 1h }
+site: { provisioning-time: 4min, operator: Ada, incident-commander: Grace }
+backups: { every: 10min }`)
+  const { site, objectives } = plan('full-restore', project)
+  expect(site).toEqual({ provisioningMs: minutes(4), operator: 'Ada', commander: 'Grace' })
+  expect(objectives.find(({ id }) => id === 'rpo')).toMatchObject({ backupEveryMs: minutes(10) })
+})
+
+test.each([
+  ['the project', 'alert: 3min', {}],
+  ['--limit', '', { alert: '3min' }],
+])('an alert limit of %s is judged in real time', (_, text, limits) => {
+  const project = projectWith(`objectives: { rto: 1h, rpo: 1h, ${text} }`)
+  const planned = plan('monitoring:sealed', project, limits)
+  expect(planned.cluster.monitoring).toBe('real-time')
+  expect(limitsOf(planned)).toEqual({ 'alert-VaultSealedOrDown': minutes(3) })
+})
+
+describe('--limit', () => {
+  test.each([
+    ['manual-unseal', 'rto', '45min', minutes(45)],
+    ['full-restore', 'rpo', '2h', hours(2)],
+    ['leader-crash', 'failover', '500ms', 500],
+    ['runbook:backup', 'failover', '9s', seconds(9)],
+    ['load-slo:limits', 'p99', '200ms', 200],
+    ['load-slo:small', 'errors', '1%', 0.01],
+  ])('in %s enforces %s=%s', (name, id, text, limit) => {
+    const planned = plan(name, checkout, { [id]: text })
+    expect(limitsOf(planned)[id]).toBe(limit)
+    expect(planned.changes).toEqual([`--limit ${id}=${text}`])
+  })
+
+  test.each([
+    [{ rpo: '1h' }, 'no chosen scenario has this objective; full-restore has it'],
+    [{ p90: '1s' }, 'there is no objective "p90"; did you mean "p99"?'],
+    [{ errors: '0.01' }, 'expected a percentage'],
+  ])('refuses %o', (limits, message) => {
+    expect(() => plan('load-slo:small', checkout, limits)).toThrow(message)
+  })
+})
+
+describe('an objective that arithmetic rules out', () => {
+  const everyDay = 'objectives: { rto: 1h, rpo: 1h }\nbackups: { every: 24h }'
+  const slowHosts = 'objectives: { rto: 10min, rpo: 1h }\nsite: { provisioning-time: 9min }'
+
+  test.each([
+    ['full-restore', everyDay, {}, 'an RPO of 1 h cannot be met with a backup every 24 h'],
+    ['full-restore', everyDay, { rpo: '23h' }, 'an RPO of 23 h cannot be met'],
+    ['full-restore', slowHosts, {}, 'an RTO of 10 min cannot be met'],
+    ['region:failover', slowHosts, { rto: '9min' }, 'an RTO of 9 min cannot be met'],
+  ])('stops %s with %j and %o', (name, text, limits, message) => {
+    expect(() => plan(name, projectWith(text), limits)).toThrow(message)
+  })
+
+  test.each([
+    ['leader-crash', everyDay, {}],
+    ['full-restore', everyDay, { rpo: '25h' }],
+    ['quorum-loss:disks-kept', slowHosts, { rto: '9min' }],
+  ])('does not stop %s with %j and %o', (name, text, limits) => {
+    expect(() => plan(name, projectWith(text), limits)).not.toThrow()
+  })
+})
+
+test('a fault under load needs an enforced objective for the outage', () => {
+  const load = { perSecond: 10, lengthMs: minutes(1), writes: 0.1 }
+  const planWith = (...more: Scenario['objectives']) => {
+    const mine = scenario('Mine', { load, fault: kill('leader'), objectives: [slo(), ...more] })
+    return () => resolvePlan(mine, { ...server, name: 'mine', seed: '', limits: {} })
+  }
+  expect(planWith()).toThrow('add failover(), rto() or noOutage()')
+  expect(planWith(failover(seconds(1), { informational: true }))).toThrow('add failover()')
+  expect(planWith(failover())).not.toThrow()
+})
+
+test.each([
+  ['docker', { 'leader-crash': seconds(5), 'step-down:api': seconds(5) }],
+  ['kubernetes', { 'leader-crash': seconds(10), 'step-down:api': seconds(7) }],
+])('%s has its own limits', (target, limits) => {
+  const project = projectWith(`
+objectives:
+  rto: 30min
+  rpo: 1h
+  failover: 5s
+  per-scenario: [{ scenarios: [step-down], target: kubernetes, failover: 7s }]
+targets: { kubernetes: { objectives: { failover: 10s } } }`)
+  for (const [name, failover] of Object.entries(limits)) {
+    expect(limitsOf(plan(name, withObjectivesOf(target, project)))).toEqual({ failover })
+  }
+})

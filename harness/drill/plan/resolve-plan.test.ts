@@ -1,0 +1,309 @@
+import { once } from 'node:events'
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect, onTestFinished, test } from 'vitest'
+import { TEST_PROJECT } from '../../../tests/scenarios/project.ts'
+import { readUserConfig } from '../../cluster/vault/user-config.ts'
+import { versionOf } from '../../lib/packages/recipe.ts'
+import { minutes, seconds } from '../../lib/time.ts'
+import { DEFAULT_PROJECT } from '../../project/project.ts'
+import { checkRepository } from '../../sandbox/kubernetes/read-files.ts'
+import { TARGETS } from '../../sandbox/targets.ts'
+import { describeUserInputs } from '../../verdict/judge/user-inputs.ts'
+import { balancerKilled, kill } from '../faults/processes.ts'
+import { runbook, type Scenario, scenario } from '../scenario.ts'
+import { readCatalogue } from './catalogue.ts'
+import { missingOn } from './needs.ts'
+import { judgesApplications } from './plan-applications.ts'
+import { planScenarios, resolvePlan } from './resolve-plan.ts'
+import { readUserInputs } from './user-inputs.ts'
+
+const { scenarios, broken } = await readCatalogue([], TEST_PROJECT)
+const options = { product: 'openbao', version: '2.6.2', seed: 'a', limits: {} } as const
+const WITH_APPLICATION = {
+  ...DEFAULT_PROJECT,
+  applications: { shop: { command: 'node shop.js', url: 'http://localhost:$PORT/' } },
+}
+
+test.each(TARGETS)('each scenario of $name has a plan, with unique objectives', (target) => {
+  const inputs = readUserInputs({ on: target.name })
+  expect(broken).toEqual([])
+  for (const [name, scenario] of scenarios) {
+    if (missingOn(target, scenario)) continue
+    const project = judgesApplications(scenario) ? WITH_APPLICATION : DEFAULT_PROJECT
+    const { objectives, cluster } = resolvePlan(scenario, { ...options, ...inputs, name, project })
+    expect(new Set(objectives.map(({ id }) => id)).size, name).toBe(objectives.length)
+    expect(cluster.raftMultiplier, name).toBeGreaterThan(0)
+  }
+})
+
+test.each<[string, Partial<Scenario>, string]>([
+  [
+    'its fault is over before the repair',
+    { fault: kill('all'), lastsMs: seconds(5), repair: runbook('start-nodes') },
+    'leave out one of them',
+  ],
+  [
+    'its fault is never injected',
+    { fault: kill('all'), body: runbook('start-nodes') },
+    'body replaces fault',
+  ],
+])('a scenario is refused when %s', (_, parts, says) => {
+  const mine = scenario('Mine', { objectives: [], ...parts })
+  expect(() => resolvePlan(mine, { ...options, name: 'mine' })).toThrow(says)
+})
+
+test.each([
+  ['leader-crash', 5],
+  ['node-replacement:two-of-five', 5],
+  ['region:failover', 3],
+  ['known-bug:keeps-lead', 3],
+])('in a project with five nodes, %s has %i', (name, nodes) => {
+  const scenario = scenarios.get(name) as Scenario
+  const project = { ...DEFAULT_PROJECT, server: { nodes: 5 } } as const
+  const plan = resolvePlan(scenario, { ...options, name, project })
+  expect(plan.cluster.nodes ?? 3).toBe(nodes)
+})
+
+const [old, current] = [versionOf('vault', 'previous'), versionOf('vault')]
+test.each([
+  [{}, `${old} → ${current}`],
+  [{ version: '1.19.0' }, `1.19.0 → ${current}`],
+  [{ version: current }, `${old} → ${current}`],
+  [{ version: '99.0.0' }, `${old} → 99.0.0`],
+  [{ upgradeTo: '99.0.0' }, `${old} → 99.0.0`],
+  [{ version: '1.19.0', upgradeTo: 'previous' }, `1.19.0 → ${old}`],
+  [{ name: 'upgrade:cannot-lead' }, '1.19.0 → 1.21.4'],
+  [{ name: 'upgrade:cannot-lead', version: current }, `1.19.0 → ${current}`],
+  [{ version: current, upgradeTo: old }, `${old} is not newer than ${current}: name both`],
+])(
+  'with %o an upgrade says: %s',
+  (chosen: { name?: string; version?: string; upgradeTo?: string }, wanted) => {
+    const releases = () => {
+      const [plan] = planScenarios(
+        scenarios,
+        [chosen.name ?? 'upgrade:rolling'],
+        [{ product: 'vault', version: chosen.version ?? versionOf('vault') }],
+        {
+          seed: 'a',
+          limits: {},
+          isVersionChosen: chosen.version !== undefined,
+          upgradeTo: chosen.upgradeTo,
+        },
+      )
+      // The report shows them, so that the run can be reproduced.
+      const isChosen = (chosen.version ?? chosen.upgradeTo) !== undefined
+      const changes = [`--vault-version ${plan?.version}`, `--upgrade-to ${plan?.upgradeTo}`]
+      expect(plan?.changes).toEqual(isChosen ? changes : [])
+      return `${plan?.version} → ${plan?.upgradeTo}`
+    }
+    if (wanted.includes('→')) expect(releases()).toBe(wanted)
+    else expect(releases).toThrow(wanted)
+  },
+)
+
+const FIXTURES = join(import.meta.dirname, '../../../fixtures/alerts')
+
+const withAlerts = (scenarios: Readonly<Record<string, string>>) => {
+  const alerts = { rules: join(FIXTURES, 'alerts.yml'), scenarios, labels: {} }
+  return { project: { ...DEFAULT_PROJECT, alerts }, ...readUserInputs({ alerts: alerts.rules }) }
+}
+const planOf = (name: string, inputs: object) =>
+  resolvePlan(scenarios.get(name) as Scenario, { ...options, name, ...inputs })
+const configWith = (text: string) =>
+  readUserConfig(
+    `storage "raft" {}\nlistener "tcp" { address = "0.0.0.0:8200" }\n${text}`,
+    'vault.hcl',
+  )
+
+test.each([
+  [
+    'rules',
+    withAlerts({ 'monitoring:sealed': 'VaultSealed' }),
+    { id: 'alert-VaultSealed', alert: 'VaultSealed', withinMs: minutes(3), source: 'your rule' },
+  ],
+  [
+    'telemetry',
+    readUserInputs({ config: join(FIXTURES, 'telemetry.hcl') }),
+    { id: 'alert-VaultSealedOrDown', withinMs: seconds(100) },
+  ],
+])("a user's %s are never judged at a quicker pace than their own", (_, inputs, objective) => {
+  const plan = planOf('monitoring:sealed', inputs)
+  expect(plan.cluster.monitoring).toBe('real-time')
+  expect(plan.objectives[0]).toMatchObject(objective)
+})
+
+test('the plan lists the replacements, and has no secret of the configuration', () => {
+  const config = configWith('seal "ocikms" { token = "s.secret" }\nlicense_path = "/v.hclic"')
+  const plan = planOf('leader-crash', { config, policies: { app: '' } })
+  expect(JSON.stringify(plan)).not.toContain('s.secret')
+  expect(plan.replacements?.map(({ setting }) => setting)).toEqual([
+    'listener.address',
+    'seal',
+    'license_path',
+    'plugin_directory',
+    'plugin',
+  ])
+  expect(describeUserInputs(plan)).toEqual([
+    'your policies: the servers accept app, but no client of the drill uses them',
+  ])
+})
+
+test.each([
+  ['no seal', '', 'shamir'],
+  ['a seal of key shares', 'seal "shamir" {}', 'shamir'],
+  ['a disabled seal', 'seal "awskms" { disabled = "true" }', 'shamir'],
+  ['a KMS', 'seal "gcpckms" {}', undefined],
+  ['another Vault', 'seal "transit" {}', 'transit'],
+])('the cluster has the seal of a configuration with %s', (_, text, seal) => {
+  expect(planOf('step-down:api', { config: configWith(text) }).cluster.seal).toBe(seal)
+})
+
+const KMS = 'seal "awskms" {}\n'
+
+test.each([
+  ['kms-outage:refused', '', 'your servers have a Shamir seal (vault.hcl has no seal stanza)'],
+  ['manual-unseal', KMS, 'your servers have KMS auto-unseal (vault.hcl:3)'],
+  ['monitoring:sealed', KMS, 'needs metrics for Prometheus, and vault.hcl has none'],
+  ['known-bug:root-token-canceled', KMS, 'tests a server configuration of its own'],
+  [
+    'step-down:api',
+    `${KMS}cluster_addr = "https://127.0.0.1:8201"`,
+    'line 4: cluster_addr is on loopback',
+  ],
+])('%s is refused with the configuration %j', (name, text, says) => {
+  expect(() => planOf(name, { config: configWith(text) })).toThrow(says)
+})
+
+test("a user's alert gets the same plan, whether its scenario asks for quick or not", async () => {
+  const inputs = readUserInputs({
+    alerts: join(FIXTURES, 'alerts.yml'),
+    config: join(FIXTURES, 'telemetry.hcl'),
+  })
+  const mine = await readCatalogue([join(FIXTURES, 'sealed.scenario.ts')])
+  const [quick, realTime] = ['sealed:quick', 'sealed:real-time'].map((name) => {
+    const scenario = mine.scenarios.get(name) as Scenario
+    const { cluster, objectives, deadlineMs } = resolvePlan(scenario, {
+      ...options,
+      name,
+      ...inputs,
+    })
+    return { cluster, objectives, deadlineMs }
+  })
+  expect(quick).toEqual(realTime)
+  expect(quick?.cluster.monitoring).toBe('real-time')
+})
+
+test.each([
+  ['a configuration', 'config', 'storage "raft" { path = "/openbao/data" }'],
+  ['values', 'values', 'server: { ha: {} } # Vault\nimage: quay.io/openbao/openbao'],
+  ['rules', 'alerts', 'expr: up{job="openbao"} == 0'],
+])('%s of OpenBao are tested only on a product that the user chose', (_, option, text) => {
+  const folder = mkdtempSync(join(tmpdir(), 'openbao-'))
+  onTestFinished(() => rmSync(folder, { recursive: true }))
+  const path = join(folder, 'own')
+  const read = (product: string) => {
+    const paths: object = { [option]: path, product }
+    return () => readUserInputs(paths)
+  }
+  writeFileSync(path, text)
+  expect(read('auto')).toThrow(`${path} names OpenBao: set server.product`)
+  expect(read('openbao')).not.toThrow('names OpenBao')
+  writeFileSync(path, '# as for OpenBao')
+  expect(read('auto')).not.toThrow('names OpenBao')
+})
+
+test('policies may lie in a folder for each team', () => {
+  const policies = mkdtempSync(join(tmpdir(), 'policies-'))
+  onTestFinished(() => rmSync(policies, { recursive: true }))
+  mkdirSync(join(policies, 'trading'))
+  writeFileSync(join(policies, 'trading/read.hcl'), '# x')
+  expect(readUserInputs({ policies }).policies).toEqual({ 'trading-read': '# x' })
+  const file = join(policies, 'trading/read.hcl')
+  expect(readUserInputs({ policies: file }).policies).toEqual({ read: '# x' })
+})
+
+test.each([
+  ['five nodes', { cluster: { nodes: 5 } }, 'Kubernetes lacks: 5 nodes'],
+  ['a database', { cluster: { database: true } }, 'Kubernetes lacks: database'],
+  ['a declared need', { needs: ['regions'] }, 'Kubernetes lacks: regions'],
+  ['a fault of the load balancer', { fault: balancerKilled() }, 'Kubernetes lacks: balancer'],
+  [
+    'a procedure with ssh',
+    { repair: runbook('restart-balancer') },
+    'ssh (for the procedure restart-balancer)',
+  ],
+] as const)('in Kubernetes a plan with %s is refused', (_, parts, says) => {
+  const scenario = { ...(scenarios.get('step-down:api') as Scenario), ...parts }
+  const inputs = readUserInputs({ on: 'kubernetes' })
+  expect(() => resolvePlan(scenario, { ...options, ...inputs, name: 'it' })).toThrow(says)
+})
+
+test.each([
+  ['a chart and a Raft timing of its own', undefined, ['chart', 'values']],
+  ['a Raft timing of its own', 'https://charts.example.com', ['values']],
+])('in Kubernetes, the plan says when the drill has %s', (_, chart, missing) => {
+  const inputs = readUserInputs({ on: 'kubernetes', chart })
+  const plan = resolvePlan(scenarios.get('pod-deleted') as Scenario, {
+    ...options,
+    ...inputs,
+    name: 'it',
+  })
+  const says = describeUserInputs(plan).join()
+  expect(says.match(/(?<=targets\.kubernetes\.)(chart|values)/g)).toEqual(missing)
+})
+
+test('a repository without a chart of the product is refused before Kubernetes starts', async () => {
+  const index = 'apiVersion: v1\nentries:\n  openbao:\n  - description: not vault:\n'
+  const server = createServer((_, response) => response.end(index)).listen(0, '127.0.0.1')
+  onTestFinished(() => void server.close())
+  await once(server, 'listening')
+  const address = `http://127.0.0.1:${(server.address() as AddressInfo).port}/`
+  const [vault, openbao] = [{ product: 'vault' }, { product: 'openbao' }] as const
+  await checkRepository({ chart: address }, [openbao])
+  await expect(checkRepository({ chart: address }, [openbao, vault])).rejects.toThrow(
+    'no chart "vault"',
+  )
+  await expect(checkRepository({ chart: 'http://127.0.0.1:1' }, [vault])).rejects.toThrow(
+    'is unreachable',
+  )
+})
+
+test('the address of a chart may have no password, because each plan keeps it', () => {
+  const chart = 'https://ada:secret@charts.example.com'
+  expect(() => readUserInputs({ on: 'kubernetes', chart })).toThrow('has a password')
+})
+
+test.each([
+  ['the chart of another product', 'name: openbao', 'set server.product to openbao'],
+  ['a chart that has this one as a part', 'name: acme', 'helm pull hashicorp/vault --untar'],
+  ['a folder without a chart', undefined, 'helm pull hashicorp/vault --untar'],
+])('%s is refused before Kubernetes starts', (_, text, says) => {
+  const chart = mkdtempSync(join(tmpdir(), 'chart-'))
+  onTestFinished(() => rmSync(chart, { recursive: true }))
+  if (text !== undefined) writeFileSync(join(chart, 'Chart.yaml'), text)
+  expect(() => readUserInputs({ on: 'kubernetes', chart, product: 'vault' })).toThrow(says)
+})
+
+test.each([
+  ['OpenBao', {}, { reachableMs: 3000 }],
+  ['OpenBao in Kubernetes', readUserInputs({ on: 'kubernetes' }), {}],
+  ['Vault', { product: 'vault', version: '2.6.2' }, undefined],
+  ['OpenBao 2.4', { version: '2.4.4' }, undefined],
+  ['an upgrade to OpenBao 2.5', { version: '2.4.4', upgradeTo: '2.5.0' }, { reachableMs: 3000 }],
+] as const)('the plan says whether standbys serve reads for %s', (_, more, expected) => {
+  const plan = resolvePlan(scenario('', { objectives: [] }), { ...options, name: 'a', ...more })
+  expect(plan.standbyReads).toEqual(expected)
+})
+
+test('with disable_standby_reads, no read may be stale, and no scenario reads at standbys', () => {
+  const file = 'tests/cases/own-config/openbao.hcl'
+  const own = { ...options, name: 'a', config: readUserConfig(readFileSync(file, 'utf8'), file) }
+  expect(resolvePlan(scenario('', { objectives: [] }), own).standbyReads).toBeUndefined()
+  expect(() => resolvePlan(scenario('', { objectives: [], readsAtStandbys: true }), own)).toThrow(
+    'has disable_standby_reads = true',
+  )
+})

@@ -1,0 +1,83 @@
+import type { Cluster } from '../cluster/cluster.ts'
+import { restartNode } from '../cluster/form-cluster.ts'
+import { appliedIndexOf } from '../cluster/replication.ts'
+import { formatMs, minutes, seconds } from '../lib/time.ts'
+import { isBug, lastSeen, NotYet, until } from '../lib/until.ts'
+import { ofType } from '../verdict/judge/timeline.ts'
+import type { EventLog } from '../verdict/record/event-log.ts'
+
+/** A standby that applies nothing for this long is cut off. No busy host explains that. */
+const PROGRESS_WITHIN_MS = seconds(20)
+
+/**
+ * If the record has a restore: restarts a standby or the only node, and records whether it catches up.
+ * A restore can
+ * leave old cluster certificates in the memory of the nodes. All is healthy then, until a node restarts
+ * and is cut off (hashicorp/vault #31742). Call it on a healthy cluster, after the clients have stopped.
+ * @returns `false`: the standby did not catch up
+ */
+export async function checkRestartAfterRestore(
+  cluster: Cluster,
+  events: EventLog,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const restore = ofType(events.all, 'restore').at(-1)
+  if (restore === undefined) return true
+  const step = ofType(events.all, 'step').find(({ to }) => to >= restore.to)
+  const about = {
+    type: 'postcondition',
+    procedure: step?.procedure ?? 'that restored the snapshot',
+    id: 'restarted-standby',
+    title:
+      cluster.nodes.length === 1
+        ? 'the only node acknowledges writes after a restart'
+        : 'a restarted standby catches up',
+  } as const
+  const node = (await longestRunningStandby(cluster)) ?? (await cluster.waitForLeader(signal))
+  const from = events.clock.now()
+  try {
+    await restartNode(cluster, node, { withinMs: minutes(1), signal })
+    await waitUntilCaughtUp(cluster, node, signal)
+    const saw = `${node} caught up within ${formatMs(events.clock.now() - from)}`
+    events.add({ ...about, outcome: 'met', saw })
+    return true
+  } catch (error) {
+    signal.throwIfAborted()
+    if (isBug(error) || cluster.isPlatformError(error)) throw error
+    const saw = `${node} did not: ${lastSeen(error)}. After a restore, restart each node that was running during it`
+    events.add({ ...about, outcome: 'missed', saw })
+    return false
+  }
+}
+
+/** A standby that the procedure has restarted would prove less. */
+async function longestRunningStandby(cluster: Cluster): Promise<string | undefined> {
+  const starts = (await cluster.standbys()).map(async (node) => {
+    return { node, at: Date.parse((await cluster.server(node).state())?.startedAt ?? '') }
+  })
+  return (await Promise.all(starts)).toSorted((a, b) => a.at - b.at)[0]?.node
+}
+
+/** Waits until a node has applied a write that was made after its restart, as long as it makes progress. */
+async function waitUntilCaughtUp(cluster: Cluster, node: string, signal: AbortSignal) {
+  const wait = { withinMs: PROGRESS_WITHIN_MS + cluster.loadMs, everyMs: 100, signal }
+  const appliedBy = (name: string) => appliedIndexOf(cluster, name)
+  /** Returns the leader's index afterwards. */
+  const write = async () => {
+    const leader = await cluster.waitForLeader(signal)
+    await cluster.vault(leader).call('POST', 'secret/data/drill/ready', { body: { data: {} } })
+    return appliedBy(leader)
+  }
+  const target = await until('the leader acknowledges a write', write, wait)
+  let applied = await until(`${node} reports its index`, () => appliedBy(node), wait)
+  while (applied < target) {
+    const advance = async () => {
+      const [ofLeader, now] = [await write(), await appliedBy(node)]
+      if (now > applied) return now
+      throw new NotYet(
+        `it stayed at Raft index ${now} for ${formatMs(wait.withinMs)}, while the leader went on to ${ofLeader}`,
+      )
+    }
+    applied = await until(`${node} applies a write`, advance, wait)
+  }
+}

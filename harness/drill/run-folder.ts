@@ -1,0 +1,205 @@
+import { mkdirSync, statSync } from 'node:fs'
+import { join } from 'node:path'
+import { lockFile } from '../lib/lock.ts'
+import { writeJson } from '../lib/replace-file.ts'
+import { WrongInput } from '../lib/wrong-input.ts'
+import { judgeRun } from '../verdict/judge/judge.ts'
+import { filterPlan } from '../verdict/record/allow-list.ts'
+import type { AnyPlan, Plan } from '../verdict/record/plan.ts'
+import { readRecord } from '../verdict/record/read-record.ts'
+import {
+  type Attempt,
+  byScenario,
+  describeRun,
+  findGaps,
+  linkLatest,
+  type RunFile,
+  readAttempts,
+  readRunFile,
+  runId,
+  type State,
+  stateOf,
+} from '../verdict/record/run-file.ts'
+import type { RunHeader } from '../verdict/record/run-header.ts'
+import { isSigned } from '../verdict/record/signature.ts'
+import type { Verdict } from '../verdict/record/verdict.ts'
+
+/**
+ * The folder of a run while a process works on it. The plans of all scenarios are written before
+ * the first one starts, so the folder alone says what a run that was killed still has to do.
+ */
+export class RunFolder {
+  readonly path: string
+  readonly #unlock: () => void
+  /** The key is the first plan of each scenario. */
+  readonly #attempts = new Map<AnyPlan, readonly [Attempt, ...Attempt[]]>()
+  #leaks: readonly string[] = []
+
+  private constructor(path: string) {
+    const unlock = lockFile(join(path, 'lock'))
+    if (unlock === undefined) throw new WrongInput(`the run ${path} is still running`)
+    this.path = path
+    this.#unlock = unlock
+  }
+
+  /** Makes a new folder in `out`, named after the time and `name`, with all plans. */
+  static create(
+    out: string,
+    name: string,
+    header: Omit<RunHeader, 'id' | 'number' | 'of'>,
+    plans: readonly AnyPlan[],
+  ): RunFolder {
+    // It makes the folder: another process may begin a run of this name in the same second.
+    const isTaken = (id: string) => mkdirSync(join(out, id), { recursive: true }) === undefined
+    const id = firstFree(runId(name, new Date()), isTaken)
+    const run = new RunFolder(join(out, id))
+    folderNames(plans).forEach((folder, i) => {
+      const place = { number: i + 1, of: plans.length }
+      const plan = { ...(plans[i] as AnyPlan), run: { id, ...header, ...place } }
+      run.#attempts.set(plan, [run.#write(folder, plan)])
+    })
+    run.#sumUp(false)
+    linkLatest(run.path)
+    return run
+  }
+
+  /**
+   * Opens the folder of a run that was stopped or killed. An incomplete record stays, as one attempt.
+   * @throws {WrongInput} when the run is alive, signed or damaged
+   */
+  static async resume(path: string): Promise<RunFolder> {
+    if (isSigned(path)) throw new WrongInput(`${path} is signed, and nothing can be added to it`)
+    const { leaks = [] } = readRunFile(path)
+    const run = new RunFolder(path)
+    try {
+      run.#leaks = leaks
+      const before = readAttempts(path)
+      if (before.every(({ plan }) => plan.kind !== undefined)) {
+        throw new WrongInput(`${path} has no scenario; repeat its command`)
+      }
+      if (before.some(({ plan }) => plan.cluster?.guest)) {
+        throw new WrongInput(`${path} ran on your own cluster; plan and confirm a new run`)
+      }
+      for (const { folder, outcome } of before) {
+        const at = join(path, folder)
+        if (outcome !== undefined || !hasBegun(at)) continue
+        writeJson(join(at, 'verdict.json'), judgeRun(await readRecord(at)))
+      }
+      const attempts = readAttempts(path)
+      const gaps = findGaps(attempts)
+      if (gaps.length > 0) throw new WrongInput(gaps.join('\n'))
+      for (const same of byScenario(attempts)) run.#attempts.set(same[0].plan, same)
+      return run
+    } catch (error) {
+      run.#unlock()
+      throw error
+    }
+  }
+
+  /**
+   * Judges and ends the record of a watch that was killed. Any other run is left as it is.
+   * @throws {WrongInput} when the watch is still running
+   */
+  static async endKilledWatch(path: string): Promise<void> {
+    if (isSigned(path) || readRunFile(path).ended !== undefined) return
+    const [attempt, ...others] = readAttempts(path)
+    if (attempt?.plan.kind !== 'watch' || others.length > 0) return
+    const run = new RunFolder(path)
+    run.#attempts.set(attempt.plan, [attempt])
+    run.end(attempt.plan, judgeRun(await readRecord(join(path, attempt.folder))))
+    run.close([])
+  }
+
+  /** One for each scenario or test of snapshots, in the order asked for. */
+  get allPlans(): readonly AnyPlan[] {
+    return [...this.#attempts.keys()]
+  }
+
+  /** Those of scenarios. */
+  get plans(): readonly Plan[] {
+    return this.allPlans.filter((plan) => plan.kind === undefined)
+  }
+
+  /** What a scenario still needs. */
+  stateOf = (plan: AnyPlan): State => stateOf(this.#attemptsOf(plan))
+
+  /** Path of the folder for the next attempt of a scenario, on this host. Its plan is in it. */
+  begin(plan: AnyPlan, host: RunHeader['host']): string {
+    const attempts = this.#attemptsOf(plan)
+    const [{ folder: first, plan: planned }] = attempts
+    const isTaken = (name: string) => hasBegun(join(this.path, name))
+    const folder = isTaken(first) ? firstFree(`${first}-again`, isTaken) : first
+    const begun = this.#write(folder, { ...planned, run: { ...planned.run, host } })
+    const before = attempts.filter((each) => each.folder !== folder)
+    this.#attempts.set(plan, [...before, begun] as readonly Attempt[] as [Attempt, ...Attempt[]])
+    return join(this.path, folder)
+  }
+
+  /** Stores the verdict of the newest attempt. */
+  end(plan: AnyPlan, outcome: Verdict): void {
+    const attempts = this.#attemptsOf(plan)
+    const last = { ...(attempts.at(-1) as Attempt), outcome }
+    writeJson(join(this.path, last.folder, 'verdict.json'), outcome)
+    this.#attempts.set(plan, [...attempts.slice(0, -1), last] as readonly Attempt[] as [
+      Attempt,
+      ...Attempt[],
+    ])
+    this.#sumUp(false)
+  }
+
+  /**
+   * Ends the run, even if scenarios are missing.
+   * @param leaks the files that have a secret, from `findSecrets`
+   */
+  close(leaks: readonly string[]): RunFile {
+    try {
+      this.#leaks = [...new Set([...this.#leaks, ...leaks])]
+      return this.#sumUp(true)
+    } finally {
+      this.#unlock()
+    }
+  }
+
+  #attemptsOf(plan: AnyPlan): readonly [Attempt, ...Attempt[]] {
+    const attempts = this.#attempts.get(plan)
+    if (attempts === undefined) throw new RangeError(`${plan.name} is no scenario of ${this.path}`)
+    return attempts
+  }
+
+  #write(folder: string, planned: Attempt['plan']): Attempt {
+    const plan = filterPlan(planned)
+    mkdirSync(join(this.path, folder), { recursive: true })
+    writeJson(join(this.path, folder, 'plan.json'), plan)
+    return { folder, plan }
+  }
+
+  #sumUp(isOver: boolean): RunFile {
+    const leaks = this.#leaks.length > 0 && { leaks: this.#leaks }
+    const file = { ...describeRun([...this.#attempts.values()].flat(), isOver), ...leaks }
+    writeJson(join(this.path, 'run.json'), file)
+    return file
+  }
+}
+
+/** An attempt leaves its first event as soon as it starts. */
+const hasBegun = (folder: string): boolean =>
+  (statSync(join(folder, 'events.jsonl'), { throwIfNoEntry: false })?.size ?? 0) > 0
+
+/** `name`, or `name-2`, `name-3`, … where that is taken. */
+function firstFree(name: string, isTaken: (name: string) => boolean): string {
+  let free = name
+  for (let i = 2; isTaken(free); i++) free = `${name}-${i}`
+  return free
+}
+
+/** With the product where a run has both, and a number where a scenario is repeated. */
+function folderNames(plans: readonly AnyPlan[]): readonly string[] {
+  const hasBoth = new Set(plans.map(({ product }) => product)).size > 1
+  const taken = new Set<string>()
+  return plans.map(({ name, product }) => {
+    const base = `${name.replaceAll(':', '-')}${hasBoth ? `-${product}` : ''}`
+    const free = firstFree(base, (each) => taken.has(each))
+    taken.add(free)
+    return free
+  })
+}

@@ -1,0 +1,159 @@
+import { availableParallelism, totalmem } from 'node:os'
+import type { Cluster } from '../cluster/cluster.ts'
+import type { ProcedureOptions } from '../runbook/operator.ts'
+import type { Engine } from '../sandbox/engine/engine.ts'
+import { howManyFit, resourcesFor, resourcesOf } from '../sandbox/synthetic/capacity.ts'
+import type { Plan } from '../verdict/record/plan.ts'
+import type { Event } from '../verdict/record/record.ts'
+import type { RunFile } from '../verdict/record/run-file.ts'
+import type { RunHeader } from '../verdict/record/run-header.ts'
+import { findSecrets } from '../verdict/record/secrets.ts'
+import type { Verdict } from '../verdict/record/verdict.ts'
+import { Clusters, keyOf, type RunImages } from './clusters.ts'
+import type { RunFolder } from './run-folder.ts'
+import { runScenario } from './run-scenario.ts'
+import type { Scenario } from './scenario.ts'
+
+export type Job = {
+  /** The scenario's name in the output. It has the product when the run uses both. */
+  readonly label: string
+  readonly scenario: Scenario
+  readonly plan: Plan
+}
+
+type RunOptions = {
+  readonly engine: Engine
+  readonly images: RunImages
+  readonly folder: RunFolder
+  /** One for each plan of the folder. Those that have a result are left out. */
+  readonly jobs: readonly Job[]
+  /**
+   * Gets the image of k6 before the first scenario with a load, when all others have ended: to build
+   * it takes minutes. Missing: no scenario has a load.
+   */
+  readonly getLoadImage?: () => Promise<unknown>
+  /** How many scenarios run at the same time; those with a load run alone. */
+  readonly parallel: number
+  /** Clusters that outlive this run. Otherwise it starts its own, and removes them. */
+  readonly clusters?: Clusters | undefined
+  /** Called with the cluster of each scenario that did not pass. It returns whether that stays. */
+  readonly keep?: ((cluster: Cluster) => boolean) | undefined
+  /** Runs each scenario once, even when the host was too busy for a clear result. */
+  readonly onlyOnce?: true
+  /** No further scenario starts after one that did not pass. */
+  readonly failFast?: true | undefined
+  /** Asks who has done a manual step. */
+  readonly askWho?: ProcedureOptions['askWho']
+  /** Stops the run; its reason says why. */
+  readonly signal: AbortSignal
+  readonly onEvent?: (job: Job, event: Event) => void
+  /** `isFinal`: the scenario does not run again. */
+  readonly onVerdict?: (job: Job, verdict: Verdict, isFinal: boolean) => void
+}
+
+/**
+ * Runs scenarios side by side, each on a cluster of its own, and leaves their records in the
+ * folder. A scenario that a busy host has made inconclusive runs again alone, once; both results are kept.
+ */
+export async function runAll(options: RunOptions): Promise<RunFile> {
+  const { engine, images, folder, jobs, signal } = options
+  const open = jobs.filter(({ plan }) => folder.stateOf(plan) === 'open')
+  const clusters = options.clusters ?? new Clusters(engine, images, signal)
+  clusters.expect(open.map(({ plan }) => plan))
+  let isOver = false
+  const runEach = async (queue: Iterable<Job>) => {
+    for (const job of queue) {
+      if (isOver || signal.aborted) return
+      const isPassed = await runJob(job, clusters, options)
+      if (options.failFast && !isPassed) isOver = true
+    }
+  }
+  const runTogether = async (some: readonly Job[], parallel: number) => {
+    const queue = inOrder(some, parallel).values() // all take from the same one
+    await Promise.all(Array.from({ length: parallel }, () => runEach(queue)))
+  }
+  const { small = [], large = [] } = Object.groupBy(
+    open.filter(({ plan }) => plan.load === undefined),
+    ({ plan }) => (plan.cluster.synthetic ? 'large' : 'small'),
+  )
+  try {
+    await runTogether(small, options.parallel)
+    await runTogether(large, parallelismWithData(large, options))
+    const loads = open.filter(({ plan }) => plan.load !== undefined)
+    // When that fails, the scenarios say why.
+    if (loads.length > 0 && !isOver) await options.getLoadImage?.().catch(() => {})
+    await runEach(loads)
+    if (!options.onlyOnce) {
+      const again = jobs.filter(({ plan }) => folder.stateOf(plan) === 'again-alone')
+      clusters.expect(again.map(({ plan }) => plan))
+      await runEach(inOrder(again, 1))
+    }
+  } finally {
+    if (options.clusters === undefined) await clusters.close()
+  }
+  return folder.close(await findSecrets(folder.path, clusters.secrets))
+}
+
+/** A cluster that moves much data keeps two cores busy, and its times grow if it has to share them. */
+function parallelismWithData(jobs: readonly Job[], { engine, parallel }: RunOptions): number {
+  const fitting = jobs.flatMap(({ plan: { cluster } }) =>
+    cluster.synthetic
+      ? howManyFit(resourcesFor(cluster.synthetic, cluster), resourcesOf(engine))
+      : [],
+  )
+  return Math.max(1, Math.min(Math.floor(parallel / 2), ...fitting))
+}
+
+/**
+ * The longest scenarios start first. One at a time, those that can share a cluster follow each other
+ * in the given order, so that a command can reproduce the history of a cluster.
+ */
+function inOrder(jobs: readonly Job[], parallel: number): readonly Job[] {
+  if (parallel > 1) return jobs.toSorted((a, b) => lengthOf(b) - lengthOf(a))
+  return [...Map.groupBy(jobs, ({ plan }) => keyOf(plan)).values()].flat()
+}
+
+/** The deadline is an upper bound for one of unknown length. */
+const lengthOf = ({ scenario, plan }: Job): number => scenario.takesMs ?? plan.deadlineMs
+
+/** The host on which a run takes place: on macOS, Docker's virtual machine. */
+export const hostOf = ({
+  os,
+  version,
+  cores = availableParallelism(),
+  memoryBytes = totalmem(),
+}: Pick<Engine, 'os' | 'version'> & Partial<Engine>): RunHeader['host'] => ({
+  cores: Math.min(availableParallelism(), cores),
+  memoryGiB: Math.round(Math.min(totalmem(), memoryBytes) / 2 ** 30),
+  os,
+  engine: `Docker ${version}`,
+})
+
+/** Returns whether the scenario passed. */
+async function runJob(
+  job: Job,
+  clusters: Clusters,
+  { engine, images, folder, keep, signal, askWho, onEvent, onVerdict }: RunOptions,
+): Promise<boolean> {
+  const { scenario, plan } = job
+  const run = {
+    scenario,
+    plan,
+    folder: folder.begin(plan, hostOf(engine)),
+    started: clusters.take(plan),
+    host: { docker: engine.docker, toolbox: images.toolbox },
+    signal,
+    askWho,
+    onEvent: (event: Event) => onEvent?.(job, event),
+  }
+  run.started.catch(() => {}) // on a full disk, the run ends before this is awaited
+  const verdict = await runScenario(run)
+  folder.end(plan, verdict)
+  onVerdict?.(job, verdict, signal.aborted || folder.stateOf(plan) === 'done')
+  const isPassed = verdict.result === 'passed'
+  const { cluster } = await run.started.catch(() => ({ cluster: undefined })) // the record says why
+  if (cluster === undefined) return isPassed
+  if (!isPassed && !signal.aborted && keep?.(cluster)) clusters.forget(cluster)
+  else await clusters.giveBack(cluster, verdict)
+  return isPassed
+}

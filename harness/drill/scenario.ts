@@ -1,0 +1,154 @@
+import type { Capability } from '../cluster/capabilities.ts'
+import type { ScenarioObjective } from '../project/objectives.ts'
+import type { Values } from '../runbook/substitutions.ts'
+import type { Application } from '../verdict/record/applications.ts'
+import type { ClusterOptions, LoadPlan, Product } from '../verdict/record/plan.ts'
+import type { Drill } from './drill.ts'
+import type { Fault } from './faults/fault.ts'
+
+/**
+ * A fault, the procedure that repairs it, and the objectives of the recovery. Most scenarios have
+ * three phases:
+ *
+ * 1. `before` runs while the cluster is healthy.
+ * 2. `fault` is injected.
+ * 3. `repair` restores service, or the fault ends by itself after `lastsMs`.
+ *
+ * `body` replaces the last two where a scenario needs more. Durations are in milliseconds.
+ * @example const drill: Scenario = { title: 'Failover', fault: kill('leader'), objectives: [failover()] }
+ */
+export type Scenario = {
+  readonly title: string
+  /** The section of your DR plan that asks for this test. Reports quote it. */
+  readonly source?: string
+  /** Further terms by which `list` and the suggestions for a wrong name find it: `split-brain`. */
+  readonly keywords?: readonly string[]
+  /**
+   * Roughly how long it takes, including the start of its cluster. It balances shards, and `list` shows
+   * it. A recorded duration replaces it.
+   */
+  readonly takesMs?: number
+  readonly suites?: readonly Suite[]
+  readonly before?: Action
+  readonly fault?: Fault | readonly Fault[]
+  readonly lastsMs?: number
+  /**
+   * No repair starts for this long, unless clients are served again sooner. Without `lastsMs` and
+   * `repair`: 1 min. With a failover objective, at least until that is missed.
+   */
+  readonly aloneMs?: number
+  readonly repair?: Action
+  readonly body?: Action
+  /** `body` gives the operator's shell to a person, who must not see before what is broken. */
+  readonly isGameDay?: true
+  /**
+   * It is a list of steps in any order. So one fault may end another, and no procedure has to
+   * restore service.
+   */
+  readonly isSequence?: true
+  /** Procedures that `body` runs, each with the variables to set in it: `{ backup: {} }`. */
+  readonly procedures?: Readonly<Record<string, Values>>
+  /**
+   * Capabilities that its code needs: those of the faults that it injects, and those that it calls.
+   * What `fault`, `load`, `cluster` and the procedures need follows from them.
+   */
+  readonly needs?: readonly Capability[]
+  /** Selectors of the faults that `body` injects, to check them before the run. */
+  readonly selectors?: readonly string[]
+  /** Metrics that the faults of `body` change. A rule of the project has to read each. */
+  readonly metrics?: readonly string[]
+  readonly objectives: readonly ScenarioObjective[]
+  readonly cluster?: Omit<ClusterOptions, 'target' | 'guest' | 'names' | 'keyShares' | 'secrets'>
+  /** They run in place of the project's applications. Paths are absolute, or relative to the working directory. */
+  readonly applications?: readonly Application[]
+  /** Requests of k6, for objectives on latency. Such a scenario runs alone. */
+  readonly load?: LoadPlan
+  /**
+   * How long all requests must succeed after the repair; default: 3 s. Clients are watched at least until all
+   * nodes are back.
+   */
+  readonly holdMs?: number
+  /** Timeout for `before`, `fault` and `repair`; default: 5 min. The longest objective is added. */
+  readonly deadlineMs?: number
+  /** The only product on which it can run. Missing: it runs on both. */
+  readonly product?: Product
+  /**
+   * The smallest cluster on which its code works. Default: 3 with a `body`, else 1. A failover, a
+   * standby, or a fault between nodes needs 3 anyway.
+   */
+  readonly minNodes?: 1 | 3
+  /** It is about certificates. On a site without TLS from the clients to the nodes, it does not apply. */
+  readonly needsTls?: true
+  /** Clients also read directly at each standby. With `disable_standby_reads`, it is left out. */
+  readonly readsAtStandbys?: true
+  /** What `site.service` must do with a server that crashes. Otherwise it is left out. */
+  readonly needsService?: 'restart' | 'start-limit'
+  /**
+   * The release that its nodes start with: `previous` or a number. Missing: the current one, or the
+   * previous one where they are upgraded.
+   */
+  readonly version?: string
+  /** The release that nodes get: `current` or a number. `--vault-version` and `--upgrade-to` change both. */
+  readonly upgradeTo?: string
+}
+
+export const suites = {
+  smoke: 'for each push: the most important failures, in about 90 s',
+  nightly: 'one scenario for each kind of failure',
+  weekly: 'everything that nightly leaves out, except the game days',
+} as const
+
+/**
+ * The name of a built-in suite. The project file adds or replaces suites.
+ * @example const suites: Suite[] = ['smoke', 'nightly']
+ */
+export type Suite = keyof typeof suites
+
+/** A phase of a scenario. With `procedure`, it only runs this procedure, with these `values`. */
+export type Action = ((drill: Drill) => Promise<unknown>) & {
+  readonly procedure?: string
+  readonly values?: Values
+}
+
+/**
+ * Defines a scenario. Export it as the default of a file `NAME.scenario.ts`. Its fields are checked
+ * when the file is loaded.
+ * @example
+ * export default scenario('Both standbys are killed', {
+ *   fault: kill('standbys'),
+ *   repair: runbook('start-nodes'),
+ *   objectives: [rto(), noLostWrites()],
+ * })
+ */
+export const scenario = (title: string, parts: Omit<Scenario, 'title'>): Scenario => ({
+  title,
+  ...parts,
+})
+
+/**
+ * Runs a procedure of the project's runbook, or else the built-in one of that name.
+ * @param values shell variables that replace those of the procedure
+ * @throws {StepFailed} from the action, when a step fails
+ * @example runbook('restore-cluster')
+ */
+export function runbook(procedure: string, values: Values = {}): Action {
+  const run = (drill: Drill) => drill.runProcedure(procedure, { values })
+  const action = Object.assign(run, { procedure, values })
+  procedureCalls.add(action)
+  return action
+}
+
+const procedureCalls = new WeakSet<Action>()
+
+/** Whether {@link runbook} has made an action. Any function can have the field `procedure`. */
+export const isProcedureCall = (action: Action): boolean => procedureCalls.has(action)
+
+/**
+ * Waits until the alert is delivered, and runs the procedure that it names. The scenario needs
+ * `cluster.monitoring`.
+ * @example procedureOfAlert('VaultSealedOrDown')
+ */
+export const procedureOfAlert =
+  (alert: string): Action =>
+  async (drill) =>
+    drill.runProcedure((await drill.alert(alert)).procedure)

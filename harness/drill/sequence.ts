@@ -1,0 +1,286 @@
+import { choose } from '../lib/choose.ts'
+import { formatMs, minutes, parseMs, seconds } from '../lib/time.ts'
+import { isBug, messageOf, NeverHappened, NotYet } from '../lib/until.ts'
+import { consistency, noLostWrites } from '../project/objective-factories.ts'
+import type { Drill } from './drill.ts'
+import { faultKind } from './faults/catalogue.ts'
+import { aim, type Fault } from './faults/fault.ts'
+import { stepDown } from './faults/processes.ts'
+import { type Scenario, scenario } from './scenario.ts'
+
+/** A node that has stepped down does not lead for 10 s. An earlier step-down proves nothing. */
+const REST_MS = seconds(11)
+
+/**
+ * A scenario that is only a list of steps, each a short command:
+ *
+ * - `kill leader`, `latency vault-2 ms=500`: a fault, as for `./drill inject`
+ * - `isolated standby + step-down leader`: at the same time
+ * - `wait 200ms`, `heal`, `run rolling-restart`
+ *
+ * A step that cannot be done, such as to kill a dead server, is skipped. Then the run can't pass,
+ * unless `maySkip` is set. Afterwards everything is healed, and the cluster has to become healthy
+ * without help.
+ * @throws {WrongInput} for an unknown fault or an invalid duration
+ * @example sequence('Step-down without a quorum', ['isolated standby', 'step-down leader', 'wait 2s'])
+ */
+export const sequence = (
+  title: string,
+  steps: readonly string[],
+  { maySkip = false }: { readonly maySkip?: boolean } = {},
+): Scenario => {
+  const faults = steps.flatMap(faultsOf)
+  const procedures = steps
+    .filter((step) => /^run\b/.test(step))
+    .map((step) => step.slice('run '.length))
+  return scenario(title, {
+    objectives: [noLostWrites(), consistency()],
+    procedures: Object.fromEntries(procedures.map((procedure) => [procedure, {}])),
+    selectors: faults.map(({ selector }) => selector),
+    // `letLead` freezes a node.
+    needs: ['process', ...faults.flatMap(({ kind }) => kind.needs ?? [])],
+    isSequence: true,
+    cluster: { nodes: 3 }, // `letLead` needs that
+    deadlineMs: minutes(10) + steps.length * seconds(20),
+    async body(drill) {
+      drill.note('the leader serves all clients; the other nodes are standbys')
+      // Its host can be made ready only while a node leads.
+      if (procedures.length > 0) await drill.operator()
+      let steppedDown = 0
+      for (const step of steps) {
+        await tryStep(drill, step, maySkip)
+        // Also when only a part of the step could be done.
+        if (/step-down|^run/.test(step)) steppedDown = performance.now()
+      }
+      drill.note('all faults are healed; the cluster now has to recover without help')
+      await healAndUnseal(drill)
+      const healthy = { id: 'healthy', title: 'all nodes are healthy within 60 s' }
+      let isHealthy = await drill.check(healthy, 'yes', () =>
+        yesAfter(drill.cluster.waitUntilHealthy({ withinMs: seconds(60), signal: drill.signal })),
+      )
+      drill.note('the leader steps down twice, as before maintenance; each step-down may take 5 s')
+      const others = new Set(drill.cluster.nodes)
+      // The first time at once: a bug may be there for some seconds only.
+      for (let i = 0; isHealthy && i < 2; i++) {
+        const restMs = steppedDown + REST_MS - performance.now()
+        if (restMs > 0)
+          await drill.wait('a node that has stepped down does not lead for 10 s', restMs)
+        others.delete(await drill.cluster.waitForLeader())
+        isHealthy = await checkStepDown(drill)
+        steppedDown = performance.now()
+      }
+      // Most times, leadership has moved to one node and back.
+      for (const node of isHealthy ? others : []) {
+        const canLead = { id: 'can-lead', title: `${node} can lead, too` }
+        await drill.check(canLead, 'yes', () => yesAfter(drill.letLead(node)))
+      }
+    },
+  })
+}
+
+/** A sequence has no recovery time, so the key holders of a Shamir seal may be at hand at once. */
+async function healAndUnseal(drill: Drill): Promise<void> {
+  await drill.heal()
+  await drill.unsealRestartedNodes()
+}
+
+/** @throws {WrongInput} for a step of any kind that is invalid */
+function faultsOf(step: string): readonly Fault[] {
+  const [verb, value = ''] = step.split(' ')
+  if (verb === 'wait') parseMs(value)
+  return ['wait', 'heal', 'run'].includes(verb ?? '') ? [] : parseFaults(step)
+}
+
+async function tryStep(drill: Drill, step: string, maySkip: boolean): Promise<void> {
+  const [verb, value = ''] = step.split(' ')
+  try {
+    if (verb === 'wait') await drill.wait(step, parseMs(value))
+    else if (verb === 'heal') await healAndUnseal(drill)
+    else if (verb === 'run') await drill.runProcedure(value)
+    else await drill.inject(...(await readFaults(drill, step)))
+  } catch (error) {
+    if (drill.signal.aborted || isBug(error)) throw error
+    const [why = ''] = messageOf(error).split('\n')
+    // A procedure that stops half-way has done something. So it was not skipped: a failure may need it.
+    if (verb !== 'run') drill.skipped(step, why, maySkip)
+    else if (maySkip) drill.note(`the procedure ${value} stopped: ${why}`)
+    else drill.inconclusive(`the procedure ${value} stopped: ${why}`)
+  }
+}
+
+/** A fault that is aimed at a leader waits 5 s for one: after the last step there may be an election. */
+async function readFaults(drill: Drill, step: string): Promise<readonly Fault[]> {
+  const leads = async () => {
+    const states = [...(await drill.cluster.healths()).values()]
+    if (!states.includes('leader')) throw new NotYet('there is no leader')
+  }
+  if (/leader|standby/.test(step)) await drill.until('a node leads', leads, seconds(5))
+  return parseFaults(step)
+}
+
+/** Reads `isolated standby + latency leader ms=500`. @throws {WrongInput} */
+export const parseFaults = (step: string): readonly Fault[] =>
+  step.split(' + ').map((text) => {
+    const [name = '', target, ...settings] = text.split(' ')
+    return aim(faultKind(name), target, Object.fromEntries(settings.map((each) => each.split('='))))
+  })
+
+/** `yes`, or what was seen instead when the time for it was over. */
+const yesAfter = (wait: Promise<unknown>): Promise<string> =>
+  wait.then(
+    () => 'yes',
+    (error) => {
+      if (error instanceof NeverHappened) return messageOf(error.cause)
+      throw error
+    },
+  )
+
+/** Makes the leader step down. A slow step-down and one that never ends are two different failures. */
+async function checkStepDown(drill: Drill): Promise<boolean> {
+  let tookMs = 0
+  const measure = async () => {
+    tookMs = await measureStepDown(drill)
+  }
+  const ends = { id: 'step-down-ends', title: 'a node leads within 60 s after a step-down' }
+  if (!(await drill.check(ends, 'yes', () => yesAfter(measure())))) return false
+  const isFast = { id: 'step-down-time', title: 'a step-down takes less than 5 s' }
+  return drill.check(isFast, 'yes', async () =>
+    tookMs < 5000 ? 'yes' : `it took ${formatMs(tookMs)}`,
+  )
+}
+
+/** For how long there was no leader, in milliseconds. */
+async function measureStepDown(drill: Drill): Promise<number> {
+  const samples: Sample[] = []
+  let isAsked = false
+  const sample = async () => {
+    const states = [...(await drill.cluster.healths()).values()]
+    samples.push({ at: performance.now(), leads: states.includes('leader') })
+    const tookMs = timeWithoutLeader(samples)
+    if (!isAsked || tookMs === undefined) throw new NotYet('no node has led for 1 s')
+    return tookMs
+  }
+  const asked = drill.inject(stepDown()).finally(() => {
+    isAsked = true
+  })
+  const [, tookMs] = await Promise.all([asked, drill.until('a node has led for 1 s', sample)])
+  return tookMs
+}
+
+type Sample = { readonly at: number; readonly leads: boolean }
+
+/**
+ * From when the leader was last seen until a node leads that stays the leader, in milliseconds.
+ * `undefined`: none has led for 1 s on end.
+ */
+export function timeWithoutLeader(samples: readonly Sample[]): number | undefined {
+  const lost = samples.findIndex(({ leads }) => !leads)
+  const back = samples[samples.findLastIndex(({ leads }) => !leads) + 1]
+  if (back === undefined || (samples.at(-1) ?? back).at - back.at < 1000) return undefined
+  return lost === -1 ? 0 : back.at - (samples[lost - 1] ?? back).at
+}
+
+const FAULTS = {
+  process: ['kill', 'stop', 'freeze', 'seal', 'step-down'],
+  network: ['isolated', 'partition', 'one-way', 'clients-cut', 'packet-loss', 'latency'],
+  disk: ['disk-hangs', 'audit-blocked'],
+  kms: ['aws-unreachable', 'aws-error', 'kms-key-pending-deletion'],
+} as const
+
+export type Kind = keyof typeof FAULTS
+export const KINDS = Object.keys(FAULTS) as readonly Kind[]
+
+/** The ways in which a node loses leadership. A step-down is drawn as often as all others together. */
+const ENDS_OF_LEAD: readonly string[] = ['kill', 'stop', 'freeze', 'seal', 'isolated', 'partition']
+const STEP_DOWNS = ['step-down', 'step-down', 'step-down'] as const
+
+/** What a fault can hit beside the leader: one of three nodes, most of them, or all. */
+const OTHERS: readonly string[] = ['standby', 'standbys', 'all']
+
+const PROCEDURES = ['start-nodes', 'rolling-restart', 'backup', 'rotate-barrier-key'] as const
+/** Short ones: after some events a server rests for 10 s, and the next event should meet that. */
+const PAUSES = ['200ms', '1s', '2500ms'] as const
+/** Steps until everything is healed. Hardly any failure needs more. */
+const PART = 4
+
+/**
+ * Draws the steps of a round. First something breaks, and then the leader changes, again and again:
+ * most failures of a cluster need both. Now and then all is healed in the middle, which also starts
+ * the servers that had ended. The same seed draws the same steps.
+ */
+export function drawSteps(
+  seed: string,
+  { steps, kinds, procedures }: { steps: number; kinds: readonly Kind[]; procedures: boolean },
+): readonly string[] {
+  const names: readonly string[] = kinds.flatMap((kind) => FAULTS[kind])
+  const ends = names.filter((name) => ENDS_OF_LEAD.includes(name))
+  const targetsOf = (name: string) =>
+    faultKind(name).selectors.filter(
+      // A node has to be left for the next steps.
+      (target) => OTHERS.includes(target) && !(target === 'all' && ENDS_OF_LEAD.includes(name)),
+    )
+  const others = names.filter((name) => targetsOf(name).length > 0)
+  /** Nodes that cannot lead until all is healed. */
+  let gone = 0
+  return Array.from({ length: steps }).flatMap((_, i) => {
+    const pick = <T>(what: string, from: readonly T[]) => {
+      return choose(seed, `${i} ${what}`, from as readonly [T, ...T[]])
+    }
+    const drawFault = (some = names) => {
+      const name = pick('fault', some)
+      return `${name} ${pick('target', targetsOf(name)) ?? 'leader'}`
+    }
+    const changeLead = () => `${pick('end', [...ends, ...STEP_DOWNS])} leader`
+    // A leader that is frozen cannot be sealed.
+    const both = () => `${changeLead()} + ${drawFault(others)}`
+    const runProcedure = () => `run ${pick('procedure', PROCEDURES)}`
+    const heal = () => 'heal'
+    const usual = [changeLead, changeLead, changeLead, changeLead, both, heal]
+    const later = procedures ? [...usual, runProcedure, runProcedure] : usual
+    const isFirst = i % PART === 0
+    if (isFirst) gone = 0
+    // The last of three nodes cannot be elected. So nothing more can happen until all is healed.
+    if (gone > 1) return []
+    const step = isFirst ? drawFault() : pick('verb', later)()
+    for (const [name = '', target] of step.split(' + ').map((part) => part.split(' '))) {
+      if (ENDS_OF_LEAD.includes(name)) gone += target === 'standbys' ? 2 : 1
+      if (name === 'heal') gone = 0
+    }
+    return [...(isFirst && i > 0 ? ['heal'] : []), step, `wait ${pick('pause', PAUSES)}`]
+  })
+}
+
+/**
+ * Leaves out one fault after the other while the rest is enough for the same failure. Timing decides
+ * too, so the pauses come last: first without them, then shorter ones. When nothing is left, the
+ * failure needs no fault.
+ */
+export async function shrink(
+  steps: readonly string[],
+  isEnough: (fewer: readonly string[]) => Promise<boolean>,
+): Promise<readonly string[]> {
+  let kept = steps.flatMap((step, i) => step.split(' + ').map((part) => ({ part, i })))
+  const isPause = ({ part }: (typeof kept)[number]) => part.startsWith('wait')
+  const inSteps = () =>
+    [...Map.groupBy(kept, ({ i }) => i).values()].map((parts) =>
+      parts.map(({ part }) => part).join(' + '),
+    )
+  const leaveOut = async (some: typeof kept) => {
+    const all = kept
+    kept = all.filter((each) => !some.includes(each))
+    if (kept.length === all.length || !(await isEnough(inSteps()))) kept = all
+  }
+  for (const each of kept.filter((part) => !isPause(part))) await leaveOut([each])
+  const pauses = kept.filter(isPause)
+  await leaveOut(pauses)
+  if (pauses.length > 1) for (const each of pauses) await leaveOut([each])
+  for (const pause of kept.filter(isPause)) {
+    const { part } = pause
+    for (const shorter of PAUSES.filter((each) => parseMs(each) < parseMs(part.slice(5)))) {
+      pause.part = `wait ${shorter}`
+      if (await isEnough(inSteps())) break
+      pause.part = part
+    }
+  }
+  return inSteps()
+}

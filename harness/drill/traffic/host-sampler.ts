@@ -1,0 +1,145 @@
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import type Dockerode from 'dockerode'
+import { JsonLines } from '../../lib/json-lines.ts'
+import { messageOf, NotYet, until } from '../../lib/until.ts'
+import { Container, createContainer } from '../../sandbox/engine/containers.ts'
+import { labelsOf, RUN, STARTED } from '../../sandbox/engine/sweep.ts'
+import type { ImageRef } from '../../sandbox/images/images.ts'
+import type { EventLog } from '../../verdict/record/event-log.ts'
+import type { HostSample } from '../../verdict/record/record.ts'
+
+/** The engine on which a cluster runs, and the image for the sampler. */
+export type SampledHost = { readonly docker: Dockerode; readonly toolbox: ImageRef }
+
+/** One line of `sample-host.py`. CPU times are summed over all cores. */
+export type Reading = {
+  /** The end of the interval, on the monotonic clock of the engine's host. */
+  readonly at: number
+  readonly lengthMs: number
+  readonly cores: number
+  readonly idleMs: number
+  readonly stealMs: number
+  readonly pressureMs?: number
+  readonly delayMs: number
+  readonly diskMs: number
+  /** CPU time by container IDs. The key `harness` includes the engine and the kernel's threads. */
+  readonly usedMs: Readonly<Record<string, number>>
+}
+
+const NOBODY = 65534
+
+/**
+ * Samples the host on which the containers run, into `host.jsonl`. With Docker Desktop that is not
+ * the host of this process, so the sampler is a container. If it cannot run, the record says so, and
+ * the judges excuse nothing.
+ */
+export class HostSampler {
+  /** All samples so far. */
+  readonly samples: HostSample[] = []
+  readonly #host: SampledHost
+  readonly #run: string
+  readonly #container: Container
+  /** Whether each key of `usedMs` belongs to this cluster. */
+  readonly #isOurs = new Map<string, boolean>()
+  #isStopping = false
+  #sampling: Promise<unknown> | undefined
+
+  /** @param run the ID in the labels of the cluster's containers */
+  constructor(host: SampledHost, run: string) {
+    this.#host = host
+    this.#run = run
+    this.#container = new Container(host.docker, `drill-${run}-sampler`)
+  }
+
+  /** Resolves with the first sample, or when the sampler has failed. */
+  async start(folder: string, events: EventLog): Promise<void> {
+    const giveUp = (error: unknown) =>
+      events.add({ type: 'unchecked', what: "the host's load", why: messageOf(error) })
+    try {
+      const script = readFileSync(join(import.meta.dirname, 'sample-host.py'), 'utf8')
+      await createContainer(this.#host.docker, {
+        name: this.#container.name,
+        image: this.#host.toolbox,
+        entrypoint: ['python3', '-c', script, String(process.pid), STARTED ?? ''],
+        labels: labelsOf(this.#run),
+        network: { name: 'none' },
+        user: NOBODY,
+        dropsPrivileges: true,
+        seesHostProcesses: true,
+      })
+      await this.#container.start()
+      this.#sampling = this.#record(folder, events).catch(giveUp)
+      const hasSample = async () => {
+        if (this.samples.length === 0) throw new NotYet('it has sent nothing')
+      }
+      await until('the sampler reports', hasSample, { withinMs: 30_000 })
+    } catch (error) {
+      giveUp(error)
+    }
+  }
+
+  /** Removes the container, and resolves when the file is complete. */
+  async stop(): Promise<void> {
+    this.#isStopping = true
+    await this.#container.remove()
+    await this.#sampling
+  }
+
+  async #record(folder: string, { clock }: EventLog): Promise<void> {
+    const file = new JsonLines<HostSample>(join(folder, 'host.jsonl'))
+    let offsetMs = Number.POSITIVE_INFINITY
+    try {
+      for await (const line of this.#container.newLines()) {
+        const reading: Reading = JSON.parse(line)
+        // The fastest line shows the offset between the clocks. They may drift by 0.1 %.
+        offsetMs = Math.min(offsetMs + 1, clock.now() - reading.at)
+        const at = reading.at + offsetMs
+        const sample = toSample(reading, at, await this.#findOurs(Object.keys(reading.usedMs)))
+        this.samples.push(sample)
+        file.append(sample)
+      }
+      if (!this.#isStopping) throw new Error('the sampler has exited')
+    } finally {
+      file.close()
+    }
+  }
+
+  async #findOurs(owners: readonly string[]): Promise<readonly string[]> {
+    const unknown = owners.filter((owner) => !this.#isOurs.has(owner))
+    if (unknown.length > 0) {
+      const filters = { label: [`${RUN}=${this.#run}`] }
+      const containers = await this.#host.docker.listContainers({ all: true, filters })
+      for (const owner of unknown) {
+        const isOurs = containers.some(({ Id }) => owner.includes(Id))
+        this.#isOurs.set(owner, isOurs)
+      }
+    }
+    return owners.filter((owner) => this.#isOurs.get(owner))
+  }
+}
+
+/**
+ * Converts CPU times to shares. What is neither idle, stolen nor ours is foreign: that includes
+ * processes that lived too briefly to be seen.
+ * @param at the end of the interval, on the clock of the run
+ * @param ours the keys of `usedMs` that belong to the cluster. Without any, the engine does not show
+ *   its containers in cgroups, and the foreign share is unknown
+ */
+export function toSample(reading: Reading, at: number, ours: readonly string[]): HostSample {
+  const { lengthMs, idleMs, stealMs, pressureMs, usedMs } = reading
+  const allMs = reading.cores * lengthMs
+  const share = (ms: number, of = allMs) =>
+    Math.round(1000 * Math.min(1, Math.max(0, ms / of))) / 1000
+  const ownMs = ['harness', ...ours].reduce((sum, owner) => sum + (usedMs[owner] ?? 0), 0)
+  return {
+    from: Math.round(at - lengthMs),
+    at: Math.round(at),
+    delayMs: Math.round(reading.delayMs),
+    diskMs: Math.round(reading.diskMs),
+    idle: share(idleMs),
+    steal: share(stealMs),
+    ...(ours.length > 0 && { foreign: share(allMs - idleMs - stealMs - ownMs) }),
+    ...(pressureMs !== undefined && { pressure: share(pressureMs, lengthMs) }),
+  }
+}

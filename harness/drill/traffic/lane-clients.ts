@@ -1,0 +1,105 @@
+import { type Endpoint, HttpClient, type Lookup } from '../../lib/http.ts'
+import type { Lane, Operation } from '../../verdict/record/record.ts'
+import { CLIENT_TIMEOUT_MS } from '../../verdict/record/timeout.ts'
+import { type ClientRequest, isServed, type Recorder } from './recorder.ts'
+
+export type LaneStatus = {
+  readonly lane: Lane
+  /** `balancer`, or the node that is asked directly. */
+  readonly via: string
+  /** `good` or `bad`. For a node that responds: its state, such as `leader`. */
+  readonly state: string
+  /** When the first request with this state was sent. */
+  readonly since: number
+  /** All requests that were sent before this time have completed. */
+  readonly knownUntil: number
+  /** The error of the latest failed request. */
+  readonly error?: string | undefined
+}
+
+/** Long enough for a leader without a quorum to step down and return an error. */
+const REGISTER_TIMEOUT_MS = 5000
+
+export type Target = { readonly endpoint: Endpoint; readonly lookup?: Lookup | undefined }
+
+/** The clients of one lane at one address: one for each request in flight. */
+export class LaneClients {
+  readonly #about: Pick<ClientRequest, 'lane' | 'via'>
+  readonly #target: Target
+  readonly #recorder: Recorder
+  readonly #idle: { readonly name: string; readonly http: HttpClient }[] = []
+  #made = 0
+  /** The oldest is first. */
+  readonly #inFlight = new Set<ClientRequest>()
+  #latest = 0
+  #state = 'unknown'
+  #since = 0
+  #error: string | undefined
+
+  constructor(lane: Lane, via: string, target: Target, recorder: Recorder) {
+    this.#about = { lane, via }
+    this.#target = target
+    this.#recorder = recorder
+  }
+
+  get inFlight(): number {
+    return this.#inFlight.size
+  }
+
+  /** @param expected the only value that counts as a success. */
+  async send(
+    sent: Pick<ClientRequest, 'f' | 'key' | 'cas' | 'due'>,
+    expected?: Operation['value'],
+  ): Promise<Operation> {
+    const { lane, via } = this.#about
+    const { name, http } = this.#idle.pop() ?? {
+      name: `${lane}${via === 'balancer' ? '' : `-${via}`}-${++this.#made}`,
+      http: this.#connect(),
+    }
+    const request = { client: name, lane, via, ...sent }
+    this.#inFlight.add(request)
+    const timeoutMs = lane === 'register' ? REGISTER_TIMEOUT_MS : CLIENT_TIMEOUT_MS
+    const operation = await this.#recorder.send(http, request, timeoutMs)
+    this.#inFlight.delete(request)
+    const isRight = expected === undefined || operation.value === expected
+    const isGood = isServed(operation) && isRight
+    this.#note(operation, isGood)
+    // Idle connections may point to the same node: a dead one, or a former leader that lags.
+    if (!isGood) for (const each of [{ http }, ...this.#idle]) each.http.close()
+    if (operation.outcome !== 'unknown') {
+      this.#idle.push({ name, http: lane === 'fresh' ? this.#connect() : http })
+    }
+    return operation
+  }
+
+  status(at: number): LaneStatus {
+    const [oldest] = this.#inFlight
+    return {
+      ...this.#about,
+      state: this.#state,
+      since: this.#since,
+      knownUntil: oldest?.due ?? at,
+      error: this.#error,
+    }
+  }
+
+  /** Requests complete out of order: one that hangs fails only a second later. */
+  #note({ f, call, value, error }: Operation, isGood: boolean): void {
+    const state = isGood ? (f === 'health' ? String(value) : 'good') : 'bad'
+    if (!isGood) this.#error = error ?? `read ${value}`
+    if (call < this.#latest) {
+      if (state !== this.#state && call > this.#since) this.#since = this.#latest
+      return
+    }
+    this.#latest = call
+    if (state === this.#state) return
+    this.#state = state
+    this.#since = call
+  }
+
+  /** A new client has no TLS session to resume, so its handshake is a full one. */
+  #connect(): HttpClient {
+    const { endpoint, lookup } = this.#target
+    return new HttpClient(endpoint, { keepAlive: this.#about.lane !== 'fresh', lookup })
+  }
+}

@@ -1,0 +1,172 @@
+import { createWriteStream, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { createInterface } from 'node:readline'
+import { Readable } from 'node:stream'
+import { pipeline } from 'node:stream/promises'
+import { createGzip } from 'node:zlib'
+import type { Cluster } from '../../cluster/cluster.ts'
+import { type Clock, minutes } from '../../lib/time.ts'
+import { NotYet, pause, until } from '../../lib/until.ts'
+import { connectEngine } from '../../sandbox/engine/engine.ts'
+import { resolveImages } from '../../sandbox/images/images.ts'
+import { isLongEnough, longestFor, WARM_UP_MS } from '../../verdict/judge/set-aside.ts'
+import { saveLog } from '../../verdict/record/allow-list.ts'
+import type { LoadPlan } from '../../verdict/record/plan.ts'
+import type { HostSample, LoadDropped, LoadSample } from '../../verdict/record/record.ts'
+
+const SCRIPT = join(import.meta.dirname, '../../../load/kv.ts')
+const SAMPLES = '/load/samples.csv'
+const TENANTS = 100
+
+type Load = {
+  /**
+   * Resolves when k6 has measured for so many undisturbed milliseconds, or for twice as long.
+   * @param from on the run's clock; by default the end of k6's warm-up
+   * @throws when k6 fails
+   */
+  readonly measure: (ms: number, from?: number) => Promise<void>
+  /** Resolves when k6 has measured for as long as its plan says. */
+  readonly finish: () => Promise<void>
+  /** Ends k6 if it still runs, and writes `load.jsonl.gz`. */
+  readonly stop: () => Promise<void>
+}
+
+type LoadOptions = {
+  readonly folder: string
+  readonly clock: Clock
+  /** The samples of the host. The list grows during the run. */
+  readonly host: readonly HostSample[]
+  readonly signal: AbortSignal
+}
+
+/**
+ * Starts k6 in the network of the cluster. Its requests go to the load balancer.
+ * @throws {ImageMissing}, or when k6 does not run
+ */
+export async function startLoad(
+  cluster: Cluster,
+  plan: LoadPlan,
+  { folder, clock, host, signal }: LoadOptions,
+): Promise<Load> {
+  const load = cluster.need('load')
+  const { k6 } = await resolveImages(await connectEngine(), ['k6'], { offline: true })
+  for (let tenant = 0; tenant < TENANTS; tenant++) {
+    const path = `secret/data/tenants/load-${tenant}/credentials`
+    const data = { api_key: 'key', secret: `load-${tenant}` }
+    await cluster.vault('balancer').call('POST', path, { body: { data }, signal })
+  }
+  const { doublings = 0 } = plan
+  // A constant load is planned up to its bound, and stopped when it has measured enough.
+  const lengthMs = doublings > 0 ? plan.lengthMs : WARM_UP_MS + longestFor(plan.lengthMs)
+  const { url, ip, ca } = load.balancer
+  const generator = await load.create({
+    image: k6,
+    command: [
+      'run',
+      '--quiet',
+      '--summary-mode=disabled',
+      '--no-thresholds',
+      '--out',
+      `csv=fileName=${SAMPLES},timeFormat=unix_milli,saveInterval=200ms`,
+      '/load/kv.ts',
+    ],
+    env: {
+      LOAD: JSON.stringify({ ...plan, lengthMs, url, ip }),
+      // Idle threads of Go spin, and take CPU time from the servers.
+      GOMAXPROCS: String(Math.ceil((plan.perSecond * 2 ** doublings) / 500)),
+      SSL_CERT_FILE: '/load/ca.pem',
+      K6_NO_USAGE_REPORT: 'true',
+      K6_AUTO_EXTENSION_RESOLUTION: 'false',
+    },
+    files: [
+      { path: '/load/kv.ts', content: readFileSync(SCRIPT) },
+      { path: '/load/token', content: cluster.data.clientsToken.reveal(), mode: 0o600 },
+      { path: '/load/ca.pem', content: ca },
+    ],
+  })
+  const bothClocks = (): BothClocks => ({ at: clock.now(), utc: cluster.now() })
+  const begun = bothClocks()
+  await generator.start()
+  const untilEnded = async () => {
+    const status = await generator.wait()
+    if (status !== 0 && !signal.aborted) {
+      throw new Error(`k6 exited with ${status}: ${(await generator.logs(5)).trim()}`)
+    }
+  }
+  const stopped = new AbortController()
+  const waits = AbortSignal.any([signal, stopped.signal])
+  const ended = Promise.race([untilEnded(), pause((1 + doublings) * lengthMs + 60_000, waits)])
+  const findStart = async () => {
+    if (!(await generator.logs()).includes('the load begins')) throw new NotYet('it is starting')
+    return clock.now()
+  }
+  const sending = until('k6 sends requests', findStart, { withinMs: 60_000, signal: waits })
+  const started = Promise.race([sending, ended.then(findStart)])
+  started.catch(() => {}) // `measure` throws the error, unless the scenario has failed before
+  const measure = async (ms: number, since = 0) => {
+    const from = Math.max(since, (await started) + WARM_UP_MS)
+    // The newest second has no sample yet, and may still turn out to be disturbed.
+    while (!isLongEnough(host, { from, to: clock.now() - 1000 }, ms)) {
+      if (await Promise.race([ended.then(() => true), pause(250, signal)])) return
+    }
+  }
+  return {
+    measure,
+    finish: () => (doublings > 0 ? ended : measure(plan.lengthMs)),
+    async stop() {
+      stopped.abort()
+      await generator.stop(30)
+      const over = bothClocks()
+      saveLog(folder, 'k6', await generator.logs())
+      const samples = await generator.openFile(SAMPLES)
+      await pipeline(
+        Readable.from(convert(samples, begun, over)),
+        createGzip(),
+        createWriteStream(join(folder, 'load.jsonl.gz')),
+      )
+      await generator.remove()
+    },
+  }
+}
+
+/** The same instant on the clock of the run and on the wall clock, which k6 uses; in ms. */
+type BothClocks = { readonly at: number; readonly utc: number }
+
+/**
+ * Converts the output of k6 to lines of `load.jsonl`. The two clocks drift, so they are compared
+ * before and after the load.
+ */
+export async function* convert(
+  samples: Readable,
+  begun: BothClocks,
+  over: BothClocks,
+): AsyncGenerator<string> {
+  const speed = (over.at - begun.at) / (over.utc - begun.utc)
+  const onRunClock = (utc: number): number =>
+    Math.round(1000 * (begun.at + speed * (utc - begun.utc))) / 1000
+  let columns: readonly string[] | undefined
+  for await (const line of createInterface({ input: samples })) {
+    // No value has a comma: the script chooses all tags.
+    columns ??= line.split(',')
+    if (!/^(http_req_duration|dropped_iterations),/.test(line)) continue
+    const values = line.split(',')
+    const row = Object.fromEntries(columns.map((name, i) => [name, values[i]]))
+    const value = Number(row.metric_value)
+    const end = Number(row.timestamp)
+    const sent = Number(new URLSearchParams(row.metadata).get('sent'))
+    if (row.metric_name === 'http_req_duration' && !(end - sent < minutes(60))) {
+      throw new Error(`k6's output breaks off: ${line}`)
+    }
+    const sample: LoadSample | LoadDropped =
+      row.metric_name === 'dropped_iterations'
+        ? { at: onRunClock(end), dropped: value }
+        : {
+            at: onRunClock(sent),
+            // 0: it never had a connection.
+            ms: value || end - sent,
+            operation: new URLSearchParams(row.extra_tags).get('operation') as 'read',
+            ok: row.expected_response === 'true',
+          }
+    yield `${JSON.stringify(sample)}\n`
+  }
+}

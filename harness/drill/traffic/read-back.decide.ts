@@ -1,0 +1,23 @@
+import type { Health } from '../../cluster/vault/health.ts'
+import type { Plan } from '../../verdict/record/plan.ts'
+import type { Operation } from '../../verdict/record/record.ts'
+
+/** Returns the key of each write, whatever its outcome, and the highest ID of the history. */
+export async function listWritten(history: AsyncIterable<Pick<Operation, 'id' | 'f' | 'key'>>) {
+  const keys = new Set<string>()
+  let lastId = 0
+  for await (const { id, f, key } of history) {
+    lastId = Math.max(lastId, id)
+    if (f === 'write') keys.add(key)
+  }
+  return { keys, lastId }
+}
+
+/** Returns where to read back. The balancer may reach a standby, whose copy cannot prove a lost write. */
+export async function chooseVia(
+  { standbyReads }: Pick<Plan, 'standbyReads'>,
+  readHealths: () => Promise<ReadonlyMap<string, Health | undefined>>,
+): Promise<string> {
+  const healths = standbyReads ? [...(await readHealths())] : []
+  return healths.find(([, health]) => health === 'leader')?.[0] ?? 'balancer'
+}

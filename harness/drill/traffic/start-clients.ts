@@ -1,0 +1,155 @@
+import type { Secret } from '../../lib/secret.ts'
+import { formatMs } from '../../lib/time.ts'
+import { NotYet, until } from '../../lib/until.ts'
+import { startProcess } from './child-process.ts'
+import type { ClientsSetup, ClientsStatus, ToClients } from './clients.ts'
+import type { LaneStatus } from './lane-clients.ts'
+
+type ClientsOptions = Omit<ClientsSetup, 'token'> & {
+  readonly token: Secret
+  /** How long all requests must succeed before a fault. */
+  readonly steadyMs: number
+  /** Ends all waits. */
+  readonly signal?: AbortSignal | undefined
+}
+
+/**
+ * Starts the process that simulates all clients of a run. They start sending immediately.
+ * @throws if the process does not start
+ */
+export async function startClients(options: ClientsOptions): Promise<Clients> {
+  const { token, steadyMs, signal, ...setup } = options
+  const clients = new Clients({ ...setup, token: token.reveal() }, steadyMs, signal)
+  await clients.running()
+  return clients
+}
+
+/** The harness's handle on the clients of a run. `clients.ts` describes the workload. */
+export class Clients {
+  /** Aborted, with the cause, if the process exits unexpectedly. */
+  readonly died: AbortSignal
+  readonly #child
+  readonly #steadyMs: number
+  readonly #waits: AbortSignal
+  #latest: ClientsStatus | undefined
+  #isStopping = false
+
+  constructor(setup: ClientsSetup, steadyMs: number, signal: AbortSignal | undefined) {
+    const death = new AbortController()
+    this.died = death.signal
+    this.#waits = AbortSignal.any(signal === undefined ? [this.died] : [signal, this.died])
+    this.#steadyMs = steadyMs
+    this.#child = startProcess('./clients.ts')
+    this.#child.send(setup)
+    this.#child.process.on('message', (status: ClientsStatus) => {
+      this.#latest = status
+    })
+    this.#child.end.catch((error: unknown) => {
+      if (!this.#isStopping) death.abort(error)
+    })
+  }
+
+  /** The latest state of the clients. It is updated 20 times a second. */
+  get status(): ClientsStatus {
+    if (this.#latest === undefined) throw new NotYet('the process has sent no status')
+    return this.#latest
+  }
+
+  /** Whether the newest read and the newest write have succeeded. */
+  get isServed(): boolean {
+    return this.status.lanes.every(
+      ({ lane, state }) => (lane !== 'read' && lane !== 'write') || state === 'good',
+    )
+  }
+
+  async running(): Promise<void> {
+    await this.#until('the clients are running', () => this.status, 30_000)
+  }
+
+  /** Sends more writes, for the time around a fault; see `ClientsPlan.burst`. */
+  burst(isOn: boolean): void {
+    this.#tell({ burst: isOn })
+  }
+
+  /**
+   * Waits until the last second had this many acknowledged writes, or clients lose service. It gives
+   * up after 5 s; the judge then sees that there were too few.
+   */
+  async written(count: number): Promise<void> {
+    const check = () => {
+      if (this.isServed && this.status.recentWrites < count) throw new NotYet('too few')
+    }
+    await this.#until('enough writes are acknowledged', check, 5000).catch(() =>
+      this.#waits.throwIfAborted(),
+    )
+  }
+
+  /**
+   * Waits until every lane has had only successes for `steadyMs`, and no node has changed its state.
+   * @throws {NeverHappened}
+   */
+  async steady(): Promise<void> {
+    await this.#until(
+      `all clients are served for ${formatMs(this.#steadyMs)}`,
+      () =>
+        this.status.lanes
+          .filter(({ lane }) => lane !== 'standby') // it sends nothing to the leader
+          .map((lane) => wasGoodFor(this.#steadyMs, lane)),
+      this.#steadyMs + 30_000,
+    )
+  }
+
+  /**
+   * Waits until reads, writes and new connections were good for `holdMs` after `sinceMs` (on the
+   * run's clock), without a failure in between.
+   * @throws {NeverHappened} after `withinMs`
+   */
+  async served(
+    sinceMs: number,
+    holdMs: number,
+    withinMs: number,
+    signal?: AbortSignal,
+  ): Promise<void> {
+    await this.#until(
+      `clients are served for ${formatMs(holdMs)}`,
+      () =>
+        this.status.lanes
+          .filter(({ lane }) => lane === 'write' || lane === 'read' || lane === 'fresh')
+          .map((lane) => wasGoodFor(holdMs, lane, sinceMs)),
+      withinMs,
+      signal,
+    )
+  }
+
+  /** Sends nothing more, and returns when the history is complete. */
+  async stop(): Promise<void> {
+    this.#isStopping = true
+    this.#tell({ stop: true })
+    const timer = setTimeout(() => this.#child.process.kill('SIGKILL'), 15_000)
+    await this.#child.end.catch(() => {}) // what it wrote before is on disk
+    clearTimeout(timer)
+  }
+
+  #tell(message: ToClients): void {
+    this.#child.send(message)
+  }
+
+  async #until(what: string, probe: () => unknown, withinMs: number, also?: AbortSignal) {
+    const signal = also === undefined ? this.#waits : AbortSignal.any([this.#waits, also])
+    await until(what, probe, { withinMs, signal })
+  }
+}
+
+/** @throws {NotYet} with the lane's actual state */
+function wasGoodFor(
+  ms: number,
+  { lane, via, state, since, ...more }: LaneStatus,
+  sinceMs = 0,
+): void {
+  const name = lane === 'health' ? via : lane
+  if (!['good', 'leader', 'standby'].includes(state)) {
+    throw new NotYet(`${name}: ${state}${more.error === undefined ? '' : `, ${more.error}`}`)
+  }
+  const goodMs = more.knownUntil - Math.max(since, sinceMs)
+  if (goodMs < ms) throw new NotYet(`${name}: good for ${formatMs(Math.max(0, goodMs))}`)
+}

@@ -1,0 +1,33 @@
+import { mkdirSync } from 'node:fs'
+import { join } from 'node:path'
+import { lockFile } from '../lock.ts'
+import { STATE } from '../state-folder.ts'
+import { hours } from '../time.ts'
+import { NotYet, until } from '../until.ts'
+
+const LOCKS = join(STATE, 'locks')
+
+/** Locks a name and returns the unlock function. Processes with the same state folder wait. */
+export async function lockBuild(
+  name: string,
+  onWait: () => void = () => {},
+  signal?: AbortSignal,
+): Promise<() => void> {
+  mkdirSync(LOCKS, { recursive: true })
+  const path = join(LOCKS, name.replace(/\W/g, '-'))
+  // Another process may be waiting on this file, so it is not deleted.
+  const lock = () => lockFile(path, { isKept: true })
+  const unlock = lock()
+  if (unlock !== undefined) return unlock
+  onWait()
+  const tryLock = () => {
+    const free = lock()
+    if (free === undefined) throw new NotYet('it is still running')
+    return free
+  }
+  return until(`end of another build of ${name}`, tryLock, {
+    withinMs: hours(1),
+    everyMs: 500,
+    signal,
+  })
+}

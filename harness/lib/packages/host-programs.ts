@@ -1,0 +1,77 @@
+import { hash } from 'node:crypto'
+import { existsSync } from 'node:fs'
+import { mkdir, readFile, rename, writeFile } from 'node:fs/promises'
+import { delimiter, dirname, join } from 'node:path'
+import { pipeline } from 'node:stream'
+import { createZstdDecompress } from 'node:zlib'
+import tar from 'tar-stream'
+import { fromBufferPromise as openZip } from 'yauzl'
+import { say } from '../say.ts'
+import { STATE } from '../state-folder.ts'
+import { minutes } from '../time.ts'
+import { messageOf } from '../until.ts'
+import { atCondaMirror } from './packages.ts'
+import { composeFolder, pinned } from './recipe.ts'
+
+/** Programs for this host that are in no image. */
+export const TOOLS = join(STATE, 'tools')
+
+/**
+ * Returns the path of a program: the user's own from `PATH`, or else the pinned one of conda-forge.
+ * That one is downloaded once, into the state folder.
+ * @throws when it is missing and cannot be downloaded, with the way out
+ */
+export async function hostProgram(name: 'age' | 'rclone'): Promise<string> {
+  const version = pinned(`${name.toUpperCase()}_VERSION`)
+  const path = join(TOOLS, `${name}-${version}`, name)
+  const own = (process.env.PATH ?? '').split(delimiter).map((folder) => join(folder, name))
+  const found = [...own, path].find(existsSync)
+  if (found !== undefined) return found
+  try {
+    await extract(await download(name, version), `bin/${name}`, path)
+    return path
+  } catch (cause) {
+    throw new Error(
+      `${name} is missing, and cannot be downloaded (${messageOf(cause)}): install it`,
+      {
+        cause,
+      },
+    )
+  }
+}
+
+async function download(name: string, version: string): Promise<Buffer> {
+  const platform = `${process.platform}-${process.arch.replace('x64', '64')}`
+  const known = (await readFile(join(composeFolder, 'host-programs.txt'), 'utf8')).split('\n')
+  const line = known.find((each) => each.includes(`/${platform}/${name}-${version}-`))
+  if (line === undefined) throw new Error(`no package is pinned for ${platform}`)
+  const [url = '', sha256] = (await atCondaMirror(line)).split(' ')
+  say(`${name} is missing: downloading ${version} from conda-forge`)
+  const response = await fetch(url, { signal: AbortSignal.timeout(minutes(15)) })
+  if (!response.ok) throw new Error(`conda-forge returned ${response.status}`)
+  const content = Buffer.from(await response.arrayBuffer())
+  if (hash('sha256', content) !== sha256) throw new Error('the package has another SHA-256')
+  return content
+}
+
+/** A conda package is a zip archive with the files in `pkg-NAME.tar.zst`. */
+async function extract(content: Buffer, member: string, path: string): Promise<void> {
+  const zip = await openZip(content)
+  for await (const entry of zip.eachEntry()) {
+    if (!entry.fileName.startsWith('pkg-')) continue
+    const files = tar.extract()
+    const packed = await zip.openReadStreamPromise(entry)
+    pipeline(packed, createZstdDecompress(), files, () => {}) // `files` has the error as well
+    for await (const file of files) {
+      if (file.header.name === member) {
+        // The rename is atomic, so another process never starts half of a program.
+        const partial = `${path}.${process.pid}`
+        await mkdir(dirname(path), { recursive: true })
+        await writeFile(partial, file as AsyncIterable<Buffer>, { mode: 0o755 })
+        return rename(partial, path)
+      }
+      file.resume()
+    }
+  }
+  throw new Error(`the package has no ${member}`)
+}

@@ -1,0 +1,122 @@
+import { z } from 'zod'
+import type { Fault } from '../drill/faults/fault.ts'
+import { DURATION, formatMs, parseMs } from '../lib/time.ts'
+
+/** The owner's consent is a KV secret that the drill's token can read, and cannot write. */
+
+const List = z.string().transform((text) => text.split(/[\s,]+/).filter(Boolean))
+const Duration = z.string().regex(DURATION, 'expected a duration such as 5min').transform(parseMs)
+
+/** Each value is a text, as `vault kv put` writes it. */
+const Consent = z.strictObject({
+  by: z.string().regex(/^\P{C}{1,200}$/u, 'expected a name on one line'),
+  cluster_id: z.string(),
+  hosts: List,
+  path: z.string(),
+  faults: List,
+  quorum_faults: List.default([]),
+  until: z.iso.datetime({ offset: true, error: 'expected a time such as 2027-01-31T18:00:00Z' }),
+  longest_outage: Duration,
+  longest_drill: Duration,
+  backup_within: Duration,
+})
+
+export type Consent = z.output<typeof Consent> & {
+  /** As it is stored. */
+  readonly written: Readonly<Record<string, string>>
+}
+
+/** What the pre-flight has found. */
+export type Subject = {
+  readonly clusterId: string
+  /** The fingerprints of the ssh host keys. A copy of the cluster cannot have them. */
+  readonly hostKeys: readonly string[]
+  /** `path` of the cluster's entry, with its namespace. */
+  readonly path: string
+  /** The later of the server's clock and ours, in milliseconds since 1970. */
+  readonly now: number
+}
+
+/**
+ * Reads a stored consent.
+ * @throws unless it is for this very cluster, and lasts longer than a drill
+ */
+export function readConsent(stored: unknown, { clusterId, hostKeys, path, now }: Subject): Consent {
+  const { data: consent, error } = Consent.safeParse(stored)
+  if (consent === undefined) {
+    const problems = error.issues.map((issue) => [...issue.path, issue.message].join(': '))
+    throw new Error(`the consent is invalid: ${problems.join('; ')}`)
+  }
+  if (consent.cluster_id !== clusterId) {
+    throw new Error(
+      `the consent is for the cluster ${consent.cluster_id}, and this is ${clusterId}`,
+    )
+  }
+  if (consent.hosts.toSorted().join() !== hostKeys.toSorted().join()) {
+    throw new Error(
+      `"hosts" of the consent does not name this cluster. A restore copies the cluster ID and the consent, so check that this is not another one, such as production`,
+    )
+  }
+  if (consent.path !== path)
+    throw new Error(`the consent is for the path ${consent.path}, not ${path}`)
+  if (Date.parse(consent.until) < now + consent.longest_drill) {
+    const length = formatMs(consent.longest_drill)
+    throw new Error(`the consent ends at ${consent.until}, before a drill of ${length} would`)
+  }
+  return { ...consent, written: stored as Consent['written'] }
+}
+
+/**
+ * @param faults of one scenario; they are injected together
+ * @param nodes the size of the cluster
+ * @throws unless the consent allows them
+ */
+export function checkFaults(consent: Consent, faults: readonly Fault[], nodes: number): void {
+  const namesOutside = (allowed: readonly string[]) =>
+    faults.map(({ kind }) => kind.name).filter((name) => !allowed.includes(name))
+  const [other] = namesOutside(consent.faults)
+  if (other !== undefined) {
+    throw new Error(
+      `the consent does not allow "${other}", only ${consent.faults.join(', ') || 'none'}`,
+    )
+  }
+  const [unnamed] = namesOutside(consent.quorum_faults)
+  if (unnamed !== undefined && mayCostQuorum(faults, nodes)) {
+    const affected = Math.min(nodes, countNodes(faults, nodes))
+    throw new Error(
+      `"${unnamed}" affects ${affected} of ${nodes} nodes, so the quorum may be lost. The consent must name it in "quorum_faults"`,
+    )
+  }
+}
+
+/** Whether these faults may leave less than a majority of the nodes. */
+export function mayCostQuorum(faults: readonly Fault[], nodes: number): boolean {
+  const affected = countNodes(faults, nodes)
+  return nodes - affected <= nodes / 2
+}
+
+/** Anybody who can write the secret chooses the name in it, and no key has signed it. */
+export const describeConsent = ({ by }: Consent, place: string): string =>
+  `the consent at ${place}, which names ${by} (not verified)`
+
+/** Counts the nodes that the faults affect at most. Two selectors may turn out to be the same node. */
+const countNodes = (faults: readonly Fault[], nodes: number): number =>
+  faults
+    .flatMap(({ selector }) => selector.split(','))
+    .map((part) => ({ all: nodes, standbys: nodes - 1 })[part.trim()] ?? 1)
+    .reduce((sum, count) => sum + count, 0)
+
+/** The command with which the owner gives a first consent, for a day. */
+export function proposeConsent(place: string, subject: Subject): string {
+  const { clusterId, hostKeys, path, now } = subject
+  const until = `${new Date(now + parseMs('1d')).toISOString().slice(0, 16)}:00Z`
+  // The owner pastes this command into a shell, and the server has chosen these values.
+  if (!/^[\w@./-]+$/.test(clusterId + path))
+    throw new Error('the cluster ID or the mount is invalid')
+  return [
+    `vault kv put ${place} by=OWNER until=${until}`,
+    `faults=kill quorum_faults= longest_outage=2min longest_drill=15min backup_within=1h`,
+    `path=${path} cluster_id=${clusterId}`,
+    `hosts=${hostKeys.join(',')}`,
+  ].join(' \\\n    ')
+}

@@ -1,0 +1,88 @@
+import { isDeepStrictEqual } from 'node:util'
+import type { Job } from '../drill/run.ts'
+import type { RunFolder } from '../drill/run-folder.ts'
+import { runScenario } from '../drill/run-scenario.ts'
+import type { Secret } from '../lib/secret.ts'
+import { WrongInput } from '../lib/wrong-input.ts'
+import type { ProcedureOptions } from '../runbook/operator.ts'
+import type { Event } from '../verdict/record/record.ts'
+import type { RunFile } from '../verdict/record/run-file.ts'
+import type { RunHeader } from '../verdict/record/run-header.ts'
+import { findSecrets } from '../verdict/record/secrets.ts'
+import type { Verdict } from '../verdict/record/verdict.ts'
+import { checkJob } from './plan.ts'
+import { type Cleared, preflight } from './preflight.ts'
+import { rehearse } from './rehearsal.ts'
+import { enter } from './visit.ts'
+
+type Drive = {
+  readonly cleared: Cleared
+  readonly folder: RunFolder
+  readonly host: RunHeader['host']
+  /** They are confirmed. */
+  readonly jobs: readonly Job[]
+  readonly signal: AbortSignal
+  /** In an attended run. The question ends when the drill stops. */
+  readonly askWho?: (signal: AbortSignal) => ProcedureOptions['askWho']
+  readonly onEvent: (job: Job, event: Event) => void
+  readonly onVerdict: (job: Job, verdict: Verdict, isFinal: boolean) => void
+}
+
+/**
+ * Runs scenarios on one of the user's clusters, one after the other, until one does not pass or
+ * meets a stop condition.
+ * @throws {WrongInput} when a pre-flight or a rehearsal fails. The folder has the scenarios before it.
+ */
+export async function drive(options: Drive): Promise<RunFile> {
+  const { folder, jobs, signal } = options
+  const secrets: Secret[] = []
+  try {
+    for (const [i, job] of jobs.entries()) {
+      const cleared = i === 0 ? options.cleared : await clearAgain(options.cleared)
+      if (signal.aborted || !(await runJob(job, { ...options, cleared }, secrets))) break
+    }
+  } catch (error) {
+    folder.close(await findSecrets(folder.path, secrets))
+    throw error
+  }
+  return folder.close(await findSecrets(folder.path, secrets))
+}
+
+/** @throws {WrongInput} also if the consent is no longer that of the confirmed plan */
+export async function clearAgain({ name, project, consent }: Cleared): Promise<Cleared> {
+  const cleared = await preflight(name, project)
+  if (isDeepStrictEqual(cleared.consent.written, consent.written)) return cleared
+  throw new WrongInput('the consent has changed since the plan was confirmed')
+}
+
+/** Returns whether a further scenario may run. */
+async function runJob(job: Job, options: Drive, secrets: Secret[]): Promise<boolean> {
+  const { folder, host, askWho, onVerdict } = options
+  const onEvent = (event: Event) => options.onEvent(job, event)
+  const { faults, rehearsal } = await checkJob(options.cleared, job)
+  const rehearsedOn =
+    rehearsal && (await rehearse(rehearsal, options.cleared, job.plan, { ...options, onEvent }))
+  // The consent, the token and the backup have aged during the rehearsal.
+  const cleared = rehearsal ? await clearAgain(options.cleared) : options.cleared
+  const names = faults.map(({ kind }) => kind.name)
+  const cluster = await enter(cleared, job.plan, names, options.signal)
+  const { signal, noFurtherFault } = cluster.stop
+  try {
+    const verdict = await runScenario({
+      ...job,
+      folder: folder.begin(job.plan, host),
+      started: Promise.resolve({ cluster, rehearsedOn }),
+      signal,
+      askWho: askWho?.(signal),
+      onEvent,
+    })
+    folder.end(job.plan, verdict)
+    onVerdict(job, verdict, true)
+    return verdict.result === 'passed' && !noFurtherFault.aborted
+  } finally {
+    // It has left already, unless it failed before its clients ran.
+    await cluster.leave({ add: () => {} })
+    secrets.push(...cluster.secrets)
+    cluster.close()
+  }
+}

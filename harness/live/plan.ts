@@ -1,0 +1,86 @@
+import { multiplierOf, readUserConfig } from '../cluster/vault/user-config.ts'
+import type { Fault } from '../drill/faults/fault.ts'
+import { readProcedures } from '../drill/plan/procedures.ts'
+import type { UserInputs } from '../drill/plan/user-inputs.ts'
+import type { Job } from '../drill/run.ts'
+import { readFile } from '../lib/read-file.ts'
+import { projectOn } from '../project/clusters.ts'
+import type { Project } from '../project/project.ts'
+import { findProcedure } from '../runbook/find-procedure.ts'
+import type { Procedure } from '../runbook/procedure.ts'
+import { runbookOf } from '../runbook/user-runbook.ts'
+import { Seal } from '../verdict/record/plan.ts'
+import { checkFaults, describeConsent } from './consent.ts'
+import type { Cleared } from './preflight.ts'
+import { planRehearsal, type Rehearsal } from './rehearsal.ts'
+import { buildEnvironment, checkNames } from './shell-input.ts'
+import { listShells, tryShell } from './try-shells.ts'
+
+/** Vault's default. */
+const RAFT_MULTIPLIER = 5
+
+/** What scenarios are planned against: the cluster as it is, whatever the project says of a sandbox. */
+export function subjectOf(cleared: Cleared): { project: Project; inputs: UserInputs } {
+  const { name, address, clusterId, consent, infrastructure } = cleared
+  const project = projectOn(name, cleared.project)
+  // All other kinds of auto-unseal behave as this one.
+  const seal = Seal.catch('awskms').parse(cleared.seal)
+  const { config } = cleared.project.server
+  const applications = Object.keys(cleared.project.applications)
+  const ofTarget = {
+    target: infrastructure.target.name,
+    guest: { cluster: name, address, clusterId, consent: consent.written },
+    raftMultiplier: config ? multiplierOf(readFile(config, readUserConfig)) : RAFT_MULTIPLIER,
+    caveats: [
+      `this is not a sandbox: it is ${name} at ${address}, with the cluster ID ${clusterId}`,
+      `the drill ran with ${describeConsent(consent, cleared.entry.consent ?? '')}`,
+      "only the secrets of the drill's clients are verified. The disks are not compared, and side effects of procedures are not checked",
+      ...(applications.length > 0
+        ? [`these run only in the sandbox: ${applications.join(', ')}`]
+        : []),
+    ],
+  }
+  return { project: { ...project, server: { ...project.server, seal } }, inputs: { ofTarget } }
+}
+
+/** What a scenario does on a live cluster, beyond what its plan holds. It may contain secrets. */
+export type LiveJob = {
+  readonly faults: readonly Fault[]
+  readonly rehearsal: Rehearsal | undefined
+  /** The procedures after all substitutions. The rehearsal's procedure comes first. */
+  readonly procedures: readonly Procedure[]
+  readonly environment: NodeJS.ProcessEnv
+}
+
+/**
+ * The pre-flight of one scenario: the consent allows its faults, its procedures are for this cluster,
+ * their shells work, and the disks have room for the repair. It changes nothing.
+ * @throws {WrongInput}
+ */
+export async function checkJob(cleared: Cleared, { scenario }: Job): Promise<LiveJob> {
+  const { name, project, consent, seal, step, infrastructure } = cleared
+  const nodes = Object.keys(cleared.nodes)
+  const faults = [scenario.fault ?? []].flat()
+  await step('consent', async () => checkFaults(consent, faults, nodes.length))
+  const runbook = runbookOf(projectOn(name, project))
+  const { operator } = infrastructure.target
+  const rehearsal = planRehearsal(
+    faults,
+    { nodes: nodes.length, seal },
+    Object.keys(runbook.procedures),
+  )
+  const procedures = [
+    ...(rehearsal?.procedure ? [findProcedure(rehearsal.procedure, { runbook, operator })] : []),
+    ...readProcedures(scenario, runbook, operator),
+  ]
+  const environment = buildEnvironment(cleared.entry, process.env)
+  for (const procedure of procedures) checkNames(procedure, environment, name, project)
+  const shells = listShells(procedures, nodes).map((shell) =>
+    tryShell(shell, async (command) => infrastructure.spawn(command, shell, environment)),
+  )
+  await Promise.all(shells)
+  if (faults.some(({ kind }) => kind.name === 'host-destroyed')) {
+    await step('ssh', () => infrastructure.checkDataCanMove())
+  }
+  return { faults, rehearsal, procedures, environment }
+}

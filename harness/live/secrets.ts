@@ -1,0 +1,71 @@
+import { VISIT_ID } from '../cluster/infrastructure.ts'
+import { listKeys, type VaultApi, VaultError } from '../cluster/vault/api.ts'
+import { pause } from '../lib/until.ts'
+import { ignoreFailure } from './watch/access.ts'
+import type { KvPath } from './watch/preflight.ts'
+
+/** The clients use only such names, and at most this many folders. A server may list anything. */
+const KEY = /^\w[\w.-]*\/?$/
+const MAX_FOLDERS = 100
+
+const AT_ONCE = 4
+
+/** Removes the secrets of one visit, with their metadata. Returns how many there were. */
+export async function removeSecrets(api: VaultApi, folder: KvPath, id: string): Promise<number> {
+  const metadata = `${folder.mount}metadata/${folder.path}/`
+  const folders = [`${id}/`]
+  const secrets: string[] = []
+  for (const parent of folders) {
+    for (const key of await listKeys(api, `${metadata}${parent}`)) {
+      if (!KEY.test(key) || folders.length > MAX_FOLDERS) {
+        throw new Error(
+          `${metadata}${id} has entries that no drill has written; remove it yourself`,
+        )
+      }
+      const list = key.endsWith('/') ? folders : secrets
+      list.push(`${parent}${key}`)
+    }
+  }
+  const queue = secrets.values() // all take from the same one
+  const removeEach = async () => {
+    for (const secret of queue) await api.call('DELETE', `${metadata}${secret}`)
+  }
+  await Promise.all(Array.from({ length: AT_ONCE }, removeEach))
+  return secrets.length
+}
+
+const HEARTBEAT_MS = 1000
+
+const heartbeatOf = ({ mount, path }: KvPath, id: string) => `${mount}data/${path}/${id}/heartbeat`
+
+/** Shows that a visit still needs its secrets, until `signal` aborts. */
+export async function keepSecrets(api: VaultApi, folder: KvPath, id: string, signal: AbortSignal) {
+  while (!signal.aborted) {
+    // A partition may deliver it late, so it has its own time.
+    const request = { body: { data: { at: Date.now() } }, withinMs: HEARTBEAT_MS }
+    await api.call('POST', heartbeatOf(folder, id), request).catch(ignoreFailure)
+    await pause(HEARTBEAT_MS, signal).catch(() => {})
+  }
+}
+
+/** Whether the drill of a visit is alive. Without its secrets, it would report lost writes. */
+export async function isAlive(api: VaultApi, folder: KvPath, id: string): Promise<boolean> {
+  type Secret = { readonly data: { readonly data: { readonly at: number } } }
+  const since = Date.now() + HEARTBEAT_MS // a drill on another host has another clock
+  await pause(5 * HEARTBEAT_MS)
+  const secret = await api.call<Secret>('GET', heartbeatOf(folder, id)).catch((error) => {
+    if (!(error instanceof VaultError && error.status === 404)) throw error
+  })
+  return (secret?.data.data.at ?? 0) > since
+}
+
+/** The visits that have secrets below the folder. Nothing else there is the drill's. */
+export async function listVisits(
+  api: VaultApi,
+  { mount, path }: KvPath,
+): Promise<readonly string[]> {
+  const keys = await listKeys(api, `${mount}metadata/${path}/`)
+  return keys
+    .flatMap((key) => (key.endsWith('/') ? key.slice(0, -1) : []))
+    .filter((id) => VISIT_ID.test(id))
+}

@@ -1,0 +1,122 @@
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import type { ShellPlace } from '../../cluster/guest.ts'
+import type { Claims, HostState, Visit } from '../../cluster/infrastructure.ts'
+import type { OpenProcess } from '../../cluster/shell.ts'
+import { onAbort } from '../../cluster/stop-switch.ts'
+import { hours } from '../../lib/time.ts'
+import { messageOf } from '../../lib/until.ts'
+import type { ClusterEntry } from '../../project/clusters.ts'
+import type { SiteNames } from '../../verdict/record/plan.ts'
+import { type Guard, startGuard } from './guard.ts'
+import { checkDataCanMove, observeHost } from './host-state.ts'
+import { identifyHost, type ProvenHost } from './identify.ts'
+import { spawnShell } from './spawn-shell.ts'
+import { Ssh } from './ssh.ts'
+import { SshCluster } from './ssh-cluster.ts'
+import { SSH } from './target.ts'
+
+/** The verbs of `host.sh` that `heal` uses. */
+export type HealVerb =
+  | 'undo_leftovers'
+  | 'copy_old_data'
+  | 'halt_sealed_server'
+  | 'keep_newer_data'
+  | 'install_old_data'
+  | 'start_server'
+  | 'close_aside'
+
+/** The hosts of one of the user's clusters. */
+export class SshHosts {
+  readonly target = SSH
+  readonly #hosts: readonly Ssh[]
+  #proven: readonly ProvenHost[] = []
+
+  constructor(
+    nodes: ClusterEntry['nodes'],
+    entry: NonNullable<ClusterEntry['ssh']>,
+    site: SiteNames,
+  ) {
+    const { hosts, config, unit = site.unit, data = site.paths.data } = entry
+    this.#hosts = Object.entries(nodes).map(
+      ([node, url]) =>
+        new Ssh({ node, url: new URL(url), destination: hosts[node] ?? node, config, unit, data }),
+    )
+  }
+
+  /**
+   * Lets each host prove that it is that node, and returns their host keys. It changes nothing.
+   * @throws with what is wrong
+   */
+  async identify(claims: Claims): Promise<readonly string[]> {
+    const proven = await Promise.all(this.#hosts.map((ssh) => identifyHost(ssh, claims)))
+    const values = proven.map(({ ssh }) => ssh.settings.key ?? '')
+    if (new Set(proven.map(({ raft }) => raft.host)).size < proven.length) {
+      throw new Error('two nodes are the same host')
+    }
+    if (new Set(values).size < values.length) {
+      throw new Error('two hosts have the same ssh host key, so no consent can name them')
+    }
+    this.#proven = proven
+    return values
+  }
+
+  /** @throws unless the data of each node can be moved aside, and its disk has room for the repair */
+  checkDataCanMove(): Promise<void> {
+    return checkDataCanMove(this.#hosts)
+  }
+
+  /** Starts a shell as a procedure would get it. */
+  spawn(
+    command: readonly string[],
+    place: ShellPlace,
+    environment: NodeJS.ProcessEnv,
+  ): OpenProcess {
+    return spawnShell(command, place, environment, this.#hosts)
+  }
+
+  /** Takes the lock on the hosts that {@link identify} has found. @throws if another drill has it */
+  async enter(visit: Visit): Promise<SshCluster> {
+    const sockets = mkdtempSync(join(tmpdir(), 'drill-'))
+    const hosts = this.#proven.map((host, i) => {
+      const ssh = host.ssh.with({ visit: { id: visit.data.run, socket: join(sockets, `${i}`) } })
+      return { ...host, ssh }
+    })
+    const guards: Guard[] = []
+    const endGuards = async () => {
+      await Promise.all(guards.map((guard) => guard.end()))
+      rmSync(sockets, { recursive: true, force: true })
+    }
+    try {
+      // Always in the same order, so that one of two drills gets all locks.
+      const keyOf = ({ ssh }: ProvenHost) => ssh.settings.key ?? ''
+      for (const { ssh } of hosts.toSorted((a, b) => keyOf(a).localeCompare(keyOf(b)))) {
+        guards.push(await startGuard(ssh, visit))
+      }
+    } catch (error) {
+      await endGuards()
+      throw error
+    }
+    onAbort(visit.stop.signal, endGuards)
+    return new SshCluster(visit, hosts, endGuards)
+  }
+
+  /** Asks each host for its state. `failures` has a message for each host that has not told it. */
+  async observe(): Promise<{ readonly hosts: HostState[]; readonly failures: string[] }> {
+    const results = await Promise.allSettled(this.#hosts.map(observeHost))
+    return {
+      hosts: results.flatMap((each) => (each.status === 'fulfilled' ? each.value : [])),
+      failures: results.flatMap((each) =>
+        each.status === 'rejected' ? messageOf(each.reason) : [],
+      ),
+    }
+  }
+
+  /** Runs a step of `heal` on the very host that was observed. @throws {HostUnreachable} */
+  async apply(verb: HealVerb, { node, key, oldData }: HostState): Promise<void> {
+    const ssh = this.#hosts.find(({ settings }) => settings.node === node) as Ssh
+    const visit = oldData && { id: oldData.drill }
+    await ssh.with({ key, visit, withinMs: hours(2) }).run(verb, ssh.settings.url.origin)
+  }
+}

@@ -1,0 +1,345 @@
+import { isIPv6 } from 'node:net'
+import type { Partition } from '../../cluster/capabilities.ts'
+import { type Capabilities, Cluster, type ClusterData, type Server } from '../../cluster/cluster.ts'
+import type { Events, Guest, ShellPlace } from '../../cluster/guest.ts'
+import type { Visit } from '../../cluster/infrastructure.ts'
+import { HostUnreachable, type OpenProcess, type Shell } from '../../cluster/shell.ts'
+import { onAbort } from '../../cluster/stop-switch.ts'
+import { readVersion } from '../../cluster/vault/products.ts'
+import type { Endpoint } from '../../lib/http.ts'
+import { maskSecrets, type Secret } from '../../lib/secret.ts'
+import { seconds } from '../../lib/time.ts'
+import { messageOf } from '../../lib/until.ts'
+import { WrongInput } from '../../lib/wrong-input.ts'
+import type { EventBody } from '../../verdict/record/record.ts'
+import { checkDataCanMove, observeHost } from './host-state.ts'
+import type { ProvenHost } from './identify.ts'
+import { spawnShell } from './spawn-shell.ts'
+import type { Ssh } from './ssh.ts'
+import { SSH } from './target.ts'
+
+const PARTITIONS: Readonly<Record<Partition['scope'], readonly string[]>> = {
+  everything: ['isolated'],
+  peers: ['partition', 'link-cut'],
+  outbound: ['one-way'],
+}
+
+/** Commands of others that may break or repair a node. */
+const INTERFERES =
+  /^(\S+) \S+ sudo\S*: +(\S+) : .*COMMAND=(?!.* -s vault-drill ).*?\b(systemctl|service|p?kill|nft|iptables)\b/gm
+
+/**
+ * The user's hosts during one scenario. It refuses all that the confirmed plan lacks. Each host has a
+ * guard, without which the host refuses a fault too.
+ */
+export class SshCluster extends Cluster implements Guest {
+  readonly target = SSH
+  override readonly guest: Guest = this
+  override readonly clientPath: string
+  readonly data: ClusterData
+  readonly nodes: readonly string[]
+  readonly secrets: Secret[]
+  readonly mountId: string
+  readonly backups: Visit['backups']
+  readonly now = Date.now
+  readonly isPlatformError = (error: unknown): boolean => error instanceof HostUnreachable
+  readonly stop: Visit['stop']
+  readonly #visit: Visit
+  readonly #hosts: ReadonlyMap<string, ProvenHost>
+  readonly #connections: readonly Ssh[]
+  readonly #endGuards: () => Promise<void>
+  readonly #enteredAt = Date.now()
+  /** When procedures ran, in milliseconds since 1970. */
+  readonly #procedures: { readonly from: number; to: number }[] = []
+  readonly #withoutData = new Set<string>()
+  #hasFault = false
+  #left: Promise<void> | undefined
+
+  constructor(visit: Visit, hosts: readonly ProvenHost[], endGuards: () => Promise<void>) {
+    super()
+    this.#visit = visit
+    this.data = visit.data
+    this.clientPath = visit.clientPath
+    this.mountId = visit.mountId
+    this.backups = visit.backups
+    this.nodes = this.names.hosts
+    this.secrets = [visit.data.clientsToken]
+    this.stop = visit.stop
+    this.#connections = hosts.map(({ ssh }) => ssh)
+    this.#hosts = new Map(hosts.map((host) => [host.ssh.settings.node, host]))
+    this.#endGuards = endGuards
+  }
+
+  readonly can: Partial<Capabilities> = {
+    process: {
+      find: async (node) => {
+        const { pid, isFrozen } = await this.#stateOf(node)
+        return pid === '0' ? undefined : { id: pid, isFrozen }
+      },
+      crash: async () => refuse('"crash"'),
+      stop: (node) => this.#inject(node, 'stop', 'stop_server'),
+      freeze: (node) => this.#inject(node, 'freeze', 'freeze_server'),
+      thaw: (node) => this.#undo(node, 'frozen'),
+    },
+    machine: {
+      exists: async (node) => (await this.#stateOf(node)).disk !== undefined,
+      diskOf: async (node) => (await this.#stateOf(node)).disk,
+      destroy: async (node) => {
+        this.#permit(node, 'host-destroyed')
+        this.#withoutData.add(node)
+        await this.#hostOf(node).ssh.run('data_aside', this.data.options.guest?.clusterId ?? '')
+      },
+      provide: async () => refuse('a new host'),
+    },
+    partitions: {
+      prepare: async () => {},
+      add: (node, id, partition) => this.#partition(node, id, partition),
+      remove: (node, id) => this.#undo(node, `partition-${id}`),
+      connects: async (from, to) => {
+        const { host, port } = this.#hostOf(to).raft
+        return (await this.#hostOf(from).ssh.run('connects', host, port)).trim() === 'yes'
+      },
+    },
+  }
+
+  server = (node: string): Server => ({
+    kill: async (signal) =>
+      signal === 'SIGKILL' ? this.#inject(node, 'kill', 'kill_server') : refuse(signal),
+    start: () => this.#undo(node, 'server'),
+    restart: async () => refuse('a restart'),
+    logs: async () => maskSecrets(await this.#logOf(node, 'server_log'), this.secrets),
+    state: async () => {
+      const { pid, exitCode, startedAt } = await this.#stateOf(node)
+      return { running: pid !== '0', exitCode, startedAt }
+    },
+  })
+
+  endpoint(name: string): Endpoint {
+    return this.#visit.endpoints[name] ?? refuse(`a request to ${name}`)
+  }
+
+  tools = async (node: string): Promise<Shell> => refuse(`a root shell on ${node}`)
+
+  operator = async (): Promise<Shell> => refuse('a root shell on this host')
+
+  isUp = async (): Promise<boolean> => true
+
+  watch = async (): Promise<() => void> => () => {}
+
+  async runningOn(node: string): Promise<{ readonly version: string }> {
+    const { version } = await this.vault(node).call<{ version: string }>('GET', 'sys/seal-status')
+    return { version: readVersion(version) }
+  }
+
+  async logs(): Promise<Readonly<Record<string, string>>> {
+    const all = this.nodes.map(async (node) => [node, await this.server(node).logs()] as const)
+    return Object.fromEntries(await Promise.all(all))
+  }
+
+  /** Only `sudo` is seen, and only while no procedure runs. */
+  override async findLeftovers(): Promise<readonly EventBody[]> {
+    const isOfProcedure = (at: number) =>
+      this.#procedures.some(({ from, to }) => at > from - 1000 && at < to + 1000)
+    const all = this.nodes.map(async (node) =>
+      [...(await this.#logOf(node, 'sudo_log')).matchAll(INTERFERES)]
+        .filter(
+          ([, at]) => seconds(Number(at)) > this.#enteredAt && !isOfProcedure(seconds(Number(at))),
+        )
+        .map(([, , user, program]) => {
+          const text = `${user} ran "sudo ${program}" on ${node}` // its arguments may be secret
+          return { type: 'doubt', kind: 'interference', text } as const
+        }),
+    )
+    return (await Promise.all(all)).flat()
+  }
+
+  async checkBeforeFault(): Promise<void> {
+    this.#visit.checkInputs()
+    if (this.#visit.faults.includes('host-destroyed')) {
+      await checkDataCanMove(this.#connections).catch((error) =>
+        this.stop.automatically(messageOf(error)),
+      )
+    }
+    // The consent counts on all other nodes for the quorum.
+    await this.waitUntilHealthy({ withinMs: seconds(10), signal: this.stop.signal })
+  }
+
+  get isInProcedure(): boolean {
+    return this.#procedures.some(({ to }) => to === Number.POSITIVE_INFINITY)
+  }
+
+  async beginProcedure(events: Events): Promise<Disposable> {
+    this.#visit.checkInputs()
+    this.stop.signal.throwIfAborted()
+    if (this.#hasFault) await this.#beginRepair(events)
+    const span = { from: Date.now(), to: Number.POSITIVE_INFINITY }
+    this.#procedures.push(span)
+    return { [Symbol.dispose]: () => void Object.assign(span, { to: Date.now() }) }
+  }
+
+  /** From here on, no host puts its old data back by itself. */
+  async #beginRepair(events: Events): Promise<void> {
+    this.stop.beginRepair()
+    const failure = (await this.#runOnAll('begin_repair')).find(
+      (each) => each.status === 'rejected',
+    )
+    if (failure !== undefined) {
+      // The guard of that host undoes its fault, so the other hosts have to do the same.
+      await this.#runOnAll('cancel_repair')
+      await this.#endGuards()
+      throw failure.reason
+    }
+    onAbort(this.stop.noFurtherFault, () => this.#disarm(events))
+    // In a disaster, these would be new hosts. So the RTO gets the time that the project states.
+    if (this.#withoutData.size > 0)
+      events.add({ type: 'provisioned', nodes: [...this.#withoutData] })
+  }
+
+  /** Handles an automatic stop during the repair: the faults end, and the procedure goes on. */
+  #disarm(events: Events): void {
+    if (this.stop.signal.aborted || this.#left !== undefined) return
+    const why: string = this.stop.noFurtherFault.reason
+    events.add({ type: 'no-further-fault', why })
+    // The procedure must not get the credit for what the hosts undo. They do not put data back.
+    if (this.#visit.faults.some((fault) => fault !== 'host-destroyed')) {
+      const text = `the hosts have undone whatever the repair had left of the fault, because ${why}`
+      events.add({ type: 'doubt', kind: 'fault-ended', text })
+    }
+    void this.#runOnAll('disarm')
+  }
+
+  #runOnAll(verb: string) {
+    return Promise.allSettled(this.#connections.map((ssh) => ssh.run(verb)))
+  }
+
+  /** Makes systemd forget the recent starts of a running server, which count towards its start limit. */
+  async resetStartLimit(node: string): Promise<void> {
+    await this.#hostOf(node).ssh.run('start_server')
+  }
+
+  async findDown(): Promise<readonly string[]> {
+    const healths = await this.healths()
+    return this.nodes.filter((node) => !['leader', 'standby'].includes(healths.get(node) ?? ''))
+  }
+
+  findSurvivor = (): string | undefined => this.nodes.find((node) => !this.#withoutData.has(node))
+
+  async spawn(command: readonly string[], place: ShellPlace): Promise<OpenProcess> {
+    return spawnShell(command, place, this.#visit.environment, this.#connections)
+  }
+
+  leave(events: Events): Promise<void> {
+    this.#left ??= this.#release(events).then(() => this.#visit.end(events))
+    return this.#left
+  }
+
+  /** Undoes the faults that are still active, and gives up the lock. It does not throw. */
+  async #release(events: Events): Promise<void> {
+    await this.#endGuards()
+    const isHealthy =
+      this.#withoutData.size > 0 &&
+      (await this.waitUntilHealthy({ withinMs: 0 }).then(
+        () => true,
+        () => false,
+      ))
+    const all = this.nodes.map((node) =>
+      this.#recordLeftovers(node, isHealthy, events).catch((error) => {
+        const text = `it is unknown what is left on ${node}: ${messageOf(error)}; ${this.#healHint}`
+        events.add({ type: 'doubt', kind: 'doubt', text })
+      }),
+    )
+    await Promise.all(all)
+  }
+
+  async #recordLeftovers(node: string, isHealthy: boolean, events: Events): Promise<void> {
+    const { ssh } = this.#hostOf(node)
+    const { hasUndo, oldData } = await observeHost(ssh)
+    if (oldData && isHealthy) {
+      await ssh.run('close_aside')
+      events.add({ type: 'old-data', node, folder: oldData.folder })
+    } else if (oldData || hasUndo) {
+      const left = oldData ? 'its old data is still aside' : 'a fault could not be undone'
+      const text = `${node} is not as it was: ${left}; ${this.#healHint}`
+      events.add({ type: 'doubt', kind: 'doubt', text })
+    }
+  }
+
+  get #healHint(): string {
+    return `run "./drill heal ${this.data.options.guest?.cluster}"`
+  }
+
+  #hostOf(node: string): ProvenHost {
+    return this.#hosts.get(node) ?? refuse(`a command on ${node}`)
+  }
+
+  #logOf(node: string, verb: string): Promise<string> {
+    return this.#hostOf(node).ssh.run(verb, Math.floor(this.#enteredAt / 1000))
+  }
+
+  async #stateOf(node: string) {
+    const { one } = await this.#hostOf(node).ssh.facts('server_state')
+    const [age = '0', state] = one('process').split(' ')
+    return {
+      pid: one('pid'),
+      isFrozen: state === 'T',
+      exitCode: Number(one('status')),
+      startedAt: new Date(Date.now() - seconds(Number(age))).toISOString(),
+      disk: one('disk') || undefined,
+    }
+  }
+
+  /** @throws unless the plan has one of these faults, and the drill was not stopped */
+  #permit(node: string, ...faults: readonly string[]): void {
+    this.stop.signal.throwIfAborted()
+    if (this.stop.isRepairing) refuse('a fault during the repair')
+    if (!this.nodes.includes(node)) refuse(`a fault on ${node}`)
+    if (!faults.some((fault) => this.#visit.faults.includes(fault))) refuse(`"${faults[0]}"`)
+    this.#hasFault = true
+  }
+
+  async #inject(node: string, fault: string, verb: string): Promise<void> {
+    this.#permit(node, fault)
+    await this.#hostOf(node).ssh.run(verb)
+  }
+
+  /** It undoes only what this drill has done. */
+  async #undo(node: string, name: string): Promise<void> {
+    await this.#hostOf(node).ssh.run('undo', name)
+  }
+
+  async #partition(node: string, id: number, { scope, peers }: Partition): Promise<void> {
+    this.#permit(node, ...PARTITIONS[scope])
+    const fault = PARTITIONS[scope].find((name) => this.#visit.faults.includes(name)) ?? ''
+    const own = this.#hostOf(node)
+    const others = peers.map((peer) => this.#hostOf(peer))
+    const portsOf = (hosts: readonly ProvenHost[]) =>
+      [...new Set(hosts.flatMap(({ apiPort, raft }) => [apiPort, raft.port]))].join(', ')
+    // All hosts may have the same address on a local bridge.
+    const addresses = others
+      .flatMap((peer) => peer.addresses)
+      .filter((each) => !own.addresses.includes(each))
+    const rules = rulesOf(scope, addresses)
+    const limit = Math.ceil(this.#visit.longestMs / 1000)
+    await own.ssh.run('partition', fault, id, limit, portsOf([own]), portsOf(others), ...rules)
+  }
+}
+
+/** Each is a chain and a match of nftables. `@own` and `@peers` are Vault's ports. */
+function rulesOf(scope: Partition['scope'], peers: readonly string[]): readonly string[] {
+  const match = (side: string, peer?: string) =>
+    peer === undefined ? '' : `${isIPv6(peer) ? 'ip6' : 'ip'} ${side} ${peer}`
+  const inbound = (peer?: string) => [
+    `input ${match('saddr', peer)} tcp dport @own`,
+    `output ${match('daddr', peer)} tcp sport @own`,
+  ]
+  const outbound = peers.flatMap((peer) => [
+    `output ${match('daddr', peer)} tcp dport @peers`,
+    `input ${match('saddr', peer)} tcp sport @peers`,
+  ])
+  if (scope === 'outbound') return outbound
+  return [...outbound, ...(scope === 'peers' ? peers.flatMap((peer) => inbound(peer)) : inbound())]
+}
+
+function refuse(what: string): never {
+  throw new WrongInput(`${what} is not part of the confirmed plan`)
+}

@@ -1,0 +1,94 @@
+import { randomBytes } from 'node:crypto'
+import { sourcesOf } from '../backup/locations/locations.ts'
+import type { BackupFile } from '../cluster/guest.ts'
+import type { Visit } from '../cluster/infrastructure.ts'
+import { onAbort, StopSwitch } from '../cluster/stop-switch.ts'
+import { findChanged, isReadAgain } from '../lib/code-version.ts'
+import { seconds } from '../lib/time.ts'
+import { lastSeen, pause, until } from '../lib/until.ts'
+import type { Plan } from '../verdict/record/plan.ts'
+import type { Cleared } from './preflight.ts'
+import { keepSecrets, removeSecrets } from './secrets.ts'
+import { buildEnvironment } from './shell-input.ts'
+import { supervise } from './stop-conditions.ts'
+
+/** A stop ends a partition just before the clean-up. TCP still delivers the writes that it has held back. */
+const LATE_WRITES_MS = seconds(15)
+
+/**
+ * Enters a cluster for one confirmed scenario, and watches the stop conditions until it is left.
+ * @param faults the names of the faults that the hosts will accept
+ * @throws {WrongInput} if another drill runs there
+ */
+export async function enter(
+  cleared: Cleared,
+  plan: Plan,
+  faults: readonly string[],
+  interrupt: AbortSignal,
+) {
+  const { name, folder, consent, infrastructure, step, backups } = cleared
+  const time = new Date().toISOString().slice(0, 19).replaceAll(/[-:]/g, '').toLowerCase()
+  const id = `drill-${time}-${randomBytes(4).toString('hex')}`
+  const token = cleared.token.current
+  const ended = new AbortController()
+  const stop = new StopSwitch()
+  stop.followProcess(interrupt)
+  // A lost terminal may have used up `interrupt`, and a person must still be able to end the repair.
+  onAbort(interrupt, () =>
+    process.once('SIGTERM', () => stop.byPerson('the process has received SIGTERM')),
+  )
+  const { product, version, cluster: options } = plan
+  const tokens = { rootToken: token, clientsToken: token, keys: [] }
+  const api = cleared.api.withToken(token)
+  const begun = Date.now()
+  const visit: Visit = {
+    data: { run: id, product, version, options, ...tokens, awsUrl: '' },
+    endpoints: { ...cleared.nodes, balancer: cleared.endpoint },
+    faults,
+    // The drill's own limit comes first, because it can say why it has stopped.
+    longestMs: consent.longest_drill + seconds(10),
+    clientPath: `${folder.mount}data/${folder.path}/${id}/`,
+    mountId: folder.mountId,
+    backups: {
+      location: backups.location,
+      // A store has whole seconds.
+      listNew: async () => (await listSince(begun - 1000, cleared)).toReversed(),
+      listAll: () => listSince(0, cleared),
+    },
+    environment: buildEnvironment(cleared.entry, process.env),
+    stop,
+    checkInputs() {
+      const inputs = Object.entries(plan.run?.inputs ?? {}).filter(([input]) => isReadAgain(input))
+      const changed = findChanged(Object.fromEntries(inputs))
+      if (changed !== undefined)
+        stop.automatically(`${changed} has changed since the plan was confirmed`)
+    },
+    async end(events) {
+      ended.abort()
+      await heartbeats
+      if (stop.signal.aborted) await pause(LATE_WRITES_MS)
+      const remove = () => removeSecrets(api, folder, id)
+      await until('its secrets are removed', remove, {
+        withinMs: seconds(20),
+        everyMs: 1000,
+      }).catch((error) => {
+        const why = `${lastSeen(error)}; run "./drill heal ${name}"`
+        events.add({ type: 'left-behind', path: `${folder.mount}${folder.path}/${id}/`, why })
+      })
+    },
+  }
+  const cluster = await step('ssh', () => infrastructure.enter(visit))
+  const heartbeats = keepSecrets(api, folder, id, ended.signal)
+  const isOver = AbortSignal.any([stop.noFurtherFault, ended.signal])
+  void supervise(cleared, cluster, (why) => stop.automatically(why), isOver)
+  return cluster
+}
+
+async function listSince(since: number, { backups, project }: Cleared): Promise<BackupFile[]> {
+  const sources = await sourcesOf(backups.location, project.backups)
+  return sources
+    .filter(({ at }) => at >= since)
+    .map(({ name, at, bytes = 0, open }) => {
+      return { name, atSeconds: at / 1000, bytes, open }
+    })
+}

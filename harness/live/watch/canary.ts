@@ -1,0 +1,72 @@
+import { z } from 'zod'
+import type { VaultApi } from '../../cluster/vault/api.ts'
+import { minutes } from '../../lib/time.ts'
+import { parseResponse } from './access.ts'
+
+/** `createdUtc`: by our clock, in milliseconds since 1970. */
+type Version = { readonly number: number; readonly createdUtc: number }
+
+/** Between these times, a snapshot was taken. Milliseconds since 1970. */
+type SnapshotTime = { readonly from: number; readonly to: number | undefined }
+
+const Metadata = z.object({
+  data: z.object({
+    versions: z.record(z.string().regex(/^\d{1,15}$/), z.object({ created_time: z.coerce.date() })),
+  }),
+})
+
+const MAX_AGE_MS = minutes(10)
+
+/** A secret that the user's job writes all the time. Its versions date a restored snapshot. */
+export class Canary {
+  readonly #metadataPath: string
+  readonly #skewMs: number
+  #atStart: readonly Version[] = []
+
+  private constructor(metadataPath: string, skewMs: number) {
+    this.#metadataPath = metadataPath
+    this.#skewMs = skewMs
+  }
+
+  /**
+   * @param skewMs how far the clock of the servers is ahead of ours
+   * @throws if it cannot be read, or its job has stopped
+   */
+  static async open(api: VaultApi, metadataPath: string, skewMs: number): Promise<Canary> {
+    const canary = new Canary(metadataPath, skewMs)
+    canary.#atStart = await canary.#read(api)
+    if (Date.now() - (canary.#atStart.at(-1)?.createdUtc ?? 0) > MAX_AGE_MS) {
+      throw new Error('it was not written in the last 10 min; start its job, or remove this key')
+    }
+    return canary
+  }
+
+  /**
+   * Dates the restored snapshot. It must be quick, because new versions replace the restored ones.
+   * @param lostUtc when a write was acknowledged that the restore has lost
+   * @returns `undefined` if no version from before the watch is left
+   * @throws if the response comes from a node that still has the data from before the restore
+   */
+  async date(api: VaultApi, lostUtc: number): Promise<SnapshotTime | undefined> {
+    const newest = this.#atStart.at(-1) as Version
+    const versions = (await this.#read(api)).filter(({ createdUtc }) => createdUtc <= lostUtc)
+    const kept = versions.at(-1)
+    if (kept === undefined) return undefined
+    if (kept.createdUtc > newest.createdUtc) throw new Error('this is not the restored data')
+    // The job may have paused after `kept`. But all later versions needed their time.
+    const times = this.#atStart.map(({ createdUtc }) => createdUtc)
+    const gaps = times.slice(1).map((time, i) => time - (times[i] ?? time))
+    const shortestMs = gaps.length > 0 ? Math.min(...gaps) : 0
+    const later = newest.number - kept.number
+    const nextBy = newest.createdUtc - (later - 1) * shortestMs
+    return { from: kept.createdUtc, to: later > 0 && nextBy > kept.createdUtc ? nextBy : undefined }
+  }
+
+  async #read(api: VaultApi): Promise<readonly Version[]> {
+    const response = await api.call('GET', this.#metadataPath)
+    const { versions } = parseResponse(Metadata, response, this.#metadataPath).data
+    return Object.entries(versions).map(([number, { created_time }]) => {
+      return { number: Number(number), createdUtc: created_time.getTime() - this.#skewMs }
+    })
+  }
+}

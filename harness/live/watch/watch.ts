@@ -1,0 +1,69 @@
+import { platform } from 'node:os'
+import { hostOf } from '../../drill/run.ts'
+import { recordRun, type SinglePlan } from '../../drill/single-run.ts'
+import { maskSecrets } from '../../lib/secret.ts'
+import type { WatchPlan } from '../../verdict/record/plan.ts'
+import type { Event } from '../../verdict/record/record.ts'
+import { settingsOf } from '../../verdict/record/run-header.ts'
+import type { Watched } from './preflight.ts'
+import { Watcher, type WatchStatus } from './watcher.ts'
+
+type Watch = {
+  /** Its key below `clusters`. */
+  readonly name: string
+  readonly watched: Watched
+  readonly expects: WatchPlan['watch']['expects']
+  /** Probes. Each is a read and a write. */
+  readonly perSecond: number
+  /** Where the folder of the run is created. */
+  readonly out: string
+  /** The command line. */
+  readonly options: readonly string[]
+  /** Ends the watch in the usual way. */
+  readonly end: AbortSignal
+  /** Called once, with the function that adds a person's note to the record. */
+  readonly onStart: (addNote: (text: string) => void) => void
+  readonly onStatus: (status: WatchStatus) => void
+  readonly onEvent: (event: Event) => void
+}
+
+/** Measures one of the user's clusters while people run a drill on it. Returns the folder of the run. */
+export async function watch(options: Watch): Promise<string> {
+  const { name, watched, expects, perSecond, out, end, onStart, onStatus, onEvent } = options
+  const { product, version, address, token } = watched
+  const run = {
+    plan: planOf(options),
+    servers: [{ product, version }],
+    settings: settingsOf({ cluster: name, address, expects }),
+    inputs: {},
+    host: { ...hostOf({ os: platform(), version: '' }), engine: 'no containers' },
+    // Nobody can repeat this drill, so its end is no interruption.
+    signal: new AbortController().signal,
+  }
+  const { folder } = await recordRun(
+    { ...run, out, options: options.options, blame: 'harness', onEvent },
+    async (events, secrets, folder) => {
+      onStart((text) => events.add({ type: 'remark', text: maskSecrets(text, token.all) }))
+      const watcher = new Watcher({ watched, perSecond, folder, events, onStatus })
+      await watcher.run(end).finally(() => secrets.push(...token.all))
+    },
+  )
+  return folder
+}
+
+function planOf({ name, watched, expects, perSecond }: Watch): SinglePlan<WatchPlan> {
+  const { product, version, address, clusterId, folder, nodes, objectives } = watched
+  return {
+    kind: 'watch',
+    name: `watch-${name}`,
+    title: `A drill by hand on ${name}, ${address}`,
+    source: 'watch',
+    product,
+    version,
+    objectives,
+    watch: {
+      ...{ cluster: name, address, clusterId, nodes: Object.keys(nodes) },
+      ...{ path: `${folder.mount}${folder.path}/`, perSecond, expects },
+    },
+  }
+}

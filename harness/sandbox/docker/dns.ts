@@ -1,0 +1,58 @@
+import { Resolver } from 'node:dns/promises'
+import { createZone, readZone } from '../../cluster/aws/aws.ts'
+import { balancerNameOf, FIRST_REGION, SECOND_REGION, zoneOf } from '../../cluster/regions.ts'
+import { until } from '../../lib/until.ts'
+import type { DockerStack } from './stack.ts'
+
+/** In seconds. */
+const TTL = 60
+
+/** Starts the DNS server. The public host name points to the first region. */
+export async function startDns(
+  cluster: DockerStack,
+  signal: AbortSignal | undefined,
+): Promise<void> {
+  const { network, dns, awsUrl } = cluster.data
+  const container = await cluster.create({
+    name: cluster.container('dns').name,
+    image: cluster.imageOf('dns'),
+    network: { name: network, ...(dns && { ip: dns }) },
+  })
+  const record = (name: string, host: string) => ({ name, ttl: TTL, address: cluster.ip(host) })
+  const zone = createZone(awsUrl, zoneOf(cluster.names), [
+    record(cluster.names.hostname, FIRST_REGION.balancer),
+    ...[FIRST_REGION, SECOND_REGION].map((region) =>
+      record(balancerNameOf(region, cluster.names), region.balancer),
+    ),
+  ])
+  await Promise.all([zone, container.start()])
+  await until('the DNS server serves the zone', () => serveZone(cluster), {
+    withinMs: 30_000,
+    signal,
+  })
+}
+
+/** Copies the records to the DNS server: LocalStack's Route 53 serves no queries. */
+export async function serveZone(cluster: DockerStack): Promise<void> {
+  const records = await readZone(cluster.data.awsUrl)
+  const commands = records.flatMap(({ name, ttl, address }) => [
+    `{ knotc zone-unset . ${name} A || true; }`, // there is none at first
+    `knotc zone-set . ${name} ${ttl} A ${address}`,
+  ])
+  const begin = '{ knotc zone-abort . || true; } && knotc zone-begin .'
+  const script = [begin, ...commands, 'knotc zone-commit .'].join(' && ')
+  await cluster.container('dns').script(script)
+}
+
+/** The region to which the public host name points. */
+export async function servingRegion(cluster: DockerStack): Promise<DockerStack> {
+  const { dns, namespaces } = cluster.data
+  if (dns === undefined) return cluster
+  const resolver = new Resolver({ timeout: 2000 })
+  resolver.setServers([dns])
+  const [address] = await resolver.resolve4(cluster.names.hostname)
+  const isSecond = namespaces.some(
+    ({ name, ip }) => name === SECOND_REGION.balancer && ip === address,
+  )
+  return isSecond ? cluster.secondRegion : cluster
+}

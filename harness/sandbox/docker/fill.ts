@@ -1,0 +1,43 @@
+import { SERVICE_UID } from '../../cluster/disks.ts'
+import { nodeIs, restartNode } from '../../cluster/form-cluster.ts'
+import { minutes } from '../../lib/time.ts'
+import { fillCluster } from '../synthetic/fill.ts'
+import type { DockerCluster } from './docker-cluster.ts'
+
+/** A slow host uploads this much within the listener's default `http_read_timeout` of 30 s. */
+const BYTES_WITHIN_TIMEOUT = 600e6
+
+/**
+ * Gives the synthetic data to the only node, which leads. For a longer upload, the server runs with
+ * longer timeouts. Afterwards it runs with its own configuration again.
+ */
+export async function fillFirstNode(
+  cluster: DockerCluster,
+  node: string,
+  signal: AbortSignal | undefined,
+): Promise<void> {
+  const fill = () => fillCluster(cluster.data, cluster.vault(node), signal)
+  if ((cluster.data.options.synthetic?.bytes ?? 0) <= BYTES_WITHIN_TIMEOUT) return fill()
+  const server = cluster.server(node)
+  const { config: path } = cluster.paths
+  const own = String(await server.read(path))
+  const restartWith = async (content: string) => {
+    await server.put([{ path, content, owner: SERVICE_UID }])
+    await restartNode(cluster, node, { withinMs: minutes(2), everyMs: 250, signal })
+    await nodeIs(cluster, node, 'leader', signal)
+  }
+  await restartWith(withLongTimeouts(own))
+  await fill()
+  await restartWith(own)
+}
+
+const TIMEOUTS = ['http_read_timeout', 'max_request_duration']
+
+/** @param config HCL */
+export const withLongTimeouts = (config: string): string =>
+  config
+    .replaceAll(new RegExp(`\\b(${TIMEOUTS.join('|')})\\s*=\\s*("[^"]*"|\\d+),?`, 'g'), '')
+    .replaceAll(
+      /^\s*listener\s+"?tcp"?\s*\{/gm,
+      `$&${TIMEOUTS.map((name) => `\n  ${name} = "1h"`).join('')}\n`,
+    )

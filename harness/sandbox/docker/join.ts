@@ -1,0 +1,47 @@
+import { nodeIs, unsealJoined } from '../../cluster/form-cluster.ts'
+import type { Initialized } from '../../cluster/vault/api.ts'
+import { NotYet, until } from '../../lib/until.ts'
+import { nodeAddressOf } from '../../project/network.ts'
+import type { DockerStack } from './stack.ts'
+
+/** Joins a running, empty node to the first one. Returns when it is a standby that knows the leader. */
+export async function joinLeader(
+  cluster: DockerStack,
+  node: string,
+  { keys }: Initialized,
+  signal: AbortSignal | undefined,
+): Promise<void> {
+  const api = cluster.vault(node)
+  const isShamir = cluster.data.options.seal === 'shamir'
+  // A restart saves the 5 s until the node's next attempt to unseal. It would end a long transfer.
+  const isRestarted = !isShamir && cluster.loadMs === 0
+  const body = {
+    leader_api_addr: nodeAddressOf(cluster.nodes[0] ?? '', cluster.names),
+    leader_ca_cert: cluster.data.authority.ca,
+  }
+  await until(
+    `${node} joins`,
+    async () => {
+      await api.call('POST', 'sys/storage/raft/join', { body, signal })
+      if (!isRestarted) return
+      // If it restarts before it has the seal configuration, it can never join again.
+      const { n = 0 } = await api.call<{ n?: number }>('GET', 'sys/seal-status', { signal })
+      if (n === 0) throw new NotYet('it has no seal configuration yet')
+    },
+    { withinMs: 30_000, everyMs: 20, signal },
+  )
+  if (isShamir) await unsealJoined(cluster, node, keys, signal)
+  if (isRestarted) await cluster.server(node).restart()
+  await nodeIs(cluster, node, 'standby', signal)
+  await until(
+    `${node} knows the leader`,
+    async () => {
+      const { leader_address } = await api.call<{ leader_address?: string }>('GET', 'sys/leader', {
+        signal,
+      })
+      if (!leader_address) throw new NotYet('it reports no leader')
+    },
+    // A standby of OpenBao loads all entities too, and does not respond meanwhile.
+    { withinMs: 30_000 + cluster.loadMs, signal },
+  )
+}

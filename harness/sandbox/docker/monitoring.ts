@@ -1,0 +1,237 @@
+import { globSync, readFileSync } from 'node:fs'
+import { basename, join } from 'node:path'
+import {
+  type Alert,
+  askPrometheus,
+  type MonitoringUrls,
+  reportSuccess,
+} from '../../cluster/monitoring.ts'
+import { hidesMetrics, metricsListenerOf } from '../../cluster/vault/user-config.ts'
+import { type File, HOME } from '../../lib/files.ts'
+import { parseMs } from '../../lib/time.ts'
+import { NotYet, until } from '../../lib/until.ts'
+import { schemeOf } from '../../project/network.ts'
+import { DEFAULT_PATHS } from '../../verdict/record/plan.ts'
+import type { ContainerSpec } from '../engine/containers.ts'
+import type { Engine } from '../engine/engine.ts'
+import { GATEWAY_PORT } from './layout.ts'
+import type { DockerClusterData, DockerStack } from './stack.ts'
+
+/**
+ * Prometheus, Alertmanager and Pushgateway, configured by the files in `runbook/`. A stub in the
+ * stack receives the notifications for PagerDuty and Slack.
+ */
+
+const ROOT = join(import.meta.dirname, '../../..')
+
+/** Starts monitoring for a healthy cluster. Returns when no alert is pending or firing. */
+export async function startMonitoring(
+  engine: Engine,
+  cluster: DockerStack,
+  signal: AbortSignal | undefined,
+): Promise<NonNullable<DockerClusterData['monitoring']>> {
+  const { options, images, namespaces, authority } = cluster.data
+  const userAlerts = options.alerts
+  const image = cluster.imageOf('monitoring')
+  const configuration = (path: string) => configurationOf(cluster, path)
+  const start = starterOf(engine, cluster, signal)
+  const resend = options.monitoring === 'quick' ? '6s' : '1m'
+  const [prometheus, pushgateway] = await Promise.all([
+    start('prometheus', 9090, '/-/ready', {
+      image,
+      command: [
+        'prometheus',
+        '--config.file=/etc/monitoring/prometheus.yml',
+        '--storage.tsdb.path=/tmp/prometheus',
+        `--rules.alert.resend-delay=${resend}`,
+      ],
+      files: [
+        configuration('runbook/prometheus.yml'),
+        userAlerts === undefined
+          ? configuration('runbook/alerts.yml')
+          : { path: '/etc/monitoring/alerts.yml', content: userAlerts.rules },
+        { path: DEFAULT_PATHS.ca, content: authority.ca },
+      ],
+      hosts: namespaces.map((netns) => `${netns.name}:${netns.ip}`),
+    }),
+    start('pushgateway', GATEWAY_PORT, '/-/ready', {
+      image,
+      command: ['prometheus-pushgateway'],
+    }),
+    start('alertmanager', 9093, '/-/ready', {
+      image,
+      command: [
+        'prometheus-alertmanager',
+        '--config.file=/etc/monitoring/alertmanager.yml',
+        '--storage.path=/tmp/alertmanager',
+        '--cluster.listen-address=',
+      ],
+      files: [configuration('runbook/alertmanager.yml')],
+    }),
+    start('receiver', 8080, '/', {
+      image: images.toolbox,
+      entrypoint: ['python3', '/alert-receiver.py'],
+      files: [
+        {
+          path: '/alert-receiver.py',
+          content: readFileSync(join(import.meta.dirname, 'alert-receiver.py')),
+        },
+      ],
+    }),
+  ])
+  const urls = { prometheus, pushgateway }
+  // Start from a normal state: the last jobs succeeded.
+  await reportSuccess(urls, 'backup', Date.now())
+  await reportSuccess(urls, 'verify', Date.now())
+  await startCanary(cluster)
+  return { ...urls, pending: await waitForNoAlerts(cluster, urls, signal) }
+}
+
+/** A file of `runbook/`, with the addresses and the backup schedule of this cluster. */
+function configurationOf(cluster: DockerStack, path: string): File {
+  const { options, clientsToken } = cluster.data
+  const name = (service: string) => cluster.container(service).name
+  // Some configurations require a token for metrics.
+  const access = hidesMetrics(options.config)
+    ? `authorization: { credentials: ${clientsToken.reveal()} }`
+    : ''
+  const hasTls = metricsListenerOf(options.config)?.hasTls ?? cluster.names.tls
+  const text = readFileSync(join(ROOT, path), 'utf8')
+    .replace(
+      /targets: \['vault-1.*/,
+      `targets: ${JSON.stringify(targetsOf(cluster))}\n        labels: ${JSON.stringify(options.alerts?.labels ?? {})}`,
+    )
+    .replace('scheme: https', `scheme: ${schemeOf(hasTls)}\n    ${access}`)
+    .replace(/(?<=_timestamp > \()\d+/, (usual) => `${cluster.names.backupEveryMinutes ?? usual}`)
+    .replace('alertmanager:9093', `${name('alertmanager')}:9093`)
+    .replace('pushgateway:9091', `${name('pushgateway')}:9091`)
+    .replace('https://events.pagerduty.com', `http://${name('receiver')}:8080/pagerduty`)
+    .replace('https://hooks.slack.com', `http://${name('receiver')}:8080/slack`)
+  const content = options.monitoring === 'quick' ? tenTimesFaster(text) : text
+  return { path: `/etc/monitoring/${basename(path)}`, content }
+}
+
+/** Returns a function that starts a service and gives its URL for this host. `path` returns 200 when it is ready. */
+function starterOf({ isLocal }: Engine, cluster: DockerStack, signal: AbortSignal | undefined) {
+  return async (service: string, port: number, path: string, spec: Spec) => {
+    const publish = isLocal ? [] : [port]
+    const container = await cluster.create({
+      name: cluster.container(service).name,
+      publish,
+      ...spec,
+    })
+    await container.start()
+    const address = await container.endpoint(port)
+    const url = `http://${address.host}:${address.port}`
+    const probe = async () => {
+      const { ok, status } = await fetch(`${url}${path}`)
+      if (!ok) throw new NotYet(`it returns ${status}`)
+    }
+    await until(`${service} is ready`, probe, { withinMs: 60_000, signal })
+    return url
+  }
+}
+
+const targetsOf = ({ nodes, names, data }: DockerStack): readonly string[] =>
+  nodes.map((node) => `${node}:${metricsListenerOf(data.options.config)?.port ?? names.port}`)
+
+/**
+ * Waits until no alert is pending or firing. With the user's rules that may never happen; then it
+ * returns the names of those alerts.
+ */
+async function waitForNoAlerts(
+  cluster: DockerStack,
+  urls: MonitoringUrls,
+  signal: AbortSignal | undefined,
+): Promise<readonly string[]> {
+  const { nodes, data } = cluster
+  const instances = targetsOf(cluster).join('|')
+  const hasUserRules = data.options.alerts !== undefined
+  // With a token, some releases serve metrics only on the leader.
+  const wanted = hidesMetrics(data.options.config) ? 1 : nodes.length
+  await until(
+    'Prometheus scrapes the nodes',
+    async () => {
+      const [up = 0] = await askPrometheus(urls, `count(up{instance=~"${instances}"} == 1)`)
+      if (up < wanted) throw new NotYet(`${up} targets are up`)
+    },
+    { withinMs: 60_000, everyMs: 250, signal },
+  )
+  const noAlerts = until(
+    'no alert is pending or firing',
+    async () => {
+      const names = await pendingAlerts(urls)
+      if (names.length > 0) throw new NotYet(names.join(', '))
+      return names
+    },
+    { withinMs: hasUserRules ? 30_000 : 60_000, everyMs: 250, signal },
+  )
+  return noAlerts.catch((error) => {
+    signal?.throwIfAborted()
+    if (!hasUserRules) throw error
+    return pendingAlerts(urls)
+  })
+}
+
+/** Alerts that are pending or firing, or will be at the next evaluation. */
+async function pendingAlerts(urls: MonitoringUrls): Promise<readonly string[]> {
+  type Rule = { readonly name: string; readonly query: string; readonly state: string }
+  const response = await fetch(`${urls.prometheus}/api/v1/rules?type=alert`)
+  const { data } = (await response.json()) as { data: { groups: { rules: readonly Rule[] }[] } }
+  const names = data.groups.flatMap(({ rules }) =>
+    rules.map(async ({ name, query, state }) => {
+      const isTrue = state !== 'inactive' || (await askPrometheus(urls, query)).length > 0
+      return isTrue ? [name] : []
+    }),
+  )
+  return (await Promise.all(names)).flat()
+}
+
+/** Every `for`, interval and wait is a tenth as long. Expressions stay as they are. */
+const tenTimesFaster = (yaml: string): string =>
+  yaml.replace(
+    /\b(for|group_wait|\w+_interval): (\d+[smh])\b/g,
+    (_, key: string, time: string) => `${key}: ${parseMs(time) / 10}ms`,
+  )
+
+type Spec = Pick<ContainerSpec, 'image' | 'entrypoint' | 'command' | 'files' | 'hosts'>
+
+/** It runs on the operator's host, as the backup job does. */
+async function startCanary(cluster: DockerStack): Promise<void> {
+  const host = await cluster.operator()
+  const file = (name: string, mode: number): File => ({
+    path: `${HOME}/runbook/${name}`,
+    content: readFileSync(join(ROOT, 'runbook', name)),
+    mode,
+  })
+  await host.put([
+    ...['lib.sh', ...globSync('lib/*.sh', { cwd: join(ROOT, 'runbook') })].map((name) =>
+      file(name, 0o644),
+    ),
+    file('canary.sh', 0o755),
+    {
+      path: '/etc/vault.d/canary-token',
+      content: cluster.data.clientsToken.reveal(),
+      mode: 0o600,
+    },
+  ])
+  await host.script('setsid ~/runbook/canary.sh > ~/runbook/canary.log 2>&1 &')
+}
+
+/** Calls `onAlert` for each new notification, until the receiver is removed. */
+export async function receiveAlerts(
+  cluster: DockerStack,
+  onAlert: (alert: Alert) => void,
+): Promise<void> {
+  const firing = new Set<string>()
+  for await (const line of cluster.container('receiver').newLines()) {
+    const { receiver } = JSON.parse(line) as { receiver: string }
+    // alertmanager.yml puts the title and the procedure into both kinds of notification.
+    const [, status, name = ''] = /(firing|resolved): ([^"\\]+)/.exec(line) ?? []
+    const [, procedure = ''] = /([\w-]+)\.md/.exec(line) ?? []
+    // An alert from the start of the cluster may resolve only now.
+    if (status === 'resolved' && !firing.delete(`${receiver} ${name}`)) continue
+    if (status === 'firing') firing.add(`${receiver} ${name}`)
+    onAlert({ name, status: status as Alert['status'], receiver, procedure })
+  }
+}

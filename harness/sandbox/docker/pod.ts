@@ -1,0 +1,169 @@
+/** The containers of an application. They run in Docker, beside a cluster of any target. */
+
+import { dirname } from 'node:path/posix'
+import type Dockerode from 'dockerode'
+import type { Capabilities } from '../../cluster/cluster.ts'
+import { type Pod, type PodContainerSpec, type PodSpec, SERVER_IMAGE } from '../../cluster/pod.ts'
+import type { File, Folder } from '../../lib/files.ts'
+import {
+  Container,
+  createContainer,
+  ignore,
+  NO_DNS,
+  NO_HEALTH_CHECK,
+  toMounts,
+} from '../engine/containers.ts'
+import { OF_APPLICATION } from '../engine/external-changes.ts'
+import { labelsOf } from '../engine/sweep.ts'
+import type { ImageRef } from '../images/images.ts'
+import { PROGRAMS, provideProgram } from '../images/programs.ts'
+
+type Stack = {
+  readonly docker: Dockerode
+  readonly data: {
+    readonly run: string
+    readonly network: string
+    readonly images: Readonly<Record<'server' | 'toolbox' | 'operator', ImageRef>>
+  }
+}
+
+/** How clients find the load balancers. With a `dns` server, that resolves the host of `url`. */
+type Access = {
+  readonly url: string
+  readonly balancerIps: readonly [string, ...string[]]
+  readonly dns?: string | undefined
+}
+
+export function applicationsOf(stack: Stack, access: Access): Capabilities['applications'] {
+  const { url, balancerIps, dns } = access
+  const hosts = dns === undefined ? { [new URL(url).hostname]: balancerIps[0] } : {}
+  const createPod = (spec: PodSpec) => createPodIn(stack, { ...access, hosts }, spec)
+  return { network: stack.data.network, url, hosts, createPod }
+}
+
+async function createPodIn(
+  stack: Stack,
+  access: Access & { readonly hosts: Readonly<Record<string, string>> },
+  spec: PodSpec,
+): Promise<Pod> {
+  const { docker, data } = stack
+  const prefix = `drill-${data.run}-app-${spec.name}`
+  const labels = labelsOf(data.run)
+  const volumes = Object.keys(spec.volumes).map((name) => `${prefix}-${name}`)
+  for (const Name of volumes) await docker.createVolume({ Name, Labels: { ...labels } })
+  // An application may mount a volume read-only, so this container fills them.
+  const filled = Object.entries(spec.volumes).flatMap(([name, files]) =>
+    files === undefined ? [] : { volume: `${prefix}-${name}`, root: `/volumes/${name}`, files },
+  )
+  const files = filled.flatMap(({ root, files }) =>
+    files.map((file) => ({ ...file, path: `${root}/${file.path}` })),
+  )
+  const roots = filled.map(({ root }) => root)
+  const netns = await createContainer(docker, {
+    name: prefix,
+    image: data.images.toolbox,
+    labels,
+    network: { name: data.network },
+    hosts: [
+      ...Object.entries(access.hosts).map(([name, ip]) => `${name}:${ip}`),
+      ...spec.containers.map(({ name }) => `${name}:127.0.0.1`),
+    ],
+    dns: access.dns ?? NO_DNS,
+    capabilities: ['NET_ADMIN'],
+    volumes: { ...PROGRAMS, ...Object.fromEntries(filled.map((each) => [each.volume, each.root])) },
+    files,
+    folders: openFolders(roots, files),
+  })
+  const containers = new Map<string, Container>()
+  await netns.start()
+  await netns.script(firewallOf(access), 60_000)
+  for (const each of spec.containers) {
+    containers.set(each.name, await createMember(stack, netns, each))
+  }
+  return {
+    containers,
+    async remove() {
+      await Promise.all([...containers.values(), netns].map((container) => container.remove()))
+      for (const name of volumes) await docker.getVolume(name).remove().catch(ignore(404, 409))
+    },
+  }
+}
+
+/** The user of an image is unknown, and has to write to its volumes. Parents come first. */
+function openFolders(roots: readonly string[], files: readonly File[]): readonly Folder[] {
+  const paths = new Set(roots)
+  for (const { path } of files) {
+    for (let at = dirname(path); !paths.has(at); at = dirname(at)) paths.add(at)
+  }
+  return [...paths].sort().map((path) => ({ path, mode: 0o777 }))
+}
+
+/** A missing route would not be enough: this host and LocalStack are in the same network. */
+function firewallOf({ url, balancerIps, dns }: Access): string {
+  const { port, protocol } = new URL(url)
+  const toBalancer = `-p tcp --dport ${port || (protocol === 'https:' ? 443 : 80)}`
+  const allowed = [
+    '-o lo',
+    ...balancerIps.map((ip) => `-d ${ip} ${toBalancer}`),
+    ...(dns === undefined ? [] : [`-d ${dns} -p udp --dport 53`]),
+  ]
+  return `set -e
+${allowed.map((rule) => `iptables -A OUTPUT ${rule} -j ACCEPT`).join('\n')}
+iptables -A OUTPUT -j REJECT
+[ ! -e /proc/net/if_inet6 ] || { ip6tables -A OUTPUT -o lo -j ACCEPT; ip6tables -P OUTPUT DROP; }`
+}
+
+/** As in the official image, the command may begin with a program, or with a verb such as `agent`. */
+const SERVER_ENTRYPOINT = [
+  'sh',
+  '-c',
+  'command -v "$1" > /dev/null || set -- vault "$@"; exec "$@"',
+  'sh',
+]
+
+/** `createContainer` would replace the user and the entrypoint of the image. */
+async function createMember(
+  { docker, data }: Stack,
+  netns: Container,
+  spec: PodContainerSpec,
+): Promise<Container> {
+  const isServer = spec.image === SERVER_IMAGE
+  const { entrypoint = isServer ? SERVER_ENTRYPOINT : undefined, command, user, workingDir } = spec
+  const [Name = 'no', retries] = spec.restart.split(':')
+  const mounts = spec.mounts.map(({ volume, target, isReadOnly }): Dockerode.MountSettings => {
+    return {
+      Type: 'volume',
+      Source: `${netns.name}-${volume}`,
+      Target: target,
+      ReadOnly: isReadOnly,
+    }
+  })
+  const container = new Container(docker, `${netns.name}-${spec.name}`)
+  await docker.createContainer({
+    name: container.name,
+    Image: isServer ? data.images.operator.reference : spec.image,
+    ...(entrypoint && { Entrypoint: [...entrypoint] }),
+    ...(command && { Cmd: [...command] }),
+    ...(user && { User: user }),
+    ...(workingDir && { WorkingDir: workingDir }),
+    Env: Object.entries(spec.env).map(([name, value]) => `${name}=${value}`),
+    Labels: { ...labelsOf(data.run), [OF_APPLICATION]: 'true' },
+    Healthcheck: NO_HEALTH_CHECK,
+    HostConfig: {
+      NetworkMode: `container:${netns.name}`,
+      // A raw socket bypasses the firewall.
+      CapDrop: ['NET_RAW'],
+      // The binary in some Vault images does not start without it.
+      CapAdd: ['IPC_LOCK'],
+      RestartPolicy: { Name, ...(retries && { MaximumRetryCount: Number(retries) }) },
+      Mounts: [...mounts, ...toMounts(isServer ? PROGRAMS : {})],
+      LogConfig: { Type: 'json-file', Config: { 'max-size': '50m' } },
+    },
+  })
+  await container.put(spec.files)
+  if (isServer) {
+    const { path } = await provideProgram(docker, data.run, data.images, netns)
+    for (const name of ['vault', 'bao']) await container.link(`/usr/local/bin/${name}`, path)
+  }
+  return container
+}

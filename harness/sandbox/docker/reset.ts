@@ -1,0 +1,36 @@
+import { emptyBucket } from '../../cluster/aws/aws.ts'
+import { nodeServes } from '../../cluster/form-cluster.ts'
+import { seconds } from '../../lib/time.ts'
+import type { DockerStack } from './stack.ts'
+
+/**
+ * Removes what a scenario left: the operator's host and the backups. `false`: that did not work, or
+ * the servers have another configuration now, such as another seal.
+ */
+export async function resetCluster(cluster: DockerStack, restart: boolean): Promise<boolean> {
+  const { dns, monitoring, options } = cluster.data
+  // An alert, a DNS record or a database user of this scenario could affect the next one.
+  const hasMoreState = dns !== undefined || monitoring !== undefined || options.database === true
+  const hasExpiredLeases = options.synthetic?.leaseTtlMs !== undefined
+  if (hasMoreState || hasExpiredLeases || cluster.wasChanged) return false
+  try {
+    if (!(await cluster.hasUserConfig())) return false
+    for (const node of cluster.nodes) {
+      if ((await cluster.server(node).memoryLimit()) !== undefined) return false
+    }
+    if (restart) {
+      // One that starts while others end may lose an election, which a server does not forget.
+      await Promise.all(cluster.nodes.map((node) => cluster.server(node).stop()))
+      await Promise.all(cluster.nodes.map((node) => cluster.server(node).start()))
+      const wait = { withinMs: seconds(20) }
+      await Promise.all(cluster.nodes.map((node) => nodeServes(cluster, node, wait)))
+    }
+    await Promise.all(cluster.nodes.map((node) => cluster.server(node).resetFailed()))
+    await cluster.container('operator').remove()
+    await emptyBucket(cluster.data.awsUrl, cluster.names.bucket)
+    await cluster.waitUntilHealthy({ withinMs: restart ? seconds(20) : seconds(5) })
+    return (await cluster.findLeftovers()).length === 0
+  } catch {
+    return false // then a new one is started
+  }
+}

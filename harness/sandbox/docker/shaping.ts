@@ -1,0 +1,76 @@
+import { AWS_PORT } from '../../cluster/aws/aws.ts'
+import type { Shape } from '../../cluster/capabilities.ts'
+import type { Capabilities } from '../../cluster/cluster.ts'
+import { WrongInput } from '../../lib/wrong-input.ts'
+import { AWS_LINK, linkIpOf, OWN_LINK } from './layout.ts'
+import { type Toxic, toxicOf } from './links.ts'
+import type { DockerStack } from './stack.ts'
+
+/** Slows down the links of a host with toxics of its Toxiproxy. */
+export const shapingOf = (cluster: DockerStack): Capabilities['shaping'] => ({
+  async prepare(host, to) {
+    await linksTo(cluster, host, to)
+    await cluster.tools(host)
+  },
+  async add(host, to, id, shape) {
+    const toxic: Toxic = { ...effectOf(shape), name: toxicOf(id), stream: 'downstream' }
+    for (const link of await linksTo(cluster, host, to))
+      await cluster.links(host).addToxic(link, toxic)
+  },
+  async remove(host, to, id) {
+    for (const link of await linksTo(cluster, host, to))
+      await cluster.links(host).removeToxic(link, toxicOf(id))
+  },
+  responseMs: (host, to) => responseMs(cluster, host, to),
+})
+
+const effectOf = (shape: Shape): Pick<Toxic, 'type' | 'attributes'> =>
+  'kbPerSecond' in shape
+    ? { type: 'bandwidth', attributes: { rate: shape.kbPerSecond } }
+    : { type: 'latency', attributes: { latency: shape.latencyMs, jitter: shape.jitterMs } }
+
+/** The proxied links of a host: to the nodes, or to AWS. */
+async function linksTo(cluster: DockerStack, host: string, to: string): Promise<readonly string[]> {
+  const names = Object.keys(await cluster.links(host).all())
+  const links = names.filter((name) => name !== OWN_LINK && (to === 'aws') === (name === 'aws'))
+  if (links.length === 0) throw new WrongInput(`${host} has no link to ${to}`)
+  return links
+}
+
+/**
+ * The response time through a host's links, in milliseconds: a TLS handshake with a node, or HTTP
+ * requests where there is no TLS. The minimum of up to ten samples, because a busy Docker host delays some.
+ * @throws if there is no response
+ */
+async function responseMs(cluster: DockerStack, host: string, to: string): Promise<number> {
+  const { port, tls } = cluster.names
+  const toNodes = cluster.nodes.flatMap((node, i) => (node === host ? [] : [[linkIpOf(i), port]]))
+  const get = (path: string, connection: string) =>
+    `GET ${path} HTTP/1.1\r\nHost: drill\r\nConnection: ${connection}\r\n\r\n`
+  // Pipelined: one round trip, with responses that are no smaller than a TLS handshake.
+  const requests =
+    to === 'aws'
+      ? get('/_localstack/health', 'close')
+      : get('/v1/sys/health', 'keep-alive').repeat(2) + get('/v1/sys/health', 'close')
+  const code = `import socket, ssl, time
+tls = ssl.create_default_context(); tls.check_hostname = False; tls.verify_mode = ssl.CERT_NONE
+def send(connection):
+    connection.sendall(b${JSON.stringify(requests)})
+    if not connection.makefile("rb").read(${to === 'aws' ? 100 : 1000}): raise OSError("no response")
+def ask(address):
+    start = time.monotonic()
+    ${to !== 'aws' && tls ? 'tls.wrap_socket' : 'send'}(socket.create_connection(address, 10))
+    return time.monotonic() - start
+def first_response():
+    for address in ${JSON.stringify(to === 'aws' ? [[AWS_LINK, AWS_PORT]] : toNodes)}:
+        try: return ask(tuple(address))
+        except OSError as error: failure = error
+    raise failure
+end = time.monotonic() + 1
+best = first_response()
+for _ in range(9):
+    if time.monotonic() < end: best = min(best, first_response())
+print(round(best * 1000))`
+  const tools = await cluster.tools(host)
+  return Number(await tools.script(`python3 -c '${code}'`, 30_000))
+}

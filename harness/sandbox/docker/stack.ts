@@ -1,0 +1,609 @@
+import { dirname } from 'node:path/posix'
+import type Dockerode from 'dockerode'
+import { REGION } from '../../cluster/aws/aws.ts'
+import { instanceRoleOf } from '../../cluster/aws/instance-role.ts'
+import { limitBandwidth } from '../../cluster/bandwidth.ts'
+import {
+  Cluster,
+  type ClusterData,
+  environmentOf,
+  networkEnvironmentOf,
+  type RestartDecision,
+} from '../../cluster/cluster.ts'
+import { disksOf, SERVICE_UID, serviceFoldersOf } from '../../cluster/disks.ts'
+import {
+  balancerNameOf,
+  FIRST_REGION,
+  nodesIn,
+  type Region,
+  regionOf,
+  SECOND_REGION,
+} from '../../cluster/regions.ts'
+import { autoUnsealFor, transitFilesOf, transitSecretsOf } from '../../cluster/transit.ts'
+import { auditFilesOf, serverConfig } from '../../cluster/vault/config.ts'
+import { products } from '../../cluster/vault/products.ts'
+import { type Authority, issueCertificate } from '../../lib/certificates.ts'
+import type { File } from '../../lib/files.ts'
+import type { Endpoint } from '../../lib/http.ts'
+import type { Secret } from '../../lib/secret.ts'
+import { messageOf } from '../../lib/until.ts'
+import { aliasesOf, nodeAddressOf } from '../../project/network.ts'
+import { DEFAULT_PATHS } from '../../verdict/record/plan.ts'
+import type { EventBody } from '../../verdict/record/record.ts'
+import {
+  Container,
+  type ContainerSpec,
+  createContainer,
+  ignore,
+  isOfDocker,
+} from '../engine/containers.ts'
+import { connectEngine, timeInContainers } from '../engine/engine.ts'
+import { watchExternalChanges } from '../engine/external-changes.ts'
+import { labelsOf } from '../engine/sweep.ts'
+import { type ImageRef, resolveImages } from '../images/images.ts'
+import { kmsPluginOf, PROGRAMS, provideProgram, REAL_PROGRAMS } from '../images/programs.ts'
+import { diskOfNode } from '../synthetic/capacity.ts'
+import { BALANCER_CONFIG } from './balancer.ts'
+import type { NetnsLayout } from './layout.ts'
+import { Links } from './links.ts'
+import { Service } from './service.ts'
+import { readStoredToken } from './transit.ts'
+
+/** Everything needed to use the cluster, also from another process. */
+export type DockerClusterData = ClusterData & {
+  readonly images: Readonly<
+    Record<'server' | 'toxiproxy' | 'haproxy' | 'toolbox' | 'operator', ImageRef>
+  > & {
+    readonly monitoring?: ImageRef | undefined
+    readonly dns?: ImageRef | undefined
+    readonly database?: ImageRef | undefined
+  }
+  readonly network: string
+  /** This host, as containers see it. */
+  readonly gateway: string
+  readonly namespaces: readonly NetnsLayout[]
+  /** Where this host reaches a node's port: `vault-1:api` → address. */
+  readonly addresses: Readonly<Record<string, { readonly host: string; readonly port: number }>>
+  /** Address of the DNS server, where there are two regions. */
+  readonly dns?: string | undefined
+  /**
+   * URLs for this host, and alerts that fire on the healthy cluster. Missing without monitoring.
+   */
+  readonly monitoring?: {
+    readonly prometheus: string
+    readonly pushgateway: string
+    readonly pending: readonly string[]
+  }
+  readonly sealKeyId: string
+  readonly authority: Authority
+}
+
+/** The folder with the Vault CLI on the operator's host. */
+export const CLI = '/opt/cli'
+/** User name and password of the PostgreSQL administrator. */
+export const DATABASE_ADMIN = ['dba', 'drill'] as const
+
+/** By the name of the container. Several objects stand for one cluster, and its units exist once. */
+const SERVERS = new Map<string, Service>()
+
+const ROLE = instanceRoleOf('aws')
+
+/**
+ * The containers of a cluster in Docker, with its load balancer, LocalStack and operator's host.
+ *
+ * `nodes` and `balancer` are those of one region. Methods that take a host name accept those of
+ * both regions.
+ */
+export abstract class DockerStack extends Cluster {
+  readonly data: DockerClusterData
+  readonly docker: Dockerode
+  readonly region: Region
+  readonly nodes: readonly string[]
+  readonly secrets: Secret[]
+  readonly now = timeInContainers
+  readonly isPlatformError = isOfDocker
+  /**
+   * Nodes on which another version was installed, with the ID of its image. A replaced host has the
+   * original version again.
+   */
+  readonly #installed = new Map<string, string | undefined>()
+  /** The logs of servers that were removed, by node. */
+  readonly #oldLogs = new Map<string, string>()
+  /** Tool containers that are starting, by host. */
+  readonly #starting = new Map<string, Promise<Container>>()
+
+  constructor(docker: Dockerode, data: DockerClusterData, region = FIRST_REGION) {
+    super()
+    this.docker = docker
+    this.data = data
+    this.region = region
+    this.nodes = nodesIn(region, this.names)
+    const { rootToken, clientsToken, keys, authority, transit } = data
+    this.secrets = [rootToken, clientsToken, ...keys, authority.key, ...transitSecretsOf(transit)]
+  }
+
+  /** The same stack, seen from its second region. */
+  abstract readonly secondRegion: DockerStack
+
+  /** Nodes of all regions. */
+  get allNodes(): readonly string[] {
+    const regions = this.data.options.secondRegion ? [FIRST_REGION, SECOND_REGION] : [FIRST_REGION]
+    return regions.flatMap((region) => nodesIn(region, this.names))
+  }
+
+  // --- containers ----------------------------------------------------------------------------
+
+  /** A container of this cluster, such as `operator` or `dns`. It may not exist. */
+  container = (name: string): Container =>
+    new Container(this.docker, `drill-${this.data.run}-${name}`)
+
+  server = (node: string): Service => {
+    const { name } = this.container(this.#known(node))
+    const { unit, service } = this.names
+    const server = SERVERS.get(name) ?? new Service(this.docker, name, unit, service)
+    SERVERS.set(name, server)
+    return server
+  }
+
+  /** Owns the network namespace of a node, of `balancer` or of `operator`. */
+  netns = (name: string): Container => this.container(`${this.#placeOf(name)}-netns`)
+
+  /** `balancer` is that of this region. */
+  #placeOf = (name: string): string => (name === 'balancer' ? this.region.balancer : name)
+
+  get balancer(): Container {
+    return this.container(this.region.balancer)
+  }
+
+  /** The DNS name of this region's load balancer. */
+  get balancerName(): string {
+    return balancerNameOf(this.region, this.names)
+  }
+
+  links(netns: string): Links {
+    const { host, port } = this.#address(netns, 'toxiproxy')
+    return new Links(host, port)
+  }
+
+  #known(node: string): string {
+    if (!this.allNodes.includes(node)) {
+      throw new RangeError(`there is no node "${node}", only ${this.allNodes.join(', ')}`)
+    }
+    return node
+  }
+
+  #address(netns: string, port: 'api' | 'toxiproxy') {
+    const address = this.data.addresses[`${this.#placeOf(netns)}:${port}`]
+    if (address === undefined) throw new RangeError(`${netns} has no port ${port}`)
+    return address
+  }
+
+  /**
+   * A shell with iptables in a host's network namespace. For a node or a load balancer it is the SSH login, whether
+   * the server runs or not: it has the data, the audit logs, the configuration
+   * and the programs of the operator's host.
+   */
+  tools(netns: string): Promise<Container> {
+    // Concurrent faults may need the same container.
+    const known = this.#starting.get(netns)
+    const tools = known ?? this.#startTools(netns).finally(() => this.#starting.delete(netns))
+    this.#starting.set(netns, tools)
+    return tools
+  }
+
+  async #startTools(netns: string): Promise<Container> {
+    const container = this.container(`${this.#placeOf(netns)}-tools`)
+    const state = await container.state()
+    if (state?.running) return container
+    if (state !== undefined) await container.remove()
+    const disks = this.#disksOf(this.#placeOf(netns))
+    const spec =
+      Object.keys(disks).length > 0
+        ? this.operatorSpec({ ...PROGRAMS, ...(await this.#sshSockets()), ...disks }, netns)
+        : { image: this.data.images.toolbox, network: { of: this.netns(netns).name } }
+    await this.create({
+      ...spec,
+      name: container.name,
+      capabilities: ['NET_ADMIN', 'NET_RAW'],
+      cpuShares: 256, // it must not take CPU time from the servers
+    }).catch(ignore(409)) // created concurrently
+    await container.start()
+    return container
+  }
+
+  /** The volume through which `ssh` reaches the hosts, with its mount point. */
+  async #sshSockets(): Promise<Readonly<Record<string, string>>> {
+    const Name = this.volume('ssh', 'sockets')
+    await this.docker.createVolume({ Name, Labels: labelsOf(this.data.run) })
+    return { [Name]: '/run/drill-ssh' }
+  }
+
+  /** A node's tools together with the Vault CLI, as an operator finds them after logging in. */
+  async shellOn(node: string): Promise<Container> {
+    const shell = await this.tools(node)
+    const { images, product } = this.data
+    if (!(await shell.has(`${CLI}/${products[product].program}`))) {
+      await this.#link(shell, images.server)
+    }
+    return shell
+  }
+
+  /**
+   * What `docker exec` enters where a site runs its servers in containers: the node's disks and the
+   * Vault CLI, and no other file of its host. The server's own image may lack a shell.
+   */
+  async insideOf(node: string): Promise<Container> {
+    const container = this.container(`${node}-inside`)
+    if ((await container.state())?.running) return container
+    await container.remove()
+    const volumes = { ...PROGRAMS, ...(await this.#sshSockets()), ...this.#disksOf(node) }
+    await this.create({ ...this.operatorSpec(volumes, node), name: container.name })
+    await this.#link(container, this.data.images.server)
+    await container.start()
+    return container
+  }
+
+  removeInside = (node: string): Promise<void> => this.container(`${node}-inside`).remove()
+
+  /** Creates a further container of this cluster, in its network unless `spec` has another one. */
+  create = (
+    spec: Omit<ContainerSpec, 'labels' | 'network'> & Partial<Pick<ContainerSpec, 'network'>>,
+  ): Promise<Container> => {
+    const network = { name: this.data.network }
+    return createContainer(this.docker, { network, ...spec, labels: labelsOf(this.data.run) })
+  }
+
+  /** The image of a part that only some clusters have. */
+  imageOf(part: 'monitoring' | 'dns' | 'database'): ImageRef {
+    const image = this.data.images[part]
+    if (image === undefined) throw new Error(`there is no image of ${part}`)
+    return image
+  }
+
+  volume = (node: string, what: string): string => `drill-${this.data.run}-${node}-${what}`
+
+  /** The volumes of a node or a load balancer, and their mount points. Other hosts have none. */
+  #disksOf(host: string): Readonly<Record<string, string>> {
+    if (host === regionOf(host).balancer)
+      return { [this.volume(host, 'config')]: dirname(BALANCER_CONFIG) }
+    const disks = this.allNodes.includes(host) ? [...disksOf(this.paths)] : []
+    return Object.fromEntries(disks.map(([folder, what]) => [this.volume(host, what), folder]))
+  }
+
+  /** Removes a node's server with its disks. Address and links stay. */
+  async destroyNode(node: string): Promise<void> {
+    const server = this.server(node)
+    // A hung disk goes with its host. Until then, the server cannot be killed.
+    const filters = { name: [`^/?${this.container(`${node}-hangs-`).name}\\d+$`] }
+    for (const { Names } of await this.docker.listContainers({ all: true, filters })) {
+      await new Container(this.docker, Names[0]?.slice(1) ?? '').remove()
+    }
+    await server.kill('SIGKILL').catch(ignore(404, 409)) // 409: it has already exited
+    const log = await server.logs().catch(ignore(404))
+    if (log !== undefined) this.#oldLogs.set(node, this.#oldLogOf(node) + log)
+    await Promise.all([
+      server.remove(),
+      this.container(`${node}-tools`).remove(),
+      this.removeInside(node),
+    ])
+    for (const volume of Object.keys(this.#disksOf(node))) {
+      await this.docker.getVolume(volume).remove({ force: true }).catch(ignore(404))
+    }
+  }
+
+  /** Replaces a node with a new server that has empty disks. */
+  async provideNode(node: string): Promise<void> {
+    await this.destroyNode(node)
+    await this.createServer(node)
+    await this.server(node).start()
+  }
+
+  /**
+   * Installs another version on a node or on `operator`, as a package manager does. A running
+   * server uses it from its next start. The first use of a version on an engine takes some seconds.
+   * @param version its number, `current` or `previous`
+   * @throws {ImageMissing} with the available versions
+   */
+  async install(host: string, version: string): Promise<void> {
+    const { product } = this.data
+    const images = await resolveImages(await connectEngine(), [product], { version })
+    const container = host === 'operator' ? await this.operator() : this.server(host)
+    const { id } = await this.#link(container, images[product])
+    if (host === 'operator') return
+    this.#installed.set(host, id)
+    await this.#link(await this.tools(host), images[product])
+  }
+
+  override get wasChanged(): boolean {
+    return this.#installed.size > 0
+  }
+
+  /** Whether all servers have their original configuration. Procedures can change it. */
+  async hasUserConfig(): Promise<boolean> {
+    const { product, version } = this.data
+    const plugin = await kmsPluginOf(product, version)
+    const lines = (text: string) => text.split(/\n\s*/).join('\n').trim()
+    const same = this.nodes.map(async (node) => {
+      const now = String(await this.server(node).read(this.paths.config))
+      return lines(now) === lines(this.#serverConfig(node, plugin, this.data.transit?.token))
+    })
+    return (await Promise.all(same)).every(Boolean)
+  }
+
+  /** Links the binary of an image into a container. */
+  async #link(container: Container, image: ImageRef): Promise<{ readonly id: string }> {
+    const { run, images, product } = this.data
+    const wanted = { ...images, server: image }
+    const { id, path: program } = await provideProgram(this.docker, run, wanted, container)
+    const isServer = this.allNodes.some((node) => this.server(node).name === container.name)
+    const path = isServer ? images.server.entrypoint[0] : `${CLI}/${products[product].program}`
+    await container.link(path ?? '', program)
+    return { id }
+  }
+
+  /** Creates a node's disks and its server, without starting it. */
+  async createServer(node: string): Promise<void> {
+    const { options } = this.data
+    const ofData = options.synthetic ? Math.ceil(diskOfNode(options.synthetic) / 2 ** 20) : 0
+    const sizes: Record<string, number | undefined> = {
+      data: options.dataMiB && options.dataMiB + ofData,
+      audit: options.auditMiB,
+    }
+    for (const what of disksOf(this.paths).values()) {
+      const mib = sizes[what]
+      await this.docker.createVolume({
+        Name: this.volume(node, what),
+        Labels: labelsOf(this.data.run),
+        ...(mib && { DriverOpts: { type: 'tmpfs', device: 'tmpfs', o: `size=${mib}m` } }),
+      })
+    }
+    if (this.#installed.has(node)) this.#installed.set(node, undefined)
+    // A tmpfs volume keeps its data only while a running container mounts it.
+    if (options.dataMiB || options.auditMiB) await this.tools(node)
+    const spec = await this.serverSpec(node)
+    await createContainer(this.docker, { ...spec, volumes: { ...spec.volumes, ...PROGRAMS } })
+  }
+
+  /** A site without TLS has none, unless it names one. A procedure that uses it would fail there. */
+  get #hasCaFile(): boolean {
+    return this.names.tls || this.names.publicTls || this.paths.ca !== DEFAULT_PATHS.ca
+  }
+
+  /** A node's files for TLS, with a new certificate. A site may keep several in one file. */
+  async tlsFilesOf(node: string, lifetimeMs?: number): Promise<readonly File[]> {
+    const [cert, key] = await this.certificateFor(node, '', lifetimeMs)
+    const parts = [
+      { path: this.paths.cert, content: cert.content },
+      { path: this.paths.key, content: key.content },
+      { path: this.paths.ca, content: this.data.authority.ca },
+    ]
+    return [...Map.groupBy(parts, ({ path }) => path)].map(([path, same]) => ({
+      path,
+      content: same.map(({ content }) => `${String(content).trimEnd()}\n`).join(''),
+      mode: path === this.paths.key ? 0o600 : 0o644,
+      owner: SERVICE_UID,
+    }))
+  }
+
+  /** A new certificate for a node, valid for 30 days: `cert.pem` and `key.pem` in `folder`. */
+  async certificateFor(
+    node: string,
+    folder: string,
+    lifetimeMs?: number,
+  ): Promise<readonly [File, File]> {
+    const { cert, key } = await issueCertificate(this.data.authority, {
+      names: [
+        ...aliasesOf(node, this.names),
+        'balancer',
+        balancerNameOf(regionOf(node), this.names),
+        this.names.hostname,
+        'localhost',
+      ],
+      ips: [this.ip(node), this.ip(regionOf(node).balancer), '127.0.0.1'],
+      ...(lifetimeMs && { lifetimeMs }),
+    })
+    return [
+      { path: `${folder}/cert.pem`, content: cert },
+      { path: `${folder}/key.pem`, content: key.reveal(), mode: 0o600 },
+    ]
+  }
+
+  async serverSpec(node: string): Promise<ContainerSpec> {
+    const { product, version, images, transit, awsUrl } = this.data
+    const plugin = await kmsPluginOf(product, version)
+    const token = transit && (await readStoredToken(awsUrl, regionOf(node).name))
+    const config = this.#serverConfig(node, plugin, token)
+    const hasCaFile = this.#hasCaFile || config.includes(this.paths.ca)
+    return {
+      name: this.server(node).name,
+      image: images.server,
+      command: ['server', `-config=${this.paths.config}`],
+      // Nodes trust the stack's CA, as they would trust a company's private CA.
+      // A seal without `region` would ask the instance metadata.
+      env: { SSL_CERT_FILE: this.paths.ca, AWS_REGION: regionOf(node).name, ...ROLE.server },
+      labels: labelsOf(this.data.run),
+      network: { of: this.netns(node).name },
+      user: this.names.user === 'root' ? 0 : SERVICE_UID,
+      volumes: this.#disksOf(node),
+      folders: serviceFoldersOf(this.paths),
+      files: [
+        { path: this.paths.config, content: config, owner: SERVICE_UID },
+        ...(plugin === undefined ? [] : [plugin]),
+        ...transitFilesOf(transit),
+        ...(await this.tlsFilesOf(node)).filter(({ path }) => hasCaFile || path !== this.paths.ca),
+      ],
+    }
+  }
+
+  #serverConfig(node: string, plugin: File | undefined, token: Secret | undefined): string {
+    const { run, product, version, options, sealKeyId, transit } = this.data
+    const region = regionOf(node).name
+    // By alias, so that the key can be replaced. The second region uses the key's ID.
+    const kms = { keyId: region === REGION ? this.names.kmsAlias : sealKeyId, region }
+    return serverConfig({
+      product,
+      clusterName: `drill-${run}`,
+      node,
+      ip: this.ip(node),
+      paths: this.paths,
+      version,
+      network: this.names,
+      peers: this.allNodes.filter((each) => regionOf(each).name === region),
+      audit: this.auditFiles,
+      options,
+      seal: autoUnsealFor(options, kms, transit && { address: transit.address, token }),
+      plugin: plugin?.content,
+    })
+  }
+
+  /** Audit devices: name → file on each node. */
+  get auditFiles(): Readonly<Record<string, string>> {
+    return auditFilesOf(this.paths, this.data.options)
+  }
+
+  /** A host's IP address in the stack's network. */
+  ip = (netns: string): string => this.#layout(netns).ip
+
+  #layout(netns: string): NetnsLayout {
+    const layout = this.data.namespaces.find(({ name }) => name === this.#placeOf(netns))
+    if (layout === undefined) throw new RangeError(`there is no host "${netns}"`)
+    return layout
+  }
+
+  /** The container in which procedures run. It is created on first use. */
+  async operator(): Promise<Container> {
+    const container = this.container('operator')
+    if ((await container.state())?.running) return container
+    await container.remove()
+    await createContainer(
+      this.docker,
+      this.operatorSpec({ ...PROGRAMS, ...(await this.#sshSockets()) }),
+    )
+    await this.#link(container, this.data.images.server)
+    // Snapshots are test-restored on this host, so it needs the KMS plugin too.
+    const plugin = await kmsPluginOf(this.product, this.data.version)
+    if (plugin !== undefined) await container.put([plugin])
+    await container.start()
+    // A procedure must never reach the real AWS, or anything else outside the stack.
+    const tools = await this.tools('operator')
+    await tools.script('ip route del default || true')
+    const { bandwidth } = this.data.options
+    if (bandwidth !== undefined) await limitBandwidth(tools, bandwidth)
+    return container
+  }
+
+  /**
+   * The operator's host, or a node's tools. The Vault CLI is the server's binary, in `CLI`.
+   * @param netns the host whose network namespace it joins
+   */
+  operatorSpec(volumes: Readonly<Record<string, string>>, netns = 'operator'): ContainerSpec {
+    const { images, product, authority, options, transit } = this.data
+    const program = products[product].program
+    return {
+      name: this.container('operator').name,
+      image: images.operator,
+      labels: labelsOf(this.data.run),
+      network: { of: this.netns(netns).name },
+      env: {
+        ...ROLE.cli,
+        ...environmentOf(this.names),
+        BUCKET: this.names.bucket,
+        VAULT_SEAL: options.seal ?? 'awskms',
+        ...(transit && { VAULT_TRANSIT_ADDR: transit.address }),
+        ...networkEnvironmentOf(this.names),
+        ...(options.database && {
+          db: `postgresql://${DATABASE_ADMIN.join(':')}@${this.container('database').name}/app`,
+        }),
+        ...(netns !== 'operator' && {
+          VAULT_ADDR: nodeAddressOf('127.0.0.1', this.names),
+          ...(this.#hasCaFile && { VAULT_CACERT: this.paths.ca }),
+        }),
+      },
+      volumes,
+      files: [
+        ROLE.file,
+        ...(netns === 'operator' ? transitFilesOf(transit) : []),
+        // A node has it on a disk.
+        ...(netns === 'operator' && this.#hasCaFile
+          ? [{ path: this.paths.ca, content: authority.ca }]
+          : []),
+        ...['vault', 'bao'].map((name) => ({
+          path: `${REAL_PROGRAMS}/${name}`,
+          content: `#!/bin/sh\nexec ${CLI}/${program} "$@"\n`,
+          mode: 0o755,
+        })),
+      ],
+    }
+  }
+
+  // --- queries -------------------------------------------------------------------------------
+
+  endpoint(name: string): Endpoint {
+    const hasTls = this.allNodes.includes(name) ? this.names.tls : this.names.publicTls
+    const address = this.#address(name, 'api')
+    return hasTls ? { ...address, ca: this.data.authority.ca, servername: name } : address
+  }
+
+  /** Whether this host can reach a host of the stack. */
+  async isReachable(netns: string): Promise<boolean> {
+    const { host, port } = this.#address(netns, 'toxiproxy')
+    const signal = AbortSignal.timeout(2000)
+    return fetch(`http://${host}:${port}/version`, { signal }).then(
+      ({ ok }) => ok,
+      () => false,
+    )
+  }
+
+  /** Whether a host's region is cut off. A slow response alone is no partition. */
+  isPartitioned = async (host: string): Promise<boolean> =>
+    this.data.dns !== undefined && !(await this.isReachable(host))
+
+  isUp = async (): Promise<boolean> => (await this.netns('operator').state())?.running === true
+
+  #oldLogOf = (node: string): string => this.#oldLogs.get(node) ?? ''
+
+  async logs(): Promise<Readonly<Record<string, string>>> {
+    const all = [...this.allNodes, 'balancer'].map(async (name) => {
+      const container = this.container(this.#placeOf(name))
+      const log = await container.logs().catch((error) => `no log: ${messageOf(error)}\n`)
+      return [name, this.#oldLogOf(name) + log] as const
+    })
+    return Object.fromEntries(await Promise.all(all))
+  }
+
+  watch = (onAct: (text: string) => void): Promise<() => void> =>
+    watchExternalChanges(this.docker, this.data.run, onAct)
+
+  override watchRestarts(onDecision: (node: string, decision: RestartDecision) => void) {
+    const watches = new DisposableStack()
+    for (const node of this.allNodes) {
+      const { listeners } = this.server(node)
+      const listener = (decision: RestartDecision) => onDecision(node, decision)
+      listeners.add(listener)
+      watches.defer(() => listeners.delete(listener))
+    }
+    return () => watches.dispose()
+  }
+
+  override async findLeftovers(): Promise<readonly EventBody[]> {
+    const changes = this.data.namespaces.map(async ({ name }) =>
+      (await this.links(name).changes()).map(
+        (change) =>
+          ({
+            type: 'doubt',
+            kind: 'interference',
+            text: `on ${name}, ${change}`,
+          }) as const,
+      ),
+    )
+    return [...(await Promise.all(changes)).flat(), ...(await super.findLeftovers())]
+  }
+
+  async runningOn(node: string): Promise<{ readonly version: string; readonly image: string }> {
+    const [{ version }, state] = await Promise.all([
+      this.vault(node).call<{ version: string }>('GET', 'sys/seal-status'),
+      this.server(node).state(),
+    ])
+    return { version, image: this.#installed.get(node) ?? state?.image ?? '' }
+  }
+}

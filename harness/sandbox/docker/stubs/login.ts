@@ -1,0 +1,136 @@
+import { dirname } from 'node:path/posix'
+import { SERVICE_UID } from '../../../cluster/disks.ts'
+import { sshHostsOf } from '../../../cluster/host-names.ts'
+import { BIN, HostUnreachable, type Login, loginAsRoot, PATH } from '../../../cluster/shell.ts'
+import { type File, HOME } from '../../../lib/files.ts'
+import { quoted } from '../../../lib/quoted.ts'
+import { nodeAddressOf } from '../../../project/network.ts'
+import type { SiteNames } from '../../../verdict/record/plan.ts'
+import type { Container } from '../../engine/containers.ts'
+import type { Context } from './context.ts'
+
+/** `bin/session`, which carries the streams of `ssh`. */
+export const SESSION = `${BIN}/session`
+const LOGIN_UID = 1000
+
+/**
+ * Logs in to a node or a load balancer as `site.login`. The first login creates the users there, and
+ * installs the stubs.
+ * @param user whose shell it is after `sudo -i` or `su`: root, the login user or the service user
+ * @throws {HostUnreachable} with the message of ssh
+ */
+export async function logIn(
+  name: string,
+  { cluster, install, state }: Pick<Context, 'cluster' | 'install' | 'state'>,
+  user = cluster.names.login,
+): Promise<Login> {
+  const { names } = cluster
+  const host = sshHostsOf(names).get(name) ?? ''
+  if (!cluster.data.namespaces.some((each) => each.name === host)) {
+    throw new HostUnreachable(`ssh: Could not resolve hostname ${name}: Name or service not known`)
+  }
+  const refuse = (why: string) =>
+    new HostUnreachable(`ssh: connect to host ${name} port 22: ${why}`)
+  const isNode = cluster.allNodes.includes(host)
+  if (await cluster.isPartitioned(host)) throw refuse('Connection timed out')
+  if (isNode && !(await cluster.need('machine').exists(host))) throw refuse('No route to host')
+  const container = await (isNode ? cluster.shellOn(host) : cluster.tools(host))
+  const prepare = async () => {
+    await install(container, host)
+    await container.put([environmentFile(names, isNode)])
+    const script = [usersOf(names, isNode), backupFolderOf(names), `${START_SESSIONS} ${host}`]
+    await container.script(script.join('\n'), 60_000)
+  }
+  await prepareOnce(state, container, prepare)
+  return user === 'root'
+    ? { ...loginAsRoot(container), enter: [SESSION, 'enter', 'root'] }
+    : loginAs(user, names, container)
+}
+
+/**
+ * Prepares the server's container on the caller's node for `docker exec`.
+ * @returns its name for `session open`
+ */
+export async function enterContainer({
+  cluster,
+  node = '',
+  install,
+  state,
+}: Context): Promise<string> {
+  const { names } = cluster
+  const name = `${node}-inside`
+  const container = await cluster.insideOf(node)
+  const prepare = async () => {
+    await install(container, node)
+    await container.put([environmentFile(names, true)])
+    // The service user gets a shell, because `docker exec -u` needs none.
+    const users = usersOf({ ...names, login: names.user }, true)
+    await container.script(`${users}\n${START_SESSIONS} ${name}`, 60_000)
+  }
+  await prepareOnce(state, container, prepare)
+  return name
+}
+
+async function prepareOnce(
+  state: Context['state'],
+  container: Container,
+  prepare: () => Promise<void>,
+): Promise<void> {
+  const key = await container.bootId()
+  const known = state(preparations)
+  known.set(key, known.get(key) ?? prepare())
+  await known.get(key)
+}
+
+const preparations = () => new Map<string, Promise<void>>()
+
+function loginAs(login: string, { user }: SiteNames, container: Container): Login {
+  const home = `/home/${login}`
+  const owner = login === user ? SERVICE_UID : LOGIN_UID
+  const foldersOf = (path: string): readonly string[] =>
+    path.startsWith(`${home}/`) ? [...foldersOf(dirname(path)), dirname(path)] : []
+  const put = (files: readonly File[]) => {
+    const own = files.map((file) => {
+      return { ...file, owner, path: file.path.replace(new RegExp(`^${HOME}/`), `${home}/`) }
+    })
+    const folders = new Set(own.flatMap(({ path }) => foldersOf(path)))
+    return container.put(
+      own,
+      [...folders].map((path) => ({ path, owner })),
+    )
+  }
+  return { shell: container, enter: [SESSION, 'enter', login], put }
+}
+
+function environmentFile(site: SiteNames, isNode: boolean): File {
+  const { environment, paths, tls } = site
+  const ofNode = environment ?? {
+    VAULT_ADDR: nodeAddressOf('127.0.0.1', site),
+    ...(tls && { VAULT_CACERT: paths.ca }),
+  }
+  const variables = Object.entries({ PATH, ...(isNode && ofNode) })
+  return {
+    path: '/etc/environment',
+    content: variables.map(([name, value]) => `${name}="${value}"\n`).join(''),
+  }
+}
+
+/** The service user is that of the official packages. The login user is that of a cloud image. */
+function usersOf({ user, login }: SiteNames, isNode: boolean): string {
+  const add = (name: string, id: number, options: string) =>
+    `id ${name} > /dev/null 2>&1 || { groupadd -f -g ${id} ${name} && useradd -u ${id} -g ${name} ${options} ${name}; }`
+  return `set -e
+${add(login, login === user ? SERVICE_UID : LOGIN_UID, '-m -s /bin/bash -G adm')}
+${isNode ? add(user, SERVICE_UID, '-r -m -s /bin/false') : ''}
+echo '${login} ALL=(ALL:ALL) NOPASSWD: ALL' > /etc/sudoers.d/login`
+}
+
+/** The project says that this folder exists, and not on which host. */
+const backupFolderOf = ({ backupFolder, login }: SiteNames): string =>
+  backupFolder === undefined
+    ? ''
+    : `[ -d ${quoted(backupFolder)} ] || install -d -o ${login} ${quoted(backupFolder)}`
+
+/** As from the operator's host, nothing outside of the cluster can be reached. */
+const START_SESSIONS = `ip route del default 2> /dev/null || true
+pgrep -f '^[^ ]*python3 .*/session serve' > /dev/null || > /dev/null 2>&1 ${SESSION} serve`

@@ -1,0 +1,244 @@
+import { posix } from 'node:path'
+import { z } from 'zod'
+import { nodesIn, regionOf, SECOND_REGION } from '../../../cluster/regions.ts'
+import { readOptions, readVerb } from '../../../cluster/stubs/options.ts'
+import {
+  done,
+  failed,
+  type Place,
+  type Response,
+  Unsupported,
+} from '../../../cluster/stubs/stub.ts'
+import type { SiteNames } from '../../../verdict/record/plan.ts'
+import type { Context, Stub } from './context.ts'
+
+/** Variables, locks and backends select nothing here: the configuration is the hosts of the cluster. */
+const COMMON = {
+  noColor: '-no-color',
+  plain: '-compact-warnings',
+  setting: '-input -lock -lock-timeout=',
+}
+const PLANNING = {
+  ...COMMON,
+  planning: '-var -var-file -parallelism=',
+  target: '-target=',
+  replace: '-replace=',
+  destroy: '-destroy',
+}
+const OPTIONS = {
+  init: { ...COMMON, init: '-upgrade -reconfigure', backend: '-backend-config=' },
+  validate: COMMON,
+  plan: { ...PLANNING, out: '-out=', detailed: '-detailed-exitcode' },
+  apply: { ...PLANNING, approve: '-auto-approve' },
+  destroy: { ...PLANNING, approve: '-auto-approve' },
+  taint: COMMON,
+  untaint: COMMON,
+  state: {},
+}
+type Verb = keyof typeof OPTIONS
+
+type Call = {
+  readonly verb: Verb
+  readonly folder: string
+  /** Nodes of `-target`, `taint` and `untaint`. */
+  readonly targets: readonly string[] | undefined
+  readonly replaced: readonly string[]
+  readonly destroys: boolean
+  /** The file of `plan -out=FILE` or `apply FILE`. */
+  readonly file: string | undefined
+  readonly asks: boolean
+  readonly hasColor: boolean
+  readonly hasDetailedExitCode: boolean
+}
+
+/** `serial` counts the changes. A plan that was made before the last one is stale. */
+const terraformState = () => ({ serial: 0, tainted: new Set<string>() })
+
+/** A node that is in both lists is replaced. */
+const Plan = z.object({
+  serial: z.int(),
+  create: z.array(z.string()),
+  destroy: z.array(z.string()),
+})
+type Plan = z.infer<typeof Plan>
+
+/** Terraform with one resource for each node's host: `site.terraform-address`. */
+export const terraform: Stub<Call> = {
+  names: ['terraform', 'tofu'],
+  parse(args, place, program) {
+    // Go reads `--name` as `-name`.
+    const words = args.map((arg) => arg.replace(/^--(?=\w)/, '-'))
+    const global = readOptions(program, words, { folder: '-chdir=' }, 'operand')
+    const [word, ...rest] = global.operands
+    const verb = readVerb(program, word, Object.keys(OPTIONS) as Verb[])
+    const { options, operands } = readOptions<string>(`${program} ${verb}`, rest, OPTIONS[verb])
+    const isTaint = verb === 'taint' || verb === 'untaint'
+    if (verb === 'state') readVerb(`${program} state`, operands.join(' '), ['list'])
+    else if (isTaint ? operands.length !== 1 : operands.length > (verb === 'apply' ? 1 : 0)) {
+      throw new Unsupported(`"${[program, verb, ...operands].join(' ')}" is not supported`)
+    }
+    const file = verb === 'apply' ? operands[0] : options.out?.at(-1)
+    const asks = /^(apply|destroy)$/.test(verb) && file === undefined && !options.approve
+    if (asks && place.lacksInput) throw asksForYes(`${program} ${verb}`)
+    const nodes = (addresses?: readonly string[]) =>
+      addresses?.flatMap((each) => nodesAt(each, place))
+    return {
+      verb,
+      folder: global.options.folder?.at(-1) ?? '.',
+      targets: isTaint ? operands.map((each) => nodeAt(each, place)) : nodes(options.target),
+      replaced: options.replace?.map((each) => nodeAt(each, place)) ?? [],
+      destroys: verb === 'destroy' || 'destroy' in options,
+      file,
+      asks,
+      hasColor: !options.noColor,
+      hasDetailedExitCode: 'detailed' in options,
+    }
+  },
+  readsInput: ({ asks }) => asks && 'line',
+  async run(call, context) {
+    context.cluster.need('machine')
+    switch (call.verb) {
+      case 'init':
+        return done('Terraform has been successfully initialized!\n')
+      case 'validate':
+        return done('Success! The configuration is valid.\n')
+      case 'state': {
+        const { names, nodes } = context.cluster
+        return done(nodes.map((node) => `${addressOf(node, names)}\n`).join(''))
+      }
+      case 'taint':
+      case 'untaint':
+        return taint(call, context)
+      default:
+        return planAndApply(call, context)
+    }
+  },
+}
+
+const asksForYes = (command: string): Unsupported =>
+  new Unsupported(`"${command}" asks for a "yes"; it needs -auto-approve or a saved plan`, {
+    word: command,
+  })
+
+const allNodes = (site: SiteNames) => [...site.hosts, ...nodesIn(SECOND_REGION, site)]
+
+const addressOf = (node: string, site: SiteNames): string =>
+  site.terraformAddress
+    .replace('{host}', node)
+    .replace('{index}', String(allNodes(site).indexOf(node)))
+
+/** @throws {Unsupported} unless it is the address of one node's host */
+function nodeAt(address: string, { site }: Place): string {
+  const node = allNodes(site).find((each) => addressOf(each, site) === address)
+  if (node !== undefined) return node
+  const known = site.hosts.map((each) => addressOf(each, site)).join(', ')
+  const host = site.hosts.find((each) => address.includes(each))
+  const pattern =
+    host === undefined ? address.replace(/\[\d\]/, '[{index}]') : address.replace(host, '{host}')
+  const isOther = pattern !== address && pattern !== site.terraformAddress
+  throw new Unsupported(`Terraform has no resource ${address} here, only ${known}`, {
+    word: address,
+    declaration: isOther ? `site:\n  terraform-address: '${pattern}'` : undefined,
+  })
+}
+
+/** `-target` also takes a whole resource or module. */
+function nodesAt(address: string, place: Place): readonly string[] {
+  const { terraformAddress, hosts } = place.site
+  const isWhole = ['.', '['].some((next) => terraformAddress.startsWith(address + next))
+  return isWhole ? hosts : [nodeAt(address, place)]
+}
+
+async function taint({ verb, targets }: Call, { cluster, state }: Context): Promise<Response> {
+  const [node = ''] = targets ?? []
+  const address = addressOf(node, cluster.names)
+  const { tainted } = state(terraformState)
+  if (verb === 'taint') tainted.add(node)
+  else if (!tainted.delete(node)) return failed('Error: Resource instance is not tainted', 1)
+  const what = verb === 'taint' ? 'marked as tainted' : 'successfully untainted'
+  return done(`Resource instance ${address} has been ${what}.\n`)
+}
+
+async function planAndApply(call: Call, context: Context): Promise<Response> {
+  const { cluster, shell, cwd, input, state } = context
+  const path = call.file && posix.resolve(cwd, call.folder, call.file)
+  const isSaved = call.verb === 'apply' && path !== undefined
+  const plan = isSaved ? await loadPlan(path, context) : await makePlan(call, context)
+  if (plan === undefined) return failed(`Error: Failed to load "${call.file}" as a plan file`, 1)
+  if (plan.serial !== state(terraformState).serial) return failed('Error: Saved plan is stale', 1)
+  const nodes = [...new Set([...plan.create, ...plan.destroy])]
+  for (const node of nodes) {
+    if (!(await cluster.isPartitioned(node))) continue
+    return failed(`Error: the API of EC2 in ${regionOf(node).name} does not respond`, 1)
+  }
+  const text = isSaved ? '' : describePlan(plan, call, cluster.names)
+  if (call.verb === 'plan') {
+    if (path !== undefined) await shell.put([{ path, content: JSON.stringify(plan) }])
+    return done(text, call.hasDetailedExitCode && nodes.length > 0 ? 2 : 0)
+  }
+  if (call.asks && nodes.length > 0) {
+    if (input.length === 0) throw asksForYes(`terraform ${call.verb}`)
+    if (String(input).trim() !== 'yes') return done(`${text}Apply cancelled.\n`, 1)
+  }
+  await apply(plan, context)
+  const destroyed = `${plan.destroy.length} destroyed.\n`
+  return done(
+    call.verb === 'destroy'
+      ? `${text}Destroy complete! Resources: ${destroyed}`
+      : `${text}Apply complete! Resources: ${plan.create.length} added, 0 changed, ${destroyed}`,
+  )
+}
+
+async function loadPlan(path: string, { shell }: Context): Promise<Plan | undefined> {
+  const content = (await shell.has(path)) ? await shell.read(path) : undefined
+  try {
+    return Plan.parse(JSON.parse(String(content)))
+  } catch {
+    return undefined // it is missing, or another kind of file
+  }
+}
+
+/** Without `-target`, the configuration is the region of the replaced hosts, or else the first one. */
+async function makePlan(call: Call, { cluster, state }: Context): Promise<Plan> {
+  const { serial, tainted } = state(terraformState)
+  const replaced = [...call.replaced, ...tainted]
+  const isWest = replaced.some((node) => regionOf(node).name === SECOND_REGION.name)
+  const scope = [
+    ...new Set(call.targets ?? (isWest ? nodesIn(SECOND_REGION, cluster.names) : cluster.nodes)),
+  ]
+  const missing = scope.find((node) => !cluster.allNodes.includes(node))
+  if (missing !== undefined) throw new Unsupported(`this cluster has no host ${missing}`)
+  const there = await Promise.all(scope.map(cluster.need('machine').exists))
+  const existing = scope.filter((_, i) => there[i])
+  if (call.destroys) return { serial, create: [], destroy: existing }
+  const destroy = existing.filter((node) => replaced.includes(node))
+  return { serial, create: scope.filter((node, i) => !there[i] || destroy.includes(node)), destroy }
+}
+
+function describePlan({ create, destroy }: Plan, { hasColor }: Call, site: SiteNames): string {
+  const changes = [...new Set([...create, ...destroy])].map((node) => {
+    const onlyCreated = destroy.includes(node) ? 'replaced, as requested' : 'created'
+    const what = create.includes(node) ? onlyCreated : 'destroyed'
+    return `  # ${addressOf(node, site)} will be ${what}\n`
+  })
+  if (changes.length === 0) return 'No changes. Your infrastructure matches the configuration.\n'
+  // It prints colours into a pipe, too.
+  const title = hasColor ? '\x1b[1mPlan:\x1b[0m' : 'Plan:'
+  return `${changes.join('')}${title} ${create.length} to add, 0 to change, ${destroy.length} to destroy.\n`
+}
+
+async function apply(
+  { create, destroy }: Plan,
+  { cluster, events, state }: Context,
+): Promise<void> {
+  const known = state(terraformState)
+  const machine = cluster.need('machine')
+  const gone = destroy.filter((node) => !create.includes(node))
+  await Promise.all([
+    ...gone.map((node) => machine.destroy(node)),
+    ...create.map((node) => machine.provide(node)),
+  ])
+  if (create.length > 0) events.add({ type: 'provisioned', nodes: create })
+  for (const node of [...create, ...destroy]) known.tainted.delete(node)
+  if (create.length + destroy.length > 0) known.serial += 1
+}

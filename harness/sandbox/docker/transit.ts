@@ -1,0 +1,156 @@
+/**
+ * The unsealing server of a transit seal: a second real server, from the image of the nodes. Like
+ * LocalStack it stands beside the cluster, so it survives the loss of a region or of Kubernetes.
+ */
+
+import type Dockerode from 'dockerode'
+import { REGION, secretsClient } from '../../cluster/aws/aws.ts'
+import type { Capabilities } from '../../cluster/cluster.ts'
+import { unseal } from '../../cluster/form-cluster.ts'
+import { FIRST_REGION, SECOND_REGION } from '../../cluster/regions.ts'
+import type { TransitData } from '../../cluster/transit.ts'
+import { health, initialize, VaultApi } from '../../cluster/vault/api.ts'
+import { prepareTransit } from '../../cluster/vault/transit.ts'
+import { createAuthority, issueCertificate } from '../../lib/certificates.ts'
+import { type Endpoint, HttpClient } from '../../lib/http.ts'
+import { Secret } from '../../lib/secret.ts'
+import { NotYet, until } from '../../lib/until.ts'
+import type { ClusterOptions } from '../../verdict/record/plan.ts'
+import { Container, createContainer, ignore } from '../engine/containers.ts'
+import { connectEngine } from '../engine/engine.ts'
+import { labelsOf } from '../engine/sweep.ts'
+import type { ImageRef } from '../images/images.ts'
+
+const PORT = 8200
+
+/** In Secrets Manager, as runbook/lib/transit.sh reads them. A new host gets the first one. */
+const TOKEN_SECRET = 'vault-transit-token'
+const ACCESS_SECRET = 'vault-transit-access'
+
+const CONFIG = `disable_mlock = true
+api_addr      = "https://127.0.0.1:${PORT}"
+cluster_addr  = "https://127.0.0.1:${PORT + 1}"
+storage "raft" {
+  path                   = "/transit/data"
+  node_id                = "transit"
+  performance_multiplier = 1
+}
+listener "tcp" {
+  address       = "0.0.0.0:${PORT}"
+  tls_cert_file = "/transit/cert.pem"
+  tls_key_file  = "/transit/key.pem"
+}
+`
+
+type Options = {
+  readonly run: string
+  readonly cluster: ClusterOptions
+  readonly images: Readonly<Record<'server' | 'toolbox', ImageRef>>
+  readonly signal?: AbortSignal | undefined
+}
+
+const serverName = (run: string): string => `drill-${run}-transit`
+
+/** Starts the unsealing server in the network of a run. `undefined`: the cluster has another seal. */
+export async function startTransit(options: Options): Promise<TransitData | undefined> {
+  const { run, cluster, images, signal } = options
+  if (cluster.seal !== 'transit') return undefined
+  const { docker, isLocal } = await connectEngine()
+  const [labels, network] = [labelsOf(run), `drill-${run}`]
+  // It keeps the address, so that connections to a killed server are refused.
+  const netns = await createContainer(docker, {
+    name: `${serverName(run)}-netns`,
+    image: images.toolbox,
+    labels,
+    network: { name: network },
+    publish: isLocal ? [] : [PORT],
+  })
+  await netns.start()
+  const ip = (await netns.raw.inspect()).NetworkSettings.Networks[network]?.IPAddress ?? ''
+  const authority = await createAuthority()
+  const ips = [ip, '127.0.0.1']
+  const { cert, key } = await issueCertificate(authority, { names: ['transit'], ips })
+  const server = await createContainer(docker, {
+    name: serverName(run),
+    image: images.server,
+    command: ['server', '-config=/transit/server.hcl'],
+    labels,
+    network: { of: netns.name },
+    folders: [{ path: '/transit/data' }],
+    files: [
+      { path: '/transit/server.hcl', content: CONFIG },
+      { path: '/transit/cert.pem', content: cert },
+      { path: '/transit/key.pem', content: key.reveal(), mode: 0o600 },
+    ],
+  })
+  await server.start()
+  const endpoint = { ...(await netns.endpoint(PORT)), ca: authority.ca, servername: 'transit' }
+  const api = apiOf(endpoint)
+  await until('the unsealing server responds', () => health(api), { withinMs: 60_000, signal })
+  const { rootToken, keys } = await initialize(api, 'shamir', signal)
+  await unsealServer(api, keys, signal)
+  const tokens = await prepareTransit(api.withToken(rootToken), signal)
+  return { address: `https://${ip}:${PORT}`, endpoint, rootToken, keys, ...tokens }
+}
+
+const apiOf = (endpoint: Endpoint): VaultApi =>
+  new VaultApi('the unsealing server', new HttpClient(endpoint, { keepAlive: false }))
+
+function unsealServer(api: VaultApi, keys: readonly Secret[], signal?: AbortSignal): Promise<void> {
+  const serves = async () => {
+    const state = await health(api)
+    if (state === 'sealed') await unseal(api, keys, signal)
+    if (state !== 'leader') throw new NotYet(`it is ${state}`)
+  }
+  return until('the unsealing server serves', serves, { withinMs: 60_000, signal })
+}
+
+/** Puts the nodes' token and the operator's access into Secrets Manager, in each region. */
+export async function storeTransitSecrets(
+  awsUrl: string,
+  transit: TransitData | undefined,
+  { secondRegion }: ClusterOptions,
+): Promise<void> {
+  if (transit === undefined) return
+  const { CreateSecretCommand } = await import('@aws-sdk/client-secrets-manager')
+  const shares = transit.keys.map((key) => key.reveal())
+  const secrets = {
+    [TOKEN_SECRET]: transit.token.reveal(),
+    [ACCESS_SECRET]: JSON.stringify({ shares, token: transit.issuerToken.reveal() }),
+  }
+  for (const { name } of secondRegion ? [FIRST_REGION, SECOND_REGION] : [FIRST_REGION]) {
+    using aws = await secretsClient(awsUrl, name)
+    for (const [Name, SecretString] of Object.entries(secrets)) {
+      await aws.send(new CreateSecretCommand({ Name, SecretString }))
+    }
+  }
+}
+
+/** The token that a new host gets. A procedure may have replaced the first one. */
+export async function readStoredToken(awsUrl: string, region = REGION): Promise<Secret> {
+  const { GetSecretValueCommand } = await import('@aws-sdk/client-secrets-manager')
+  using aws = await secretsClient(awsUrl, region)
+  const { SecretString } = await aws.send(new GetSecretValueCommand({ SecretId: TOKEN_SECRET }))
+  return new Secret(SecretString?.trim() ?? '')
+}
+
+/** @param tokenOf where the nodes have their token depends on the target */
+export function transitOf(
+  { docker, data }: { readonly docker: Dockerode; readonly data: { readonly run: string } },
+  { endpoint, rootToken, keys }: TransitData,
+  tokenOf: Capabilities['transit']['tokenOf'],
+): Capabilities['transit'] {
+  const server = new Container(docker, serverName(data.run))
+  const api = apiOf(endpoint).withToken(rootToken)
+  return {
+    api,
+    tokenOf,
+    async kill() {
+      await server.kill('SIGKILL').catch(ignore(409)) // it has already exited
+    },
+    async start() {
+      await server.start()
+      await unsealServer(api, keys)
+    },
+  }
+}

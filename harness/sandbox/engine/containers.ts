@@ -1,0 +1,449 @@
+import { pipeline, Readable } from 'node:stream'
+import { buffer } from 'node:stream/consumers'
+import type Dockerode from 'dockerode'
+import tar from 'tar-stream'
+import type { File, Folder } from '../../lib/files.ts'
+import type { Endpoint } from '../../lib/http.ts'
+import { formatMs } from '../../lib/time.ts'
+import { NotYet, until } from '../../lib/until.ts'
+
+const HEADER_BYTES = 8
+
+/** Docker cannot remove a memory limit: 0 means "unchanged". */
+const UNLIMITED_BYTES = 2 ** 50
+
+/**
+ * Demultiplexes a container's stdout and stderr, in order of arrival. Each frame has a header that
+ * ends in its length. The client library does this recursively, and overflows the stack on a log of
+ * some thousand lines.
+ */
+export async function* unframe(
+  chunks: AsyncIterable<Buffer | string> | Iterable<Buffer>,
+): AsyncGenerator<Buffer> {
+  let rest = Buffer.alloc(0)
+  for await (const chunk of chunks) {
+    rest = Buffer.concat([rest, chunk as Buffer])
+    const pieces: Buffer[] = []
+    let from = 0
+    while (rest.length - from >= HEADER_BYTES) {
+      const to = from + HEADER_BYTES + rest.readUInt32BE(from + 4)
+      if (to > rest.length) break
+      pieces.push(rest.subarray(from + HEADER_BYTES, to))
+      from = to
+    }
+    yield Buffer.concat(pieces)
+    rest = rest.subarray(from)
+  }
+}
+
+/**
+ * A DNS server that never responds. Without it, Docker 28 and newer resolves public names, even for
+ * a container without a route to the outside.
+ */
+export const NO_DNS = '127.0.0.1'
+
+export type ContainerSpec = {
+  readonly name: string
+  /** `entrypoint` starts its program. */
+  readonly image: { readonly reference: string; readonly entrypoint: readonly string[] }
+  /** Overrides the image's entrypoint. */
+  readonly entrypoint?: readonly string[]
+  readonly command?: readonly string[]
+  readonly env?: Readonly<Record<string, string>>
+  readonly labels: Readonly<Record<string, string>>
+  readonly hostname?: string
+  /** A network, where `ip` can be chosen, or the network namespace of another container. */
+  readonly network: { readonly name: string; readonly ip?: string } | { readonly of: string }
+  /** Joins this container's PID namespace, so that the kernel kills both together. */
+  readonly endsWith?: string
+  /** Joins the PID namespace of the engine's host. */
+  readonly seesHostProcesses?: true
+  /** Keeps stdin open until the attached client exits. */
+  readonly hasInput?: true
+  /** Entries of /etc/hosts: `name:address`. */
+  readonly hosts?: readonly string[]
+  /** DNS server for names that Docker does not know. */
+  readonly dns?: string
+  /** Volume name → path inside. As in Compose, `PATH:ro` is read-only. */
+  readonly volumes?: Readonly<Record<string, string>>
+  /** Ports that are published on the host's loopback address. */
+  readonly publish?: readonly number[]
+  readonly files?: readonly File[]
+  readonly folders?: readonly Folder[]
+  /** ID of the user and group of its processes. Root unless given. */
+  readonly user?: number
+  readonly capabilities?: readonly string[]
+  /** The container gets only `capabilities`, none of Docker's defaults, and cannot gain more. */
+  readonly dropsPrivileges?: true
+  /** Turns seccomp off. */
+  readonly isUnconfined?: true
+  /** It runs nested containers. */
+  readonly nestsContainers?: true
+  /** Relative CPU weight; the default is 1024. */
+  readonly cpuShares?: number
+  /** Sysctls of its network namespace. */
+  readonly sysctls?: Readonly<Record<string, string>>
+}
+
+export type ContainerState = {
+  readonly running: boolean
+  readonly paused: boolean
+  readonly exitCode: number
+  readonly pid: number
+  /** ISO 8601. */
+  readonly startedAt: string
+  /** Id of its image: `sha256:…`. */
+  readonly image: string
+}
+
+type ExecOptions = {
+  readonly withinMs: number
+  readonly env?: Readonly<Record<string, string>>
+  /** ID of another user than the container's. Only root has capabilities. */
+  readonly user?: number
+  readonly input?: string | Buffer
+  readonly encoding?: 'utf8' | 'latin1'
+}
+
+type OpenOptions = { readonly env: Readonly<Record<string, string>>; readonly cwd: string }
+
+/**
+ * A container, by name. A replacement keeps the name, so this value stays valid, also in another
+ * process.
+ */
+export class Container {
+  readonly name: string
+  readonly raw: Dockerode.Container
+
+  constructor(docker: Dockerode, name: string) {
+    this.name = name
+    this.raw = docker.getContainer(name)
+  }
+
+  async start(): Promise<void> {
+    await this.raw.start().catch(ignore(304)) // already running
+  }
+
+  /** Sends SIGTERM, and SIGKILL after the grace period. */
+  async stop(graceSeconds = 10): Promise<void> {
+    await this.raw.stop({ t: graceSeconds }).catch(ignore(304, 404))
+  }
+
+  async restart(): Promise<void> {
+    await this.raw.restart({ t: 10 })
+  }
+
+  async kill(signal: string): Promise<void> {
+    await this.raw.kill({ signal })
+  }
+
+  /** Freezes all its processes: it accepts connections but never responds. */
+  async pause(): Promise<void> {
+    await this.raw.pause()
+  }
+
+  async unpause(): Promise<void> {
+    await this.raw.unpause()
+  }
+
+  /** Limits its memory, without swap. The limit survives a restart. `undefined` lifts it. */
+  async limitMemory(bytes = UNLIMITED_BYTES): Promise<void> {
+    // Docker does not pass a MemorySwap of -1 to a running container, whose old one then caps Memory.
+    await this.raw.update({ Memory: bytes, MemorySwap: bytes })
+  }
+
+  /** In bytes; `undefined` while there is none. */
+  async memoryLimit(): Promise<number | undefined> {
+    const bytes = (await this.raw.inspect().catch(ignore(404)))?.HostConfig.Memory
+    return bytes === 0 || bytes === UNLIMITED_BYTES ? undefined : bytes
+  }
+
+  /** `undefined`: there is no such container. */
+  async state(): Promise<ContainerState | undefined> {
+    const seen = await this.raw.inspect().catch(ignore(404))
+    if (seen === undefined) return undefined
+    const { Running, Paused, ExitCode, Pid, StartedAt } = seen.State
+    return {
+      running: Running,
+      paused: Paused,
+      exitCode: ExitCode,
+      pid: Pid,
+      startedAt: StartedAt,
+      image: seen.Image,
+    }
+  }
+
+  /** Changes with each start. */
+  async bootId(): Promise<string> {
+    return `${this.name} ${(await this.state())?.pid ?? 0}`
+  }
+
+  /** Waits for its end. @returns the exit status */
+  async wait(): Promise<number> {
+    return (await this.raw.wait()).StatusCode
+  }
+
+  /** Where this host reaches one of its ports. */
+  async endpoint(port: number): Promise<Endpoint> {
+    const { Ports, Networks } = (await this.raw.inspect()).NetworkSettings
+    const published = Ports?.[`${port}/tcp`]?.[0]?.HostPort
+    if (published !== undefined) return { host: '127.0.0.1', port: Number(published) }
+    return { host: Object.values(Networks)[0]?.IPAddress ?? '', port }
+  }
+
+  /**
+   * Runs a command inside; `output` has both streams. As `latin1`, each character is a byte.
+   * @throws {ExecTooSlow} after `withinMs`; the command may still be running
+   */
+  async exec(
+    command: readonly string[],
+    { withinMs, env = {}, user, input, encoding = 'utf8' }: ExecOptions,
+  ): Promise<{ readonly exitCode: number; readonly output: string }> {
+    const exec = await this.raw.exec({
+      Cmd: [...command],
+      Env: Object.entries(env).map(([name, value]) => `${name}=${value}`),
+      ...(user && { User: `${user}:${user}` }),
+      AttachStdin: input !== undefined,
+      AttachStdout: true,
+      AttachStderr: true,
+    })
+    const stream = await exec.start({ hijack: input !== undefined, stdin: input !== undefined })
+    const timer = setTimeout(
+      () => stream.destroy(new ExecTooSlow(this.name, command, withinMs)),
+      withinMs,
+    )
+    try {
+      if (input !== undefined) stream.end(input)
+      const output = (await buffer(unframe(stream))).toString(encoding)
+      const { ExitCode } = await exec.inspect()
+      return { exitCode: ExitCode ?? -1, output }
+    } finally {
+      clearTimeout(timer)
+    }
+  }
+
+  /** Starts a process inside. Its input stays open, and `output` has both streams as text. */
+  async open(command: readonly string[], options: OpenOptions) {
+    const exec = await this.raw.exec(attached(command, options))
+    const stream = await exec.start({ hijack: true, stdin: true })
+    const output = Readable.from(unframe(stream)).setEncoding('utf8')
+    output.on('error', () => {}) // the caller listens for `close`
+    return { stream, output }
+  }
+
+  /** Starts a process inside, in a pseudo-terminal. */
+  async openTty(command: readonly string[], options: OpenOptions) {
+    const exec = await this.raw.exec({ ...attached(command, options), Tty: true })
+    const stream = await exec.start({ hijack: true, stdin: true, Tty: true })
+    return { stream, resize: (w: number, h: number) => void exec.resize({ w, h }) }
+  }
+
+  /** Runs a shell script inside. @throws {Error} on a non-zero exit status */
+  async script(script: string, withinMs = 15_000): Promise<string> {
+    const { exitCode, output } = await this.exec(['sh', '-c', `exec 2>&1; ${script}`], { withinMs })
+    if (exitCode === 0) return output
+    const last = output.trim().split('\n').at(-1)
+    throw new Error(`"${script.slice(0, 120)}" in ${this.name} ended with ${exitCode}: ${last}`)
+  }
+
+  async put(files: readonly File[], folders: readonly Folder[] = []): Promise<void> {
+    const pack = tar.pack()
+    for (const { path, mode = 0o755, owner = 0 } of folders) {
+      pack.entry({ name: path.slice(1), type: 'directory', mode, uid: owner, gid: owner })
+    }
+    for (const { path, content, mode = 0o644, owner = 0 } of files) {
+      pack.entry({ name: path.replace(/^\//, ''), mode, uid: owner, gid: owner }, content)
+    }
+    pack.finalize()
+    await this.raw.putArchive(pack as unknown as NodeJS.ReadableStream, { path: '/' })
+  }
+
+  /** Whether a path exists, also in a stopped container. */
+  async has(path: string): Promise<boolean> {
+    const response = await this.raw.infoArchive({ path }).catch(ignore(404))
+    response?.resume() // an unread response keeps its socket, and so this process, alive
+    return response !== undefined
+  }
+
+  /** Replaces a file with a symlink. A process that runs the old file is not affected. */
+  async link(path: string, target: string): Promise<void> {
+    const pack = tar.pack()
+    pack.entry({ name: path.replace(/^\//, ''), type: 'symlink', linkname: target })
+    pack.finalize()
+    await this.raw.putArchive(pack as unknown as NodeJS.ReadableStream, { path: '/' })
+  }
+
+  /** Reads a file, also from a stopped container. @throws when it does not exist */
+  async read(path: string): Promise<Buffer> {
+    return buffer(await this.openFile(path))
+  }
+
+  /** As `read`, for a file of any size. The caller destroys the stream. */
+  async openFile(path: string): Promise<Readable> {
+    const extract = tar.extract()
+    const archive = await this.raw.getArchive({ path })
+    pipeline(archive, extract as unknown as NodeJS.WritableStream, () => {}) // `extract` has the error
+    const content = async function* () {
+      for await (const entry of extract) return yield* entry
+    }
+    return Readable.from(content(), { objectMode: false }).once('close', () => extract.destroy())
+  }
+
+  /** Its log; `tail` counts lines. */
+  logs(tail?: number): Promise<string> {
+    return this.#readLog(tail === undefined ? {} : { tail })
+  }
+
+  /** Its log. Each line begins with its time, in ISO 8601. */
+  timedLogs(): Promise<string> {
+    return this.#readLog({ timestamps: true })
+  }
+
+  async #readLog(options: { readonly tail?: number; readonly timestamps?: true }): Promise<string> {
+    const framed = await this.raw.logs({ stdout: true, stderr: true, ...options })
+    return (await buffer(unframe([framed]))).toString('utf8')
+  }
+
+  /** Follows its log from now on, until it is removed. */
+  async *newLines(): AsyncGenerator<string> {
+    const stream = await this.raw.logs({ stdout: true, stderr: true, follow: true, tail: 0 })
+    const decoder = new TextDecoder()
+    let rest = ''
+    for await (const piece of unframe(stream)) {
+      const lines = `${rest}${decoder.decode(piece, { stream: true })}`.split('\n')
+      rest = lines.pop() ?? ''
+      yield* lines
+    }
+  }
+
+  /** Idempotent. */
+  async remove(): Promise<void> {
+    await this.raw.remove({ force: true, v: true }).catch(ignore(404, 409))
+    // 409: removal is already in progress.
+    await until(
+      `${this.name} is removed`,
+      async () => {
+        if ((await this.state()) !== undefined) throw new NotYet('it is still there')
+      },
+      { withinMs: 30_000 },
+    )
+  }
+
+  /** `await using` removes it at the end of a block. */
+  [Symbol.asyncDispose] = (): Promise<void> => this.remove()
+}
+
+const attached = (command: readonly string[], { env, cwd }: OpenOptions) => ({
+  Cmd: [...command],
+  Env: Object.entries(env).map(([name, value]) => `${name}=${value}`),
+  WorkingDir: cwd,
+  AttachStdin: true,
+  AttachStdout: true,
+  AttachStderr: true,
+})
+
+/** What nested containers need, in addition to capabilities. */
+const NESTING: Dockerode.HostConfig & { readonly CgroupnsMode: string } = {
+  SecurityOpt: ['seccomp=unconfined', 'apparmor=unconfined', 'label=disable'],
+  MaskedPaths: [],
+  ReadonlyPaths: [],
+  CgroupnsMode: 'private',
+  DeviceCgroupRules: ['a *:* rwm'],
+  Devices: [{ PathOnHost: '/dev/kmsg', PathInContainer: '/dev/kmsg', CgroupPermissions: 'rwm' }],
+}
+
+/** Creates a container with its files in place. It is not started. */
+export async function createContainer(docker: Dockerode, spec: ContainerSpec): Promise<Container> {
+  const { network, publish = [] } = spec
+  await docker.createContainer({
+    name: spec.name,
+    Image: spec.image.reference,
+    Entrypoint: [...(spec.entrypoint ?? spec.image.entrypoint)],
+    ...(spec.command && { Cmd: [...spec.command] }),
+    // New volumes belong to root, whichever user the image has.
+    User: `${spec.user ?? 0}:${spec.user ?? 0}`,
+    // As systemd does. With the soft stop of HAProxy's public image, connections would stay open.
+    StopSignal: 'SIGTERM',
+    Env: Object.entries(spec.env ?? {}).map(([name, value]) => `${name}=${value}`),
+    Labels: { ...spec.labels },
+    Healthcheck: NO_HEALTH_CHECK,
+    ...(spec.hostname && { Hostname: spec.hostname }),
+    ...(spec.hasInput && { OpenStdin: true, StdinOnce: true }),
+    ExposedPorts: Object.fromEntries(publish.map((port) => [`${port}/tcp`, {}])),
+    HostConfig: {
+      NetworkMode: 'of' in network ? `container:${network.of}` : network.name,
+      ...(spec.endsWith && { PidMode: `container:${spec.endsWith}` }),
+      ...(spec.seesHostProcesses && { PidMode: 'host' }),
+      ExtraHosts: [...(spec.hosts ?? [])],
+      ...(spec.dns && { Dns: [spec.dns] }),
+      Mounts: toMounts(spec.volumes),
+      PortBindings: Object.fromEntries(
+        publish.map((port) => [`${port}/tcp`, [{ HostIp: '127.0.0.1', HostPort: '' }]]),
+      ),
+      // The binary in some Vault images, such as 2.0.1, does not start without it.
+      CapAdd: ['IPC_LOCK', ...(spec.capabilities ?? [])],
+      ...(spec.dropsPrivileges && {
+        CapDrop: ['ALL'],
+        CapAdd: [...(spec.capabilities ?? [])],
+        SecurityOpt: ['no-new-privileges'],
+      }),
+      ...(spec.isUnconfined && { SecurityOpt: ['seccomp=unconfined'] }),
+      ...(spec.nestsContainers && NESTING),
+      ...(spec.cpuShares && { CpuShares: spec.cpuShares }),
+      ...(spec.sysctls && { Sysctls: { ...spec.sysctls } }),
+      LogConfig: { Type: 'json-file', Config: { 'max-size': '50m' } },
+    },
+    ...('of' in network || network.ip === undefined
+      ? {}
+      : {
+          NetworkingConfig: {
+            EndpointsConfig: { [network.name]: { IPAMConfig: { IPv4Address: network.ip } } },
+          },
+        }),
+  })
+  const container = new Container(docker, spec.name)
+  if (spec.files !== undefined) await container.put(spec.files, spec.folders)
+  return container
+}
+
+/** Converts `volumes` of a {@link ContainerSpec} for Docker's API. */
+export const toMounts = (volumes: ContainerSpec['volumes'] = {}): Dockerode.MountSettings[] =>
+  Object.entries(volumes).map(([Source, path]) => {
+    const ReadOnly = path.endsWith(':ro')
+    // Docker would copy the image's files into an empty volume, even through a read-only mount.
+    const VolumeOptions = { NoCopy: ReadOnly } as never
+    return { Type: 'volume', Source, Target: path.replace(/:ro$/, ''), ReadOnly, VolumeOptions }
+  })
+
+/** Docker reports each health check as an exec event, which would look like an external change. */
+export const NO_HEALTH_CHECK = { Test: ['NONE'] }
+
+/** Ignores these HTTP statuses, such as 404 when removing what does not exist. */
+export const ignore =
+  (...statuses: readonly number[]) =>
+  (error: unknown): undefined => {
+    if (!statuses.includes((error as { statusCode?: number }).statusCode ?? 0)) throw error
+  }
+
+/**
+ * Whether this error or one of its causes is a Docker failure or an exec timeout. Neither says
+ * anything about the cluster.
+ */
+export function isOfDocker(error: unknown): boolean {
+  if (!(error instanceof Error) || CANNOT_BE_KILLED.test(error.message)) return false
+  const { statusCode = 0, address = '' } = error as { statusCode?: number; address?: string }
+  const isDocker =
+    error instanceof ExecTooSlow || statusCode >= 500 || address.endsWith('docker.sock')
+  return isDocker || isOfDocker(error.cause)
+}
+
+/** A server blocked on disk I/O. Docker returns 500 for that too. */
+const CANNOT_BE_KILLED = /can ?not be killed|did not receive an exit event/
+
+export class ExecTooSlow extends Error {
+  override readonly name = 'ExecTooSlow'
+  constructor(container: string, command: readonly string[], withinMs: number) {
+    const text = command.join(' ').slice(0, 120)
+    super(`"${text}" in ${container} did not end within ${formatMs(withinMs)}`)
+  }
+}

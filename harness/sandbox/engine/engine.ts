@@ -1,0 +1,181 @@
+import { hash } from 'node:crypto'
+import { lookup } from 'node:dns/promises'
+import { existsSync, readFileSync } from 'node:fs'
+import { freemem, homedir, networkInterfaces } from 'node:os'
+import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import Dockerode from 'dockerode'
+import { formatMs, minutes } from '../../lib/time.ts'
+import { rememberRequests } from './external-changes.ts'
+import { ownContainer } from './own-container.ts'
+
+export type Engine = {
+  readonly docker: Dockerode
+  /** Container IP addresses are reachable from this process. */
+  readonly isLocal: boolean
+  /** A rootless engine gives containers fewer privileges. */
+  readonly isRootless: boolean
+  readonly version: string
+  /** As the engine names it: `Debian GNU/Linux 12 (bookworm)`. */
+  readonly os: string
+  /** As `process.arch` names it: `x64`, `arm64`. */
+  readonly arch: string
+  /** Of the Docker host, which is a VM on macOS. */
+  readonly cores: number
+  readonly memoryBytes: number
+  /** Where it keeps containers and volumes, on the Docker host. */
+  readonly dataFolder: string
+}
+
+/** Minor version of the API of Docker 20.10. */
+const OLDEST_API = 41
+const RESPONSE_WITHIN_MS = 15_000
+/** Exists on the Docker host. */
+const BRIDGE = '/sys/class/net/docker0'
+/** AWS rejects requests with a larger clock skew. */
+const MAX_SKEW_MS = minutes(5)
+
+/** How far the clock of containers is ahead of ours. */
+let skewMs = 0
+
+/**
+ * Unix time in containers, in ms. On macOS, Docker's VM has its own clock, which can be seconds
+ * behind after a sleep.
+ */
+export const timeInContainers = (): number => Date.now() + skewMs
+
+/**
+ * Connects to the engine that the `docker` command uses, or else to one of the usual sockets.
+ * @throws {EngineMissing} with the fix, when this host has none or it is too old
+ */
+export async function connectEngine(): Promise<Engine> {
+  const docker = createClient()
+  await refuseRemoteHost(docker)
+  rememberRequests(docker)
+  const from = Date.now()
+  const asked = Promise.all([docker.version(), docker.info()])
+  const response = await Promise.race([
+    asked,
+    sleep(RESPONSE_WITHIN_MS, undefined, { ref: false }),
+  ]).catch((cause: NodeJS.ErrnoException) => {
+    throw new EngineMissing(fixes[cause.code ?? ''] ?? `Docker does not work: ${cause.message}`)
+  })
+  if (response === undefined) {
+    throw new EngineMissing(
+      `Docker did not respond within ${RESPONSE_WITHIN_MS / 1000} s: restart it`,
+    )
+  }
+  const [{ Version, ApiVersion, Arch }, info] = response
+  if (Number(ApiVersion.split('.')[1]) < OLDEST_API) {
+    throw new EngineMissing(`Docker ${Version} is too old: install version 20.10 or newer`)
+  }
+  const skew = skewOf(Date.parse(info.SystemTime), from)
+  if (Math.abs(skew) > MAX_SKEW_MS) {
+    throw new EngineMissing(
+      `the clock of the Docker host is off by ${formatMs(Math.abs(skew))}: restart Docker`,
+    )
+  }
+  skewMs = skew
+  const isRootless = /\brootless\b/.test(String(info.SecurityOptions))
+  return {
+    docker,
+    isLocal: (!isRootless && isOnThisHost(info)) || (await ownContainer(docker)) !== undefined,
+    isRootless,
+    version: Version,
+    os: info.OperatingSystem,
+    arch: Arch === 'amd64' ? 'x64' : Arch,
+    cores: info.NCPU,
+    memoryBytes: info.MemTotal,
+    dataFolder: info.DockerRootDir,
+  }
+}
+
+/** 0 when the time of the engine lies between `from` and now, or when it sends none. */
+const skewOf = (theirs: number, from: number): number =>
+  theirs - Math.min(Math.max(theirs, from), Date.now()) || 0
+
+function createClient(): Dockerode {
+  const sockets = [
+    '/var/run/docker.sock',
+    `${process.env.XDG_RUNTIME_DIR}/docker.sock`,
+    join(homedir(), '.docker/run/docker.sock'),
+  ]
+  const socket = sockets.find((path) => existsSync(path))
+  const host = process.env.DOCKER_HOST || hostOfContext() || (socket && `unix://${socket}`)
+  // testcontainers would look for an engine in another order, and may find another one.
+  if (host) process.env.DOCKER_HOST = host
+  try {
+    return new Dockerode()
+  } catch (cause) {
+    throw new EngineMissing(`DOCKER_HOST is wrong: ${(cause as Error).message}`)
+  }
+}
+
+/** The host of the current Docker context. Colima, OrbStack and rootless Docker set one. */
+export function hostOfContext(): string | undefined {
+  const folder = process.env.DOCKER_CONFIG || join(homedir(), '.docker')
+  const read = (path: string) => JSON.parse(readFileSync(join(folder, path), 'utf8'))
+  try {
+    const name = process.env.DOCKER_CONTEXT || read('config.json').currentContext
+    return read(`contexts/meta/${hash('sha256', name)}/meta.json`).Endpoints.docker.Host
+  } catch {
+    return undefined // none was chosen, or it is "default"
+  }
+}
+
+/** Ports are published only on the loopback address of the Docker host. */
+async function refuseRemoteHost({ modem }: Dockerode): Promise<void> {
+  if (!('host' in modem) || typeof modem.host !== 'string') return
+  const { host } = modem
+  const found = await lookup(host).catch(() => undefined) // the next request says what is wrong
+  const own = Object.values(networkInterfaces()).flatMap((addresses = []) => addresses)
+  if (own.some(({ address }) => address === found?.address)) return
+  // The name may be an alias in the SSH configuration.
+  if (!found && !process.env.DOCKER_HOST?.startsWith('ssh:')) return
+  throw new EngineMissing(
+    `DOCKER_HOST or your Docker context points to another host, ${host}, whose containers are unreachable from here: run vault-drill on that host, or in a container that has its /var/run/docker.sock. To use the local Docker: DOCKER_HOST=unix:///var/run/docker.sock`,
+  )
+}
+
+const fixes: Readonly<Record<string, string>> = {
+  ENOENT:
+    'Docker is not installed or not started: start it, install it (on Debian or Ubuntu: ' +
+    'apt-get install docker.io), or set DOCKER_HOST. ' +
+    'In a container, add -v /var/run/docker.sock:/var/run/docker.sock',
+  ECONNREFUSED:
+    process.platform === 'darwin'
+      ? 'Docker is not started: open Docker Desktop or OrbStack, or run "colima start"'
+      : 'Docker is not started: systemctl start docker, or set DOCKER_HOST',
+  EACCES:
+    'this user may not use Docker: usermod -aG docker USER, then log in again. ' +
+    'In a container, run as root, and under SELinux add --security-opt label=disable',
+}
+
+/**
+ * Docker Desktop and rootless engines have a network of their own. A socket that was mounted into
+ * this container leads to an engine whose bridge is not here.
+ */
+function isOnThisHost(info: { readonly OperatingSystem: string }): boolean {
+  return (
+    process.platform === 'linux' &&
+    (process.env.DOCKER_HOST || 'unix://').startsWith('unix://') &&
+    !info.OperatingSystem.includes('Docker Desktop') &&
+    existsSync(BRIDGE)
+  )
+}
+
+/**
+ * Memory available to containers, in bytes. macOS counts reclaimable memory as used, and runs
+ * Docker in a VM. On Linux, the limit of our container counts only when Docker runs in it too, as
+ * on CI runners in Kubernetes.
+ */
+export function memoryFor({ memoryBytes }: Engine): number {
+  if (process.platform !== 'linux') return memoryBytes - 2 ** 30 // for the VM's own system
+  const limit = existsSync(BRIDGE) ? process.constrainedMemory() : 0
+  return Math.min(freemem(), memoryBytes, limit || memoryBytes)
+}
+
+export class EngineMissing extends Error {
+  override readonly name = 'EngineMissing'
+  readonly exitCode = 10
+}

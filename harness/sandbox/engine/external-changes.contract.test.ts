@@ -1,0 +1,103 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+import Dockerode from 'dockerode'
+import { afterAll, beforeEach, expect, onTestFinished, test } from 'vitest'
+import { NotYet, until } from '../../lib/until.ts'
+import { resolveImages } from '../images/images.ts'
+import { Container, createContainer } from './containers.ts'
+import { connectEngine } from './engine.ts'
+import { watchExternalChanges } from './external-changes.ts'
+import { labelsOf, removeRun } from './sweep.ts'
+
+const run = `changes-test-${process.pid}`
+const { docker } = await connectEngine()
+const { toolbox } = await resolveImages(await connectEngine(), ['toolbox'])
+await docker.createNetwork({ Name: `drill-${run}`, Labels: { ...labelsOf(run) } })
+const node = await createContainer(docker, {
+  name: `drill-${run}-vault-1`,
+  image: toolbox,
+  entrypoint: ['bash', '-c', 'trap exit TERM; while sleep 0.1; do :; done'],
+  labels: labelsOf(run),
+  network: { name: `drill-${run}` },
+})
+afterAll(() => removeRun(docker, run))
+
+let told: string[] = []
+const endWatch = await watchExternalChanges(docker, run, (act) => told.push(act))
+afterAll(() => endWatch())
+beforeEach(async () => {
+  await node.start()
+  await sleep(200)
+  told = []
+})
+
+/** Another client of the same engine, as a colleague's `docker` is. */
+const others = new Container(new Dockerode(), node.name)
+/** As the kernel does when there is no memory left. */
+const killByKernel = async () => process.kill((await node.state())?.pid ?? 0, 'SIGKILL')
+
+const untilTold = (act: string): Promise<void> =>
+  until(
+    act,
+    () => {
+      if (!told.some((each) => each.includes(act))) throw new NotYet(told.join(', '))
+    },
+    { withinMs: 10_000 },
+  )
+
+test.for<[string, () => Promise<unknown>]>([
+  ['killed vault-1', killByKernel],
+  ['sent a signal to vault-1', () => others.kill('SIGKILL')],
+  [
+    'ran a command in vault-1: rm -rf /data',
+    () => others.exec(['rm', '-rf', '/data'], { withinMs: 10_000 }),
+  ],
+  ['copied files into vault-1', () => others.put([{ path: '/etc/vault.hcl', content: '' }])],
+  ['paused vault-1', () => others.pause().then(() => node.unpause())],
+  [
+    'disconnected vault-1 from the network',
+    () => docker.getNetwork(`drill-${run}`).disconnect({ Container: node.name }),
+  ],
+])('another process %s', async ([act, doIt]) => {
+  await doIt()
+  await untilTold(act)
+})
+
+test.for<[string, string, () => Promise<void>, () => Promise<unknown>]>([
+  ['a restart', 'killed vault-1', () => node.restart(), killByKernel],
+  ['a reload', 'killed vault-1', () => node.kill('SIGHUP'), killByKernel],
+  ['a restart', 'sent a signal to vault-1', () => node.restart(), () => others.kill('SIGKILL')],
+])('after %s by this process, another process %s', async ([, act, before, doIt]) => {
+  await before()
+  await doIt()
+  await untilTold(act)
+})
+
+test('a health check of an image is not an external change', async () => {
+  const name = `drill-${run}`
+  await node.raw.commit({ repo: name, changes: 'HEALTHCHECK --interval=1s CMD true' })
+  onTestFinished(() => docker.getImage(name).remove())
+  await using checked = await createContainer(docker, {
+    name: `${name}-checked`,
+    image: { reference: name, entrypoint: ['sleep', '60'] },
+    labels: labelsOf(run),
+    network: { name },
+  })
+  await checked.start()
+  told = []
+  await sleep(2000)
+  expect(told).toEqual([])
+})
+
+test('changes by this process are not reported', async () => {
+  await node.restart()
+  await node.script('true')
+  await node.put([{ path: '/etc/vault.hcl', content: '' }])
+  await node.pause()
+  await node.unpause()
+  await node.kill('SIGKILL')
+  await node.start()
+  await node.stop(1)
+  await node.remove()
+  await sleep(1000) // an event that comes too late would be missed
+  expect(told).toEqual([])
+})

@@ -1,0 +1,179 @@
+import { createInterface } from 'node:readline'
+import type { Readable } from 'node:stream'
+import type Dockerode from 'dockerode'
+import { messageOf } from '../../lib/until.ts'
+import { ignore } from './containers.ts'
+import { RUN } from './sweep.ts'
+
+/** What the engine reports for each request that changes a container. */
+const EVENTS: Readonly<Record<string, readonly string[]>> = {
+  start: ['start'],
+  kill: ['kill'],
+  stop: ['kill', 'kill'], // the second signal when the first one did not help
+  restart: ['kill', 'kill', 'start'],
+  pause: ['pause'],
+  unpause: ['unpause'],
+  update: ['update'],
+  exec: ['exec_create'],
+  archive: ['extract-to-dir'],
+  DELETE: ['kill', 'destroy'],
+}
+
+/** Verbs for messages such as "another process paused vault-2". */
+const ACTS: Readonly<Record<string, string>> = {
+  start: 'started',
+  kill: 'sent a signal to',
+  pause: 'paused',
+  unpause: 'resumed',
+  exec_create: 'ran a command in',
+  'extract-to-dir': 'copied files into',
+  destroy: 'removed',
+  update: 'changed the limits of',
+  rename: 'renamed',
+}
+
+/** The label of a container that may exit in any way, and that Docker may restart. */
+export const OF_APPLICATION = 'vault-drill.application'
+
+const SIGKILL = 9
+
+/** An event can arrive some time after the request that caused it. */
+const LATE_MS = 10_000
+
+type Expected = { readonly container: string; readonly event: string; until: number }
+const expectedBy = new WeakMap<Dockerode, Expected[]>()
+
+/** Records this client's requests, to distinguish external changes from ours. */
+export function rememberRequests(docker: Dockerode): void {
+  const expected: Expected[] = []
+  expectedBy.set(docker, expected)
+  const { modem } = docker
+  const dial = modem.dial.bind(modem)
+  modem.dial = (
+    request: { path: string; method: string },
+    callback: (...of: unknown[]) => void,
+  ) => {
+    const [, container = '', verb = request.method] =
+      /^\/containers\/([^/?]+)(?:\/(\w+))?/.exec(request.path) ?? []
+    const events = request.method === 'GET' ? [] : (EVENTS[verb] ?? [])
+    const ours = events.map((event) => ({ container, event, until: Number.POSITIVE_INFINITY }))
+    expected.push(...ours)
+    dial(request, (...of: unknown[]) => {
+      for (const each of ours) each.until = performance.now() + LATE_MS
+      callback(...of)
+    })
+  }
+}
+
+/** Each request explains an event only once. */
+function isOurs(docker: Dockerode, { Action, Actor }: DockerEvent): boolean {
+  const expected = expectedBy.get(docker) ?? []
+  const now = performance.now()
+  const open = expected.filter(({ until }) => until > now)
+  const found = open.findIndex(({ container, event }) => {
+    return Action.split(':')[0] === event && isAbout(Actor, container)
+  })
+  if (found >= 0) open.splice(found, 1)
+  expected.splice(0, expected.length, ...open)
+  return found >= 0
+}
+
+const isAbout = ({ ID, Attributes }: DockerEvent['Actor'], container: string): boolean =>
+  [ID, Attributes.name].includes(container)
+
+/** A server that exits on the first signal of a stop gets no second one. */
+function forgetKills(docker: Dockerode, { Actor }: DockerEvent): void {
+  const expected = expectedBy.get(docker) ?? []
+  const others = expected.filter(({ container, event }) => {
+    return event !== 'kill' || !isAbout(Actor, container)
+  })
+  expected.splice(0, expected.length, ...others)
+}
+
+type DockerEvent = {
+  readonly Type: 'container' | 'network'
+  /** `kill`, `exec_create: vault status`. */
+  readonly Action: string
+  readonly Actor: { readonly ID: string; readonly Attributes: Readonly<Record<string, string>> }
+}
+
+/**
+ * Reports external changes to the containers and the network of a run.
+ * @param run the value of their label; the network has the name `drill-<run>`
+ * @returns a function that stops watching
+ */
+export async function watchExternalChanges(
+  docker: Dockerode,
+  run: string,
+  report: (act: string) => void,
+): Promise<() => void> {
+  const stream = await docker.getEvents({ filters: { type: ['container', 'network'] } })
+  /** The signals that each container got since its start, by id. On a hung disk it dies long after one. */
+  const signals = new Map<string, readonly number[]>()
+  /** Containers with a memory limit. An OOM kill of any other is the host's doing. */
+  const limited = new Set<string>()
+
+  const actOf = async (event: DockerEvent): Promise<string | undefined> =>
+    event.Type === 'network' ? actOnNetwork(docker, run, event) : actOnContainer(event)
+
+  const actOnContainer = (event: DockerEvent): string | undefined => {
+    const { ID, Attributes } = event.Actor
+    const [action = '', command = ''] = event.Action.split(/: (.*)/s)
+    if (Attributes[RUN] !== run) return undefined
+    if (Attributes[OF_APPLICATION] && (action === 'start' || action === 'die')) return undefined
+    const name = (Attributes.name ?? '').replace(`drill-${run}-`, '')
+    const sent = signals.get(ID) ?? []
+    if (action === 'kill') signals.set(ID, [...sent, Number(Attributes.signal)])
+    if (action === 'update') limited.add(ID)
+    if (action === 'oom' && limited.has(ID)) signals.set(ID, [...sent, SIGKILL])
+    if (action === 'start') signals.delete(ID)
+    if (action === 'die') {
+      forgetKills(docker, event)
+      // A process killed by a signal has the exit code 128 + signal.
+      const signal = Number(Attributes.exitCode) - 128
+      // Podman does not say which signal it has sent.
+      // After SIGKILL, any end is explained. Docker has no exit code for a process that hangs in the kernel.
+      const isKnown = sent.some((each) => [signal, SIGKILL, Number.NaN].includes(each))
+      return signal > 0 && !isKnown ? `killed ${name}` : undefined
+    }
+    const act = ACTS[action]
+    if (act === undefined || isOurs(docker, event)) return undefined
+    return `${act} ${name}${command && `: ${command.trim().slice(0, 80)}`}`
+  }
+
+  let isWatching = true
+  const follow = async () => {
+    for await (const line of createInterface({ input: stream })) {
+      const act = await actOf(JSON.parse(line))
+      if (act !== undefined && isWatching) report(`another process ${act}`)
+    }
+  }
+  const lost = (why: string) => {
+    if (isWatching)
+      report(`vault-drill can no longer detect external changes to the containers: ${why}`)
+  }
+  follow().then(
+    () => lost('Docker sends no more events'),
+    (error) => lost(messageOf(error)),
+  )
+  return () => {
+    isWatching = false
+    ;(stream as Readable).destroy()
+  }
+}
+
+/**
+ * Docker disconnects a container that exits, and since version 23 it reports that first. Such a
+ * container still belongs to the network.
+ */
+async function actOnNetwork(
+  docker: Dockerode,
+  run: string,
+  { Action, Actor }: DockerEvent,
+): Promise<string | undefined> {
+  const { name = '', container = '' } = Actor.Attributes
+  if (name !== `drill-${run}` || Action !== 'disconnect') return undefined
+  const seen = await docker.getContainer(container).inspect().catch(ignore(404))
+  if (seen === undefined || name in seen.NetworkSettings.Networks) return undefined
+  return `disconnected ${seen.Name.replace(`/drill-${run}-`, '')} from the network`
+}

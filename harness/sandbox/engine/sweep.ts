@@ -1,0 +1,130 @@
+import { execFileSync } from 'node:child_process'
+import { readFileSync, readlinkSync } from 'node:fs'
+import { hostname } from 'node:os'
+import { join } from 'node:path'
+import type Dockerode from 'dockerode'
+import { STATE } from '../../lib/state-folder.ts'
+import { pause } from '../../lib/until.ts'
+import { Container, ignore } from './containers.ts'
+
+/** Every resource of a run has these labels, so that it can be found and removed. */
+export const RUN = 'vault-drill.run'
+const OWNER = 'vault-drill.owner'
+export const KEPT_BY = 'vault-drill.kept-by'
+const EXPIRES = 'vault-drill.expires'
+
+/** We cannot see whether a run in another PID namespace is alive. It expires after this time. */
+const LIFETIME_MS = 12 * 3_600_000
+
+/** The sandbox. Its cluster is kept as long as this file names it. */
+export const SANDBOX = join(STATE, 'sandbox/cluster.json')
+
+export const labelsOf = (run: string): Readonly<Record<string, string>> => ({
+  [RUN]: run,
+  [OWNER]: processId(),
+  [KEPT_BY]: SANDBOX, // any cluster can become the sandbox
+  [EXPIRES]: new Date(Date.now() + LIFETIME_MS).toISOString(),
+})
+
+/** Removes everything of one run: containers first, because they hold the rest. */
+export async function removeRun(docker: Dockerode, run: string): Promise<void> {
+  await remove(docker, `${RUN}=${run}`, () => true)
+}
+
+/** Removes the leftovers of finished runs. A run that may still be alive is never touched. */
+export async function sweep(docker: Dockerode): Promise<readonly string[]> {
+  return remove(docker, RUN, isAbandoned)
+}
+
+type Labels = Readonly<Record<string, string>>
+
+async function remove(
+  docker: Dockerode,
+  label: string,
+  isUnwanted: (labels: Labels) => boolean,
+): Promise<readonly string[]> {
+  const filters = JSON.stringify({ label: [label] })
+  const wanted = <T extends { Labels?: Labels | undefined }>(all: readonly T[]) =>
+    all.filter((each) => isUnwanted(each.Labels ?? {}))
+  const removed = new Set<string>()
+  // Docker may still be creating what a killed run requested, so one pass is not enough.
+  for (let pass = 1; pass <= 20; pass++) {
+    const containers = wanted(await docker.listContainers({ all: true, filters }))
+    await Promise.all(containers.map(({ Id }) => new Container(docker, Id).remove()))
+    const networks = wanted(await docker.listNetworks({ filters }))
+    for (const { Id } of networks) await disconnectGuests(docker.getNetwork(Id))
+    const volumes = wanted((await docker.listVolumes({ filters })).Volumes)
+    await Promise.all([
+      ...networks.map(({ Id }) => docker.getNetwork(Id).remove().catch(ignore(403, 404))),
+      ...volumes.map(({ Name }) => docker.getVolume(Name).remove().catch(ignore(404, 409))),
+    ])
+    for (const { Names } of containers) removed.add(Names[0]?.slice(1) ?? '')
+    for (const { Name } of [...networks, ...volumes]) removed.add(Name)
+    if (containers.length + networks.length + volumes.length === 0) break
+    if (pass > 1) await pause(250)
+  }
+  return [...removed]
+}
+
+/**
+ * A network can be removed only when no container is attached. That of this process, or of a user's
+ * test, may have joined it.
+ */
+async function disconnectGuests(network: Dockerode.Network): Promise<void> {
+  const { Containers = {} } = (await network.inspect().catch(ignore(404))) ?? {}
+  for (const Container of Object.keys(Containers)) {
+    // It may be gone already. If not, the next pass tries again.
+    await network.disconnect({ Container, Force: true }).catch(() => {})
+  }
+}
+
+/**
+ * Whether a resource with these labels is abandoned. Its age counts only where its owner cannot be
+ * checked: on another host, in another PID namespace, or when another user may keep it.
+ */
+export function isAbandoned(labels: Labels): boolean {
+  const [place, pid, started] = (labels[OWNER] ?? '').split('|')
+  if (place !== thisPlace()) return Date.parse(labels[EXPIRES] ?? '') < Date.now()
+  return startOf(Number(pid)) !== started && !isKept(labels)
+}
+
+function isKept({ [KEPT_BY]: file = '', [RUN]: run = '', [EXPIRES]: end = '' }: Labels): boolean {
+  try {
+    return readFileSync(file, 'utf8').includes(`"${run}"`)
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return false
+    // Another user's file. A sandbox stays. Any other run was probably killed, and is removed when
+    // it expires.
+    return run.startsWith('up-') || Date.parse(end) > Date.now()
+  }
+}
+
+/** When this process started. On Linux, it counts clock ticks since boot. */
+export const STARTED = startOf(process.pid)
+const processId = (): string => [thisPlace(), process.pid, STARTED].join('|')
+
+function thisPlace(): string {
+  // A Mac's host name changes with its network. No other host uses its Docker.
+  if (process.platform === 'darwin') return 'macOS'
+  try {
+    const boot = readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim()
+    return `${hostname()}/${boot}/${readlinkSync('/proc/self/ns/pid')}`
+  } catch {
+    return `${hostname()}/${process.pid}` // no /proc: its runs expire
+  }
+}
+
+/** The start time of a process, because PIDs are reused. `undefined`: no such process. */
+function startOf(pid: number): string | undefined {
+  try {
+    if (process.platform === 'darwin') {
+      const env = { LC_ALL: 'C', TZ: 'UTC' }
+      const args = ['-o', 'lstart=', '-p', String(pid)]
+      return execFileSync('/bin/ps', args, { encoding: 'utf8', env, stdio: 'pipe' }).trim()
+    }
+    const stat = readFileSync(`/proc/${pid}/stat`, 'utf8')
+    return stat.slice(stat.lastIndexOf(')') + 2).split(' ')[19]
+  } catch {
+    return undefined
+  }
+}

@@ -1,0 +1,113 @@
+import { spawn } from 'node:child_process'
+import { cp, rm } from 'node:fs/promises'
+import { join } from 'node:path'
+import { text } from 'node:stream/consumers'
+import { allOrNone } from '../../lib/all-or-none.ts'
+import { lockBuild } from '../../lib/packages/build-lock.ts'
+import { collect } from '../../lib/packages/packages.ts'
+import { baseOf, composeFolder, type ImageName, tagOf } from '../../lib/packages/recipe.ts'
+import { say } from '../../lib/say.ts'
+import { STATE } from '../../lib/state-folder.ts'
+import { formatMs } from '../../lib/time.ts'
+import { ignore } from '../engine/containers.ts'
+import type { Engine } from '../engine/engine.ts'
+
+const BUILDS = join(STATE, 'build')
+
+type Assembly = {
+  readonly name: ImageName
+  readonly version: string
+  readonly signal: AbortSignal
+  /** Gets the image that this one is built on. */
+  readonly getBase: (name: ImageName, stop: AbortSignal) => Promise<{ readonly reference: string }>
+}
+
+/**
+ * Builds an image from packages and returns its tag. One process on this host builds it, and the
+ * others wait. The last step sets the tag, so an interrupted build never looks finished.
+ * @throws {Error} with the reason and the fix
+ */
+export async function assemble(
+  { docker, arch }: Engine,
+  { name, version, signal, getBase }: Assembly,
+): Promise<string> {
+  const tag = tagOf(name, version)
+  const sayWait = () => {
+    // Several images of one run always wait for their base.
+    if (name !== 'base') say(`${name}: waiting for another build of it`)
+  }
+  const unlock = await lockBuild(tag, sayWait, signal)
+  const folder = join(BUILDS, tag.replace(/\W/g, '-'))
+  try {
+    if (await docker.getImage(tag).inspect().catch(ignore(404))) return tag
+    const usual = name === 'k6' ? 5 : 2
+    say(`${name}: assembling ${version} from packages; this takes about ${usual} min`)
+    const startMs = performance.now()
+    // A killed build leaves its files, and maybe a compiler that still writes to them.
+    await rm(folder, { recursive: true, force: true })
+    const scratch = join(folder, String(process.pid))
+    const context = join(scratch, 'context')
+    await cp(join(composeFolder, name), context, { recursive: true })
+    const [base] = await allOrNone(signal, [
+      async (stop) => {
+        const below = baseOf(name)
+        return below && (await getBase(below, stop)).reference
+      },
+      async (stop) => collect[name]?.({ name, version, arch, context, scratch, signal: stop }),
+    ])
+    const { SecurityOptions = [] } = await docker.info()
+    // dockerode would pack the files itself, and take longer for that than the build. On macOS, tar
+    // would add files with metadata, and attributes that Docker refuses.
+    const env = { ...process.env, COPYFILE_DISABLE: '1' }
+    const plain = process.platform === 'darwin' ? ['--no-xattrs'] : []
+    const files = spawn('tar', [...plain, '-C', context, '-c', '.'], { env }).stdout
+    const progress = await docker.buildImage(files, {
+      t: tag,
+      labels: { 'vault-drill.component': name },
+      buildargs: { ...proxies(), ...(base !== undefined && { BASE: base }) },
+      // Lets a build reach what this host reaches, including a local proxy. On macOS, "host" is
+      // Docker's VM, and company policies can forbid it.
+      networkmode:
+        process.platform === 'linux' && !SecurityOptions.includes('name=userns')
+          ? 'host'
+          : 'default',
+      nocache: true,
+      forcerm: true,
+      abortSignal: signal,
+    })
+    await untilDone(progress)
+    say(`${name}: assembled in ${formatMs(performance.now() - startMs)}`)
+    return tag
+  } finally {
+    await rm(folder, { recursive: true, force: true })
+    unlock()
+  }
+}
+
+/** Proxy settings. Docker passes them to each build step and stores them in no image. */
+function proxies(): Readonly<Record<string, string>> {
+  const names = ['http_proxy', 'https_proxy', 'no_proxy']
+  const settings = names.map((name) => {
+    const value = process.env[name] ?? process.env[name.toUpperCase()]
+    // From Docker Desktop's VM, this host is host.docker.internal.
+    const isUnchanged = process.platform === 'linux' || name === 'no_proxy'
+    return [
+      name,
+      isUnchanged ? value : value?.replace(/localhost|127\.0\.0\.1/, 'host.docker.internal'),
+    ]
+  })
+  return Object.fromEntries(settings.filter(([, value]) => value))
+}
+
+/**
+ * Waits for the end of a pull, push or build. Docker reports errors inside the stream.
+ * @throws {Error} with the last lines of output
+ */
+export async function untilDone(progress: NodeJS.ReadableStream): Promise<void> {
+  const lines = (await text(progress)).split('\n').filter((line) => line.trim() !== '')
+  const messages = lines.map((line) => JSON.parse(line) as { error?: string; stream?: string })
+  const error = messages.find((message) => message.error !== undefined)?.error
+  if (error === undefined) return
+  const printed = messages.map(({ stream = '' }) => stream).join('')
+  throw new Error([error, ...printed.trim().split('\n').slice(-5)].join('\n    ').trimEnd())
+}

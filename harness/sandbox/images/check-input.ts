@@ -1,0 +1,201 @@
+import { dirname } from 'node:path'
+import { serverConfig } from '../../cluster/vault/config.ts'
+import { listenersOf } from '../../cluster/vault/user-config.ts'
+import { createAuthority, issueCertificate } from '../../lib/certificates.ts'
+import type { File } from '../../lib/files.ts'
+import { readHcl, scalarsIn, textOf } from '../../lib/hcl.ts'
+import { messageOf, NotYet, until } from '../../lib/until.ts'
+import {
+  type ClusterOptions,
+  DEFAULT_NAMES,
+  DEFAULT_PATHS,
+  type Product,
+} from '../../verdict/record/plan.ts'
+import { type Container, createContainer } from '../engine/containers.ts'
+import type { Engine } from '../engine/engine.ts'
+import { labelsOf } from '../engine/sweep.ts'
+import { type Image, type ImageRef, restrictPrivileges } from './images.ts'
+
+/** Why a server rejects the configuration, or the named policy. */
+export type Refusal = { readonly policy?: string; readonly says: string }
+
+type ServerInput = Pick<ClusterOptions, 'config' | 'policies'> & {
+  /** `false`: the server's environment has its addresses and its node ID, as in a Helm chart. */
+  readonly isComplete?: boolean
+}
+
+const USUAL_LISTENER = { port: 8200, clusterPort: 8201, hasTls: true }
+
+/** These are often set in the service's environment instead of the file. */
+const ENVIRONMENT = {
+  VAULT_API_ADDR: 'https://127.0.0.1:8200',
+  VAULT_CLUSTER_ADDR: 'https://127.0.0.1:8201',
+  VAULT_RAFT_NODE_ID: 'a',
+}
+
+/**
+ * Starts one server without a network, with the user's settings, and has it parse the policies.
+ * That takes about 2 s; a cluster would show the same error only after a minute.
+ */
+export async function checkServerInput(
+  engine: Engine,
+  product: Product,
+  image: Image,
+  { config, policies = {}, isComplete = true }: ServerInput,
+  signal?: AbortSignal,
+): Promise<Refusal | undefined> {
+  const { port, clusterPort, hasTls: tls } = (config && listenersOf(config)[0]) ?? USUAL_LISTENER
+  const content = serverConfig({
+    product,
+    version: image.version,
+    clusterName: 'check',
+    network: { ...DEFAULT_NAMES, port, clusterPort, tls },
+    peers: DEFAULT_NAMES.hosts,
+    node: 'localhost',
+    ip: '127.0.0.1',
+    paths: DEFAULT_PATHS,
+    audit: {},
+    options: { config },
+  })
+  const files = Object.entries(policies).map(([name, policy]) => {
+    return { path: `/policies/${name}.hcl`, content: policy }
+  })
+  await using server = await createServer(
+    engine,
+    image,
+    content,
+    isComplete ? {} : ENVIRONMENT,
+    files,
+  )
+  await server.start()
+  const address = `${tls ? 'https' : 'http'}://127.0.0.1:${port}`
+  const says = config && (await refusalOfConfig(server, image, address, signal))
+  if (says !== undefined) return { says }
+  for (const name of Object.keys(policies)) {
+    const command = [...image.entrypoint, 'policy', 'fmt', `/policies/${name}.hcl`]
+    const { exitCode, output } = await server.exec(command, { withinMs: 30_000 })
+    if (exitCode !== 0) return { policy: name, says: output.trim() }
+  }
+  return undefined
+}
+
+/** Starts one server with an unchanged configuration. Returns why the server rejects it. */
+export async function refusalOf(
+  engine: Engine,
+  image: ImageRef,
+  config: string,
+): Promise<string | undefined> {
+  await using server = await createServer(engine, image, config, ENVIRONMENT)
+  await server.start()
+  const probe = async () => {
+    const isRunning = (await server.state())?.running
+    const log = await server.logs()
+    if (log.includes('server started!')) return undefined
+    if (isRunning) throw new NotYet('it is still starting')
+    return exitMessage(log)
+  }
+  return await until('a server starts or exits', probe, { withinMs: 30_000, everyMs: 200 })
+}
+
+/** A server without a network, with the folders and certificates that its configuration names. */
+async function createServer(
+  engine: Engine,
+  image: ImageRef,
+  config: string,
+  env: Readonly<Record<string, string>>,
+  files: readonly File[] = [],
+): Promise<Container> {
+  const run = `check-config-${process.pid}`
+  const path = `/etc/vault.d/user.${/^\s*\{/.test(config) ? 'json' : 'hcl'}`
+  return createContainer(engine.docker, {
+    name: `drill-${run}`,
+    image,
+    ...restrictPrivileges(image),
+    command: ['server', `-config=${path}`],
+    env,
+    labels: labelsOf(run),
+    network: { name: 'none' },
+    files: [{ path, content: config }, ...(await filesFor(config)), ...files],
+  })
+}
+
+/** Folders and certificates at the places that a configuration names. */
+async function filesFor(config: string): Promise<readonly File[]> {
+  const authority = await createAuthority()
+  const { cert, key } = await issueCertificate(authority, { names: ['localhost'], ips: [] })
+  return scalarsIn(readHcl(config)).flatMap(({ name, value }) => {
+    const path = textOf(String(value))
+    if (!path.startsWith('/')) return []
+    if (name.endsWith('key_file')) return [{ path, content: key.reveal() }]
+    if (/(cert|ca)_file$/.test(name)) return [{ path, content: cert }]
+    const folder = /^path$|directory$/.test(name) ? path : dirname(path)
+    return [{ path: `${folder}/.new`, content: '' }]
+  })
+}
+
+/** Runs `promtool check rules`. Returns why it rejects them. */
+export async function checkRules(
+  engine: Engine,
+  image: ImageRef,
+  rules: string,
+): Promise<string | undefined> {
+  const run = `check-rules-${process.pid}`
+  await using tool = await createContainer(engine.docker, {
+    name: `drill-${run}`,
+    image,
+    entrypoint: ['promtool'],
+    command: ['check', 'rules', '/rules.yml'],
+    labels: labelsOf(run),
+    network: { name: 'none' },
+    files: [{ path: '/rules.yml', content: rules }],
+  })
+  await tool.start()
+  const { StatusCode } = await tool.raw.wait()
+  if (StatusCode === 0) return undefined
+  const [, problem = ''] = (await tool.logs()).split(/FAILED:\s*/)
+  return problem.trim().replaceAll(/\/rules\.yml: (\d+:\d+: )?/g, '')
+}
+
+/** Some Raft settings are read only at initialization. */
+const refusalOfConfig = (
+  server: Container,
+  { entrypoint }: ImageRef,
+  address: string,
+  signal: AbortSignal | undefined,
+): Promise<string | undefined> =>
+  until(
+    'a server starts with your configuration',
+    async () => {
+      const options = [
+        '-key-shares=1',
+        '-key-threshold=1',
+        '-tls-skip-verify',
+        `-address=${address}`,
+      ]
+      const command = [...entrypoint, 'operator', 'init', ...options]
+      const init = await server.exec(command, { withinMs: 30_000 }).catch(messageOf)
+      if (!(await server.state())?.running) return exitMessage(await server.logs())
+      if (typeof init === 'string') throw new NotYet(init)
+      if (init.exitCode === 0) return undefined
+      // When the server exits, the command is killed and prints nothing.
+      const says = init.output.split('\n* ').at(-1)?.trim()
+      if (!says || /connection refused/.test(says)) throw new NotYet('it is not listening')
+      return says
+    },
+    { withinMs: 60_000, everyMs: 200, signal },
+  )
+
+/**
+ * Why a server exited. Its other log lines are JSON, or begin with a timestamp.
+ * @throws {NotYet} when Docker does not have the log yet
+ */
+function exitMessage(log: string): string {
+  const lines = log.split('\n').filter((line) => !/^(\s*$|\{|\d{4}-)/.test(line))
+  const errors = lines.filter((line) => /error/i.test(line))
+  const says = errors.length > 0 ? errors : lines.slice(-1)
+  if (says.length === 0) throw new NotYet('it exited without a message')
+  return says
+    .join('; ')
+    .replace(/^error(:| loading configuration from \S+) /i, '')
+    .replace(/: Mlock prevents$/, '') // the first line of an explanation
+}

@@ -1,0 +1,156 @@
+import { execFileSync, spawnSync } from 'node:child_process'
+import {
+  appendFileSync,
+  cpSync,
+  mkdtempSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs'
+import type { AddressInfo } from 'node:net'
+import { createServer } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterAll, afterEach, beforeAll, expect, test } from 'vitest'
+import { runProgram } from '../../lib/command.ts'
+import { minutes, seconds } from '../../lib/time.ts'
+import { until } from '../../lib/until.ts'
+import { connectEngine, type Engine } from '../engine/engine.ts'
+import { untilDone } from './assemble.ts'
+import { resolveImages } from './images.ts'
+
+/**
+ * Pulls from a real registry, Debian's docker-registry, that listens on loopback and wants a
+ * login. It has two names, and `docker login` was done for one of them.
+ */
+const folder = mkdtempSync(join(tmpdir(), 'registry-'))
+const stop = new AbortController()
+let served: Promise<unknown> = Promise.resolve()
+let engine: Engine
+let port: number
+const image = (registry: string, tag: string) => `${registry}:${port}/mirror/toxiproxy:${tag}`
+
+beforeAll(async () => {
+  engine = await connectEngine()
+  port = await freePort()
+  const program = await installRegistry()
+  served = runProgram(program, ['serve', join(folder, 'registry.yml')], {
+    withinMs: minutes(10),
+    signal: stop.signal,
+  }).catch((error: Error) => error)
+  await until('the registry responds', () => fetch(`http://127.0.0.1:${port}/v2/`), {
+    withinMs: seconds(20),
+  })
+  const login = { username: 'drill', password: 'right' }
+  const auth = Buffer.from(Object.values(login).join(':')).toString('base64')
+  const auths = { [`127.0.0.1:${port}`]: { auth } }
+  writeFileSync(join(folder, 'config.json'), JSON.stringify({ auths }))
+  process.env.DOCKER_CONFIG = folder
+  const own = await resolveImages(engine, ['toxiproxy', 'debian'])
+  for (const [name, path, tag] of [
+    ['toxiproxy', 'toxiproxy', '1'],
+    ['debian', 'library/debian', 'trixie-slim'],
+  ] as const) {
+    const repo = `127.0.0.1:${port}/mirror/${path}`
+    await engine.docker.getImage(own[name].id).tag({ repo, tag })
+    const published = engine.docker.getImage(`${repo}:${tag}`)
+    await untilDone(await published.push({ authconfig: login }))
+    await published.remove()
+  }
+})
+
+afterEach(async () => {
+  delete process.env.DRILL_IMAGE_TOXIPROXY
+  await engine.docker
+    .getImage(image('127.0.0.1', '1'))
+    .remove()
+    .catch(() => {}) // most tests pull nothing
+})
+
+afterAll(async () => {
+  stop.abort()
+  await served
+  rmSync(folder, { recursive: true })
+})
+
+const getToxiproxy = ({ offline = false } = {}) => resolveImages(engine, ['toxiproxy'], { offline })
+
+test('an image is pulled with the login of "docker login"', async () => {
+  process.env.DRILL_IMAGE_TOXIPROXY = image('127.0.0.1', '1')
+  const { toxiproxy } = await getToxiproxy()
+  expect(toxiproxy).toMatchObject({
+    reference: image('127.0.0.1', '1'),
+    entrypoint: ['/toxiproxy'],
+  })
+})
+
+test.for([
+  ['there is no login', 'localhost', '1', false, /no basic auth|unauthorized/],
+  ['the registry does not have it', '127.0.0.1', '2', false, /manifest.* unknown|not found/],
+  ['pulling is not allowed', '127.0.0.1', '1', true, /not allowed \(offline\)/],
+] as const)('the error says that %s', async ([, registry, tag, offline, why]) => {
+  process.env.DRILL_IMAGE_TOXIPROXY = image(registry, tag)
+  const error = await getToxiproxy({ offline }).catch((error: Error) => error)
+  expect(error).toMatchObject({ exitCode: 10, message: expect.stringMatching(why) })
+  expect(error).toMatchObject({ message: expect.stringContaining(image(registry, tag)) })
+})
+
+test('a user who is not root gets an image that is built on the public Debian', async () => {
+  const copy = join(folder, 'copy')
+  const root = join(import.meta.dirname, '../../..')
+  for (const part of ['harness', 'compose', 'package.json']) {
+    cpSync(join(root, part), join(copy, part), { recursive: true })
+  }
+  symlinkSync(join(root, 'node_modules'), join(copy, 'node_modules'))
+  // So that no image of this host fits.
+  for (const name of ['debian', 'base']) {
+    appendFileSync(join(copy, 'compose', name, 'Dockerfile'), `\n# ${folder}\n`)
+  }
+  execFileSync('chmod', ['-R', 'a+rwX', folder])
+  const names = ['dns', 'base', 'debian']
+  const { stdout, stderr } = spawnSync(
+    process.execPath,
+    ['harness/cli.ts', 'images', 'get', ...names],
+    {
+      cwd: copy,
+      encoding: 'utf8',
+      env: { ...process.env, DRILL_REGISTRY: `127.0.0.1:${port}/mirror`, HOME: folder },
+      ...(process.getuid?.() === 0 && { uid: 65534, gid: statSync('/var/run/docker.sock').gid }),
+    },
+  )
+  const images = stdout.trim().split('\n')
+  for (const each of images) await engine.docker.getImage(each).remove()
+  expect(images).toHaveLength(names.length)
+  expect(stderr).toContain('dns: assembled in')
+  expect(stderr).not.toContain('debian: assembling')
+})
+
+/** Unpacked, not installed: an installed one would start by itself. */
+async function installRegistry(): Promise<string> {
+  const here = { cwd: folder, withinMs: minutes(2) }
+  await runProgram('apt-get', ['download', 'docker-registry'], here)
+  await runProgram('sh', ['-c', 'dpkg-deb -x docker-registry_*.deb .'], here)
+  // The second half is "right" in bcrypt.
+  const user = 'drill:$2b$05$abcdefghijklmnopqrstuu8xaCxxL82bnl.UY74PMksDxIJShppPC'
+  writeFileSync(join(folder, 'users'), `${user}\n`)
+  writeFileSync(
+    join(folder, 'registry.yml'),
+    [
+      'version: 0.1',
+      `storage: { filesystem: { rootdirectory: ${folder}/data } }`,
+      `http: { addr: '127.0.0.1:${port}', secret: any }`,
+      `auth: { htpasswd: { realm: drill, path: ${folder}/users } }`,
+    ].join('\n'),
+  )
+  return join(folder, 'usr/bin/docker-registry')
+}
+
+function freePort(): Promise<number> {
+  return new Promise((resolve) => {
+    const server = createServer().listen(0, '127.0.0.1', () => {
+      const { port } = server.address() as AddressInfo
+      server.close(() => resolve(port))
+    })
+  })
+}

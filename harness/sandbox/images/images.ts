@@ -1,0 +1,255 @@
+import { products } from '../../cluster/vault/products.ts'
+import { allOrNone } from '../../lib/all-or-none.ts'
+import { type ImageName, imageNames, pinned, tagOf, versionOf } from '../../lib/packages/recipe.ts'
+import { say } from '../../lib/say.ts'
+import { messageOf } from '../../lib/until.ts'
+import { WrongInput } from '../../lib/wrong-input.ts'
+import { ignore } from '../engine/containers.ts'
+import type { Engine } from '../engine/engine.ts'
+import { assemble, untilDone } from './assemble.ts'
+
+export type { ImageName } from '../../lib/packages/recipe.ts'
+
+export type Image = {
+  readonly name: ImageName
+  readonly reference: string
+  readonly id: string
+  readonly version: string
+  /** Starts the program; the same for a public and an assembled image. */
+  readonly entrypoint: readonly string[]
+}
+
+/** What is needed to start a container of it. */
+export type ImageRef = Pick<Image, 'reference' | 'entrypoint'>
+
+/**
+ * The part of a container's specification that leaves a server only what it needs.
+ * Audit devices write into folders of the image's own user, which takes `DAC_OVERRIDE`. In many Vault
+ * images the binary has `IPC_LOCK` as a file capability, and does not start without it.
+ */
+export const restrictPrivileges = ({ entrypoint }: ImageRef) => ({
+  dropsPrivileges: true as const,
+  capabilities: ['DAC_OVERRIDE', ...(entrypoint[0]?.endsWith('/vault') ? ['IPC_LOCK'] : [])],
+})
+
+export type ImageOptions = {
+  /** Pulls nothing. Images are still assembled, which a package cache may allow. */
+  readonly offline?: boolean
+  readonly signal?: AbortSignal
+  /** Another release of the servers than the current one: its number, or `previous`. */
+  readonly version?: string | undefined
+}
+
+/**
+ * Binaries are started directly. The entrypoint scripts of the public Vault and OpenBao images
+ * change owners and capabilities, and a signal would hit the script instead of the server. For
+ * `monitoring`, the command names one of several binaries. Others use the image's entrypoint.
+ */
+const entrypoints: Readonly<Partial<Record<ImageName, readonly string[]>>> = {
+  openbao: ['/usr/bin/bao'],
+  vault: ['/bin/vault'],
+  awskms: ['/openbao-plugin-kms-aws'],
+  toxiproxy: ['/toxiproxy'],
+  haproxy: ['haproxy'],
+  toolbox: ['sleep', 'infinity'],
+  operator: ['sleep', 'infinity'],
+  k6: ['/usr/bin/k6'],
+  monitoring: [],
+  kubernetes: ['bash'],
+}
+
+/** @param version from the tag of an image, so it may also be `v2.5.3`, `prod` or a checksum */
+const entrypointOf = (name: ImageName, version: string): readonly string[] | undefined =>
+  name === 'openbao' && /^v?2\.[0-5]\b/.test(version) ? ['/bin/bao'] : entrypoints[name]
+
+/**
+ * Gets images. The order of preference is: the image that `DRILL_IMAGE_<NAME>` names; a local
+ * image; the public image, from the mirror `DRILL_REGISTRY` if that is set; an image assembled from
+ * packages.
+ * @throws {ImageMissing} with every source that was tried
+ */
+export async function resolveImages<N extends ImageName>(
+  engine: Engine,
+  names: readonly N[],
+  { offline = false, signal, version }: ImageOptions = {},
+): Promise<Readonly<Record<N, Image>>> {
+  checkSettings()
+  const images = await allOrNone(
+    signal,
+    names.map((name) => async (stop: AbortSignal) => {
+      const own = { offline, signal: stop, version: name in products ? version : undefined }
+      return [name, await resolveImage(engine, name, own)] as const
+    }),
+  )
+  return Object.fromEntries(images) as Record<N, Image>
+}
+
+async function resolveImage(
+  engine: Engine,
+  name: ImageName,
+  { offline, signal, version: wanted }: Required<ImageOptions>,
+): Promise<Image> {
+  const present = await localImage(engine, name, wanted)
+  if (present !== undefined) return present
+  const version = releaseOf(name, wanted)
+  const chosen = settingOf(name, wanted)
+  const reference = chosen?.reference ?? publicReference(name, version)
+  const tried: string[] = []
+  let missing = name
+  const sources: [string, () => Promise<string>][] = []
+  const getBase = (base: ImageName, stop: AbortSignal) =>
+    resolveImage(engine, base, { offline, signal: stop, version: undefined })
+  if (reference !== undefined && offline) tried.push(`pull ${reference}: not allowed (offline)`)
+  else if (reference !== undefined) {
+    sources.push([`pull ${reference}`, () => pull(engine, reference, signal)])
+  }
+  if (chosen === undefined) {
+    const assembly = { name, version, signal, getBase }
+    sources.push([`assemble ${name} from packages`, () => assemble(engine, assembly)])
+  }
+  for (const [source, get] of sources) {
+    try {
+      const image = await inspect(engine, name, await get(), version)
+      if (image !== undefined) return image
+      tried.push(`${source}: Docker does not have it afterwards`)
+    } catch (error) {
+      signal.throwIfAborted()
+      // Its base image is missing.
+      if (error instanceof ImageMissing) {
+        tried.push(...error.tried)
+        missing = error.missing
+      } else {
+        const why = messageOf(error)
+        const isLimited = /too ?many ?requests|rate limit/i.test(why)
+        const problem = `${source}: ${why}${isLimited ? LOG_IN : ''}`
+        tried.push(problem)
+        // Otherwise the user would wait minutes for the build without knowing why.
+        if (isLimited) say(problem)
+      }
+    }
+  }
+  throw new ImageMissing(name, tried, missing)
+}
+
+/** Docker Hub limits anonymous pulls by IP address. */
+const LOG_IN = '; run "docker login", which allows more pulls'
+
+/**
+ * The image that a run would use now, without a pull and without a build.
+ * @param wanted another release of a server than the current one
+ */
+export async function localImage(
+  engine: Engine,
+  name: ImageName,
+  wanted?: string,
+): Promise<Image | undefined> {
+  const version = releaseOf(name, wanted)
+  const chosen = settingOf(name, wanted)
+  if (chosen !== undefined) return inspect(engine, name, chosen.reference, version)
+  const published = publicReference(name, version)
+  return (
+    (await inspect(engine, name, tagOf(name, version), version)) ??
+    (published === undefined ? undefined : inspect(engine, name, published, version))
+  )
+}
+
+async function inspect(
+  { docker }: Engine,
+  name: ImageName,
+  reference: string,
+  version: string,
+): Promise<Image | undefined> {
+  const found = await docker.getImage(reference).inspect().catch(ignore(404))
+  if (found === undefined) return undefined
+  const own = [found.Config.Entrypoint ?? [], found.Config.Cmd ?? []].flat()
+  return { name, reference, id: found.Id, version, entrypoint: entrypointOf(name, version) ?? own }
+}
+
+/**
+ * The release that a run gets: the wanted one, or that of the image that the user has set.
+ * @param wanted another release of a server than the current one
+ */
+export const releaseOf = (name: ImageName, wanted?: string): string =>
+  settingOf(name, wanted)?.release ?? versionOf(name, wanted)
+
+/** The image that the user has set. It is used only for the release that its tag names. */
+function settingOf(name: ImageName, wanted: string | undefined) {
+  const reference = process.env[`DRILL_IMAGE_${name.toUpperCase()}`]
+  if (!reference) return undefined
+  const release = /:([\w.-]+)$/.exec(reference)?.[1] ?? 'latest'
+  const isWanted = wanted === undefined || versionOf(name, wanted) === release
+  return isWanted ? { reference, release } : undefined
+}
+
+/** @throws {WrongInput} for an unknown name: a typo must not silently change a test */
+function checkSettings(): void {
+  const known = imageNames.map((name) => `DRILL_IMAGE_${name.toUpperCase()}`)
+  const wrong = Object.keys(process.env).find(
+    (key) => key.startsWith('DRILL_IMAGE_') && !known.includes(key),
+  )
+  if (wrong !== undefined) throw new WrongInput(`${wrong} is not known, only ${known.join(', ')}`)
+}
+
+/**
+ * The reference of the pinned public image; `undefined` when there is none. A mirror serves the
+ * images of all registries under its own host name.
+ */
+export function publicReference(name: ImageName, version = versionOf(name)): string | undefined {
+  const repository = pinned(`${name.toUpperCase()}_IMAGE`)
+  if (repository === 'none') return undefined
+  const [registry = '', ...path] = repository.split('/')
+  // Docker Hub has no name here, because "docker login" and testcontainers know it without one.
+  const isOnHub = !registry.includes('.')
+  const mirror =
+    process.env.DRILL_REGISTRY ||
+    (isOnHub ? process.env.TESTCONTAINERS_HUB_IMAGE_NAME_PREFIX : undefined)
+  // Official images are below library/. Most mirrors, such as Harbor and ECR, find them only there.
+  const onHub = path.length === 0 ? `library/${repository}` : repository
+  const source = mirror ? `${mirror}/${isOnHub ? onHub : path.join('/')}` : repository
+  return `${source}:${version}`
+}
+
+/**
+ * Pulls an image of the user, unless this host has it.
+ * @throws {Error} with the reason
+ */
+export async function provideImage(
+  engine: Engine,
+  reference: string,
+  { offline, signal = new AbortController().signal }: ImageOptions,
+): Promise<void> {
+  if (await engine.docker.getImage(reference).inspect().catch(ignore(404))) return
+  if (offline) throw new Error('a pull is not allowed (offline)')
+  // Without a tag, Docker would pull all tags.
+  await pull(engine, /[:@][^/]+$/.test(reference) ? reference : `${reference}:latest`, signal)
+}
+
+async function pull({ docker }: Engine, reference: string, signal: AbortSignal): Promise<string> {
+  say(`pulling ${reference}`)
+  // Loaded only here: it costs 0.4 s. It reads what "docker login" stored.
+  const { getAuthConfig } = await import('testcontainers/build/container-runtime/index.js')
+  const [first = ''] = reference.split('/')
+  const registry = /[.:]/.test(first) ? first : 'https://index.docker.io/v1/'
+  // Fails where Docker Desktop's credential helper was removed. Most images need no login.
+  const authconfig = await getAuthConfig(registry).catch(() => undefined)
+  await untilDone(await docker.pull(reference, { authconfig, abortSignal: signal }))
+  return reference
+}
+
+export class ImageMissing extends Error {
+  override readonly name = 'ImageMissing'
+  readonly exitCode = 10
+  readonly image: ImageName
+  readonly tried: readonly string[]
+  /** `image`, or the one that it is built on. */
+  readonly missing: ImageName
+  constructor(image: ImageName, tried: readonly string[], missing = image) {
+    const settings = `DRILL_REGISTRY to your mirror, or DRILL_IMAGE_${missing.toUpperCase()} to an image that you have`
+    const lines = [`There is no image for ${image}. Tried:`, ...tried].join('\n  - ')
+    const question = image in products ? 'Does this release exist? ' : ''
+    super(`${lines}\n${question}No access to the registry? Set ${settings}.`)
+    this.image = image
+    this.missing = missing
+    this.tried = tried
+  }
+}

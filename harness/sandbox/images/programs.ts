@@ -1,0 +1,127 @@
+import { basename, dirname } from 'node:path'
+import type Dockerode from 'dockerode'
+import { KMS_PLUGIN } from '../../cluster/vault/config.ts'
+import { compareVersions } from '../../cluster/vault/products.ts'
+import type { File } from '../../lib/files.ts'
+import { Container, createContainer, ignore } from '../engine/containers.ts'
+import { connectEngine } from '../engine/engine.ts'
+import { labelsOf } from '../engine/sweep.ts'
+import { type ImageRef, resolveImages } from './images.ts'
+
+/**
+ * A volume with the binaries of all versions; each is both server and CLI. All nodes and the
+ * operator's host mount it, so installing a version takes a symlink instead of a copy of 400 MB. It
+ * is kept for later runs, so only the copiers in this file may write to it. The former volume
+ * `vault-drill-programs` was writable for procedures, and must never be used again.
+ */
+const VOLUME = 'vault-drill-read-only-programs'
+const FOLDER = '/opt/programs'
+export const PROGRAMS = { [VOLUME]: `${FOLDER}:ro` }
+const WRITABLE = { [VOLUME]: FOLDER }
+
+/**
+ * In the operator's image: the programs whose usual paths the stubs take. The harness's own scripts
+ * have it in their PATH, and procedures do not.
+ */
+export const REAL_PROGRAMS = '/opt/drill/real'
+
+/**
+ * Copies the binary of a server image into the volume, unless it is there.
+ * @param viewer any container that mounts the volume; it need not run
+ * @returns the ID of the image, and the path of the binary in each container
+ */
+export async function provideProgram(
+  docker: Dockerode,
+  run: string,
+  { server, toolbox }: Readonly<Record<'server' | 'toolbox', ImageRef>>,
+  viewer: Container,
+): Promise<{ readonly id: string; readonly path: string }> {
+  const { Id: id } = await docker.getImage(server.reference).inspect()
+  const [source = ''] = server.entrypoint
+  // Another image could be made to have the same short ID.
+  const path = `${FOLDER}/${id.slice(7)}/${basename(source)}`
+  if (await viewer.has(path)) return { id, path }
+  // Docker fills a new volume with the image's files at the mount point.
+  const name = `drill-${run}-program-${id.slice(7, 19)}`
+  const labels = labelsOf(run)
+  await docker.createVolume({ Name: name, Labels: { ...labels } })
+  const common = { name, labels, network: { name: 'none' } }
+  const filler = await createContainer(docker, {
+    ...common,
+    image: { ...server, reference: id },
+    volumes: { [name]: dirname(source) },
+  })
+  await filler.remove()
+  const copier = await createContainer(docker, {
+    ...common,
+    image: toolbox,
+    volumes: { [name]: '/from', ...WRITABLE },
+  })
+  await copier.start()
+  // Two runs may do this at the same time, and one may be killed.
+  await copier.script(
+    `cd ${FOLDER} && mkdir -p ${dirname(path)} && new=$(mktemp -p .) &&
+     cp /from/${basename(source)} $new && chmod 755 $new && mv $new ${path}`,
+    120_000,
+  )
+  await copier.remove()
+  await docker.getVolume(name).remove().catch(ignore(404))
+  return { id, path }
+}
+
+/**
+ * Copies `/usr` of an image into the volume, unless it is there.
+ * @param viewer any container that mounts the volume; it need not run
+ * @returns its path in each container
+ */
+export async function provideSystem(
+  docker: Dockerode,
+  run: string,
+  image: ImageRef,
+  viewer: Container,
+): Promise<string> {
+  const id = (await docker.getImage(image.reference).inspect()).Id.slice(7, 19)
+  const path = `${FOLDER}/${id}/usr`
+  if (await viewer.has(path)) return path
+  await using copier = await createContainer(docker, {
+    name: `drill-${run}-system-${id}`,
+    labels: labelsOf(run),
+    network: { name: 'none' },
+    image,
+    volumes: WRITABLE,
+  })
+  await copier.start()
+  // Two runs may do this at the same time, and one may be killed.
+  await copier.script(
+    `cd ${FOLDER} && new=$(mktemp -d -p .) && chmod 755 $new && mkdir $new/usr &&
+     cp -a /usr/bin /usr/lib* $new/usr && { mv -T $new ${id} || rm -r $new; }`,
+    240_000,
+  )
+  return path
+}
+
+let plugin: Promise<File> | undefined
+
+/**
+ * The AWS KMS seal plugin; `undefined` where that seal is built in. OpenBao supports the plugin
+ * since 2.6 and requires it since 2.7. It is read once, from its image.
+ */
+export async function kmsPluginOf(product: string, version: string): Promise<File | undefined> {
+  if (!needsKmsPlugin(product, version)) return undefined
+  const read = async (): Promise<File> => {
+    const engine = await connectEngine()
+    const { awskms } = await resolveImages(engine, ['awskms'])
+    // It is never started, but Docker requires a command.
+    const Entrypoint = [...awskms.entrypoint]
+    const { id } = await engine.docker.createContainer({ Image: awskms.reference, Entrypoint })
+    await using container = new Container(engine.docker, id)
+    const content = await container.read(awskms.entrypoint[0] ?? '')
+    return { path: KMS_PLUGIN, content, mode: 0o755 }
+  }
+  plugin ??= read()
+  return plugin
+}
+
+/** Whether the servers of a release get the AWS KMS seal as a plugin. */
+export const needsKmsPlugin = (product: string, version: string): boolean =>
+  product === 'openbao' && compareVersions(version, '2.6') >= 0

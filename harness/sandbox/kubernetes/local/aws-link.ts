@@ -1,0 +1,89 @@
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { AWS_PORT } from '../../../cluster/aws/aws.ts'
+import type { AwsError, Blockage } from '../../../cluster/capabilities.ts'
+import type { Capabilities } from '../../../cluster/cluster.ts'
+import { probeAws } from '../../../cluster/probe-aws.ts'
+import type { Shell } from '../../../cluster/shell.ts'
+import { networkOf } from './firewall.ts'
+import type { Installation } from './installation.ts'
+
+/**
+ * Breaks the link to LocalStack with firewall rules. Those for a node are on its worker host, so they
+ * affect its next pod too, and any other pod there.
+ */
+export const awsLinkOf = (cluster: Installation): Capabilities['awsLink'] => ({
+  async prepare(host) {
+    await machineOf(cluster, host)
+  },
+  async block(host, how, id) {
+    const chain = host === 'operator' ? 'OUTPUT' : 'FORWARD'
+    const rule = `${chain} ${await matchOf(cluster, id, host)} ${BLOCKS[how]}`
+    await (await machineOf(cluster, host)).script(`iptables -w -I ${rule}`)
+  },
+  unblock: (host, _, id) => cleanUp(cluster, host, deleteRules('filter', id, host)),
+  async failWith(hosts, error, id) {
+    // One after the other: two nodes may share a worker host.
+    for (const host of hosts) await redirect(cluster, host, error, id)
+  },
+  async endFailure(hosts, id) {
+    const stopServer = `[ ! -e ${pidFileOf(id)} ] || { kill $(cat ${pidFileOf(id)}); rm ${pidFileOf(id)}; }`
+    for (const host of hosts) {
+      await cleanUp(cluster, host, `${deleteRules('nat', id, host)} && ${stopServer}`)
+    }
+  },
+  probe: async (host) => probeAws(await networkOf(cluster, host), await awsIpOf(cluster)),
+})
+
+const BLOCKS: Readonly<Record<Blockage, string>> = {
+  refused: '-j REJECT --reject-with tcp-reset',
+  timeout: '-j DROP',
+  reset: '--tcp-flags PSH PSH -j REJECT --reject-with tcp-reset',
+}
+
+/** Where the rules for a host are. */
+const machineOf = async (cluster: Installation, host: string): Promise<Shell> =>
+  host === 'operator' ? cluster.operator() : cluster.kubernetes.host(await cluster.workerOf(host))
+
+async function awsIpOf({ kubernetes, data }: Installation): Promise<string> {
+  const { NetworkSettings } = await kubernetes.host('aws').raw.inspect()
+  return NetworkSettings.Networks[data.network]?.IPAddress ?? ''
+}
+
+const tagOf = (id: number, host: string): string => `drill-${id}-${host}`
+
+/** Packets to LocalStack. The comment finds the rule again. */
+const matchOf = async (cluster: Installation, id: number, host: string): Promise<string> =>
+  `-m comment --comment ${tagOf(id, host)} -d ${await awsIpOf(cluster)} -p tcp --dport ${AWS_PORT}`
+
+/** One by one: to restore the whole table would undo a concurrent change by kube-proxy. */
+const deleteRules = (table: string, id: number, host: string): string =>
+  `iptables-save -t ${table} | sed -n '/${tagOf(id, host)}\\b/s/^-A/-D/p' | xargs -rL1 iptables -w -t ${table}`
+
+/** Runs a script wherever there may be rules for a host. Its pod may have moved. */
+async function cleanUp(cluster: Installation, host: string, script: string): Promise<void> {
+  const { kubernetes } = cluster
+  const machines = (host === 'operator' ? [host] : kubernetes.workers).map(kubernetes.host)
+  const done = machines.map(async (machine) => {
+    if ((await machine.state())?.running) await machine.script(script)
+  })
+  await Promise.all(done)
+}
+
+const pidFileOf = (id: number): string => `/run/aws-error-${id}.pid`
+
+/** Starts a server that responds to every call with the error, and leads the host's calls to it. */
+async function redirect(cluster: Installation, host: string, error: AwsError, id: number) {
+  const machine = await machineOf(cluster, host)
+  const port = 20_000 + id
+  const path = '/opt/drill/aws-error.py'
+  await machine.put([{ path, content: readFileSync(join(import.meta.dirname, 'aws-error.py')) }])
+  const start = `python3 ${path} ${port} ${error.status} ${error.type} ${pidFileOf(id)}`
+  const chain = host === 'operator' ? 'OUTPUT' : 'PREROUTING'
+  const rule = `${chain} ${await matchOf(cluster, id, host)} -j REDIRECT --to-port ${port}`
+  await machine.script(
+    `{ [ -e ${pidFileOf(id)} ] || ${start} > /dev/null 2>&1; } && iptables -w -t nat -I ${rule}`,
+  )
+  // A server keeps its connection to the KMS open, and NAT applies only to new ones.
+  if (host !== 'operator') await machine.script(`conntrack -D -p tcp --dport ${AWS_PORT} || true`)
+}

@@ -1,0 +1,211 @@
+import { readdirSync, readFileSync } from 'node:fs'
+import { join, relative } from 'node:path'
+import { parseDocument } from 'yaml'
+import { AWS_PORT, CREDENTIALS, REGION } from '../../../cluster/aws/aws.ts'
+import { namesOf } from '../../../cluster/cluster.ts'
+import { autoUnsealFor, type TransitData, transitFilesOf } from '../../../cluster/transit.ts'
+import { adaptConfig, type Sandbox, sealStanza } from '../../../cluster/vault/adapt-config.ts'
+import {
+  auditStanzas,
+  GENERATE_ROOT,
+  LISTENER_GENERATE_ROOT,
+  pluginOf,
+  pluginStanza,
+} from '../../../cluster/vault/config.ts'
+import type { TransitSeal } from '../../../cluster/vault/transit.ts'
+import { listenersOf } from '../../../cluster/vault/user-config.ts'
+import { createAuthority, issueCertificate } from '../../../lib/certificates.ts'
+import type { File } from '../../../lib/files.ts'
+import type { ClusterOptions, Product } from '../../../verdict/record/plan.ts'
+import { DEFAULT_PATHS } from '../../../verdict/record/plan.ts'
+import { nodesOf } from '../nodes.ts'
+import { isAddress } from '../values.ts'
+import { HELM_RULES, helmRulesOf } from './helm-rules.ts'
+import { type Kubernetes, NAMESPACE, NODE_PORTS } from './kubernetes.ts'
+
+/** Audit to stdout: the chart's defaults have no audit volume. */
+export const AUDIT = { file: 'stdout' }
+
+/** The chart that was installed, on the control plane and on the operator's host. */
+export const CHART = '/opt/chart.tgz'
+
+type InstallOptions = Release & {
+  readonly options: ClusterOptions
+  /** OpenBao's KMS plugin. */
+  readonly plugin?: File | undefined
+  /** The release to which a procedure will upgrade. */
+  readonly upgradeTo?: string | undefined
+  /** Host name of LocalStack. */
+  readonly aws: string
+  readonly transit?: TransitData | undefined
+  /** The address of the control host, at which clients reach the NodePort. */
+  readonly controlIp: string
+}
+
+/**
+ * Installs Vault with the user's values. The servers start uninitialized.
+ * @returns name and version of the user's chart, such as `vault-0.31.0`, and the CA certificate if
+ *   the values enable TLS
+ */
+export async function installVault(
+  kubernetes: Kubernetes,
+  { product, version, options, plugin, upgradeTo, aws, transit, controlIp }: InstallOptions,
+): Promise<{ readonly chart?: string | undefined; readonly ca?: string | undefined }> {
+  const { control } = kubernetes
+  const { values: yaml = '', chart } = options.kubernetes ?? {}
+  const values = parseDocument(yaml)
+  const set = (path: string, value: unknown) =>
+    values.setIn(['server', ...path.split('.')], values.createNode(value))
+  const hasTls = values.getIn(['global', 'tlsDisable']) === false
+  const certificates = hasTls ? await certificatesFor(product, control.name, controlIp) : []
+  // All hosts mount /shared. Each pod gets these files from there.
+  const files = [
+    ...certificates,
+    ...(plugin === undefined ? [] : [plugin]),
+    ...transitFilesOf(transit),
+  ]
+  const mounts = files.map(({ path }) => [`/shared${path}`, path] as const)
+  set('image.tag', version)
+  set('ha.replicas', options.nodes ?? 3)
+  // The configuration is a ConfigMap, so the token is not in it.
+  const parts = { hasTls, plugin, transit: transit && { address: transit.address } }
+  set('ha.raft.config', configOf({ product, version }, options, parts))
+  set('service.activeNodePort', NODE_PORTS.balancer)
+  set('extraEnvironmentVars', {
+    AWS_KMS_ENDPOINT: `http://${aws}:${AWS_PORT}`,
+    AWS_ACCESS_KEY_ID: CREDENTIALS.accessKeyId,
+    AWS_SECRET_ACCESS_KEY: CREDENTIALS.secretAccessKey,
+    ...(transit && { VAULT_TOKEN: transit.token.reveal() }),
+    ...(hasTls && { VAULT_CACERT: DEFAULT_PATHS.ca, SSL_CERT_FILE: DEFAULT_PATHS.ca }),
+  })
+  set(
+    'volumes',
+    mounts.map(([path], i) => ({ name: `file-${i}`, hostPath: { path, type: 'File' } })),
+  )
+  set(
+    'volumeMounts',
+    mounts.map(([, mountPath], i) => ({ name: `file-${i}`, mountPath, readOnly: true })),
+  )
+  await control.script('rm -rf /opt/chart /opt/packed') // of an earlier installation
+  await control.put([
+    ...files.map((file) => ({ ...file, path: `/shared${file.path}` })),
+    ...(isAddress(chart) ? [] : filesOf(chart ?? BUILT_IN_CHART, '/opt/chart')),
+    { path: '/opt/values.yaml', content: String(values) },
+    { path: HELM_RULES, content: helmRulesOf(String(values), options.kubernetes ?? {}, upgradeTo) },
+  ])
+  const get = isAddress(chart) ? `pull ${product} --repo='${chart}'` : 'package /opt/chart'
+  const packed = await control.script(
+    `helm ${get} --destination=/opt/packed > /run/log/helm.log && ls /opt/packed &&
+     cp /opt/packed/* ${CHART} && helm install ${product} ${CHART} --namespace=${NAMESPACE} \\
+       --create-namespace --values=/opt/values.yaml >> /run/log/helm.log`,
+    60_000,
+  )
+  return {
+    chart: chart && packed.trim().replace('.tgz', ''),
+    ca: certificates.find(({ path }) => path === DEFAULT_PATHS.ca)?.content,
+  }
+}
+
+/** The built-in chart, for when the official one is not available. */
+const BUILT_IN_CHART = join(import.meta.dirname, '../chart')
+
+/** One certificate for all nodes, under the names that clients and other nodes use. */
+async function certificatesFor(product: Product, host: string, ip: string) {
+  const authority = await createAuthority()
+  const { cert, key } = await issueCertificate(authority, {
+    names: ['balancer', host, 'localhost', `*.${product}-internal`, `${product}-active`],
+    ips: [ip, '127.0.0.1'],
+  })
+  return [
+    { path: DEFAULT_PATHS.ca, content: authority.ca },
+    { path: DEFAULT_PATHS.cert, content: cert },
+    { path: DEFAULT_PATHS.key, content: key.reveal() },
+  ]
+}
+
+/** The files of a folder, with their paths below `target`. */
+export const filesOf = (folder: string, target: string): readonly File[] =>
+  readdirSync(folder, { recursive: true, withFileTypes: true })
+    .filter((entry) => entry.isFile())
+    .map(({ parentPath, name }) => {
+      const path = join(parentPath, name)
+      return { path: join(target, relative(folder, path)), content: readFileSync(path) }
+    })
+
+type ConfigParts = {
+  readonly hasTls?: boolean
+  readonly plugin?: File | undefined
+  readonly transit?: TransitSeal | undefined
+}
+
+/** The configuration of all pods: the user's or the built-in one. */
+export function configOf(
+  { product, version }: Release,
+  options: ClusterOptions,
+  { hasTls = false, plugin, transit }: ConfigParts,
+): string {
+  const { config, raftMultiplier = 1 } = options
+  const sandbox = podSandboxOf({ product, version }, options, plugin?.content, transit)
+  if (config !== undefined) return adaptConfig(config, sandbox).text
+  const peers = nodesOf(product, options).map((node) => {
+    const url = `${hasTls ? 'https' : 'http'}://${node}.${product}-internal:8200`
+    const trusts = hasTls ? `\n    leader_ca_cert_file = "${DEFAULT_PATHS.ca}"` : ''
+    return `  retry_join {\n    leader_api_addr = "${url}"${trusts}\n  }\n`
+  })
+  const tls = hasTls
+    ? `tls_cert_file   = "${DEFAULT_PATHS.cert}"\n  tls_key_file    = "${DEFAULT_PATHS.key}"`
+    : 'tls_disable     = 1'
+  return `
+listener "tcp" {
+  ${tls}
+  address         = "[::]:8200"
+  cluster_address = "[::]:8201"
+${product === 'vault' ? '' : LISTENER_GENERATE_ROOT}}
+storage "raft" {
+  path                         = "/vault/data"
+  performance_multiplier       = ${raftMultiplier}
+  autopilot_reconcile_interval = "500ms"
+  autopilot_update_interval    = "500ms"
+${peers.join('')}}
+${sealStanza(sandbox.seal)}telemetry {}
+disable_mlock = true
+${product === 'vault' ? GENERATE_ROOT : ''}service_registration "kubernetes" {}
+${plugin === undefined ? '' : pluginStanza(plugin.content)}${auditStanzas(product, AUDIT)}`
+}
+
+type Release = { readonly product: Product; readonly version: string }
+
+/** What may take the place of the user's values in a pod. The chart fills in `HOSTNAME`. */
+export function podSandboxOf(
+  { product, version }: Release,
+  options: ClusterOptions,
+  plugin: string | Buffer | undefined,
+  transit?: TransitSeal,
+): Sandbox {
+  const internal = `${product}-internal`
+  const [listener] = options.config === undefined ? [] : listenersOf(options.config)
+  return {
+    product,
+    version,
+    hasRegistry: true,
+    // What the user's own chart adds is no difference from their site.
+    addsMlock: options.kubernetes?.chart === undefined,
+    host: `HOSTNAME.${internal}`,
+    ip: '[::]',
+    port: 8200,
+    clusterPort: 8201,
+    hasTls: listener?.hasTls ?? false,
+    files: { ...DEFAULT_PATHS, data: '/vault/data' },
+    peers: nodesOf(product, options).map((node) => `${node}.${internal}`),
+    nameOf: (host) => {
+      const [, release, ordinal] = /^([^.]+)-(\d+)\.\1-internal(\.|$)/.exec(host) ?? []
+      if (release !== undefined) return `${product}-${ordinal}.${internal}`
+      if (/^[^.]+-active(\.|$)/.test(host)) return `${product}-active`
+      // A pod has no other name in any cluster, so this one stays wrong.
+      return /^[\w-]+-\d+(\.[\w-]+)?$/.test(host) ? host : undefined
+    },
+    seal: autoUnsealFor(options, { keyId: namesOf(options).kmsAlias, region: REGION }, transit),
+    plugin: pluginOf(plugin),
+    audit: AUDIT,
+  }
+}

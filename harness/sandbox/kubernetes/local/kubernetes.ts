@@ -1,0 +1,215 @@
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import type Dockerode from 'dockerode'
+import type { File } from '../../../lib/files.ts'
+import type { Endpoint } from '../../../lib/http.ts'
+import { messageOf, NotYet, until } from '../../../lib/until.ts'
+import type { Product } from '../../../verdict/record/plan.ts'
+import { Container, type ContainerSpec, createContainer } from '../../engine/containers.ts'
+import type { Engine } from '../../engine/engine.ts'
+import { labelsOf } from '../../engine/sweep.ts'
+import type { Image } from '../../images/images.ts'
+import { PROGRAMS } from '../../images/programs.ts'
+import { type Access, KubernetesApi } from '../api.ts'
+import { nodesOf } from '../nodes.ts'
+
+/**
+ * Ports of the control host. `balancer` is the NodePort of the clients' Service. The others lead to
+ * one pod each, without a Service: see `reach_pods` in control.sh. Kubernetes assigns no port below
+ * 30086 automatically.
+ */
+export const NODE_PORTS = { balancer: 30010, nodes: [30011, 30012, 30013] }
+
+/** Where Vault is installed. */
+export const NAMESPACE = 'vault'
+
+const API_PORT = 6443
+
+/** Nested containers need these beyond Docker's defaults. `--privileged` would be too much. */
+const CAPABILITIES = ['SYS_ADMIN', 'NET_ADMIN', 'SYS_PTRACE', 'SYSLOG']
+
+const KUBECONFIG = '/etc/kubernetes/super-admin.conf'
+/** Exists when everything is ready. */
+const READY = '/run/ready'
+
+/** A real Kubernetes in containers: one for the control plane, and one for each worker host. */
+export class Kubernetes extends KubernetesApi {
+  readonly workers = ['worker-1', 'worker-2', 'worker-3'] as const
+  readonly #docker: Dockerode
+  readonly #run: string
+
+  constructor(docker: Dockerode, run: string) {
+    super(() => accessTo(this.control))
+    this.#docker = docker
+    this.#run = run
+  }
+
+  /** Killing it simulates a power failure. */
+  host = (name: string): Container => new Container(this.#docker, `drill-${this.#run}-${name}`)
+
+  get control(): Container {
+    return this.host('control')
+  }
+
+  /**
+   * Where this host reaches the nodes, and the Service of the clients as `balancer`.
+   * @param ca certificate that they have to trust; without it, there is no TLS
+   */
+  async endpoints(product: Product, ca?: string): Promise<Readonly<Record<string, Endpoint>>> {
+    const nodes = nodesOf(product).map((node, i) => [node, NODE_PORTS.nodes[i] ?? 0] as const)
+    const all = [['balancer', NODE_PORTS.balancer] as const, ...nodes].map(async ([name, port]) => {
+      const tls = ca && { ca, servername: 'balancer' }
+      return [name, { ...(await this.control.endpoint(port)), ...tls }] as const
+    })
+    return Object.fromEntries(await Promise.all(all))
+  }
+
+  /** Runs `kubectl` as an administrator and returns its output. @throws {Error} */
+  async kubectl(args: readonly string[], input?: string, withinMs = 15_000): Promise<string> {
+    const { exitCode, output } = await this.control.exec(['kubectl', ...args], {
+      withinMs,
+      ...(input !== undefined && { input }),
+    })
+    if (exitCode === 0) return output
+    const last = output.trim().split('\n').at(-1)
+    throw new Error(`kubectl ${args.join(' ').slice(0, 120)}: ${last}`)
+  }
+}
+
+async function accessTo(control: Container): Promise<Access> {
+  const ca = String(await control.read('/shared/ca.crt'))
+  const endpoint = { ...(await control.endpoint(API_PORT)), ca, servername: 'kubernetes' }
+  return { endpoint, token: String(await control.read('/shared/token')).trim() }
+}
+
+/** The static addresses of a Kubernetes. */
+export type Addresses = {
+  /** Also the source of the clients' requests, as pods see it. */
+  readonly control: string
+  readonly workers: readonly string[]
+  /** The source of the harness's requests to single pods. */
+  readonly observer: string
+  readonly operator: string
+}
+
+/** @param address the n-th of the network. Docker assigns the lowest to other containers. */
+export const addressesIn = (address: (n: number) => string): Addresses => ({
+  control: address(1000),
+  workers: [1001, 1002, 1003].map(address),
+  observer: address(1010),
+  operator: address(1011),
+})
+
+type StartOptions = {
+  readonly run: string
+  readonly network: string
+  readonly addresses: Addresses
+  readonly image: Image
+  readonly signal?: AbortSignal | undefined
+}
+
+/** Returns when all hosts are ready for pods. @throws {Error} when Docker refuses */
+export async function startKubernetes(engine: Engine, options: StartOptions): Promise<Kubernetes> {
+  const { docker } = engine
+  const { run, signal } = options
+  const kubernetes = new Kubernetes(docker, run)
+  for (const name of ['shared', 'clients', ...kubernetes.workers]) {
+    await docker.createVolume({ Name: `drill-${run}-${name}`, Labels: { ...labelsOf(run) } })
+  }
+  const specs = [
+    controlSpec(options, engine),
+    ...kubernetes.workers.map((name, i) => workerSpec(options, name, i)),
+  ]
+  const starts = specs.map(async (spec) => (await createContainer(docker, spec)).start())
+  // Wait for all, even if one fails: a container created after the clean-up would be left behind.
+  await Promise.allSettled(starts)
+  await Promise.all(starts)
+  await waitForKubernetes(kubernetes, signal)
+  return kubernetes
+}
+
+function controlSpec(options: StartOptions, { isLocal }: Engine): ContainerSpec {
+  const { run, addresses, image } = options
+  const spec = hostSpec(options, 'control', addresses.control)
+  return {
+    ...spec,
+    env: {
+      ...spec.env,
+      KUBECONFIG,
+      version: image.version,
+      namespace: NAMESPACE,
+      observer: addresses.observer,
+      pod_ports: NODE_PORTS.nodes.join(' '),
+    },
+    capabilities: ['NET_ADMIN'],
+    volumes: { ...spec.volumes, [`drill-${run}-clients`]: '/opt/clients' },
+    ...(!isLocal && { publish: [API_PORT, ...Object.values(NODE_PORTS).flat()] }),
+  }
+}
+
+function workerSpec(options: StartOptions, name: string, index: number): ContainerSpec {
+  const { run, addresses } = options
+  const spec = hostSpec(options, name, addresses.workers[index] ?? '')
+  return {
+    ...spec,
+    env: {
+      ...spec.env,
+      KUBECONFIG: '/shared/super-admin.conf',
+      number: String(index + 1),
+    },
+    capabilities: CAPABILITIES,
+    nestsContainers: true,
+    volumes: { ...spec.volumes, [`drill-${run}-${name}`]: '/var/lib/worker', ...PROGRAMS },
+  }
+}
+
+function hostSpec(options: StartOptions, name: string, ip: string): ContainerSpec {
+  const { run, network, addresses, image } = options
+  const script = `${name.replace(/-\d/, '')}.sh`
+  return {
+    name: `drill-${run}-${name}`,
+    image,
+    command: [`/opt/drill/${script}`],
+    hostname: name,
+    labels: labelsOf(run),
+    network: { name: network, ip },
+    env: {
+      PATH: '/opt/kubernetes:/usr/sbin:/usr/bin:/sbin:/bin',
+      own: ip,
+      control: addresses.control,
+      workers: addresses.workers.join(' '),
+    },
+    files: ['common.sh', 'registry.py', script].map(scriptOf),
+    volumes: { [`drill-${run}-shared`]: '/shared' },
+  }
+}
+
+const scriptOf = (name: string): File => ({
+  path: `/opt/drill/${name}`,
+  content: readFileSync(join(import.meta.dirname, name)),
+  mode: 0o755,
+})
+
+/** Waits until all hosts are ready for pods. @throws {Error} when one of them exits */
+export async function waitForKubernetes(
+  kubernetes: Kubernetes,
+  signal: AbortSignal | undefined,
+): Promise<void> {
+  const { control, workers } = kubernetes
+  const all = ['control', ...workers].map(kubernetes.host)
+  const ended = await until(
+    'Kubernetes is ready',
+    async () => {
+      const states = await Promise.all(all.map((each) => each.state()))
+      const dead = all.find((_, i) => !states[i]?.running)
+      if (dead === undefined && !(await control.has(READY))) throw new NotYet('it is starting')
+      return dead
+    },
+    { withinMs: 240_000, everyMs: 250, signal },
+  )
+  if (ended === undefined) return
+  const log = await ended.logs(5).catch(messageOf)
+  throw new Error(
+    `Kubernetes does not start: ${ended.name} has exited. Its containers need the capabilities ${CAPABILITIES.join(', ')}, and your engine may not grant them. Last log lines:\n${log.trim()}`,
+  )
+}

@@ -1,0 +1,104 @@
+import { join } from 'node:path'
+import { parseDocument } from 'yaml'
+import { instanceRoleOf } from '../../../cluster/aws/instance-role.ts'
+import { limitBandwidth } from '../../../cluster/bandwidth.ts'
+import { environmentOf } from '../../../cluster/cluster.ts'
+import { transitFilesOf } from '../../../cluster/transit.ts'
+import { type File, HOME } from '../../../lib/files.ts'
+import { Secret } from '../../../lib/secret.ts'
+import { type Container, createContainer, NO_DNS } from '../../engine/containers.ts'
+import { labelsOf } from '../../engine/sweep.ts'
+import { kmsPluginOf, PROGRAMS, provideProgram, REAL_PROGRAMS } from '../../images/programs.ts'
+import { CONFIG, REPLICAS, TAG } from '../values.ts'
+import { HELM_RULES } from './helm-rules.ts'
+import { CHART, filesOf } from './install-vault.ts'
+import type { Installation } from './installation.ts'
+
+/** Wrappers of `kubectl` and `helm`. */
+const WRAPPERS = join(import.meta.dirname, 'operator')
+
+/** The team's Helm values. */
+const VALUES = `${HOME}/vault-values.yaml`
+
+/** The names under which teams know the official charts. */
+const CHART_NAMES = { vault: 'hashicorp/vault', openbao: 'openbao/openbao' }
+
+/** Starts the operator's host, with the Vault CLI, the AWS CLI, `kubectl` and `helm`. */
+export async function createOperatorHost(cluster: Installation): Promise<Container> {
+  const { docker, kubernetes } = cluster
+  const { run, images, network, addresses } = cluster.data
+  const role = instanceRoleOf(kubernetes.host('aws').name)
+  const container = await createContainer(docker, {
+    name: kubernetes.host('operator').name,
+    image: images.operator,
+    labels: labelsOf(run),
+    network: { name: network, ip: addresses.operator },
+    dns: NO_DNS,
+    env: { ...role.cli, ...settingsOf(cluster) },
+    volumes: { ...PROGRAMS, [`drill-${run}-clients`]: '/opt/kubernetes' },
+    capabilities: ['NET_ADMIN'],
+    files: [role.file, await kubeconfigOf(cluster), ...(await filesFor(cluster))],
+  })
+  const { path } = await provideProgram(docker, run, images, container)
+  for (const name of ['vault', 'bao']) await container.link(`${REAL_PROGRAMS}/${name}`, path)
+  await container.start()
+  // A procedure must never reach anything outside the stack.
+  await container.script('ip route del default')
+  const { bandwidth } = cluster.data.options
+  if (bandwidth !== undefined) await limitBandwidth(container, bandwidth)
+  return container
+}
+
+/** The site settings that runbook/lib.sh reads. */
+function settingsOf(cluster: Installation): Readonly<Record<string, string>> {
+  const { names, paths, product, data } = cluster
+  const hasTls = cluster.endpoint('balancer').ca !== undefined
+  return {
+    ...environmentOf(names),
+    BUCKET: names.bucket,
+    VAULT_SEAL: data.options.seal ?? 'awskms',
+    ...(data.transit && { VAULT_TRANSIT_ADDR: data.transit.address }),
+    VAULT_PLATFORM: 'kubernetes',
+    VAULT_NAMESPACE_K8S: cluster.namespace,
+    VAULT_RELEASE: product,
+    VAULT_CHART: CHART_NAMES[product],
+    VAULT_VALUES: VALUES,
+    VAULT_NODES: cluster.nodes.join(' '),
+    VAULT_NODE_SCHEME: hasTls ? 'https' : 'http',
+    VAULT_PUBLIC_ADDR: data.address,
+    VAULT_ADDR: data.address,
+    ...(hasTls && { VAULT_CACERT: paths.ca, CURL_CA_BUNDLE: paths.ca }),
+  }
+}
+
+/** The administrator's kubeconfig. A rebuilt Kubernetes has another one. */
+export async function kubeconfigOf(cluster: Installation): Promise<File> {
+  const content = await cluster.kubernetes.control.read('/shared/super-admin.conf')
+  // A procedure can print it.
+  const [, key] = /client-key-data: (\S+)/.exec(String(content)) ?? []
+  if (key !== undefined) cluster.secrets.push(new Secret(key))
+  return { path: `${HOME}/.kube/config`, content, mode: 0o600 }
+}
+
+async function filesFor(cluster: Installation): Promise<readonly File[]> {
+  const { product, version, options } = cluster.data
+  const { ca } = cluster.endpoint('balancer')
+  // Snapshots are test-restored on this host, so it needs the KMS plugin too.
+  const plugin = await kmsPluginOf(product, version)
+  const values = parseDocument(options.kubernetes?.values ?? '')
+  values.setIn(TAG.split('.'), version)
+  values.setIn(REPLICAS.split('.'), cluster.nodes.length)
+  const { control } = cluster.kubernetes
+  const [chart, rules] = await Promise.all([control.read(CHART), control.read(HELM_RULES)])
+  // The file has all values, as the team's has: `helm` supplies no forgotten configuration.
+  values.setIn(CONFIG.split('.'), JSON.parse(String(rules)).values.server.ha.raft.config)
+  return [
+    { path: VALUES, content: String(values) },
+    ...(ca === undefined ? [] : [{ path: cluster.paths.ca, content: ca }]),
+    ...(plugin === undefined ? [] : [plugin]),
+    ...transitFilesOf(cluster.data.transit),
+    ...filesOf(WRAPPERS, '/usr/bin').map((file) => ({ ...file, mode: 0o755 })),
+    { path: CHART, content: chart },
+    { path: HELM_RULES, content: rules },
+  ]
+}

@@ -1,0 +1,154 @@
+/** The images that pods can pull. `registry.py` makes them from this list. */
+
+import type Dockerode from 'dockerode'
+import { parseDocument } from 'yaml'
+import { AWS_PORT, CREDENTIALS, REGION } from '../../../cluster/aws/aws.ts'
+import { products } from '../../../cluster/vault/products.ts'
+import type { Product } from '../../../verdict/record/plan.ts'
+import type { EventBody } from '../../../verdict/record/record.ts'
+import type { Container } from '../../engine/containers.ts'
+import type { Image, ImageRef } from '../../images/images.ts'
+import { provideProgram, provideSystem } from '../../images/programs.ts'
+
+type PodImage = {
+  /** Without the registry: any registry has them. The first is the one that messages name. */
+  readonly repositories: readonly string[]
+  /** Without it, any tag. */
+  readonly tag?: string
+  /** Whether it starts from the image with BusyBox and the C library. */
+  readonly hasBusybox: boolean
+  /** Path → target. */
+  readonly links: Readonly<Record<string, string>>
+  /** Folders in which every user may write. */
+  readonly writable: readonly string[]
+  /** As in the OCI image specification. */
+  readonly config: Readonly<Record<string, unknown>>
+}
+
+type Options = {
+  readonly run: string
+  readonly product: Product
+  readonly images: Readonly<Record<'toolbox' | 'operator', ImageRef>> & {
+    readonly server: Image
+    /** All releases of the run. */
+    readonly servers?: readonly Image[] | undefined
+  }
+  /** The chart's values, which may name the user's own repository. */
+  readonly values: string
+  /** Host name of LocalStack. */
+  readonly aws: string
+}
+
+/**
+ * Lets pods pull each release of the run by its real name, and the AWS CLI and BusyBox by any tag.
+ * The first use of a program on an engine takes some seconds.
+ * @param worker any worker host
+ */
+export async function publishPodImages(
+  docker: Dockerode,
+  worker: Container,
+  { run, product, images, values, aws }: Options,
+): Promise<void> {
+  const repositories = [REPOSITORIES[product], ...userRepositoryIn(values)]
+  const list = [BUSYBOX, awsImageOf(await provideSystem(docker, run, images.operator, worker), aws)]
+  for (const server of images.servers ?? [images.server]) {
+    if (server.name !== product) continue
+    const { path } = await provideProgram(docker, run, { ...images, server }, worker)
+    const links = { [`/bin/${products[product].program}`]: path }
+    const config = { Env: [PATH], Entrypoint: ['docker-entrypoint.sh'] }
+    list.push({ ...BUSYBOX, repositories, tag: server.version, links, config })
+  }
+  await worker.put([
+    { path: '/shared/images.json', content: JSON.stringify(list) },
+    { path: MISSING, content: '' },
+  ])
+}
+
+/** One line for each pull that `registry.py` has refused. */
+const MISSING = '/shared/missing-images'
+
+/**
+ * An error for each image that a pod has asked for in vain. It may exist at the user's site, so
+ * what followed says nothing about the procedure.
+ */
+export async function findMissingImages(control: Container): Promise<readonly EventBody[]> {
+  const lines = String(await control.read(MISSING)).split('\n')
+  return [...new Set(lines.filter(Boolean))].map((line) => ({
+    type: 'error',
+    blame: 'input',
+    kind: 'other',
+    message: `a pod got ErrImagePull: ${line}. Choose the releases with --vault-version and --upgrade-to, or replace the image in runbook.substitutions`,
+  }))
+}
+
+const REPOSITORIES: Readonly<Record<Product, string>> = {
+  vault: 'hashicorp/vault',
+  openbao: 'openbao/openbao',
+}
+
+const PATH = 'PATH=/usr/local/bin:/usr/bin:/bin'
+
+const BUSYBOX: PodImage = {
+  repositories: ['library/busybox', 'docker/library/busybox', 'busybox'],
+  hasBusybox: true,
+  links: {},
+  writable: [],
+  config: { Env: [PATH], Cmd: ['sh'] },
+}
+
+/** The names under which containerd may ask for `server.image` of the values. */
+export function userRepositoryIn(values: string): readonly string[] {
+  const document = parseDocument(values)
+  const [registry, repository] = ['registry', 'repository'].map((name) =>
+    document.getIn(['server', 'image', name]),
+  )
+  if (!repository) return []
+  // Only OpenBao's chart puts the registry in front, and that may have a path.
+  const names = registry ? [repository, `${registry}/${repository}`] : [repository]
+  const paths = names.map((name) => String(name).replace(/^[^/]*[.:][^/]*\//, ''))
+  return [
+    ...new Set(paths.flatMap((path) => (path.includes('/') ? path : [path, `library/${path}`]))),
+  ]
+}
+
+/** What Amazon's image has. It lacks `tar` and `openssl`, so a job that needs them fails here too. */
+const AWS_IMAGE_PROGRAMS = `[ base64 basename bash cat chmod chown cp curl cut date dd df dirname du
+  echo env expr false find grep head id jq ln ls md5sum mkdir mktemp mv od printenv printf pwd
+  python3 readlink realpath rm rmdir sed seq sha1sum sha256sum sha512sum sleep sort stat sync tail
+  tee test timeout touch tr true uname uniq wc xargs`.split(/\s+/)
+
+/**
+ * Its credentials stand for the IAM role of a ServiceAccount.
+ * @param usr the `/usr` of a system that has the AWS CLI
+ */
+function awsImageOf(usr: string, aws: string): PodImage {
+  const programs = AWS_IMAGE_PROGRAMS.map((name) => [`/usr/bin/${name}`, `${usr}/bin/${name}`])
+  return {
+    repositories: ['amazon/aws-cli', 'aws-cli/aws-cli'],
+    hasBusybox: false,
+    links: {
+      ...Object.fromEntries(programs),
+      '/usr/bin/awk': `${usr}/bin/mawk`,
+      '/usr/bin/sh': 'bash',
+      '/usr/local/bin/aws': `${usr}/bin/aws`,
+      '/usr/lib': `${usr}/lib`,
+      '/bin': 'usr/bin',
+      '/lib': 'usr/lib',
+      '/lib64': `${usr}/lib64`,
+    },
+    writable: ['/tmp', '/root'],
+    config: {
+      Entrypoint: ['/usr/local/bin/aws'],
+      WorkingDir: '/aws',
+      Env: [
+        PATH,
+        'HOME=/root',
+        'AWS_PAGER=',
+        `AWS_ENDPOINT_URL=http://${aws}:${AWS_PORT}`,
+        `AWS_DEFAULT_REGION=${REGION}`,
+        `AWS_ACCESS_KEY_ID=${CREDENTIALS.accessKeyId}`,
+        `AWS_SECRET_ACCESS_KEY=${CREDENTIALS.secretAccessKey}`,
+      ],
+    },
+  }
+}

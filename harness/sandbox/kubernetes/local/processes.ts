@@ -1,0 +1,92 @@
+import type { Capabilities } from '../../../cluster/cluster.ts'
+import { NeverHappened, NotYet, until } from '../../../lib/until.ts'
+import type { Container } from '../../engine/containers.ts'
+import type { Installation } from './installation.ts'
+
+/** Signals reach a server through its worker host, so Kubernetes learns of them as of a crash. */
+
+/** The container of a server, and the worker host that runs it. */
+type Task = { readonly id: string; readonly worker: Container }
+
+const GRACE_MS = 10_000
+
+export const processOf = (cluster: Installation): Capabilities['process'] => ({
+  async find(node) {
+    const task = await findTask(cluster, node)
+    const state = task && (await stateOf(task))
+    return task && state ? { id: task.id, isFrozen: state === 'T' } : undefined
+  },
+  crash: (node) => signalServer(cluster, node, 'SIGKILL'),
+  async stop(node) {
+    const task = await findTask(cluster, node)
+    if (task === undefined) return
+    await send(task, 'SIGTERM')
+    const hasExited = async () => {
+      if (await stateOf(task)) throw new NotYet('it is running')
+    }
+    await until(`${node} exits`, hasExited, { withinMs: GRACE_MS, everyMs: 250 }).catch((error) => {
+      if (!(error instanceof NeverHappened)) throw error
+      return send(task, 'SIGKILL')
+    })
+  },
+  // Not the cgroup freezer: exec probes cannot start then, and the kubelet discards such a result.
+  freeze: (node) => signalServer(cluster, node, 'SIGSTOP'),
+  thaw: (node) => signalServer(cluster, node, 'SIGCONT'),
+})
+
+/** The host of a node is its pod, and its disk is its claim. The StatefulSet creates both again. */
+export function machineOf(cluster: Installation): Capabilities['machine'] {
+  type Claim = { readonly metadata: { readonly uid: string } }
+  const claimOf = (node: string) => `persistentvolumeclaims/data-${node}`
+  const destroy = async (node: string) => {
+    const task = await findTask(cluster, node)
+    await cluster.forceDelete(claimOf(node))
+    await cluster.forceDelete(`pods/${node}`)
+    // The kubelet would stop the server gracefully. Killed any earlier, it could be restarted.
+    if (task !== undefined) await send(task, 'SIGKILL')
+  }
+  return {
+    exists: async (node) => (await cluster.pod(node))?.spec.nodeName !== undefined,
+    diskOf: async (node) => (await cluster.get<Claim>(claimOf(node)))?.metadata.uid,
+    destroy,
+    provide: destroy,
+  }
+}
+
+/** Sends a signal such as `SIGHUP` to the server of a node, if it runs. */
+export async function signalServer(
+  cluster: Installation,
+  node: string,
+  signal: string,
+): Promise<void> {
+  const task = await findTask(cluster, node)
+  if (task !== undefined) await send(task, signal)
+}
+
+/** The newest container that Kubernetes knows. It may have exited. */
+async function findTask(cluster: Installation, node: string): Promise<Task | undefined> {
+  const pod = await cluster.pod(node)
+  const id = pod?.status.containerStatuses?.[0]?.containerID?.replace('containerd://', '')
+  if (id === undefined || pod?.spec.nodeName === undefined) return undefined
+  const worker = cluster.kubernetes.host(pod.spec.nodeName)
+  return (await worker.state())?.running ? { id, worker } : undefined
+}
+
+/** A shell expression for the first process of a container, on its worker host. */
+export const pidOf = (id: string): string =>
+  `$(cat /run/containerd/io.containerd.runtime.v2.task/k8s.io/${id}/init.pid)`
+
+/** The state that `ps` shows, such as `T` for stopped. `undefined`: it has exited. */
+async function stateOf({ id, worker }: Task): Promise<string | undefined> {
+  const state = await worker.script(`{ ps -o state= -p "${pidOf(id)}"; } 2> /dev/null || true`)
+  return ['', 'Z'].includes(state.trim()) ? undefined : state.trim()
+}
+
+/** To all its processes: with the official charts, the first one may be a shell. */
+async function send(task: Task, signal: string): Promise<void> {
+  try {
+    await task.worker.script(`ctr -n k8s.io task kill --all --signal ${signal} ${task.id}`)
+  } catch (error) {
+    if (await stateOf(task)) throw error
+  }
+}

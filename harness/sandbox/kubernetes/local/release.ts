@@ -1,0 +1,42 @@
+import { parse } from 'yaml'
+import type { Capabilities } from '../../../cluster/cluster.ts'
+import type { Image } from '../../images/images.ts'
+import { CHART } from './install-vault.ts'
+import type { Installation } from './installation.ts'
+
+/** The version is the tag of the StatefulSet's image, so all pods get it, each at its next restart. */
+export const releaseOf = (cluster: Installation): Capabilities['release'] => ({
+  sideEffect: strategyChangeOf(cluster.data.options.kubernetes?.values ?? ''),
+  async install(_, version) {
+    const { version: tag } = imageOf(cluster, version)
+    // Under RollingUpdate, Kubernetes would restart all pods now.
+    await cluster.kubernetes.control.script(
+      `helm upgrade ${cluster.product} ${CHART} --namespace=${cluster.namespace} --reuse-values \\
+         --set server.image.tag=${tag},server.updateStrategyType=OnDelete`,
+      60_000,
+    )
+  },
+})
+
+/** The strategy cannot be set back: a RollingUpdate would restart the remaining pods at once. */
+function strategyChangeOf(values: string): string | undefined {
+  const strategy = parse(values)?.server?.updateStrategyType ?? 'OnDelete'
+  if (strategy === 'OnDelete') return undefined
+  return `vault-drill changed server.updateStrategyType from ${strategy} to OnDelete, until a procedure applies your values again`
+}
+
+/** The ID of the image from which a pod's program was taken. @throws {Error} if it has no pod */
+export async function imageIdOf(cluster: Installation, node: string): Promise<string> {
+  type Pod = { readonly spec: { readonly containers: readonly { readonly image: string }[] } }
+  const [server] = (await cluster.get<Pod>(`pods/${node}`))?.spec.containers ?? []
+  if (server === undefined) throw new Error(`there is no pod ${node}`)
+  return imageOf(cluster, server.image.replace(/.*:/, '')).id
+}
+
+function imageOf({ product, data: { images } }: Installation, version: string): Image {
+  const all = (images.servers ?? [images.server]).filter(({ name }) => name === product)
+  const image = all.find((each) => each.version === version)
+  if (image !== undefined) return image
+  const known = all.map((each) => each.version).join(', ')
+  throw new Error(`this run has no image of ${product} ${version}, only ${known}`)
+}

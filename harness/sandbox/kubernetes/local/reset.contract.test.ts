@@ -1,0 +1,129 @@
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { s3Client } from '../../../cluster/aws/aws.ts'
+import { NotYet, until } from '../../../lib/until.ts'
+import { connectEngine } from '../../engine/engine.ts'
+import { removeRun } from '../../engine/sweep.ts'
+import { resolveImages } from '../../images/images.ts'
+import { builtInValues } from '../values.ts'
+import { takeInventory } from './inventory.ts'
+import type { LocalCluster } from './local-cluster.ts'
+import { signalServer } from './processes.ts'
+import { reinstallVault, type StartOptions, startKubernetesCluster } from './start.ts'
+
+/** One Kubernetes, which each test leaves to the next. */
+
+const run = `reset-test-${process.pid}`
+const engine = await connectEngine()
+let options: StartOptions
+let cluster: LocalCluster
+
+beforeAll(async () => {
+  const images = await resolveImages(engine, [
+    ...(['vault', 'localstack', 'toxiproxy', 'haproxy', 'toolbox', 'operator'] as const),
+    'kubernetes',
+  ])
+  options = {
+    run,
+    product: 'vault',
+    version: images.vault.version,
+    cluster: { target: 'kubernetes', kubernetes: { values: builtInValues() } },
+    images: { ...images, server: images.vault },
+  }
+  cluster = await startKubernetesCluster(engine, options)
+})
+
+afterAll(async () => {
+  cluster?.close()
+  await removeRun(engine.docker, run)
+})
+
+const reset = () => cluster.reset({ restart: false })
+const restartsOf = async (node: string) =>
+  (await cluster.pod(node))?.status.containerStatuses?.[0]?.restartCount
+
+async function waitForRestart(node: string): Promise<void> {
+  const hasRestarted = async () => {
+    if ((await restartsOf(node)) !== 1) throw new NotYet('it is down')
+  }
+  await until(`${node} has restarted`, hasRestarted, { withinMs: 60_000 })
+}
+
+test('a reset replaces a pod that has crashed, and removes backups and the operator', async () => {
+  const { ListObjectVersionsCommand } = await import('@aws-sdk/client-s3')
+  const { bucket } = cluster.names
+  await (await cluster.operator()).script(`echo | aws s3 cp - s3://${bucket}/backup`, 60_000)
+  await cluster.server('vault-1').kill('SIGKILL')
+  await waitForRestart('vault-1')
+  const untouched = (await cluster.pod('vault-2'))?.metadata.uid
+
+  expect(await reset()).toBe(true)
+  expect(await restartsOf('vault-1')).toBe(0)
+  expect((await cluster.pod('vault-2'))?.metadata.uid).toBe(untouched)
+  expect(await cluster.kubernetes.host('operator').state()).toBeUndefined()
+  using s3 = await s3Client(cluster.data.awsUrl)
+  const { Versions } = await s3.send(new ListObjectVersionsCommand({ Bucket: bucket }))
+  expect(Versions).toBeUndefined()
+})
+
+test('a killed server is blamed on another process, unless a procedure was in its pod', async () => {
+  const endWatch = await cluster.watch((act) => expect.fail(act))
+  await signalServer(cluster, 'vault-2', 'SIGKILL')
+  await waitForRestart('vault-2')
+  endWatch()
+  expect(await cluster.findLeftovers()).toMatchObject([{ kind: 'interference' }])
+  await (await cluster.operator()).script('kubectl exec vault-2 -- true', 60_000)
+  expect(await cluster.findLeftovers()).toEqual([])
+  expect(await reset()).toBe(true)
+})
+
+const RULE = 'FORWARD -d 192.0.2.1 -j DROP'
+
+test.for([
+  ['a new object', 'kubectl create configmap left', 'kubectl delete configmap left'],
+  [
+    'a changed Service',
+    'kubectl -n vault label svc vault a=b',
+    'kubectl -n vault label svc vault a-',
+  ],
+  ['a cordoned machine', 'kubectl cordon worker-1', 'kubectl uncordon worker-1'],
+  ['a firewall rule', `iptables -A ${RULE}`, `iptables -D ${RULE}`],
+] as const)('a reset is refused while there is %s', async ([, change, undo]) => {
+  await cluster.kubernetes.control.script(change)
+  expect(await reset()).toBe(false)
+  await cluster.kubernetes.control.script(undo)
+  const isAccepted = async () => {
+    if (!(await reset())) throw new NotYet('it is refused') // a taint outlasts its cordon
+  }
+  await until('a reset is accepted', isAccepted, { withinMs: 30_000, everyMs: 500 })
+})
+
+test('without its namespace, a cluster still responds, and blames nobody', async () => {
+  const endWatch = await cluster.watch((act) => expect.fail(act))
+  await cluster.kubernetes.kubectl(['delete', 'namespace', 'vault'], '', 120_000)
+  endWatch()
+  expect(await cluster.server('vault-0').state()).toBeUndefined()
+  expect([...(await cluster.healths()).values()]).toEqual([undefined, undefined, undefined])
+  expect(await (await cluster.tools('vault-0')).script(`ls ${cluster.paths.data}/`)).toBe('')
+  expect(Object.keys(await cluster.logs())).toEqual(expect.arrayContaining([...cluster.nodes]))
+  expect(await cluster.findLeftovers()).toEqual([])
+  expect(await reset()).toBe(false)
+})
+
+test('a reinstallation leaves nothing, and may have another seal', async () => {
+  const { kubernetes } = cluster
+  await kubernetes.control.script(
+    `kubectl create namespace left && kubectl -n left create configmap left &&
+     kubectl create clusterrole left --verb=get --resource=pods && kubectl cordon worker-1`,
+  )
+  await cluster.need('power').turnOff('worker-2')
+
+  cluster = await reinstallVault(cluster, {
+    ...options,
+    cluster: { ...options.cluster, seal: 'shamir' },
+  })
+  const paths = [...(await takeInventory(kubernetes)).keys()]
+  expect(paths.filter((path) => path.includes('/left'))).toEqual([])
+  const status = await cluster.vault('vault-2').call('GET', 'sys/seal-status')
+  expect(status).toMatchObject({ type: 'shamir', sealed: false })
+  expect(await cluster.reset({ restart: true })).toBe(true)
+})

@@ -1,0 +1,167 @@
+/**
+ * Two ways to use a Kubernetes for another scenario. Both verify their result, because nothing of one
+ * scenario may decide the verdict of the next.
+ */
+
+import { emptyBucket } from '../../../cluster/aws/aws.ts'
+import { clusterServes, nodeServes } from '../../../cluster/form-cluster.ts'
+import { seconds } from '../../../lib/time.ts'
+import { NotYet, until } from '../../../lib/until.ts'
+import { Container } from '../../engine/containers.ts'
+import { RUN } from '../../engine/sweep.ts'
+import type { Installation } from './installation.ts'
+import { differences, type Inventory, takeInventory } from './inventory.ts'
+import type { Kubernetes } from './kubernetes.ts'
+
+/** What Kubernetes replaces when a node fails. Health checks and {@link areAsInstalled} cover them. */
+const REPLACEABLE =
+  /\/(pods\/(vault|openbao)-[012]|persistentvolumeclaims\/data-(vault|openbao)-[012])$|\/(persistentvolumes|endpoints|endpointslices)\//
+
+/**
+ * Keeps Vault with its data, and removes the operator's host, the backups, the events and the logs.
+ * @param installed the objects after the installation
+ * @param restart all pods are replaced
+ * @returns `false`: something else has changed, or the cluster is not healthy
+ */
+export async function resetVault(
+  cluster: Installation,
+  installed: Inventory,
+  restart: boolean,
+): Promise<boolean> {
+  const { kubernetes, data } = cluster
+  const changed = differences(installed, await takeInventory(kubernetes))
+  if (changed.some((path) => !REPLACEABLE.test(path))) return false
+  if (!(await areAsInstalled(cluster)) || (await cluster.findLeftovers()).length > 0) return false
+  const [, , isClean] = await Promise.all([
+    removeContainers(cluster, (name) => /^(aws$|transit)|-tools$/.test(name)),
+    emptyBucket(data.awsUrl, cluster.names.bucket),
+    areHostsClean(kubernetes),
+    ...cluster.nodes.map((node) => renewPod(cluster, node, restart)),
+  ])
+  if (!isClean) return false
+  await clusterServes(cluster, AbortSignal.timeout(seconds(30)))
+  await forgetHistory(cluster)
+  cluster.touched.clear()
+  return true
+}
+
+/** Whether each pod has the template of the StatefulSet, and each volume has a pod. */
+async function areAsInstalled(cluster: Installation): Promise<boolean> {
+  type Set = { readonly status: { readonly updatedReplicas?: number } }
+  const { kubernetes, namespace, product, nodes } = cluster
+  const set = await kubernetes.get<Set>(
+    `/apis/apps/v1/namespaces/${namespace}/statefulsets/${product}`,
+  )
+  const volumes = await kubernetes.list('/api/v1/persistentvolumes')
+  return set?.status.updatedReplicas === nodes.length && volumes.length === nodes.length
+}
+
+/** The kubelet restarts a container at once only after its first crash. So such a pod is replaced. */
+async function renewPod(cluster: Installation, node: string, always: boolean): Promise<void> {
+  const old = await cluster.pod(node)
+  if (!always && old?.status.containerStatuses?.[0]?.restartCount === 0) return
+  // A short grace period skips the wait of `preStop`. With none, two servers could share the disk.
+  await cluster.kubernetes.call('DELETE', cluster.pathOf(`pods/${node}?gracePeriodSeconds=1`))
+  const isNew = async () => {
+    const now = await cluster.pod(node)
+    if (now?.metadata.uid === old?.metadata.uid) throw new NotYet('it is terminating')
+  }
+  await until(`${node} has a new pod`, isNew, { withinMs: seconds(30), everyMs: 100 })
+  await nodeServes(cluster, node, { withinMs: seconds(60), everyMs: 100 })
+}
+
+/**
+ * Deletes Vault and all other objects that were added to a Kubernetes, and repairs its machines.
+ * @param empty the objects before the installation
+ * @throws {Error} when it does not become as it was
+ */
+export async function emptyKubernetes(cluster: Installation, empty: Inventory): Promise<void> {
+  const { kubernetes } = cluster
+  const repairs = kubernetes.workers.map(async (name) => {
+    await kubernetes.host(name).start()
+    await kubernetes.call('PATCH', `/api/v1/nodes/${name}`, { spec: { unschedulable: null } })
+  })
+  await Promise.all(repairs)
+  const findDamage = async () => {
+    const changed = differences(empty, await takeInventory(kubernetes))
+    // A node loses its taints some seconds after its machine has started.
+    const damaged = changed.find((path) => empty.has(path) && !path.startsWith('/api/v1/nodes/'))
+    if (damaged !== undefined || changed.length === 0) return damaged
+    await deleteAll(
+      kubernetes,
+      changed.filter((path) => !empty.has(path)),
+    )
+    throw new NotYet(`${changed.join(', ')} differ`)
+  }
+  const wait = { withinMs: seconds(20), everyMs: 300 }
+  const damaged = await until('Kubernetes is empty', findDamage, wait)
+  if (damaged !== undefined) throw new Error(`${damaged} was changed`)
+  await Promise.all(kubernetes.workers.map((name) => killContainers(kubernetes.host(name))))
+  await kubernetes.control.script('rm -rf /shared/disks/*')
+  await forgetHistory(cluster)
+  if (!(await areHostsClean(kubernetes))) throw new Error('a host has rules of a fault')
+}
+
+const isNamespace = (path: string): boolean => /^\/api\/v1\/namespaces\/[^/]+$/.test(path)
+
+/**
+ * Deletes objects without waiting for finalizers or grace periods. A namespace that is terminating
+ * accepts no new objects. It is removed in a later call, when it is empty.
+ */
+async function deleteAll(kubernetes: Kubernetes, paths: readonly string[]): Promise<void> {
+  const [namespaces, others] = [paths.filter(isNamespace), paths.filter((p) => !isNamespace(p))]
+  for (const path of namespaces) {
+    const { metadata } = (await kubernetes.call<{ metadata: object }>('DELETE', path)) ?? {}
+    if (others.length > 0 || metadata === undefined) continue
+    await kubernetes.call('DELETE', `${path}/events`)
+    // Its controller would do that only after 5 s.
+    await kubernetes.call('PUT', `${path}/finalize`, { metadata, spec: { finalizers: [] } })
+  }
+  const deletions = others.map(async (path) => {
+    await kubernetes.call('DELETE', `${path}?gracePeriodSeconds=0&propagationPolicy=Background`)
+    await kubernetes.call('PATCH', path, { metadata: { finalizers: null } })
+  })
+  await Promise.all(deletions)
+}
+
+/** An old server must not meet the new ones. The kubelet would wait for it to exit. */
+async function killContainers(worker: Container): Promise<void> {
+  const tasks = '/run/containerd/io.containerd.runtime.v2.task/k8s.io'
+  await worker.script(`kill -KILL $(awk 1 ${tasks}/*/init.pid /dev/null) || true`)
+}
+
+/** Removes the containers of the run, except for the hosts of Kubernetes. */
+export async function removeContainers(
+  { docker, data, kubernetes }: Installation,
+  isKept: (name: string) => boolean = () => false,
+): Promise<void> {
+  const filters = JSON.stringify({ label: [`${RUN}=${data.run}`] })
+  const all = await docker.listContainers({ all: true, filters })
+  const hosts: readonly string[] = ['control', ...kubernetes.workers]
+  const removals = all.map(async ({ Names: [path = ''] }) => {
+    const name = path.replace(`/drill-${data.run}-`, '')
+    if (!hosts.includes(name) && !isKept(name)) await new Container(docker, path.slice(1)).remove()
+  })
+  await Promise.all(removals)
+}
+
+/** Prints what drops, diverts or delays packets on a host or in its pods, except for kube-proxy's own rules. */
+const FIND_RULES = `list='iptables-save; tc qdisc'
+  { sh -c "$list"; for net in /run/netns/*; do nsenter --net=$net sh -c "$list"; done; } 2> /dev/null |
+  grep -E ' -j (DROP|REJECT|REDIRECT)|^qdisc (netem|tbf)' | grep -v '^-A KUBE-' || true`
+
+async function areHostsClean(kubernetes: Kubernetes): Promise<boolean> {
+  const hosts = ['control', ...kubernetes.workers].map(kubernetes.host)
+  const rules = await Promise.all(hosts.map((host) => host.script(FIND_RULES)))
+  return rules.join('') === ''
+}
+
+/** Deletes events and logs. They would be evidence in the next record, and `findLeftovers` reads them. */
+async function forgetHistory({ kubernetes, pathOf }: Installation): Promise<void> {
+  const ofPods = 'find /var/log/pods -type f -exec truncate -cs 0 {} + ; rm -rf /var/log/kept/*'
+  await Promise.all([
+    kubernetes.call('DELETE', pathOf('events')),
+    kubernetes.control.script('truncate -s 0 /run/log/service.log /run/log/exec.log'),
+    ...kubernetes.workers.map((name) => kubernetes.host(name).script(`${ofPods} || true`)),
+  ])
+}

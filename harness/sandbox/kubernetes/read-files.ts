@@ -1,0 +1,80 @@
+import { existsSync } from 'node:fs'
+import { parseDocument } from 'yaml'
+import type { ServerFiles, Servers } from '../../cluster/target.ts'
+import { products } from '../../cluster/vault/products.ts'
+import { readFile } from '../../lib/read-file.ts'
+import { seconds } from '../../lib/time.ts'
+import { messageOf } from '../../lib/until.ts'
+import { WrongInput } from '../../lib/wrong-input.ts'
+import type { Product } from '../../verdict/record/plan.ts'
+import { adaptValues, builtInValues, isAddress } from './values.ts'
+
+/**
+ * Reads the user's Helm values, which hold the configuration of the servers, and checks their chart.
+ * @throws {WrongInput} for values or a chart that the drill cannot use
+ */
+export function readValues({ values, chart }: ServerFiles, product: string | undefined): Servers {
+  if (/^https?:\/\/[^/]*@/.test(chart ?? '')) {
+    throw new WrongInput(
+      'the address in targets.kubernetes.chart has a password, and each run would keep it; name a folder: helm pull --untar',
+    )
+  }
+  if (chart !== undefined && !isAddress(chart)) checkChart(chart, product)
+  const adapted = values ? readFile(values, adaptValues) : undefined
+  const caveats = [
+    ...(chart === undefined ? [BUILT_IN_CHART] : []),
+    ...(adapted?.config === undefined ? [BUILT_IN_TIMING] : []),
+  ]
+  return {
+    options: {
+      kubernetes: { values: builtInValues(), ...adapted?.kubernetes, chart },
+      ...(adapted && { nodes: adapted.nodes }),
+      caveats,
+    },
+    config: adapted?.config,
+    replacements: adapted?.replacements,
+  }
+}
+
+const BUILT_IN_CHART =
+  'the chart is a small one of vault-drill; for the official one, set targets.kubernetes.chart'
+const BUILT_IN_TIMING =
+  'a new leader takes about 3 s here. With the usual performance_multiplier of 5, it takes 13 s; to test yours, set targets.kubernetes.values'
+
+/**
+ * All names follow from the names of the chart and of the product.
+ * @throws {WrongInput} unless the folder has the official chart of this product
+ */
+function checkChart(folder: string, product: string | undefined): void {
+  const file = `${folder}/Chart.yaml`
+  const name = existsSync(file)
+    ? readFile(file, (text) => parseDocument(text).get('name'))
+    : undefined
+  if (!Object.keys(products).some((each) => each === name)) {
+    throw new WrongInput(
+      `${folder} is no folder with the official chart of Vault or OpenBao. This makes one: helm pull hashicorp/vault --untar`,
+    )
+  }
+  if (name !== product) {
+    throw new WrongInput(`${folder} has the chart of ${name}; set server.product to ${name}`)
+  }
+}
+
+/** @throws {WrongInput} unless the repository of a chart responds, and has one for each product */
+export async function checkRepository(
+  { chart: address }: ServerFiles,
+  wanted: readonly { readonly product: Product }[],
+): Promise<void> {
+  if (address === undefined || !isAddress(address)) return
+  const index = `${address.replace(/\/$/, '')}/index.yaml`
+  const text = await fetch(index, { signal: AbortSignal.timeout(seconds(30)) })
+    .then((response) => response.text())
+    .catch((error) => {
+      throw new WrongInput(`${index} is unreachable: ${messageOf(error.cause ?? error)}`)
+    })
+  const missing = wanted.find(({ product }) => !new RegExp(`^ *"?${product}"?:`, 'm').test(text))
+  if (missing === undefined) return
+  throw new WrongInput(
+    `${index} has no chart "${missing.product}"; change targets.kubernetes.chart or server.product`,
+  )
+}

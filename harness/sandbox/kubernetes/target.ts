@@ -1,0 +1,73 @@
+import type { SandboxTarget } from '../../cluster/target.ts'
+import { DEFAULT_PATHS, OFFICIAL_SERVICE } from '../../verdict/record/plan.ts'
+import { podSandboxOf } from './local/install-vault.ts'
+import { nodesOf } from './nodes.ts'
+import { checkRepository, readValues } from './read-files.ts'
+
+/** A Helm release in a disposable Kubernetes with three worker machines. */
+export const KUBERNETES: SandboxTarget = {
+  name: 'kubernetes',
+  title: 'Kubernetes',
+  offers: [
+    'process',
+    'machine',
+    'firewall',
+    'partitions',
+    'awsLink',
+    'load',
+    'applications',
+    'power',
+    'pods',
+    'drain',
+    'namespace',
+    'rebuild',
+    'workloads',
+    'release',
+    'transit',
+  ],
+  operator: { platform: 'kubernetes', stubs: [] },
+  maxNodes: 3,
+  filesOf: ({ targets: { kubernetes } }) => ({
+    values: kubernetes.values,
+    chart: kubernetes.chart,
+  }),
+  read: readValues,
+  checkOnline: checkRepository,
+  completesConfig: true,
+  sandboxOf: podSandboxOf,
+  // The Helm values decide about paths and IDs.
+  namesOf: (site) => ({ ...site, paths: DEFAULT_PATHS, nodeIds: [], service: OFFICIAL_SERVICE }),
+  nodesOf,
+  lacks({ nodes = 3, settings, secondAudit }) {
+    if (nodes > 3) return `${nodes} nodes`
+    return settings || secondAudit ? 'a server configuration of its own' : undefined
+  },
+  obstacle({ isRootless, arch }) {
+    if (isRootless) return 'a rootless Docker cannot run Kubernetes: use one that runs as root'
+    return arch === 'x64'
+      ? undefined
+      : `Kubernetes needs a Docker on x86-64, and this one is ${arch}`
+  },
+  images: ['kubernetes'],
+  cores: 2,
+  // The disasters, and one scenario for each capability: about 20 min on two cores.
+  nightly: [
+    'leader-crash',
+    'pod-deleted',
+    'node-replacement:standby',
+    'network:leader-without-peers',
+    'kms-outage:refused',
+    'drain:your-values',
+    'load-slo:small',
+    'load-slo:leader-killed',
+    'manual-unseal',
+    'runbook:backup',
+    'full-restore',
+    'namespace-lost',
+    'kubernetes-lost',
+    'quorum-loss:disks-lost',
+    'quorum-loss:machines-return',
+    'upgrade:rolling',
+    'upgrade:rolled-back',
+  ],
+}

@@ -1,0 +1,35 @@
+import { findingsInConfig, kmsFinding } from '../../cluster/vault/config-findings.ts'
+import type { Finding } from '../../project/init.ts'
+import { isStandalone, readValues } from './values.ts'
+
+/**
+ * What Helm values say about the cluster: product, version, size, public address and KMS key.
+ * The values are not validated. Of two findings with the same key, the first is the more reliable.
+ * @throws {WrongInput} for a text that is not YAML
+ */
+export function findingsInValues(text: string): readonly Finding[] {
+  const user = readValues(text)
+  const { image, ha, standalone, ingress, route, extraEnvironmentVars } = user.server ?? {}
+  const finding = (key: string, from: string, value?: string | number) =>
+    value ? [{ key, value, from: `server.${from}` }] : []
+  const urlOf = (host?: string) => host && `https://${host}`
+  const product = /openbao/.exec(image?.repository) ?? /vault/.exec(image?.repository)
+  const version = /^v?(\d+\.\d+\.\d+)/.exec(image?.tag)?.[1] ?? image?.tag
+  const keyId = extraEnvironmentVars?.VAULT_AWSKMS_SEAL_KEY_ID
+  const config = isStandalone(user) ? standalone.config : (ha?.raft?.config ?? '')
+  return [
+    ...finding('server.product', 'image.repository', product?.[0]),
+    ...finding('server.version', 'image.tag', version),
+    ...(isStandalone(user)
+      ? finding('server.nodes', 'standalone', 1)
+      : finding('server.nodes', 'ha.replicas', ha?.replicas)),
+    ...finding(
+      'site.address',
+      'ingress.hosts',
+      ingress?.enabled && urlOf(ingress.hosts?.[0]?.host),
+    ),
+    ...finding('site.address', 'route.host', route?.enabled && urlOf(route.host)),
+    ...(keyId ? [kmsFinding(String(keyId), 'VAULT_AWSKMS_SEAL_KEY_ID')] : []),
+    ...findingsInConfig(typeof config === 'string' ? config : JSON.stringify(config)),
+  ]
+}

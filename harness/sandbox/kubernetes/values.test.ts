@@ -1,0 +1,375 @@
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { describe, expect, test } from 'vitest'
+import { parse, parseDocument, stringify } from 'yaml'
+import { explainNoJoin } from '../../cluster/vault/user-config.ts'
+import { configOf } from './local/install-vault.ts'
+import { adaptValues, builtInValues, KEPT } from './values.ts'
+
+const PRODUCTION = `
+global: { tlsDisable: false } # password: planted-secret
+injector: { enabled: true, agentImage: { repository: registry.acme.internal/vault } }
+csi: { enabled: false }
+server:
+  image: { repository: registry.acme.internal/vault, tag: "1.21.4" }
+  extraSecretEnvironmentVars: [{ envName: VAULT_TOKEN, secretName: vault, secretKey: token }]
+  ingress: { enabled: true, hosts: [{ host: vault.acme.internal }] }
+  nodeSelector: { pool: vault }
+  readinessProbe: { periodSeconds: 2 }
+  service: { publishNotReadyAddresses: false }
+  dataStorage: { storageClass: gp3 }
+  ha:
+    enabled: true
+    replicas: 5
+    raft:
+      enabled: true
+      config: |
+        storage "raft" {
+          path = "/vault/data"
+          performance_multiplier = 3
+        }
+        listener "tcp" { address = "[::]:8200" }
+        seal "awskms" {
+          kms_key_id = "alias/production"
+          secret_key = "planted-secret"
+        }
+        max_lease_ttl = "48h"
+        service_registration "kubernetes" {}
+`
+const REGISTRATION = 'service_registration "kubernetes" {}'
+const LISTENER = 'listener "tcp" { address = ":8200" tls_disable = 1 }'
+const adapt = (text: string) => adaptValues(text, 'values.yaml')
+/** The paths that are replaced or left out, of those that the user has. */
+const listedFor = (text: string) =>
+  adapt(text).replacements.flatMap(({ setting, written }) => (written ? setting : []))
+const withConfig = (config: unknown, server = {}, raft = {}) =>
+  stringify({
+    server: { ...server, ha: { enabled: true, raft: { enabled: true, config, ...raft } } },
+  })
+const configFor = (text: string) =>
+  configOf({ product: 'vault', version: '2.0.1' }, { config: adapt(text).config }, {})
+const SMALLEST = 'ha: { enabled: true, raft: { enabled: true } }'
+
+describe('the values of a chart', () => {
+  const { kubernetes, config, replacements } = adapt(PRODUCTION)
+
+  test('lose what only the cloud of the user has, and each such setting is listed', () => {
+    expect(listedFor(PRODUCTION).sort()).toEqual([
+      'injector',
+      'server.dataStorage',
+      'server.extraSecretEnvironmentVars',
+      'server.ha.replicas',
+      'server.image.tag',
+      'server.ingress',
+      'server.nodeSelector',
+    ])
+    expect(replacements).toContainEqual({
+      file: 'values.yaml',
+      setting: 'server.ha.replicas',
+      written: 'replicas: 5',
+      used: 'replicas: 3',
+      reason: 'sandbox',
+    })
+  })
+
+  test('reach the chart as written, except for listed replacements and its own defaults', () => {
+    const leaves = (value: unknown, path = ''): string[] =>
+      value instanceof Object
+        ? Object.entries(value).flatMap(([key, each]) => leaves(each, `${path}${key}.`))
+        : [`${path}=${value}`]
+    const unlisted = (text: string) =>
+      leaves(parse(text)).filter(
+        (leaf) => !replacements.some(({ setting }) => leaf.startsWith(`${setting}.`)),
+      )
+    const expected = [...unlisted(PRODUCTION), ...unlisted(builtInValues())].filter(
+      (leaf) => !leaf.startsWith('server.ha.raft.config.'),
+    )
+    expect(new Set(unlisted(kubernetes.values))).toEqual(new Set(expected))
+  })
+
+  test('keep what decides how Vault behaves in Kubernetes', () => {
+    expect(parse(kubernetes.values)).toMatchObject({
+      global: { tlsDisable: false },
+      server: {
+        readinessProbe: { periodSeconds: 2 },
+        service: { publishNotReadyAddresses: false, type: 'NodePort' },
+      },
+    })
+    expect(configFor(PRODUCTION)).toMatch(/performance_multiplier = 3.*max_lease_ttl = "48h"/s)
+  })
+
+  test('are all known to the built-in chart', () => {
+    const ours = parseDocument(readFileSync(join(import.meta.dirname, 'chart/values.yaml'), 'utf8'))
+    expect(KEPT.filter((path) => !ours.hasIn(path.split('.')))).toEqual([])
+  })
+
+  test('keep the update strategy and the repository', () => {
+    const own = 'updateStrategyType: RollingUpdate, image: { repository: acme/vault, tag: 1.15.2 }'
+    const { server } = parse(adapt(`server: { ${SMALLEST}, ${own} }`).kubernetes.values)
+    expect(server.updateStrategyType).toBe('RollingUpdate')
+    expect(server.image).toEqual({ repository: 'acme/vault' })
+  })
+
+  test('keep no secret', () => {
+    expect(JSON.stringify({ kubernetes, config, replacements })).not.toContain('planted-secret')
+  })
+
+  test.each([
+    ['a configuration that is not used', 'server: { standalone: { config: planted-secret } }'],
+    ['another chart', 'postgresql: { password: planted-secret }'],
+    ['commands after the start', 'server: { postStart: [vault, login, planted-secret] }'],
+    ['a setting that is new in the chart', 'server: { licence: { key: planted-secret } }'],
+  ])('keep no secret of %s', (_, text) => {
+    const own = parse(text)
+    const { server } = parse(PRODUCTION)
+    const all = stringify({
+      global: { tlsDisable: false },
+      ...own,
+      server: { ...server, ...own.server },
+    })
+    expect(JSON.stringify(adapt(all))).not.toContain('planted-secret')
+  })
+
+  test.each([
+    [
+      'are switched off',
+      'ingress: { enabled: false, hosts: [a.example] }, route: { enabled: "-" }',
+    ],
+    ['are empty', 'annotations: {}, extraVolumes: [], priorityClassName: "", hostAliases: null'],
+    [
+      'the chart does not use',
+      'standalone: { enabled: "-", config: "ui = true" }, dev: { root: a }',
+    ],
+    ['the drill has too', 'service: { type: NodePort }'],
+    [
+      'a chart has by itself',
+      'enabled: "-", service: { port: 8200, active: { enabled: true } }, serviceAccount: { create: true }',
+    ],
+  ])('name no settings that %s', (_, text) => {
+    expect(listedFor(`server: { ${SMALLEST}, ${text} }`)).toEqual([])
+  })
+
+  const global = 'global: { tlsDisable: false }'
+  const withTls = JSON.stringify(`storage "raft" {} listener "tcp" {} ${REGISTRATION}`)
+  const ha = `ha: { enabled: true, raft: { enabled: true, config: ${withTls} } }`
+  const server = `server: { ${ha}, preStopSleepSeconds: 9 }`
+  test.each([
+    [
+      'a larger chart, below another part with a server',
+      `${global}\nargo-cd: { server: { replicas: 2 } }\nvault: { global: { tlsDisable: true }, ${server} }`,
+    ],
+    ['a HelmRelease of Flux', `spec: { values: { ${global}, ${server} } }`],
+    ['a text for Argo CD', `helm:\n  values: |\n    ${global}\n    ${server}`],
+    ['the second document of a file', `kind: Namespace\n---\n${global}\n${server}`],
+    [
+      'several documents, which Helm merges',
+      `server: { ${ha}, preStopSleepSeconds: 5 }\n---\n${global}\n---\nserver: { preStopSleepSeconds: 9 }\n---\n`,
+    ],
+  ])('are found in %s', (_, text) => {
+    const { values } = adapt(text).kubernetes
+    expect(parse(values)).toMatchObject({
+      global: { tlsDisable: false },
+      server: { preStopSleepSeconds: 9 },
+    })
+  })
+
+  test.each([
+    { VAULT_SEAL_TYPE: 'gcpckms' },
+    { VAULT_SEAL_TYPE: 'awskms', VAULT_AWSKMS_SEAL_KEY_ID: 'ours' },
+  ])("get the sandbox's KMS for a seal in the variables %j", (extraEnvironmentVars) => {
+    expect(configFor(withConfig('', { extraEnvironmentVars }))).toContain('"alias/vault-unseal"')
+    expect(configFor(withConfig(''))).not.toContain('seal')
+  })
+
+  test('name a configuration that the chart does not read', () => {
+    const ha = `enabled: true, raft: { enabled: true }, config: 'storage "raft" {}'`
+    expect(listedFor(`server: { ha: { ${ha} } }`)).toEqual(['server.ha.config'])
+  })
+
+  test.each([
+    ['server.authDelegator.enabled', 'authDelegator: { enabled: false }'],
+    ['server.service.enabled', 'service: { enabled: false }'],
+    ['server.service.active.enabled', 'service: { active: { enabled: false } }'],
+    [
+      'server.serviceAccount.serviceDiscovery.enabled',
+      'serviceAccount: { serviceDiscovery: { enabled: false } }',
+    ],
+  ])('name %s, which the drill has, and the user has switched off', (path, text) => {
+    expect(listedFor(`server: { ${SMALLEST}, ${text} }`)).toEqual([path])
+  })
+
+  test('keep what an anchor stands for', () => {
+    const values = `
+      probe: &probe { livenessProbe: { enabled: true } }
+      server: { <<: *probe, ${SMALLEST} }`
+    const adapted = adapt(values)
+    expect(listedFor(values)).toEqual(['probe'])
+    expect(parse(adapted.kubernetes.values).server.livenessProbe).toEqual({ enabled: true })
+  })
+
+  test.each([
+    ['a map', '{ nodeAffinity: { required: [pool] }, podAntiAffinity: { preferred: [apart] } }'],
+    [
+      'a text',
+      '"nodeAffinity:\\n  required: [pool]\\n\\npodAntiAffinity:\\n  preferred: [apart]\\n"',
+    ],
+  ])("lose rules for the user's hosts that are %s", (_, affinity) => {
+    const adapted = adapt(`server: { ${SMALLEST}, affinity: ${affinity} }`)
+    expect(adapted.replacements.at(-1)?.written).toMatch(/^affinity: nodeAffinity/)
+    const kept = parse(parse(adapted.kubernetes.values).server.affinity)
+    expect(kept).toEqual({ podAntiAffinity: { preferred: ['apart'] } })
+  })
+
+  test.each([
+    [
+      'livenessProbe',
+      '{ enabled: true, execCommand: [sh, -c, /vault/userconfig/alive/run.sh] }, extraVolumes: [{ name: alive }]',
+    ],
+    ['preStop', '[/scripts/stop.sh], volumeMounts: [{ mountPath: /scripts }]'],
+  ])('lose a %s that needs a file of a volume', (name, text) => {
+    const { kubernetes, replacements } = adapt(`server: { ${SMALLEST}, ${name}: ${text} }`)
+    expect(replacements.at(-1)?.setting).toBe(`server.${name}`)
+    expect(parse(kubernetes.values).server).not.toHaveProperty(name)
+  })
+
+  test('find the pods of the drill by labels that have the names of the user', () => {
+    const labels = { 'app.kubernetes.io/instance': 'vault-prod', component: 'server' }
+    const expressions = Object.entries(labels).map(([key, value]) => {
+      return { key, operator: 'In', values: [value] }
+    })
+    const term = { labelSelector: { matchLabels: labels, matchExpressions: expressions } }
+    const affinity = { podAntiAffinity: { required: [term] } }
+    const own = { ...parse(PRODUCTION).server, affinity, topologySpreadConstraints: [term] }
+    const template = stringify(affinity).replaceAll('vault-prod', '{{ template "vault.name" . }}')
+    for (const text of [own, { ...own, affinity: template }]) {
+      const { values } = adapt(
+        stringify({ global: { tlsDisable: false }, server: text }),
+      ).kubernetes
+      expect(values.match(/vault-prod|\{\{ .Release.Name \}\}/g)).toEqual(
+        Array(4).fill('{{ .Release.Name }}'),
+      )
+    }
+  })
+
+  test('lose templates that only the official charts have', () => {
+    const affinity = 'podAntiAffinity: { app: {{ template "vault.name" . }} }'
+    const own = stringify({ server: { ...parse(`{ ${SMALLEST} }`), affinity } })
+    expect(adapt(own).kubernetes.values).toContain('{ app: {{ .Release.Name }} }')
+  })
+
+  test('lose topology spread over what only the hosts of the user have', () => {
+    const keys = ['kubernetes.io/hostname', 'karpenter.sh/capacity-type']
+    const rules = keys.map((topologyKey) => ({ maxSkew: 1, topologyKey }))
+    const own = `topologySpreadConstraints: ${JSON.stringify(rules)}`
+    const { kubernetes, replacements } = adapt(`server: { ${SMALLEST}, ${own} }`)
+    expect(replacements.at(-1)?.written).toContain('karpenter.sh/capacity-type')
+    const kept = parse(parse(kubernetes.values).server.topologySpreadConstraints)
+    expect(kept).toEqual(rules.slice(0, 1))
+  })
+
+  test("lose the port of the clients' listener, and keep a wrong one", () => {
+    const hcl = `storage "raft" {} ${LISTENER.replace('8200', '8300')} ${REGISTRATION}`
+    const text = withConfig(hcl, { readinessProbe: { port: 8300 }, livenessProbe: { port: 9999 } })
+    expect(listedFor(text)).toEqual(['server.readinessProbe.port'])
+    expect(adapt(text).kubernetes.values.match(/8300|9999/g)).toEqual(['9999'])
+  })
+
+  test('get no node IDs, and are refused when all pods have the same one', () => {
+    const withId = (id: string, raft = {}) =>
+      withConfig(`storage "raft" { node_id = "${id}" } ${LISTENER} ${REGISTRATION}`, {}, raft)
+    expect(adapt(withId('HOSTNAME')).kubernetes.values).not.toContain('setNodeId')
+    expect(configFor(withId('HOSTNAME'))).toContain('node_id = "HOSTNAME"')
+    expect(() => adapt(withId('a'))).toThrow('all pods get this node_id')
+    expect(() => adapt(withId('a', { setNodeId: true }))).not.toThrow()
+  })
+
+  test('keep a misplaced retry_join, with its line in the file', () => {
+    const file = join(import.meta.dirname, '../../../tests/cases/retry-join-misplaced/values.yaml')
+    const text = readFileSync(file, 'utf8')
+    expect(configFor(text).match(/^ *retry_join/gm)).toEqual(['retry_join'])
+    expect(explainNoJoin(adapt(text).config)).toContain('line 17 of values.yaml')
+  })
+
+  test('are refused when the listener and global.tlsDisable disagree', () => {
+    expect(() => adapt(`global: { tlsDisable: false }\nserver: { ${SMALLEST} }`)).toThrow(
+      'the listener has no TLS, but global.tlsDisable is false',
+    )
+  })
+
+  test('are read as Helm reads them, where yes is true', () => {
+    const own = 'ha: { enabled: yes, raft: { enabled: on } }, extraLabels: { audited: "yes" }'
+    const { values } = adapt(`server: { ${own} }`).kubernetes
+    expect(parse(values, { version: '1.1' }).server.extraLabels).toEqual({ audited: 'yes' })
+  })
+
+  test('lose a disruption budget for more nodes', () => {
+    const ha = 'enabled: true, raft: { enabled: true }, disruptionBudget: { maxUnavailable: 2 }'
+    const budget = 'server.ha.disruptionBudget.maxUnavailable'
+    const five = adapt(`server: { ha: { ${ha}, replicas: 5 } }`)
+    expect(listedFor(`server: { ha: { ${ha}, replicas: 5 } }`)).toEqual([
+      'server.ha.replicas',
+      budget,
+    ])
+    expect(five.kubernetes.values).not.toContain('maxUnavailable')
+    expect(adapt(`server: { ha: { ${ha} } }`).kubernetes.values).toContain('maxUnavailable')
+  })
+
+  test('are refused when no Service could find the leader', () => {
+    const text = withConfig(`storage "raft" {} ${LISTENER}`)
+    expect(() => adapt(text)).toThrow('no Service can find the leader')
+  })
+
+  test.each([
+    [
+      '{{ include "vault.fullname" $ }}-{{ $i }}.{{ .Release.Name }}-internal',
+      'vault-0.vault-internal vault-1.vault-internal vault-2.vault-internal',
+    ],
+    ['{{ .Release.Name }}-1.{{ .Release.Name }}-internal', 'vault-1.vault-internal'],
+    ['prod-2.prod-internal.security.svc.cluster.local', 'vault-2.vault-internal'],
+    ['prod-active', 'vault-active'],
+    ['vault-0', 'vault-0'],
+  ])('may join %s', (host, expected) => {
+    const hcl = `storage "raft" {
+      {{- range $i := until 3 }}
+      retry_join { leader_api_addr = "http://${host}:8200" }
+      {{- end }}
+    }
+    ${LISTENER} ${REGISTRATION}`
+    expect(
+      configFor(withConfig(hcl))
+        .match(/(?<=http:\/\/)[^:]+/g)
+        ?.join(' '),
+    ).toBe(expected)
+  })
+
+  test('are refused when there is only one node, or no YAML', () => {
+    expect(() => adapt('server: {}')).toThrow(/^server\.ha\.enabled is not true.*: helm get/)
+    expect(() => adapt('server: { ha: { enabled: no } }')).toThrow('set it to true')
+    expect(() => adapt('server: [')).toThrow(/at line 1, column \d+\. Is it a template/)
+    const inPods = `server: { ${SMALLEST}, dataStorage: { enabled: false } }`
+    expect(() => adapt(inPods)).toThrow('server.dataStorage.enabled is not true')
+  })
+})
+
+test('a budget for five nodes is replaced when it was left out already', () => {
+  const ha = 'enabled: true, raft: { enabled: true }, replicas: 5'
+  const budget = 'disruptionBudget: { maxUnavailable: 2, note: /tls }'
+  const text = `server: { volumeMounts: [{ mountPath: /tls }], ha: { ${ha}, ${budget} } }`
+  expect(adapt(text).kubernetes.values).not.toContain('maxUnavailable')
+})
+
+test('empty values of another kind count as missing, as in the charts', () => {
+  const empty = 'extraEnvironmentVars: [], volumeMounts: "", extraVolumes: {}'
+  const text = `server: { ${empty}, ha: { enabled: true, raft: { enabled: true } } }`
+  expect(listedFor(text)).toEqual([])
+})
+
+test.each([
+  [1, 1, []],
+  [5, 3, ['replicas: 3']],
+])('ha.replicas: %i gives %i nodes', (replicas, nodes, used) => {
+  const text = `server: { ha: { enabled: true, replicas: ${replicas}, raft: { enabled: true } } }`
+  const adapted = adaptValues(text, 'values.yaml')
+  const changed = adapted.replacements.filter(({ setting }) => setting === 'server.ha.replicas')
+  expect([adapted.nodes, changed.map((each) => each.used)]).toEqual([nodes, used])
+})

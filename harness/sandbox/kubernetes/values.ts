@@ -1,0 +1,528 @@
+import { createHash } from 'node:crypto'
+import { Document, parseAllDocuments, parseDocument, stringify } from 'yaml'
+import { z } from 'zod'
+import { block, scalar } from '../../cluster/vault/adapt-config.ts'
+import {
+  autoUnsealOf,
+  BadConfig,
+  listenersOf,
+  readUserConfig,
+  settingsAt,
+  storageOf,
+  valueAt,
+} from '../../cluster/vault/user-config.ts'
+import { checkShape, Scalar } from '../../lib/check-shape.ts'
+import { WrongInput } from '../../lib/wrong-input.ts'
+import { plainValueOf } from '../../lib/yaml.ts'
+import type { KubernetesOptions, Replacement, UserConfig } from '../../verdict/record/plan.ts'
+
+/**
+ * The values that decide how Vault behaves in Kubernetes. They are stored in each run's plan, so
+ * none may be a secret. The built-in chart supports them all.
+ */
+export const KEPT = [
+  'global.tlsDisable',
+  'server.affinity',
+  'server.extraLabels',
+  'server.ha.disruptionBudget',
+  'server.ha.raft.setNodeId',
+  'server.image.pullPolicy',
+  'server.image.registry',
+  'server.image.repository',
+  'server.livenessProbe',
+  'server.podManagementPolicy',
+  'server.preStop',
+  'server.preStopSleepSeconds',
+  'server.readinessProbe',
+  'server.service.publishNotReadyAddresses',
+  'server.terminationGracePeriodSeconds',
+  'server.tolerations',
+  'server.topologySpreadConstraints',
+  'server.updateStrategyType',
+]
+
+/** Values that the sandbox sets. Except for `ADDED`, they are the defaults of the official charts. */
+const SANDBOX_VALUES: Readonly<Record<string, unknown>> = {
+  csi: { enabled: false },
+  'global.enabled': true,
+  injector: { enabled: false },
+  'server.authDelegator.enabled': true,
+  'server.dataStorage': { mountPath: '/vault/data' },
+  'server.enabled': true,
+  'server.ha.enabled': true,
+  'server.ha.raft.enabled': true,
+  'server.ha.replicas': 3,
+  'server.service.active.enabled': true,
+  'server.service.enabled': true,
+  'server.service.externalTrafficPolicy': 'Cluster',
+  'server.service.instanceSelector.enabled': true,
+  'server.service.port': 8200,
+  'server.service.standby.enabled': true,
+  'server.service.targetPort': 8200,
+  'server.service.type': 'NodePort',
+  'server.serviceAccount.create': true,
+  'server.serviceAccount.serviceDiscovery.enabled': true,
+}
+
+const ADDED = ['injector', 'server.dataStorage', 'server.service.type']
+
+export const CONFIG = 'server.ha.raft.config'
+const STANDALONE_CONFIG = 'server.standalone.config'
+export const REPLICAS = 'server.ha.replicas'
+export const TAG = 'server.image.tag'
+
+/** Values that `installVault` sets, and what they hold. */
+const SET_AT_INSTALL: Readonly<Record<string, string>> = {
+  'server.extraEnvironmentVars': '<KMS endpoint and credentials; with TLS, the CA file>',
+  'server.service.activeNodePort': '<port of the clients>',
+  'server.volumeMounts': '<certificates, KMS plugin>',
+  'server.volumes': '<certificates, KMS plugin>',
+}
+
+/** Whatever the user or a procedure has there. */
+export const ALWAYS_REPLACED = [...ADDED, CONFIG, ...Object.keys(SET_AT_INSTALL)]
+
+/** The sandbox sets these at first. A procedure may then choose other values. */
+const INITIAL = [TAG, REPLICAS, 'server.service.targetPort']
+
+/** Dev, standalone and non-Raft settings: the chart ignores them in Raft mode. */
+const UNUSED = ['server.dev', 'server.ha.config', 'server.standalone']
+
+/** The sandbox runs a standalone server as the only replica of these, for the Service of the leader. */
+const FOR_STANDALONE = ['server.ha.enabled', 'server.ha.raft.enabled', REPLICAS]
+
+/** What must be enabled, with the chart's defaults. */
+const NEEDED = {
+  'server.dataStorage.enabled': true,
+  'server.ha.enabled': false,
+  'server.ha.raft.enabled': false,
+}
+
+const REGISTRATION = 'service_registration "kubernetes"'
+/** Helm merges several files, and what `--set` adds. Argo CD leaves no release that Helm knows. */
+const HELM_GOT =
+  'helm get values vault -n vault > all.yaml (with Argo CD: your files in one, with a line --- between them)'
+/** That of the official charts, for values without one. */
+const DEFAULT_CONFIG = `ui = true
+listener "tcp" {
+  tls_disable     = 1
+  address         = "[::]:8200"
+  cluster_address = "[::]:8201"
+}
+storage "raft" { path = "/vault/data" }
+${REGISTRATION} {}`
+
+/** Helm reads YAML 1.1, where `yes` is true. So a text "yes" has to keep its quotes. */
+const AS_HELM = { version: '1.1' } as const
+const FOR_HELM = { compat: 'yaml-1.1' }
+/** Rules about nodes and pods of the user's cluster. Here they would leave all pods pending. */
+const FOREIGN = {
+  'server.affinity': /^(nodeAffinity|podAffinity):/,
+  'server.topologySpreadConstraints':
+    /topologyKey: +["']?((?!kubernetes\.io\/hostname|topology\.kubernetes\.io\/zone)[\w./-]+)/,
+}
+
+/** Charts skip `""`, `false` and `[]` as they skip a missing value. */
+const unlessEmpty = (schema: z.ZodType) =>
+  z.preprocess(
+    (value) => (!value || (Array.isArray(value) && value.length === 0) ? undefined : value),
+    schema.optional(),
+  )
+
+const mapOf = (fields: z.ZodRawShape) => unlessEmpty(z.object(fields))
+
+/** Charts iterate over a list and a map in the same way. */
+const itemsOf = (fields: z.ZodRawShape) =>
+  unlessEmpty(
+    z.preprocess(
+      (items) => (items instanceof Object ? Object.values(items) : items),
+      z.array(z.object(fields)),
+    ),
+  )
+
+/** Only the fields that we read. Helm validates the rest. */
+const Values = z.object({
+  server: mapOf({
+    image: mapOf({ tag: Scalar }),
+    volumeMounts: itemsOf({ mountPath: Scalar }),
+    extraVolumes: itemsOf({ name: Scalar, path: Scalar }),
+    extraSecretEnvironmentVars: itemsOf({ envName: Scalar }),
+    extraEnvironmentVars: mapOf({ VAULT_SEAL_TYPE: Scalar, BAO_SEAL_TYPE: Scalar }),
+    readinessProbe: mapOf({ port: Scalar }),
+    livenessProbe: mapOf({ port: Scalar }),
+    dataStorage: mapOf({ enabled: Scalar }),
+    standalone: mapOf({ enabled: Scalar }),
+    ha: mapOf({ enabled: Scalar, raft: mapOf({ enabled: Scalar }) }),
+  }),
+})
+
+/** Whether a chart comes from a repository, and not from a folder. */
+export const isAddress = (chart = ''): boolean => /^https?:\/\//.test(chart)
+
+/**
+ * The values of the Vault chart in a YAML text, which may have several documents.
+ * @throws {WrongInput} for invalid YAML, and for a value of the wrong type
+ */
+export function readValues(text: string): Yaml {
+  const written = [...parseAllDocuments(text, AS_HELM)]
+  const [error] = written.flatMap(({ errors }) => errors)
+  if (error !== undefined) {
+    const [says] = error.message.split(':\n')
+    throw new WrongInput(`${says}. Is it a template? Name the file that was rendered from it`)
+  }
+  const documents: readonly Yaml[] = written.map((each) => plainValueOf(each, text) ?? {})
+  const plain = documents.filter(({ kind }) => kind === undefined)
+  const user = findValues([plain.reduce(merge, {}), ...documents]) ?? {}
+  checkShape(Values, user)
+  return user
+}
+
+/** The values for a project that has none. */
+export const builtInValues = (): string => String(sandboxValues())
+
+function sandboxValues(): Document {
+  const values = new Document({}, FOR_HELM)
+  for (const [path, value] of Object.entries(SANDBOX_VALUES)) setValue(values, path, value)
+  return values
+}
+
+/** Without aliases: their anchor may be in a part that is left out. */
+const setValue = (values: Document, path: string, value: unknown): void =>
+  values.setIn(path.split('.'), values.createNode(value, { aliasDuplicateObjects: false }))
+
+/**
+ * Adapts chart values to the sandbox's Kubernetes.
+ * @param text YAML, as `helm install --values` reads it
+ * @param file its name in messages
+ * @returns also the servers' configuration, their number here, and each difference from the values
+ * @throws {WrongInput} for invalid YAML, for a Vault without integrated storage, and for HA without
+ *   service registration
+ */
+export function adaptValues(
+  text: string,
+  file: string,
+): {
+  readonly kubernetes: KubernetesOptions
+  readonly config: UserConfig
+  readonly nodes: 1 | 3
+  readonly replacements: readonly Replacement[]
+} {
+  const user = readValues(text)
+  const get = (path: string) => path.split('.').reduce<Yaml>((value, name) => value?.[name], user)
+  const isAlone = isStandalone(user)
+  checkNeeded(get, isAlone)
+  const config = configIn(user, text, file)
+  const nodes = nodesIn(user)
+  const values = sandboxValues()
+  const differences = [
+    ...replacedBySandbox(get, nodes, isAlone),
+    ...leftOutOf(user, get),
+    ...copyKept(get, values),
+    ...removeMisfits(get, values, config, nodes),
+    ...adaptScheduling(get, values),
+  ]
+  const replaced = differences
+    .map(({ setting }) => setting)
+    .filter((path) => !INITIAL.includes(path) || (isAlone && path === REPLICAS))
+  const written = INITIAL.filter((path) => get(path)).map((path) => [path, String(get(path))])
+  const hcl = get(isAlone ? STANDALONE_CONFIG : CONFIG)
+  if (typeof hcl === 'string') written.push([CONFIG, digestOf(hcl)])
+  // Only a standalone server can lack it.
+  const added = isRegistered(config) ? [] : [block('service_registration', ['kubernetes'], [])]
+  const additions = added.map(
+    ({ name }): Difference => ({ setting: name, used: `${REGISTRATION} {}`, reason: 'sandbox' }),
+  )
+  return {
+    kubernetes: { values: String(values), replaced, written: Object.fromEntries(written) },
+    config: { ...config, settings: [...config.settings, ...added] },
+    nodes,
+    replacements: [...differences, ...additions].map((each) => ({ file, ...each })),
+  }
+}
+
+/** The chart's mode without HA. Its default configuration has file storage, so only one that is written counts. */
+export const isStandalone = ({ server }: Yaml): boolean =>
+  String(server?.ha?.enabled) !== 'true' &&
+  String(server?.standalone?.enabled) !== 'false' &&
+  Boolean(server?.standalone?.config)
+
+/** The sandbox has three hosts, so any larger cluster gets three nodes. */
+const nodesIn = (user: Yaml): 1 | 3 =>
+  isStandalone(user) || String(user.server.ha.replicas) === '1' ? 1 : 3
+
+const isRegistered = (config: UserConfig): boolean =>
+  settingsAt(config, 'service_registration').some(({ labels }) => labels[0] === 'kubernetes')
+
+/** SHA-256, in hex. */
+export const digestOf = (text: string): string => createHash('sha256').update(text).digest('hex')
+
+/** The user's value at a path, such as `server.ha.enabled`. */
+type Get = (path: string) => Yaml
+
+type Difference = Omit<Replacement, 'file'>
+
+function difference(
+  setting: string,
+  reason: Replacement['reason'],
+  written?: string,
+  used?: string,
+): Difference {
+  const name = setting.split('.').at(-1)
+  return {
+    setting,
+    ...(written !== undefined && { written: `${name}: ${written}` }),
+    ...(used !== undefined && { used: `${name}: ${used}` }),
+    reason,
+  }
+}
+
+function checkNeeded(get: Get, isAlone: boolean): void {
+  for (const [path, usual] of Object.entries(NEEDED)) {
+    if (String(get(path) ?? usual) === 'true' || (isAlone && FOR_STANDALONE.includes(path)))
+      continue
+    const wayOut =
+      get(path) === false
+        ? 'To test your other values, set it to true in a copy of the file'
+        : `If your cluster has that, put all values of the release into the file that targets.kubernetes.values names: ${HELM_GOT}`
+    throw new WrongInput(
+      `${path} is not true: the drill needs integrated storage on disks, in server.ha.raft or in ${STANDALONE_CONFIG}. ${wayOut}`,
+    )
+  }
+}
+
+function replacedBySandbox(get: Get, nodes: number, isAlone: boolean): readonly Difference[] {
+  const added = isAlone ? [...ADDED, ...FOR_STANDALONE] : ADDED
+  const fixed = Object.entries<unknown>({ ...SANDBOX_VALUES, [REPLICAS]: nodes }).flatMap(
+    ([path, used]) => {
+      // A chart replaces `-` with its default.
+      const written = get(path) === '-' ? undefined : (get(path) ?? undefined)
+      const isSame = show(written) === show(used) || (isOff(used) && written?.enabled === false)
+      if (written === undefined ? !added.includes(path) : isSame) return []
+      // The settings of other components may hold secrets.
+      const isPlain =
+        written === undefined || path.startsWith('server.') || !(used instanceof Object)
+      return difference(path, 'sandbox', isPlain ? show(written) : HIDDEN, show(used))
+    },
+  )
+  const atInstall = Object.entries(SET_AT_INSTALL).map(([path, used]) =>
+    difference(path, 'sandbox', isOff(get(path)) ? undefined : HIDDEN, used),
+  )
+  const tag = get(TAG) ? show(get(TAG)) : undefined
+  return [...fixed, difference(TAG, 'sandbox', tag, '<the release of the run>'), ...atInstall]
+}
+
+/** Settings that only the user's cluster can serve, or that the chart does not read. */
+function leftOutOf(user: Yaml, get: Get): readonly Difference[] {
+  const handled = [...KEPT, ...UNUSED, ...ALWAYS_REPLACED, TAG, ...Object.keys(SANDBOX_VALUES)]
+  const foreign = settingsIn(user)
+    .filter((path) => !handled.includes(path))
+    .map((path) => difference(path, 'outside-service', HIDDEN))
+  // A frequent mistake. No chart warns of it.
+  const isMisplaced = !get(CONFIG) && /^\s*storage +"raft"/m.test(get('server.ha.config'))
+  return isMisplaced ? [...foreign, difference('server.ha.config', 'unread', HIDDEN)] : foreign
+}
+
+/** Copies `KEPT` into `values`. Without its script, a probe would put each server into a crash loop. */
+function copyKept(get: Get, values: Document): readonly Difference[] {
+  const folders = foldersOf(get('server'))
+  const leftOut: Difference[] = []
+  for (const path of KEPT.filter((each) => get(each) !== undefined)) {
+    const needsVolume = !isOff(get(path)) && folders.some((each) => show(get(path)).includes(each))
+    if (needsVolume && !path.startsWith('server.image.')) {
+      leftOut.push(difference(path, 'outside-service', HIDDEN))
+    } else setValue(values, path, get(path))
+  }
+  return leftOut
+}
+
+/** Removes from `values` what fits only the user's number of replicas, or their port. */
+function removeMisfits(
+  get: Get,
+  values: Document,
+  config: UserConfig,
+  nodes: number,
+): readonly Difference[] {
+  // A disruption budget for five replicas would allow evicting two of three.
+  const budget = 'server.ha.disruptionBudget.maxUnavailable'
+  const isForOthers = Number(get(REPLICAS) ?? 3) !== nodes && (get(budget) ?? '') !== ''
+  // The client listener has the port 8200 here. With a probe of another port, no pod would be ready.
+  const [{ port: clientPort } = { port: 8200 }] = listenersOf(config)
+  const ports = ['server.readinessProbe.port', 'server.livenessProbe.port'].filter(
+    (port) => clientPort !== 8200 && String(get(port)) === String(clientPort),
+  )
+  const misfits = (isForOthers ? [budget, ...ports] : ports).filter((path) =>
+    values.hasIn(path.split('.')),
+  )
+  for (const path of misfits) values.deleteIn(path.split('.'))
+  return misfits.map((path) => difference(path, 'sandbox', show(get(path))))
+}
+
+/** Writes the scheduling rules into `values`, without those in `FOREIGN`. */
+function adaptScheduling(get: Get, values: Document): readonly Difference[] {
+  const oneLine = (rules: string) => rules.replaceAll(/\s+/g, ' ').trim()
+  const changed: Difference[] = []
+  for (const [path, foreign] of Object.entries(FOREIGN)) {
+    if (get(path) === undefined) continue
+    const written = typeof get(path) === 'string' ? get(path) : stringify(get(path), FOR_HELM)
+    const used = withReleaseName(written).replace(/^\S.*\n?(?:[ \t].*\n?|\n)*/gm, (rule) =>
+      foreign.test(rule) ? '' : rule,
+    )
+    setValue(values, path, used)
+    if (used === written) continue
+    changed.push(difference(path, 'sandbox', oneLine(written), oneLine(used) || '""'))
+  }
+  return changed
+}
+
+/** In place of a value that may be a secret. */
+const HIDDEN = '…'
+
+const show = (value: unknown): string => (typeof value === 'string' ? value : JSON.stringify(value))
+
+/**
+ * Scheduling rules as a Helm template. Here the release and chart are named after the product, so a
+ * rule with another name would match no pod.
+ */
+const withReleaseName = (rules: string): string =>
+  rules
+    .replace(
+      /(app\.kubernetes\.io\/(?:name|instance)["']?(?::|\s+operator: In\s+values:\s*[-[]) *)["']?(?:\{\{.*?\}\}|[\w.-]+)["']?/g,
+      '$1"{{ .Release.Name }}"',
+    )
+    // The built-in chart has no such named templates.
+    .replace(/\{\{[^}]*"(vault|openbao)\.(full)?name"[^}]*\}\}/g, '{{ .Release.Name }}')
+
+/** Any YAML value. */
+type Yaml = ReturnType<Document['toJS']>
+
+/**
+ * Finds the values of this chart: those with `server.ha` or `server.standalone`.
+ * They may be a part of a larger chart, or
+ * of an object for Flux or Argo CD, there also as a text. As in Helm, `global` of a larger chart wins.
+ */
+function findValues(place: Yaml, outer = {}): Yaml {
+  const isText = typeof place === 'string' && /^ *server:/m.test(place)
+  const all = isText ? readText(place) : place
+  if (typeof all !== 'object' || all === null) return undefined
+  const global = { ...all.global, ...outer }
+  if (all.server?.ha || all.server?.standalone) return { ...all, global }
+  return Object.values(all)
+    .map((each) => findValues(each, global))
+    .find((found) => found !== undefined)
+}
+
+/** Helm merges the documents of a file like that. */
+function merge(a: Yaml, b: Yaml): Yaml {
+  if (![a, b].every((each) => each instanceof Object && !Array.isArray(each))) return b
+  const merged = Object.entries(b).map(([key, each]) => [key, merge(a[key], each)])
+  return { ...a, ...Object.fromEntries(merged) }
+}
+
+/** A text with a line `server:` may also be the configuration of another program. */
+function readText(text: string): Yaml {
+  try {
+    return plainValueOf(parseDocument(text, { ...AS_HELM, logLevel: 'error' }), text)
+  } catch {
+    return undefined
+  }
+}
+
+/**
+ * The servers' configuration in the values, with the line numbers of the file where it is a block of
+ * text there. Helm templates become `{{}}`; most are in `retry_join`.
+ */
+function configIn(user: Yaml, text: string, file: string): UserConfig {
+  const { server, global } = user
+  const isAlone = isStandalone(user)
+  const raft = isAlone ? server.standalone.config : server.ha.raft.config || DEFAULT_CONFIG
+  const hcl: string = typeof raft === 'string' ? raft : JSON.stringify(raft)
+  const offset = offsetOf(hcl, text)
+  const key = isAlone ? STANDALONE_CONFIG : CONFIG
+  const place = raft === DEFAULT_CONFIG ? `the chart's default of ${key}` : key
+  const refuse = (line: number | undefined, problem: string): never => {
+    const where = [line && `line ${line}`, (!line || offset === undefined) && place]
+    throw new WrongInput(`${where.filter(Boolean).join(' of ')}: ${problem}`)
+  }
+  const plain = hcl
+    .replace(/^[ \t]*\{\{-? *(range|end)\b.*\}\}[ \t]*$/gm, '')
+    .replace(/\{\{.*?\}\}/g, '{{}}')
+  let config: UserConfig
+  try {
+    const name = offset === undefined ? `${place} in ${file}` : file
+    config = readUserConfig('\n'.repeat(offset ?? 0) + plain, name)
+  } catch (error) {
+    if (error instanceof BadConfig) return refuse(error.line, error.problem)
+    if (error instanceof WrongInput) return refuse(undefined, error.message)
+    throw error
+  }
+  if (!isAlone && !isRegistered(config)) {
+    refuse(undefined, `it has no ${REGISTRATION} {}, so no Service can find the leader; add it`)
+  }
+  const [listener] = listenersOf(config)
+  const tlsDisable = String(global?.tlsDisable ?? true)
+  if (listener?.hasTls === (tlsDisable === 'true')) {
+    refuse(
+      listener.block.line,
+      `the listener has ${listener.hasTls ? '' : 'no '}TLS, but global.tlsDisable is ${tlsDisable}; correct one of them`,
+    )
+  }
+  const [nodeId] = settingsAt(storageOf(config), 'node_id')
+  const isFixed = nodeId !== undefined && !/HOSTNAME|POD_IP/.test(nodeId.value ?? '')
+  if (isFixed && nodesIn(user) > 1 && String(server.ha.raft.setNodeId) !== 'true') {
+    refuse(nodeId?.line, 'all pods get this node_id; remove it, and set server.ha.raft.setNodeId')
+  }
+  return withSealVariables(config, server)
+}
+
+/** How many lines of `text` are above `part`, which is indented there. */
+function offsetOf(part: string, text: string): number | undefined {
+  const linesOf = (each: string) => each.split('\n').map((line) => line.trim())
+  const [wanted, lines] = [linesOf(part.trimEnd()), linesOf(text)]
+  const at = lines.findLastIndex((_, i) => wanted.every((line, j) => lines[i + j] === line))
+  return at < 0 ? undefined : at
+}
+
+/** The sandbox replaces the pods' variables. So what they say about the seal goes into its block. */
+function withSealVariables(config: UserConfig, server: Yaml): UserConfig {
+  const { VAULT_SEAL_TYPE, BAO_SEAL_TYPE, ...others } = server.extraEnvironmentVars || {}
+  const type = VAULT_SEAL_TYPE ?? BAO_SEAL_TYPE
+  const secrets: readonly Yaml[] = Object.values(server.extraSecretEnvironmentVars || {})
+  const names = [...Object.keys(others), ...secrets.map(({ envName }) => envName)]
+  const keyName = names.find((name) => /^(VAULT|BAO)_AWSKMS_SEAL_KEY_ID$/.test(name))
+  const written = autoUnsealOf(config)
+  const seal = written ?? (type === undefined ? undefined : block('seal', [String(type)], []))
+  if (seal === undefined) return config
+  const hasKey = keyName === undefined || valueAt(seal, 'kms_key_id') !== undefined
+  const settings = [
+    ...(seal.settings ?? []),
+    ...(hasKey ? [] : [scalar('kms_key_id', `$${keyName}`)]),
+  ]
+  const rest = config.settings.filter((each) => each !== written)
+  return { ...config, settings: [...rest, { ...seal, settings }] }
+}
+
+type Mounts = readonly { readonly [name: string]: string }[] | null
+
+/** Mount points of the user's volumes, which do not exist here. */
+const foldersOf = ({ volumeMounts, extraVolumes }: Readonly<Record<string, Mounts>>) => [
+  ...Object.values(volumeMounts ?? []).map(({ mountPath }) => String(mountPath)),
+  ...Object.values(extraVolumes ?? []).map(({ path = '/userconfig', name }) => `${path}/${name}`),
+]
+
+/** The paths of all settings that do something, such as `server.ingress`. */
+function settingsIn(value: unknown, path = ''): readonly string[] {
+  if (isOff(value)) return []
+  const start = path === '' ? '' : `${path}.`
+  const isGroup = [...KEPT, CONFIG, ...Object.keys(SANDBOX_VALUES)].some((name) =>
+    name.startsWith(start),
+  )
+  if (!isGroup || typeof value !== 'object') return [path]
+  return Object.entries(value ?? {}).flatMap(([name, each]) => settingsIn(each, `${start}${name}`))
+}
+
+/** Values files often repeat all defaults of the chart. */
+const isOff = (value: unknown): boolean =>
+  ['', '-', false, null, undefined].includes(value as string) ||
+  (typeof value === 'object' &&
+    value !== null &&
+    (('enabled' in value && value.enabled === false) || Object.values(value).every(isOff)))

@@ -1,0 +1,163 @@
+/** Reads and extends a snapshot below the API: with the keyring that encrypts its storage. */
+
+import * as crypto from 'node:crypto'
+import { createReadStream, createWriteStream } from 'node:fs'
+import { join } from 'node:path'
+import { Readable } from 'node:stream'
+import { buffer } from 'node:stream/consumers'
+import { pipeline } from 'node:stream/promises'
+import { setFlagsFromString } from 'node:v8'
+import { createGzip, gunzipSync } from 'node:zlib'
+import tar from 'tar-stream'
+import { sealedValuesOf } from '../../cluster/snapshot/snapshot.ts'
+import { bytesAt, fieldsOf, varint } from '../../lib/protobuf.ts'
+
+/** A storage entry: its key, and its value in plain text. */
+export type Entry = readonly [key: string, value: Buffer]
+
+/** Decrypts what the seal has encrypted: a `BlobInfo` of go-kms-wrapping. */
+export type Unwrap = (blob: Buffer) => Promise<Buffer>
+
+/** A small snapshot that is decrypted. */
+export type Storage = {
+  readonly keys: readonly string[]
+  /** @throws if there is no such entry */
+  read(key: string): Buffer
+}
+
+type Opened = Storage & {
+  readonly files: Readonly<Record<'meta.json' | 'state.bin' | 'SHA256SUMS.sealed', Buffer>>
+  /** The active key of the keyring, and its number. */
+  readonly key: crypto.KeyObject
+  readonly term: number
+}
+
+/** An encrypted value starts with the key's term (4 bytes) and the format (1 byte). */
+const HEADER_BYTES = 5
+/** In this format, the entry's key is authenticated too. */
+const FORMAT = 2
+export const NONCE_BYTES = 12
+const TAG_BYTES = 16
+
+/** Opens a snapshot that fits into memory. The seal decrypts the root key, and that the keyring. */
+export async function openSnapshot(snapshot: Buffer, unwrap: Unwrap): Promise<Opened> {
+  const files: Record<string, Buffer> = {}
+  const extract = tar.extract()
+  extract.end(gunzipSync(snapshot))
+  for await (const entry of extract) files[entry.header.name] = await buffer(entry)
+  const state = files['state.bin'] ?? Buffer.alloc(0)
+  const stored = new Map<string, Buffer | undefined>()
+  for (let entry = bytesAt(state, 0); entry; entry = bytesAt(state, entry.end)) {
+    stored.set(String(fieldsOf(entry.bytes, 1)[0]), fieldsOf(entry.bytes, 2)[0])
+  }
+  const get = (name: string) => {
+    const value = stored.get(name)
+    if (value === undefined) throw new Error(`its storage has no entry ${name}`)
+    return value
+  }
+  const open = (secret: Buffer, name: string) =>
+    decrypt(secret, get(name).subarray(HEADER_BYTES), name)
+  const [blob = Buffer.alloc(0)] = sealedValuesOf(get('core/hsm/barrier-unseal-keys'))
+  const [rootKey] = JSON.parse(String(await unwrap(blob)))
+  const keyring = JSON.parse(String(open(Buffer.from(rootKey, 'base64'), 'core/keyring')))
+  const { Term: term, Value } = keyring.Keys.at(-1)
+  const key = Buffer.from(Value, 'base64')
+  return {
+    files: files as Opened['files'],
+    keys: [...stored.keys()],
+    read: (name) => open(key, name),
+    key: crypto.createSecretKey(key),
+    term,
+  }
+}
+
+/**
+ * A snapshot with further entries, in constant memory. Its sealed checksums are stale, so only a forced
+ * restore accepts it.
+ * @param entries BoltDB takes them much faster in the order of their keys
+ * @param folder for a temporary file: the archive names the size before the content
+ * @returns the file's content, and the size of its storage in bytes
+ */
+export async function extendSnapshot(
+  opened: Opened,
+  entries: Iterable<Entry>,
+  folder: string,
+  signal?: AbortSignal,
+): Promise<{ readonly content: Readable; readonly bytes: number }> {
+  const { files } = opened
+  const path = join(folder, 'state.bin')
+  const sum = crypto.createHash('sha256')
+  let bytes = 0
+  function* state() {
+    for (const chunk of chunksOf(opened, entries)) {
+      sum.update(chunk)
+      bytes += chunk.length
+      yield chunk
+    }
+  }
+  // Each entry leaves native cipher objects, which V8 does not count. Only a full collection frees them.
+  setFlagsFromString('--heap-growing-percent=10')
+  await pipeline(Readable.from(state(), { highWaterMark: 2 }), createWriteStream(path), {
+    ...(signal && { signal }),
+  }).finally(() => setFlagsFromString('--heap-growing-percent=0'))
+  const meta = JSON.stringify({ ...JSON.parse(String(files['meta.json'])), Size: bytes })
+  const sums = `${crypto.hash('sha256', meta)}  meta.json\n${sum.digest('hex')}  state.bin\n`
+  const archive = tar.pack()
+  const add = (name: string, size: number, source: Readable) =>
+    pipeline(source, archive.entry({ name, size }))
+  const addText = (name: string, text: Buffer) => add(name, text.length, Readable.from(text))
+  // One after the other: an entry that waits for its turn would throw when the upload is cut off.
+  const pack = async () => {
+    await addText('meta.json', Buffer.from(meta))
+    await add('state.bin', bytes, createReadStream(path, { highWaterMark: CHUNK_BYTES }))
+    await addText('SHA256SUMS', Buffer.from(sums))
+    await addText('SHA256SUMS.sealed', files['SHA256SUMS.sealed'])
+    archive.finalize()
+  }
+  // Ciphertext does not compress.
+  const content = createGzip({ level: 0, chunkSize: CHUNK_BYTES })
+  Promise.all([pack(), pipeline(archive, content)]).catch((error) => content.destroy(error))
+  return { content, bytes }
+}
+
+const CHUNK_BYTES = 2 ** 20
+
+/** `state.bin` is a sequence of messages, each with its length, the key as field 1 and the value as field 2. */
+function* chunksOf({ files, key, term }: Opened, entries: Iterable<Entry>): Generator<Buffer> {
+  yield files['state.bin']
+  const header = [0, 0, 0, term, FORMAT]
+  const nonce = crypto.randomBytes(NONCE_BYTES)
+  let parts: Buffer[] = []
+  let bytes = 0
+  for (const [name, value] of entries) {
+    nonce.writeUInt32BE((nonce.readUInt32BE() + 1) >>> 0)
+    const aad = Buffer.from(name)
+    const cipher = crypto.createCipheriv('aes-256-gcm', key, nonce).setAAD(aad)
+    const text = cipher.update(value)
+    cipher.final()
+    const valueBytes = HEADER_BYTES + NONCE_BYTES + text.length + TAG_BYTES
+    const beforeKey = [0x0a, ...varint(aad.length)]
+    const beforeValue = [0x12, ...varint(valueBytes)]
+    const length = beforeKey.length + aad.length + beforeValue.length + valueBytes
+    parts.push(
+      Buffer.from([...varint(length), ...beforeKey]),
+      aad,
+      Buffer.from([...beforeValue, ...header, ...nonce]),
+      text,
+      cipher.getAuthTag(),
+    )
+    bytes += length
+    if (bytes < CHUNK_BYTES) continue
+    yield Buffer.concat(parts)
+    parts = []
+    bytes = 0
+  }
+  yield Buffer.concat(parts)
+}
+
+/** AES-GCM. @param encrypted nonce, ciphertext and tag */
+export function decrypt(secret: Uint8Array, encrypted: Buffer, aad = ''): Buffer {
+  const cipher = crypto.createDecipheriv('aes-256-gcm', secret, encrypted.subarray(0, NONCE_BYTES))
+  cipher.setAAD(Buffer.from(aad)).setAuthTag(encrypted.subarray(-TAG_BYTES))
+  return Buffer.concat([cipher.update(encrypted.subarray(NONCE_BYTES, -TAG_BYTES)), cipher.final()])
+}

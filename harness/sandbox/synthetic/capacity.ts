@@ -1,0 +1,94 @@
+import { statfsSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { formatBytes } from '../../lib/bytes.ts'
+import { count } from '../../lib/count.ts'
+import { WrongInput } from '../../lib/wrong-input.ts'
+import {
+  type Amounts,
+  describeAmounts,
+  entriesOf,
+  scaleAmounts,
+} from '../../verdict/record/amounts.ts'
+import type { ClusterOptions } from '../../verdict/record/plan.ts'
+import { type Engine, memoryFor } from '../engine/engine.ts'
+
+/** In bytes. */
+export type Resources = { readonly memory: number; readonly disk: number }
+
+const MB = 1e6
+/** A server restores this many entries in one transaction of BoltDB, and keeps them in memory. */
+const ENTRIES_AT_ONCE = 50_000
+
+/** The size of a node's data file in bytes. BoltDB half fills its pages. */
+const dataFileOf = (amounts: Amounts): number => 2.2 * amounts.bytes + 200 * entriesOf(amounts)
+
+/** In bytes. During a restore, a node has its old file, the upload, and the new file. */
+export const diskOfNode = (amounts: Amounts): number => 2 * dataFileOf(amounts) + amounts.bytes
+
+const serversOf = ({ nodes = 3, secondRegion }: ClusterOptions) => nodes * (secondRegion ? 2 : 1)
+
+/** The most that a cluster with this data needs. docs/performance.md has the measurements. */
+export function resourcesFor(amounts: Amounts, options: ClusterOptions): Resources {
+  const { bytes, secrets, leases, entities } = amounts
+  const nodes = serversOf(options)
+  const inTransaction = Math.min(bytes, (bytes / Math.max(1, secrets + leases)) * ENTRIES_AT_ONCE)
+  const heap = 250 * MB + 4 * inTransaction + 6000 * entities + 4000 * leases
+  const ofBackups = 7 * bytes // two in S3, and the copies that procedures make
+  // The data file is mapped into memory. Without room for it, the times are those of the host's disk.
+  const ofFiles = options.dataMiB === undefined ? dataFileOf(amounts) : diskOfNode(amounts)
+  return {
+    memory: 750 * MB + nodes * (heap + ofFiles),
+    disk: nodes * diskOfNode(amounts) + ofBackups,
+  }
+}
+
+/** What this host has left. The disk of an engine in a VM cannot be seen, so the temporary folder counts. */
+export function resourcesOf(engine: Engine): Resources {
+  const free = [engine.dataFolder, tmpdir()].flatMap((folder) => {
+    try {
+      const { bavail, bsize } = statfsSync(folder)
+      return bavail * bsize
+    } catch {
+      return []
+    }
+  })
+  return { memory: memoryFor(engine), disk: free[0] ?? Number.POSITIVE_INFINITY }
+}
+
+/** How many such clusters fit at the same time, rounded down. */
+export function howManyFit(needed: Resources, { memory, disk }: Resources): number {
+  return Math.floor(Math.min(memory / needed.memory, disk / needed.disk))
+}
+
+/** The largest size with this shape that fits, in bytes with two significant digits. 0: none. */
+export function largestSize(shape: Amounts, options: ClusterOptions, free: Resources): number {
+  let bytes = shape.bytes
+  while (bytes >= MB && howManyFit(resourcesFor(scaleAmounts(shape, bytes), options), free) < 1) {
+    const unit = 10 ** (Math.floor(Math.log10(bytes - 1)) - 1)
+    bytes = Math.floor((bytes - 1) / unit) * unit
+  }
+  return bytes < MB ? 0 : bytes
+}
+
+/** @throws {WrongInput} with the numbers, if the synthetic data of a cluster does not fit this host */
+export function checkCapacity(options: ClusterOptions, free: Resources): void {
+  const why = whyTooLarge(options, free)
+  if (why !== undefined) throw new WrongInput(why)
+}
+
+/** Why the synthetic data of a cluster does not fit this host, and the way out. `undefined`: it fits. */
+export function whyTooLarge(options: ClusterOptions, free: Resources): string | undefined {
+  const { synthetic: amounts } = options
+  if (amounts === undefined) return undefined
+  const needed = resourcesFor(amounts, options)
+  if (howManyFit(needed, free) >= 1) return undefined
+  const lacks = (['memory', 'disk'] as const)
+    .filter((what) => needed[what] > free[what])
+    .map((what) => `${formatBytes(needed[what])} of ${what} (${formatBytes(free[what])} is free)`)
+  const largest = largestSize(amounts, options, free)
+  const wayOut =
+    largest === 0
+      ? 'Use a larger host'
+      : `About ${formatBytes(largest)} fit. Use a larger host, or estimate the times from smaller sizes: ./drill scale`
+  return `the data (${describeAmounts(amounts)}) does not fit this host: ${count(serversOf(options), 'node')} may need ${lacks.join(' and ')}. ${wayOut}`
+}

@@ -1,0 +1,175 @@
+import type { Readable } from 'node:stream'
+import type { Cluster, ClusterData } from '../../cluster/cluster.ts'
+import { inNewFolder } from '../../cluster/snapshot/unpack.ts'
+import { type VaultApi, VaultError } from '../../cluster/vault/api.ts'
+import { products } from '../../cluster/vault/products.ts'
+import { formatBytes } from '../../lib/bytes.ts'
+import type { Secret } from '../../lib/secret.ts'
+import { hours, minutes, seconds } from '../../lib/time.ts'
+import { lastSeen, messageOf, NeverHappened, NotYet, until, type Wait } from '../../lib/until.ts'
+import { type Amounts, timeToLoad, valueBytesOf } from '../../verdict/record/amounts.ts'
+import type { EventLog } from '../../verdict/record/event-log.ts'
+import { type Entry, extendSnapshot, openSnapshot, type Storage } from './barrier.ts'
+import * as kinds from './kinds.ts'
+import { type SealData, unwrapOf } from './seals.ts'
+
+const SNAPSHOT = '/v1/sys/storage/raft/snapshot'
+/** No snapshot has it, so the restore is complete when it is gone. */
+const MARKER = 'secret/data/drill/before-synthetic-data'
+
+/**
+ * Gives a new cluster the synthetic data of its options, if they have any. It saves a snapshot of the
+ * leader, appends entries, and restores that: about 20 times as fast as the API. Tokens and keys stay.
+ * @throws when this release does not read each kind of data back
+ */
+export async function fillCluster(
+  data: SealData & Pick<ClusterData, 'product' | 'version' | 'rootToken'>,
+  leader: VaultApi,
+  signal?: AbortSignal,
+): Promise<void> {
+  const { product, version, options, rootToken } = data
+  const { synthetic: amounts } = options
+  if (amounts === undefined) return
+  const root = leader.withToken(rootToken)
+  const withinMs = minutes(1) + timeToLoad(amounts)
+  const refuse = (cause: unknown): never => {
+    signal?.throwIfAborted()
+    const release = `${products[product].title} ${version}`
+    throw new Error(
+      `${release} cannot be filled with synthetic data: ${messageOf(cause)}. Its storage format may be unknown to vault-drill: use another release, or remove "data" from the project file`,
+      { cause },
+    )
+  }
+  const entriesIn = await prepareEntries(root, amounts)
+  const small = await root.http.send({
+    method: 'GET',
+    path: SNAPSHOT,
+    headers: headersOf(rootToken),
+    withinMs,
+    signal,
+  })
+  await root.call('POST', MARKER, { body: { data: {} } })
+  const opened = await openSnapshot(small.body, unwrapOf(data)).catch(refuse)
+  await inNewFolder(async (folder) => {
+    const large = await extendSnapshot(opened, entriesIn(opened), folder, signal).catch((error) => {
+      if ((error as NodeJS.ErrnoException).syscall !== undefined) throw error
+      return refuse(error)
+    })
+    await upload(root, rootToken, large, { withinMs, signal })
+  })
+  await until('the synthetic data is loaded', () => checkGone(root, MARKER), {
+    withinMs,
+    everyMs: 250,
+    signal,
+  })
+  const problem = await findUnreadable(root, amounts, { ...PATIENCE, signal })
+  if (problem !== undefined) refuse(problem)
+}
+
+/** Creates what the entries are copied from, and finds where they belong. */
+async function prepareEntries(root: VaultApi, amounts: Amounts) {
+  const { secrets, leases, entities, leaseTtlMs = hours(768) } = amounts
+  type Mounts = { readonly data: Readonly<Record<string, { uuid: string; accessor: string }>> }
+  const { data: mounts } = await root.call<Mounts>('GET', 'sys/mounts')
+  const { data: methods } = await root.call<Mounts>('GET', 'sys/auth')
+  await root.call('POST', 'secret/data/drill/ready', { body: { data: {} } })
+  const { auth } = await root.call<{ auth: { accessor: string } }>(
+    'POST',
+    'auth/token/create-orphan',
+    { body: { policies: ['default'], ttl: `${Math.ceil(leaseTtlMs / 1000)}s` } },
+  )
+  const idOf = (path: string) => mounts[path]?.uuid ?? ''
+  return function* (storage: Storage): Generator<Entry> {
+    const valueBytes = valueBytesOf(amounts)
+    yield* kinds.secretEntries(storage, idOf('secret/'), { count: secrets, valueBytes })
+    yield* kinds.entityEntries(idOf('identity/'), methods['token/']?.accessor ?? '', entities)
+    yield* kinds.leaseEntries(storage, auth.accessor, leases)
+  }
+}
+
+const headersOf = (token: Secret) => ({ 'X-Vault-Token': token.reveal() })
+
+async function upload(
+  { http }: VaultApi,
+  token: Secret,
+  { content, bytes }: { readonly content: Readable; readonly bytes: number },
+  wait: { readonly withinMs: number; readonly signal: AbortSignal | undefined },
+): Promise<void> {
+  try {
+    const request = { method: 'POST', path: `${SNAPSHOT}-force`, headers: headersOf(token) }
+    const { status, body } = await http.send({ ...request, body: content, ...wait })
+    if (status > 299) throw new Error(String(body).trim())
+  } catch (cause) {
+    wait.signal?.throwIfAborted()
+    throw new Error(
+      `the upload of ${formatBytes(bytes)} of synthetic data has failed: ${messageOf(cause)}. If it took too long or was too large, raise http_read_timeout, max_request_duration or max_request_size in the listener of server.config`,
+      { cause },
+    )
+  } finally {
+    content.destroy()
+  }
+}
+
+async function checkGone(api: VaultApi, path: string): Promise<void> {
+  try {
+    await api.call('GET', path)
+  } catch (error) {
+    if (error instanceof VaultError && error.status === 404) return
+    throw error
+  }
+  throw new NotYet('the server still has its old data')
+}
+
+/** Records whether the leader still has a sample of each kind. Without synthetic data, it does nothing. */
+export async function checkSyntheticData(
+  cluster: Cluster,
+  events: EventLog,
+  signal: AbortSignal,
+): Promise<void> {
+  const { synthetic: amounts } = cluster.data.options
+  if (amounts === undefined) return
+  const root = cluster.vault(await cluster.waitForLeader(signal))
+  const title = 'A sample of the synthetic data is read back'
+  const problem = await findUnreadable(
+    root,
+    amounts,
+    { ...PATIENCE, signal },
+    amounts.leaseTtlMs === undefined,
+  )
+  events.check({ id: 'synthetic-data', title }, 'yes', problem)
+}
+
+/** Of each kind, from the first to the last item. */
+const SAMPLE = 8
+
+/** A leader that loads leases in the background may respond late. */
+const PATIENCE = { withinMs: seconds(10), everyMs: 500 }
+
+/** The first item of the sample that cannot be read, and why. @param wait for each item */
+export async function findUnreadable(
+  api: VaultApi,
+  amounts: Amounts,
+  wait: Wait,
+  hasLeases = true,
+): Promise<string | undefined> {
+  const secrets = { count: amounts.secrets, valueBytes: valueBytesOf(amounts) }
+  const readers = [
+    ['secret', amounts.secrets, (i: number) => kinds.readSecret(api, i, secrets)],
+    ['lease', hasLeases ? amounts.leases : 0, (i: number) => kinds.readLease(api, i)],
+    ['entity', amounts.entities, (i: number) => kinds.readEntity(api, i)],
+  ] as const
+  for (const [kind, count, read] of readers.filter(([, count]) => count > 0)) {
+    const numbers = Array.from({ length: SAMPLE }, (_, n) =>
+      Math.round((n * (count - 1)) / (SAMPLE - 1)),
+    )
+    for (const i of new Set(numbers)) {
+      try {
+        await until('it is read', () => read(i), wait)
+      } catch (error) {
+        if (!(error instanceof NeverHappened)) throw error
+        return `${kind} ${i + 1} of ${count} cannot be read: ${lastSeen(error)}`
+      }
+    }
+  }
+  return undefined
+}

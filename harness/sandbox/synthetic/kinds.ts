@@ -1,0 +1,233 @@
+/**
+ * Each kind of synthetic data: its storage entries, and how the API reads one of them back. The formats
+ * are no public interface. Vault and OpenBao have the same ones.
+ */
+
+import * as crypto from 'node:crypto'
+import { listKeys, type VaultApi } from '../../cluster/vault/api.ts'
+import { field, integer } from '../../lib/protobuf.ts'
+import { type Entry, NONCE_BYTES, type Storage } from './barrier.ts'
+
+/** The folder of `secret/` with the synthetic secrets. Accessors and names of entities begin with it. */
+export const SYNTHETIC = 'synthetic'
+
+type Secrets = {
+  readonly count: number
+  readonly valueBytes: number
+  /** 1,000 unless given. */
+  readonly perFolder?: number
+}
+
+const digits = (number: number, length: number): string => String(number).padStart(length, '0')
+
+const placeOf = (i: number, { perFolder = 1000 }: Secrets) =>
+  [SYNTHETIC, digits(Math.floor(i / perFolder), 5), digits(i, 8)] as const
+
+/**
+ * KV version 2 encrypts each segment of a secret's path with a key of its own, and hashes the name of
+ * a version.
+ * @param mountId the UUID of a mount that has had a write: that creates its key and its salt
+ */
+export function* secretEntries(
+  { keys, read }: Storage,
+  mountId: string,
+  secrets: Secrets,
+): Generator<Entry> {
+  const { count, valueBytes, perFolder = 1000 } = secrets
+  if (count === 0) return
+  const policy = keys.find(
+    (key) => key.startsWith(`logical/${mountId}/`) && key.endsWith('/policy/metadata'),
+  )
+  if (policy === undefined) throw new Error('the storage of secret/ has no key for its paths')
+  const base = policy.replace('/policy/metadata', '')
+  const mountKey = Buffer.from(JSON.parse(String(read(policy))).keys[1].key, 'base64')
+  const cipherBelow = (...folders: readonly string[]) =>
+    segmentCipher(mountKey, [base.split('/')[2], 'metadata', ...folders].join('/'))
+  const now = timestamp()
+  const versions = field(2, integer(1, 1), field(2, field(1, now)))
+  const metadata = Buffer.concat([versions, integer(3, 1), field(5, now), field(6, now)])
+
+  const top = `${base}/metadata/${cipherBelow()(SYNTHETIC)}`
+  const hideFolder = cipherBelow(SYNTHETIC)
+  const folders = Array.from({ length: Math.ceil(count / perFolder) }, (_, n) => {
+    const [, name] = placeOf(n * perFolder, secrets)
+    return [hideFolder(name), name, n * perFolder] as const
+  })
+  for (const [hidden, name, first] of folders.sort(byKey)) {
+    const hide = cipherBelow(SYNTHETIC, name)
+    const length = Math.min(perFolder, count - first)
+    const inside = Array.from({ length }, (_, n): Entry => {
+      const place = placeOf(first + n, secrets)
+      const value = Buffer.concat([field(1, place.join('/')), metadata])
+      return [`${top}/${hidden}/${hide(place[2])}`, value]
+    })
+    yield* inside.sort(byKey)
+  }
+
+  const salt = String(read(`${base}/salt`))
+  const version = Buffer.concat([field(1, `{"value":"${'x'.repeat(valueBytes)}"}`), field(2, now)])
+  const idOf = (i: number) => crypto.hash('sha256', `${salt}${placeOf(i, secrets).join('/')}|1`)
+  for (const i of inOrderOf(count, idOf)) {
+    const id = idOf(i)
+    yield [`${base}/versions/${id.slice(0, 3)}/${id.slice(3)}`, version]
+  }
+}
+
+/** @throws unless secret number `i` has its value, and its folder lists it */
+export async function readSecret(api: VaultApi, i: number, secrets: Secrets): Promise<void> {
+  const [top, folder, name] = placeOf(i, secrets)
+  type Response = { readonly data: { readonly data: { readonly value: string } } }
+  const { data } = await api.call<Response>('GET', `secret/data/${top}/${folder}/${name}`)
+  if (data.data.value !== 'x'.repeat(secrets.valueBytes)) throw new Error('it has another value')
+  const names = await listKeys(api, `secret/metadata/${top}/${folder}/`)
+  if (!names.includes(name)) throw new Error('its folder does not list it')
+}
+
+/** Convergent encryption: the nonce is an HMAC of the text. @param context the folder of the segment */
+function segmentCipher(mountKey: Buffer, context: string): (segment: string) => string {
+  const derived = Buffer.from(crypto.hkdfSync('sha256', mountKey, '', context, 64))
+  const key = crypto.createSecretKey(derived.subarray(0, 32))
+  const nonceKey = crypto.createSecretKey(derived.subarray(32))
+  return (segment) => {
+    const hmac = crypto.createHmac('sha256', nonceKey).update(segment).digest()
+    const nonce = hmac.subarray(0, NONCE_BYTES)
+    const cipher = crypto.createCipheriv('aes-256-gcm', key, nonce)
+    const parts = [nonce, cipher.update(segment), cipher.final(), cipher.getAuthTag()]
+    return base62(`1:${Buffer.concat(parts).toString('base64')}`)
+  }
+}
+
+const BASE62 = '0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ'
+/** So many digits fit into a number. A division of a BigInt is slow. */
+const DIGITS_AT_ONCE = 8
+const DIVISOR = 62n ** BigInt(DIGITS_AT_ONCE)
+
+function base62(text: string): string {
+  const codes: number[] = []
+  for (let rest = BigInt(`0x${Buffer.from(text).toString('hex')}`); rest > 0; rest /= DIVISOR) {
+    let part = Number(rest % DIVISOR)
+    for (let i = 0; i < DIGITS_AT_ONCE; i++, part = Math.floor(part / 62)) {
+      codes.push(BASE62.charCodeAt(part % 62))
+    }
+  }
+  return String.fromCharCode(...codes.reverse()).replace(/^0+/, '')
+}
+
+const accessorOf = (i: number): string => `${SYNTHETIC}${digits(i, 15)}`
+
+/**
+ * Copies of one token, each with its own ID, accessor and lease. So each can expire, and be revoked.
+ * @param accessor of an orphan token in the root namespace
+ */
+export function* leaseEntries(
+  { keys, read }: Storage,
+  accessor: string,
+  count: number,
+): Generator<Entry> {
+  if (count === 0) return
+  const text = (key: string) => read(key).toString('latin1')
+  const lease = keys.find((key) => key.startsWith('sys/expire/id/') && text(key).includes(accessor))
+  if (lease === undefined) throw new Error('its storage has no lease for a new token')
+  const leases = lease.slice(0, lease.lastIndexOf('/'))
+  const salted = lease.slice(leases.length + 1)
+  const id: string = JSON.parse(text(`sys/token/id/${salted}`)).id
+  const salt = text('sys/token/salt')
+  const hmac = (value: string) => crypto.createHmac('sha256', salt).update(value).digest('hex')
+  const hashAccessor = (value: string) => crypto.hash('sha1', `${salt}${value}`)
+  const seed = crypto.randomUUID()
+  const prefix = id.slice(0, id.indexOf('.') + 1)
+  const idOf = (i: number) => `${prefix}${crypto.hash('sha256', `${seed}${i}`)}`.slice(0, id.length)
+  const copierOf = (key: string) => {
+    const model = text(key)
+    return (i: number, hashed = hmac(idOf(i))) => {
+      const copy = model
+        .replaceAll(id, idOf(i))
+        .replaceAll(accessor, accessorOf(i))
+        .replaceAll(salted, `h${hashed}`)
+      return Buffer.from(copy, 'latin1')
+    }
+  }
+  const byId = inOrderOf(count, (i) => hmac(idOf(i)))
+  for (const folder of [leases, 'sys/token/id']) {
+    const copy = copierOf(`${folder}/${salted}`)
+    for (const i of byId) {
+      const hashed = hmac(idOf(i))
+      yield [`${folder}/h${hashed}`, copy(i, hashed)]
+    }
+  }
+  const copy = copierOf(`sys/token/accessor/${hashAccessor(accessor)}`)
+  for (const i of inOrderOf(count, (each) => hashAccessor(accessorOf(each)))) {
+    yield [`sys/token/accessor/${hashAccessor(accessorOf(i))}`, copy(i)]
+  }
+}
+
+/** @throws unless token number `i` exists, and has a lease */
+export async function readLease(api: VaultApi, i: number): Promise<void> {
+  type Response = { readonly data: { readonly accessor: string; readonly expire_time: unknown } }
+  const body = { accessor: accessorOf(i) }
+  const { data } = await api.call<Response>('POST', 'auth/token/lookup-accessor', { body })
+  if (data.accessor !== body.accessor || !data.expire_time) throw new Error('it has no lease')
+}
+
+const uuidOf = (name: string): string =>
+  crypto.hash('md5', name).replace(/(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-')
+
+const entityNameOf = (i: number): string => `${SYNTHETIC}-${i}`
+
+/**
+ * The identity store keeps entities in 256 buckets, by the first byte of the MD5 of their ID.
+ * @param mountId the UUID of `identity/`
+ * @param accessor of the auth method to which the aliases belong
+ */
+export function* entityEntries(mountId: string, accessor: string, count: number): Generator<Entry> {
+  const buckets = Map.groupBy(
+    Array.from({ length: count }).keys(),
+    (i) => crypto.hash('md5', uuidOf(entityNameOf(i)), 'buffer')[0],
+  )
+  const now = timestamp()
+  const namespace = 'root'
+  for (const [number, members] of buckets) {
+    const bucket = `packer/buckets/${number}`
+    const items = members.map((i) => {
+      const name = entityNameOf(i)
+      const id = uuidOf(name)
+      const alias = field(
+        1,
+        field(1, uuidOf(`alias of ${name}`)),
+        field(2, id),
+        field(4, accessor),
+        field(7, name),
+        field(8, now),
+        field(9, now),
+        field(11, namespace),
+      )
+      const entity = [alias, field(2, id), field(3, name), field(5, now), field(6, now)]
+      const message = field(2, ...entity, field(9, bucket), field(12, namespace))
+      const type = field(1, 'type.googleapis.com/identity.Entity')
+      return field(2, field(1, id), field(2, type, message))
+    })
+    yield [`logical/${mountId}/${bucket}`, Buffer.concat([field(1, bucket), ...items])]
+  }
+}
+
+/** @throws unless entity number `i` exists, and has its alias */
+export async function readEntity(api: VaultApi, i: number): Promise<void> {
+  const name = entityNameOf(i)
+  type Response = { readonly data: { readonly aliases: readonly { readonly name: string }[] } }
+  const { data } = await api.call<Response>('GET', `identity/entity/name/${name}`)
+  if (data.aliases[0]?.name !== name) throw new Error('it has no alias')
+}
+
+const timestamp = (): Buffer => integer(1, Math.floor(Date.now() / 1000))
+
+const byKey = ([a]: readonly [string, ...unknown[]], [b]: readonly [string, ...unknown[]]) =>
+  a < b ? -1 : 1
+
+/** The numbers below `count`, in the order of their hashes. It keeps only 24 bits of each hash. */
+function inOrderOf(count: number, hexOf: (i: number) => string): Float64Array {
+  const rankOf = (i: number) => Number.parseInt(hexOf(i).slice(0, 6), 16) * count + i
+  return new Float64Array(count)
+    .map((_, i) => rankOf(i))
+    .sort()
+    .map((rank) => rank % count)
+}

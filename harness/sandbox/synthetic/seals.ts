@@ -1,0 +1,80 @@
+import { kmsClient } from '../../cluster/aws/aws.ts'
+import type { ClusterData } from '../../cluster/cluster.ts'
+import type { TransitData } from '../../cluster/transit.ts'
+import { VaultApi } from '../../cluster/vault/api.ts'
+import { TRANSIT } from '../../cluster/vault/transit.ts'
+import { HttpClient } from '../../lib/http.ts'
+import { fieldsOf } from '../../lib/protobuf.ts'
+import type { Secret } from '../../lib/secret.ts'
+import { decrypt, type Unwrap } from './barrier.ts'
+
+export type SealData = Pick<ClusterData, 'options' | 'awsUrl' | 'transit' | 'keys'>
+
+/** Decrypts as the seal of a sandbox does. */
+export function unwrapOf({ options, awsUrl, transit, keys }: SealData): Unwrap {
+  if (options.seal === 'shamir') return withShares(keys)
+  return options.seal === 'transit' && transit ? withTransit(transit) : withKms(awsUrl)
+}
+
+/** Fields of `BlobInfo`, and of its `KeyInfo`. */
+const BLOB = { ciphertext: 1, nonce: 2, keyInfo: 5, wrappedKey: 5 }
+
+const partOf = (message: Buffer, number: number): Buffer =>
+  fieldsOf(message, number)[0] ?? Buffer.alloc(0)
+
+/** @param shares at least as many as the threshold */
+export const withShares =
+  (shares: readonly Secret[]): Unwrap =>
+  async (blob) => {
+    const parts = shares.map((share) => Buffer.from(share.reveal(), 'base64'))
+    return decrypt(combine(parts), partOf(blob, BLOB.ciphertext))
+  }
+
+/** The KMS encrypts only a data key. */
+const withKms =
+  (awsUrl: string): Unwrap =>
+  async (blob) => {
+    const { DecryptCommand } = await import('@aws-sdk/client-kms')
+    using kms = await kmsClient(awsUrl)
+    const CiphertextBlob = partOf(partOf(blob, BLOB.keyInfo), BLOB.wrappedKey)
+    const { Plaintext = new Uint8Array() } = await kms.send(new DecryptCommand({ CiphertextBlob }))
+    const encrypted = [partOf(blob, BLOB.nonce), partOf(blob, BLOB.ciphertext)]
+    return decrypt(Plaintext, Buffer.concat(encrypted))
+  }
+
+const withTransit =
+  ({ endpoint, token }: TransitData): Unwrap =>
+  async (blob) => {
+    const http = new HttpClient(endpoint, { keepAlive: false })
+    const { data } = await new VaultApi('the unsealing server', http, token).call<{
+      data: { plaintext: string }
+    }>('POST', `${TRANSIT.mount}/decrypt/${TRANSIT.key}`, {
+      body: { ciphertext: String(partOf(blob, BLOB.ciphertext)) },
+    })
+    return Buffer.from(data.plaintext, 'base64')
+  }
+
+/**
+ * Shamir's scheme in GF(2^8): Lagrange interpolation at 0, for each byte. The last byte of a share is its
+ * x. A single share is the key itself.
+ */
+function combine(shares: readonly Buffer[]): Buffer {
+  const [first] = shares as [Buffer]
+  if (shares.length === 1) return first
+  const xs = shares.map((share) => share.at(-1) as number)
+  const weights = xs.map((x) =>
+    xs
+      .filter((other) => other !== x)
+      .reduce((product, other) => multiply(product, divide(other, other ^ x)), 1),
+  )
+  const byteAt = (at: number) =>
+    shares.reduce((sum, share, i) => sum ^ multiply(share[at] as number, weights[i] as number), 0)
+  return Buffer.from(Array.from({ length: first.length - 1 }, (_, at) => byteAt(at)))
+}
+
+/** Modulo the polynomial of AES. */
+const multiply = (a: number, b: number): number =>
+  b === 0 ? 0 : (b & 1 ? a : 0) ^ multiply((a << 1) ^ (a & 0x80 ? 0x11b : 0), b >> 1)
+
+const divide = (a: number, b: number): number =>
+  Array.from({ length: 256 }).findIndex((_, quotient) => multiply(quotient, b) === a)

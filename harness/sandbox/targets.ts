@@ -1,0 +1,127 @@
+/** Where clusters run. Other folders import only this file, and use clusters by their capabilities. */
+
+import type { Cluster } from '../cluster/cluster.ts'
+import type { SandboxTarget, Target } from '../cluster/target.ts'
+import { say } from '../lib/say.ts'
+import { Secret } from '../lib/secret.ts'
+import { messageOf } from '../lib/until.ts'
+import { WrongInput } from '../lib/wrong-input.ts'
+import { SshHosts } from '../live/ssh/hosts.ts'
+import { SSH } from '../live/ssh/target.ts'
+import { clusterEntryOf } from '../project/clusters.ts'
+import { type Project, siteNamesOf } from '../project/project.ts'
+import type { ClusterOptions } from '../verdict/record/plan.ts'
+import { DockerCluster } from './docker/docker-cluster.ts'
+import { startCluster } from './docker/start.ts'
+import { DOCKER } from './docker/target.ts'
+import type { Engine } from './engine/engine.ts'
+import { removeRun } from './engine/sweep.ts'
+import { LocalCluster } from './kubernetes/local/local-cluster.ts'
+import {
+  reinstallVault,
+  type StartOptions,
+  startKubernetesCluster,
+} from './kubernetes/local/start.ts'
+import { KUBERNETES } from './kubernetes/target.ts'
+
+export type { HealVerb, SshHosts } from '../live/ssh/hosts.ts'
+export { COMPOSE_USAGE, writeCompose } from './docker/compose.ts'
+export { adaptValues } from './kubernetes/values.ts'
+export { findingsInValues } from './kubernetes/values-findings.ts'
+
+/** A target, and how its clusters come about. */
+type Row = {
+  readonly target: SandboxTarget
+  readonly start: (engine: Engine, options: StartOptions) => Promise<Cluster>
+  /** @param data what a cluster of this target had as its `data` */
+  readonly load: (docker: Engine['docker'], data: never) => Cluster
+  /** Installs a new cluster in the place of a used one, where that is faster than a start. */
+  readonly replace?: (used: never, options: StartOptions) => Promise<Cluster>
+}
+
+const ROWS: readonly [Row, ...Row[]] = [
+  { target: DOCKER, start: startCluster, load: (docker, data) => new DockerCluster(docker, data) },
+  {
+    target: KUBERNETES,
+    start: startKubernetesCluster,
+    load: (docker, data) => new LocalCluster(docker, data),
+    replace: reinstallVault,
+  },
+]
+
+/** All targets of sandboxes. The first is the default. */
+export const TARGETS: readonly [SandboxTarget, ...SandboxTarget[]] = [
+  ROWS[0].target,
+  ...ROWS.slice(1).map(({ target }) => target),
+]
+
+function rowOf(name: string = TARGETS[0].name): Row {
+  const row = ROWS.find(({ target }) => target.name === name)
+  if (row === undefined) throw new RangeError(`there is no target "${name}"`)
+  return row
+}
+
+/** The target of sandboxes with this name; by default the first. */
+export const targetNamed = (name?: string): SandboxTarget => rowOf(name).target
+
+/** The target on which a cluster with these options runs. */
+export const targetOf = ({ target }: ClusterOptions): Target =>
+  target === SSH.name ? SSH : targetNamed(target)
+
+/**
+ * The hosts of an entry of `clusters`. Nothing is contacted yet.
+ * @throws {WrongInput} unless the entry has `ssh`
+ */
+export function infrastructureOf(name: string, project: Project): SshHosts {
+  const { ssh, nodes } = clusterEntryOf(name, project)
+  if (ssh) return new SshHosts(nodes, ssh, siteNamesOf(project))
+  throw new WrongInput(
+    `${project.placeOf(['clusters', name])}: a fault needs "ssh": see docs/own-cluster.md. In Kubernetes, run "./drill watch ${name}" and delete the pod yourself`,
+  )
+}
+
+/** Starts a cluster on the target that its options name. When that fails, everything is removed. */
+export async function startAnyCluster(engine: Engine, options: StartOptions): Promise<Cluster> {
+  try {
+    return await rowOf(options.cluster.target).start(engine, options)
+  } catch (error) {
+    await removeRun(engine.docker, options.run)
+    throw error
+  }
+}
+
+/** Whether {@link replaceCluster} is worth a try: it is faster than a new start. */
+export const isReplaceable = ({ target }: Cluster): boolean =>
+  rowOf(target.name).replace !== undefined
+
+/**
+ * Installs a new cluster in the place of a used one, with its `run`. Nothing of the used one is left.
+ * @returns `undefined` if that did not work; the caller then removes the used one
+ */
+export async function replaceCluster(
+  used: Cluster,
+  options: Omit<StartOptions, 'run'>,
+): Promise<Cluster | undefined> {
+  const { replace } = rowOf(used.target.name)
+  // An error of the options, such as in the user's values, comes again at the new start.
+  return replace?.(used as never, { ...options, run: used.data.run }).catch((error) => {
+    if (!options.signal?.aborted)
+      say(`a new ${used.target.title} is started, because: ${messageOf(error)}`)
+    return undefined
+  })
+}
+
+/** The cluster as JSON, secrets in plaintext: for a file that only its user can read. */
+export const saveCluster = ({ data }: Cluster): string =>
+  JSON.stringify(data, function (this: Record<string, unknown>, key, value) {
+    const original = this[key] // `value` is masked already
+    return original instanceof Secret ? { secret: original.reveal() } : value
+  })
+
+/** Connects to the running cluster that {@link saveCluster} has described. */
+export function loadCluster(docker: Engine['docker'], json: string): Cluster {
+  const data = JSON.parse(json, (_, value) =>
+    typeof value?.secret === 'string' ? new Secret(value.secret) : value,
+  )
+  return rowOf(data.options.target).load(docker, data as never)
+}

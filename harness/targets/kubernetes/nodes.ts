@@ -1,5 +1,0 @@
-import type { ClusterOptions, Product } from '../../record/plan.ts'
-
-/** The pods of the StatefulSet. */
-export const nodesOf = (product: Product, { nodes = 3 }: ClusterOptions = {}): readonly string[] =>
-  Array.from({ length: nodes }, (_, i) => `${product}-${i}`)

@@ -1,0 +1,49 @@
+import { formatInterval, formatMs } from '../../lib/time.ts'
+import type { FaultOnTimeline, ObjectiveResult } from '../record/verdict.ts'
+
+/** What a judge adds to an objective. */
+export type Judgement = Omit<
+  ObjectiveResult,
+  'id' | 'kind' | 'label' | 'source' | 'isInformational'
+> & {
+  /** Overrides the objective: set where the result is no credit to what was tested. */
+  readonly isInformational?: boolean
+}
+
+/** For objectives about a fault, when the run had none. */
+export const NO_FAULT: Judgement = {
+  result: 'inconclusive',
+  reason: 'no-fault',
+  measured: '–',
+  because: 'no fault was injected',
+}
+
+/** A measured duration in milliseconds; with `low`, an interval. */
+export const duration = (value: number, low?: number) =>
+  ({
+    measured: low === undefined ? formatMs(value) : formatInterval(low, value),
+    unit: 'ms',
+    value,
+    ...(low !== undefined && { low }),
+  }) as const
+
+/** A duration that had not ended after this many milliseconds. */
+export const unended = (value: number) =>
+  ({ measured: `more than ${formatMs(value)}`, unit: 'ms', value, hasEnded: false }) as const
+
+/** `2 min 33 s (33 s measured + 2 min assumed for manual steps)`. */
+export const describeMeasurement = ({ measured, detail }: Judgement): string =>
+  detail === undefined ? measured : `${measured} (${detail})`
+
+/** `kill vault-1, vault-2`. */
+export const faultName = ({ kind, nodes }: Pick<FaultOnTimeline, 'kind' | 'nodes'>): string =>
+  `${kind} ${nodes.join(', ')}`
+
+const RANKS = { missed: 2, inconclusive: 1, met: 0 } as const
+
+/** The worst of several judgements; of equally bad ones that with the highest value. */
+export function worstOf(judgements: readonly Judgement[]): Judgement | undefined {
+  return [...judgements].sort((a, b) => {
+    return RANKS[b.result] - RANKS[a.result] || (b.value ?? 0) - (a.value ?? 0)
+  })[0]
+}

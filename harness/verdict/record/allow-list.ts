@@ -1,0 +1,284 @@
+import { hash } from 'node:crypto'
+import { existsSync, readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { markForeign, NOT_RECORDED, omitForeign, removeMarks } from '../../lib/foreign-text.ts'
+import { maskCredentials, maskVariable } from '../../lib/secret.ts'
+import type { AnyPlan, LocationPlan, Plan, SnapshotPlan, WatchPlan } from './plan.ts'
+import type { Event, EventOf, Operation, Substitution } from './record.ts'
+
+/**
+ * This file decides what a record may hold. Plans, events, requests and logs pass through it before
+ * they are written. Verdicts, reports and baselines are derived from those files alone.
+ *
+ * The record of a sandbox holds everything, with credentials masked. A record of real data or a real
+ * cluster is restricted: it holds numbers, booleans, and the fields that the tables below allow. The
+ * compiler demands a rule for each new event and each new field with text.
+ *
+ * The clients' process imports this file, so it must not load zod.
+ */
+
+const isRestricted = (plan: AnyPlan): boolean =>
+  plan.kind !== undefined || plan.cluster.guest !== undefined
+
+/** Whether the record that is being written to this folder is restricted. `up` has no plan. */
+export function isRestrictedFolder(folder: string): boolean {
+  const path = join(folder, 'plan.json')
+  return existsSync(path) && isRestricted(JSON.parse(readFileSync(path, 'utf8')))
+}
+
+/** Returns a plan as `plan.json` may hold it. */
+export const filterPlan = <Planned extends AnyPlan>(plan: Planned): Planned =>
+  maskTexts(isRestricted(plan) ? applyRule(PLANS[plan.kind ?? 'drill'], plan) : plan) as Planned
+
+/** Returns an event as `events.jsonl` may hold it. */
+export const filterEvent = (event: Event, isRestricted: boolean): Event =>
+  maskTexts(
+    isRestricted ? applyRule({ type: 'name', ...EVENTS[event.type] }, event) : event,
+  ) as Event
+
+/** Returns a client's request as `history.jsonl` may hold it. */
+export function filterOperation(operation: Operation, isRestricted: boolean): Operation {
+  const allowed = isRestricted ? applyRule(OPERATION, operation) : operation
+  // Masking each successful request would delay the clients.
+  return (operation.error === undefined ? allowed : maskTexts(allowed)) as Operation
+}
+
+/** Saves what a server or a program has printed as `logs/NAME.log`. A restricted record has no logs. */
+export function saveLog(folder: string, name: string, log: string): void {
+  if (isRestrictedFolder(folder)) return
+  writeFileSync(join(folder, 'logs', `${name}.log`), maskCredentials(log))
+}
+
+/**
+ * - `name`: a name, path, address, version, hash or date
+ * - `sentence`: a sentence of our code, which loses the foreign text that it quotes
+ * - `omit`: the field is left out
+ * - a function returns what is recorded in place of the value
+ * - a table has the rules for the fields of an object, or of each object in a list
+ */
+type Rule<Value, Parent> =
+  | (undefined extends Value ? 'omit' : never)
+  | ((value: NonNullable<Value>, parent: Parent) => Value)
+  | (NonNullable<Value> extends string | readonly string[]
+      ? 'name' | 'sentence'
+      : NonNullable<Value> extends readonly (infer Item)[]
+        ? Rules<Item>
+        : string extends keyof NonNullable<Value>
+          ? 'name'
+          : Rules<NonNullable<Value>>)
+
+/** A rule for each field that can hold text, in any member of a union. */
+type Rules<Value> = { readonly [Key in TextKey<Value>]: Rule<Field<Value, Key>, Value> }
+
+type Field<Value, Key> = Value extends unknown ? Value[Key & keyof Value] : never
+
+type TextKey<Value> = Value extends unknown
+  ? {
+      [Key in keyof Value]-?: Value[Key] extends number | boolean | undefined ? never : Key
+    }[keyof Value]
+  : never
+
+function applyRule(rule: unknown, value: unknown, parent?: unknown): unknown {
+  if (value == null || typeof value === 'number' || typeof value === 'boolean') return value
+  if (rule === undefined || rule === 'omit') return undefined
+  if (typeof rule === 'function') return rule(value, parent)
+  if (typeof value === 'string') return typeof rule === 'string' ? omitForeign(value) : undefined
+  if (Array.isArray(value)) return value.map((item) => applyRule(rule, item))
+  return mapFields(value, (field, key) =>
+    applyRule(typeof rule === 'string' ? rule : Reflect.get(rule as object, key), field, value),
+  )
+}
+
+function maskTexts(value: unknown, key = ''): unknown {
+  if (typeof value === 'string') return maskVariable(key, removeMarks(value))
+  if (Array.isArray(value)) return value.map((item) => maskTexts(item))
+  return typeof value === 'object' && value !== null ? mapFields(value, maskTexts) : value
+}
+
+const mapFields = <Mapped>(value: object, map: (field: never, key: string) => Mapped) =>
+  Object.fromEntries(Object.entries(value).map(([key, field]) => [key, map(field as never, key)]))
+
+/** The rule `name` for each of these fields. */
+const names = <Key extends string>(...keys: readonly Key[]) =>
+  Object.fromEntries(keys.map((key) => [key, 'name'])) as Record<Key, 'name'>
+
+const EVENTS: { readonly [Type in Event['type']]: Rules<Omit<EventOf<Type>, 'type'>> } = {
+  plan: names('sha256'),
+  phase: names('name'),
+  clock: names('utc'),
+  cluster: names('nodes', 'leader', 'usedBy', 'rehearsedOn', 'chart'),
+  server: names('node', 'version', 'image'),
+  restart: names('node'),
+  'service-manager': names('node', 'decision'),
+  fault: names('kind', 'nodes'),
+  witnessed: { saw: 'sentence' },
+  'not-witnessed': { saw: 'sentence' },
+  repair: { left: 'sentence' },
+  healed: { left: 'sentence' },
+  step: {
+    ...names('procedure', 'origin', 'outcome', 'asked', 'by'),
+    // The importer makes titles from a procedure's prose and commands.
+    title: (title, { origin, line }) => (origin === 'built-in' ? title : `[title in line ${line}]`),
+    why: 'omit',
+    output: 'omit',
+    written: 'omit',
+    executed: 'omit',
+    substitutions: (all, { procedure, line }) =>
+      all.map((each, i) => filterSubstitution(each, `[text ${i + 1} at ${procedure}:${line}]`)),
+  },
+  wait: {},
+  'game-day': {},
+  skipped: { step: 'name', why: 'sentence' },
+  unresponsive: { node: 'name', dump: 'omit' },
+  snapshot: names('sha256'),
+  restore: names('sha256'),
+  'cron-jobs': { jobs: names('namespace', 'name', 'schedule') },
+  contents: {
+    ...names('clusterId', 'upgrade', 'access'),
+    mounts: {
+      ...names('id', 'namespace', 'path', 'type'),
+      secrets: {},
+      probe: { outcome: 'name', text: 'sentence' },
+    },
+    policies: { refused: { name: 'name', why: 'sentence' } },
+  },
+  unchecked: { what: 'sentence', why: 'sentence' },
+  listing: {
+    ...names('role', 'location'),
+    files: { ...names('name', 'digest', 'content', 'mounts'), is: 'sentence' },
+    downloads: {},
+  },
+  provisioned: names('nodes'),
+  dns: names('region', 'nodes'),
+  copies: { different: { node: 'name', example: () => NOT_RECORDED } },
+  check: { id: 'name', title: 'sentence', expected: 'sentence', found: 'sentence' },
+  postcondition: { ...names('procedure', 'id', 'outcome'), title: 'sentence', saw: 'sentence' },
+  'side-effects': {
+    procedures: 'name',
+    changes: { ...names('verb', 'part', 'name', 'meant'), detail: 'omit' },
+    unread: { part: 'name', why: 'sentence' },
+  },
+  'came-back': { what: 'name', planted: 'sentence', found: () => NOT_RECORDED, advice: 'sentence' },
+  application: { ...names('application', 'copy', 'change'), saw: () => NOT_RECORDED },
+  'application-end': { ...names('application', 'copy', 'symptoms'), saw: () => NOT_RECORDED },
+  alert: names('name', 'status', 'receiver', 'procedure'),
+  note: { text: 'sentence' },
+  // A person types a remark in order to have it recorded.
+  remark: { text: (text) => text },
+  node: names('node', 'state'),
+  leader: names('change'),
+  canary: {},
+  'no-further-fault': { why: 'sentence' },
+  'old-data': names('node', 'folder'),
+  'left-behind': { path: 'name', why: 'sentence' },
+  diagnosis: { text: 'sentence' },
+  doubt: { kind: 'name', text: 'sentence' },
+  error: { ...names('blame', 'kind'), message: 'sentence' },
+}
+
+/** Keeps a variable's name and an exit status. A hash would not protect a short password. */
+function filterSubstitution(substitution: Substitution, place: string): Substitution {
+  const { kind, written, executed } = substitution
+  return {
+    ...(kind && { kind }),
+    written: kind === 'variable' || kind === 'login' ? written : place,
+    executed: kind === 'failure' || executed === '' ? executed : NOT_RECORDED,
+  }
+}
+
+const OPERATION: Rules<Operation> = {
+  ...names('client', 'lane', 'f', 'key', 'via', 'region', 'outcome'),
+  value: (value, { f }) =>
+    f === 'health' || isClientValue(value) ? value : omitForeign(markForeign(value)),
+  error: 'sentence',
+}
+
+/** Each value that our clients write ends with its own checksum. */
+function isClientValue(value: string): boolean {
+  const [text = ''] = value.split(', sha256 ')
+  return value === `${text}, sha256 ${hash('sha256', text)}`
+}
+
+/** Any part of a URL's query may be a credential. */
+const omitQuery = (text: string): string => text.replace(/(:\/\/[^?\s]*)\?\S*/g, '$1')
+
+const COMMON: Rules<Omit<LocationPlan, 'kind' | 'location'>> = {
+  ...names('name', 'title', 'source', 'product', 'version', 'changes'),
+  objectives: names('kind', 'id', 'source', 'from', 'operation', 'alert', 'measure'),
+  run: {
+    ...names('id', 'suite', 'leftOut', 'userScenarios', 'operator', 'seed', 'inputs'),
+    // No option takes a secret: keys and tokens arrive through descriptors, prompts and commands.
+    options: (options) => options.map(omitQuery),
+    settings: (settings) => mapFields(settings, omitQuery),
+    shard: {},
+    selection: { scenarios: 'name', servers: names('product', 'version') },
+    notApplicable: { why: 'sentence', scenarios: 'name' },
+    code: names('commit'),
+    host: names('os', 'engine'),
+  },
+}
+
+const DRILL: Rules<Plan> = {
+  ...COMMON,
+  ...names('upgradeTo', 'seed', 'alert'),
+  clients: {},
+  load: {},
+  standbyReads: {},
+  cluster: {
+    ...names('target', 'seal', 'monitoring'),
+    caveats: 'sentence',
+    guest: names('cluster', 'address', 'clusterId', 'consent'),
+    keyShares: {},
+    kubernetes: 'omit',
+    names: 'omit',
+    secrets: 'omit',
+    synthetic: 'omit',
+    alerts: 'omit',
+    settings: 'omit',
+    config: 'omit',
+    policies: 'omit',
+  },
+  applications: 'omit',
+  applicationsLeftOut: { name: 'name', why: 'sentence' },
+  runbook: {
+    ...names('project', 'cluster', 'folder', 'builtIn'),
+    procedures: (all) => mapFields(all, ({ path }: { path: string }) => ({ path })),
+    substitutions: (texts) => texts.map(() => NOT_RECORDED),
+  },
+  sideEffects: 'omit',
+  site: names('commander', 'operator'),
+  replacements: { ...names('file', 'setting', 'reason'), written: 'omit', used: 'omit' },
+}
+
+const SNAPSHOT_TEST: Rules<SnapshotPlan> = {
+  ...COMMON,
+  kind: 'name',
+  backup: {
+    ...names('name', 'sha256', 'savedAt', 'peers', 'policies', 'mountsWithData', 'location', 'by'),
+    problem: 'sentence',
+    warning: 'sentence',
+    opensWith: 'sentence',
+    skipped: { name: 'name', is: 'sentence' },
+    damaged: { name: 'name', is: 'sentence' },
+    choice: names('kind'),
+    expected: {
+      ...names('clusterId', 'mounts', 'exception', 'accepted', 'unreadable'),
+      baselines: { ...names('clusterId', 'run'), mounts: names('id', 'path') },
+    },
+  },
+}
+
+const SNAPSHOT_RPO: Rules<LocationPlan> = { ...COMMON, ...names('kind', 'location') }
+
+const WATCH: Rules<WatchPlan> = {
+  ...COMMON,
+  kind: 'name',
+  watch: names('cluster', 'address', 'clusterId', 'nodes', 'path', 'expects'),
+}
+
+const PLANS = {
+  drill: DRILL,
+  'snapshot-test': SNAPSHOT_TEST,
+  'snapshot-rpo': SNAPSHOT_RPO,
+  watch: WATCH,
+}

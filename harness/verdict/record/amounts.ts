@@ -1,0 +1,110 @@
+import { z } from 'zod'
+import { formatBytes } from '../../lib/bytes.ts'
+import { count } from '../../lib/count.ts'
+import { Ms } from './files.ts'
+
+/** How much data a cluster has. */
+export const Amounts = z.strictObject({
+  /** Size of its snapshot. */
+  bytes: z.int().nonnegative(),
+  /** KV version 2 secrets with one version each. */
+  secrets: z.int().nonnegative(),
+  /** Service tokens, each with its lease. */
+  leases: z.int().nonnegative(),
+  /** Identity entities, each with one alias. */
+  entities: z.int().nonnegative(),
+  /** The leases expire this long after the cluster has started. Missing: after 32 days. */
+  leaseTtlMs: Ms.optional(),
+})
+export type Amounts = z.infer<typeof Amounts>
+
+/** What a user states. */
+type SomeAmounts = { readonly [Name in keyof Amounts]?: Amounts[Name] | undefined }
+
+/** What one synthetic item takes in a snapshot, a secret without its value. fill.contract.test.ts checks them. */
+const BYTES_OF = { secret: 615, lease: 2030, entity: 330 }
+
+/** Lengths of a secret's value. Raft refuses an entry above 1 MiB. */
+const VALUE_BYTES = { min: 16, ofSmall: 200, ofFiller: 4096, max: 500_000 }
+
+/**
+ * Amounts that fit together. Secrets take the bytes that leases and entities leave. Where both cannot
+ * be kept, the bytes or the number of secrets grow: nothing is ever smaller than stated.
+ * @example cluster: { synthetic: syntheticData({ bytes: 500e6, entities: 20_000 }) }
+ */
+export function syntheticData({ leaseTtlMs, ...stated }: SomeAmounts): Amounts {
+  const { leases = 0, entities = 0 } = stated
+  const ofOthers = leases * BYTES_OF.lease + entities * BYTES_OF.entity
+  const rest = Math.max(0, (stated.bytes ?? 0) - ofOthers)
+  const secretsWith = (valueBytes: number) => Math.ceil(rest / (BYTES_OF.secret + valueBytes))
+  const secrets = Math.max(
+    stated.secrets ?? secretsWith(VALUE_BYTES.ofFiller),
+    secretsWith(VALUE_BYTES.max),
+  )
+  const least = stated.bytes === undefined ? VALUE_BYTES.ofSmall : VALUE_BYTES.min
+  const bytes = ofOthers + Math.max(rest, secrets * (BYTES_OF.secret + least))
+  return { bytes, secrets, leases, entities, ...(leaseTtlMs !== undefined && { leaseTtlMs }) }
+}
+
+/** The length of each secret's value. */
+export function valueBytesOf({ bytes, secrets, leases, entities }: Amounts): number {
+  const ofSecrets = bytes - leases * BYTES_OF.lease - entities * BYTES_OF.entity
+  return Math.round(ofSecrets / Math.max(1, secrets)) - BYTES_OF.secret
+}
+
+/** The number of storage entries. Entities share 256. */
+export const entriesOf = ({ secrets, leases }: Amounts): number => 2 * secrets + 3 * leases
+
+/** The same shape at another size. */
+export function scaleAmounts(shape: Amounts, bytes: number): Amounts {
+  const scaled = (amount: number) => Math.floor((amount * bytes) / shape.bytes)
+  const { secrets, leases, entities } = shape
+  return syntheticData({
+    bytes,
+    secrets: scaled(secrets),
+    leases: scaled(leases),
+    entities: scaled(entities),
+  })
+}
+
+/**
+ * What a wait for a node gets in addition, in milliseconds: to receive and to load this much data. It is
+ * several times what two cores need, and no objective.
+ */
+export const timeToLoad = (amounts: Amounts | undefined): number =>
+  amounts === undefined
+    ? 0
+    : Math.round(amounts.bytes / 5000 + entriesOf(amounts) / 20 + amounts.entities / 2)
+
+/** What makes a recovery slow. `bandwidth` is in bits a second. */
+export type Size = {
+  readonly synthetic?: Amounts | undefined
+  readonly bandwidth?: number | undefined
+}
+
+/** Data grows between two drills. A tenth less still shows how long a recovery takes. */
+const ENOUGH = 0.9
+
+/** Whether a run with one size is evidence for another: it had as much of each kind, and no faster link. */
+export const coversSize = (ran: Size, wanted: Size): boolean =>
+  (ran.bandwidth ?? Infinity) <= (wanted.bandwidth ?? Infinity) &&
+  (['bytes', 'secrets', 'leases', 'entities'] as const).every(
+    (name) => (ran.synthetic?.[name] ?? 0) >= ENOUGH * (wanted.synthetic?.[name] ?? 0),
+  )
+
+/** `500 MB: 106,000 secrets, 2,000 leases`. */
+export function describeAmounts({ bytes, secrets, leases, entities }: Amounts): string {
+  const parts = [
+    secrets > 0 && count(secrets, 'secret'),
+    leases > 0 && count(leases, 'lease'),
+    entities > 0 && count(entities, 'entity', 'entities'),
+  ]
+  return `${formatBytes(bytes)}: ${parts.filter(Boolean).join(', ')}`
+}
+
+/** As `--data` takes them: `bytes=500000000,secrets=106000`. */
+export const formatAmounts = ({ leaseTtlMs: _, ...amounts }: Amounts): string =>
+  Object.entries(amounts)
+    .filter(([, amount]) => amount > 0)
+    .map(([name, amount]) => `${name}=${amount}`)
+    .join()

@@ -1,0 +1,44 @@
+import { join } from 'node:path'
+import { JsonLines } from '../../lib/json-lines.ts'
+import type { Clock } from '../../lib/time.ts'
+import { filterEvent, isRestrictedFolder } from './allow-list.ts'
+import { type CheckTitle, checkOf, type Event, type EventBody } from './record.ts'
+
+/** The events of a run: kept on disk, and told to `listen` as they happen. */
+export class EventLog {
+  readonly clock: Clock
+  /** The run has real data or a real cluster, so the file gets less than `listen` and `all`. */
+  readonly isRestricted: boolean
+  readonly #all: Event[] = []
+  readonly #lines: JsonLines<Event>
+  readonly #listen: (event: Event) => void
+
+  constructor(folder: string, clock: Clock, listen: (event: Event) => void = () => {}) {
+    this.clock = clock
+    this.isRestricted = isRestrictedFolder(folder)
+    this.#lines = new JsonLines(join(folder, 'events.jsonl'))
+    this.#listen = listen
+  }
+
+  /** All events so far. */
+  get all(): readonly Event[] {
+    return this.#all
+  }
+
+  add(body: EventBody): void {
+    const event: Event = { at: this.clock.now(), ...body }
+    const shown = filterEvent(event, false)
+    this.#all.push(shown)
+    this.#lines.append(this.isRestricted ? filterEvent(event, true) : shown)
+    this.#listen(shown)
+  }
+
+  /** Records whether something is as expected. `found` is missing when it is. */
+  check(about: CheckTitle, expected: string, found = expected): void {
+    this.add({ type: 'check', ...checkOf(about), expected, found, holds: found === expected })
+  }
+
+  close(): void {
+    this.#lines.close()
+  }
+}

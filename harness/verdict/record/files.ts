@@ -1,0 +1,154 @@
+import { createReadStream, existsSync, readFileSync, statSync } from 'node:fs'
+import { pipeline } from 'node:stream'
+import { createGunzip, type ZlibOptions } from 'node:zlib'
+import { z } from 'zod'
+import { formatBytes } from '../../lib/bytes.ts'
+import { messageOf } from '../../lib/until.ts'
+import { WrongInput } from '../../lib/wrong-input.ts'
+
+/** Version of the files of a run. Raise it when a field is removed or changes its meaning. */
+export const FORMAT = 1
+
+/** The field `format` of a file. */
+export const Format = z.literal(FORMAT, {
+  error: ({ input }) =>
+    input === undefined
+      ? 'missing; vault-drill did not write this file'
+      : `${JSON.stringify(input)} is not supported; this version of vault-drill reads format ${FORMAT}`,
+})
+
+/** The limit for a file that is read at once, and for a line. A listing of 100,000 backups has 20 MB. */
+export const MAX_TEXT_BYTES = 64e6
+
+/** The samples of k6 shrink to about a tenth. A decompression bomb shrinks to a thousandth. */
+const MAX_COMPRESSION = 100
+
+/**
+ * Reads a whole file of a record.
+ * @throws {WrongInput} when it is missing, too large, or no regular file
+ */
+export function readText(path: string, maxBytes = MAX_TEXT_BYTES): string {
+  try {
+    if (measureFile(path) > maxBytes) throw new Error(`it is larger than ${formatBytes(maxBytes)}`)
+    return readFileSync(path, 'utf8')
+  } catch (cause) {
+    throw unreadable(path, cause)
+  }
+}
+
+/** Reading a pipe or a device may never end. */
+function measureFile(path: string): number {
+  const found = statSync(path)
+  if (!found.isFile()) throw new Error('it is not a regular file')
+  return found.size
+}
+
+/**
+ * Reads a file of a record in pieces that end with a line. `zlib` has the options to decompress it.
+ * @throws {WrongInput} when it cannot be read, or would need unbounded memory
+ */
+export async function* readInPieces(path: string, zlib?: ZlibOptions): AsyncGenerator<string> {
+  try {
+    let allowed = MAX_COMPRESSION * measureFile(path) + 1e6
+    const file = createReadStream(path)
+    const input = zlib ? pipeline(file, createGunzip(zlib), () => {}) : file
+    let rest = ''
+    for await (const chunk of input.setEncoding('utf8') as AsyncIterable<string>) {
+      allowed -= chunk.length
+      if (allowed < 0)
+        throw new RangeError(`it expands to more than ${MAX_COMPRESSION} times its size`)
+      const end = chunk.lastIndexOf('\n') + 1
+      if (end > 0) yield rest + chunk.slice(0, end - 1)
+      rest = end > 0 ? chunk.slice(end) : rest + chunk
+      if (rest.length > MAX_TEXT_BYTES)
+        throw new RangeError(`a line is longer than ${formatBytes(MAX_TEXT_BYTES)}`)
+    }
+    if (rest !== '') yield rest
+  } catch (cause) {
+    throw unreadable(path, cause)
+  }
+}
+
+/**
+ * Reads a JSON file and validates it.
+ * @throws {WrongInput} with the file and the field, when it is missing, malformed or foreign
+ */
+export function readJson<Value>(path: string, schema: z.ZodType<Value>): Value {
+  const value = parseJson(readText(path))
+  if (value === undefined) throw new WrongInput(`${path} is not valid JSON`)
+  return validate(value, schema, path)
+}
+
+/**
+ * Reads a file with one JSON value on each line, gzipped if its name ends with `.gz`. A missing file
+ * has no lines. An incomplete last line is skipped: its process died while it wrote.
+ * @throws {WrongInput} with the file, the line and the field for anything else
+ */
+export async function* readLines<Line>(
+  path: string,
+  schema: z.ZodType<Line>,
+): AsyncGenerator<Line> {
+  if (!existsSync(path)) return
+  let number = 0
+  let isIncomplete = false
+  for await (const piece of readInPieces(path, path.endsWith('.gz') ? {} : undefined)) {
+    for (const text of piece.split('\n')) {
+      if (isIncomplete) throw new WrongInput(`${path}:${number} is not valid JSON`)
+      number++
+      const value = parseJson(text)
+      isIncomplete = value === undefined
+      if (!isIncomplete) yield validate(value, schema, `${path}:${number}`)
+    }
+  }
+}
+
+function parseJson(text: string): unknown {
+  try {
+    return JSON.parse(text)
+  } catch {
+    return undefined
+  }
+}
+
+/**
+ * Returns the value itself, so that its keys keep their order. Schemas must not transform.
+ * @param where the file, or whatever else holds the value
+ * @throws {WrongInput} such as `plan.json: objectives[0].withinMs: expected number, received string`
+ */
+export function validate<Value>(value: unknown, schema: z.ZodType<Value>, where: string): Value {
+  if (isDeeperThan(MAX_DEPTH, value)) throw new WrongInput(`${where} is nested too deeply`)
+  const { issues = [] } = schema.safeParse(value).error ?? {}
+  // A file of another format differs in many fields, and its format explains them all.
+  const issue = issues.find(({ path }) => path[0] === 'format') ?? issues[0]
+  if (issue === undefined) return value as Value
+  const field = issue.path.length === 0 ? '' : `${z.core.toDotPath(issue.path)}: `
+  throw new WrongInput(`${where}: ${field}${issue.message}`)
+}
+
+/** A recursive schema would overflow the stack. */
+const MAX_DEPTH = 100
+
+const isDeeperThan = (depth: number, value: unknown): boolean =>
+  typeof value === 'object' &&
+  value !== null &&
+  (depth === 0 || Object.values(value).some((each) => isDeeperThan(depth - 1, each)))
+
+function unreadable(path: string, cause: unknown): WrongInput {
+  const isMissing = (cause as NodeJS.ErrnoException).code === 'ENOENT'
+  const problem = isMissing ? 'is missing' : `cannot be read: ${messageOf(cause)}`
+  return new WrongInput(`${path} ${problem}`, { cause })
+}
+
+/** A read-only array. */
+export const list = <Item extends z.ZodType>(item: Item) => z.array(item).readonly()
+
+/** Milliseconds since the start of a run, or a duration in milliseconds. A `Date` can hold any sum of them. */
+export const Ms = z.number().min(-1e14).max(1e14)
+
+/** A path that stays below its folder. */
+export const PathBelow = z
+  .string()
+  .refine(
+    (path) => path.split('/').every((name) => /^(?!\.\.?$)[^\p{Cc}\p{Cs}\\]{1,255}$/u.test(name)),
+    'must be a path inside the folder of the run',
+  )

@@ -1,0 +1,401 @@
+import { hash } from 'node:crypto'
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { z } from 'zod'
+import { OF_COPY, SYMPTOMS } from './applications.ts'
+import { Change, Part } from './changes.ts'
+import { Contents } from './contents.ts'
+import { Format, list, Ms, PathBelow } from './files.ts'
+import { Listing } from './listing.ts'
+
+/**
+ * A run of one scenario is a folder:
+ *
+ * - `plan.json`: the steps and the objectives, written before anything starts
+ * - `events.jsonl`: what the harness did and saw
+ * - `history.jsonl`: the clients' requests and the responses
+ * - `host.jsonl`: once a second, the load of the host on which the containers ran
+ * - `load.jsonl.gz`: the samples of k6, where the scenario has a load
+ * - `applications.jsonl`: the health checks of applications, where the scenario has some
+ * - `verdict.json`: derived from the files above, at any time again
+ * - `logs/`: what servers and clients printed, and the goroutine dumps of unresponsive servers
+ *
+ * `allow-list.ts` decides what these files may hold.
+ *
+ * All times are milliseconds since the run's start, on one monotonic clock. Fields with
+ * sentences (`message`, `text`, `title`, `saw`) are for display: no code may read their wording.
+ */
+
+export const Phase = z.enum([
+  'start',
+  'steady',
+  'body',
+  'heal',
+  'hold',
+  'return',
+  'applications',
+  'read-back',
+  'collect',
+  'end',
+])
+export type Phase = z.infer<typeof Phase>
+
+const event = <const Type extends string, Shape extends z.ZodRawShape>(type: Type, shape: Shape) =>
+  z.strictObject({ type: z.literal(type), at: Ms, ...shape })
+
+/** An interval on the clock of the run. */
+export const Span = z.strictObject({ from: Ms, to: Ms })
+export type Span = z.infer<typeof Span>
+
+/**
+ * A fault took effect between `issued` (just before the command was given) and `effective`
+ * (the first proof that it is in force).
+ */
+export const InjectedFault = z.strictObject({
+  fault: z.number(),
+  kind: z.string(),
+  /** The nodes or other hosts that it hit. */
+  nodes: list(z.string()),
+  issued: Ms,
+  effective: Ms,
+  /** It destroyed something; only a repair brings that back. */
+  isFinal: z.boolean(),
+  /** It can lose no acknowledged write. */
+  keepsWrites: z.boolean().optional(),
+  /** A restart of its servers ends it. */
+  endsWithRestart: z.boolean().optional(),
+  /**
+   * The platform restarts the server, or provides an empty host. That is no work of a procedure. On
+   * the timeline, this is also true where `service-manager` events show it.
+   */
+  endsByItself: z.boolean().optional(),
+})
+
+/** One step of a procedure, or one command that a person ran. */
+export const PerformedStep = z.strictObject({
+  procedure: z.string(),
+  /** Whose procedure it is. `shell`: a person ran the command at the operator's shell. */
+  origin: z.enum(['built-in', 'user', 'shell']),
+  number: z.number(),
+  title: z.string(),
+  ...Span.shape,
+  outcome: z.enum(['done', 'failed', 'skipped', 'manual', 'interrupted']),
+  /** Assumed duration of a manual step; it did not pass in the run. */
+  manualMs: Ms.optional(),
+  /** A skipped manual step whose duration neither the procedure nor the project states. */
+  lacksDuration: z.literal(true).optional(),
+  /** Who has to do a manual step, where the project names them. */
+  asked: z.string().optional(),
+  /** Who did it. Missing: it was skipped. */
+  by: z.string().optional(),
+})
+
+/** A declared difference between a user's procedure and what ran. Secrets are masked. */
+export const Substitution = z.strictObject({
+  /**
+   * Missing: a text was replaced. `variable`: `written` is its name. `login`: the shell began with a
+   * token. `failure`: the command `written` has failed, with the exit status `executed`.
+   * `unchecked`: the command `written` runs a script in which a failure would not be seen.
+   */
+  kind: z.enum(['variable', 'login', 'failure', 'unchecked']).optional(),
+  written: z.string(),
+  /** Empty: nothing ran in its place. */
+  executed: z.string(),
+})
+export type Substitution = z.infer<typeof Substitution>
+
+/** How a person has played a game day. */
+export const GameDay = z.strictObject({
+  /** The input came from a terminal, and not from a pipe or a file. */
+  isTerminal: z.boolean(),
+  /** How many commands were run, hints taken, and procedures left to the harness. */
+  commands: z.int(),
+  hints: z.int(),
+  performed: z.int(),
+})
+
+/** An alert was delivered to the receiver. `pending`: its rule is true while the cluster is healthy. */
+export const DeliveredAlert = z.strictObject({
+  name: z.string(),
+  status: z.enum(['pending', 'firing', 'resolved']),
+  receiver: z.string(),
+})
+
+/** Whose fault an error was. `input`: a procedure asks for too much, or an application does not start. */
+const Blame = z.enum(['cluster', 'harness', 'host', 'input', 'stopped'])
+export type Blame = z.infer<typeof Blame>
+
+/** Why a run may not show what it seems to show. */
+export const DOUBTS = [
+  /** Another person or program changed the cluster. No result can be believed, not even a failure. */
+  'interference',
+  /** A fault was over before the scenario healed it. The same holds. */
+  'fault-ended',
+  'input-changed',
+  'step-skipped',
+  /** A snapshot test lacked something, such as a key. */
+  'not-tested',
+  /** The scenario itself says so. */
+  'doubt',
+] as const
+
+/** One line of `events.jsonl`. */
+export const Event = z.discriminatedUnion('type', [
+  /** The first line. It has the SHA-256 of `plan.json`, which reveals a later change of the plan. */
+  event('plan', { format: Format, sha256: z.string() }),
+  event('phase', { name: Phase }),
+  /** Wall-clock time of this instant; places logs and k6 samples. */
+  event('clock', { utc: z.iso.datetime() }),
+  event('cluster', {
+    nodes: list(z.string()),
+    leader: z.string(),
+    /** How long the start took; 0 for a cluster that an earlier scenario left healthy. Missing: it is the user's. */
+    bootMs: Ms.optional(),
+    /** The scenarios that have used this cluster before, in their order. */
+    usedBy: list(z.string()).optional(),
+    /** The standby that a live drill has restarted, to prove that a node can start again. */
+    rehearsedOn: z.string().optional(),
+    /** Name and version of the user's chart, such as `vault-0.31.0`. */
+    chart: z.string().optional(),
+  }),
+  /** What runs on a node: the version that the server itself names, and the id of its image. */
+  event('server', { node: z.string(), version: z.string(), image: z.string().optional() }),
+  /** A node was restarted on purpose, and not by a procedure. `to`: when it served again. */
+  event('restart', { node: z.string(), ...Span.shape }),
+  /** A server has exited, and its service manager has scheduled a restart, or refuses further starts. */
+  event('service-manager', { node: z.string(), decision: z.enum(['restarts', 'gives-up']) }),
+  event('fault', InjectedFault.shape),
+  /** A check by other means than the injection saw the fault. */
+  event('witnessed', { fault: z.number(), saw: z.string() }),
+  event('not-witnessed', { fault: z.number(), saw: z.string() }),
+  /** A procedure ran after the fault, and is to undo it. `left`: what was seen of it afterwards. */
+  event('repair', { fault: z.number(), left: z.string().optional() }),
+  /** `from`: when healing began; `left`: what it did not undo, in words. */
+  event('healed', { fault: z.number(), from: Ms, left: list(z.string()) }),
+  event('step', {
+    ...PerformedStep.shape,
+    /** The line of the procedure's file on which the step begins. */
+    line: z.int().optional(),
+    why: z.string().optional(),
+    /** What the terminal showed, without secrets. */
+    output: z.string().optional(),
+    /** The commands of a user's step: as in their file, and as the shell got them. Without secrets. */
+    written: z.string().optional(),
+    executed: z.string().optional(),
+    substitutions: list(Substitution).optional(),
+  }),
+  /** The scenario or a procedure waited for a fixed time. A busy host has no part in that. */
+  event('wait', Span.shape),
+  /** The person has left the operator's shell. */
+  event('game-day', GameDay.shape),
+  /** A step of a sequence could not be done. `step`: as the sequence lists it. */
+  event('skipped', { step: z.string(), why: z.string() }),
+  /**
+   * A running server has not responded since `from`, and no fault explains that. `dump`: the file
+   * with its goroutine dump, below the scenario's folder. Missing: the server wrote none.
+   */
+  event('unresponsive', { node: z.string(), from: Ms, dump: PathBelow.optional() }),
+  /**
+   * A Raft snapshot was saved or restored; `sha256` ties a restore to the snapshot it used. A backup
+   * that is older than the run has negative times.
+   */
+  event('snapshot', { ...Span.shape, sha256: z.string() }),
+  event('restore', { ...Span.shape, sha256: z.string() }),
+  /** These CronJobs existed after a procedure. They may store a backup at any time. */
+  event('cron-jobs', {
+    jobs: list(z.strictObject({ namespace: z.string(), name: z.string(), schedule: z.string() })),
+  }),
+  /** A snapshot test has read the restored server. With `--upgrade-to`, a second one follows. */
+  event('contents', Contents.shape),
+  /** Something else that a snapshot test could not check. The headline names it. */
+  event('unchecked', { what: z.string(), why: z.string() }),
+  /** `snapshot rpo` has listed a backup location. */
+  event('listing', Listing.shape),
+  /** New hosts were provisioned. Here they are containers and take seconds. */
+  event('provisioned', { nodes: list(z.string()) }),
+  /** DNS leads clients to this region from now on. */
+  event('dns', { region: z.string(), nodes: list(z.string()) }),
+  /** After the repair, the disks of all nodes were compared, entry by entry. */
+  event('copies', {
+    entries: z.number(),
+    /** Nodes whose data is not that of most nodes: how many entries, and one of them. */
+    different: list(z.strictObject({ node: z.string(), entries: z.number(), example: z.string() })),
+  }),
+  /** A fact that the scenario compared. */
+  event('check', {
+    /** For code that has to find this check. Its title may be reworded. */
+    id: z.string().optional(),
+    title: z.string(),
+    expected: z.string(),
+    found: z.string(),
+    holds: z.boolean(),
+  }),
+  /** A condition was checked after a procedure. `unchecked`: it was impossible, and `saw` says why. */
+  event('postcondition', {
+    procedure: z.string(),
+    id: z.string(),
+    title: z.string(),
+    outcome: z.enum(['met', 'missed', 'unchecked']),
+    saw: z.string(),
+  }),
+  /**
+   * What differs after these procedures. `meant`: it is their `job`, or `declared` in the project file.
+   * `unread`: parts that could not be compared.
+   */
+  event('side-effects', {
+    procedures: list(z.string()),
+    changes: list(Change.extend({ meant: z.enum(['job', 'declared', 'no']) })),
+    unread: list(z.strictObject({ part: Part, why: z.string() })),
+  }),
+  /** A restore has undone or broken something that had changed since the backup. */
+  event('came-back', {
+    what: z.string(),
+    /** What was done after the backup. */
+    planted: z.string(),
+    /** What was wrong after the restore; missing: nothing. */
+    found: z.string().optional(),
+    /** What a person does about it. */
+    advice: z.string(),
+  }),
+  /**
+   * A copy of an application has changed. A procedure has `restarted` or `redeployed` it, or its
+   * health check now `passes` or `fails`. `saw`: what that printed, or the images of a new copy.
+   */
+  event('application', {
+    ...OF_COPY,
+    change: z.enum(['started', 'restarted', 'redeployed', 'passes', 'fails']),
+    saw: z.string(),
+  }),
+  /** Why a copy is down at the end of its watch, or else why it last was. `saw`: its output then. */
+  event('application-end', { ...OF_COPY, symptoms: list(z.enum(SYMPTOMS)), saw: z.string() }),
+  /** `procedure`: the procedure of the runbook that it names. */
+  event('alert', { ...DeliveredAlert.shape, procedure: z.string() }),
+  event('note', { text: z.string() }),
+  /** A person has typed this during a watch. */
+  event('remark', { text: z.string() }),
+  /** A watched node has a new state, such as `leader`, `sealed` or `unreachable`. */
+  event('node', { node: z.string(), state: z.string() }),
+  /** In a watch, `sys/leader` named no leader, another one, or the same one with a new active time. */
+  event('leader', { change: z.enum(['lost', 'replaced', 'reactivated']) }),
+  /**
+   * After a restore, this was the newest version of the canary from before the watch. `nextBy`: when
+   * the version after it was written, at the latest. The snapshot was taken between the two.
+   */
+  event('canary', { writtenAt: Ms, nextBy: Ms.optional() }),
+  /** A stop condition was met during the repair of a live drill. The repair went on. */
+  event('no-further-fault', { why: z.string() }),
+  /** The user's node is repaired, and its data from before the fault stays on its host. */
+  event('old-data', { node: z.string(), folder: z.string() }),
+  /** The secrets of the clients could not be removed from the user's cluster. */
+  event('left-behind', { path: z.string(), why: z.string() }),
+  /** Why clients were not served at this moment, and what to change, as the cluster knows it. */
+  event('diagnosis', { text: z.string() }),
+  event('doubt', { kind: z.enum(DOUBTS), text: z.string() }),
+  /** What ended a phase early. `assertion`: an `assert` in the code of the scenario failed. */
+  event('error', {
+    blame: Blame,
+    kind: z.enum(['timeout', 'step-failed', 'postcondition', 'assertion', 'other']),
+    message: z.string(),
+  }),
+])
+export type Event = z.infer<typeof Event>
+export type EventOf<Type extends Event['type']> = Extract<Event, { type: Type }>
+/** An event before the log gives it its time. */
+export type EventBody = { [Type in Event['type']]: Omit<EventOf<Type>, 'at'> }[Event['type']]
+
+/** The `procedure` of a step that a person ran in a game day, without `--operator`. */
+export const BY_HAND = 'the operator'
+
+/**
+ * - `write`: creates one new secret after the other through the balancer; each must survive
+ * - `read`: reads the newest of these through the balancer
+ * - `fresh`: reads through the balancer with a new connection each time
+ * - `register`: reads, writes, conditional writes and deletes on shared secrets
+ * - `standby`: reads the secrets of `write` directly at each standby
+ * - `health`: asks each node's `sys/health`
+ * - `read-back`: after recovery another process reads every secret from the leader
+ */
+const Lane = z.enum(['write', 'read', 'fresh', 'register', 'standby', 'health', 'read-back'])
+export type Lane = z.infer<typeof Lane>
+
+/** One request of a client. */
+export const Operation = z.strictObject({
+  id: z.number(),
+  /** Sequential: a client has at most one operation at a time. */
+  client: z.string(),
+  /** The workload of the client; see `drill/traffic/clients.ts`. */
+  lane: Lane,
+  f: z.enum(['write', 'read', 'delete', 'health']),
+  /** Path below `secret/data/`, or the node's name for `health`. */
+  key: z.string(),
+  /** Who was asked: `balancer` or a node. */
+  via: z.string(),
+  /** To which region DNS had led the client, where there are two. */
+  region: z.string().optional(),
+  /** What was written, or what was read; `null`: there is no such secret or it is deleted. */
+  value: z.string().nullish(),
+  /** KV version that the response named. */
+  version: z.number().optional(),
+  /** Only write when this is the current version; 0: only create. */
+  cas: z.number().optional(),
+  /** When it was due by the schedule; `call - due` is the delay of the client's own host. */
+  due: Ms,
+  call: Ms,
+  /** Missing: the run ended before a response. */
+  end: Ms.optional(),
+  /**
+   * `ok`: done, and the response proves it. `conflict`: refused because of `cas`. `refused`:
+   * certainly not done. `unknown`: may have been done. For reads `refused` and `unknown` are both
+   * "no response". What a response proves: `drill/traffic/outcome.ts`.
+   */
+  outcome: z.enum(['ok', 'conflict', 'refused', 'unknown']),
+  status: z.number().optional(),
+  error: z.string().optional(),
+})
+export type Operation = z.infer<typeof Operation>
+
+/** About one second on the host of the containers. Shares are from 0 to 1. */
+export const HostSample = z.strictObject({
+  /** By default, the sample covers one second. */
+  from: Ms.optional(),
+  at: Ms,
+  /** How late a timer in a container fired at worst. A stall of more than 250 ms ends at `at`. */
+  delayMs: Ms,
+  /** The idle share of all CPUs. */
+  idle: z.number(),
+  /** The share of all CPUs that the hypervisor took. */
+  steal: z.number().optional(),
+  /** The share of all CPUs that neither this cluster, vault-drill, the engine nor the kernel used. */
+  foreign: z.number().optional(),
+  /** The share of the time in which any task waited for a CPU (Linux PSI). */
+  pressure: z.number().optional(),
+  /** How long it took to get a few bytes onto the disk. 1 ms is usual. */
+  diskMs: Ms,
+})
+export type HostSample = z.infer<typeof HostSample>
+
+/** One request of k6. `at`: when it was sent. */
+const LoadSample = z.strictObject({
+  at: Ms,
+  ms: Ms,
+  operation: z.enum(['read', 'write', 'list']),
+  ok: z.boolean(),
+})
+export type LoadSample = z.infer<typeof LoadSample>
+
+/** Iterations that k6 could not start in time: all its users were still waiting for responses. */
+const LoadDropped = z.strictObject({ at: Ms, dropped: z.number() })
+export type LoadDropped = z.infer<typeof LoadDropped>
+
+/** One line of `load.jsonl.gz`. */
+export const LoadLine = z.union([LoadSample, LoadDropped])
+export type LoadLine = z.infer<typeof LoadLine>
+
+export const hashPlan = (folder: string): string =>
+  hash('sha256', readFileSync(join(folder, 'plan.json')))
+
+/** The title of a check, with an id where code has to find the check. */
+export type CheckTitle = string | { readonly id: string; readonly title: string }
+
+export const checkOf = (about: CheckTitle): Pick<EventOf<'check'>, 'id' | 'title'> =>
+  typeof about === 'string' ? { title: about } : about

@@ -1,0 +1,332 @@
+import {
+  cpSync,
+  existsSync,
+  lstatSync,
+  mkdirSync,
+  readdirSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+} from 'node:fs'
+import { basename, dirname, join } from 'node:path'
+import { z } from 'zod'
+import { writeJson } from '../../lib/replace-file.ts'
+import { WrongInput } from '../../lib/wrong-input.ts'
+import { FORMAT, Format, list, PathBelow, readJson, validate } from './files.ts'
+import { BegunPlan, Product } from './plan.ts'
+import { RunHeader, Shard } from './run-header.ts'
+import { findMissing, type Part } from './shards.ts'
+import { filesOf } from './signature.ts'
+import { Verdict } from './verdict.ts'
+
+const AttemptEntry = z.strictObject({
+  /** Name of the scenario's folder, below that of the run. */
+  folder: PathBelow,
+  ...Verdict.pick({ result: true, because: true }).shape,
+  /** Its result is `error` because of one of the user's files. */
+  isInputWrong: z.literal(true).optional(),
+})
+
+const ScenarioEntry = z.strictObject({
+  name: z.string(),
+  ...AttemptEntry.shape,
+  /**
+   * All attempts, the first one first, where a scenario was run again: it was stopped, or the host had
+   * been too busy. The entry itself has the last one.
+   */
+  attempts: list(AttemptEntry).optional(),
+})
+
+const Names = list(z.string())
+
+/**
+ * One call of `./drill run` is a folder `reports/<UTC time>-<name>/`. It has a folder for each
+ * scenario (see `record.ts`), the reports, and this file, `run.json`. The file sums up the plans
+ * and verdicts of the scenarios, and says nothing else (`describeRun`).
+ */
+const RunFile = z.strictObject({
+  format: Format,
+  ...RunHeader.pick({
+    id: true,
+    suite: true,
+    leftOut: true,
+    notApplicable: true,
+    seed: true,
+    code: true,
+    inputs: true,
+    host: true,
+  }).shape,
+  /** Set when shards of the run are not in this folder, with the scenarios that they had to run. */
+  missing: z.strictObject({ shards: list(Shard), scenarios: Names }).optional(),
+  /** When the first scenario started. */
+  started: z.iso.datetime(),
+  /** When the last scenario ended. Missing while the run goes on, and when it was killed. */
+  ended: z.iso.datetime().optional(),
+  /** Of the scenarios in this folder. Missing when `ended` is missing. */
+  exitCode: z.int().optional(),
+  /** The versions that the servers reported, and the ids of their images. */
+  products: list(z.strictObject({ product: Product, version: z.string(), images: Names })),
+  /** Names of all scenarios in this folder, in their order; for both products where both run. */
+  asked: Names,
+  /** Files in which a secret of a cluster was found. Such a run cannot be signed. */
+  leaks: Names.optional(),
+  /** Those that have a result, in the order asked for. */
+  scenarios: list(ScenarioEntry),
+})
+
+export type RunFile = z.infer<typeof RunFile>
+export type ScenarioEntry = z.infer<typeof ScenarioEntry>
+type AttemptEntry = z.infer<typeof AttemptEntry>
+
+export type Attempt = {
+  readonly folder: string
+  readonly plan: BegunPlan
+  /** Missing until the attempt has ended, and forever when it was killed. */
+  readonly outcome?: Verdict | undefined
+}
+
+/** All attempts in the folder of a run. @throws {WrongInput} for an invalid file. */
+export const readAttempts = (runFolder: string): readonly Attempt[] =>
+  readdirSync(runFolder)
+    .filter((folder) => existsSync(join(runFolder, folder, 'plan.json')))
+    .map((folder) => {
+      const plan = readJson(join(runFolder, folder, 'plan.json'), BegunPlan)
+      const path = join(runFolder, folder, 'verdict.json')
+      return { folder, plan, outcome: existsSync(path) ? readJson(path, Verdict) : undefined }
+    })
+
+/** The same for all scenarios of one call of `./drill run`, and for no other. */
+export const callOf = ({ plan }: Attempt): string => {
+  const { id, options, seed, shard } = plan.run
+  return JSON.stringify([id, options, seed, shard])
+}
+
+/** The attempts of each scenario, the first one first. Scenarios are in the order asked for. */
+export function byScenario(
+  attempts: readonly Attempt[],
+): readonly (readonly [Attempt, ...Attempt[]])[] {
+  const place = (each: Attempt) => `${callOf(each)} ${String(each.plan.run.number).padStart(6)}`
+  const started = ({ outcome }: Attempt) => outcome?.started ?? 'not yet'
+  const inOrder = attempts.toSorted(
+    (a, b) => place(a).localeCompare(place(b)) || started(a).localeCompare(started(b)),
+  )
+  return [...Map.groupBy(inOrder, place).values()] as [Attempt, ...Attempt[]][]
+}
+
+/** `again-alone`: once more, while no other scenario runs. */
+export type State = 'open' | 'again-alone' | 'done'
+
+/**
+ * What a scenario still needs after these attempts. A result is final, with one exception: what a busy
+ * host has made doubtful runs again once.
+ */
+export function stateOf(attempts: readonly Attempt[]): State {
+  const complete = attempts.flatMap(({ outcome }) =>
+    outcome?.wasInterrupted === false ? [outcome] : [],
+  )
+  if (complete.length === 0) return 'open'
+  return complete.length === 1 && complete[0]?.runAgainAlone ? 'again-alone' : 'done'
+}
+
+/**
+ * Sums up a run. `isOver`: its process came to its end, even if it did not run all scenarios.
+ * @param attempts of one run, or of several that were put together
+ */
+export function describeRun(attempts: readonly Attempt[], isOver: boolean): RunFile {
+  const scenarios = byScenario(attempts)
+  const [first] = scenarios
+  if (first === undefined) throw new WrongInput('the run has no scenario')
+  const { id, suite, seed, code, inputs, host } = first[0].plan.run
+  const parts = partsOf(attempts)
+  const { leftOut, ...missing } = findMissing(parts)
+  const ofParts = parts.flatMap(({ header }) => header.notApplicable ?? [])
+  const notApplicable = [...Map.groupBy(ofParts, ({ why }) => why)].map(([why, same]) => {
+    return { why, scenarios: [...new Set(same.flatMap((each) => each.scenarios))].sort() }
+  })
+  const started = parts.map((part) => part.started).sort()[0] as string
+  const ends = attempts.flatMap(({ outcome }) => outcome?.ended || [])
+  const entries = scenarios.flatMap(entryOf)
+  return {
+    format: FORMAT,
+    id,
+    ...(suite !== undefined && { suite }),
+    ...(leftOut.length > 0 && { leftOut }),
+    ...(notApplicable.length > 0 && { notApplicable }),
+    seed,
+    code,
+    inputs,
+    host,
+    ...(parts.length > 1 && joined(parts, started)),
+    ...(missing.shards.length + missing.scenarios.length > 0 && { missing }),
+    started,
+    ...(isOver && {
+      ended: ends.sort().at(-1) ?? started,
+      exitCode: exitCodeOf(entries, scenarios.length),
+    }),
+    products: productsOf(attempts),
+    asked: scenarios.map(([{ plan }]) => plan.name),
+    scenarios: entries,
+  }
+}
+
+/** The calls of `./drill run` that made these attempts. */
+export const partsOf = (attempts: readonly Attempt[]): readonly Part[] =>
+  [...Map.groupBy(byScenario(attempts).flat(), callOf).values()].map((same) => {
+    const header = (same[0] as Attempt).plan.run
+    const starts = same.flatMap(({ outcome }) => outcome?.started || [])
+    const planned = same.map(({ plan }) => plan.name)
+    return { header, planned, started: starts.sort()[0] ?? timeOf(header.id) }
+  })
+
+function entryOf(attempts: readonly Attempt[]): readonly ScenarioEntry[] {
+  const ended = attempts.flatMap(({ folder, outcome }): readonly AttemptEntry[] => {
+    if (outcome === undefined) return []
+    const { result, because, reasons } = outcome
+    return [
+      { folder, result, because, ...(reasons.includes('wrong-input') && { isInputWrong: true }) },
+    ]
+  })
+  const last = ended.at(-1)
+  if (last === undefined) return []
+  return [
+    { name: attempts[0]?.plan.name ?? '', ...last, ...(ended.length > 1 && { attempts: ended }) },
+  ]
+}
+
+/** Set when the runs of several hosts were put together. */
+function joined(parts: readonly Part[], started: string) {
+  const calls = parts.map(({ header }) => header)
+  const suite = [...new Set(calls.flatMap(({ suite }) => suite ?? []))].sort().join(', ')
+  return {
+    id: runId(suite || 'run', new Date(started)),
+    ...(suite && { suite }),
+    seed: [...new Set(calls.map(({ seed }) => seed))].join(', '),
+    code: {
+      commit: [...new Set(calls.map(({ code }) => code.commit))].join(', '),
+      isChanged: calls.some(({ code }) => code.isChanged),
+    },
+    inputs: Object.fromEntries(calls.flatMap(({ inputs }) => Object.entries(inputs))),
+  }
+}
+
+/** A product that no server has named yet has the version that was planned. */
+function productsOf(all: readonly Attempt[]): RunFile['products'] {
+  const attempts = all.filter(({ plan }) => plan.location === undefined)
+  const seen = attempts.flatMap(({ outcome }) => outcome ?? [])
+  const planned = attempts
+    .map(({ plan: { product, version } }) => ({ product, version, images: [] }))
+    .filter(({ product }) => !seen.some((each) => each.product === product))
+  const byRelease = Map.groupBy(
+    [...seen, ...planned],
+    ({ product, version }) => `${product} ${version}`,
+  )
+  return [...byRelease.values()].map((same) => ({
+    product: (same[0] as Verdict).product,
+    version: (same[0] as Verdict).version,
+    images: [...new Set(same.flatMap(({ images }) => images))],
+  }))
+}
+
+/** 0 all passed · 1 an objective was missed · 2 inconclusive · 10 harness or host failed · 64 wrong input. */
+export function exitCodeOf(
+  results: readonly Pick<AttemptEntry, 'result' | 'isInputWrong'>[],
+  asked: number,
+): number {
+  const has = (wanted: AttemptEntry['result']) => results.some(({ result }) => result === wanted)
+  if (has('failed')) return 1
+  if (results.some(({ isInputWrong }) => isInputWrong)) return 64
+  if (has('error')) return 10
+  return has('inconclusive') || results.length < asked ? 2 : 0
+}
+
+/** Says what is missing or too much in a run. Each plan knows its place in the run. */
+export function findGaps(attempts: readonly Attempt[]): readonly string[] {
+  const planOf = ({ plan: { run: _, ...plan } }: Attempt) => JSON.stringify(plan)
+  // The host may have been upgraded before the run was resumed.
+  const headerOf = ({ plan }: Attempt) => JSON.stringify({ ...plan.run, number: 0, host: 0 })
+  const gaps = byScenario(attempts).flatMap((all) =>
+    all.slice(1).flatMap((each, i) => {
+      const { folder } = each
+      if (planOf(each) !== planOf(all[0])) return `${folder} has another plan than ${all[0].folder}`
+      if (stateOf(all.slice(0, i + 1)) !== 'done') return []
+      return `${folder} is one attempt too many: ${all[i]?.folder} has a result`
+    }),
+  )
+  const calls = [...Map.groupBy(attempts, callOf).values()]
+  for (const same of calls) {
+    const [first] = same as [Attempt, ...Attempt[]]
+    const { id, of } = first.plan.run
+    for (const each of same.filter((other) => headerOf(other) !== headerOf(first))) {
+      gaps.push(`${each.folder} and ${first.folder} disagree about the run ${id}`)
+    }
+    const there = new Set(same.map(({ plan }) => plan.run.number))
+    for (let number = 1; number <= of; number++) {
+      if (!there.has(number)) gaps.push(`scenario ${number} of ${of} is missing in the run ${id}`)
+    }
+  }
+  return gaps
+}
+
+/** `20260118T020000Z-nightly`. */
+export const runId = (name: string, started: Date): string =>
+  `${started.toISOString().replace(/[-:]|\.\d+/g, '')}-${name.replaceAll(/[^\w.-]+/g, '-')}`
+
+/** The time in the name of a run, as ISO 8601. */
+const timeOf = (id: string): string =>
+  validate(
+    id.replace(/^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z.*/s, '$1-$2-$3T$4:$5:$6.000Z'),
+    z.iso.datetime(),
+    'plan.json: the time in run.id',
+  )
+
+/** @throws {WrongInput} when there is no `run.json`, or with the field that is invalid */
+export function readRunFile(folder: string): RunFile {
+  const path = join(folder, 'run.json')
+  if (!existsSync(path)) throw new WrongInput(`${folder} is no run: it has no run.json`)
+  filesOf(folder) // it refuses links, through which we would read or write other files
+  return readJson(path, RunFile)
+}
+
+/**
+ * Puts the runs of several hosts into one new folder, as if one host had run them all. It does
+ * not check the result: `verifyRun` says whether the shards are complete and fit together.
+ * @throws {WrongInput} when the folder exists, or a shard has lost a scenario
+ */
+export function mergeRuns(folders: readonly string[], to: string): void {
+  if (existsSync(to)) throw new WrongInput(`${to} exists; name a new folder`)
+  const runs = folders.map((folder, i) => {
+    const rename = (name: string) => `${i + 1}-${name}`
+    return { folder, rename, file: readRunFile(folder), attempts: readAttempts(folder) }
+  })
+  const attempts = runs.flatMap(({ rename, attempts }) =>
+    attempts.map((each) => ({ ...each, folder: rename(each.folder) })),
+  )
+  const calls = runs.flatMap((run) => [...new Set(run.attempts.map(callOf))])
+  if (new Set(calls).size < calls.length) throw new WrongInput('one run is named twice')
+  const gaps = findGaps(attempts)
+  if (gaps.length > 0) throw new WrongInput(gaps.join('\n'))
+  mkdirSync(to, { recursive: true })
+  for (const { folder, rename, attempts } of runs) {
+    for (const each of attempts) {
+      cpSync(join(folder, each.folder), join(to, rename(each.folder)), { recursive: true })
+    }
+  }
+  const leaks = runs.flatMap(({ file, rename }) => (file.leaks ?? []).map(rename))
+  // When one was killed, the merged run is not finished.
+  const isOver = runs.every(({ file }) => file.ended !== undefined)
+  writeJson(join(to, 'run.json'), {
+    ...describeRun(attempts, isOver),
+    ...(leaks.length > 0 && { leaks }),
+  })
+}
+
+/** Makes `reports/latest` a link to this run. A file or folder of that name stays as it is. */
+export function linkLatest(runFolder: string): void {
+  const link = join(dirname(runFolder), 'latest')
+  const found = lstatSync(link, { throwIfNoEntry: false })
+  if (found !== undefined && !found.isSymbolicLink()) return
+  const fresh = `${link}.${process.pid}`
+  rmSync(fresh, { force: true })
+  symlinkSync(basename(runFolder), fresh)
+  renameSync(fresh, link)
+}

@@ -1,0 +1,107 @@
+import { join } from 'node:path'
+import { constants, gunzipSync } from 'node:zlib'
+import { hasCredential, type Secret } from '../../lib/secret.ts'
+import { WrongInput } from '../../lib/wrong-input.ts'
+import { MAX_TEXT_BYTES, readInPieces } from './files.ts'
+import { filesOf } from './signature.ts'
+
+/**
+ * Returns the files of a run that contain a secret: as it is, or in base64 or hex. Packed files
+ * are unpacked, and so are the logs in `report.html`. A run calls it at its end, because the
+ * secrets are unknown afterwards.
+ */
+export const findSecrets = (
+  folder: string,
+  secrets: readonly Secret[],
+): Promise<readonly string[]> =>
+  findFiles(folder, finderOf(secrets.flatMap((secret) => formsOf(secret.reveal()))))
+
+/**
+ * Searches for many words at once. A long run has hundreds of secrets and 100 MB of files, so one
+ * search for each word would take a minute.
+ */
+function finderOf(words: readonly string[]): (text: string) => boolean {
+  // Words by their first three letters: six bits of each make an index.
+  const byStart: (string[] | undefined)[] = new Array(1 << 18)
+  const append = (start: number, letter: number) => ((start << 6) | (letter & 63)) & 0x3ffff
+  for (const word of words) {
+    const start = [0, 1, 2].map((i) => word.charCodeAt(i)).reduce(append, 0)
+    byStart[start] = [...(byStart[start] ?? []), word]
+  }
+  return (text) => {
+    for (let i = 0, start = 0; i < text.length; i++) {
+      start = append(start, text.charCodeAt(i))
+      if (byStart[start]?.some((word) => text.startsWith(word, i - 2))) return true
+    }
+    return false
+  }
+}
+
+/** Files with text that looks like a secret. */
+export const findTokens = (folder: string): Promise<readonly string[]> =>
+  findFiles(folder, hasCredential)
+
+/** A private key has several lines. One of them is enough to find it. */
+function formsOf(secret: string): readonly string[] {
+  const value = secret.split('\n').sort((a, b) => b.length - a.length)[0] ?? ''
+  if (value.length < 8) return []
+  const bytes = Buffer.from(value)
+  // In base64 the letters depend on what precedes the secret.
+  const inBase64 = [0, 1, 2].map((before) =>
+    Buffer.concat([Buffer.alloc(before), bytes])
+      .toString('base64')
+      .slice(Math.ceil((before * 8) / 6), Math.floor(((before + bytes.length) * 8) / 6)),
+  )
+  // Vault gives key shares in base64 and in hex.
+  const inHex = [bytes, Buffer.from(value, 'base64')].map((each) => each.toString('hex'))
+  return [value, ...inBase64, ...inHex]
+}
+
+/** @param isMatch gets some lines at a time, so what it looks for must be within one line */
+async function findFiles(
+  folder: string,
+  isMatch: (text: string) => boolean,
+): Promise<readonly string[]> {
+  const found: string[] = []
+  for (const file of filesOf(folder)) {
+    for await (const lines of readUnpacked(join(folder, file))) {
+      if (!isMatch(unpackInline(lines))) continue
+      found.push(file)
+      break
+    }
+  }
+  return found
+}
+
+/** The end may be missing when the process that wrote it was killed. */
+const MAY_BE_TRUNCATED = { finishFlush: constants.Z_SYNC_FLUSH }
+
+async function* readUnpacked(path: string): AsyncGenerator<string> {
+  if (path.endsWith('.gz')) {
+    try {
+      return yield* readInPieces(path, MAY_BE_TRUNCATED)
+    } catch (error) {
+      if ((error as Error).cause instanceof RangeError) throw error
+      // It is damaged, or no gzip, so its bytes are searched too. If it cannot be read, that throws.
+    }
+  }
+  yield* readInPieces(path)
+}
+
+/** Decompresses the gzip data that a text has in base64, such as the logs in `report.html`. */
+export function unpackInline(text: string): string {
+  let maxOutputLength = MAX_TEXT_BYTES
+  return text.replace(/\bH4sI[\w+/]+=*/g, (packed) => {
+    try {
+      const bytes = gunzipSync(Buffer.from(packed, 'base64'), {
+        ...MAY_BE_TRUNCATED,
+        maxOutputLength,
+      })
+      maxOutputLength -= bytes.length
+      return bytes.toString()
+    } catch (cause) {
+      if (!(cause instanceof RangeError)) return packed
+      throw new WrongInput('a file of the run embeds a decompression bomb', { cause })
+    }
+  })
+}

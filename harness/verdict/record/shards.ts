@@ -1,0 +1,101 @@
+import { isDeepStrictEqual } from 'node:util'
+import { formatMs, hours } from '../../lib/time.ts'
+import type { RunHeader } from './run-header.ts'
+
+/** One call of `./drill run`: a shard, or a whole suite. A merged run has several. */
+export type Part = {
+  readonly header: RunHeader
+  /** Names of the scenarios that have a plan. */
+  readonly planned: readonly string[]
+  /** When its first scenario started; ISO 8601. */
+  readonly started: string
+}
+
+type Shard = NonNullable<RunHeader['shard']>
+
+/** What the shards of one run have in common. */
+const SHARED = ['suite', 'selection', 'settings', 'inputs', 'userScenarios'] as const
+
+/** A CI job may wait for a runner, or be retried. A shard of the night before must not fit. */
+const MAX_APART_MS = hours(12)
+
+const shardOf = ({ header }: Part): Shard => header.shard ?? { index: 1, count: 1 }
+
+/** `1/3`. */
+export const formatShard = ({ index, count }: Shard): string => `${index}/${count}`
+
+/** Groups the shards that belong to one run. Shards that disagree end up in different groups. */
+function groupShards(parts: readonly Part[]): readonly (readonly [Part, ...Part[]])[] {
+  const groups = Map.groupBy(parts, (part) =>
+    JSON.stringify([shardOf(part).count, ...SHARED.map((field) => part.header[field])]),
+  )
+  return [...groups.values()] as [Part, ...Part[]][]
+}
+
+/**
+ * What these parts lack to be complete runs.
+ * @returns `shards` that are not there; `scenarios` that no shard has; `leftOut`: scenarios that a
+ *   host could not run, unless another one ran them on the same servers with the same settings
+ */
+export function findMissing(parts: readonly Part[]) {
+  const groups = groupShards(parts)
+  const shards = groups.flatMap((group) => {
+    const { count } = shardOf(group[0])
+    return Array.from({ length: count }, (_, i) => ({ index: i + 1, count })).filter(
+      ({ index }) => !group.some((part) => shardOf(part).index === index),
+    )
+  })
+  const scenarios = groups.flatMap((group) => {
+    const known = group.flatMap(({ planned, header }) => [...planned, ...(header.leftOut ?? [])])
+    return group[0].header.selection.scenarios.filter((name) => !known.includes(name))
+  })
+  const setupOf = ({ header }: Part) => [header.selection.servers, header.settings]
+  const leftOut = parts.flatMap((part) => {
+    const alike = parts.filter((other) => isDeepStrictEqual(setupOf(other), setupOf(part)))
+    const ran = alike.flatMap(({ planned }) => planned)
+    return (part.header.leftOut ?? []).filter((name) => !ran.includes(name))
+  })
+  return { shards, scenarios: [...new Set(scenarios)], leftOut: [...new Set(leftOut)].sort() }
+}
+
+/** Says why these parts are not of one run, one sentence each. Empty when they fit together. */
+export function findDisagreements(parts: readonly Part[]): readonly string[] {
+  const whole = groupShards(parts).filter(
+    (group) => new Set(group.map((part) => shardOf(part).index)).size === shardOf(group[0]).count,
+  )
+  const isInWhole = (part: Part) => whole.some((group) => group.includes(part))
+  return parts.flatMap((a, i) =>
+    parts.slice(i + 1).flatMap((b) => {
+      // Two complete runs of a suite may differ, for example in the product.
+      const areSiblings = a.header.suite === b.header.suite && !(isInWhole(a) && isInWhole(b))
+      return compare(a, b, areSiblings).map((what) => `${nameOf(a)} and ${nameOf(b)} ${what}`)
+    }),
+  )
+}
+
+function compare(a: Part, b: Part, areSiblings: boolean): readonly string[] {
+  const [first, second] = [a.header, b.header]
+  const apartMs = Math.abs(Date.parse(a.started) - Date.parse(b.started))
+  const fields = SHARED.filter((field) => !isDeepStrictEqual(first[field], second[field]))
+  const inputs = Object.entries(first.inputs)
+    .filter(([name, hash]) => (second.inputs[name] ?? hash) !== hash)
+    .map(([name]) => name)
+  const areOfOneSplit =
+    first.shard !== undefined && first.shard.count === second.shard?.count && fields.length === 0
+  const isTwice = areOfOneSplit && first.shard?.index === second.shard?.index
+  const inBoth =
+    areOfOneSplit && !isTwice ? a.planned.filter((name) => b.planned.includes(name)) : []
+  return [
+    !isDeepStrictEqual(first.code, second.code) && 'were run by different commits of vault-drill',
+    apartMs > MAX_APART_MS &&
+      `started ${formatMs(apartMs)} apart; the limit is ${formatMs(MAX_APART_MS)}`,
+    inputs.length > 0 && `read different versions of ${inputs.join(', ')}`,
+    areSiblings && fields.length > 0 && `differ in ${fields.join(', ')}`,
+    isTwice && 'are the same shard',
+    inBoth.length > 0 &&
+      `both ran ${[...new Set(inBoth)].join(', ')}; give all shards the same --durations`,
+  ].filter((text) => text !== false)
+}
+
+const nameOf = ({ header: { id, shard } }: Part): string =>
+  shard === undefined ? id : `${id} (shard ${formatShard(shard)})`

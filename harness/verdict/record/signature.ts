@@ -1,0 +1,231 @@
+import { spawnSync } from 'node:child_process'
+import { createHash } from 'node:crypto'
+import {
+  closeSync,
+  existsSync,
+  openSync,
+  readdirSync,
+  readSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs'
+import { join } from 'node:path'
+import { WrongInput } from '../../lib/wrong-input.ts'
+import { readText } from './files.ts'
+
+/**
+ * A signed run has a list of the hashes of all its files, in the format of `sha256sum`. The
+ * operator and the approver sign this list with `ssh-keygen`, each with a key of their own and in a
+ * namespace of their role, so one signature cannot replace the other.
+ */
+const LIST = 'SHA256SUMS'
+
+export const roles = ['operator', 'approver'] as const
+export type Role = (typeof roles)[number]
+
+export const signatureFile = (role: Role): string => `${LIST}.${role}.sig`
+const namespaceOf = (role: Role): string => `vault-drill-${role}`
+
+/** Whether this run is signed. Nothing may be written to its folder then. */
+export const isSigned = (folder: string, role: Role = 'operator'): boolean =>
+  existsSync(join(folder, signatureFile(role)))
+
+/**
+ * Signs a run and gives the SHA-256 of its list. The operator's signature makes the list; the
+ * approver's is for the same list.
+ * @param key a private key, or a public one whose private half is in the ssh-agent
+ * @throws {WrongInput}
+ */
+export function signList(folder: string, role: Role, key: string): string {
+  const list = join(folder, LIST)
+  if (role === 'operator') {
+    const lines = [...hashFiles(folder)].map(([file, hash]) => `${hash}  ${file}\n`)
+    writeFileSync(list, lines.join(''))
+  }
+  // It asks for a passphrase at the terminal, or for a touch of a hardware key.
+  const { status } = sshKeygen(['sign', '-q', '-f', key, '-n', namespaceOf(role), list])
+  if (status !== 0) throw new WrongInput(`ssh-keygen could not sign with ${key}`)
+  renameSync(`${list}.sig`, join(folder, signatureFile(role)))
+  if (hasOneKey(folder)) {
+    rmSync(join(folder, signatureFile(role)))
+    throw new WrongInput(`${key} has signed as operator; the approver needs a key of their own`)
+  }
+  return hashOfList(folder)
+}
+
+/** The SHA-256 of the list. Written down elsewhere, such as in a CI log, it shows later changes. */
+export const hashOfList = (folder: string): string => hashFile(join(folder, LIST))
+
+/**
+ * Says what was changed after the signature, one sentence each. It needs no list of allowed
+ * signers. Stops at the first kind of problem: broken signatures say nothing about files.
+ */
+export function findChanges(folder: string): readonly string[] {
+  if (!existsSync(join(folder, LIST))) return [`${LIST} is missing`]
+  const found = hashFiles(folder)
+  const broken = findBrokenSignatures(folder)
+  if (broken.length > 0) return broken
+  if (hasOneKey(folder)) return ['one key has signed as operator and as approver']
+  const signed = new Map(
+    readText(join(folder, LIST))
+      .split('\n')
+      .filter((line) => line !== '')
+      .map((line) => [line.slice(66), line.slice(0, 64)]),
+  )
+  return [
+    ...[...signed].flatMap(([file, hash]) =>
+      found.get(file) === hash ? [] : `${file} ${found.has(file) ? 'was changed' : 'is missing'}`,
+    ),
+    ...[...found.keys()].flatMap((file) => (signed.has(file) ? [] : `${file} was added`)),
+  ]
+}
+
+/** All files but the list and its signatures, by their path. */
+function hashFiles(folder: string): ReadonlyMap<string, string> {
+  const own = new Set([LIST, ...roles.map(signatureFile)])
+  const files = filesOf(folder).filter((file) => !own.has(file))
+  return new Map(files.map((file) => [file, hashFile(join(folder, file))]))
+}
+
+/** Reads in chunks: a history may have gigabytes. */
+function hashFile(path: string): string {
+  const sum = createHash('sha256')
+  const chunk = Buffer.allocUnsafe(HASH_CHUNK_BYTES)
+  const file = openSync(path, 'r')
+  try {
+    for (let bytes = readSync(file, chunk); bytes > 0; bytes = readSync(file, chunk)) {
+      sum.update(chunk.subarray(0, bytes))
+    }
+  } finally {
+    closeSync(file)
+  }
+  return sum.digest('hex')
+}
+
+const HASH_CHUNK_BYTES = 2 ** 16
+
+/**
+ * Paths of the files in a folder, without what macOS adds when it is opened or copied.
+ * @throws {WrongInput} for a link, a pipe or a device; no link is followed
+ */
+export function filesOf(folder: string): readonly string[] {
+  const [folders, files]: [string[], string[]] = [[''], []]
+  for (const parent of folders) {
+    for (const entry of readdirSync(join(folder, parent), { withFileTypes: true })) {
+      const path = join(parent, entry.name)
+      if (!(entry.isFile() || entry.isDirectory()) || UNUSUAL.test(path)) {
+        throw new WrongInput(`${folder}: ${JSON.stringify(path)} is a link or has an unusual name`)
+      }
+      if (entry.isDirectory()) folders.push(path)
+      else if (!OF_MACOS.test(entry.name)) files.push(path)
+    }
+  }
+  return files.sort()
+}
+
+/** `sha256sum` writes such names in another way. U+FFFD stands for bytes that are not UTF-8. */
+const UNUSUAL = /[\n\r\\\ufffd]/
+
+const OF_MACOS = /^(\.DS_Store|\._.*)$/
+
+/** Signatures that are not for the list as it is now. */
+const findBrokenSignatures = (folder: string): readonly string[] =>
+  roles
+    .filter((role) => isSigned(folder, role))
+    .filter((role) => {
+      const isValid = sshKeygen(['check-novalidate', ...signatureOf(folder, role)], folder)
+      const text = readText(join(folder, signatureFile(role)), 1e5)
+      return isValid.status !== 0 || !ARMOR.test(text)
+    })
+    .map((role) => `${LIST} and its signature ${signatureFile(role)} do not fit: one was changed`)
+
+/** `ssh-keygen` overlooks changed line breaks. */
+const ARMOR =
+  /^-----BEGIN SSH SIGNATURE-----\n([\w+/]{70}\n)*[\w+/=]{1,70}\n-----END SSH SIGNATURE-----\n$/
+
+/**
+ * Says why a signature is not that of this person; `undefined` when it is.
+ * @param person `Ada Lovelace <ada@example.com>`. The address is the principal in the list of
+ *   allowed signers.
+ * @param signers path of this list, in the format of `ssh-keygen`
+ */
+export function checkSigner(
+  folder: string,
+  role: Role,
+  person: string,
+  signers: string,
+): string | undefined {
+  const identity = identityOf(person)
+  const signature = signatureOf(folder, role)
+  const verified = sshKeygen(['verify', '-f', signers, '-I', identity, ...signature], folder)
+  if (verified.status === 0) return undefined
+  const known = sshKeygen(['find-principals', '-f', signers, ...signature], folder)
+  const signer = known.stdout.trim()
+  if (known.status !== 0) return `the key that signed as ${role} is not in ${signers}`
+  if (signer === identity) return `${signers} does not allow ${person} to sign as ${role}`
+  return `${signer} has signed as ${role}, but the review names ${person}`
+}
+
+/**
+ * `Ada Lovelace <ada@example.com>` is `ada@example.com`.
+ * @throws {WrongInput} for a name without an address: no list of signers could have it
+ */
+export function identityOf(person: string): string {
+  const address = addressOf(person)
+  if (address !== undefined) return address
+  throw new WrongInput(
+    `"${person}" has no address. Write it as in the list of signers: "Ada Lovelace <ada@example.com>"`,
+  )
+}
+
+/** Like `identityOf`, but `undefined` for a name without an address. */
+export const addressOf = (person: string): string | undefined =>
+  /^(?:[^<>]*<)?([^\s<>@]+@[^\s<>]+)>?$/.exec(person)?.[1]
+
+const signatureOf = (folder: string, role: Role): readonly string[] => [
+  '-n',
+  namespaceOf(role),
+  '-s',
+  join(folder, signatureFile(role)),
+]
+
+/**
+ * The public key of a signature. A signature begins with "SSHSIG" and a version of four bytes; the
+ * key follows after its length.
+ */
+function keyOf(folder: string, role: Role): string {
+  const text = readText(join(folder, signatureFile(role)), 1e5)
+  const bytes = Buffer.from(text.replaceAll(/^-.*$/gm, ''), 'base64')
+  return bytes.toString('base64', 14, 14 + bytes.readUInt32BE(10))
+}
+
+/** Two people have to sign, so one key may not have signed in both roles. */
+const hasOneKey = (folder: string): boolean =>
+  roles.every((role) => isSigned(folder, role)) &&
+  keyOf(folder, 'operator') === keyOf(folder, 'approver')
+
+/** Runs `ssh-keygen -Y`. It reads the list of `folder`, or has the terminal when there is none. */
+function sshKeygen(args: readonly string[], folder?: string) {
+  const { error, status, stdout } = spawnSync('ssh-keygen', ['-Y', ...args], {
+    encoding: 'utf8',
+    ...(folder === undefined ? { stdio: 'inherit' } : { input: readText(join(folder, LIST)) }),
+  })
+  // EPIPE: it ended before it had read the list, and its status says more.
+  if (error !== undefined && (error as NodeJS.ErrnoException).code !== 'EPIPE') {
+    const how = 'install it with "apt-get install openssh-client" or "dnf install openssh"'
+    throw new WrongInput(`ssh-keygen is missing; ${how}`, { cause: error })
+  }
+  return { status, stdout }
+}
+
+/** `Ada Lovelace <ada@example.com>` without the address. */
+export const nameOfPerson = (person: string): string => (person.split(' <')[0] ?? '').trimEnd()
+
+/**
+ * Names a person in any output. A key proves only the address that the allowed signers list for it,
+ * and not the name beside that address. So a verified person is shown by the address alone.
+ * @param isVerified {@link checkSigner} has accepted their signature
+ */
+export const describePerson = (person: string, isVerified = false): string =>
+  isVerified ? `${identityOf(person)} (verified)` : `${person} (not verified)`
