@@ -3,12 +3,12 @@ import { basename, dirname, join } from 'node:path'
 import { maskCredentials } from '../lib/secret.ts'
 import { hours } from '../lib/time.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
-import { inventoryOf, totalOf } from '../verdict/judge/expected-data.ts'
-import type { Baseline, Expectations } from '../verdict/record/expectations.ts'
 import { readJson, readLines } from '../verdict/record/files.ts'
 import { AnyPlan } from '../verdict/record/plan.ts'
 import { Event } from '../verdict/record/record.ts'
 import { Verdict } from '../verdict/record/verdict.ts'
+import { inventoryOf, totalOf } from './judge/expected-data.ts'
+import type { Baseline, Expectations } from './record/expectations.ts'
 
 /** A decline in small steps is measured against the most secrets within this time of the last test. */
 const DECLINE_MS = hours(30 * 24)

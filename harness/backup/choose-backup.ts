@@ -1,8 +1,8 @@
 import { randomInt } from 'node:crypto'
 import { type Source, withSavedAt } from '../cluster/snapshot/unpack.ts'
-import type { Choice } from '../verdict/record/expectations.ts'
 import { type Backup, findBackupIn, isNamedLike } from './find-backup.ts'
 import { type LocationOptions, sourcesOf } from './locations/locations.ts'
+import type { Choice } from './record/expectations.ts'
 
 export type ChosenBackup = Backup & { readonly choice: Choice }
 

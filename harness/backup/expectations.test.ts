@@ -9,13 +9,13 @@ import { readKeptRun } from '../../tests/support/kept-run.ts'
 import { hours } from '../lib/time.ts'
 import { judgeRun } from '../verdict/judge/judge.ts'
 import { filterPlan } from '../verdict/record/allow-list.ts'
-import type { Mount } from '../verdict/record/contents.ts'
-import type { Expectations } from '../verdict/record/expectations.ts'
 import type { SnapshotPlan } from '../verdict/record/plan.ts'
 import type { Verdict } from '../verdict/record/verdict.ts'
 import { findBaselines } from './baselines.ts'
 import { dateLastUploads } from './choose-backup.ts'
 import { findBackupIn } from './find-backup.ts'
+import type { Mount } from './record/contents.ts'
+import type { Expectations } from './record/expectations.ts'
 
 const checkout = join(import.meta.dirname, '../..')
 const DAY = hours(24)

@@ -1,10 +1,10 @@
 import { hours } from '../lib/time.ts'
 import { normalizeLocation, storeOf } from '../project/location.ts'
 import { isExample, type Project } from '../project/project.ts'
-import type { Choice, Expectations } from '../verdict/record/expectations.ts'
 import type { Objective } from '../verdict/record/objectives.ts'
 import { findBaselines } from './baselines.ts'
 import type { ChosenBackup } from './choose-backup.ts'
+import type { Choice, Expectations } from './record/expectations.ts'
 
 /** A daily backup, and an hour for the job. */
 const DEFAULT_RPO = { limit: hours(25), source: 'default; set yours with "./drill init"' }

@@ -7,12 +7,12 @@ import { isBug, messageOf } from '../lib/until.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { normalizeLocation, storeOf } from '../project/location.ts'
 import type { Project } from '../project/project.ts'
-import type { Listing } from '../verdict/record/listing.ts'
 import type { Objective } from '../verdict/record/objectives.ts'
 import type { LocationPlan } from '../verdict/record/plan.ts'
 import { settingsOf } from '../verdict/record/run-header.ts'
 import { rpoOf } from './expectations.ts'
 import { type LocationOptions, sourcesOf } from './locations/locations.ts'
+import type { Listing } from './record/listing.ts'
 import { survey } from './survey.ts'
 
 type Measurement = {

@@ -2,7 +2,7 @@ import { randomBytes, X509Certificate } from 'node:crypto'
 import { type VaultApi, VaultError } from '../cluster/vault/api.ts'
 import { markForeign } from '../lib/foreign-text.ts'
 import { minutes } from '../lib/time.ts'
-import type { Probe } from '../verdict/record/contents.ts'
+import type { Probe } from './record/contents.ts'
 
 /** How to use a type of mount without anything outside the server. */
 type Use = {

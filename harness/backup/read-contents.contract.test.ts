@@ -5,7 +5,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { type OneServer, startOneServer } from '../../tests/support/one-server.ts'
 import { readSnapshot } from '../cluster/snapshot/snapshot.ts'
 import { Secret } from '../lib/secret.ts'
-import { describeGaps, judgeContents } from '../verdict/judge/contents.ts'
+import { describeGaps, judgeContents } from './judge/contents.ts'
 import { ask, list } from './probes.ts'
 import { readContents } from './read-contents.ts'
 

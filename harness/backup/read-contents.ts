@@ -1,9 +1,9 @@
 import type { Snapshot } from '../cluster/snapshot/snapshot.ts'
 import { type VaultApi, VaultError } from '../cluster/vault/api.ts'
 import { seconds } from '../lib/time.ts'
-import type { Contents, Mount, Probe } from '../verdict/record/contents.ts'
 import { ask, encodePath, list, oneLine, probe } from './probes.ts'
 import { type Kv, readSecrets } from './read-secrets.ts'
+import type { Contents, Mount, Probe } from './record/contents.ts'
 import { withWayOut } from './upgrade.ts'
 
 /** A finding that says nothing about the user's servers. It counts as not checked. */

@@ -1,6 +1,6 @@
 import { type VaultApi, VaultError } from '../cluster/vault/api.ts'
-import type { Mount, SecretCounts } from '../verdict/record/contents.ts'
 import { ask, list, oneLine } from './probes.ts'
+import type { Mount, SecretCounts } from './record/contents.ts'
 
 /** A KV mount. `url`: its path with the namespace. `stored`: its secrets in the snapshot file. */
 export type Kv = { readonly url: string; readonly hasVersions: boolean; readonly stored: number }

@@ -10,6 +10,7 @@ import {
   savedAtOf,
 } from '../cluster/snapshot/unpack.ts'
 import { isBug, messageOf } from '../lib/until.ts'
+import { contentsOf, isNamedLike } from './find-backup.ts'
 import {
   isMisdated,
   type ListedFile,
@@ -17,8 +18,7 @@ import {
   patternOf,
   TOLERANCE_MS,
   timeOfFile,
-} from '../verdict/record/listing.ts'
-import { contentsOf, isNamedLike } from './find-backup.ts'
+} from './record/listing.ts'
 
 /** Limits for one location. docs/rpo.md states them. */
 const MAX_DOWNLOADS = { full: 20, ranged: 5000 }
@@ -49,7 +49,7 @@ type Found = Pick<File, 'content' | 'savedAt' | 'is' | 'mounts' | 'packing'>
 
 /**
  * Finds out what the files of a backup location are, with few downloads. It only collects facts;
- * `verdict/judge/recovery-points.ts` decides which files count.
+ * `backup/judge/recovery-points.ts` decides which files count.
  * @param sources the listing of `location`, the newest file first
  */
 export async function survey(

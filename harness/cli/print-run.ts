@@ -1,7 +1,7 @@
 import chalk from 'chalk'
+import { describeUserInputs } from '../drill/judge/user-inputs.ts'
 import type { Job } from '../drill/run.ts'
 import { momentOf } from '../report/moments.ts'
-import { describeUserInputs } from '../verdict/judge/user-inputs.ts'
 import type { Event } from '../verdict/record/record.ts'
 import type { Verdict } from '../verdict/record/verdict.ts'
 import { print } from './print.ts'

@@ -1,5 +1,6 @@
 import chalk from 'chalk'
 import { Command } from 'commander'
+import { utcOf } from '../backup/judge/recovery-points.ts'
 import { measureRpo } from '../backup/measure-rpo.ts'
 import { replaceFile } from '../lib/replace-file.ts'
 import { parseMs } from '../lib/time.ts'
@@ -8,7 +9,6 @@ import { type Period, periodOf, slotsOf, TONES } from '../report/location.ts'
 import { prometheusText } from '../report/metrics.ts'
 import { readEvents, readRun, type ScenarioRun } from '../report/read-run.ts'
 import { writeReport } from '../report/report.ts'
-import { utcOf } from '../verdict/judge/recovery-points.ts'
 import { exitCodeOf } from '../verdict/record/run-file.ts'
 import {
   ENDPOINT,

@@ -1,4 +1,3 @@
-import { formatMs } from '../lib/time.ts'
 import {
   endsOfGaps,
   gapsOf,
@@ -6,7 +5,8 @@ import {
   type Points,
   pointsOf,
   utcOf,
-} from '../verdict/judge/recovery-points.ts'
+} from '../backup/judge/recovery-points.ts'
+import { formatMs } from '../lib/time.ts'
 import type { AnyPlan } from '../verdict/record/plan.ts'
 import type { Event, Span } from '../verdict/record/record.ts'
 import { type Html, html } from './template.ts'

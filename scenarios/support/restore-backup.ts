@@ -3,6 +3,7 @@ import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Drill } from 'vault-drill'
 import { startIsolatedServer } from '../../harness/backup/isolated-server.ts'
+import { judgeContents } from '../../harness/backup/judge/contents.ts'
 import { readContents } from '../../harness/backup/read-contents.ts'
 import { restore } from '../../harness/backup/restore.ts'
 import { accessToSeal } from '../../harness/backup/seal/seal.ts'
@@ -14,7 +15,6 @@ import { listBackups, unpackBackup } from '../../harness/drill/checks/postcondit
 import { connectEngine } from '../../harness/sandbox/engine/engine.ts'
 import { removeRun } from '../../harness/sandbox/engine/sweep.ts'
 import { resolveImages } from '../../harness/sandbox/images/images.ts'
-import { judgeContents } from '../../harness/verdict/judge/contents.ts'
 
 /**
  * Restores the newest stored snapshot into an isolated server, and reads its secrets. The postcondition

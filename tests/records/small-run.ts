@@ -1,6 +1,6 @@
 /** Records with round times in milliseconds, for the boundaries that no real run hits exactly. */
 
-import { type Facts, factsOf } from '../../harness/verdict/judge/facts.ts'
+import { type Facts, factsOf } from '../../harness/drill/judge/facts.ts'
 import type { AnyPlan, Plan } from '../../harness/verdict/record/plan.ts'
 import { NO_CLIENTS } from '../../harness/verdict/record/rates.ts'
 import type { RunRecord } from '../../harness/verdict/record/read-record.ts'

@@ -1,7 +1,7 @@
 import { seconds } from '../../lib/time.ts'
-import { countNeeded } from '../../verdict/judge/latency.ts'
 import type { Objective } from '../../verdict/record/objectives.ts'
 import type { LoadPlan } from '../../verdict/record/plan.ts'
+import { countNeeded } from '../judge/latency.ts'
 
 const ADDED_LISTS = 0.05
 /** Requests before a fault and during its outage do not count for the time after it. */

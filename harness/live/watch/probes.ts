@@ -21,7 +21,7 @@ export type ProbeResult = {
 /**
  * The clients of a watch. They use a fixed ring of secrets. A probe reads the next one, and overwrites
  * it with check-and-set. So each write is verified before it is replaced, a late write cannot replace
- * a newer one, and a stale read shows as a conflict. `verdict/judge/ring.ts` reads their history.
+ * a newer one, and a stale read shows as a conflict. `live/judge/ring.ts` reads their history.
  */
 export class Probes {
   readonly #slots: readonly Slot[]

@@ -1,8 +1,8 @@
+import { findStalls, isDuring } from '../../drill/judge/busy-host.ts'
+import type { Facts } from '../../drill/judge/facts.ts'
 import { formatMs } from '../../lib/time.ts'
 import type { EventOf } from '../record/record.ts'
 import type { Reason } from '../record/verdict.ts'
-import { findStalls, isDuring } from './busy-host.ts'
-import type { Facts } from './facts.ts'
 import { ofType, startOf } from './timeline.ts'
 
 /** Why a run does not pass: a code for programs, and a sentence for the user. */

@@ -1,10 +1,10 @@
+import { copiesOf } from '../../drill/judge/downtimes.ts'
 import { minOf } from '../../lib/extremes.ts'
+import { findGaps, outagesIn } from '../../live/judge/ring.ts'
 import type { Event, EventOf, Lane, Operation, Phase, Span } from '../record/record.ts'
 import { CLIENT_TIMEOUT_MS } from '../record/timeout.ts'
 import type { FaultOnTimeline, Outage, Timeline } from '../record/verdict.ts'
-import { copiesOf } from './downtimes.ts'
 import type { JudgedRecord } from './judged-record.ts'
-import { findGaps, outagesIn } from './ring.ts'
 
 /** Lanes whose successful requests mean that clients are served. */
 const SERVICE_LANES = ['write', 'read', 'fresh'] as const

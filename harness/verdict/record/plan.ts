@@ -1,7 +1,7 @@
 import { z } from 'zod'
+import { Choice, Expectations } from '../../backup/record/expectations.ts'
 import { Amounts } from './amounts.ts'
 import { Application } from './applications.ts'
-import { Choice, Expectations } from './expectations.ts'
 import { Format, list, Ms } from './files.ts'
 import { Objective } from './objectives.ts'
 import { ClientsPlan } from './rates.ts'

@@ -2,11 +2,11 @@ import { hash } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { z } from 'zod'
+import { Contents } from '../../backup/record/contents.ts'
+import { Listing } from '../../backup/record/listing.ts'
 import { OF_COPY, SYMPTOMS } from './applications.ts'
 import { Change, Part } from './changes.ts'
-import { Contents } from './contents.ts'
 import { Format, list, Ms, PathBelow } from './files.ts'
-import { Listing } from './listing.ts'
 
 /**
  * A run of one scenario is a folder:

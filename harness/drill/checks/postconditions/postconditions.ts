@@ -1,6 +1,6 @@
 import { isBug, lastSeen } from '../../../lib/until.ts'
 import type { ProcedureOptions } from '../../../runbook/operator.ts'
-import { describeMissed } from '../../../verdict/judge/postconditions.ts'
+import { describeMissed } from '../../judge/postconditions.ts'
 import { type Check, type Condition, type Context, Unchecked } from './condition.ts'
 
 type Prepared = { readonly context: Context; readonly condition: Condition; readonly check: Check }

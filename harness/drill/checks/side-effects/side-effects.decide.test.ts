@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
-import { judgeSideEffects } from '../../../verdict/judge/side-effects.ts'
 import { covers, Part } from '../../../verdict/record/changes.ts'
 import type { Event, EventBody, EventOf } from '../../../verdict/record/record.ts'
+import { judgeSideEffects } from '../../judge/side-effects.ts'
 import type { Inventory } from './inventory.ts'
 import { findChanges, SideEffects } from './side-effects.decide.ts'
 

@@ -1,0 +1,203 @@
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterAll, expect, test } from 'vitest'
+import { snapshotTestRecord } from '../../../tests/support/check-record.ts'
+import { formatChanges } from '../../../tests/support/verdict-text.ts'
+import { writeRun } from '../../../tests/support/write-run.ts'
+import { describeVerdict } from '../../cli/print-verdict.ts'
+import { readReview } from '../../evidence/review.ts'
+import { isEvidenceFor, STANDARDS } from '../../evidence/standards.ts'
+import { overviewOf } from '../../report/overview.ts'
+import { readRun } from '../../report/read-run.ts'
+import { judgeRun } from '../../verdict/judge/judge.ts'
+import type { Contents, Mount, SecretCounts } from '../record/contents.ts'
+
+const home = mkdtempSync(join(tmpdir(), 'contents-'))
+afterAll(() => rmSync(home, { recursive: true }))
+
+const NONE = { returned: 0, deleted: 0, destroyed: 0, unreadable: 0, denied: 0 }
+const kv = (stored: number, counts: Partial<SecretCounts>, path = 'secret/'): Mount => {
+  return { id: path, path, entries: 0, secrets: { stored, listed: stored, ...NONE, ...counts } }
+}
+const unseen: Mount = { id: 'a', entries: 0, secrets: { stored: 40, ...NONE } }
+const good = kv(100, { returned: 100 }, 'good/')
+
+function recordOf(...all: readonly Partial<Contents>[]) {
+  const policies = { stored: 2, parsed: 2, refused: [] }
+  const usual = {
+    clusterId: 'a',
+    access: 'mounts',
+    mounts: [good],
+    isSample: false,
+    policies,
+  } as const
+  const backup = { name: 'a.snap', sha256: 'ab', peers: [], policies: [], skipped: [], by: 'ada' }
+  const events = all.map((contents) => ({ type: 'contents', ...usual, ...contents }) as const)
+  return snapshotTestRecord({ backup }, { events })
+}
+
+/** The test's snapshot has the rows about the contents, and what was not checked. */
+function judge(record: ReturnType<typeof recordOf>) {
+  const verdict = judgeRun(record)
+  expect(formatChanges(verdict, judgeRun(recordOf()))).toMatchSnapshot()
+  return verdict
+}
+
+test.each<[string, readonly Mount[], string]>([
+  ['all values are destroyed', [kv(3, { destroyed: 3 })], '3 of 3 secrets have no value'],
+  ['most are destroyed', [kv(5, { destroyed: 3, returned: 2 })], '3 of 5 secrets have no value'],
+  ['all are soft-deleted', [kv(5, { deleted: 5 })], '(0 destroyed, 5 soft-deleted)'],
+  ['one large mount is destroyed', [good, kv(40, { destroyed: 40 })], 'In secret/, 40 of 40'],
+  [
+    'one value is unreadable',
+    [kv(9, { returned: 8, unreadable: 1 })],
+    '1 secret in secret/ cannot',
+  ],
+  ['a name is not listed', [kv(4, { listed: 3, returned: 3 })], 'lists 3 of the 4 secrets'],
+])('a snapshot test fails when %s', (_, mounts, because) => {
+  const verdict = judge(recordOf({ mounts }))
+  expect(verdict).toMatchObject({ result: 'failed', because: expect.stringContaining(because) })
+})
+
+test('a sample fails when most of it is destroyed', () => {
+  const mounts = [kv(200_000, { destroyed: 900, returned: 100 })]
+  expect(judge(recordOf({ mounts, isSample: true })).result).toBe('failed')
+})
+
+test('a policy that only the upgrade refuses is named with that release', () => {
+  const policies = { stored: 2, parsed: 1, refused: [{ name: 'app', why: 'twice' }] }
+  const { because } = judge(recordOf({}, { upgrade: 'OpenBao 2.7.2', policies }))
+  expect(because).toBe('OpenBao 2.7.2: the policy app is refused: twice.')
+})
+
+test.each<[string, Partial<Contents>, string, boolean]>([
+  ['everything was read', {}, '', true],
+  ['most secrets are soft-deleted', { mounts: [kv(50, { deleted: 48, returned: 2 })] }, '', true],
+  ['a small mount is retired', { mounts: [good, kv(2, { destroyed: 2 })] }, '', true],
+  ['there is no secret', { mounts: [kv(0, {})] }, '', false],
+  [
+    'a sample was read',
+    { mounts: [kv(200_000, { returned: 5000 })], isSample: true },
+    '195,000 of 200,000 secrets not read (a random sample of 5,000 was read)',
+    true,
+  ],
+  [
+    'a sample was drawn from some folders',
+    { mounts: [kv(90, { returned: 50, listed: undefined })], isSample: true },
+    '40 of 90 secrets not read (a random sample of 50 was read)',
+    false,
+  ],
+  [
+    'the token may read a few',
+    { mounts: [kv(42, { destroyed: 2, denied: 40 })] },
+    '40 of 42 secrets not read',
+    false,
+  ],
+  [
+    'there is no token',
+    { access: 'none', mounts: [unseen] },
+    '40 of 40 secrets not read, and nothing else checked (no token)',
+    false,
+  ],
+  [
+    'a policy is hidden',
+    { policies: { stored: 2, parsed: 1, refused: [] } },
+    '1 of 2 policies not checked',
+    true,
+  ],
+])(
+  'a snapshot test passes, and names what it left out, when %s',
+  (_, contents, gap, isEvidence) => {
+    const record = recordOf(contents)
+    const verdict = judge(record)
+    expect(verdict.notChecked?.join() ?? '').toBe(gap)
+    expect(describeVerdict('a.snap', verdict)[0]).toContain(gap)
+    const run = readRun(writeRun(home, [record]))
+    expect(overviewOf(run).title).toBe(gap ? `Passed (${gap})` : 'Passed')
+    const supported = STANDARDS.filter((each) =>
+      isEvidenceFor(each, { run, review: readReview(run) }),
+    )
+    expect(supported.some(({ name }) => name === 'SOC 2, A1.3, backups')).toBe(isEvidence)
+  },
+)
+
+const engine = (path: string, outcome: 'used' | 'failed' | 'unchecked'): Mount => ({
+  id: path,
+  namespace: 'team/',
+  path,
+  entries: 1,
+  probe: { outcome, text: `it is ${outcome}` },
+})
+const stores = (length: number) => Array.from({ length }, (_, i) => kv(1, { returned: 1 }, `${i}/`))
+const FAILED = { probe: { outcome: 'failed', text: 'internal error' } } as const
+
+test.each<[string, Partial<Contents>, string]>([
+  ['all engines work', { mounts: [good, engine('pki/', 'used')] }, 'met met met'],
+  [
+    'an engine is not checked',
+    { mounts: [good, engine('pki/', 'used'), engine('aws/', 'unchecked')] },
+    'met inconclusive met',
+  ],
+  [
+    'two engines fail',
+    { mounts: [good, engine('pki/', 'failed'), engine('ssh/', 'failed')] },
+    'met missed met',
+  ],
+  [
+    'a mount is unseen',
+    { mounts: [good, engine('pki/', 'used'), { id: 'a', entries: 1 }] },
+    'inconclusive inconclusive met',
+  ],
+  [
+    'two stores return errors',
+    {
+      mounts: [
+        { ...good, ...FAILED },
+        { ...kv(2, { unreadable: 2 }), ...FAILED },
+      ],
+    },
+    'missed met',
+  ],
+  ['a store of 9 is destroyed', { mounts: [good, kv(9, { destroyed: 9 })] }, 'met met'],
+  ['a store of 10 is destroyed', { mounts: [good, kv(10, { destroyed: 10 })] }, 'missed met'],
+  [
+    'half of a store is destroyed',
+    { mounts: [kv(20, { destroyed: 10, returned: 10 })] },
+    'met met',
+  ],
+  [
+    'a part of a sample is denied',
+    { mounts: [kv(9, { returned: 2, denied: 1 })], isSample: true },
+    'inconclusive met',
+  ],
+  [
+    'a sample leaves out a store',
+    { mounts: [good, kv(9, { listed: undefined })], isSample: true },
+    'inconclusive met',
+  ],
+  [
+    'the token is limited',
+    { mounts: [kv(9, { returned: 2 })], access: 'limited' },
+    'inconclusive met',
+  ],
+  [
+    'there is neither a token nor data',
+    { access: 'none', mounts: [], policies: { stored: 0, parsed: 0, refused: [] } },
+    'inconclusive inconclusive',
+  ],
+  ['there are 10 stores', { mounts: stores(10) }, 'met met'],
+  ['there are 11 stores', { mounts: stores(11) }, 'met met'],
+])('the rows of a snapshot test, when %s', (_, contents, results) => {
+  const rows = judge(recordOf(contents)).objectives.filter(({ id }) => id !== 'check')
+  expect(rows.map(({ result }) => result).join(' ')).toBe(results)
+})
+
+test('a gap that only the upgraded server has is named with its release', () => {
+  const policies = { stored: 2, parsed: 1, refused: [] }
+  const upgraded = { upgrade: 'Vault 2.1', policies, mounts: [good, engine('aws/', 'unchecked')] }
+  expect(judge(recordOf({ policies }, upgraded)).notChecked).toEqual([
+    '1 of 2 policies not checked',
+    'on Vault 2.1, 1 mount not checked',
+  ])
+})

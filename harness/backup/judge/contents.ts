@@ -1,0 +1,182 @@
+import { count } from '../../lib/count.ts'
+import type { ObjectiveResult } from '../../verdict/record/verdict.ts'
+import type { Contents, Mount, SecretCounts } from '../record/contents.ts'
+
+/** A mount with fewer destroyed secrets does not fail a test by itself: it may just be retired. */
+const MANY_DESTROYED = 10
+
+/** What one row found. Without `problem`, it is met only if it `isShown`, and else informational. */
+type Row = { readonly measured: string; readonly problem: string; readonly isShown: boolean }
+
+/**
+ * Judges the secrets, the other mounts and the policies of a restored server. A row that was not
+ * checked in full is informational: it fails no test, and is no evidence.
+ */
+export function judgeContents(contents: Contents): readonly ObjectiveResult[] {
+  const { upgrade } = contents
+  const rows = [
+    ['secrets-read', 'its secrets can be read', 'reads its secrets', judgeSecrets],
+    [
+      'mounts-used',
+      'its engines and auth methods work',
+      'runs its engines and auth methods',
+      judgeMounts,
+    ],
+    ['policies-parsed', 'its policies can be parsed', 'accepts its policies', judgePolicies],
+  ] as const
+  return rows.flatMap(([name, title, titleOfUpgrade, judge]): readonly ObjectiveResult[] => {
+    const row = judge(contents)
+    if (row === undefined) return []
+    const { measured, problem, isShown } = row
+    const label = upgrade ? `${upgrade} ${titleOfUpgrade}` : title
+    const id = upgrade ? `upgrade-${name}` : name
+    const about = {
+      id,
+      kind: 'check',
+      label,
+      source: 'snapshot test',
+      isInformational: false,
+    } as const
+    if (problem) {
+      const because = `${upgrade ? `${upgrade}: ` : ''}${problem}`
+      return [{ ...about, result: 'missed', reason: 'check', measured: problem, because }]
+    }
+    if (isShown) return [{ ...about, result: 'met', measured }]
+    const open = { result: 'inconclusive', isInformational: true, measured } as const
+    return [{ ...about, ...open, label: `not fully checked whether ${label}` }]
+  })
+}
+
+/** What was not read or checked, as short phrases for a headline: `40 of 42 secrets not read`. */
+export function describeGaps(contents: Contents): readonly string[] {
+  const { access, mounts, isSample, policies } = contents
+  const total = sum(mounts)
+  const sample = isSample ? ` (a random sample of ${number(examined(total))} was read)` : ''
+  const unread = `${number(notRead(total))} of ${number(total.stored)} secrets not read${sample}`
+  if (access === 'none') {
+    return [`${total.stored > 0 ? unread : 'no secret read'}, and nothing else checked (no token)`]
+  }
+  const unchecked = mounts.filter(
+    (mount) => isUnseen(mount) || mount.probe?.outcome === 'unchecked',
+  )
+  const unparsed = policies.stored - policies.parsed - policies.refused.length
+  return [
+    ...(notRead(total) > 0 ? [unread] : []),
+    ...(unchecked.length > 0 ? [`${count(unchecked.length, 'mount')} not checked`] : []),
+    ...(unparsed > 0 ? [`${unparsed} of ${policies.stored} policies not checked`] : []),
+  ]
+}
+
+function judgeSecrets({ access, mounts, isSample }: Contents): Row {
+  const stores = mounts.filter(({ secrets }) => secrets !== undefined)
+  const total = sum(stores)
+  const problems = stores.flatMap((mount) => problemOf(mount, isSample) ?? [])
+  if (problems.length === 0 && isMostlyGone(total, isSample)) problems.push(describeLoss(total))
+  const parts = [
+    `${number(total.returned)} of ${number(total.stored)} values returned`,
+    ...[
+      [total.deleted, 'soft-deleted'] as const,
+      [total.destroyed, 'destroyed'] as const,
+      [notRead(total), `not read (${isSample ? 'random sample' : WHY_NOT[access]})`] as const,
+    ].flatMap(([amount, what]) => (amount > 0 ? `${number(amount)} ${what}` : [])),
+  ]
+  const seen = stores.filter((mount) => !isUnseen(mount))
+  const each = seen.map((mount) => `${nameOf(mount)} (${number(sum([mount]).returned)})`)
+  // A sample stands for all secrets only if each of them could have been drawn.
+  const isFairSample = isSample && total.denied === 0 && seen.every(isListed)
+  return {
+    measured: `${parts.join(', ')}${seen.length > 0 ? `; in ${some(each)}` : ''}`,
+    problem: some(problems, '; '),
+    // An unseen mount may be a KV version 1, whose secrets the file does not show.
+    isShown: total.returned > 0 && !mounts.some(isUnseen) && (notRead(total) === 0 || isFairSample),
+  }
+}
+
+const WHY_NOT = {
+  none: 'give a token with --token-fd, or recovery keys with --shares-fd',
+  limited: 'the token lacks permission',
+  mounts: 'the token lacks permission',
+} as const
+
+const isListed = ({ secrets }: Mount): boolean => secrets?.listed !== undefined
+
+function problemOf(mount: Mount, isSample: boolean): string | undefined {
+  const counts = sum([mount])
+  const { stored, unreadable, destroyed } = counts
+  const { listed = stored } = mount.secrets ?? {}
+  const name = nameOf(mount)
+  const error = mount.probe === undefined ? '' : `: ${mount.probe.text}`
+  if (unreadable > 0) return `${count(unreadable, 'secret')} in ${name} cannot be read${error}`
+  if (error) return `${name} cannot be listed${error}`
+  if (listed !== stored) return `${name} lists ${listed} of the ${stored} secrets in the snapshot`
+  const isLost = destroyed >= MANY_DESTROYED && isMostlyGone(counts, isSample)
+  return isLost ? `in ${name}, ${describeLoss(counts)}` : undefined
+}
+
+/** More values are destroyed than are left, or none is left. Soft deletion alone is normal. */
+function isMostlyGone(counts: SecretCounts, isSample: boolean): boolean {
+  const mayBeLeft = counts.returned + (isSample ? counts.denied : notRead(counts))
+  return counts.destroyed > mayBeLeft || (counts.deleted > 0 && mayBeLeft === 0)
+}
+
+const describeLoss = (counts: SecretCounts): string =>
+  `${number(counts.destroyed + counts.deleted)} of ${number(examined(counts))} secrets have no value (${number(counts.destroyed)} destroyed, ${number(counts.deleted)} soft-deleted)`
+
+function judgeMounts({ mounts }: Contents): Row | undefined {
+  const others = mounts.filter(({ secrets, probe }) => secrets === undefined && probe !== undefined)
+  if (others.length === 0) return undefined
+  const [used = [], failed = [], unchecked = []] = ['used', 'failed', 'unchecked'].map((outcome) =>
+    others.filter(({ probe }) => probe?.outcome === outcome),
+  )
+  const describe = (mount: Mount) => `${nameOf(mount)} (${mount.probe?.text})`
+  const open = unchecked.length > 0 ? `not checked: ${some(unchecked.map(describe))}` : ''
+  return {
+    measured: [some(used.map(describe)), open].filter(Boolean).join('; '),
+    problem: some(
+      failed.map((mount) => `${nameOf(mount)} cannot be used: ${mount.probe?.text}`),
+      '; ',
+    ),
+    isShown: unchecked.length === 0 && !mounts.some(isUnseen),
+  }
+}
+
+function judgePolicies({ policies: { stored, parsed, refused } }: Contents): Row {
+  return {
+    measured: `${parsed} of ${stored} parsed`,
+    problem: some(
+      refused.map(({ name, why }) => `the policy ${name} is refused: ${why}`),
+      '; ',
+    ),
+    isShown: parsed > 0 && parsed === stored,
+  }
+}
+
+const isUnseen = ({ path }: Mount): boolean => path === undefined
+
+const nameOf = ({ namespace = '', path, id }: Mount): string => `${namespace}${path ?? id}`
+
+function sum(mounts: readonly Mount[]): SecretCounts {
+  const of = (key: keyof SecretCounts) =>
+    mounts.reduce((total, { secrets }) => total + (secrets?.[key] ?? 0), 0)
+  return {
+    stored: of('stored'),
+    returned: of('returned'),
+    deleted: of('deleted'),
+    destroyed: of('destroyed'),
+    unreadable: of('unreadable'),
+    denied: of('denied'),
+  }
+}
+
+const examined = ({ returned, deleted, destroyed, unreadable }: SecretCounts): number =>
+  returned + deleted + destroyed + unreadable
+
+const notRead = (counts: SecretCounts): number => Math.max(0, counts.stored - examined(counts))
+
+const number = (value: number): string => value.toLocaleString('en')
+
+/** The first ten. The event has all. */
+const some = (texts: readonly string[], separator = ', '): string =>
+  [...texts.slice(0, 10), ...(texts.length > 10 ? [`${texts.length - 10} more`] : [])].join(
+    separator,
+  )

@@ -1,0 +1,194 @@
+import type { Judgement } from '../../verdict/judge/judgement.ts'
+import { ofType } from '../../verdict/judge/timeline.ts'
+import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
+import type { AnyPlan } from '../../verdict/record/plan.ts'
+import type { RunRecord } from '../../verdict/record/read-record.ts'
+import type { Reason } from '../../verdict/record/verdict.ts'
+import type { Mount } from '../record/contents.ts'
+import type { Baseline, Expectations, Inventory, InventoryMount } from '../record/expectations.ts'
+
+type Recorded = Pick<RunRecord<Pick<AnyPlan, 'backup' | 'run'>>, 'plan' | 'events'>
+
+/** A large drop: more than this share of all secrets, or of the secrets of one mount. */
+const DROP = { ofAll: 0.2, ofMount: 0.4 }
+
+/** A smaller sample says too little about the share of deleted secrets. */
+const SMALLEST_SAMPLE = 500
+
+type Finding = { readonly reason: Reason; readonly because: string }
+
+/**
+ * Compares the cluster ID, mounts and numbers of secrets of a snapshot with `backups.expect`, and
+ * with the earlier tests in the plan. An empty snapshot is a miss, unless the project expects one.
+ */
+export function judgeExpectedData(_: ObjectiveOf<'expected-data'>, record: Recorded): Judgement {
+  const { backup, run } = record.plan
+  const { expected = { baselines: [] }, mountsWithData, choice } = backup ?? {}
+  const found = inventoryOf(record)
+  const changes = found ? expected.baselines.flatMap((each) => compare(found, each, expected)) : []
+  const stated = found ? compareWithProject(found, expected) : []
+  const isEmpty = mountsWithData?.length === 0 && expected.secrets !== 0
+  const findings = [...(isEmpty ? [EMPTY] : []), ...stated, ...changes]
+  const about = {
+    measured: found ? describeSecrets(totalOf(found)) : isEmpty ? 'empty' : 'not compared',
+    ...(found && { detail: describeComparison(expected) }),
+  }
+  const misses = findings.filter(({ reason }) => reason !== 'not-tested')
+  if (misses[0] !== undefined) {
+    const canAccept = misses.length === changes.length && choice?.kind !== 'random'
+    const wayOut = canAccept ? `. If this is intended, test again with --accept ${run?.id}` : ''
+    const because = `${misses.map((each) => each.because).join('; ')}${wayOut}`
+    return { result: 'missed', reason: misses[0].reason, ...about, because }
+  }
+  const doubt = found ? findings[0] : NOT_READ
+  return doubt ? { result: 'inconclusive', ...about, ...doubt } : { result: 'met', ...about }
+}
+
+const EMPTY: Finding = {
+  reason: 'empty-snapshot',
+  because: 'the snapshot is empty: no secrets engine has any data',
+}
+
+const NOT_READ: Finding = {
+  reason: 'not-tested',
+  because: 'the data of the snapshot was not compared, because no server has read it',
+}
+
+/** What the snapshot of a test holds. `undefined`: it was not restored. */
+export function inventoryOf({ plan, events }: Recorded): Inventory | undefined {
+  const contents = ofType(events, 'contents').find(({ upgrade }) => upgrade === undefined)
+  if (contents === undefined) return undefined
+  const mounts = contents.mounts.map(({ id, namespace = '', path, entries, secrets }) => ({
+    id,
+    path: path && `${namespace}${path}`,
+    entries: plan.backup?.mountsWithData?.includes(id) ? entries : 0,
+    secrets: secrets?.stored,
+    values: secrets && valuesOf(secrets),
+  }))
+  return {
+    clusterId: contents.clusterId,
+    hasAllMounts: contents.access === 'mounts',
+    mounts: mounts.filter(({ path, entries }) => path !== undefined || entries > 0),
+  }
+}
+
+/** Exact when all secrets were read, and else estimated from the sample. */
+function valuesOf(counts: NonNullable<Mount['secrets']>): number | undefined {
+  const { stored, returned, deleted, destroyed, unreadable } = counts
+  const examined = returned + deleted + destroyed + unreadable
+  if (examined >= stored) return returned
+  return examined < SMALLEST_SAMPLE ? undefined : Math.round((stored * returned) / examined)
+}
+
+/** The number of KV secrets, without those that are known to be deleted. */
+export const totalOf = ({ mounts }: Inventory): number =>
+  sum(mounts.map(({ values, secrets }) => values ?? secrets ?? 0))
+
+const sum = (numbers: readonly number[]): number => numbers.reduce((a, b) => a + b, 0)
+
+const describeSecrets = (count: number): string =>
+  `${count.toLocaleString('en')} ${count === 1 ? 'secret' : 'secrets'}`
+
+function compareWithProject(found: Inventory, expected: Expectations): readonly Finding[] {
+  const { clusterId = found.clusterId, mounts = [], secrets = 0 } = expected
+  const findings: Finding[] = []
+  if (clusterId !== found.clusterId) {
+    const because = `the snapshot is of cluster ${found.clusterId}, and backups.expect.cluster-id is ${clusterId}`
+    findings.push({ reason: 'other-cluster', because })
+  }
+  const unseen = found.mounts.filter(({ path }) => path === undefined)
+  const missing = mounts.filter((path) => !found.mounts.some((mount) => mount.path === path))
+  if (missing.length > 0) {
+    const because = `backups.expect.mounts has ${missing.join(', ')}, which the test did not find`
+    findings.push(missingData(because, found.hasAllMounts && unseen.length === 0))
+  }
+  if (totalOf(found) < secrets) {
+    // An entry of an unseen mount may be a secret of KV version 1.
+    const possible = sum(unseen.map((mount) => (mount.secrets === undefined ? mount.entries : 0)))
+    const because = `the test found ${describeSecrets(totalOf(found))}, and backups.expect.secrets is ${secrets}`
+    findings.push(missingData(because, totalOf(found) + possible < secrets))
+  }
+  return findings
+}
+
+const missingData = (because: string, isCertain: boolean): Finding =>
+  isCertain
+    ? { reason: 'missing-data', because }
+    : { reason: 'not-tested', because: `${because}; it needs a token that can list all mounts` }
+
+function compare(
+  found: Inventory,
+  baseline: Baseline,
+  { exception, baselines }: Expectations,
+): readonly Finding[] {
+  const isLast = baseline === baselines[0]
+  if (found.clusterId !== baseline.clusterId) {
+    const because = `the snapshot is of cluster ${found.clusterId}, and that of the test ${baseline.run} was of cluster ${baseline.clusterId}`
+    return isLast ? [{ reason: 'other-cluster', because }] : []
+  }
+  const losses = exception === 'older' ? [] : findLosses(found, baseline)
+  if (losses.length === 0) return []
+  return [
+    { reason: 'missing-data', because: `since the test ${baseline.run}, ${losses.join(', ')}` },
+  ]
+}
+
+/** The mounts that are gone, and the large drops, as phrases. */
+function findLosses(found: Inventory, baseline: Baseline): readonly string[] {
+  const pairs = baseline.mounts.map((before) => {
+    // A mount keeps its UUID when it is moved, and its path when it is made again.
+    const now =
+      found.mounts.find(({ id }) => id === before.id) ??
+      found.mounts.find(({ path }) => path !== undefined && path === before.path)
+    const isGone = now === undefined && (before.entries > 0 || found.hasAllMounts)
+    const isEmptied = now?.entries === 0 && before.entries > 0 && before.secrets === undefined
+    const name = now?.path ?? before.path ?? `with the UUID ${before.id}`
+    return { name, isGone, isEmptied, ...countsOf(before, now) }
+  })
+  const all = { was: sum(pairs.map(({ was }) => was)), is: sum(pairs.map(({ is }) => is)) }
+  return [
+    ...(hasDropped(all, DROP.ofAll) ? [`secrets fell from ${all.was} to ${all.is}`] : []),
+    ...pairs.flatMap(({ name, isGone, isEmptied, was, is }) => {
+      if (isGone) return `the mount ${name} is gone`
+      if (isEmptied) return `the mount ${name} has lost all its data`
+      const isPart = was < all.was && hasDropped({ was, is }, DROP.ofMount)
+      return isPart ? `the mount ${name} fell from ${was} to ${is} secrets` : []
+    }),
+  ]
+}
+
+/** The secrets of one mount in two tests, counted alike even if only one test had a token. */
+function countsOf(before: InventoryMount, now: InventoryMount | undefined) {
+  if (now === undefined) return { was: before.values ?? before.secrets ?? 0, is: 0 }
+  if (before.values !== undefined && now.values !== undefined) {
+    return { was: before.values, is: now.values }
+  }
+  if (before.secrets === undefined && now.secrets === undefined) return { was: 0, is: 0 }
+  return { was: before.secrets ?? before.entries, is: now.secrets ?? now.entries }
+}
+
+/** One deleted secret of few is everyday work, unless it was the last. */
+const hasDropped = ({ was, is }: { was: number; is: number }, share: number): boolean =>
+  was - is > share * was && (was - is > 1 || is === 0)
+
+const EXCEPTIONS = {
+  pipe: 'a pipe has no earlier test to compare with',
+  changed: 'not compared with an earlier test: a change was accepted around its time',
+  older: 'older than all tested snapshots, so only its cluster ID was compared with them',
+}
+
+function describeComparison(expected: Expectations): string {
+  const { baselines, exception, accepted, unreadable, ...stated } = expected
+  const runs = baselines.map(({ run }) => `${run}${run === accepted ? ' (accepted)' : ''}`)
+  const usual =
+    runs.length > 0
+      ? `compared with the test ${runs.join(' and ')}`
+      : 'no earlier test of this location to compare with'
+  const hasProject = Object.values(stated).some((value) => value !== undefined)
+  const parts = [
+    exception ? EXCEPTIONS[exception] : usual,
+    hasProject && 'compared with backups.expect',
+    unreadable && `not compared with ${unreadable.join(', ')}: the record cannot be read`,
+  ]
+  return parts.filter(Boolean).join('; ')
+}

@@ -1,0 +1,230 @@
+import type { Facts } from '../../drill/judge/facts.ts'
+import { count } from '../../lib/count.ts'
+import { formatMs } from '../../lib/time.ts'
+import { duration, type Judgement } from '../../verdict/judge/judgement.ts'
+import { ofType } from '../../verdict/judge/timeline.ts'
+import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
+import type { Span } from '../../verdict/record/record.ts'
+import type { Reason } from '../../verdict/record/verdict.ts'
+import { isMisdated } from '../record/listing.ts'
+import {
+  endsOfGaps,
+  gapsOf,
+  isOfOtherCluster,
+  isUnsure,
+  originOf,
+  type Point,
+  type Points,
+  pointsOf,
+  possibleIn,
+  utcOf,
+} from './recovery-points.ts'
+
+type Objective = ObjectiveOf<'location'>
+
+/**
+ * Judges one measure of `snapshot rpo`. It is met by proven snapshots alone, and missed only when the
+ * unproven files would not meet it either.
+ */
+export function judgeLocation(objective: Objective, { events }: Facts): Judgement {
+  const points = pointsOf(events, 'primary')
+  if (points === undefined) return unknown('the location was not listed')
+  switch (objective.measure) {
+    case 'files':
+      return judgeFiles(objective, points)
+    case 'age':
+      return judgeAge(objective, points)
+    case 'gap':
+      return judgeGap(objective, points)
+    case 'copy-lag':
+      return judgeCopy(objective, points, pointsOf(events, 'copy'))
+    case 'retention':
+      return judgeRetention(objective, points)
+  }
+}
+
+/** What was listed and read, and where the times come from. Empty for other runs. */
+export const describeListings = ({ events }: Facts): readonly string[] =>
+  ofType(events, 'listing').flatMap(({ role, location, files, ignored }) => {
+    const dated = files.filter(({ savedAt }) => savedAt !== undefined).length
+    const misdated = files.filter(isMisdated).length
+    const valid = files.filter(({ content }) => content === 'valid').length
+    const others = ignored > 0 ? `, and ${ignored} of other jobs` : ''
+    const listed = `the ${role === 'copy' ? 'copy' : 'location'} ${location} has ${count(files.length, 'backup file')}${others}; ${valid} read in full and valid, none restored`
+    const contradicted = misdated > 0 ? `; the archive contradicts the listing for ${misdated}` : ''
+    const times = `times: ${dated} from the archive, ${files.length - dated} from the listing (upload or modification time)${contradicted}`
+    return role === 'copy' ? [listed] : [listed, times]
+  })
+
+const missed = (reason: Reason, because: string) => ({ result: 'missed', reason, because }) as const
+
+const unknown = (because: string) =>
+  ({ result: 'inconclusive', reason: 'not-tested', measured: 'unknown', because }) as const
+
+/** Why the newest of the unproven files is so. */
+function describeUnsure({ all }: Points): string {
+  const locked = all.findLast(({ file }) => file.content === 'locked')?.file
+  if (locked !== undefined) return `${locked.name} is ${locked.is}`
+  return `${count(all.filter(isUnsure).length, 'file')} could not be verified within the limit of downloads`
+}
+
+const lengthOf = ({ from, to }: Span): number => to - from
+
+const longest = (gaps: readonly Span[]): Span | undefined =>
+  gaps.toSorted((a, b) => lengthOf(b) - lengthOf(a))[0]
+
+/** A bad file fails the check while the job still fails, or where it has left too long a gap. */
+function judgeFiles({ limitMs, periodMs }: Objective, points: Points): Judgement {
+  const { all, now, newest } = points
+  const since = now - periodMs
+  const gaps = gapsOf(endsOfGaps(points, since), since, now).filter(
+    (gap) => lengthOf(gap) > limitMs,
+  )
+  const lastGood = possibleIn(points).at(-1)?.time ?? Number.NEGATIVE_INFINITY
+  const isFailure = ({ time, defect }: Point) =>
+    time >= lastGood ||
+    defect?.reason === 'mixed-clusters' ||
+    gaps.some(({ from, to }) => from <= time && time <= to)
+  const failure = all.findLast((point) => point.defect !== undefined && isFailure(point))
+  const inPeriod = all.filter(({ time }) => time >= since)
+  const bad = inPeriod.filter(({ status }) => status === 'bad')
+  const measured = `${bad.length} of ${count(inPeriod.length, 'file')} bad`
+  const numbers = { measured, unit: 'count', value: bad.length } as const
+  if (failure?.defect !== undefined) {
+    const { reason, is } = failure.defect
+    return { ...numbers, ...missed(reason, `the file ${failure.file.name} is ${is}`) }
+  }
+  if (all.some((point) => isUnsure(point) && point.time > (newest?.time ?? 0))) {
+    return unknown(`the newest file was not verified: ${describeUnsure(points)}`)
+  }
+  const last = bad.at(-1)
+  return { ...numbers, result: 'met', detail: last && `${last.file.name} is ${last.defect?.is}` }
+}
+
+function judgeAge({ limitMs }: Objective, points: Points): Judgement {
+  const { now, newest, listing } = points
+  const last = possibleIn(points).at(-1)
+  if (last === undefined) {
+    const because = `there is no valid snapshot in ${listing.location}`
+    return { measured: 'no snapshot', ...missed('no-snapshot', because) }
+  }
+  const ageOf = ({ time }: Point) => Math.max(0, now - time)
+  const about = (point: Point) => ({
+    ...duration(ageOf(point)),
+    detail: `${point.file.name}, ${utcOf(point.time)}, from ${originOf(point)}`,
+  })
+  if (newest !== undefined && ageOf(newest) <= limitMs) return { result: 'met', ...about(newest) }
+  if (ageOf(last) <= limitMs) return unknown(describeUnsure(points))
+  const because = `the newest snapshot is ${formatMs(ageOf(last))} old, and the RPO is ${formatMs(limitMs)}: check the backup job`
+  return { ...about(last), ...missed('job-stopped', because) }
+}
+
+function judgeGap(objective: Objective, points: Points): Judgement {
+  const { limitMs, periodMs, isWholePeriod } = objective
+  const { now, counted, all } = points
+  const since = now - periodMs
+  const about = (gap: Span, among: readonly Point[]) => {
+    const ends = among.filter(({ time }) => time === gap.from || time === gap.to)
+    const origins = [...new Set(ends.map(originOf))].join(' and ')
+    const span = `${utcOf(gap.from)} to ${gap.to === now ? 'now' : utcOf(gap.to)}`
+    return { ...duration(lengthOf(gap)), detail: `${span}, from ${origins}` }
+  }
+  const lastUndated = all.findLast(({ status }) => status === 'undated')?.time ?? 0
+  const possible = endsOfGaps(points, since)
+  const certain = longest(gapsOf(possible, since, now).filter(({ from }) => from >= lastUndated))
+  if (certain === undefined) return unknown('there is no valid snapshot')
+  if (lengthOf(certain) > limitMs) {
+    const because = `there is no snapshot for ${formatMs(lengthOf(certain))} after ${utcOf(certain.from)}, and the RPO is ${formatMs(limitMs)}`
+    return { ...about(certain, possible), ...missed('backup-gap', because) }
+  }
+  const proven = longest(gapsOf(counted, since, now))
+  const startOf = ([first]: readonly Point[]) => Math.max(since, first?.time ?? now)
+  const start = startOf(counted)
+  if (
+    proven === undefined ||
+    lengthOf(proven) > limitMs ||
+    start - startOf(possibleIn(points)) > limitMs
+  ) {
+    return unknown(describeUnsure(points))
+  }
+  const [reach] = describeReach(objective, points)
+  if (isWholePeriod && reach !== undefined) return unknown(reach)
+  return { result: 'met', ...about(proven, counted) }
+}
+
+/** Empty if the snapshots cover the whole period. */
+function describeReach({ limitMs, periodMs }: Objective, { now, counted }: Points): string[] {
+  const coveredMs = Math.max(0, now - (counted[0]?.time ?? Number.NEGATIVE_INFINITY))
+  if (periodMs - coveredMs <= limitMs) return []
+  return [`the snapshots cover only ${formatMs(coveredMs)} of the period of ${formatMs(periodMs)}`]
+}
+
+/** For the headline: the part of its period that `snapshot rpo` has not measured. */
+export function describeUnmeasured({ plan, events }: Facts): readonly string[] {
+  const points = pointsOf(events, 'primary')
+  return plan.objectives.flatMap((each) =>
+    points && each.kind === 'location' && each.measure === 'gap' ? describeReach(each, points) : [],
+  )
+}
+
+/** The lag is the age of the first snapshot that came after the newest one of the copy. */
+function judgeCopy(
+  { limitMs, rpoMs = 0 }: Objective,
+  primary: Points,
+  copy: Points | undefined,
+): Judgement {
+  if (copy === undefined) return unknown('the copy was not listed')
+  const { location } = copy.listing
+  const last = possibleIn(copy).at(-1)
+  if (last === undefined) {
+    const because = `there is no valid snapshot in the copy ${location}`
+    return { measured: 'no snapshot', ...missed('stalled-copy', because) }
+  }
+  if (copy.newest && primary.newest && isOfOtherCluster(copy.newest.file, primary.newest.file)) {
+    const because = `the newest snapshot in the copy ${location} is of another cluster`
+    return { measured: 'another cluster', ...missed('mixed-clusters', because) }
+  }
+  const lagOf = ({ time, file }: Point) => {
+    // The original of the copied file may have only the later time of its upload.
+    const isOriginal = (point: Point) =>
+      point.file.name === file.name && point.file.savedAt === undefined
+    const possible = possibleIn(primary)
+    const next = possible.find((point) => point.time > time && !isOriginal(point))
+    if (next === undefined) return 0
+    // The location may have deleted the snapshots between. The first one was due within the RPO.
+    const due = next === possible[0] ? Math.min(next.time, time + rpoMs) : next.time
+    return Math.max(0, primary.now - due)
+  }
+  const about = (point: Point) => ({
+    ...duration(lagOf(point)),
+    detail: `its newest is ${point.file.name}, ${utcOf(point.time)}, from ${originOf(point)}`,
+  })
+  if (copy.newest && lagOf(copy.newest) <= limitMs) return { result: 'met', ...about(copy.newest) }
+  if (lagOf(last) <= limitMs) return unknown(`in the copy, ${describeUnsure(copy)}`)
+  const because = `the copy ${location} is ${formatMs(lagOf(last))} behind: check the replication`
+  return { ...about(last), ...missed('stalled-copy', because) }
+}
+
+/** Older snapshots may be thinned out. But one stray file must not stand for the whole retention. */
+const LONGEST_HOLE_SHARE = 1 / 4
+
+function judgeRetention({ limitMs, rpoMs = 0 }: Objective, points: Points): Judgement {
+  const { now, counted, all } = points
+  const longestHole = Math.max(rpoMs, LONGEST_HOLE_SHARE * limitMs)
+  const oldestOf = (some: readonly Point[]) =>
+    some.findLast(({ time }, i) => time - (some[i - 1]?.time ?? 0) > longestHole)
+  // Expiry removes a snapshot at the end of the retention, so the oldest one is a little younger.
+  const isKept = ({ time }: Point) => now - time >= limitMs - Math.min(rpoMs, limitMs / 2)
+  const about = (point: Point) => ({
+    ...duration(Math.max(0, now - point.time)),
+    detail: `back to ${point.file.name}, ${utcOf(point.time)}, from ${originOf(point)}`,
+  })
+  const [proven, possible] = [oldestOf(counted), oldestOf(possibleIn(points))]
+  if (proven !== undefined && isKept(proven)) return { result: 'met', ...about(proven) }
+  if (possible === undefined) return unknown('there is no valid snapshot')
+  if (isKept(possible) || all.some(({ status }) => status === 'undated')) {
+    return unknown(describeUnsure(points))
+  }
+  const because = `the snapshots reach back ${about(possible).measured}, and the retention is ${formatMs(limitMs)}: check what deletes them`
+  return { ...about(possible), ...missed('short-retention', because) }
+}

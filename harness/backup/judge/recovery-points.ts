@@ -1,0 +1,166 @@
+import { ofType } from '../../verdict/judge/timeline.ts'
+import type { Event, Span } from '../../verdict/record/record.ts'
+import type { Reason } from '../../verdict/record/verdict.ts'
+import {
+  isMisdated,
+  type ListedFile,
+  type Listing,
+  patternOf,
+  TOLERANCE_MS,
+  timeOfFile,
+} from '../record/listing.ts'
+
+// All times in this file are milliseconds since 1970.
+
+/** A file of a backup location, as a point in time to which a restore could go back. */
+export type Point = {
+  readonly file: ListedFile
+  readonly time: number
+  /**
+   * Only `counted` closes a gap. `unproven`: it may be a snapshot of that time. `undated`: it may be one of
+   * any earlier time. `duplicate`: a second name of a snapshot, such as `latest.snap`.
+   */
+  readonly status: 'counted' | 'unproven' | 'undated' | 'duplicate' | 'bad'
+  /** Of a bad file: why, and what it is, as the end of "it is …". */
+  readonly defect?: { readonly reason: Reason; readonly is: string }
+}
+
+/** One location at the time of the check. */
+export type Points = {
+  readonly listing: Listing
+  readonly now: number
+  /** The oldest one first. A file that was uploaded again stands at the time of its upload. */
+  readonly all: readonly Point[]
+  readonly counted: readonly Point[]
+  /** The newest snapshot that was read in full and is valid. */
+  readonly newest: Point | undefined
+}
+
+/** Decides which files of a recorded listing are recovery points. `undefined`: it was not listed. */
+export function pointsOf(events: readonly Event[], role: Listing['role']): Points | undefined {
+  const listing = ofType(events, 'listing').find((each) => each.role === role)
+  const [clock] = ofType(events, 'clock')
+  if (listing === undefined || clock === undefined) return undefined
+  const now = Math.round(Date.parse(clock.utc) + listing.at - clock.at)
+  const { files } = listing
+  const [newestFile] = files
+    .filter((file) => file.content === 'valid' && timeOfFile(file) <= now + TOLERANCE_MS)
+    .sort((a, b) => timeOfFile(b) - timeOfFile(a))
+  const originals = originalsOf(files)
+  const before = lastOpened(files)
+  const after = lastOpened(files.toReversed()).toReversed()
+  const pointOf = (file: ListedFile, i: number): Point => {
+    const time = timeOfFile(file)
+    const defect = defectOf(file, now, newestFile)
+    if (defect !== undefined) return { file, time, status: 'bad', defect }
+    const original = originals.get(file)
+    if (original === undefined) {
+      return { file, time, status: statusOf(file, [before[i], after[i]], newestFile) }
+    }
+    const isOfSameJob = patternOf(file) === patternOf(original)
+    if (!isOfSameJob || file.listedAt - original.listedAt <= TOLERANCE_MS) {
+      return { file, time, status: 'duplicate' }
+    }
+    const is = `the same snapshot as ${original.name}, uploaded again`
+    return { file, time: file.listedAt, status: 'bad', defect: { reason: 'repeated-upload', is } }
+  }
+  const all = files.map(pointOf).sort((a, b) => a.time - b.time)
+  const counted = all.filter(({ status }) => status === 'counted')
+  const newest = newestFile && { file: newestFile, time: timeOfFile(newestFile) }
+  return { listing, now, all, counted, newest: newest && { ...newest, status: 'counted' } }
+}
+
+const REASONS: Partial<Record<ListedFile['content'] & string, Reason>> = {
+  empty: 'empty-file',
+  truncated: 'truncated-file',
+  corrupt: 'corrupt-file',
+  other: 'not-a-snapshot',
+}
+
+function defectOf(file: ListedFile, now: number, newest: ListedFile | undefined): Point['defect'] {
+  const reason = file.content && REASONS[file.content]
+  if (reason !== undefined) return { reason, is: file.is ?? 'no snapshot' }
+  if (timeOfFile(file) > now + TOLERANCE_MS) {
+    const is = `dated ${utcOf(timeOfFile(file))}, in the future: check the clocks`
+    return { reason: 'future-file', is }
+  }
+  if (timeOfFile(file) > file.listedAt + TOLERANCE_MS) {
+    const is = `dated ${utcOf(timeOfFile(file))}, but was stored at ${utcOf(file.listedAt)}: check the clocks`
+    return { reason: 'future-file', is }
+  }
+  if (newest === undefined || !isOfOtherCluster(file, newest)) return undefined
+  return { reason: 'mixed-clusters', is: `a snapshot of another cluster than ${newest.name}` }
+}
+
+/** Whether both were read in full, and have no mount in common. */
+export const isOfOtherCluster = ({ mounts = [] }: ListedFile, other: ListedFile): boolean =>
+  mounts.length > 0 &&
+  other.mounts !== undefined &&
+  new Set(mounts).isDisjointFrom(new Set(other.mounts))
+
+/** For each file that repeats an earlier one, by its digest or by the time in its archive: that one. */
+function originalsOf(files: readonly ListedFile[]): ReadonlyMap<ListedFile, ListedFile> {
+  const first = new Map<string | number, ListedFile>()
+  const originals = new Map<ListedFile, ListedFile>()
+  // A second upload may replace one that was cut off.
+  for (const file of files.filter(({ content }) => !(content && REASONS[content]))) {
+    const keys = [file.digest, file.savedAt].filter((key) => key !== undefined)
+    const [original] = keys.flatMap((key) => first.get(key) ?? [])
+    if (original !== undefined) originals.set(file, original)
+    for (const key of keys) first.set(key, original ?? file)
+  }
+  return originals
+}
+
+/** For each file: the last one up to it that has shown its time, or is locked. */
+function lastOpened(files: readonly ListedFile[]): readonly (ListedFile | undefined)[] {
+  let last: ListedFile | undefined
+  return files.map((file) => {
+    if (file.savedAt !== undefined || file.content === 'locked') last = file
+    return last
+  })
+}
+
+/** A time from the listing counts only between files whose archives confirm theirs. */
+function statusOf(
+  file: ListedFile,
+  neighbors: readonly (ListedFile | undefined)[],
+  newest: ListedFile | undefined,
+): Point['status'] {
+  const opened = neighbors.filter((each) => each !== undefined)
+  if (file.savedAt === undefined && opened.some(isMisdated)) return 'undated'
+  const isLocked = opened.some(({ content }) => content === 'locked')
+  const isNewer = newest === undefined || timeOfFile(file) > timeOfFile(newest)
+  return isLocked || isNewer || file.isSuspect ? 'unproven' : 'counted'
+}
+
+export const isUnsure = ({ status }: Point): boolean =>
+  status === 'unproven' || status === 'undated'
+
+/** All that are or may be snapshots. */
+export const possibleIn = ({ all }: Points): readonly Point[] =>
+  all.filter((point) => point.status === 'counted' || isUnsure(point))
+
+/**
+ * All that may be snapshots, after the first bad file since `since` if that is older. A job that keeps
+ * a number of files replaces its last good snapshot with bad ones, and the gap must still show.
+ */
+export function endsOfGaps(points: Points, since: number): readonly Point[] {
+  const possible = possibleIn(points)
+  const bad = points.all.find(({ status, time }) => status === 'bad' && time >= since)
+  return bad && possible[0] && bad.time < possible[0].time ? [bad, ...possible] : possible
+}
+
+/** The times without any of these points that end after `since`. The last one ends `now`. */
+export const gapsOf = (points: readonly Point[], since: number, now: number): readonly Span[] =>
+  points
+    .map(({ time }, i) => ({ from: time, to: points[i + 1]?.time ?? Math.max(now, time) }))
+    .filter(({ to }) => to > since)
+
+/** `2026-10-05 02:00 UTC`. */
+export const utcOf = (time: number): string =>
+  `${new Date(time).toISOString().slice(0, 16).replace('T', ' ')} UTC`
+
+/** Where the time of a point comes from. */
+export const originOf = ({ file, time }: Point): string =>
+  time === file.savedAt ? 'the archive' : 'the listing'

@@ -1,0 +1,44 @@
+import type { Facts } from '../../drill/judge/facts.ts'
+import { formatMs } from '../../lib/time.ts'
+import { duration, type Judgement } from '../../verdict/judge/judgement.ts'
+import { ofType } from '../../verdict/judge/timeline.ts'
+import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
+import type { Choice } from '../record/expectations.ts'
+import { TOLERANCE_MS } from '../record/listing.ts'
+
+/**
+ * Judges the time from the date inside a snapshot to the recorded start of its test. A date in the
+ * future and a newer damaged backup are misses even without a limit.
+ */
+export function judgeSnapshotAge(
+  { maxAgeMs, source }: ObjectiveOf<'snapshot-age'>,
+  { plan, events }: Facts,
+): Judgement {
+  const { savedAt = '', choice, damaged = [] } = plan.backup ?? {}
+  const ageMs = Date.parse(ofType(events, 'clock')[0]?.utc ?? '') - Date.parse(savedAt)
+  if (Number.isNaN(ageMs)) {
+    const because = 'the age of the snapshot is unknown'
+    return { result: 'inconclusive', reason: 'not-tested', measured: 'unknown', because }
+  }
+  if (ageMs < -TOLERANCE_MS) {
+    const measured = `${formatMs(-ageMs)} in the future`
+    const because = `the snapshot is dated ${savedAt}, ${measured}, so its age is unknown; check the clocks of the server and of this host`
+    return { result: 'missed', reason: 'future-snapshot', measured, because }
+  }
+  const notes = [describeChoice(choice), maxAgeMs === undefined && 'not judged without --max-age']
+  const about = { ...duration(Math.max(0, ageMs)), detail: notes.filter(Boolean).join('; ') }
+  if (damaged.length > 0) {
+    const files = damaged.map(({ name, is }) => `${name} is ${is}`).join('; ')
+    const because = `a newer backup is damaged: ${files}`
+    return { result: 'missed', reason: 'newer-damaged', ...about, because }
+  }
+  if (maxAgeMs === undefined || ageMs <= maxAgeMs) return { result: 'met', ...about }
+  const isNewest = choice?.kind === 'newest'
+  const because = `the ${isNewest ? 'newest ' : ''}snapshot is ${about.measured} old, and the limit is ${formatMs(maxAgeMs)} (${source})${isNewest ? '; check the backup job' : ''}`
+  return { result: 'missed', reason: 'old-snapshot', ...about, because }
+}
+
+function describeChoice(choice: Choice | undefined): string {
+  if (choice?.kind === 'random') return `chosen at random from ${choice.of} older than the newest`
+  return choice?.kind === 'newest' ? 'the newest of its location' : 'a named file'
+}

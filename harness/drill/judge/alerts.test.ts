@@ -1,0 +1,56 @@
+import { expect, test } from 'vitest'
+import { BUSY, fault, type Parts, smallFacts } from '../../../tests/records/small-run.ts'
+import { expectJudgement, type Outcome } from '../../../tests/support/verdict-text.ts'
+import { readUserConfig } from '../../cluster/vault/user-config.ts'
+import type { Event, EventOf } from '../../verdict/record/record.ts'
+import { judgeAlert, judgeNoAlert } from './alerts.ts'
+
+const alert = (at: number, status: EventOf<'alert'>['status'] = 'firing', name = 'Sealed') =>
+  ({ type: 'alert', at, name, status, receiver: '', procedure: '' }) as const
+
+const judge = (parts: Parts, withinMs = 5000) =>
+  judgeAlert({ id: 'alert', kind: 'alert', alert: 'Sealed', withinMs }, smallFacts(parts))
+
+const FAULT = fault(1000)
+
+test.each<[string, Parts, Outcome, number?]>([
+  ['is delivered with the fault', { events: [FAULT, alert(1000)] }, 'met'],
+  ['is delivered at the limit', { events: [FAULT, alert(6000)] }, 'met'],
+  ['is delivered after the limit', { events: [FAULT, alert(6001)] }, 'late-alert'],
+  ['is late on a busy host', { events: [FAULT, alert(7000)], host: BUSY }, 'busy-host'],
+  ['stays silent on a busy host', { events: [FAULT], host: BUSY }, 'late-alert', 58_000],
+  [
+    'stays silent while others fire',
+    { events: [FAULT, alert(2000, 'firing', 'Down')] },
+    'late-alert',
+  ],
+  ['stays pending', { events: [FAULT, alert(2000, 'pending')] }, 'late-alert'],
+  ['was active before the fault', { events: [FAULT, alert(999, 'pending')] }, 'false-alert'],
+  ['may still come when the run ends', { events: [FAULT] }, 'short-watch', 59_000],
+  ['has no fault', { events: [alert(2000)] }, 'no-fault'],
+])('an alert that %s', (_, parts, outcome, withinMs) => {
+  expectJudgement(judge(parts, withinMs), outcome)
+})
+
+test.each([
+  ['', 'unauthenticated_metrics_access = true'],
+  ['prometheus_retention_time = "30s"', 'for only 30s after'],
+  ['prometheus_retention_time = "1h30s"', 'without disable_hostname = true'],
+  ['disable_hostname = true', 'job=vault, team=a'],
+])('a silent alert is explained with the telemetry { %s }', (setting, says) => {
+  const text = `storage "raft" {}\nlistener "tcp" {}\ntelemetry { ${setting} }`
+  const alerts = { rules: '', withinMs: {}, labels: { team: 'a' } }
+  const cluster = { config: readUserConfig(text, 'vault.hcl'), alerts }
+  const judged = judge({ events: [FAULT], plan: { cluster } })
+  expect(judged.because).toContain(says)
+  expectJudgement(judged, 'late-alert')
+})
+
+test.each<[string, readonly Event[], Outcome]>([
+  ['a resolved alert', [alert(1, 'resolved')], 'met'],
+  ['a pending alert', [alert(1, 'pending')], 'false-alert'],
+  ['two alerts', [alert(1), alert(2)], 'false-alert'],
+])('a healthy cluster with %s', (_, events, outcome) => {
+  const facts = smallFacts({ events, plan: { cluster: { monitoring: 'quick' } } })
+  expectJudgement(judgeNoAlert({ id: 'quiet', kind: 'no-alert' }, facts), outcome)
+})

@@ -1,0 +1,67 @@
+import { hidesMetrics, isTrue, valueAt } from '../../cluster/vault/user-config.ts'
+import { formatMs } from '../../lib/time.ts'
+import { duration, type Judgement, NO_FAULT, unended } from '../../verdict/judge/judgement.ts'
+import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
+import { applyBestCase, hostDelay } from './busy-host.ts'
+import type { Facts } from './facts.ts'
+
+/** The alert is delivered in time after the first fault, and not before it. No other alert counts. */
+export function judgeAlert({ alert, withinMs }: ObjectiveOf<'alert'>, facts: Facts): Judgement {
+  const { alerts, faults, phases } = facts.timeline
+  const [fault] = faults
+  if (fault === undefined) return NO_FAULT
+  const own = alerts.filter(({ name }) => name === alert)
+  const early = own.find(({ at }) => at < fault.issued)
+  if (early !== undefined) {
+    const because = `the alert ${alert} was ${early.status} before the first fault`
+    return { result: 'missed', reason: 'false-alert', measured: 'too early', because }
+  }
+  const first = own.find(({ status }) => status === 'firing')
+  const afterMs = (first?.at ?? phases.at(-1)?.to ?? 0) - fault.issued
+  const about = first === undefined ? unended(afterMs) : duration(afterMs)
+  if (first !== undefined && afterMs <= withinMs) return { result: 'met', ...about }
+  const took = `${first ? 'was delivered only' : 'was not delivered within'} ${formatMs(afterMs)}`
+  const because = `the alert ${alert} ${took} after the fault; the target is ${formatMs(withinMs)}${first ? '' : explainSilence(facts.plan)}`
+  if (afterMs <= withinMs) {
+    return { result: 'inconclusive', reason: 'short-watch', ...about, because }
+  }
+  const missed: Judgement = { result: 'missed', reason: 'late-alert', ...about, because }
+  // A busy host makes an alert late, and holds none back.
+  const delayMs = first === undefined ? 0 : hostDelay(facts, { from: fault.issued, to: first.at })
+  return applyBestCase(missed, afterMs - withinMs, delayMs)
+}
+
+/** Settings of the user that can keep an alert from firing. */
+function explainSilence({ cluster: { config, alerts } }: Facts['plan']): string {
+  const retention = valueAt(config, 'telemetry', 'prometheus_retention_time') ?? ''
+  const labels = Object.entries({ job: 'vault', ...alerts?.labels }).map((each) => each.join('='))
+  return [
+    hidesMetrics(config) &&
+      'your servers show no metrics while they are sealed: write telemetry { unauthenticated_metrics_access = true } into the listener',
+    /^\d+s$/.test(retention) &&
+      `your servers show a metric for only ${retention} after its last change (prometheus_retention_time)`,
+    config !== undefined &&
+      !isTrue(valueAt(config, 'telemetry', 'disable_hostname')) &&
+      'without disable_hostname = true in telemetry, the names of gauges contain the host name',
+    alerts !== undefined && `the servers have the labels ${labels.join(', ')} (alerts.labels)`,
+  ]
+    .flatMap((hint) => (hint ? `; ${hint}` : []))
+    .join('')
+}
+
+export function judgeNoAlert(
+  _: ObjectiveOf<'no-alert'>,
+  { plan, timeline: { alerts } }: Facts,
+): Judgement {
+  if (plan.cluster.monitoring === undefined) {
+    const because = 'the scenario runs without monitoring, so no alert can be delivered'
+    return { result: 'inconclusive', reason: 'no-objective', measured: '–', because }
+  }
+  const firing = alerts.filter(({ status }) => status !== 'resolved')
+  const [first] = firing
+  if (first === undefined) return { result: 'met', measured: 'no alert', unit: 'count', value: 0 }
+  const because = `the alert ${first.name} ${first.status === 'pending' ? 'is pending' : 'was delivered'} although nothing was wrong`
+  const measured = `${firing.length} alert${firing.length === 1 ? '' : 's'}`
+  const about = { measured, unit: 'count', value: firing.length } as const
+  return { result: 'missed', reason: 'false-alert', ...about, because }
+}

@@ -1,0 +1,341 @@
+import { expect, test } from 'vitest'
+import {
+  allCopies,
+  application,
+  backAfter,
+  type Health,
+} from '../../../tests/records/application.ts'
+import { judgeSpoiled } from '../../../tests/records/judge-spoiled.ts'
+import {
+  BUSY,
+  fault,
+  type Parts,
+  smallFacts,
+  step,
+  traffic,
+  transfer,
+} from '../../../tests/records/small-run.ts'
+import { event, inRestored, type Spoil, withObjectives } from '../../../tests/records/spoil.ts'
+import { expectJudgement, type Outcome } from '../../../tests/support/verdict-text.ts'
+import { rto } from '../../project/objective-factories.ts'
+import { type Copy, SYMPTOMS, type Symptom } from '../../verdict/record/applications.ts'
+import type { Event } from '../../verdict/record/record.ts'
+import { Verdict } from '../../verdict/record/verdict.ts'
+import { judgeApplications } from './applications.ts'
+
+const rowsOf = ({ objectives }: Verdict) => objectives.filter(({ kind }) => kind === 'application')
+
+const prompt = backAfter(2)
+const never = backAfter(Infinity)
+const always: Health = () => true
+const withNewer = (health: Health) => ({ ...allCopies(prompt), 'after-backup': health })
+/** After its recovery, it fails again between these seconds after Vault. */
+const relapse =
+  (from: number, to: number): Health =>
+  (time) =>
+    prompt(time) && (time.vault < from || time.vault >= to)
+const afterStart: Health = ({ fault }) => fault > 4
+
+test.each<[string, Spoil, Verdict['result'], ...string[]]>([
+  ['all copies recover', application(allCopies(prompt)), 'passed'],
+  ['one stays down', application(withNewer(never)), 'failed', 'no-recovery'],
+  ['one is late', application(withNewer(backAfter(34))), 'failed', 'slow-recovery'],
+  [
+    'one works for 10 s, and then never',
+    application(withNewer(relapse(12, 99))),
+    'failed',
+    'no-recovery',
+  ],
+  [
+    'one never works for 5 s',
+    application(withNewer(({ fault, vault }) => fault < 0 || (vault > 0 && vault % 5 < 3))),
+    'failed',
+    'no-recovery',
+  ],
+  ['one fails a single check later', application(withNewer(relapse(35, 36))), 'passed'],
+  [
+    'the watch ends before the limit',
+    application(withNewer(never), { watchedMs: 10_000 }),
+    'inconclusive',
+    'short-watch',
+  ],
+  [
+    'a copy did not run',
+    application({ first: prompt, 'in-outage': prompt }),
+    'inconclusive',
+    'short-watch',
+  ],
+  ['the check is `true`', application(allCopies(always)), 'inconclusive', 'check-proves-nothing'],
+  [
+    'the check fails only at the start',
+    application({ ...allCopies(always), 'in-outage': afterStart }),
+    'inconclusive',
+    'check-proves-nothing',
+  ],
+  [
+    'the check passes again before Vault is back',
+    application(allCopies(({ fault }) => fault < 0 || fault > 4)),
+    'inconclusive',
+    'check-proves-nothing',
+  ],
+  [
+    'a cache hides the outage, and a new copy never starts',
+    application({ ...allCopies(always), 'in-outage': never }),
+    'failed',
+    'no-recovery',
+    'check-proves-nothing',
+  ],
+])('after a restore, %s', (_, spoil, result, ...reasons) => {
+  const verdict = Verdict.parse(
+    JSON.parse(JSON.stringify(judgeSpoiled(inRestored, withObjectives(rto(600_000)), spoil))),
+  )
+  expect(verdict, verdict.because).toMatchObject({ result, reasons })
+})
+
+test('the RTO of a copy is that of Vault and its own delay', () => {
+  const verdict = judgeSpoiled(
+    inRestored,
+    withObjectives(rto(600_000)),
+    application(withNewer(backAfter(9))),
+  )
+  const [vault, rows] = [verdict.objectives[0]?.value ?? 0, rowsOf(verdict)]
+  expect(rows.map(({ label }) => label)).toEqual([
+    'RTO of shop, started before the backup',
+    'RTO of shop, started after the backup',
+    'RTO of shop, started during the outage',
+  ])
+  expect(((rows[1]?.value ?? 0) - vault) % 120_000).toSatisfy((ms) => ms >= 9000 && ms < 10_100)
+})
+
+test('a copy misses the RTO that Vault meets', () => {
+  const limitMs = judgeSpoiled(inRestored, withObjectives(rto(600_000))).objectives[0]?.value ?? 0
+  const late = application(withNewer(backAfter(9)))
+  const { because, reasons } = judgeSpoiled(inRestored, withObjectives(rto(limitMs + 5000)), late)
+  expect(reasons).toEqual(['slow-recovery'])
+  expect(because).toMatch(/^The application shop, started after the backup, .*; the RTO is/)
+})
+
+test.each([
+  ['`true`', always],
+  ['one that fails only at the start', afterStart],
+])('a failover that %s does not notice proves nothing, and the headline says so', (_, health) => {
+  const verdict = judgeSpoiled(application({ first: always, 'in-outage': health }))
+  expect(verdict.because).toContain('shop not proven')
+  expect(rowsOf(verdict).map(({ result }) => result)).toEqual(['inconclusive', 'inconclusive'])
+})
+
+test('a failover that the check notices is measured', () => {
+  const verdict = judgeSpoiled(application({ first: prompt, 'in-outage': prompt }))
+  expect(verdict).toMatchObject({ result: 'passed', because: expect.stringContaining('slowest') })
+  expect(verdict.notChecked).toBeUndefined()
+})
+
+const ADVICE: Readonly<Record<Symptom, string>> = {
+  'locked-out': 'unlock the role',
+  'secret-id-refused': 'may have expired or be used up',
+  'login-refused': 'refuses its login',
+  'secret-id-missing': 'remove_secret_id_file_after_reading',
+  'token-refused': 'which the restore has lost',
+  exited: 'retry its login',
+  'backing-off': 'max_backoff',
+}
+
+test.each(SYMPTOMS)('%s is named before the less specific symptoms', (symptom) => {
+  const symptoms = SYMPTOMS.slice(SYMPTOMS.indexOf(symptom)).toReversed()
+  const { because } = judgeSpoiled(inRestored, application(withNewer(never), { symptoms }))
+  expect(because).toContain(ADVICE[symptom])
+})
+
+test.each([
+  ['only the newer copy', withNewer(never), 'probably lost its token'],
+  ['each copy', allCopies(never), 'the cause is unknown'],
+])(
+  'without a symptom, the verdict guesses no more than it can when %s fails',
+  (_, copies, says) => {
+    expect(judgeSpoiled(inRestored, application(copies)).because).toContain(says)
+  },
+)
+
+test('the back-off of a late copy is named', () => {
+  const symptoms = ['token-refused', 'backing-off'] as const
+  const { because } = judgeSpoiled(inRestored, application(withNewer(backAfter(34)), { symptoms }))
+  expect(because).toContain('max_backoff')
+})
+
+test('the restore has not lost the token of a copy from before the backup', () => {
+  const copies = { ...allCopies(prompt), first: never }
+  const { because } = judgeSpoiled(inRestored, application(copies, { symptoms: ['token-refused'] }))
+  expect(because).toContain('which may have expired')
+})
+
+test('a check of `true` that fails during a restart proves nothing', () => {
+  const stopped: Health = ({ fault }) => fault < 5 || fault > 15
+  const restart = (copy: Copy) =>
+    event(5000, { type: 'application', application: 'shop', copy, change: 'restarted', saw: '' })
+  const copies = application({ first: stopped, 'in-outage': stopped })
+  expect(judgeSpoiled(copies, restart('first'), restart('in-outage')).because).toContain(
+    'not proven',
+  )
+})
+
+type Case = Parts & {
+  /** When Vault is down. By default, from the fault at 10 s to 12 s. */
+  readonly vault?: readonly (readonly [number, number])[]
+  /** When the health checks fail. By default, from 10 s to 15 s. */
+  readonly down?: readonly [number, number]
+  readonly copy?: Copy
+  readonly checks?: number
+}
+
+/** Judges one copy that starts after 5 s, and may need 3 s longer than Vault. */
+function judgeCopy({
+  vault = [[10_000, 12_000]],
+  down = [10_000, 15_000],
+  copy = 'first',
+  checks = 55,
+  ...parts
+}: Case) {
+  const about = { application: 'shop', copy }
+  const { plan, history } = traffic(...vault)
+  const facts = smallFacts({
+    ...parts,
+    history,
+    plan: {
+      ...plan,
+      applications: [{ name: 'shop', compose: '', deploy: 'deploy.sh' }],
+      ...parts.plan,
+    } as Parts['plan'] & {},
+    events: [
+      fault(10_000),
+      { type: 'application', at: 5000, ...about, change: 'started', saw: '' },
+      ...(parts.events ?? []),
+    ],
+    healthChecks: Array.from({ length: checks }, (_, i) => {
+      const from = 5000 + 1000 * i
+      return { ...about, from, to: from + 10, isHealthy: from < down[0] || from >= down[1] }
+    }),
+  })
+  const rows = judgeApplications({ id: 'a', kind: 'application', withinMs: 3000 }, facts)
+  return rows.find(({ id }) => id.endsWith(copy))
+}
+
+const LATE = { down: [10_000, 16_000] } as const
+const LONG = { vault: [[10_000, 30_100]] } as const
+const UNTIMED = [step(11_000, 11_000, { outcome: 'manual', lacksDuration: true })]
+const restoreOf = (savedAt: number) => [
+  transfer('snapshot', 1, savedAt),
+  transfer('snapshot', 1, 9000, 'other'),
+  transfer('restore', 11_000, 12_000),
+]
+const ended = (symptom: Symptom): Event => ({
+  type: 'application-end',
+  at: 59_000,
+  application: 'shop',
+  copy: 'after-backup',
+  symptoms: [symptom],
+  saw: 'it logs 403',
+})
+const redeployed = (at: number, application = 'shop'): Event => ({
+  type: 'application',
+  at,
+  application,
+  copy: 'first',
+  change: 'redeployed',
+  saw: '',
+})
+const moved = (at: number): Event => ({ type: 'dns', at, region: 'west', nodes: [] })
+
+test.each<[string, Case, Outcome]>([
+  ['recovers at the limit', {}, 'met'],
+  ['recovers after the limit', LATE, 'slow-recovery'],
+  ['is late on a busy host', { ...LATE, host: BUSY }, 'busy-host'],
+  ['recovers soon after a step', { ...LATE, events: [step(10_000, 13_010)] }, 'met'],
+  [
+    'recovers soon after a failed step',
+    { ...LATE, events: [step(13_000, 14_000, { outcome: 'failed' })] },
+    'met',
+  ],
+  [
+    'recovers soon after a skipped step',
+    { ...LATE, events: [step(13_000, 14_000, { outcome: 'skipped' })] },
+    'slow-recovery',
+  ],
+  [
+    'owes nothing to earlier or later steps',
+    { ...LATE, events: [step(9000, 14_000), step(16_010, 17_000)] },
+    'slow-recovery',
+  ],
+  ['misses only the RTO', { plan: { objectives: [rto(5009)] } }, 'slow-recovery'],
+  [
+    'misses an informational RTO',
+    { plan: { objectives: [rto(5009, { informational: true })] } },
+    'met',
+  ],
+  [
+    'has an RTO with an untimed step',
+    { plan: { objectives: [rto(9000)] }, events: UNTIMED },
+    'no-duration',
+  ],
+  ['has an untimed step, and no RTO', { events: UNTIMED }, 'met'],
+  ['is down at the limit when the checks end', { ...LATE, checks: 11 }, 'short-watch'],
+  ['is healthy, and watched for 4 s', { down: [0, 0], checks: 12 }, 'short-watch'],
+  ['is healthy, and watched for 5 s', { down: [0, 0], checks: 13 }, 'inconclusive'],
+  ['has no Vault until the end', { vault: [[10_000, 70_000]] }, 'short-watch'],
+  [
+    'fails while Vault serves',
+    { vault: [], down: [11_000, 15_000], events: [fault(30_000)] },
+    'slow-recovery',
+  ],
+  ['fails 1 s before the fault', { down: [9000, 15_000] }, 'met'],
+  ['fails 2 s before the fault', { down: [8000, 15_000] }, 'inconclusive'],
+  [
+    'fails in the first of two outages',
+    {
+      vault: [
+        [10_000, 12_000],
+        [30_000, 32_000],
+      ],
+      events: [fault(30_000)],
+    },
+    'met',
+  ],
+  [
+    'fails in the second of two outages',
+    {
+      vault: [
+        [10_000, 12_000],
+        [30_000, 32_000],
+      ],
+      down: [29_000, 33_000],
+      events: [fault(30_000)],
+    },
+    'met',
+  ],
+  [
+    'fails only in a much later step',
+    { down: [33_000, 35_000], events: [step(33_000, 35_000)] },
+    'inconclusive',
+  ],
+  ['fails through its redeployment', { events: [redeployed(11_000)] }, 'inconclusive'],
+  ['fails while another is redeployed', { events: [redeployed(11_000, 'other')] }, 'met'],
+  ['passes again in an outage of 20 s', LONG, 'check-proves-nothing'],
+  ['follows DNS before our clients do', { ...LONG, events: [moved(9000), moved(14_010)] }, 'met'],
+  ['is newer than the restored snapshot', { copy: 'after-backup', events: restoreOf(4999) }, 'met'],
+  [
+    'is older than the restored snapshot',
+    { copy: 'after-backup', events: restoreOf(5000) },
+    'short-watch',
+  ],
+  ['follows a backup that is not restored', { copy: 'after-backup' }, 'met'],
+  [
+    'has lost its secret ID',
+    { ...LATE, copy: 'after-backup', events: [...restoreOf(2), ended('secret-id-refused')] },
+    'slow-recovery',
+  ],
+  [
+    'has lost its token',
+    { ...LATE, copy: 'after-backup', events: [...restoreOf(2), ended('token-refused')] },
+    'slow-recovery',
+  ],
+  ["does not have another copy's symptom", { ...LATE, events: [ended('exited')] }, 'slow-recovery'],
+])('a copy that %s', (_, given, outcome) => expectJudgement(judgeCopy(given), outcome))

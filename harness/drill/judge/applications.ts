@@ -1,0 +1,287 @@
+import { maxOf, minOf } from '../../lib/extremes.ts'
+import { formatMs } from '../../lib/time.ts'
+import { duration, type Judgement, unended, worstOf } from '../../verdict/judge/judgement.ts'
+import { ofType } from '../../verdict/judge/timeline.ts'
+import { Copy, STABLE_MS, SYMPTOMS, type Symptom } from '../../verdict/record/applications.ts'
+import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
+import type {
+  CopyOnTimeline,
+  Downtime,
+  ObjectiveResult,
+  Outage,
+} from '../../verdict/record/verdict.ts'
+import { applyBestCase, hostDelay } from './busy-host.ts'
+import { describeCopy } from './downtimes.ts'
+import type { Facts } from './facts.ts'
+import { describeSum, statedTimes, sumOf, unlessUntimed } from './recovery.ts'
+
+/** A shorter outage may fall between two reads of a sound health check. */
+const LONG_OUTAGE_MS = 20_000
+
+type Limits = {
+  /** After Vault, or after the last step. */
+  readonly delayMs: number
+  readonly rto: ObjectiveOf<'recovery'> | undefined
+}
+
+/** One result for each copy of each application. */
+export function judgeApplications(
+  objective: ObjectiveOf<'application'>,
+  facts: Facts,
+): readonly ObjectiveResult[] {
+  const { plan, timeline } = facts
+  const rto = plan.objectives
+    .filter((each) => each.kind === 'recovery')
+    .find(({ includesManualSteps, isInformational }) => includesManualSteps && !isInformational)
+  const limits = { delayMs: objective.withinMs, rto }
+  return (plan.applications ?? []).flatMap(({ name }) =>
+    expectedCopies(facts).map((copy): ObjectiveResult => {
+      const found = timeline.copies?.find((each) => each.application === name && each.copy === copy)
+      const label = `${name}, ${describeCopy(copy, timeline)}`
+      const judged = judgeCopy(found, limits, facts)
+      return {
+        id: idOf(name, copy),
+        kind: 'application',
+        label: `RTO of ${label}`,
+        target: rto ? formatMs(rto.withinMs) : `${formatMs(objective.withinMs)} after Vault`,
+        ...(rto && { limit: rto.withinMs }),
+        source: (rto ?? objective).source,
+        ...judged,
+        isInformational: objective.isInformational ?? judged.isInformational ?? false,
+        ...(judged.because && { because: `the application ${label}, ${judged.because}` }),
+      }
+    }),
+  )
+}
+
+const idOf = (application: string, copy: Copy): string => `application-${application}-${copy}`
+
+function expectedCopies({ events, timeline: { faults, copies } }: Facts): readonly Copy[] {
+  const [fault] = faults
+  if (fault === undefined) return ['first']
+  const hasBackup =
+    ofType(events, 'snapshot').some(({ to }) => to < fault.issued) ||
+    copies?.some(({ copy }) => copy === 'after-backup')
+  return Copy.options.filter((copy) => copy !== 'after-backup' || hasBackup)
+}
+
+const unmeasured = (because: string): Judgement => ({
+  result: 'inconclusive',
+  reason: 'short-watch',
+  measured: 'not measured',
+  because,
+})
+
+function judgeCopy(copy: CopyOnTimeline | undefined, limits: Limits, facts: Facts): Judgement {
+  if (copy === undefined) return unmeasured('did not run')
+  const vault = facts.recoveries.at(-1)
+  if (vault?.isOver === false) return unmeasured('had no Vault until the end')
+  const worst = worstOf(copy.downtimes.map((each) => judgeDowntime(copy, each, limits, facts)))
+  if (worst !== undefined && worst.result !== 'met') return worst
+  if (copy.to - (vault?.to ?? copy.from) < STABLE_MS) {
+    return unmeasured('was not watched for long enough after the recovery of Vault')
+  }
+  const wasRestored = ofType(facts.events, 'restore').length > 0
+  if (copy.copy === 'after-backup' && wasRestored && !isNewerThanRestored(copy, facts)) {
+    return unmeasured('is older than the restored snapshot, so the restore lost nothing of it')
+  }
+  if (worst !== undefined && isWitnessed(copy, facts)) return worst
+  const outage = findLongOutage(facts)
+  if (outage === undefined) {
+    const measured = 'not proven'
+    const detail = 'its health check noticed no outage'
+    return { result: 'inconclusive', isInformational: true, measured, detail }
+  }
+  return {
+    result: 'inconclusive',
+    reason: 'check-proves-nothing',
+    measured: 'not proven',
+    because: `has a health check that passed while Vault was down for ${formatMs(outage.to - outage.from)}, so it proves nothing`,
+  }
+}
+
+/** Whether a snapshot from before its start was restored while it ran. */
+const isNewerThanRestored = ({ from }: CopyOnTimeline, { events }: Facts): boolean =>
+  ofType(events, 'restore')
+    .filter(({ to }) => to > from)
+    .some(({ sha256 }) =>
+      ofType(events, 'snapshot').every((each) => each.sha256 !== sha256 || each.to < from),
+    )
+
+/** The longest time in which no read succeeded, if each health check had to notice it. */
+const findLongOutage = ({ timeline }: Facts): Outage | undefined =>
+  timeline.outages
+    .filter(({ lane, from, lastBad = from }) => lane === 'read' && lastBad - from >= LONG_OUTAGE_MS)
+    .toSorted((a, b) => b.to - b.from - (a.to - a.from))[0]
+
+/**
+ * Whether its health check depends on Vault. Each new process fails its first checks, so a copy that
+ * was healthy before the fault has to show that too.
+ */
+function isWitnessed(copy: CopyOnTimeline, facts: Facts): boolean {
+  const earlier = (facts.timeline.copies ?? []).filter(
+    (each) => each.application === copy.application && each.copy !== 'in-outage',
+  )
+  return hasNoticed(copy, facts) && earlier.some((each) => hasNoticed(each, facts))
+}
+
+/** A check has to fail at the end of a long outage. After a short one, a failure soon after will do. */
+function hasNoticed(copy: CopyOnTimeline, facts: Facts): boolean {
+  const { events, timeline, healthChecks = [] } = facts
+  const isOwn = (each: Pick<CopyOnTimeline, 'application' | 'copy'>) =>
+    each.application === copy.application && each.copy === copy.copy
+  // A stopped container fails any check.
+  const [stopped = Infinity] = ofType(events, 'application')
+    .filter((each) => isOwn(each) && ['restarted', 'redeployed'].includes(each.change))
+    .map(({ at }) => at)
+  const outage = findLongOutage(facts)
+  if (outage === undefined || copy.from > outage.to) {
+    const followsOutage = (at: number) =>
+      timeline.outages.some(({ from, to }) => at >= from - 1000 && at <= to + LONG_OUTAGE_MS)
+    return copy.downtimes.some(({ from }) => from + 1000 < stopped && followsOutage(from))
+  }
+  // Our clients keep an old address for its TTL. Others may follow a DNS change at once.
+  const moves = ofType(events, 'dns').flatMap(({ at }) => (at > outage.from ? at : []))
+  const end = minOf([outage.lastBad ?? 0, stopped, ...moves])
+  return healthChecks.findLast((each) => isOwn(each) && each.to <= end)?.isHealthy === false
+}
+
+/**
+ * The RTO of a copy counts from the fault, as that of Vault does. A manual step counts if a command
+ * followed it before the copy recovered: that command may have brought it back.
+ */
+function judgeDowntime(
+  copy: CopyOnTimeline,
+  downtime: Downtime,
+  { delayMs, rto }: Limits,
+  facts: Facts,
+): Judgement {
+  const { timeline, recoveries } = facts
+  const { to, isOpen } = downtime
+  const earlier = recoveries.filter((each) => each.from <= to)
+  // A check may begin just before the fault, and fail through it.
+  const cause = earlier.findLast((each) => each.from <= downtime.from + 1000) ?? earlier[0]
+  const fault = timeline.faults.findLast(({ issued }) => issued <= downtime.from)
+  const from = Math.min(cause?.from ?? fault?.issued ?? downtime.from, downtime.from)
+  const vaultBack = earlier.at(-1)?.to ?? from
+  const step = timeline.steps.findLast(
+    (each) => each.from >= from && each.from < to && ['done', 'failed'].includes(each.outcome),
+  )
+  const since = Math.max(vaultBack, Math.min(step?.to ?? 0, to))
+  const counted = { from, to: Math.max(vaultBack, step?.from ?? 0) }
+  const stated = statedTimes(facts, counted)
+  const total = to - from + sumOf(stated)
+  const lag = `${formatMs(Math.max(0, to - vaultBack))} after ${cause ? 'Vault' : 'the fault'}`
+  const overMs = Math.max(to - since - delayMs, total - (rto?.withinMs ?? Infinity))
+  const limit =
+    to - since > delayMs
+      ? `the limit is ${formatMs(delayMs)}`
+      : `the RTO is ${formatMs(rto?.withinMs ?? 0)}`
+  if (isOpen) {
+    const about = { ...unended(total), detail: `still down ${lag}` }
+    const because = `was still down ${lag}; ${explain(copy, facts)}`
+    return overMs > 0
+      ? { result: 'missed', reason: 'no-recovery', ...about, because }
+      : { result: 'inconclusive', reason: 'short-watch', ...about, because }
+  }
+  const detail = stated.length > 0 ? `${lag}; ${describeSum(to - from, stated)}` : lag
+  const about = { ...duration(total), detail }
+  if (overMs <= 0) {
+    const met: Judgement = { result: 'met', ...about }
+    return rto === undefined ? met : unlessUntimed(met, facts, counted)
+  }
+  const because = `worked again only after ${formatMs(total)}, ${lag}; ${limit}; ${explain(copy, facts)}`
+  const missed: Judgement = { result: 'missed', reason: 'slow-recovery', ...about, because }
+  return applyBestCase(missed, overMs, hostDelay(facts, { from: since, to }))
+}
+
+const REDEPLOY = 'redeploy it with a new secret ID (after-restore, step 3)'
+
+/** What a restore may have taken from a copy. */
+type Losses = { readonly token: boolean; readonly secretId: boolean }
+
+/** The cause of each symptom, and the setting or step that helps. */
+const CAUSES: Readonly<Record<Symptom, (lost: Losses, facts: Facts) => string>> = {
+  'locked-out': () =>
+    'the user lockout of Vault has locked its AppRole, because a client of that role tried an invalid secret ID. Redeploy those with a new one, then unlock the role (after-restore, steps 3 and 4). To prevent it: vault auth tune -user-lockout-disable=true approle/',
+  'secret-id-refused': ({ secretId }) =>
+    `Vault refuses its secret ID, which ${secretId ? 'is newer than the backup' : 'may have expired or be used up'}: ${REDEPLOY}`,
+  'secret-id-missing': () =>
+    `Vault Agent has deleted its secret ID file, so it cannot log in after a restart. Set remove_secret_id_file_after_reading = false, or ${REDEPLOY}`,
+  'login-refused': () => 'Vault refuses its login. Check its role, and sys/locked-users',
+  'token-refused': ({ token }, { plan }) =>
+    `Vault refuses its token, ${token ? 'which the restore has lost' : 'which may have expired'}. Log in again after a 403. ${AGENT_ADVICE[plan.product]}`,
+  exited: () => 'it has exited, and nothing restarts it. Let it retry its login',
+  'backing-off': () =>
+    'its back-off between logins has grown during the outage. In an Agent or a Proxy, set max_backoff = "5s"',
+}
+
+const AGENT_ADVICE = {
+  vault: 'Vault Agent does that only for a template or a proxy; otherwise shorten token_ttl',
+  openbao: "OpenBao's Agent and Proxy do that only when a renewal fails, so shorten token_ttl",
+}
+
+/** Why a copy is or was down, as far as the record shows, and its last output. */
+function explain(copy: CopyOnTimeline, facts: Facts): string {
+  const { plan, events, timeline } = facts
+  const { application } = copy
+  const end = ofType(events, 'application-end').find(
+    (each) => each.application === application && each.copy === copy.copy,
+  )
+  const isNewer = copy.copy !== 'first' && isNewerThanRestored(copy, facts)
+  const deploy = plan.applications?.find(({ name }) => name === application)?.deploy
+  const lost = { token: isNewer && copy.copy === 'after-backup', secretId: isNewer && !!deploy }
+  // A copy that has recovered was only waiting for its next attempt.
+  const hasRecovered = copy.downtimes.at(-1)?.isOpen === false
+  const order = hasRecovered ? ['backing-off' as const, ...SYMPTOMS] : SYMPTOMS
+  const symptom = order.find((each) => end?.symptoms.includes(each))
+  const first = timeline.copies?.find((each) => each.application === application)
+  const guess =
+    lost.token && !first?.downtimes.at(-1)?.isOpen
+      ? 'the copy from before the backup works, so the restore has probably lost its token. Log in again after a 403'
+      : 'the cause is unknown'
+  const cause = symptom === undefined ? guess : CAUSES[symptom](lost, facts)
+  return end === undefined ? cause : `${cause}. While it is down, ${end.saw}`
+}
+
+/** For the headline: the applications about which a run shows nothing. */
+export function describeUnproven(
+  { plan, events, timeline }: Facts,
+  results: readonly ObjectiveResult[],
+): readonly string[] {
+  const lacksNewer =
+    ofType(events, 'restore').length > 0 &&
+    timeline.copies?.every(({ copy }) => copy !== 'after-backup')
+  const isUnproven = (name: string) =>
+    Copy.options
+      .flatMap((copy) => results.filter(({ id }) => id === idOf(name, copy)))
+      .every(({ result, isInformational }) => result === 'inconclusive' && isInformational)
+  return [
+    ...(plan.applications ?? [])
+      .filter(({ name }) => isUnproven(name))
+      .map(({ name }) => `${name} not proven, as its health check noticed no outage`),
+    ...(lacksNewer ? ['no application started after the backup'] : []),
+    ...(plan.applicationsLeftOut ?? []).map(({ name }) => `${name} not run`),
+  ]
+}
+
+/** What a run does not show about its applications. */
+export function describeApplicationLimits(facts: Facts): readonly string[] {
+  const { plan, events, recoveries } = facts
+  const { applications = [], applicationsLeftOut = [] } = plan
+  const leftOut = applicationsLeftOut.map(({ name, why }) => `${name} did not run: ${why}`)
+  if (applications.length === 0) return leftOut
+  const assumedMs = maxOf([0, ...recoveries.map((each) => sumOf(statedTimes(facts, each)))])
+  const shared = applications.filter(({ deploy }) => deploy === undefined).map(({ name }) => name)
+  const changes = ofType(events, 'application').map(({ change }) => change)
+  const sentences = [
+    assumedMs > 0 &&
+      `applications did not wait for the ${formatMs(assumedMs)} that are assumed, so in a real outage more tokens expire, and back-offs grow; --attended lets that time pass`,
+    ofType(events, 'restore').length > 0 &&
+      shared.length > 0 &&
+      `the credentials of ${shared.join(', ')} were older than the backup; if your deployment creates new ones, add "deploy"`,
+    changes.some((change) => change === 'redeployed' || change === 'restarted') &&
+      'drill-app stood in for your deployment tool, which may take longer',
+  ]
+  return [...leftOut, ...sentences.filter((each) => each !== false)]
+}

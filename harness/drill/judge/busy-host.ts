@@ -1,0 +1,174 @@
+import { formatMs } from '../../lib/time.ts'
+import type { JudgedRecord } from '../../verdict/judge/judged-record.ts'
+import { duration, type Judgement } from '../../verdict/judge/judgement.ts'
+import { ofType } from '../../verdict/judge/timeline.ts'
+import type { HostSample, Span } from '../../verdict/record/record.ts'
+import { CLIENT_TIMEOUT_MS } from '../../verdict/record/timeout.ts'
+import type { Outage } from '../../verdict/record/verdict.ts'
+
+/**
+ * Noise widens an interval. The upper end of a time is what the clients saw, with all that they could
+ * not see counted against the cluster. The lower end is the best case: without all that the host may
+ * have caused. So a busy host never makes an objective met.
+ */
+
+/**
+ * How many milliseconds of an interval a busy host may have caused. A fixed wait inside the interval
+ * would have taken as long on an idle host.
+ */
+export function hostDelay(record: JudgedRecord, span: Span): number {
+  const { host, events } = record
+  const waits = ofType(events, 'wait').filter(({ from, to }) => from >= span.from && to <= span.to)
+  const inside = (noise: Span) =>
+    Math.max(0, overlap(noise, span) - sum(waits.map((wait) => overlap(noise, wait))))
+  const delays = [
+    ...host.map((sample) => Math.min(delayOfSecond(sample), inside(sampledSpan(sample)))),
+    ...findStalls(record).map(inside),
+  ]
+  return Math.min(sum(delays), span.to - span.from)
+}
+
+/** Raft's leader lease lasts 500 ms, and the last heartbeat may be 100 ms old. */
+const LEASE_MS = 400
+/** The health checks of the load balancer time out after this long, whatever Raft's timing is. */
+const HEALTH_CHECK_MS = 900
+/** An election with one split vote, until the load balancer has found the new leader. */
+const ELECTION_MS = 6000
+
+/**
+ * Finds where the host stood still for so long that a healthy cluster may have lost its leader. Each
+ * span lasts from the oldest request that was in flight until the end of an election.
+ */
+export function findStalls({ host, plan, history }: JudgedRecord): readonly Span[] {
+  const { raftMultiplier = 1 } = plan.cluster
+  return host
+    .filter(({ delayMs }) => delayMs >= Math.min(raftMultiplier * LEASE_MS, HEALTH_CHECK_MS))
+    .map(({ at, delayMs }) => {
+      const next = { from: at, to: at + raftMultiplier * 2000 }
+      const mayElect = delayMs >= raftMultiplier * LEASE_MS && !hasKeptLeader(history, next)
+      const afterMs = mayElect ? raftMultiplier * ELECTION_MS : CLIENT_TIMEOUT_MS
+      return { from: at - delayMs - CLIENT_TIMEOUT_MS, to: at + afterMs }
+    })
+}
+
+function hasKeptLeader(history: JudgedRecord['history'], span: Span): boolean {
+  const probes = history.filter(({ lane, call }) => lane === 'health' && isDuring([span], call))
+  const nodes = [...Map.groupBy(probes, ({ key }) => key).values()]
+  return nodes.some((ofNode) => ofNode.every(({ value }) => value === 'leader'))
+}
+
+/** Returns the time that a sample covers. */
+export const sampledSpan = ({ from, at, delayMs }: HostSample): Span => ({
+  from: from ?? at - Math.max(1000, delayMs),
+  to: at,
+})
+
+/** Whether one of the spans contains an instant. */
+export const isDuring = (spans: readonly Span[], at: number): boolean =>
+  spans.some(({ from, to }) => from <= at && at < to)
+
+export const sum = (numbers: readonly number[]): number => numbers.reduce((a, b) => a + b, 0)
+
+/** Returns how many milliseconds two spans have in common. */
+export const overlap = (a: Span, b: Span): number =>
+  Math.max(0, Math.min(a.to, b.to) - Math.max(a.from, b.from))
+
+/**
+ * What a second without an idle CPU may cost. That is more than enough: on two cores, beside three
+ * other clusters, recovery took at most a quarter longer.
+ */
+export const SATURATED_MS = 500
+
+/**
+ * How many ms of this second a busy host may have cost. One write of the cluster needs the disk about
+ * ten times, so none may get through while the disk is slow.
+ */
+export const delayOfSecond = ({ delayMs, idle, diskMs, steal = 0 }: HostSample): number =>
+  Math.max(
+    Math.min(1000, 2 * 1000 * steal), // all of it may have hit the leader's core
+    delayMs > 25 ? delayMs : 0,
+    idle < 0.1 ? SATURATED_MS : 0,
+    diskMs > 50 ? Math.min(1000, 10 * diskMs) : 0,
+  )
+
+/** Samples last a little more than a second, and do not join exactly. */
+const COVERED = 0.9
+
+/** Whether the host was busy for all of an interval, so that clients could send or complete little. */
+export function wasBusy(record: JudgedRecord, span: Span): boolean {
+  const delayMs = hostDelay(record, span)
+  return delayMs > 0 && delayMs >= COVERED * (SATURATED_MS / 1000) * (span.to - span.from)
+}
+
+/** Lack of CPU has made requests time out for up to 2.6 s in a row. A longer outage may be a hang. */
+const STARVED_MS = 4000
+
+/**
+ * How many milliseconds of an outage a busy host may have caused. It can make all requests time out
+ * for some seconds. Only a stall makes a server respond with an error.
+ */
+export function outageDelay(record: JudgedRecord, outage: Outage): number {
+  const lengthMs = outage.to - outage.from
+  const isTimeout = !outage.hasErrors && lengthMs <= STARVED_MS
+  const isStarved = isTimeout && (wasBusy(record, outage) || haveClientsStalled(record, outage))
+  return isStarved ? lengthMs : hostDelay(record, outage)
+}
+
+/**
+ * How many milliseconds the best case of an outage is shorter. On an overloaded host, each timeout
+ * costs a new TLS handshake, and the load balancer's health checks time out too. That can go on until
+ * the load ends. A hang looks similar, so this may lower a bound, but must never dismiss an outage.
+ */
+export function bestCaseDelay(record: JudgedRecord, outage: Outage): number {
+  const isStarved = wasOverloaded(record, outage) && wasLeaderOnlySlow(record, outage)
+  return isStarved && !outage.isOpen ? outage.to - outage.from : outageDelay(record, outage)
+}
+
+/** Whether tasks waited for a CPU all the time, and not only because of the cluster's own load. */
+function wasOverloaded({ host }: JudgedRecord, span: Span): boolean {
+  const averageOf = (read: (sample: HostSample) => number) =>
+    sum(host.map((each) => read(each) * overlap(sampledSpan(each), span))) / (span.to - span.from)
+  return (
+    averageOf(({ pressure = 0 }) => pressure) >= 0.9 &&
+    averageOf(({ foreign = 0, steal = 0 }) => foreign + steal) > 0.1
+  )
+}
+
+/** Whether one node stayed the leader, no server returned an error, and none was found to hang. */
+function wasLeaderOnlySlow({ history, events }: JudgedRecord, outage: Outage): boolean {
+  const during = history.filter(({ call }) => isDuring([outage], call))
+  const probes = during.filter(({ lane, call, end = call }) => {
+    return lane === 'health' && end - call < HEALTH_CHECK_MS
+  })
+  return (
+    hasKeptLeader(probes, outage) &&
+    !during.some(({ lane, status = 0 }) => lane === outage.lane && status >= 400) &&
+    !ofType(events, 'unresponsive').some(({ from, at }) => overlap({ from, to: at }, outage) > 0)
+  )
+}
+
+/** Requests also time out while the clients' own process stands still. */
+function haveClientsStalled({ history }: JudgedRecord, { from, to }: Span): boolean {
+  const calls = history.filter(({ call }) => call >= from && call <= to).map(({ call }) => call)
+  return calls.some((call, i) => call - (calls[i - 1] ?? call) > CLIENT_TIMEOUT_MS / 2)
+}
+
+/**
+ * Applies the best case to a time that missed its limit by `overMs`. If the host may have cost as
+ * much, the interval contains the limit, and the objective is inconclusive.
+ */
+export function applyBestCase(judged: Judgement, overMs: number, delayMs: number): Judgement {
+  if (delayMs === 0 || overMs > delayMs) return judged
+  const { value = 0, low = value } = judged
+  return {
+    ...judged,
+    ...duration(value, Math.max(0, low - delayMs)),
+    result: 'inconclusive',
+    reason: 'busy-host',
+    because: `${judged.because}, and a busy host may have caused up to ${formatMs(delayMs)} of that`,
+  }
+}
+
+/** Whether the host was busy for at least a quarter of the run. It never decides a result. */
+export const wasOftenBusy = (host: readonly HostSample[]): boolean =>
+  host.filter((second) => delayOfSecond(second) >= 250).length > host.length / 4

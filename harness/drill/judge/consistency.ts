@@ -1,0 +1,353 @@
+import { maxOf, minOf } from '../../lib/extremes.ts'
+import type { Judgement } from '../../verdict/judge/judgement.ts'
+import { splitAtLosses } from '../../verdict/judge/timeline.ts'
+import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
+import type { Operation } from '../../verdict/record/record.ts'
+import type { Reason, Timeline } from '../../verdict/record/verdict.ts'
+import { wasBusy } from './busy-host.ts'
+import type { Facts } from './facts.ts'
+import { describeStaleReads, type MayLag } from './standby-reads.ts'
+
+/** A contradiction: a single copy of the data cannot have given these responses. */
+type Violation = {
+  readonly reason: Reason
+  readonly because: string
+  /** When the response of a stale read came. */
+  readonly at?: number
+}
+
+/** An operation with the version that it wrote or read. */
+type Versioned = { readonly operation: Operation; readonly version: number }
+
+/**
+ * Finds out whether all responses about one secret can come from a single copy of the data, in an
+ * order that agrees with real time (linearizability). A KV secret counts its versions, so no order
+ * has to be searched for: each operation belongs to the version that it wrote or read.
+ *
+ * @param operations on one secret that is never deleted, in the order of their calls
+ * @param writers who wrote each value of the run
+ * @param isComplete whether these are all operations since the secret was created
+ * @param mayLag such a response may show any earlier state, but no value that was not written yet
+ */
+export function checkVersions(
+  operations: readonly Operation[],
+  writers: ReadonlyMap<string, Operation>,
+  isComplete = true,
+  mayLag: MayLag = () => false,
+): Violation | undefined {
+  const owners = new Map<number, Operation>()
+  const versions = new Map<Operation, number>()
+  const assign = (version: number, write: Operation): Violation | undefined => {
+    const other = owners.get(version) ?? write
+    const known = versions.get(write) ?? version
+    if (other !== write) return twice(`two writes became version ${version}`, write)
+    if (known !== version) return twice(`one write became versions ${known} and ${version}`, write)
+    owners.set(version, write)
+    versions.set(write, version)
+    return undefined
+  }
+  const twice = (what: string, { key }: Operation): Violation => ({
+    reason: 'two-writers',
+    because: `${what} of ${key}`,
+  })
+
+  const done = operations.filter(({ outcome }) => outcome === 'ok')
+  for (const write of done.filter(({ f }) => f === 'write')) {
+    const violation = assign(write.version as number, write)
+    if (violation !== undefined) return violation
+  }
+  for (const read of done.filter(({ f }) => f === 'read')) {
+    const { key, value, version = 0 } = read
+    if (!mayLag(read)) versions.set(read, typeof value === 'string' ? version : 0)
+    if (typeof value !== 'string') continue
+    const write = writers.get(value)
+    const isWritten = write?.key === key && !(mayLag(read) && write.call > overAt(read))
+    const violation = isWritten ? (wasRefused(write) ?? assign(version, write)) : wrongValue(read)
+    if (violation !== undefined) return violation
+  }
+  const versioned = operations.flatMap((operation) => {
+    const version = versions.get(operation)
+    return version === undefined ? [] : [{ operation, version }]
+  })
+  // A standby compares the condition with its own copy, and forwards the write only if it holds.
+  const current = operations.filter((each) => each.outcome !== 'conflict' || !mayLag(each))
+  return (
+    checkOrder(versioned) ??
+    checkConditions(versioned) ??
+    (isComplete ? checkOwners(operations, versioned, owners) : undefined) ??
+    checkConflicts(current, versioned, owners, isComplete)
+  )
+}
+
+const nameOf = (via: string): string => (via === 'balancer' ? 'the balancer' : via)
+
+const wrongValue = ({ key, version }: Operation): Violation => ({
+  reason: 'wrong-value',
+  because: `version ${version} of ${key} was read with a value that was never written`,
+})
+
+const wasRefused = ({ key, outcome }: Operation): Violation | undefined =>
+  outcome === 'ok' || outcome === 'unknown'
+    ? undefined
+    : { reason: 'refused-write', because: `a write to ${key} was refused and took effect` }
+
+/** When an operation was surely over. A write without a response can still take effect later. */
+const overAt = ({ outcome, end }: Operation): number =>
+  outcome === 'unknown' || end === undefined ? Number.POSITIVE_INFINITY : end
+
+/**
+ * Take the newest version that was known when an operation began. A read must not return an older
+ * one, and a write must make a newer one.
+ */
+function checkOrder(versioned: readonly Versioned[]): Violation | undefined {
+  const newestBefore = newestVersionIn(versioned)
+  for (const { operation, version } of versioned) {
+    const { f, key, call, end = call, via } = operation
+    const newest = newestBefore(call)
+    if (f === 'read' && newest > version) {
+      const because = `${nameOf(via)} returned version ${version} of ${key} after version ${newest} was known`
+      return { reason: 'stale-read', because, at: end }
+    }
+    if (f === 'write' && newest >= version) {
+      const because = `a write made version ${version} of ${key} after version ${newest} was known`
+      return { reason: 'stale-write', because }
+    }
+  }
+  return undefined
+}
+
+/**
+ * The newest version that is known at an instant: from operations that were over before it. A secret
+ * has few versions, but clients read the same one for as long as writes fail.
+ */
+function newestVersionIn(versioned: readonly Versioned[]): (at: number) => number {
+  const known = [...Map.groupBy(versioned, ({ version }) => version)].map(([version, same]) => {
+    return { version, since: minOf(same.map(({ operation }) => overAt(operation))) }
+  })
+  return (at) => maxOf([0, ...known.map(({ version, since }) => (since < at ? version : 0))])
+}
+
+function checkConditions(versioned: readonly Versioned[]): Violation | undefined {
+  const wrong = versioned.find(({ operation: { f, cas }, version }) => {
+    return f === 'write' && cas !== undefined && cas + 1 !== version
+  })
+  if (wrong === undefined) return undefined
+  const { key, cas } = wrong.operation
+  const because = `a write to ${key} expected version ${cas} and made version ${wrong.version}`
+  return { reason: 'wrong-condition', because }
+}
+
+/**
+ * A version without a known writer must come from a write that got no response. Finds the earliest
+ * write that fits, and adds it to `owners`.
+ */
+function checkOwners(
+  operations: readonly Operation[],
+  versioned: readonly Versioned[],
+  owners: Map<number, Operation>,
+): Violation | undefined {
+  const known = new Set(owners.values())
+  const open = operations.filter((operation) => {
+    return operation.f === 'write' && operation.outcome === 'unknown' && !known.has(operation)
+  })
+  const newest = maxOf([0, ...versioned.map(({ version }) => version)])
+  for (let version = 1; version <= newest; version++) {
+    if (owners.has(version)) continue
+    const later = versioned.filter((each) => each.version >= version)
+    const seenAt = minOf(later.map(({ operation }) => overAt(operation)))
+    const fitting = open.filter(({ call, cas = version - 1 }) => {
+      return cas === version - 1 && call <= seenAt
+    })
+    const [earliest] = fitting
+    if (earliest === undefined) {
+      const because = `no write can have created version ${version} of ${operations[0]?.key}`
+      return { reason: 'unknown-version', because }
+    }
+    owners.set(version, earliest)
+    // A conditional write fits no other version, so it is the one to use up.
+    const used = fitting.find(({ cas }) => cas !== undefined) ?? earliest
+    open.splice(open.indexOf(used), 1)
+  }
+  return undefined
+}
+
+/**
+ * A conditional write that was refused saw another version than the expected one, at some instant
+ * between its call and its end. We assume the oldest version that it can have seen: what later
+ * operations see must not be older, so this leaves them the most room.
+ */
+function checkConflicts(
+  operations: readonly Operation[],
+  versioned: readonly Versioned[],
+  owners: ReadonlyMap<number, Operation>,
+  isComplete: boolean,
+): Violation | undefined {
+  const writes = [...owners].map(([version, operation]) => ({ operation, version }))
+  const reads = versioned.filter(({ operation }) => operation.f === 'read')
+  const newest = maxOf([0, ...owners.keys()])
+  const open = operations.filter((operation) => {
+    const { f, outcome, cas = newest } = operation
+    const isOwner = writes.some((write) => write.operation === operation)
+    return f === 'write' && outcome === 'unknown' && cas === newest && !isOwner
+  })
+  const newestBefore = newestVersionIn(versioned)
+  const seen: { readonly end: number; readonly version: number }[] = []
+  for (const { key, cas, call, outcome, end = call } of operations) {
+    if (outcome !== 'conflict') continue
+    const before = seen.filter((other) => other.end < call).map(({ version }) => version)
+    const oldest = maxOf([newestBefore(call), ...before])
+    const version = oldest === cas ? oldest + 1 : oldest
+    const mayBeNewer = open.some((write) => write.call <= end)
+    const possible = minOf([
+      isComplete ? newest + (mayBeNewer ? 1 : 0) : Number.POSITIVE_INFINITY,
+      ...writes.filter(({ operation }) => operation.call > end).map((write) => write.version - 1),
+      ...reads.filter(({ operation }) => operation.call > end).map((read) => read.version),
+    ])
+    if (version > possible) {
+      const because = `a write to ${key} was refused because its version was not ${cas}, but it was`
+      return { reason: 'wrong-condition', because }
+    }
+    seen.push({ end, version })
+  }
+  return undefined
+}
+
+/** As `checkVersions`, for a secret that is written once and then deleted. */
+export function checkDeleted(
+  operations: readonly Operation[],
+  mayLag: MayLag = () => false,
+): Violation | undefined {
+  const write = operations.find(({ f }) => f === 'write')
+  const deletes = operations.filter(({ f, outcome }) => f === 'delete' && outcome !== 'refused')
+  let isThereFrom = write === undefined ? Number.POSITIVE_INFINITY : overAt(write)
+  let isGoneFrom = minOf(deletes.map(overAt))
+  for (const read of operations) {
+    if (read.f !== 'read' || read.outcome !== 'ok') continue
+    const { key, value, call, end = call, via } = read
+    if (typeof value === 'string') {
+      // After a restore the write is not among the operations.
+      const isWritten = write === undefined || (value === write.value && write.call <= end)
+      if (!isWritten || read.version !== 1) return wrongValue(read)
+      if (mayLag(read)) continue
+      if (isGoneFrom < call) {
+        return {
+          reason: 'deleted-is-back',
+          because: `${nameOf(via)} returned ${key} after it had been deleted`,
+        }
+      }
+      isThereFrom = Math.min(isThereFrom, end)
+    } else if (isThereFrom < call && !mayLag(read)) {
+      if (!deletes.some((each) => each.call <= end)) {
+        return {
+          reason: 'stale-read',
+          because: `${nameOf(via)} did not return ${key}, which was never deleted`,
+        }
+      }
+      isGoneFrom = Math.min(isGoneFrom, end)
+    }
+  }
+  return undefined
+}
+
+/**
+ * Judges the secrets that clients share, and what clients read of the journal (the secrets of the
+ * lane `write`). `lost-writes.ts` judges what the read-back finds of the journal.
+ * `standby-reads.ts` says which responses may be stale. `shared-writes` asks only whether the writes are there in the end.
+ */
+export function judgeConsistency(
+  { kind }: ObjectiveOf<'consistency' | 'shared-writes'>,
+  facts: Facts,
+): Judgement {
+  const { history, timeline, staleReads } = facts
+  const journal = new Set(history.flatMap(({ lane, key }) => (lane === 'write' ? [key] : [])))
+  const counted = history.filter(({ lane, f, key }) => {
+    const isOfJournal = lane === 'read-back' && journal.has(key)
+    const isStaleRead = kind === 'shared-writes' && f === 'read' && lane !== 'read-back'
+    return f !== 'health' && !isOfJournal && !isStaleRead
+  })
+  const secrets = [...Map.groupBy(counted, ({ key }) => key).values()]
+  const writers = new Map(
+    counted.flatMap((each) => (each.f === 'write' && each.value ? [[each.value, each]] : [])),
+  )
+  const violations = secrets.flatMap((secret) => checkParts(secret, facts, writers) ?? [])
+  const measured = `${violations.length} of ${secrets.length} secrets with contradictions`
+  const detail = staleReads && { detail: describeStaleReads(staleReads) }
+  const about = { measured, ...detail, unit: 'count', value: violations.length } as const
+  const [first] = violations
+  if (first !== undefined) {
+    const because = `${first.because}${twoLeadersAt(first.at, timeline)}`
+    return { result: 'missed', reason: first.reason, because, ...about }
+  }
+  const shared = secrets.filter((operations) => {
+    return operations.some(({ lane, f, outcome }) => {
+      return lane === 'register' && f === 'write' && outcome === 'ok'
+    })
+  })
+  const unread = shared.filter((operations) => {
+    return !operations.some(({ lane, outcome }) => lane === 'read-back' && outcome === 'ok')
+  })
+  if (unread.length > 0) {
+    const count = `${unread.length} of ${shared.length} shared secrets could not be read back`
+    return { result: 'inconclusive', reason: 'not-read-back', measured: count, because: count }
+  }
+  const few = tooFewResponses(facts) ?? noStandbyResponds(facts)
+  return few === undefined
+    ? { result: 'met', ...about }
+    : { result: 'inconclusive', ...about, ...few }
+}
+
+/** A leader that was frozen or partitioned may serve reads until it notices that another one leads. */
+function twoLeadersAt(at: number | undefined, { leaders }: Timeline): string {
+  const own = leaders.filter(({ from, to }) => at !== undefined && from <= at && to >= at)
+  const nodes = [...new Set(own.map(({ node }) => node))]
+  return nodes.length > 1 ? `, while ${nodes.join(' and ')} both reported being the leader` : ''
+}
+
+function checkParts(
+  operations: readonly Operation[],
+  { dataLosses, mayLag }: Facts,
+  writers: ReadonlyMap<string, Operation>,
+): Violation | undefined {
+  for (const [i, part] of splitAtLosses(operations, dataLosses).entries()) {
+    const isDeleted = part.some(({ f }) => f === 'delete')
+    const violation = isDeleted
+      ? checkDeleted(part, mayLag)
+      : checkVersions(part, writers, i === 0, mayLag)
+    if (violation !== undefined) return violation
+  }
+  return undefined
+}
+
+function noStandbyResponds({
+  plan,
+  history,
+}: Facts): Pick<Judgement, 'reason' | 'because'> | undefined {
+  const hasResponse = history.some(({ lane, value }) => lane === 'standby' && value)
+  if (!plan.clients.standby || hasResponse) return undefined
+  return { reason: 'few-responses', because: 'no standby returned a secret' }
+}
+
+/** Contradictions arise around a fault, so half of the planned responses are needed on both sides of it. */
+function tooFewResponses(facts: Facts): Pick<Judgement, 'reason' | 'because'> | undefined {
+  const { plan, history, timeline } = facts
+  const { faults, outages, watched } = timeline
+  const responses = history.filter(({ lane, outcome }) => lane === 'register' && outcome === 'ok')
+  const tooFew = (when: string, from: number, to: number, until = to) => {
+    const { length } = responses.filter(({ call }) => call >= from && call <= until)
+    if (length > 0 && length >= (plan.clients.register * (to - from)) / 2000) return undefined
+    const because = `only ${length} responses for shared secrets ${when}`
+    const reason = wasBusy(facts, { from, to }) ? 'busy-host' : 'few-responses'
+    return { reason, because } as const
+  }
+  const [first] = faults
+  const issued = first?.issued ?? watched.to
+  const before = tooFew('before the first fault', Math.max(watched.from, issued - 5000), issued)
+  if (first === undefined || before !== undefined) return before
+  if (outages.some(({ isOpen }) => isOpen)) return undefined // other reasons tell that
+  const served = maxOf([issued, ...outages.filter(({ isHole }) => !isHole).map(({ to }) => to)])
+  // A request from the outage can block each client for 5 s more. One may be free before the others, so
+  // later responses count, too.
+  const free = responses.find(({ call }) => call >= served)?.call ?? watched.to
+  const from = Math.min(free, served + 5000)
+  return tooFew('after the last outage', from, Math.min(watched.to, from + 5000), from + 10_000)
+}

@@ -1,0 +1,205 @@
+import { maxOf, minOf } from '../../lib/extremes.ts'
+import { formatMs } from '../../lib/time.ts'
+import { faultName } from '../../verdict/judge/judgement.ts'
+import { findOlderBackup, firstAct, firstChange, ofType } from '../../verdict/judge/timeline.ts'
+import type { Operation } from '../../verdict/record/record.ts'
+import type { Reason } from '../../verdict/record/verdict.ts'
+import { outageDelay, wasBusy } from './busy-host.ts'
+import type { Facts } from './facts.ts'
+import { isInForce } from './recoveries.ts'
+
+/** A reason not to believe a result. */
+export type Doubt = {
+  readonly reason: Reason
+  readonly because: string
+  /**
+   * `met`: too little was tried or seen, so do not believe that an objective was met. `all`: there was
+   * outside interference, so do not believe any result.
+   */
+  readonly about: 'met' | 'all'
+}
+
+/** Clocks that are kept in time by NTP run apart by less in an hour. */
+const MAX_DRIFT_MS = 500
+
+export function doubtsOf(facts: Facts): readonly Doubt[] {
+  const { plan, events, timeline } = facts
+  const doubts = ofType(events, 'doubt').map(({ kind, text }): Doubt => {
+    const isForeign = kind === 'interference' || kind === 'fault-ended'
+    return { reason: kind, because: text, about: isForeign ? 'all' : 'met' }
+  })
+  // People disturb a watched cluster on purpose, and its judges know what was not seen.
+  if (plan.watch !== undefined) return [...doubts, ...clockJump(facts, 2000, SUSPENDED)]
+  for (const { fault, witness, isFinal, ...named } of timeline.faults) {
+    const what = `"${faultName(named)}"`
+    if (witness === undefined) {
+      const seen = ofType(events, 'not-witnessed').find((event) => event.fault === fault)?.saw
+      const because = `${what} was not seen to take effect${seen === undefined ? '' : `: ${seen}`}`
+      doubts.push({ reason: 'no-witness', because, about: 'met' })
+    }
+    const healed = ofType(events, 'healed').find((event) => event.fault === fault)
+    if (healed === undefined && !isFinal) {
+      doubts.push({ reason: 'not-healed', because: `${what} was never healed`, about: 'met' })
+    } else if (healed !== undefined && healed.left.length > 0) {
+      const because = `healing ${what} left something behind: ${healed.left.join('; ')}`
+      doubts.push({ reason: 'not-healed', because, about: 'met' })
+    }
+  }
+  if (plan.backup === undefined && plan.location === undefined) doubts.push(...unread(facts))
+  if (plan.load !== undefined) {
+    doubts.push(...clockJump(facts, MAX_DRIFT_MS, "the times of k6's requests are unknown"))
+  }
+  if (plan.cluster.guest) doubts.push(...clockJump(facts, 2000, SUSPENDED))
+  return [...findLostToken(facts), ...doubts, ...interference(facts)]
+}
+
+/** A correct restore of an older backup removes a newer token. The clients then measure nothing. */
+function findLostToken({ events, history, dataLosses }: Facts): readonly Doubt[] {
+  const isRefused = history.findLast(({ lane }) => lane === 'read')?.status === 403
+  if (!isRefused || !findOlderBackup(events, dataLosses.at(-1)?.sha256)) return []
+  const because =
+    "the restored backup does not have the drill's token; use a token that is older than the backup"
+  return [foreign('token-refused', because)]
+}
+
+const SUSPENDED = 'it may have been suspended, and that time is missing from the record'
+
+function clockJump({ events }: Facts, atMostMs: number, consequence: string): readonly Doubt[] {
+  const clocks = ofType(events, 'clock').map(({ at, utc }) => Date.parse(utc) - at)
+  const driftMs = maxOf(clocks) - minOf(clocks)
+  if (driftMs <= atMostMs) return []
+  const because = `the host's clock jumped by ${formatMs(driftMs)} during the run, so ${consequence}`
+  return [{ reason: 'clock-set', because, about: 'met' }]
+}
+
+/** Data that was not read back, or that came from the snapshot of another run. */
+function unread({ events, history }: Facts): readonly Doubt[] {
+  const doubts: Doubt[] = []
+  for (const restore of ofType(events, 'restore')) {
+    const saved = ofType(events, 'snapshot').filter(({ to }) => to <= restore.from)
+    if (saved.some(({ sha256 }) => sha256 === restore.sha256)) continue
+    const because =
+      restore.sha256 === ''
+        ? "a snapshot was restored from an unknown file: restore one from the backup location, or use vault, bao or curl on the operator's host"
+        : 'the restored snapshot is not one that this run saved'
+    doubts.push({ reason: 'foreign-snapshot', because, about: 'met' })
+  }
+  if (!history.some(({ lane, outcome }) => lane === 'read-back' && outcome === 'ok')) {
+    doubts.push({ reason: 'not-read-back', because: 'no data was read back', about: 'met' })
+  }
+  return doubts
+}
+
+/** Signs of outside interference: what no fault and no step of this run explains. */
+const interference = (facts: Facts): readonly Doubt[] => [
+  ...troubleBefore(facts),
+  ...unexplainedOutages(facts),
+  ...nodesDown(facts),
+]
+
+const foreign = (reason: Reason, because: string): Doubt => ({ reason, because, about: 'all' })
+
+/** A busy host is no interference: it makes a pass doubtful, and hides no failure. */
+const ofBusyHost = (because: string): Doubt => ({
+  reason: 'busy-host',
+  because: `${because}, on a busy host`,
+  about: 'met',
+})
+
+/** Failed requests or a new leader before the first fault. */
+function troubleBefore(facts: Facts): readonly Doubt[] {
+  const { plan, timeline } = facts
+  const begun = firstChange(timeline)
+  const steady = { from: begun - plan.steadyMs, to: begun }
+  const early = timeline.outages
+    .filter(({ noticed, to, isHole }) => !isHole && noticed < begun && to > steady.from)
+    .map((outage) => ({ ...outage, to: Math.min(outage.to, begun) }))
+    .filter((span) => outageDelay(facts, span) < span.to - span.from)
+  const doubts = early.map((span) => {
+    const because = 'client requests failed before the first fault'
+    return wasBusy(facts, span) ? ofBusyHost(because) : foreign('early-outage', because)
+  })
+  // One health check that times out splits the span of a leader, without any election.
+  const leader = timeline.leaders.find(
+    ({ node, from }, i, all) => from >= steady.from && from < begun && node !== all[i - 1]?.node,
+  )
+  if (leader !== undefined) {
+    const because = `${leader.node} became the leader before the first fault`
+    doubts.push(foreign('early-election', because))
+  }
+  return doubts
+}
+
+function unexplainedOutages(facts: Facts): readonly Doubt[] {
+  const { events, timeline, recoveries } = facts
+  const { faults, steps, restarts, phases, leaders } = timeline
+  // Nodes that come back may disturb clients. They do not explain why a leader ends.
+  const returns = phases.filter(({ name }) => name === 'return')
+  const hasLeaderEnded = (from: number, to: number) => {
+    const led = leaders.findLast((leader) => leader.from < from)
+    return findNodesDown(facts, from, to).some(({ key }) => key === led?.node)
+  }
+  // Before the first fault, the scenario itself may let a leader step down.
+  const broken = faults[0]?.issued ?? 0
+  return recoveries
+    .filter(({ from }) => from > broken)
+    .filter(({ cause, from, to, outages }) => {
+      const acts = [...steps, ...restarts, ...(hasLeaderEnded(from, to) ? [] : returns)]
+      const isPlanned = acts.some((act) => act.from <= to && act.to >= from)
+      const isOfFault = cause !== undefined || faults.some((fault) => isInForce(fault, from))
+      const isOfHost = outages.every((each) => outageDelay(facts, each) >= each.to - each.from)
+      const isRepeated = outages.some(({ lastBad = from }) => lastBad > from)
+      return !isOfFault && !isPlanned && !isOfHost && isRepeated
+    })
+    .map(({ from, to }): Doubt => {
+      const because = `clients were not served for ${formatMs(to - from)}, without a fault or a step of a repair`
+      // A server that hangs or ends is a failure of the cluster, and no sign of interference.
+      const hung = ofType(events, 'unresponsive').find((each) => each.from < to && each.at > from)
+      const [ended] = findNodesDown(facts, from, to)
+      const own = hung ? `${because}; ${hung.node} did not respond` : ended && endedByItself(ended)
+      if (own !== undefined) return { reason: 'unexplained-outage', because: own, about: 'met' }
+      return wasBusy(facts, { from, to })
+        ? ofBusyHost(because)
+        : foreign('unexplained-outage', because)
+    })
+}
+
+/**
+ * Before the first fault, only outside interference stops a server. Later it may be a fault of the server.
+ * That excuses no missed objective.
+ */
+function nodesDown(facts: Facts): readonly Doubt[] {
+  const { timeline } = facts
+  return findNodesDown(facts, timeline.watched.from, firstAct(timeline)).map((probe) => {
+    if (probe.call > firstChange(timeline)) {
+      return { reason: 'node-down', because: endedByItself(probe), about: 'met' }
+    }
+    const because = `${describeDown(probe)}, and no fault was aimed at it`
+    return foreign('node-down', because)
+  })
+}
+
+const describeDown = ({ key, call }: Operation): string =>
+  `${key} refused connections ${formatMs(call)} after the start of the run`
+
+const endedByItself = (probe: Operation): string =>
+  `${describeDown(probe)}, although the fault was aimed at another node`
+
+/** The first of three refused connections, for each node that no fault was aimed at. */
+function findNodesDown(
+  { history, timeline }: Facts,
+  from: number,
+  to: number,
+): readonly Operation[] {
+  const aimedAt = timeline.faults.flatMap(({ nodes }) => nodes)
+  const probes = history.filter(({ lane, key, call }) => {
+    return call > from && call < to && lane === 'health' && !aimedAt.includes(key)
+  })
+  return [...Map.groupBy(probes, ({ key }) => key).values()].flatMap((all) => {
+    return all.find((_, i) => [0, 1, 2].every((next) => isRefused(all[i + next]))) ?? []
+  })
+}
+
+/** A server that is down refuses at once. A slow failure may only mean that the host is busy. */
+const isRefused = (probe: Operation | undefined): boolean =>
+  probe?.outcome === 'refused' && (probe.end ?? probe.call) - probe.call < 500

@@ -1,0 +1,59 @@
+import type { JudgedRecord } from '../../verdict/judge/judged-record.ts'
+import { type Copy, type HealthCheck, STABLE_MS } from '../../verdict/record/applications.ts'
+import type { CopyOnTimeline, Downtime, Outage, Timeline } from '../../verdict/record/verdict.ts'
+
+/** When each copy of each application was down, in the order of the plan. */
+export function copiesOf(
+  { plan, events, healthChecks = [] }: JudgedRecord,
+  outages: readonly Outage[],
+): readonly CopyOnTimeline[] {
+  const starts = events.filter((event) => event.type === 'application')
+  return (plan.applications ?? []).flatMap(({ name }) =>
+    starts
+      .filter(({ application, change }) => application === name && change === 'started')
+      .map(({ application, copy, at: from }) => {
+        const all = healthChecks.filter((each) => each.application === name && each.copy === copy)
+        // The other copies start on a healthy cluster. Their start is no downtime.
+        const isUp = ({ isHealthy }: HealthCheck) => isHealthy || copy === 'in-outage'
+        const downtimes = downtimesOf(all.slice(Math.max(0, all.findIndex(isUp))), outages)
+        return { application, copy, from, to: all.at(-1)?.to ?? from, downtimes }
+      }),
+  )
+}
+
+/**
+ * A downtime ends when checks pass for `STABLE_MS`. A single failed check outside of an outage is
+ * none: a client that logs in only after a 403 fails once for each token.
+ */
+function downtimesOf(checks: readonly HealthCheck[], outages: readonly Outage[]): Downtime[] {
+  const all: { from: number; failures: number; back?: number | undefined; isOpen: boolean }[] = []
+  for (const { from, to, isHealthy } of checks) {
+    const open = all.at(-1)?.isOpen ? all.at(-1) : undefined
+    if (open === undefined) {
+      if (!isHealthy) all.push({ from, failures: 1, isOpen: true })
+    } else if (isHealthy) {
+      open.back ??= to
+      open.isOpen = to - open.back < STABLE_MS
+    } else {
+      open.failures++
+      open.back = undefined
+    }
+  }
+  const end = checks.at(-1)?.to ?? 0
+  const isInOutage = (at: number) => outages.some(({ from, to }) => at >= from && at <= to)
+  return all
+    .filter(({ from, failures }) => failures > 1 || isInOutage(from))
+    .map(({ from, back = end, isOpen }) => ({ from, to: isOpen ? end : back, isOpen }))
+}
+
+/** `started after the backup`. */
+export function describeCopy(copy: Copy, { copies = [], outages }: Timeline): string {
+  if (copy === 'after-backup') return 'started after the backup'
+  if (copy === 'first') {
+    const hasBackup = copies.some((each) => each.copy === 'after-backup')
+    return `started before the ${hasBackup ? 'backup' : 'fault'}`
+  }
+  const start = copies.find((each) => each.copy === copy)?.from ?? 0
+  const isInOutage = outages.some(({ from, to, isHole }) => !isHole && from <= start && start <= to)
+  return isInOutage ? 'started during the outage' : 'started after the fault'
+}

@@ -1,0 +1,47 @@
+import { formatMs } from '../../lib/time.ts'
+import { type Judgement, NO_FAULT } from '../../verdict/judge/judgement.ts'
+import { ofType, restoresOf } from '../../verdict/judge/timeline.ts'
+import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
+import type { Operation } from '../../verdict/record/record.ts'
+import type { Facts } from './facts.ts'
+
+/** An empty Vault knows no token (403) and no path (404). Before `init`, it may return 501. */
+const OF_EMPTY_VAULT = [403, 404, 501]
+
+/**
+ * Between the loss of all data and its restore, clients must get no answer that they would believe.
+ * They retry after a refused connection or a 503. After a 403 they drop their token, and a write
+ * that an empty Vault accepts is lost in the restore.
+ */
+export function judgeEmptyVault(
+  _: ObjectiveOf<'no-empty-vault'>,
+  { events, history }: Facts,
+): Judgement {
+  // Until the witness has seen the loss, the old servers may still answer.
+  const faults = ofType(events, 'witnessed')
+  const restore = restoresOf(events).find(({ from }) => faults.some(({ at }) => at < from))
+  const lost = faults.findLast(({ at }) => restore === undefined || at < restore.from)?.at
+  if (lost === undefined) return NO_FAULT
+  const since = history.filter(({ lane, call }) => isOfClient(lane) && call > lost)
+  // The server replaces its data only after the restore command has returned.
+  const served = since.find(({ outcome, call }) => outcome === 'ok' && restore && call > restore.to)
+  const meanwhile = since.filter(({ call }) => served === undefined || call < served.call)
+  const answered = meanwhile.filter(({ outcome, status = 0, call, end = call }) => {
+    const isAccepted = outcome === 'ok' && restore !== undefined && end < restore.from
+    return isAccepted || (outcome !== 'ok' && OF_EMPTY_VAULT.includes(status))
+  })
+  const measured = `${answered.length} of ${meanwhile.length} requests`
+  const about = { measured, unit: 'count', value: answered.length } as const
+  const [first] = answered
+  if (first !== undefined) {
+    const lasted = formatMs((answered.at(-1)?.call ?? 0) - first.call)
+    const because = `an empty Vault answered ${measured} for ${lasted}, the first with ${first.status}; block client traffic before "vault operator init", until the restore has ended`
+    return { result: 'missed', reason: 'empty-vault', ...about, because }
+  }
+  if (meanwhile.length > 0) return { result: 'met', ...about }
+  const because = 'no client sent a request between the loss and the restore'
+  return { result: 'inconclusive', reason: 'few-responses', ...about, because }
+}
+
+const isOfClient = (lane: Operation['lane']): boolean =>
+  !['health', 'standby', 'read-back'].includes(lane)

@@ -1,0 +1,256 @@
+import { describe, expect, test } from 'vitest'
+import {
+  BUSY,
+  fault,
+  type Parts,
+  second,
+  smallFacts,
+  step,
+  traffic,
+} from '../../../tests/records/small-run.ts'
+import { expectJudgement, formatValue, type Outcome } from '../../../tests/support/verdict-text.ts'
+import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
+import type { LoadPlan } from '../../verdict/record/plan.ts'
+import type { HostSample, LoadLine, LoadSample } from '../../verdict/record/record.ts'
+import type { Facts } from './facts.ts'
+import { judgeLoad } from './latency.ts'
+import { isLongEnough } from './set-aside.ts'
+
+const objective: ObjectiveOf<'latency'> = {
+  id: 'p99',
+  source: 'test',
+  kind: 'latency',
+  percentile: 99,
+  withinMs: 50,
+}
+
+/** k6 sends 200 requests a second for some seconds. `msAt`: how long one takes that is sent then. */
+const judge = (
+  seconds: number,
+  msAt: (second: number) => number,
+  steps: readonly unknown[] = [],
+  load?: LoadPlan,
+  host: readonly HostSample[] = [],
+) => {
+  const samples = Array.from({ length: 200 * seconds }, (_, i) => {
+    return { at: 5 * i, ms: msAt(Math.floor(i / 200)), operation: 'read', ok: true }
+  })
+  const watched = { from: 0, to: 1000 * seconds }
+  const timeline = { faults: [], steps, restarts: [], watched }
+  const facts = { plan: { load, cluster: {} }, load: samples, host, recoveries: [], timeline }
+  const judged = judgeLoad(objective, facts as unknown as Facts)
+  expect(formatValue(judged)).toMatchSnapshot()
+  return judged
+}
+
+describe('a procedure that runs from 10 to 20 s', () => {
+  const steps = [{ procedure: 'backup', from: 10_000, to: 20_000 }]
+  test.each<[string, (second: number) => number, string, number[]]>([
+    ['slows no request down', () => 4, 'met', [4, 4, 4]],
+    ['slows requests down while it runs', (at) => (at === 15 ? 60 : 4), 'missed', [4, 60, 4]],
+    ['blocks everybody as it ends', (at) => (at === 19 ? 1500 : 4), 'missed', [4, 1500, 4]],
+    ['leaves slow requests', (at) => (at === 25 ? 60 : 4), 'missed', [4, 4, 60]],
+    ['follows slow requests', (at) => (at === 5 ? 60 : 4), 'missed', [60, 4, 4]],
+  ])('%s', (_, msAt, result, values) => {
+    const { phases, ...judged } = judge(30, msAt, steps)
+    expect(judged.result).toBe(result)
+    expect(phases?.map(({ name }) => name)).toEqual(['before', 'procedure', 'after'])
+    expect(phases?.map(({ value }) => value)).toEqual(values)
+  })
+
+  test('counts by itself when it takes 3 s, although hardly any of all requests are slow', () => {
+    const short = [{ procedure: 'backup', from: 10_000, to: 13_000 }]
+    const judged = judge(120, (second) => (second === 11 ? 60 : 4), short)
+    expect(judged).toMatchObject({ result: 'missed', because: expect.stringContaining('60 ms') })
+  })
+
+  test('shows nothing when k6 ended before it', () => {
+    expect(judge(15, () => 4, steps)).toMatchObject({
+      result: 'inconclusive',
+      because: expect.stringContaining('k6 ended 5'),
+    })
+  })
+})
+
+describe('a load that doubles every 10 s', () => {
+  const load = { perSecond: 200, lengthMs: 10_000, writes: 0, doublings: 2 }
+  test.each<[string, (second: number) => number, string, string]>([
+    ['holds to the end', () => 4, 'met', 'at 200 requests a second; holds at 800 too'],
+    ['breaks', (at) => (at >= 20 ? 60 : 4), 'met', 'breaks at 800: 60 ms'],
+    ['breaks at once', () => 60, 'missed', 'requests at 200 requests a second'],
+  ])('%s', (_, msAt, result, measured) => {
+    const judged = judge(30, msAt, [], load)
+    expect(judged).toMatchObject({ result, measured: expect.stringContaining(measured) })
+  })
+})
+
+describe('on a shared host', () => {
+  type When = (second: number) => boolean
+  const sampleHost = (when: When, noise: Partial<HostSample>) =>
+    Array.from({ length: 60 }, (_, second) => ({
+      ...{ at: 1000 * (second + 1), delayMs: 1, diskMs: 1, idle: 0.6 },
+      ...{ steal: 0, foreign: 0, pressure: 0.2 },
+      ...(when(second) && noise),
+    }))
+  const sometimes: When = (second) => second % 10 === 5
+  const mostly: When = (second) => second % 10 > 3
+  const judgeOn = (isSlow: When, isNoisy: When, noise: Partial<HostSample>) =>
+    judge(60, (second) => (isSlow(second) ? 90 : 4), [], undefined, sampleHost(isNoisy, noise))
+
+  test.each<[string, Partial<HostSample>, string]>([
+    ['steal time', { steal: 0.04 }, 'met'],
+    ['little steal time', { steal: 0.03 }, 'inconclusive'],
+    ['hardly any steal time', { steal: 0.01 }, 'missed'],
+    ['other programs', { foreign: 0.3 }, 'met'],
+    ['other programs on spare cores', { foreign: 0.3, pressure: 0.01 }, 'missed'],
+    ['pressure from our own containers', { pressure: 0.9 }, 'missed'],
+    ['no idle time because of our own containers', { pressure: 1, idle: 0 }, 'inconclusive'],
+    ['a slow disk', { diskMs: 80 }, 'inconclusive'],
+  ])('slow seconds with %s', (_, noise, result) => {
+    expect(judgeOn(sometimes, sometimes, noise).result).toBe(result)
+  })
+
+  test('the verdict has both numbers and the share', () => {
+    expect(judgeOn(sometimes, sometimes, { steal: 0.1 })).toMatchObject({
+      value: 4,
+      detail: expect.stringMatching(/^13 % of the time was set aside .* 90 ms in 11400 requests$/),
+    })
+  })
+
+  test('a slow second without an outside cause counts', () => {
+    const isSlow: When = (second) => sometimes(second) || second === 30
+    expect(judgeOn(isSlow, sometimes, { steal: 0.1 }).result).toBe('missed')
+  })
+
+  test('a little steal time does not hide a pause of 300 ms', () => {
+    const host = sampleHost(sometimes, { steal: 0.04 })
+    const judged = judge(60, (second) => (sometimes(second) ? 300 : 4), [], undefined, host)
+    expect(judged.result).toBe('inconclusive')
+  })
+
+  test('at most half of the time is set aside', () => {
+    expect(judgeOn(mostly, mostly, { steal: 0.1 }).result).toBe('inconclusive')
+    expect(judgeOn(() => false, mostly, { steal: 0.1 }).result).toBe('met')
+  })
+
+  test.each<[string, When, number]>([
+    ['a quiet host', () => false, 20],
+    ['some noise', sometimes, 23],
+    ['constant noise', () => true, 40],
+  ])('a measurement of 20 s ends in time with %s', (_, isNoisy, seconds) => {
+    const host = sampleHost(isNoisy, { steal: 0.1 })
+    const isOver = (after: number) => isLongEnough(host, { from: 0, to: 1000 * after }, 20_000)
+    expect([isOver(seconds - 1), isOver(seconds)]).toEqual([false, true])
+  })
+})
+
+/** After the warm-up, k6 sends 1,000 requests in 10 s. So many of them differ, from 8 s on. */
+const send = (count: number, change: Partial<LoadSample> = {}): readonly LoadLine[] =>
+  Array.from({ length: 1300 }, (_, i) => ({
+    at: 10 * i,
+    ms: 4,
+    operation: 'read',
+    ok: true,
+    ...(i >= 800 && i < 800 + count && change),
+  }))
+
+const ERRORS = { id: 'errors', kind: 'errors', atMost: 0.01 } as const
+const P90 = { ...objective, percentile: 90 }
+const SLOW = send(11, { ms: 100 })
+const FAILING = send(11, { ok: false })
+const planned = (lengthMs: number, doublings?: number) => ({
+  load: { perSecond: 100, lengthMs, writes: 0, doublings },
+})
+
+test.each<[string, ObjectiveOf<'latency' | 'errors'>, Parts, Outcome]>([
+  ['has its p99 at the limit', objective, { load: send(11, { ms: 50 }) }, 'met'],
+  ['has 1 % of slow requests', objective, { load: send(10, { ms: 100 }) }, 'met'],
+  ['has more slow reads', { ...objective, operation: 'read' }, { load: SLOW }, 'slow-requests'],
+  ['is one request short', objective, { load: send(0).slice(0, -1) }, 'few-samples'],
+  ['has too few requests for p90', P90, { load: send(0).slice(0, 399) }, 'few-samples'],
+  ['has its error rate at the limit', ERRORS, { load: send(10, { ok: false }) }, 'met'],
+  [
+    'may exceed it by an unsent request',
+    ERRORS,
+    { load: [...send(10, { ok: false }), { at: 13_000, dropped: 1 }] },
+    'limit-inside',
+  ],
+  ['may have no error, and has none', { ...ERRORS, atMost: 0 }, { load: send(0) }, 'met'],
+  [
+    'fails during a stall',
+    ERRORS,
+    { load: FAILING, host: [second(9000, { delayMs: 500 })] },
+    'busy-host',
+  ],
+  [
+    'fails with constant steal time',
+    objective,
+    { load: FAILING, host: BUSY.map(({ at }) => second(at, { steal: 0.1 })) },
+    'failed-requests',
+  ],
+  [
+    'drops requests during steal time',
+    ERRORS,
+    { load: [...send(0), { at: 13_000, dropped: 50 }], host: [second(13_000, { steal: 0.1 })] },
+    'met',
+  ],
+  [
+    'is fast during steal time',
+    objective,
+    { load: send(0), host: [second(9000, { steal: 0.1 })] },
+    'met',
+  ],
+  [
+    'is slow in the backlog of a delay',
+    objective,
+    { load: SLOW, host: [second(7801, { delayMs: 100 })] },
+    'busy-host',
+  ],
+  [
+    'is slow after that backlog',
+    objective,
+    { load: SLOW, host: [second(7800, { delayMs: 100 })] },
+    'slow-requests',
+  ],
+  [
+    'is slow into a delay',
+    objective,
+    { load: SLOW, host: [second(9199, { delayMs: 100 })] },
+    'busy-host',
+  ],
+  [
+    'is slow before a delay',
+    objective,
+    { load: SLOW, host: [second(9200, { delayMs: 100 })] },
+    'slow-requests',
+  ],
+  [
+    'is slow with a third of the CPUs idle',
+    objective,
+    { load: SLOW, host: [0.9, 0.2, 0.33].map((idle) => second(5000, { idle })) },
+    'slow-requests',
+  ],
+  [
+    'is slow on a host that is tight at other times',
+    objective,
+    { load: SLOW, host: [2999, 61_001].map((at) => second(at, { idle: 0.2 })) },
+    'slow-requests',
+  ],
+  ['is 99 % of the planned one', objective, { load: send(0), plan: planned(13_130) }, 'met'],
+  [
+    'is less of the planned one',
+    objective,
+    { load: send(0), plan: planned(13_140) },
+    'few-samples',
+  ],
+  ['ends before it has doubled', objective, { load: send(0), plan: planned(13_000, 1) }, 'met'],
+  ['ends with its procedure', P90, { load: send(0), events: [step(5000, 12_990)] }, 'met'],
+  [
+    'has two outages',
+    P90,
+    { ...traffic([6000, 7000], [9000, 9500]), load: send(0), events: [fault(5000)] },
+    'met',
+  ],
+])('a load that %s', (_, slo, parts, outcome) => {
+  expectJudgement(judgeLoad(slo, smallFacts(parts)), outcome)
+})

@@ -1,0 +1,334 @@
+import { maxOf } from '../../lib/extremes.ts'
+import { formatMs } from '../../lib/time.ts'
+import { describeMeasurement, type Judgement, worstOf } from '../../verdict/judge/judgement.ts'
+import { firstChange } from '../../verdict/judge/timeline.ts'
+import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
+import type { LoadPlan } from '../../verdict/record/plan.ts'
+import type { LoadLine, Span } from '../../verdict/record/record.ts'
+import type { SloPhase } from '../../verdict/record/verdict.ts'
+import { delayOfSecond, findStalls, isDuring, SATURATED_MS, sampledSpan, sum } from './busy-host.ts'
+import type { Facts } from './facts.ts'
+import { findDisturbances, MAX_SET_ASIDE, measureSetAside, WARM_UP_MS } from './set-aside.ts'
+
+type AboutLoad = ObjectiveOf<'latency' | 'errors'>
+
+/**
+ * How many of the usual number of requests a phase needs. There are only some seconds before a fault,
+ * and a procedure may be as short.
+ */
+const SHARES = { whole: 1, before: 0.1, outage: 0, procedure: 0.5, after: 1 }
+
+/**
+ * Compares k6's requests with an SLO, phase by phase: before the first change, during the outage,
+ * while clients are served and the procedure still runs, and afterwards. Each request is in exactly
+ * one phase. The outage is reported and not enforced: the recovery time judges it.
+ */
+export function judgeLoad(objective: AboutLoad, facts: Facts): Judgement {
+  const { load, plan, timeline } = facts
+  const { faults, steps, watched } = timeline
+  const start = load[0]?.at ?? 0
+  if (plan.load?.doublings) return judgeGrowth(objective, facts, start, plan.load)
+  const from = start + WARM_UP_MS
+  if (faults.length + steps.length === 0) {
+    const whole = judgePart(objective, facts, partOf('whole', load, { from, to: watched.to }))
+    return worstOf([whole, ...judgeEnd(facts)]) as Judgement
+  }
+  const judged = phasesOf(objective, facts, from).map((part) => {
+    const judgement = judgePart(objective, facts, part)
+    const { name } = part
+    const requests = sampleOf(objective, part).times.length
+    const phase = { name, isEnforced: name !== 'outage', requests, value: judgement.value }
+    const because = judgement.because && `${PHASES[name]}, ${judgement.because}`
+    return { phase, judgement: { ...judgement, because } }
+  })
+  const enforced = judged.filter(({ phase }) => phase.isEnforced).map((each) => each.judgement)
+  return {
+    ...(worstOf([...enforced, ...judgeEnd(facts)]) as Judgement),
+    detail: judged
+      .map(({ phase, judgement }) => {
+        return `${PHASES[phase.name]}${phase.isEnforced ? '' : ', not enforced'}: ${describeMeasurement(judgement)}`
+      })
+      .join('; '),
+    phases: judged.map(({ phase }) => phase),
+  }
+}
+
+const PHASES: Readonly<Record<SloPhase['name'], string>> = {
+  before: 'before',
+  outage: 'during the outage',
+  procedure: 'during the procedure',
+  after: 'afterwards',
+}
+
+/** Splits k6's requests from an instant on. Phases that did not take place are left out. */
+function phasesOf(
+  objective: AboutLoad,
+  { load, timeline, recoveries }: Facts,
+  from: number,
+): readonly Part<SloPhase['name']>[] {
+  const { faults, steps, watched } = timeline
+  const outages = recoveries.flatMap(({ cause, from, outages }) =>
+    // The first outage begins with its fault. Between two outages, the SLO is enforced.
+    outages.flatMap((each, i) => {
+      const start = i === 0 && cause !== undefined ? from : each.from
+      return each.isHole ? [] : [{ from: start - MARGIN_MS, to: each.to + MARGIN_MS }]
+    }),
+  )
+  const isInOutage = (line: LoadLine) => {
+    const end = line.at + ('ms' in line ? line.ms : 0)
+    return outages.some((outage) => line.at < outage.to && end >= outage.from)
+  }
+  const served = load.filter((line) => !isInOutage(line))
+  const changed = firstChange(timeline)
+  const done = maxOf([changed, ...steps.map(({ to }) => to), ...faults.map((f) => f.effective)])
+  const procedure = partOf('procedure', served, { from: changed, to: done })
+  const after = partOf('after', served, { from: done, to: watched.to })
+  // Where one of them has too few requests, both are judged together.
+  const isShort = steps.length === 0 || [procedure, after].some((part) => lacks(objective, part))
+  const outage = partOf('outage', load.filter(isInOutage), { from, to: watched.to })
+  return [
+    partOf('before', served, { from, to: changed }),
+    ...(outage.lines.length > 0 ? [outage] : []),
+    ...(isShort
+      ? [partOf('after', served, { from: changed, to: watched.to })]
+      : [procedure, after]),
+  ]
+}
+
+/** The clients that time an outage ask ten times a second, so its edges are this uncertain. */
+const MARGIN_MS = 100
+
+/** k6 may have ended before it had sent its load, or before a procedure was over. */
+function judgeEnd({ plan, load, timeline: { steps } }: Facts): readonly Judgement[] {
+  const planned = ((plan.load?.perSecond ?? 0) * (plan.load?.lengthMs ?? 0)) / 1000
+  const due = sum(load.map((line) => ('dropped' in line ? line.dropped : 1)))
+  if (due < 0.99 * planned) {
+    const because = `k6 sent only ${due} of ${Math.round(planned)} requests`
+    return [{ result: 'inconclusive', reason: 'few-samples', measured: '–', because }]
+  }
+  const last = steps.at(-1)
+  const lastSent = load.reduce((latest, { at }) => Math.max(latest, at), 0)
+  if (last === undefined || lastSent >= last.to) return []
+  const because = `k6 ended ${formatMs(last.to - lastSent)} before ${last.procedure} did, so the latency of that time is unknown`
+  return [{ result: 'inconclusive', reason: 'few-samples', measured: '–', because }]
+}
+
+/** Judges the first load, and says at which greater one the SLO is missed. */
+function judgeGrowth(
+  objective: AboutLoad,
+  facts: Facts,
+  start: number,
+  { perSecond, lengthMs, doublings = 0 }: LoadPlan,
+): Judgement {
+  const judgeAt = (doubled: number): Judgement => {
+    const from = start + doubled * lengthMs
+    const span = { from: from + WARM_UP_MS, to: from + lengthMs }
+    return judgePart(objective, facts, partOf('whole', facts.load, span))
+  }
+  const first = judgeAt(0)
+  const measured = `${first.measured} at ${perSecond} requests a second`
+  if (first.result !== 'met') return { ...first, measured }
+  for (let doubled = 1; doubled <= doublings; doubled++) {
+    const { result, measured: more, because } = judgeAt(doubled)
+    const rate = perSecond * 2 ** doubled
+    if (result === 'missed')
+      return { ...first, measured: `${measured}; breaks at ${rate}: ${more}` }
+    if (result === 'inconclusive') {
+      return {
+        ...first,
+        measured: `${measured}; not clear at ${rate}`,
+        because: `at ${rate} requests a second, ${because}`,
+      }
+    }
+  }
+  return { ...first, measured: `${measured}; holds at ${perSecond * 2 ** doublings} too` }
+}
+
+/** What k6 sent in one phase. */
+type Part<Name = keyof typeof SHARES> = Span & {
+  readonly name: Name
+  readonly lines: readonly LoadLine[]
+}
+
+const partOf = <Name extends Part['name']>(name: Name, load: readonly LoadLine[], span: Span) => ({
+  name,
+  ...span,
+  lines: load.filter(({ at }) => at >= span.from && at < span.to),
+})
+
+/** The requests of a part that count for an objective. */
+type Sample = {
+  /** How long each took, in ms, fastest first. A refusal can be fast, and is no response: infinite. */
+  readonly times: readonly number[]
+  readonly failed: number
+  /** Requests that k6 could not send in time. */
+  readonly dropped: number
+}
+
+/**
+ * Judges all requests, and then those of the undisturbed seconds. An objective that all requests meet
+ * needs nothing set aside. A request that failed always counts.
+ */
+function judgePart(objective: AboutLoad, facts: Facts, part: Part): Judgement {
+  const all = judgeRequests(objective, facts, part)
+  const sent = { from: part.lines[0]?.at ?? 0, to: part.lines.at(-1)?.at ?? 0 }
+  const asideMs = measureSetAside(facts.host, sent)
+  if (asideMs === 0) return all
+  const disturbances = findDisturbances(facts.host)
+  const alwaysCounts = (line: LoadLine) => 'ok' in line && (!line.ok || objective.kind === 'errors')
+  const lines = part.lines.filter((line) => alwaysCounts(line) || !isDuring(disturbances, line.at))
+  if (lines.length === part.lines.length) return all
+  const quiet = judgeRequests(objective, facts, { ...part, lines })
+  const share = asideMs / (sent.to - sent.from)
+  const disturbed = `${percent(share)} of the time`
+  if (all.result !== 'met' && share <= MAX_SET_ASIDE) {
+    const detail = `${disturbed} was set aside for steal time or other programs; with it: ${all.measured}`
+    const doubt = quiet.result === 'met' && findUnexplained(objective, facts, part, lines)
+    return { ...quiet, detail, ...doubt }
+  }
+  const cause = `steal time or other programs disturbed ${disturbed}`
+  const detail = `${cause}; without it: ${quiet.measured}`
+  if (all.result === 'met' || all.reason === 'failed-requests') return { ...all, detail }
+  const because = `${all.because}; ${cause}, and at most half may be set aside`
+  return { ...all, detail, result: 'inconclusive', reason: 'busy-host', because }
+}
+
+/** A little steal time must not hide a server that hangs in the same second. */
+function findUnexplained(objective: AboutLoad, facts: Facts, part: Part, kept: Part['lines']) {
+  if (objective.kind === 'errors') return undefined
+  const unexplained = findDisturbances(facts.host).flatMap(({ delayMs, ...span }) =>
+    partOf(part.name, part.lines, span).lines.filter(
+      (line) => 'ms' in line && line.ok && line.ms > objective.withinMs + delayMs,
+    ),
+  )
+  const sample = sampleOf(objective, { ...part, lines: [...kept, ...unexplained] })
+  if (judgeLatency(objective, sample).result === 'met') return undefined
+  const because = `${unexplained.length} requests in the disturbed seconds were slower than the disturbance explains`
+  return { result: 'inconclusive', reason: 'busy-host', because } as const
+}
+
+function judgeRequests(objective: AboutLoad, facts: Facts, part: Part): Judgement {
+  const sample = sampleOf(objective, part)
+  const { length } = sample.times
+  if (lacks(objective, part)) {
+    const because = `k6 completed only ${length} requests, and ${neededIn(objective, part)} are needed`
+    return {
+      result: 'inconclusive',
+      reason: 'few-samples',
+      measured: `${length} requests`,
+      because,
+    }
+  }
+  const judge = (requests: Sample) =>
+    objective.kind === 'errors'
+      ? judgeErrors(objective, requests)
+      : judgeLatency(objective, requests)
+  const judged = judge(sample)
+  if (judged.result !== 'missed') return judged
+  const isMostlySlow = objective.kind === 'latency' && median(sample.times) > objective.withinMs
+  const best = judge(sampleOf(objective, toBestCase(part, facts, isMostlySlow)))
+  if (best.result === 'missed') return judged
+  const because = `${judged.because}, and the host was so busy that it may be the cause`
+  return { ...judged, result: 'inconclusive', reason: 'busy-host', low: best.value, because }
+}
+
+/** With less idle CPU time, p99 of a healthy cluster was 50 to 114 ms on two cores. */
+const IDLE_NEEDED = 0.33
+
+/**
+ * Takes from each request what the host may have cost it, for any cause. That decides only between
+ * missed and inconclusive. A host with some idle time makes some requests slow, but not most.
+ */
+function toBestCase(part: Part, facts: Facts, isMostlySlow: boolean): Part {
+  const stalls = findStalls(facts)
+  const seconds = facts.host.filter(({ at }) => at >= part.from && at <= part.to + 1000)
+  const isTight = !isMostlySlow && median(seconds.map(({ idle }) => idle)) < IDLE_NEEDED
+  const delays = seconds
+    .map((second) => ({ ...sampledSpan(second), ms: delayOfSecond(second) }))
+    .filter(({ ms }) => ms > 0)
+  const lines = part.lines.map((line) => {
+    if (!('ms' in line)) return line
+    if (isDuring(stalls, line.at)) return { ...line, ms: 0, ok: true }
+    // A delay leaves a backlog.
+    const met = delays.filter(
+      ({ from, to, ms }) => from < line.at + line.ms && line.at < to + 2 * ms,
+    )
+    const delayMs = maxOf([isTight ? SATURATED_MS : 0, ...met.map(({ ms }) => ms)])
+    return { ...line, ms: Math.max(0, line.ms - delayMs) }
+  })
+  return { ...part, lines }
+}
+
+const median = (numbers: readonly number[]): number =>
+  numbers.toSorted((a, b) => a - b)[numbers.length >> 1] ?? Number.NaN
+
+const lacks = (objective: AboutLoad, part: Part): boolean =>
+  sampleOf(objective, part).times.length < neededIn(objective, part)
+
+const neededIn = (objective: AboutLoad, { name }: Part): number =>
+  Math.max(1, Math.ceil(SHARES[name] * countNeeded(objective)))
+
+/** Returns how many requests an objective needs for a verdict. */
+export const countNeeded = (objective: AboutLoad): number =>
+  objective.kind === 'errors'
+    ? Math.max(100, 1 / (objective.atMost || 1))
+    : Math.min(1000, 1000 / (100 - objective.percentile))
+
+function sampleOf(objective: AboutLoad, { lines }: Part): Sample {
+  const wanted = objective.kind === 'latency' ? objective.operation : undefined
+  const responses = lines.filter((line) => 'ms' in line)
+  const counted = responses.filter(({ operation }) => wanted === undefined || operation === wanted)
+  return {
+    times: counted
+      .map(({ ok, ms }) => (ok ? ms : Number.POSITIVE_INFINITY))
+      .toSorted((a, b) => a - b),
+    failed: counted.filter(({ ok }) => !ok).length,
+    dropped: lines.reduce((sum, line) => sum + ('dropped' in line ? line.dropped : 0), 0),
+  }
+}
+
+const notSent = (dropped: number) => `${dropped} requests of k6 could not be sent in time`
+
+function judgeErrors(
+  { atMost }: ObjectiveOf<'errors'>,
+  { times, failed, dropped }: Sample,
+): Judgement {
+  const value = failed / times.length
+  const measured = `${percent(value)} of ${times.length} requests`
+  const about = { measured, unit: 'share', value } as const
+  if (value > atMost) {
+    const because = `${measured} failed; the target is ${percent(atMost)}`
+    return { result: 'missed', reason: 'failed-requests', ...about, because }
+  }
+  if ((failed + dropped) / (times.length + dropped) <= atMost) {
+    return { result: 'met', ...about }
+  }
+  const because = `${notSent(dropped)}, and they might have failed`
+  return { result: 'inconclusive', reason: 'limit-inside', ...about, because }
+}
+
+function judgeLatency(
+  { percentile, withinMs, operation }: ObjectiveOf<'latency'>,
+  { times, failed, dropped }: Sample,
+): Judgement {
+  const at = (share: number, of = times.length) =>
+    times[Math.ceil((share / 100) * of) - 1] ?? Number.POSITIVE_INFINITY
+  const value = at(percentile)
+  if (value === Number.POSITIVE_INFINITY) {
+    const measured = `${failed} of ${times.length} requests failed`
+    const because = `${measured}, and the p${percentile} target is ${formatMs(withinMs)}`
+    return { result: 'missed', reason: 'failed-requests', measured, because }
+  }
+  const measured = `${formatMs(value)} in ${times.length} requests`
+  const about = { measured, unit: 'ms', value } as const
+  // As if those that were not sent had been the slowest.
+  if (at(percentile, times.length + dropped) <= withinMs) return { result: 'met', ...about }
+  if (value <= withinMs) {
+    const because = `${notSent(dropped)}, and those would have been the slowest`
+    return { result: 'inconclusive', reason: 'limit-inside', ...about, because }
+  }
+  const because = `the p${percentile} ${operation ? `${operation} ` : ''}latency was ${formatMs(value)}; the target is ${formatMs(withinMs)}`
+  return { result: 'missed', reason: 'slow-requests', ...about, because }
+}
+
+const percent = (share: number): string => `${Number((100 * share).toPrecision(2))} %`

@@ -1,0 +1,101 @@
+import { test } from 'vitest'
+import {
+  BUSY,
+  fault,
+  type Parts,
+  request,
+  smallFacts,
+  transfer,
+} from '../../../tests/records/small-run.ts'
+import { expectJudgement, type Outcome } from '../../../tests/support/verdict-text.ts'
+import { NO_CLIENTS } from '../../verdict/record/rates.ts'
+import type { Event, Operation } from '../../verdict/record/record.ts'
+import { judgeWrites } from './lost-writes.ts'
+
+/** Each character is the write of one second from 1 s on: `.` is kept, `x` is lost, `?` is not read. */
+const journal = (writes: string): readonly Operation[] =>
+  [...writes].flatMap((state, i) => {
+    const [key, call] = [`journal/${i + 1}`, 1000 * (i + 1)]
+    const found = {
+      key,
+      value: state === 'x' ? null : 'a',
+      outcome: state === '?' ? 'unknown' : 'ok',
+    } as const
+    return [request('write', call, { key, value: 'a' }), request('read-back', 50_000, found)]
+  })
+
+const restored = (from: number, to: number) => [
+  transfer('snapshot', from, to),
+  fault(8500),
+  transfer('restore', 8600, 9000),
+]
+const USUAL = restored(5500, 5600)
+const DISKS = [fault(8500, { kind: 'host-destroyed', nodes: ['a', 'b'] })]
+const TWICE = [
+  transfer('snapshot', 1500, 1600, 'old'),
+  fault(2500),
+  transfer('restore', 2600, 3000, 'old'),
+  ...USUAL,
+  fault(20_000),
+]
+
+test.each<[string, string, readonly Event[], number, Outcome]>([
+  ['ten writes are kept', '..........', [], 0, 'met'],
+  ['nine writes are kept', '.........', [], 0, 'few-writes'],
+  ['a restore loses nothing', '..........', USUAL, 1000, 'met'],
+  ['loss and schedule equal the limit', '.....xxx..', USUAL, 4500, 'met'],
+  ['the schedule alone exceeds the limit', '..........', USUAL, 999, 'old-loss'],
+  ['the upper end of a loss equals the limit', '.....xxx..', DISKS, 3500, 'met'],
+  ['the lower end of a loss equals the limit', '.....xxx..', DISKS, 2490, 'limit-inside'],
+  ['the lower end of a loss exceeds the limit', '.....xxx..', DISKS, 2489, 'old-loss'],
+  [
+    'a write from the start of the snapshot is lost',
+    '....xxxx..',
+    restored(5010, 5600),
+    9000,
+    'met',
+  ],
+  [
+    'a write from before the snapshot is lost',
+    '....xxxx..',
+    restored(5011, 5600),
+    9000,
+    'lost-write',
+  ],
+  ['a write from the end of the snapshot is kept', '......xx..', restored(5500, 6000), 9000, 'met'],
+  [
+    'a write from after the snapshot is kept',
+    '......xx..',
+    restored(5500, 5999),
+    9000,
+    'mixed-data',
+  ],
+  ['a write from the end of the restore is lost', '.....xxxx.', USUAL, 9000, 'met'],
+  ['a write from after the disks is lost', '.....xxxx.', DISKS, 9000, 'lost-write'],
+  ['a write among the lost ones is not read', '.....x?x..', USUAL, 9000, 'not-read-back'],
+  ['only the first of two restores loses writes', '.xx.......', TWICE, 9000, 'met'],
+  ['both restores lose writes', '.xx..xxx..', TWICE, 9000, 'met'],
+  [
+    'a restore has no fault',
+    '.....xxx..',
+    USUAL.filter(({ type }) => type !== 'fault'),
+    9000,
+    'met',
+  ],
+  ['an unknown snapshot loses all writes', 'xxxxxxxx..', USUAL.slice(1), 9000, 'lost-write'],
+])('the RPO with a backup every second, when %s', (_, writes, events, withinMs, outcome) => {
+  const objective = { id: 'rpo', kind: 'rpo', withinMs, backupEveryMs: 1000 } as const
+  expectJudgement(judgeWrites(objective, smallFacts({ events, history: journal(writes) })), outcome)
+})
+
+const burst = (perSecond: number) => ({ clients: { ...NO_CLIENTS, burst: perSecond } })
+
+test.each<[string, Parts, Outcome]>([
+  ['two were planned', { plan: burst(2) }, 'met'],
+  ['three were planned', { plan: burst(3) }, 'few-writes'],
+  ['the host was busy', { plan: burst(3), host: BUSY }, 'busy-host'],
+  ['the fault is part of a sequence', { plan: { ...burst(3), isSequence: true } }, 'met'],
+])('one write in the second before a fault, when %s', (_, parts, outcome) => {
+  const facts = smallFacts({ ...parts, events: [fault(5010)], history: journal('..........') })
+  expectJudgement(judgeWrites({ id: 'lost', kind: 'no-lost-writes' }, facts), outcome)
+})

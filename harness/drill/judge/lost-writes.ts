@@ -1,0 +1,202 @@
+import { maxOf, minOf } from '../../lib/extremes.ts'
+import { formatMs } from '../../lib/time.ts'
+import { duration, faultName, type Judgement, worstOf } from '../../verdict/judge/judgement.ts'
+import { type DataLoss, findOlderBackup, ofType } from '../../verdict/judge/timeline.ts'
+import { countLost } from '../../verdict/judge/writes.ts'
+import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
+import type { Operation } from '../../verdict/record/record.ts'
+import type { Timeline } from '../../verdict/record/verdict.ts'
+import { wasBusy } from './busy-host.ts'
+import type { Facts } from './facts.ts'
+
+/** A lost acknowledged write is a miss whatever else is doubtful. */
+export function judgeWrites(
+  objective: ObjectiveOf<'no-lost-writes' | 'rpo'>,
+  facts: Facts,
+): Judgement {
+  const { acknowledged, lost, damaged, refusedButThere, unread } = facts.writes
+  const measured = countLost(facts.writes)
+  const isKnown = lost.length > 0 || unread.length === 0
+  const about = { measured, ...(isKnown && ({ unit: 'count', value: lost.length } as const)) }
+  if (damaged[0] !== undefined) {
+    const because = `${countOf(damaged, 'secret')} returned with a value that was not written, such as ${damaged[0]}`
+    return { result: 'missed', reason: 'damaged-write', ...about, because }
+  }
+  if (refusedButThere[0] !== undefined) {
+    const because = `${countOf(refusedButThere, 'write')} had been refused and took effect, such as ${refusedButThere[0]}`
+    return { result: 'missed', reason: 'refused-write', ...about, because }
+  }
+  const mayLose = objective.kind === 'rpo' && facts.dataLosses.length > 0
+  if (!mayLose && lost[0] !== undefined) {
+    const count = `${lost.length} of ${acknowledged.length} writes`
+    const because = `${count} had been acknowledged and are lost, such as ${lost[0].key}`
+    return { result: 'missed', reason: 'lost-write', ...about, because }
+  }
+  const judged: Judgement =
+    objective.kind === 'no-lost-writes'
+      ? { result: 'met', ...about }
+      : addSchedule(
+          objective,
+          lost.length === 0 ? { result: 'met', ...about } : judgeWindow(objective.withinMs, facts),
+          facts,
+        )
+  if (judged.result !== 'met') return judged
+  if (unread.length > 0) {
+    const because = `${unread.length} of ${countOf(acknowledged, 'acknowledged write')} could not be read back`
+    return { result: 'inconclusive', reason: 'not-read-back', ...about, because }
+  }
+  const few = tooFewWrites(facts)
+  if (few !== undefined) return { result: 'inconclusive', ...about, ...few }
+  return objective.kind === 'rpo' ? requireSchedule(objective, judged) : judged
+}
+
+/** The snapshot of a drill is seconds old. Without a schedule, that says nothing about an RPO. */
+function requireSchedule(objective: ObjectiveOf<'rpo'>, judged: Judgement): Judgement {
+  const hasLimit = Number.isFinite(objective.withinMs)
+  if (!hasLimit || objective.backupEveryMs !== undefined) return judged
+  return {
+    result: 'inconclusive',
+    reason: 'no-schedule',
+    measured: 'unknown',
+    detail: `backups.every is not set; ${describeRun(judged)}`,
+    because:
+      'the RPO depends on the time between two backups, and backups.every is not set in vault-drill.yaml',
+  }
+}
+
+const describeRun = ({ measured, detail }: Judgement): string =>
+  `in this run: ${[measured, detail ?? []].flat().join(', ')}`
+
+const countOf = ({ length }: readonly unknown[], what: string): string =>
+  `${length} ${what}${length === 1 ? '' : 's'}`
+
+/**
+ * In the run the backup was new. A real disaster can come just before the next one, so the time
+ * between two scheduled backups is lost as well. The project states that time; nobody measured it.
+ */
+function addSchedule(
+  { withinMs, backupEveryMs }: ObjectiveOf<'rpo'>,
+  judged: Judgement,
+  { dataLosses, events }: Facts,
+): Judgement {
+  const isRestored = dataLosses.some(({ needsBackup }) => needsBackup)
+  if (backupEveryMs === undefined || !isRestored || judged.result !== 'met') return judged
+  // The age of a backup from before the run is measured. A schedule that is too slow still fails.
+  const wasScheduled = dataLosses.every(({ sha256 }) => findOlderBackup(events, sha256))
+  if (wasScheduled && backupEveryMs <= withinMs) return judged
+  const ofRun: Partial<Judgement> = wasScheduled ? {} : judged
+  const value = backupEveryMs + (ofRun.value ?? 0)
+  const about = {
+    ...duration(value, backupEveryMs + (ofRun.low ?? 0)),
+    measured: `${formatMs(value)} assumed`,
+    detail: `with a backup every ${formatMs(backupEveryMs)}; ${describeRun(judged)}`,
+  }
+  if (value <= withinMs) return { ...judged, ...about }
+  const because = `with a backup every ${formatMs(backupEveryMs)}, a disaster just before the next one loses up to ${formatMs(value)}; the target is ${formatMs(withinMs)}`
+  return { result: 'missed', reason: 'old-loss', ...about, because }
+}
+
+/** Judges each loss of data by the writes since the one before it. */
+function judgeWindow(withinMs: number, facts: Facts): Judgement {
+  const { timeline, writes, dataLosses } = facts
+  const isKept = new Set(writes.acknowledged)
+  for (const write of [...writes.lost, ...writes.unread]) isKept.delete(write)
+  const judged = dataLosses.map((loss, i): Judgement => {
+    const since = dataLosses[i - 1]?.to ?? Number.NEGATIVE_INFINITY
+    const until = dataLosses[i + 1] === undefined ? Number.POSITIVE_INFINITY : loss.to
+    const isOwn = ({ call }: Operation) => call > since && call <= until
+    const own = { kept: [...isKept].filter(isOwn), lost: writes.lost.filter(isOwn) }
+    if (own.lost.length === 0)
+      return { result: 'met', measured: countLost(writes), unit: 'count', value: 0 }
+    const faults = timeline.faults.filter(({ issued }) => issued > since && issued <= loss.from)
+    return judgeLoss(withinMs, own, faults, loss, facts)
+  })
+  return worstOf(judged) as Judgement
+}
+
+/**
+ * A snapshot has the data of one instant, between the begin and the end of its save. After a
+ * restore, a write acknowledged before that instant has to be there, and one sent after it cannot
+ * be. When only disks were lost, only the first half holds.
+ * @param faults since the loss before it, and until this one
+ */
+function judgeLoss(
+  withinMs: number,
+  { kept, lost }: { readonly kept: readonly Operation[]; readonly lost: readonly Operation[] },
+  faults: Timeline['faults'],
+  { from, ...loss }: DataLoss,
+  { events, plan }: Facts,
+): Judgement {
+  const count = `${lost.length} of ${kept.length + lost.length} writes`
+  const snapshot = ofType(events, 'snapshot').findLast(({ sha256 }) => sha256 === loss.sha256)
+  const effective = faults.length > 0 ? maxOf(faults.map((fault) => fault.effective)) : from
+  // With the disks, only writes from before the last fault may be lost.
+  const to = loss.sha256 === undefined ? effective : loss.to
+  const old = kept.filter((write) => endOf(write) < from)
+  // No write of the clients can date a backup that is older than the run.
+  const older = findOlderBackup(events, loss.sha256)
+  const lastKept = maxOf([older?.from ?? 0, ...old.map(({ call }) => call)])
+  const firstLost = older?.to ?? minOf(lost.map(endOf))
+  const about = { measured: count }
+  const inexcusable = lost.filter(
+    (write) => endOf(write) < (snapshot?.from ?? 0) || write.call > to,
+  )
+  if (inexcusable[0] !== undefined) {
+    const because = `${countOf(inexcusable, 'lost write')} had been acknowledged before the snapshot began, or sent after the loss, such as ${inexcusable[0].key}`
+    return { result: 'missed', reason: 'lost-write', ...about, because }
+  }
+  if (old.length === 0 && snapshot === undefined) {
+    // Only a real cluster has backups from before the run.
+    if (plan.cluster.guest !== undefined && loss.sha256 !== undefined) {
+      const because =
+        'the restored backup is older than the drill, and its age is unknown: no readable file in the backup location fits it'
+      return { result: 'inconclusive', reason: 'foreign-snapshot', ...about, because }
+    }
+    const because = `all ${lost.length} writes from before the loss are gone, and not only the newest`
+    return { result: 'missed', reason: 'lost-write', ...about, because }
+  }
+  if (lastKept > Math.min(firstLost, snapshot?.to ?? Number.POSITIVE_INFINITY)) {
+    const because = `${count} are lost, and newer ones are there: the data mixes two moments`
+    return { result: 'missed', reason: 'mixed-data', ...about, because }
+  }
+  const low = Math.max(0, minOf([from, ...faults.map(({ issued }) => issued)]) - firstLost)
+  const high = Math.max(0, effective - lastKept)
+  const lossMs = { ...duration(high, low), detail: count }
+  if (high <= withinMs) return { result: 'met', ...lossMs }
+  const because = `writes of the last ${formatMs(high)} before the fault are lost; the target is ${formatMs(withinMs)}`
+  return low > withinMs
+    ? { result: 'missed', reason: 'old-loss', ...lossMs, because }
+    : { result: 'inconclusive', reason: 'limit-inside', ...lossMs, because }
+}
+
+const endOf = ({ call, end = call }: Operation): number => end
+
+/**
+ * A crash loses the writes that were acknowledged just before it. With only a few of them, "nothing
+ * was lost" proves little. Half of the writes planned for that second are enough: with the usual
+ * burst that is one every 33 ms. In an outage that went on until then, there could be none.
+ */
+function tooFewWrites(facts: Facts): Pick<Judgement, 'reason' | 'because'> | undefined {
+  const { plan, timeline, writes } = facts
+  const { acknowledged } = writes
+  if (acknowledged.length < 10) {
+    const because = `only ${countOf(acknowledged, 'write')} had been acknowledged`
+    return { reason: 'few-writes', because }
+  }
+  // Its faults come one after the other, often within a second. Few writes fit between them.
+  if (plan.isSequence) return undefined
+  const perSecond = Math.max(plan.clients.write, plan.clients.burst)
+  for (const { issued, effective, keepsWrites, ...fault } of timeline.faults) {
+    if (keepsWrites) continue
+    const from = issued - 1000
+    const near = acknowledged.filter((write) => endOf(write) > from && endOf(write) <= effective)
+    const outage = timeline.outages.findLast(({ lane, noticed, isHole }) => {
+      return lane === 'write' && noticed < issued && !isHole
+    })
+    const servedMs = issued - Math.min(issued, Math.max(from, outage?.to ?? from))
+    if (near.length >= ((perSecond / 2) * servedMs) / 1000) continue
+    const because = `only ${countOf(near, 'write')} had been acknowledged in the last second before "${faultName(fault)}"`
+    return { reason: wasBusy(facts, { from, to: issued }) ? 'busy-host' : 'few-writes', because }
+  }
+  return undefined
+}

@@ -1,0 +1,90 @@
+import { formatMs } from '../../lib/time.ts'
+import { duration, type Judgement, unended } from '../../verdict/judge/judgement.ts'
+import { type BlindSpot, firstChange } from '../../verdict/judge/timeline.ts'
+import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
+import type { Span } from '../../verdict/record/record.ts'
+import { CLIENT_TIMEOUT_MS } from '../../verdict/record/timeout.ts'
+import type { Outage } from '../../verdict/record/verdict.ts'
+import { applyBestCase, bestCaseDelay, hostDelay, sum } from './busy-host.ts'
+import type { Facts } from './facts.ts'
+import { TOGETHER_MS } from './recoveries.ts'
+import { worstOutage } from './recovery.ts'
+
+/** No request fails from the first change on. `doubts.ts` judges outages before it. */
+export function judgeNoOutage(
+  { ignoreBelowMs }: ObjectiveOf<'no-outage'>,
+  facts: Facts,
+): Judgement {
+  const { timeline, blindSpots } = facts
+  const { faults, steps, restarts, watched } = timeline
+  const isQuiet = faults.length + steps.length + restarts.length === 0
+  const from = isQuiet ? watched.from : firstChange(timeline)
+  const outages = timeline.outages.filter(({ to, isHole }) => to > from && !isHole)
+  const judged = joinFlapping(outages).map((outage): Judgement => {
+    // It may have begun in a hole just before its first bad request.
+    const hole = timeline.outages.find(({ lane, to, isHole }) => {
+      return isHole && lane === outage.lane && to === outage.from
+    })
+    const high = outage.to - (hole ?? outage).from
+    const low = (outage.lastBad ?? outage.from) - outage.from
+    const about = { ...duration(high, low), measured: `an outage of ${formatMs(high)}` }
+    if (outage.isOpen && low < ignoreBelowMs) {
+      const because = `the record ends during an outage that began ${describeStart(outage)} (${outage.lane})`
+      return { result: 'inconclusive', reason: 'short-watch', ...unended(low), because }
+    }
+    if (high < ignoreBelowMs) return { result: 'met', ...about }
+    const because = `clients were not served for ${formatMs(high)}, ${describeStart(outage)} (${outage.lane})`
+    const missed: Judgement = { result: 'missed', reason: 'outage', ...about, because }
+    if (low >= ignoreBelowMs) {
+      const overMs = outage.to - outage.from - ignoreBelowMs
+      return applyBestCase(missed, overMs, bestCaseDelay(facts, outage))
+    }
+    const open: Judgement = { ...missed, result: 'inconclusive', reason: 'limit-inside' }
+    const delayMs = bestCaseDelay(facts, outage) + (hole ? hostDelay(facts, hole) : 0)
+    return applyBestCase(open, high - ignoreBelowMs, delayMs)
+  })
+  const spots = blindSpots.filter(({ to }) => to > from)
+  // Without a limit, a request may take as long as the clients wait for it.
+  const limitMs = ignoreBelowMs || CLIENT_TIMEOUT_MS
+  const unseen = ignoreBelowMs === 0 ? judgeCoverage(spots, { from, to: watched.to }, facts) : []
+  return worstOutage([...judged, ...unseen], limitMs, facts, from)
+}
+
+/**
+ * Joins the outages of a lane when clients got errors for longer than they were served in between.
+ * Timeouts stay apart: a busy host causes them in bursts.
+ */
+function joinFlapping(outages: readonly Outage[]): readonly Outage[] {
+  return [...Map.groupBy(outages, ({ lane }) => lane).values()].flatMap((ofLane) => {
+    const joined: Outage[] = []
+    for (const [i, outage] of ofLane.entries()) {
+      const before = ofLane[i - 1]
+      const isSame =
+        before?.hasErrors &&
+        outage.hasErrors &&
+        outage.from - before.to < Math.min(TOGETHER_MS, before.to - before.from)
+      const { from, noticed } = (isSame && joined.pop()) || outage
+      joined.push({ ...outage, from, noticed })
+    }
+    return joined
+  })
+}
+
+/** With more of the time unobserved, nothing can be said about single requests. */
+const MAX_BLIND_SHARE = 0.1
+
+function judgeCoverage(spots: readonly BlindSpot[], span: Span, facts: Facts): Judgement[] {
+  return [...Map.groupBy(spots, ({ lane }) => lane)].flatMap(([lane, ofLane]) => {
+    const intervalMs = 1000 / facts.plan.clients[lane]
+    const blindMs = sum(ofLane.map(({ from, to }) => to - from - intervalMs))
+    if (blindMs <= MAX_BLIND_SHARE * (span.to - span.from)) return []
+    return {
+      result: 'inconclusive',
+      reason: hostDelay(facts, span) > 0 ? 'busy-host' : 'limit-inside',
+      measured: `not observed for ${formatMs(blindMs)}`,
+      because: `no client sent a ${lane} request for ${formatMs(blindMs)} of ${formatMs(span.to - span.from)}`,
+    }
+  })
+}
+
+const describeStart = ({ from }: Span): string => `${formatMs(from)} after the start of the run`

@@ -1,0 +1,141 @@
+import { maxOf, minOf } from '../../lib/extremes.ts'
+import type { JudgedRecord } from '../../verdict/judge/judged-record.ts'
+import { faultName } from '../../verdict/judge/judgement.ts'
+import { firstAct } from '../../verdict/judge/timeline.ts'
+import type { FaultOnTimeline, Outage, Timeline } from '../../verdict/record/verdict.ts'
+import { bestCaseDelay } from './busy-host.ts'
+
+/** A loss of service, from its cause until clients were served again without a break. */
+export type Recovery = {
+  /** `"kill vault-1"`; missing when the outage began after some seconds of good service. */
+  readonly cause: string | undefined
+  /** When the fault was issued, or when the first bad request was sent, if that was earlier. */
+  readonly from: number
+  readonly to: number
+  /** The end of the last outage that a busy host does not explain. */
+  readonly certainTo: number
+  /** Clients were watched for `holdMs` afterwards, and served. */
+  readonly isOver: boolean
+  /** Clients were certainly not served for this long. */
+  readonly low: number
+  /** Clients were certainly served again after this long. */
+  readonly high: number
+  /** Clients may have been served between them. */
+  readonly outages: readonly Outage[]
+}
+
+type Cause = { readonly what: string; readonly issued: number; readonly effective: number }
+
+/** Two faults that are closer together count as one. The same for outages. */
+export const TOGETHER_MS = 1000
+/** Service is back only after this long without a failed request. */
+export const RELAPSE_MS = 5000
+/**
+ * Good service for this share of `holdMs` is enough. The run ends as soon as the clients report
+ * `holdMs`, and that report can come some requests early.
+ */
+export const HELD = 0.9
+
+/**
+ * An outage counts from the fault that broke the service: the latest one before the first bad
+ * response. It counts from the first request without a response, if that was sent earlier. Further
+ * faults during an outage do not start the clock again.
+ *
+ * The recovery ends with the last outage that the fault or the procedure causes, however long clients
+ * were served in between. Any other outage after `RELAPSE_MS` of good service counts from its own
+ * beginning. So does one where the fault itself caused none, such as that of a planned step-down.
+ */
+export function recoveriesOf(record: JudgedRecord, timeline: Timeline): readonly Recovery[] {
+  const causes = causesOf(timeline.faults)
+  const incidents: Incident[] = []
+  for (const outage of causes.length === 0 ? [] : timeline.outages) {
+    const latest =
+      causes.findLast(({ issued }) => issued <= outage.noticed) ??
+      causes.find(({ issued }) => issued < outage.to)
+    if (latest === undefined && outage.noticed < firstAct(timeline)) continue
+    const last = incidents.at(-1)
+    const goodMs = last === undefined ? 0 : outage.from - last.to
+    // Successful requests for a shorter time are no recovery.
+    const isShort = goodMs < (latest === last?.latest ? RELAPSE_MS : TOGETHER_MS)
+    const hasSameCause = last?.cause !== undefined && last.cause === latest
+    if (last !== undefined && (isShort || (hasSameCause && isRelapse(outage, timeline)))) {
+      last.outages.push(outage)
+      last.to = Math.max(last.to, outage.to)
+    } else {
+      const isCause = latest !== undefined && outage.from - latest.effective < RELAPSE_MS
+      incidents.push({
+        latest,
+        cause: isCause ? latest : undefined,
+        outages: [outage],
+        to: outage.to,
+      })
+    }
+  }
+  return incidents.map((incident) => measure(incident, record, timeline))
+}
+
+type Incident = {
+  /** The last fault or healing before it. It is the `cause` when the outage began soon after. */
+  readonly latest: Cause | undefined
+  readonly cause: Cause | undefined
+  readonly outages: Outage[]
+  /** The latest end of its outages. */
+  to: number
+}
+
+/** Whether an outage began while a fault was in force, or during or just after a step. */
+const isRelapse = ({ from, noticed }: Outage, { faults, steps }: Timeline): boolean =>
+  steps.some((step) => step.from <= noticed && from < step.to + RELAPSE_MS) ||
+  faults.some((fault) => isInForce(fault, from))
+
+/** Whether a fault that can be healed was injected and not yet healed at an instant. */
+export const isInForce = ({ isFinal, issued, healed }: FaultOnTimeline, at: number): boolean =>
+  !isFinal && issued <= at && (healed === undefined || healed >= at)
+
+function measure(
+  { cause, outages, to }: Incident,
+  record: JudgedRecord,
+  timeline: Timeline,
+): Recovery {
+  const { issued = Number.POSITIVE_INFINITY, effective = issued } = cause ?? {}
+  // It is unknown whether clients would have been served in a hole from before the fault.
+  const counted = outages.filter(({ isHole }) => cause === undefined || !isHole)
+  const from = minOf([issued, ...counted.map((outage) => outage.from)])
+  const isSureFrom = counted.find(({ noticed }) => noticed < issued)?.from ?? effective
+  // A later outage that the host alone explains may not have happened on an idle one.
+  const certain = outages.filter((outage) => {
+    const isLater = outage.from > (outages[0]?.to ?? 0)
+    return !isLater || bestCaseDelay(record, outage) < outage.to - outage.from
+  })
+  const lastBad = maxOf([0, ...certain.map((outage) => outage.lastBad ?? 0)])
+  // As in the run, from the last bad request: the first successful response may come late.
+  const calm = maxOf(outages.map(({ to, lastBad = to, isOpen }) => (isOpen ? to : lastBad)))
+  return {
+    cause: cause?.what,
+    from,
+    to,
+    certainTo: maxOf(certain.map((outage) => outage.to)),
+    isOver: timeline.watched.to - calm > HELD * record.plan.holdMs,
+    low: Math.max(0, lastBad - isSureFrom),
+    high: to - from,
+    outages,
+  }
+}
+
+/** The moments that can break the service: each fault, and the healing of each fault. */
+function causesOf(faults: readonly FaultOnTimeline[]): readonly Cause[] {
+  const all = faults.flatMap(({ issued, effective, healed, ...fault }) => {
+    const what = `"${faultName(fault)}"`
+    const injection = { what, issued, effective }
+    if (healed === undefined) return [injection]
+    return [injection, { what: `the healing of ${what}`, issued: healed, effective: healed }]
+  })
+  const groups: Cause[] = []
+  for (const cause of all.sort((a, b) => a.issued - b.issued)) {
+    const last = groups.at(-1)
+    if (last === undefined || cause.issued - last.effective >= TOGETHER_MS) groups.push(cause)
+    else
+      groups[groups.length - 1] = { ...last, effective: Math.max(last.effective, cause.effective) }
+  }
+  return groups
+}

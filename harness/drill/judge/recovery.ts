@@ -1,0 +1,193 @@
+import { maxOf } from '../../lib/extremes.ts'
+import { formatMs } from '../../lib/time.ts'
+import {
+  duration,
+  type Judgement,
+  NO_FAULT,
+  unended,
+  worstOf,
+} from '../../verdict/judge/judgement.ts'
+import { firstChange, ofType } from '../../verdict/judge/timeline.ts'
+import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
+import type { Timeline } from '../../verdict/record/verdict.ts'
+import { applyBestCase, hostDelay } from './busy-host.ts'
+import type { Facts } from './facts.ts'
+import { HELD, type Recovery } from './recoveries.ts'
+
+/** Clients are served again within the limit, each time that they lost service. */
+export function judgeRecovery(
+  { withinMs, includesManualSteps, from: start }: ObjectiveOf<'recovery'>,
+  facts: Facts,
+): Judgement {
+  const { timeline, recoveries } = facts
+  if (timeline.faults.length === 0) return NO_FAULT
+  const judged = recoveries.map((recovery) => {
+    const statedUntil = (to: number) =>
+      includesManualSteps ? statedTimes(facts, { from: recovery.from, to }) : []
+    const stated = { certain: statedUntil(recovery.certainTo), all: statedUntil(recovery.to) }
+    const counted = start === 'alert' ? afterAlert(recovery, timeline) : recovery
+    const judgement = judgeOne(withinMs, counted, stated, hostDelay(facts, counted))
+    if (judgement.result === 'met' && includesManualSteps) {
+      return unlessUntimed(judgement, facts, recovery)
+    }
+    if (judgement.because === undefined) return judgement
+    return {
+      ...judgement,
+      because: `${judgement.because}${explainElection(recovery, facts)}${reasonOf(recovery, facts)}`,
+    }
+  })
+  return worstOutage(judged, withinMs, facts, firstChange(timeline))
+}
+
+/**
+ * With a high `performance_multiplier`, Raft waits long before it elects a new leader. If the user
+ * has set it, this says so, with the time that the same recovery would take with 1.
+ */
+function explainElection({ from, to }: Recovery, { plan, timeline }: Facts): string {
+  const { config, raftMultiplier = 1 } = plan.cluster
+  const leader = timeline.leaders.find((each) => each.from > from && each.from <= to)
+  if (config === undefined || raftMultiplier === 1 || leader === undefined) return ''
+  const atOneMs = (leader.from - from) / raftMultiplier + to - leader.from
+  const setting = `your performance_multiplier is ${raftMultiplier}${raftMultiplier === 5 ? ', the default' : ''}`
+  return `; ${setting}, and with 1 it takes about ${Math.max(1, Math.round(atOneMs / 1000))} s`
+}
+
+/** Why clients were not served, where the cluster could tell. */
+const reasonOf = ({ from, to }: Recovery, { events }: Facts): string =>
+  ofType(events, 'diagnosis')
+    .filter(({ at }) => at >= from && at <= to)
+    .slice(-1)
+    .map(({ text }) => `; ${text}`)
+    .join('')
+
+/** Subtracts the time until an alert was delivered. Without an alert, all of it counts. */
+function afterAlert(recovery: Recovery, { alerts }: Timeline): Recovery {
+  const { from, to, low, high } = recovery
+  const alert = alerts.find(({ at, status }) => status === 'firing' && at >= from && at <= to)
+  if (alert === undefined) return recovery
+  const before = alert.at - from
+  const cause = `the alert ${alert.name}`
+  return { ...recovery, cause, from: alert.at, low: Math.max(0, low - before), high: high - before }
+}
+
+/**
+ * Returns the worst of all outages. An outage between two requests is not seen, so each blind spot
+ * after `since` counts as a possible one.
+ */
+export function worstOutage(
+  outages: readonly Judgement[],
+  withinMs: number,
+  facts: Facts,
+  since: number,
+): Judgement {
+  const { faults, watched } = facts.timeline
+  const judged = [...outages, judgeUnseen(withinMs, facts, since)]
+  // A fault or its healing may cause an outage only later, so clients are watched for a while.
+  const changes = faults.flatMap(({ effective, healed = 0 }) => [effective, healed])
+  const watchedMs = watched.to - maxOf([watched.from, ...changes])
+  if (watchedMs < HELD * facts.plan.holdMs) {
+    const because = `clients were watched for only ${formatMs(Math.max(0, watchedMs))} after the last change`
+    judged.push({ result: 'inconclusive', reason: 'short-watch', measured: '–', because })
+  }
+  return worstOf(judged) as Judgement
+}
+
+function judgeUnseen(withinMs: number, facts: Facts, since: number): Judgement {
+  const { plan, blindSpots } = facts
+  const perSecond = Math.min(plan.clients.write, plan.clients.read)
+  if (perSecond === 0) {
+    const because = 'the scenario needs clients that write and clients that read, to see an outage'
+    return { result: 'inconclusive', reason: 'too-few-requests', measured: 'not observed', because }
+  }
+  if (1000 / perSecond > withinMs) {
+    const because = `clients asked only every ${formatMs(1000 / perSecond)}`
+    return { result: 'inconclusive', reason: 'too-few-requests', measured: 'not observed', because }
+  }
+  const [longest] = blindSpots
+    .filter(({ to }) => to > since)
+    .toSorted((a, b) => b.to - b.from - (a.to - a.from))
+  if (longest === undefined) return { result: 'met', ...duration(0, 0), measured: 'no outage' }
+  const blindMs = longest.to - longest.from
+  const length = formatMs(blindMs)
+  if (blindMs <= withinMs) {
+    return { result: 'met', ...duration(blindMs, 0), measured: `no outage longer than ${length}` }
+  }
+  return {
+    result: 'inconclusive',
+    reason: hostDelay(facts, longest) > 0 ? 'busy-host' : 'limit-inside',
+    ...duration(blindMs, 0),
+    measured: `not observed for ${length}`,
+    because: `no client sent a ${longest.lane} request for ${length}, ${formatMs(longest.from)} after the start of the run`,
+  }
+}
+
+type Stated = readonly (readonly [what: string, ms: number])[]
+
+/** Times that did not pass in the run, but would in a real disaster: manual steps and provisioning. */
+export function statedTimes(
+  { plan, events, timeline }: Facts,
+  { from, to }: { readonly from: number; readonly to: number },
+): Stated {
+  const steps = timeline.steps.filter((step) => step.from >= from && step.from <= to)
+  const made = ofType(events, 'provisioned').filter(({ at }) => at >= from && at <= to)
+  const times = [
+    ['manual steps', steps.reduce((sum, { manualMs }) => sum + manualMs, 0)],
+    ['provisioning', made.length * (plan.site?.provisioningMs ?? 0)],
+  ] as const
+  return times.filter(([, ms]) => ms > 0)
+}
+
+/** A time that met its target is only a lower bound while a manual step in it has no duration. */
+export function unlessUntimed(
+  met: Judgement,
+  { timeline }: Facts,
+  { from, to }: { readonly from: number; readonly to: number },
+): Judgement {
+  const entries = timeline.steps
+    .filter((step) => step.lacksDuration && step.from >= from && step.from <= to)
+    .map(({ title }) => `${JSON.stringify(title)}: { takes: DURATION }`)
+  if (entries.length === 0) return met
+  const because = `a manual step has no duration; add this to the procedure's entry in the project file: steps: { ${entries.join(', ')} }`
+  const measured = `at least ${met.measured}`
+  return { ...met, result: 'inconclusive', reason: 'no-duration', measured, because }
+}
+
+export const sumOf = (stated: Stated): number => stated.reduce((sum, [, ms]) => sum + ms, 0)
+
+/** `39 s measured + 1 min assumed for manual steps`. */
+export const describeSum = (measuredMs: number, stated: Stated): string =>
+  [
+    `${formatMs(measuredMs)} measured`,
+    ...stated.map(([what, ms]) => `${formatMs(ms)} assumed for ${what}`),
+  ].join(' + ')
+
+function judgeOne(
+  withinMs: number,
+  { cause, isOver, ...recovery }: Recovery,
+  { certain, all: stated }: { readonly certain: Stated; readonly all: Stated },
+  delayMs: number,
+): Judgement {
+  const low = recovery.low + sumOf(certain)
+  const high = recovery.high + sumOf(stated)
+  const after = cause === undefined ? 'after a new outage began' : `after ${cause}`
+  const limit = `the target is ${formatMs(withinMs)}`
+  if (!isOver) {
+    if (low <= withinMs) {
+      const because = `the record ends too early to show when clients were served again ${after}`
+      return { result: 'inconclusive', reason: 'short-watch', ...unended(low), because }
+    }
+    const because = `clients were still not served without a break ${formatMs(low)} ${after}; ${limit}`
+    return { result: 'missed', reason: 'no-recovery', ...unended(low), because }
+  }
+  const sum = { measured: formatMs(high), detail: describeSum(recovery.high, stated) }
+  const about = { ...duration(high, low), ...(stated.length > 0 && sum) }
+  if (high <= withinMs) return { result: 'met', ...about }
+  if (low > withinMs) {
+    const because = `the service was back only ${formatMs(high)} ${after}; ${limit}`
+    const missed: Judgement = { result: 'missed', reason: 'slow-recovery', ...about, because }
+    return applyBestCase(missed, low - withinMs, delayMs)
+  }
+  const because = `clients were served again between ${formatMs(low)} and ${formatMs(high)} ${after}; ${limit}`
+  const open: Judgement = { result: 'inconclusive', reason: 'limit-inside', ...about, because }
+  return applyBestCase(open, high - withinMs, delayMs)
+}

@@ -1,0 +1,143 @@
+import { formatMs } from '../../lib/time.ts'
+import { duration, faultName, type Judgement, NO_FAULT } from '../../verdict/judge/judgement.ts'
+import { ofType, startOf } from '../../verdict/judge/timeline.ts'
+import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
+import { BY_HAND, type Operation } from '../../verdict/record/record.ts'
+import type { ObjectiveResult } from '../../verdict/record/verdict.ts'
+import { applyBestCase, hostDelay } from './busy-host.ts'
+import type { Facts } from './facts.ts'
+import { needsNoProcedure } from './postconditions.ts'
+import { describeSum, statedTimes, sumOf, unlessUntimed } from './recovery.ts'
+
+/** A response that was on its way when the healing began may be bad because of it. */
+const ON_ITS_WAY_MS = 1000
+
+/**
+ * A procedure gets the credit only for what it repaired. What was still broken afterwards, and what came
+ * back only when the harness healed its own faults, are missed. Without a procedure, the scenario itself
+ * has to heal them: the clean-up at the end shows no recovery. What the platform repairs by itself is
+ * only reported.
+ */
+export function judgeRepairs(facts: Facts): readonly ObjectiveResult[] {
+  const late = facts.plan.isSequence ? [] : judgeHealedFaults(facts).slice(0, 1)
+  return [...judgeRepairEvents(facts), ...late]
+}
+
+const REPAIR = {
+  id: 'repair',
+  kind: 'fault-repaired',
+  label: 'Repair',
+  source: 'every run',
+  isInformational: false,
+} as const
+
+/** Whether each fault was gone after its procedures. */
+function judgeRepairEvents({ events, timeline }: Facts): readonly ObjectiveResult[] {
+  const { faults, steps } = timeline
+  return ofType(events, 'repair').map(({ at, fault, left }): ObjectiveResult => {
+    const injected = faults.find((each) => each.fault === fault)
+    const { kind = '', nodes = [], issued = at, endsByItself } = injected ?? {}
+    const what = `"${faultName({ kind, nodes })}"`
+    const ran = steps.filter(({ from, to }) => to > issued && from < at)
+    // In a game day, the player may run single procedures.
+    const player =
+      ran.length === 0 ? BY_HAND : ran.find(({ origin }) => origin === 'shell')?.procedure
+    const who = player ? [player] : [...new Set(ran.map(({ procedure }) => procedure))]
+    const procedures = who.join(' and ')
+    const about = { ...REPAIR, detail: `${what}, by ${procedures}` }
+    if (left === undefined && endsByItself) {
+      const measured = `the platform ended the fault; no credit to ${procedures} for that`
+      return { ...REPAIR, detail: what, result: 'met', isInformational: true, measured }
+    }
+    if (left === undefined) {
+      const measured = `within ${formatMs(at - issued)}`
+      return { ...about, result: 'met', ...duration(at - issued), measured }
+    }
+    const because = `${procedures} did not repair ${what}: ${left}`
+    return { ...about, result: 'missed', reason: 'not-repaired', measured: 'not repaired', because }
+  })
+}
+
+/** Faults that kept clients out until vault-drill itself healed them. */
+function judgeHealedFaults(facts: Facts): readonly ObjectiveResult[] {
+  const { events, timeline } = facts
+  const { faults, steps, outages } = timeline
+  const procedureBefore = (at: number) => steps.findLast(({ to }) => to <= at)
+  // An aborted scenario says nothing of what would have come.
+  const isComplete = ofType(events, 'error').length === 0
+  const cleanUp = (isComplete ? startOf(timeline, 'heal') : undefined) ?? Number.POSITIVE_INFINITY
+  return faults.flatMap(
+    ({ fault, kind, nodes, issued, healed = 0, endsByItself }): readonly ObjectiveResult[] => {
+      const what = `"${faultName({ kind, nodes })}"`
+      const step = procedureBefore(healed)
+      const hasProcedure = step !== undefined && step.from >= issued
+      // A procedure that stopped gets no blame here: some must refuse to destroy a live cluster.
+      if (hasProcedure ? step.outcome === 'failed' : healed < cleanUp) return []
+      const outage = outages.find(({ from, noticed, to, isHole, isOpen }) => {
+        const isBefore = from < healed - ON_ITS_WAY_MS || (!hasProcedure && noticed < healed)
+        return !isHole && !isOpen && isBefore && to > healed
+      })
+      if (outage === undefined) return []
+      const measured = `${formatMs(outage.to - healed)} after the healing began`
+      if (!hasProcedure) {
+        const because = `vault-drill ended ${what} before clients were served again, so it is unknown what would have repaired it`
+        const open = { result: 'inconclusive', reason: 'not-repaired', because } as const
+        return [{ ...REPAIR, detail: what, measured, ...open }]
+      }
+      // Another fault came after the procedure.
+      if (faults.some((each) => each.issued > step.to && each.issued <= outage.noticed)) return []
+      const isGone = ofType(events, 'repair').some((each) => each.fault === fault && !each.left)
+      // Healing does nothing to a fault that the platform has ended.
+      if (isGone && (endsByItself || onlyElected(facts, healed, outage.to))) return []
+      const detail = `${what}, by ${step.procedure}`
+      const because = `${step.procedure} did not bring clients back: they were served again only when vault-drill had ended ${what}`
+      return [{ ...REPAIR, detail, result: 'missed', reason: 'not-repaired', measured, because }]
+    },
+  )
+}
+
+/**
+ * Whether only an election was missing when the healing began. Most nodes were unsealed then, and
+ * one of them became the leader before clients were served. The RTO judges how
+ * long that took.
+ */
+function onlyElected({ history, timeline }: Facts, healed: number, served: number): boolean {
+  const says = new Map<string, Operation['value']>()
+  for (const { lane, key, value, call, end = call } of history) {
+    if (lane === 'health' && end < healed) says.set(key, value)
+  }
+  const unsealed = [...says.keys()].filter((node) => {
+    return says.get(node) === 'leader' || says.get(node) === 'standby'
+  })
+  const elected = timeline.leaders.filter(({ from }) => {
+    return from > healed - ON_ITS_WAY_MS && from <= served
+  })
+  return unsealed.length > says.size / 2 && elected.some(({ node }) => unsealed.includes(node))
+}
+
+/**
+ * `judgeRepairs` says whether the fault is gone; this is about the time alone. Without a witness,
+ * something else may have repaired it, such as Kubernetes.
+ */
+export function judgeRepairTime({ withinMs }: ObjectiveOf<'repair'>, facts: Facts): Judgement {
+  const { timeline, events } = facts
+  const from = timeline.faults[0]?.issued
+  const last = timeline.steps.findLast((step) => from !== undefined && step.from >= from)
+  if (from === undefined || last === undefined) return NO_FAULT
+  const stated = statedTimes(facts, { from, to: last.to })
+  const value = last.to - from + sumOf(stated)
+  const about = { ...duration(value), detail: describeSum(last.to - from, stated) }
+  if (value <= withinMs && ofType(events, 'repair').length === 0) {
+    const because = `no witness confirmed that ${last.procedure} repaired the fault`
+    return { result: 'inconclusive', reason: 'no-witness', ...about, because }
+  }
+  if (value <= withinMs && needsNoProcedure({ procedure: last.procedure, at: last.from }, facts)) {
+    return { result: 'met', measured: 'by the platform', isInformational: true }
+  }
+  if (value <= withinMs) {
+    return unlessUntimed({ result: 'met', ...about }, facts, { from, to: last.to })
+  }
+  const because = `${last.procedure} ended only ${formatMs(value)} after the fault; the target is ${formatMs(withinMs)}`
+  const missed: Judgement = { result: 'missed', reason: 'slow-recovery', ...about, because }
+  return applyBestCase(missed, value - withinMs, hostDelay(facts, { from, to: last.to }))
+}

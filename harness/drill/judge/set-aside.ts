@@ -1,0 +1,63 @@
+import type { HostSample, Span } from '../../verdict/record/record.ts'
+import { overlap, sampledSpan, sum } from './busy-host.ts'
+
+/**
+ * Which seconds of a latency measurement do not count. Only the host's samples decide that, with fixed
+ * thresholds: these functions never see a latency.
+ */
+
+/** On two shared cores, p99 was 37 ms with up to this much steal time, and 94 ms with more. */
+const MAX_STEAL = 0.03
+/** The share of other programs. It is well above the error of the kernel's accounting. */
+const MAX_FOREIGN = 0.1
+/** With less pressure, the host has enough cores for the other programs. */
+const MIN_PRESSURE = 0.05
+/** With more than this share set aside, the remaining seconds give no verdict. */
+export const MAX_SET_ASIDE = 0.5
+/** k6's users connect all at once, which alone makes responses late on a small host. */
+export const WARM_UP_MS = 3000
+/** A request that was sent this long before a disturbance may still be in flight. */
+const IN_FLIGHT_MS = 50
+
+/** A request needs several cores in turn, so it may lose this multiple of the time that was taken. */
+const MAX_DELAY = 5
+
+/** `delayMs`: how much it can have added to one request. */
+type Disturbance = { from: number; to: number; delayMs: number }
+
+/** Pressure alone is no outside cause, because the cluster's own containers cause it too. */
+const isDisturbed = ({ steal = 0, foreign = 0, pressure = 1 }: HostSample): boolean =>
+  steal > MAX_STEAL || (foreign > MAX_FOREIGN && pressure > MIN_PRESSURE)
+
+/**
+ * Returns when the hypervisor or other programs took the CPU, as ordered spans that do not overlap.
+ * Each span includes the time to work off the backlog: twice the time that was taken.
+ */
+export function findDisturbances(host: readonly HostSample[]): readonly Disturbance[] {
+  const spans: Disturbance[] = []
+  for (const sample of host.filter(isDisturbed)) {
+    const { from, to } = sampledSpan(sample)
+    const takenMs = ((sample.steal ?? 0) + (sample.foreign ?? 0)) * (to - from)
+    const span = { from: from - IN_FLIGHT_MS, to: to + 2 * takenMs, delayMs: MAX_DELAY * takenMs }
+    const last = spans.at(-1)
+    if (last === undefined || span.from > last.to) spans.push(span)
+    else {
+      last.to = Math.max(last.to, span.to)
+      last.delayMs = Math.max(last.delayMs, span.delayMs)
+    }
+  }
+  return spans
+}
+
+/** Returns how many milliseconds of a span are set aside. */
+export const measureSetAside = (host: readonly HostSample[], span: Span): number =>
+  sum(findDisturbances(host).map((disturbance) => overlap(disturbance, span)))
+
+/** Whether a measurement has its undisturbed time, or has gone on so long that it cannot get a verdict. */
+export function isLongEnough(host: readonly HostSample[], span: Span, wantedMs: number): boolean {
+  const lengthMs = span.to - span.from
+  return lengthMs - measureSetAside(host, span) >= wantedMs || lengthMs >= longestFor(wantedMs)
+}
+
+/** Returns the bound for a measurement that needs this many undisturbed milliseconds. */
+export const longestFor = (wantedMs: number): number => wantedMs / (1 - MAX_SET_ASIDE)

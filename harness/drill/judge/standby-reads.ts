@@ -1,0 +1,121 @@
+import { maxOf, minOf } from '../../lib/extremes.ts'
+import { formatMs } from '../../lib/time.ts'
+import type { JudgedRecord } from '../../verdict/judge/judged-record.ts'
+import { type DataLoss, splitAtLosses } from '../../verdict/judge/timeline.ts'
+import type { Operation, Span } from '../../verdict/record/record.ts'
+import type { Timeline } from '../../verdict/record/verdict.ts'
+
+/**
+ * OpenBao's standbys serve reads from their own copy, and so does a leader that has stepped down. It
+ * promises eventual consistency for them: any earlier state, without a limit for its age
+ * (openbao.org/docs/next/concepts/consistency). The leader's responses and all writes stay strict.
+ */
+
+/** Whether a standby may have responded to an operation from its own copy. */
+export type MayLag = (operation: Operation) => boolean
+
+export type StaleReads = { readonly count: number; readonly maxAgeMs: number }
+
+/**
+ * How long a new connection may reach a former leader, where open ones stay without a limit. A pod
+ * changes its own label and retries every 5 s; then the endpoints and kube-proxy follow.
+ */
+const STALE_ROUTE_MS = 15_000
+
+/** A response does not name its node. So this follows from who was asked, and when. */
+export function mayLagIn({ plan, history }: JudgedRecord, timeline: Timeline): MayLag {
+  if (plan.standbyReads === undefined) return () => false
+  const { reachableMs = Number.POSITIVE_INFINITY } = plan.standbyReads
+  const atStandby = [
+    ...afterStepDowns(history, reachableMs),
+    // Only a load balancer with health checks of its own routes before the first one.
+    ...(Number.isFinite(reachableMs) ? afterBalancerStarts(timeline, reachableMs) : []),
+  ]
+  const ofNewConnections = Number.isFinite(reachableMs)
+    ? atStandby
+    : afterStepDowns(history, STALE_ROUTE_MS)
+  return ({ lane, via, call, end = call }) => {
+    if (lane === 'read-back') return false
+    const spans = lane === 'fresh' ? ofNewConnections : atStandby
+    if (via === 'balancer') return spans.some(({ from, to }) => from <= end && call <= to)
+    return !timeline.leaders.some(({ node, from, to }) => node === via && from <= call && end <= to)
+  }
+}
+
+/**
+ * From the last probe before a leader responds as a standby, while it is one and the load balancer may
+ * still reach it. A leader that has died, is frozen or was sealed serves nothing.
+ */
+function afterStepDowns(history: readonly Operation[], reachableMs: number): readonly Span[] {
+  const probes = history.filter(({ lane }) => lane === 'health')
+  return [...Map.groupBy(probes, ({ key }) => key).values()].flatMap((ofNode) => {
+    // A probe that timed out says nothing about the node's role.
+    const known = ofNode.filter(({ outcome }) => outcome !== 'unknown')
+    return known.flatMap((last, i) => {
+      const first = known[i + 1]
+      if (last.value !== 'leader' || first?.value !== 'standby') return []
+      const before = ofNode[ofNode.indexOf(first) - 1] ?? last
+      const next = known.slice(i + 1).find(({ value }) => value !== 'standby')
+      const to = Math.min(first.call + reachableMs, next?.end ?? Number.POSITIVE_INFINITY)
+      return [{ from: before.call, to }]
+    })
+  })
+}
+
+/** How long a load balancer may need to start, or to find a new leader. */
+const START_MS = 1000
+
+/**
+ * A load balancer that starts or opens routes to all nodes until its first health checks. The record
+ * shows that as the end of an outage, during a step or when a killed load balancer is healed, while
+ * a node has been leading for some time: an election does not explain it.
+ */
+function afterBalancerStarts(
+  { outages, steps, faults, leaders }: Timeline,
+  reachableMs: number,
+): readonly Span[] {
+  const heals = faults.flatMap(({ kind, healed }) =>
+    kind === 'balancer-killed' && healed !== undefined ? [{ from: healed, to: healed }] : [],
+  )
+  const acts = [...steps, ...heals]
+  return outages
+    .filter(({ lane, isHole }) => lane === 'write' && !isHole)
+    .filter(({ to }) => acts.some((act) => act.from <= to && to <= act.to + START_MS))
+    .filter(({ to }) => leaders.some((led) => led.from < to - START_MS && to <= led.to))
+    .map(({ to, lastBad = to }) => ({ from: lastBad, to: to + reachableMs }))
+}
+
+/** The age of a stale read: how long before its call the first change that it lacks was acknowledged. */
+export function measureStaleReads(
+  history: readonly Operation[],
+  losses: readonly DataLoss[],
+  mayLag: MayLag,
+): StaleReads {
+  const done = history.filter(({ f, outcome }) => f !== 'health' && outcome === 'ok')
+  const secrets = splitAtLosses(done, losses).flatMap((part) => [
+    ...Map.groupBy(part, ({ key }) => key).values(),
+  ])
+  const ages = secrets.flatMap((operations) => {
+    const changes = operations.filter(({ f }) => f !== 'read')
+    return operations
+      .filter((each) => each.f === 'read' && mayLag(each))
+      .map((read) => {
+        const lacking = changes.filter((change) => lacks(read, change))
+        return read.call - minOf(lacking.map(({ call, end = call }) => end))
+      })
+      .filter((ageMs) => ageMs > 0)
+  })
+  return { count: ages.length, maxAgeMs: maxOf([0, ...ages]) }
+}
+
+/** A deleted secret keeps its version. One that a node does not know has none. */
+function lacks({ version = 0, value }: Operation, change: Operation): boolean {
+  if (change.f === 'delete') return typeof value === 'string'
+  return change.f === 'write' && (change.version ?? 0) > version
+}
+
+/** `3 stale reads at standbys, at most 1.2 s old`. */
+export const describeStaleReads = ({ count, maxAgeMs }: StaleReads): string =>
+  count === 0
+    ? 'no stale read at a standby'
+    : `${count} stale read${count === 1 ? '' : 's'} at standbys, at most ${formatMs(maxAgeMs)} old`

@@ -1,0 +1,152 @@
+/** What the history of a watch shows. `live/watch/probes.ts` describes its clients. */
+
+import { minOf } from '../../lib/extremes.ts'
+import type { WritesFound } from '../../verdict/judge/writes.ts'
+import type { Operation } from '../../verdict/record/record.ts'
+import type { Outage } from '../../verdict/record/verdict.ts'
+
+/** The data went back once. */
+export type Rollback = {
+  /** When the first read showed it. */
+  readonly seenAt: number
+  /** The newest write that it kept. Missing: the data is older than the watch. */
+  readonly lastKept: Operation | undefined
+  /** A secret had a lower version than its last write. A deletion or `kv rollback` cannot cause that. */
+  readonly hasOldVersion: boolean
+  /** In their order. */
+  readonly lost: readonly [Operation, ...Operation[]]
+}
+
+type Miss = {
+  readonly write: Operation
+  readonly found: Operation | undefined
+  readonly version: number | undefined
+  readonly at: number
+}
+
+/** Compares each acknowledged write with the reads of its secret, until the next write replaced it. */
+export function findRingWrites(history: readonly Operation[]) {
+  const writes = history.filter(({ f }) => f === 'write')
+  const byValue = new Map(writes.map((write) => [write.value, write]))
+  const acknowledged = writes.filter(({ lane, outcome }) => lane === 'write' && outcome === 'ok')
+  const found = { misses: [] as Miss[], damaged: [] as string[], unread: [] as Operation[] }
+  const refusedButThere: string[] = []
+  const ofSecrets = history.filter(({ f }) => f !== 'health')
+  const valuesRead = new Set(ofSecrets.flatMap(({ f, value }) => (f === 'read' && value) || []))
+  const tookEffect = (write: Operation | undefined) =>
+    write?.f === 'write' && (write.outcome === 'ok' || valuesRead.has(write.value ?? ''))
+  for (const [key, operations] of Map.groupBy(ofSecrets, (each) => each.key)) {
+    let open: Operation | undefined
+    for (const [i, operation] of operations.entries()) {
+      const { f, lane, outcome, value, version, call } = operation
+      if (outcome !== 'ok') continue
+      if (f === 'write') {
+        open = lane === 'write' ? operation : undefined
+        continue
+      }
+      const seen = byValue.get(value)
+      if (typeof value === 'string' && seen?.key !== key) found.damaged.push(key)
+      if (seen?.outcome === 'refused') refusedButThere.push(key)
+      // A standby may serve a stale read. Only the check-and-set after it proves that it was none.
+      if (open === undefined || !tookEffect(operations[i + 1])) continue
+      // A later write without a response may have replaced it.
+      if (seen !== undefined && seen.call >= open.call) continue
+      found.misses.push({ write: open, found: seen, version, at: call })
+      open = undefined
+    }
+    if (open !== undefined) found.unread.push(open)
+  }
+  const { misses, damaged, unread } = found
+  const rollbacks = groupMisses(misses).map((group) => rollbackOf(group, acknowledged, unread))
+  const lost = [...new Set(rollbacks.flatMap((each) => each.lost))]
+  const all: WritesFound = { acknowledged, lost, damaged, refusedButThere, unread }
+  return { ...all, rollbacks }
+}
+
+/** A write that was sent after a loss had shown belongs to another loss. */
+function groupMisses(misses: readonly Miss[]): readonly (readonly Miss[])[] {
+  const groups: Miss[][] = []
+  for (const miss of misses.toSorted((a, b) => a.write.call - b.write.call)) {
+    const group = groups.at(-1)
+    if (group?.every(({ at }) => miss.write.call < at)) group.push(miss)
+    else groups.push([miss])
+  }
+  return groups
+}
+
+/** The ring shows only the newest lost writes. All others since the last kept one are lost too. */
+function rollbackOf(
+  misses: readonly Miss[],
+  acknowledged: readonly Operation[],
+  unread: readonly Operation[],
+): Rollback {
+  const missed = misses.map(({ write }) => write)
+  const before = acknowledged.filter(({ call }) => call <= (missed.at(-1)?.call ?? 0))
+  const newest = [...new Map(before.map((write) => [write.key, write])).values()]
+  const kept = [
+    ...newest.filter((write) => !missed.includes(write) && !unread.includes(write)),
+    ...misses.flatMap(({ found }) => found ?? []),
+  ]
+  const lastKept = kept.toSorted((a, b) => a.call - b.call).at(-1)
+  const lost = before.filter(
+    (write) => write.call > (lastKept?.call ?? -1) || missed.includes(write),
+  )
+  const seenAt = minOf(misses.map(({ at }) => at))
+  const hasOldVersion = misses.some(
+    ({ write, version = Infinity }) => version < (write.version ?? 0),
+  )
+  return { seenAt, lastKept, hasOldVersion, lost: lost as [Operation, ...Operation[]] }
+}
+
+/** A time between two good probes, or after the last one. */
+export type Gap = {
+  /** When the last good probe before it was sent, and when the next one ended. */
+  readonly from: number
+  readonly to: number
+  /** The requests that failed in it. None: this host sent nothing for a while. */
+  readonly failed: readonly Operation[]
+  readonly isOpen: boolean
+}
+
+/**
+ * The outages of a watch, and the times in which it was blind. A slow second of this host only makes
+ * one of them longer.
+ */
+export function findGaps(history: readonly Operation[], perSecond: number): readonly Gap[] {
+  const blindMs = Math.max(1000, 3000 / perSecond)
+  const gaps: { from: number; to: number; failed: Operation[]; isOpen: boolean }[] = []
+  // A request has no end if the watch was killed while it was in flight.
+  const requests = history.filter(({ f, end }) => f !== 'health' && end !== undefined)
+  let lastGood = requests[0]?.call ?? 0
+  const addBlind = (to: number) => {
+    if (to - lastGood > blindMs) gaps.push({ from: lastGood, to, failed: [], isOpen: false })
+  }
+  for (const operation of requests) {
+    const { f, outcome, call, end = call } = operation
+    const last = gaps.at(-1)
+    if (outcome !== 'ok' && outcome !== 'conflict') {
+      if (last?.isOpen) Object.assign(last, { to: end }).failed.push(operation)
+      else gaps.push({ from: lastGood, to: end, failed: [operation], isOpen: true })
+    } else if (f === 'write' && outcome === 'ok') {
+      if (last?.isOpen) Object.assign(last, { to: end, isOpen: false })
+      else addBlind(end)
+      lastGood = call
+    }
+  }
+  if (!gaps.at(-1)?.isOpen) addBlind(history.at(-1)?.call ?? 0)
+  return gaps
+}
+
+/** A refused token or a rate limit concerns one client, and is no downtime of the cluster. */
+export const isRejected = ({ status }: Operation): boolean => status === 403 || status === 429
+
+/** The gaps with failed requests, for the timeline. */
+export const outagesIn = (gaps: readonly Gap[]): readonly Outage[] =>
+  gaps.flatMap(({ to, failed, isOpen }) => {
+    const [first, last] = [failed[0], failed.at(-1)]
+    if (first === undefined || last === undefined || failed.every(isRejected)) return []
+    const times = { from: first.call, to, noticed: first.end ?? first.call, lastBad: last.call }
+    const hasErrors = failed.some(({ status }) => status !== undefined)
+    const lanes = failed.some(({ f }) => f === 'read') ? ['write', 'read'] : ['write']
+    return lanes.map((lane) => ({ lane, ...times, isOpen, isHole: false, hasErrors }) as Outage)
+  })

@@ -1,0 +1,210 @@
+/**
+ * Judges the outages of a watch. A failed request alone may come from the network of the watching host,
+ * so the servers have to confirm the drill, and each outage that fails it.
+ */
+
+import type { Facts } from '../../drill/judge/facts.ts'
+import { count } from '../../lib/count.ts'
+import { maxOf } from '../../lib/extremes.ts'
+import { formatMs } from '../../lib/time.ts'
+import { duration, type Judgement, unended, worstOf } from '../../verdict/judge/judgement.ts'
+import { ofType } from '../../verdict/judge/timeline.ts'
+import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
+import type { WatchPlan } from '../../verdict/record/plan.ts'
+import type { Operation } from '../../verdict/record/record.ts'
+import { type Gap, isRejected } from './ring.ts'
+
+/** Service is back only after this long without a failed request. A witness may be as late. */
+const SETTLED_MS = 5000
+
+/** The judgement of an objective that the watch could not test. */
+export const untested = (because: string, measured = 'not observed'): Judgement => ({
+  result: 'inconclusive',
+  reason: 'not-tested',
+  measured,
+  because,
+})
+
+/** Each outage counts from its own beginning, because nobody knows when its fault was injected. */
+export function judgeOutages(
+  { withinMs, isFailover }: ObjectiveOf<'recovery'>,
+  gaps: readonly Gap[],
+  { perSecond }: WatchPlan['watch'],
+  facts: Facts,
+): Judgement {
+  const witnesses = findWitnesses(facts)
+  const failing = gaps.filter(({ failed }) => failed.length > 0)
+  // A late witness belongs to the next outage, if that has already begun.
+  const nextFailureAt = new Map(failing.map((gap, i) => [gap, failing[i + 1]?.failed[0]?.call]))
+  const isWitnessed = (gap: Gap) => {
+    const deadline = Math.min(gap.to + SETTLED_MS, nextFailureAt.get(gap) ?? Infinity)
+    return witnesses.some(({ at }) => at >= gap.from && at < deadline)
+  }
+  const nodes = [...Map.groupBy(ofType(facts.events, 'node'), ({ node }) => node).values()]
+  const measureProvenMs = (gap: Gap) => {
+    const context = { isFailover, isOpen: gap.isOpen, isWitnessed: isWitnessed(gap) }
+    const proofs = gap.failed.filter((request) => {
+      const states = nodes.flatMap(
+        (all) => all.findLast(({ at }) => at <= request.call)?.state ?? [],
+      )
+      return provesOutage(request, { ...context, states })
+    })
+    return measureLongestRunMs(proofs)
+  }
+  // An expired token ends the measurement, and `ending.ts` reports that. Earlier outages still count.
+  const isExpiry = (gap: Gap) =>
+    gap.isOpen && !isWitnessed(gap) && gap.failed.every(({ status }) => status === 403)
+  const outages = groupGaps(failing.filter((gap) => !isExpiry(gap)))
+  const pauses = gaps.filter(({ failed }) => failed.length === 0).map((gap) => [gap])
+  const unseen = { from: 0, to: 1000 / perSecond, failed: [], isOpen: false }
+  const worst = worstOf(
+    [[unseen], ...outages, ...pauses].map((parts) =>
+      judgeIncident(parts, maxOf(parts.map(measureProvenMs)), withinMs, facts),
+    ),
+  ) as Judgement
+  if (worst.result === 'missed') return worst
+  if (!witnesses.some(({ isNewLeader }) => isNewLeader || !isFailover)) {
+    const why = isFailover
+      ? 'a failover was expected, and no server reported a new leader'
+      : 'the watch saw no drill: no server reported an election, a sealed node or a restore'
+    return untested([why, ...describeErrors(facts.history)].join('; '))
+  }
+  if (outages.length < 2 || worst.detail !== undefined) return worst
+  const totalMs = outages.flat().reduce((sum, { from, to }) => sum + to - from, 0)
+  return {
+    ...worst,
+    detail: `${count(outages.length, 'outage')}, at most ${formatMs(totalMs)} in all`,
+  }
+}
+
+type Witness = { readonly at: number; readonly isNewLeader?: boolean }
+
+/** The states that only a server itself can report, apart from `leader` and `standby`. */
+const NOT_SERVING = ['sealed', 'uninitialized', 'removed']
+
+/** Finds the moments at which a server reported that something had happened to the cluster. */
+function findWitnesses({ events, history, rollbacks = [] }: Facts): readonly Witness[] {
+  const states = ofType(events, 'node')
+  const leaders = states.filter(({ state }) => state === 'leader')
+  return [
+    ...ofType(events, 'leader').map(({ at, change }) => ({
+      at,
+      isNewLeader: change === 'replaced',
+    })),
+    ...leaders
+      .filter(({ node }, i) => node !== (leaders[i - 1]?.node ?? node))
+      .map(({ at }) => ({ at, isNewLeader: true })),
+    ...states.filter(({ state }) => NOT_SERVING.includes(state)),
+    // Vault's own "sealed" and "no active node". The 5xx of a proxy has the outcome `unknown`.
+    ...history
+      .filter(({ outcome, status = 0 }) => outcome === 'refused' && status >= 500)
+      .map(({ call }) => ({ at: call })),
+    // Missing secrets may have been deleted. Only a restore lowers the version of a secret.
+    ...rollbacks.filter(({ hasOldVersion }) => hasOldVersion).map(({ seenAt }) => ({ at: seenAt })),
+    ...ofType(events, 'canary').filter(({ nextBy }) => nextBy !== undefined),
+  ]
+}
+
+type Context = {
+  readonly isFailover: boolean | undefined
+  readonly isOpen: boolean
+  readonly isWitnessed: boolean
+  /** The state of each listed node when the request was sent. */
+  readonly states: readonly string[]
+}
+
+/** Decides whether a failed request shows that the cluster was down, and not only this client. */
+function provesOutage(
+  request: Operation,
+  { isFailover, isOpen, isWitnessed, states }: Context,
+): boolean {
+  if (isRejected(request)) return false
+  const hasContact = states.some((state) => state !== 'unreachable' && state !== 'failing')
+  // Most nodes survive a failover. If none of them responds, this host has lost its network.
+  if (isFailover && states.length > 0 && !hasContact && request.status === undefined) return false
+  if (isWitnessed) return true
+  // Service has returned with the same leader, so this was no failover.
+  if (isFailover && !isOpen) return false
+  return (request.status ?? 0) >= 500 || (isOpen && hasContact && !states.includes('leader'))
+}
+
+/** A pause of this host between two failed requests proves nothing. */
+function measureLongestRunMs(failed: readonly Operation[]): number {
+  let [from = 0, longest] = [failed[0]?.call, 0]
+  for (const [i, { call }] of failed.entries()) {
+    if (call - (failed[i - 1]?.call ?? call) > SETTLED_MS) from = call
+    longest = Math.max(longest, call - from)
+  }
+  return longest
+}
+
+/** Groups gaps into incidents: a few successful probes between failures are no recovery. */
+function groupGaps(gaps: readonly Gap[]): readonly (readonly Gap[])[] {
+  const incidents: Gap[][] = []
+  for (const gap of gaps) {
+    const [previous, first] = [incidents.at(-1)?.at(-1), gap.failed[0]]
+    const continues = previous && first && first.call - previous.to < SETTLED_MS
+    if (continues) incidents.at(-1)?.push(gap)
+    else incidents.push([gap])
+  }
+  return incidents
+}
+
+/**
+ * An incident meets the limit by its whole length, and misses it only by proven downtime.
+ * @param low the longest proven downtime in it, in milliseconds
+ */
+function judgeIncident(
+  parts: readonly Gap[],
+  low: number,
+  withinMs: number,
+  { history }: Facts,
+): Judgement {
+  const [{ from, failed }, { to, isOpen }] = [parts[0], parts.at(-1)] as [Gap, Gap]
+  const high = to - from
+  const when = `${formatMs(failed[0]?.call ?? from)} after the start of the watch`
+  const target = `the target is ${formatMs(withinMs)}`
+  if (failed.length === 0) {
+    const about = { ...duration(high, low), measured: `no outage longer than ${formatMs(high)}` }
+    if (high <= withinMs) return { result: 'met', ...about }
+    const because = `no probe was completed for ${formatMs(high)}, ${when}; ${target}`
+    return { result: 'inconclusive', reason: 'limit-inside', ...about, because }
+  }
+  const [begun = from, ended = to] = [failed[0]?.call, parts.at(-1)?.failed.at(-1)?.call]
+  const [errors] = describeErrors(history.filter(({ call }) => call >= begun && call <= ended))
+  const isPartial = parts.length > 1 || failed.some(isRejected)
+  const about = {
+    ...(isOpen ? unended(low) : duration(high, low)),
+    ...(isPartial && { detail: errors }),
+  }
+  if (low > withinMs) {
+    const because = `clients were not served for ${about.measured}, ${when}; ${target}; ${errors}`
+    return { result: 'missed', reason: isOpen ? 'no-recovery' : 'slow-recovery', ...about, because }
+  }
+  if (high <= withinMs && !isOpen) return { result: 'met', ...about }
+  const span = isOpen ? 'until its end' : `for up to ${formatMs(high)}`
+  const because = `from ${when}, and ${span}, ${errors}. The confirmed downtime is ${formatMs(low)}; ${target}`
+  return {
+    result: 'inconclusive',
+    reason: isOpen ? 'short-watch' : 'limit-inside',
+    ...about,
+    because,
+  }
+}
+
+/** Describes the error rate of probes and their most frequent error. It is empty if none failed. */
+export function describeErrors(requests: readonly Operation[]): readonly string[] {
+  // A probe ends with its write, or with a read that fails.
+  const probes = requests.filter(
+    ({ f, outcome, end }) =>
+      end !== undefined && (f === 'write' || (f === 'read' && outcome !== 'ok')),
+  )
+  const failed = probes.filter(({ outcome }) => outcome !== 'ok' && outcome !== 'conflict')
+  const byError = Map.groupBy(failed, ({ error, status }) => error ?? `HTTP ${status}`)
+  const [commonest] = [...byError].toSorted(([, a], [, b]) => b.length - a.length)
+  if (commonest === undefined) return []
+  const percent = Number(((100 * failed.length) / probes.length).toPrecision(2))
+  return [
+    `${failed.length} of ${count(probes.length, 'probe')} failed (${percent} %), most often with "${commonest[0]}"`,
+  ]
+}

@@ -1,0 +1,148 @@
+/** Judges a watch: people broke and repaired the cluster, and only its clients saw that. */
+
+import type { Facts } from '../../drill/judge/facts.ts'
+import { count } from '../../lib/count.ts'
+import { formatMs } from '../../lib/time.ts'
+import { duration, type Judgement, unended, worstOf } from '../../verdict/judge/judgement.ts'
+import { ofType } from '../../verdict/judge/timeline.ts'
+import { countLost } from '../../verdict/judge/writes.ts'
+import type { Objective, ObjectiveOf } from '../../verdict/record/objectives.ts'
+import type { WatchPlan } from '../../verdict/record/plan.ts'
+import type { Operation } from '../../verdict/record/record.ts'
+import { findGaps, type Gap, type Rollback } from './ring.ts'
+import { describeErrors, judgeOutages, untested } from './watch-outages.ts'
+
+type Watch = WatchPlan['watch']
+
+/** @throws {RangeError} for a kind of objective that no watch has */
+export function judgeWatched(objective: Objective, watch: Watch, facts: Facts): Judgement {
+  const gaps = findGaps(facts.history, watch.perSecond)
+  switch (objective.kind) {
+    case 'recovery':
+      return judgeOutages(objective, gaps, watch, facts)
+    case 'no-lost-writes':
+    case 'rpo':
+      return judgeLoss(objective, gaps, facts)
+    case 'latency':
+      return judgeLatency(objective, facts)
+    default:
+      throw new RangeError(`a watch has no objective of the kind ${objective.kind}`)
+  }
+}
+
+const isServing = (state: string): boolean => state === 'leader' || state === 'standby'
+
+function judgeLoss(
+  objective: ObjectiveOf<'no-lost-writes' | 'rpo'>,
+  gaps: readonly Gap[],
+  facts: Facts,
+): Judgement {
+  const { writes, rollbacks = [] } = facts
+  const { acknowledged, lost, damaged, refusedButThere, unread } = writes
+  const about = { measured: countLost(writes), unit: 'count', value: lost.length } as const
+  if (damaged[0] !== undefined) {
+    const because = `${damaged[0]} had a value that the watch did not write there`
+    return { result: 'missed', reason: 'damaged-write', ...about, because }
+  }
+  if (refusedButThere[0] !== undefined) {
+    const because = `a write to ${refusedButThere[0]} was refused, and took effect`
+    return { result: 'missed', reason: 'refused-write', ...about, because }
+  }
+  if (objective.kind === 'no-lost-writes' && lost.length > 0) {
+    const because = `${lost.length} of ${acknowledged.length} writes had been acknowledged and are lost. A watch of a restore must start with --expect restore`
+    return { result: 'missed', reason: 'lost-write', ...about, because }
+  }
+  const judged =
+    objective.kind === 'rpo'
+      ? worstOf(rollbacks.map((each) => judgeRollback(each, objective.withinMs, gaps, facts)))
+      : ({ result: 'met', ...about } as const)
+  if (judged !== undefined && judged.result !== 'met') return judged
+  if (unread.length > 0 || acknowledged.length === 0) {
+    const because = `${unread.length} of ${count(acknowledged.length, 'acknowledged write')} could not be read back`
+    return { result: 'inconclusive', reason: 'not-read-back', measured: about.measured, because }
+  }
+  return judged ?? untested('a restore was expected, and no write was lost')
+}
+
+const endOf = ({ call, end = call }: Operation): number => end
+
+/** The RPO is the time between the snapshot and the last instant at which a write was possible. */
+function judgeRollback(
+  rollback: Rollback,
+  withinMs: number,
+  gaps: readonly Gap[],
+  { events, writes }: Facts,
+): Judgement {
+  const { lost, lastKept, seenAt } = rollback
+  const [first] = lost
+  const lastLost = endOf(lost.at(-1) ?? first)
+  const detail = `${lost.length} of ${writes.acknowledged.length} writes`
+  if (lastKept !== undefined && lastKept.call > endOf(first)) {
+    const because = `${detail} are lost, and newer ones are there: the data mixes two moments`
+    return { result: 'missed', reason: 'mixed-data', measured: detail, because }
+  }
+  const failure = gaps.flatMap(({ failed }) => failed).find(({ call }) => call > lastLost)
+  const stoppedAt = Math.min(failure?.call ?? seenAt, seenAt)
+  const canary = ofType(events, 'canary').find(({ at }) => at >= seenAt)
+  const keptAt = lastKept?.call ?? canary?.writtenAt
+  const takenBy = (lastKept ? undefined : canary?.nextBy) ?? Infinity
+  const low = lastLost - Math.min(endOf(first), takenBy)
+  const target = `the target is ${formatMs(withinMs)}`
+  const missed = {
+    result: 'missed',
+    reason: 'old-loss',
+    because: `the restore has lost the writes of at least ${formatMs(low)}; ${target}`,
+  } as const
+  if (keptAt === undefined) {
+    const about = { ...unended(low), measured: `at least ${formatMs(low)}`, detail }
+    const why =
+      'the restored backup is older than the watch, so its age is unknown. Add a "canary" to the cluster, or start the watch before the backup'
+    return low > withinMs ? { ...missed, ...about } : { ...untested(why), ...about }
+  }
+  const source = lastKept ? '' : '; older than the watch, dated by the canary'
+  const about = { ...duration(stoppedAt - keptAt, low), detail: `${detail}${source}` }
+  if (about.value <= withinMs) return { result: 'met', ...about }
+  if (low > withinMs) return { ...missed, ...about }
+  const because = `the restore has lost the writes of ${about.measured}; ${target}`
+  return { result: 'inconclusive', reason: 'limit-inside', ...about, because }
+}
+
+function judgeLatency(
+  { percentile, withinMs, operation: wanted }: ObjectiveOf<'latency'>,
+  facts: Facts,
+): Judgement {
+  const times = facts.history
+    .filter(({ lane, outcome }) => (lane === 'read' || lane === 'write') && outcome === 'ok')
+    .filter(({ lane }) => wanted === undefined || lane === wanted)
+    .map((operation) => endOf(operation) - operation.call)
+    .sort((a, b) => a - b)
+  const value = times[Math.ceil((percentile / 100) * times.length) - 1]
+  if (value === undefined) return { result: 'inconclusive', measured: 'not measured' }
+  const about = { ...duration(value), detail: `of ${times.length} successful requests` }
+  return { result: value <= withinMs ? 'met' : 'missed', ...about }
+}
+
+/** For the headline: nodes that do not serve at the end, and secrets that were not removed. */
+export function describeWatchEnd({ events }: Facts): readonly string[] {
+  const states = new Map(ofType(events, 'node').map(({ node, state }) => [node, state]))
+  return [
+    ...[...states]
+      .filter(([, state]) => !isServing(state))
+      .map(([node, state]) => `${node} is ${state} at the end`),
+    ...ofType(events, 'left-behind').map(({ path }) => `${path} not removed`),
+  ]
+}
+
+/** Which cluster it was, and what a watch cannot see. */
+export function describeWatchLimits({ plan: { watch }, history }: Facts): readonly string[] {
+  if (watch === undefined) return []
+  const { cluster, address, clusterId, nodes, perSecond } = watch
+  return [
+    `this is no sandbox: it is ${cluster} at ${address}, with the cluster ID ${clusterId}`,
+    ...describeErrors(history),
+    'the watch did not see what people did, or when. Each outage counts from the last probe that succeeded, and includes the network of this host',
+    `it sent ${count(perSecond, 'probe')} a second, so a shorter outage or loss may be unseen. It read only its own secrets, and compared no disks`,
+    ...(nodes.length === 0 ? ['it did not see the nodes; list them in "nodes"'] : []),
+    'the version is that from the start of the watch, and the amount of data is unknown',
+  ]
+}
