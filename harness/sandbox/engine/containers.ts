@@ -44,7 +44,6 @@ export const NO_DNS = '127.0.0.1'
 
 export type ContainerSpec = {
   readonly name: string
-  /** `entrypoint` starts its program. */
   readonly image: { readonly reference: string; readonly entrypoint: readonly string[] }
   /** Overrides the image's entrypoint. */
   readonly entrypoint?: readonly string[]
@@ -52,9 +51,9 @@ export type ContainerSpec = {
   readonly env?: Readonly<Record<string, string>>
   readonly labels: Readonly<Record<string, string>>
   readonly hostname?: string
-  /** A network, where `ip` can be chosen, or the network namespace of another container. */
+  /** A network with an optional fixed `ip`, or the network namespace of another container. */
   readonly network: { readonly name: string; readonly ip?: string } | { readonly of: string }
-  /** Joins this container's PID namespace, so that the kernel kills both together. */
+  /** The container whose PID namespace to join, so that the kernel kills both together. */
   readonly endsWith?: string
   /** Joins the PID namespace of the engine's host. */
   readonly seesHostProcesses?: true
@@ -70,18 +69,17 @@ export type ContainerSpec = {
   readonly publish?: readonly number[]
   readonly files?: readonly File[]
   readonly folders?: readonly Folder[]
-  /** ID of the user and group of its processes. Root unless given. */
+  /** UID and GID of the container's processes. Defaults to root. */
   readonly user?: number
   readonly capabilities?: readonly string[]
   /** The container gets only `capabilities`, none of Docker's defaults, and cannot gain more. */
   readonly dropsPrivileges?: true
   /** Turns seccomp off. */
   readonly isUnconfined?: true
-  /** It runs nested containers. */
+  /** Lifts the restrictions that prevent nested containers. */
   readonly nestsContainers?: true
   /** Relative CPU weight; the default is 1024. */
   readonly cpuShares?: number
-  /** Sysctls of its network namespace. */
   readonly sysctls?: Readonly<Record<string, string>>
 }
 
@@ -92,14 +90,14 @@ export type ContainerState = {
   readonly pid: number
   /** ISO 8601. */
   readonly startedAt: string
-  /** Id of its image: `sha256:…`. */
+  /** The image ID: `sha256:…`. */
   readonly image: string
 }
 
 type ExecOptions = {
   readonly withinMs: number
   readonly env?: Readonly<Record<string, string>>
-  /** ID of another user than the container's. Only root has capabilities. */
+  /** UID to run as. Defaults to the container's user. Only root has capabilities. */
   readonly user?: number
   readonly input?: string | Buffer
   readonly encoding?: 'utf8' | 'latin1'
@@ -108,8 +106,8 @@ type ExecOptions = {
 type OpenOptions = { readonly env: Readonly<Record<string, string>>; readonly cwd: string }
 
 /**
- * A container, by name. A replacement keeps the name, so this value stays valid, also in another
- * process.
+ * A handle that refers to a container by name. A replacement container keeps the name, so the
+ * handle stays valid, also in another process.
  */
 export class Container {
   readonly name: string
@@ -137,7 +135,7 @@ export class Container {
     await this.raw.kill({ signal })
   }
 
-  /** Freezes all its processes: it accepts connections but never responds. */
+  /** Freezes all processes. The kernel still accepts connections, but nothing responds. */
   async pause(): Promise<void> {
     await this.raw.pause()
   }
@@ -146,19 +144,19 @@ export class Container {
     await this.raw.unpause()
   }
 
-  /** Limits its memory, without swap. The limit survives a restart. `undefined` lifts it. */
+  /** Limits memory and disables swap, also across restarts. Without `bytes`, lifts the limit. */
   async limitMemory(bytes = UNLIMITED_BYTES): Promise<void> {
-    // Docker does not pass a MemorySwap of -1 to a running container, whose old one then caps Memory.
+    // Docker ignores MemorySwap: -1 on a running container, and the old value would cap Memory.
     await this.raw.update({ Memory: bytes, MemorySwap: bytes })
   }
 
-  /** In bytes; `undefined` while there is none. */
+  /** Returns the memory limit in bytes, if there is one. */
   async memoryLimit(): Promise<number | undefined> {
     const bytes = (await this.raw.inspect().catch(ignore(404)))?.HostConfig.Memory
     return bytes === 0 || bytes === UNLIMITED_BYTES ? undefined : bytes
   }
 
-  /** `undefined`: there is no such container. */
+  /** Returns `undefined` if the container does not exist. */
   async state(): Promise<ContainerState | undefined> {
     const seen = await this.raw.inspect().catch(ignore(404))
     if (seen === undefined) return undefined
@@ -173,17 +171,17 @@ export class Container {
     }
   }
 
-  /** Changes with each start. */
+  /** Returns an ID that changes each time the container starts. */
   async bootId(): Promise<string> {
     return `${this.name} ${(await this.state())?.pid ?? 0}`
   }
 
-  /** Waits for its end. @returns the exit status */
+  /** Waits until the container exits, and returns its exit status. */
   async wait(): Promise<number> {
     return (await this.raw.wait()).StatusCode
   }
 
-  /** Where this host reaches one of its ports. */
+  /** Returns the address at which this host reaches a port of the container. */
   async endpoint(port: number): Promise<Endpoint> {
     const { Ports, Networks } = (await this.raw.inspect()).NetworkSettings
     const published = Ports?.[`${port}/tcp`]?.[0]?.HostPort
@@ -192,7 +190,7 @@ export class Container {
   }
 
   /**
-   * Runs a command inside; `output` has both streams. As `latin1`, each character is a byte.
+   * Runs a command in the container. `output` has stdout and stderr; use `latin1` for binary data.
    * @throws {ExecTooSlow} after `withinMs`; the command may still be running
    */
   async exec(
@@ -222,7 +220,7 @@ export class Container {
     }
   }
 
-  /** Starts a process inside. Its input stays open, and `output` has both streams as text. */
+  /** Starts a process in the container with stdin open. `output` has stdout and stderr. */
   async open(command: readonly string[], options: OpenOptions) {
     const exec = await this.raw.exec(attached(command, options))
     const stream = await exec.start({ hijack: true, stdin: true })
@@ -231,14 +229,14 @@ export class Container {
     return { stream, output }
   }
 
-  /** Starts a process inside, in a pseudo-terminal. */
+  /** Starts a process in the container, with a pseudo-terminal. */
   async openTty(command: readonly string[], options: OpenOptions) {
     const exec = await this.raw.exec({ ...attached(command, options), Tty: true })
     const stream = await exec.start({ hijack: true, stdin: true, Tty: true })
     return { stream, resize: (w: number, h: number) => void exec.resize({ w, h }) }
   }
 
-  /** Runs a shell script inside. @throws {Error} on a non-zero exit status */
+  /** Runs a shell script in the container. @throws {Error} on a non-zero exit status */
   async script(script: string, withinMs = 15_000): Promise<string> {
     const { exitCode, output } = await this.exec(['sh', '-c', `exec 2>&1; ${script}`], { withinMs })
     if (exitCode === 0) return output
@@ -278,23 +276,23 @@ export class Container {
     return buffer(await this.openFile(path))
   }
 
-  /** As `read`, for a file of any size. The caller destroys the stream. */
+  /** Streams a file of any size. The caller must destroy the stream. */
   async openFile(path: string): Promise<Readable> {
     const extract = tar.extract()
     const archive = await this.raw.getArchive({ path })
-    pipeline(archive, extract as unknown as NodeJS.WritableStream, () => {}) // `extract` has the error
+    pipeline(archive, extract as unknown as NodeJS.WritableStream, () => {}) // `extract` emits errors
     const content = async function* () {
       for await (const entry of extract) return yield* entry
     }
     return Readable.from(content(), { objectMode: false }).once('close', () => extract.destroy())
   }
 
-  /** Its log; `tail` counts lines. */
+  /** Returns the log, or its last `tail` lines. */
   logs(tail?: number): Promise<string> {
     return this.#readLog(tail === undefined ? {} : { tail })
   }
 
-  /** Its log. Each line begins with its time, in ISO 8601. */
+  /** Returns the log with an ISO 8601 timestamp on each line. */
   timedLogs(): Promise<string> {
     return this.#readLog({ timestamps: true })
   }
@@ -304,7 +302,7 @@ export class Container {
     return (await buffer(unframe([framed]))).toString('utf8')
   }
 
-  /** Follows its log from now on, until it is removed. */
+  /** Yields each line that the container logs from now on. */
   async *newLines(): AsyncGenerator<string> {
     const stream = await this.raw.logs({ stdout: true, stderr: true, follow: true, tail: 0 })
     const decoder = new TextDecoder()
@@ -316,7 +314,7 @@ export class Container {
     }
   }
 
-  /** Idempotent. */
+  /** Removes the container and waits until it is gone. Idempotent. */
   async remove(): Promise<void> {
     await this.raw.remove({ force: true, v: true }).catch(ignore(404, 409))
     // 409: removal is already in progress.
@@ -329,7 +327,6 @@ export class Container {
     )
   }
 
-  /** `await using` removes it at the end of a block. */
   [Symbol.asyncDispose] = (): Promise<void> => this.remove()
 }
 
@@ -352,7 +349,7 @@ const NESTING: Dockerode.HostConfig & { readonly CgroupnsMode: string } = {
   Devices: [{ PathOnHost: '/dev/kmsg', PathInContainer: '/dev/kmsg', CgroupPermissions: 'rwm' }],
 }
 
-/** Creates a container with its files in place. It is not started. */
+/** Creates a container and copies its files into it, without starting it. */
 export async function createContainer(docker: Dockerode, spec: ContainerSpec): Promise<Container> {
   const { network, publish = [] } = spec
   await docker.createContainer({
@@ -362,7 +359,7 @@ export async function createContainer(docker: Dockerode, spec: ContainerSpec): P
     ...(spec.command && { Cmd: [...spec.command] }),
     // New volumes belong to root, whichever user the image has.
     User: `${spec.user ?? 0}:${spec.user ?? 0}`,
-    // As systemd does. With the soft stop of HAProxy's public image, connections would stay open.
+    // systemd sends SIGTERM too. The stop signal of HAProxy's image would leave connections open.
     StopSignal: 'SIGTERM',
     Env: Object.entries(spec.env ?? {}).map(([name, value]) => `${name}=${value}`),
     Labels: { ...spec.labels },
@@ -380,7 +377,7 @@ export async function createContainer(docker: Dockerode, spec: ContainerSpec): P
       PortBindings: Object.fromEntries(
         publish.map((port) => [`${port}/tcp`, [{ HostIp: '127.0.0.1', HostPort: '' }]]),
       ),
-      // The binary in some Vault images, such as 2.0.1, does not start without it.
+      // The binary in some Vault images, such as 2.0.1, does not start without IPC_LOCK.
       CapAdd: ['IPC_LOCK', ...(spec.capabilities ?? [])],
       ...(spec.dropsPrivileges && {
         CapDrop: ['ALL'],
@@ -437,7 +434,7 @@ export function isOfDocker(error: unknown): boolean {
   return isDocker || isOfDocker(error.cause)
 }
 
-/** A server blocked on disk I/O. Docker returns 500 for that too. */
+/** Docker's error for a server that is blocked on disk I/O: status 500, but no Docker failure. */
 const CANNOT_BE_KILLED = /can ?not be killed|did not receive an exit event/
 
 export class ExecTooSlow extends Error {

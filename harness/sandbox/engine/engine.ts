@@ -16,26 +16,26 @@ export type Engine = {
   /** A rootless engine gives containers fewer privileges. */
   readonly isRootless: boolean
   readonly version: string
-  /** As the engine names it: `Debian GNU/Linux 12 (bookworm)`. */
+  /** The host's operating system, such as `Debian GNU/Linux 12 (bookworm)`. */
   readonly os: string
-  /** As `process.arch` names it: `x64`, `arm64`. */
+  /** The architecture in the form of `process.arch`: `x64`, `arm64`. */
   readonly arch: string
-  /** Of the Docker host, which is a VM on macOS. */
+  /** CPU cores of the Docker host, which is a VM on macOS. */
   readonly cores: number
   readonly memoryBytes: number
-  /** Where it keeps containers and volumes, on the Docker host. */
+  /** The folder on the Docker host that holds containers and volumes. */
   readonly dataFolder: string
 }
 
 /** Minor version of the API of Docker 20.10. */
 const OLDEST_API = 41
 const RESPONSE_WITHIN_MS = 15_000
-/** Exists on the Docker host. */
+/** This path exists only in the network namespace of the Docker host. */
 const BRIDGE = '/sys/class/net/docker0'
 /** AWS rejects requests with a larger clock skew. */
 const MAX_SKEW_MS = minutes(5)
 
-/** How far the clock of containers is ahead of ours. */
+/** How far the containers' clock is ahead of this process's clock. */
 let skewMs = 0
 
 /**
@@ -90,7 +90,7 @@ export async function connectEngine(): Promise<Engine> {
   }
 }
 
-/** 0 when the time of the engine lies between `from` and now, or when it sends none. */
+/** Returns how far the engine's time lies outside of `from`…now, in ms. 0 if it sent no time. */
 const skewOf = (theirs: number, from: number): number =>
   theirs - Math.min(Math.max(theirs, from), Date.now()) || 0
 
@@ -102,7 +102,7 @@ function createClient(): Dockerode {
   ]
   const socket = sockets.find((path) => existsSync(path))
   const host = process.env.DOCKER_HOST || hostOfContext() || (socket && `unix://${socket}`)
-  // testcontainers would look for an engine in another order, and may find another one.
+  // Makes testcontainers use the same engine. Its own search order could find a different one.
   if (host) process.env.DOCKER_HOST = host
   try {
     return new Dockerode()
@@ -119,11 +119,11 @@ export function hostOfContext(): string | undefined {
     const name = process.env.DOCKER_CONTEXT || read('config.json').currentContext
     return read(`contexts/meta/${hash('sha256', name)}/meta.json`).Endpoints.docker.Host
   } catch {
-    return undefined // none was chosen, or it is "default"
+    return undefined // no context is selected, or the default one
   }
 }
 
-/** Ports are published only on the loopback address of the Docker host. */
+/** Rejects a remote engine, because ports are published only on its host's loopback address. */
 async function refuseRemoteHost({ modem }: Dockerode): Promise<void> {
   if (!('host' in modem) || typeof modem.host !== 'string') return
   const { host } = modem
@@ -152,8 +152,8 @@ const fixes: Readonly<Record<string, string>> = {
 }
 
 /**
- * Docker Desktop and rootless engines have a network of their own. A socket that was mounted into
- * this container leads to an engine whose bridge is not here.
+ * Whether this process shares a network with the engine. That is not so with Docker Desktop, or in
+ * a container that only mounts the engine's socket.
  */
 function isOnThisHost(info: { readonly OperatingSystem: string }): boolean {
   return (
@@ -165,9 +165,9 @@ function isOnThisHost(info: { readonly OperatingSystem: string }): boolean {
 }
 
 /**
- * Memory available to containers, in bytes. macOS counts reclaimable memory as used, and runs
- * Docker in a VM. On Linux, the limit of our container counts only when Docker runs in it too, as
- * on CI runners in Kubernetes.
+ * Returns the memory available to containers, in bytes. On macOS, that is the size of Docker's VM,
+ * because macOS reports reclaimable memory as used. On Linux, this process's cgroup limit applies
+ * only if Docker runs in the same container, as on CI runners in Kubernetes.
  */
 export function memoryFor({ memoryBytes }: Engine): number {
   if (process.platform !== 'linux') return memoryBytes - 2 ** 30 // for the VM's own system

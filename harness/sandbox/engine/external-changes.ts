@@ -5,11 +5,11 @@ import { messageOf } from '../../lib/until.ts'
 import { ignore } from './containers.ts'
 import { RUN } from './sweep.ts'
 
-/** What the engine reports for each request that changes a container. */
+/** The events that the engine emits for each kind of request that changes a container. */
 const EVENTS: Readonly<Record<string, readonly string[]>> = {
   start: ['start'],
   kill: ['kill'],
-  stop: ['kill', 'kill'], // the second signal when the first one did not help
+  stop: ['kill', 'kill'], // SIGTERM, then SIGKILL after the grace period
   restart: ['kill', 'kill', 'start'],
   pause: ['pause'],
   unpause: ['unpause'],
@@ -43,7 +43,7 @@ const LATE_MS = 10_000
 type Expected = { readonly container: string; readonly event: string; until: number }
 const expectedBy = new WeakMap<Dockerode, Expected[]>()
 
-/** Records this client's requests, to distinguish external changes from ours. */
+/** Records this client's requests, so that their events are not reported as external changes. */
 export function rememberRequests(docker: Dockerode): void {
   const expected: Expected[] = []
   expectedBy.set(docker, expected)
@@ -65,7 +65,7 @@ export function rememberRequests(docker: Dockerode): void {
   }
 }
 
-/** Each request explains an event only once. */
+/** Whether this client caused the event. Consumes the match, so that a repeat counts as external. */
 function isOurs(docker: Dockerode, { Action, Actor }: DockerEvent): boolean {
   const expected = expectedBy.get(docker) ?? []
   const now = performance.now()
@@ -81,7 +81,7 @@ function isOurs(docker: Dockerode, { Action, Actor }: DockerEvent): boolean {
 const isAbout = ({ ID, Attributes }: DockerEvent['Actor'], container: string): boolean =>
   [ID, Attributes.name].includes(container)
 
-/** A server that exits on the first signal of a stop gets no second one. */
+/** Drops the kill events still expected for a container that exited: no SIGKILL will follow. */
 function forgetKills(docker: Dockerode, { Actor }: DockerEvent): void {
   const expected = expectedBy.get(docker) ?? []
   const others = expected.filter(({ container, event }) => {
@@ -92,14 +92,14 @@ function forgetKills(docker: Dockerode, { Actor }: DockerEvent): void {
 
 type DockerEvent = {
   readonly Type: 'container' | 'network'
-  /** `kill`, `exec_create: vault status`. */
+  /** For example `kill`, or `exec_create: vault status`. */
   readonly Action: string
   readonly Actor: { readonly ID: string; readonly Attributes: Readonly<Record<string, string>> }
 }
 
 /**
  * Reports external changes to the containers and the network of a run.
- * @param run the value of their label; the network has the name `drill-<run>`
+ * @param run the value of the run label; the network is named `drill-<run>`
  * @returns a function that stops watching
  */
 export async function watchExternalChanges(
@@ -108,9 +108,9 @@ export async function watchExternalChanges(
   report: (act: string) => void,
 ): Promise<() => void> {
   const stream = await docker.getEvents({ filters: { type: ['container', 'network'] } })
-  /** The signals that each container got since its start, by id. On a hung disk it dies long after one. */
+  /** Signals sent since the last start, by container ID. A hung disk can delay the exit for long. */
   const signals = new Map<string, readonly number[]>()
-  /** Containers with a memory limit. An OOM kill of any other is the host's doing. */
+  /** Containers with a memory limit. Any other OOM kill means that the host ran out of memory. */
   const limited = new Set<string>()
 
   const actOf = async (event: DockerEvent): Promise<string | undefined> =>
@@ -131,8 +131,8 @@ export async function watchExternalChanges(
       forgetKills(docker, event)
       // A process killed by a signal has the exit code 128 + signal.
       const signal = Number(Attributes.exitCode) - 128
-      // Podman does not say which signal it has sent.
-      // After SIGKILL, any end is explained. Docker has no exit code for a process that hangs in the kernel.
+      // NaN stands for Podman, which does not report the signal. After SIGKILL, any exit code is
+      // accepted, because Docker has none for a process that hangs in the kernel.
       const isKnown = sent.some((each) => [signal, SIGKILL, Number.NaN].includes(each))
       return signal > 0 && !isKnown ? `killed ${name}` : undefined
     }
@@ -163,8 +163,8 @@ export async function watchExternalChanges(
 }
 
 /**
- * Docker disconnects a container that exits, and since version 23 it reports that first. Such a
- * container still belongs to the network.
+ * Describes an external network disconnect. Docker also emits `disconnect` when a container exits
+ * (since version 23, before `die`), but such a container still lists the network.
  */
 async function actOnNetwork(
   docker: Dockerode,

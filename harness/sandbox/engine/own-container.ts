@@ -4,7 +4,7 @@ import { ignore } from './containers.ts'
 
 /** vault-drill may run in a container. To reach other containers, it joins their network. */
 
-/** The id of that container: Docker and Podman mount `/etc/hostname` from its folder. */
+/** Returns the ID of this process's container, from the source path of the `/etc/hostname` mount. */
 function ownId(): string | undefined {
   try {
     const mounts = readFileSync('/proc/self/mountinfo', 'utf8')
@@ -14,17 +14,17 @@ function ownId(): string | undefined {
   }
 }
 
-/** `undefined`: this process uses the host network. */
+/** Inspects this process's container. Returns `undefined` if the process uses the host network. */
 export async function ownContainer(
   docker: Dockerode,
 ): Promise<Dockerode.ContainerInspectInfo | undefined> {
   const id = ownId()
-  // 404: it belongs to another engine.
+  // A 404 means that the container belongs to another engine.
   const own = id && (await docker.getContainer(id).inspect().catch(ignore(404)))
   return own && own.HostConfig.NetworkMode !== 'host' ? own : undefined
 }
 
-/** Returns our address in a network. `undefined`: this process uses the host network. */
+/** Connects this process's container, if there is one, to a network. Returns its address there. */
 export async function joinNetwork(docker: Dockerode, name: string): Promise<string | undefined> {
   const own = await ownContainer(docker)
   if (own === undefined) return undefined

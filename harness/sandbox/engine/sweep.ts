@@ -13,10 +13,10 @@ const OWNER = 'vault-drill.owner'
 export const KEPT_BY = 'vault-drill.kept-by'
 const EXPIRES = 'vault-drill.expires'
 
-/** We cannot see whether a run in another PID namespace is alive. It expires after this time. */
+/** A run whose process cannot be checked counts as abandoned after this time. */
 const LIFETIME_MS = 12 * 3_600_000
 
-/** The sandbox. Its cluster is kept as long as this file names it. */
+/** The state file of `up`. The cluster that it names is never swept. */
 export const SANDBOX = join(STATE, 'sandbox/cluster.json')
 
 export const labelsOf = (run: string): Readonly<Record<string, string>> => ({
@@ -26,7 +26,7 @@ export const labelsOf = (run: string): Readonly<Record<string, string>> => ({
   [EXPIRES]: new Date(Date.now() + LIFETIME_MS).toISOString(),
 })
 
-/** Removes everything of one run: containers first, because they hold the rest. */
+/** Removes the containers, networks and volumes of one run. */
 export async function removeRun(docker: Dockerode, run: string): Promise<void> {
   await remove(docker, `${RUN}=${run}`, () => true)
 }
@@ -67,20 +67,20 @@ async function remove(
 }
 
 /**
- * A network can be removed only when no container is attached. That of this process, or of a user's
- * test, may have joined it.
+ * Disconnects all remaining containers, so that the network can be removed. The container of this
+ * process, or of a user's test, may have joined it.
  */
 async function disconnectGuests(network: Dockerode.Network): Promise<void> {
   const { Containers = {} } = (await network.inspect().catch(ignore(404))) ?? {}
   for (const Container of Object.keys(Containers)) {
-    // It may be gone already. If not, the next pass tries again.
+    // The container may be gone already. After any other error, the next pass retries.
     await network.disconnect({ Container, Force: true }).catch(() => {})
   }
 }
 
 /**
- * Whether a resource with these labels is abandoned. Its age counts only where its owner cannot be
- * checked: on another host, in another PID namespace, or when another user may keep it.
+ * Whether a resource with these labels is abandoned. The expiry time applies only if the owner
+ * cannot be checked: on another host, in another PID namespace, or with an unreadable state file.
  */
 export function isAbandoned(labels: Labels): boolean {
   const [place, pid, started] = (labels[OWNER] ?? '').split('|')
@@ -93,8 +93,8 @@ function isKept({ [KEPT_BY]: file = '', [RUN]: run = '', [EXPIRES]: end = '' }: 
     return readFileSync(file, 'utf8').includes(`"${run}"`)
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return false
-    // Another user's file. A sandbox stays. Any other run was probably killed, and is removed when
-    // it expires.
+    // The state file belongs to another user. Keep a sandbox from `up`. Any other run was probably
+    // killed, so keep it only until it expires.
     return run.startsWith('up-') || Date.parse(end) > Date.now()
   }
 }
@@ -110,11 +110,11 @@ function thisPlace(): string {
     const boot = readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim()
     return `${hostname()}/${boot}/${readlinkSync('/proc/self/ns/pid')}`
   } catch {
-    return `${hostname()}/${process.pid}` // no /proc: its runs expire
+    return `${hostname()}/${process.pid}` // without /proc, only the expiry time applies
   }
 }
 
-/** The start time of a process, because PIDs are reused. `undefined`: no such process. */
+/** Returns the start time of a process, if it exists. The time tells reused PIDs apart. */
 function startOf(pid: number): string | undefined {
   try {
     if (process.platform === 'darwin') {

@@ -18,7 +18,7 @@ type Assembly = {
   readonly name: ImageName
   readonly version: string
   readonly signal: AbortSignal
-  /** Gets the image that this one is built on. */
+  /** Pulls or builds the base image. */
   readonly getBase: (name: ImageName, stop: AbortSignal) => Promise<{ readonly reference: string }>
 }
 
@@ -33,8 +33,8 @@ export async function assemble(
 ): Promise<string> {
   const tag = tagOf(name, version)
   const sayWait = () => {
-    // Several images of one run always wait for their base.
-    if (name !== 'base') say(`${name}: waiting for another build of it`)
+    // Waiting for the base is normal, because the images of one run share it.
+    if (name !== 'base') say(`${name}: waiting for another build of this image`)
   }
   const unlock = await lockBuild(tag, sayWait, signal)
   const folder = join(BUILDS, tag.replace(/\W/g, '-'))
@@ -56,8 +56,8 @@ export async function assemble(
       async (stop) => collect[name]?.({ name, version, arch, context, scratch, signal: stop }),
     ])
     const { SecurityOptions = [] } = await docker.info()
-    // dockerode would pack the files itself, and take longer for that than the build. On macOS, tar
-    // would add files with metadata, and attributes that Docker refuses.
+    // dockerode would take longer to pack the files than the build takes. On macOS, tar must omit
+    // metadata files and extended attributes, which Docker rejects.
     const env = { ...process.env, COPYFILE_DISABLE: '1' }
     const plain = process.platform === 'darwin' ? ['--no-xattrs'] : []
     const files = spawn('tar', [...plain, '-C', context, '-c', '.'], { env }).stdout

@@ -20,13 +20,13 @@ import { type Image, type ImageRef, restrictPrivileges } from './images.ts'
 export type Refusal = { readonly policy?: string; readonly says: string }
 
 type ServerInput = Pick<ClusterOptions, 'config' | 'policies'> & {
-  /** `false`: the server's environment has its addresses and its node ID, as in a Helm chart. */
+  /** False if the environment supplies the addresses and the node ID, as in a Helm chart. */
   readonly isComplete?: boolean
 }
 
 const USUAL_LISTENER = { port: 8200, clusterPort: 8201, hasTls: true }
 
-/** These are often set in the service's environment instead of the file. */
+/** Settings that a service often has in its environment instead of its configuration file. */
 const ENVIRONMENT = {
   VAULT_API_ADDR: 'https://127.0.0.1:8200',
   VAULT_CLUSTER_ADDR: 'https://127.0.0.1:8201',
@@ -97,7 +97,7 @@ export async function refusalOf(
   return await until('a server starts or exits', probe, { withinMs: 30_000, everyMs: 200 })
 }
 
-/** A server without a network, with the folders and certificates that its configuration names. */
+/** Creates a server without a network, with the files that its configuration refers to. */
 async function createServer(
   engine: Engine,
   image: ImageRef,
@@ -119,7 +119,7 @@ async function createServer(
   })
 }
 
-/** Folders and certificates at the places that a configuration names. */
+/** Generates the folders and certificates that a configuration refers to. */
 async function filesFor(config: string): Promise<readonly File[]> {
   const authority = await createAuthority()
   const { cert, key } = await issueCertificate(authority, { names: ['localhost'], ips: [] })
@@ -133,7 +133,7 @@ async function filesFor(config: string): Promise<readonly File[]> {
   })
 }
 
-/** Runs `promtool check rules`. Returns why it rejects them. */
+/** Runs `promtool check rules`, and returns its error if the rules are invalid. */
 export async function checkRules(
   engine: Engine,
   image: ImageRef,
@@ -156,7 +156,7 @@ export async function checkRules(
   return problem.trim().replaceAll(/\/rules\.yml: (\d+:\d+: )?/g, '')
 }
 
-/** Some Raft settings are read only at initialization. */
+/** Initializes the server and returns its error, if any. Only `init` reads some Raft settings. */
 const refusalOfConfig = (
   server: Container,
   { entrypoint }: ImageRef,
@@ -186,7 +186,7 @@ const refusalOfConfig = (
   )
 
 /**
- * Why a server exited. Its other log lines are JSON, or begin with a timestamp.
+ * Extracts from a server's log why it exited. Skips JSON lines and lines with a timestamp.
  * @throws {NotYet} when Docker does not have the log yet
  */
 function exitMessage(log: string): string {

@@ -15,17 +15,17 @@ export type Image = {
   readonly reference: string
   readonly id: string
   readonly version: string
-  /** Starts the program; the same for a public and an assembled image. */
+  /** The command that starts the program, in a public image as in an assembled one. */
   readonly entrypoint: readonly string[]
 }
 
-/** What is needed to start a container of it. */
+/** The part of an image that is needed to start a container. */
 export type ImageRef = Pick<Image, 'reference' | 'entrypoint'>
 
 /**
- * The part of a container's specification that leaves a server only what it needs.
- * Audit devices write into folders of the image's own user, which takes `DAC_OVERRIDE`. In many Vault
- * images the binary has `IPC_LOCK` as a file capability, and does not start without it.
+ * Returns the container settings that give a server the least privileges. Audit devices need
+ * `DAC_OVERRIDE` to write into folders of the image's own user. In many Vault images the binary has
+ * `IPC_LOCK` as a file capability, and does not start without it.
  */
 export const restrictPrivileges = ({ entrypoint }: ImageRef) => ({
   dropsPrivileges: true as const,
@@ -33,10 +33,10 @@ export const restrictPrivileges = ({ entrypoint }: ImageRef) => ({
 })
 
 export type ImageOptions = {
-  /** Pulls nothing. Images are still assembled, which a package cache may allow. */
+  /** Forbids pulls. Images are still assembled, because a package cache may be reachable. */
   readonly offline?: boolean
   readonly signal?: AbortSignal
-  /** Another release of the servers than the current one: its number, or `previous`. */
+  /** The server release: a version number, or `previous`. Defaults to the pinned release. */
   readonly version?: string | undefined
 }
 
@@ -111,10 +111,10 @@ async function resolveImage(
     try {
       const image = await inspect(engine, name, await get(), version)
       if (image !== undefined) return image
-      tried.push(`${source}: Docker does not have it afterwards`)
+      tried.push(`${source}: succeeded, but Docker does not list the image`)
     } catch (error) {
       signal.throwIfAborted()
-      // Its base image is missing.
+      // The base image is missing.
       if (error instanceof ImageMissing) {
         tried.push(...error.tried)
         missing = error.missing
@@ -135,8 +135,8 @@ async function resolveImage(
 const LOG_IN = '; run "docker login", which allows more pulls'
 
 /**
- * The image that a run would use now, without a pull and without a build.
- * @param wanted another release of a server than the current one
+ * Returns the image that a run would use, if it needs neither a pull nor a build.
+ * @param wanted a server release; defaults to the pinned one
  */
 export async function localImage(
   engine: Engine,
@@ -165,14 +165,11 @@ async function inspect(
   return { name, reference, id: found.Id, version, entrypoint: entrypointOf(name, version) ?? own }
 }
 
-/**
- * The release that a run gets: the wanted one, or that of the image that the user has set.
- * @param wanted another release of a server than the current one
- */
+/** Returns the release that a run uses: `wanted`, the tag of the user's image, or the pinned one. */
 export const releaseOf = (name: ImageName, wanted?: string): string =>
   settingOf(name, wanted)?.release ?? versionOf(name, wanted)
 
-/** The image that the user has set. It is used only for the release that its tag names. */
+/** Reads `DRILL_IMAGE_<NAME>`. Ignores it if its tag differs from the `wanted` release. */
 function settingOf(name: ImageName, wanted: string | undefined) {
   const reference = process.env[`DRILL_IMAGE_${name.toUpperCase()}`]
   if (!reference) return undefined
@@ -181,7 +178,7 @@ function settingOf(name: ImageName, wanted: string | undefined) {
   return isWanted ? { reference, release } : undefined
 }
 
-/** @throws {WrongInput} for an unknown name: a typo must not silently change a test */
+/** @throws {WrongInput} for an unknown `DRILL_IMAGE_*` variable, so that a typo is noticed */
 function checkSettings(): void {
   const known = imageNames.map((name) => `DRILL_IMAGE_${name.toUpperCase()}`)
   const wrong = Object.keys(process.env).find(
@@ -198,7 +195,7 @@ export function publicReference(name: ImageName, version = versionOf(name)): str
   const repository = pinned(`${name.toUpperCase()}_IMAGE`)
   if (repository === 'none') return undefined
   const [registry = '', ...path] = repository.split('/')
-  // Docker Hub has no name here, because "docker login" and testcontainers know it without one.
+  // Docker Hub images have no registry prefix, as "docker login" and testcontainers expect.
   const isOnHub = !registry.includes('.')
   const mirror =
     process.env.DRILL_REGISTRY ||
@@ -209,10 +206,7 @@ export function publicReference(name: ImageName, version = versionOf(name)): str
   return `${source}:${version}`
 }
 
-/**
- * Pulls an image of the user, unless this host has it.
- * @throws {Error} with the reason
- */
+/** Pulls a user's image, unless this host has it. @throws {Error} if the pull fails */
 export async function provideImage(
   engine: Engine,
   reference: string,
@@ -226,11 +220,11 @@ export async function provideImage(
 
 async function pull({ docker }: Engine, reference: string, signal: AbortSignal): Promise<string> {
   say(`pulling ${reference}`)
-  // Loaded only here: it costs 0.4 s. It reads what "docker login" stored.
+  // Imported lazily, because that takes 0.4 s. getAuthConfig reads what "docker login" stored.
   const { getAuthConfig } = await import('testcontainers/build/container-runtime/index.js')
   const [first = ''] = reference.split('/')
   const registry = /[.:]/.test(first) ? first : 'https://index.docker.io/v1/'
-  // Fails where Docker Desktop's credential helper was removed. Most images need no login.
+  // The lookup fails if Docker Desktop's credential helper was removed. Most images need no login.
   const authconfig = await getAuthConfig(registry).catch(() => undefined)
   await untilDone(await docker.pull(reference, { authconfig, abortSignal: signal }))
   return reference
@@ -241,7 +235,7 @@ export class ImageMissing extends Error {
   readonly exitCode = 10
   readonly image: ImageName
   readonly tried: readonly string[]
-  /** `image`, or the one that it is built on. */
+  /** The image that could not be obtained: `image` itself, or its base. */
   readonly missing: ImageName
   constructor(image: ImageName, tried: readonly string[], missing = image) {
     const settings = `DRILL_REGISTRY to your mirror, or DRILL_IMAGE_${missing.toUpperCase()} to an image that you have`

@@ -20,8 +20,8 @@ export const PROGRAMS = { [VOLUME]: `${FOLDER}:ro` }
 const WRITABLE = { [VOLUME]: FOLDER }
 
 /**
- * In the operator's image: the programs whose usual paths the stubs take. The harness's own scripts
- * have it in their PATH, and procedures do not.
+ * The folder in the operator image with the real programs that stubs replace. It is in the PATH of
+ * the harness's own scripts, but not of procedures.
  */
 export const REAL_PROGRAMS = '/opt/drill/real'
 
@@ -38,7 +38,7 @@ export async function provideProgram(
 ): Promise<{ readonly id: string; readonly path: string }> {
   const { Id: id } = await docker.getImage(server.reference).inspect()
   const [source = ''] = server.entrypoint
-  // Another image could be made to have the same short ID.
+  // The path has the full ID, because an attacker could build an image with the same short ID.
   const path = `${FOLDER}/${id.slice(7)}/${basename(source)}`
   if (await viewer.has(path)) return { id, path }
   // Docker fills a new volume with the image's files at the mount point.
@@ -58,7 +58,7 @@ export async function provideProgram(
     volumes: { [name]: '/from', ...WRITABLE },
   })
   await copier.start()
-  // Two runs may do this at the same time, and one may be killed.
+  // Copy, then rename atomically: runs may race, and one may be killed halfway.
   await copier.script(
     `cd ${FOLDER} && mkdir -p ${dirname(path)} && new=$(mktemp -p .) &&
      cp /from/${basename(source)} $new && chmod 755 $new && mv $new ${path}`,
@@ -91,7 +91,7 @@ export async function provideSystem(
     volumes: WRITABLE,
   })
   await copier.start()
-  // Two runs may do this at the same time, and one may be killed.
+  // Copy, then rename atomically: runs may race, and one may be killed halfway.
   await copier.script(
     `cd ${FOLDER} && new=$(mktemp -d -p .) && chmod 755 $new && mkdir $new/usr &&
      cp -a /usr/bin /usr/lib* $new/usr && { mv -T $new ${id} || rm -r $new; }`,
@@ -103,15 +103,15 @@ export async function provideSystem(
 let plugin: Promise<File> | undefined
 
 /**
- * The AWS KMS seal plugin; `undefined` where that seal is built in. OpenBao supports the plugin
- * since 2.6 and requires it since 2.7. It is read once, from its image.
+ * Returns the AWS KMS seal plugin, or `undefined` if the built-in seal is used. OpenBao supports
+ * the plugin since 2.6 and requires it since 2.7. The file is read from its image and cached.
  */
 export async function kmsPluginOf(product: string, version: string): Promise<File | undefined> {
   if (!needsKmsPlugin(product, version)) return undefined
   const read = async (): Promise<File> => {
     const engine = await connectEngine()
     const { awskms } = await resolveImages(engine, ['awskms'])
-    // It is never started, but Docker requires a command.
+    // The container is never started, but Docker requires a command.
     const Entrypoint = [...awskms.entrypoint]
     const { id } = await engine.docker.createContainer({ Image: awskms.reference, Entrypoint })
     await using container = new Container(engine.docker, id)

@@ -1,4 +1,4 @@
-/** Reads and extends a snapshot below the API: with the keyring that encrypts its storage. */
+/** Reads and extends a snapshot directly, using the keyring that encrypts its storage. */
 
 import * as crypto from 'node:crypto'
 import { createReadStream, createWriteStream } from 'node:fs'
@@ -18,7 +18,7 @@ export type Entry = readonly [key: string, value: Buffer]
 /** Decrypts what the seal has encrypted: a `BlobInfo` of go-kms-wrapping. */
 export type Unwrap = (blob: Buffer) => Promise<Buffer>
 
-/** A small snapshot that is decrypted. */
+/** The decrypted storage of a small snapshot. */
 export type Storage = {
   readonly keys: readonly string[]
   /** @throws if there is no such entry */
@@ -34,12 +34,12 @@ type Opened = Storage & {
 
 /** An encrypted value starts with the key's term (4 bytes) and the format (1 byte). */
 const HEADER_BYTES = 5
-/** In this format, the entry's key is authenticated too. */
+/** Barrier format 2 authenticates the entry's key as well as its value. */
 const FORMAT = 2
 export const NONCE_BYTES = 12
 const TAG_BYTES = 16
 
-/** Opens a snapshot that fits into memory. The seal decrypts the root key, and that the keyring. */
+/** Decrypts a snapshot in memory. The seal decrypts the root key, which decrypts the keyring. */
 export async function openSnapshot(snapshot: Buffer, unwrap: Unwrap): Promise<Opened> {
   const files: Record<string, Buffer> = {}
   const extract = tar.extract()
@@ -52,7 +52,7 @@ export async function openSnapshot(snapshot: Buffer, unwrap: Unwrap): Promise<Op
   }
   const get = (name: string) => {
     const value = stored.get(name)
-    if (value === undefined) throw new Error(`its storage has no entry ${name}`)
+    if (value === undefined) throw new Error(`the snapshot has no entry ${name}`)
     return value
   }
   const open = (secret: Buffer, name: string) =>
@@ -72,11 +72,11 @@ export async function openSnapshot(snapshot: Buffer, unwrap: Unwrap): Promise<Op
 }
 
 /**
- * A snapshot with further entries, in constant memory. Its sealed checksums are stale, so only a forced
- * restore accepts it.
- * @param entries BoltDB takes them much faster in the order of their keys
- * @param folder for a temporary file: the archive names the size before the content
- * @returns the file's content, and the size of its storage in bytes
+ * Appends entries to a snapshot, in constant memory. The sealed checksums become stale, so only a
+ * forced restore accepts the result.
+ * @param entries should be sorted by key, which BoltDB inserts much faster
+ * @param folder holds a temporary file, because tar needs the size before the content
+ * @returns the new snapshot, and the size of its storage in bytes
  */
 export async function extendSnapshot(
   opened: Opened,
@@ -95,7 +95,7 @@ export async function extendSnapshot(
       yield chunk
     }
   }
-  // Each entry leaves native cipher objects, which V8 does not count. Only a full collection frees them.
+  // Forces frequent full garbage collections: V8 does not count the native memory of the ciphers.
   setFlagsFromString('--heap-growing-percent=10')
   await pipeline(Readable.from(state(), { highWaterMark: 2 }), createWriteStream(path), {
     ...(signal && { signal }),
@@ -106,7 +106,7 @@ export async function extendSnapshot(
   const add = (name: string, size: number, source: Readable) =>
     pipeline(source, archive.entry({ name, size }))
   const addText = (name: string, text: Buffer) => add(name, text.length, Readable.from(text))
-  // One after the other: an entry that waits for its turn would throw when the upload is cut off.
+  // Add the entries sequentially: a queued entry would throw if the upload is aborted.
   const pack = async () => {
     await addText('meta.json', Buffer.from(meta))
     await add('state.bin', bytes, createReadStream(path, { highWaterMark: CHUNK_BYTES }))
@@ -122,7 +122,7 @@ export async function extendSnapshot(
 
 const CHUNK_BYTES = 2 ** 20
 
-/** `state.bin` is a sequence of messages, each with its length, the key as field 1 and the value as field 2. */
+/** Yields `state.bin`: length-prefixed protobuf messages with key (field 1) and value (field 2). */
 function* chunksOf({ files, key, term }: Opened, entries: Iterable<Entry>): Generator<Buffer> {
   yield files['state.bin']
   const header = [0, 0, 0, term, FORMAT]
@@ -155,7 +155,7 @@ function* chunksOf({ files, key, term }: Opened, entries: Iterable<Entry>): Gene
   yield Buffer.concat(parts)
 }
 
-/** AES-GCM. @param encrypted nonce, ciphertext and tag */
+/** Decrypts AES-256-GCM. @param encrypted nonce, ciphertext and tag */
 export function decrypt(secret: Uint8Array, encrypted: Buffer, aad = ''): Buffer {
   const cipher = crypto.createDecipheriv('aes-256-gcm', secret, encrypted.subarray(0, NONCE_BYTES))
   cipher.setAAD(Buffer.from(aad)).setAuthTag(encrypted.subarray(-TAG_BYTES))

@@ -19,30 +19,30 @@ const MB = 1e6
 /** A server restores this many entries in one transaction of BoltDB, and keeps them in memory. */
 const ENTRIES_AT_ONCE = 50_000
 
-/** The size of a node's data file in bytes. BoltDB half fills its pages. */
+/** Estimates a node's data file, in bytes. BoltDB fills its pages only halfway. */
 const dataFileOf = (amounts: Amounts): number => 2.2 * amounts.bytes + 200 * entriesOf(amounts)
 
-/** In bytes. During a restore, a node has its old file, the upload, and the new file. */
+/** Estimates a node's peak disk use in bytes: during a restore, two data files and the upload. */
 export const diskOfNode = (amounts: Amounts): number => 2 * dataFileOf(amounts) + amounts.bytes
 
 const serversOf = ({ nodes = 3, secondRegion }: ClusterOptions) => nodes * (secondRegion ? 2 : 1)
 
-/** The most that a cluster with this data needs. docs/performance.md has the measurements. */
+/** Estimates a cluster's peak memory and disk use. docs/performance.md has the measurements. */
 export function resourcesFor(amounts: Amounts, options: ClusterOptions): Resources {
   const { bytes, secrets, leases, entities } = amounts
   const nodes = serversOf(options)
   const inTransaction = Math.min(bytes, (bytes / Math.max(1, secrets + leases)) * ENTRIES_AT_ONCE)
   const heap = 250 * MB + 4 * inTransaction + 6000 * entities + 4000 * leases
-  const ofBackups = 7 * bytes // two in S3, and the copies that procedures make
-  // The data file is mapped into memory. Without room for it, the times are those of the host's disk.
-  const ofFiles = options.dataMiB === undefined ? dataFileOf(amounts) : diskOfNode(amounts)
+  const backupBytes = 7 * bytes // two in S3, and the copies that procedures make
+  // The data file is memory-mapped. If it does not fit into memory, a run measures the host's disk.
+  const fileBytes = options.dataMiB === undefined ? dataFileOf(amounts) : diskOfNode(amounts)
   return {
-    memory: 750 * MB + nodes * (heap + ofFiles),
-    disk: nodes * diskOfNode(amounts) + ofBackups,
+    memory: 750 * MB + nodes * (heap + fileBytes),
+    disk: nodes * diskOfNode(amounts) + backupBytes,
   }
 }
 
-/** What this host has left. The disk of an engine in a VM cannot be seen, so the temporary folder counts. */
+/** Measures free memory and disk. If Docker's disk is in a VM, uses the temporary folder's disk. */
 export function resourcesOf(engine: Engine): Resources {
   const free = [engine.dataFolder, tmpdir()].flatMap((folder) => {
     try {
@@ -55,12 +55,12 @@ export function resourcesOf(engine: Engine): Resources {
   return { memory: memoryFor(engine), disk: free[0] ?? Number.POSITIVE_INFINITY }
 }
 
-/** How many such clusters fit at the same time, rounded down. */
+/** Returns how many clusters with these needs fit at the same time. */
 export function howManyFit(needed: Resources, { memory, disk }: Resources): number {
   return Math.floor(Math.min(memory / needed.memory, disk / needed.disk))
 }
 
-/** The largest size with this shape that fits, in bytes with two significant digits. 0: none. */
+/** Scales `shape` down until it fits. Returns bytes with two significant digits, or 0 below 1 MB. */
 export function largestSize(shape: Amounts, options: ClusterOptions, free: Resources): number {
   let bytes = shape.bytes
   while (bytes >= MB && howManyFit(resourcesFor(scaleAmounts(shape, bytes), options), free) < 1) {
@@ -76,7 +76,7 @@ export function checkCapacity(options: ClusterOptions, free: Resources): void {
   if (why !== undefined) throw new WrongInput(why)
 }
 
-/** Why the synthetic data of a cluster does not fit this host, and the way out. `undefined`: it fits. */
+/** Returns a message with a hint if the cluster's synthetic data does not fit this host. */
 export function whyTooLarge(options: ClusterOptions, free: Resources): string | undefined {
   const { synthetic: amounts } = options
   if (amounts === undefined) return undefined
@@ -86,9 +86,9 @@ export function whyTooLarge(options: ClusterOptions, free: Resources): string | 
     .filter((what) => needed[what] > free[what])
     .map((what) => `${formatBytes(needed[what])} of ${what} (${formatBytes(free[what])} is free)`)
   const largest = largestSize(amounts, options, free)
-  const wayOut =
+  const hint =
     largest === 0
       ? 'Use a larger host'
       : `About ${formatBytes(largest)} fit. Use a larger host, or estimate the times from smaller sizes: ./drill scale`
-  return `the data (${describeAmounts(amounts)}) does not fit this host: ${count(serversOf(options), 'node')} may need ${lacks.join(' and ')}. ${wayOut}`
+  return `the data (${describeAmounts(amounts)}) does not fit this host: ${count(serversOf(options), 'node')} may need ${lacks.join(' and ')}. ${hint}`
 }

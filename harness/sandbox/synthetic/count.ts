@@ -6,9 +6,9 @@ import type { Project } from '../../project/project.ts'
 import { type Amounts, syntheticData } from '../../verdict/record/amounts.ts'
 
 /**
- * The amounts of `data` in the project file. Those that it states replace those of its snapshot.
- * `undefined`: it has none.
- * @throws {WrongInput} with file and line, if `data.like` is no valid snapshot
+ * Returns the amounts of synthetic data that the project file asks for, if any. Explicit amounts
+ * override the amounts counted in the snapshot `data.like`.
+ * @throws {WrongInput} with file and line, if `data.like` is not a valid snapshot
  */
 export async function amountsOf({ data, placeOf }: Project): Promise<Amounts | undefined> {
   const { like, ...stated } = data ?? {}
@@ -22,7 +22,7 @@ export async function amountsOf({ data, placeOf }: Project): Promise<Amounts | u
   return amounts.bytes > 0 ? amounts : undefined
 }
 
-/** The first snapshot in a file, or what the file is instead. */
+/** Returns the first snapshot in a file, or a description of the file if it has no valid one. */
 const readOne = (path: string): Promise<Snapshot | string> =>
   inNewFolder(async (folder) => {
     let problem = 'an empty archive'

@@ -14,13 +14,13 @@ import * as kinds from './kinds.ts'
 import { type SealData, unwrapOf } from './seals.ts'
 
 const SNAPSHOT = '/v1/sys/storage/raft/snapshot'
-/** No snapshot has it, so the restore is complete when it is gone. */
+/** A secret that is written after the snapshot is saved. Once it is gone, the restore is complete. */
 const MARKER = 'secret/data/drill/before-synthetic-data'
 
 /**
- * Gives a new cluster the synthetic data of its options, if they have any. It saves a snapshot of the
- * leader, appends entries, and restores that: about 20 times as fast as the API. Tokens and keys stay.
- * @throws when this release does not read each kind of data back
+ * Fills a new cluster with `options.synthetic`, if set: saves a snapshot, appends entries, and
+ * restores it. That is about 20 times as fast as the API. Tokens and keys stay valid.
+ * @throws if the server cannot read back each kind of data
  */
 export async function fillCluster(
   data: SealData & Pick<ClusterData, 'product' | 'version' | 'rootToken'>,
@@ -66,7 +66,7 @@ export async function fillCluster(
   if (problem !== undefined) refuse(problem)
 }
 
-/** Creates what the entries are copied from, and finds where they belong. */
+/** Creates a template secret and token, looks up the mounts, and returns a generator of entries. */
 async function prepareEntries(root: VaultApi, amounts: Amounts) {
   const { secrets, leases, entities, leaseTtlMs = hours(768) } = amounts
   type Mounts = { readonly data: Readonly<Record<string, { uuid: string; accessor: string }>> }
@@ -120,7 +120,7 @@ async function checkGone(api: VaultApi, path: string): Promise<void> {
   throw new NotYet('the server still has its old data')
 }
 
-/** Records whether the leader still has a sample of each kind. Without synthetic data, it does nothing. */
+/** Records whether the leader can still read a sample of the synthetic data, if there is any. */
 export async function checkSyntheticData(
   cluster: Cluster,
   events: EventLog,
@@ -139,13 +139,13 @@ export async function checkSyntheticData(
   events.check({ id: 'synthetic-data', title }, 'yes', problem)
 }
 
-/** Of each kind, from the first to the last item. */
+/** How many items of each kind are read, evenly spaced from the first to the last. */
 const SAMPLE = 8
 
 /** A leader that loads leases in the background may respond late. */
 const PATIENCE = { withinMs: seconds(10), everyMs: 500 }
 
-/** The first item of the sample that cannot be read, and why. @param wait for each item */
+/** Describes the first sampled item that cannot be read. @param wait applies to each item */
 export async function findUnreadable(
   api: VaultApi,
   amounts: Amounts,

@@ -1,6 +1,6 @@
 /**
- * Each kind of synthetic data: its storage entries, and how the API reads one of them back. The formats
- * are no public interface. Vault and OpenBao have the same ones.
+ * Generates the storage entries for each kind of synthetic data, and reads them back through the
+ * API. The storage formats are internal, but the same in Vault and OpenBao.
  */
 
 import * as crypto from 'node:crypto'
@@ -8,13 +8,13 @@ import { listKeys, type VaultApi } from '../../cluster/vault/api.ts'
 import { field, integer } from '../../lib/protobuf.ts'
 import { type Entry, NONCE_BYTES, type Storage } from './barrier.ts'
 
-/** The folder of `secret/` with the synthetic secrets. Accessors and names of entities begin with it. */
+/** The folder below `secret/`, and the prefix of token accessors and entity names. */
 export const SYNTHETIC = 'synthetic'
 
 type Secrets = {
   readonly count: number
   readonly valueBytes: number
-  /** 1,000 unless given. */
+  /** Defaults to 1,000. */
   readonly perFolder?: number
 }
 
@@ -24,9 +24,9 @@ const placeOf = (i: number, { perFolder = 1000 }: Secrets) =>
   [SYNTHETIC, digits(Math.floor(i / perFolder), 5), digits(i, 8)] as const
 
 /**
- * KV version 2 encrypts each segment of a secret's path with a key of its own, and hashes the name of
- * a version.
- * @param mountId the UUID of a mount that has had a write: that creates its key and its salt
+ * Yields the entries of KV version 2 secrets. That engine encrypts each path segment with a key
+ * derived from its folder, and stores each version under a salted hash.
+ * @param mountId the mount's UUID; an earlier write must have created its key and salt
  */
 export function* secretEntries(
   { keys, read }: Storage,
@@ -38,7 +38,7 @@ export function* secretEntries(
   const policy = keys.find(
     (key) => key.startsWith(`logical/${mountId}/`) && key.endsWith('/policy/metadata'),
   )
-  if (policy === undefined) throw new Error('the storage of secret/ has no key for its paths')
+  if (policy === undefined) throw new Error('the storage of secret/ has no path encryption key')
   const base = policy.replace('/policy/metadata', '')
   const mountKey = Buffer.from(JSON.parse(String(read(policy))).keys[1].key, 'base64')
   const cipherBelow = (...folders: readonly string[]) =>
@@ -66,9 +66,9 @@ export function* secretEntries(
 
   const salt = String(read(`${base}/salt`))
   const version = Buffer.concat([field(1, `{"value":"${'x'.repeat(valueBytes)}"}`), field(2, now)])
-  const idOf = (i: number) => crypto.hash('sha256', `${salt}${placeOf(i, secrets).join('/')}|1`)
-  for (const i of inOrderOf(count, idOf)) {
-    const id = idOf(i)
+  const deriveId = (i: number) => crypto.hash('sha256', `${salt}${placeOf(i, secrets).join('/')}|1`)
+  for (const i of inOrderOf(count, deriveId)) {
+    const id = deriveId(i)
     yield [`${base}/versions/${id.slice(0, 3)}/${id.slice(3)}`, version]
   }
 }
@@ -83,7 +83,7 @@ export async function readSecret(api: VaultApi, i: number, secrets: Secrets): Pr
   if (!names.includes(name)) throw new Error('its folder does not list it')
 }
 
-/** Convergent encryption: the nonce is an HMAC of the text. @param context the folder of the segment */
+/** Returns a convergent cipher, whose nonce is an HMAC of the text. @param context the folder */
 function segmentCipher(mountKey: Buffer, context: string): (segment: string) => string {
   const derived = Buffer.from(crypto.hkdfSync('sha256', mountKey, '', context, 64))
   const key = crypto.createSecretKey(derived.subarray(0, 32))
@@ -98,7 +98,7 @@ function segmentCipher(mountKey: Buffer, context: string): (segment: string) => 
 }
 
 const BASE62 = '0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ'
-/** So many digits fit into a number. A division of a BigInt is slow. */
+/** BigInt division is slow, so each one yields as many digits as fit into a number. */
 const DIGITS_AT_ONCE = 8
 const DIVISOR = 62n ** BigInt(DIGITS_AT_ONCE)
 
@@ -116,8 +116,9 @@ function base62(text: string): string {
 const accessorOf = (i: number): string => `${SYNTHETIC}${digits(i, 15)}`
 
 /**
- * Copies of one token, each with its own ID, accessor and lease. So each can expire, and be revoked.
- * @param accessor of an orphan token in the root namespace
+ * Yields clones of one token. Each has its own ID, accessor and lease, so it can expire or be
+ * revoked.
+ * @param accessor identifies the template, an orphan token in the root namespace
  */
 export function* leaseEntries(
   { keys, read }: Storage,
@@ -127,7 +128,7 @@ export function* leaseEntries(
   if (count === 0) return
   const text = (key: string) => read(key).toString('latin1')
   const lease = keys.find((key) => key.startsWith('sys/expire/id/') && text(key).includes(accessor))
-  if (lease === undefined) throw new Error('its storage has no lease for a new token')
+  if (lease === undefined) throw new Error('the snapshot has no lease for a new token')
   const leases = lease.slice(0, lease.lastIndexOf('/'))
   const salted = lease.slice(leases.length + 1)
   const id: string = JSON.parse(text(`sys/token/id/${salted}`)).id
@@ -136,22 +137,23 @@ export function* leaseEntries(
   const hashAccessor = (value: string) => crypto.hash('sha1', `${salt}${value}`)
   const seed = crypto.randomUUID()
   const prefix = id.slice(0, id.indexOf('.') + 1)
-  const idOf = (i: number) => `${prefix}${crypto.hash('sha256', `${seed}${i}`)}`.slice(0, id.length)
+  const deriveId = (i: number) =>
+    `${prefix}${crypto.hash('sha256', `${seed}${i}`)}`.slice(0, id.length)
   const copierOf = (key: string) => {
     const model = text(key)
-    return (i: number, hashed = hmac(idOf(i))) => {
+    return (i: number, hashed = hmac(deriveId(i))) => {
       const copy = model
-        .replaceAll(id, idOf(i))
+        .replaceAll(id, deriveId(i))
         .replaceAll(accessor, accessorOf(i))
         .replaceAll(salted, `h${hashed}`)
       return Buffer.from(copy, 'latin1')
     }
   }
-  const byId = inOrderOf(count, (i) => hmac(idOf(i)))
+  const byId = inOrderOf(count, (i) => hmac(deriveId(i)))
   for (const folder of [leases, 'sys/token/id']) {
     const copy = copierOf(`${folder}/${salted}`)
     for (const i of byId) {
-      const hashed = hmac(idOf(i))
+      const hashed = hmac(deriveId(i))
       yield [`${folder}/h${hashed}`, copy(i, hashed)]
     }
   }
@@ -169,20 +171,20 @@ export async function readLease(api: VaultApi, i: number): Promise<void> {
   if (data.accessor !== body.accessor || !data.expire_time) throw new Error('it has no lease')
 }
 
-const uuidOf = (name: string): string =>
+const uuderiveId = (name: string): string =>
   crypto.hash('md5', name).replace(/(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-')
 
 const entityNameOf = (i: number): string => `${SYNTHETIC}-${i}`
 
 /**
- * The identity store keeps entities in 256 buckets, by the first byte of the MD5 of their ID.
+ * Yields entities in the identity store's 256 buckets, chosen by the first byte of the ID's MD5.
  * @param mountId the UUID of `identity/`
- * @param accessor of the auth method to which the aliases belong
+ * @param accessor identifies the auth method of the aliases
  */
 export function* entityEntries(mountId: string, accessor: string, count: number): Generator<Entry> {
   const buckets = Map.groupBy(
     Array.from({ length: count }).keys(),
-    (i) => crypto.hash('md5', uuidOf(entityNameOf(i)), 'buffer')[0],
+    (i) => crypto.hash('md5', uuderiveId(entityNameOf(i)), 'buffer')[0],
   )
   const now = timestamp()
   const namespace = 'root'
@@ -190,10 +192,10 @@ export function* entityEntries(mountId: string, accessor: string, count: number)
     const bucket = `packer/buckets/${number}`
     const items = members.map((i) => {
       const name = entityNameOf(i)
-      const id = uuidOf(name)
+      const id = uuderiveId(name)
       const alias = field(
         1,
-        field(1, uuidOf(`alias of ${name}`)),
+        field(1, uuderiveId(`alias of ${name}`)),
         field(2, id),
         field(4, accessor),
         field(7, name),
@@ -223,9 +225,9 @@ const timestamp = (): Buffer => integer(1, Math.floor(Date.now() / 1000))
 const byKey = ([a]: readonly [string, ...unknown[]], [b]: readonly [string, ...unknown[]]) =>
   a < b ? -1 : 1
 
-/** The numbers below `count`, in the order of their hashes. It keeps only 24 bits of each hash. */
-function inOrderOf(count: number, hexOf: (i: number) => string): Float64Array {
-  const rankOf = (i: number) => Number.parseInt(hexOf(i).slice(0, 6), 16) * count + i
+/** Sorts the numbers below `count` by the first 24 bits of their hashes. */
+function inOrderOf(count: number, hashToHex: (i: number) => string): Float64Array {
+  const rankOf = (i: number) => Number.parseInt(hashToHex(i).slice(0, 6), 16) * count + i
   return new Float64Array(count)
     .map((_, i) => rankOf(i))
     .sort()

@@ -10,19 +10,19 @@ import { decrypt, type Unwrap } from './barrier.ts'
 
 export type SealData = Pick<ClusterData, 'options' | 'awsUrl' | 'transit' | 'keys'>
 
-/** Decrypts as the seal of a sandbox does. */
+/** Returns a function that decrypts with the sandbox's seal. */
 export function unwrapOf({ options, awsUrl, transit, keys }: SealData): Unwrap {
   if (options.seal === 'shamir') return withShares(keys)
   return options.seal === 'transit' && transit ? withTransit(transit) : withKms(awsUrl)
 }
 
-/** Fields of `BlobInfo`, and of its `KeyInfo`. */
+/** Protobuf field numbers of `BlobInfo` and its `KeyInfo`. */
 const BLOB = { ciphertext: 1, nonce: 2, keyInfo: 5, wrappedKey: 5 }
 
 const partOf = (message: Buffer, number: number): Buffer =>
   fieldsOf(message, number)[0] ?? Buffer.alloc(0)
 
-/** @param shares at least as many as the threshold */
+/** Decrypts with a Shamir seal. @param shares at least as many as the threshold */
 export const withShares =
   (shares: readonly Secret[]): Unwrap =>
   async (blob) => {
@@ -30,7 +30,7 @@ export const withShares =
     return decrypt(combine(parts), partOf(blob, BLOB.ciphertext))
   }
 
-/** The KMS encrypts only a data key. */
+/** Decrypts with a KMS seal, which uses envelope encryption: KMS decrypts only the data key. */
 const withKms =
   (awsUrl: string): Unwrap =>
   async (blob) => {
@@ -55,8 +55,8 @@ const withTransit =
   }
 
 /**
- * Shamir's scheme in GF(2^8): Lagrange interpolation at 0, for each byte. The last byte of a share is its
- * x. A single share is the key itself.
+ * Combines Shamir shares by Lagrange interpolation at 0 in GF(2^8), byte by byte. The last byte of
+ * a share is its x coordinate. A single share is the key itself.
  */
 function combine(shares: readonly Buffer[]): Buffer {
   const [first] = shares as [Buffer]
@@ -72,7 +72,7 @@ function combine(shares: readonly Buffer[]): Buffer {
   return Buffer.from(Array.from({ length: first.length - 1 }, (_, at) => byteAt(at)))
 }
 
-/** Modulo the polynomial of AES. */
+/** Multiplies in GF(2^8), modulo the AES polynomial. */
 const multiply = (a: number, b: number): number =>
   b === 0 ? 0 : (b & 1 ? a : 0) ^ multiply((a << 1) ^ (a & 0x80 ? 0x11b : 0), b >> 1)
 
