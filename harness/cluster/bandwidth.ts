@@ -2,9 +2,9 @@ import { messageOf } from '../lib/until.ts'
 import type { Shell } from './shell.ts'
 
 /**
- * Limits all traffic of a host, in each direction. Parallel connections share the limit, as those of
- * `aws s3 cp` do on a real link. Idempotent.
- * @param shell with `NET_ADMIN` in the host's network namespace
+ * Limits the bandwidth of a host in each direction. Parallel connections share the limit, as on a
+ * real link. Idempotent.
+ * @param shell must have `NET_ADMIN` in the host's network namespace
  * @throws if the kernel cannot shape traffic
  */
 export async function limitBandwidth(
@@ -12,7 +12,7 @@ export async function limitBandwidth(
   bitsPerSecond: number,
 ): Promise<void> {
   await limitUploads(shell, bitsPerSecond)
-  // Only what leaves a device can be delayed. So incoming packets leave through an IFB device first.
+  // tc can shape only egress traffic, so incoming packets are redirected through an IFB device.
   await shape(
     shell,
     `ip link show incoming > /dev/null 2>&1 && exit
@@ -23,13 +23,13 @@ export async function limitBandwidth(
   )
 }
 
-/** As {@link limitBandwidth}, for outgoing traffic. */
+/** Like {@link limitBandwidth}, but limits only outgoing traffic. */
 export const limitUploads = (
   shell: Pick<Shell, 'script'>,
   bitsPerSecond: number,
 ): Promise<unknown> => shape(shell, `tc qdisc replace dev eth0 ${tokenBucket(bitsPerSecond)}`)
 
-/** The bucket holds a whole segment of TCP offloading, and at least 10 ms of traffic. */
+/** The burst size fits a whole offloaded TCP segment, and at least 10 ms of traffic. */
 const tokenBucket = (bitsPerSecond: number): string =>
   `root tbf rate ${bitsPerSecond}bit burst ${Math.max(2 ** 17, Math.round(bitsPerSecond / 800))} latency 100ms`
 

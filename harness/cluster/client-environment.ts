@@ -6,22 +6,22 @@ import type { Cluster } from './cluster.ts'
 
 type Variables = Readonly<Record<string, string>>
 
-/** OpenBao's clients prefer their own variables, which may lead to a real cluster. */
+/** OpenBao's clients prefer BAO_ADDR, so an inherited value could lead them to a real cluster. */
 const OF_ADDRESS = ['VAULT_ADDR', 'BAO_ADDR']
 const OF_CA = ['VAULT_CACERT', 'BAO_CACERT', 'NODE_EXTRA_CA_CERTS']
-/** These replace the trust store of a program, so their file has the public CAs too. */
+/** These variables replace a program's trust store, so their file includes the public CAs. */
 const OF_BUNDLE = ['CURL_CA_BUNDLE', 'REQUESTS_CA_BUNDLE', 'SSL_CERT_FILE']
 
-/** The names of all variables. A site without TLS has only the addresses. */
+/** All variables that are set for a client. Without TLS, only the addresses are set. */
 export const CLIENT_VARIABLES = [...OF_ADDRESS, ...OF_CA, ...OF_BUNDLE]
 
-/** The variables with which a container reaches the load balancer, and the files that they name. */
+/** Returns the variables and CA files that a container needs to reach the load balancer. */
 export const containerEnvironmentOf = (cluster: Cluster) =>
   environmentFor(cluster.need('applications').url, cluster, '/etc/vault-drill')
 
 /**
- * The variables with which a program on this host reaches the load balancer. They have no token.
- * @param folder gets the certificates
+ * Writes the CA files to `folder`, and returns the variables that a program on this host needs to
+ * reach the load balancer. No token is included.
  */
 export function writeHostEnvironment(cluster: Cluster, folder: string): Variables {
   const { host, port, ca } = cluster.endpoint('balancer')

@@ -1,12 +1,12 @@
 import { formatBytes } from '../lib/bytes.ts'
 
-/** BoltDB grows each of the two files of a server in steps of 16 MiB. */
+/** BoltDB grows both vault.db and raft.db in steps of 16 MiB. */
 const RESERVE_BYTES = 32 * 2 ** 20
 
 /**
- * Says that a node lacks the disk space to write `bytes` and keep running, or returns `undefined`.
- * A size that is not a number counts as a lack.
- * @param purpose the subject of the sentence, such as `a copy of the old data`
+ * Returns a message if a node lacks the disk space to write `bytes` and keep running, or if either
+ * size is NaN.
+ * @param purpose what needs the space, such as `a copy of the old data`
  */
 export function describeLackOfSpace(
   node: string,

@@ -2,22 +2,23 @@ import { dirname } from 'node:path/posix'
 import type { Folder } from '../lib/files.ts'
 import { isSystemFolder, type SitePaths } from '../verdict/record/plan.ts'
 
-/** User and group ID of the service user, in a node's server and in its shell. */
+/** The UID and GID of the service user, both for a node's server and for its shell. */
 export const SERVICE_UID = 900
 
 /**
- * Where a node's data disk is mounted. It is the parent of the Raft data, so that a procedure can
- * move that folder away and create a new one.
+ * Returns the mount point of a node's data disk. Where possible, this is the parent of the Raft
+ * folder, so that a procedure can move that folder away and create a new one.
  */
 export const dataDiskOf = ({ data }: SitePaths): string =>
   isSystemFolder(dirname(data)) ? data : dirname(data)
 
-/** Where a node's audit disk is mounted. */
+/** Returns the mount point of a node's audit disk. */
 export const auditDiskOf = ({ audit }: SitePaths): string => dirname(audit)
 
 /**
- * The disks that a node's server shares with its shell: mount point → name. The names are `data`,
- * `audit` unless it has the same folder, and `files-N` for configuration and certificates.
+ * Lists the disks that a node's server shares with its shell: mount point → name. The names are
+ * `data`, `audit` (unless both have one mount point), and `files-N` for configuration and
+ * certificates.
  */
 export function disksOf(paths: SitePaths): ReadonlyMap<string, string> {
   const disks = new Map([
@@ -32,7 +33,7 @@ export function disksOf(paths: SitePaths): ReadonlyMap<string, string> {
   return disks
 }
 
-/** The folders that belong to the service user, as after the installation of the official package. */
+/** Lists the folders that the service user owns, as the official package would create them. */
 export const serviceFoldersOf = (paths: SitePaths): readonly Folder[] =>
   [...new Set([...disksOf(paths).keys(), ...fileFoldersOf(paths), paths.data])]
     .toSorted()

@@ -4,7 +4,7 @@ import type { Cluster } from './cluster.ts'
 import { checkReplication } from './replication.ts'
 import { health, type Initialized, initialize, type VaultApi } from './vault/api.ts'
 
-/** Initializes the first node, whose server is running. Returns when it is the leader. */
+/** Initializes the running server of a node, and waits until it is the leader. */
 export async function firstLeader(
   cluster: Cluster,
   node: string,
@@ -19,7 +19,7 @@ export async function firstLeader(
   return initialized
 }
 
-/** Waits for a health status while the server runs. An error has its last log lines. */
+/** Waits until a node has a health status. @throws with its last log lines on exit or timeout */
 export async function nodeIs(
   cluster: Cluster,
   node: string,
@@ -42,7 +42,7 @@ export async function nodeIs(
   })
 }
 
-/** Adds the last log lines of a node to an error of `act`. */
+/** Runs `act`, and appends the node's last log lines to any error that it throws. */
 export async function withLastLines(
   cluster: Cluster,
   node: string,
@@ -68,7 +68,7 @@ export async function clusterServes(
 ): Promise<void> {
   await cluster.waitUntilHealthy({ signal })
   if (cluster.loadMs > 0) {
-    // The log of a new cluster is short, so autopilot promotes a node that still receives the data.
+    // A new cluster has a short Raft log, so autopilot may promote a node that is still syncing.
     const wait = { withinMs: 30_000 + cluster.loadMs, everyMs: 250, signal }
     await until('all nodes have the data', () => checkReplication(cluster, signal), wait)
   }
@@ -79,16 +79,16 @@ export async function clusterServes(
   )
 }
 
-/**
- * Restarts the server of a node, and waits until it serves. With a Shamir seal, it gets the cluster's key
- * shares. A node that waits for a seal migration does not.
- */
+/** Restarts the server of a node, and then waits for it with {@link nodeServes}. */
 export async function restartNode(cluster: Cluster, node: string, wait: Wait): Promise<void> {
   await cluster.server(node).restart()
   await nodeServes(cluster, node, wait)
 }
 
-/** Waits until a server that has just started serves, and unseals it as {@link restartNode} does. */
+/**
+ * Waits until a starting server is the leader or a standby. A server with a Shamir seal is
+ * unsealed, unless it is waiting for a seal migration.
+ */
 export async function nodeServes(cluster: Cluster, node: string, wait: Wait): Promise<void> {
   const api = cluster.vault(node)
   const serves = async () => {
@@ -104,7 +104,7 @@ export async function nodeServes(cluster: Cluster, node: string, wait: Wait): Pr
   await until(`${node} serves again`, serves, { ...wait, withinMs: wait.withinMs + cluster.loadMs })
 }
 
-/** With a Shamir seal, unsealing completes the join. Shares that arrive too early are dropped. */
+/** Completes the join of a Shamir node by unsealing it. Retries, as early shares are ignored. */
 export async function unsealJoined(
   cluster: Cluster,
   node: string,
@@ -120,7 +120,7 @@ export async function unsealJoined(
         async () => {
           if ((await cluster.healths()).get(node) !== 'standby') throw new NotYet('it is sealed')
         },
-        // A node that gets its shares again while it receives the data would unseal twice.
+        // Allow time for the data: a retry during the transfer would unseal the node twice.
         { withinMs: 5000 + cluster.loadMs, signal },
       )
     },
@@ -128,7 +128,7 @@ export async function unsealJoined(
   )
 }
 
-/** Gives a node key shares until it has as many as its threshold. */
+/** Submits key shares to a node until the threshold is reached. */
 export async function unseal(
   api: VaultApi,
   keys: readonly Secret[],

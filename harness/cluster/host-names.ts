@@ -2,7 +2,7 @@ import { aliasesOf } from '../project/network.ts'
 import type { SiteNames } from '../verdict/record/plan.ts'
 import { balancerNameOf, FIRST_REGION, nodesIn, SECOND_REGION } from './regions.ts'
 
-/** The hosts that `ssh` reaches in the sandbox of a project: each name → a node, or a region's balancer. */
+/** Maps each host name that `ssh` accepts in the sandbox to its node or load balancer. */
 export function sshHostsOf(names: SiteNames): ReadonlyMap<string, string> {
   const regions = [FIRST_REGION, SECOND_REGION]
   const named = (host: string, place = host) =>
@@ -14,10 +14,9 @@ export function sshHostsOf(names: SiteNames): ReadonlyMap<string, string> {
   ])
 }
 
-/** All their names. */
 const hostsOf = (names: SiteNames): readonly string[] => [...sshHostsOf(names).keys()]
 
-/** Every host name that resolves in the sandbox of a project. */
+/** Lists every host name that resolves in the sandbox of a project. */
 export const addressesOf = (names: SiteNames): readonly string[] => [
   ...hostsOf(names),
   names.hostname,

@@ -9,14 +9,14 @@ export type Rule = {
   readonly chain: 'INPUT' | 'OUTPUT'
   /** An iptables match. */
   readonly condition: string
-  /** Only those from or to this other host. */
+  /** If set, the rule matches only packets from or to this host. */
   readonly peer?: string
 }
 
-/** Nothing listens on it. So a host refuses a connection at once, whether its server runs or not. */
+/** A closed port: a reachable host refuses the connection at once, even if its server is down. */
 const PROBE_PORT = 9
 
-/** The chain of a fault. */
+/** Returns the name of the iptables chain of a fault. */
 export const chainOf = (id: number): string => `DRILL-${id}`
 
 /** Adds the rules of a fault to a host. */
@@ -36,19 +36,19 @@ export async function addRules(
   await (await firewall.shell(host)).script(script)
 }
 
-/** Deletes the rules and chains that contain `words`. All others stay. */
+/** Deletes the rules and chains whose line in `iptables-save` contains `words`. */
 export async function deleteRules(firewall: Firewall, host: string, words: string): Promise<void> {
   const script = `iptables-save -c -t filter | grep -vwe '${words}' | iptables-restore -w -c`
   await (await firewall.shell(host)).script(script, 60_000)
 }
 
-/** All connections with a peer. DNS still works. */
+/** Returns rules that drop all TCP traffic from and to a peer. DNS still works. */
 export const bothWays = (peer: string): readonly Rule[] => [
   { chain: 'INPUT', condition: '-p tcp', peer },
   { chain: 'OUTPUT', condition: '-p tcp', peer },
 ]
 
-/** Whether packets pass both ways between two hosts. It does not call the server, which may be down. */
+/** Checks whether packets pass both ways between two hosts. Their servers may be down. */
 export async function connects(firewall: Firewall, from: string, to: string): Promise<boolean> {
   const code = `import socket
 try:
@@ -59,7 +59,7 @@ except OSError as error:
   return ['', 'ConnectionRefusedError'].includes(result.trim())
 }
 
-/** The capability `partitions` of a cluster whose hosts have iptables. */
+/** Implements the capability `partitions` with iptables. */
 export function partitionsBy(
   firewall: Firewall,
   { port, clusterPort }: NetworkNames,

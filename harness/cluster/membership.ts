@@ -1,13 +1,13 @@
 import type { Cluster } from './cluster.ts'
 import type { VaultApi } from './vault/api.ts'
 
-/** Nodes that belong together. Two groups have the same ID if one was restored from the other. */
+/** The nodes of one Raft cluster. A cluster restored from another one has the same ID. */
 export type Members = { readonly id: string; readonly nodes: readonly string[] }
 
 /**
- * Groups the nodes that serve by the cluster to which they belong. A sealed node reports no ID, and is
- * left out. Leaders with the same ID are one cluster only if they have the same Raft peers: then one
- * of them has not yet noticed an election.
+ * Groups the nodes by their Raft cluster. Sealed nodes report no cluster ID, and are omitted. Two
+ * leaders with the same ID count as one cluster only if they have the same Raft peers, in which
+ * case one of them has not yet noticed an election.
  */
 export async function findClusters(cluster: Cluster): Promise<readonly Members[]> {
   const asked = await Promise.all(cluster.nodes.map((node) => ask(cluster.vault(node))))
@@ -15,7 +15,7 @@ export async function findClusters(cluster: Cluster): Promise<readonly Members[]
   const groups = [...byId].map(async ([id, members]) => {
     const leaders = members.filter(({ isLeader }) => isLeader)
     const peers = leaders.length > 1 ? leaders.map(({ node }) => peersOf(cluster.vault(node))) : []
-    // The standbys are left out then, because the ID does not tell whom they follow.
+    // A split lists only the leaders, because the ID does not show which one a standby follows.
     const isSplit = new Set((await Promise.all(peers)).flat()).size > 1
     const parts = isSplit ? leaders.map((leader) => [leader]) : [members]
     return parts.map((part) => ({ id, nodes: part.map(({ node }) => node) }))
@@ -23,13 +23,13 @@ export async function findClusters(cluster: Cluster): Promise<readonly Members[]
   return (await Promise.all(groups)).flat()
 }
 
-/** `the nodes belong to 2 clusters: vault-1, vault-2 (ID 5e1f07c2) and vault-3 (ID 90ab44d1)` */
+/** @example the nodes belong to 2 clusters: vault-1 (ID 5e1f07c2) and vault-3 (ID 90ab44d1) */
 export function describeClusters(clusters: readonly Members[]): string {
   const parts = clusters.map(({ id, nodes }) => `${nodes.join(', ')} (ID ${id.slice(0, 8)})`)
   return `the nodes belong to ${clusters.length} clusters: ${parts.join(' and ')}`
 }
 
-/** Empty for a node that does not respond, or reports no ID. */
+/** Reads a node's cluster ID and role. Returns `[]` if the node is unreachable or has no ID. */
 async function ask(api: VaultApi) {
   type Response = { readonly cluster_id?: string; readonly standby: boolean }
   const path = 'sys/health?standbyok=true&perfstandbyok=true&haunhealthycode=200'
@@ -38,7 +38,7 @@ async function ask(api: VaultApi) {
   return [{ node: api.name, id: response.cluster_id, isLeader: !response.standby }]
 }
 
-/** A leader's Raft peers as one text. Empty if it does not tell them, such as after a step-down. */
+/** Returns a leader's Raft peers as one string, or `[]` on an error, such as after a step-down. */
 async function peersOf(api: VaultApi): Promise<readonly string[]> {
   type Response = { data: { config: { servers: readonly { node_id: string }[] } } }
   const response = await api

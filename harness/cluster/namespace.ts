@@ -6,11 +6,11 @@ import type { Cluster } from './cluster.ts'
 import type { VaultApi } from './vault/api.ts'
 import { hasFeature } from './vault/products.ts'
 
-/** A namespace has its own mounts, policies and tokens in the storage. A restore can lose just these. */
+/** A namespace stores its mounts, policies and tokens separately, so a restore could miss them. */
 const NAMESPACE = 'team'
 const SECRETS = { 'app/database': 'first value', 'app/api-key': 'second value' }
 const POLICY = 'path "secret/data/app/*" { capabilities = ["read"] }'
-/** The token is kept in the cluster, so it is there for each later run on it. */
+/** The reader's token is stored in the cluster, so that later runs on that cluster find it. */
 const TOKEN = `${NAMESPACE}/secret/data/reader-token`
 
 /** Creates a namespace with a KV mount, secrets, a policy, and a token that may read them. */
@@ -32,7 +32,7 @@ export async function seedNamespace(root: VaultApi, signal?: AbortSignal): Promi
   }
 }
 
-/** Records whether the leader still has all of that. Without namespaces, it does nothing. */
+/** Checks that the token from {@link seedNamespace} still reads its secrets, if there is one. */
 export async function checkNamespace(
   cluster: Cluster,
   events: EventLog,

@@ -4,25 +4,25 @@ import type { Shell } from './shell.ts'
 /** The image that has the CLI of the server, with `sh`, curl, jq, Python and hvac. */
 export const SERVER_IMAGE = 'vault'
 
-/** Containers that share a network namespace. They reach the load balancer and nothing else. */
+/** Containers that share a network namespace. They can reach only the load balancer. */
 export type PodSpec = {
-  /** Unique in its cluster. */
+  /** Must be unique within the cluster. */
   readonly name: string
-  /** By name: the files of each, relative to its root. `undefined`: the image fills it. */
+  /** Volume name → initial files, with relative paths. If `undefined`, the image provides them. */
   readonly volumes: Readonly<Record<string, readonly File[] | undefined>>
   readonly containers: readonly PodContainerSpec[]
 }
 
-/** A missing setting is that of the image. */
+/** Optional settings default to the values of the image. */
 export type PodContainerSpec = {
-  /** It resolves to the pod's loopback address. */
+  /** Also a host name, which resolves to the pod's loopback address. */
   readonly name: string
   readonly image: string
   readonly entrypoint?: readonly string[] | undefined
   readonly command?: readonly string[] | undefined
   readonly user?: string | undefined
   readonly workingDir?: string | undefined
-  /** As in Compose: `no`, `always`, `unless-stopped`, `on-failure` or `on-failure:3`. */
+  /** A Compose restart policy, such as `no`, `always` or `on-failure:3`. */
   readonly restart: string
   readonly env: Readonly<Record<string, string>>
   readonly mounts: readonly {
@@ -34,19 +34,19 @@ export type PodContainerSpec = {
 }
 
 export type Pod = {
-  /** By name. None is started. */
+  /** The containers by name. The caller starts them. */
   readonly containers: ReadonlyMap<string, PodContainer>
-  /** Idempotent. */
+  /** Removes the pod. Idempotent. */
   remove(): Promise<void>
 }
 
 export type PodContainer = Pick<Shell, 'exec' | 'open' | 'has'> & {
   start(): Promise<void>
   stop(graceSeconds: number): Promise<void>
-  /** A container that waits for its restart is `running`. `image`: the ID of its image. */
+  /** A container that is waiting to be restarted counts as `running`. `image` is an image ID. */
   state(): Promise<
     { readonly running: boolean; readonly exitCode: number; readonly image: string } | undefined
   >
-  /** Each line begins with its time, in ISO 8601. */
+  /** Returns the log, with an ISO 8601 timestamp at the start of each line. */
   timedLogs(): Promise<string>
 }

@@ -13,8 +13,8 @@ type Wanted = Pick<ClusterOptions, 'policies'> & {
 }
 
 /**
- * Enables audit devices, mounts `secret/`, writes policies, and fills a namespace where the release has
- * them. Returns the clients' token.
+ * Enables audit devices, mounts `secret/`, writes policies, and seeds a namespace if the release
+ * supports namespaces. Returns the clients' token.
  */
 export async function prepareVault(
   root: VaultApi,

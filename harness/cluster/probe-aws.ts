@@ -3,7 +3,7 @@ import type { Shell } from './shell.ts'
 
 /**
  * Calls LocalStack from a host that has Python.
- * @param address of LocalStack, as that host reaches it
+ * @param address where that host reaches LocalStack
  * @returns the HTTP status line, or the name of the socket error
  */
 export async function probeAws(host: Pick<Shell, 'script'>, address: string): Promise<string> {

@@ -3,7 +3,7 @@
 The only maintained library is in Go. `page.go` and `meta.go` of go.etcd.io/bbolt describe the
 format; it has been version 2 since 2014.
 
-A transaction never writes to the pages of the one before it, but the next one may. So what was read
+BoltDB is copy-on-write: pages are reused only after a later transaction has committed. So a read
 is consistent if the meta pages are unchanged afterwards.
 """
 import hashlib, json, mmap, os, struct, sys, time, zlib
@@ -15,16 +15,16 @@ BRANCH_ELEMENT = struct.Struct('<IIQ')  # offset and length of the key, page
 LEAF_ELEMENT = struct.Struct('<4xIII')  # offset and length of the key, length of the value
 META = struct.Struct('<16xI12xQ24xQ')  # magic, root page, transaction
 
-# On average. The key alone decides where a part ends, so nodes agree whatever their pages are.
+# An average. Part boundaries depend only on the keys, so they are the same on all nodes.
 ENTRIES_PER_PART = 256
-# Sorts behind each key: as Latin-1, a key has no such character.
+# Sorts after every key, because keys are decoded as Latin-1.
 END = '\u0100'
-# The harness then asks for the rest, so its time limit holds for any size.
+# A longer scan is continued in another request, so that one timeout fits files of any size.
 LONGEST_SCAN_SECONDS = 20
 
 
 class Bolt:
-    """The newest transaction of a file."""
+    """A read-only view of the newest transaction in a BoltDB file."""
 
     def __init__(self, path):
         self.file = os.open(path, os.O_RDONLY)
@@ -34,7 +34,7 @@ class Bolt:
         if not valid:
             raise ValueError('it is not a BoltDB file')
         _, self.root, _ = max(valid, key=lambda meta: meta[2])
-        # After the meta pages: the file grows before they name a new page.
+        # Map the file after reading the meta pages, so that it includes all pages they refer to.
         self.data = mmap.mmap(self.file, 0, prot=mmap.PROT_READ)
 
     def read_metas(self):
@@ -52,7 +52,7 @@ class Bolt:
         return self.data[start:end]
 
     def bucket(self, name):
-        """Its root page. That of a small bucket is inline, behind the bucket's header."""
+        """Returns the root page of a bucket. A small bucket has it inline, after its header."""
         value = dict(self.entries(self.page(self.root)))[name]
         (root,) = struct.unpack_from('<Q', value)
         return self.page(root) if root else value[16:]
@@ -68,13 +68,13 @@ class Bolt:
         for at in range(16, 16 + 16 * count, 16):
             offset, length, child = BRANCH_ELEMENT.unpack_from(page, at)
             if page[at + offset : at + offset + length] <= after:
-                children.clear()  # they have only smaller keys
+                children.clear()  # the earlier children have only smaller keys
             children.append(child)
         for child in children:
             yield from self.leaves(self.page(child), after)
 
     def entries(self, root, after=b''):
-        """The keys behind `after`, in order, with their values."""
+        """Yields the keys greater than `after` with their values, in order."""
         last = b''
         for page, count in self.leaves(root, after):
             at = 16
@@ -91,7 +91,7 @@ class Bolt:
 
 
 def read_position(bolt):
-    """Protobuf, in hex."""
+    """Yields the node's position in the Raft log, as hex-encoded protobuf."""
     yield dict(bolt.entries(bolt.bucket(b'config'))).get(b'latest_indexes', b'').hex()
 
 
@@ -111,7 +111,7 @@ def sum_parts(bolt, after):
 
 
 def new_sum():
-    """SHA-256 takes twice as long, and nobody chooses these values to collide."""
+    """SHA-1 is twice as fast as SHA-256, and collision attacks are no concern here."""
     return hashlib.sha1(usedforsecurity=False)
 
 
@@ -128,7 +128,7 @@ def list_entries(bolt, ranges):
 
 
 def while_unchanged(bolt, items):
-    """Those that were read before the server's next write."""
+    """Yields the items until the server commits another transaction."""
     try:
         for item in items:
             if not bolt.is_unchanged():

@@ -12,17 +12,17 @@ export const SECOND_REGION: Region = { name: REPLICA_REGION, balancer: 'west-bal
 
 const WEST_NODES: readonly string[] = ['west-1', 'west-2', 'west-3']
 
-/** The nodes of a region. The first region has the hosts of the site. */
+/** Lists the nodes of a region. The first region uses `site.hosts`. */
 export const nodesIn = (region: Region, { hosts }: NetworkNames): readonly string[] =>
   region === SECOND_REGION ? WEST_NODES : hosts
 
 export const regionOf = (netns: string): Region =>
   [...WEST_NODES, SECOND_REGION.balancer].includes(netns) ? SECOND_REGION : FIRST_REGION
 
-/** The DNS zone: `example.com` for `vault.example.com`, and for `example.com` itself. */
+/** Returns the DNS zone: `example.com` for both `vault.example.com` and `example.com`. */
 export const zoneOf = ({ hostname }: NetworkNames): string =>
   hostname.replace(/^[^.]+\.(?=.*\.)/, '')
 
-/** The DNS name of a region's load balancer, such as `lb.us-east-1.example.com`. */
+/** Returns the DNS name of a region's load balancer, such as `lb.us-east-1.example.com`. */
 export const balancerNameOf = (region: Region, names: NetworkNames): string =>
   `lb.${region.name}.${zoneOf(names)}`

@@ -1,6 +1,6 @@
 import { NotYet } from '../lib/until.ts'
 
-/** Each node must have applied the Raft log up to the wanted index. */
+/** @throws {NotYet} unless each node has applied the Raft log up to the index `wanted` */
 export async function haveApplied(
   wanted: number,
   nodes: readonly string[],

@@ -4,11 +4,11 @@ import type { Cluster } from './cluster.ts'
 import * as decide from './replication.decide.ts'
 
 /**
- * Checks that nodes soon apply all that the leader has applied now. Autopilot does not show that: it
- * calls a node healthy that is up to `max_trailing_logs` entries behind, even if it gets one snapshot
- * after the other.
- * @param nodes all unless given: one that installs a snapshot may look sealed, or not respond
- * @throws {NotYet} with the first one that stays behind
+ * Checks that nodes reach the leader's current applied index within 2 s. Autopilot cannot show
+ * this: it calls a node healthy that lags by up to `max_trailing_logs` entries, even if the node is
+ * stuck installing snapshots.
+ * @param nodes all by default, because a node that installs a snapshot may look sealed or down
+ * @throws {NotYet} naming the first node that lags
  */
 export async function checkReplication(
   cluster: Cluster,
@@ -26,7 +26,7 @@ export async function checkReplication(
   })
 }
 
-/** The last entry of the Raft log that a node has applied. @throws {NotYet} if it reports none */
+/** Returns the last Raft index that a node has applied. @throws {NotYet} if it reports none */
 export async function appliedIndexOf(cluster: Cluster, node: string): Promise<number> {
   type Leader = { readonly raft_applied_index?: number }
   const { raft_applied_index: index } = await cluster.vault(node).call<Leader>('GET', 'sys/leader')

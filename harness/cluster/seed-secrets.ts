@@ -4,12 +4,12 @@ import { until } from '../lib/until.ts'
 import { loadProject } from '../project/project.ts'
 import type { Cluster } from './cluster.ts'
 
-/** A shorter value, or a plain word, also occurs in logs and titles. It cannot be masked. */
+/** Short values and plain words cannot be masked, because they also occur in logs and titles. */
 const isMaskable = (value: string): boolean => value.length >= 8 && !/^[A-Za-z][a-z]*$/.test(value)
 
 /**
- * Writes `server.secrets` of the project file, and mounts a KV version 2 engine where one is missing.
- * The values are masked in all output from then on. It needs a healthy cluster.
+ * Writes `server.secrets` of the project file, mounting KV version 2 engines as needed. The values
+ * are masked in all later output. The cluster must be healthy.
  */
 export async function seedSecrets(cluster: Cluster): Promise<void> {
   const { secrets } = cluster.data.options

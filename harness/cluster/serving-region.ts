@@ -1,6 +1,6 @@
 import type { Cluster } from './cluster.ts'
 
-/** Acts on the region to which DNS leads clients. With one region, that is the cluster itself. */
+/** Calls `act` with the cluster of the region that DNS currently points to. */
 export async function inServingRegion<T>(
   cluster: Cluster,
   act: (serving: Cluster) => Promise<T>,

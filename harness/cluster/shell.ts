@@ -4,12 +4,12 @@ import { minutes } from '../lib/time.ts'
 
 /** Runs commands and accesses files as root: on a node's host, or on the operator's host. */
 export type Shell = {
-  /** For messages. */
+  /** The name of the host in messages. */
   readonly name: string
-  /** Unique among hosts. It changes when the host is restarted or replaced. */
+  /** Returns an ID that is unique to the host, and changes when it is restarted or replaced. */
   bootId(): Promise<string>
   /**
-   * Runs a command; `output` has both streams. As `latin1`, each character is a byte.
+   * Runs a command. `output` combines stdout and stderr; use `latin1` for binary output.
    * @throws after `withinMs`; the command may still be running
    */
   exec(
@@ -21,9 +21,9 @@ export type Shell = {
       readonly encoding?: 'utf8' | 'latin1'
     },
   ): Promise<{ readonly exitCode: number; readonly output: string }>
-  /** Runs a script of `sh`, by default for up to 15 s. @throws on a non-zero exit status */
+  /** Runs an `sh` script, with a default timeout of 15 s. @throws on a non-zero exit status */
   script(script: string, withinMs?: number): Promise<string>
-  /** Starts a process in a process group of its own. Its input stays open. */
+  /** Starts a process in a new process group, and keeps its standard input open. */
   open(command: readonly string[], options: OpenOptions): Promise<OpenProcess>
   /** Starts a process in a pseudo-terminal. */
   openTty(command: readonly string[], options: OpenOptions): Promise<Tty>
@@ -31,16 +31,16 @@ export type Shell = {
   has(path: string): Promise<boolean>
   /** @throws if the file does not exist */
   read(path: string): Promise<Buffer>
-  /** As `read`, for a file of any size. The caller destroys the stream. */
+  /** Streams a file of any size. The caller must destroy the stream. */
   openFile(path: string): Promise<Readable>
 }
 
 type OpenOptions = { readonly env: Readonly<Record<string, string>>; readonly cwd: string }
 
 export type OpenProcess = {
-  /** Its standard input. */
+  /** The standard input of the process. */
   readonly stream: NodeJS.WritableStream
-  /** Both output streams as text, in the order in which they came. */
+  /** Stdout and stderr as text, in the order of arrival. */
   readonly output: Readable
 }
 
@@ -49,9 +49,9 @@ type Tty = { readonly stream: Duplex; resize(columns: number, rows: number): voi
 /** A host on which a user is logged in. */
 export type Login = {
   readonly shell: Shell
-  /** Put before a command, it runs that as the user, in their home and with their environment. */
+  /** A prefix that runs a command as the user, in their home and with their environment. */
   readonly enter: readonly string[]
-  /** Gives files to the user. Those below `HOME` go to the user's own home. */
+  /** Writes files that the user owns. Paths below `HOME` are mapped to the user's home. */
   readonly put: (files: readonly File[]) => Promise<void>
 }
 
@@ -62,7 +62,7 @@ export const loginAsRoot = (shell: Shell): Login => ({
   put: (files) => shell.put(files),
 })
 
-/** A login has failed. The message is that of ssh. */
+/** An SSH login has failed. The message comes from ssh. */
 export class HostUnreachable extends Error {
   override readonly name = 'HostUnreachable'
 }
@@ -71,5 +71,5 @@ export class HostUnreachable extends Error {
 export const BIN = '/opt/drill/bin'
 export const PATH = `${BIN}:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin`
 
-/** The time limit of one step. An RTO can be as long. */
+/** The timeout of one procedure step. A single step may take as long as a whole RTO. */
 export const STEP_LIMIT_MS = minutes(30)

@@ -7,23 +7,23 @@ import { TRANSIT, type TransitSeal } from './vault/transit.ts'
 
 /** The unsealing server of a cluster with a transit seal. */
 export type TransitData = {
-  /** Its URL for the nodes and for the operator's host. */
+  /** The URL that the nodes and the operator's host use. */
   readonly address: string
-  /** Where this host reaches it. */
+  /** Where this host reaches the unsealing server. */
   readonly endpoint: Endpoint & { readonly ca: string }
   readonly rootToken: Secret
-  /** Its own seal has key shares. */
+  /** The key shares of the unsealing server itself, which has a Shamir seal. */
   readonly keys: readonly Secret[]
-  /** The token that the nodes had at first. */
+  /** The token that the nodes were initially configured with. */
   readonly token: Secret
-  /** With it, the operator creates a new token for the nodes. */
+  /** The token with which the operator creates new tokens for the nodes. */
   readonly issuerToken: Secret
 }
 
-/** The address of the unsealing server in a plan, before it exists. */
+/** A placeholder for plans, which are made before the unsealing server has an address. */
 export const ANY_TRANSIT_ADDRESS = 'https://<unsealing server>:8200'
 
-/** The auto-unseal of a cluster with these options. `undefined`: key shares. */
+/** Returns the auto-unseal that the options select, or `undefined` for a Shamir seal. */
 export function autoUnsealFor(
   { seal = 'awskms' }: ClusterOptions,
   kms: KmsSeal,
@@ -32,10 +32,10 @@ export function autoUnsealFor(
   return { awskms: kms, transit, shamir: undefined }[seal]
 }
 
-/** What must not appear in a file of a run. */
+/** Lists the tokens and keys of the unsealing server, which must not appear in a run's files. */
 export const transitSecretsOf = (transit: TransitData | undefined): readonly Secret[] =>
   transit ? [transit.rootToken, transit.token, transit.issuerToken, ...transit.keys] : []
 
-/** What a host needs to trust the unsealing server. */
+/** Lists the files that a host needs to trust the unsealing server. */
 export const transitFilesOf = (transit: TransitData | undefined): readonly File[] =>
   transit ? [{ path: TRANSIT.caFile, content: transit.endpoint.ca }] : []

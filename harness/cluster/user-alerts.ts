@@ -14,12 +14,11 @@ type Group = z.input<typeof Group>
 
 /**
  * Reads a Prometheus rule file, or rules embedded in a PrometheusRule, a ConfigMap or Helm values.
- * No rule is changed.
- * @param file its name in the replacements
- * @param labels of each server's scrape target
- * @returns also what differs: alerts about other services are left out, and a repeated group name gets
- *   a number
- * @throws {WrongInput} for invalid YAML, a malformed group or rule, or when no alert is about Vault
+ * No rule is changed, but alerts about other services are omitted, and duplicate group names are
+ * numbered. Both are reported as replacements.
+ * @param file the file name to show in the replacements
+ * @param labels the labels of each server's scrape target
+ * @throws {WrongInput} for invalid YAML, a malformed group or rule, or if no alert is about Vault
  */
 export function readAlerts(
   text: string,
@@ -63,7 +62,7 @@ export function readAlerts(
   }
 }
 
-/** For scrapes, evaluations and Alertmanager. */
+/** The time allowed for scraping, rule evaluation and delivery by Alertmanager. */
 const DELIVERY_MS = minutes(2)
 
 const alertsIn = (groups: readonly Group[]): readonly Rule[] =>
@@ -91,7 +90,7 @@ function isAboutVault(
   )
 }
 
-/** The expression of a rule, and those of the recorded metrics that it reads. */
+/** Returns the expression of a rule, followed by the recording rules that it depends on. */
 function readBy({ expr }: Rule, recorded: readonly Rule[]): string {
   const metrics: readonly string[] = String(expr).match(/[\w:]+/g) ?? []
   const isRead = ({ record }: Rule) => metrics.includes(String(record))
@@ -130,7 +129,7 @@ function groupsBelow(value: unknown, field: readonly PropertyKey[]): readonly Gr
   )
 }
 
-/** A file embedded as a string, as in a ConfigMap. It has its own line numbers. */
+/** Parses a rule file embedded as a string, as in a ConfigMap. Line numbers count from its start. */
 function groupsInside(text: string, field: readonly PropertyKey[]): readonly Group[] {
   try {
     return groupsIn(text)
@@ -140,6 +139,6 @@ function groupsInside(text: string, field: readonly PropertyKey[]): readonly Gro
   }
 }
 
-/** A Prometheus duration such as `1h30m`, in ms. */
+/** Converts a Prometheus duration such as `1h30m` to milliseconds. */
 const durationOf = (text: Rule['for']): number =>
   [...String(text).matchAll(/[1-9]\d*(ms|[smhd])/g)].reduce((sum, [part]) => sum + parseMs(part), 0)

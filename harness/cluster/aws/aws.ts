@@ -14,10 +14,10 @@ export const REPLICA_REGION = 'us-west-2'
 /** LocalStack uses a 12-digit access key as the account ID, and ignores the secret. */
 export const CREDENTIALS = { accessKeyId: '123456789012', secretAccessKey: 'test' }
 
-/** The secret in Secrets Manager with the key shares. runbook/lib/keys.sh has the same name. */
+/** The Secrets Manager secret that holds the key shares. Must match runbook/lib/keys.sh. */
 export const KEY_SHARES_SECRET = 'vault-recovery-keys'
 
-/** The bucket in the second region to which backups are replicated. S3 allows 63 characters. */
+/** Returns the name of the replication bucket in the second region. S3 allows 63 characters. */
 export const replicaOf = (bucket: string): string => `${bucket.slice(0, 60)}-dr`
 
 const settings = (endpoint: string, region: string) => ({
@@ -28,11 +28,11 @@ const settings = (endpoint: string, region: string) => ({
   requestHandler: { requestTimeout: 10_000 },
 })
 
-/** `using` closes its connections at the end of a block. */
+/** Makes an SDK client disposable, so that `using` closes its connections. */
 const closing = <Client extends { destroy(): void }>(client: Client): Client & Disposable =>
   Object.assign(client, { [Symbol.dispose]: () => client.destroy() })
 
-/** Loads the SDK lazily, because that takes 0.2 s. `endpoint` is a URL. */
+/** Creates a KMS client for the URL `endpoint`. The SDK is imported lazily: that takes 0.2 s. */
 export async function kmsClient(
   endpoint: string,
   region = REGION,
@@ -47,7 +47,7 @@ export async function s3Client(endpoint: string, region = REGION): Promise<S3Cli
     new S3Client({
       ...settings(endpoint, region),
       forcePathStyle: true,
-      // A backup may have gigabytes. LocalStack responds when it has copied or stored all of them.
+      // LocalStack responds only after it has stored the whole backup, which may be gigabytes.
       requestHandler: { requestTimeout: minutes(5) },
       requestChecksumCalculation: 'WHEN_REQUIRED',
       responseChecksumValidation: 'WHEN_REQUIRED',
@@ -157,7 +157,6 @@ type DnsRecord = {
   readonly address: string
 }
 
-/** Creates the hosted zone with these records. */
 export async function createZone(
   endpoint: string,
   domain: string,
@@ -179,7 +178,7 @@ export async function createZone(
   )
 }
 
-/** The A records of the zone. LocalStack stores them but serves no DNS queries. */
+/** Returns the A records of the zone. LocalStack stores them but serves no DNS queries. */
 export async function readZone(endpoint: string): Promise<readonly DnsRecord[]> {
   const id = idOf(await callRoute53(endpoint, 'hostedzone'))
   const sets = (await callRoute53(endpoint, `hostedzone/${id}/rrset`)).split('<ResourceRecordSet>')
@@ -210,7 +209,7 @@ async function callRoute53(endpoint: string, path: string, body?: string): Promi
 
 export const AWS_PORT = 4566
 
-/** The environment of LocalStack's container. */
+/** Returns the environment variables of the LocalStack container. */
 export const localStackSettings = ({
   secondRegion,
 }: {
@@ -224,7 +223,7 @@ export const localStackSettings = ({
   DNS_ADDRESS: '0',
   // Validate an object's KMS key, as AWS does.
   S3_SKIP_KMS_KEY_VALIDATION: '0',
-  // Nothing may leave the stack.
+  // A closed port keeps LocalStack from calling its vendor.
   API_ENDPOINT: 'http://127.0.0.1:9',
   ANALYTICS_API: 'http://127.0.0.1:9',
 })

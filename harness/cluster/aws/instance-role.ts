@@ -1,9 +1,9 @@
 import { AWS_PORT, CREDENTIALS, REGION } from './aws.ts'
 
 /**
- * AWS access, as an instance role would give it: the environment of a server, that of the AWS CLI,
- * and the file from which `runbook/bin/aws` restores the latter.
- * @param host the name of LocalStack
+ * Simulates an EC2 instance role. Returns the environment variables for a server and for the AWS
+ * CLI, and a file from which `runbook/bin/aws` restores the CLI's variables.
+ * @param host the host name of LocalStack
  */
 export function instanceRoleOf(host: string) {
   const url = `http://${host}:${AWS_PORT}`

@@ -1,4 +1,4 @@
-/** The values of a snapshot are encrypted, so real backups shrink by far less than this factor. */
+/** The highest allowed compression ratio. Snapshots are mostly encrypted, and stay far below it. */
 const MAX_EXPANSION = 100
 
 /** Reading the file would take unbounded memory, disk space or time. */
@@ -6,11 +6,11 @@ export class LimitExceeded extends Error {
   override readonly name = 'LimitExceeded'
 }
 
-/** Stops a decompression bomb: each byte of a file pays for a fixed number of unpacked bytes. */
+/** Stops decompression bombs: each packed byte allows `MAX_EXPANSION` unpacked bytes. */
 export class Budget {
   #leftBytes: number
 
-  /** @param freeBytes how much a file of any size may unpack to */
+  /** @param freeBytes the initial budget, which does not depend on the size of the file */
   constructor(freeBytes: number) {
     this.#leftBytes = freeBytes
   }

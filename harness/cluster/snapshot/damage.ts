@@ -6,13 +6,13 @@ import type { Readable } from 'node:stream'
 import type { S3Client } from '@aws-sdk/client-s3'
 import { inNewFolder } from './unpack.ts'
 
-/** Changes a file of this size in place. */
+/** Corrupts a file in place. `bytes` is the size of the file. */
 export type Damage = (file: FileHandle, bytes: number) => Promise<unknown>
 
 /**
- * Overwrites an object with a damaged copy, which it makes on disk. Returns the new version's ID.
- * @param checksum `updated`: a SHA-256 in the metadata becomes that of the copy, as if the job had
- * uploaded a bad file
+ * Overwrites an S3 object with a damaged copy, and returns the ID of the new version.
+ * @param checksum with `updated`, a SHA-256 in the metadata is changed to match the damaged copy,
+ * as if the job had uploaded a bad file
  */
 export const damageObject = (
   s3: S3Client,

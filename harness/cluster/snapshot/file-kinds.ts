@@ -4,33 +4,33 @@ import { maskSecrets, type Secret } from '../../lib/secret.ts'
 
 export const PACK_AGAIN = 'tar -czf NEW -C FOLDER meta.json state.bin SHA256SUMS SHA256SUMS.sealed'
 
-/** `vault.snap.tmp` is meant to be a snapshot, whatever the other backups are called. */
+/** Matches file names that are evidently meant for a snapshot, such as `vault.snap.tmp`. */
 export const SNAPSHOT_NAME = /\.snap(shot)?(\.(gz|zst|xz|bz2|gpg|age|enc|tmp|part|partial|new))*$/i
 
-/** Says what kind of file it is, when it is not a snapshot. */
+/** Describes a file that is not a plain snapshot. */
 export type Kind = {
-  /** As the end of "it is …", with the way out. */
+  /** Completes the sentence "it is …", and may end with a hint. */
   readonly is: string
-  /** A program that unpacks or decrypts it, from its input to its output. */
+  /** A command that unpacks or decrypts the file, from stdin to stdout. */
   readonly command?: string | undefined
-  /** It may be a good backup, and only the user can read it: with a key, or with another program. */
+  /** Whether the file may be a valid backup that needs a key or another program to be read. */
   readonly isLocked: boolean
-  /** The key that decrypts it, and the command that reads that key from file descriptor 3. */
+  /** The key that decrypts the file, and a command that reads this key from file descriptor 3. */
   readonly withKey?: { readonly key: keyof FileKeys; readonly command: string }
-  /** Replaces the error of `command` when that key was not given. */
+  /** The hint that replaces the error of `command` if the user gave no key. */
   readonly withoutKey?: string
 }
 
-/** What decrypts the files of a backup job. */
+/** The keys that decrypt the files of a backup job. */
 export type FileKeys = {
-  /** Of GPG: for the file itself, or for the secret key in the user's keyring. */
+  /** The GPG passphrase, either of the file or of the secret key in the user's keyring. */
   readonly passphrase?: Secret | undefined
-  /** The content of an identity file of age. */
+  /** The content of an `age` identity file. */
   readonly identity?: Secret | undefined
 }
 
 const LOCKED = { isLocked: true }
-/** With some settings in `gpg.conf`, a file could name a path to write, or a server to ask for a key. */
+/** The flags override `gpg.conf`, which could let a file choose an output path or a key server. */
 const GPG = {
   command: 'gpg --batch --quiet --no-use-embedded-filename --no-auto-key-retrieve --decrypt',
 }
@@ -42,7 +42,7 @@ const GPG_ENCRYPTED = {
     command: `${GPG.command} --no-symkey-cache --pinentry-mode loopback --passphrase-fd 3`,
   },
 } as const
-/** GPG itself says "No secret key", and there is none to look for. */
+/** Without the passphrase, GPG reports "No secret key", which is misleading. */
 const GPG_SYMMETRIC = {
   ...GPG_ENCRYPTED,
   withoutKey: 'give it with --passphrase-fd 4 4< FILE',
@@ -53,7 +53,7 @@ const AGE = {
   withoutKey: 'give its identity file with --identity-fd 4 4< FILE',
 } as const
 
-/** Files that each data folder has: of file storage, and of Raft. */
+/** Whether a path is characteristic of a server's data folder, with file or Raft storage. */
 export const isOfDataFolder = (path: string): boolean =>
   /(^|\/)(core\/_keyring|raft\/raft\.db)$/.test(path)
 
@@ -62,7 +62,7 @@ export const DATA_FOLDER =
 
 type Row = readonly [begins: RegExp, is: string, more?: Partial<Omit<Kind, 'is'>>]
 
-/** Other files that backup jobs produce: their first bytes in hex. */
+/** Other files that backup jobs produce, recognized by their first bytes in hex. */
 const BINARIES: readonly Row[] = [
   [/^(0[9ad]|20)*$/, 'empty: the backup job failed. Read its log'],
   [/^(00)+$/, 'nothing but zeros: the disk or a copy lost its content. Take another backup'],
@@ -106,7 +106,7 @@ const TEXTS: readonly Row[] = [
   ],
   [/^-----BEGIN PGP MESSAGE/, 'encrypted with GPG', GPG_ENCRYPTED],
   [
-    // age reads a passphrase only from a terminal. The second form is the first one in base64.
+    // age reads a passphrase only from a terminal. The second pattern matches its armored form.
     /^age-encryption\.org\/v1\n-> scrypt|^-----BEGIN AGE.*\sYWdlLWVuY3J5cHRpb24ub3JnL3YxCi0\+IHNjcnlw/,
     'encrypted with age and a passphrase: age --decrypt FILE | ./drill snapshot test -',
     LOCKED,
@@ -152,9 +152,10 @@ const TEXTS: readonly Row[] = [
 ]
 
 /**
- * Says what a file is that is neither a snapshot nor an archive. The result is recorded, and a file
- * beside the backups may be a key. So it quotes only error messages, and files named as snapshots.
- * @param head its first bytes
+ * Identifies a file that is neither a snapshot nor an archive. The result is recorded, and the file
+ * might hold a key. So content is quoted only from error messages and from files that are named
+ * like snapshots.
+ * @param head the first bytes of the file
  */
 export function kindOf(head: Buffer, name = ''): Kind {
   const hex = head.toString('hex')
@@ -165,7 +166,7 @@ export function kindOf(head: Buffer, name = ''): Kind {
   if (!isUtf8(head) || !/^(0[9ad]|1b|[2-9a-f].)+$/.test(hex)) {
     return { is: 'encrypted, only a part of a backup, or none at all', isLocked: true }
   }
-  // Only a message is quoted: an export of secrets is JSON too.
+  // Quote only the field `message` of JSON, because the file could be an export of secrets.
   const [, message] = /^[[{].*?"message": ?"(.*?[^\\])"/s.exec(text) ?? []
   const isJson = /^[[{]/.test(text)
   const [line = ''] = text.split('\n')

@@ -8,8 +8,8 @@ import { readSnapshot, type Snapshot } from './snapshot.ts'
 import { inNewFolder } from './unpack.ts'
 
 /**
- * Asks a server for a snapshot, and reads what it returns, whatever the status.
- * @throws {RequestFailed} when there is no complete response
+ * Requests a snapshot from a server, and parses the response regardless of its HTTP status.
+ * @throws {RequestFailed} if there is no complete response
  */
 export const fetchSnapshot = (
   http: HttpClient,

@@ -10,46 +10,45 @@ import { PACK_AGAIN } from './file-kinds.ts'
 import { type Content, isOfSystem, peek, readTar, run } from './unpack.ts'
 
 /**
- * What can be read in a Raft snapshot without a server. Most of its values are encrypted. These facts
- * are not: they are well-formed, but whoever can write the file can forge them.
+ * The unencrypted facts in a Raft snapshot, which can be read without a server. Their format is
+ * validated, but anyone who can write the file can forge them.
  */
 export type Snapshot = {
-  /** What the file is instead, or what is wrong with it. Missing: it is valid. */
+  /** Why the file is not a valid snapshot. Unset if it is valid. */
   readonly problem?: string | undefined
-  /** Its problem is that Consul or Nomad wrote it. They use the same format. */
+  /** The file was written by Consul or Nomad, which use the same format. */
   readonly isOfConsul?: true
-  /** Its problem is that it ends too early. */
   readonly isTruncated?: true
-  /** It can be restored, but the user should know this. */
+  /** A defect that does not prevent a restore. */
   readonly warning?: string | undefined
-  /** ISO 8601. */
+  /** When the snapshot was saved, in ISO 8601. */
   readonly savedAt?: string | undefined
   readonly product?: Product | undefined
-  /** Of the newest server that has been leader of this cluster. */
+  /** The newest server version that has led this cluster. */
   readonly version?: string | undefined
   readonly seal?: Seal | undefined
-  /** The Raft index of its last entry. */
+  /** The Raft index of the last entry. */
   readonly index?: number | undefined
   readonly peers: readonly { readonly id: string; readonly voter: boolean }[]
   readonly mounts: readonly StoredMount[]
   readonly policies: readonly string[]
-  /** Names of the external plugins in its catalog. Their binaries are not in a snapshot. */
+  /** The external plugins in the plugin catalog. A snapshot does not include their binaries. */
   readonly plugins: readonly string[]
   readonly size: StateSize
   /**
-   * What synthetic data of its shape has. Two entries of any mount count as one secret, and the entities
-   * are estimated from the size of their buckets.
+   * The amounts of synthetic data that would resemble this snapshot. Two entries of any mount count
+   * as one secret. Entities are estimated from the size of their storage buckets.
    */
   readonly amounts: Amounts
 }
 
-/** Of the unpacked storage. */
+/** The size of the unpacked storage. */
 export type StateSize = { readonly bytes: number; readonly entries: number }
 
 export type Seal = {
   /** `shamir`, `awskms`, `transit`, … */
   readonly type: string
-  /** Of the unseal keys under Shamir, else of the recovery keys. */
+  /** The number of unseal keys with a Shamir seal, or of recovery keys with auto-unseal. */
   readonly shares: number
   readonly threshold: number
   /** The KMS keys that a restore needs. */
@@ -57,16 +56,16 @@ export type Seal = {
 }
 
 type StoredMount = {
-  /** `uuid` in the server's list of mounts. Its path is encrypted. */
+  /** The `uuid` in the server's list of mounts. The mount path is encrypted. */
   readonly id: string
   readonly entries: number
-  /** Of a KV version 2, soft-deleted ones too. */
+  /** The number of KV version 2 secrets, including soft-deleted ones. */
   readonly secrets: number
-  /** It has more entries than a server writes by itself. */
+  /** Whether the mount has entries other than those that the server creates by itself. */
   readonly hasData: boolean
 }
 
-/** For a file that is not a snapshot. `problem` says what it is; see `file-kinds.ts`. */
+/** Returns the result for a file that is not a snapshot. `problem` says what the file is. */
 export const noSnapshot = (problem: string): Snapshot => {
   return {
     problem,
@@ -80,7 +79,7 @@ export const noSnapshot = (problem: string): Snapshot => {
 }
 
 const FILES = ['meta.json', 'state.bin', 'SHA256SUMS', 'SHA256SUMS.sealed']
-/** Those that were read to their end. */
+/** The members of the archive that were read completely, by name. */
 type Files = Map<string, { readonly sha256: string; readonly text: string; readonly at: Date }>
 
 const Meta = z.object({
@@ -90,15 +89,15 @@ const Meta = z.object({
     .optional(),
 })
 
-/** The limit for each part that is held in memory. Real ones have a few kB. */
+/** The size limit for metadata that is held in memory. Real metadata has a few kB. */
 const MAX_PART_BYTES = 2 ** 20
 
-/** No server writes such a file. The message quotes nothing of it. */
+/** The file has content that no server writes. The message never quotes that content. */
 class Malformed extends Error {
   override readonly name = 'Malformed'
 }
 
-/** Reads a snapshot in one pass and in bounded memory. @throws when its download breaks off */
+/** Reads a snapshot in one pass and in bounded memory. @throws on a network or disk error */
 export async function readSnapshot(content: Content): Promise<Snapshot> {
   const [head, all] = await peek(content)
   const files: Files = new Map()
@@ -146,7 +145,10 @@ class OfConsul extends Error {
   override readonly name = 'OfConsul'
 }
 
-/** Returns what the file is when it is not a snapshot. @throws {OfConsul}, or what gzip and tar say */
+/**
+ * Reads the archive into `files` and `state`. Returns the problem, if it finds one.
+ * @throws {OfConsul}, or an error of gzip or tar
+ */
 async function readArchive(
   content: Content,
   files: Files,
@@ -158,7 +160,7 @@ async function readArchive(
     try {
       yield* run('gzip -dc', budget.countPacked(content))
     } catch (error) {
-      failure = error // later: an error would hide the files before it
+      failure = error // thrown later, so that the members before the damage are still read
     }
   }
   for await (const entry of readTar(budget.countUnpacked(unpacked()))) {
@@ -186,7 +188,7 @@ async function readArchive(
   return undefined
 }
 
-/** The first cause why servers would refuse it. */
+/** Returns the first reason why a server would reject the snapshot, if any. */
 function findDamage(files: Files): string | undefined {
   const missing = FILES.find((name) => !files.has(name))
   if (missing === 'SHA256SUMS.sealed') {
@@ -200,7 +202,7 @@ function findDamage(files: Files): string | undefined {
   return changed && `a damaged snapshot: ${changed} is not what was saved`
 }
 
-/** What gzip and tar say. */
+/** Matches the errors of gzip and tar for a truncated file. */
 const ENDS_EARLY = /unexpected end/i
 
 function describeDamage({ message }: Error, head: Buffer): string {
@@ -220,7 +222,7 @@ const describeForeignFile = (path: string, isInSnapshot: boolean): string =>
     ? `a snapshot that was packed with ${path}, which servers refuse: save it again`
     : `an unpacked snapshot that was packed with its folder: ${PACK_AGAIN}`
 
-/** Entries that are no user's data, by their key within a mount. */
+/** Keys within a mount that the server creates by itself. They do not count as user data. */
 const SERVER_ENTRIES = [
   /^[0-9a-f-]{36}\/(archive\/metadata|policy\/metadata|config|salt|upgrading)$/, // a new KV version 2
   /^(oidc_provider|oidc_tokens|packer\/(buckets|group|local-aliases))\/|^casesensitivity$/, // identity
@@ -230,19 +232,19 @@ const SERVER_ENTRIES = [
 
 const isWrittenByServer = (key: string): boolean => SERVER_ENTRIES.some((entry) => entry.test(key))
 
-/** What an entity with one alias takes in a compressed bucket. fill.contract.test.ts checks it. */
+/** The compressed size of an entity with one alias. fill.contract.test.ts checks this value. */
 const ENTITY_BYTES = 185
 
-/** No entry of a good file is longer. */
+/** An upper bound on the size of an entry in a valid snapshot, in bytes. */
 const LONGEST_ENTRY = 64 * 1024 * 1024
 
-/** BoltDB, in which the servers store the entries, has this limit. */
+/** The maximum key length of BoltDB, in which the servers store their entries. */
 const LONGEST_KEY = 32_768
 
-/** The memory for the names of mounts, policies and plugins: about 400,000 usual ones. */
+/** The memory limit for names of mounts, policies and plugins. It fits about 400,000 names. */
 const MAX_NAMES_BYTES = 64 * 1024 * 1024
 
-/** The entries whose values are needed, and those of which only the keys are. */
+/** The parser keeps the value of an entry that matches KEPT_VALUE, and only the key for KEPT_KEY. */
 const KEPT_VALUE = /^core\/(seal-config|recovery-config|hsm\/barrier-unseal-keys)$/
 const KEPT_KEY = /^core\/(root-key$|master$|versions\/|plugin-catalog\/)|^sys\/policy\//
 
@@ -250,13 +252,13 @@ const INVALID_ENTRY = 'state.bin has an invalid entry'
 
 const VERSION = /^v?\d{1,4}\.\d{1,4}\.\d{1,4}([+~-][\w.+~-]{1,60})?$/
 
-/** Reads `state.bin`: each key of the storage and its value, as protobuf. Keys are not encrypted. */
+/** Parses `state.bin`, a stream of key-value pairs in protobuf. The keys are not encrypted. */
 class State {
   #unread: Buffer[] = []
-  /** The chunks of a long entry are joined only once, when this many more bytes have come. */
+  /** The bytes still missing from the current entry. Its chunks are joined once they are there. */
   #missingBytes = 0
   #namesBytes = 0
-  /** Ends the parsing. The caller still reads on, because a wrong checksum explains more. */
+  /** Once set, parsing stops. The caller keeps reading: a wrong checksum is the better diagnosis. */
   #defect: string | undefined
   readonly #mounts = new Map<string, { entries: number; secrets: number; hasData: boolean }>()
   readonly #system = new Map<string, Buffer | undefined>()
@@ -284,13 +286,16 @@ class State {
       this.#defect = 'state.bin has too many mounts and policies'
   }
 
-  /** Says why the whole file was not parsed, after its last chunk. */
+  /** Returns why the file could not be parsed completely, if so. Call it after the last chunk. */
   findProblem(): string | undefined {
     if (this.#defect === undefined && this.#unread.length === 0) return undefined
     return describeForgery(this.#defect ?? INVALID_ENTRY)
   }
 
-  /** It runs millions of times, so it creates no buffer. The key and the value each follow a tag of one byte. */
+  /**
+   * Counts one entry, whose key and value each follow a one-byte tag. This runs millions of times,
+   * so it avoids allocating buffers.
+   */
   #add(buffer: Buffer, entry: Span): void {
     this.#size.entries++
     const name = spanAt(buffer, entry.start + 1)
@@ -313,7 +318,7 @@ class State {
     } else if (key.includes('sys/expire/id/')) this.#counted.leases++
   }
 
-  /** An item of a map takes about 128 bytes beside its key. */
+  /** A Map entry takes about 128 bytes in addition to its key. */
   #countName(key: string): void {
     this.#namesBytes += key.length + 128
   }
@@ -388,8 +393,8 @@ const SealConfig = z
   .partial()
 
 /**
- * Returns `undefined` for a part that is missing, or encrypted.
- * @throws {Malformed} when it is JSON of another shape
+ * Parses and validates JSON. Returns `undefined` if the input is missing or encrypted.
+ * @throws {Malformed} if the JSON does not match the schema
  */
 function parse<T>(name: string, json: Buffer | string | undefined, schema: z.ZodType<T>) {
   try {
@@ -400,7 +405,7 @@ function parse<T>(name: string, json: Buffer | string | undefined, schema: z.Zod
   }
 }
 
-/** What unseals a snapshot, as the end of a sentence. */
+/** Describes the keys that unseal a snapshot, such as `3 of 5 unseal keys`. */
 export function describeKeys({ type, threshold, shares, keyIds }: Seal): string {
   const ids = keyIds.join(', ')
   if (type === 'shamir') return `${threshold} of ${shares} unseal keys`
@@ -411,7 +416,7 @@ export function describeKeys({ type, threshold, shares, keyIds }: Seal): string 
   return `the ${type} key ${ids}`
 }
 
-/** The encrypted forms of a value. Vault may wrap it with several seals (multi-seal). */
+/** Returns the ciphertexts of a sealed value. With multi-seal, Vault stores one for each seal. */
 export function sealedValuesOf(sealed: Buffer): readonly Buffer[] {
   const prefix = 'multiwrapvalue:1'
   return sealed.toString('latin1').startsWith(prefix)
@@ -419,7 +424,7 @@ export function sealedValuesOf(sealed: Buffer): readonly Buffer[] {
     : [sealed]
 }
 
-/** The names of the KMS keys that encrypted a value. */
+/** Returns the IDs of the KMS keys that encrypted a value. */
 const keyIdsOf = (sealed: Buffer = Buffer.alloc(0)): readonly string[] =>
   sealedValuesOf(sealed)
     .flatMap((value) => fieldsOf(value, 5))

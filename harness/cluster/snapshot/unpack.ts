@@ -23,25 +23,24 @@ export type Content = AsyncIterable<Buffer>
 /** A file that may be a backup. */
 export type Source = {
   readonly name: string
-  /** When it was written, in milliseconds since 1970. */
+  /** When the file was written, as Unix time in milliseconds. */
   readonly at: number
-  /** Its size. A pipe has none. */
+  /** The size of the file; `undefined` for a pipe. */
   readonly bytes: number | undefined
   /** The ETag or MD5 from the listing of a store. Equal digests mean equal content. */
   readonly digest?: string | undefined
-  /** With `firstBytes`, no more than these are downloaded. A pipe ignores it. */
+  /** Opens the file. `firstBytes` limits the download, but has no effect on a pipe. */
   readonly open: (range?: { readonly firstBytes?: number }) => Promise<Readable>
-  /** What decrypts it. */
   readonly keys?: FileKeys | undefined
-  /** Path of a file on this host. It needs no copy. */
+  /** Set if the file is on this host, and so can be used without copying. */
   readonly path?: string
-  /** When its snapshot was saved. Missing when the file is packed or has no snapshot. */
+  /** When the snapshot was saved. Unset if the file is wrapped in another format, or no snapshot. */
   readonly savedAt?: number | undefined
 }
 
-/** A file, or a member of an archive: a snapshot with its content, or what else it is. */
+/** A file or archive member. A snapshot has `content`; anything else is described by `is`. */
 export type Item = {
-  /** `backup.zip: vault.db` is a member of an archive. */
+  /** A member of an archive is named like `backup.zip: vault.db`. */
   readonly name: string
 } & (
   | { readonly content: Content; readonly isPacked: boolean; readonly is?: never }
@@ -49,10 +48,10 @@ export type Item = {
 )
 
 /**
- * Finds the snapshots in a file: below compression and encryption, and in archives. It calls the
- * user's `gpg`, `xz` and the like. The content of an item has to be read before the next one is
- * asked for.
- * @param folder for the copy of a zip archive while it is read
+ * Finds the snapshots in a file, through any layers of compression, encryption and archives. Uses
+ * the programs on this host, such as `gpg` and `xz`. The caller must consume the content of an item
+ * before requesting the next item.
+ * @param folder holds temporary copies of zip archives
  */
 export async function* unpack(
   name: string,
@@ -70,11 +69,11 @@ export async function* unpack(
   }
 }
 
-/** An archive may also have logs and sparse files, which shrink much more than a snapshot. */
+/** The initial budget. It allows for logs and sparse files, which compress very well. */
 const FREE_BYTES = 64 * 2 ** 20
-/** Starting a program takes as long as unpacking this much. */
+/** Each start of a program is charged to the budget: it takes as long as unpacking this much. */
 const PROGRAM_BYTES = 2 ** 18
-/** An archive can contain itself. */
+/** Limits the recursion, because an archive can contain itself. */
 const MAX_LAYERS = 8
 const MAX_MEMBERS = 20_000
 const MAX_NAME_LENGTH = 4096
@@ -82,7 +81,7 @@ const MAX_NAME_LENGTH = 4096
 type Layer = {
   readonly folder: string
   readonly keys: FileKeys
-  /** All layers of a file share it. */
+  /** One budget is shared by all layers of a file. */
   readonly budget: Budget
   readonly depth: number
 }
@@ -117,7 +116,8 @@ async function* unpackLayer(name: string, content: Content, layer: Layer): Async
       }
     }
   } else {
-    // A name like `a.snap` allows a quote. An inner layer may be a key share that we have just decrypted.
+    // A name like `a.snap` permits quoting the content. An inner layer must not get that
+    // permission, because it may be a decrypted key share.
     const outerName = depth === 0 ? name : ''
     const { is, isLocked, withKey, withoutKey, ...kind } = unpacked ? GZIP : kindOf(head, outerName)
     const key = withKey && keys[withKey.key]
@@ -133,14 +133,14 @@ async function* unpackLayer(name: string, content: Content, layer: Layer): Async
       const why = keyMissing || `${is}, and cannot be read: ${messageOf(error)}`
       yield { name, is: why, isLocked: isLocked || error instanceof ProgramMissing }
     } finally {
-      await output.return(undefined) // not all of it may be wanted
+      await output.return(undefined) // ends the program if its output was not read to the end
     }
   }
 }
 
 const GZIP: Kind = { is: 'compressed', command: 'gzip -dc', isLocked: false }
 
-/** A data folder has thousands of files and no snapshot, and yet may be a good backup. */
+/** Reports an archived data folder as one item, instead of thousands of non-snapshot files. */
 async function* withoutDataFiles(name: string, members: AsyncIterable<Item>): AsyncGenerator<Item> {
   const others: Item[] = []
   for await (const member of members) {
@@ -189,8 +189,8 @@ export async function inNewFolder<T>(act: (folder: string) => Promise<T>): Promi
 }
 
 /**
- * Writes a content to a new file, and returns a path for this process. On Linux the file has no
- * name in its folder, so the kernel removes it when this process ends, even by SIGKILL.
+ * Writes `content` to a new file, and returns a path that is valid in this process. On Linux the
+ * file is unlinked at once, so the kernel removes it when the process ends, even by SIGKILL.
  */
 export async function save(content: Content, folder: string): Promise<string> {
   const named = join(folder, randomUUID())
@@ -201,7 +201,7 @@ export async function save(content: Content, folder: string): Promise<string> {
   return path
 }
 
-/** The first bytes of a stream, and all of it. */
+/** Returns the first bytes of a stream, and a stream that still has the whole content. */
 export async function peek(content: Content): Promise<[head: Buffer, all: Content]> {
   const chunks = content[Symbol.asyncIterator]()
   let head = Buffer.alloc(0)
@@ -223,7 +223,7 @@ const isZip = (head: Buffer): boolean => head.toString('latin1', 0, 4) === 'PK\x
 /** How a file is packed or encrypted, and a digest of its first bytes. */
 export type Packing = { readonly format: string; readonly start: string }
 
-/** Ignores the header of gzip, which differs each time that the same file is compressed. */
+/** Identifies the packing of a file. The digest skips the gzip header, which has a timestamp. */
 export function packingOf(head: Buffer): Packing {
   const inner = startOfGzip(head)
   const start = hash('sha256', Buffer.isBuffer(inner) ? inner.subarray(0, 2048) : head)
@@ -232,15 +232,15 @@ export function packingOf(head: Buffer): Packing {
   return { format: isZip(head) ? 'zip' : kindOf(head).is, start }
 }
 
-/** The network, or a full disk here, says nothing about a backup. */
+/** Whether an error comes from the network or the local disk, so says nothing about the backup. */
 export const isOfSystem = (error: unknown): boolean =>
   /^E(?!RR_)/.test(String((error as NodeJS.ErrnoException).code))
 
-/** One of its files is among the first ones of the archive. */
+/** Whether these bytes begin a tar archive with the members of a snapshot. */
 const isSnapshot = (head: Buffer): boolean =>
   isTar(head) && /\b(meta\.json|state\.bin)\0/.test(head.toString('latin1', 0, 4096))
 
-/** The start of a file that is enough for {@link savedAtOf}. */
+/** How many bytes of a file {@link savedAtOf} needs. */
 export const HEADER_BYTES = 4096
 
 /** Adds `savedAt` from the first bytes of a file. An unreadable file fails later, when it is used. */
@@ -249,17 +249,17 @@ export async function withSavedAt(source: Source): Promise<Source> {
   return { ...source, savedAt: savedAtOf(await read.catch(() => Buffer.alloc(0))) }
 }
 
-/** When a snapshot was saved, in milliseconds since 1970. `undefined`: these bytes begin none. */
+/** Returns when a snapshot was saved, as Unix time in ms, or `undefined` for any other file. */
 export function savedAtOf(head: Buffer): number | undefined {
   const start = startOfGzip(head)
   if (start === undefined || start === 'damaged' || !isSnapshot(start)) return undefined
   const [, id = 'bolt-snapshot'] = /"ID":"(.*?)"/.exec(start.toString('latin1', 0, 4096)) ?? []
-  if (id !== 'bolt-snapshot') return undefined // of Consul or Nomad
-  const seconds = Number.parseInt(start.toString('latin1', 136, 147), 8) // of the first file
+  if (id !== 'bolt-snapshot') return undefined // a snapshot of Consul or Nomad
+  const seconds = Number.parseInt(start.toString('latin1', 136, 147), 8) // the first member's mtime
   return Number.isNaN(seconds) ? undefined : 1000 * seconds
 }
 
-/** `undefined`: it is not compressed with gzip. */
+/** Decompresses the start of a gzip file. Returns `undefined` for other formats. */
 function startOfGzip(head: Buffer): Buffer | 'damaged' | undefined {
   if (head[0] !== 0x1f || head[1] !== 0x8b) return undefined
   try {
@@ -271,24 +271,24 @@ function startOfGzip(head: Buffer): Buffer | 'damaged' | undefined {
 }
 
 /**
- * Returns the members of a tar archive. It ignores a global header, as the servers do. tar-stream would
- * copy that for each member, and a small file could then take hours.
+ * Returns the members of a tar archive. A global PAX header is ignored, as the servers do:
+ * tar-stream would copy it for each member, so that a small file could take hours.
  */
 export function readTar(content: Content): tar.Extract {
   const ignored = { get: () => null, set: () => {} }
   return through(Object.defineProperty(tar.extract(), '_paxGlobal', ignored), content)
 }
 
-/** Sends a content through a stream, and returns that stream. */
+/** Pipes `content` into `stream`, and returns that stream. */
 function through<Stream extends Duplex | tar.Extract>(stream: Stream, content: Content): Stream {
   pipeline(Readable.from(content), stream as Duplex, () => {}) // `stream` has the error as well
   return stream
 }
 
 /**
- * Sends a content through a program, and yields its output. If it fails, the error comes last.
- * `gzip -dc` gives the whole snapshot in spite of trailing garbage; Node's zlib does not.
- * @param key the program reads it from file descriptor 3
+ * Pipes `content` through a program, and yields its output. A failure is thrown after all output.
+ * Unlike Node's zlib, `gzip -dc` returns the whole snapshot despite trailing garbage.
+ * @param key is passed to the program on file descriptor 3
  */
 export async function* run(
   command: string,
@@ -307,7 +307,7 @@ export async function* run(
   })
   const ended = once(child, 'close')
   pipeline(Readable.from(key?.reveal() ?? []), child.stdio[3] as Duplex, () => {})
-  // A download that breaks off looks like a truncated file to the program.
+  // Keep the error of an interrupted download: the program would only report a truncated file.
   let ofInput: unknown
   const input = async function* () {
     try {
@@ -316,7 +316,7 @@ export async function* run(
       ofInput = error
     }
   }
-  pipeline(input, child.stdin, () => {}) // its exit status says more
+  pipeline(input, child.stdin, () => {}) // the exit status explains a broken pipe
   try {
     yield* child.stdout
     const [exitCode] = await ended
@@ -327,14 +327,17 @@ export async function* run(
   }
 }
 
-/** age opens its identity by name. Node's descriptors are sockets, which have none: Bash relays it. */
+/**
+ * Splits a command into arguments. age needs a path to its identity, but Node's pipes are sockets,
+ * which cannot be opened by path. So Bash relays the identity through a real pipe.
+ */
 async function wordsOf(command: string): Promise<readonly string[]> {
   const [program = '', ...args] = command.split(' ')
   if (program !== 'age') return [program, ...args]
   return ['bash', '-c', 'exec "$0" "$@" <(cat <&3)', await hostProgram('age'), ...args]
 }
 
-/** The last line of a program's errors. age may quote a line of the key, and ends with a link. */
+/** Returns the last line of a program's stderr. The key is masked, because age may quote it. */
 function reasonIn(printed: string, key: Secret | undefined): string {
   const lines = printed.split('\n').filter((line) => line && !line.startsWith('age: report'))
   const secrets = (key?.reveal().split('\n') ?? []).map((line) => new Secret(line.trim()))

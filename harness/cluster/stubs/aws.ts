@@ -1,14 +1,14 @@
 import { readVerb } from './options.ts'
 
-/** What LocalStack serves, and what the real CLI does alone. `runbook/bin/aws` has the same list. */
+/** The services for which the real AWS CLI runs. Must match `runbook/bin/aws`. */
 const REAL_SERVICES = ['configure', 'kms', 'route53', 's3', 's3api', 'secretsmanager', 'sts']
 
 const WITH_VALUE =
   /^--(region|profile|output|query|endpoint-url|color|ca-bundle|cli-.*-(timeout|format))$/
 
 /**
- * The service that a call of `aws` names, and its other arguments. `undefined`: it names none, as
- * `aws --version`.
+ * Splits the arguments of `aws` into the service and the rest. Returns `undefined` if there is no
+ * service, as in `aws --version`.
  * @param imitated services that the target's stub imitates
  * @throws {Unsupported} for a service that is neither real nor imitated
  */

@@ -1,8 +1,8 @@
 import { Unsupported } from './stub.ts'
 
 /**
- * The options of a program, by a name of ours. Each has its spellings, separated by spaces. An `=` at
- * the end means that it takes a value: `{ quiet: '-q --quiet', lines: '-n --lines=' }`.
+ * Maps a name for each option of a program to its spellings, separated by spaces. A trailing `=`
+ * means that the option takes a value: `{ quiet: '-q --quiet', lines: '-n --lines=' }`.
  */
 export type OptionList<Name extends string> = Readonly<Record<Name, string>>
 
@@ -13,10 +13,10 @@ export type Arguments<Name extends string> = {
 }
 
 /**
- * Reads arguments as getopt does: `-n 5`, `-n5`, `-qn5`, `--lines 5`, `--lines=5` and `--`. A long
- * option may have one dash, if the list spells it so.
- * @param program for the message, such as `docker exec`
- * @param until `operand`: options end at the first operand, as those of `sudo` do
+ * Parses arguments as getopt does: `-n 5`, `-n5`, `-qn5`, `--lines 5`, `--lines=5` and `--`. A long
+ * option may have a single dash, if the list spells it that way.
+ * @param program the name in error messages, such as `docker exec`
+ * @param until with `operand`, parsing stops at the first operand, as in `sudo`
  * @throws {Unsupported} for an option that is not on the list, or lacks its value
  */
 export function readOptions<Name extends string>(
@@ -61,10 +61,7 @@ function spellingsOf<Name extends string>(list: OptionList<Name>) {
   return new Map(rows)
 }
 
-/**
- * A verb or the value of an option, if it is on the list.
- * @throws {Unsupported} with the list
- */
+/** Returns `word` if it is one of `verbs`. @throws {Unsupported} otherwise */
 export function readVerb<Verb extends string>(
   program: string,
   word: string | undefined,
@@ -76,7 +73,7 @@ export function readVerb<Verb extends string>(
   throw new Unsupported(`${what} is not supported, only ${verbs.join(', ')}`, { word })
 }
 
-/** A number of lines or seconds. `undefined` for none and for `all`. @throws {Unsupported} */
+/** Parses a count. Returns `undefined` if `word` is missing or `all`. @throws {Unsupported} */
 export function readCount(word: string | undefined): number | undefined {
   if (word === undefined || word === 'all') return undefined
   if (/^\d+$/.test(word)) return Number(word)

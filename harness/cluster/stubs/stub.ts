@@ -4,75 +4,75 @@ import type { SiteNames } from '../../verdict/record/plan.ts'
 import type { Shell } from '../shell.ts'
 
 /**
- * A program that the sandbox imitates. Its one parser is used twice: before a run on the text of a
- * procedure, and during the run on the real arguments.
- * @template Call what the parser makes of the arguments
- * @template On the kind of cluster that it acts on
+ * A program that the sandbox imitates. The same parser checks the text of a procedure before a run,
+ * and reads the real arguments during the run.
+ * @template Call the parsed arguments
+ * @template On the kind of cluster that the stub acts on
  */
 export type Stub<Call = unknown, On = unknown> = {
-  /** Names under which it is called. */
+  /** The command names under which the stub is installed. */
   readonly names: readonly string[]
-  /** @throws {Unsupported} for a verb, an option or a name that is not on its lists */
+  /** @throws {Unsupported} for an unknown verb, option or name */
   parse(args: readonly string[], place: Place, name: string): Call
-  /** The command that this call runs, as `ssh` and `sudo` do. It is checked in turn. */
+  /** Returns the inner command of a wrapper such as `ssh` or `sudo`, so that it is checked too. */
   nested?(call: Call): Nested | undefined
   /** Whether this call reads its standard input to the end, or one line of it. */
   readsInput?(call: Call): boolean | 'line'
-  /** Missing: the real program runs, and its calls are only checked before the run. */
+  /** Executes a call. If unset, the real program runs, and the stub only checks calls in advance. */
   run?(call: Call, context: Context<On>): Promise<Response>
-  /** Further files that its calls need on a host. */
+  /** Returns additional files that the stub needs on a host. */
   files?(): readonly File[]
 }
 
 /** Where a stub is called. */
 export type Place = {
   readonly site: SiteNames
-  /** `unknown`: before the run, behind `ssh "$host"`. */
+  /** Is `unknown` if only the run can tell the host, as in `ssh "$host"`. */
   readonly host: 'operator' | 'node' | 'balancer' | 'unknown'
-  /** Whether only the run can tell the value of a word, such as `$node`. Never during the run. */
+  /** Whether a word is not yet expanded, such as `$node`. Always false during the run. */
   readonly isVariable: (word: string) => boolean
-  /** Before the run: no pipe or file feeds the call, so a prompt would wait for a person. */
+  /** Set before the run if no pipe or file feeds the call, so that a prompt would block. */
   readonly lacksInput?: boolean
 }
 
-/** A script or the words of one command. `host`: as written; missing for the same host. */
+/** A script, or the words of one command. `host` is set, as written, if it runs on another host. */
 export type Nested = { readonly command: string | readonly string[]; readonly host?: string }
 
 /** Who calls a stub during a run, and what the stub can act on. */
 export type Context<On = unknown> = {
   readonly cluster: On
   readonly events: EventLog
-  /** The node on whose host it is called. Missing on other hosts. */
+  /** Set if the caller is on the host of a node. */
   readonly node: string | undefined
-  /** The load balancer on whose host it is called. Missing on other hosts. */
+  /** Set if the caller is on the host of a load balancer. */
   readonly balancer: string | undefined
   readonly uid: number
   /** The caller's working directory. */
   readonly cwd: string
   /** The caller's host. */
   readonly shell: Shell
-  /** Empty unless {@link Stub.readsInput}. */
+  /** The caller's standard input. Empty unless {@link Stub.readsInput} asks for it. */
   readonly input: Buffer
-  /** A command that runs `script` in `shell` under the rules of the caller's step. */
+  /** Returns a command that runs `script` in `shell` with the error handling of the calling step. */
   withCallersRules(script: string, shell: Shell): Promise<string>
-  /** Installs the stubs on a further host. `host`: a node, or a region's balancer. */
+  /** Installs the stubs on another host, which is a node or a load balancer. */
   install(shell: Shell, host: string): Promise<void>
-  /** The value of `create` for this operator: what a stub keeps between its calls. */
+  /** Returns state that persists between calls. `create` runs once for each operator. */
   state<State>(create: () => State): State
 }
 
-/** `output` and `errors` (standard error) are Latin-1: a character for each byte. */
+/** The result of a call. `output` (stdout) and `errors` (stderr) hold raw bytes as Latin-1. */
 export type Response =
   | { readonly exitCode: number; readonly output: string; readonly errors?: string }
   /** The caller's process becomes this command, with the same standard streams. */
   | { readonly exec: readonly string[] }
 
-/** A call is outside the lists of its stub. The sandbox cannot tell what the real program would do. */
+/** The stub does not support a call, so the sandbox cannot tell what the real program would do. */
 export class Unsupported extends Error {
   override readonly name = 'Unsupported'
-  /** The argument that is not on the lists. Missing: the call as a whole. */
+  /** The unsupported argument. Unset if the call as a whole is unsupported. */
   readonly word: string | undefined
-  /** Lines for the project file that declare it: `site:\n  unit: kv`. Missing: it needs a substitution. */
+  /** Project file lines that would allow the call. Unset if only a substitution can help. */
   readonly declaration: string | undefined
 
   constructor(why: string, { word, declaration }: Partial<Omit<Unsupported, keyof Error>> = {}) {
@@ -82,7 +82,7 @@ export class Unsupported extends Error {
   }
 }
 
-/** The call needs the server's host, and is made on the operator's. */
+/** A command that must run on a node was called on the operator's host. */
 export class NotOnNode extends Unsupported {
   constructor(program: string) {
     super(`"${program}" runs on a node, and this step runs on the operator's host`, {
@@ -93,10 +93,10 @@ export class NotOnNode extends Unsupported {
 
 const bytes = (text: string): string => Buffer.from(text).toString('latin1')
 
-/** Success, with this on standard output. */
+/** Returns a response that prints `output` to stdout. */
 export const done = (output = '', exitCode = 0): Response => ({ exitCode, output: bytes(output) })
 
-/** A failure, with this line on standard error. */
+/** Returns a response that prints `message` to stderr. */
 export const failed = (message: string, exitCode: number): Response => ({
   exitCode,
   output: '',

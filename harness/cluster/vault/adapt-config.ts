@@ -19,8 +19,8 @@ import {
 } from './user-config.ts'
 
 /**
- * Makes a server's configuration from the user's. A setting changes only by a row of `RULES` or by
- * `additionsFor`, and each change is returned as a replacement. All else stays, mistakes included.
+ * Adapts the user's server configuration to the sandbox. Only `RULES` and `additionsFor` change
+ * settings, and each change is reported as a replacement. Everything else is kept, even mistakes.
  */
 
 export type KmsSeal = { readonly keyId: string; readonly region: string }
@@ -31,7 +31,7 @@ export type AutoUnseal = KmsSeal | TransitSeal
 const kmsOf = (seal: AutoUnseal | undefined): KmsSeal | undefined =>
   seal && 'keyId' in seal ? seal : undefined
 
-/** What the sandbox decides for one node. */
+/** The values that the sandbox imposes on the configuration of one node. */
 export type Sandbox = {
   readonly product: Product
   readonly version: string
@@ -39,7 +39,7 @@ export type Sandbox = {
   readonly host: string
   /** The address to listen on. */
   readonly ip: string
-  /** Missing: `node_id` stays, because the user's nodes share this file too. */
+  /** If unset, `node_id` is kept, because all nodes share one configuration file. */
   readonly nodeId?: string | undefined
   readonly port: number
   readonly clusterPort: number
@@ -49,23 +49,23 @@ export type Sandbox = {
   readonly peers: readonly string[]
   /** The load balancer's name. */
   readonly publicHost?: string
-  /** The name that a host of `retry_join` has here. `undefined`: it stands for the next free node. */
+  /** Maps a `retry_join` host to a node. If it returns `undefined`, the next free node is used. */
   readonly nameOf?: (host: string) => string | undefined
-  /** Missing: a Shamir seal. */
+  /** Unset for a Shamir seal. */
   readonly seal?: AutoUnseal | undefined
   /** The KMS plugin, for a release of OpenBao that needs it. */
   readonly plugin?: Readonly<Record<'folder' | 'command' | 'sha256', string>> | undefined
-  /** Audit devices: name → file. The first is the usual one; a scenario asks for the others. */
+  /** Audit devices: name → file. The first is the default device; scenarios may add others. */
   readonly audit: Readonly<Record<string, string>>
-  /** The servers can reach the service with which they register. */
+  /** Whether the servers can reach the service of their `service_registration` block. */
   readonly hasRegistry?: boolean
-  /** Whether the sandbox adds `disable_mlock`. Default: where the release would lock memory. */
+  /** Whether to add `disable_mlock`. By default, it is added if the release would lock memory. */
   readonly addsMlock?: boolean
 }
 
 /**
- * @returns HCL for one node, and each difference from the user's file
- * @throws {WrongInput} for a template in a setting that stays
+ * Returns the HCL for one node, and each difference from the user's file.
+ * @throws {WrongInput} if a setting that is kept contains a template expression
  */
 export function adaptConfig(
   config: UserConfig,
@@ -85,7 +85,7 @@ export function adaptConfig(
       const { line } = setting
       const values = { written: show([setting]), ...(used.length > 0 && { used: show(used) }) }
       replacements.push({ file, ...(line > 0 && { line }), setting: path, ...values, reason })
-      // Copies of a block for each node still have the user's certificates.
+      // Expanded `retry_join` blocks still name the user's certificates, so adapt their content.
       return used.map((each) =>
         setting.name === 'retry_join' ? { ...each, ...inside(each) } : each,
       )
@@ -105,7 +105,7 @@ export function adaptConfig(
 
 type Context = { readonly config: UserConfig; readonly sandbox: Sandbox; readonly client: Listener }
 
-/** @returns what takes the place of a setting. `undefined`: the rule does not apply. */
+/** Returns the replacement for a setting, or `undefined` if the rule does not apply. */
 type Replace = (
   setting: ConfigSetting,
   context: Context & { readonly parent: ConfigSetting },
@@ -118,7 +118,7 @@ const leaveOutIf =
   (...args) =>
     applies(...args) ? [] : undefined
 
-/** Another value for the same setting. */
+/** Creates a rule that replaces the value of a setting. */
 const to =
   (textFor: (sandbox: Sandbox) => string | undefined): Replace =>
   (setting, { sandbox }) => {
@@ -126,7 +126,7 @@ const to =
     return text === undefined ? undefined : [scalar(setting.name, text)]
   }
 
-/** The first row that applies to the path of a setting decides. */
+/** Each row has a pattern for the path of a setting. The first row that applies wins. */
 const RULES: readonly (readonly [RegExp, Replacement['reason'], Replace])[] = [
   [/^api_addr$/, 'address', to((it) => `${schemeOf(it.hasTls)}${it.host}:${it.port}`)],
   [/^cluster_addr$/, 'address', to((it) => `https://${it.host}:${it.clusterPort}`)],
@@ -147,7 +147,7 @@ const RULES: readonly (readonly [RegExp, Replacement['reason'], Replace])[] = [
   [/^listener\.tls_key_file$|\.leader_client_key_file$/, 'certificate', to((it) => it.files.key)],
   [/^listener\.tls_client_ca_file$|\.leader_ca_cert_file$/, 'certificate', to((it) => it.files.ca)],
   [/\.leader_(ca_cert|client_cert|client_key)$/, 'certificate', inlineCertificate],
-  // Each certificate of the sandbox has this name.
+  // Every certificate of the sandbox is valid for `localhost`.
   [/\.leader_tls_servername$/, 'certificate', to(() => 'localhost')],
   [/^listener\.tls_(require_and_verify_client_cert|acme_\w+)$/, 'certificate', leaveOutIf(isOn)],
 
@@ -171,12 +171,12 @@ const RULES: readonly (readonly [RegExp, Replacement['reason'], Replace])[] = [
   [/./, 'secret', leaveOutIf(({ value, settings }) => (value ?? settings) === undefined)],
 ]
 
-/** The only settings that the user's file may lack and a server has. */
+/** Lists the settings that the sandbox adds to the user's file, each with its reason. */
 function additionsFor({ config, sandbox }: Context): [Replacement['reason'], ConfigSetting][] {
   const { product, version, plugin, audit } = sandbox
   const lacks = (name: string) => settingsAt(config, name).length === 0
   const additions: [Replacement['reason'], ConfigSetting][] = []
-  // These releases lock memory by default. Later ones refuse a file without the setting.
+  // Before 1.20, Vault locks memory by default. Later releases require an explicit setting.
   const locksByDefault = product === 'vault' && compareVersions(version, '1.20') < 0
   const { addsMlock = locksByDefault } = sandbox
   if (addsMlock && lacks('disable_mlock')) additions.push(['mlock', NO_MLOCK])
@@ -194,7 +194,7 @@ function additionsFor({ config, sandbox }: Context): [Replacement['reason'], Con
   return additions
 }
 
-/** A Unix socket, or a listener on the clients' ports, where the sandbox has its own links. */
+/** Whether a listener is a Unix socket, or an additional listener on a port of the sandbox. */
 function isUnusable(...[setting, { config, sandbox, client }]: Parameters<Replace>): boolean {
   const other = listenersOf(config).find(({ block }) => block === setting)
   if (other === undefined) return true
@@ -219,7 +219,7 @@ const leaderOf = (join: ConfigSetting) => {
   return { scheme, host, port }
 }
 
-/** A cloud's `auto_join` and a loop of a template name all nodes. A surplus node is left out. */
+/** Expands `auto_join` or a template loop to one block for each node. Drops surplus peers. */
 function discoveredPeers(...[join, context]: Parameters<Replace>) {
   const { sandbox } = context
   const isAuto = settingsAt(join, 'auto_join').length > 0
@@ -238,7 +238,7 @@ function discoveredPeers(...[join, context]: Parameters<Replace>) {
   )
 }
 
-/** Only the host changes. A scheme or a port that the user's listener does not have stays wrong. */
+/** Points `leader_api_addr` to a sandbox node. A wrong scheme or port is deliberately kept. */
 function leaderAddress(...[{ name }, context]: Parameters<Replace>) {
   const { sandbox, client, parent } = context
   const { scheme, host, port } = leaderOf(parent)
@@ -247,7 +247,7 @@ function leaderAddress(...[{ name }, context]: Parameters<Replace>) {
   return [scalar(name, `${scheme}${peerOf(host, context)}${ownPort}`)]
 }
 
-/** Maps hosts to nodes, one to one. A name that the sandbox has stays. */
+/** Maps the user's hosts to nodes, one to one. A name that exists in the sandbox is kept. */
 function peerOf(host: string, { config, sandbox }: Context): string | undefined {
   const { peers, publicHost, nameOf } = sandbox
   const known = (each: string) =>
@@ -258,7 +258,7 @@ function peerOf(host: string, { config, sandbox }: Context): string | undefined 
   return known(host) ?? free[unknown.indexOf(host)]
 }
 
-/** The first file device writes to the audit disk, and further ones beside it. */
+/** Moves the log of a file audit device to the audit disk. Additional devices get numbered files. */
 function auditFile(...[setting, { config, sandbox }]: Parameters<Replace>) {
   const isFile = ({ value = '' }) => !/^(stdout|discard)$/.test(textOf(value))
   const files = settingsAt(config, 'audit', 'options', 'file_path').filter(isFile)
@@ -273,7 +273,7 @@ function inlineCertificate(...[{ name }, { sandbox }]: Parameters<Replace>) {
   return [scalar(`${name}_file`, sandbox.files[kind])]
 }
 
-/** Any auto-unseal becomes that of the sandbox. Without one, nothing is added. */
+/** Replaces the user's auto-unseal with the sandbox's. A Shamir seal is kept. */
 function seal(...[setting, { config, sandbox }]: Parameters<Replace>) {
   const [type] = setting.labels
   if (type === 'shamir') return undefined
@@ -290,7 +290,7 @@ function sealBlock(seal: AutoUnseal): ConfigSetting {
   return block('seal', [type], scalars)
 }
 
-/** The `seal` stanza of a built-in configuration. Empty for a Shamir seal. */
+/** Returns the `seal` stanza of a built-in configuration, which is empty for a Shamir seal. */
 export const sealStanza = (seal: AutoUnseal | undefined): string =>
   seal === undefined ? '' : `\n${write([sealBlock(seal)])}`
 
@@ -301,12 +301,12 @@ function kmsPlugin(...[setting, { sandbox }]: Parameters<Replace>) {
 const pluginBlock = ({ command, sha256 }: NonNullable<Sandbox['plugin']>): ConfigSetting =>
   block('plugin', ['kms', 'awskms'], [scalar('command', command), scalar('sha256sum', sha256)])
 
-/** The drill finds restores in the log, at level info. */
+/** Sets a quieter log level to `info`, because the drill detects restores in the log. */
 function quietLog({ name, value = '' }: ConfigSetting) {
   return /^(warn|warning|err|error)$/i.test(textOf(value)) ? [scalar(name, 'info')] : undefined
 }
 
-/** A container may not lock memory. OpenBao never does, and judges the setting itself. */
+/** Disables mlock for Vault, because containers may not lock memory. OpenBao never locks it. */
 function mlock(...[setting, { sandbox }]: Parameters<Replace>) {
   return sandbox.product === 'vault' && !isOn(setting) ? [NO_MLOCK] : undefined
 }
@@ -317,7 +317,7 @@ function isOn({ value = '' }: ConfigSetting): boolean {
   return !/^(0|f|false|)$/i.test(textOf(value))
 }
 
-/** A setting of the sandbox has no line. */
+/** Creates a setting. Line 0 means that it is not from the user's file. */
 export const scalar = (name: string, text: string): ConfigSetting => {
   return { name, labels: [], line: 0, value: JSON.stringify(text) }
 }
@@ -326,7 +326,7 @@ export const block = (name: string, labels: string[], settings: ConfigSetting[])
   return { name, labels, line: 0, settings }
 }
 
-/** In the usual layout, which procedures edit with `sed`. */
+/** Formats settings as HCL in the conventional layout, which the `sed` calls of procedures expect. */
 const write = (settings: readonly ConfigSetting[], indent = ''): string =>
   settings
     .map((each) =>
@@ -336,14 +336,14 @@ const write = (settings: readonly ConfigSetting[], indent = ''): string =>
     )
     .join('')
 
-/** On one line. `…` stands for what is not recorded, and for a text of several lines. */
+/** Formats settings on one line. Secrets and multi-line values are shown as `…`. */
 const show = (settings: readonly ConfigSetting[]): string =>
   settings
     .map((each) => {
       const { value = '…', settings: inner } = each
       const isHidden = each.name === 'token' || /\n|\\n/.test(value)
       if (inner === undefined) return `${titleOf(each)} = ${isHidden ? '…' : value}`
-      // The user's transit seal is unread, and that of the sandbox is not.
+      // The content of the user's opaque blocks was dropped, but the sandbox's seal can be shown.
       const isUnread = isOpaque(each) && inner.every(({ name }) => name === 'disabled')
       return `${titleOf(each)} { ${isUnread ? '…' : show(inner)} }`
     })

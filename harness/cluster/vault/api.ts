@@ -7,15 +7,15 @@ import { DEFAULT_KEY_SHARES, type Seal } from '../../verdict/record/plan.ts'
 import { HEALTH, type Health } from './health.ts'
 
 type CallOptions = {
-  /** 5 s unless given. */
+  /** The timeout; 5 s by default. */
   readonly withinMs?: number
   readonly signal?: AbortSignal | undefined
 }
 
 /**
- * The API of one node, or of the leader through the load balancer. `call` sends one request.
- * `verbs` is node-vault on top of `call`, because node-vault's transport follows redirects and uses
- * proxies from the environment.
+ * The API of one node, or of the leader through the load balancer. `verbs` returns a node-vault
+ * client that sends its requests through `call`, because node-vault's own transport follows
+ * redirects and uses proxies from the environment.
  */
 export class VaultApi {
   readonly name: string
@@ -33,8 +33,8 @@ export class VaultApi {
   }
 
   /**
-   * @param path below `/v1/`, with its query.
-   * @throws {VaultError} for every status but 2xx; {RequestFailed} when there is no response.
+   * Sends one request to `/v1/PATH`, and returns the parsed body. `path` may include a query.
+   * @throws {VaultError} for any status but 2xx; {RequestFailed} if there is no response
    */
   async call<T>(
     method: string,
@@ -60,7 +60,7 @@ export class VaultApi {
   }
 
   async verbs(options: CallOptions = {}): Promise<nodeVault.client> {
-    // Loaded only here: it costs 0.1 s.
+    // Imported lazily, because loading takes 0.1 s.
     const { default: createClient } = await import('node-vault')
     type Sent = { method: string; path: string; json?: unknown }
     const send = async ({ method, path, json }: Sent) => ({
@@ -111,7 +111,7 @@ export async function health(api: VaultApi): Promise<Health> {
   return HEALTH[status] ?? 'failing'
 }
 
-/** `LIST` of a path below `/v1/`. Folders end with a slash. An empty or missing path has no keys. */
+/** Lists the keys at `/v1/PATH`. Folders end with a slash. Returns `[]` for a missing path. */
 export async function listKeys(api: VaultApi, path: string): Promise<readonly string[]> {
   try {
     return (await api.call<{ data: { keys?: readonly string[] } }>('LIST', path)).data.keys ?? []
@@ -121,7 +121,7 @@ export async function listKeys(api: VaultApi, path: string): Promise<readonly st
   }
 }
 
-/** `''`, `team/`, `team/app/`. A server without namespaces responds with 404, and has only the first. */
+/** Lists all namespaces recursively, such as `team/app/`. The root, `''`, is always included. */
 export async function listNamespaces(api: VaultApi): Promise<readonly string[]> {
   const namespaces = ['']
   for (const parent of namespaces) {
@@ -160,9 +160,9 @@ export async function initialize(
 
 export type Autopilot = {
   readonly healthy: boolean
-  /** The ID of each, and the first label of its address. */
+  /** The node ID of each voter, and the first DNS label of its address. */
   readonly voters: readonly { readonly id: string; readonly host: string }[]
-  /** `vault-2 at entry 460`: nodes that are not healthy, usually because they lag. */
+  /** The unhealthy nodes with their Raft index, such as `vault-2 at entry 460`. */
   readonly unhealthy: readonly string[]
 }
 
@@ -172,7 +172,7 @@ type AutopilotServer = {
   readonly last_index: number
 }
 
-/** `GET sys/storage/raft/autopilot/state` of the leader. @throws {NotYet} while it has none. */
+/** Reads the autopilot state from the leader. @throws {NotYet} if there is no state yet */
 export async function autopilot(api: VaultApi, options: CallOptions = {}): Promise<Autopilot> {
   type State = {
     readonly healthy?: boolean

@@ -2,8 +2,8 @@ import { isBlock, readHclOrNothing, type Setting, textOf } from '../../lib/hcl.t
 import type { Finding } from '../../project/init.ts'
 
 /**
- * What a server configuration says about the cluster: its size, public address and KMS key.
- * The values are not validated. A text that is neither HCL nor JSON has no findings.
+ * Extracts the cluster's size, public address and KMS key from a server configuration, without
+ * validating them. Returns `[]` if the text is neither HCL nor JSON.
  */
 export function findingsInConfig(text: string): readonly Finding[] {
   const settings = readHclOrNothing(text)
@@ -24,14 +24,14 @@ export function findingsInConfig(text: string): readonly Finding[] {
   ]
 }
 
-/** @param id of a KMS key, its alias, or the ARN of either */
+/** @param id a KMS key ID, an alias, or the ARN of either */
 export const kmsFinding = (id: string, from: string): Finding => ({
   key: 'site.kms-alias',
   value: id.replace(/^arn:.*:/, ''),
   from,
 })
 
-/** The texts at a path of blocks and labels. */
+/** Returns the string values at a path of block names and labels. */
 function valuesAt(settings: readonly Setting[], ...[name, ...rest]: string[]): string[] {
   return settings
     .filter((each) => each.name === name)

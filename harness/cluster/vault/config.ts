@@ -9,17 +9,17 @@ type ServerConfig = {
   readonly product: Product
   readonly version: string
   readonly clusterName: string
-  /** All nodes of its region. */
+  /** All nodes in the server's region. */
   readonly peers: readonly string[]
-  /** Its host name. */
+  /** The server's host name. */
   readonly node: string
-  /** The node's address. Not `0.0.0.0`: its links listen on the other addresses. */
+  /** The address to listen on. `0.0.0.0` would collide with Toxiproxy on the loopback addresses. */
   readonly ip: string
   readonly paths: SitePaths
   readonly network: NetworkNames
-  /** Missing: a Shamir seal. */
+  /** Unset for a Shamir seal. */
   readonly seal?: AutoUnseal | undefined
-  /** Content of `KMS_PLUGIN`, where OpenBao needs it. Also with Shamir, for a seal migration. */
+  /** The KMS plugin binary, if OpenBao needs it. Also set with Shamir, to allow a seal migration. */
   readonly plugin?: string | Buffer | undefined
   /** Audit devices: name → file. Used where the API cannot create them. */
   readonly audit: Readonly<Record<string, string>>
@@ -28,13 +28,13 @@ type ServerConfig = {
 
 export const KMS_PLUGIN = '/etc/vault.d/plugins/openbao-plugin-kms-aws'
 
-/** The configuration of one server: the user's or the built-in one. Peers resolve to its links. */
+/** Returns the configuration of one server: the user's, adapted, or else the built-in one. */
 export function serverConfig(server: ServerConfig): string {
   const { config } = server.options
   return config === undefined ? builtInConfig(server) : adaptConfig(config, sandboxOf(server)).text
 }
 
-/** What may take the place of the user's values on a host. */
+/** Collects the values that replace the user's settings on one node. */
 export function sandboxOf(server: ServerConfig): Sandbox {
   const { product, version, paths, network, peers, node, ip, seal, plugin, audit } = server
   const { port, clusterPort, tls: hasTls } = network
@@ -49,7 +49,7 @@ export function sandboxOf(server: ServerConfig): Sandbox {
   }
 }
 
-/** @param content of the file `KMS_PLUGIN` */
+/** @param content the KMS plugin binary */
 export const pluginOf = (content: string | Buffer | undefined): Sandbox['plugin'] =>
   content === undefined
     ? undefined
@@ -104,7 +104,7 @@ const listenerTls = ({ cert, key }: SitePaths): string => `  tls_cert_file   = "
   tls_key_file    = "${key}"
   tls_min_version = "tls13"`
 
-/** For the listener of OpenBao. */
+/** OpenBao has this setting in its listener block. */
 export const LISTENER_GENERATE_ROOT = `  # Lets recovery keys generate a root token.
   disable_unauthed_generate_root_endpoints = false
 `
@@ -114,7 +114,7 @@ export const GENERATE_ROOT = `
 enable_unauthenticated_access = ["generate-root"]
 `
 
-/** @param content of the file `KMS_PLUGIN` */
+/** @param content the KMS plugin binary */
 export const pluginStanza = (content: string | Buffer): string => `
 plugin_directory = "${dirname(KMS_PLUGIN)}"
 plugin "kms" "awskms" {
@@ -123,7 +123,7 @@ plugin "kms" "awskms" {
 }
 `
 
-/** Audit devices: name → file on each node. */
+/** Returns the audit devices: name → file on each node. */
 export const auditFilesOf = (
   paths: SitePaths,
   { secondAudit }: ClusterOptions,
@@ -133,7 +133,7 @@ export const auditFilesOf = (
   ...(secondAudit && { second: `${dirname(paths.config)}/second-audit.log` }),
 })
 
-/** Empty for a product whose API creates audit devices. */
+/** Returns the `audit` stanzas, or '' if the product creates audit devices through its API. */
 export const auditStanzas = (product: Product, files: ServerConfig['audit']): string =>
   Object.entries(products[product].auditBy === 'config' ? files : {})
     .map(

@@ -10,8 +10,8 @@ type LockedUsers = {
 }
 
 /**
- * The role IDs of the AppRoles that the user lockout has locked: `GET sys/locked-users`. It counts
- * failed logins by role ID, so one client with a wrong secret ID locks out all clients of its role.
+ * Returns the role IDs of the AppRoles that are locked out. The server counts failed logins by role
+ * ID, so one client with a wrong secret ID locks out all clients of its role.
  */
 export async function findLockedRoles(api: VaultApi): Promise<readonly string[]> {
   const response = await api.call<{ data?: LockedUsers } | undefined>('GET', 'sys/locked-users')

@@ -7,7 +7,7 @@ type ProductFacts = {
   readonly title: string
   /** The binary, which is both server and CLI. */
   readonly program: string
-  /** `config`: audit devices are declared in the configuration, and the API cannot create them. */
+  /** Whether audit devices are created through the API, or must be declared in the configuration. */
   readonly auditBy: 'api' | 'config'
   /** The first release whose standbys serve reads by default. */
   readonly standbyReadsFrom?: string
@@ -26,12 +26,12 @@ export const products: Readonly<Record<Product, ProductFacts>> = {
     program: 'bao',
     auditBy: 'config',
     standbyReadsFrom: '2.5.0',
-    // They exist since 2.3. Until 2.6.1, a new one can be fatal for standbys (openbao #3662).
+    // Namespaces exist since 2.3, but up to 2.6.1 creating one can crash standbys (openbao #3662).
     namespacesFrom: '2.6.2',
   },
 }
 
-/** Whether a release has a feature, by default. */
+/** Whether a release has a feature in its default configuration. */
 export function hasFeature(
   { product, version }: { readonly product: Product; readonly version: string },
   feature: 'standbyReads' | 'namespaces',
@@ -40,12 +40,12 @@ export function hasFeature(
   return first !== undefined && compareVersions(version, first) >= 0
 }
 
-/** Returns the version that a user's server has sent, or `unknown`. `redact_version` makes it empty. */
+/** Returns the version that a user's server sent, or `unknown` if it is malformed or redacted. */
 export const readVersion = (sent: unknown): string =>
   typeof sent === 'string' && /^\d{1,4}\.\d{1,4}\.\d{1,4}([+-][\w.+-]{1,32})?$/.test(sent)
     ? sent
     : 'unknown'
 
-/** For `sort`: `1.9.0` comes before `1.21.0`. */
+/** Compares versions numerically, so that `1.9.0` sorts before `1.21.0`. */
 export const compareVersions = (a: string, b: string): number =>
   a.localeCompare(b, 'en', { numeric: true })

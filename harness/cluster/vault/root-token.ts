@@ -4,9 +4,9 @@ import { type VaultApi, VaultError } from './api.ts'
 type Attempt = { readonly nonce: string; readonly otp: string; readonly encoded_token: string }
 
 /**
- * Generates a root token from key shares. It cancels an attempt that is in progress.
- * @param api of the leader
- * @returns `undefined`: the shares are too few
+ * Generates a root token from key shares, cancelling any attempt in progress.
+ * @param api the API of the leader
+ * @returns `undefined` if there are too few shares
  * @throws {VaultError} with status 400 for wrong shares
  */
 export async function generateRootToken(
@@ -15,7 +15,7 @@ export async function generateRootToken(
 ): Promise<Secret | undefined> {
   if (shares.length === 0) return undefined
   const cancel = (path: string) => api.call('DELETE', `${path}/attempt`).then(() => path)
-  // By default, OpenBao has only the second path, which needs a token.
+  // By default, OpenBao offers only `sys/generate-root-token`, which requires a token.
   const path = await cancel('sys/generate-root').catch((error) => {
     if (!(error instanceof VaultError && [404, 405].includes(error.status))) throw error
     return cancel('sys/generate-root-token')

@@ -1,19 +1,19 @@
 import { Secret } from '../../lib/secret.ts'
 import { type VaultApi, VaultError } from './api.ts'
 
-/** The transit seal of a sandbox. The site settings in runbook/lib.sh have the same names. */
+/** The names in a sandbox's transit seal. They must match the site settings in runbook/lib.sh. */
 export const TRANSIT = {
   mount: 'transit',
   /** The name of the key, and of the policy and the token role that go with it. */
   key: 'vault-seal',
-  /** On the nodes and on the operator's host: the CA certificate of the unsealing server. */
+  /** The path of the unsealing server's CA certificate, on the nodes and the operator's host. */
   caFile: '/etc/vault.d/transit-ca.pem',
 } as const
 
 /** How a node reaches the unsealing server. Without `token`, it reads `VAULT_TOKEN`. */
 export type TransitSeal = { readonly address: string; readonly token?: Secret | undefined }
 
-/** The settings of the stanza `seal "transit"`. */
+/** Returns the settings of the stanza `seal "transit"`. */
 export const transitSettingsOf = ({ address, token }: TransitSeal): Record<string, string> => ({
   address,
   ...(token && { token: token.reveal() }),
@@ -27,8 +27,8 @@ const DECRYPT = `${TRANSIT.mount}/decrypt/${TRANSIT.key}`
 const ISSUE = `auth/token/create/${TRANSIT.key}`
 
 /**
- * Creates the key of the seal on a new unsealing server.
- * @returns `token`: the nodes' periodic token. `issuerToken`: it can only create more of these.
+ * Creates the seal key on a new unsealing server. Returns the nodes' periodic `token`, and an
+ * `issuerToken` that can only create more such tokens.
  */
 export async function prepareTransit(root: VaultApi, signal: AbortSignal | undefined) {
   const post = <T>(path: string, body: object) =>
@@ -57,8 +57,8 @@ export async function prepareTransit(root: VaultApi, signal: AbortSignal | undef
 }
 
 /**
- * Whether the unsealing server encrypts and decrypts for a token, as a node needs it to.
- * @throws if that server is unreachable or sealed
+ * Checks whether a token may encrypt and decrypt with the seal key.
+ * @throws if the unsealing server is unreachable or sealed
  */
 export async function isTokenAccepted(server: VaultApi, token: Secret): Promise<boolean> {
   const api = server.withToken(token)

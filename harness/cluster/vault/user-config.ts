@@ -4,14 +4,14 @@ import { WrongInput } from '../../lib/wrong-input.ts'
 import { DEFAULT_ADDRESS, LOOPBACK, portOf, rankListeners } from '../../project/listeners.ts'
 import type { ConfigSetting, UserConfig } from '../../verdict/record/plan.ts'
 
-/** Reads the user's server configuration, and answers questions about it. It changes no setting. */
+/** Parses and queries the user's server configuration. `adapt-config.ts` makes all changes. */
 
 /**
- * Parses a configuration, without the values of secrets: each plan stores the result.
+ * Parses a server configuration. Secret values are dropped, because plans store the result.
  * @param text HCL or JSON, as the server reads it
- * @param file its name in messages
- * @throws {BadConfig} for a mistake in a line
- * @throws {WrongInput} for other input, and unless it has integrated storage and a TCP listener
+ * @param file the file name to show in messages
+ * @throws {BadConfig} for a mistake in a specific line
+ * @throws {WrongInput} if the text is no configuration, or lacks storage or a TCP listener
  */
 export function readUserConfig(text: string, file: string): UserConfig {
   const config = { file, settings: read(text).flatMap((each) => settingsOf(each)) }
@@ -23,7 +23,7 @@ export function readUserConfig(text: string, file: string): UserConfig {
   return config
 }
 
-/** How many labels the blocks have that have any. */
+/** The number of labels by block type. Other blocks have no labels. */
 const LABELS: readonly (readonly [RegExp, number])[] = [
   [/^(audit|plugin)$/, 2],
   [/^(backend|entropy|ha_storage|initialize|kms_library|listener|seal|storage)$/, 1],
@@ -42,7 +42,7 @@ function settingsOf(
 ): readonly ConfigSetting[] {
   if (!isBlock(value)) {
     const text = writeValue(value)
-    // `tag_key=` of `auto_join` names a tag.
+    // In `auto_join`, `tag_key=` is the name of a tag, not a secret.
     const isSecret =
       isSecretName(name) || hasCredential(text) || HAS_SECRET.test(text.replaceAll('tag_key=', ''))
     return [{ name, labels, line, ...(!isSecret && { value: text }) }]
@@ -57,39 +57,39 @@ function settingsOf(
   return [{ ...block, settings: value.settings.filter(isRead).flatMap((each) => settingsOf(each)) }]
 }
 
-/** Whether the content of a block is not recorded. */
+/** Whether a block's content is omitted from the record, because it may hold secrets. */
 export const isOpaque = (block: ConfigSetting): boolean =>
   block.value === undefined && OPAQUE.test(titleOf(block))
 
-/** `seal "awskms"`, `api_addr`. */
+/** Formats the name and labels of a setting, such as `seal "awskms"` or `api_addr`. */
 export const titleOf = ({ name, labels }: ConfigSetting): string =>
   [/^[a-z_]\w*$/i.test(name) ? name : `"${name}"`, ...labels.map((each) => `"${each}"`)].join(' ')
 
 type Parent = { readonly settings?: readonly ConfigSetting[] | undefined } | undefined
 
-/** The settings at a path of names, such as `telemetry`, `disable_hostname`. */
+/** Returns the settings at a path of names, such as `telemetry`, `disable_hostname`. */
 export const settingsAt = (parent: Parent, ...[name, ...rest]: string[]): ConfigSetting[] =>
   (parent?.settings ?? [])
     .filter((each) => each.name === name)
     .flatMap((each) => (rest.length === 0 ? [each] : settingsAt(each, ...rest)))
 
-/** The value at a path of names, without its quotes. */
+/** Returns the last value at a path of names, without its quotes. */
 export function valueAt(parent: Parent, ...path: string[]): string | undefined {
   const value = settingsAt(parent, ...path).at(-1)?.value
   return value && textOf(value)
 }
 
-/** As the servers read a boolean. */
+/** Parses a boolean as the servers do. */
 export const isTrue = (value = ''): boolean => /^(1|t|true)$/i.test(value)
 
-/** All settings at any depth. */
+/** Lists all settings, recursively. */
 export const allIn = (parent: Parent): readonly ConfigSetting[] =>
   (parent?.settings ?? []).flatMap((each) => [each, ...allIn(each)])
 
 const storagesOf = (config: UserConfig) =>
   ['storage', 'backend'].flatMap((name) => settingsAt(config, name))
 
-/** The block `storage "raft"`. */
+/** Returns the block `storage "raft"`. */
 export const storageOf = (config: UserConfig): ConfigSetting | undefined => storagesOf(config)[0]
 
 const JOIN = 'if the configuration has several files, join them: cat /etc/vault.d/*.hcl > all.hcl'
@@ -106,7 +106,7 @@ function checkStorage(config: UserConfig): void {
   }
 }
 
-/** `performance_multiplier`; 5 where the file has none, as in the products. */
+/** Returns `performance_multiplier`, or the servers' default of 5. */
 export function multiplierOf(config: UserConfig): number {
   const [setting] = settingsAt(storageOf(config), 'performance_multiplier')
   if (setting === undefined) return 5
@@ -116,7 +116,7 @@ export function multiplierOf(config: UserConfig): number {
   throw new BadConfig(setting.line, 'performance_multiplier must be a whole number from 1 to 10')
 }
 
-/** Whether it has `disable_standby_reads = true`. Only OpenBao knows this setting. */
+/** Whether `disable_standby_reads` is set. Only OpenBao has this setting. */
 export const disablesStandbyReads = (config: UserConfig): boolean =>
   settingsAt(config, 'disable_standby_reads').some(({ value = '' }) => textOf(value) === 'true')
 
@@ -126,11 +126,11 @@ export type Listener = {
   readonly clusterPort: number
   readonly hasTls: boolean
   readonly isLoopback: boolean
-  /** It serves metrics without a token, and so also while the server is sealed. */
+  /** Whether the listener serves metrics without a token, which also works while sealed. */
   readonly showsMetrics: boolean
 }
 
-/** The TCP listeners. That of the clients is first. */
+/** Lists the TCP listeners, beginning with the listener that clients use. */
 export function listenersOf(config: UserConfig): readonly Listener[] {
   const blocks = settingsAt(config, 'listener').filter(({ labels }) => labels[0] === 'tcp')
   return rankListeners(blocks, valueAt(config, 'api_addr'), valueAt).map((block) => {
@@ -147,11 +147,11 @@ export function listenersOf(config: UserConfig): readonly Listener[] {
   })
 }
 
-/** The listener at which another host gets metrics without a token. */
+/** Finds a listener from which another host can scrape metrics without a token. */
 export const metricsListenerOf = (config: UserConfig | undefined): Listener | undefined =>
   config && listenersOf(config).find((each) => each.showsMetrics && !each.isLoopback)
 
-/** Whether the servers show metrics only to a token. A sealed one then shows none. */
+/** Whether scraping metrics requires a token. A sealed server then serves no metrics. */
 export const hidesMetrics = (config: UserConfig | undefined): boolean =>
   config !== undefined && metricsListenerOf(config) === undefined
 
@@ -160,13 +160,13 @@ export const hasMetrics = (config: UserConfig): boolean =>
   settingsAt(config, 'telemetry').length > 0 &&
   Number.parseFloat(valueAt(config, 'telemetry', 'prometheus_retention_time') ?? '24h') !== 0
 
-/** The block of the auto-unseal that is in use. `undefined`: the servers need key shares. */
+/** Returns the active auto-unseal block, or `undefined` if the servers need key shares. */
 export const autoUnsealOf = (config: UserConfig): ConfigSetting | undefined =>
   settingsAt(config, 'seal').find(
     (seal) => seal.labels[0] !== 'shamir' && !isTrue(valueAt(seal, 'disabled')),
   )
 
-/** Why a node with an empty disk may not join by itself, with the line and the way out. */
+/** Explains why a node with an empty disk did not join, and which line to fix. */
 export function explainNoJoin(config: UserConfig): string {
   const { file } = config
   const storage = storageOf(config)
@@ -181,7 +181,7 @@ export function explainNoJoin(config: UserConfig): string {
     : `the server ignores retry_join in line ${misplaced.line} of ${file}, so no node joins by itself: move it into ${where}`
 }
 
-/** The setting that a server's message is about, by its name or its value. */
+/** Finds the setting whose name or value appears in a server's error message. */
 export const settingIn = (config: UserConfig, message: string): ConfigSetting | undefined =>
   allIn(config).findLast(
     ({ name, value }) =>
@@ -206,11 +206,11 @@ function read(text: string): readonly Setting[] {
     if (/^\s*(---|(- )?[\w.-]+:(\s|$))/.test(line)) {
       const inside = lines.findIndex((each) => /^\s*(storage|listener) +"/.test(each))
       const above = lines.slice(0, inside).findLastIndex((each) => /[|>]-?\s*$/.test(each))
-      const wayOut =
+      const hint =
         above < 0
           ? 'name the file that the server reads, such as /vault/config/local.json in a container'
           : `save the text below line ${above + 1} as a separate file`
-      throw new BadConfig(error.line, `this is YAML, and no server reads it; ${wayOut}`)
+      throw new BadConfig(error.line, `this is YAML, and no server reads it; ${hint}`)
     }
     throw new BadConfig(error.line, `${error.message}: ${line.trim().slice(0, 60)}`)
   }
