@@ -7,7 +7,7 @@ import { aim, type Fault, type FaultKind } from './fault.ts'
 import { cutting } from './network.ts'
 import { each } from './processes.ts'
 
-/** Nothing listens on this port. Until packets are dropped, connections are refused, so nothing blocks. */
+/** Nothing listens on this port. Connections to it block only while their packets are dropped. */
 const LOG_PORT = 514
 const PATH = 'remote'
 
@@ -22,7 +22,7 @@ const LOG_HOST = cutting({
 
 const AUDIT_BLOCKED: FaultKind<'firewall' | 'logins'> = {
   ...LOG_HOST,
-  needs: ['firewall', 'logins'], // it edits the configuration file on each host
+  needs: ['firewall', 'logins'], // `logins`, to edit the configuration file on each host
   name: 'audit-blocked',
   description:
     'blocks a socket audit device: the leader reports healthy, and every request waits for seconds',
@@ -54,7 +54,8 @@ const AUDIT_BLOCKED: FaultKind<'firewall' | 'logins'> = {
         .then(
           () => true,
           (error) => {
-            // A sealed or leaderless server responds at once, and serves no request.
+            // A sealed or leaderless server fails at once, which says nothing about the audit
+            // device.
             if (error instanceof VaultError && error.status >= 500) throw error
             return error instanceof VaultError
           },
@@ -73,7 +74,7 @@ const AUDIT_BLOCKED: FaultKind<'firewall' | 'logins'> = {
   },
 }
 
-/** Changes the configuration of all nodes, and reloads it. */
+/** Runs a script that edits the configuration on each node, and reloads the server. */
 async function configure(cluster: Cluster, script: string): Promise<void> {
   for (const node of cluster.nodes) {
     await (await cluster.tools(node)).script(script)

@@ -110,7 +110,7 @@ const KEY_PENDING_DELETION: FaultKind = {
   },
 }
 
-/** The key that the seal's alias points to. */
+/** Returns the metadata of the KMS key that the seal's alias points to. */
 async function sealKey({ data, names }: Cluster) {
   const { DescribeKeyCommand } = await import('@aws-sdk/client-kms')
   using kms = await kmsClient(data.awsUrl)
@@ -121,7 +121,7 @@ export const AWS_FAULTS = [UNREACHABLE, ERROR, KEY_PENDING_DELETION]
 
 /**
  * Makes AWS unreachable: the KMS for a node, and also S3 for `operator`. Needs `awsLink`.
- * @param how connections fail; `refused` by default
+ * @param how the way in which connections fail; `refused` by default
  * @throws {WrongInput} for an unknown mode
  * @example fault: awsUnreachable('all', 'timeout')
  */

@@ -34,7 +34,7 @@ export const FAULTS: readonly FaultKind[] = [
   ...DISASTER_FAULTS,
 ]
 
-/** @throws {WrongInput} for an unknown name, with the nearest names. */
+/** Looks up a kind of fault. @throws {WrongInput} for an unknown name, suggesting similar ones */
 export function faultKind(name: string): FaultKind {
   const kind = FAULTS.find((each) => each.name === name)
   if (kind !== undefined) return kind

@@ -119,13 +119,14 @@ const DATA_FILE_DAMAGED: FaultKind = {
   isRepairable: true,
   prepare: startTools,
   async inject(cluster, { on }) {
-    // More than the two meta pages: Kubernetes may restart the server, which rewrites them.
+    // Overwrite more than the two meta pages: a server that Kubernetes restarts rewrites those.
     const script = `dd if=/dev/urandom of=${cluster.paths.data}/vault.db bs=1M count=8 conv=notrunc 2>/dev/null`
     for (const node of on) {
       const tools = await cluster.tools(node)
       await cluster.server(node).kill('SIGKILL')
       await tools.script(script)
-      // Not `start`: after earlier crashes, the kubelet's back-off would outlast the wait for the witness.
+      // With `start`, the kubelet's back-off from earlier crashes would outlast the witness
+      // timeout.
       await cluster.server(node).restart()
     }
   },
@@ -154,7 +155,8 @@ const CERTIFICATE_EXPIRED: FaultKind<'certificates'> = {
     if (!names.tls) throw new WrongInput('"certificate-expired" needs TLS, and the nodes have none')
     return {}
   },
-  // One after the other: none may still be under way when an error starts the healing.
+  // Install sequentially, so that no installation is still running if an error triggers the
+  // healing.
   async inject({ can }, { on }) {
     for (const node of on) await can.certificates.install(node, -minutes(1))
   },
@@ -187,7 +189,7 @@ const SECRETS_DELETED: FaultKind = {
       await cluster.vault('balancer').call('DELETE', `secret/metadata/${encodePath(secret)}`)
     }
   },
-  // A secret is back only with the value that it had before the fault.
+  // A secret counts as restored only if it has the same value as before the fault.
   witness: (cluster, { found, settings: { path } }) => [
     async () => {
       const now = await fingerprintsBelow(cluster, String(path))
@@ -202,9 +204,9 @@ const SECRETS_DELETED: FaultKind = {
 }
 
 /**
- * The paths of all secrets below `secret/PATH`, recursively.
- * @param path of a folder, with or without the last slash; empty: the whole mount
- * @param skipped folders that are left out
+ * Lists the paths of all secrets below `secret/PATH`, recursively.
+ * @param path a folder, with or without a trailing slash, or '' for the whole mount
+ * @param skipped folders to omit
  */
 export async function secretsBelow(
   cluster: Cluster,
@@ -220,7 +222,7 @@ export async function secretsBelow(
   return (await Promise.all(below)).flat()
 }
 
-/** Those of {@link secretsBelow} that are not deleted: path → hash of its keys and values. */
+/** Maps each path from {@link secretsBelow} to a hash of its data. Omits deleted secrets. */
 export async function fingerprintsBelow(
   ...[cluster, ...where]: Parameters<typeof secretsBelow>
 ): Promise<ReadonlyMap<string, string>> {
@@ -308,14 +310,14 @@ export const DATA_FAULTS = [
 ]
 
 /**
- * Fills the data disk of a node; by default of the leader. Needs `disk` and `cluster.dataMiB`.
+ * Fills the data disk of a node (default: the leader). Needs `disk` and `cluster.dataMiB`.
  * @example scenario('Disk full', { cluster: { dataMiB: 256 }, fault: dataDiskFull('leader'), … })
  */
 export const dataDiskFull = <const S extends string>(selector?: Selector<S>): Fault =>
   aim(DATA_DISK_FULL, selector)
 
 /**
- * Fills the audit disk of a node; by default of the leader. Requests fail, and the node reports
+ * Fills the audit disk of a node (default: the leader). Requests fail, and the node reports
  * healthy. Needs `disk` and `cluster.auditMiB`.
  * @example scenario('Audit full', { cluster: { auditMiB: 64 }, fault: auditDiskFull('leader'), … })
  */
@@ -323,7 +325,7 @@ export const auditDiskFull = <const S extends string>(selector?: Selector<S>): F
   aim(AUDIT_DISK_FULL, selector)
 
 /**
- * Makes writes to the data disk of a node hang; by default of the leader. Needs `disk`, and a
+ * Makes writes to the data disk of a node (default: the leader) hang. Needs `disk`, and a
  * kernel with userfaultfd.
  * @example fault: diskHangs('leader')
  */
@@ -331,14 +333,14 @@ export const diskHangs = <const S extends string>(selector?: Selector<S>): Fault
   aim(DISK_HANGS, selector)
 
 /**
- * Corrupts `vault.db` of a node; by default of one standby. Only a procedure can repair it.
+ * Corrupts `vault.db` of a node (default: one standby). Only a procedure can repair it.
  * @example fault: dataFileDamaged('standby')
  */
 export const dataFileDamaged = <const S extends string>(selector?: Selector<S>): Fault =>
   aim(DATA_FILE_DAMAGED, selector)
 
 /**
- * Installs an expired TLS certificate on a node; by default on the leader. Needs `certificates`.
+ * Installs an expired TLS certificate on a node (default: the leader). Needs `certificates`.
  * @example fault: certificateExpired('leader')
  */
 export const certificateExpired = <const S extends string>(selector?: Selector<S>): Fault =>

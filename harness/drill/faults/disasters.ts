@@ -4,7 +4,7 @@ import { NotYet } from '../../lib/until.ts'
 import { aim, type Fault, type FaultKind, type Probe } from './fault.ts'
 import { checkUnreachable } from './processes.ts'
 
-/** Faults that take the installation with the data. KMS and S3 stay. Only a restore repairs them. */
+/** Faults that destroy both the installation and its data, and need a restore. KMS and S3 survive. */
 
 const NAMESPACE_LOST: FaultKind<'namespace'> = {
   needs: ['namespace'],

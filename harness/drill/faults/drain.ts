@@ -44,7 +44,7 @@ export const DRAINED: FaultKind<'drain' | 'power'> = {
 }
 
 /**
- * Drains the hosts of nodes one by one; by default of the leader and one standby.
+ * Drains the hosts of nodes one by one (default: the leader and one standby).
  * Needs `drain` and `power`.
  * @example fault: drained('leader,standby')
  */

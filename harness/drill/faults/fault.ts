@@ -14,7 +14,7 @@ import type { NetworkNames } from '../../verdict/record/plan.ts'
  */
 export type Fault = {
   readonly kind: FaultKind
-  /** See `Selector`. It is resolved to hosts at the time of the injection. */
+  /** A {@link Selector}, which is resolved to hosts at the time of the injection. */
   readonly selector: string
   readonly settings: Settings
 }
@@ -44,12 +44,12 @@ export type Settings = Readonly<Record<string, number | string>>
  * @example inject: (cluster, { on: [node] }: PlannedFault) => cluster.server(node).restart()
  */
 export type PlannedFault = {
-  /** Unique within the cluster. Names what the fault creates, such as a firewall chain. */
+  /** An ID that is unique within the cluster. It names resources such as a firewall chain. */
   readonly id: number
   readonly kind: FaultKind
   /** The selected hosts. */
   readonly on: readonly [string, ...string[]]
-  /** Validated, with the defaults filled in. */
+  /** The validated settings, with the defaults filled in. */
   readonly settings: Settings
   /** The result of `prepare`. */
   readonly found: Readonly<Record<string, string | number>>
@@ -74,39 +74,42 @@ export type PlannedFault = {
  */
 export type FaultKind<C extends Capability = never> = Needs<C> & {
   readonly name: string
-  /** One sentence that says what it does. */
+  /** One sentence that says what the fault does. */
   readonly description: string
   /** The useful selectors, for the documentation. The first one is the default. */
   readonly selectors: readonly [string, ...string[]]
-  /** Its settings, with their defaults and bounds. */
+  /** The settings that the fault accepts, with their defaults and bounds. */
   readonly settings?: Readonly<Record<string, Setting>>
-  /** A procedure can repair it, so it must be gone after the procedure. Others can only be mitigated. */
+  /** If set, the fault must be gone after the procedure. Otherwise mitigating it is enough. */
   readonly isRepairable?: true
-  /** A restart of its servers ends it, so a service manager may do that without anybody's help. */
+  /** Restarting the server ends the fault, so a service manager may end it without a procedure. */
   readonly endsWithRestart?: true
-  /** It cannot lose an acknowledged write, so no burst of writes precedes it. */
+  /** The fault cannot lose acknowledged writes, so clients send no burst of writes before it. */
   readonly keepsWrites?: true
-  /** Whether it acts between nodes, and so cannot affect a single one. */
+  /** Whether the fault acts between nodes, and so does not apply to a single-node cluster. */
   isBetweenNodes?(fault: Pick<Fault, 'selector' | 'settings'>): boolean
-  /** The metric that it changes, where only an alert rule on that metric can notice it. */
+  /** Returns the affected metric, for a fault that only an alert on that metric can detect. */
   metricOf?(settings: Settings): string
-  /** What it or its healing changes, such as `adds audit-devices remote/`. No procedure is blamed for that. */
+  /**
+   * Lists the changes that injecting or healing makes, such as `adds audit-devices remote/`. They
+   * do not count as side effects of a procedure.
+   */
   changes?(cluster: ClusterWith<C>, fault: PlannedFault): readonly ChangeRule[]
   /** Collects what the other functions need, and starts their tools. Changes nothing else. */
   prepare?(cluster: ClusterWith<C>, fault: PlannedFault): Promise<PlannedFault['found']>
   inject(cluster: ClusterWith<C>, fault: PlannedFault): Promise<void>
-  /** Proves the fault by other means than `inject` uses: one probe for each affected place. */
+  /** Returns one probe for each affected place. The probes must be independent of `inject`. */
   witness(cluster: ClusterWith<C>, fault: PlannedFault): readonly Probe[]
   /**
-   * Finds where it is still active; by default, the witness does. For a witness that stays true after
-   * a repair, such as "this process is gone".
+   * Returns probes for whether the fault is still active; defaults to `witness`. Define this if the
+   * witness stays true after a repair, as "the old process is gone" does.
    */
   remains?(cluster: ClusterWith<C>, fault: PlannedFault): readonly Probe[]
   /** Timeout of the witness in milliseconds; 30 s by default. */
   seenWithinMs?(fault: PlannedFault): number
   /**
-   * Must be idempotent, and must work after a partial injection. A fault without it can only be
-   * repaired by a procedure.
+   * Undoes the fault. Must be idempotent, and must work after a partial injection. If unset, only a
+   * procedure can repair the fault.
    */
   heal?(cluster: ClusterWith<C>, fault: PlannedFault): Promise<void>
 }
@@ -137,7 +140,7 @@ type Setting = {
 }
 
 /**
- * Creates a fault from its kind, a selector (see `Selector`) and settings. Both have defaults in the kind.
+ * Creates a fault of a kind. The kind provides the defaults for the `Selector` and the settings.
  * @throws {WrongInput} for an unknown setting, or a value out of bounds
  * @example fault: aim(MARKER, 'standbys')
  */
@@ -202,9 +205,9 @@ const partsOf = (selector: string): readonly string[] =>
   selector.split(',').map((part) => part.trim())
 
 /**
- * Resolves the selector and prepares the fault. The cluster is not changed yet.
- * @throws {WrongInput} if it cannot be injected, or is already active: the witness would then prove
- *   nothing.
+ * Resolves the selector and prepares the fault, without changing the cluster.
+ * @throws {WrongInput} if the fault cannot be injected, or is already active, in which case its
+ * witness would prove nothing
  */
 export async function planFault(
   cluster: Cluster,
@@ -229,10 +232,7 @@ export async function planFault(
   throw new WrongInput(`${nameOf(planned)} is active already: ${inShort(seen)}`)
 }
 
-/**
- * Finds out once where a fault is active, and where it is not.
- * @throws if a probe cannot tell
- */
+/** Checks once where a fault is active. @throws if a probe cannot determine the state */
 export const probe = (cluster: Cluster, fault: PlannedFault): Promise<Findings> =>
   runProbes(fault.kind.remains?.(cluster, fault) ?? fault.kind.witness(cluster, fault))
 
@@ -258,7 +258,7 @@ async function runProbes(probes: readonly Probe[]): Promise<Findings> {
 const endsByItself = (cluster: Cluster, { kind }: PlannedFault): boolean =>
   cluster.restartsServers && kind.endsWithRestart === true
 
-/** Waits until a fault is no longer active anywhere. @throws {NeverHappened} with what is still seen */
+/** Waits until a fault is no longer active anywhere. @throws {NeverHappened} on timeout */
 export const untilGone = (cluster: Cluster, fault: PlannedFault, wait: Wait): Promise<void> =>
   until(
     `${nameOf(fault)} is over`,
@@ -316,8 +316,8 @@ export async function injectFaults(
 }
 
 /**
- * Heals all faults, and only then waits until each is gone: one active fault can trigger the witness
- * of another. Never throws: it records and returns what it could not heal.
+ * Heals all faults, and only then waits until each is gone, because one active fault can trigger
+ * the witness of another. Never throws: failures are recorded and returned.
  */
 export async function healFaults(
   cluster: Cluster,
@@ -335,7 +335,7 @@ export async function healFaults(
   }
   const wait = { withinMs: 60_000, signal }
   const left = healing.map(async ({ fault, from, undone }) => {
-    // Some faults can be healed only after a later healing has started a server.
+    // Retry, because a fault may be healable only after healing another has started the server.
     const undo = async () => fault.kind.heal?.(cluster, fault)
     const again = () => until(`${nameOf(fault)} is undone`, undo, { ...wait, everyMs: 1000 })
     const gone = undone.catch(again).then(() => untilGone(cluster, fault, wait))
@@ -352,10 +352,10 @@ const rank = ({ kind }: PlannedFault): number => (kind.isRepairable ? 1 : 0)
 export const inShort = ([first = '', ...more]: readonly string[]): string =>
   more.length === 0 ? first : `${first}; ${more.length} more like this`
 
-/** `"kill vault-1, vault-2"`. */
+/** Formats a fault for messages, such as `"kill vault-1, vault-2"`. */
 export const nameOf = ({ kind, on }: PlannedFault): string => `"${kind.name} ${on.join(', ')}"`
 
-/** For `prepare`: maps each node to the result of `find`, or to an empty string. */
+/** Maps each node to the result of `find`, or to ''. A helper for `prepare`. */
 export async function findForEach(
   nodes: readonly string[],
   find: (node: string) => Promise<string | undefined>,
@@ -364,7 +364,7 @@ export async function findForEach(
   return Object.fromEntries(await Promise.all(found))
 }
 
-/** For `prepare`. Starting a container takes CPU time from the servers, so do it before the fault. */
+/** Starts the nodes' tool containers in `prepare`, so that they take no CPU during the fault. */
 export async function startTools(
   cluster: Cluster,
   { on }: PlannedFault,

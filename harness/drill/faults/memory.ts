@@ -12,7 +12,7 @@ const OUT_OF_MEMORY: FaultKind<'memory' | 'process'> = {
     'restarts a server with a memory limit that is too low: the kernel kills it at each start',
   selectors: ['leader', 'standby', 'all', '<node>'],
   isRepairable: true,
-  // cgroup v1 refuses a limit below the current usage, so the server ends first.
+  // cgroup v1 refuses a limit below the current usage, so kill the server first.
   inject: (cluster, { on }) =>
     each(on, async (node) => {
       await cluster.server(node).kill('SIGKILL')
@@ -25,7 +25,7 @@ const OUT_OF_MEMORY: FaultKind<'memory' | 'process'> = {
       await checkUnreachable(cluster, node)
       return `the kernel has killed ${node} for lack of memory`
     }),
-  // A start clears the record of the kill, and repairs nothing.
+  // A restart clears the OOM flag without fixing the cause, so check the limit too.
   remains: ({ can }, { on }) =>
     on.map((node) => async () => {
       const bytes = (await can.memory.limitOf(node)) ?? Number.POSITIVE_INFINITY

@@ -7,8 +7,8 @@ import { aim, type Fault, type FaultKind, type Selector, startTools } from './fa
 import { checkUnreachable, each } from './processes.ts'
 
 /**
- * Mistakes of people and their scripts on the host of a node. They need `logins`, because a pod has no
- * host that outlives its server.
+ * Operator mistakes on the host of a node. These faults need `logins`, because a pod has no host
+ * that outlives its server.
  */
 
 const SECOND_INIT: FaultKind<'machine' | 'firewall' | 'logins'> = {
@@ -42,7 +42,7 @@ const SECOND_INIT: FaultKind<'machine' | 'firewall' | 'logins'> = {
   ],
 }
 
-/** Has the process group of the holder. */
+/** A file with the process group ID of the lock holder. */
 const HOLDER = '/run/drill-holder'
 
 const DATA_FILE_LOCKED: FaultKind<'process' | 'logins'> = {
@@ -70,7 +70,7 @@ const DATA_FILE_LOCKED: FaultKind<'process' | 'logins'> = {
       if (line === undefined) throw new NotYet(`the log of ${node} does not name the lock`)
       return `${node} is unreachable, and logs "${line}"`
     }),
-  // The log keeps the message. A server that responds holds the lock itself.
+  // The log message outlives a repair, so test the lock. A responding server holds it legitimately.
   remains: (cluster, { on }) =>
     on.map((node) => async () => {
       await checkUnreachable(cluster, node)
@@ -100,7 +100,7 @@ const NODE_ID_CHANGED: FaultKind<'process' | 'logins'> = {
   prepare: startTools,
   async inject(cluster, { on }) {
     const { config, data } = cluster.paths
-    // All stop first: a Vault leader removes each node that calls it with an unknown ID.
+    // Stop all nodes first: a Vault leader removes any node that contacts it with an unknown ID.
     await each(on, cluster.can.process.stop)
     await each(on, async (node) => {
       const id = otherIdOf(node)
@@ -113,7 +113,7 @@ const NODE_ID_CHANGED: FaultKind<'process' | 'logins'> = {
       await unseal(cluster.vault(node), cluster.data.keys)
     })
   },
-  // A server logs its ID each time it starts Raft. No endpoint tells it.
+  // A server logs its node ID each time it starts Raft. No API endpoint reports that ID.
   witness: (cluster, { on }) =>
     on.map((node) => async () => {
       const ids = [...(await cluster.server(node).logs()).matchAll(/LocalID:\\*"([^"\\]+)/g)]

@@ -43,7 +43,7 @@ type Cutting = Facts & {
   readonly proof: (fault: PlannedFault) => readonly Pair[]
 }
 
-/** A fault that drops packets of any host, by rules of its own. */
+/** Defines a fault that drops packets on any host, using its own iptables rules. */
 export function cutting({ cuts, proof, ...facts }: Cutting): FaultKind<'firewall'> {
   const byHost = (fault: PlannedFault) => Map.groupBy(cuts(fault), ({ host }) => host)
   return {
@@ -68,13 +68,13 @@ export function cutting({ cuts, proof, ...facts }: Cutting): FaultKind<'firewall
 
 type Partitioning = Facts & {
   readonly scope: Partition['scope']
-  /** The nodes that drop packets, and those that they lose. Default: the selected ones, and all others. */
+  /** Returns the two sides of the partition. The default is the selected nodes against the rest. */
   readonly sides?: (fault: PlannedFault) => Sides
 }
 
 type Sides = readonly [own: readonly string[], peers: readonly string[]]
 
-/** A fault between nodes. The target chooses the rules. */
+/** Defines a partition between nodes. The target decides how to implement it. */
 function partitioning({ scope, sides, ...facts }: Partitioning): FaultKind<'partitions'> {
   function sidesOf({ nodes }: Cluster, fault: PlannedFault): Sides {
     const others = nodes.filter((node) => !fault.on.includes(node))
@@ -185,7 +185,7 @@ type Slowing = Pick<FaultKind, 'name' | 'description' | 'settings'> & {
   readonly leastMs: (settings: Settings) => number
 }
 
-/** A fault that makes links slow. */
+/** Defines a fault that slows network links down. */
 function slow({ shape, leastMs, ...facts }: Slowing): FaultKind<'shaping'> {
   const toOf = ({ settings }: PlannedFault) => settings.to as Destination
   return {
@@ -207,7 +207,7 @@ function slow({ shape, leastMs, ...facts }: Slowing): FaultKind<'shaping'> {
       await each(fault.on, (host) => can.shaping.prepare(host, toOf(fault)))
       return {}
     },
-    // One after the other, so that none is still being changed when an error ends the injection.
+    // Change the links sequentially, so that no change is still running if an error occurs.
     async inject({ can }, fault) {
       for (const host of fault.on)
         await can.shaping.add(host, toOf(fault), fault.id, shape(fault.settings))
@@ -267,14 +267,14 @@ export const NETWORK_FAULTS = [
 ]
 
 /**
- * Partitions a node from all other hosts and from AWS; by default the leader. Needs `partitions`.
+ * Partitions a node (default: the leader) from all other hosts and from AWS. Needs `partitions`.
  * @example fault: isolated('leader')
  */
 export const isolated = <const S extends string>(selector?: Selector<S>): Fault =>
   aim(ISOLATED, selector)
 
 /**
- * Partitions nodes from the other nodes; by default the leader. Clients still reach them.
+ * Partitions nodes (default: the leader) from the other nodes. Clients still reach them.
  * Needs `partitions`.
  * @example fault: partition('leader')
  */
@@ -282,22 +282,22 @@ export const partition = <const S extends string>(selector?: Selector<S>): Fault
   aim(PARTITION, selector)
 
 /**
- * A partial partition between two nodes; by default the leader and one standby. Needs `partitions`.
+ * Cuts the link between two nodes (default: the leader and one standby). Needs `partitions`.
  * @example fault: linkCut('leader,standby')
  */
 export const linkCut = <const S extends string>(selector?: Selector<S>): Fault =>
   aim(LINK_CUT, selector)
 
 /**
- * An asymmetric partition: a node accepts connections from the other nodes, but cannot connect to
- * them; by default the leader. Needs `partitions`.
+ * Creates an asymmetric partition: a node (default: the leader) accepts connections from the other
+ * nodes, but cannot connect to them. Needs `partitions`.
  * @example fault: oneWay('leader')
  */
 export const oneWay = <const S extends string>(selector?: Selector<S>): Fault =>
   aim(ONE_WAY, selector)
 
 /**
- * Partitions a node from the load balancer; by default the leader. Needs `firewall`.
+ * Partitions a node (default: the leader) from the load balancer. Needs `firewall`.
  * @example fault: clientsCut('leader')
  */
 export const clientsCut = <const S extends string>(selector?: Selector<S>): Fault =>

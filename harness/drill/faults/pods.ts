@@ -19,7 +19,7 @@ export const POD_DELETED: FaultKind<'pods'> = {
 }
 
 /**
- * Force-deletes the pod of a node; by default of the leader. Its claim stays. Needs `pods`.
+ * Force-deletes the pod of a node (default: the leader), and keeps its volume. Needs `pods`.
  * @example fault: podDeleted('leader')
  */
 export const podDeleted = <const S extends string>(selector?: Selector<S>): Fault =>

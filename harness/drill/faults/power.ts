@@ -26,13 +26,13 @@ export const HOST_LOST: FaultKind<'power'> = {
   heal: ({ can }, fault) => each(machinesOf(fault), can.power.turnOn),
 }
 
-/** The machines that `prepare` has found. Two nodes may share one, if the Helm values allow it. */
+/** Lists the machines that `prepare` found. Two nodes may share one, if the Helm values allow it. */
 export const machinesOf = ({ on, found }: PlannedFault): readonly string[] => [
   ...new Set(on.map((node) => String(found[node]))),
 ]
 
 /**
- * Powers off the host of a node; by default of the leader. Needs `power`.
+ * Powers off the host of a node (default: the leader). Needs `power`.
  * @example fault: hostLost('leader')
  */
 export const hostLost = <const S extends string>(selector?: Selector<S>): Fault =>

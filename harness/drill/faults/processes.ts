@@ -13,9 +13,9 @@ import {
   type Selector,
 } from './fault.ts'
 
-/** Faults of server processes and their hosts. Their network links stay. */
+/** Faults of server processes and their hosts. The network is not affected. */
 
-/** The server has exited, and its disk is intact. */
+/** The common part of faults that end a server process and leave its disk intact. */
 const EXITED = {
   needs: ['process'],
   selectors: ['leader', 'standby', 'standbys', 'all', '<node>'],
@@ -115,7 +115,7 @@ const STEP_DOWN: FaultKind = {
   ],
 }
 
-/** When a node became the leader. Empty if it has just stepped down, and its health status lags. */
+/** Returns when a node became the leader, or '' if it has just stepped down. */
 async function leadsSince(cluster: Cluster, node: string): Promise<string> {
   type Leader = { readonly is_self: boolean; readonly active_time: string }
   const { is_self, active_time } = await cluster.vault(node).call<Leader>('GET', 'sys/leader')
@@ -179,27 +179,27 @@ export const PROCESS_FAULTS = [
 ]
 
 /**
- * Kills a server with SIGKILL; by default the leader. Its disk stays intact. Its unit is stopped too,
- * so that a procedure has something to repair. Needs `process`.
+ * Kills a server (default: the leader) with SIGKILL, leaving its disk intact. Its systemd unit is
+ * stopped too, so that a procedure has something to repair. Needs `process`.
  * @example fault: kill('leader')
  */
 export const kill = <const S extends string>(selector?: Selector<S>): Fault => aim(KILL, selector)
 
 /**
- * Kills a server with SIGKILL; by default the leader. The service manager restarts it, as
- * `site.service` says, and no procedure gets the credit for that. Needs `process`.
+ * Kills a server (default: the leader) with SIGKILL. The service manager restarts it according to
+ * `site.service`, which does not count as a repair by a procedure. Needs `process`.
  * @example fault: crash('leader')
  */
 export const crash = <const S extends string>(selector?: Selector<S>): Fault => aim(CRASH, selector)
 
 /**
- * Stops a server gracefully with SIGTERM; by default the leader. Needs `process`.
+ * Stops a server (default: the leader) gracefully with SIGTERM. Needs `process`.
  * @example fault: stop('standbys')
  */
 export const stop = <const S extends string>(selector?: Selector<S>): Fault => aim(STOP, selector)
 
 /**
- * Freezes a server; by default the leader. It accepts connections, and never responds.
+ * Freezes a server (default: the leader). It accepts connections, and never responds.
  * Needs `process`.
  * @example fault: freeze('leader')
  */
@@ -207,8 +207,8 @@ export const freeze = <const S extends string>(selector?: Selector<S>): Fault =>
   aim(FREEZE, selector)
 
 /**
- * Destroys the host of a node with its disks; by default of one standby. Its data is lost. In
- * Kubernetes, that is its pod and its claim. Needs `machine`.
+ * Destroys the host of a node (default: one standby), with its disks and data. In Kubernetes, this
+ * deletes the pod and its volume claim. Needs `machine`.
  * @example fault: hostDestroyed('all')
  */
 export const hostDestroyed = <const S extends string>(selector?: Selector<S>): Fault =>
@@ -249,7 +249,7 @@ function findProcesses({ can }: WithProcesses, { on, kind }: PlannedFault) {
   })
 }
 
-/** That is true whether or not the platform has started another process since. */
+/** Probes that the original process is gone, even if the platform has started a new one. */
 function processIsGone(cluster: WithProcesses, { on, found }: PlannedFault): readonly Probe[] {
   return on.map((node) => async () => {
     const now = await cluster.can.process.find(node)
@@ -269,7 +269,7 @@ function hasNoProcess(cluster: WithProcesses, { on }: PlannedFault): readonly Pr
 }
 
 /**
- * A server that does not stop within 10 s is killed, which gives the exit code 137.
+ * Describes how a server exited. The code is 137 if a stop took more than 10 s and ended in a kill.
  * @throws {NotYet} if the node responds
  */
 async function describeExit(cluster: Cluster, node: string): Promise<string> {
@@ -287,7 +287,7 @@ export async function checkUnreachable(cluster: Cluster, name: string): Promise<
   if (status !== undefined) throw new NotYet(`${name} responds`)
 }
 
-/** A node that was destroyed in the meantime has no server to start. */
+/** Starts the servers of a fault, skipping nodes whose host was destroyed in the meantime. */
 async function startServers(cluster: Cluster, { on }: PlannedFault): Promise<void> {
   await each(on, async (node) => {
     if ((await cluster.server(node).state()) !== undefined) await cluster.server(node).start()

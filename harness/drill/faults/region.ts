@@ -27,7 +27,7 @@ const LOST: FaultKind<'firewall' | 'awsLink' | 'balancer'> = {
       description: 'replication lag of backups to the second region, in milliseconds',
     },
   },
-  // It stands in for S3 replication.
+  // The injection copies the backups, to simulate S3 replication.
   changes: ({ names }) => [`adds backups ${replicaOf(names.bucket)}/*`],
   async prepare(cluster, fault) {
     const until = Date.now() - Number(fault.settings.lagMs)
@@ -35,7 +35,7 @@ const LOST: FaultKind<'firewall' | 'awsLink' | 'balancer'> = {
     return { until }
   },
   async inject(cluster, fault) {
-    // Nothing reads the replicas while the primary region is up, so they are copied only now.
+    // Nothing reads the second bucket while the primary region is up, so it is filled only now.
     const { awsUrl, options } = cluster.data
     const until = new Date(Number(fault.found.until))
     if (options.secondRegion) await copyBackups(awsUrl, cluster.names.bucket, until)

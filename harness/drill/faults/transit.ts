@@ -47,7 +47,7 @@ const SEALED: FaultKind<'transit'> = {
   heal: ({ can }) => can.transit.start(),
 }
 
-/** The server treats an expired token in the same way, and a periodic one expires only after a day. */
+/** Also simulates an expired token, which has the same effect but would take a day to wait for. */
 const TOKEN_REVOKED: FaultKind<'transit'> = {
   needs: ['transit'],
   name: 'transit-token-revoked',

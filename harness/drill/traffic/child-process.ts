@@ -10,8 +10,8 @@ type Child = {
 }
 
 /**
- * Forks one of our modules. It gets its setup as a message: arguments and environment would expose
- * the token to other users of this host.
+ * Forks a module of the harness. Send the child its setup as a message, because arguments and
+ * environment variables would expose the token to other users of this host.
  */
 export function startProcess(module: string): Child {
   const child = fork(new URL(module, import.meta.url), {

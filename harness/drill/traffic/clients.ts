@@ -32,7 +32,7 @@ import { Recorder } from './recorder.ts'
  *   - `deleted/<run>/<n>`: created with `cas: 0`. If that was acknowledged, it is deleted once.
  *     After an acknowledged delete it must stay deleted.
  * - `standby`: reads journal secrets directly at each node that reports being a standby: the last
- *   acknowledged one, and in turn the first one that the node has missed, to see how far it lags.
+ *   acknowledged secret alternates with the first that the node lacked, to measure its lag.
  * - `health`: polls `sys/health` of each node directly. `value` is `leader`, `standby`, `sealed`,
  *   `uninitialized` or `removed`.
  * - `read-back`: see `read-back.ts`.
@@ -44,7 +44,7 @@ class AllClients {
   readonly #setup: ClientsSetup
   readonly #clock: Clock
   readonly #recorder: Recorder
-  /** Part of the names of secrets, because a cluster may serve several runs. */
+  /** A run ID in the paths of secrets, because a cluster may serve several runs. */
   readonly #run: string
   readonly #lanes: LaneClients[] = []
   readonly #writers: LaneClients
@@ -58,14 +58,14 @@ class AllClients {
   /** Secrets that were created to be deleted. */
   readonly #toDelete: string[] = []
   #toDeleteMade = 0
-  /** The times of the last status, and of the first one after the last stall of this process. */
+  /** When the last status was sent, and when this process resumed after its last stall. */
   #reported = 0
   #resumed = 0
   #isStopping = false
   #endBurst = () => {}
-  /** All schedules count from here. */
+  /** The time from which all lanes schedule their requests. */
   #start = 0
-  /** Only with two regions. */
+  /** Resolves the load balancer through DNS. Set only with two regions. */
   readonly #lookup: Lookup | undefined
 
   constructor(setup: ClientsSetup) {
@@ -222,13 +222,13 @@ class AllClients {
     if (outcome === 'ok') this.#toDelete.push(key)
   }
 
-  /** From 0 to 1; deterministic for a seed. */
+  /** Returns a number from 0 to 1 that depends only on the seed and `purpose`. */
   #random = (purpose: string): number => randomNumber(this.#setup.seed, purpose) / 2 ** 32
 
   #status(): ClientsStatus {
     const at = this.#clock.now()
     this.#acknowledged = this.#acknowledged.filter((time) => time > at - 1000)
-    // Nobody saw the service during a stall, so waits for good service begin again after it.
+    // The service was not observed during a stall, so each lane's streak of successes restarts.
     if (at - this.#reported > STALL_MS) this.#resumed = at
     this.#reported = at
     const lanes = this.#lanes
@@ -264,16 +264,16 @@ export type ClientsStatus = {
   readonly recentWrites: number
 }
 
-/** Each wait of a run for its clients ends up to this much late. */
+/** The interval of status messages. A wait for the clients can end this much too late. */
 const STATUS_EVERY_MS = 50
-/** With the interval between two requests, a longer stall can leave a hole in the history. */
+/** A longer stall, added to the interval between requests, can leave a gap in the history. */
 const STALL_MS = 750
 /**
  * The offset of each lane within its interval. Writes and reads alternate, so that at the default
  * rates every outage of 50 ms hits one of them.
  */
 const OFFSET_MS = { write: 0, burst: 10, fresh: 25, read: 50, register: 75, standby: 90 }
-/** The limit during a burst. A write usually takes 10 ms, so one or two are in flight. */
+/** The concurrency limit of a burst. A write takes about 10 ms, so usually one or two are active. */
 const WRITES_IN_FLIGHT = 8
 const REGISTER_CLIENTS = 4
 const REGISTERS_IN_USE = 3

@@ -2,14 +2,14 @@ import { Resolver } from 'node:dns/promises'
 import type { Lookup } from '../../lib/http.ts'
 
 export type Dns = {
-  /** Address of the server. */
+  /** The address of the DNS server. */
   readonly server: string
   readonly name: string
-  /** Region by address of its load balancer. */
+  /** Maps the address of each load balancer to its region. */
   readonly regions: Readonly<Record<string, string>>
 }
 
-/** Resolves again when the TTL expires. If DNS fails, the cached address is used for 1 s more. */
+/** Creates a resolver that caches for the TTL. If DNS fails, the cached address lasts 1 s more. */
 export function lookupIn({ server, name, regions }: Dns): Lookup {
   const resolver = new Resolver({ timeout: 500, tries: 2 })
   resolver.setServers([server])

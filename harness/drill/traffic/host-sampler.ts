@@ -30,9 +30,9 @@ export type Reading = {
 const NOBODY = 65534
 
 /**
- * Samples the host on which the containers run, into `host.jsonl`. With Docker Desktop that is not
- * the host of this process, so the sampler is a container. If it cannot run, the record says so, and
- * the judges excuse nothing.
+ * Records the load of the container host in `host.jsonl`. The sampler runs in a container, because
+ * with Docker Desktop that host is a VM. If the sampler fails, this is recorded, and the judges
+ * attribute nothing to host noise.
  */
 export class HostSampler {
   /** All samples so far. */
@@ -92,7 +92,7 @@ export class HostSampler {
     try {
       for await (const line of this.#container.newLines()) {
         const reading: Reading = JSON.parse(line)
-        // The fastest line shows the offset between the clocks. They may drift by 0.1 %.
+        // The line with the least delay gives the offset between the clocks. Allow 0.1 % of drift.
         offsetMs = Math.min(offsetMs + 1, clock.now() - reading.at)
         const at = reading.at + offsetMs
         const sample = toSample(reading, at, await this.#findOurs(Object.keys(reading.usedMs)))
@@ -120,11 +120,11 @@ export class HostSampler {
 }
 
 /**
- * Converts CPU times to shares. What is neither idle, stolen nor ours is foreign: that includes
- * processes that lived too briefly to be seen.
- * @param at the end of the interval, on the clock of the run
- * @param ours the keys of `usedMs` that belong to the cluster. Without any, the engine does not show
- *   its containers in cgroups, and the foreign share is unknown
+ * Converts CPU times to shares. Time that is not idle, stolen or used by the drill is `foreign`,
+ * including the time of processes that were too short-lived to be sampled.
+ * @param at the end of the interval, on the run's clock
+ * @param ours the keys of `usedMs` that belong to the cluster. If empty, the engine does not show
+ * its containers in cgroups, and the foreign share is unknown.
  */
 export function toSample(reading: Reading, at: number, ours: readonly string[]): HostSample {
   const { lengthMs, idleMs, stealMs, pressureMs, usedMs } = reading

@@ -7,7 +7,7 @@ export type LaneStatus = {
   readonly lane: Lane
   /** `balancer`, or the node that is asked directly. */
   readonly via: string
-  /** `good` or `bad`. For a node that responds: its state, such as `leader`. */
+  /** `good` or `bad`. A health lane has the node's state in place of `good`, such as `leader`. */
   readonly state: string
   /** When the first request with this state was sent. */
   readonly since: number
@@ -17,7 +17,7 @@ export type LaneStatus = {
   readonly error?: string | undefined
 }
 
-/** Long enough for a leader without a quorum to step down and return an error. */
+/** This timeout lets a leader without a quorum step down and return an error. */
 const REGISTER_TIMEOUT_MS = 5000
 
 export type Target = { readonly endpoint: Endpoint; readonly lookup?: Lookup | undefined }
@@ -29,7 +29,7 @@ export class LaneClients {
   readonly #recorder: Recorder
   readonly #idle: { readonly name: string; readonly http: HttpClient }[] = []
   #made = 0
-  /** The oldest is first. */
+  /** The pending requests, oldest first. */
   readonly #inFlight = new Set<ClientRequest>()
   #latest = 0
   #state = 'unknown'
@@ -46,7 +46,7 @@ export class LaneClients {
     return this.#inFlight.size
   }
 
-  /** @param expected the only value that counts as a success. */
+  /** Sends a request. If `expected` is given, only that value counts as a success. */
   async send(
     sent: Pick<ClientRequest, 'f' | 'key' | 'cas' | 'due'>,
     expected?: Operation['value'],
@@ -64,7 +64,7 @@ export class LaneClients {
     const isRight = expected === undefined || operation.value === expected
     const isGood = isServed(operation) && isRight
     this.#note(operation, isGood)
-    // Idle connections may point to the same node: a dead one, or a former leader that lags.
+    // Close idle connections too: they may lead to the same dead node or stale former leader.
     if (!isGood) for (const each of [{ http }, ...this.#idle]) each.http.close()
     if (operation.outcome !== 'unknown') {
       this.#idle.push({ name, http: lane === 'fresh' ? this.#connect() : http })
@@ -83,7 +83,7 @@ export class LaneClients {
     }
   }
 
-  /** Requests complete out of order: one that hangs fails only a second later. */
+  /** Updates the lane's state. Requests can complete out of order, such as after a timeout. */
   #note({ f, call, value, error }: Operation, isGood: boolean): void {
     const state = isGood ? (f === 'health' ? String(value) : 'good') : 'bad'
     if (!isGood) this.#error = error ?? `read ${value}`

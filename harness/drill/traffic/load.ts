@@ -20,9 +20,9 @@ const TENANTS = 100
 
 type Load = {
   /**
-   * Resolves when k6 has measured for so many undisturbed milliseconds, or for twice as long.
-   * @param from on the run's clock; by default the end of k6's warm-up
-   * @throws when k6 fails
+   * Waits until k6 has measured for `ms` without host noise, or for twice that time in total.
+   * @param from the start on the run's clock; by default the end of k6's warm-up
+   * @throws if k6 fails
    */
   readonly measure: (ms: number, from?: number) => Promise<void>
   /** Resolves when k6 has measured for as long as its plan says. */
@@ -56,7 +56,7 @@ export async function startLoad(
     await cluster.vault('balancer').call('POST', path, { body: { data }, signal })
   }
   const { doublings = 0 } = plan
-  // A constant load is planned up to its bound, and stopped when it has measured enough.
+  // Schedule a constant load for the longest possible time. It is stopped once enough is measured.
   const lengthMs = doublings > 0 ? plan.lengthMs : WARM_UP_MS + longestFor(plan.lengthMs)
   const { url, ip, ca } = load.balancer
   const generator = await load.create({
@@ -72,7 +72,7 @@ export async function startLoad(
     ],
     env: {
       LOAD: JSON.stringify({ ...plan, lengthMs, url, ip }),
-      // Idle threads of Go spin, and take CPU time from the servers.
+      // Idle Go threads spin, and would take CPU time from the servers.
       GOMAXPROCS: String(Math.ceil((plan.perSecond * 2 ** doublings) / 500)),
       SSL_CERT_FILE: '/load/ca.pem',
       K6_NO_USAGE_REPORT: 'true',
@@ -162,7 +162,7 @@ export async function* convert(
         ? { at: onRunClock(end), dropped: value }
         : {
             at: onRunClock(sent),
-            // 0: it never had a connection.
+            // k6 reports a duration of 0 if the request never got a connection.
             ms: value || end - sent,
             operation: new URLSearchParams(row.extra_tags).get('operation') as 'read',
             ok: row.expected_response === 'true',

@@ -58,9 +58,9 @@ const CAS_MISMATCH = 'check-and-set parameter did not match the current version'
 const VERSION_IS_LOST = 'could not find version data'
 
 /**
- * 307 is missing on purpose: a standby also returns it after it forwarded a request to a leader
- * that crashed, and that leader may have written. `internal error` hides a failed audit of the
- * request (not written) as well as of the response (written).
+ * Whether a response proves that the request was not applied. 307 does not: a standby also returns
+ * it after forwarding to a leader that may have written and then crashed. Neither does
+ * `internal error`, which can mean an audit failure before or after the write.
  */
 function isRefusal(status: number, text: string): boolean {
   if (status === 403 || status === 405 || status === 429) return true

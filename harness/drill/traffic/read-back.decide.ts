@@ -13,7 +13,7 @@ export async function listWritten(history: AsyncIterable<Pick<Operation, 'id' | 
   return { keys, lastId }
 }
 
-/** Returns where to read back. The balancer may reach a standby, whose copy cannot prove a lost write. */
+/** Chooses where to read back. Bypasses the load balancer if a standby could serve stale reads. */
 export async function chooseVia(
   { standbyReads }: Pick<Plan, 'standbyReads'>,
   readHealths: () => Promise<ReadonlyMap<string, Health | undefined>>,

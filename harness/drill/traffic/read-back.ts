@@ -11,14 +11,14 @@ type ReadBackOptions = {
   readonly via: string
   readonly endpoint: Endpoint
   readonly token: Secret
-  /** As that of the clients. */
+  /** The API path before each key, which must match the clients' path. */
   readonly path?: string
   readonly signal?: AbortSignal | undefined
 }
 
 /**
- * A process that reads the clients' secrets back. It is not theirs, so that no client state can
- * influence the result. It takes most of a second to load: create it early, and it waits idle.
+ * Reads the clients' secrets back in a separate process, so that no client state can influence the
+ * result. The process takes almost a second to load, so create the reader early.
  */
 export class Reader {
   readonly #child = startProcess('./read-back-process.ts')

@@ -9,7 +9,7 @@ import { classify, classifyUntrusted } from './outcome.ts'
 
 export type ClientRequest = Pick<Operation, 'client' | 'lane' | 'f' | 'key' | 'via' | 'cas' | 'due'>
 
-/** `path`: what precedes each key, such as `secret/data/`. `token` is asked for each request. */
+/** `path` is the prefix of each key, such as `secret/data/`. `token` is called for each request. */
 type Access = { readonly path: string; readonly token: () => string }
 
 /** Sends the requests of clients, and records them in `history.jsonl`. */
@@ -30,8 +30,8 @@ export class Recorder {
   }
 
   /**
-   * Sends one request. Does not throw when it fails: the `outcome` says so.
-   * @param id of an earlier read that this one repeats; only the last one counts.
+   * Sends one request. A failure is reported in `outcome`, not thrown.
+   * @param id for a retry, the ID of the original read; only the last attempt counts
    */
   async send(
     http: HttpClient,
@@ -79,5 +79,5 @@ export const isServed = ({ outcome }: Operation): boolean =>
 
 const METHODS = { write: 'POST', read: 'GET', delete: 'DELETE', health: 'GET' } as const
 
-/** Names its writer and has a checksum, to tell a corrupt value from a misplaced one. */
+/** Appends a checksum, so that a corrupt value can be told from a misplaced one. */
 const newValue = (text: string): string => `${text}, sha256 ${hash('sha256', text)}`

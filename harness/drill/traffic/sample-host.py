@@ -14,7 +14,7 @@ import time
 
 TICK_MS = 1000 / os.sysconf("SC_CLK_TCK")
 TIMER_MS = 25
-# After a longer stall, the sample ends at once. Its end is then the end of the stall.
+# A stall of this length ends the sample early, so that the sample shows when the stall ended.
 STALL_MS = 250
 # A sampler whose run was killed must not write its log forever.
 LIFETIME_MS = 24 * 3600 * 1000

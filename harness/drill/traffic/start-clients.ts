@@ -9,7 +9,7 @@ type ClientsOptions = Omit<ClientsSetup, 'token'> & {
   readonly token: Secret
   /** How long all requests must succeed before a fault. */
   readonly steadyMs: number
-  /** Ends all waits. */
+  /** Aborts all waits. */
   readonly signal?: AbortSignal | undefined
 }
 
@@ -66,14 +66,14 @@ export class Clients {
     await this.#until('the clients are running', () => this.status, 30_000)
   }
 
-  /** Sends more writes, for the time around a fault; see `ClientsPlan.burst`. */
+  /** Starts or ends the burst of writes around a fault; see `ClientsPlan.burst`. */
   burst(isOn: boolean): void {
     this.#tell({ burst: isOn })
   }
 
   /**
-   * Waits until the last second had this many acknowledged writes, or clients lose service. It gives
-   * up after 5 s; the judge then sees that there were too few.
+   * Waits until `count` writes were acknowledged within one second, or clients lose service.
+   * Returns after 5 s at the latest; the judge then notices that there were too few writes.
    */
   async written(count: number): Promise<void> {
     const check = () => {
@@ -93,7 +93,7 @@ export class Clients {
       `all clients are served for ${formatMs(this.#steadyMs)}`,
       () =>
         this.status.lanes
-          .filter(({ lane }) => lane !== 'standby') // it sends nothing to the leader
+          .filter(({ lane }) => lane !== 'standby') // this lane is idle at the leader
           .map((lane) => wasGoodFor(this.#steadyMs, lane)),
       this.#steadyMs + 30_000,
     )
@@ -121,7 +121,7 @@ export class Clients {
     )
   }
 
-  /** Sends nothing more, and returns when the history is complete. */
+  /** Stops sending requests, and waits until the history is complete. */
   async stop(): Promise<void> {
     this.#isStopping = true
     this.#tell({ stop: true })
