@@ -9,7 +9,7 @@ import type { DockerStack } from './stack.ts'
 
 const LINK = 'aws'
 
-/** Breaks the link from a host to LocalStack in its Toxiproxy. */
+/** Builds the capability that breaks a host's link to LocalStack, through the host's Toxiproxy. */
 export const awsLinkOf = (cluster: DockerStack): Capabilities['awsLink'] => ({
   async prepare(host) {
     await cluster.tools(host)

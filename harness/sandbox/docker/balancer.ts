@@ -1,9 +1,8 @@
 import type { NetworkNames } from '../../verdict/record/plan.ts'
 import { linkIpOf } from './layout.ts'
 
-/** In the load balancer's container. */
 export const BALANCER_CONFIG = '/etc/haproxy/haproxy.cfg'
-/** Certificate and key, where the load balancer terminates TLS. */
+/** Certificate and key. Used only if the load balancer terminates TLS. */
 export const BALANCER_CERTIFICATE = '/etc/haproxy/tls.pem'
 const BALANCER_STATES = '/etc/haproxy/servers.state'
 const BALANCER_STATS_PORT = 9999
@@ -15,12 +14,12 @@ cat <&3 > ${BALANCER_STATES}
 kill -USR2 1`
 
 /**
- * HAProxy passes TCP through to the leader. It removes a killed leader within 700 ms, before an
- * election can end, and adds the new one within 100 ms. Shorter health checks removed healthy
- * leaders on a busy host. Retries are off, so one client request is one request at a node.
- *
- * It keeps the server states over a reload. Otherwise it routes to any node until the first health
- * check, and some requests fail.
+ * Builds an HAProxy configuration that passes TCP through to the leader. HAProxy removes a killed
+ * leader within 700 ms, before an election can end, and adds the new one within 100 ms. Shorter
+ * health checks removed healthy leaders on a busy host. Retries are off, so one client request is
+ * one request at a node.
+ * The state file keeps the servers' health across a reload. Without it, HAProxy routes to any node
+ * until the first health check, and some requests fail.
  */
 export function balancerConfig(ip: string, nodes: readonly string[], names: NetworkNames): string {
   const { tls, publicTls, port, publicPort } = names
@@ -58,5 +57,4 @@ ${servers.join('\n')}
 `
 }
 
-/** Clients use TLS, and the nodes have none. */
 export const terminatesTls = ({ tls, publicTls }: NetworkNames): boolean => publicTls && !tls

@@ -22,7 +22,7 @@ import {
 
 const RUN = 'compose'
 const LINKS = '/etc/toxiproxy.json'
-/** As in `createContainer`. */
+/** The same capabilities that `createContainer` adds. */
 const CAPABILITIES = ['IPC_LOCK']
 
 /**
@@ -83,7 +83,7 @@ export async function writeCompose(
   return folder
 }
 
-/** The nodes, the load balancer, the operator's host, and what prepares them. */
+/** Builds the services for the nodes, the load balancer, the operator's host and their set-up. */
 async function hostServicesOf(cluster: DockerCluster, service: ToService): Promise<Services> {
   const { names, product } = cluster
   const { images } = cluster.data
@@ -134,13 +134,13 @@ type Service = { readonly volumes?: readonly string[]; readonly [key: string]: u
 type Services = Record<string, Service>
 type ToService = (spec: Omit<ContainerSpec, 'labels'>) => Service
 
-/** A container as Docker Compose describes it. Its files are written below `folder`. */
+/** Converts a container spec to a Compose service, and writes its files below `folder`. */
 function serviceOf(spec: Omit<ContainerSpec, 'labels'>, folder: string): Service {
   const { network, volumes = {}, files = [], publish } = spec
-  const ofService = `files/${shortName(spec.name)}`
+  const filesFolder = `files/${shortName(spec.name)}`
   for (const { path, content, mode = 0o644 } of files) {
-    mkdirSync(dirname(join(folder, ofService, path)), { recursive: true })
-    writeFileSync(join(folder, ofService, path), content, { mode })
+    mkdirSync(dirname(join(folder, filesFolder, path)), { recursive: true })
+    writeFileSync(join(folder, filesFolder, path), content, { mode })
   }
   return {
     image: spec.image.reference,
@@ -158,7 +158,7 @@ function serviceOf(spec: Omit<ContainerSpec, 'labels'>, folder: string): Service
       : { networks: { default: { ipv4_address: network.ip } } }),
     volumes: [
       ...Object.entries(volumes).map(([name, path]) => `${shortName(name)}:${path}`),
-      ...files.map(({ path }) => `./${ofService}${path}:${path}`),
+      ...files.map(({ path }) => `./${filesFolder}${path}:${path}`),
     ],
   }
 }
@@ -169,7 +169,7 @@ export const COMPOSE_USAGE = `docker compose up -d                              
 docker compose exec operator vault kv get secret/welcome    # the root token is set
 docker compose down --volumes`
 
-/** LocalStack loses its keys when it stops. This recreates the same key, so nodes can unseal. */
+/** LocalStack loses its KMS keys when it stops. This script recreates them, so nodes can unseal. */
 const ACCOUNT = `until aws s3api create-bucket --bucket $VAULT_BACKUP_BUCKET; do sleep 1; done
 aws s3api put-bucket-versioning --bucket $VAULT_BACKUP_BUCKET --versioning-configuration Status=Enabled
 number=0

@@ -36,7 +36,7 @@ export async function startDns(
 export async function serveZone(cluster: DockerStack): Promise<void> {
   const records = await readZone(cluster.data.awsUrl)
   const commands = records.flatMap(({ name, ttl, address }) => [
-    `{ knotc zone-unset . ${name} A || true; }`, // there is none at first
+    `{ knotc zone-unset . ${name} A || true; }`, // the record may not exist yet
     `knotc zone-set . ${name} ${ttl} A ${address}`,
   ])
   const begin = '{ knotc zone-abort . || true; } && knotc zone-begin .'
@@ -44,7 +44,7 @@ export async function serveZone(cluster: DockerStack): Promise<void> {
   await cluster.container('dns').script(script)
 }
 
-/** The region to which the public host name points. */
+/** Returns the region that the public host name resolves to. */
 export async function servingRegion(cluster: DockerStack): Promise<DockerStack> {
   const { dns, namespaces } = cluster.data
   if (dns === undefined) return cluster

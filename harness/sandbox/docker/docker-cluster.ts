@@ -19,7 +19,6 @@ import { logIn } from './stubs/login.ts'
 import { DOCKER } from './target.ts'
 import { transitOf } from './transit.ts'
 
-/** A cluster in Docker containers. */
 export class DockerCluster extends DockerStack {
   readonly target = DOCKER
 
@@ -36,7 +35,7 @@ export class DockerCluster extends DockerStack {
   }
 }
 
-/** The last four depend on the options of the cluster. */
+/** `monitoring`, `regions`, `database` and `transit` exist only if the cluster's options say so. */
 function capabilitiesOf(cluster: DockerStack): Partial<Capabilities> {
   const { gateway, monitoring, dns, options, transit } = cluster.data
   const firewall: Capabilities['firewall'] = {
@@ -68,13 +67,13 @@ function capabilitiesOf(cluster: DockerStack): Partial<Capabilities> {
     partitions: partitionsBy(firewall, cluster.names),
     shaping: shapingOf(cluster),
     awsLink: awsLinkOf(cluster),
-    disk: diskOf(cluster),
+    disk: buildDisk(cluster),
     memory: {
       limit: (node, bytes) => cluster.server(node).limitMemory(bytes),
       limitOf: (node) => cluster.server(node).memoryLimit(),
       async wasKilled(node) {
         const { State } = await cluster.server(node).raw.inspect()
-        // Some engines keep the flag after the next start.
+        // Some engines keep OOMKilled set after the next start.
         return !State.Running && State.OOMKilled
       },
     },
@@ -120,7 +119,7 @@ async function sealTokenOf({ server, paths }: DockerStack, node: string): Promis
   return new Secret(textOf(String(token.value)))
 }
 
-function diskOf(cluster: DockerStack): Capabilities['disk'] {
+function buildDisk(cluster: DockerStack): Capabilities['disk'] {
   const holderOf = (node: string, id: number) => cluster.container(`${node}-hangs-${id}`)
   return {
     async holdWrites(node, id) {
@@ -137,7 +136,7 @@ function diskOf(cluster: DockerStack): Capabilities['disk'] {
       })
       await container.start()
     },
-    // It exits at once on a kernel without userfaultfd.
+    // hang-writes.py exits at once on a kernel without userfaultfd.
     async whyNotHeld(node, id) {
       const holder = holderOf(node, id)
       return (await holder.state())?.running === false ? (await holder.logs()).trim() : undefined

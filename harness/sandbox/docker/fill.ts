@@ -8,8 +8,8 @@ import type { DockerCluster } from './docker-cluster.ts'
 const BYTES_WITHIN_TIMEOUT = 600e6
 
 /**
- * Gives the synthetic data to the only node, which leads. For a longer upload, the server runs with
- * longer timeouts. Afterwards it runs with its own configuration again.
+ * Loads the synthetic data into the first node, before the others join. For a large upload, the
+ * server is restarted with longer timeouts, and afterwards with its original configuration.
  */
 export async function fillFirstNode(
   cluster: DockerCluster,
@@ -33,7 +33,7 @@ export async function fillFirstNode(
 
 const TIMEOUTS = ['http_read_timeout', 'max_request_duration']
 
-/** @param config HCL */
+/** Sets the timeouts of each TCP listener in an HCL configuration to one hour. */
 export const withLongTimeouts = (config: string): string =>
   config
     .replaceAll(new RegExp(`\\b(${TIMEOUTS.join('|')})\\s*=\\s*("[^"]*"|\\d+),?`, 'g'), '')

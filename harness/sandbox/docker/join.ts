@@ -4,7 +4,7 @@ import { NotYet, until } from '../../lib/until.ts'
 import { nodeAddressOf } from '../../project/network.ts'
 import type { DockerStack } from './stack.ts'
 
-/** Joins a running, empty node to the first one. Returns when it is a standby that knows the leader. */
+/** Joins a running, empty node to the first node. Waits until it is a standby that knows the leader. */
 export async function joinLeader(
   cluster: DockerStack,
   node: string,
@@ -13,7 +13,8 @@ export async function joinLeader(
 ): Promise<void> {
   const api = cluster.vault(node)
   const isShamir = cluster.data.options.seal === 'shamir'
-  // A restart saves the 5 s until the node's next attempt to unseal. It would end a long transfer.
+  // A restart skips the 5 s until the next auto-unseal retry, but would abort a large data
+  // transfer.
   const isRestarted = !isShamir && cluster.loadMs === 0
   const body = {
     leader_api_addr: nodeAddressOf(cluster.nodes[0] ?? '', cluster.names),
@@ -24,7 +25,7 @@ export async function joinLeader(
     async () => {
       await api.call('POST', 'sys/storage/raft/join', { body, signal })
       if (!isRestarted) return
-      // If it restarts before it has the seal configuration, it can never join again.
+      // A node that restarts before it has the seal configuration can never join.
       const { n = 0 } = await api.call<{ n?: number }>('GET', 'sys/seal-status', { signal })
       if (n === 0) throw new NotYet('it has no seal configuration yet')
     },
@@ -41,7 +42,7 @@ export async function joinLeader(
       })
       if (!leader_address) throw new NotYet('it reports no leader')
     },
-    // A standby of OpenBao loads all entities too, and does not respond meanwhile.
+    // An OpenBao standby also loads all entities, and does not respond until it is done.
     { withinMs: 30_000 + cluster.loadMs, signal },
   )
 }

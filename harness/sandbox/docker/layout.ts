@@ -11,19 +11,19 @@ import type { NetworkNames } from '../../verdict/record/plan.ts'
 import type { Link } from './links.ts'
 
 /**
- * A host of the stack: its address and its links. A Toxiproxy container owns each host's network
- * namespace, and the server joins it, so both outlive the server. Each address that the host calls
- * is a link, on which a fault can add latency or drop connections.
+ * The address and links of one host. A Toxiproxy container owns the host's network namespace, and
+ * the server joins it, so address and links outlive the server. Each outgoing connection passes
+ * through a link: a proxy on which a fault can add latency or drop connections.
  */
 export type NetnsLayout = {
   readonly name: string
   readonly ip: string
-  /** Where it serves the API, if it does. */
+  /** The port of the Vault API. Unused on the operator's host. */
   readonly port: number
   /** Entries of /etc/hosts: names resolve to the host's links. */
   readonly hosts: readonly string[]
   readonly links: readonly Link[]
-  /** The DNS server for all other names. */
+  /** The DNS server for names that are not in `hosts`. */
   readonly dns?: string
 }
 
@@ -37,7 +37,7 @@ const GATEWAY_LINK = '127.0.2.2'
 const SECOND_AWS_LINK = '127.0.2.3'
 const BALANCER_LINK = '127.0.1.100'
 
-/** The address of a region's node, as the other hosts of that region see it. `index` counts from 0. */
+/** Returns the loopback address of the link to a node. `index` counts from 0. */
 export const linkIpOf = (index: number): string => `127.0.1.${index + 1}`
 
 type LayoutOptions = {
@@ -45,7 +45,7 @@ type LayoutOptions = {
   readonly address: (n: number) => string
   /** `host:port` of LocalStack, as containers reach it. */
   readonly aws: string
-  /** The same for the Pushgateway. Without one, its name resolves to a closed port. */
+  /** `host:port` of the Pushgateway. If unset, `pushgateway` resolves to a closed port. */
   readonly gateway: string | undefined
   readonly names: NetworkNames
   readonly hasSecondRegion: boolean
@@ -54,7 +54,7 @@ type LayoutOptions = {
 /** Docker assigns the lowest addresses to containers without a static one. */
 const FIRST_ADDRESS = 1000
 
-/** All hosts, beginning with the first node. */
+/** Lays out all hosts. The first node comes first. */
 export function layoutOf(options: LayoutOptions): readonly NetnsLayout[] {
   const network = new Network(options)
   const hostsOf = (region: Region) => [
@@ -83,17 +83,17 @@ class Network {
     return {
       ...this.#host(name, port),
       hosts: [
-        ...this.#entriesOf(name, this.#ipOf(name)),
-        ...others.flatMap((other) => this.#entriesOf(other, this.#linkIp(other))),
+        ...this.#buildHostEntries(name, this.#getIp(name)),
+        ...others.flatMap((other) => this.#buildHostEntries(other, this.#linkIp(other))),
         `aws:${AWS_LINK}`,
-        ...this.#publicName(this.#ipOf(region.balancer)),
+        ...this.#publicName(this.#getIp(region.balancer)),
       ],
       links: [
         ...others.map((other) => this.#toNode(other, this.#linkIp(other))),
         ...others.map((other) => ({
           name: `raft-${other}`,
           listen: `${this.#linkIp(other)}:${clusterPort}`,
-          upstream: `${this.#ipOf(other)}:${clusterPort}`,
+          upstream: `${this.#getIp(other)}:${clusterPort}`,
         })),
         this.#toAws('aws', AWS_LINK),
         // The server listens only on the node's address, but operators on a node use localhost.
@@ -107,21 +107,21 @@ class Network {
     return {
       ...this.#host(region.balancer, this.#options.names.publicPort),
       hosts: [
-        ...nodes.flatMap((node) => this.#entriesOf(node, this.#linkIp(node))),
-        ...this.#publicName(this.#ipOf(region.balancer)),
+        ...nodes.flatMap((node) => this.#buildHostEntries(node, this.#linkIp(node))),
+        ...this.#publicName(this.#getIp(region.balancer)),
       ],
       links: nodes.map((node) => this.#toNode(node, this.#linkIp(node))),
     }
   }
 
-  /** It reaches both regions. */
+  /** The operator's host has links to both regions. */
   operator(): NetnsLayout {
     const { gateway, names, hasSecondRegion } = this.#options
     const toGateway = { name: 'pushgateway', listen: `${GATEWAY_LINK}:${GATEWAY_PORT}` }
     return {
       ...this.#host('operator', names.port),
       hosts: [
-        ...this.#allNodes.flatMap((node, i) => this.#entriesOf(node, linkIpOf(i))),
+        ...this.#allNodes.flatMap((node, i) => this.#buildHostEntries(node, linkIpOf(i))),
         ...this.#publicName(BALANCER_LINK),
         ...(hasSecondRegion ? [`aws-west:${SECOND_AWS_LINK}`] : []),
         `aws:${AWS_LINK}`,
@@ -133,7 +133,7 @@ class Network {
         {
           name: 'balancer',
           listen: `${BALANCER_LINK}:${names.publicPort}`,
-          upstream: `${this.#ipOf(FIRST_REGION.balancer)}:${names.publicPort}`,
+          upstream: `${this.#getIp(FIRST_REGION.balancer)}:${names.publicPort}`,
         },
         this.#toAws('aws', AWS_LINK),
         ...(hasSecondRegion ? [this.#toAws('aws-west', SECOND_AWS_LINK)] : []),
@@ -142,11 +142,11 @@ class Network {
   }
 
   #host(name: string, port: number): Omit<NetnsLayout, 'hosts' | 'links'> {
-    const resolver = this.#options.hasSecondRegion && { dns: this.#ipOf('dns') }
-    return { name, ip: this.#ipOf(name), port, ...resolver }
+    const resolver = this.#options.hasSecondRegion && { dns: this.#getIp('dns') }
+    return { name, ip: this.#getIp(name), port, ...resolver }
   }
 
-  #ipOf(name: string): string {
+  #getIp(name: string): string {
     const balancers = this.regions.map(({ balancer }) => balancer)
     const order = [...balancers, ...this.#allNodes, 'operator', 'dns']
     return this.#options.address(FIRST_ADDRESS + order.indexOf(name))
@@ -158,19 +158,23 @@ class Network {
 
   #toNode(node: string, ip: string): Link {
     const { port } = this.#options.names
-    return { name: `api-${node}`, listen: `${ip}:${port}`, upstream: `${this.#ipOf(node)}:${port}` }
+    return {
+      name: `api-${node}`,
+      listen: `${ip}:${port}`,
+      upstream: `${this.#getIp(node)}:${port}`,
+    }
   }
 
   #toAws(name: string, ip: string): Link {
     return { name, listen: `${ip}:${AWS_PORT}`, upstream: this.#options.aws }
   }
 
-  /** The names are those of the user's real cluster, so no host may resolve them outside the stack. */
-  #entriesOf(node: string, ip: string): readonly string[] {
+  /** Maps every alias of a node in /etc/hosts, so that none resolves to the user's real cluster. */
+  #buildHostEntries(node: string, ip: string): readonly string[] {
     return aliasesOf(node, this.#options.names).map((alias) => `${alias}:${ip}`)
   }
 
-  /** With one region the public name is in each hosts file. With two, each host asks the DNS server. */
+  /** Maps the public name in /etc/hosts. With two regions, the DNS server resolves it instead. */
   #publicName(ip: string): readonly string[] {
     const { hasSecondRegion, names } = this.#options
     return hasSecondRegion ? [] : [`${names.hostname}:${ip}`]

@@ -1,9 +1,9 @@
 import { Toxiproxy } from 'toxiproxy-node-client'
 import { until } from '../../lib/until.ts'
 
-/** An address that a host calls, and its target. Each is a proxy in that host's Toxiproxy. */
+/** A proxy in a host's Toxiproxy, through which the host reaches one destination. */
 export type Link = {
-  /** `api-vault-2`, `raft-vault-2`, `aws`. */
+  /** For example `api-vault-2`, `raft-vault-2` or `aws`. */
   readonly name: string
   readonly listen: string
   readonly upstream: string
@@ -14,11 +14,11 @@ export type Toxic = {
   readonly type: 'latency' | 'bandwidth' | 'timeout' | 'reset_peer' | 'limit_data'
   /** `upstream` is what the link's owner sends, `downstream` what it gets back. */
   readonly stream: 'upstream' | 'downstream'
-  /** As Toxiproxy names them: milliseconds, KB/s, bytes. */
+  /** Toxiproxy's attributes, in its units: milliseconds, KB/s, bytes. */
   readonly attributes: Readonly<Record<string, number>>
 }
 
-/** The name of a fault's toxic. Several faults may add toxics to one link. */
+/** Names a toxic after its fault's ID, because several faults may add toxics to one link. */
 export const toxicOf = (id: number): string => `drill-${id}`
 
 type LinkState = Link & { readonly enabled: boolean; readonly toxics: readonly Toxic[] }
@@ -53,7 +53,7 @@ export class Links {
     await this.#client.getApi().post(path, { ...toxic, toxicity: 1 })
   }
 
-  /** Idempotent. */
+  /** Does nothing if the link has no such toxic. */
   async removeToxic(link: string, name: string): Promise<void> {
     const { toxics } = (await this.all())[link] ?? { toxics: [] }
     if (!toxics.some((toxic) => toxic.name === name)) return

@@ -80,14 +80,14 @@ export async function startMonitoring(
     }),
   ])
   const urls = { prometheus, pushgateway }
-  // Start from a normal state: the last jobs succeeded.
+  // Start from a normal state, in which the last backup and its verification succeeded.
   await reportSuccess(urls, 'backup', Date.now())
   await reportSuccess(urls, 'verify', Date.now())
   await startCanary(cluster)
   return { ...urls, pending: await waitForNoAlerts(cluster, urls, signal) }
 }
 
-/** A file of `runbook/`, with the addresses and the backup schedule of this cluster. */
+/** Reads a file of `runbook/`, and fills in this cluster's addresses and backup schedule. */
 function configurationOf(cluster: DockerStack, path: string): File {
   const { options, clientsToken } = cluster.data
   const name = (service: string) => cluster.container(service).name
@@ -111,7 +111,7 @@ function configurationOf(cluster: DockerStack, path: string): File {
   return { path: `/etc/monitoring/${basename(path)}`, content }
 }
 
-/** Returns a function that starts a service and gives its URL for this host. `path` returns 200 when it is ready. */
+/** Returns a function that starts a service, polls `path` until it is ready, and returns its URL. */
 function starterOf({ isLocal }: Engine, cluster: DockerStack, signal: AbortSignal | undefined) {
   return async (service: string, port: number, path: string, spec: Spec) => {
     const publish = isLocal ? [] : [port]
@@ -136,8 +136,8 @@ const targetsOf = ({ nodes, names, data }: DockerStack): readonly string[] =>
   nodes.map((node) => `${node}:${metricsListenerOf(data.options.config)?.port ?? names.port}`)
 
 /**
- * Waits until no alert is pending or firing. With the user's rules that may never happen; then it
- * returns the names of those alerts.
+ * Waits until no alert is pending or firing. With the user's rules, a timeout is no error: the
+ * names of the remaining alerts are returned.
  */
 async function waitForNoAlerts(
   cluster: DockerStack,
@@ -147,7 +147,7 @@ async function waitForNoAlerts(
   const { nodes, data } = cluster
   const instances = targetsOf(cluster).join('|')
   const hasUserRules = data.options.alerts !== undefined
-  // With a token, some releases serve metrics only on the leader.
+  // If metrics require a token, some releases serve them only on the leader.
   const wanted = hidesMetrics(data.options.config) ? 1 : nodes.length
   await until(
     'Prometheus scrapes the nodes',
@@ -173,7 +173,7 @@ async function waitForNoAlerts(
   })
 }
 
-/** Alerts that are pending or firing, or will be at the next evaluation. */
+/** Lists the alerts that are pending or firing, or will be at the next evaluation. */
 async function pendingAlerts(urls: MonitoringUrls): Promise<readonly string[]> {
   type Rule = { readonly name: string; readonly query: string; readonly state: string }
   const response = await fetch(`${urls.prometheus}/api/v1/rules?type=alert`)
@@ -187,7 +187,7 @@ async function pendingAlerts(urls: MonitoringUrls): Promise<readonly string[]> {
   return (await Promise.all(names)).flat()
 }
 
-/** Every `for`, interval and wait is a tenth as long. Expressions stay as they are. */
+/** Divides each `for`, interval and `group_wait` by ten. PromQL expressions are unchanged. */
 const tenTimesFaster = (yaml: string): string =>
   yaml.replace(
     /\b(for|group_wait|\w+_interval): (\d+[smh])\b/g,
@@ -196,7 +196,7 @@ const tenTimesFaster = (yaml: string): string =>
 
 type Spec = Pick<ContainerSpec, 'image' | 'entrypoint' | 'command' | 'files' | 'hosts'>
 
-/** It runs on the operator's host, as the backup job does. */
+/** Starts runbook/canary.sh on the operator's host, where the backup job runs too. */
 async function startCanary(cluster: DockerStack): Promise<void> {
   const host = await cluster.operator()
   const file = (name: string, mode: number): File => ({
@@ -226,10 +226,10 @@ export async function receiveAlerts(
   const firing = new Set<string>()
   for await (const line of cluster.container('receiver').newLines()) {
     const { receiver } = JSON.parse(line) as { receiver: string }
-    // alertmanager.yml puts the title and the procedure into both kinds of notification.
+    // alertmanager.yml puts the title and the procedure into PagerDuty and Slack notifications.
     const [, status, name = ''] = /(firing|resolved): ([^"\\]+)/.exec(line) ?? []
     const [, procedure = ''] = /([\w-]+)\.md/.exec(line) ?? []
-    // An alert from the start of the cluster may resolve only now.
+    // Ignore the resolution of an alert that fired while the cluster was starting.
     if (status === 'resolved' && !firing.delete(`${receiver} ${name}`)) continue
     if (status === 'firing') firing.add(`${receiver} ${name}`)
     onAlert({ name, status: status as Alert['status'], receiver, procedure })

@@ -27,7 +27,7 @@ type Stack = {
   }
 }
 
-/** How clients find the load balancers. With a `dns` server, that resolves the host of `url`. */
+/** How clients reach the load balancers. `dns`, if set, resolves the host name in `url`. */
 type Access = {
   readonly url: string
   readonly balancerIps: readonly [string, ...string[]]
@@ -51,7 +51,7 @@ async function createPodIn(
   const labels = labelsOf(data.run)
   const volumes = Object.keys(spec.volumes).map((name) => `${prefix}-${name}`)
   for (const Name of volumes) await docker.createVolume({ Name, Labels: { ...labels } })
-  // An application may mount a volume read-only, so this container fills them.
+  // An application may mount a volume read-only, so the namespace container writes the files.
   const filled = Object.entries(spec.volumes).flatMap(([name, files]) =>
     files === undefined ? [] : { volume: `${prefix}-${name}`, root: `/volumes/${name}`, files },
   )
@@ -89,7 +89,7 @@ async function createPodIn(
   }
 }
 
-/** The user of an image is unknown, and has to write to its volumes. Parents come first. */
+/** Lists the volumes' folders, parents first. All are world-writable: the image's UID is unknown. */
 function openFolders(roots: readonly string[], files: readonly File[]): readonly Folder[] {
   const paths = new Set(roots)
   for (const { path } of files) {
@@ -98,7 +98,10 @@ function openFolders(roots: readonly string[], files: readonly File[]): readonly
   return [...paths].sort().map((path) => ({ path, mode: 0o777 }))
 }
 
-/** A missing route would not be enough: this host and LocalStack are in the same network. */
+/**
+ * Builds iptables rules that allow only the load balancers and DNS. Deleting the default route
+ * would not be enough, because this host and LocalStack are in the same subnet.
+ */
 function firewallOf({ url, balancerIps, dns }: Access): string {
   const { port, protocol } = new URL(url)
   const toBalancer = `-p tcp --dport ${port || (protocol === 'https:' ? 443 : 80)}`
@@ -121,7 +124,7 @@ const SERVER_ENTRYPOINT = [
   'sh',
 ]
 
-/** `createContainer` would replace the user and the entrypoint of the image. */
+/** Creates a container of the pod. Unlike `createContainer`, keeps the image's user and entrypoint. */
 async function createMember(
   { docker, data }: Stack,
   netns: Container,
@@ -153,7 +156,7 @@ async function createMember(
       NetworkMode: `container:${netns.name}`,
       // A raw socket bypasses the firewall.
       CapDrop: ['NET_RAW'],
-      // The binary in some Vault images does not start without it.
+      // The binary in some Vault images does not start without IPC_LOCK.
       CapAdd: ['IPC_LOCK'],
       RestartPolicy: { Name, ...(retries && { MaximumRetryCount: Number(retries) }) },
       Mounts: [...mounts, ...toMounts(isServer ? PROGRAMS : {})],

@@ -4,8 +4,8 @@ import { seconds } from '../../lib/time.ts'
 import type { DockerStack } from './stack.ts'
 
 /**
- * Removes what a scenario left: the operator's host and the backups. `false`: that did not work, or
- * the servers have another configuration now, such as another seal.
+ * Prepares a cluster for the next scenario: removes the operator's host and the backups. Returns
+ * false if the cluster cannot be reused, for example because its configuration has changed.
  */
 export async function resetCluster(cluster: DockerStack, restart: boolean): Promise<boolean> {
   const { dns, monitoring, options } = cluster.data
@@ -19,7 +19,8 @@ export async function resetCluster(cluster: DockerStack, restart: boolean): Prom
       if ((await cluster.server(node).memoryLimit()) !== undefined) return false
     }
     if (restart) {
-      // One that starts while others end may lose an election, which a server does not forget.
+      // Stop all servers first. One that starts while others stop may lose an election, and would
+      // carry that state into the next scenario.
       await Promise.all(cluster.nodes.map((node) => cluster.server(node).stop()))
       await Promise.all(cluster.nodes.map((node) => cluster.server(node).start()))
       const wait = { withinMs: seconds(20) }
@@ -31,6 +32,6 @@ export async function resetCluster(cluster: DockerStack, restart: boolean): Prom
     await cluster.waitUntilHealthy({ withinMs: restart ? seconds(20) : seconds(5) })
     return (await cluster.findLeftovers()).length === 0
   } catch {
-    return false // then a new one is started
+    return false // the caller starts a new cluster
   }
 }

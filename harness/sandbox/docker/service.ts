@@ -11,42 +11,41 @@ import { timeInContainers } from '../engine/engine.ts'
 export type ActiveState = 'active' | 'activating' | 'inactive' | 'failed'
 type Result = 'success' | 'exit-code' | 'signal' | 'oom-kill' | 'start-limit-hit'
 
-/** The properties `ActiveState` and `Result` of a unit. `activating`: it waits for its restart. */
+/** A unit's `ActiveState` and `Result`. The state is `activating` while a restart is pending. */
 export type UnitStatus = { readonly state: ActiveState; readonly result: Result }
 
-/** @param isOfSystemd the service manager wrote it, and not the unit's process */
+/** A journal line. `isOfSystemd` marks lines from the service manager, not the unit's process. */
 export type LogLine = { readonly at: Date; readonly text: string; readonly isOfSystemd?: true }
 
 type Exit = Pick<Dockerode.ContainerInspectInfo['State'], 'ExitCode' | 'OOMKilled' | 'StartedAt'>
 
 /**
- * A container that behaves as a systemd service: it is restarted by its policy, within its start limit.
- *
- * The methods of `Container` are the harness's own. Their starts clear the start limit, and their
- * SIGKILL keeps the unit down. `startWithinLimit` and `signal` are those of `systemctl`.
- *
- * A process supervises a container from the moment that it starts or signals it.
+ * A container that behaves like a systemd service, with a restart policy and a start limit.
+ * The harness calls the methods inherited from `Container`: a start resets the start limit, and
+ * SIGKILL keeps the unit down. The `systemctl` stub calls `startWithinLimit` and `signal`, which
+ * follow systemd's rules.
+ * A vault-drill process supervises the container only after it has started or signalled it.
  */
 export class Service extends Container {
   readonly policy: ServicePolicy
-  /** They are told what the service manager does about each exit. */
+  /** Called when a restart is scheduled, and when the start limit refuses a start. */
   readonly listeners = new Set<(decision: RestartDecision) => void>()
   readonly #docker: Dockerode
   readonly #unit: string
   readonly #limit: StartLimit
   #journal: LogLine[] = []
   #restarts = 0
-  /** The process whose exit is still to be handled. Missing: the unit is meant to be down. */
+  /** Set while an exit of the process must trigger the restart policy. */
   #supervised: { readonly isSignalled: boolean } | undefined
   #restartTimer: NodeJS.Timeout | undefined
   #restarting: Promise<void> | undefined
-  /** Overrides what the exit code says, until the container starts again. */
+  /** Replaces the status derived from the exit code, until the container starts again. */
   #override: { readonly startedAt: string; readonly status: UnitStatus } | undefined
   #events: Promise<Readable> | undefined
-  /** When Docker last sent it SIGKILL or SIGTERM, at the request of any process. */
+  /** When the container last got SIGKILL or SIGTERM through Docker, from any client. */
   #signalledAt = 0
 
-  /** @param unit its name in the journal, without `.service` */
+  /** @param unit the unit's name, without `.service` */
   constructor(docker: Dockerode, name: string, unit: string, policy: ServicePolicy) {
     super(docker, name)
     this.#docker = docker
@@ -67,7 +66,7 @@ export class Service extends Container {
     await this.#launch(() => super.restart())
   }
 
-  /** It also cancels a pending restart. */
+  /** Stops the container, and cancels a pending restart. */
   override async stop(graceSeconds?: number): Promise<void> {
     const isPending = this.#restartTimer !== undefined
     await this.#release()
@@ -76,13 +75,13 @@ export class Service extends Container {
     await this.#release() // a signal may have come meanwhile
   }
 
-  /** SIGKILL keeps the unit down, as `systemctl stop` right after the signal does. */
+  /** Sends a signal. After SIGKILL, the restart policy does not apply and the unit stays down. */
   override async kill(signal: string): Promise<void> {
     if (signal === 'SIGKILL') await this.#release()
     await super.kill(signal)
   }
 
-  /** Its replacement has a new unit. */
+  /** Also clears the journal and the start limit, because a replacement host starts afresh. */
   override async remove(): Promise<void> {
     await this.#forget()
     this.#limit.reset()
@@ -90,14 +89,14 @@ export class Service extends Container {
     await super.remove()
   }
 
-  /** Starts it, and counts that towards the start limit. `false`: the limit refused the start. */
+  /** Starts the unit as `systemctl start` does. Returns false if the start limit is reached. */
   async startWithinLimit(): Promise<boolean> {
     await this.#release()
     this.#restarts = 0
     return this.#startIfAllowed()
   }
 
-  /** Sends a signal, and leaves an exit to the restart policy. @throws with 409 if it does not run */
+  /** Sends a signal; the restart policy handles an exit. @throws status 409 if it is not running */
   async signal(name: string): Promise<void> {
     await this.#watch()
     if ((await this.state())?.running) this.#supervised = { isSignalled: true }
@@ -108,7 +107,7 @@ export class Service extends Container {
     await this.#noticeExit()
   }
 
-  /** `systemctl reset-failed`. A pending restart stays. */
+  /** Implements `systemctl reset-failed`, which does not cancel a pending restart. */
   async resetFailed(): Promise<void> {
     this.#limit.reset()
     this.#restarts = 0
@@ -127,7 +126,7 @@ export class Service extends Container {
     return { state: result === 'success' ? 'inactive' : 'failed', result }
   }
 
-  /** What the service manager has logged about it. */
+  /** The lines that the service manager has logged about this unit. */
   get journal(): readonly LogLine[] {
     return this.#journal
   }
@@ -144,7 +143,7 @@ export class Service extends Container {
     await this.#watch()
     await start()
     this.#supervised = { isSignalled: false }
-    await this.#noticeExit() // its event may have come before the response
+    await this.#noticeExit() // the `die` event may arrive before the start returns
   }
 
   async #startIfAllowed(): Promise<boolean> {
@@ -184,7 +183,7 @@ export class Service extends Container {
     if (restart === 'no' || (restart === 'on-failure' && result === 'success')) return
     this.#restartTimer = setTimeout(() => {
       this.#restartTimer = undefined
-      // In the sandbox, another command may have stopped it, such as `inject kill`.
+      // Do not undo a stop by another vault-drill process, such as `inject kill`.
       if (!supervised.isSignalled && this.#signalledAt > Date.parse(exit.StartedAt)) return
       this.#restarting = this.#restartByPolicy()
     }, seconds(restartSec))
@@ -193,7 +192,7 @@ export class Service extends Container {
 
   async #restartByPolicy(): Promise<void> {
     this.#log(`${this.#unit}: Scheduled restart job, restart counter is at ${++this.#restarts}.`)
-    // It fails when the cluster is being removed. No caller waits for it.
+    // The start fails while the cluster is being removed. No caller awaits it, so log the error.
     await this.#startIfAllowed().catch((error) => {
       this.#log(`Failed to start ${this.#unit}: ${messageOf(error)}`)
     })
@@ -207,7 +206,7 @@ export class Service extends Container {
   async #watch(): Promise<void> {
     const filters = { container: [this.name], event: ['kill', 'die', 'destroy'] }
     this.#events ??= this.#docker.getEvents({ filters }).then((stream) => {
-      // Without Docker, each other call fails too, and says why.
+      // If Docker is gone, the next API call reports that.
       this.#follow(stream).catch(() => {})
       return stream as Readable
     })
@@ -217,7 +216,7 @@ export class Service extends Container {
   async #follow(input: NodeJS.ReadableStream): Promise<void> {
     for await (const line of createInterface({ input })) {
       const { Action, Actor, timeNano } = JSON.parse(line)
-      // The filter also matches longer names, such as that of the node's tools.
+      // The filter also matches longer names, such as `vault-1-tools`.
       if (Actor.Attributes.name !== this.name) continue
       if (Action === 'die') await this.#noticeExit()
       if (Action === 'destroy') return this.#forget()
@@ -225,7 +224,7 @@ export class Service extends Container {
     }
   }
 
-  /** A pending restart, or the stream of events, would keep this process alive. */
+  /** Cancels a pending restart and closes the event stream. Either would keep this process alive. */
   async #forget(): Promise<void> {
     await this.#release()
     const events = this.#events
@@ -234,7 +233,7 @@ export class Service extends Container {
   }
 }
 
-/** systemd's rate limit: its interval begins with the first start, and does not slide. */
+/** systemd's start rate limit: a fixed window that begins with the first start. */
 export class StartLimit {
   readonly #policy: ServicePolicy
   #begunMs = Number.NEGATIVE_INFINITY
@@ -260,7 +259,7 @@ export class StartLimit {
   }
 }
 
-/** A normal end, and the ends by SIGHUP, SIGINT, SIGPIPE and SIGTERM, which systemd counts as clean. */
+/** The exits that systemd counts as clean: status 0, SIGHUP, SIGINT, SIGPIPE and SIGTERM. */
 const CLEAN_EXIT_CODES = [0, 129, 130, 141, 143]
 
 function resultOf({ ExitCode, OOMKilled }: Exit): Result {
@@ -275,7 +274,7 @@ const STATUS_NAMES: Readonly<Record<number, string>> = {
   137: 'KILL',
 }
 
-/** `code=killed, status=9/KILL`. Docker reports a signal as 128 plus its number. */
+/** Formats an exit as systemd does: `code=killed, status=9/KILL`. Docker adds 128 to a signal. */
 function describeExit({ ExitCode }: Exit): string {
   const name = STATUS_NAMES[ExitCode] ?? 'n/a'
   return ExitCode > 128

@@ -6,7 +6,7 @@ import { AWS_LINK, linkIpOf, OWN_LINK } from './layout.ts'
 import { type Toxic, toxicOf } from './links.ts'
 import type { DockerStack } from './stack.ts'
 
-/** Slows down the links of a host with toxics of its Toxiproxy. */
+/** Builds the capability that slows down a host's links with Toxiproxy toxics. */
 export const shapingOf = (cluster: DockerStack): Capabilities['shaping'] => ({
   async prepare(host, to) {
     await linksTo(cluster, host, to)
@@ -21,7 +21,7 @@ export const shapingOf = (cluster: DockerStack): Capabilities['shaping'] => ({
     for (const link of await linksTo(cluster, host, to))
       await cluster.links(host).removeToxic(link, toxicOf(id))
   },
-  responseMs: (host, to) => responseMs(cluster, host, to),
+  responseMs: (host, to) => measureResponseMs(cluster, host, to),
 })
 
 const effectOf = (shape: Shape): Pick<Toxic, 'type' | 'attributes'> =>
@@ -29,7 +29,7 @@ const effectOf = (shape: Shape): Pick<Toxic, 'type' | 'attributes'> =>
     ? { type: 'bandwidth', attributes: { rate: shape.kbPerSecond } }
     : { type: 'latency', attributes: { latency: shape.latencyMs, jitter: shape.jitterMs } }
 
-/** The proxied links of a host: to the nodes, or to AWS. */
+/** Lists a host's link to AWS if `to` is `aws`, and otherwise its links to other hosts. */
 async function linksTo(cluster: DockerStack, host: string, to: string): Promise<readonly string[]> {
   const names = Object.keys(await cluster.links(host).all())
   const links = names.filter((name) => name !== OWN_LINK && (to === 'aws') === (name === 'aws'))
@@ -38,16 +38,16 @@ async function linksTo(cluster: DockerStack, host: string, to: string): Promise<
 }
 
 /**
- * The response time through a host's links, in milliseconds: a TLS handshake with a node, or HTTP
- * requests where there is no TLS. The minimum of up to ten samples, because a busy Docker host delays some.
+ * Measures the response time through a host's links, in ms, with a TLS handshake or else with HTTP
+ * requests. Takes the minimum of up to ten samples, because a busy Docker host delays some.
  * @throws if there is no response
  */
-async function responseMs(cluster: DockerStack, host: string, to: string): Promise<number> {
+async function measureResponseMs(cluster: DockerStack, host: string, to: string): Promise<number> {
   const { port, tls } = cluster.names
   const toNodes = cluster.nodes.flatMap((node, i) => (node === host ? [] : [[linkIpOf(i), port]]))
   const get = (path: string, connection: string) =>
     `GET ${path} HTTP/1.1\r\nHost: drill\r\nConnection: ${connection}\r\n\r\n`
-  // Pipelined: one round trip, with responses that are no smaller than a TLS handshake.
+  // Pipelining gets at least as many bytes as a TLS handshake, in a single round trip.
   const requests =
     to === 'aws'
       ? get('/_localstack/health', 'close')

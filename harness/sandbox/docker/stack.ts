@@ -59,16 +59,14 @@ export type DockerClusterData = ClusterData & {
     readonly database?: ImageRef | undefined
   }
   readonly network: string
-  /** This host, as containers see it. */
+  /** The IP address at which containers reach this process. */
   readonly gateway: string
   readonly namespaces: readonly NetnsLayout[]
-  /** Where this host reaches a node's port: `vault-1:api` → address. */
+  /** The addresses at which this host reaches the stack's ports, by keys such as `vault-1:api`. */
   readonly addresses: Readonly<Record<string, { readonly host: string; readonly port: number }>>
-  /** Address of the DNS server, where there are two regions. */
+  /** The DNS server's address. Set only with two regions. */
   readonly dns?: string | undefined
-  /**
-   * URLs for this host, and alerts that fire on the healthy cluster. Missing without monitoring.
-   */
+  /** Set if monitoring runs. `pending` names the alerts that are active on the healthy cluster. */
   readonly monitoring?: {
     readonly prometheus: string
     readonly pushgateway: string
@@ -83,16 +81,14 @@ export const CLI = '/opt/cli'
 /** User name and password of the PostgreSQL administrator. */
 export const DATABASE_ADMIN = ['dba', 'drill'] as const
 
-/** By the name of the container. Several objects stand for one cluster, and its units exist once. */
+/** Services by container name, so that all `DockerStack` objects of a cluster share their state. */
 const SERVERS = new Map<string, Service>()
 
 const ROLE = instanceRoleOf('aws')
 
 /**
  * The containers of a cluster in Docker, with its load balancer, LocalStack and operator's host.
- *
- * `nodes` and `balancer` are those of one region. Methods that take a host name accept those of
- * both regions.
+ * `nodes` and `balancer` refer to one region, but methods accept host names from both regions.
  */
 export abstract class DockerStack extends Cluster {
   readonly data: DockerClusterData
@@ -103,8 +99,8 @@ export abstract class DockerStack extends Cluster {
   readonly now = timeInContainers
   readonly isPlatformError = isOfDocker
   /**
-   * Nodes on which another version was installed, with the ID of its image. A replaced host has the
-   * original version again.
+   * The image ID of the version that `install` put on each node. The value becomes `undefined` when
+   * the host is replaced, because a new host has the original version.
    */
   readonly #installed = new Map<string, string | undefined>()
   /** The logs of servers that were removed, by node. */
@@ -133,23 +129,23 @@ export abstract class DockerStack extends Cluster {
 
   // --- containers ----------------------------------------------------------------------------
 
-  /** A container of this cluster, such as `operator` or `dns`. It may not exist. */
+  /** Returns a handle for a container such as `operator` or `dns`, which need not exist. */
   container = (name: string): Container =>
     new Container(this.docker, `drill-${this.data.run}-${name}`)
 
   server = (node: string): Service => {
-    const { name } = this.container(this.#known(node))
+    const { name } = this.container(this.#requireNode(node))
     const { unit, service } = this.names
     const server = SERVERS.get(name) ?? new Service(this.docker, name, unit, service)
     SERVERS.set(name, server)
     return server
   }
 
-  /** Owns the network namespace of a node, of `balancer` or of `operator`. */
-  netns = (name: string): Container => this.container(`${this.#placeOf(name)}-netns`)
+  /** Returns the container that owns the network namespace of a node, `balancer` or `operator`. */
+  netns = (name: string): Container => this.container(`${this.#resolveHost(name)}-netns`)
 
-  /** `balancer` is that of this region. */
-  #placeOf = (name: string): string => (name === 'balancer' ? this.region.balancer : name)
+  /** Resolves `balancer` to the name of this region's load balancer. */
+  #resolveHost = (name: string): string => (name === 'balancer' ? this.region.balancer : name)
 
   get balancer(): Container {
     return this.container(this.region.balancer)
@@ -165,7 +161,7 @@ export abstract class DockerStack extends Cluster {
     return new Links(host, port)
   }
 
-  #known(node: string): string {
+  #requireNode(node: string): string {
     if (!this.allNodes.includes(node)) {
       throw new RangeError(`there is no node "${node}", only ${this.allNodes.join(', ')}`)
     }
@@ -173,15 +169,15 @@ export abstract class DockerStack extends Cluster {
   }
 
   #address(netns: string, port: 'api' | 'toxiproxy') {
-    const address = this.data.addresses[`${this.#placeOf(netns)}:${port}`]
+    const address = this.data.addresses[`${this.#resolveHost(netns)}:${port}`]
     if (address === undefined) throw new RangeError(`${netns} has no port ${port}`)
     return address
   }
 
   /**
-   * A shell with iptables in a host's network namespace. For a node or a load balancer it is the SSH login, whether
-   * the server runs or not: it has the data, the audit logs, the configuration
-   * and the programs of the operator's host.
+   * Returns a host's tools container: a shell with iptables in the host's network namespace. For a
+   * node or a load balancer, `ssh` logs in here, even while the server is down. The container then
+   * mounts the host's disks, and has the same programs as the operator's host.
    */
   tools(netns: string): Promise<Container> {
     // Concurrent faults may need the same container.
@@ -192,11 +188,11 @@ export abstract class DockerStack extends Cluster {
   }
 
   async #startTools(netns: string): Promise<Container> {
-    const container = this.container(`${this.#placeOf(netns)}-tools`)
+    const container = this.container(`${this.#resolveHost(netns)}-tools`)
     const state = await container.state()
     if (state?.running) return container
     if (state !== undefined) await container.remove()
-    const disks = this.#disksOf(this.#placeOf(netns))
+    const disks = this.#listDisks(this.#resolveHost(netns))
     const spec =
       Object.keys(disks).length > 0
         ? this.operatorSpec({ ...PROGRAMS, ...(await this.#sshSockets()), ...disks }, netns)
@@ -211,14 +207,14 @@ export abstract class DockerStack extends Cluster {
     return container
   }
 
-  /** The volume through which `ssh` reaches the hosts, with its mount point. */
+  /** Creates the volume for the sockets of the `ssh` stub, and returns its mount. */
   async #sshSockets(): Promise<Readonly<Record<string, string>>> {
     const Name = this.volume('ssh', 'sockets')
     await this.docker.createVolume({ Name, Labels: labelsOf(this.data.run) })
     return { [Name]: '/run/drill-ssh' }
   }
 
-  /** A node's tools together with the Vault CLI, as an operator finds them after logging in. */
+  /** Returns a node's tools container, with the Vault CLI installed. */
   async shellOn(node: string): Promise<Container> {
     const shell = await this.tools(node)
     const { images, product } = this.data
@@ -229,14 +225,14 @@ export abstract class DockerStack extends Cluster {
   }
 
   /**
-   * What `docker exec` enters where a site runs its servers in containers: the node's disks and the
-   * Vault CLI, and no other file of its host. The server's own image may lack a shell.
+   * Returns the container that the `docker exec` stub enters, because the server's own image may
+   * lack a shell. It has the node's disks and the Vault CLI, but none of the host's other files.
    */
   async insideOf(node: string): Promise<Container> {
     const container = this.container(`${node}-inside`)
     if ((await container.state())?.running) return container
     await container.remove()
-    const volumes = { ...PROGRAMS, ...(await this.#sshSockets()), ...this.#disksOf(node) }
+    const volumes = { ...PROGRAMS, ...(await this.#sshSockets()), ...this.#listDisks(node) }
     await this.create({ ...this.operatorSpec(volumes, node), name: container.name })
     await this.#link(container, this.data.images.server)
     await container.start()
@@ -245,7 +241,7 @@ export abstract class DockerStack extends Cluster {
 
   removeInside = (node: string): Promise<void> => this.container(`${node}-inside`).remove()
 
-  /** Creates a further container of this cluster, in its network unless `spec` has another one. */
+  /** Creates a container with this run's labels, by default in the cluster's network. */
   create = (
     spec: Omit<ContainerSpec, 'labels' | 'network'> & Partial<Pick<ContainerSpec, 'network'>>,
   ): Promise<Container> => {
@@ -253,40 +249,40 @@ export abstract class DockerStack extends Cluster {
     return createContainer(this.docker, { network, ...spec, labels: labelsOf(this.data.run) })
   }
 
-  /** The image of a part that only some clusters have. */
+  /** Returns the image of an optional component. @throws if this cluster lacks it */
   imageOf(part: 'monitoring' | 'dns' | 'database'): ImageRef {
     const image = this.data.images[part]
-    if (image === undefined) throw new Error(`there is no image of ${part}`)
+    if (image === undefined) throw new Error(`this cluster was started without a ${part} image`)
     return image
   }
 
   volume = (node: string, what: string): string => `drill-${this.data.run}-${node}-${what}`
 
   /** The volumes of a node or a load balancer, and their mount points. Other hosts have none. */
-  #disksOf(host: string): Readonly<Record<string, string>> {
+  #listDisks(host: string): Readonly<Record<string, string>> {
     if (host === regionOf(host).balancer)
       return { [this.volume(host, 'config')]: dirname(BALANCER_CONFIG) }
     const disks = this.allNodes.includes(host) ? [...disksOf(this.paths)] : []
     return Object.fromEntries(disks.map(([folder, what]) => [this.volume(host, what), folder]))
   }
 
-  /** Removes a node's server with its disks. Address and links stay. */
+  /** Removes a node's server and disks. The node keeps its address and links. */
   async destroyNode(node: string): Promise<void> {
     const server = this.server(node)
-    // A hung disk goes with its host. Until then, the server cannot be killed.
+    // Remove any hung-disk fault first: a server that is blocked on I/O cannot be killed.
     const filters = { name: [`^/?${this.container(`${node}-hangs-`).name}\\d+$`] }
     for (const { Names } of await this.docker.listContainers({ all: true, filters })) {
       await new Container(this.docker, Names[0]?.slice(1) ?? '').remove()
     }
     await server.kill('SIGKILL').catch(ignore(404, 409)) // 409: it has already exited
     const log = await server.logs().catch(ignore(404))
-    if (log !== undefined) this.#oldLogs.set(node, this.#oldLogOf(node) + log)
+    if (log !== undefined) this.#oldLogs.set(node, this.#getOldLog(node) + log)
     await Promise.all([
       server.remove(),
       this.container(`${node}-tools`).remove(),
       this.removeInside(node),
     ])
-    for (const volume of Object.keys(this.#disksOf(node))) {
+    for (const volume of Object.keys(this.#listDisks(node))) {
       await this.docker.getVolume(volume).remove({ force: true }).catch(ignore(404))
     }
   }
@@ -344,9 +340,9 @@ export abstract class DockerStack extends Cluster {
   /** Creates a node's disks and its server, without starting it. */
   async createServer(node: string): Promise<void> {
     const { options } = this.data
-    const ofData = options.synthetic ? Math.ceil(diskOfNode(options.synthetic) / 2 ** 20) : 0
+    const syntheticMiB = options.synthetic ? Math.ceil(diskOfNode(options.synthetic) / 2 ** 20) : 0
     const sizes: Record<string, number | undefined> = {
-      data: options.dataMiB && options.dataMiB + ofData,
+      data: options.dataMiB && options.dataMiB + syntheticMiB,
       audit: options.auditMiB,
     }
     for (const what of disksOf(this.paths).values()) {
@@ -364,12 +360,12 @@ export abstract class DockerStack extends Cluster {
     await createContainer(this.docker, { ...spec, volumes: { ...spec.volumes, ...PROGRAMS } })
   }
 
-  /** A site without TLS has none, unless it names one. A procedure that uses it would fail there. */
+  /** A site without TLS gets no CA file unless it names one, so procedures fail as they would there. */
   get #hasCaFile(): boolean {
     return this.names.tls || this.names.publicTls || this.paths.ca !== DEFAULT_PATHS.ca
   }
 
-  /** A node's files for TLS, with a new certificate. A site may keep several in one file. */
+  /** Issues a certificate, and returns the node's TLS files. Parts with the same path are joined. */
   async tlsFilesOf(node: string, lifetimeMs?: number): Promise<readonly File[]> {
     const [cert, key] = await this.certificateFor(node, '', lifetimeMs)
     const parts = [
@@ -385,7 +381,7 @@ export abstract class DockerStack extends Cluster {
     }))
   }
 
-  /** A new certificate for a node, valid for 30 days: `cert.pem` and `key.pem` in `folder`. */
+  /** Issues `cert.pem` and `key.pem` in `folder` for a node, valid for 30 days by default. */
   async certificateFor(
     node: string,
     folder: string,
@@ -419,12 +415,12 @@ export abstract class DockerStack extends Cluster {
       image: images.server,
       command: ['server', `-config=${this.paths.config}`],
       // Nodes trust the stack's CA, as they would trust a company's private CA.
-      // A seal without `region` would ask the instance metadata.
+      // Without AWS_REGION, a seal stanza that lacks `region` would query the instance metadata.
       env: { SSL_CERT_FILE: this.paths.ca, AWS_REGION: regionOf(node).name, ...ROLE.server },
       labels: labelsOf(this.data.run),
       network: { of: this.netns(node).name },
       user: this.names.user === 'root' ? 0 : SERVICE_UID,
-      volumes: this.#disksOf(node),
+      volumes: this.#listDisks(node),
       folders: serviceFoldersOf(this.paths),
       files: [
         { path: this.paths.config, content: config, owner: SERVICE_UID },
@@ -438,7 +434,8 @@ export abstract class DockerStack extends Cluster {
   #serverConfig(node: string, plugin: File | undefined, token: Secret | undefined): string {
     const { run, product, version, options, sealKeyId, transit } = this.data
     const region = regionOf(node).name
-    // By alias, so that the key can be replaced. The second region uses the key's ID.
+    // The first region uses the key's alias, so that the key can be replaced. The second uses its
+    // ID.
     const kms = { keyId: region === REGION ? this.names.kmsAlias : sealKeyId, region }
     return serverConfig({
       product,
@@ -465,7 +462,7 @@ export abstract class DockerStack extends Cluster {
   ip = (netns: string): string => this.#layout(netns).ip
 
   #layout(netns: string): NetnsLayout {
-    const layout = this.data.namespaces.find(({ name }) => name === this.#placeOf(netns))
+    const layout = this.data.namespaces.find(({ name }) => name === this.#resolveHost(netns))
     if (layout === undefined) throw new RangeError(`there is no host "${netns}"`)
     return layout
   }
@@ -493,8 +490,8 @@ export abstract class DockerStack extends Cluster {
   }
 
   /**
-   * The operator's host, or a node's tools. The Vault CLI is the server's binary, in `CLI`.
-   * @param netns the host whose network namespace it joins
+   * Builds the container spec for the operator's host, or for another host's tools.
+   * @param netns the host whose network namespace the container joins
    */
   operatorSpec(volumes: Readonly<Record<string, string>>, netns = 'operator'): ContainerSpec {
     const { images, product, authority, options, transit } = this.data
@@ -523,7 +520,7 @@ export abstract class DockerStack extends Cluster {
       files: [
         ROLE.file,
         ...(netns === 'operator' ? transitFilesOf(transit) : []),
-        // A node has it on a disk.
+        // A node already has the CA file on one of its volumes.
         ...(netns === 'operator' && this.#hasCaFile
           ? [{ path: this.paths.ca, content: authority.ca }]
           : []),
@@ -554,19 +551,19 @@ export abstract class DockerStack extends Cluster {
     )
   }
 
-  /** Whether a host's region is cut off. A slow response alone is no partition. */
+  /** Whether a host's region is partitioned. With one region, a timeout only means a slow host. */
   isPartitioned = async (host: string): Promise<boolean> =>
     this.data.dns !== undefined && !(await this.isReachable(host))
 
   isUp = async (): Promise<boolean> => (await this.netns('operator').state())?.running === true
 
-  #oldLogOf = (node: string): string => this.#oldLogs.get(node) ?? ''
+  #getOldLog = (node: string): string => this.#oldLogs.get(node) ?? ''
 
   async logs(): Promise<Readonly<Record<string, string>>> {
     const all = [...this.allNodes, 'balancer'].map(async (name) => {
-      const container = this.container(this.#placeOf(name))
+      const container = this.container(this.#resolveHost(name))
       const log = await container.logs().catch((error) => `no log: ${messageOf(error)}\n`)
-      return [name, this.#oldLogOf(name) + log] as const
+      return [name, this.#getOldLog(name) + log] as const
     })
     return Object.fromEntries(await Promise.all(all))
   }

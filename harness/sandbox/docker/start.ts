@@ -69,8 +69,8 @@ export async function startCluster(engine: Engine, options: StartOptions): Promi
 }
 
 /**
- * Starts the network, LocalStack and the first node's network namespace. The others are not needed
- * until that node is the leader.
+ * Starts the network, LocalStack and the first node's network namespace. The other namespaces are
+ * not needed until that node is the leader, so `startOthers` starts them later.
  */
 async function startStack(engine: Engine, options: StartOptions) {
   const { run } = options
@@ -100,7 +100,7 @@ async function startStack(engine: Engine, options: StartOptions) {
     ...plannedCluster(options, network, namespaces, authority),
     ...account,
     transit,
-    addresses, // the other hosts will add theirs
+    addresses, // `startOthers` adds the remaining hosts
     dns: namespaces.find(({ dns }) => dns !== undefined)?.dns,
   })
   return { empty, startOthers: () => Promise.all(others.map(startNetns)) }
@@ -116,7 +116,7 @@ async function formCluster(
   const others = startOthers().then(() =>
     Promise.all([...joiners.map((node) => cluster.provideNode(node)), startBalancer(cluster)]),
   )
-  // When the first node does not start, that is the error to report.
+  // Avoids an unhandled rejection, which would hide an error of the first node.
   others.catch(() => {})
   await cluster.provideNode(first)
   const initialized = await firstLeader(cluster, first, signal)
@@ -124,7 +124,7 @@ async function formCluster(
   const { product, version, options } = cluster.data
   const wanted = { product, version, audit: cluster.auditFiles, policies: options.policies }
   const prepared = prepareVault(root, wanted, signal)
-  // Nodes that join later get the data once, and need no restart after the restore.
+  // Fill before the others join, so that they receive the data once and need no restart.
   const fill = () => {
     const single = new DockerCluster(cluster.docker, { ...cluster.data, ...initialized })
     return fillFirstNode(single, first, signal).finally(() => single.close())
@@ -144,7 +144,7 @@ type Network = {
   readonly own?: string | undefined
 }
 
-/** What is known of a cluster before anything has started. */
+/** Builds a cluster's data before anything starts. Addresses, tokens and keys are still empty. */
 export const plannedCluster = (
   { run, product, version, cluster, images }: StartOptions,
   network: Network,
@@ -169,8 +169,8 @@ export const plannedCluster = (
 })
 
 /**
- * The n-th address of a random /20 network. It avoids ranges that must stay reachable: Google Cloud
- * instances are below 10.228, and most Kubernetes pods are in 10.244.
+ * Picks a random /20 subnet, and returns a function for its n-th address. Avoids ranges that must
+ * stay reachable: Google Cloud instances are below 10.228, and most Kubernetes pods in 10.244.
  */
 export function randomAddresses(): (n: number) => string {
   const [second, third] = [randomInt(228, 244), randomInt(0, 16) * 16]
@@ -199,8 +199,8 @@ export async function createNetwork(docker: Dockerode, run: string): Promise<Net
 
 /**
  * Starts LocalStack in the network of a run.
- * @param own the address of this process there. From a container, published ports may be
- *   unreachable, as with Docker Desktop or ufw.
+ * @param own set if this process runs in a container in that network. LocalStack is then reached
+ * directly, because published ports may be unreachable, as with Docker Desktop or ufw.
  */
 export async function startAws(
   { run, images, cluster, signal }: StartOptions,
@@ -208,7 +208,7 @@ export async function startAws(
 ) {
   const { GenericContainer, Wait } = await import('testcontainers')
   signal?.throwIfAborted()
-  // Otherwise testcontainers pulls it from a mirror, which lacks locally built images.
+  // Name the registry, or testcontainers would look for a locally built image on a mirror.
   const image = images.localstack.reference.replace(/^(?!localhost\/)[^.:/]+\//, 'docker.io/$&')
   // testcontainers publishes ports on all interfaces, and has no setting for the address.
   class LoopbackContainer extends GenericContainer {
@@ -219,7 +219,7 @@ export async function startAws(
   }
   const container = await new LoopbackContainer(image)
     .withName(`drill-${run}-aws`)
-    .withAutoCleanup(false) // `sweep` does the work of Ryuk
+    .withAutoCleanup(false) // `sweep` replaces testcontainers' reaper
     .withNetworkMode(`drill-${run}`)
     .withLabels({ ...labelsOf(run) })
     .withHealthCheck({ test: NO_HEALTH_CHECK.Test } as never)
@@ -244,7 +244,7 @@ export const netnsSpec = (
   name: `drill-${run}-${name}-netns`,
   image: images.toxiproxy,
   command: ['-host', '0.0.0.0'],
-  // Idle threads of Go spin, and take CPU time from the servers.
+  // GOMAXPROCS=1, because idle Go threads spin and take CPU time from the servers.
   env: { LOG_LEVEL: 'warn', GOMAXPROCS: '1' },
   hostname: name,
   labels: labelsOf(run),
@@ -257,7 +257,7 @@ export const netnsSpec = (
   ...(!engine.isLocal && { publish: [port, TOXIPROXY_PORT] }),
 })
 
-/** Starts a host's network namespace. Returns the addresses of its ports for this host. */
+/** Starts a host's network namespace. Returns the addresses at which this process reaches it. */
 async function createNetns(
   engine: Engine,
   options: StartOptions,
@@ -276,7 +276,7 @@ async function createNetns(
 }
 
 async function startBalancer(cluster: DockerCluster) {
-  // Its shell mounts the same volume.
+  // The configuration is on a volume, so that the load balancer's tools container can edit it.
   const Name = cluster.volume(cluster.region.balancer, 'config')
   await cluster.docker.createVolume({ Name, Labels: labelsOf(cluster.data.run) })
   const volumes = { [Name]: dirname(BALANCER_CONFIG) }

@@ -8,7 +8,7 @@ import { readFile } from '../../lib/read-file.ts'
 import { Secret } from '../../lib/secret.ts'
 import { STUBS } from './stubs/table.ts'
 
-/** Containers that stand for hosts with systemd, behind HAProxy. */
+/** The Docker target: containers that imitate systemd hosts, behind HAProxy. */
 export const DOCKER: SandboxTarget = {
   name: 'docker',
   title: 'Docker',

@@ -1,6 +1,6 @@
 /**
- * The unsealing server of a transit seal: a second real server, from the image of the nodes. Like
- * LocalStack it stands beside the cluster, so it survives the loss of a region or of Kubernetes.
+ * The server behind a transit seal: a second real server, from the nodes' image. Like LocalStack,
+ * it runs outside the cluster, so it survives the loss of a region or of Kubernetes.
  */
 
 import type Dockerode from 'dockerode'
@@ -23,7 +23,7 @@ import type { ImageRef } from '../images/images.ts'
 
 const PORT = 8200
 
-/** In Secrets Manager, as runbook/lib/transit.sh reads them. A new host gets the first one. */
+/** The names in Secrets Manager that runbook/lib/transit.sh reads. */
 const TOKEN_SECRET = 'vault-transit-token'
 const ACCESS_SECRET = 'vault-transit-access'
 
@@ -51,13 +51,13 @@ type Options = {
 
 const serverName = (run: string): string => `drill-${run}-transit`
 
-/** Starts the unsealing server in the network of a run. `undefined`: the cluster has another seal. */
+/** Starts the unsealing server in the run's network, if the cluster has a transit seal. */
 export async function startTransit(options: Options): Promise<TransitData | undefined> {
   const { run, cluster, images, signal } = options
   if (cluster.seal !== 'transit') return undefined
   const { docker, isLocal } = await connectEngine()
   const [labels, network] = [labelsOf(run), `drill-${run}`]
-  // It keeps the address, so that connections to a killed server are refused.
+  // A separate container holds the address, so that connections to a killed server are refused.
   const netns = await createContainer(docker, {
     name: `${serverName(run)}-netns`,
     image: images.toolbox,
@@ -105,7 +105,7 @@ function unsealServer(api: VaultApi, keys: readonly Secret[], signal?: AbortSign
   return until('the unsealing server serves', serves, { withinMs: 60_000, signal })
 }
 
-/** Puts the nodes' token and the operator's access into Secrets Manager, in each region. */
+/** Stores the nodes' seal token and the operator's credentials in each region's Secrets Manager. */
 export async function storeTransitSecrets(
   awsUrl: string,
   transit: TransitData | undefined,
@@ -126,7 +126,7 @@ export async function storeTransitSecrets(
   }
 }
 
-/** The token that a new host gets. A procedure may have replaced the first one. */
+/** Reads the seal token for a new host from Secrets Manager. A procedure may have rotated it. */
 export async function readStoredToken(awsUrl: string, region = REGION): Promise<Secret> {
   const { GetSecretValueCommand } = await import('@aws-sdk/client-secrets-manager')
   using aws = await secretsClient(awsUrl, region)
@@ -134,7 +134,7 @@ export async function readStoredToken(awsUrl: string, region = REGION): Promise<
   return new Secret(SecretString?.trim() ?? '')
 }
 
-/** @param tokenOf where the nodes have their token depends on the target */
+/** Builds the `transit` capability. @param tokenOf reads a node's seal token on this target */
 export function transitOf(
   { docker, data }: { readonly docker: Dockerode; readonly data: { readonly run: string } },
   { endpoint, rootToken, keys }: TransitData,

@@ -7,7 +7,7 @@ import type { Stub } from './context.ts'
 const OPTIONS = {
   yes: '-y --yes --assume-yes',
   downgrades: '--allow-downgrades',
-  // The package has no dependencies and no configuration file here, and is never held.
+  // Ignored: the sandbox's package has no dependencies or configuration files, and is never held.
   plain: '-q --quiet --no-install-recommends --allow-change-held-packages --only-upgrade',
   option: '-o --option=',
 }
@@ -18,11 +18,11 @@ type Call =
       readonly verb: 'install'
       readonly name: string
       readonly version: string
-      /** With `-y`, apt refuses an older version unless it is allowed. */
+      /** With `-y`, apt refuses an older version unless `--allow-downgrades` is given. */
       readonly refusesDowngrade: boolean
     }
 
-/** Installs a version of the server's package. It restarts nothing, as the official package does not. */
+/** Installs a version of the server's package. Like the official package, it restarts nothing. */
 export const aptGet: Stub<Call> = {
   names: ['apt-get', 'apt'],
   parse(args, { host }, program) {

@@ -10,7 +10,7 @@ export type Stub<Call = unknown> = general.Stub<Call, DockerStack>
 
 export type Context = general.Context<DockerStack>
 
-/** A program of `bin/`, at its place on a host. */
+/** Reads a program from `bin/`, as a file to install on a host. */
 export const binFile = (name: string): File => ({
   path: `${BIN}/${name}`,
   content: readFileSync(join(import.meta.dirname, 'bin', name)),

@@ -42,7 +42,7 @@ const COMPOSE = {
   up: { detach: '-d --detach', plain: '--no-deps' },
   down: TIMEOUT,
 }
-/** The Compose project is always that of the server. */
+/** These options are ignored, because the server's Compose project is the only one. */
 const PROJECT = { project: '-f --file -p --project-name --project-directory --env-file=' }
 
 type Verb = keyof typeof DOCKER | keyof typeof COMPOSE
@@ -55,14 +55,14 @@ type Call = {
   readonly words: readonly string[]
 }
 
-/** What `--format` may have, by verb. */
+/** The template fields that `--format` supports, by verb. */
 const FIELDS: Readonly<Partial<Record<Verb, readonly string[]>>> = {
   ps: ['{{.ID}}', '{{.Names}}', '{{.State}}', '{{.Status}}'],
   inspect: ['{{.State.Running}}', '{{.State.Status}}'],
 }
 const FIELD = /\{\{.*?\}\}/g
 
-/** Docker, Compose and Podman on a node whose server runs in the container `site.container`. */
+/** Imitates Docker, Compose and Podman on a node whose server runs in `site.container`. */
 export const docker: Stub<Call> = {
   names: ['docker', 'docker-compose', 'podman'],
   parse(args, place, name) {
@@ -141,7 +141,7 @@ export const docker: Stub<Call> = {
   },
 }
 
-/** After `docker compose down`. */
+/** The units whose container `docker compose down` has removed. */
 const removedContainers = () => new Set<Unit>()
 
 function splitOperands(verb: Verb, operands: readonly string[]) {
@@ -182,7 +182,8 @@ function checkNames(
   const declared = isCompose
     ? `name: ${name}, service: ${word}`
     : `name: ${word}, service: ${service}`
-  // Several names cannot all be the server's. They are applications, and need a substitution.
+  // Suggest `site.container` only for a single name. Several names are applications, which need a
+  // substitution.
   throw new Unsupported(`the server's ${what}, and the sandbox has no "${word}"`, {
     word,
     ...(names.length === 1 && { declaration: `site:\n  container: { ${declared} }` }),
@@ -242,7 +243,7 @@ function list({ options: { all, quiet, filter, format } }: Call, fields?: Fields
   )
 }
 
-/** The command gets none of the caller's variables without `-e`, and no input without `-i`. */
+/** Imitates `docker exec`, which passes variables only with `-e`, and stdin only with `-i`. */
 async function exec({ options, words, isCompose }: Call, context: Context): Promise<Response> {
   const { env = [], user = [], folder = [], input, tty } = options
   const name = user.at(-1)?.replace(/^0$/, 'root') ?? 'root'
@@ -261,7 +262,7 @@ exec ${session} "cd $(printf %q "$0") && exec env $(printf '%q ' ${variables.joi
   return { exec: ['bash', '-c', script, folder.at(-1) ?? '/', ...words] }
 }
 
-/** The copy belongs to root in the container, and to the caller on the host. */
+/** Imitates `docker cp`. Files belong to root in the container, and to the caller on the host. */
 async function copy({ words: [from = '', to = ''] }: Call, context: Context): Promise<Response> {
   const session = await sessionOf(context, 'root', 'no', to.startsWith(':'))
   const on = (word: string, script: (path: string) => string) =>
@@ -277,6 +278,6 @@ async function copy({ words: [from = '', to = ''] }: Call, context: Context): Pr
   }
 }
 
-/** The start of a command line. Behind it comes a script, which runs in the server's container. */
+/** Builds a command prefix that runs its next argument as a script in the server's container. */
 const sessionOf = async (context: Context, user: string, tty: string, hasInput: boolean) =>
   `${SESSION} open ${await enterContainer(context)} ${user} ${tty} ${hasInput ? 'yes' : 'no'}`

@@ -13,7 +13,7 @@ import {
 import { binFile, type Context, type Stub } from './context.ts'
 import { unitOf } from './units.ts'
 
-/** A host cannot be stopped: the sandbox knows only hosts that run and hosts that are gone. */
+/** `stop-instances` is not supported: a sandbox host is either running or terminated. */
 const VERBS = [
   'describe-instances',
   'start-instances',
@@ -49,7 +49,7 @@ type Ec2Call = {
   readonly output: string
 }
 
-/** `aws ec2`. The real CLI handles the other services. */
+/** Imitates `aws ec2`. The real CLI handles the other services. */
 export const aws: Stub<Ec2Call | undefined> = {
   names: ['aws'],
   parse(args, place) {
@@ -105,7 +105,7 @@ function readFilter(word: string): (instance: Instance) => boolean {
   const [, name = '', values = ''] = /^Name=([^,]+),Values=(.*)$/.exec(word) ?? []
   if (!Object.hasOwn(FILTERS, name)) {
     const known = `Name=NAME,Values=VALUES with ${Object.keys(FILTERS).join(', ')}`
-    // The values may have wildcards, which are no variables.
+    // Report only the filter's name, or a wildcard in its values would pass for a variable.
     throw new Unsupported(`the filter ${word} is not supported, only ${known}`, {
       word: name || word,
     })
@@ -164,7 +164,7 @@ async function runEc2(call: Ec2Call, context: Context): Promise<Response> {
       )
       return done()
     default: {
-      // No state changes by itself here, so waiting longer would not help.
+      // The waiters check only once, because instances here never change state by themselves.
       const wanted = call.verb === 'wait instance-running' ? 0 : instances.length
       if (instances.length > 0 && gone.length === wanted) return done()
       return failed('Waiter failed: the instances did not reach that state', 255)

@@ -13,19 +13,19 @@ const OPTIONS = {
   reverse: '-r --reverse',
   follow: '-f --follow',
   quiet: '-q --quiet',
-  // A host of the sandbox has booted once, in UTC, and has no pager.
+  // Ignored: a sandbox host has booted only once, uses UTC, and has no pager.
   plain: '-b --boot -e --pager-end -x --catalog -l --full -a --all --no-pager --utc',
 }
 
 type Call = LogRange & {
-  /** `undefined`: the main unit of the host. Nothing else writes to its journal. */
+  /** Without `-u`, this is `[undefined]`: the host's main unit, the only one that logs. */
   readonly units: readonly (string | undefined)[]
   readonly format: 'short' | 'cat'
   readonly isReversed: boolean
   readonly isQuiet: boolean
 }
 
-/** The journal of a unit is the log of its container, and what systemd says about it. */
+/** Imitates `journalctl`: prints the container's log, merged with the service manager's lines. */
 export const journalctl: Stub<Call> = {
   names: ['journalctl'],
   parse(args, place) {
@@ -65,7 +65,7 @@ export const neverEnds = (program: string): Unsupported =>
 export const plainLog = (lines: readonly LogLine[]): string =>
   lines.map(({ text }) => `${text}\n`).join('')
 
-/** `Oct 02 14:00:05 vault-1 vault[1]: text` */
+/** Formats lines as journalctl does: `Oct 02 14:00:05 vault-1 vault[1]: text`. */
 export function formatJournal(
   lines: readonly LogLine[],
   { name }: Unit,

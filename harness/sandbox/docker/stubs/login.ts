@@ -14,10 +14,10 @@ export const SESSION = `${BIN}/session`
 const LOGIN_UID = 1000
 
 /**
- * Logs in to a node or a load balancer as `site.login`. The first login creates the users there, and
- * installs the stubs.
- * @param user whose shell it is after `sudo -i` or `su`: root, the login user or the service user
- * @throws {HostUnreachable} with the message of ssh
+ * Logs in to a node or a load balancer as `site.login`. The first login creates the host's users
+ * and installs the stubs.
+ * @param user the user to switch to, as with `sudo -i` or `su`: root, or the service user
+ * @throws {HostUnreachable} with the message that ssh would print
  */
 export async function logIn(
   name: string,
@@ -63,7 +63,7 @@ export async function enterContainer({
   const prepare = async () => {
     await install(container, node)
     await container.put([environmentFile(names, true)])
-    // The service user gets a shell, because `docker exec -u` needs none.
+    // `docker exec -u` works for a user without a login shell, but `session` needs one.
     const users = usersOf({ ...names, login: names.user }, true)
     await container.script(`${users}\n${START_SESSIONS} ${name}`, 60_000)
   }
@@ -104,18 +104,18 @@ function loginAs(login: string, { user }: SiteNames, container: Container): Logi
 
 function environmentFile(site: SiteNames, isNode: boolean): File {
   const { environment, paths, tls } = site
-  const ofNode = environment ?? {
+  const nodeVariables = environment ?? {
     VAULT_ADDR: nodeAddressOf('127.0.0.1', site),
     ...(tls && { VAULT_CACERT: paths.ca }),
   }
-  const variables = Object.entries({ PATH, ...(isNode && ofNode) })
+  const variables = Object.entries({ PATH, ...(isNode && nodeVariables) })
   return {
     path: '/etc/environment',
     content: variables.map(([name, value]) => `${name}="${value}"\n`).join(''),
   }
 }
 
-/** The service user is that of the official packages. The login user is that of a cloud image. */
+/** Builds a script that adds a login user as in cloud images, and the packages' service user. */
 function usersOf({ user, login }: SiteNames, isNode: boolean): string {
   const add = (name: string, id: number, options: string) =>
     `id ${name} > /dev/null 2>&1 || { groupadd -f -g ${id} ${name} && useradd -u ${id} -g ${name} ${options} ${name}; }`
@@ -125,12 +125,12 @@ ${isNode ? add(user, SERVICE_UID, '-r -m -s /bin/false') : ''}
 echo '${login} ALL=(ALL:ALL) NOPASSWD: ALL' > /etc/sudoers.d/login`
 }
 
-/** The project says that this folder exists, and not on which host. */
+/** Builds a script that creates the backup folder. Each host runs it, as the project names none. */
 const backupFolderOf = ({ backupFolder, login }: SiteNames): string =>
   backupFolder === undefined
     ? ''
     : `[ -d ${quoted(backupFolder)} ] || install -d -o ${login} ${quoted(backupFolder)}`
 
-/** As from the operator's host, nothing outside of the cluster can be reached. */
+/** Removes the default route to confine the host to the stack, and starts the session server. */
 const START_SESSIONS = `ip route del default 2> /dev/null || true
 pgrep -f '^[^ ]*python3 .*/session serve' > /dev/null || > /dev/null 2>&1 ${SESSION} serve`

@@ -2,8 +2,8 @@ import { Unsupported } from '../../../cluster/stubs/stub.ts'
 import type { Stub } from './context.ts'
 
 /**
- * The real programs. A shell on a node does not see the server's process, which has a container of its
- * own, so a search for it would find nothing.
+ * Runs the real `pkill`, `pgrep`, `pidof` and `killall`, but rejects a search for the server. The
+ * server runs in its own container, so a shell on the node would never find its process.
  */
 export const processes: Stub<readonly string[]> = {
   names: ['pkill', 'pgrep', 'pidof', 'killall'],

@@ -2,7 +2,7 @@ import { STEP_LIMIT_MS } from '../../../cluster/shell.ts'
 import { failed } from '../../../cluster/stubs/stub.ts'
 import type { Stub } from './context.ts'
 
-/** The real client of PostgreSQL. It runs beside the server, and connects as the procedure says. */
+/** Runs the real `psql` in the database's container, with the procedure's arguments. */
 export const psql: Stub<readonly string[]> = {
   names: ['psql'],
   parse: (args) => args,

@@ -7,14 +7,14 @@ import { logIn, SESSION } from './login.ts'
 
 type Session = {
   readonly host: string
-  /** As ssh joins its words. Empty: a login shell reads the input. */
+  /** The remote command, joined with spaces. If it is empty, a login shell reads stdin. */
   readonly command: string
   readonly hasInput: boolean
   /** The value of `RequestTTY`. */
   readonly tty: string
 }
 
-/** What `ssh` and `scp` have in common. Every key is accepted. */
+/** The options that `ssh` and `scp` share. Any identity file is accepted. */
 const CONNECTION = { setting: '-o=', key: '-i=', harmless: '-q -C -4 -A' }
 
 const SSH = {
@@ -28,7 +28,7 @@ const SSH = {
   noForwarding: '-x -a',
 }
 
-/** Settings of `-o` that change nothing between hosts that know and trust each other. */
+/** Settings of `-o` that are accepted and ignored, because they have no effect in the sandbox. */
 const HARMLESS = [
   ...['BatchMode', 'CheckHostIP', 'ClearAllForwardings', 'Compression', 'ConnectionAttempts'],
   ...['ConnectTimeout', 'ControlMaster', 'ControlPath', 'ControlPersist', 'ForwardAgent'],
@@ -43,7 +43,7 @@ export const ssh: Stub<Session> = {
     const before = readOptions('ssh', args, SSH, 'operand')
     const [destination, ...rest] = before.operands
     if (destination === undefined) throw new Unsupported('"ssh" needs a host')
-    // Options may also stand behind the host.
+    // Options may also follow the host.
     const words = [...args.slice(0, args.length - before.operands.length), ...rest]
     const { options, operands } = readOptions('ssh', words, SSH, 'operand')
     const settings = checkConnection('ssh', options, place)
@@ -73,7 +73,8 @@ export const ssh: Stub<Session> = {
     let script: string
     try {
       const { shell } = await logIn(host, context)
-      // The exit status says all about a single command. A shell around it would be found by `pgrep -f`.
+      // Only scripts get the strict shell. A single command's exit status is enough, and `pgrep -f`
+      // would match a wrapping shell.
       const text = command || 'bash -l'
       const isScript = /[;&|(`\n]|\bbash\b/.test(text)
       const strict = isScript ? await context.withCallersRules(text, shell) : text
@@ -117,14 +118,14 @@ function checkRemoteFiles(words: readonly string[], place: Place): void {
   }
 }
 
-/** Returns the settings of `-o`. @throws {Unsupported} for another setting, port or user */
+/** Returns the settings of `-o`. @throws {Unsupported} for an unsupported setting, port or user */
 function checkConnection(
   program: string,
   options: Arguments<'setting' | 'port' | 'user'>['options'],
   place: Place,
 ): ReadonlyMap<string, string> {
   const settings = new Map<string, string>()
-  // scp passes this one.
+  // The real scp passes RemoteCommand=none to ssh.
   for (const word of options.setting?.filter((each) => each !== 'RemoteCommand=none') ?? []) {
     const [written = '', value = ''] = word.split(/[= ]+/)
     const name = SETTINGS.find((each) => each.toLowerCase() === written.toLowerCase())
@@ -142,7 +143,7 @@ function checkConnection(
   return settings
 }
 
-/** Returns the host of `[USER@]HOST`. @throws {Unsupported} unless the project has both */
+/** Returns the host of `[USER@]HOST`. @throws {Unsupported} for an undeclared user or host */
 function checkDestination(destination: string, place: Place): string {
   const [, user, host = ''] = /^(?:(.*)@)?(.*)$/s.exec(destination) ?? []
   const { site, isVariable } = place

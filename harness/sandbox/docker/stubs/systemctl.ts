@@ -19,7 +19,7 @@ const OPTIONS = {
   property: '-p --property=',
   value: '--value',
   lines: '-n --lines=',
-  // These change nothing where there is no terminal.
+  // These options have no effect without a terminal.
   plain: '-l --full --no-pager --no-legend --no-ask-password --plain --system',
 }
 
@@ -34,7 +34,7 @@ const PROPERTIES = [
 ] as const
 type Property = (typeof PROPERTIES)[number]
 
-/** `share` is of the host's memory. With neither, it is infinity. */
+/** A limit in `bytes`, or as a `share` of the host's memory. Unlimited if both are unset. */
 type MemoryMax = { readonly bytes?: number; readonly share?: number }
 
 type Call = {
@@ -43,12 +43,12 @@ type Call = {
   readonly signal: string
   readonly properties: readonly Property[]
   readonly lines: number
-  /** Of `set-property`. */
+  /** The value that `set-property` assigns. */
   readonly memoryMax?: MemoryMax
   readonly has: (option: keyof typeof OPTIONS) => boolean
 }
 
-/** `systemctl` and `service`, for the server's unit, HAProxy and `site.other-units`. */
+/** Imitates `systemctl` and `service` for the server's unit, HAProxy and `site.other-units`. */
 export const systemctl: Stub<Call> = {
   names: ['systemctl', 'service'],
   parse(args, place, name) {
@@ -112,7 +112,7 @@ function readMemoryMax(word: string): MemoryMax {
   return { bytes: Math.floor(Number(number) * 1024 ** ['', 'K', 'M', 'G', 'T'].indexOf(suffix)) }
 }
 
-/** Gives the error message, if it fails. */
+/** A verb that changes a unit. A string result is an error message; any other means success. */
 type Change = (unit: Unit, call: Call) => Promise<unknown>
 
 const isActive = async (unit: Unit): Promise<boolean> => (await unit.status()).state === 'active'
@@ -177,7 +177,7 @@ const CHANGES = {
     const { MemTotal } = await cluster.docker.info()
     return unit.setMemoryMax(Math.floor(share * MemTotal))
   },
-  // It has no unit. The sandbox has no unit files either.
+  // Does nothing, because the sandbox has no unit files.
   'daemon-reload': async () => undefined,
 } satisfies Record<string, (unit: Unit, call: Call, context: Context) => Promise<unknown>>
 

@@ -12,7 +12,7 @@ import {
 import type { SiteNames } from '../../../verdict/record/plan.ts'
 import type { Context, Stub } from './context.ts'
 
-/** Variables, locks and backends select nothing here: the configuration is the hosts of the cluster. */
+/** Variables, locks and backends are ignored: the configuration is always the cluster's hosts. */
 const COMMON = {
   noColor: '-no-color',
   plain: '-compact-warnings',
@@ -40,7 +40,7 @@ type Verb = keyof typeof OPTIONS
 type Call = {
   readonly verb: Verb
   readonly folder: string
-  /** Nodes of `-target`, `taint` and `untaint`. */
+  /** The nodes that `-target`, `taint` or `untaint` selects. */
   readonly targets: readonly string[] | undefined
   readonly replaced: readonly string[]
   readonly destroys: boolean
@@ -51,7 +51,7 @@ type Call = {
   readonly hasDetailedExitCode: boolean
 }
 
-/** `serial` counts the changes. A plan that was made before the last one is stale. */
+/** `serial` increases with each apply that changes a host, which makes earlier plans stale. */
 const terraformState = () => ({ serial: 0, tainted: new Set<string>() })
 
 /** A node that is in both lists is replaced. */
@@ -62,11 +62,11 @@ const Plan = z.object({
 })
 type Plan = z.infer<typeof Plan>
 
-/** Terraform with one resource for each node's host: `site.terraform-address`. */
+/** Imitates Terraform, with one resource per node at `site.terraform-address`. */
 export const terraform: Stub<Call> = {
   names: ['terraform', 'tofu'],
   parse(args, place, program) {
-    // Go reads `--name` as `-name`.
+    // Terraform treats `--name` like `-name`.
     const words = args.map((arg) => arg.replace(/^--(?=\w)/, '-'))
     const global = readOptions(program, words, { folder: '-chdir=' }, 'operand')
     const [word, ...rest] = global.operands
@@ -127,7 +127,7 @@ const addressOf = (node: string, site: SiteNames): string =>
     .replace('{host}', node)
     .replace('{index}', String(allNodes(site).indexOf(node)))
 
-/** @throws {Unsupported} unless it is the address of one node's host */
+/** Returns the node with this resource address. @throws {Unsupported} if there is none */
 function nodeAt(address: string, { site }: Place): string {
   const node = allNodes(site).find((each) => addressOf(each, site) === address)
   if (node !== undefined) return node
@@ -142,7 +142,7 @@ function nodeAt(address: string, { site }: Place): string {
   })
 }
 
-/** `-target` also takes a whole resource or module. */
+/** Returns the nodes that a `-target` selects: one instance, or a whole resource or module. */
 function nodesAt(address: string, place: Place): readonly string[] {
   const { terraformAddress, hosts } = place.site
   const isWhole = ['.', '['].some((next) => terraformAddress.startsWith(address + next))
@@ -194,11 +194,11 @@ async function loadPlan(path: string, { shell }: Context): Promise<Plan | undefi
   try {
     return Plan.parse(JSON.parse(String(content)))
   } catch {
-    return undefined // it is missing, or another kind of file
+    return undefined // the file is missing, or is not a plan
   }
 }
 
-/** Without `-target`, the configuration is the region of the replaced hosts, or else the first one. */
+/** Without `-target`, plans the region of the replaced hosts, which defaults to the first region. */
 async function makePlan(call: Call, { cluster, state }: Context): Promise<Plan> {
   const { serial, tainted } = state(terraformState)
   const replaced = [...call.replaced, ...tainted]
@@ -222,7 +222,7 @@ function describePlan({ create, destroy }: Plan, { hasColor }: Call, site: SiteN
     return `  # ${addressOf(node, site)} will be ${what}\n`
   })
   if (changes.length === 0) return 'No changes. Your infrastructure matches the configuration.\n'
-  // It prints colours into a pipe, too.
+  // Terraform prints colours even into a pipe.
   const title = hasColor ? '\x1b[1mPlan:\x1b[0m' : 'Plan:'
   return `${changes.join('')}${title} ${create.length} to add, 0 to change, ${destroy.length} to destroy.\n`
 }

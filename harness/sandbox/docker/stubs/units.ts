@@ -22,31 +22,31 @@ export type Unit = {
   isEnabled: boolean
   isMasked: boolean
   status(): Promise<UnitStatus>
-  /** `false`: the start limit refused it. */
+  /** Returns false if the start limit is reached. */
   start(): Promise<boolean>
-  /** Whether it has reported that it is ready after a start, as `Type=notify` waits for. */
+  /** Waits for readiness as with `Type=notify`. Returns false if the process exits or times out. */
   becomesReady(): Promise<boolean>
   /** @param graceSeconds until SIGKILL. Default: `TimeoutStopSec`. */
   stop(graceSeconds?: number): Promise<void>
-  /** `false`: the new configuration was refused. */
+  /** Returns false if the new configuration is rejected. */
   reload(): Promise<boolean>
   kill(signal: string): Promise<void>
   resetFailed(): Promise<void>
   /** `MemoryMax` in bytes; `undefined` is infinity. */
   memoryMax(): Promise<number | undefined>
   setMemoryMax(bytes: number | undefined): Promise<void>
-  /** What its process has logged. */
+  /** Returns the output of the unit's process. */
   log(range: LogRange): Promise<readonly LogLine[]>
-  /** The same, with the lines of systemd. */
+  /** Returns the output of the unit's process, merged with systemd's lines. */
   journal(range: LogRange): Promise<readonly LogLine[]>
 }
 
-/** @param since in milliseconds since 1970 */
+/** `tail` counts lines, and `since` is Unix time in ms. */
 export type LogRange = { readonly tail?: number | undefined; readonly since?: number | undefined }
 
 /**
- * The name of a unit that this host has, without `.service`.
- * @throws {Unsupported} with the declaration for the project file
+ * Parses a unit name, and returns it without `.service`.
+ * @throws {Unsupported} if the host has no such unit, with the entry to add to the project file
  */
 export function readUnit(program: string, word: string, { site, host }: Place): string {
   const name = word.replace(/\.service$/, '')
@@ -68,7 +68,7 @@ export function readUnit(program: string, word: string, { site, host }: Place): 
 
 const SIGNALS = { HUP: 1, INT: 2, QUIT: 3, KILL: 9, USR1: 10, USR2: 12, TERM: 15 }
 
-/** `SIGHUP` for `HUP`, `SIGHUP` and `1`. @throws {Unsupported} */
+/** Normalizes a signal: `HUP`, `SIGHUP` and `1` all become `SIGHUP`. @throws {Unsupported} */
 export function readSignal(word: string): string {
   const found = Object.entries(SIGNALS).find(([name, number]) =>
     [name, `SIG${name}`, String(number)].includes(word.toUpperCase()),
@@ -78,10 +78,10 @@ export function readSignal(word: string): string {
   throw new Unsupported(`the signal ${word} is not supported; the signals are ${known}`, { word })
 }
 
-/** By the ID of a host's container and the unit's name, so that a replaced host has new units. */
+/** Units by container ID and unit name, so that a replaced host gets new units. */
 const knownUnits = () => new Map<string, Unit>()
 
-/** A unit of the caller's host. @param name from {@link readUnit}. Default: the host's main unit. */
+/** Returns a unit of the caller's host, by default its main unit. @param name from {@link readUnit} */
 export async function unitOf(context: Context, name?: string): Promise<Unit> {
   const { cluster, balancer, state } = context
   const main = mainServiceOf(context)
@@ -103,7 +103,7 @@ function mainServiceOf({ cluster, node, balancer }: Context): Service | undefine
 }
 
 type Program = {
-  /** What it logs where it notifies systemd. */
+  /** The log line that stands in for the program's readiness notification to systemd. */
   readonly ready: RegExp
   reload(container: Container): Promise<boolean>
 }
@@ -147,15 +147,15 @@ function processUnit(name: string, container: Service, program: Program): Unit {
     stop: (graceSeconds = container.policy.timeoutStopSec) => container.stop(graceSeconds),
     reload: () => program.reload(container),
     async kill(signal) {
-      await container.signal(signal).catch(ignore(409)) // it does not run
+      await container.signal(signal).catch(ignore(409)) // already stopped
     },
     resetFailed: () => container.resetFailed(),
     memoryMax: () => container.memoryLimit(),
     setMemoryMax: (bytes) => container.limitMemory(bytes),
     log: (range) => readLog(container, range),
     async journal({ tail, since = 0 }) {
-      const ofSystemd = container.journal.filter(({ at }) => at.getTime() >= since)
-      const lines = [...(await readLog(container, { tail, since })), ...ofSystemd]
+      const systemdLines = container.journal.filter(({ at }) => at.getTime() >= since)
+      const lines = [...(await readLog(container, { tail, since })), ...systemdLines]
       lines.sort((a, b) => a.at.getTime() - b.at.getTime())
       return lines.slice(Math.max(0, lines.length - (tail ?? lines.length)))
     },
@@ -176,7 +176,7 @@ async function readLog({ raw }: Container, { tail, since = 0 }: LogRange) {
   })
 }
 
-/** A unit of `site.other-units`. It has a state and no process, and runs at first. */
+/** Creates a unit of `site.other-units`. It has no process, only a state, and starts out active. */
 function plainUnit(name: string): Unit {
   let state: ActiveState = 'active'
   let memoryMax: number | undefined
