@@ -24,18 +24,18 @@ import { runScript } from './scripts.ts'
 
 type Setup = {
   readonly planned: readonly Application[]
-  /** How long each may take to recover after Vault. */
+  /** How long each application may take to recover after Vault has recovered. */
   readonly limitMs: number
   readonly cluster: Cluster
   readonly events: EventLog
-  /** Of the scenario's record. */
+  /** The folder of the scenario's record. */
   readonly folder: string
 }
 
 /**
- * The applications of one scenario. Up to three copies of each run through it, because the same
- * program recovers differently: its token may be older than the backup, or newer, or it has none yet.
- * The methods are the phases, in their order.
+ * The applications of one scenario. Each runs in up to three instances, because recovery depends on
+ * whether an instance logged in before the backup, after it, or not yet. The public methods are
+ * listed in the order in which a drill calls them.
  */
 export class Applications implements Deployments {
   readonly names: readonly string[]
@@ -43,12 +43,12 @@ export class Applications implements Deployments {
   readonly #checks: JsonLines<HealthCheck>
   readonly #redactor: Redactor
   readonly #copies: RunningCopy[] = []
-  /** What the `setup` of each has written. */
+  /** The files that the `setup` script of each application wrote. */
   readonly #files = new Map<Application, readonly File[]>()
   readonly #closed = new AbortController()
   #clock: Promise<void> | undefined
   #deployments = 0
-  /** Copies that wait for the first fault. Missing until that is prepared. */
+  /** The instances that will start after the first fault. Unset until `beforeFault` is called. */
   #waiting: RunningCopy[] | undefined
 
   constructor(setup: Setup) {
@@ -59,22 +59,22 @@ export class Applications implements Deployments {
   }
 
   /**
-   * Runs each `setup`, and starts the first copies. The operator's host must be prepared.
-   * @throws {ApplicationFailed} if a script fails, or a copy does not become healthy
+   * Runs each `setup` script, and starts the first instances. The operator's host must be prepared.
+   * @throws {ApplicationFailed} if a script fails, or an instance does not become healthy
    */
   async start(signal: AbortSignal): Promise<void> {
     const { planned, cluster } = this.#setup
     cluster.isReusable = false
     this.#clock = keepTime(cluster, this.#closed.signal)
-    // Two scripts may enable the same auth method.
+    // Run the scripts sequentially, because two of them may enable the same auth method.
     for (const each of planned) this.#files.set(each, await this.#run(each, 'setup', []))
     await this.#startHealthy(await this.#create(['first']), signal)
   }
 
   /**
-   * Before the first fault: starts the copies that are newer than the backup, and deploys those for
-   * the outage.
-   * @throws {ApplicationFailed} if a new copy does not work, although the first one does
+   * Starts the `after-backup` instances, and deploys the `in-outage` instances without starting
+   * them. Only the first call has an effect.
+   * @throws {ApplicationFailed} if a new instance is unhealthy while the first one is healthy
    */
   async beforeFault(hasBackup: boolean, signal: AbortSignal): Promise<void> {
     if (this.#waiting !== undefined) return
@@ -87,39 +87,39 @@ export class Applications implements Deployments {
     )
   }
 
-  /** Starts the copies for the outage. It returns at once, so it delays no repair. */
+  /** Starts the `in-outage` instances in the background, so that the repair is not delayed. */
   afterFault(): void {
     for (const copy of this.#waiting?.splice(0) ?? []) copy.start()
   }
 
-  /** `drill-app deploy`: replaces each copy, with the files of `setup` and of a new `deploy`. */
+  /** Implements `drill-app deploy`: reruns the `deploy` script, and replaces each instance. */
   async deploy(name: string): Promise<void> {
     await settleAll(this.#running(name).map((copy) => copy.redeploy()))
   }
 
-  /** `drill-app restart`: restarts each copy, with the files that it has now. */
+  /** Implements `drill-app restart`: restarts each instance with its current files. */
   async restart(name: string): Promise<void> {
     await settleAll(this.#running(name).map((copy) => copy.restart()))
   }
 
-  /** Waits until the check of each copy passes, at most for this long and for their limit. */
+  /** Waits until all health checks pass, but no longer than `atMostMs` or the recovery limit. */
   async waitForChecks(atMostMs: number, signal: AbortSignal): Promise<void> {
     await this.#waitUntilHealthy(0, Math.min(atMostMs, this.#setup.limitMs), signal)
   }
 
-  /** Waits until all copies work, or until those that do not have missed their limit. */
+  /** Waits until all instances are stably healthy, or the recovery limit has passed. */
   async waitForRecovery(signal: AbortSignal): Promise<void> {
     await this.#waitUntilHealthy(STABLE_MS, this.#setup.limitMs + STABLE_MS + 2000, signal)
     for (const copy of this.#copies) copy.endChecks()
   }
 
-  /** Records the state and the log of each copy, and removes it. */
+  /** Records the final state and the log of each instance, and removes the instances. */
   async close(): Promise<void> {
     const { cluster, folder } = this.#setup
     for (const copy of this.#copies) copy.endChecks()
     this.#closed.abort()
     this.#checks.close()
-    // It only explains a failure, and the cluster may be down.
+    // Lockouts only help to explain a failure, so errors are ignored: the cluster may be down.
     const locked = await inServingRegion(cluster, (serving) =>
       findLockedRoles(serving.vault('balancer')),
     ).catch(() => [])
@@ -135,7 +135,7 @@ export class Applications implements Deployments {
       return copy.application === (name ?? copy.application) && !this.#waiting?.includes(copy)
     })
 
-  /** A time-out is no error: the judge finds out from the health checks. */
+  /** Does not throw on timeout, because the judge sees the failure in the health checks. */
   async #waitUntilHealthy(forMs: number, withinMs: number, signal: AbortSignal): Promise<void> {
     const since = this.#setup.events.clock.now()
     const allWork = () => {
@@ -178,7 +178,8 @@ export class Applications implements Deployments {
     for (const copy of copies) copy.start()
     for (const copy of copies) {
       await copy.waitUntilHealthy(signal).catch((error) => {
-        // If the first copy is down too, the scenario has broken both. That is for the judge.
+        // If the first instance is down too, the scenario caused the failure, and the judge
+        // decides.
         const [first = copy] = this.#running(copy.application)
         if (first === copy || first.wasHealthy(0, 0) || signal.aborted) throw error
       })
@@ -196,14 +197,14 @@ export class Applications implements Deployments {
     return instance
   }
 
-  /** Runs a script, if the application has it. Returns `earlier` with the files that it wrote. */
+  /** Runs a script, if the application has one. Returns `earlier` plus the files that it wrote. */
   async #run(application: Application, kind: 'setup' | 'deploy', earlier: readonly File[]) {
     const script = application[kind]
     if (script === undefined) return earlier
     const { exitCode, output, files } = await runScript(this.#setup.cluster, script, earlier)
     this.#redactor.addFiles(files)
     if (exitCode === 0) return files
-    // It may have printed what it has stored.
+    // The script may have printed the secrets that it stored, so mask them too.
     await this.#redactor.addStoredValues(this.#setup.cluster).catch(() => {})
     const lines = this.#redactor.redact(output).trim().split('\n').slice(-10)
     const headline = `the ${kind} of ${application.name} has failed: ${script} ended with exit status ${exitCode}: ${lines.at(-1)}`
@@ -211,7 +212,7 @@ export class Applications implements Deployments {
   }
 }
 
-/** Waits for all, even if one fails: a copy that is created after the clean-up would stay. */
+/** Like `Promise.all`, but rejects only after all have settled, so that no instance is leaked. */
 async function settleAll<T>(all: readonly (Promise<T> | undefined)[]): Promise<readonly T[]> {
   await Promise.allSettled(all)
   return (await Promise.all(all)) as T[]

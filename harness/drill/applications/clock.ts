@@ -2,14 +2,14 @@ import type { Cluster } from '../../cluster/cluster.ts'
 import { inServingRegion } from '../../cluster/serving-region.ts'
 import { isBug, pause } from '../../lib/until.ts'
 
-/** Below `secret/`. */
+/** The folder of the clock secret in the mount `secret/`. */
 export const CLOCK_FOLDER = 'drill-clock'
 
-/** The variable `DRILL_CLOCK`: a secret whose key `now` is the Unix time, in seconds. */
+/** The value of `DRILL_CLOCK`: the path of a secret whose key `now` is the Unix time in seconds. */
 export const CLOCK_PATH = `secret/data/${CLOCK_FOLDER}/time`
 
 /**
- * Writes the time into a secret once a second. With it, a health check can tell a fresh value from a
+ * Writes the time to a secret once a second, so that a health check can tell a fresh value from a
  * cached one. Returns when `signal` aborts.
  */
 export async function keepTime(cluster: Cluster, signal: AbortSignal): Promise<void> {
@@ -19,7 +19,7 @@ export async function keepTime(cluster: Cluster, signal: AbortSignal): Promise<v
     return api.call('POST', CLOCK_PATH, { body, withinMs: 1000, signal })
   }
   while (!signal.aborted) {
-    // Writes fail during each outage.
+    // Failed writes are expected during an outage.
     await inServingRegion(cluster, write).catch((error) => {
       if (isBug(error)) throw error
     })

@@ -1,4 +1,4 @@
-/** Reads the keys of a Compose file that decide how a client behaves. Compose itself is not needed. */
+/** Parses the Compose keys that affect how a client behaves. Docker Compose itself is not used. */
 
 import { existsSync } from 'node:fs'
 import { dirname, join, posix } from 'node:path'
@@ -13,7 +13,7 @@ import { CHECK_TIMEOUT_MS, inheritedVariables } from './instance.ts'
 /** A service, with its variables interpolated. Paths are relative to the folder of its file. */
 export type Service = {
   readonly name: string
-  /** `compose.yaml:3: services.shop`, for the start of a message. */
+  /** The prefix for error messages, such as `compose.yaml:3: services.shop`. */
   readonly place: string
   readonly image: string
   readonly entrypoint: readonly string[] | undefined
@@ -29,7 +29,7 @@ export type Service = {
   readonly startPeriodMs: number
 }
 
-/** `source` is a path, or else the name of a volume. */
+/** `source` is a path if `isPath` is true, and a volume name otherwise. */
 export type Mount = {
   readonly source: string
   readonly isPath: boolean
@@ -93,9 +93,9 @@ type WrittenService = z.infer<typeof WrittenService>
 const ComposeFile = z.looseObject({ services: z.record(z.string(), WrittenService) })
 
 /**
- * The services of an application, and the keys that the drill leaves out.
- * @param given the drill's variables, for `${VAULT_ADDR}`
- * @throws {WrongInput} with file, line and the way out
+ * Reads the services of an application, and lists the keys that the drill ignores.
+ * @param given the drill's variables for interpolation, such as `VAULT_ADDR`
+ * @throws {WrongInput} with the file, the line and a hint
  */
 export function readCompose({ compose, services: wanted }: InCompose, given: Variables) {
   const { value, placeOf, lineOf } = readYamlFile(compose, ComposeFile)
@@ -134,7 +134,7 @@ function findLeftOut(written: WrittenService, running: readonly string[]) {
   const absent = Object.keys(dependenciesOf(written)).filter((name) => !running.includes(name))
   const ofMounts = (written.volumes ?? []).flatMap((mount, i) => {
     if (typeof mount === 'string') return []
-    // Each other type, such as tmpfs, becomes a volume.
+    // Any other type, such as tmpfs, is treated as a volume.
     const ofType = ['bind', 'volume'].includes(mount.type ?? 'volume') ? [] : ['type']
     return [...ofType, ...unknownIn(mount, LongMount)].map((key) => ['volumes', i, key])
   })
@@ -156,7 +156,7 @@ const dependenciesOf = ({ depends_on = [] }: WrittenService): Service['dependsOn
 type Context = {
   readonly place: (...keys: KeyPath) => string
   readonly variables: Variables
-  /** Of the services that run. */
+  /** The names of the services that the drill runs. */
   readonly names: readonly string[]
 }
 
@@ -200,7 +200,7 @@ function readService(name: string, written: WrittenService, context: Context): S
 /** `$$`, `$NAME`, `${NAME}`, and `${NAME:-default}` or `${NAME:?message}`, with or without the colon. */
 const VARIABLE = /\$(?:\$|([A-Za-z_]\w*)|\{([A-Za-z_]\w*)(?:(:?)([-?])([^${}]*))?\}|\{)/g
 
-/** Compose puts an empty text in the place of an unset variable. That may disable a health check. */
+/** Expands variables. Unlike Compose, rejects unset ones: '' could make a health check pass. */
 function interpolate(text: string, variables: Variables, place: string): string {
   return text.replace(VARIABLE, (whole, plain, braced, colon, operator, fallback) => {
     if (whole === '$$') return '$'
@@ -218,7 +218,7 @@ function interpolate(text: string, variables: Variables, place: string): string 
 const WORD = /(?:[^\s"'\\]|\\.|"(?:[^"\\]|\\.)*"|'[^']*')+/gs
 const QUOTED = /\\(.)|"((?:[^"\\]|\\.)*)"|'([^']*)'/gs
 
-/** Splits a command as Compose does: quotes count, and nothing is expanded. */
+/** Splits a command into words as Compose does: quotes are honoured, and nothing is expanded. */
 const splitWords = (text: string): readonly string[] =>
   (text.match(WORD) ?? []).map((word) =>
     word.replace(QUOTED, (_, escaped, double, single) => {
@@ -234,7 +234,7 @@ function testOf({ test, disable }: z.infer<typeof Healthcheck>, place: string) {
   throw new WrongInput(`${place}: expected a text, or a list that begins with CMD or CMD-SHELL`)
 }
 
-/** A variable without a value gets that of the drill, if there is one. */
+/** Reads `environment`. A variable without a value is inherited from the drill, if set there. */
 function environmentOf({ environment = {} }: WrittenService, { place, variables }: Context) {
   const pairs = Array.isArray(environment)
     ? environment.map((line) => line.split(/=(.*)/s))
@@ -271,7 +271,7 @@ function readMount(
   return { source, isPath, target, isReadOnly: /\bro\b/.test(mode) }
 }
 
-/** Each path becomes a volume of its own, so two services would not see each other's changes. */
+/** Rejects nested bind mounts across services: as separate volumes, they would not share changes. */
 function checkMounts(services: readonly Service[]): void {
   const all = services.flatMap(({ name, place, mounts }) =>
     mounts.filter(({ isPath }) => isPath).map(({ source }) => ({ name, place, source })),

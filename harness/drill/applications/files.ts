@@ -2,10 +2,10 @@ import { readdirSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import type { File } from '../../lib/files.ts'
 
-/** An application may be in the root of a project, beside the runs. */
+/** Git data and run folders, which an application in the root of a project would include. */
 const NEVER_COPIED = /^(\.git|\.drill|\d{8}T\d{6}Z-.*)$/
 
-/** The relative paths of the files below a folder. Symbolic links are left out. */
+/** Lists the files below a folder recursively, as relative paths. Symbolic links are skipped. */
 export function listFiles(folder: string, leftOut?: RegExp): readonly string[] {
   return readdirSync(folder, { withFileTypes: true })
     .filter(({ name }) => !NEVER_COPIED.test(name) && !leftOut?.test(name))
@@ -15,7 +15,7 @@ export function listFiles(folder: string, leftOut?: RegExp): readonly string[] {
     })
 }
 
-/** A file with its mode. Its path stays relative to `folder`. */
+/** Reads a file and its mode. The returned path is relative to `folder`. */
 export const readFile = (folder: string, path: string): File => ({
   path,
   content: readFileSync(join(folder, path)),
@@ -25,7 +25,7 @@ export const readFile = (folder: string, path: string): File => ({
 export const readFolder = (folder: string): readonly File[] =>
   listFiles(folder).map((path) => readFile(folder, path))
 
-/** Variables as a file with `NAME=value` in each line. */
+/** Formats variables as a file with one `NAME=value` per line. */
 export const asFile = (variables: Readonly<Record<string, string>>): File => ({
   path: 'variables.env',
   content: Object.entries(variables)

@@ -9,8 +9,8 @@ import type { CheckResult } from './instance.ts'
 type Check = { readonly command: readonly string[]; readonly withinMs: number }
 
 /**
- * Runs the health check of a container. An exec takes a tenth of a second of CPU time, and a dozen
- * of them each second would slow down the recovery. So one shell stays open, where the image has one.
+ * Runs the health check of a container. Each `docker exec` costs 0.1 s of CPU time, which would
+ * slow the recovery down. So the checks reuse one shell, if the image has a shell.
  */
 export class HealthChecker {
   readonly #container: PodContainer
@@ -39,7 +39,7 @@ export class HealthChecker {
     return this.#running
   }
 
-  /** The next check opens a new shell. */
+  /** Closes the shell. A later check opens a new one. */
   close(): void {
     this.#shell?.stream.end()
     this.#shell = undefined
@@ -51,7 +51,7 @@ export class HealthChecker {
     if (!this.#hasShell) return this.#container.exec(command, { withinMs })
     if (this.#shell === undefined || this.#shell.output.closed) {
       this.#shell = await this.#container.open(['/bin/sh'], { env: {}, cwd: '' })
-      this.#shell.stream.on('error', () => {}) // its output ends too
+      this.#shell.stream.on('error', () => {}) // reported when the shell's output closes
     }
     return runIn(this.#shell, this.#check)
   }

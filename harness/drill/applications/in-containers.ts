@@ -15,9 +15,9 @@ import { HealthChecker } from './health-checker.ts'
 import { ApplicationFailed, type Instance } from './instance.ts'
 
 /**
- * Creates the containers of one copy, without starting them.
- * @param name unique in the cluster
- * @param written the files of its scripts; they replace those beside the Compose file
+ * Creates the containers of one instance, without starting them.
+ * @param name must be unique within the cluster
+ * @param written files from the application's scripts, which override those beside the Compose file
  * @throws {WrongInput} for a mistake in the Compose file
  */
 export async function createInContainers(
@@ -72,15 +72,15 @@ export async function createInContainers(
   }
 }
 
-/** Source code has assignments to `token` too, and their values are no secrets. */
+/** Whether a file may hold credentials. Source code is excluded: its `token = …` is no secret. */
 const isSetting = ({ path, content }: File): boolean =>
   content.length < 2 ** 16 && !/node_modules\/|\.([cm]?[jt]sx?|py|go|rb|java|sh|md)$/.test(path)
 
-/** The files of one copy: those beside the Compose file, and those that its scripts wrote. */
+/** Provides the files of one instance, from the Compose folder and from the scripts' output. */
 class Sources {
-  /** By the names that `mount` has given them. */
+  /** The content of each volume that `mount` has created. */
   readonly volumes: Record<string, readonly File[] | undefined> = {}
-  /** All files that it has given out. */
+  /** All files that were passed to a container. */
   readonly used: File[] = []
   readonly #names = new Map<string, string>()
   readonly #folder: string
@@ -91,7 +91,7 @@ class Sources {
     this.#written = written
   }
 
-  /** A folder becomes a volume, which the services of the copy share. A single file is copied. */
+  /** Resolves mounts. A folder becomes a volume that the services share; a file is copied. */
   mount(wanted: readonly Mount[]): Pick<PodContainerSpec, 'mounts' | 'files'> {
     const [mounts, files]: [PodContainerSpec['mounts'][number][], File[]] = [[], []]
     for (const { source, isPath, target, isReadOnly } of wanted) {
@@ -119,7 +119,7 @@ class Sources {
     return file
   }
 
-  /** @throws {ApplicationFailed} for a path that leads out of the folder, also by a symbolic link */
+  /** @throws {ApplicationFailed} if the path escapes the folder, including by a symbolic link */
   #locate(path: string): string {
     const [root, joined] = [realpathSync(this.#folder), join(this.#folder, path)]
     if (!existsSync(joined) || `${realpathSync(joined)}/`.startsWith(`${root}/`)) return joined
@@ -136,7 +136,7 @@ class Sources {
     return name
   }
 
-  /** A later file replaces an earlier one of the same path. */
+  /** Lists the files of a mounted folder. The scripts' files come last, so they take precedence. */
   #filesIn(source: string): readonly File[] {
     const folder = this.#locate(source)
     const own = existsSync(folder) ? readFolder(folder) : []
@@ -148,7 +148,7 @@ class Sources {
   }
 }
 
-/** The user of an image is unknown. */
+/** Makes a file readable and writable for everyone, because the image's user is unknown. */
 const forAnyUser = (file: File): File => ({ ...file, mode: 0o666 | ((file.mode ?? 0) & 0o111) })
 
 type Member = {
@@ -176,7 +176,7 @@ async function startInOrder(members: readonly Member[], signal: AbortSignal): Pr
   await Promise.all(members.map(startOnce))
 }
 
-/** A copy that starts during an outage waits until that is over. */
+/** Practically unlimited, because a dependency may stay unhealthy for a whole outage. */
 const DEPENDENCY_WAIT = { withinMs: hours(12), everyMs: 500 }
 
 async function checkCondition({ container, checker }: Member, condition: string | undefined) {
@@ -189,7 +189,7 @@ async function checkCondition({ container, checker }: Member, condition: string 
   }
 }
 
-/** A service that has not started yet has the exit status 0, as has one that completed its job. */
+/** Describes the first failed service. Status 0 means completed, or not yet started. */
 async function findExit(members: readonly Member[]): Promise<string | undefined> {
   for (const { service, container } of members) {
     const { running = true, exitCode = 0 } = (await container.state()) ?? {}

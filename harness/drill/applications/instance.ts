@@ -1,36 +1,36 @@
 import type { File } from '../../lib/files.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
 
-/** One deployment of a copy: its containers, or its process on this host. */
+/** One deployment of an instance: either containers, or a process on this host. */
 export type Instance = {
-  /** For the record: the IDs of its images. Empty for a process. */
+  /** The image IDs, for the record. Empty for a process. */
   readonly images: string
-  /** How long it may take to pass its first health check. */
+  /** The timeout for the first successful health check. */
   readonly startsWithinMs: number
-  /** What it was configured with: files and variables. They may have credentials. */
+  /** The configuration files and variables, which may contain credentials. */
   readonly settings: readonly File[]
-  /** It may wait for dependencies, until `signal` aborts. It starts again after {@link stop}. */
+  /** Starts the application, also after {@link stop}. `signal` aborts the wait for dependencies. */
   start(signal: AbortSignal): Promise<void>
-  /** Ends its processes, and keeps its files. */
+  /** Stops the processes, and keeps the files. */
   stop(): Promise<void>
-  /** Runs its health check once. It never throws. */
+  /** Runs the health check once. Never throws. */
   check(): Promise<CheckResult>
-  /** `shop has exited with 1`, if nothing will restart it. */
+  /** Returns a text such as `shop has exited with 1` if a process has failed for good. */
   findExit(): Promise<string | undefined>
-  /** Each line begins with its time, in ISO 8601. */
+  /** Returns the log, with an ISO 8601 timestamp at the start of each line. */
   logs(): Promise<string>
   remove(): Promise<void>
 }
 
 export type CheckResult = { readonly isHealthy: boolean; readonly output: string }
 
-/** The timeout of a health check that has none. A longer one would blur the recovery time. */
+/** The default timeout of a health check. A longer one would make the recovery time imprecise. */
 export const CHECK_TIMEOUT_MS = 5000
 
-/** An application does not start on a healthy cluster, so a drill can show nothing about it. */
+/** An application fails even on a healthy cluster, so a drill cannot test it. */
 export class ApplicationFailed extends WrongInput {}
 
-/** Our own variables, without those that may lead to a real cluster or hold its token. */
+/** Returns this process's environment without VAULT_* and BAO_*, which may be for a real cluster. */
 export const inheritedVariables = (): Readonly<Record<string, string>> =>
   Object.fromEntries(
     Object.entries(process.env).flatMap(([name, value]) =>

@@ -17,15 +17,15 @@ import { CLOCK_PATH } from './clock.ts'
 import { asFile } from './files.ts'
 import { CHECK_TIMEOUT_MS, type Instance, inheritedVariables } from './instance.ts'
 
-/** Descriptor 3 closes when vault-drill ends, even by SIGKILL. The whole process group then ends too. */
+/** Kills the process group when descriptor 3 closes, that is, when vault-drill exits or dies. */
 const GUARDED = '(read -r _ <&3; kill -KILL 0) > /dev/null 2>&1 & exec sh -c "$1" 3<&-'
 
-/** More is a dump, or a loop of errors. The last lines are kept. */
+/** How many of the last log lines are kept, at least. */
 const MAX_LINES = 50_000
 
 /**
- * Prepares one copy as a process on this host, without starting it. Nothing confines it.
- * @param written the files of its scripts; it finds them in `$DRILL_FILES`
+ * Prepares one instance as a process on this host, without starting it. It is not sandboxed.
+ * @param written files from the application's scripts, which the process finds in `$DRILL_FILES`
  */
 export async function createOnHost(
   cluster: Cluster,
@@ -104,11 +104,11 @@ function killGroup(pid: number): void {
   try {
     process.kill(-pid, 'SIGKILL')
   } catch {
-    // the group has ended
+    // The process group has already exited.
   }
 }
 
-/** A copy listens on its port only later. No other copy may get it meanwhile, and answer for both. */
+/** Ports that are assigned, but perhaps not yet bound. Two instances must never get the same one. */
 const givenPorts = new Set<number>()
 
 async function findFreePort(): Promise<number> {

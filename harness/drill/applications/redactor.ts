@@ -10,26 +10,26 @@ import { CLOCK_FOLDER } from './clock.ts'
 const MIN_LENGTH = 6
 const MAX_SECRETS = 1000
 
-/** Folders of `secret/` that only the drill writes. They would use up the limit. */
+/** Folders that only the drill writes. They are skipped, as they would exhaust `MAX_SECRETS`. */
 const OF_DRILL = ['journal', 'register', 'deleted', CLOCK_FOLDER, SYNTHETIC].map(
   (name) => `secret/${name}/`,
 )
 
-/** An application may get a secret ID from elsewhere than its files. In other output, a UUID is a name. */
+/** Any UUID in an application's output is masked, because it could be an AppRole secret ID. */
 const SECRET_ID = /\b[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}\b/gi
 
-/** `password = "…"`, but not `secret_id_file_path = "…"`. */
+/** Matches `password = "…"`, but not `secret_id_file_path = "…"`. */
 const SECRET_SETTING =
   /(?:pass|secret|token|key)[\w-]*(?<!path|file|dir|name)["']?[ \t]*[=:][ \t]*["']?([^\s"',]+)/gi
-/** A long word with a digit that is no part of a path or a host name. */
+/** Matches a long word that contains a digit, unless it is part of a path or a host name. */
 const RANDOM_WORD = /(?<![\w+/.-])(?=[\w+/-]*\d)\w[\w+/-]{19,}(?![\w+/.-])=*/g
 
-/** Masks secrets in the output of applications: those of the cluster, of their files, and in KV. */
+/** Masks the cluster's keys, configured credentials and KV values in the output of applications. */
 export class Redactor {
   readonly #known: readonly Secret[]
   readonly #values = new Set<string>()
 
-  /** @param known it may grow */
+  /** @param known the cluster's secrets; later additions to this array are masked too */
   constructor(known: readonly Secret[]) {
     this.#known = known
   }
@@ -39,7 +39,7 @@ export class Redactor {
     return maskSecrets(stripVTControlCharacters(text), secrets).replace(SECRET_ID, '[secret]')
   }
 
-  /** Learns a file of one word, settings with names such as `password`, and random words. */
+  /** Collects likely secrets: one-word files, settings such as `password`, and random strings. */
   addFiles(files: readonly File[]): void {
     for (const text of files.map(({ content }) => String(content).trim())) {
       if (!/\s/.test(text)) this.#add(text)
@@ -48,7 +48,7 @@ export class Redactor {
     }
   }
 
-  /** Learns the values in the KV engines of the root namespace. An application may log what it read. */
+  /** Collects the KV values of the root namespace, because an application may log what it reads. */
   async addStoredValues(cluster: Cluster): Promise<void> {
     type Mount = { readonly type: string; readonly options: { readonly version?: string } | null }
     const api = cluster.vault('balancer')
@@ -79,7 +79,7 @@ export class Redactor {
   }
 }
 
-/** `null`: it is deleted. */
+/** Reads the data of a secret. Returns `null` if the secret is deleted. */
 async function read(api: VaultApi, path: string, isVersioned: boolean): Promise<unknown> {
   try {
     const { data } = await api.call<{ data: { data?: unknown } }>('GET', path)

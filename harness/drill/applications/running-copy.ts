@@ -8,10 +8,10 @@ import type { Redactor } from './redactor.ts'
 type Setup = {
   readonly application: string
   readonly copy: Copy
-  /** Deploys it, without starting it. */
+  /** Deploys the instance, without starting it. */
   readonly create: () => Promise<Instance>
   readonly events: EventLog
-  /** Unix time on the clock of its log, in milliseconds. */
+  /** Returns the Unix time in milliseconds, on the clock that the instance's log uses. */
   readonly now: () => number
   readonly checks: JsonLines<HealthCheck>
   readonly redactor: Redactor
@@ -19,7 +19,7 @@ type Setup = {
 
 const CHECK_EVERY_MS = 1000
 
-/** What Vault, OpenBao, their agents and the usual SDKs print. */
+/** Error messages of Vault, OpenBao, their agents and common SDKs, by symptom. */
 const PATTERNS: readonly (readonly [Symptom, RegExp])[] = [
   ['secret-id-refused', /invalid (role or )?secret.?id/i],
   ['secret-id-missing', /no known secret id/i],
@@ -30,10 +30,10 @@ const PATTERNS: readonly (readonly [Symptom, RegExp])[] = [
   ['token-refused', /permission denied|invalid token|forbidden|(?<![\w.:-])403(?![\w.:-]\w)/i],
 ]
 
-/** Such a line says "permission denied" of a file. */
+/** Matches a "permission denied" that comes from the file system, not from Vault. */
 const OF_FILE = /EACCES|Errno 13|\b(open|mkdir|remove) \S+: permission|: Permission denied/
 
-/** One copy of an application. Its health check runs once a second, also while it is redeployed. */
+/** One instance of an application. Its health check runs once a second, even during a redeploy. */
 export class RunningCopy {
   readonly application: string
   readonly copy: Copy
@@ -44,11 +44,11 @@ export class RunningCopy {
   #starting: Promise<void> = Promise.resolve()
   #startError: string | undefined
   #watch: Promise<void> | undefined
-  /** The logs of its earlier deployments. */
+  /** The logs of earlier deployments. */
   #oldLogs = ''
-  /** The end of the newest health check, and since when all have passed. */
+  /** When the last health check ended, and when the current streak of passing checks began. */
   #last: { readonly to: number; readonly since?: number } | undefined
-  /** The newest one that failed. `utc`: its end, on the clock of the log. */
+  /** The output of the last failed health check, and its end time on the log's clock. */
   #failure = { output: '', utc: '' }
 
   private constructor(setup: Setup, instance: Instance) {
@@ -58,12 +58,12 @@ export class RunningCopy {
     this.#instance = instance
   }
 
-  /** Deploys a copy, without starting it. */
+  /** Deploys an instance, without starting it. */
   static async create(setup: Setup): Promise<RunningCopy> {
     return new RunningCopy(setup, await setup.create())
   }
 
-  /** Returns at once. An error of the start shows in {@link waitUntilHealthy}, and in its checks. */
+  /** Starts the instance in the background. {@link waitUntilHealthy} reports a failed start. */
   start(): void {
     this.#record('started', this.#instance.images)
     this.#launch()
@@ -77,7 +77,7 @@ export class RunningCopy {
     this.#launch()
   }
 
-  /** Replaces it with a new deployment, which has new files. */
+  /** Replaces the current deployment with a new one, which has new files. */
   async redeploy(): Promise<void> {
     const next = await this.#setup.create()
     if (this.#closed.signal.aborted) return next.remove()
@@ -90,13 +90,13 @@ export class RunningCopy {
     this.#launch()
   }
 
-  /** Whether its health check has passed for this long, since an instant on the clock of the run. */
+  /** Whether all health checks have passed for the last `forMs`, counting only after `since`. */
   wasHealthy(since: number, forMs: number): boolean {
     const last = this.#last
     return last?.since !== undefined && last.to - Math.max(last.since, since) >= forMs
   }
 
-  /** @throws {ApplicationFailed} with its last lines */
+  /** @throws {ApplicationFailed} with the last log lines, on exit or timeout */
   async waitUntilHealthy(signal: AbortSignal): Promise<void> {
     const findEnd = async () => {
       if (this.#last?.since !== undefined) return undefined
@@ -111,21 +111,21 @@ export class RunningCopy {
     })
     if (why === undefined) return
     const lines = await this.#lastLines()
-    // A copy that follows a healthy one fails for what they share.
+    // If only a later instance fails, shared credentials are the likely cause.
     const hint =
       this.copy === 'first' ? '' : '. If each instance needs its own credentials, add "deploy"'
     const headline = `the application ${this.application} does not work before the fault: ${why}; ${this.#describe(lines)}${hint}`
     throw new ApplicationFailed([headline, ...lines.map(this.#redact)].join('\n    '))
   }
 
-  /** Ends its health checks. The one in progress is not recorded. */
+  /** Stops the health checks. A check in progress is not recorded. */
   endChecks(): void {
     this.#closed.abort()
   }
 
   /**
-   * Records its state, and removes it. Returns its log, without secrets.
-   * @param lockedRoles role IDs
+   * Records the final state, removes the instance, and returns its log with secrets masked.
+   * @param lockedRoles the role IDs of the AppRoles that are locked out
    */
   async close(lockedRoles: readonly string[]): Promise<string> {
     this.endChecks()
@@ -187,12 +187,12 @@ export class RunningCopy {
     const symptoms: Symptom[] = PATTERNS.flatMap(([name, text]) => (text.test(printed) ? name : []))
     if (lockedRoles.some((role) => words.includes(role))) symptoms.push('locked-out')
     if (await this.#instance.findExit()) symptoms.push('exited')
-    // An agent logs its back-off before each wait, and several lines after a login.
+    // An agent is still waiting if its log ends with a back-off: a login would add several lines.
     if (/\bbackoff"?[=:]/.test(lines.slice(-3).join())) symptoms.push('backing-off')
     events.add({ type: 'application-end', application, copy, symptoms, saw: this.#describe(lines) })
   }
 
-  /** Without their times. If it works again, they are those from before that. */
+  /** Returns the last log lines without timestamps, up to the last failure if it has recovered. */
   async #lastLines(): Promise<readonly string[]> {
     const isDown = this.#last?.since === undefined
     return (await this.#instance.logs())
@@ -210,7 +210,7 @@ export class RunningCopy {
     return shorten(output.trim().split('\n').at(-1) ?? '')
   }
 
-  /** The last output of its health check, and the last line of its log that names an error. */
+  /** Quotes the last failed health check, and the last log line that mentions an error. */
   #describe(lines: readonly string[]): string {
     const isError = (line: string) => /error|denied|fail|invalid|exception/i.test(line)
     const line = lines.findLast(isError) ?? lines.at(-1)

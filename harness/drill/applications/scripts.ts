@@ -14,8 +14,8 @@ const MAX_FILES = 1000
 const LARGEST_FILE_BYTES = 2 ** 20
 
 /**
- * The files that a script finds in its working directory: the small ones beside it and below it.
- * @throws {WrongInput} if it is in the root of a large project
+ * Lists the files that are copied along with a script: all small files in and below its folder.
+ * @throws {WrongInput} if the folder has too many files, as the root of a large project does
  */
 export function listFilesBeside(script: string): readonly string[] {
   const folder = dirname(script)
@@ -32,10 +32,10 @@ const LOG_IN = `export VAULT_ADDR=$VAULT_PUBLIC_ADDR
 [ ! -e "$VAULT_CA_FILE" ] || export VAULT_CACERT=$VAULT_CA_FILE CURL_CA_BUNDLE=$VAULT_CA_FILE`
 
 /**
- * Runs a script with `bash -e` and the root token, on the operator's host. So it cannot reach a real
- * cluster. Afterwards nothing of it stays there.
- * @param earlier the files of an earlier script
- * @returns those, and the files that it has written. Paths are relative.
+ * Runs a script with `bash -e` and the root token on the operator's host, from where it cannot
+ * reach a real cluster. Its working directory is removed afterwards.
+ * @param earlier the files that an earlier script wrote
+ * @returns in `files`, both `earlier` and what this script wrote, with relative paths
  */
 export async function runScript(cluster: Cluster, script: string, earlier: readonly File[]) {
   const host = await cluster.operator()
@@ -67,7 +67,7 @@ async function unpack(archive: Buffer) {
   for await (const entry of extract) {
     const { name, type, mode = 0o644 } = entry.header
     const [path, content] = [posix.normalize(name), await buffer(entry)]
-    // A local command gets these files on this host, so none may leave its folder.
+    // Reject path traversal, because these files may be written on this host.
     if (type === 'file' && !/^(\/|\.\.\/)/.test(path)) files.push({ path, content, mode })
   }
   return files

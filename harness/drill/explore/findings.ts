@@ -3,18 +3,18 @@ import { readEvents, readRun, type ScenarioRun } from '../../report/read-run.ts'
 import type { Verdict } from '../../verdict/record/verdict.ts'
 import type { Problem } from './summary.ts'
 
-/** Two findings are the same when they have the same key. */
+/** A problem seen in one round. Problems with the same key count as the same. */
 type Finding = Pick<Problem, 'title' | 'about'> & { readonly key: string }
 
 type Round = Pick<Verdict, 'result' | 'because'> & {
   readonly number: number
-  /** Why it did not pass, and which procedures stopped. */
+  /** Why the round did not pass, followed by the procedures that failed. */
   readonly problems: readonly Finding[]
-  /** Steps that could not be done, such as to stop a leader while there was none. */
+  /** Steps that were impossible, such as stopping the leader while there was none. */
   readonly skipped: readonly string[]
 }
 
-/** The rounds of a run, without those that were interrupted. */
+/** Reads the rounds of a run, except interrupted ones. */
 export async function readRounds(folder: string): Promise<readonly Round[]> {
   const rounds = readRun(folder).scenarios.map(async (round): Promise<readonly Round[]> => {
     const { entry, verdict } = round
@@ -40,7 +40,7 @@ export async function readRounds(folder: string): Promise<readonly Round[]> {
   return (await Promise.all(rounds)).flat()
 }
 
-/** Bugs of docs/bugs.md that every release has: the id of the check that fails, and a line of a log. */
+/** Bugs from docs/bugs.md that every release has, identified by a failing check and a log line. */
 const KNOWN_BUGS = [
   {
     scenario: 'known-bug:gives-up-lead',
@@ -49,7 +49,7 @@ const KNOWN_BUGS = [
   },
 ]
 
-/** A known bug fails its check and no other, and a log has its line. */
+/** Recognizes a known bug: its check is the only failure, and its line appears in a log. */
 async function findKnown(round: ScenarioRun): Promise<Finding | undefined> {
   const { reasons, objectives, timeline } = round.verdict
   const missed = objectives.filter(
@@ -61,7 +61,7 @@ async function findKnown(round: ScenarioRun): Promise<Finding | undefined> {
   if (bugs.length === 0) return undefined
   const events = await readEvents(round)
   const lines = await logLinesNear([0], round.folder, events, Number.POSITIVE_INFINITY)
-  // Lost elections print the same line, and so do earlier rounds. Only the step-down that failed counts.
+  // Earlier elections and rounds log the same line, so search only after the last fault.
   const since = timeline.faults.at(-1)?.issued ?? 0
   const bug = bugs.find(({ logs }) =>
     lines.some(({ at, text }) => at > since && text.includes(logs)),
@@ -69,14 +69,14 @@ async function findKnown(round: ScenarioRun): Promise<Finding | undefined> {
   return bug && { key: bug.scenario, title: bug.scenario, about: 'known' }
 }
 
-/** Two failures are the same when the same objective or check is missed for the same reason. */
+/** Identifies a failure by the objective or check that was missed, and by the reason. */
 function findingOf({ result, reasons: [reason], because, objectives, timeline }: Verdict): Finding {
   const broken = objectives.find((each) => {
     return !each.isInformational && each.result === 'missed' && each.reason === reason
   })
   const about = result === 'failed' ? 'failed' : 'unclear'
   if (broken) return { key: `${reason} ${broken.id}`, title: `missed: ${broken.label}`, about }
-  // Of all errors, those that ended a run after the same phases are taken for the same.
+  // Other problems count as the same if they have the same reason and reached the same phase.
   const phases = timeline.phases.map(({ name }) => name)
   return { key: `${reason} ${phases.join()}`, title: because, about }
 }

@@ -21,7 +21,7 @@ import { describeAll, type Problem, Summary } from './summary.ts'
 /** What to search for, and where. */
 export type SearchOptions = {
   readonly seed: string
-  /** In each round. */
+  /** The number of steps in each round. */
   readonly steps: number
   readonly kinds: readonly Kind[]
   readonly procedures?: true
@@ -35,19 +35,19 @@ export type SearchOptions = {
 
 type Prepared = Pick<Parameters<typeof runAll>[0], 'engine' | 'images' | 'folder' | 'jobs'>
 
-/** Attempts to reproduce a failure, which also depends on timing. */
+/** A failure may depend on timing, so it gets `ATTEMPTS` tries, of which `MOST` must reproduce it. */
 const ATTEMPTS = 3
 const MOST = 2
 /** The search ends after this many attempts in a row that could not run: the host is broken. */
 const ERRORS = 5
-/** Rounds with the same failure that stay on the disk. */
+/** The maximum number of rounds that stay on disk for a failure that has been reproduced. */
 const KEPT = 10
-/** A round needs 10 MB while it runs, and Docker may use the same disk. */
+/** The free disk space that the search requires. A round needs 10 MB, but Docker needs room too. */
 const FREE_GIB = 2
 
 /**
- * 1: a new failure was found. 0: there were rounds, and all of them passed. 2: inconclusive, because
- * a round has no clear result, or the search ended early, for example with a full disk.
+ * Returns 1 if a new failure was found, and 0 if the search used its time and all rounds passed.
+ * Otherwise returns 2: a round had no clear result, no round ran, or the search ended early.
  */
 export function exitCodeOfSearch(
   results: ReadonlySet<Verdict['result']>,
@@ -64,13 +64,13 @@ type Batch = {
   readonly rounds: Awaited<ReturnType<typeof readRounds>>
 }
 
-/** A batch that tries to reproduce a failure. `isNew`: it has shown another, new failure. */
+/** A batch that reproduced a failure `times` times. `isNew` if it also found a different failure. */
 type Attempt = Batch & { readonly times: number; readonly isNew: boolean }
 
 /** A failure, with its key in the summary. */
 type Wanted = readonly [key: string, failure: Problem]
 
-/** The search on one release of a product. It continues with what earlier calls have seen. */
+/** A search on one release of a product. It resumes from the summary of earlier invocations. */
 export class Search {
   readonly #options: SearchOptions
   readonly #version: string
@@ -78,15 +78,15 @@ export class Search {
   readonly #parallel: number
   readonly #folder: string
   readonly #summary: Summary
-  /** Of this call. A failure that is known does not count. */
+  /** The results of this invocation, except failures due to known bugs. */
   readonly #results = new Set<Verdict['result']>()
-  /** On the clock of `performance.now()`. */
+  /** The deadline, on the clock of `performance.now()`. */
   #end = 0
-  /** Batches in a row that could not run. */
+  /** The number of consecutive batches that could not run. */
   #errors = 0
   #clusters: Clusters | undefined
 
-  /** @throws {WrongInput} if another search uses its folder */
+  /** @throws {WrongInput} if another search uses the same folder */
   constructor(engine: Engine, options: SearchOptions, version: string, signal: AbortSignal) {
     this.#options = options
     this.#version = version
@@ -94,7 +94,7 @@ export class Search {
     this.#parallel = options.parallel ?? defaultParallelism(engine)
     this.#folder = join('reports', `explore-${options.seed}-${options.product}-${version}`)
     mkdirSync(this.#folder, { recursive: true })
-    // It is unlocked when this process ends.
+    // The lock is released when this process ends.
     if (lockFile(join(this.#folder, 'lock')) === undefined) {
       throw new WrongInput(`another search writes to ${this.#folder}: choose another --seed`)
     }
@@ -103,16 +103,16 @@ export class Search {
     this.#summary = existsSync(json) ? readJson(json, Summary) : none
   }
 
-  /** The number of rounds so far, with those of earlier calls. */
+  /** The number of rounds so far, including earlier invocations. */
   get rounds(): number {
     return this.#summary.rounds
   }
 
-  /** Returns the exit code: 1 when something was found, 2 when it is inconclusive. */
+  /** Searches for `forMs`, and returns the exit code from {@link exitCodeOfSearch}. */
   async run(forMs: number): Promise<number> {
     this.#end = performance.now() + forMs
     const close = async () => {
-      // It must not hide why the search ended.
+      // A clean-up error must not hide why the search ended.
       await this.#clusters?.close().catch((error) => say(messageOf(error)))
     }
     await using _ = { [Symbol.asyncDispose]: close }
@@ -122,7 +122,7 @@ export class Search {
     say('Ctrl-C ends the search, and the same command continues it.')
     const { problems } = this.#summary
     while (!this.#isOver() && hasSpace(this.#folder) && this.#errors < ERRORS) {
-      // Docker may be starting again.
+      // Wait before a retry, because Docker may be restarting.
       if (this.#errors > 0) await pause(minutes(1), this.#signal)
       const found = Object.entries(problems).find(([, problem]) => problem.forms)
       try {
@@ -172,7 +172,7 @@ export class Search {
     if (result === 'passed') summary.passed++
     if (!isKnown) this.#results.add(result)
     const { command, times: met = 0 } = summary.problems[first] ?? {}
-    // Another failure may miss the same objective.
+    // Keep several runs of a failure, because different bugs may miss the same objective.
     let isKept = isFailure && (command === undefined || met < KEPT)
     for (const { key, ...finding } of problems) {
       const before = summary.problems[key]
@@ -189,8 +189,8 @@ export class Search {
   }
 
   /**
-   * Leaves out one fault after the other while the same failure comes back. It may be stopped at any
-   * time, and the next call continues with the shortest steps so far.
+   * Shrinks a failure by removing steps as long as it still reproduces. Progress is saved, so that
+   * the next invocation can resume from the shortest sequence so far.
    */
   async #shrink(wanted: Wanted): Promise<void> {
     const [, failure] = wanted
@@ -209,7 +209,7 @@ export class Search {
       })
     }
     const best = await this.#findBest(wanted, forms)
-    // The next call tries them again.
+    // If the attempts were cut short, leave the failure for a later retry.
     if ((this.#isOver() || this.#errors > 0) && (best?.times ?? 0) < MOST) return drop(best)
     failure.forms = undefined
     failure.tooFew = undefined
@@ -225,7 +225,7 @@ export class Search {
     say(`  ${failure.again}`)
   }
 
-  /** Whether the failure comes back in `times` of the attempts. */
+  /** Whether these steps reproduce the failure in at least `times` attempts. */
   async #isReproduced(wanted: Wanted, form: readonly string[], times: number): Promise<boolean> {
     // Parallel attempts take no longer than one.
     const atOnce = Math.min(this.#parallel, ATTEMPTS)
@@ -242,7 +242,7 @@ export class Search {
     return true
   }
 
-  /** A short form may have come back by luck. Then a longer one shows the failure better. */
+  /** Finds the shortest sequence that reproduces the failure reliably, or else the most often. */
   async #findBest(wanted: Wanted, forms: readonly (readonly string[])[]) {
     let best: Attempt | undefined
     for (const form of forms) {
@@ -262,7 +262,7 @@ export class Search {
     repeat: number,
   ): Promise<Attempt> {
     const [name, { firstRound, title }] = wanted
-    // Node reads a file of the same name only once.
+    // Each attempt needs a new file name, because Node caches modules.
     const file = `${prefix}-${++this.#summary.attempts}`
     const code = inCode(`Found in round ${firstRound}: ${title}`, form)
     const batch = await this.#play(file, code, repeat)
@@ -272,8 +272,8 @@ export class Search {
   }
 
   /**
-   * Notes other failures than the one that is looked for. They are shrunk next.
-   * Returns whether one of them is new. Then this attempt has to stay on the disk.
+   * Records other failures that an attempt has revealed, so that they are shrunk later. Returns
+   * whether one of them is new, in which case the attempt must stay on disk.
    */
   #countOthers(
     { path, rounds }: Batch,
@@ -304,7 +304,7 @@ export class Search {
     const work = await this.#options.prepare(file, this.#folder, repeat)
     if (this.#clusters === undefined) {
       this.#clusters = new Clusters(work.engine, work.images, signal, { restart: true })
-      this.#clusters.expect(work.jobs.map(({ plan }) => plan)) // so some are left for the next rounds
+      this.#clusters.expect(work.jobs.map(({ plan }) => plan)) // keeps clusters for the next rounds
     }
     await runAll({ ...work, clusters: this.#clusters, parallel, onlyOnce: true, signal })
     const { path } = work.folder
@@ -327,7 +327,7 @@ export class Search {
   }
 }
 
-/** Leaves out the last ones: a step that was done once may be impossible later. */
+/** Removes the last occurrence of each skipped step: an earlier occurrence may have run. */
 function without(steps: readonly string[], skipped: readonly string[]): readonly string[] {
   const left = [...steps]
   for (const step of skipped) if (left.includes(step)) left.splice(left.lastIndexOf(step), 1)
@@ -356,6 +356,6 @@ function hasSpace(folder: string): boolean {
 
 const quote = (text: string) => `'${text.replaceAll(/['\\]/g, '\\$&')}'`
 
-/** A sequence as source code. */
+/** Formats a sequence as the source code of a scenario. */
 const inCode = (title: string, steps: readonly string[], maySkip = false): string =>
   `sequence(${quote(title)}, [\n${steps.map((step) => `  ${quote(step)},\n`).join('')}]${maySkip ? ', { maySkip: true }' : ''})`

@@ -6,31 +6,29 @@ const Problem = z.object({
   about: z.enum(['failed', 'known', 'unclear']),
   times: z.number(),
   firstRound: z.number(),
-  /** The folder of the run with the first one. */
+  /** The folder of the run in which the problem first occurred. */
   run: z.string(),
-  /**
-   * Step lists that reproduce a new failure, the shortest first. Missing once it is shrunk.
-   */
+  /** Sequences that reproduce a new failure, shortest first. Unset once shrinking is finished. */
   forms: z.array(list(z.string())).optional(),
-  /** Fewer steps that did not lead to it. The next call does not try them again. */
+  /** Shorter sequences that did not reproduce the failure. They are not tried again. */
   tooFew: z.array(z.string()).optional(),
-  /** The command that shows the failure again. */
+  /** The command that reproduces the failure. */
   command: z.string().optional(),
-  /** Whether it was reproduced. */
+  /** A sentence that says whether the failure was reproduced. */
   again: z.string().optional(),
 })
 export type Problem = z.infer<typeof Problem>
 
-/** What was seen so far. It is saved with the rounds, so that the next call continues from there. */
+/** The state of a search. It is saved after each batch, so that the search can be resumed. */
 export const Summary = z.object({
-  /** The last round that was drawn. */
+  /** The number of the last round that was generated. */
   drawn: z.number(),
-  /** How many came to their end. */
+  /** How many rounds ran to completion. */
   rounds: z.number(),
   passed: z.number(),
-  /** Numbers the files in which a failure is tried again. */
+  /** A counter for the file names of reproduction attempts. */
   attempts: z.number(),
-  /** Failures, doubts, and procedures that stopped, by the `key` of their finding. */
+  /** Failures, inconclusive results and failed procedures, by their key. */
   problems: z.record(z.string(), Problem),
 })
 export type Summary = z.infer<typeof Summary>
@@ -41,7 +39,7 @@ const HEADINGS = {
   unclear: 'Inconclusive, or procedures that stopped',
 }
 
-/** The text of `summary.txt`. */
+/** Formats the text of `summary.txt`. */
 export const describeAll = ({ rounds, passed, problems }: Summary): string =>
   [
     `${rounds} rounds, ${passed} passed`,

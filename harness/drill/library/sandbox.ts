@@ -30,16 +30,16 @@ import {
 } from '../faults/fault.ts'
 
 export type SandboxSetup = {
-  /** For its state. Only its user can read it, and it is removed with the cluster. */
+  /** A private folder for the sandbox's state. It is removed with the cluster. */
   readonly folder: string
   /** The project file with the runbook. Default: the nearest one. */
   readonly project?: string | undefined
   readonly onEvent?: ((event: Event) => void) | undefined
-  /** Ends an injection, which is then healed. */
+  /** Aborts an injection in progress. The fault is then healed. */
   readonly signal?: AbortSignal | undefined
 }
 
-/** The methods of a `GenericContainer` of testcontainers that {@link Sandbox.join} calls. */
+/** The methods of testcontainers' `GenericContainer` that {@link Sandbox.join} calls. */
 type Joinable<Self> = {
   withNetworkMode(name: string): Self
   withExtraHosts(hosts: { host: string; ipAddress: string }[]): Self
@@ -56,14 +56,14 @@ type Joinable<Self> = {
  * await vault.stop()
  */
 export class Sandbox {
-  /** Its nodes, their shells and their API. */
+  /** Gives access to the nodes, their shells and their API. */
   readonly cluster: Cluster
   /**
-   * For an application on this host that logs in: `VAULT_ADDR`, and the CA certificate under the names
-   * that curl and the SDKs read. This process trusts that certificate too.
+   * The environment for an application on this host, without a token: `VAULT_ADDR`, and the CA
+   * variables that curl and the SDKs read. The current process already trusts this CA.
    */
   readonly clientEnv: Readonly<Record<string, string>> & { readonly VAULT_ADDR: string }
-  /** The same with the root token, which survives each restore. */
+  /** {@link clientEnv} plus the root token, which stays valid after a restore. */
   readonly env: Sandbox['clientEnv'] & { readonly VAULT_TOKEN: string }
   readonly #setup: SandboxSetup
   readonly #events: EventLog
@@ -72,7 +72,7 @@ export class Sandbox {
   #operator: Promise<Operator> | undefined
   #stopped: Promise<void> | undefined
 
-  /** A folder that another process has used has its faults. @internal */
+  /** Loads any faults that another process has saved in the folder. @internal */
   constructor(cluster: Cluster, setup: SandboxSetup) {
     const { folder, onEvent } = setup
     this.cluster = cluster
@@ -90,14 +90,14 @@ export class Sandbox {
     trust(cluster.endpoint('balancer').ca)
   }
 
-  /** Those that were not healed, the oldest first. A procedure may have repaired them since. */
+  /** The faults that were not healed, oldest first. A procedure may have repaired some of them. */
   get faults(): readonly PlannedFault[] {
     return [...this.#faults.values()].sort((a, b) => a.id - b.id)
   }
 
   /**
-   * Injects faults at the same time, and returns when a witness has seen each one.
-   * @throws if one does not take effect; those that need no procedure are then healed
+   * Injects faults concurrently, and waits until each has verifiably taken effect.
+   * @throws if a fault does not take effect; the faults are then healed as far as possible
    * @example await vault.inject(kill('leader'))
    */
   async inject(...faults: readonly Fault[]): Promise<readonly PlannedFault[]> {
@@ -132,8 +132,8 @@ export class Sandbox {
   }
 
   /**
-   * Undoes all faults that need no procedure, and returns them.
-   * @throws with what it could not undo
+   * Heals all faults that can be undone without a procedure, and returns them.
+   * @throws if one of these faults remains
    */
   async heal(): Promise<readonly PlannedFault[]> {
     const faults = this.faults.filter(({ kind }) => kind.heal !== undefined)
@@ -180,7 +180,7 @@ export class Sandbox {
   }
 
   /**
-   * Runs a command on the operator's host, with the on-call token. `output` has both streams.
+   * Runs a command on the operator's host, with the on-call token. `output` includes stderr.
    * @example const { exitCode, output } = await vault.exec('vault', 'status')
    */
   async exec(...command: readonly string[]): Promise<{ exitCode: number; output: string }> {
@@ -202,8 +202,8 @@ export class Sandbox {
   }
 
   /**
-   * Puts a container of testcontainers into the cluster's network, with the variables of
-   * {@link clientEnv} for that place.
+   * Connects a testcontainers container to the cluster's network, and gives it the equivalent of
+   * {@link clientEnv}.
    * @example await using shop = await vault.join(new GenericContainer('shop:4.2')).start()
    */
   join<Container extends Joinable<Container>>(container: Container): Container {
@@ -234,7 +234,7 @@ export class Sandbox {
     return this.#operator
   }
 
-  /** These faults are over. @internal */
+  /** Removes faults from the list of active faults, without healing them. @internal */
   forget(...faults: readonly PlannedFault[]): void {
     for (const fault of faults) {
       this.#faults.delete(fault.id)
@@ -262,7 +262,7 @@ export class Sandbox {
 
   async #remove(): Promise<void> {
     this.#stopping.abort(new Error('the cluster was stopped'))
-    // The host of the operator may be broken, and goes anyway.
+    // Ignore errors: the operator's host may be broken, and is about to be removed.
     await this.#operator?.then((operator) => operator.close()).catch(() => {})
     this.cluster.close()
     await removeRun((await connectEngine()).docker, this.cluster.data.run)
@@ -271,7 +271,7 @@ export class Sandbox {
   }
 }
 
-/** Node reads `NODE_EXTRA_CA_CERTS` only at its start. */
+/** Makes this process trust a CA. Node reads `NODE_EXTRA_CA_CERTS` only at start-up. */
 function trust(ca: string | undefined): void {
   if (ca === undefined) return
   if (tls.setDefaultCACertificates) tls.setDefaultCACertificates([...tls.getCACertificates(), ca])

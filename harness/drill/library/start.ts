@@ -23,8 +23,8 @@ import { readUserInputs, setupOf } from '../plan/user-inputs.ts'
 import { Sandbox } from './sandbox.ts'
 
 /**
- * What {@link startCluster} starts. The project file decides about all else: size, seal, names,
- * configuration and runbook.
+ * The options of {@link startCluster}. Everything else comes from the project file: size, seal,
+ * names, configuration and runbook.
  * @example const options: StartOptions = { product: 'openbao', project: 'dr/vault-drill.yaml' }
  */
 export type StartOptions = {
@@ -32,11 +32,11 @@ export type StartOptions = {
   readonly project?: string | undefined
   /** Default: `server.product`, or else Vault where it is available, or else OpenBao. */
   readonly product?: Product | undefined
-  /** Such as `2.0.1`, or `previous`. Default: `server.version`. */
+  /** A release such as `2.0.1`, or `previous`. Default: `server.version`. */
   readonly vaultVersion?: string | undefined
-  /** `docker`, the default, or `kubernetes`. */
+  /** The target: `docker` (the default) or `kubernetes`. */
   readonly on?: string | undefined
-  /** With Prometheus and Alertmanager. */
+  /** Also starts Prometheus and Alertmanager. */
   readonly monitoring?: boolean | undefined
   /** Pulls nothing from a container registry. */
   readonly offline?: boolean | undefined
@@ -45,8 +45,8 @@ export type StartOptions = {
 }
 
 /**
- * Starts a Raft cluster behind a load balancer, with KMS and S3. Each call gets its own, so test files
- * can run in parallel. It takes about 15 s, and some minutes while the images are missing.
+ * Starts a Raft cluster behind a load balancer, with KMS and S3. Each call starts a new one, so
+ * tests can run in parallel. A start takes about 15 s, or some minutes if images are missing.
  * @throws {WrongInput} for a mistake in the project; {EngineMissing} without Docker
  * @example
  * await using vault = await startCluster()
@@ -62,9 +62,9 @@ export async function startCluster(options: StartOptions = {}): Promise<Sandbox>
 type Prepared = Awaited<ReturnType<typeof prepareSandbox>>
 
 /**
- * Reads the project, and gets the images. Nothing starts.
- * @param tell gets a line for each difference from the user's files
- * @param check may refuse the cluster before any image is built
+ * Reads the project and fetches the images, without starting the cluster.
+ * @param tell is called with a line for each difference from the user's files
+ * @param check may throw to reject the cluster before any image is built
  */
 export async function prepareSandbox(
   options: StartOptions,
@@ -133,9 +133,9 @@ function checkChoice(name: string, value: string | undefined, choices: readonly 
 }
 
 /**
- * Starts the cluster, and prepares the operator's host: that needs a healthy cluster.
- * @param run the ID in the names of its resources
- * @param folderOf for its state; called when the cluster has started
+ * Starts the cluster, and prepares the operator's host while the cluster is still healthy.
+ * @param run the ID in the names of the cluster's resources
+ * @param folderOf returns the state folder; called after the cluster has started
  */
 export async function startSandbox(
   { engine, options: { project, signal }, cluster: wanted, parts }: Prepared,
