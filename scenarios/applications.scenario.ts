@@ -12,10 +12,10 @@ import {
 } from 'vault-drill'
 import { shipAuditLogs } from './support/changes-after-backup.ts'
 
-/** The absolute path of a file of the example clients. */
+/** Returns the absolute path of a file of the example clients. */
 export const example = (path: string): string => join(import.meta.dirname, 'applications', path)
 export const setup = example('setup.sh')
-/** The example client in the folder of this name. */
+/** Defines the example client in `applications/NAME/compose.yaml`. */
 export const inCompose = (name: string) => ({
   name,
   compose: example(`${name}/compose.yaml`),
@@ -54,7 +54,7 @@ export default {
     applications: [
       inCompose('agent-token-file'),
       { ...inCompose('agent-template'), name: 'agent-new-secret-id', deploy: example('deploy.sh') },
-      // Its own secret ID is good, and it shares the role.
+      // This client has a valid secret ID, but shares the role that another client locks out.
       inCompose('agent-template'),
     ],
   }),

@@ -9,7 +9,7 @@ import {
 } from 'vault-drill'
 import { bringCertificate } from './support/certificate.ts'
 
-/** Adds an mTLS listener to a standby. Returns its status without and with a client certificate. */
+/** Adds an mTLS listener to a standby. Returns the HTTP status without and with a client cert. */
 async function askWithCertificate(drill: Drill): Promise<readonly string[]> {
   const { cluster } = drill
   const [node = ''] = await cluster.standbys()
@@ -33,16 +33,16 @@ async function askWithCertificate(drill: Drill): Promise<readonly string[]> {
   return statuses.trim().split(' ')
 }
 
-/** `vault-1:8200 tls1_3`: each other port that a node listens on, with the TLS versions it accepts. */
+/** Lists the TLS versions of each port except the cluster port, such as `vault-1:8200 tls1_3`. */
 async function findTlsVersions({ cluster }: Drill): Promise<readonly string[]> {
   const host = await cluster.operator()
   const found: string[] = []
   for (const node of cluster.nodes) {
     const ip = await cluster.need('firewall').ip(node)
-    // Without the loopback addresses: the node's proxies listen there.
+    // Skip the loopback addresses, where Toxiproxy listens.
     const sockets = await (await cluster.tools(node)).script(`ss -Hltn src ${ip}`)
     const ports = sockets.match(/(?<=\d:)\d+/g) ?? []
-    // No setting covers the cluster port: on Vault 2.0.1, that of the leader accepts TLS 1.2.
+    // The cluster port's TLS version is not configurable: a Vault 2.0.1 leader accepts TLS 1.2.
     for (const port of ports.filter((each) => Number(each) !== cluster.names.clusterPort)) {
       // At its usual security level, OpenSSL itself refuses TLS 1.1.
       const connect = `openssl s_client -connect ${node}:${port} -cipher DEFAULT@SECLEVEL=0`

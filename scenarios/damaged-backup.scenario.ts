@@ -18,7 +18,7 @@ export default scenario('The newest snapshot is damaged, so the one before is re
       const error = await drill.runProcedure('restore-cluster').then(() => 'it went on', String)
       return error.includes(refusal) ? refusal : error
     })
-    // The operator deletes it, and starts again.
+    // The operator deletes the damaged snapshot, and retries.
     await drill.inject(backupDamaged('deleted'))
     await drill.runProcedure('restore-cluster')
   },

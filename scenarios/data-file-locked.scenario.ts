@@ -1,6 +1,6 @@
 import { dataFileLocked, noLostWrites, noOutage, repairTime, runbook, scenario } from 'vault-drill'
 
-// hashicorp/vault #15197
+// Reproduces hashicorp/vault #15197.
 export default scenario('An old process holds the data file, and a standby does not start', {
   keywords: ['bolt', 'flock'],
   suites: ['weekly'],

@@ -32,14 +32,14 @@ const twoFaults: typeof oneFault = [
   [[certificateExpired('leader'), kill('standby')], 'renew-certificate', 'start-nodes'],
 ]
 
-/** All nodes report that they are healthy. */
+/** Disasters during which all nodes report that they are healthy. */
 const misleading: typeof oneFault = [
   [[auditBlocked()], 'audit-blocked'],
   [[auditDiskFull('leader')], 'writes-fail'],
   [[certificateExpired('leader')], 'renew-certificate'],
 ]
 
-/** The seed chooses the disaster. */
+/** Defines a game day level. The run's seed chooses one of the disasters. */
 const level = (
   title: string,
   disasters: typeof oneFault,
@@ -62,7 +62,7 @@ const level = (
       )
       const [faults, ...procedures] = drill.choose('disaster', [first, ...possible])
       await drill.operator()
-      // Always, so that the file does not reveal the fault.
+      // Provide a certificate for every disaster, so that its presence does not reveal the fault.
       await bringCertificate(drill, await drill.cluster.waitForLeader())
       await drill.inject(...faults)
       await repair(drill, procedures)
@@ -70,7 +70,7 @@ const level = (
     ...parts,
   })
 
-/** `gameday` runs it after the player, and compares the two times. */
+/** Defines the automated run of a level. `gameday` compares its time with the player's. */
 const automated = (title: string, disasters: typeof oneFault) =>
   level(`${title}, and vault-drill runs the procedures`, disasters, async (drill, procedures) => {
     for (const procedure of procedures) await drill.runProcedure(procedure)

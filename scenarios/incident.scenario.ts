@@ -1,9 +1,9 @@
-// Public reports of operators. docs/incidents.md says what the runbook did with each of them.
+// Incidents that operators have reported publicly. docs/incidents.md has the results.
 import { type Drill, noLostWrites, rto, runbook, type Scenario, scenario } from 'vault-drill'
 import { failedStepOf } from './support/failed-step.ts'
 import { dataOfRoot, rateLimited } from './support/incident-faults.ts'
 
-/** @param issue of hashicorp/vault. It is in the title, because `source` is for the user's DR plan. */
+/** @param issue the issue number in hashicorp/vault, which is appended to the title */
 export const incident = (
   issue: number,
   title: string,
@@ -14,7 +14,7 @@ export const incident = (
     ...parts,
   })
 
-/** A procedure that does not fit must stop in its first step, and leave every server running. */
+/** Checks that an unsuitable procedure stops at its first step, and leaves all servers running. */
 export async function checkStops(drill: Drill, procedure: string, values = {}): Promise<void> {
   const { cluster } = drill
   const states = () => Promise.all(cluster.nodes.map((node) => cluster.server(node).state()))

@@ -14,7 +14,7 @@ import {
 const cluster = { seal: 'awskms' } as const
 
 export default {
-  // A running server asks its KMS once in 10 min, so a slow KMS or a disabled key shows the same.
+  // A running server calls the KMS only every 10 min, so a slow KMS or disabled key acts the same.
   refused: scenario('The KMS refuses connections for 5 s, and an unsealed cluster keeps serving', {
     suites: ['smoke', 'nightly'],
     cluster,
@@ -23,7 +23,7 @@ export default {
     objectives: [noOutage(), noLostWrites()],
   }),
 
-  // A new leader asks the KMS before it serves. A KMS that never responds costs about 10 s more.
+  // A new leader calls the KMS before it serves. A KMS that hangs would add about 10 s.
   failover: scenario('Failover during a KMS outage: the leader is killed', {
     suites: ['nightly'],
     cluster,

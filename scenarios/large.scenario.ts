@@ -1,4 +1,4 @@
-/** What breaks only with much data. Each scenario has its own data, in place of the project's. */
+/** Failures that need a lot of data. Each scenario overrides the project's synthetic data. */
 
 import {
   hostDestroyed,

@@ -18,7 +18,7 @@ export default {
     objectives: [
       failover(),
       noLostWrites(),
-      // Reads are local to the leader: when it resumes, it serves some stale reads.
+      // A leader serves reads without a quorum check, so some are stale just after it resumes.
       consistency({ informational: true }),
     ],
   }),

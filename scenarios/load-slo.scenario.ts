@@ -34,7 +34,7 @@ export default {
     load: { perSecond: 180, lengthMs: minutes(5), writes: 0.1 },
     objectives,
   }),
-  // A repair would take CPU time from the new leader. `node-replaced` measures a repair.
+  // No repair runs here, as it would take CPU from the new leader. `node-replaced` measures one.
   'leader-killed': during('The leader is killed under load', {
     suites: ['nightly'],
     fault: kill('leader'),

@@ -11,7 +11,7 @@ export default scenario('Shamir unseal: all servers restart sealed, and key hold
   async body(drill) {
     await drill.operator()
     await drill.inject(crash('all'))
-    // An unseal procedure begins with servers that run, also where a person has to start them.
+    // The unseal procedure expects running servers, so start them if no service manager does.
     if (drill.cluster.names.service.restart === 'no') await drill.heal()
     const allAreSealed = async () => {
       const states = [...(await drill.cluster.healths()).values()]

@@ -20,17 +20,17 @@ import { askPrometheus } from '../harness/cluster/monitoring.ts'
 import { repairDeadBackupJob } from './support/dead-backup-job.ts'
 
 const suites = ['weekly'] as const
-/** Every `for`, interval and wait of the rules is a tenth as long; so are the limits here. */
+/** Quick monitoring divides all durations in the alert rules by ten, as `fires` does its limits. */
 export const cluster = { monitoring: 'quick' } as const
 
 /**
- * The alert fires within its `for`, one scrape, one evaluation and Alertmanager's `group_wait`.
- * @param lateMs until its metric shows the fault
+ * Expects an alert within its `for`, plus one scrape, one evaluation and `group_wait`.
+ * @param lateMs how long the metric takes to show the fault
  */
 export const fires = (alert: string, forMs: number, lateMs = 0) =>
   alertWithin(alert, lateMs + (forMs + seconds(15 + 15 + 10)) / 10, { source: 'the rule', lateMs })
 
-/** Nothing has to be repaired: the fault ends when the alert was delivered. */
+/** Defines a scenario that tests only an alert. The fault ends once the alert is delivered. */
 export const only = (title: string, fault: Fault, alert: string, forMs: number, lateMs = 0) =>
   scenario(title, {
     suites,
@@ -50,7 +50,7 @@ export default {
     objectives: [fires('VaultSealedOrDown', minutes(1)), noLostWrites()],
   }),
 
-  // In real time, so that the limit covers both: the time until the alert, and the repair.
+  // Runs in real time, so that the RTO covers both the wait for the alert and the repair.
   'no-leader': scenario('All servers are killed, and the operator begins when the alert fires', {
     suites,
     cluster: { monitoring: 'real-time' },

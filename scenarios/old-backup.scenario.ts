@@ -57,7 +57,7 @@ async function restoreOldBackup(
   const fixed = kinds.filter(({ isFixed }) => isFixed)
   await drill.check('what is wrong after the procedure after-restore', [], () => problemsOf(fixed))
 
-  // A region that comes back has old leases, too.
+  // Heal before the wait, because a region that comes back has expired leases too.
   await drill.heal()
   await drill.wait('Vault has time to revoke expired leases', restoredMs + minutes(2) - Date.now())
   await drill.check('what is wrong 2 min after the restore', [], () => problemsOf(surviving))
@@ -70,7 +70,7 @@ async function restoreOldBackup(
   await drill.runProcedure('revoke-orphaned-credentials')
 }
 
-/** What after-restore has printed names each change, and none that was not made. */
+/** Checks that the output of after-restore names each change, and nothing that did not change. */
 async function checkNamedChanges(drill: Drill, kinds: readonly Change[]): Promise<void> {
   const printed = await run(drill, 'cat ../after-restore/{changes,differences}')
   const [unnamed, invented]: [string[], string[]] = [[], []]
@@ -94,7 +94,7 @@ const checkCredentials = (drill: Drill, cluster: Drill['cluster']) =>
     },
   )
 
-/** A scenario that makes these changes after the backup, and then restores it with the procedure. */
+/** Defines a scenario that makes changes after a backup, and then restores that backup. */
 export const restored = (
   title: string,
   procedure: string,

@@ -14,7 +14,7 @@ export default scenario('The leader runs out of memory, and is killed at each re
     watch.defer(cluster.watchRestarts((_, decision) => decisions.push(decision)))
     await drill.operator()
     await drill.inject(outOfMemory('leader'))
-    // Some policies never give up. Then the operator meets the server between two kills.
+    // Some restart policies never give up. The procedure then starts during the crash loop.
     const hasRetried = () => {
       if (restart === 'no' || decisions.includes('gives-up')) return
       if (decisions.length <= startLimitBurst + 1) throw new NotYet(`${decisions.length} kills`)

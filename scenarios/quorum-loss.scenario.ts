@@ -44,7 +44,7 @@ const machinesReturn = scenario(
       const gone = await drill.cluster.standbys()
       await drill.inject(hostLost(gone.join(',')))
       const recovery = drill.runProcedure('recover-quorum', { values: { gone: gone.join(' ') } })
-      // The procedure may need the machines for its new nodes, so they return as soon as clients are served.
+      // Power the machines on once clients are served: the procedure may need them for new nodes.
       const served = drill.served()
       await Promise.race([served, recovery.then(() => served)])
       await drill.heal()

@@ -35,7 +35,7 @@ export default {
     fault: regionLost(),
     async repair(drill) {
       await drill.runProcedure('region-failover')
-      await drill.served() // as long as the region is lost
+      await drill.served() // while the first region is still down
     },
   }),
 
@@ -48,7 +48,7 @@ export default {
       const second = first.need('regions').second()
       await drill.runProcedure('backup')
       await drill.inject(regionLost())
-      // The short TTL is for the way back. Until then clients cache the record for 60 s.
+      // The short TTL speeds up the failback. The failover itself still has the old TTL of 60 s.
       await drill.runProcedure('region-failover', { values: { ttl: '10' } })
       await drill.served()
       await drill.until('ten writes in a row succeed in us-west-2', async () => {

@@ -25,10 +25,10 @@ const ROUTINE = [
 
 const suites = ['weekly'] as const
 
-/** With two backups, it matters which one a procedure reads. */
+/** These procedures get two backups, to test that they read the right one. */
 const READ_BACKUPS = ['verify-backup', 'audit-key-custody']
 
-/** These interrupt the service of a single node. */
+/** These procedures restart servers, which causes an outage on a single-node cluster. */
 const RESTARTING = ['rotate-kms-key', 'rolling-restart']
 
 // The postcondition of each procedure says whether it has done its job.

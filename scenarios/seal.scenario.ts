@@ -13,7 +13,7 @@ export default {
         const vault = drill.cluster.vault('balancer')
         return (await vault.call<{ type: string }>('GET', 'sys/seal-status')).type
       })
-      // They auto-unseal, or this fails.
+      // Each restart fails unless the node unseals itself through the KMS.
       for (const node of await drill.cluster.standbys()) await drill.restart(node)
     },
   }),

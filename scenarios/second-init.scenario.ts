@@ -1,7 +1,7 @@
 import { type Drill, noLostWrites, rto, scenario, secondInit } from 'vault-drill'
 import { failedStepOf } from './support/failed-step.ts'
 
-/** Node → when its server has started, or `false` if it does not run. */
+/** Maps each node to the start time of its server, or to `false` if it is not running. */
 async function findStarts({ cluster }: Drill, nodes: readonly string[]) {
   const starts = nodes.map(async (node) => {
     const state = await cluster.server(node).state()
@@ -10,7 +10,7 @@ async function findStarts({ cluster }: Drill, nodes: readonly string[]) {
   return Object.fromEntries(await Promise.all(starts))
 }
 
-// canonical/vault-k8s-operator #412
+// Reproduces canonical/vault-k8s-operator #412.
 export default scenario('A new node is initialized instead of joined, and leads a second cluster', {
   keywords: ['split-brain', 'two clusters'],
   suites: ['nightly'],
@@ -23,7 +23,7 @@ export default scenario('A new node is initialized instead of joined, and leads 
     await drill.operator()
     await drill.inject(secondInit(foreign))
 
-    // Half of all writes fail, so this is the procedure that people try first.
+    // Half of all writes fail, so an operator would try the procedure writes-fail first.
     const before = await findStarts(drill, nodes)
     await drill.check({ id: 'refused', title: 'writes-fail stops' }, true, async () => {
       return Number.isInteger(await failedStepOf(drill.runProcedure('writes-fail')))

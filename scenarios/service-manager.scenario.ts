@@ -22,7 +22,7 @@ export default {
       const { cluster } = drill
       const node = await cluster.waitForLeader()
       await drill.inject(crash(node))
-      // vault-drill unseals it at the end. manual-unseal tests the procedure of the key holders.
+      // A Shamir node stays sealed until the run ends. The scenario manual-unseal tests unsealing.
       const wanted = cluster.data.options.seal === 'shamir' ? 'sealed' : 'unsealed'
       await drill.check(`the server comes back ${wanted}`, wanted, () =>
         comesBack(drill, node, wanted),
@@ -64,7 +64,7 @@ export default {
   }),
 }
 
-/** @returns `wanted`, when the node's health status says so */
+/** Waits until the node is in the state `wanted` (`sealed` or `unsealed`), and returns it. */
 function comesBack(drill: Drill, node: string, wanted: string): Promise<string> {
   const isBack = async () => {
     const health = (await drill.cluster.healths()).get(node) ?? 'unreachable'

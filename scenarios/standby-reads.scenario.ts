@@ -1,4 +1,4 @@
-// The standbys of OpenBao serve reads from their own copy and cache. They may lag, and must catch up.
+// OpenBao standbys serve reads from their own replica and cache. They may lag, but must catch up.
 import {
   type Drill,
   minutes,
@@ -13,7 +13,7 @@ import {
   secretsDeleted,
 } from 'vault-drill'
 
-/** One in the root namespace, and one in the namespace that each cluster has. */
+/** One secret in the root namespace, and one in the seeded namespace `team/`. */
 const PATHS = ['secret/data/standby-reads', 'team/secret/data/standby-reads']
 
 const common = {
@@ -66,7 +66,7 @@ async function write({ cluster }: Drill, value: string): Promise<void> {
   for (const path of PATHS) await leader.call('POST', path, { body: { data: { value } } })
 }
 
-/** The value of both secrets at a node; `old and new` where they differ. */
+/** Reads both secrets at a node. Returns their value, or both values joined if they differ. */
 async function read({ cluster }: Drill, node: string): Promise<string> {
   type Response = { readonly data: { readonly data: { readonly value: string } } }
   const responses = await Promise.all(
@@ -75,7 +75,7 @@ async function read({ cluster }: Drill, node: string): Promise<string> {
   return [...new Set(responses.map(({ data }) => data.data.value))].join(' and ')
 }
 
-/** OpenBao names no limit. After a partition, Raft's retries alone can take 10 s. */
+/** OpenBao documents no limit on the lag. After a partition, Raft's retries alone can take 10 s. */
 const checkStandbys = (drill: Drill, when: string, wanted: string) =>
   drill.check(`each standby serves the leader's values ${when}`, 'yes', async () => {
     const hasCaughtUp = async () => {

@@ -78,14 +78,14 @@ export default {
   }),
 }
 
-/** A server tests its seal at the start. It exits if that fails, or it stays sealed. */
+/** Checks that a server has exited or stays sealed, as it does if its seal fails at start-up. */
 async function hasGivenUp({ cluster }: Drill, node: string): Promise<void> {
   const health = (await cluster.healths()).get(node)
   const hasExited = (await cluster.server(node).state())?.running === false
   if (health !== 'sealed' && !hasExited) throw new NotYet(`it is ${health ?? 'starting'}`)
 }
 
-/** What a job gets that calls the API, as with curl: hashicorp/vault#13130. */
+/** Describes what a job gets from the snapshot API, as with curl. See hashicorp/vault #13130. */
 async function describeSnapshot({ cluster }: Drill): Promise<string> {
   const { http } = cluster.vault(await cluster.waitForLeader())
   const { status, bytes, snapshot } = await fetchSnapshot(http, cluster.data.rootToken)

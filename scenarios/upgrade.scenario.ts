@@ -18,7 +18,7 @@ const common = {
   deadlineMs: minutes(10),
 } as const
 
-/** The backup job never deletes it. */
+/** A backup name that the backup job's retention never deletes. */
 export const backup = { name: 'manual/vault-manual' }
 
 /** Runs the upgrade procedure with the release that the plan has chosen. */
@@ -34,7 +34,7 @@ const undo = (drill: Drill) => {
   return drill.runProcedure('undo-upgrade', { values: { package: product, version } })
 }
 
-/** The new version fails in this step of the procedure, and the nodes get the old one back. */
+/** Checks that the upgrade fails at the given step, and then rolls it back. */
 export const upgradeAndRollBack = async (drill: Drill, step: number) => {
   await drill.runProcedure('backup')
   await drill.check('the step at which the procedure upgrade stops', step, () =>
@@ -61,13 +61,13 @@ export default {
     body: upgrade,
   }),
 
-  // Newer versions refuse an audit file that may be executed. Only a leader opens it.
+  // Newer versions reject an executable audit file, but only the leader opens that file.
   'cannot-lead': scenario('Upgraded standbys are healthy but cannot lead, so all are rolled back', {
     ...common,
     product: 'vault',
     version: '1.19.0',
     upgradeTo: '1.21.4',
-    // The audit file is on a host. A pod has no folder for it.
+    // The audit file needs a host, because a pod has no folder for it.
     needs: ['logins'],
     // After a step-down, the old leader waits for 10 s before it leads again.
     objectives: [plannedFailover(), noLostWrites()],

@@ -1,5 +1,5 @@
 #!/bin/bash
-# All examples log in with one AppRole. Each copy gets the two files that this writes.
+# All examples log in with one AppRole. Each instance gets the two files written below.
 vault auth list | grep -q '^approle/' || vault auth enable approle
 echo 'path "secret/data/*" { capabilities = ["read"] }' | vault policy write example -
 vault write auth/approle/role/example token_policies=example token_ttl=1h

@@ -5,18 +5,18 @@
 . ~/.bashrc; . ~/runbook/lib.sh changes
 VAULT_ADDR=$(url_of $balancer)
 wrong() { echo "$*"; exit 1; }
-# The Vault CLI takes 0.2 s of a core for each call, and curl takes 0.01 s.
+# Use curl, which takes 0.01 s of CPU time for each call. The Vault CLI takes 0.2 s.
 ask() { ask_vault -H "X-Vault-Token: $VAULT_TOKEN" "$VAULT_ADDR/v1/$1" "${@:2}"; }
 call() {
   local response
   response=$(ask "$@" -m 20 --retry 5 --retry-all-errors) && echo "$response" && [[ $response != '{"errors"'* ]]
 }
-# As 'vault write': write transit/keys/a type=aes256-gcm96
+# Works like 'vault write'. Usage: write transit/keys/a type=aes256-gcm96
 write() {
   local path=$1; shift
   call $path -d "$(jq -n '$ARGS.positional | map(capture("(?<key>.+?)=(?<value>.*)"; "s")) | from_entries' --args -- "$@")"
 }
-# The HTTP status for a token: status $token secret/data/x
+# Prints the HTTP status that a token gets. Usage: status $token secret/data/x
 status() {
   local VAULT_TOKEN=$1; shift
   ask "$@" -m 5 --retry 2 --retry-delay 1 --retry-all-errors -o /dev/null -w '%{http_code}\n' | tail -n 1 || true
@@ -32,7 +32,7 @@ new_secret_id() { write auth/approle/role/$1/secret-id | jq .data; }
 log_in() { write auth/approle/login role_id=$1 secret_id=$(jq -r .secret_id $2); }
 token_of() { log_in $1 $2 | jq -r .auth.client_token; }
 
-# Renews its token after half of its TTL. When that is refused, it logs in again.
+# Simulates an application that renews its token at half its TTL, and logs in again on a 403.
 application() {
   local token=$(token_of application secret-id) last=$SECONDS renewal=$((SECONDS + $1 * 3))
   while sleep 1; do
@@ -47,7 +47,7 @@ application() {
 put_secret() { call secret/data/$1 -d '{ "data": { "api_key": "'$2'" } }'; }
 id_of() { echo 00000000-0000-0000-0000-00000000000$1; }
 path_of() { echo tenants/$(id_of $1)/services/payments/api-key; }
-# The key of a tenant, and its row in the table of the application.
+# Creates a tenant's secret, and its rows in the application's database.
 add_tenant() {
   [ -z "$db" ] || sql "INSERT INTO tenants VALUES ('$(id_of $1)');
     INSERT INTO tenant_credentials (tenant_id, service, credential_type, vault_path)

@@ -3,31 +3,32 @@ import { join } from 'node:path'
 import { type Drill, minutes, seconds } from 'vault-drill'
 
 /**
- * Something that changes after the backup, so a restore undoes it. Its commands run in Bash on
- * the operator's host. It has two instances, `a` and `b`. The seed chooses which one changes: `$it`.
+ * A change made after the backup, which a restore therefore undoes. The commands run in Bash on the
+ * operator's host. Most set up two objects, `a` and `b`. The seed chooses which one is changed
+ * (`$it`), and which is left alone (`$other`).
  */
 export type Change = {
-  /** `transit key` */
+  /** The object that changes, such as `transit key`. */
   readonly what: string
-  /** What happens to it after the backup: `rotated`. */
+  /** What happens to the object after the backup, such as `rotated`. */
   readonly planted: string
   /** Runs before the backup. */
   readonly setUp?: string
   /** Runs after the backup. */
   readonly change?: string
-  /** It succeeds when the state is correct. Otherwise its last line says what is wrong. */
+  /** A command that succeeds if the state is correct, or else prints the problem last. */
   readonly check: string
   /** The corrective action. */
   readonly advice: string
-  /** Prints what the procedure `after-restore` has to name. It must not name the same of `$other`. */
+  /** Prints the text that `after-restore` must report for `$it`, and must not for `$other`. */
   readonly named?: string
-  /** A restore must not break it. */
+  /** `check` must still succeed after a restore. */
   readonly survives?: true
-  /** The procedure `after-restore` itself fixes it. */
+  /** `check` must succeed after the procedure `after-restore`. */
   readonly isFixed?: true
 }
 
-/** Leases of the backup end after this time. Applications have renewed them by then. */
+/** The TTL of the leases in the backup. The applications renew them only in the running cluster. */
 export const LEASE_MS = seconds(30)
 
 const FUNCTIONS = readFileSync(join(import.meta.dirname, 'changes-after-backup.sh'), 'utf8')
@@ -35,7 +36,7 @@ const FUNCTIONS = readFileSync(join(import.meta.dirname, 'changes-after-backup.s
 class CommandFailed extends Error {}
 
 /**
- * Runs Bash commands on the operator's host, with the functions of changes-after-backup.sh, and returns their output.
+ * Runs Bash on the operator's host with changes-after-backup.sh loaded, and returns the output.
  * @throws {CommandFailed} with the last line that was printed
  */
 export async function run(drill: Drill, commands = ''): Promise<string> {
@@ -50,7 +51,7 @@ export async function run(drill: Drill, commands = ''): Promise<string> {
   return output.trim()
 }
 
-/** What is wrong with it now; `undefined`: nothing. */
+/** Runs the check of a change. Returns the problem, or `undefined` if there is none. */
 export const find = (drill: Drill, { check }: Change): Promise<string | undefined> =>
   run(drill, check).then(
     () => undefined,
@@ -71,7 +72,7 @@ export const databaseLogins: Change = {
   survives: true,
 }
 
-/** They log in with AppRole, and get a short-lived token. */
+/** Applications that log in with AppRole, and get a short-lived token. */
 export const applications: Change = {
   what: 'tokens of applications',
   planted: '5 renewed',
@@ -194,10 +195,10 @@ export const CHANGES: readonly Change[] = [
   tenantAccess,
 ]
 
-/** Starts the log host. */
+/** The command that starts the audit log collector. */
 export const COLLECT_LOGS = 'rsyslogd -f ~/runbook/audit-collector.conf'
 
-/** From now on, the nodes send their audit logs to the operator's host. */
+/** Makes the nodes forward their audit logs to the operator's host. */
 export async function shipAuditLogs(drill: Drill): Promise<void> {
   await run(drill, COLLECT_LOGS)
   const content = await run(

@@ -1,13 +1,13 @@
 import { type Drill, hours, jobFails, minutes } from 'vault-drill'
 import { formatMs } from '../../harness/lib/time.ts'
 
-/** Time that is left for the commands of the procedure. They take seconds. */
+/** A generous allowance for the commands of the procedure, which take seconds. */
 const COMMANDS_MS = minutes(3)
 
 /**
- * Checks that the age of the newest backup at the alert, plus the time to repair the job, is less than
- * the RPO. A drill cannot wait for hours. So it backdates the last success, but only to the last age at
- * which an alert can still be in time. A rule with a higher threshold stays silent.
+ * Checks that the backup's age at the alert, plus the time to repair the job, is within the RPO.
+ * Instead of waiting for hours, it backdates the last success to the greatest age at which an alert
+ * is still in time. A rule with a higher threshold does not fire, and fails the check.
  */
 export async function repairDeadBackupJob(drill: Drill): Promise<void> {
   const rpoMs = limitOf(drill, 'rpo')
@@ -37,14 +37,14 @@ export async function repairDeadBackupJob(drill: Drill): Promise<void> {
   )
 }
 
-/** The tightest limit of a kind, in milliseconds. An informational one counts only where it is alone. */
+/** Returns the tightest limit of a kind in ms. Informational limits are only a fallback. */
 function limitOf({ objectives }: Drill, kind: 'rpo' | 'alert'): number {
   const all = objectives.flatMap((each) => (each.kind === kind ? each : []))
   const enforced = all.filter(({ isInformational }) => !isInformational)
   return Math.min(...(enforced.length > 0 ? enforced : all).map(({ withinMs }) => withinMs))
 }
 
-/** The time that is assumed for the manual steps of a procedure, in milliseconds. */
+/** Returns the time that is assumed for the manual steps of a procedure, in milliseconds. */
 function manualTimeOf(drill: Drill, procedure: string): number {
   const { steps } = drill.findProcedure(procedure)
   const untimed = steps.find((step) => step.blocks.length === 0 && step.minutes === undefined)

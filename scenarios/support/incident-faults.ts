@@ -61,11 +61,10 @@ export async function prepareOwnerChange(cluster: Cluster, fault: PlannedFault) 
   return startTools(cluster, fault)
 }
 
-/** Runs a script on each of these nodes. */
 export const runOn = (cluster: Cluster, nodes: readonly string[], script: string): Promise<void> =>
   each(nodes, async (node) => (await cluster.tools(node)).script(script))
 
-/** @throws {NotYet} unless the log of one of these nodes says that it may not open the file */
+/** @throws {NotYet} unless one of the nodes has logged "permission denied" for the file */
 export async function findDenial(cluster: Cluster, nodes: readonly string[], file: string) {
   const denial = `${file}: permission denied`
   for (const node of nodes) {

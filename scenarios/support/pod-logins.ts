@@ -5,7 +5,7 @@ const NAMESPACE = 'drill-app'
 const SECRET = 'secret/data/drill/app'
 const POLICIES = ['drill-clients']
 
-/** Three usual set-ups of the Kubernetes auth method. Each has a role and a ServiceAccount `name`. */
+/** Three common set-ups of Kubernetes auth. `name` is both the role and the ServiceAccount. */
 const WAYS = [
   { name: 'local', mount: 'kubernetes', has: 'only the host', policies: POLICIES },
   { name: 'pinned', mount: 'pinned', has: 'a reviewer JWT and a CA', policies: POLICIES },
@@ -27,7 +27,7 @@ export async function setUpLogins(drill: Drill): Promise<void> {
   await deployApplications(drill)
   await post(SECRET, { data: { password: 'drill' } })
   const { token, ca } = await drill.cluster.need('workloads').reviewer()
-  await root.call('DELETE', 'sys/auth/pinned') // of an earlier scenario
+  await root.call('DELETE', 'sys/auth/pinned') // an earlier scenario may have left it
   await post('sys/auth/pinned', { type: 'kubernetes' })
   await post('auth/pinned/config', {
     kubernetes_host: 'https://kubernetes.default.svc',

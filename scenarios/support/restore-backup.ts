@@ -23,7 +23,7 @@ import { resolveImages } from '../../harness/sandbox/images/images.ts'
 export const checkRestore = (drill: Drill): Promise<void> =>
   inNewFolder(async (folder) => {
     const found = await findNewest(drill.cluster, folder)
-    // It is encrypted, and the postcondition has said so.
+    // An encrypted backup cannot be restored here. The postcondition has already reported that.
     if (found === undefined) return
     const title = 'an isolated server restores the backup, and reads all its secrets'
     await drill.check({ id: 'backup-restores', title }, 'yes', () =>
@@ -67,7 +67,7 @@ async function restoreAndRead(
   }
 }
 
-/** The `seal` block with which this host reaches the cluster's seal. @param folder for its files */
+/** Builds a `seal` block that works from this host. A CA file is written to `folder`. */
 async function sealOf(cluster: Drill['cluster'], folder: string): Promise<object> {
   const { transit, awsUrl: endpoint } = cluster.data
   if (transit === undefined) {

@@ -11,14 +11,14 @@ import {
 } from 'vault-drill'
 import { deployApplications, findBrokenLogins, setUpLogins } from './pod-logins.ts'
 
-/** The installation is lost with its data. It is restored, and then pods have to log in again. */
+/** Defines a scenario that loses the whole installation, restores it, and checks pod logins. */
 export const totalLoss = (title: string, fault: Fault): Scenario =>
   scenario(title, {
     keywords: ['snapshot-restore', 'disaster recovery', 'kubernetes auth'],
     suites: ['nightly'],
     needs: ['workloads'],
     procedures: { backup: {}, 'restore-cluster': {}, 'repair-logins': {} },
-    // The RTO is that of clients with a token. Pods are served when the last procedure has ended.
+    // The RTO covers clients that have a token. The repair time covers pods, which must log in.
     objectives: [rto(), rpo(), repairTime(), noEmptyVault()],
     deadlineMs: minutes(10),
     async before(drill) {
@@ -30,7 +30,7 @@ export const totalLoss = (title: string, fault: Fault): Scenario =>
     async repair(drill) {
       await deployApplications(drill)
       await drill.runProcedure('restore-cluster')
-      // Pods do not wait for the next procedure. Their logins create new aliases.
+      // Real pods would log in before repair-logins runs, and so create new entity aliases.
       const broken = await findBrokenLogins(drill)
       drill.note(`logins that fail after the restore: ${broken.join('; ') || 'none'}`)
       await drill.runProcedure('repair-logins')

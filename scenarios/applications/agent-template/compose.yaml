@@ -5,5 +5,5 @@ services:
     working_dir: /app
     volumes: [".:/app"]
     healthcheck:
-      # The file stays during an outage, so the check asks how old its value is.
+      # The file still exists during an outage, so check the age of its value.
       test: test $$(($$(date +%s) - $$(cat now))) -lt 10

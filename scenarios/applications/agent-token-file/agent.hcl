@@ -1,4 +1,4 @@
-# It notices a lost token only at the next renewal: after about 44 min of a TTL of 1 h.
+# This agent notices a lost token only at the next renewal: after about 44 min with a 1 h TTL.
 auto_auth {
   method "approle" {
     max_backoff = "5s" # by default, the wait between logins grows to 5 min

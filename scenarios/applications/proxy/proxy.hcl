@@ -1,4 +1,4 @@
-# Since Vault 1.17, it logs in again when a request gets a 403.
+# Since Vault 1.17, the proxy logs in again when a request gets a 403.
 auto_auth {
   method "approle" {
     max_backoff = "5s" # by default, the wait between logins grows to 5 min
