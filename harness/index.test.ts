@@ -137,7 +137,7 @@ function readExports(): readonly Export[] {
 
 /** The calls in the examples of the fault functions. Each is evaluated, so a wrong example throws. */
 const FAULT_CALLS = EXPORTS.filter(
-  ({ name, file }) => file.startsWith('./faults/') && name in api && name !== 'aim',
+  ({ name, file }) => file.startsWith('./drill/faults/') && name in api && name !== 'aim',
 ).flatMap(({ name, examples }) => {
   const [call] = new RegExp(`\\b${name}\\((?:[^()]|\\([^()]*\\))*\\)`).exec(examples.join()) ?? []
   if (call === undefined) return []
