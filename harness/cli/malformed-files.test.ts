@@ -80,7 +80,7 @@ test.each(['name: [', 'name: { toString: 1 }', 'name: *a'])('the Chart.yaml %j',
   const chart = dirname(fileWith('Chart.yaml', text))
   expect(
     await refusalOf('--on', 'kubernetes', ...project({ targets: { kubernetes: { chart } } })),
-  ).toContain(`${chart} is no folder with the official chart`)
+  ).toContain(`${chart} does not contain the official chart`)
 })
 
 test('a policy that is a folder', async () => {

@@ -7,7 +7,7 @@ import { ensureTool } from '../../lib/packages/packages.ts'
 import { minutes, seconds } from '../../lib/time.ts'
 import { until } from '../../lib/until.ts'
 
-/** New versions are a part of `docker`, old ones a program of their own. */
+/** Compose v2 is a plugin of `docker`, and v1 is the separate program `docker-compose`. */
 const hasPlugin = spawnSync('docker', ['compose', 'version']).status === 0
 const compose = hasPlugin ? ['docker', 'compose'] : ['docker-compose']
 

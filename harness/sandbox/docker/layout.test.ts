@@ -35,7 +35,7 @@ test.each<[string, SiteNames, Record<string, string>]>([
   ['with a public name of two labels', APEX, environment(APEX)],
 ])('runbook/lib.sh has the names of the cluster %s', (_, names, env) => {
   const lib = readFileSync(join(import.meta.dirname, '../../../runbook/lib.sh'), 'utf8')
-  // The rest creates folders.
+  // Run only the settings at the top of the script. The rest would create folders.
   const [settings] = lib.split('set -o pipefail')
   const script = `${settings}
     . ${join(import.meta.dirname, '../../../runbook/lib/systemd.sh')}

@@ -30,9 +30,9 @@ beforeEach(async () => {
   told = []
 })
 
-/** Another client of the same engine, as a colleague's `docker` is. */
+/** The same container through a second client, whose requests count as external. */
 const others = new Container(new Dockerode(), node.name)
-/** As the kernel does when there is no memory left. */
+/** Kills the process without Docker, as the OOM killer does. */
 const killByKernel = async () => process.kill((await node.state())?.pid ?? 0, 'SIGKILL')
 
 const untilTold = (act: string): Promise<void> =>

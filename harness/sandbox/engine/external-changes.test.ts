@@ -42,7 +42,7 @@ test.for<[string, readonly string[], readonly string[]]>([
   )
 })
 
-/** What is reported for these events. The last one is a pause. */
+/** Returns the changes that are reported for these events. The last event must be a pause. */
 async function watchUntilPause(events: readonly string[], Networks = {}) {
   const server = createServer(({ url = '' }, response) => {
     if (url.startsWith('/events')) response.write(events.join(''))

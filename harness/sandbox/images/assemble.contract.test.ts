@@ -6,7 +6,7 @@ import { text } from 'node:stream/consumers'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { connectEngine, type Engine } from '../engine/engine.ts'
 
-/** A copy of this checkout with a Toxiproxy of a version that no host has an image of. */
+/** A copy of this checkout that pins a Toxiproxy version for which no image is cached. */
 const copy = mkdtempSync(join(tmpdir(), 'assembly-'))
 const VERSION = '0.0.1-test'
 let engine: Engine

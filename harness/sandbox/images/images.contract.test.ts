@@ -103,7 +103,7 @@ test('a user who is not root gets an image that is built on the public Debian', 
     cpSync(join(root, part), join(copy, part), { recursive: true })
   }
   symlinkSync(join(root, 'node_modules'), join(copy, 'node_modules'))
-  // So that no image of this host fits.
+  // Change the recipes, so that no cached image matches.
   for (const name of ['debian', 'base']) {
     appendFileSync(join(copy, 'compose', name, 'Dockerfile'), `\n# ${folder}\n`)
   }
@@ -126,7 +126,7 @@ test('a user who is not root gets an image that is built on the public Debian', 
   expect(stderr).not.toContain('debian: assembling')
 })
 
-/** Unpacked, not installed: an installed one would start by itself. */
+/** Only unpacks the registry's package, because installing it would start the service. */
 async function installRegistry(): Promise<string> {
   const here = { cwd: folder, withinMs: minutes(2) }
   await runProgram('apt-get', ['download', 'docker-registry'], here)

@@ -1,6 +1,6 @@
 import { type Endpoint, HttpClient, type HttpResponse } from '../../lib/http.ts'
 
-/** What a kubeconfig says: where the API server is, and who calls it. */
+/** The API server's endpoint, and a bearer token for it. */
 export type Access = { readonly endpoint: Endpoint; readonly token: string }
 
 type Method = 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE'
@@ -10,7 +10,7 @@ export class KubernetesApi {
   readonly #access: () => Promise<Access>
   #connection: Promise<{ readonly http: HttpClient; readonly token: string }> | undefined
 
-  /** @param access is asked again after a failure: a rebuilt Kubernetes has another CA and token */
+  /** @param access called again after a failure, as a rebuilt cluster has a new CA and token */
   constructor(access: () => Promise<Access>) {
     this.#access = access
   }
@@ -23,7 +23,7 @@ export class KubernetesApi {
     return this.call('GET', path)
   }
 
-  /** The items of a collection, such as `/api/v1/nodes`. A missing namespace has none. */
+  /** Lists a collection, such as `/api/v1/nodes`. Returns `[]` if its namespace does not exist. */
   async list<T>(path: string): Promise<readonly T[]> {
     return (await this.get<{ readonly items: readonly T[] }>(path))?.items ?? []
   }
@@ -38,7 +38,7 @@ export class KubernetesApi {
     return text === undefined ? undefined : JSON.parse(text)
   }
 
-  /** As {@link call}, for a response that is not JSON, such as a log. */
+  /** Like {@link call}, but returns the response as text, for example a log. */
   async text(path: string, method: Method = 'GET', body?: unknown): Promise<string | undefined> {
     const response = await this.#send(method, path, body)
     if (response.status === 404) return undefined
@@ -47,7 +47,7 @@ export class KubernetesApi {
     throw new Error(`Kubernetes returned ${response.status} for ${method} ${path}: ${why}`)
   }
 
-  /** Closes its connections. The next call asks for the access again. */
+  /** Closes the connections. The next call reloads the endpoint and the token. */
   disconnect(): void {
     this.#connection?.then(({ http }) => http.close()).catch(() => {})
     this.#connection = undefined

@@ -9,11 +9,11 @@ type Seen = {
   readonly leadsTo: readonly string[]
   /** The Service includes pods that are not ready. */
   readonly publishesNotReady: boolean
-  /** The readiness probe comes over the network. By default it is a command inside the pod. */
+  /** Whether the readiness probe uses HTTP. The default probe runs a command inside the pod. */
   readonly hasHttpProbe: boolean
 }
 
-/** Why clients do not reach the leader, and what to change. `undefined`: no known cause. */
+/** Explains why clients cannot reach the leader and what to change, if the cause is a known one. */
 export function explainOutage(seen: Seen): string | undefined {
   const { healths, waiting, service, leadsTo, publishesNotReady, hasHttpProbe } = seen
   if (waiting.length > 1) {

@@ -13,14 +13,14 @@ import { KUBERNETES } from './target.ts'
 
 export type KubernetesClusterData = ClusterData & {
   readonly namespace: string
-  /** Where this host reaches each node, and the Service of the clients as `balancer`. */
+  /** The endpoint of each node, and of the clients' Service as `balancer`. */
   readonly endpoints: Readonly<Record<string, Endpoint>>
 }
 
 /**
  * Vault in a namespace of any Kubernetes, seen through the API server. A node is a pod of the
  * StatefulSet, and clients use the Service `vault-active`. Pods and namespace may be missing at any
- * time. What needs the machines is in `local/`.
+ * time. Operations that need access to the worker hosts are in `local/`.
  */
 export abstract class KubernetesCluster extends Cluster {
   readonly target = KUBERNETES
@@ -30,7 +30,7 @@ export abstract class KubernetesCluster extends Cluster {
   readonly namespace: string
   readonly secrets: Secret[]
   override readonly restartsServers = true
-  /** As they were when the run began. */
+  /** The pods at the start of the run. */
   #podsBefore: readonly (Pod | undefined)[] = []
 
   constructor(data: KubernetesClusterData) {
@@ -47,12 +47,12 @@ export abstract class KubernetesCluster extends Cluster {
   /** The API path of objects in Vault's namespace, such as `pods/vault-0`. */
   pathOf = (path: string): string => `/api/v1/namespaces/${this.namespace}/${path}`
 
-  /** An object of Vault's namespace, such as `pods/vault-0`; `undefined` while there is none. */
+  /** Gets an object in Vault's namespace, such as `pods/vault-0`, if it exists. */
   get<T>(path: string): Promise<T | undefined> {
     return this.kubernetes.get<T>(this.pathOf(path))
   }
 
-  /** Deletes such an object without a grace period, if it exists. It does not wait for finalizers. */
+  /** Deletes an object in Vault's namespace, without a grace period or waiting for finalizers. */
   async forceDelete(path: string): Promise<void> {
     await this.kubernetes.call('DELETE', this.pathOf(`${path}?gracePeriodSeconds=0`))
   }
@@ -63,40 +63,40 @@ export abstract class KubernetesCluster extends Cluster {
     return endpoint
   }
 
-  /** A node's pod. While its host is off, the status is stale. */
+  /** Gets a node's pod. The pod's status is stale while its host is off. */
   pod(node: string): Promise<Pod | undefined> {
     return this.get(`pods/${node}`)
   }
 
   #pods = () => Promise.all(this.nodes.map((node) => this.pod(node)))
 
-  /** The host on which a node was last scheduled. */
+  /** Returns the worker host of a node's pod. @throws if the pod is not scheduled */
   async workerOf(node: string): Promise<string> {
     const worker = (await this.pod(node))?.spec.nodeName
     if (worker === undefined) throw new Error(`${node} is not scheduled on a host`)
     return worker
   }
 
-  /** The kubelet restarts a server that has exited, on the same host and within seconds. */
+  /** Returns a handle for a node's server. The kubelet restarts an exited server within seconds. */
   server = (node: string): Server => ({
-    state: () => this.#stateOf(node),
+    state: () => this.#readState(node),
     kill: async (signal) => {
       this.touched.add(node)
       await this.signal(node, signal)
     },
-    // The kubelet does it, but after several crashes it waits for minutes. With a new pod it does not.
+    // The kubelet starts the server, but CrashLoopBackOff can last minutes. A new pod resets it.
     start: async () => {
       const [status] = (await this.pod(node))?.status.containerStatuses ?? []
       if (status?.state.waiting?.reason === 'CrashLoopBackOff') await this.#deletePod(node)
     },
     restart: () => this.#deletePod(node),
     logs: async (tail) => {
-      const log = await this.#logOf(node, tail === undefined ? '' : `tailLines=${tail}`)
-      return log || this.#lastWarningOf(node)
+      const log = await this.#readLog(node, tail === undefined ? '' : `tailLines=${tail}`)
+      return log || this.#findLastWarning(node)
     },
   })
 
-  async #stateOf(node: string): ReturnType<Server['state']> {
+  async #readState(node: string): ReturnType<Server['state']> {
     const pod = await this.pod(node)
     const machine = pod?.spec.nodeName
     if (machine === undefined) return undefined
@@ -111,7 +111,7 @@ export abstract class KubernetesCluster extends Cluster {
     return { running: isRunning, exitCode, startedAt }
   }
 
-  /** Returns when the pod is gone. The StatefulSet then creates another. */
+  /** Deletes a pod and waits until it is gone. The StatefulSet then creates a new one. */
   async #deletePod(node: string): Promise<void> {
     this.touched.add(node)
     const old = await this.kubernetes.call<Pod>('DELETE', this.pathOf(`pods/${node}`))
@@ -123,14 +123,14 @@ export abstract class KubernetesCluster extends Cluster {
     await until(`the pod ${node} is deleted`, isGone, { withinMs: 60_000, everyMs: 100 })
   }
 
-  /** Empty where there is no such log: no pod, no container, or a machine that is off. */
-  async #logOf(node: string, query: string): Promise<string> {
+  /** Reads a pod's log. Returns '' if the pod or container is missing, or its host is off. */
+  async #readLog(node: string, query: string): Promise<string> {
     const log = this.kubernetes.text(this.pathOf(`pods/${node}/log?${query}`))
     return (await log.catch(() => undefined)) ?? ''
   }
 
-  /** Why a pod does not start. It has no log then. */
-  async #lastWarningOf(node: string): Promise<string> {
+  /** Returns a pod's last warning event, which explains why a pod without a log does not start. */
+  async #findLastWarning(node: string): Promise<string> {
     const events = await this.#events(`fieldSelector=type=Warning,involvedObject.name=${node}`)
     // "Error: ErrImagePull" says less than the warning before it.
     return events.findLast(({ message }) => !/^Error: \w+$/.test(message))?.message ?? ''
@@ -176,7 +176,7 @@ export abstract class KubernetesCluster extends Cluster {
   async logs(): Promise<Readonly<Record<string, string>>> {
     const orWhy = (log: Promise<string>) => log.catch((error) => `no log: ${messageOf(error)}\n`)
     const all = this.nodes.map(async (node) => {
-      const logs = [this.#logOf(node, 'previous=true'), orWhy(this.server(node).logs())]
+      const logs = [this.#readLog(node, 'previous=true'), orWhy(this.server(node).logs())]
       return [node, (await Promise.all(logs)).join('')] as const
     })
     const kubernetes = orWhy(this.#events().then((events) => events.map(lineOf).sort().join('')))
@@ -209,7 +209,7 @@ export abstract class KubernetesCluster extends Cluster {
     return () => {}
   }
 
-  /** A server killed externally, or for lack of memory, says nothing about Vault. */
+  /** Also records a doubt for each server that was evicted, OOM-killed or killed externally. */
   override async findLeftovers(): Promise<readonly EventBody[]> {
     const [pods, items] = await Promise.all([this.#pods(), this.#events()])
     const killed = this.nodes.filter((_, i) =>

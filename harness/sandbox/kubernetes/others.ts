@@ -36,7 +36,7 @@ export type PodEvent = {
 
 type Seen = {
   readonly before: readonly (Pod | undefined)[]
-  /** The same pods in the same order. */
+  /** The pods at the end of the run, in the order of `before`. */
   readonly after: readonly (Pod | undefined)[]
   readonly events: readonly PodEvent[]
   /** Nodes that the run has broken or restarted. */
@@ -44,8 +44,8 @@ type Seen = {
 }
 
 /**
- * Finds external changes to pods, such as "killed vault-2". In doubt it reports nothing: a server
- * that exited by itself counts against the server.
+ * Finds external changes to pods, such as "killed vault-2". Reports only clear cases, so that a
+ * server's own crash is never excused as interference.
  */
 export function actsOfOthers({ before, after, events, touched }: Seen): readonly string[] {
   // With some values two pods share a host, and a host failure kills both.
@@ -55,7 +55,7 @@ export function actsOfOthers({ before, after, events, touched }: Seen): readonly
   return before.flatMap((pod, i) => {
     if (pod === undefined || workers.includes(pod.spec.nodeName)) return []
     const { name, uid } = pod.metadata
-    // Deleting a pod takes an exec in a container, which Docker reports.
+    // Skip replaced pods: an external deletion needs `docker exec`, which is detected separately.
     if (after[i]?.metadata.uid !== uid) return []
     const wasEnded = events.some(
       ({ reason, involvedObject }) => reason === 'Killing' && involvedObject.name === name,
@@ -63,7 +63,7 @@ export function actsOfOthers({ before, after, events, touched }: Seen): readonly
     const [first] = pod.status.containerStatuses ?? []
     const [now] = after[i]?.status.containerStatuses ?? []
     const { exitCode, reason } = now?.lastState?.terminated ?? {}
-    // A power failure has another reason. When the kubelet kills a server, there is an event.
+    // Excludes a power failure (a different `reason`) and a kill by the kubelet (a Killing event).
     const isKilled = exitCode === 137 && reason === 'Error' && !wasEnded
     return isKilled && now?.restartCount !== first?.restartCount ? [`killed ${name}`] : []
   })

@@ -16,7 +16,7 @@ import { adaptValues, builtInValues, isAddress } from './values.ts'
 export function readValues({ values, chart }: ServerFiles, product: string | undefined): Servers {
   if (/^https?:\/\/[^/]*@/.test(chart ?? '')) {
     throw new WrongInput(
-      'the address in targets.kubernetes.chart has a password, and each run would keep it; name a folder: helm pull --untar',
+      'the address in targets.kubernetes.chart has a password, which each run would record. Download the chart with "helm pull --untar", and name its folder instead',
     )
   }
   if (chart !== undefined && !isAddress(chart)) checkChart(chart, product)
@@ -42,7 +42,7 @@ const BUILT_IN_TIMING =
   'a new leader takes about 3 s here. With the usual performance_multiplier of 5, it takes 13 s; to test yours, set targets.kubernetes.values'
 
 /**
- * All names follow from the names of the chart and of the product.
+ * Checks the chart's name, from which the names of pods and Services are derived.
  * @throws {WrongInput} unless the folder has the official chart of this product
  */
 function checkChart(folder: string, product: string | undefined): void {
@@ -52,7 +52,7 @@ function checkChart(folder: string, product: string | undefined): void {
     : undefined
   if (!Object.keys(products).some((each) => each === name)) {
     throw new WrongInput(
-      `${folder} is no folder with the official chart of Vault or OpenBao. This makes one: helm pull hashicorp/vault --untar`,
+      `${folder} does not contain the official chart of Vault or OpenBao. To download it: helm pull hashicorp/vault --untar`,
     )
   }
   if (name !== product) {
@@ -60,7 +60,7 @@ function checkChart(folder: string, product: string | undefined): void {
   }
 }
 
-/** @throws {WrongInput} unless the repository of a chart responds, and has one for each product */
+/** @throws {WrongInput} unless the chart repository responds, and has a chart for each product */
 export async function checkRepository(
   { chart: address }: ServerFiles,
   wanted: readonly { readonly product: Product }[],

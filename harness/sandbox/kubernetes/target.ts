@@ -35,7 +35,7 @@ export const KUBERNETES: SandboxTarget = {
   checkOnline: checkRepository,
   completesConfig: true,
   sandboxOf: podSandboxOf,
-  // The Helm values decide about paths and IDs.
+  // Paths and node IDs come from the Helm values, not from the site settings.
   namesOf: (site) => ({ ...site, paths: DEFAULT_PATHS, nodeIds: [], service: OFFICIAL_SERVICE }),
   nodesOf,
   lacks({ nodes = 3, settings, secondAudit }) {
@@ -50,7 +50,7 @@ export const KUBERNETES: SandboxTarget = {
   },
   images: ['kubernetes'],
   cores: 2,
-  // The disasters, and one scenario for each capability: about 20 min on two cores.
+  // The disaster scenarios, and one scenario for each capability: about 20 min on two cores.
   nightly: [
     'leader-crash',
     'pod-deleted',

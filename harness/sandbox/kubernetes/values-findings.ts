@@ -3,8 +3,8 @@ import type { Finding } from '../../project/init.ts'
 import { isStandalone, readValues } from './values.ts'
 
 /**
- * What Helm values say about the cluster: product, version, size, public address and KMS key.
- * The values are not validated. Of two findings with the same key, the first is the more reliable.
+ * Infers project settings from Helm values: product, version, size, public address and KMS key.
+ * They are not validated. If a key occurs twice, the first result is the more reliable.
  * @throws {WrongInput} for a text that is not YAML
  */
 export function findingsInValues(text: string): readonly Finding[] {

@@ -39,7 +39,7 @@ server:
 const REGISTRATION = 'service_registration "kubernetes" {}'
 const LISTENER = 'listener "tcp" { address = ":8200" tls_disable = 1 }'
 const adapt = (text: string) => adaptValues(text, 'values.yaml')
-/** The paths that are replaced or left out, of those that the user has. */
+/** Lists the paths of the user's values that are replaced or left out. */
 const listedFor = (text: string) =>
   adapt(text).replacements.flatMap(({ setting, written }) => (written ? setting : []))
 const withConfig = (config: unknown, server = {}, raft = {}) =>

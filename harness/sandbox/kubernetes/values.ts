@@ -17,8 +17,8 @@ import { plainValueOf } from '../../lib/yaml.ts'
 import type { KubernetesOptions, Replacement, UserConfig } from '../../verdict/record/plan.ts'
 
 /**
- * The values that decide how Vault behaves in Kubernetes. They are stored in each run's plan, so
- * none may be a secret. The built-in chart supports them all.
+ * The user's values that the sandbox keeps, because they decide how Vault behaves. Each run's plan
+ * stores them, so none may be a secret. The built-in chart supports them all.
  */
 export const KEPT = [
   'global.tlsDisable',
@@ -71,7 +71,7 @@ const STANDALONE_CONFIG = 'server.standalone.config'
 export const REPLICAS = 'server.ha.replicas'
 export const TAG = 'server.image.tag'
 
-/** Values that `installVault` sets, and what they hold. */
+/** Values that `installVault` sets, with the placeholders that reports show for them. */
 const SET_AT_INSTALL: Readonly<Record<string, string>> = {
   'server.extraEnvironmentVars': '<KMS endpoint and credentials; with TLS, the CA file>',
   'server.service.activeNodePort': '<port of the clients>',
@@ -79,19 +79,19 @@ const SET_AT_INSTALL: Readonly<Record<string, string>> = {
   'server.volumes': '<certificates, KMS plugin>',
 }
 
-/** Whatever the user or a procedure has there. */
+/** Values that the sandbox overrides, whatever the user or a procedure sets. */
 export const ALWAYS_REPLACED = [...ADDED, CONFIG, ...Object.keys(SET_AT_INSTALL)]
 
-/** The sandbox sets these at first. A procedure may then choose other values. */
+/** Values that the sandbox sets at installation, and that a procedure may change later. */
 const INITIAL = [TAG, REPLICAS, 'server.service.targetPort']
 
 /** Dev, standalone and non-Raft settings: the chart ignores them in Raft mode. */
 const UNUSED = ['server.dev', 'server.ha.config', 'server.standalone']
 
-/** The sandbox runs a standalone server as the only replica of these, for the Service of the leader. */
+/** Values that turn a standalone server into a one-node HA cluster, which has an active Service. */
 const FOR_STANDALONE = ['server.ha.enabled', 'server.ha.raft.enabled', REPLICAS]
 
-/** What must be enabled, with the chart's defaults. */
+/** Values that must be true, each with its default in the chart. */
 const NEEDED = {
   'server.dataStorage.enabled': true,
   'server.ha.enabled': false,
@@ -99,10 +99,10 @@ const NEEDED = {
 }
 
 const REGISTRATION = 'service_registration "kubernetes"'
-/** Helm merges several files, and what `--set` adds. Argo CD leaves no release that Helm knows. */
+/** The hint for collecting all values in one file. Argo CD creates no Helm release to query. */
 const HELM_GOT =
   'helm get values vault -n vault > all.yaml (with Argo CD: your files in one, with a line --- between them)'
-/** That of the official charts, for values without one. */
+/** The default server configuration of the official charts. */
 const DEFAULT_CONFIG = `ui = true
 listener "tcp" {
   tls_disable     = 1
@@ -112,10 +112,10 @@ listener "tcp" {
 storage "raft" { path = "/vault/data" }
 ${REGISTRATION} {}`
 
-/** Helm reads YAML 1.1, where `yes` is true. So a text "yes" has to keep its quotes. */
+/** Helm reads YAML 1.1, where `yes` is true, so the string "yes" must keep its quotes. */
 const AS_HELM = { version: '1.1' } as const
 const FOR_HELM = { compat: 'yaml-1.1' }
-/** Rules about nodes and pods of the user's cluster. Here they would leave all pods pending. */
+/** Scheduling rules that refer to the user's cluster, and would leave all sandbox pods pending. */
 const FOREIGN = {
   'server.affinity': /^(nodeAffinity|podAffinity):/,
   'server.topologySpreadConstraints':
@@ -160,7 +160,7 @@ const Values = z.object({
 export const isAddress = (chart = ''): boolean => /^https?:\/\//.test(chart)
 
 /**
- * The values of the Vault chart in a YAML text, which may have several documents.
+ * Parses the values of the Vault chart from YAML, which may have several documents.
  * @throws {WrongInput} for invalid YAML, and for a value of the wrong type
  */
 export function readValues(text: string): Yaml {
@@ -186,17 +186,17 @@ function sandboxValues(): Document {
   return values
 }
 
-/** Without aliases: their anchor may be in a part that is left out. */
+/** Sets a value without YAML aliases, because their anchor could be in a part that is left out. */
 const setValue = (values: Document, path: string, value: unknown): void =>
   values.setIn(path.split('.'), values.createNode(value, { aliasDuplicateObjects: false }))
 
 /**
  * Adapts chart values to the sandbox's Kubernetes.
  * @param text YAML, as `helm install --values` reads it
- * @param file its name in messages
- * @returns also the servers' configuration, their number here, and each difference from the values
+ * @param file the file name for messages
+ * @returns the adapted values, the server configuration, the node count, and each change made
  * @throws {WrongInput} for invalid YAML, for a Vault without integrated storage, and for HA without
- *   service registration
+ * service registration
  */
 export function adaptValues(
   text: string,
@@ -227,7 +227,7 @@ export function adaptValues(
   const written = INITIAL.filter((path) => get(path)).map((path) => [path, String(get(path))])
   const hcl = get(isAlone ? STANDALONE_CONFIG : CONFIG)
   if (typeof hcl === 'string') written.push([CONFIG, digestOf(hcl)])
-  // Only a standalone server can lack it.
+  // Only a standalone server can lack service registration here. HA without it was rejected above.
   const added = isRegistered(config) ? [] : [block('service_registration', ['kubernetes'], [])]
   const additions = added.map(
     ({ name }): Difference => ({ setting: name, used: `${REGISTRATION} {}`, reason: 'sandbox' }),
@@ -240,7 +240,7 @@ export function adaptValues(
   }
 }
 
-/** The chart's mode without HA. Its default configuration has file storage, so only one that is written counts. */
+/** Whether the values configure a standalone server. The default (file storage) does not count. */
 export const isStandalone = ({ server }: Yaml): boolean =>
   String(server?.ha?.enabled) !== 'true' &&
   String(server?.standalone?.enabled) !== 'false' &&
@@ -253,7 +253,6 @@ const nodesIn = (user: Yaml): 1 | 3 =>
 const isRegistered = (config: UserConfig): boolean =>
   settingsAt(config, 'service_registration').some(({ labels }) => labels[0] === 'kubernetes')
 
-/** SHA-256, in hex. */
 export const digestOf = (text: string): string => createHash('sha256').update(text).digest('hex')
 
 /** The user's value at a path, such as `server.ha.enabled`. */
@@ -280,12 +279,12 @@ function checkNeeded(get: Get, isAlone: boolean): void {
   for (const [path, usual] of Object.entries(NEEDED)) {
     if (String(get(path) ?? usual) === 'true' || (isAlone && FOR_STANDALONE.includes(path)))
       continue
-    const wayOut =
+    const hint =
       get(path) === false
         ? 'To test your other values, set it to true in a copy of the file'
         : `If your cluster has that, put all values of the release into the file that targets.kubernetes.values names: ${HELM_GOT}`
     throw new WrongInput(
-      `${path} is not true: the drill needs integrated storage on disks, in server.ha.raft or in ${STANDALONE_CONFIG}. ${wayOut}`,
+      `${path} is not true: the drill needs integrated storage on disks, in server.ha.raft or in ${STANDALONE_CONFIG}. ${hint}`,
     )
   }
 }
@@ -311,18 +310,18 @@ function replacedBySandbox(get: Get, nodes: number, isAlone: boolean): readonly 
   return [...fixed, difference(TAG, 'sandbox', tag, '<the release of the run>'), ...atInstall]
 }
 
-/** Settings that only the user's cluster can serve, or that the chart does not read. */
+/** Lists the settings that are dropped: they need the user's cluster, or the chart ignores them. */
 function leftOutOf(user: Yaml, get: Get): readonly Difference[] {
   const handled = [...KEPT, ...UNUSED, ...ALWAYS_REPLACED, TAG, ...Object.keys(SANDBOX_VALUES)]
   const foreign = settingsIn(user)
     .filter((path) => !handled.includes(path))
     .map((path) => difference(path, 'outside-service', HIDDEN))
-  // A frequent mistake. No chart warns of it.
+  // Raft settings in server.ha.config are a frequent mistake, which the charts silently ignore.
   const isMisplaced = !get(CONFIG) && /^\s*storage +"raft"/m.test(get('server.ha.config'))
   return isMisplaced ? [...foreign, difference('server.ha.config', 'unread', HIDDEN)] : foreign
 }
 
-/** Copies `KEPT` into `values`. Without its script, a probe would put each server into a crash loop. */
+/** Copies `KEPT` into `values`, except settings that need a user's volume, such as a probe script. */
 function copyKept(get: Get, values: Document): readonly Difference[] {
   const folders = foldersOf(get('server'))
   const leftOut: Difference[] = []
@@ -335,7 +334,7 @@ function copyKept(get: Get, values: Document): readonly Difference[] {
   return leftOut
 }
 
-/** Removes from `values` what fits only the user's number of replicas, or their port. */
+/** Removes the settings from `values` that depend on the user's replica count or listener port. */
 function removeMisfits(
   get: Get,
   values: Document,
@@ -345,16 +344,16 @@ function removeMisfits(
   // A disruption budget for five replicas would allow evicting two of three.
   const budget = 'server.ha.disruptionBudget.maxUnavailable'
   const isForOthers = Number(get(REPLICAS) ?? 3) !== nodes && (get(budget) ?? '') !== ''
-  // The client listener has the port 8200 here. With a probe of another port, no pod would be ready.
+  // The sandbox listens on port 8200. A probe of the user's own port would never succeed.
   const [{ port: clientPort } = { port: 8200 }] = listenersOf(config)
   const ports = ['server.readinessProbe.port', 'server.livenessProbe.port'].filter(
     (port) => clientPort !== 8200 && String(get(port)) === String(clientPort),
   )
-  const misfits = (isForOthers ? [budget, ...ports] : ports).filter((path) =>
+  const unsuitable = (isForOthers ? [budget, ...ports] : ports).filter((path) =>
     values.hasIn(path.split('.')),
   )
-  for (const path of misfits) values.deleteIn(path.split('.'))
-  return misfits.map((path) => difference(path, 'sandbox', show(get(path))))
+  for (const path of unsuitable) values.deleteIn(path.split('.'))
+  return unsuitable.map((path) => difference(path, 'sandbox', show(get(path))))
 }
 
 /** Writes the scheduling rules into `values`, without those in `FOREIGN`. */
@@ -374,14 +373,14 @@ function adaptScheduling(get: Get, values: Document): readonly Difference[] {
   return changed
 }
 
-/** In place of a value that may be a secret. */
+/** The placeholder for a value that may be a secret. */
 const HIDDEN = '…'
 
 const show = (value: unknown): string => (typeof value === 'string' ? value : JSON.stringify(value))
 
 /**
- * Scheduling rules as a Helm template. Here the release and chart are named after the product, so a
- * rule with another name would match no pod.
+ * Rewrites the name labels in scheduling rules to `{{ .Release.Name }}`. The sandbox names its
+ * release after the product, so a rule with the user's name would match no pod.
  */
 const withReleaseName = (rules: string): string =>
   rules
@@ -396,9 +395,9 @@ const withReleaseName = (rules: string): string =>
 type Yaml = ReturnType<Document['toJS']>
 
 /**
- * Finds the values of this chart: those with `server.ha` or `server.standalone`.
- * They may be a part of a larger chart, or
- * of an object for Flux or Argo CD, there also as a text. As in Helm, `global` of a larger chart wins.
+ * Finds the Vault chart's values: the object with `server.ha` or `server.standalone`. It may be
+ * nested in an umbrella chart's values, or in a Flux or Argo CD resource, even as a string. As in
+ * Helm, the parent chart's `global` takes precedence.
  */
 function findValues(place: Yaml, outer = {}): Yaml {
   const isText = typeof place === 'string' && /^ *server:/m.test(place)
@@ -411,14 +410,14 @@ function findValues(place: Yaml, outer = {}): Yaml {
     .find((found) => found !== undefined)
 }
 
-/** Helm merges the documents of a file like that. */
+/** Merges YAML documents as Helm does: maps recursively, and otherwise `b` wins. */
 function merge(a: Yaml, b: Yaml): Yaml {
   if (![a, b].every((each) => each instanceof Object && !Array.isArray(each))) return b
   const merged = Object.entries(b).map(([key, each]) => [key, merge(a[key], each)])
   return { ...a, ...Object.fromEntries(merged) }
 }
 
-/** A text with a line `server:` may also be the configuration of another program. */
+/** Parses embedded YAML. Ignores errors, because the text may configure some other program. */
 function readText(text: string): Yaml {
   try {
     return plainValueOf(parseDocument(text, { ...AS_HELM, logLevel: 'error' }), text)
@@ -428,8 +427,8 @@ function readText(text: string): Yaml {
 }
 
 /**
- * The servers' configuration in the values, with the line numbers of the file where it is a block of
- * text there. Helm templates become `{{}}`; most are in `retry_join`.
+ * Parses and checks the server configuration in the values. Line numbers refer to the values file
+ * if the configuration is a block scalar. Helm templates, mostly in `retry_join`, become `{{}}`.
  */
 function configIn(user: Yaml, text: string, file: string): UserConfig {
   const { server, global } = user
@@ -474,7 +473,7 @@ function configIn(user: Yaml, text: string, file: string): UserConfig {
   return withSealVariables(config, server)
 }
 
-/** How many lines of `text` are above `part`, which is indented there. */
+/** Returns the number of lines before `part` in `text`, ignoring indentation. */
 function offsetOf(part: string, text: string): number | undefined {
   const linesOf = (each: string) => each.split('\n').map((line) => line.trim())
   const [wanted, lines] = [linesOf(part.trimEnd()), linesOf(text)]
@@ -482,7 +481,7 @@ function offsetOf(part: string, text: string): number | undefined {
   return at < 0 ? undefined : at
 }
 
-/** The sandbox replaces the pods' variables. So what they say about the seal goes into its block. */
+/** Copies seal settings from the pods' environment, which the sandbox replaces, into the stanza. */
 function withSealVariables(config: UserConfig, server: Yaml): UserConfig {
   const { VAULT_SEAL_TYPE, BAO_SEAL_TYPE, ...others } = server.extraEnvironmentVars || {}
   const type = VAULT_SEAL_TYPE ?? BAO_SEAL_TYPE
@@ -509,7 +508,7 @@ const foldersOf = ({ volumeMounts, extraVolumes }: Readonly<Record<string, Mount
   ...Object.values(extraVolumes ?? []).map(({ path = '/userconfig', name }) => `${path}/${name}`),
 ]
 
-/** The paths of all settings that do something, such as `server.ingress`. */
+/** Lists the paths of all enabled settings, such as `server.ingress`. */
 function settingsIn(value: unknown, path = ''): readonly string[] {
   if (isOff(value)) return []
   const start = path === '' ? '' : `${path}.`
@@ -520,7 +519,7 @@ function settingsIn(value: unknown, path = ''): readonly string[] {
   return Object.entries(value ?? {}).flatMap(([name, each]) => settingsIn(each, `${start}${name}`))
 }
 
-/** Values files often repeat all defaults of the chart. */
+/** Whether a value is empty or disabled, like the chart defaults that values files often repeat. */
 const isOff = (value: unknown): boolean =>
   ['', '-', false, null, undefined].includes(value as string) ||
   (typeof value === 'object' &&

@@ -1,4 +1,4 @@
-/** What Vault's namespace and its neighbors offer through the API server alone. */
+/** The `namespace` and `workloads` capabilities, which need only the API server. */
 
 import type { Capabilities } from '../../cluster/cluster.ts'
 import { Secret } from '../../lib/secret.ts'
@@ -51,14 +51,14 @@ export const workloadsOf = (cluster: KubernetesCluster): Capabilities['workloads
     await create(`/api/v1/namespaces/${namespace}/serviceaccounts`, name)
   },
   uidOf: async (account) => (await cluster.kubernetes.get<Named>(pathOf(account)))?.metadata.uid,
-  tokenOf: (account) => tokenOf(cluster, account),
+  tokenOf: (account) => issueToken(cluster, account),
   async reviewer() {
     type Pod = { readonly spec: { readonly serviceAccountName: string } }
     type Roots = { readonly data: { readonly 'ca.crt': string } }
     const pod = await cluster.get<Pod>(`pods/${cluster.nodes[0]}`)
     const roots = await cluster.get<Roots>('configmaps/kube-root-ca.crt')
     const account = { namespace: cluster.namespace, name: pod?.spec.serviceAccountName ?? '' }
-    return { token: await tokenOf(cluster, account), ca: roots?.data['ca.crt'] ?? '' }
+    return { token: await issueToken(cluster, account), ca: roots?.data['ca.crt'] ?? '' }
   },
 })
 
@@ -70,7 +70,7 @@ const pathOf = ({ namespace, name }: Account): string =>
 const batchPath = (namespace: string, path: string): string =>
   `/apis/batch/v1/namespaces/${namespace}/${path}`
 
-async function tokenOf(cluster: KubernetesCluster, account: Account): Promise<Secret> {
+async function issueToken(cluster: KubernetesCluster, account: Account): Promise<Secret> {
   type Issued = { readonly status: { readonly token: string } }
   const body = { spec: { expirationSeconds: 86_400 } }
   const issued = await cluster.kubernetes.call<Issued>('POST', `${pathOf(account)}/token`, body)

@@ -15,7 +15,7 @@ import { resolveImages } from '../../images/images.ts'
 import type { DockerCluster } from '../docker-cluster.ts'
 import { startCluster } from '../start.ts'
 
-/** What the stubs do on a real cluster of a site with its own names. The tests run in order. */
+/** Tests the stubs on a real cluster with custom site names. The tests depend on their order. */
 
 const names: SiteNames = {
   ...DEFAULT_NAMES,
@@ -64,7 +64,7 @@ async function runBlock(commands: string): Promise<string> {
 
 type Row = readonly [command: string, exitCode: number, output?: string | RegExp]
 
-/** Runs the commands one after the other on a host. A text has to be the whole output. */
+/** Runs the commands in order on a host. An expected string must equal the whole output. */
 async function expectOn(host: string, rows: readonly Row[]): Promise<void> {
   const lines = rows.map(([command]) => {
     const line = host === 'operator' ? command : `ssh -n ${host} ${quoted(command)}`

@@ -1,4 +1,4 @@
-# All that this chart reads, with the defaults of the official charts.
+# All values that this chart reads, with the defaults of the official charts.
 global:
   tlsDisable: true
 server:
@@ -15,7 +15,7 @@ server:
     raft: { config: "", enabled: false, setNodeId: false }
     replicas: 3
   image: { registry: quay.io, repository: "", tag: "", pullPolicy: IfNotPresent } # only OpenBao's chart has a registry
-  podManagementPolicy: OrderedReady # only OpenBao's chart has it; that of Vault starts all pods at once
+  podManagementPolicy: OrderedReady # only in OpenBao's chart; Vault's chart starts all pods at once
   preStop: [] # only Vault's chart has it
   preStopSleepSeconds: 5
   readinessProbe: &probe

@@ -1,6 +1,6 @@
 """Responds to every request with an AWS error: aws-error.py PORT STATUS TYPE PID_FILE.
 
-It returns as soon as it listens, and goes on in the background.
+The script forks into the background as soon as it listens.
 """
 
 import json

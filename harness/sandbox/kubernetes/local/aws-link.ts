@@ -9,8 +9,8 @@ import { networkOf } from './firewall.ts'
 import type { Installation } from './installation.ts'
 
 /**
- * Breaks the link to LocalStack with firewall rules. Those for a node are on its worker host, so they
- * affect its next pod too, and any other pod there.
+ * Builds the capability that breaks the link to LocalStack with firewall rules. A node's rules are
+ * on its worker host, so they affect every pod there, including the node's next one.
  */
 export const awsLinkOf = (cluster: Installation): Capabilities['awsLink'] => ({
   async prepare(host) {
@@ -23,7 +23,7 @@ export const awsLinkOf = (cluster: Installation): Capabilities['awsLink'] => ({
   },
   unblock: (host, _, id) => cleanUp(cluster, host, deleteRules('filter', id, host)),
   async failWith(hosts, error, id) {
-    // One after the other: two nodes may share a worker host.
+    // Sequentially, because two nodes may share a worker host.
     for (const host of hosts) await redirect(cluster, host, error, id)
   },
   async endFailure(hosts, id) {
@@ -41,7 +41,7 @@ const BLOCKS: Readonly<Record<Blockage, string>> = {
   reset: '--tcp-flags PSH PSH -j REJECT --reject-with tcp-reset',
 }
 
-/** Where the rules for a host are. */
+/** Returns the container that holds a host's firewall rules. */
 const machineOf = async (cluster: Installation, host: string): Promise<Shell> =>
   host === 'operator' ? cluster.operator() : cluster.kubernetes.host(await cluster.workerOf(host))
 
@@ -52,15 +52,15 @@ async function awsIpOf({ kubernetes, data }: Installation): Promise<string> {
 
 const tagOf = (id: number, host: string): string => `drill-${id}-${host}`
 
-/** Packets to LocalStack. The comment finds the rule again. */
+/** Builds an iptables match for packets to LocalStack, tagged so that `deleteRules` finds it. */
 const matchOf = async (cluster: Installation, id: number, host: string): Promise<string> =>
   `-m comment --comment ${tagOf(id, host)} -d ${await awsIpOf(cluster)} -p tcp --dport ${AWS_PORT}`
 
-/** One by one: to restore the whole table would undo a concurrent change by kube-proxy. */
+/** Deletes a fault's rules one by one, because iptables-restore would race with kube-proxy. */
 const deleteRules = (table: string, id: number, host: string): string =>
   `iptables-save -t ${table} | sed -n '/${tagOf(id, host)}\\b/s/^-A/-D/p' | xargs -rL1 iptables -w -t ${table}`
 
-/** Runs a script wherever there may be rules for a host. Its pod may have moved. */
+/** Runs a clean-up script for a host. For a node, runs it on all workers: the pod may have moved. */
 async function cleanUp(cluster: Installation, host: string, script: string): Promise<void> {
   const { kubernetes } = cluster
   const machines = (host === 'operator' ? [host] : kubernetes.workers).map(kubernetes.host)
@@ -72,7 +72,7 @@ async function cleanUp(cluster: Installation, host: string, script: string): Pro
 
 const pidFileOf = (id: number): string => `/run/aws-error-${id}.pid`
 
-/** Starts a server that responds to every call with the error, and leads the host's calls to it. */
+/** Redirects a host's AWS calls to a server that always responds with the error. */
 async function redirect(cluster: Installation, host: string, error: AwsError, id: number) {
   const machine = await machineOf(cluster, host)
   const port = 20_000 + id

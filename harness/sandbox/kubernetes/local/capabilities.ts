@@ -31,7 +31,6 @@ type Offered = Pick<
 > &
   Partial<Pick<Capabilities, 'transit'>>
 
-/** What a cluster in the disposable Kubernetes offers. */
 export const capabilitiesOf = (cluster: Installation): Offered => ({
   process: processOf(cluster),
   machine: machineOf(cluster),
@@ -39,7 +38,7 @@ export const capabilitiesOf = (cluster: Installation): Offered => ({
   partitions: partitionsBy(firewallOf(cluster), cluster.names),
   awsLink: awsLinkOf(cluster),
   load: loadOf(cluster),
-  // They are clients outside of Kubernetes, so they outlive its loss.
+  // Applications run outside of Kubernetes, so they survive its loss.
   applications: applicationsOf(cluster, {
     url: cluster.data.address,
     balancerIps: [cluster.data.addresses.control],
@@ -54,13 +53,13 @@ export const capabilitiesOf = (cluster: Installation): Offered => ({
   release: releaseOf(cluster),
 })
 
-/** Each release of the chart gets the first token: see `installVault`. */
+/** Builds the `transit` capability. Pods always have the initial seal token: see `installVault`. */
 function unsealingServerOf(cluster: Installation): Pick<Offered, 'transit'> {
   const { transit } = cluster.data
   return transit ? { transit: transitOf(cluster, transit, async () => transit.token) } : {}
 }
 
-/** k6 is a client outside of Kubernetes, as the others are. */
+/** Builds the `load` capability. Like the other clients, k6 runs outside of Kubernetes. */
 function loadOf(cluster: Installation): Offered['load'] {
   const { run, network, addresses, address, endpoints } = cluster.data
   const { name } = cluster.kubernetes.host('k6')
@@ -109,7 +108,7 @@ const drainOf = (cluster: Installation): Offered['drain'] => ({
     return seen?.spec.unschedulable === true
   },
   async end(machines) {
-    // Otherwise the drain continues with the next node as soon as the first one is back.
+    // Stop the drain first, or it would move on to the next worker once the evicted pod is back.
     await cluster.kubernetes.control.script('kill "$(cat /run/drain.pid)" || true')
     await cluster.kubernetes.kubectl(['uncordon', ...machines])
   },

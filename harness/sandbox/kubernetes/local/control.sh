@@ -1,7 +1,7 @@
 #!/bin/bash
 # The control plane of Kubernetes as ordinary processes: etcd, API server, controller manager, scheduler,
-# name server. It runs no pods. $own is its address, $workers are those of the worker hosts.
-# Each of $pod_ports leads to one of Vault's pods in $namespace, from the address $observer.
+# CoreDNS. No pods run here. $own is this host's address, and $workers lists the workers' addresses.
+# Each of $pod_ports is forwarded to one Vault pod in $namespace, with the source address $observer.
 # shellcheck disable=SC2154,SC2086 # These variables come from the environment, and are single words or lists.
 set -eu
 # shellcheck source=common.sh
@@ -11,7 +11,7 @@ mkdir -p /run/log
 run etcd --data-dir /var/lib/etcd --unsafe-no-fsync --listen-client-urls http://127.0.0.1:2379 \
   --advertise-client-urls http://127.0.0.1:2379 --listen-peer-urls http://127.0.0.1:2380
 
-# kubeadm makes the certificates. It needs no images for that. RSA keys would take seconds.
+# kubeadm generates the certificates, which needs no images. ECDSA saves seconds over RSA.
 for name in control $(seq -f worker-%g "$(wc -w <<< "$workers")"); do
   cat > $config <<Y
 apiVersion: kubeadm.k8s.io/v1beta4
@@ -39,7 +39,7 @@ echo "$(< /shared/token),drill,drill,system:masters" > /run/tokens.csv
 
 run python3 /opt/drill/registry.py
 cp --update=none /opt/kubernetes/{kubectl,helm} /opt/clients/ # the operator's host mounts it
-# A procedure that has run a command in a pod may have killed its server.
+# Audit `kubectl exec`, so that a server killed by a procedure is not taken for an external change.
 cat > /run/audit.yaml <<'Y'
 apiVersion: audit.k8s.io/v1
 kind: Policy
@@ -56,7 +56,7 @@ run kube-apiserver --advertise-address="$own" --secure-port=6443 --allow-privile
   --service-cluster-ip-range=10.96.0.0/16 --token-auth-file=/run/tokens.csv --enable-priority-and-fairness=false
 until_ok api /readyz
 touch /shared/api-ready
-# With a ServiceAccount for each controller, and the default of 20 calls a second, the start takes seconds.
+# One shared credential and a higher rate limit (default: 20 calls a second) save seconds at start.
 run kube-controller-manager --kubeconfig="$KUBECONFIG" --kube-api-qps=200 --kube-api-burst=400 --secure-port=0 \
   --service-account-private-key-file=$pki/sa.key --root-ca-file=$pki/ca.crt \
   --leader-elect=false --enable-hostpath-provisioner=true
@@ -74,13 +74,13 @@ cat > /run/Corefile <<Y
 Y
 run coredns -conf /run/Corefile
 create() { api "$1" -H 'Content-Type: application/yaml' --data-binary @- > /dev/null; }
-# The API server's own client of the kubelets belongs to this group.
+# The client certificate with which the API server calls the kubelets belongs to this group.
 create /apis/rbac.authorization.k8s.io/v1/clusterrolebindings <<'Y'
 metadata: { name: "kubeadm:cluster-admins" }
 roleRef: { kind: ClusterRole, name: cluster-admin }
 subjects: [{ kind: Group, name: "kubeadm:cluster-admins" }]
 Y
-# It binds as the classes of the large clouds do. So no pod begins as unschedulable, and waits for a retry.
+# Bind volumes late, as cloud providers do. Otherwise a new pod is unschedulable until a retry.
 create /apis/storage.k8s.io/v1/storageclasses <<'Y'
 metadata: { name: disks, annotations: { storageclass.kubernetes.io/is-default-class: "true" } }
 provisioner: kubernetes.io/host-path
@@ -99,8 +99,9 @@ while sleep 1; do
     while read -r nodes ready; do echo "$(date -u +%FT%TZ) it leads to $nodes, ready: $ready"; done || true
 done >> /run/log/service.log 2> /dev/null &
 
-# Leads one port to each pod. A Service would go with its namespace. The source is an address of its
-# own, so that a fault can cut off the clients and not the harness. Without a pod, the port is closed.
+# Forwards one port to each pod, without a Service, which would be deleted with its namespace. The
+# separate source address lets a fault block the clients but not the harness. While a pod is
+# missing, its port is closed.
 reach_pods() {
   local ports port event index ip
   read -ra ports <<< "$pod_ports"
@@ -124,7 +125,7 @@ reach_pods() {
 }
 run reach_pods
 
-# External clients reach Services here, so they survive the loss of any worker. The routes lead to pods.
+# Route to the pods, so that clients can use Services through this host even if a worker is lost.
 number=0
 for worker in $workers; do ip route replace 10.88.$((++number)).0/24 via "$worker"; done
 run_proxy worker-1

@@ -1,11 +1,11 @@
 import type { Installation } from './installation.ts'
 
-/** `…/NAMESPACE_POD_UID/CONTAINER/0.log:TIME stderr F TEXT` */
+/** Matches grep's output: `…/NAMESPACE_POD_UID/CONTAINER/0.log:TIME stderr F TEXT`. */
 const LINE = /^\S+?_([^_/]+)_([^_/]+)\/\S+:(\S+) stderr F (.*)$/gm
 
 /**
- * What the servers of deleted pods have logged, by node. A restore inside a pod is known only from
- * there. worker.sh keeps the files; a host that is off has none. Audit logs on stdout are left out.
+ * Reads the server logs that worker.sh has kept of deleted pods, by node. They are the only
+ * evidence of a restore inside such a pod. Skips hosts that are off, and audit logs on stdout.
  */
 export async function logsOfDeletedPods(
   cluster: Installation,

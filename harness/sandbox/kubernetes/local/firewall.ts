@@ -3,7 +3,10 @@ import type { Shell } from '../../../cluster/shell.ts'
 import type { Installation } from './installation.ts'
 import { pidOf } from './processes.ts'
 
-/** The `balancer` is the control host: its kube-proxy forwards the clients' connections. */
+/**
+ * Builds the `firewall` capability. `balancer` is the control host, whose kube-proxy serves
+ * clients.
+ */
 export function firewallOf(cluster: Installation): Capabilities['firewall'] {
   const { control, operator, observer } = cluster.data.addresses
   const addresses: Readonly<Record<string, string>> = { balancer: control, operator }
@@ -14,7 +17,7 @@ export function firewallOf(cluster: Installation): Capabilities['firewall'] {
   }
 }
 
-/** Root in the network namespace of a host. For a pod, it has the programs of the worker host. */
+/** Returns a root shell in a host's network namespace. For a pod, it uses the worker's programs. */
 export async function networkOf(
   cluster: Installation,
   host: string,
@@ -22,7 +25,7 @@ export async function networkOf(
   if (host === 'balancer') return cluster.kubernetes.control
   if (host === 'operator') return cluster.operator()
   const worker = cluster.kubernetes.host(await cluster.workerOf(host))
-  // The sandbox container holds the namespace while the server is down. CNI has noted its ID.
+  // The pause container holds the namespace even while the server is down. CNI stores its ID.
   const sandbox = `$(head -c 64 /var/lib/cni/networks/pods/${await ipOf(cluster, host)})`
   const enter = `nsenter --net=/proc/${pidOf(sandbox)}/ns/net sh`
   return {

@@ -2,19 +2,19 @@ import { parse } from 'yaml'
 import type { KubernetesOptions } from '../../../verdict/record/plan.ts'
 import { ALWAYS_REPLACED, CONFIG, digestOf, TAG } from '../values.ts'
 
-/** On the control plane and on the operator's host. */
+/** The path of the rules file, on the control plane and on the operator's host. */
 export const HELM_RULES = '/opt/helm-rules.json'
 
 /**
- * What `operator/helm` replaces in the values of a procedure, as JSON. Paths are lists of keys.
- * - `values`: those of the first installation. Each replacement comes from there.
- * - `replaced`: paths that are replaced whatever the procedure has, also with `--set`.
- * - `written`: paths with a value. It is replaced only in a file, and only if the file has it.
- * - `configs`: the SHA-256 of each server configuration for which the adapted one may stand. The
- *   empty one is among them only if the user has none.
- * - `isBuiltInChart`: its version is not that of an official chart.
- * @param installed YAML
- * @param upgradeTo a file may name this release to upgrade to it, so it is never replaced
+ * Builds the JSON rules by which `operator/helm` adapts a procedure's values. Paths are key lists.
+ * - `values`: the values of the first installation, which supply each replacement.
+ * - `replaced`: paths that are always replaced, even if they come from `--set`.
+ * - `written`: pairs of path and value, replaced only if a values file has exactly that value.
+ * - `configs`: the SHA-256 of each server configuration that the adapted one may replace.
+ * - `isBuiltInChart`: if true, `--version` is ignored.
+ * An empty configuration is accepted only if the user's values have none.
+ * @param installed the values of the first installation, as YAML
+ * @param upgradeTo an image tag that is never replaced, so that a values file can upgrade to it
  */
 export function helmRulesOf(
   installed: string,

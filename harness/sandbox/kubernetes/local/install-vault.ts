@@ -26,7 +26,7 @@ import { type Kubernetes, NAMESPACE, NODE_PORTS } from './kubernetes.ts'
 /** Audit to stdout: the chart's defaults have no audit volume. */
 export const AUDIT = { file: 'stdout' }
 
-/** The chart that was installed, on the control plane and on the operator's host. */
+/** The path of the installed chart, on the control plane and on the operator's host. */
 export const CHART = '/opt/chart.tgz'
 
 type InstallOptions = Release & {
@@ -67,7 +67,7 @@ export async function installVault(
   const mounts = files.map(({ path }) => [`/shared${path}`, path] as const)
   set('image.tag', version)
   set('ha.replicas', options.nodes ?? 3)
-  // The configuration is a ConfigMap, so the token is not in it.
+  // The seal token goes into the environment, because the configuration becomes a ConfigMap.
   const parts = { hasTls, plugin, transit: transit && { address: transit.address } }
   set('ha.raft.config', configOf({ product, version }, options, parts))
   set('service.activeNodePort', NODE_PORTS.balancer)
@@ -86,7 +86,7 @@ export async function installVault(
     'volumeMounts',
     mounts.map(([, mountPath], i) => ({ name: `file-${i}`, mountPath, readOnly: true })),
   )
-  await control.script('rm -rf /opt/chart /opt/packed') // of an earlier installation
+  await control.script('rm -rf /opt/chart /opt/packed') // left by an earlier installation
   await control.put([
     ...files.map((file) => ({ ...file, path: `/shared${file.path}` })),
     ...(isAddress(chart) ? [] : filesOf(chart ?? BUILT_IN_CHART, '/opt/chart')),
@@ -109,7 +109,7 @@ export async function installVault(
 /** The built-in chart, for when the official one is not available. */
 const BUILT_IN_CHART = join(import.meta.dirname, '../chart')
 
-/** One certificate for all nodes, under the names that clients and other nodes use. */
+/** Issues one certificate for all nodes, with the names that clients and other nodes use. */
 async function certificatesFor(product: Product, host: string, ip: string) {
   const authority = await createAuthority()
   const { cert, key } = await issueCertificate(authority, {
@@ -123,7 +123,7 @@ async function certificatesFor(product: Product, host: string, ip: string) {
   ]
 }
 
-/** The files of a folder, with their paths below `target`. */
+/** Reads a folder recursively, as files to install below `target`. */
 export const filesOf = (folder: string, target: string): readonly File[] =>
   readdirSync(folder, { recursive: true, withFileTypes: true })
     .filter((entry) => entry.isFile())
@@ -138,7 +138,7 @@ type ConfigParts = {
   readonly transit?: TransitSeal | undefined
 }
 
-/** The configuration of all pods: the user's or the built-in one. */
+/** Builds the pods' server configuration, from the user's configuration if there is one. */
 export function configOf(
   { product, version }: Release,
   options: ClusterOptions,
@@ -175,7 +175,7 @@ ${plugin === undefined ? '' : pluginStanza(plugin.content)}${auditStanzas(produc
 
 type Release = { readonly product: Product; readonly version: string }
 
-/** What may take the place of the user's values in a pod. The chart fills in `HOSTNAME`. */
+/** Builds the settings that adapt a user's configuration to a pod. The chart fills in `HOSTNAME`. */
 export function podSandboxOf(
   { product, version }: Release,
   options: ClusterOptions,
@@ -188,7 +188,7 @@ export function podSandboxOf(
     product,
     version,
     hasRegistry: true,
-    // What the user's own chart adds is no difference from their site.
+    // Every chart adds disable_mlock. Only with the built-in chart is that a change to report.
     addsMlock: options.kubernetes?.chart === undefined,
     host: `HOSTNAME.${internal}`,
     ip: '[::]',
@@ -201,7 +201,7 @@ export function podSandboxOf(
       const [, release, ordinal] = /^([^.]+)-(\d+)\.\1-internal(\.|$)/.exec(host) ?? []
       if (release !== undefined) return `${product}-${ordinal}.${internal}`
       if (/^[^.]+-active(\.|$)/.test(host)) return `${product}-active`
-      // A pod has no other name in any cluster, so this one stays wrong.
+      // Any other pod name would not resolve in the user's cluster either, so keep the mistake.
       return /^[\w-]+-\d+(\.[\w-]+)?$/.test(host) ? host : undefined
     },
     seal: autoUnsealFor(options, { keyId: namesOf(options).kmsAlias, region: REGION }, transit),

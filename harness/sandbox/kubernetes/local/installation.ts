@@ -6,7 +6,7 @@ import type { Addresses, Kubernetes } from './kubernetes.ts'
 export type LocalClusterData = KubernetesClusterData & {
   readonly images: Readonly<Record<'server', Image>> &
     Readonly<Record<'toolbox' | 'operator', ImageRef>> & {
-      /** All releases of the run. */
+      /** The images of all server releases that the run uses. */
       readonly servers?: readonly Image[] | undefined
     }
   readonly network: string
@@ -15,7 +15,7 @@ export type LocalClusterData = KubernetesClusterData & {
   readonly address: string
 }
 
-/** What the parts of `LocalCluster` know of it: Vault, and the Kubernetes with its machines. */
+/** The view of `LocalCluster` that its helper modules use, which avoids an import cycle. */
 export type Installation = KubernetesCluster & {
   readonly data: LocalClusterData
   readonly kubernetes: Kubernetes

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import type { KubernetesApi } from '../api.ts'
 
-/** All objects of a Kubernetes: API path → a digest of what was asked for, without the status. */
+/** All objects of a Kubernetes cluster: API path → digest of the desired state. */
 export type Inventory = ReadonlyMap<string, string>
 
 type Item = {
@@ -14,11 +14,11 @@ type Item = {
   readonly aggregationRule?: unknown
 }
 
-/** Kubernetes keeps these up to date by itself, and creates them some time after its start. */
+/** Objects to ignore, because Kubernetes creates them late and updates them by itself. */
 const OWN =
   /\/namespaces\/kube-[^/]+\/(leases|configmaps|serviceaccounts)\/|\/csinodes\/|\/default\/configmaps\/kube-root-ca\.crt$/
 
-/** Lists every kind of object that can be deleted, except events. That takes about 60 calls. */
+/** Lists all deletable objects except events, in about 60 API calls. */
 export async function takeInventory(api: KubernetesApi): Promise<Inventory> {
   const lists = (await findKinds(api)).map(async ({ root, name }) =>
     (await api.list<Item>(`${root}/${name}`)).map((item) => {

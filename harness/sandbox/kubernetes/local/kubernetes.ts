@@ -14,22 +14,21 @@ import { type Access, KubernetesApi } from '../api.ts'
 import { nodesOf } from '../nodes.ts'
 
 /**
- * Ports of the control host. `balancer` is the NodePort of the clients' Service. The others lead to
- * one pod each, without a Service: see `reach_pods` in control.sh. Kubernetes assigns no port below
- * 30086 automatically.
+ * Ports of the control host. `balancer` is the NodePort of the clients' Service. Each of `nodes` is
+ * forwarded to one pod by `reach_pods` in control.sh. Kubernetes assigns no port below 30086
+ * automatically.
  */
 export const NODE_PORTS = { balancer: 30010, nodes: [30011, 30012, 30013] }
 
-/** Where Vault is installed. */
 export const NAMESPACE = 'vault'
 
 const API_PORT = 6443
 
-/** Nested containers need these beyond Docker's defaults. `--privileged` would be too much. */
+/** The extra capabilities that nested containers need. `--privileged` would grant too much. */
 const CAPABILITIES = ['SYS_ADMIN', 'NET_ADMIN', 'SYS_PTRACE', 'SYSLOG']
 
 const KUBECONFIG = '/etc/kubernetes/super-admin.conf'
-/** Exists when everything is ready. */
+/** control.sh creates this file when Kubernetes is ready. */
 const READY = '/run/ready'
 
 /** A real Kubernetes in containers: one for the control plane, and one for each worker host. */
@@ -44,7 +43,7 @@ export class Kubernetes extends KubernetesApi {
     this.#run = run
   }
 
-  /** Killing it simulates a power failure. */
+  /** Returns the container of a host. Killing it simulates a power failure. */
   host = (name: string): Container => new Container(this.#docker, `drill-${this.#run}-${name}`)
 
   get control(): Container {
@@ -52,8 +51,8 @@ export class Kubernetes extends KubernetesApi {
   }
 
   /**
-   * Where this host reaches the nodes, and the Service of the clients as `balancer`.
-   * @param ca certificate that they have to trust; without it, there is no TLS
+   * Returns the endpoint of each node, and of the clients' Service as `balancer`.
+   * @param ca the CA certificate to trust; if unset, the endpoints use plain HTTP
    */
   async endpoints(product: Product, ca?: string): Promise<Readonly<Record<string, Endpoint>>> {
     const nodes = nodesOf(product).map((node, i) => [node, NODE_PORTS.nodes[i] ?? 0] as const)
@@ -82,17 +81,17 @@ async function accessTo(control: Container): Promise<Access> {
   return { endpoint, token: String(await control.read('/shared/token')).trim() }
 }
 
-/** The static addresses of a Kubernetes. */
+/** The static IP addresses in the run's Docker network. */
 export type Addresses = {
-  /** Also the source of the clients' requests, as pods see it. */
+  /** The control host. Pods see this address as the source of the clients' requests. */
   readonly control: string
   readonly workers: readonly string[]
-  /** The source of the harness's requests to single pods. */
+  /** The source address of the harness's direct requests to pods. */
   readonly observer: string
   readonly operator: string
 }
 
-/** @param address the n-th of the network. Docker assigns the lowest to other containers. */
+/** Picks high addresses, because Docker assigns the lowest ones to other containers. */
 export const addressesIn = (address: (n: number) => string): Addresses => ({
   control: address(1000),
   workers: [1001, 1002, 1003].map(address),
@@ -108,7 +107,7 @@ type StartOptions = {
   readonly signal?: AbortSignal | undefined
 }
 
-/** Returns when all hosts are ready for pods. @throws {Error} when Docker refuses */
+/** Starts Kubernetes, and waits until all hosts are ready for pods. @throws {Error} if a host fails */
 export async function startKubernetes(engine: Engine, options: StartOptions): Promise<Kubernetes> {
   const { docker } = engine
   const { run, signal } = options

@@ -18,7 +18,7 @@ import { signalServer } from './processes.ts'
 import { imageIdOf } from './release.ts'
 import { resetVault } from './reset.ts'
 
-/** What it takes to use a Kubernetes for another scenario. */
+/** The state that is needed to reuse a Kubernetes cluster for another scenario. */
 export type Origin = {
   /** The address of this process in the network, if vault-drill runs in a container. */
   readonly own: string | undefined
@@ -27,14 +27,14 @@ export type Origin = {
   readonly installed: Inventory
 }
 
-/** Vault in the disposable Kubernetes. It adds what needs the machines. */
+/** Vault in the disposable Kubernetes. Adds the operations that need access to the worker hosts. */
 export class LocalCluster extends KubernetesCluster {
   readonly now = timeInContainers
   readonly isPlatformError = isOfDocker
   readonly data: LocalClusterData
   readonly kubernetes: Kubernetes
   readonly docker: Dockerode
-  /** Missing in another process than the one that has started it. It is then not used again. */
+  /** Set only in the process that started the cluster. No other process can reuse the cluster. */
   readonly origin: Origin | undefined
 
   constructor(docker: Dockerode, data: LocalClusterData, origin?: Origin) {
@@ -78,7 +78,7 @@ export class LocalCluster extends KubernetesCluster {
     return container
   }
 
-  /** The folder of a node's volume on each host; `undefined` while it has none. */
+  /** Returns the folder of a node's volume, if it has one. The path is the same on all hosts. */
   async diskOf(node: string): Promise<string | undefined> {
     type Claim = { readonly spec: { readonly volumeName?: string } }
     type Volume = { readonly spec: { readonly hostPath: { readonly path: string } } }
@@ -116,7 +116,7 @@ export class LocalCluster extends KubernetesCluster {
     return [...(await findMissingImages(this.kubernetes.control)), ...(await super.findLeftovers())]
   }
 
-  /** Docker reports changes to the hosts. */
+  /** Also watches the hosts' containers for external changes. */
   override async watch(onAct: (text: string) => void): Promise<() => void> {
     await super.watch(onAct)
     return watchExternalChanges(this.docker, this.data.run, onAct)

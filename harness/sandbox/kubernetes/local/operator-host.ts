@@ -17,10 +17,10 @@ import type { Installation } from './installation.ts'
 /** Wrappers of `kubectl` and `helm`. */
 const WRAPPERS = join(import.meta.dirname, 'operator')
 
-/** The team's Helm values. */
+/** The Helm values file that procedures use. */
 const VALUES = `${HOME}/vault-values.yaml`
 
-/** The names under which teams know the official charts. */
+/** The usual repository names of the official charts. */
 const CHART_NAMES = { vault: 'hashicorp/vault', openbao: 'openbao/openbao' }
 
 /** Starts the operator's host, with the Vault CLI, the AWS CLI, `kubectl` and `helm`. */
@@ -71,10 +71,10 @@ function settingsOf(cluster: Installation): Readonly<Record<string, string>> {
   }
 }
 
-/** The administrator's kubeconfig. A rebuilt Kubernetes has another one. */
+/** Reads the administrator's kubeconfig, which changes when Kubernetes is rebuilt. */
 export async function kubeconfigOf(cluster: Installation): Promise<File> {
   const content = await cluster.kubernetes.control.read('/shared/super-admin.conf')
-  // A procedure can print it.
+  // Register the key for redaction, because a procedure can print the kubeconfig.
   const [, key] = /client-key-data: (\S+)/.exec(String(content)) ?? []
   if (key !== undefined) cluster.secrets.push(new Secret(key))
   return { path: `${HOME}/.kube/config`, content, mode: 0o600 }
@@ -90,7 +90,7 @@ async function filesFor(cluster: Installation): Promise<readonly File[]> {
   values.setIn(REPLICAS.split('.'), cluster.nodes.length)
   const { control } = cluster.kubernetes
   const [chart, rules] = await Promise.all([control.read(CHART), control.read(HELM_RULES)])
-  // The file has all values, as the team's has: `helm` supplies no forgotten configuration.
+  // The file must include the server configuration: the `helm` wrapper adds none that is missing.
   values.setIn(CONFIG.split('.'), JSON.parse(String(rules)).values.server.ha.raft.config)
   return [
     { path: VALUES, content: String(values) },

@@ -1,4 +1,4 @@
-/** The images that pods can pull. `registry.py` makes them from this list. */
+/** Defines the images that pods can pull. `registry.py` builds them on demand. */
 
 import type Dockerode from 'dockerode'
 import { parseDocument } from 'yaml'
@@ -11,17 +11,17 @@ import type { Image, ImageRef } from '../../images/images.ts'
 import { provideProgram, provideSystem } from '../../images/programs.ts'
 
 type PodImage = {
-  /** Without the registry: any registry has them. The first is the one that messages name. */
+  /** Repository names without a registry, so they match any registry. Messages use the first. */
   readonly repositories: readonly string[]
-  /** Without it, any tag. */
+  /** If unset, any tag matches. */
   readonly tag?: string
-  /** Whether it starts from the image with BusyBox and the C library. */
+  /** Whether the image includes the base layer with BusyBox and the C library. */
   readonly hasBusybox: boolean
-  /** Path → target. */
+  /** Symlinks: path → target. */
   readonly links: Readonly<Record<string, string>>
   /** Folders in which every user may write. */
   readonly writable: readonly string[]
-  /** As in the OCI image specification. */
+  /** The `config` object of the OCI image specification. */
   readonly config: Readonly<Record<string, unknown>>
 }
 
@@ -30,7 +30,7 @@ type Options = {
   readonly product: Product
   readonly images: Readonly<Record<'toolbox' | 'operator', ImageRef>> & {
     readonly server: Image
-    /** All releases of the run. */
+    /** The images of all server releases that the run uses. */
     readonly servers?: readonly Image[] | undefined
   }
   /** The chart's values, which may name the user's own repository. */
@@ -68,8 +68,8 @@ export async function publishPodImages(
 const MISSING = '/shared/missing-images'
 
 /**
- * An error for each image that a pod has asked for in vain. It may exist at the user's site, so
- * what followed says nothing about the procedure.
+ * Returns an input error for each image that a pod could not pull. The image may exist at the
+ * user's site, so the failure must not count against the procedure.
  */
 export async function findMissingImages(control: Container): Promise<readonly EventBody[]> {
   const lines = String(await control.read(MISSING)).split('\n')
@@ -96,14 +96,14 @@ const BUSYBOX: PodImage = {
   config: { Env: [PATH], Cmd: ['sh'] },
 }
 
-/** The names under which containerd may ask for `server.image` of the values. */
+/** Lists the repository names under which containerd may request the values' `server.image`. */
 export function userRepositoryIn(values: string): readonly string[] {
   const document = parseDocument(values)
   const [registry, repository] = ['registry', 'repository'].map((name) =>
     document.getIn(['server', 'image', name]),
   )
   if (!repository) return []
-  // Only OpenBao's chart puts the registry in front, and that may have a path.
+  // Only OpenBao's chart prepends `registry`, which may include a path.
   const names = registry ? [repository, `${registry}/${repository}`] : [repository]
   const paths = names.map((name) => String(name).replace(/^[^/]*[.:][^/]*\//, ''))
   return [
@@ -111,14 +111,17 @@ export function userRepositoryIn(values: string): readonly string[] {
   ]
 }
 
-/** What Amazon's image has. It lacks `tar` and `openssl`, so a job that needs them fails here too. */
+/**
+ * The programs in Amazon's image. It lacks `tar` and `openssl`, so jobs that need them fail here
+ * too.
+ */
 const AWS_IMAGE_PROGRAMS = `[ base64 basename bash cat chmod chown cp curl cut date dd df dirname du
   echo env expr false find grep head id jq ln ls md5sum mkdir mktemp mv od printenv printf pwd
   python3 readlink realpath rm rmdir sed seq sha1sum sha256sum sha512sum sleep sort stat sync tail
   tee test timeout touch tr true uname uniq wc xargs`.split(/\s+/)
 
 /**
- * Its credentials stand for the IAM role of a ServiceAccount.
+ * Defines the AWS CLI image. Static credentials replace the IAM role of a ServiceAccount.
  * @param usr the `/usr` of a system that has the AWS CLI
  */
 function awsImageOf(usr: string, aws: string): PodImage {

@@ -3,7 +3,7 @@ import { NeverHappened, NotYet, until } from '../../../lib/until.ts'
 import type { Container } from '../../engine/containers.ts'
 import type { Installation } from './installation.ts'
 
-/** Signals reach a server through its worker host, so Kubernetes learns of them as of a crash. */
+/** Signals are sent from the worker host. They bypass Kubernetes, which sees an ordinary crash. */
 
 /** The container of a server, and the worker host that runs it. */
 type Task = { readonly id: string; readonly worker: Container }
@@ -29,12 +29,16 @@ export const processOf = (cluster: Installation): Capabilities['process'] => ({
       return send(task, 'SIGKILL')
     })
   },
-  // Not the cgroup freezer: exec probes cannot start then, and the kubelet discards such a result.
+  // The cgroup freezer would keep exec probes from starting, which the kubelet counts as no
+  // failure.
   freeze: (node) => signalServer(cluster, node, 'SIGSTOP'),
   thaw: (node) => signalServer(cluster, node, 'SIGCONT'),
 })
 
-/** The host of a node is its pod, and its disk is its claim. The StatefulSet creates both again. */
+/**
+ * Builds the `machine` capability: the host is a pod, the disk a PVC. The StatefulSet recreates
+ * both.
+ */
 export function machineOf(cluster: Installation): Capabilities['machine'] {
   type Claim = { readonly metadata: { readonly uid: string } }
   const claimOf = (node: string) => `persistentvolumeclaims/data-${node}`
@@ -42,7 +46,8 @@ export function machineOf(cluster: Installation): Capabilities['machine'] {
     const task = await findTask(cluster, node)
     await cluster.forceDelete(claimOf(node))
     await cluster.forceDelete(`pods/${node}`)
-    // The kubelet would stop the server gracefully. Killed any earlier, it could be restarted.
+    // Prevent a graceful stop. Kill only after the deletion, or the kubelet could restart the
+    // server.
     if (task !== undefined) await send(task, 'SIGKILL')
   }
   return {
@@ -63,7 +68,7 @@ export async function signalServer(
   if (task !== undefined) await send(task, signal)
 }
 
-/** The newest container that Kubernetes knows. It may have exited. */
+/** Finds the latest container of a node's server, which may have exited. */
 async function findTask(cluster: Installation, node: string): Promise<Task | undefined> {
   const pod = await cluster.pod(node)
   const id = pod?.status.containerStatuses?.[0]?.containerID?.replace('containerd://', '')
@@ -72,17 +77,17 @@ async function findTask(cluster: Installation, node: string): Promise<Task | und
   return (await worker.state())?.running ? { id, worker } : undefined
 }
 
-/** A shell expression for the first process of a container, on its worker host. */
+/** Builds a shell expression that gives the PID of a container's init process on its worker host. */
 export const pidOf = (id: string): string =>
   `$(cat /run/containerd/io.containerd.runtime.v2.task/k8s.io/${id}/init.pid)`
 
-/** The state that `ps` shows, such as `T` for stopped. `undefined`: it has exited. */
+/** Returns the process state from `ps`, such as `T` for stopped, or `undefined` after an exit. */
 async function stateOf({ id, worker }: Task): Promise<string | undefined> {
   const state = await worker.script(`{ ps -o state= -p "${pidOf(id)}"; } 2> /dev/null || true`)
   return ['', 'Z'].includes(state.trim()) ? undefined : state.trim()
 }
 
-/** To all its processes: with the official charts, the first one may be a shell. */
+/** Signals all processes of the container, because PID 1 may be a shell in the official charts. */
 async function send(task: Task, signal: string): Promise<void> {
   try {
     await task.worker.script(`ctr -n k8s.io task kill --all --signal ${signal} ${task.id}`)

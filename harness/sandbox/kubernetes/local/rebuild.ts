@@ -3,10 +3,10 @@ import type { Installation } from './installation.ts'
 import { waitForKubernetes } from './kubernetes.ts'
 import { kubeconfigOf } from './operator-host.ts'
 
-/** All that control.sh creates: keys, certificates, objects, volumes, and the marks of its progress. */
+/** The state that control.sh creates: keys, certificates, etcd data, volumes and readiness markers. */
 const STATE = '/etc/kubernetes /var/lib/etcd /run/ready /shared/{api-ready,worker-*,disks/*}'
 
-/** The new Kubernetes has the old addresses, as if DNS had been switched to it. */
+/** Builds the `rebuild` capability. The new cluster keeps the addresses, as after a DNS switch. */
 export const rebuildOf = (cluster: Installation): Capabilities['rebuild'] => ({
   async id() {
     type Namespace = { readonly metadata: { readonly uid: string } }

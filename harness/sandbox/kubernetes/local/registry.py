@@ -31,7 +31,7 @@ class Registry(BaseHTTPRequestHandler):
         named = [each for each in images if repository in each["repositories"]]
         for image in named:
             if image.get("tag", tag) == tag and not tag.startswith("sha256:"):
-                return self.respond(200, body=manifest_of(image))
+                return self.respond(200, body=build_manifest(image))
         known = sorted(f"{each['repositories'][0]}:{each.get('tag', '*')}" for each in named or images)
         reason = f"the sandbox has no image {repository}:{tag}, only {', '.join(known)}"
         with open("/shared/missing-images", "a") as file:
@@ -45,14 +45,14 @@ class Registry(BaseHTTPRequestHandler):
         self.send_response(status, reason)
         self.send_header("Content-Type", MANIFEST)
         self.send_header("Content-Length", str(len(body)))
-        self.send_header("Docker-Content-Digest", digest_of(body))
+        self.send_header("Docker-Content-Digest", compute_digest(body))
         self.end_headers()
         if self.command == "GET":
             self.wfile.write(body)
 
 
-def manifest_of(image):
-    contents = [BUSYBOX] * image["hasBusybox"] + [layer_of(image)]
+def build_manifest(image):
+    contents = [BUSYBOX] * image["hasBusybox"] + [build_layer(image)]
     layers = [store(each, f"{OCI}.layer.v1.tar") for each in contents]
     config = {
         "architecture": "amd64",
@@ -69,17 +69,17 @@ def manifest_of(image):
     return blobs[store(json.dumps(manifest).encode(), MANIFEST)["digest"]]
 
 
-def layer_of(image):
+def build_layer(image):
     layer = io.BytesIO()
     with tarfile.open(fileobj=layer, mode="w") as tar:
         for path in image["writable"]:
-            tar.addfile(entry_of(path, type=tarfile.DIRTYPE, mode=0o1777))
+            tar.addfile(build_entry(path, type=tarfile.DIRTYPE, mode=0o1777))
         for path, target in image["links"].items():
-            tar.addfile(entry_of(path, type=tarfile.SYMTYPE, linkname=target))
+            tar.addfile(build_entry(path, type=tarfile.SYMTYPE, linkname=target))
     return layer.getvalue()
 
 
-def entry_of(path, **fields):
+def build_entry(path, **fields):
     entry = tarfile.TarInfo(path.lstrip("/"))
     for name, value in fields.items():
         setattr(entry, name, value)
@@ -87,11 +87,11 @@ def entry_of(path, **fields):
 
 
 def store(content, media_type):
-    blobs[digest_of(content)] = content
-    return {"mediaType": media_type, "digest": digest_of(content), "size": len(content)}
+    blobs[compute_digest(content)] = content
+    return {"mediaType": media_type, "digest": compute_digest(content), "size": len(content)}
 
 
-def digest_of(content):
+def compute_digest(content):
     return f"sha256:{hashlib.sha256(content).hexdigest()}"
 
 

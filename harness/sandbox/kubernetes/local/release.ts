@@ -4,7 +4,7 @@ import type { Image } from '../../images/images.ts'
 import { CHART } from './install-vault.ts'
 import type { Installation } from './installation.ts'
 
-/** The version is the tag of the StatefulSet's image, so all pods get it, each at its next restart. */
+/** Builds the `release` capability. It sets the StatefulSet's tag, which each new pod then uses. */
 export const releaseOf = (cluster: Installation): Capabilities['release'] => ({
   sideEffect: strategyChangeOf(cluster.data.options.kubernetes?.values ?? ''),
   async install(_, version) {
@@ -18,14 +18,14 @@ export const releaseOf = (cluster: Installation): Capabilities['release'] => ({
   },
 })
 
-/** The strategy cannot be set back: a RollingUpdate would restart the remaining pods at once. */
+/** Describes the switch to OnDelete. It is not undone, as RollingUpdate would restart the pods. */
 function strategyChangeOf(values: string): string | undefined {
   const strategy = parse(values)?.server?.updateStrategyType ?? 'OnDelete'
   if (strategy === 'OnDelete') return undefined
   return `vault-drill changed server.updateStrategyType from ${strategy} to OnDelete, until a procedure applies your values again`
 }
 
-/** The ID of the image from which a pod's program was taken. @throws {Error} if it has no pod */
+/** Returns the ID of the Docker image that supplied a node's binary. @throws {Error} without a pod */
 export async function imageIdOf(cluster: Installation, node: string): Promise<string> {
   type Pod = { readonly spec: { readonly containers: readonly { readonly image: string }[] } }
   const [server] = (await cluster.get<Pod>(`pods/${node}`))?.spec.containers ?? []

@@ -10,7 +10,7 @@ import type { LocalCluster } from './local-cluster.ts'
 import { signalServer } from './processes.ts'
 import { reinstallVault, type StartOptions, startKubernetesCluster } from './start.ts'
 
-/** One Kubernetes, which each test leaves to the next. */
+/** The tests share one Kubernetes cluster, and run in order. */
 
 const run = `reset-test-${process.pid}`
 const engine = await connectEngine()

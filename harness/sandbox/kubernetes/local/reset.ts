@@ -1,6 +1,6 @@
 /**
- * Two ways to use a Kubernetes for another scenario. Both verify their result, because nothing of one
- * scenario may decide the verdict of the next.
+ * Prepares a Kubernetes cluster for the next scenario: `resetVault` keeps Vault, `emptyKubernetes`
+ * deletes it. Both verify their result, so that no leftover can affect the next verdict.
  */
 
 import { emptyBucket } from '../../../cluster/aws/aws.ts'
@@ -13,15 +13,15 @@ import type { Installation } from './installation.ts'
 import { differences, type Inventory, takeInventory } from './inventory.ts'
 import type { Kubernetes } from './kubernetes.ts'
 
-/** What Kubernetes replaces when a node fails. Health checks and {@link areAsInstalled} cover them. */
+/** Objects that Kubernetes recreates after a fault. Health checks and `areAsInstalled` cover them. */
 const REPLACEABLE =
   /\/(pods\/(vault|openbao)-[012]|persistentvolumeclaims\/data-(vault|openbao)-[012])$|\/(persistentvolumes|endpoints|endpointslices)\//
 
 /**
  * Keeps Vault with its data, and removes the operator's host, the backups, the events and the logs.
  * @param installed the objects after the installation
- * @param restart all pods are replaced
- * @returns `false`: something else has changed, or the cluster is not healthy
+ * @param restart whether to replace all pods
+ * @returns false if the scenario left other changes, so that Vault cannot be reused
  */
 export async function resetVault(
   cluster: Installation,
@@ -45,7 +45,7 @@ export async function resetVault(
   return true
 }
 
-/** Whether each pod has the template of the StatefulSet, and each volume has a pod. */
+/** Whether all pods match the StatefulSet's template, and there is one volume per node. */
 async function areAsInstalled(cluster: Installation): Promise<boolean> {
   type Set = { readonly status: { readonly updatedReplicas?: number } }
   const { kubernetes, namespace, product, nodes } = cluster
@@ -56,11 +56,11 @@ async function areAsInstalled(cluster: Installation): Promise<boolean> {
   return set?.status.updatedReplicas === nodes.length && volumes.length === nodes.length
 }
 
-/** The kubelet restarts a container at once only after its first crash. So such a pod is replaced. */
+/** Replaces a pod that has restarted, because the kubelet would back off after its next crash. */
 async function renewPod(cluster: Installation, node: string, always: boolean): Promise<void> {
   const old = await cluster.pod(node)
   if (!always && old?.status.containerStatuses?.[0]?.restartCount === 0) return
-  // A short grace period skips the wait of `preStop`. With none, two servers could share the disk.
+  // A grace period of 1 s cuts `preStop` short. With 0, two servers could share the disk.
   await cluster.kubernetes.call('DELETE', cluster.pathOf(`pods/${node}?gracePeriodSeconds=1`))
   const isNew = async () => {
     const now = await cluster.pod(node)
@@ -71,9 +71,9 @@ async function renewPod(cluster: Installation, node: string, always: boolean): P
 }
 
 /**
- * Deletes Vault and all other objects that were added to a Kubernetes, and repairs its machines.
+ * Deletes Vault and all other added objects, and starts and uncordons the worker hosts.
  * @param empty the objects before the installation
- * @throws {Error} when it does not become as it was
+ * @throws {Error} if the original state cannot be restored
  */
 export async function emptyKubernetes(cluster: Installation, empty: Inventory): Promise<void> {
   const { kubernetes } = cluster
@@ -84,7 +84,7 @@ export async function emptyKubernetes(cluster: Installation, empty: Inventory): 
   await Promise.all(repairs)
   const findDamage = async () => {
     const changed = differences(empty, await takeInventory(kubernetes))
-    // A node loses its taints some seconds after its machine has started.
+    // Wait for a changed Node: its taints go away some seconds after its host has started.
     const damaged = changed.find((path) => empty.has(path) && !path.startsWith('/api/v1/nodes/'))
     if (damaged !== undefined || changed.length === 0) return damaged
     await deleteAll(
@@ -99,7 +99,8 @@ export async function emptyKubernetes(cluster: Installation, empty: Inventory): 
   await Promise.all(kubernetes.workers.map((name) => killContainers(kubernetes.host(name))))
   await kubernetes.control.script('rm -rf /shared/disks/*')
   await forgetHistory(cluster)
-  if (!(await areHostsClean(kubernetes))) throw new Error('a host has rules of a fault')
+  if (!(await areHostsClean(kubernetes)))
+    throw new Error('a fault has left network rules on a host')
 }
 
 const isNamespace = (path: string): boolean => /^\/api\/v1\/namespaces\/[^/]+$/.test(path)
@@ -114,7 +115,7 @@ async function deleteAll(kubernetes: Kubernetes, paths: readonly string[]): Prom
     const { metadata } = (await kubernetes.call<{ metadata: object }>('DELETE', path)) ?? {}
     if (others.length > 0 || metadata === undefined) continue
     await kubernetes.call('DELETE', `${path}/events`)
-    // Its controller would do that only after 5 s.
+    // Finalize the namespace now. Its controller would wait 5 s.
     await kubernetes.call('PUT', `${path}/finalize`, { metadata, spec: { finalizers: [] } })
   }
   const deletions = others.map(async (path) => {
@@ -124,7 +125,7 @@ async function deleteAll(kubernetes: Kubernetes, paths: readonly string[]): Prom
   await Promise.all(deletions)
 }
 
-/** An old server must not meet the new ones. The kubelet would wait for it to exit. */
+/** Kills all containers at once, so that no terminating server can contact the new cluster. */
 async function killContainers(worker: Container): Promise<void> {
   const tasks = '/run/containerd/io.containerd.runtime.v2.task/k8s.io'
   await worker.script(`kill -KILL $(awk 1 ${tasks}/*/init.pid /dev/null) || true`)
@@ -145,7 +146,7 @@ export async function removeContainers(
   await Promise.all(removals)
 }
 
-/** Prints what drops, diverts or delays packets on a host or in its pods, except for kube-proxy's own rules. */
+/** Prints the rules that drop, redirect or delay packets on a host or its pods, except kube-proxy's. */
 const FIND_RULES = `list='iptables-save; tc qdisc'
   { sh -c "$list"; for net in /run/netns/*; do nsenter --net=$net sh -c "$list"; done; } 2> /dev/null |
   grep -E ' -j (DROP|REJECT|REDIRECT)|^qdisc (netem|tbf)' | grep -v '^-A KUBE-' || true`
@@ -156,12 +157,13 @@ async function areHostsClean(kubernetes: Kubernetes): Promise<boolean> {
   return rules.join('') === ''
 }
 
-/** Deletes events and logs. They would be evidence in the next record, and `findLeftovers` reads them. */
+/** Deletes events and logs, so that they reach neither the next record nor `findLeftovers`. */
 async function forgetHistory({ kubernetes, pathOf }: Installation): Promise<void> {
-  const ofPods = 'find /var/log/pods -type f -exec truncate -cs 0 {} + ; rm -rf /var/log/kept/*'
+  const clearPodLogs =
+    'find /var/log/pods -type f -exec truncate -cs 0 {} + ; rm -rf /var/log/kept/*'
   await Promise.all([
     kubernetes.call('DELETE', pathOf('events')),
     kubernetes.control.script('truncate -s 0 /run/log/service.log /run/log/exec.log'),
-    ...kubernetes.workers.map((name) => kubernetes.host(name).script(`${ofPods} || true`)),
+    ...kubernetes.workers.map((name) => kubernetes.host(name).script(`${clearPodLogs} || true`)),
   ])
 }

@@ -28,7 +28,7 @@ import { emptyKubernetes, removeContainers } from './reset.ts'
 export type StartOptions = Omit<DockerOptions, 'images'> & {
   readonly images: DockerOptions['images'] & {
     readonly server: Image
-    /** All releases of the run. */
+    /** The images of all server releases that the run uses. */
     readonly servers?: readonly Image[] | undefined
     readonly kubernetes?: Image | undefined
   }
@@ -46,7 +46,7 @@ export async function startKubernetesCluster(
   const { docker } = engine
   const { run, images, signal } = options
   const { kubernetes: image } = images
-  if (image === undefined) throw new Error('there is no image of kubernetes')
+  if (image === undefined) throw new Error('this run has no Kubernetes image')
   const { name: network, address, own } = await createNetwork(docker, run)
   const addresses = addressesIn(address)
   const [{ awsUrl }, transit, empty] = await allOrNone(signal, [
@@ -61,15 +61,15 @@ export async function startKubernetesCluster(
 }
 
 /**
- * As {@link startKubernetesCluster}, in the Kubernetes of a used cluster. LocalStack is new too.
- * @throws {Error} also when that Kubernetes cannot be emptied
+ * Empties the Kubernetes of a used cluster, and installs Vault again, with a new LocalStack.
+ * @throws {Error} if Kubernetes cannot be emptied, or Vault does not start
  */
 export async function reinstallVault(
   used: LocalCluster,
   options: StartOptions,
 ): Promise<LocalCluster> {
   const { docker, origin, data } = used
-  if (origin === undefined) throw new Error('another process has started this Kubernetes')
+  if (origin === undefined) throw new Error('cannot reuse a cluster of another process')
   const { own, empty } = origin
   await removeContainers(used)
   const [{ awsUrl }, transit] = await allOrNone(options.signal, [
@@ -100,7 +100,7 @@ async function createCluster(place: Place, options: StartOptions): Promise<Local
   return cluster
 }
 
-/** With `retry_join`, pods join by themselves. So the data is restored into the whole cluster. */
+/** Loads the synthetic data into the whole cluster, since `retry_join` joins the pods at once. */
 async function fill(cluster: LocalCluster, signal: AbortSignal | undefined): Promise<void> {
   await fillCluster(cluster.data, cluster.vault(await cluster.waitForLeader(signal)), signal)
   await cluster.waitUntilHealthy({ signal })
@@ -173,9 +173,9 @@ async function formCluster(
 }
 
 /**
- * Joins a node as an operator does at the installation. The user's `retry_join` may be missing or
- * wrong; a later fault shows that. For a node that has joined already, the request does nothing.
- * With `OrderedReady`, its pod is created only when those before it are unsealed.
+ * Joins a node explicitly, as an operator would, because the user's `retry_join` may be missing or
+ * wrong. A later fault reveals that. The request is idempotent. It is retried, because with
+ * `OrderedReady` a pod is created only after the earlier pods are unsealed.
  */
 async function joinByHand(
   cluster: LocalCluster,

@@ -1,6 +1,6 @@
 #!/bin/bash
-# One worker host: containerd, kubelet, kube-proxy. It can lose its power and start again. $own is
-# its address, $control that of the control plane, $workers are those of all workers, $number says which it is.
+# One worker host: containerd, kubelet, kube-proxy. The script runs again after a power failure.
+# Addresses: $own (this host), $control (control plane), $workers (all workers). $number counts from 1.
 # shellcheck disable=SC2154,SC2086 # These variables come from the environment, and are single words or lists.
 set -eu
 # shellcheck source=common.sh
@@ -41,13 +41,13 @@ ip route del default || true
 outside='POSTROUTING -s 10.88.0.0/16 ! -d 10.88.0.0/16 -j MASQUERADE'
 iptables -t nat -C $outside 2> /dev/null || iptables -t nat -A $outside
 
-# Each container sees the programs of all releases, so an image needs only links to them.
+# Mount the binaries of all releases into each container, so that images need only symlinks.
 ctr oci spec | python3 -c 'import json, sys
 spec = json.load(sys.stdin)
 del spec["process"]["rlimits"]
 spec["mounts"].append({"destination": "/opt/programs", "source": "/opt/programs", "type": "bind", "options": ["rbind", "ro"]})
 print(json.dumps(spec))' > /run/container-spec.json
-# registry.py stands for every registry.
+# Pull all images from registry.py, whichever registry they name.
 mkdir -p /run/registries/_default
 cat > /run/registries/_default/hosts.toml <<Y
 server = "http://$control:5000"
@@ -94,7 +94,7 @@ containerLogMaxSize: 1Gi
 Y
 run kubelet --config=/run/kubelet.yaml --root-dir=$disk/kubelet --kubeconfig=/shared/$name/kubelet.conf \
   --hostname-override=$name --node-ip="$own" --node-labels=topology.kubernetes.io/zone=zone-$number \
-  --housekeeping-interval=5m                   # of cAdvisor; nothing here reads its statistics
+  --housekeeping-interval=5m                   # nothing here reads cAdvisor's statistics
 run_proxy $name
 # The kubelet deletes a log with its pod. A hard link keeps it for the record of the run.
 while sleep 3; do cp -alf /var/log/pods/. /var/log/kept || true; done 2> /dev/null &

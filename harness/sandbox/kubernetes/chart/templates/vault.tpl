@@ -1,6 +1,6 @@
 {{- /*
-For hosts that cannot get the official chart of a product: the same names, labels, Services, rights,
-probes and rules for pods. The name of the release is that of the product.
+A substitute for the official charts, with the same names, labels, Services, RBAC rules,
+probes and scheduling rules. The release must be named after the product.
 */}}
 {{- define "yaml" }}{{ kindIs "string" .value | ternary (tpl (toString .value) .all) (toJson .value) }}{{ end }}
 {{- $name := .Release.Name }}
