@@ -22,7 +22,9 @@ async function askWithCertificate(drill: Drill): Promise<readonly string[]> {
     tls_client_ca_file = "${cluster.paths.ca}"
     tls_require_and_verify_client_cert = true
   }`
-  await (await cluster.tools(node)).script(`echo '${listener}' >> ${cluster.paths.config}`)
+  await (await cluster.need('rootShell').open(node)).script(
+    `echo '${listener}' >> ${cluster.paths.config}`,
+  )
   await drill.restart(node)
   const host = await cluster.operator()
   await host.put(await cluster.need('certificates').issue('operator', '/tmp/client'))
@@ -40,7 +42,7 @@ async function findTlsVersions({ cluster }: Drill): Promise<readonly string[]> {
   for (const node of cluster.nodes) {
     const ip = await cluster.need('firewall').ip(node)
     // Skip the loopback addresses, where Toxiproxy listens.
-    const sockets = await (await cluster.tools(node)).script(`ss -Hltn src ${ip}`)
+    const sockets = await (await cluster.need('rootShell').open(node)).script(`ss -Hltn src ${ip}`)
     const ports = sockets.match(/(?<=\d:)\d+/g) ?? []
     // The cluster port's TLS version is not configurable: a Vault 2.0.1 leader accepts TLS 1.2.
     for (const port of ports.filter((each) => Number(each) !== cluster.names.clusterPort)) {

@@ -88,7 +88,7 @@ async function hasGivenUp({ cluster }: Drill, node: string): Promise<void> {
 /** Describes what a job gets from the snapshot API, as with curl. See hashicorp/vault #13130. */
 async function describeSnapshot({ cluster }: Drill): Promise<string> {
   const { http } = cluster.vault(await cluster.waitForLeader())
-  const { status, bytes, snapshot } = await fetchSnapshot(http, cluster.data.rootToken)
+  const { status, bytes, snapshot } = await fetchSnapshot(http, cluster.need('admin').rootToken)
   const { problem = 'a valid snapshot' } = snapshot
   return `the snapshot API returns ${status} and ${bytes} bytes: ${problem}`
 }

@@ -60,7 +60,7 @@ export default scenario(
 async function findReadable({ cluster }: Drill): Promise<readonly string[]> {
   const secrets = cluster.secrets.map((secret) => secret.reveal())
   const words = ['core/mounts', ', sha256 ', ...secrets.filter((text) => !text.includes('\n'))]
-  const search = async (host: ReturnType<typeof cluster.tools>, print: string) => {
+  const search = async (host: ReturnType<typeof cluster.operator>, print: string) => {
     await (await host).put([{ path: '/tmp/words', content: words.join('\n') }])
     const found = await (await host).script(
       `${print} | grep -aoF -f /tmp/words | sed 's/^core.mounts$/names/; t; s/.*/a secret/' | sort -u`,
@@ -70,7 +70,7 @@ async function findReadable({ cluster }: Drill): Promise<readonly string[]> {
   }
   const disk = `find ${[...disksOf(cluster.paths).keys()].join(' ')} -type f | xargs cat`
   return Promise.all([
-    ...cluster.nodes.map((node) => search(cluster.tools(node), disk)),
+    ...cluster.nodes.map((node) => search(cluster.need('rootShell').open(node), disk)),
     search(cluster.operator(), 'tar -xzOf /var/vault/backups/*.snap'),
   ])
 }

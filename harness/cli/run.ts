@@ -74,12 +74,7 @@ export async function run(names: readonly string[], options: Options, command: C
   const ran =
     on === undefined
       ? await runInSandbox(names, options, command, signal)
-      : await (await import('./run-as-guest.ts')).runAsGuest(
-          names,
-          { ...options, on },
-          command,
-          signal,
-        )
+      : await (await import('./run-live.ts')).runAsGuest(names, { ...options, on }, command, signal)
   if (ran === undefined) return {}
   const { path } = ran
   const { exitCode = 2, asked, scenarios, missing } = ran.file

@@ -14,6 +14,14 @@ import type { VaultApi } from './vault/api.ts'
  * is idempotent.
  */
 export type CapabilitiesOf<Cluster> = {
+  readonly admin: Admin
+  readonly rootShell: {
+    /**
+     * Opens a root shell on a node's host, whether its server runs or not. The shell has iptables,
+     * and the node's data at `paths.data`.
+     */
+    open(node: string): Promise<Shell>
+  }
   readonly process: {
     /** The server process of a node; `undefined` while there is none. A restart changes its ID. */
     find(node: string): Promise<{ readonly id: string; readonly isFrozen: boolean } | undefined>
@@ -229,6 +237,8 @@ export type Capability = keyof CapabilitiesOf<unknown>
 
 /** What a target has to have for each capability, for error messages. */
 export const REQUIREMENTS: Readonly<Record<Capability, string>> = {
+  admin: 'the root token and the key shares',
+  rootShell: 'a root shell with access to the disks of each node',
   process: 'server processes that can be killed and frozen',
   machine: 'hosts that can be destroyed and provided',
   power: 'machines with pods, which can be powered off',
@@ -253,6 +263,12 @@ export const REQUIREMENTS: Readonly<Record<Capability, string>> = {
   regions: 'a second region',
   database: 'PostgreSQL beside the nodes',
   transit: 'an unsealing server, as with "seal: transit"',
+}
+
+export type Admin = {
+  readonly rootToken: Secret
+  /** Unseal keys, or recovery keys with auto-unseal. */
+  readonly keys: readonly Secret[]
 }
 
 type LoginContext = {

@@ -60,7 +60,7 @@ data = file.read()
 for name in re.finditer(b'sys/policy/tenant-access', data):
     file.seek(name.end() + 60)
     file.write(bytes([data[name.end() + 60] ^ 1]))`
-  const tools = await cluster.tools(standby)
+  const tools = await cluster.need('rootShell').open(standby)
   await tools.script(`python3 -c "${change}"`)
   expect(await compareCopies(cluster)).toMatchObject({
     different: [{ node: standby, entries: 1, example: 'data/sys/policy/tenant-access' }],

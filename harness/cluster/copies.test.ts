@@ -38,11 +38,15 @@ function diskOf(content: Buffer, node = 'a', edit = (output: string, _: number) 
 
 /** Returns the comparison that a run records for nodes with these disks. */
 async function compareDisks(disks: readonly Disk[]) {
-  const tools = async (name: string): Promise<Disk['shell']> => {
+  const open = async (name: string): Promise<Disk['shell']> => {
     const { file, shell } = disks.find(({ node }) => node === name) as Disk
     return { exec: (command, options) => shell.exec(command.with(-1, file), options) }
   }
-  const cluster = { nodes: disks.map(({ node }) => node), paths: { data: folder }, tools }
+  const cluster = {
+    nodes: disks.map(({ node }) => node),
+    paths: { data: folder },
+    need: () => ({ open }),
+  }
   const events = new EventLog(mkdtempSync(join(folder, 'run-')), new Clock())
   await recordCopies(cluster, events).finally(() => events.close())
   const { entries, different } = events.all.find((event) => event.type === 'copies') ?? {}

@@ -11,7 +11,7 @@ import type { Shell } from './shell.ts'
 type Nodes = {
   readonly nodes: readonly string[]
   readonly paths: { readonly data: string }
-  readonly tools: (node: string) => Promise<Disk['shell']>
+  need(name: 'rootShell'): { open(node: string): Promise<Disk['shell']> }
 }
 
 /** A node's BoltDB file, and a shell that can read it. */
@@ -34,7 +34,7 @@ export async function recordCopies(cluster: Nodes, events: EventLog, signal?: Ab
 export async function compareCopies(cluster: Nodes, signal?: AbortSignal) {
   const file = `${cluster.paths.data}/vault.db`
   const opened = cluster.nodes.map(async (node) => {
-    return { node, file, shell: await cluster.tools(node) }
+    return { node, file, shell: await cluster.need('rootShell').open(node) }
   })
   const disks = await Promise.all(opened)
   return decide.compare(cluster.nodes, (request) => readAll(disks, request, signal))

@@ -1,6 +1,7 @@
 import type { Endpoint } from '../lib/http.ts'
+import type { Backups } from './backups.ts'
 import type { ClusterData } from './cluster.ts'
-import type { Backups, Events } from './guest.ts'
+import type { Events } from './guest.ts'
 import type { StopSwitch } from './stop-switch.ts'
 import type { Health } from './vault/health.ts'
 
@@ -15,7 +16,6 @@ export type Visit = {
   /** After this time, each host undoes its fault. */
   readonly longestMs: number
   readonly clientPath: string
-  readonly mountId: string
   readonly backups: Backups
   /** The environment of a procedure on this host. */
   readonly environment: NodeJS.ProcessEnv

@@ -94,9 +94,9 @@ export class Drill {
     this.#parts = parts
     this.#runbook = parts.plan.runbook && loadRunbook(parts.plan.runbook)
     this.cluster = parts.cluster
-    const isGuest = parts.cluster.guest !== undefined
+    const canRead = parts.cluster.can.admin !== undefined
     const read = () => readInventory(parts.cluster)
-    this.#sideEffects = new SideEffects({ ...parts, isGuest, read })
+    this.#sideEffects = new SideEffects({ ...parts, canRead, read })
     this.#postconditions = new Postconditions(parts.signal)
     this.signal = AbortSignal.any([parts.signal, this.#postconditions.failed])
     this.#endRestartWatch = parts.cluster.watchRestarts((node, decision) =>
@@ -240,7 +240,7 @@ export class Drill {
    */
   async unsealRestartedNodes(signal = this.signal): Promise<void> {
     const { cluster } = this
-    if (cluster.data.options.seal !== 'shamir' || cluster.guest !== undefined) return
+    if (cluster.data.options.seal !== 'shamir' || cluster.can.admin === undefined) return
     const ofPlatform = [...this.#inForce].flatMap(([fault, since]) =>
       since === 'nothing' && this.#endsByItself(fault) ? fault.on : [],
     )

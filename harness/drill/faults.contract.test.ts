@@ -229,7 +229,7 @@ async function findTraces(): Promise<readonly string[]> {
     return `${host} gets ${await awsLink?.probe(host)}`
   })
   const ofNodes = cluster.nodes.map(async (node) => {
-    await cluster.tools(node) // otherwise its container would count as a trace
+    await cluster.need('rootShell').open(node) // otherwise its container would count as a trace
     const isCordoned = power && (await drain?.isCordoned(await power.machineOf(node)))
     return `${node} is cordoned: ${isCordoned}`
   })
@@ -365,9 +365,11 @@ on ${node} sudo systemctl reload vault`,
   })
 
   test('faults at the same time can use the tools of the same node', async () => {
-    const { name } = await cluster.tools('vault-2')
+    const { name } = await cluster.need('rootShell').open('vault-2')
     await engine.docker.getContainer(name).remove({ force: true })
-    const all = await Promise.all(Array.from({ length: 5 }, () => cluster.tools('vault-2')))
+    const all = await Promise.all(
+      Array.from({ length: 5 }, () => cluster.need('rootShell').open('vault-2')),
+    )
     for (const tools of all) expect(await tools.script('echo works')).toBe('works\n')
   })
 }

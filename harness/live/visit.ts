@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import { sourcesOf } from '../backup/locations/locations.ts'
-import type { BackupFile } from '../cluster/guest.ts'
+import type { BackupFile } from '../cluster/backups.ts'
 import type { Visit } from '../cluster/infrastructure.ts'
 import { onAbort, StopSwitch } from '../cluster/stop-switch.ts'
 import { findChanged, isReadAgain } from '../lib/code-version.ts'
@@ -38,18 +38,17 @@ export async function enter(
     process.once('SIGTERM', () => stop.byPerson('the process has received SIGTERM')),
   )
   const { product, version, cluster: options } = plan
-  const tokens = { rootToken: token, clientsToken: token, keys: [] }
   const api = cleared.api.withToken(token)
   const begun = Date.now()
   const visit: Visit = {
-    data: { run: id, product, version, options, ...tokens, awsUrl: '' },
+    data: { run: id, product, version, options, clientsToken: token, awsUrl: '' },
     endpoints: { ...cleared.nodes, balancer: cleared.endpoint },
     faults,
     // The drill's own limit comes first, because it can say why it has stopped.
     longestMs: consent.longest_drill + seconds(10),
     clientPath: `${folder.mount}data/${folder.path}/${id}/`,
-    mountId: folder.mountId,
     backups: {
+      mountId: folder.mountId,
       location: backups.location,
       // A store has whole seconds.
       listNew: async () => (await listSince(begun - 1000, cleared)).toReversed(),

@@ -68,12 +68,12 @@ async function createBackupRole(cluster: Cluster): Promise<void> {
 }
 
 /** Stores the key shares in Secrets Manager: one version of the secret for each generation. */
-async function keepShares({ data }: Cluster, region: string): Promise<void> {
+async function keepShares(cluster: Cluster, region: string): Promise<void> {
   const { CreateSecretCommand, PutSecretValueCommand } = await import(
     '@aws-sdk/client-secrets-manager'
   )
-  using aws = await secretsClient(data.awsUrl, region)
-  const shares = data.keys.map((key) => key.reveal())
+  using aws = await secretsClient(cluster.data.awsUrl, region)
+  const shares = cluster.need('admin').keys.map((key) => key.reveal())
   try {
     await aws.send(new CreateSecretCommand({ Name: KEY_SHARES_SECRET }))
     await aws.send(
@@ -82,7 +82,7 @@ async function keepShares({ data }: Cluster, region: string): Promise<void> {
         SecretString: JSON.stringify({
           generation: 1,
           shares,
-          threshold: data.options.keyShares?.threshold,
+          threshold: cluster.data.options.keyShares?.threshold,
         }),
         VersionStages: ['AWSCURRENT', 'generation-1'],
       }),

@@ -62,7 +62,7 @@ export async function prepareOwnerChange(cluster: Cluster, fault: PlannedFault) 
 }
 
 export const runOn = (cluster: Cluster, nodes: readonly string[], script: string): Promise<void> =>
-  each(nodes, async (node) => (await cluster.tools(node)).script(script))
+  each(nodes, async (node) => (await cluster.need('rootShell').open(node)).script(script))
 
 /** @throws {NotYet} unless one of the nodes has logged "permission denied" for the file */
 export async function findDenial(cluster: Cluster, nodes: readonly string[], file: string) {

@@ -45,7 +45,8 @@ async function restoreAndRead(
   path: string,
   folder: string,
 ): Promise<string> {
-  const { product, version, keys, rootToken } = cluster.data
+  const { product, version } = cluster.data
+  const { keys, rootToken } = cluster.need('admin')
   const { seal, ...snapshot } = await readSnapshot(createReadStream(path))
   if (seal === undefined) return `it is ${snapshot.problem}`
   const engine = await connectEngine()

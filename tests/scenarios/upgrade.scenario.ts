@@ -50,7 +50,7 @@ export default {
     procedures: { backup, upgrade: {}, 'undo-upgrade': {} },
     async body(drill) {
       for (const node of drill.cluster.nodes) {
-        const host = await drill.cluster.tools(node)
+        const host = await drill.cluster.need('rootShell').open(node)
         await host.script(`sed -i '/^plugin "kms"/,/^}/d' ${drill.cluster.paths.config}`)
       }
       await upgradeAndRollBack(drill, 3)

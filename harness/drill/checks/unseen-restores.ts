@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
+import type { BackupFile, Backups } from '../../cluster/backups.ts'
 import type { Cluster } from '../../cluster/cluster.ts'
-import type { BackupFile, Backups } from '../../cluster/guest.ts'
 import { readSnapshot } from '../../cluster/snapshot/snapshot.ts'
 import { type Content, inNewFolder } from '../../cluster/snapshot/unpack.ts'
 import { seconds } from '../../lib/time.ts'
@@ -35,14 +35,12 @@ export async function recordUnseenRestores(
   logs: Readonly<Record<string, string>>,
 ): Promise<void> {
   if (findUnseenRestores(logs, events.all, []).length > 0) {
-    const { guest } = cluster
+    const { backups } = cluster
     const stored = await readStored(await listBackups(cluster))
     const isOfRun = ({ savedAt }: StoredSnapshot) => savedAt > originOf(events.all)
-    const known = guest
-      ? await addOlderBackups(stored.filter(isOfRun), guest.backups, logs)
-      : stored
+    const known = backups ? await addOlderBackups(stored.filter(isOfRun), backups, logs) : stored
     for (const restore of findUnseenRestores(logs, events.all, known)) events.add(restore)
-    for (const snapshot of findUnseenSnapshots(events.all, known, !!guest)) events.add(snapshot)
+    for (const snapshot of findUnseenSnapshots(events.all, known, !!backups)) events.add(snapshot)
   }
   await recordUnseenSnapshots(cluster, events)
 }

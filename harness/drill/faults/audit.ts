@@ -77,7 +77,7 @@ const AUDIT_BLOCKED: FaultKind<'firewall' | 'logins'> = {
 /** Runs a script that edits the configuration on each node, and reloads the server. */
 async function configure(cluster: Cluster, script: string): Promise<void> {
   for (const node of cluster.nodes) {
-    await (await cluster.tools(node)).script(script)
+    await (await cluster.need('rootShell').open(node)).script(script)
     await cluster.server(node).kill('SIGHUP')
   }
 }

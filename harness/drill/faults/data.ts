@@ -29,7 +29,7 @@ function diskFull(
     selectors: ['leader', 'standby', '<node>'],
     async prepare(cluster, { on }) {
       for (const node of on) {
-        const tools = await cluster.tools(node)
+        const tools = await cluster.need('rootShell').open(node)
         // Fill only a small tmpfs, never the disk of the Docker host.
         const isLimited = (
           await tools.script(`grep -c ' ${diskOf(cluster.paths)} tmpfs' /proc/mounts || true`)
@@ -44,11 +44,12 @@ function diskFull(
     async inject(cluster, { on }) {
       const file = `${diskOf(cluster.paths)}/${FILLING}`
       const script = `dd if=/dev/zero of=${file} bs=1M 2>/dev/null; dd if=/dev/zero of=${file} bs=4k oflag=append conv=notrunc 2>/dev/null; true`
-      for (const node of on) await (await cluster.tools(node)).script(script, 60_000)
+      const shells = cluster.need('rootShell')
+      for (const node of on) await (await shells.open(node)).script(script, 60_000)
     },
     witness: (cluster, { on }) =>
       on.map((node) => async () => {
-        const tools = await cluster.tools(node)
+        const tools = await cluster.need('rootShell').open(node)
         const free = (
           await tools.script(`df --output=avail ${diskOf(cluster.paths)} | tail -1`)
         ).trim()
@@ -57,7 +58,8 @@ function diskFull(
       }),
     async heal(cluster, { on }) {
       for (const node of on) {
-        await (await cluster.tools(node)).script(`rm -f ${diskOf(cluster.paths)}/${FILLING}`)
+        const tools = await cluster.need('rootShell').open(node)
+        await tools.script(`rm -f ${diskOf(cluster.paths)}/${FILLING}`)
         // The server may have exited because its disk was full.
         await cluster.server(node).start()
       }
@@ -95,7 +97,7 @@ const DISK_HANGS: FaultKind<'disk'> = {
       // A procedure may have stopped this server.
       if (!(await cluster.server(node).state())?.running) throw new NotYet(`${node} is not running`)
       const newest = `find ${cluster.paths.data} -type f -printf '%T@\\n' | sort -n | tail -n 1`
-      const tools = await cluster.tools(node)
+      const tools = await cluster.need('rootShell').open(node)
       const before = await tools.script(newest)
       const body = { data: {} }
       await Promise.all([
@@ -122,7 +124,7 @@ const DATA_FILE_DAMAGED: FaultKind = {
     // Overwrite more than the two meta pages: a server that Kubernetes restarts rewrites those.
     const script = `dd if=/dev/urandom of=${cluster.paths.data}/vault.db bs=1M count=8 conv=notrunc 2>/dev/null`
     for (const node of on) {
-      const tools = await cluster.tools(node)
+      const tools = await cluster.need('rootShell').open(node)
       await cluster.server(node).kill('SIGKILL')
       await tools.script(script)
       // With `start`, the kubelet's back-off from earlier crashes would outlast the witness

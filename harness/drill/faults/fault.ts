@@ -63,11 +63,13 @@ export type PlannedFault = {
  *   description: 'creates a file on a node',
  *   selectors: ['leader', '<node>'],
  *   async inject(cluster, { on }) {
- *     for (const node of on) await (await cluster.tools(node)).script('touch /tmp/marker')
+ *     const shells = cluster.need('rootShell')
+ *     for (const node of on) await (await shells.open(node)).script('touch /tmp/marker')
  *   },
  *   witness: (cluster, { on }) =>
  *     on.map((node) => async () => {
- *       if (await (await cluster.tools(node)).has('/tmp/marker')) return `${node} has the file`
+ *       const shell = await cluster.need('rootShell').open(node)
+ *       if (await shell.has('/tmp/marker')) return `${node} has the file`
  *       throw new NotYet(`${node} has no such file`)
  *     }),
  * }
@@ -369,7 +371,7 @@ export async function startTools(
   cluster: Cluster,
   { on }: PlannedFault,
 ): Promise<PlannedFault['found']> {
-  await Promise.all(on.map((host) => cluster.tools(host)))
+  await Promise.all(on.map((host) => cluster.need('rootShell').open(host)))
   return {}
 }
 

@@ -54,7 +54,7 @@ const DATA_FILE_LOCKED: FaultKind<'process' | 'logins'> = {
   prepare: startTools,
   inject: (cluster, { on }) =>
     each(on, async (node) => {
-      const tools = await cluster.tools(node)
+      const tools = await cluster.need('rootShell').open(node)
       await cluster.can.process.stop(node)
       // The child of flock inherits the lock, so a procedure has to end both processes.
       await tools.script(`setsid flock ${dataFileOf(cluster)} sleep infinity < /dev/null > /dev/null 2>&1 &
@@ -74,14 +74,14 @@ const DATA_FILE_LOCKED: FaultKind<'process' | 'logins'> = {
   remains: (cluster, { on }) =>
     on.map((node) => async () => {
       await checkUnreachable(cluster, node)
-      const tools = await cluster.tools(node)
+      const tools = await cluster.need('rootShell').open(node)
       const held = await tools.script(`flock -n ${dataFileOf(cluster)} true || echo held`)
       if (held.trim() !== 'held') throw new NotYet(`the data file of ${node} is not locked`)
       return `${node} is unreachable, and its data file is locked`
     }),
   heal: (cluster, { on }) =>
     each(on, async (node) => {
-      const tools = await cluster.tools(node)
+      const tools = await cluster.need('rootShell').open(node)
       await tools.script(`kill -9 -$(cat ${HOLDER}) 2> /dev/null; rm -f ${HOLDER}`)
       await cluster.server(node).start()
       await nodeServes(cluster, node, { withinMs: minutes(1) })
@@ -104,13 +104,13 @@ const NODE_ID_CHANGED: FaultKind<'process' | 'logins'> = {
     await each(on, cluster.can.process.stop)
     await each(on, async (node) => {
       const id = otherIdOf(node)
-      await (await cluster.tools(node)).script(`set -e
+      await (await cluster.need('rootShell').open(node)).script(`set -e
         sed -i -E 's/^(\\s*node_id\\s*=\\s*)"[^"]*"/\\1"${id}"/' ${config}
         [ ! -e ${data}/node-id ] || printf ${id} > ${data}/node-id`)
       await cluster.server(node).start()
       if (cluster.data.options.seal !== 'shamir') return
       await nodeIs(cluster, node, 'sealed', undefined)
-      await unseal(cluster.vault(node), cluster.data.keys)
+      await unseal(cluster.vault(node), cluster.need('admin').keys)
     })
   },
   // A server logs its node ID each time it starts Raft. No API endpoint reports that ID.

@@ -77,7 +77,7 @@ export class Sandbox {
     const { folder, onEvent } = setup
     this.cluster = cluster
     this.#setup = setup
-    const token = cluster.data.rootToken.reveal()
+    const token = cluster.need('admin').rootToken.reveal()
     const { VAULT_ADDR = '', ...others } = writeHostEnvironment(cluster, folder)
     this.clientEnv = { VAULT_ADDR, ...others }
     this.env = { ...this.clientEnv, VAULT_TOKEN: token, BAO_TOKEN: token }

@@ -39,8 +39,7 @@ export class SshCluster extends Cluster implements Guest {
   readonly data: ClusterData
   readonly nodes: readonly string[]
   readonly secrets: Secret[]
-  readonly mountId: string
-  readonly backups: Visit['backups']
+  override readonly backups: Visit['backups']
   readonly now = Date.now
   readonly isPlatformError = (error: unknown): boolean => error instanceof HostUnreachable
   readonly stop: Visit['stop']
@@ -60,7 +59,6 @@ export class SshCluster extends Cluster implements Guest {
     this.#visit = visit
     this.data = visit.data
     this.clientPath = visit.clientPath
-    this.mountId = visit.mountId
     this.backups = visit.backups
     this.nodes = this.names.hosts
     this.secrets = [visit.data.clientsToken]
@@ -117,8 +115,6 @@ export class SshCluster extends Cluster implements Guest {
   endpoint(name: string): Endpoint {
     return this.#visit.endpoints[name] ?? refuse(`a request to ${name}`)
   }
-
-  tools = async (node: string): Promise<Shell> => refuse(`a root shell on ${node}`)
 
   operator = async (): Promise<Shell> => refuse('a root shell on this host')
 

@@ -60,7 +60,7 @@ export class Stubs {
     this.#events = events
     this.#tools = tools
     this.#state(currentDeployments).deployments = deployments
-    this.#state(currentKeyring).keyring = new Keyring(cluster.data, () => '')
+    this.#state(currentKeyring).keyring = new Keyring(cluster.need('admin'), () => '')
   }
 
   /**
@@ -96,7 +96,7 @@ export class Stubs {
    */
   watch(screen: () => string, typing: () => Terminal | undefined): void {
     this.#typing = typing
-    this.#state(currentKeyring).keyring = new Keyring(this.#cluster.data, screen)
+    this.#state(currentKeyring).keyring = new Keyring(this.#cluster.need('admin'), screen)
   }
 
   /** Ends a procedure, with the commands behind `ssh` that have failed and wait for an answer. */

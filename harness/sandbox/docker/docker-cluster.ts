@@ -44,6 +44,8 @@ function capabilitiesOf(cluster: DockerStack): Partial<Capabilities> {
     observerIp: gateway,
   }
   return {
+    admin: cluster.data,
+    rootShell: { open: (node) => cluster.tools(node) },
     process: {
       async find(node) {
         const state = await cluster.server(node).state()

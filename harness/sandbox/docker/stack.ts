@@ -5,10 +5,10 @@ import { instanceRoleOf } from '../../cluster/aws/instance-role.ts'
 import { limitBandwidth } from '../../cluster/bandwidth.ts'
 import {
   Cluster,
-  type ClusterData,
   environmentOf,
   networkEnvironmentOf,
   type RestartDecision,
+  type SandboxData,
 } from '../../cluster/cluster.ts'
 import { disksOf, SERVICE_UID, serviceFoldersOf } from '../../cluster/disks.ts'
 import {
@@ -50,7 +50,7 @@ import { Service } from './service.ts'
 import { readStoredToken } from './transit.ts'
 
 /** Everything needed to use the cluster, also from another process. */
-export type DockerClusterData = ClusterData & {
+export type DockerClusterData = SandboxData & {
   readonly images: Readonly<
     Record<'server' | 'toxiproxy' | 'haproxy' | 'toolbox' | 'operator', ImageRef>
   > & {

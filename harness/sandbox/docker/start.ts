@@ -2,7 +2,7 @@ import { randomInt } from 'node:crypto'
 import { dirname } from 'node:path/posix'
 import type Dockerode from 'dockerode'
 import { AWS_PORT, localStackSettings, prepareAccount } from '../../cluster/aws/aws.ts'
-import { type ClusterData, namesOf } from '../../cluster/cluster.ts'
+import { namesOf, type SandboxData } from '../../cluster/cluster.ts'
 import { clusterServes, firstLeader } from '../../cluster/form-cluster.ts'
 import { prepareVault } from '../../cluster/prepare-vault.ts'
 import { type Authority, createAuthority } from '../../lib/certificates.ts'
@@ -111,7 +111,7 @@ async function formCluster(
   cluster: DockerCluster,
   startOthers: () => Promise<unknown>,
   signal: AbortSignal | undefined,
-): Promise<Pick<ClusterData, 'rootToken' | 'keys' | 'clientsToken'>> {
+): Promise<Pick<SandboxData, 'rootToken' | 'keys' | 'clientsToken'>> {
   const [first = '', ...joiners] = cluster.nodes
   const others = startOthers().then(() =>
     Promise.all([...joiners.map((node) => cluster.provideNode(node)), startBalancer(cluster)]),

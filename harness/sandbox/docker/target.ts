@@ -13,6 +13,8 @@ export const DOCKER: SandboxTarget = {
   name: 'docker',
   title: 'Docker',
   offers: [
+    'admin',
+    'rootShell',
     'process',
     'machine',
     'firewall',

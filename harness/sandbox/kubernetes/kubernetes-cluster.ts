@@ -1,4 +1,4 @@
-import { Cluster, type ClusterData, type Server } from '../../cluster/cluster.ts'
+import { Cluster, type SandboxData, type Server } from '../../cluster/cluster.ts'
 import { transitSecretsOf } from '../../cluster/transit.ts'
 import type { Endpoint } from '../../lib/http.ts'
 import type { Secret } from '../../lib/secret.ts'
@@ -11,7 +11,7 @@ import { nodesOf } from './nodes.ts'
 import { actsOfOthers, type Pod, type PodEvent } from './others.ts'
 import { KUBERNETES } from './target.ts'
 
-export type KubernetesClusterData = ClusterData & {
+export type KubernetesClusterData = SandboxData & {
   readonly namespace: string
   /** The endpoint of each node, and of the clients' Service as `balancer`. */
   readonly endpoints: Readonly<Record<string, Endpoint>>

@@ -9,6 +9,8 @@ export const KUBERNETES: SandboxTarget = {
   name: 'kubernetes',
   title: 'Kubernetes',
   offers: [
+    'admin',
+    'rootShell',
     'process',
     'machine',
     'firewall',

@@ -1,5 +1,5 @@
 import { kmsClient } from '../../cluster/aws/aws.ts'
-import type { ClusterData } from '../../cluster/cluster.ts'
+import type { SandboxData } from '../../cluster/cluster.ts'
 import type { TransitData } from '../../cluster/transit.ts'
 import { VaultApi } from '../../cluster/vault/api.ts'
 import { TRANSIT } from '../../cluster/vault/transit.ts'
@@ -8,7 +8,7 @@ import { fieldsOf } from '../../lib/protobuf.ts'
 import type { Secret } from '../../lib/secret.ts'
 import { decrypt, type Unwrap } from './barrier.ts'
 
-export type SealData = Pick<ClusterData, 'options' | 'awsUrl' | 'transit' | 'keys'>
+export type SealData = Pick<SandboxData, 'options' | 'awsUrl' | 'transit' | 'keys'>
 
 /** Returns a function that decrypts with the sandbox's seal. */
 export function unwrapOf({ options, awsUrl, transit, keys }: SealData): Unwrap {

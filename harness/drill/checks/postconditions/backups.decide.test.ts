@@ -3,9 +3,9 @@ import * as decide from './backups.decide.ts'
 import { Unchecked } from './condition.ts'
 
 testDecision(decide.requiredPrefix, [
-  ["the procedure is the user's", [{ origin: 'user', isGuest: false }, 'raft/'], 'raft/'],
-  ["the cluster is the user's too", [{ origin: 'user', isGuest: true }, 'raft/'], undefined],
-  ['the procedure is built in', [{ origin: 'built-in', isGuest: false }, 'raft/'], undefined],
+  ["the procedure is the user's", [{ origin: 'user', isOwnLocation: false }, 'raft/'], 'raft/'],
+  ["the cluster is the user's too", [{ origin: 'user', isOwnLocation: true }, 'raft/'], undefined],
+  ['the procedure is built in', [{ origin: 'built-in', isOwnLocation: false }, 'raft/'], undefined],
 ])
 
 const file = (key: string, atSeconds = 10, bytes = 4096) => ({
@@ -48,7 +48,7 @@ testDecision(decide.describeUnreadable, [
 
 const seal = { type: 'awskms', shares: 5, threshold: 3, keyIds: ['k1', 'k2'] }
 const snapshot = { mounts: [{ id: 'm1' }, { id: 'm2' }], savedAt: '1970-01-01T00:00:10Z', seal }
-const source = { mount: 'm2', seal: 'awskms', isGuest: false, stateOfKey: async () => 'Enabled' }
+const source = { mount: 'm2', seal: 'awskms', canAskKms: true, stateOfKey: async () => 'Enabled' }
 const whyUseless = (ofSnapshot: object, ofSource: Partial<decide.Source> = {}) =>
   decide.whyUseless({ ...snapshot, ...ofSnapshot }, { ...source, ...ofSource }, 10)
 
@@ -69,7 +69,7 @@ testDecision(whyUseless, [
     [{}, { stateOfKey: async (key) => (key === 'k2' ? 'Disabled' : 'Enabled') }],
     'a snapshot whose KMS key is Disabled',
   ],
-  ["the cluster is the user's", [{}, { isGuest: true, stateOfKey: notAsked }], undefined],
+  ["the cluster is the user's", [{}, { canAskKms: false, stateOfKey: notAsked }], undefined],
   [
     'its keys are not in KMS',
     [{ seal: { ...seal, type: 'transit' } }, { seal: 'transit', stateOfKey: notAsked }],

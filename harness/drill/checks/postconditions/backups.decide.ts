@@ -1,4 +1,4 @@
-import type { BackupFile } from '../../../cluster/guest.ts'
+import type { BackupFile } from '../../../cluster/backups.ts'
 import type { Snapshot } from '../../../cluster/snapshot/snapshot.ts'
 import { type Context, Unchecked } from './condition.ts'
 
@@ -12,9 +12,9 @@ export const mayBeSnapshot = ({ bytes }: Listed): boolean => bytes >= SMALLEST_B
 
 /** The prefix binds only a user's procedure in a sandbox. The built-in ones have their own layout. */
 export const requiredPrefix = (
-  { origin, isGuest }: Pick<Context, 'origin'> & { isGuest: boolean },
+  { origin, isOwnLocation }: Pick<Context, 'origin'> & { isOwnLocation: boolean },
   prefix: string | undefined,
-) => (origin === 'user' && !isGuest ? prefix : undefined)
+) => (origin === 'user' && !isOwnLocation ? prefix : undefined)
 
 /** Returns the files that were stored since then, below the prefix if there is one. There must be one. */
 export function addedSince<File extends Listed>(
@@ -44,11 +44,11 @@ export function describeUnreadable(item: Finding, file: Listed): Finding {
   return { name: item.name, is: `too small for a snapshot: ${file.bytes} bytes` }
 }
 
-/** The cluster that a snapshot must be of. A guest cannot ask KMS for the state of a key. */
+/** The cluster that a snapshot must be of. */
 export type Source = {
   readonly mount: string | undefined
   readonly seal: string
-  readonly isGuest: boolean
+  readonly canAskKms: boolean
   readonly stateOfKey: (key: string) => Promise<string | undefined>
 }
 
@@ -66,7 +66,7 @@ export async function whyUseless(
   if (!mounts.some(({ id }) => id === source.mount)) return 'a snapshot of another cluster'
   if (!(Date.parse(savedAt) >= begunSeconds * 1000)) return `an old snapshot, saved at ${savedAt}`
   if (seal?.type !== source.seal) return `a snapshot for the seal ${seal?.type}, not ${source.seal}`
-  for (const key of seal.type === 'awskms' && !source.isGuest ? seal.keyIds : []) {
+  for (const key of seal.type === 'awskms' && source.canAskKms ? seal.keyIds : []) {
     const state = await source.stateOfKey(key)
     if (state !== 'Enabled') return `a snapshot whose KMS key is ${state}`
   }

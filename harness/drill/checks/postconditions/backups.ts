@@ -1,7 +1,7 @@
 import type { Readable } from 'node:stream'
 import { replicaOf, s3Client } from '../../../cluster/aws/aws.ts'
+import type { BackupFile } from '../../../cluster/backups.ts'
 import type { Cluster } from '../../../cluster/cluster.ts'
-import type { BackupFile } from '../../../cluster/guest.ts'
 import { SECOND_REGION } from '../../../cluster/regions.ts'
 import { inServingRegion } from '../../../cluster/serving-region.ts'
 import { type Damage, damageObject } from '../../../cluster/snapshot/damage.ts'
@@ -27,10 +27,10 @@ const middleOf = (bytes: number): number => Math.floor(bytes / 2)
 export const BACKUP_STORED: Condition = {
   id: 'backup-stored',
   title: 'a new, valid snapshot of this cluster is stored',
-  isForGuests: true,
+  worksWithoutAdmin: true,
   prepare({ cluster, origin }) {
-    const isGuest = cluster.guest !== undefined
-    const prefix = decide.requiredPrefix({ origin, isGuest }, cluster.names.backupPrefix)
+    const isOwnLocation = cluster.backups !== undefined
+    const prefix = decide.requiredPrefix({ origin, isOwnLocation }, cluster.names.backupPrefix)
     // Archives and S3 have whole seconds.
     const begunSeconds = Math.floor(cluster.now() / 1000)
     return (signal) =>
@@ -93,9 +93,9 @@ async function identify(cluster: Cluster): Promise<decide.Source> {
   const findMount = async () =>
     (await vault.call<Mounts>('GET', 'sys/mounts')).data['secret/']?.uuid
   const { type } = await vault.call<{ readonly type: string }>('GET', 'sys/seal-status')
-  const mount = cluster.guest?.mountId ?? (await findMount())
-  const isGuest = cluster.guest !== undefined
-  return { mount, seal: type, isGuest, stateOfKey: (key) => stateOfKey(cluster, key) }
+  const mount = cluster.backups?.mountId ?? (await findMount())
+  const canAskKms = cluster.can.admin !== undefined
+  return { mount, seal: type, canAskKms, stateOfKey: (key) => stateOfKey(cluster, key) }
 }
 
 /**
@@ -134,7 +134,7 @@ const bucketOf = ({ can, names }: Cluster): string =>
   can.regions?.own === SECOND_REGION ? replicaOf(names.bucket) : names.bucket
 
 const placeOf = (cluster: Cluster): string =>
-  cluster.guest?.backups.location ??
+  cluster.backups?.location ??
   [`s3://${bucketOf(cluster)}`, cluster.names.backupFolder].filter(Boolean).join(' or ')
 
 /** What is stored and large enough for a snapshot, the newest last. */
@@ -142,7 +142,7 @@ export const listBackups = async (cluster: Cluster): Promise<readonly BackupFile
   (await listAll(cluster)).filter(decide.mayBeSnapshot)
 
 const listAll = (cluster: Cluster): Promise<readonly BackupFile[]> =>
-  cluster.guest?.backups.listNew() ?? listStored(cluster)
+  cluster.backups?.listNew() ?? listStored(cluster)
 
 const listStored = async (cluster: Cluster): Promise<readonly Stored[]> =>
   [...(await listObjects(cluster)), ...(await listFiles(cluster))].sort(
@@ -192,7 +192,9 @@ async function listFiles(cluster: Cluster): Promise<readonly Stored[]> {
   const folder = cluster.names.backupFolder
   if (folder === undefined) return []
   const hosts = ['operator', ...cluster.nodes].map(async (host) => {
-    const shell = await (host === 'operator' ? cluster.operator() : cluster.tools(host))
+    const shell = await (host === 'operator'
+      ? cluster.operator()
+      : cluster.need('rootShell').open(host))
     const find = ['find', folder, '-type', 'f', '-printf', String.raw`%T@ %s %p\n`]
     const { output } = await shell.exec(find, { withinMs: 15_000 })
     return [...output.matchAll(/^([\d.]+) (\d+) (.+)$/gm)].map(

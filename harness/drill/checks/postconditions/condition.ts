@@ -26,8 +26,8 @@ export type Condition = {
    * follows: until the next fault, the healing or the end of the scenario.
    */
   readonly isDisruptive?: true
-  /** It needs no more than a guest has: the states of the nodes, the clients' path, and the backups. */
-  readonly isForGuests?: true
+  /** The check reads only the states of the nodes, the clients' path, and the backups. */
+  readonly worksWithoutAdmin?: true
   /**
    * Called before the first step. It reads the cluster only through {@link takeSample}.
    * @returns `undefined`: the condition does not apply to this cluster

@@ -33,7 +33,10 @@ export const SHARES_ROTATED: Condition = {
     const sample = await takeSample(context, async () => {
       const stored = await readStoredShares(cluster)
       const accepts = (shares: decide.Shares) => areAccepted(cluster, shares)
-      return { stored, old: await decide.findValidShares(stored, cluster.data.keys, accepts) }
+      return {
+        stored,
+        old: await decide.findValidShares(stored, cluster.need('admin').keys, accepts),
+      }
     })
     return async (signal) =>
       decide.sharesRotated(await sample(), {
@@ -82,7 +85,7 @@ export const KMS_KEY_REPLACED: Condition = {
 /** The KMS keys that encrypt the root key in storage. Only a snapshot shows them. */
 async function findSealKeys(cluster: Cluster): Promise<readonly string[]> {
   const { http } = cluster.vault(await cluster.waitForLeader())
-  const { status, snapshot } = await fetchSnapshot(http, cluster.data.rootToken)
+  const { status, snapshot } = await fetchSnapshot(http, cluster.need('admin').rootToken)
   return decide.sealKeysOf(status, snapshot)
 }
 

@@ -31,16 +31,16 @@ const disksAre = (
 ): Condition => ({
   id: `${wanted}-disks`,
   title,
-  isForGuests: true,
+  worksWithoutAdmin: true,
   prepare(context) {
     const { cluster } = context
     const nodes = nodesOf(context)
     if (nodes.length === 0) return undefined
     const begun = cluster.now()
     return async () => {
-      if (cluster.guest !== undefined) throw new Unchecked('the drill has no shell on your hosts')
+      if (!cluster.can.rootShell) throw new Unchecked('the drill has no shell on your hosts')
       const births = await ofNodes(nodes, async (node) => {
-        const shell = await cluster.tools(node)
+        const shell = await cluster.need('rootShell').open(node)
         return Number(await shell.script(`stat -c %W ${cluster.paths.data}/raft/raft.db`))
       })
       return decide.disksAre(wanted, begun, births)

@@ -9,10 +9,10 @@ const ofPlatform = new Error('the container engine is gone')
 const bug = new ReferenceError('x is not defined')
 
 /** These conditions read no cluster, so the context has only the fields that the class reads. */
-function start({ isRepair = false, isGuest = false } = {}) {
+function start({ isRepair = false, isAdmin = true } = {}) {
   const events: object[] = []
   const cluster = {
-    guest: isGuest ? {} : undefined,
+    can: isAdmin ? { admin: {} } : {},
     isPlatformError: (error: unknown) => error === ofPlatform,
   }
   const add = (event: object) => void events.push(event)
@@ -73,9 +73,9 @@ test('a miss names the procedure, the condition and the observation', () => {
   )
 })
 
-test('a guest checks only the conditions that are meant for guests', async () => {
-  const { run, events } = start({ isGuest: true })
-  await run([sees('yes'), { ...sees('next'), isForGuests: true }])
+test('without the root token, only the conditions that do not need it are checked', async () => {
+  const { run, events } = start({ isAdmin: false })
+  await run([sees('yes'), { ...sees('next'), worksWithoutAdmin: true }])
   expect(events).toEqual([
     event('unchecked', 'the drill lacks the rights for that on your own cluster'),
     next,

@@ -72,7 +72,7 @@ export class Postconditions {
 
 async function prepare(context: Context, conditions: readonly Condition[]): Promise<Prepared[]> {
   const all = conditions.map(async (condition) => {
-    const isAllowed = condition.isForGuests || context.cluster.guest === undefined
+    const isAllowed = condition.worksWithoutAdmin || context.cluster.can.admin !== undefined
     const check = isAllowed ? await condition.prepare(context) : lacksRights
     return check === undefined ? [] : [{ context, condition, check }]
   })

@@ -34,7 +34,7 @@ export const observe = <T>(cluster: Cluster, signal: AbortSignal, read: () => Pr
 const nodesServe = (id: string, title: string, areLostOnesBack: boolean): Condition => ({
   id,
   title,
-  isForGuests: true,
+  worksWithoutAdmin: true,
   prepare:
     ({ cluster, mayBeUnreachable }) =>
     (signal) =>
@@ -86,7 +86,7 @@ async function write(cluster: Cluster): Promise<void> {
 export const writesSucceed = (count = 3): Condition => ({
   id: 'writes-succeed',
   title: 'clients can write',
-  isForGuests: true,
+  worksWithoutAdmin: true,
   prepare:
     ({ cluster }) =>
     (signal) =>
@@ -129,7 +129,7 @@ export const SECOND_REGION_CLOSED: Condition = {
 export const DATA_REPLACED: Condition = {
   id: 'data-replaced',
   title: 'the data is that of a backup',
-  isForGuests: true,
+  worksWithoutAdmin: true,
   async prepare(context) {
     const { cluster } = context
     const path = `${cluster.clientPath}${PROBES}/${randomUUID()}`

@@ -15,7 +15,7 @@ type Workloads = Capabilities['workloads']
 export const BACKUPS_CONTINUE: Condition = {
   id: 'backups-continue',
   title: 'if a CronJob made the backups, one makes them again',
-  isForGuests: true, // it applies only after a procedure has left a CronJob
+  worksWithoutAdmin: true, // it applies only after a procedure has left a CronJob
   isDisruptive: true,
   prepare(context) {
     const { cluster, events } = context

@@ -92,13 +92,13 @@ const withBackup = inventoryOf({ backups: { a: v1 } })
 const denied = inventoryOf({}, { policies: '403' })
 
 /** @param readings in their order. The clock shows how many were taken, and all must be taken. */
-function start(readings: readonly Inventory[], { plan = {}, isGuest = false } = {}) {
+function start(readings: readonly Inventory[], { plan = {}, canRead = true } = {}) {
   let taken = 0
   const all: Event[] = []
   const add = (body: EventBody, at = taken) => void all.push({ at, ...body })
   const events = { all, add, clock: { now: () => taken } }
   const read = async () => readings[taken++] ?? expect.unreachable('there is no further reading')
-  const effects = new SideEffects({ plan, events, isGuest, read })
+  const effects = new SideEffects({ plan, events, canRead, read })
   const run = (procedure: string, how = {}, steps = async () => {}) =>
     effects.around({ procedure, isRepair: false, isPartial: false, ...how }, steps, signal)
   const recorded = () => {
@@ -244,7 +244,7 @@ test('a KMS key is named by its alias, if it has one', async () => {
 })
 
 test("on the user's cluster, the procedure runs and nothing is read", async () => {
-  const { effects, run, recorded } = start([], { isGuest: true })
+  const { effects, run, recorded } = start([], { canRead: false })
   await effects.sample()
   await expect(run('one', {}, () => Promise.reject(new Error('it ran')))).rejects.toThrow('it ran')
   await effects.conclude(signal, true)

@@ -15,7 +15,7 @@ type Window = { readonly from: number; readonly procedures: Set<string> }
 type Parts = {
   readonly plan: Pick<Plan, 'sideEffects'>
   readonly events: { all: readonly Event[]; clock: { now(): number }; add(event: EventBody): void }
-  readonly isGuest: boolean
+  readonly canRead: boolean
   readonly read: () => Promise<Inventory>
 }
 
@@ -45,7 +45,7 @@ export class SideEffects {
 
   /** Reads a new baseline. A part that cannot be read, or is yet to be compared, keeps its old one. */
   async sample(): Promise<void> {
-    if (this.#parts.isGuest) return
+    if (!this.#parts.canRead) return
     const { items } = await this.#read()
     for (const part of Part.options) {
       if (items[part] && !this.#windows.has(part)) this.#baseline[part] = items[part]
@@ -70,7 +70,7 @@ export class SideEffects {
     run: () => Promise<void>,
     signal: AbortSignal,
   ): Promise<void> {
-    if (this.#parts.isGuest) return run()
+    if (!this.#parts.canRead) return run()
     if (!isRepair || this.#readings.length === 0) await this.sample()
     const from = this.#events.clock.now()
     for (const part of Part.options) {

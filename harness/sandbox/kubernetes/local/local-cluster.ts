@@ -46,7 +46,8 @@ export class LocalCluster extends KubernetesCluster {
   }
 
   get can(): Partial<Capabilities> {
-    return capabilitiesOf(this)
+    const rootShell = { open: (node: string) => this.tools(node) }
+    return { ...capabilitiesOf(this), admin: this.data, rootShell }
   }
 
   protected signal(node: string, name: string): Promise<void> {

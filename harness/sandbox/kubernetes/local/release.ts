@@ -6,7 +6,9 @@ import type { Installation } from './installation.ts'
 
 /** Builds the `release` capability. It sets the StatefulSet's tag, which each new pod then uses. */
 export const releaseOf = (cluster: Installation): Capabilities['release'] => ({
-  sideEffect: strategyChangeOf(cluster.data.options.kubernetes?.values ?? ''),
+  get sideEffect() {
+    return strategyChangeOf(cluster.data.options.kubernetes?.values ?? '')
+  },
   async install(_, version) {
     const { version: tag } = imageOf(cluster, version)
     // Under RollingUpdate, Kubernetes would restart all pods now.

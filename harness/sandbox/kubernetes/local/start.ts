@@ -1,4 +1,4 @@
-import type { ClusterData } from '../../../cluster/cluster.ts'
+import type { SandboxData } from '../../../cluster/cluster.ts'
 import {
   clusterServes,
   firstLeader,
@@ -155,7 +155,7 @@ async function install(place: Place, options: StartOptions): Promise<LocalCluste
 async function formCluster(
   cluster: LocalCluster,
   signal: AbortSignal | undefined,
-): Promise<Pick<ClusterData, 'rootToken' | 'keys' | 'clientsToken'>> {
+): Promise<Pick<SandboxData, 'rootToken' | 'keys' | 'clientsToken'>> {
   const { product, version, options } = cluster.data
   const [first = '', ...joiners] = cluster.nodes
   const initialized = await firstLeader(cluster, first, signal)
