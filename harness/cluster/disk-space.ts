@@ -15,5 +15,9 @@ export function describeLackOfSpace(
 ): string | undefined {
   const neededBytes = bytes + RESERVE_BYTES
   if (freeBytes >= neededBytes) return undefined
+  if (Number.isNaN(bytes) || Number.isNaN(freeBytes)) {
+    const unknown = Number.isNaN(bytes) ? 'the size of its Raft data' : 'its free disk space'
+    return `${node} did not report ${unknown}, so ${purpose} may not fit. Check that du and df work on its data folder`
+  }
   return `${node} has ${formatBytes(freeBytes)} free on the disk of its Raft data, and ${purpose} needs ${formatBytes(neededBytes)}. Free that space, or enlarge the disk`
 }

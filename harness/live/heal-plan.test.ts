@@ -151,7 +151,13 @@ test.for<[string, readonly Host[], boolean, string]>([
     'a size is unknown',
     [lost, lost, { ...lost, oldData: { ...OLD, bytes: Number.NaN } }],
     true,
-    'Free that space',
+    'c did not report the size of its Raft data',
+  ],
+  [
+    'the free space is unknown',
+    [lost, lost, { ...lost, oldData: { ...OLD, freeBytes: Number.NaN } }],
+    true,
+    'c did not report its free disk space',
   ],
   [
     'somebody else has stopped a server',
