@@ -1,4 +1,5 @@
 import { createReadStream, statSync } from 'node:fs'
+import parseDuration from 'parse-duration'
 import { settingsAt, valueAt } from '../cluster/vault/user-config.ts'
 import { formatBandwidth, formatBytes } from '../lib/bytes.ts'
 import { markForeign } from '../lib/foreign-text.ts'
@@ -33,12 +34,12 @@ const DEFAULTS: Limits = {
  */
 export function limitsOf(config?: UserConfig): Limits {
   if (config === undefined) return DEFAULTS
-  const read = (parent: UserConfig | ConfigSetting, name: string, parse = parseDuration) => {
+  const read = (parent: UserConfig | ConfigSetting, name: string, parse = parseServerDuration) => {
     const text = valueAt(parent, name) || '0'
     const value = parse(text)
     if (!Number.isNaN(value)) return value
     const line = settingsAt(parent, name).at(-1)?.line
-    const wanted = parse === parseDuration ? 'a duration such as "90s"' : 'a number of bytes'
+    const wanted = parse === parseServerDuration ? 'a duration such as "90s"' : 'a number of bytes'
     throw new WrongInput(`${config.file}:${line}: ${name} must be ${wanted}, not "${text}"`)
   }
   const requestDurationMs = read(config, 'default_max_request_duration')
@@ -54,17 +55,12 @@ export function limitsOf(config?: UserConfig): Limits {
   return all.sort((a, b) => b.readTimeoutMs - a.readTimeoutMs)[0] ?? DEFAULTS
 }
 
-const UNITS = { ns: 1e-6, us: 1e-3, ms: 1, s: 1000, m: minutes(1), h: hours(1), d: hours(24) }
-const PART = /(\d*\.?\d+)(ns|us|ms|s|m|h|d)/g
+const GO_DURATION = /^((\d*\.)?\d+(ns|us|ms|s|m|h|d))+$/
 
-/** In ms. Servers take seconds, or a Go duration such as `1h30m`. NaN for anything else. */
-function parseDuration(text: string): number {
+/** Parses seconds, or a Go duration such as `1h30m`, into ms. Returns NaN for any other text. */
+function parseServerDuration(text: string): number {
   if (/^\d+$/.test(text)) return seconds(Number(text))
-  if (text.replaceAll(PART, '') !== '') return Number.NaN
-  return [...text.matchAll(PART)].reduce(
-    (ms, [, number, unit]) => ms + Number(number) * UNITS[unit as keyof typeof UNITS],
-    0,
-  )
+  return GO_DURATION.test(text) ? Number(parseDuration(text)) : Number.NaN
 }
 
 /** The settings that give a listener these limits. */

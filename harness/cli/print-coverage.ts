@@ -9,7 +9,8 @@ import {
 } from '../evidence/coverage.ts'
 import { readDrills } from '../evidence/drills.ts'
 import { isInvalid } from '../evidence/verify.ts'
-import { formatMs } from '../lib/time.ts'
+import { count } from '../lib/count.ts'
+import { formatMs, hours } from '../lib/time.ts'
 import type { Project } from '../project/project.ts'
 import { listNotApplicable } from './print-verdict.ts'
 
@@ -44,8 +45,8 @@ export async function describeCoverage(
     ...section(`Objectives (${project.file ?? 'defaults'})`, objectives),
     ...section(`Requirements (${project.requirements})`, requirements),
     ...datesOf(project).map(([what, day]) => {
-      const ageMs = now - Date.parse(day)
-      return `${what}: ${day}${ageMs > 0 ? `, ${formatMs(ageMs)} ago` : ''}`
+      const days = Math.floor((now - Date.parse(day)) / hours(24))
+      return `${what}: ${day}${days > 0 ? `, ${count(days, 'day')} ago` : ''}`
     }),
     ...drills
       .filter(isInvalid)

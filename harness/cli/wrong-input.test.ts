@@ -70,7 +70,11 @@ test.each<[string, () => readonly string[], RegExp]>([
     () => ['leader-crash', '--repeat', '999999999'],
     /a whole number from 1 to 1000/,
   ],
-  ['a limit of zero', () => ['leader-crash', '--limit', 'failover=0s'], /^"0s" is not a time/],
+  [
+    'a limit of zero',
+    () => ['leader-crash', '--limit', 'failover=0s'],
+    /^"0s" is not a positive duration/,
+  ],
   [
     'values of Helm as a configuration',
     () => [

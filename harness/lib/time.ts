@@ -1,3 +1,4 @@
+import parseDuration from 'parse-duration'
 import { WrongInput } from './wrong-input.ts'
 
 // Durations are plain numbers of milliseconds.
@@ -20,20 +21,26 @@ export const minutes = (count: number): number => count * 60_000
  */
 export const hours = (count: number): number => count * 3_600_000
 
-/** `340 ms`, `2.24 s`, `19.7 s`, `4 min 20 s`, `3 h 5 min`, `12 days`. */
+/** Formats a duration: `340 ms`, `2.24 s`, `19.7 s`, `4 min 20 s`, `3 h 5 min`, `2 days 23 h`. */
 export function formatMs(ms: number): string {
   if (ms < 1000) return `${Math.round(ms)} ms`
   if (ms < 60_000) return `${Number((ms / 1000).toFixed(ms < 10_000 ? 2 : 1))} s`
-  if (ms >= hours(48)) return `${Math.floor(ms / hours(24))} days`
-  const wholeSeconds = Math.round(ms / 1000)
-  const [big, small, names] =
-    wholeSeconds < 3600
-      ? [Math.floor(wholeSeconds / 60), wholeSeconds % 60, ['min', 's']]
-      : [Math.floor(wholeSeconds / 3600), Math.floor((wholeSeconds % 3600) / 60), ['h', 'min']]
-  return small === 0 ? `${big} ${names[0]}` : `${big} ${names[0]} ${small} ${names[1]}`
+  const rounded = seconds(Math.round(ms / 1000))
+  if (rounded < hours(1)) return formatInTwoUnits(rounded, 'min', 's')
+  if (rounded < hours(48)) return formatInTwoUnits(rounded, 'h', 'min')
+  return formatInTwoUnits(rounded, 'days', 'h')
 }
 
-/** `2.64–2.93 s`, `58 s – 1 min 2 s`. */
+const UNIT_MS = { s: seconds(1), min: minutes(1), h: hours(1), days: hours(24) }
+type Unit = keyof typeof UNIT_MS
+
+function formatInTwoUnits(ms: number, large: Unit, small: Unit): string {
+  const whole = `${Math.floor(ms / UNIT_MS[large])} ${large}`
+  const rest = Math.floor((ms % UNIT_MS[large]) / UNIT_MS[small])
+  return rest > 0 ? `${whole} ${rest} ${small}` : whole
+}
+
+/** Formats a range of durations: `2.64–2.93 s`, `58 s – 1 min 2 s`. */
 export function formatInterval(lowMs: number, highMs: number): string {
   const [low, high] = [formatMs(lowMs), formatMs(highMs)]
   if (low === high) return high
@@ -42,23 +49,16 @@ export function formatInterval(lowMs: number, highMs: number): string {
   return `${Number((lowMs / 1000).toFixed(highMs < 10_000 ? 2 : 1))}–${high}`
 }
 
-const UNITS: Readonly<Record<string, number>> = {
-  ms: 1,
-  s: 1000,
-  m: 60_000,
-  min: 60_000,
-  h: 3_600_000,
-  d: 86_400_000,
-}
+/** One or more numbers with units. The library alone would also accept `5`, `-5s` and `x5s`. */
+export const DURATION = /^(\d+(\.\d+)? ?(ms|s|min|m|h|d) ?)+$/
 
-/** A number and its unit. */
-export const DURATION = /^(\d+(?:\.\d+)?) ?(ms|s|min|m|h|d)$/
-
-/** Reads `500ms`, `5s`, `1.5m`, `10min`, `1h`, `90d`. @throws {WrongInput} for anything else. */
+/**
+ * Parses a duration such as `500ms`, `1.5m`, `10min`, `1h30m` or `90d` into milliseconds.
+ * @throws {WrongInput} for any other text, and for a duration of zero
+ */
 export function parseMs(text: string): number {
-  const [, count, unit = ''] = DURATION.exec(text.trim()) ?? []
-  const ms = Number(count) * (UNITS[unit] ?? Number.NaN)
-  if (!(ms > 0)) throw new WrongInput(`"${text}" is not a time such as 500ms, 5s, 10min or 1h`)
+  const ms = DURATION.test(text.trim()) && parseDuration(text)
+  if (!ms) throw new WrongInput(`"${text}" is not a positive duration such as 500ms, 5s or 1h30m`)
   return ms
 }
 

@@ -1,3 +1,4 @@
+import parseDuration from 'parse-duration'
 import { z } from 'zod'
 import { DURATION, parseMs } from '../lib/time.ts'
 import type { Project } from './project.ts'
@@ -9,7 +10,7 @@ const A_LIMIT = 'expected a duration such as 15min, or an error rate such as 0.1
 const PERCENTAGE = /^\d{1,2}(\.\d+)? ?%$/
 const Limit = z
   .string(A_LIMIT)
-  .refine((text) => PERCENTAGE.test(text) || (DURATION.test(text) && Number.parseFloat(text) > 0), {
+  .refine((text) => PERCENTAGE.test(text) || (DURATION.test(text) && parseDuration(text) !== 0), {
     error: A_LIMIT,
     abort: true,
   })

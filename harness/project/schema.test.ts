@@ -42,7 +42,7 @@ backups: { every: 10min }
 server: { product: vault, version: 1.21.4, nodes: 5 }
 \`\`\`
 
-- A **duration** is \`500ms\`, \`5s\`, \`10min\`, \`1h\` or \`90d\`.
+- A **duration** is \`500ms\`, \`5s\`, \`10min\`, \`1h30m\` or \`90d\`.
 - A **limit** is a duration, or \`{ limit, source, informational }\`. Reports quote the \`source\`. With \`informational: true\` it is measured and reported, and fails no run.
 - A **path** is relative to the project file.
 
@@ -73,3 +73,17 @@ const TYPES: Readonly<Record<string, string>> = { object: 'mapping', array: 'lis
 
 const typeOf = ({ title, enum: choices, type }: Shape): string =>
   title ?? choices?.map((each) => `\`${each}\``).join(' or ') ?? TYPES[`${type}`] ?? `${type}`
+
+test.for<[string | 0, number]>([
+  ['1h30m', 5_400_000],
+  ['0h30m', 1_800_000],
+  ['0s', 0],
+  [0, 0],
+])('a manual step can take %s', ([takes, takesMs]) => {
+  const procedures = { 'start-nodes': { file: 'DR.md', steps: { Approve: { takes } } } }
+  const objectives = { rto: '2h30m', rpo: '1h' }
+  expect(ProjectFile.parse({ objectives, runbook: { procedures } })).toMatchObject({
+    objectives: { rto: { limit: 9_000_000 } },
+    runbook: { procedures: { 'start-nodes': { steps: { Approve: { takesMs } } } } },
+  })
+})

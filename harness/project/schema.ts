@@ -1,4 +1,5 @@
 import { dirname, normalize } from 'node:path/posix'
+import parseDuration from 'parse-duration'
 import { z } from 'zod'
 import { BANDWIDTH, parseBandwidth, parseBytes, SIZE } from '../lib/bytes.ts'
 import { DURATION, parseMs } from '../lib/time.ts'
@@ -315,7 +316,7 @@ const StepEntry = z
   })
   .transform(({ takes, ...entry }) => {
     if (takes === undefined) return entry
-    return { ...entry, takesMs: Number.parseFloat(String(takes)) && parseMs(String(takes)) }
+    return { ...entry, takesMs: parseDuration(String(takes)) ?? 0 }
   })
 
 const Procedure = z.union([

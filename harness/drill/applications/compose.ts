@@ -3,6 +3,7 @@
 import { existsSync } from 'node:fs'
 import { dirname, join, posix } from 'node:path'
 import { parseEnv } from 'node:util'
+import parseDuration from 'parse-duration'
 import { z } from 'zod'
 import { WrongInput } from '../../lib/wrong-input.ts'
 import { type KeyPath, readText, readYamlFile } from '../../project/yaml-file.ts'
@@ -44,17 +45,10 @@ const Words = z.union([z.string(), z.array(Scalar)])
 const Condition = z.enum(['service_started', 'service_healthy', 'service_completed_successfully'])
 
 const A_DURATION = 'expected a duration such as 10s or 1m30s'
-const DURATION_PART = /(\d+(?:\.\d+)?)(ms|s|m|h)/g
-const UNITS: Readonly<Record<string, number>> = { ms: 1, s: 1000, m: 60_000, h: 3_600_000 }
 const Duration = z
   .string(A_DURATION)
-  .regex(new RegExp(`^(${DURATION_PART.source})+$`), A_DURATION)
-  .transform((text) =>
-    [...text.matchAll(DURATION_PART)].reduce(
-      (sum, [, count, unit = '']) => sum + Number(count) * (UNITS[unit] ?? 0),
-      0,
-    ),
-  )
+  .regex(/^(\d+(\.\d+)?(ms|s|m|h))+$/, A_DURATION)
+  .transform((text) => parseDuration(text) ?? 0)
 
 const Healthcheck = z.looseObject({
   test: Words.optional(),
