@@ -8,7 +8,8 @@ if (Number.parseInt(process.versions.node, 10) < 24) {
   process.exit(10)
 }
 
-// Buffers of a stream are freed only by a collection. With a young generation that grows, they take 100 MB more.
+// Only garbage collection frees stream buffers. If V8's young generation may grow, collections
+// become rare, and the buffers take 100 MB more.
 setFlagsFromString('--semi-space-growth-factor=1')
 
 if (process.env.NODE_USE_ENV_PROXY) {
@@ -17,7 +18,7 @@ if (process.env.NODE_USE_ENV_PROXY) {
   http.setGlobalProxyFromEnv?.({ HTTP_PROXY: 'http://127.0.0.1:9', NO_PROXY: '*' })
 }
 
-// `| head` closes the output early, and a full disk refuses it.
+// Writing to standard output fails when `| head` closes the pipe, or when the disk is full.
 process.stdout.on('error', ({ code }) => process.exit(code === 'EPIPE' ? 0 : 74))
 // Node's own exit code would be 1, which means that a drill has failed.
 process.on('uncaughtException', (error) => {

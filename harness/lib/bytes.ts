@@ -1,9 +1,9 @@
 import { WrongInput } from './wrong-input.ts'
 
-/** `14 kB`, `1.25 GB`: decimal units, three significant digits. */
+/** Formats a size with decimal units and three significant digits: `14 kB`, `1.25 GB`. */
 export const formatBytes = (bytes: number): string => withPrefix(bytes, 'B')
 
-/** `34.4 Mbit/s`, for this many bytes in this time. */
+/** Formats the rate of a transfer of `bytes` in `ms`: `34.4 Mbit/s`. */
 export const formatBandwidth = (bytes: number, ms: number): string =>
   withPrefix((bytes * 8000) / ms, 'bit/s')
 
@@ -28,14 +28,14 @@ const FACTORS: Readonly<Record<string, number>> = {
 
 /** A number of bytes, with or without a unit. */
 export const SIZE = /^(\d+(?:\.\d+)?) ?(?:(|k|[MGT]|[KMGT]i)B)?$/
-/** A number of bits in a second. */
+/** A bandwidth in bits per second, with its unit. */
 export const BANDWIDTH = /^(\d+(?:\.\d+)?) ?([kMG])bit\/s$/
 
-/** Reads `500MB`, `1.5GiB` or `4096`. @throws {WrongInput} for anything else */
+/** Parses `500MB`, `1.5GiB` or `4096` into bytes. @throws {WrongInput} for other text */
 export const parseBytes = (text: string): number =>
   parse(text, SIZE, 'a size such as 500MB or 2GiB')
 
-/** Reads `100Mbit/s`, in bits a second. @throws {WrongInput} for anything else */
+/** Parses `100Mbit/s` into bits per second. @throws {WrongInput} for other text */
 export const parseBandwidth = (text: string): number =>
   parse(text, BANDWIDTH, 'a bandwidth such as 500kbit/s, 100Mbit/s or 1Gbit/s')
 

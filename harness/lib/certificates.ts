@@ -3,9 +3,9 @@ import { Secret } from './secret.ts'
 
 /** The certificate authority of one cluster. It is discarded with the cluster. */
 export type Authority = {
-  /** Certificate as PEM: what clients trust. */
+  /** The CA certificate that clients trust, as PEM. */
   readonly ca: string
-  /** PKCS #8 as PEM: the signing key. */
+  /** The signing key, as PKCS #8 PEM. */
   readonly key: Secret
 }
 
@@ -65,7 +65,7 @@ export async function issueCertificate(
   return { cert: `${certificate.toString('pem')}\n`, key: pemOf(pair.privateKey) }
 }
 
-/** Loaded lazily: it takes 0.15 s. */
+/** Loads the X.509 library on first use, because the import takes 0.15 s. */
 async function library() {
   await import('reflect-metadata')
   return import('@peculiar/x509')

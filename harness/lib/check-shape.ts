@@ -25,7 +25,7 @@ export function checkShape<Schema extends z.ZodType>(
   throw new WrongInput(`${z.core.toDotPath([...field, ...issue.path]) || 'it'} ${issue.message}`)
 }
 
-/** The end of a sentence that begins with the field. A schema's own `error` goes first. */
+/** Returns the error text that follows the field's name. A schema's own `error` overrides it. */
 function describe(issue: z.core.$ZodRawIssue): string | undefined {
   if (issue.code === 'unrecognized_keys') return `has the unknown field "${issue.keys[0]}"`
   if (issue.code === 'invalid_value') return `must be one of: ${issue.values.join(', ')}`

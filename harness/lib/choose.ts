@@ -1,9 +1,9 @@
 import { createHash } from 'node:crypto'
 
-/** A pseudorandom 32-bit unsigned integer; deterministic for a seed and a purpose. */
+/** Returns a pseudorandom 32-bit unsigned integer that depends only on `seed` and `purpose`. */
 export const randomNumber = (seed: string, purpose: string): number =>
   createHash('sha256').update(`${seed} ${purpose}`).digest().readUInt32BE()
 
-/** A pseudorandom choice; deterministic for a seed and a purpose. */
+/** Picks a pseudorandom element. The same `seed` and `purpose` pick the same element. */
 export const choose = <T>(seed: string, purpose: string, from: readonly [T, ...T[]]): T =>
   from[randomNumber(seed, purpose) % from.length] as T

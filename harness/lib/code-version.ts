@@ -5,14 +5,14 @@ import { join } from 'node:path'
 
 const ROOT = join(import.meta.dirname, '../..')
 
-/** The code that determines a run. A user's scenario may be anywhere else in the checkout. */
+/** The folders whose code affects a run. A user's scenario may be elsewhere in the checkout. */
 const OUR_CODE = ['harness', 'scenarios', 'load']
 const PARTS = [...OUR_CODE, 'runbook', 'compose', 'package-lock.json']
 
-/** `isChanged`: the work tree had uncommitted changes. */
+/** A Git commit. `isChanged` is true if the work tree had uncommitted changes. */
 type CodeVersion = { readonly commit: string; readonly isChanged: boolean }
 
-/** Version of this harness. */
+/** Returns the commit of this installation of vault-drill. */
 export function codeVersion(): CodeVersion {
   const git = (...args: readonly string[]) =>
     execFileSync('git', args, { cwd: ROOT, encoding: 'utf8', stdio: 'pipe' }).trim()
@@ -27,13 +27,13 @@ export function codeVersion(): CodeVersion {
   }
 }
 
-/** `cc43d69a1f, with changes`. The shards of a run may come from several commits. */
+/** Formats a version: `cc43d69a1f, with changes`. A merged run may list several commits. */
 export const describeVersion = ({ commit, isChanged }: CodeVersion): string =>
   `${commit.replaceAll(/(\w{10})\w+/g, '$1')}${isChanged ? ', with changes' : ''}`
 
 /**
- * SHA-256 of the code of vault-drill, or of the file or folder of a user. Tests, hidden files,
- * `node_modules`, runs and files above 1 MB do not count.
+ * Returns the SHA-256 of a user's file or folder, or by default of vault-drill's own code. Tests,
+ * hidden files, `node_modules`, run folders and files above 1 MB are ignored.
  */
 export function fingerprint(userPath?: string): string {
   const hash = createHash('sha256')
@@ -45,7 +45,7 @@ export function fingerprint(userPath?: string): string {
       if (DOES_NOT_COUNT.test(file)) continue
       const found = statSync(join(path, file), { throwIfNoEntry: false })
       if (!found?.isFile() || found.size > 1e6) continue
-      // `latest` is a link to one of them.
+      // Resolve symbolic links first, because `latest` links to a run folder.
       const below = realpathSync(join(path, file)).slice(realpathSync(path).length)
       if (/\/\d{8}T\d{6}Z-/.test(below)) continue
       hash.update(`${file}\n`).update(readFileSync(join(path, file)))
@@ -61,7 +61,7 @@ export const OURS = 'vault-drill itself'
 export const PROCEDURES = 'the runbook of vault-drill'
 export const IMAGES = 'DRILL_IMAGE_*'
 
-/** SHA-256 of an input as it is now; `undefined` when there is no such file. */
+/** Returns the current fingerprint of a run's input, or `undefined` if the file is missing. */
 export function hashInput(name: string): string | undefined {
   if (name === OURS) return fingerprint()
   if (name === PROCEDURES) return fingerprint(join(ROOT, 'runbook'))
@@ -72,10 +72,10 @@ export function hashInput(name: string): string | undefined {
   return existsSync(name) ? fingerprint(name) : undefined
 }
 
-/** Procedures are read each time they run. Everything else is read only at the start of a run. */
+/** Whether an input is read again during a run, as procedures are. Code is loaded only once. */
 export const isReadAgain = (input: string): boolean =>
   input !== OURS && input !== IMAGES && !/\.[jt]s$/.test(input)
 
-/** The first input that has changed. */
+/** Returns the name of the first input that no longer matches its recorded fingerprint. */
 export const findChanged = (inputs: Readonly<Record<string, string>>): string | undefined =>
   Object.keys(inputs).find((name) => hashInput(name) !== inputs[name])

@@ -5,7 +5,7 @@ import { formatMs } from './time.ts'
 
 type CommandOptions = {
   readonly cwd?: string
-  /** Added to our own environment; `undefined` removes a variable. */
+  /** Variables to add to the inherited environment. The value `undefined` removes a variable. */
   readonly env?: Readonly<Record<string, string | undefined>>
   readonly input?: string
   readonly withinMs: number
@@ -29,7 +29,7 @@ export async function runProgram(
     try {
       if (child.pid !== undefined) process.kill(-child.pid, 'SIGKILL')
     } catch {
-      // the group has ended
+      // The process group has already exited.
     }
   }
   let isLate = false
@@ -62,10 +62,10 @@ export async function runProgram(
   }
 }
 
-/** The message has the last lines that the program printed. */
+/** A program failed or timed out. The message includes the last lines of its output. */
 export class CommandFailed extends Error {
   override readonly name = 'CommandFailed'
-  /** The last of them, or else how it ended. */
+  /** The last line of the output or, without output, a cause such as `exit 1`. */
   readonly reason: string
   constructor(program: string, args: readonly string[], why: string, printed: string) {
     const lastLines = markForeign(printed.trim().split('\n').slice(-5).join('\n    '))

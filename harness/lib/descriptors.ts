@@ -2,12 +2,13 @@ import { closeSync, readdirSync, readFileSync, statSync } from 'node:fs'
 
 const O_CLOEXEC = 0o2000000
 
-/** The text of the descriptors that {@link hideFromChildren} had to close, or why it has none. */
+/** The content, or the read error, of each descriptor that {@link hideFromChildren} closed. */
 const closed = new Map<number, string | Error>()
 
 /**
- * Keeps these file descriptors, and their duplicates, from all child processes. On Linux, Node sets
- * close-on-exec only up to descriptor 15, and has no call for it. So others are read now, and closed.
+ * Keeps child processes from inheriting these file descriptors or their duplicates. On Linux, Node
+ * sets close-on-exec only up to descriptor 15, and has no API for the flag. So any descriptor
+ * without the flag is read into memory and closed.
  */
 export function hideFromChildren(descriptors: readonly number[]): void {
   if (process.platform !== 'linux') return // on macOS, Node passes on no descriptor by default

@@ -1,10 +1,10 @@
 import chalk from 'chalk'
 import { removeMarks } from './foreign-text.ts'
 
-/** Control characters other than tab and line feed, and those that reorder or break a line. */
+/** Control characters (except tab and line feed), and characters that reorder or break a line. */
 const CONTROL = /(?![\t\n])[\p{Cc}\p{Cs}\p{Bidi_Control}\u2028\u2029\ufffe\uffff]/gu
 
-/** Makes control characters visible, in JSON's notation. Every output format begins with this. */
+/** Replaces control characters with `\uXXXX`. All other escape functions build on this one. */
 export const escapeControls = (text: string): string =>
   removeMarks(text)
     .replaceAll('\r\n', '\n')

@@ -2,13 +2,13 @@
 export type File = {
   readonly path: string
   readonly content: string | Buffer
-  /** 0o644 unless given. */
+  /** Defaults to 0o644. */
   readonly mode?: number
-  /** ID of its user and group. Root unless given. */
+  /** The numeric ID of the owning user and group. Defaults to root. */
   readonly owner?: number
 }
 
-/** Its mode is 0o755 unless given. */
+/** A folder to create on a host. The mode defaults to 0o755. */
 export type Folder = Pick<File, 'path' | 'owner' | 'mode'>
 
 /** The home directory on the hosts of a sandbox. */

@@ -1,11 +1,11 @@
 /**
- * Foreign text is what a server, a program or a user's file has said. It may contain any secret. Our
- * messages quote it between Unicode's invisible isolate characters, so that the quotation can still
- * be found after a message has been wrapped in others, or truncated.
+ * Foreign text is text from a server, a program or a user's file, so it may contain secrets. Our
+ * messages quote it between Unicode's invisible isolate characters. The quotation can then still be
+ * found after the message has been nested in another or truncated.
  */
 const [START, END] = ['\u2068', '\u2069']
 
-/** What a record has in the place of a text that it may not hold. */
+/** The placeholder for text that must not be stored in a record. */
 export const NOT_RECORDED = '[not recorded]'
 
 /** Fixed phrases of Vault and the operating system. They explain an error, and hold no data. */
@@ -47,7 +47,7 @@ export function findKnownErrors(text: string): readonly string[] {
 export const markForeign = (text: string): string =>
   text === '' || STOCK_PHRASES.includes(text) ? text : `${START}${removeMarks(text)}${END}`
 
-/** Returns a message with its foreign text, and without the marks. */
+/** Removes the invisible marks from a message, and keeps the foreign text between them. */
 export const removeMarks = (message: string): string =>
   message.replaceAll(START, '').replaceAll(END, '')
 

@@ -5,7 +5,7 @@
 export type Setting = {
   readonly name: string
   readonly value: Value
-  /** Counts from 1. */
+  /** The line number, from 1. */
   readonly line: number
 }
 
@@ -13,14 +13,15 @@ export type Setting = {
 export type Value = string | readonly Value[] | Block
 export type Block = { readonly settings: readonly Setting[] }
 
-/** These limits are far above any real configuration, and keep the reader within its stack. */
+/** These limits prevent a stack overflow in the parser. No real configuration comes near them. */
 const MAX_LENGTH = 1e6
 const MAX_DEPTH = 64
 
 const SPACE = /(?:\s|#.*|\/\/.*|\/\*[\s\S]*?\*\/)*/y
 /**
- * A heredoc, quoted string, identifier, number or punctuation; empty at the end. An interpolation
- * has its own branch only if it has a quote. Otherwise an open string would take exponential time.
+ * Matches a heredoc, quoted string, identifier, number, punctuation, or the end of the input. The
+ * branch for `${…}` requires a quote inside, because an unterminated string would otherwise cause
+ * exponential backtracking.
  */
 const TOKEN =
   /<<-?(\w+)\r?\n[\s\S]*?\n[^\S\n]*\1(?!\w)|"(?:\\.|\$\{[^}$"\\\n]*"[^}$\n]*\}|[^"\\\n])*"|[\w+-][\w.+-]*|[{}[\],=:]|$/y
@@ -28,9 +29,9 @@ const TOKEN =
 const SCALAR = /^(<<[\s\S]*|"[\s\S]*|true|false|null|[+-]?\d[\d.]*(e[+-]?\d+)?|0x[\da-f]+)$/i
 
 /**
- * The settings of a configuration. The labels of a block are blocks, as in JSON: `listener "tcp" {}`
- * is a block `listener` with a block `tcp`.
- * @throws {NotHcl} with the line where it stops being HCL or JSON.
+ * Parses a configuration into settings. Block labels become nested blocks, as in the JSON form:
+ * `listener "tcp" {}` is a block `listener` that contains a block `tcp`.
+ * @throws {NotHcl} with the line of the syntax error
  */
 export function readHcl(text: string): readonly Setting[] {
   if (text.length > MAX_LENGTH) throw new NotHcl(1, 'the file is larger than 1 MB')
@@ -42,7 +43,7 @@ export function readHcl(text: string): readonly Setting[] {
   return settings
 }
 
-/** The token that is read next, and its line. */
+/** A tokenizer with one token of lookahead. `line` is the line of that token. */
 class Tokens {
   line = 1
   readonly #text: string
@@ -83,7 +84,7 @@ function readSettings(tokens: Tokens, end: '}' | '', depth: number): readonly Se
   while (!tokens.is(end)) {
     if (tokens.is('')) throw new NotHcl(from, 'the block that begins here is not closed')
     const { value, ...rest } = readSetting(tokens, depth)
-    // JSON repeats a block as a list.
+    // The JSON form writes repeated blocks as a list.
     const isList = Array.isArray(value) && value.length > 0 && value.every(isBlock)
     for (const each of isList ? value : [value]) settings.push({ ...rest, value: each })
     if (tokens.is(',')) tokens.next()
@@ -134,18 +135,18 @@ function readValue(tokens: Tokens, name: string, depth: number): Value {
   return list
 }
 
-/** The content of a quoted string; any other value as written. */
+/** Unquotes and unescapes a string value. Other values are returned unchanged. */
 export const textOf = (value: string): string =>
   value.startsWith('"') ? value.slice(1, -1).replaceAll(/\\(.)/g, '$1') : value
 
 export const isBlock = (value: Value): value is Block =>
   typeof value === 'object' && 'settings' in value
 
-/** All scalar settings, including those in nested blocks. */
+/** Lists all settings that are not blocks, including those inside nested blocks. */
 export const scalarsIn = (settings: readonly Setting[]): readonly Setting[] =>
   settings.flatMap((each) => (isBlock(each.value) ? scalarsIn(each.value.settings) : [each]))
 
-/** A value in HCL, on one line unless it is a heredoc. */
+/** Serializes a value as HCL, on one line unless it is a heredoc. */
 export function writeValue(value: Value): string {
   if (typeof value === 'string') return value
   if (!isBlock(value)) return `[${value.map(writeValue).join(', ')}]`
@@ -162,7 +163,7 @@ export class NotHcl extends Error {
   }
 }
 
-/** As {@link readHcl}, but a syntax error gives no settings. For callers that do not report it. */
+/** Parses like {@link readHcl}, but returns no settings if the text has a syntax error. */
 export function readHclOrNothing(text: string): readonly Setting[] {
   try {
     return readHcl(text)

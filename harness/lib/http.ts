@@ -4,31 +4,34 @@ import type { LookupFunction } from 'node:net'
 import type { Readable, Writable } from 'node:stream'
 import { TimedOut } from './until.ts'
 
-/** The address of a server, and how its certificate is verified. Without `ca`: plain HTTP. */
+/** The address and TLS settings of a server. If `ca` is unset, requests use plain HTTP. */
 export type Endpoint = {
   readonly host: string
   readonly port: number
   readonly ca?: string | undefined
-  /** The name in the certificate. */
+  /** The host name that the server's certificate must contain. */
   readonly servername?: string | undefined
   /** The client certificate and its private key, as PEM. */
   readonly client?: { readonly cert: string; readonly key: string } | undefined
   /** The URL of an HTTP proxy. It may hold a password. */
   readonly proxy?: string | undefined
-  /** The server is outside the sandbox. Its responses are bounded, and no error repeats its text. */
+  /**
+   * Set for servers outside the sandbox: limits the response size, and keeps their text out of
+   * errors.
+   */
   readonly isUntrusted?: boolean
 }
 
-/** The largest expected response lists the secrets of a drill, at about 10 bytes each. */
+/** The largest legitimate response is the list of a drill's secrets, at about 10 bytes each. */
 const MAX_UNTRUSTED_BYTES = 4 * 2 ** 20
 
 type Request = {
   readonly method: string
-  /** With the leading slash. */
+  /** The URL path, with its leading slash. */
   readonly path: string
   readonly headers?: Readonly<Record<string, string>>
   readonly body?: string | Buffer | Readable | undefined
-  /** Takes the body of a large response, which then has an empty `body`. */
+  /** If set, the response body is streamed here, and `body` of the response is empty. */
   readonly into?: Writable
   /** Timeout of the whole request, including the connection. */
   readonly withinMs: number
@@ -135,7 +138,7 @@ export class HttpClient {
         () => fail(new TimedOut(`no response within ${withinMs} ms`)),
         withinMs,
       )
-      // A request can have reached the server only when its connection was ready.
+      // The server can have received the request only if the connection was established.
       request.on('socket', (socket) => {
         if (!socket.connecting) {
           isSent = true
@@ -158,7 +161,10 @@ export class HttpClient {
   }
 }
 
-/** Node sends the length only for some methods. Without it, servers read the body as a request. */
+/**
+ * Returns the header that frames the body. Node omits it for some methods, and the server would
+ * then parse the body as another request.
+ */
 function lengthOf(body: Request['body']): Readonly<Record<string, string | number>> {
   if (body === undefined) return {}
   const isStream = typeof body !== 'string' && !Buffer.isBuffer(body)
@@ -167,7 +173,7 @@ function lengthOf(body: Request['body']): Readonly<Record<string, string | numbe
     : { 'Content-Length': Buffer.byteLength(body) }
 }
 
-/** There was no complete response. `isSent`: the server may have received and applied the request. */
+/** No complete response arrived. If `isSent`, the server may still have applied the request. */
 export class RequestFailed extends Error {
   override readonly name = 'RequestFailed'
   readonly isSent: boolean

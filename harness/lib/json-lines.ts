@@ -1,6 +1,6 @@
 import { closeSync, openSync, writeSync } from 'node:fs'
 
-// Apart from the schemas of a record: the clients' process starts faster without zod.
+// This file does not import the record schemas: the client process starts faster without zod.
 
 /**
  * Appends to a `.jsonl` file. A line is handed to the operating system before `append` returns,

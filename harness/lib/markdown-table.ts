@@ -1,6 +1,6 @@
 /**
- * The rows of all tables in a Markdown text, without their headings. The text may be part of a record,
- * and a full Markdown parser overflows the stack on deeply nested lists.
+ * Returns the body rows of all tables in a Markdown text. The text may come from an untrusted
+ * record, and a full Markdown parser would overflow the stack on deeply nested lists.
  */
 export function tableRows(markdown: string): readonly (readonly string[])[] {
   const rows: string[][] = []

@@ -1,8 +1,8 @@
 import levenshtein from 'fastest-levenshtein'
 
 /**
- * Suggestions for a misspelled name, the nearest first: names within a small edit distance, and names
- * that contain the input or are contained in it.
+ * Returns suggestions for a misspelled name, best first: names within a small edit distance, and
+ * names that contain the input or are contained in it.
  */
 export function nearest(written: string, names: readonly string[]): readonly string[] {
   const wanted = written.toLowerCase()

@@ -1,7 +1,7 @@
 import { say } from './say.ts'
 import { formatMs, seconds } from './time.ts'
 
-/** Sets what the next lines say about the state of the work: `uploaded 40 MB of 1 GB`. */
+/** Sets the function that gives the text of progress lines: `uploaded 40 MB of 1 GB`. */
 export type Progress = (describe: () => string) => void
 
 /**

@@ -1,6 +1,6 @@
 /** Reads and writes the Protocol Buffers wire format without a schema. */
 
-/** All length-delimited values of a field: strings, bytes and messages. */
+/** Returns all length-delimited values (strings, bytes, messages) of field number `wanted`. */
 export function fieldsOf(message: Buffer = Buffer.alloc(0), wanted: number): readonly Buffer[] {
   const found: Buffer[] = []
   for (let at = 0; at < message.length; ) {
@@ -14,7 +14,7 @@ export function fieldsOf(message: Buffer = Buffer.alloc(0), wanted: number): rea
   return found
 }
 
-/** A length-delimited value. `undefined` if it is truncated. */
+/** Reads the length-delimited value at an offset. Returns `undefined` if it is truncated. */
 export function bytesAt(buffer: Buffer, at: number): { bytes: Buffer; end: number } | undefined {
   const span = spanAt(buffer, at)
   return span && { bytes: buffer.subarray(span.start, span.end), end: span.end }
@@ -23,14 +23,14 @@ export function bytesAt(buffer: Buffer, at: number): { bytes: Buffer; end: numbe
 /** Offsets in a buffer. */
 export type Span = { readonly start: number; readonly end: number }
 
-/** Where the bytes of a length-delimited value are. `undefined` if it is truncated. */
+/** Returns the offsets of a length-delimited value, or `undefined` if it is truncated. */
 export function spanAt(buffer: Buffer, at: number): Span | undefined {
   const length = varintAt(buffer, at)
   if (length === undefined || !(length.end + length.number <= buffer.length)) return undefined
   return { start: length.end, end: length.end + length.number }
 }
 
-/** A varint. `undefined` if it is truncated, or longer than the 10 bytes of a 64-bit number. */
+/** Reads a varint. Returns `undefined` if it is truncated or exceeds 10 bytes (64 bits). */
 export function varintAt(buffer: Buffer, at: number): { number: number; end: number } | undefined {
   let number = 0
   for (let i = 0; i < 10 && at + i < buffer.length; i++) {
@@ -41,15 +41,14 @@ export function varintAt(buffer: Buffer, at: number): { number: number; end: num
   return undefined
 }
 
-/** Encodes a varint. */
 export const varint = (value: number): number[] =>
   value < 128 ? [value] : [(value % 128) + 128, ...varint(Math.floor(value / 128))]
 
-/** Encodes a field with a whole number. */
+/** Encodes an integer field. */
 export const integer = (number: number, value: number): Buffer =>
   Buffer.from([number * 8, ...varint(value)])
 
-/** Encodes a field with a string, with bytes, or with a message of these fields. */
+/** Encodes a length-delimited field from strings, bytes, or the fields of a nested message. */
 export function field(number: number, ...parts: readonly (Buffer | string)[]): Buffer {
   const buffers = parts.map((part) => (typeof part === 'string' ? Buffer.from(part) : part))
   const length = buffers.reduce((sum, { length }) => sum + length, 0)

@@ -1,6 +1,6 @@
-/** A text as one word of a shell command. */
+/** Quotes a text as a single shell word. */
 export const quoted = (text: string): string => `'${text.replaceAll("'", `'\\''`)}'`
 
-/** As {@link quoted}, for a command that a person reads: a harmless word stays as it is. */
+/** Quotes a shell word only if it has special characters, to keep printed commands readable. */
 export const quoteIfNeeded = (text: string): string =>
   /^[\w./:=,@+-]+$/.test(text) ? text : quoted(text)

@@ -30,8 +30,8 @@ export class Secret {
 }
 
 /**
- * Masks the output of a program or the text of a procedure: the known secrets, and all that may be
- * one, because the program may have created new ones.
+ * Masks the known secrets in a program's output or a procedure's text. Anything that looks like a
+ * secret is masked too, because the program may have created new secrets.
  */
 export function maskSecrets(text: string, known: readonly Secret[] = []): string {
   const values = known.map((secret) => secret.reveal()).filter((value) => value !== '')
@@ -44,7 +44,7 @@ export function maskSecrets(text: string, known: readonly Secret[] = []): string
 /** Masks exactly what {@link hasCredential} finds. Names, paths and hashes stay as they are. */
 export const maskCredentials = (text: string): string => mask(text, CREDENTIALS)
 
-/** Whether a text has a credential that is not masked. A record with one cannot be signed. */
+/** Whether a text contains an unmasked credential, which prevents the signing of a record. */
 export const hasCredential = (text: string): boolean =>
   CREDENTIALS.some((pattern) => text.search(pattern) !== -1)
 
@@ -60,25 +60,25 @@ export const isSecretName = (name: string): boolean => SECRET_VARIABLE.test(name
 const mask = (text: string, patterns: readonly RegExp[]): string =>
   patterns.reduce((left, pattern) => left.replace(pattern, '$1[secret]'), text)
 
-/** The end of the name of a secret. `TOKEN_FILE` and `KEY_ID` name none. */
+/** Matches the suffix of a name that denotes a secret, but not `TOKEN_FILE` or `KEY_ID`. */
 const NAME =
   '(?:PASS(?:WORD|WD|PHRASE)(?:_(?!FILE|PATH|COMMAND|CMD)[A-Z0-9]{1,20})?|(?<![A-Z])(?:(?:DB|SSH)?PASS|PIN)|HTTP_AUTH|_PWD|TOKEN|SECRET(?:[_-]ID)?|(?:ACCESS|ACCOUNT|API|CLIENT|ENCRYPTION|LICENSE|PRIVATE|RECOVERY|ROUTING|SECRET|UNSEAL)[_-]?KEY(?:_?[0-9])?)'
 const SECRET_VARIABLE = new RegExp(`${NAME}$`)
 
-/** A literal begins here: no `$VARIABLE`, `<placeholder>` or mask, however a file escapes those. */
+/** Matches the start of a literal value, as opposed to `$VARIABLE`, `<placeholder>` or a mask. */
 const LITERAL = String.raw`(?=[\w!#%+^])`
-/** The text up to its closing quote, or else one word. */
+/** Matches a quoted value up to its closing quote, or one unquoted word. */
 const WORD = String.raw`(?:(?<=")[^"\n]+|(?<=')[^'\n]+|[^\s"'\x60]+)`
 const VALUE = `${LITERAL}${WORD}`
 const URL_CHARACTER = String.raw`[^\s"'\x60<>\\&]`
 const SCHEME = '(?:Bearer|Basic|Token|GenieKey)'
 
 /**
- * The one list of credentials, for masking and for signing. The first group of each pattern is the
- * text before the secret. Each pattern must take linear time, because it reads untrusted text.
+ * The credential patterns for both masking and signing. The first group of each pattern is the text
+ * before the secret. Each pattern must take linear time, because it reads untrusted text.
  */
 const CREDENTIALS: readonly RegExp[] = [
-  // Tokens of Vault and OpenBao. No word boundary follows a colour code, or `\n` in JSON.
+  // Vault and OpenBao tokens. `hvs.` needs no word boundary: it may follow a colour code or `\n`.
   /()(?:hv[sbr]\.[\w-]{20}[\w-]*|\b[sbr]\.[A-Za-z0-9]{24}\b)/g,
   /()-----BEGIN [A-Z ]{0,20}PRIVATE KEY.*?(?:-----END [A-Z ]{0,40}-----|$)/gs,
   // Keys of AWS, GitHub, GitLab, Slack and age
@@ -106,7 +106,7 @@ const CREDENTIALS: readonly RegExp[] = [
   new RegExp(`(${NAME}=["']?)${VALUE}`, 'g'),
 ]
 
-/** These also match harmless text, such as a digest. So they mask output, and refuse no signature. */
+/** Patterns that also match harmless text. They mask output, but do not prevent signing. */
 const GUESSES: readonly RegExp[] = [
   /()\b[sbr]\.[\w-]{20}[\w-]*/g,
   /(\b(?:Key \d+|Root Token): )\S+/g,
@@ -128,6 +128,6 @@ const GUESSES: readonly RegExp[] = [
   new RegExp(`(Authorization["']: ?["']${SCHEME} )${VALUE}`, 'gi'),
   // The connection URL of Vault's MySQL plugin
   /(\w:)[^\s:"'${]{1,200}(?=@tcp\()/g,
-  // A share of 32 bytes and its index, in base64 or hex.
+  // A key share (32 bytes and an index byte), in base64 or hex.
   /()(?<![\w+/])(?:[A-Za-z0-9+/]{43,44}={0,2}|[0-9a-f]{66})(?![\w+/])/g,
 ]

@@ -75,7 +75,7 @@ export class Clock {
     this.#originNs = BigInt(origin)
   }
 
-  /** Milliseconds with three decimals. */
+  /** Returns the milliseconds since the origin, with microsecond precision. */
   now(): number {
     return Number((process.hrtime.bigint() - this.#originNs) / 1000n) / 1000
   }

@@ -60,7 +60,6 @@ export class NotYet extends Error {
   override readonly name = 'NotYet'
 }
 
-/** A timeout has expired. */
 export class TimedOut extends Error {
   override readonly name: string = 'TimedOut'
 }
@@ -73,11 +72,11 @@ export class NeverHappened extends TimedOut {
   }
 }
 
-/** The last observation of a wait that timed out, or the message of any other error. */
+/** Returns the last observation of a wait that timed out, or the message of any other error. */
 export const lastSeen = (error: unknown): string =>
   messageOf(error instanceof NeverHappened ? error.cause : error)
 
-/** A programming error: waiting does not help, and it says nothing about the cluster. */
+/** Whether an error is a programming error, which says nothing about the cluster. */
 export function isBug(error: unknown): boolean {
   return (
     error instanceof ReferenceError ||

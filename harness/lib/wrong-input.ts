@@ -1,6 +1,6 @@
 /** An option, argument or file of the user is invalid. The message says why, and how to fix it. */
 export class WrongInput extends Error {
   override readonly name = 'WrongInput'
-  /** EX_USAGE. */
+  /** EX_USAGE from sysexits.h. */
   readonly exitCode = 64
 }

@@ -3,9 +3,9 @@ import { messageOf } from './until.ts'
 import { WrongInput } from './wrong-input.ts'
 
 /**
- * The plain value of a parsed YAML document. It has no cycle.
- * @param text from which the document was parsed
- * @throws {WrongInput} with the line of an alias or a merge that the parser let through
+ * Converts a parsed YAML document into a plain value without cycles.
+ * @param text the source of the document, for line numbers
+ * @throws {WrongInput} with the line of an invalid alias or merge key
  */
 export function plainValueOf(document: Document, text: string): ReturnType<Document['toJS']> {
   const refuse = (at: number, problem: string) =>

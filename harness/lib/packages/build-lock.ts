@@ -7,7 +7,7 @@ import { NotYet, until } from '../until.ts'
 
 const LOCKS = join(STATE, 'locks')
 
-/** Locks a name and returns the unlock function. Processes with the same state folder wait. */
+/** Waits for a lock that all users of the state folder share. Returns the unlock function. */
 export async function lockBuild(
   name: string,
   onWait: () => void = () => {},

@@ -13,13 +13,13 @@ import { messageOf } from '../until.ts'
 import { atCondaMirror } from './packages.ts'
 import { composeFolder, pinned } from './recipe.ts'
 
-/** Programs for this host that are in no image. */
+/** The folder for downloaded programs that run on this host, outside of containers. */
 export const TOOLS = join(STATE, 'tools')
 
 /**
- * Returns the path of a program: the user's own from `PATH`, or else the pinned one of conda-forge.
- * That one is downloaded once, into the state folder.
- * @throws when it is missing and cannot be downloaded, with the way out
+ * Returns the path of a program. If the program is not in `PATH`, its pinned version is downloaded
+ * once from conda-forge into the state folder.
+ * @throws if the program is missing and cannot be downloaded
  */
 export async function hostProgram(name: 'age' | 'rclone'): Promise<string> {
   const version = pinned(`${name.toUpperCase()}_VERSION`)
@@ -50,21 +50,21 @@ async function download(name: string, version: string): Promise<Buffer> {
   const response = await fetch(url, { signal: AbortSignal.timeout(minutes(15)) })
   if (!response.ok) throw new Error(`conda-forge returned ${response.status}`)
   const content = Buffer.from(await response.arrayBuffer())
-  if (hash('sha256', content) !== sha256) throw new Error('the package has another SHA-256')
+  if (hash('sha256', content) !== sha256) throw new Error('the package has the wrong SHA-256')
   return content
 }
 
-/** A conda package is a zip archive with the files in `pkg-NAME.tar.zst`. */
+/** Extracts one file of a conda package, which is a zip archive around `pkg-NAME.tar.zst`. */
 async function extract(content: Buffer, member: string, path: string): Promise<void> {
   const zip = await openZip(content)
   for await (const entry of zip.eachEntry()) {
     if (!entry.fileName.startsWith('pkg-')) continue
     const files = tar.extract()
     const packed = await zip.openReadStreamPromise(entry)
-    pipeline(packed, createZstdDecompress(), files, () => {}) // `files` has the error as well
+    pipeline(packed, createZstdDecompress(), files, () => {}) // the loop below throws any error
     for await (const file of files) {
       if (file.header.name === member) {
-        // The rename is atomic, so another process never starts half of a program.
+        // The rename is atomic, so no other process can start a partly written program.
         const partial = `${path}.${process.pid}`
         await mkdir(dirname(path), { recursive: true })
         await writeFile(partial, file as AsyncIterable<Buffer>, { mode: 0o755 })

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { parseEnv } from 'node:util'
 
 export const imageNames = [
-  // Others are built on these two.
+  // The first two are the base images of the others.
   'debian',
   'base',
   'openbao',
@@ -24,36 +24,36 @@ export const imageNames = [
 
 export type ImageName = (typeof imageNames)[number]
 
-/** Has a folder for each image, and `versions.env`. */
+/** The `compose/` folder, which holds `versions.env` and a subfolder for each image. */
 export const composeFolder = join(import.meta.dirname, '../../../compose')
 
 const pins = parseEnv(readFileSync(join(composeFolder, 'versions.env'), 'utf8'))
 
-/** @throws {Error} when `versions.env` does not have it. */
+/** Returns a pinned value from `versions.env`. @throws {Error} if the key is missing */
 export function pinned(key: string): string {
   const value = pins[key]
   if (value === undefined) throw new Error(`compose/versions.env has no ${key}`)
   return value
 }
 
-/** @param wanted another release than the current one: its number, or `previous` for a server */
+/** Resolves the version of an image. `wanted` is `current`, `previous` or a version number. */
 export function versionOf(name: ImageName, wanted = 'current'): string {
   if (wanted === 'current') return pinned(`${name.toUpperCase()}_VERSION`)
   return wanted === 'previous' ? pinned(`${name.toUpperCase()}_PREVIOUS`) : wanted
 }
 
-/** The image that this one is built on, if any: its Dockerfile begins with `ARG BASE=NAME`. */
+/** Returns the base image, if the image's Dockerfile names one with `ARG BASE=NAME`. */
 export const baseOf = (name: ImageName): ImageName | undefined => {
   const recipe = readFileSync(join(composeFolder, name, 'Dockerfile'), 'utf8')
   return /^ARG BASE=(\w+)$/m.exec(recipe)?.[1] as ImageName | undefined
 }
 
-/** Increase it when a code change alters the images, so that older ones are not used. */
+/** Increase this number when a code change alters the images, so that they are rebuilt. */
 const REVISION = 1
 
 /**
- * Name of the assembled image. It ends in a hash of everything that decides the content, so two
- * checkouts on one engine never use each other's images.
+ * Returns the tag of a locally built image. The tag ends in a hash of all build inputs, so
+ * checkouts with different inputs never use each other's images.
  */
 export const tagOf = (name: ImageName, version = versionOf(name)): string =>
   `vault-drill/${name}:${version}-${recipeHash(name, version)}`
