@@ -1,55 +1,58 @@
 import { type Command, forEachChild, parse, type SyntaxNode, type Word } from 'unbash'
 
-/** What a block would do, found out without running it. */
+/** The result of the static analysis of a Bash block. */
 export type Script = {
-  /** Why bash cannot read it, such as `unterminated single quote`. Lines count from 1. */
+  /** The first syntax error, such as `unterminated single quote`. Lines count from 1. */
   readonly problem?: { readonly line: number; readonly why: string } | undefined
-  /** It has comments at most. */
+  /** True if the block has no commands. */
   readonly isEmpty: boolean
   readonly commands: readonly ShellCommand[]
   readonly functions: ReadonlySet<string>
-  /** Variables that need a value: `$name`, and not `${name:-other}`. */
+  /** The variables that the block reads without a default: `$name`, but not `${name:-other}`. */
   readonly used: ReadonlySet<string>
-  /** Variables that get a value, also by `for`, `read` and `local`, in the order of the text. */
+  /** All assignments in source order, including those by `for`, `read` and `local`. */
   readonly assigned: readonly Variable[]
 }
 
 export type Variable = {
   readonly name: string
-  /** On which it gets them. */
+  /** The line of the assignment. */
   readonly line: number
-  /** The words of its value as they are written; none when only a run can tell. */
+  /** The words of the value as written. Empty if the value is known only at run time. */
   readonly values: readonly string[]
-  /** It has the value only during one command: `NAME=value command`. */
+  /** True if the assignment applies to one command only: `NAME=value command`. */
   readonly isTemporary: boolean
-  /** The function in whose body it gets it. */
+  /** The name of the enclosing function. */
   readonly inFunction: string | undefined
 }
 
 export type ShellCommand = {
   readonly name: string
-  /** What follows the name, without quotes; `$x` stays as it is. */
+  /** The arguments, without quotes. Variables are not expanded. */
   readonly words: readonly string[]
-  /** As written in the block. */
+  /** The command as written in the block. */
   readonly text: string
   /** Line of the block, from 1. */
   readonly line: number
-  /** A pipe or a file that it reads; `loop`: it is in a loop or a group that has one. */
+  /**
+   * Set if stdin is piped or redirected: for the command (`own`), or for an enclosing `loop` or
+   * group.
+   */
   readonly input?: 'own' | 'loop' | undefined
-  /** The here-document or here-string that it reads, or the name of the file. */
+  /** The here-document, here-string or file that is redirected to standard input. */
   readonly stdin?: { readonly text: string } | { readonly file: string } | undefined
-  /** The function in whose body it is. */
+  /** The name of the enclosing function. */
   readonly inFunction?: string | undefined
-  /** It writes to a file. */
+  /** True if the command redirects output to a file. */
   readonly writes: boolean
-  /** Where `ssh` runs it. */
+  /** The remote host, if the command runs through `ssh`. */
   readonly host?: string | undefined
 }
 
-/** Most procedures include `lib.sh`, and a suite reads each procedure once for each of its scenarios. */
+/** A cache of parsed scripts. A suite would otherwise parse `lib.sh` for each scenario. */
 const known = new Map<string, Script>()
 
-/** Reads a block of Bash. It never throws: see `problem`. */
+/** Parses a Bash block. A syntax error is returned in `problem`, and never thrown. */
 export function readBash(text: string): Script {
   const script = known.get(text) ?? parseBash(text)
   known.set(text, script)
@@ -118,7 +121,7 @@ function parseBash(text: string): Script {
   }
 }
 
-/** The variables to which a node itself gives a value. */
+/** Lists the variables that a syntax node assigns, ignoring its children. */
 function assignmentsIn(node: SyntaxNode): readonly Pick<Variable, 'name' | 'values'>[] {
   const assign = (name: string, words: readonly Word[] = []) => ({
     name,
@@ -158,13 +161,13 @@ const isOutput = ({ operator, target }: Redirection & { target?: { value: string
 
 // --- commands that run others --------------------------------------------------------------------
 
-/** Programs that run the command behind their options, with the letters of options that have a value. */
+/** Wrappers that run another command, each with the letters of its options that take a value. */
 const RUNNERS: Readonly<Record<string, string>> = {
   ...{ sudo: 'ughpCTrt', env: 'uCS', nohup: '', nice: 'n', time: '', timeout: 'ks' },
   ...{ command: '', exec: 'a' },
 }
 
-/** The words behind the options. `letters`: options that have a value. */
+/** Returns the arguments after the options. `letters` lists the options that take a value. */
 function operands(words: readonly string[], letters: string): readonly string[] {
   const hasValue = new RegExp(`^-[^-${letters}]*[${letters}]$`) // `-u ada`, `-iu ada`
   const at = words.findIndex((word, i) => {
@@ -173,7 +176,7 @@ function operands(words: readonly string[], letters: string): readonly string[] 
   return at === -1 ? [] : words.slice(at)
 }
 
-/** Host and command of `ssh`. Its options may also stand behind the host. */
+/** Returns the host and the remote command of an `ssh` call. Options may follow the host. */
 export function readSsh(words: readonly string[]): readonly [host: string, command: string] {
   const letters = 'bcDEeFIiJLlmOopQRSWw'
   const [host = '', ...rest] = operands(words, letters)
@@ -181,8 +184,8 @@ export function readSsh(words: readonly string[]): readonly [host: string, comma
 }
 
 /**
- * What runs in the end: of `ssh vault-1 sudo systemctl status vault` it is `systemctl status vault`.
- * Nothing for what opens a shell, such as `sudo -i` or `ssh vault-1`.
+ * Strips wrappers from a command: `ssh vault-1 sudo systemctl status vault` becomes
+ * `systemctl status vault`. Returns nothing for a command that opens a shell, such as `sudo -i`.
  */
 export function innermost(command: ShellCommand): readonly ShellCommand[] {
   const { name, words } = command
@@ -214,7 +217,7 @@ export function innermost(command: ShellCommand): readonly ShellCommand[] {
   const letters = RUNNERS[name]
   if (letters === undefined) return [command]
   const rest = operands(words, letters)
-  const start = rest.findIndex((word) => !/^\w+=/.test(word)) // behind `env NAME=value`
+  const start = rest.findIndex((word) => !/^\w+=/.test(word)) // skip `env NAME=value`
   const own = start === -1 ? [] : rest.slice(name === 'timeout' ? start + 1 : start)
   return withoutRunner(command, own)
 }
@@ -230,8 +233,8 @@ const inside = ({ line, text, host }: ShellCommand, script: string): readonly Sh
     .map((each) => ({ ...each, host: each.host ?? host, line, text }))
 
 /**
- * The shell that a command opens for the lines after it: `ssh vault-1`, `sudo -i`, `su - vault`.
- * `isOfAccount`: it is the shell that `/etc/passwd` names for the user.
+ * Returns the interactive shell that a command opens, if any: `ssh vault-1`, `sudo -i`,
+ * `su - vault`. `isOfAccount` is true if the command starts the user's shell from `/etc/passwd`.
  */
 export function shellOf(
   command: ShellCommand,

@@ -3,7 +3,7 @@ import { maskSecrets } from '../lib/secret.ts'
 import { formatMs, minutes } from '../lib/time.ts'
 import type { Procedure, Step } from './procedure.ts'
 
-/** The lines of a step for a terminal: number, title, hosts, and its commands as they run. */
+/** Formats a step for the terminal: its number, title, hosts and the commands that will run. */
 export function describeStep(step: Step, { secrets }: Procedure): readonly string[] {
   const { number, title, line, text, blocks, expected } = step
   const body = blocks.length > 0 ? blocks.join('\n') : text
@@ -17,7 +17,7 @@ export function describeStep(step: Step, { secrets }: Procedure): readonly strin
   ]
 }
 
-/** ` (manual step, 2 min)`, ` (on vault-1, as root)`; nothing for the operator's host. */
+/** Returns the suffix of a step's title: ` (manual step, 2 min)`, ` (on vault-1, as root)`. */
 export function noteOn({ blocks, host, user, minutes: count }: Step): string {
   const duration = count === undefined ? 'no duration' : formatMs(minutes(count))
   if (blocks.length === 0) return ` (manual step, ${duration})`

@@ -3,7 +3,7 @@ import { innermost, readBash, type ShellCommand } from './bash.ts'
 
 const FOLLOWS = /(^| )(-[a-z\d]*[fF]|--follow)/
 
-/** By program: the arguments with which it runs until a person presses Ctrl-C. */
+/** For each program, the arguments that make it run until a person presses Ctrl-C. */
 const ENDLESS: Readonly<Record<string, RegExp>> = {
   tail: FOLLOWS,
   journalctl: FOLLOWS,
@@ -16,8 +16,8 @@ const ENDLESS: Readonly<Record<string, RegExp>> = {
 }
 
 /**
- * The first command of a block that would run until its step times out. One in the background, in a pipe
- * or behind `timeout` may end.
+ * Returns the first command of a block that would run until the step times out. Commands in the
+ * background, in a pipeline or under `timeout` are ignored.
  */
 export const findEndless = (block: string): ShellCommand | undefined =>
   parse(block)

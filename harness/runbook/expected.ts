@@ -14,9 +14,9 @@ const CONDITION = new RegExp(
 )
 
 /**
- * Reads the sentence after "Expected:". These forms are checked, each on its own:
- * `X`, no `X`, two `X`, `X` or `Y`, `X` in each line, nothing, exit status 2. In X, `…` matches
- * anything, and a space any whitespace. The exit status has to be 0 unless the sentence names one.
+ * Parses the sentence after "Expected:" into conditions on the output. The supported forms are:
+ * `X`, no `X`, two `X`, `X` or `Y`, `X` in each line, and "nothing". In X, `…` matches any text,
+ * and a space matches any spaces or tabs.
  */
 function readConditions(sentence: string): readonly Condition[] {
   const conditions = [...sentence.matchAll(CONDITION)].map(
@@ -41,8 +41,8 @@ function readConditions(sentence: string): readonly Condition[] {
 }
 
 /**
- * Whether a sentence has only these forms, commas, "and" and "the others". Any other word may change
- * its meaning, as in "never `sealed`" or "at least two `standby`".
+ * Whether a sentence consists only of supported conditions, commas, "and" and "the others". Any
+ * other word may change its meaning, as in "never `sealed`" or "at least two `standby`".
  */
 export function isCheckable(sentence: string): boolean {
   const rest = sentence.replaceAll(CONDITION, '').replaceAll(/\b(nothing|exit status \d+)/gi, '')
@@ -50,8 +50,9 @@ export function isCheckable(sentence: string): boolean {
 }
 
 /**
- * The first difference from what the procedure expects; `undefined` when there is none.
- * @param isSingleNode then "the others `standby`" means that there is no standby
+ * Describes the first unmet expectation of a step, or returns `undefined` if all are met. The exit
+ * status must be 0 unless the sentence names another.
+ * @param isSingleNode if true, "the others `standby`" means that there is no standby
  */
 export function findDifference(
   sentence: string | undefined,
@@ -67,13 +68,13 @@ export function findDifference(
   return `a command ended with exit status ${ran.exitCode}`
 }
 
-/** Finds a word only where no `not`, `no`, `never` or `isn't` precedes it. */
+/** A lookbehind that rejects a word after `not`, `no`, `never` or `isn't`. */
 const NO_DENIAL = "(?<!(?:\\b(?:[Nn]ot?|[Nn]ever)|n't)(?: yet)?[ \\t]+)"
 
 const lines = (output: string): readonly string[] =>
   output.split('\n').filter((line) => line.trim() !== '')
 
-/** `Voter  true` is found in a table, `429` not in `14290`, `healthy` not in `not healthy`. */
+/** Builds a pattern for whole words that are not negated: `healthy` does not match `not healthy`. */
 function toPattern(code: string): string {
   const words = code.trim().split(/\s+/)
   const pattern = words.map((word) => word.split('…').map(RegExp.escape).join('.*')).join('[ \\t]+')

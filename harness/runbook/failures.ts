@@ -7,12 +7,12 @@ import { libraryFiles, RUNBOOK } from './built-in.ts'
 /** Exit statuses that are harmless, by the first words of a command: `{ 'vault status': [2] }`. */
 export type MayFail = Readonly<Record<string, readonly number[]>>
 
-/** A command that is running, as bash prints it. `source`: the text in which it stands. */
+/** A frame of the shell's call stack. `source` is the whole script that contains the command. */
 type Call = { readonly source: string; readonly line: number; readonly command: string }
 
-/** What `strict.sh` has seen after a command. */
+/** The state of the shell that `strict.sh` reports after a command. */
 export type Sighting = {
-  /** The command comes last. Before it are the calls of functions and shells that led to it. */
+  /** The call stack, from the outermost function or shell call to the command itself. */
   readonly calls: readonly Call[]
   /** `$?` */
   readonly status: number
@@ -20,7 +20,7 @@ export type Sighting = {
   readonly statuses: readonly number[]
   /** The ERR trap has run. */
   readonly isError: boolean
-  /** The statuses are the same as before the command, so they may be those of an earlier one. */
+  /** True if the statuses have not changed, so they may be left over from an earlier command. */
   readonly isRepeated: boolean
   /** The end of what the step has printed. */
   readonly output: string
@@ -29,17 +29,17 @@ export type Sighting = {
 export type Failure = {
   readonly command: string
   readonly status: number
-  /** It is a function, a subshell or the like, and has the status of a command inside it. */
+  /** True for a function call, subshell or the like, whose status comes from an inner command. */
   readonly isCompound: boolean
 }
 
 const SIGPIPE = 128 + 13
 
 /**
- * The failures that the text does not handle. `||`, `if`, `while`, `until` and `!` handle those of all
- * commands inside them, also in a function. A background job fails only at `wait`. An unchanged
- * function of the built-in library handles its own failures, and returns a status.
- * @param sources all texts that the shell has read
+ * Returns the failures that the procedure does not handle. `||`, `if`, `while`, `until` and `!`
+ * handle the failures of all commands that they test, also inside functions. A background job fails
+ * only at `wait`. Unmodified functions of the built-in library handle their own failures.
+ * @param sources all scripts that the shell has read
  */
 export function unhandledFailures(
   sighting: Sighting,
@@ -48,7 +48,7 @@ export function unhandledFailures(
   const { calls, status, isError, isRepeated, output } = sighting
   const places = calls.map((call) => findPlace(call, isError))
   if (places.some((place) => place?.context === 'handled')) return []
-  // The text of `eval`, a trap or an alias is in no source. Only bash knows whether it is handled.
+  // Commands from `eval`, a trap or an alias cannot be located, so rely on the ERR trap for them.
   if (!isError && places.includes(undefined)) return []
   const command = calls.at(-1)?.command ?? ''
   const place = places.at(-1)
@@ -73,7 +73,10 @@ export function unhandledFailures(
   })
 }
 
-/** After a function has failed, bash reports the line of its call with the function's last command. */
+/**
+ * Whether a call is on a line of the built-in library. Only the line is compared: after a function
+ * fails, bash reports the caller's line together with the function's last command.
+ */
 function isOnBuiltInLine(call: Call | undefined): boolean {
   if (call === undefined) return false
   const found = placesIn(call.source).filter(({ lines: [first, last] }) => {
@@ -83,7 +86,7 @@ function isOnBuiltInLine(call: Call | undefined): boolean {
 }
 
 const STOPS_EARLY = /^(head|grep|sed|awk|read)\b/
-/** `((i++))` has status 1 when `i` was 0. */
+/** Matches arithmetic assignments, whose status is not a failure: `((i++))` returns 1 for 0. */
 const COUNTS = /^(\(\(|let ).*(\+\+|--|[^=!<>]=[^=])/
 
 function runsOthers(command: string, sources: readonly string[]): boolean {
@@ -96,7 +99,7 @@ function runsOthers(command: string, sources: readonly string[]): boolean {
   )
 }
 
-/** A shell that reads a file or its input reports no failure inside. So its status is its own. */
+/** Whether a command runs a nested script whose failures `strict.sh` reports individually. */
 function isStrictShell(command: ShellCommand): boolean {
   if (/^(eval|source|\.)$/.test(command.name)) return true
   const inner = innermost(command)
@@ -106,7 +109,7 @@ function isStrictShell(command: ShellCommand): boolean {
   return isShell && inner.length > 0 && !inner.some(readsScript)
 }
 
-/** The entry of `mayFail` that declares a failure. */
+/** Returns the key of `mayFail` that declares this failure harmless, if any. */
 export function findDeclared({ command, status }: Failure, mayFail: MayFail): string | undefined {
   const forms = formsOf(command).map((form) => `${form} `)
   return Object.keys(mayFail).find((declared) => {
@@ -115,11 +118,11 @@ export function findDeclared({ command, status }: Failure, mayFail: MayFail): st
   })
 }
 
-/** The line for `runbook.may-fail` that declares a failure. */
+/** Formats the `runbook.may-fail` entry that would declare this failure harmless. */
 export const declarationOf = ({ command, status }: Failure): string =>
   `${JSON.stringify(formsOf(command).at(-1))}: [${status}]`
 
-/** The words of a command without quotes; then those of what runs behind `ssh` or `sudo`. */
+/** Returns the unquoted command twice: whole, and without wrappers such as `ssh` and `sudo`. */
 function formsOf(command: string): readonly string[] {
   const [statement] = parse(command).commands
   const isCommand = statement?.command.type === 'Command' && statement.command.name !== undefined
@@ -128,20 +131,20 @@ function formsOf(command: string): readonly string[] {
   return [outer, ...innermost(outer).slice(-1)].map(({ name, words }) => [name, ...words].join(' '))
 }
 
-/** Where a simple command stands in its source. */
+/** The position and context of a simple command in its script. */
 type Place = {
   readonly key: string
-  /** The lines that bash may report for it. */
+  /** The range of line numbers that bash may report for the command. */
   readonly lines: readonly [first: number, last: number]
   readonly context: Context
   readonly pipeline: readonly { command: string; isSimple: boolean }[] | undefined
   /** Bash starts another simple command of the pipeline after this one. */
   readonly isPipelineOpen: boolean
-  /** It is in a function that has the same text in the built-in library. A user may edit a copy. */
+  /** True inside a function that is identical in the built-in library. Users may edit their copy. */
   readonly isBuiltIn: boolean
 }
 
-/** `before-and`: unhandled, but the ERR trap does not run. */
+/** How a failure is treated. Left of `&&` (`before-and`), it is unhandled but skips the ERR trap. */
 type Context = 'plain' | 'before-and' | 'handled'
 
 function findPlace({ source, line, command }: Call, isError: boolean): Place | undefined {
@@ -150,14 +153,14 @@ function findPlace({ source, line, command }: Call, isError: boolean): Place | u
   const found = placesIn(source).filter(({ key: other, lines: [first, last] }) => {
     return other === key && first <= line && line <= last
   })
-  // One line may have the same command twice. A plain one that fails also runs the ERR trap.
+  // A line may contain the same command twice. If the ERR trap ran, the `plain` one has failed.
   const order: readonly Context[] = isError
     ? ['plain', 'before-and', 'handled']
     : ['before-and', 'handled', 'plain']
   return order.flatMap((context) => found.filter((place) => place.context === context))[0]
 }
 
-/** Bash prints a command with its own spaces, quotes and redirections. */
+/** Normalizes a command for comparison, because bash reformats spaces, quotes and redirections. */
 function keyOf(node: SyntaxNode, source: string): string {
   const parts =
     node.type === 'Command' ? [...node.prefix, ...(node.name ? [node.name] : []), ...node.args] : []
@@ -192,7 +195,7 @@ function placesIn(source: string): readonly Place[] {
       const [first, last] = outer?.lines ?? [lineAt(node.pos), lineAt(node.end)]
       place = {
         key: keyOf(node, source),
-        // In $(…), bash counts on from the last line of the outer command.
+        // Inside $(…), bash numbers lines starting at the last line of the outer command.
         lines: [first, outer ? 2 * last - first : last],
         context,
         pipeline: members?.map(({ type, pos, end }) => {
@@ -211,9 +214,9 @@ function placesIn(source: string): readonly Place[] {
   return places
 }
 
-/** Whether the text handles a failure of `child`. `outer`: the context of `parent`. */
+/** Returns how a failure of `child` is treated. `outer` is the context of `parent`. */
 export function contextOf(child: SyntaxNode, parent: SyntaxNode, outer: Context): Context {
-  if (parent.type === 'Function') return 'plain' // its caller decides
+  if (parent.type === 'Function') return 'plain' // the call site decides
   if (outer === 'handled') return outer
   if ('clause' in parent && child === parent.clause) return 'handled'
   if (parent.type === 'Statement' && parent.background) return 'handled'

@@ -38,15 +38,15 @@ import { findUnchecked } from './unchecked.ts'
 import { runbookOf, splitHeading, suggest, type UserRunbook } from './user-runbook.ts'
 
 export type FindOptions = {
-  /** Its procedures replace the built-in ones. Its substitutions apply to each file of the user. */
+  /** The user's runbook: procedures that replace the built-in ones, and their substitutions. */
   readonly runbook?: UserRunbook | undefined
-  /** Variables for this run, such as `{ node: 'vault-2' }`. They win over substitutions. */
+  /** Variables for this run, such as `{ node: 'vault-2' }`. They override substitutions. */
   readonly values?: Values | undefined
-  /** Host name and bucket of the cluster. Default: those of the runbook's project. */
+  /** The cluster's host names and bucket. Defaults to the names in the runbook's project. */
   readonly names?: SiteNames | undefined
-  /** Where it will run. Default: beside hosts with systemd. */
+  /** The host on which the procedure will run. Defaults to the systemd platform. */
   readonly operator?: OperatorHost | undefined
-  /** Of the cluster. Default: auto-unseal. */
+  /** The cluster's seal. Defaults to auto-unseal. */
   readonly seal?: Seal | undefined
 }
 
@@ -54,7 +54,7 @@ export type FindOptions = {
  * Reads a procedure and checks that it can run.
  * @param name such as `restore-cluster`, or the path of a file. `DR.md#4.1` is one section of a
  *   free-form file.
- * @throws {WrongInput} with file, line and the way out
+ * @throws {WrongInput} with file, line and a hint
  */
 export function findProcedure(name: string, options: FindOptions = {}): Procedure {
   const {
@@ -83,7 +83,7 @@ export function findProcedure(name: string, options: FindOptions = {}): Procedur
   return checked(setValues(linted(readProcedure(path), operator), values))
 }
 
-/** Adds the manual steps that apply to this seal: that of "Before you start", and the key holders. */
+/** Adds the manual steps that this seal needs, such as assembling the key holders. */
 function forSeal(
   procedure: Procedure,
   seal: Seal | undefined,
@@ -98,8 +98,9 @@ function forSeal(
 }
 
 /**
- * What an operator's host lacks for a built-in procedure, such as `ssh (for the procedure upgrade)`.
- * `undefined`: nothing, or there is no built-in procedure of this name.
+ * Returns what the operator's host lacks for a built-in procedure:
+ * `ssh (for the procedure upgrade)`. Returns `undefined` if the procedure can run or is not built
+ * in.
  */
 export function whyBuiltInCannotRun(name: string, operator: OperatorHost): string | undefined {
   const key = `${operator.platform} ${name}`
@@ -107,7 +108,7 @@ export function whyBuiltInCannotRun(name: string, operator: OperatorHost): strin
   return lacking.get(key)
 }
 
-/** Each scenario of the catalogue asks for its procedures, for each target. */
+/** A cache, because the same procedure is checked for many scenarios and targets. */
 const lacking = new Map<string, string | undefined>()
 
 function findLacking(name: string, operator: OperatorHost): string | undefined {
@@ -118,11 +119,11 @@ function findLacking(name: string, operator: OperatorHost): string | undefined {
   return program && `${program} (for the procedure ${name})`
 }
 
-/** Whose procedure a name or path means. It reads no file. */
+/** Returns whether a name or path refers to a built-in procedure or to the user's. */
 export const originOf = (name: string, runbook?: UserRunbook): Procedure['origin'] =>
   findUserProcedure(name, runbook) === undefined ? 'built-in' : 'user'
 
-/** The user's file that a name or path means. `undefined`: the built-in procedure runs. */
+/** Returns the user's procedure for a name or path, or `undefined` if the built-in one applies. */
 function findUserProcedure(name: string, runbook?: UserRunbook): UserProcedure | undefined {
   const { file, heading } = splitHeading(name)
   if (/[./]/.test(file)) return { path: file, heading }
@@ -160,9 +161,9 @@ function readUserProcedure(name: string, source: UserProcedure, options: FindOpt
 }
 
 /**
- * Gives a user's procedure the text that runs, and the settings of its shell. It also names the
- * scripts in which a failure would not be seen.
- * @param values each is a variable, and replaces the placeholder `<name>`
+ * Applies the project's substitutions and shell settings to a user's procedure. Also lists the
+ * nested scripts in which a failure would go unnoticed.
+ * @param values shell variables, which also replace the placeholders `<name>`
  * @throws {WrongInput} for a command that never ends
  */
 function withSubstitutions(
@@ -198,7 +199,7 @@ function withSubstitutions(
   ])
   const before = opening.map(({ executed }) => executed)
   const { environment, isLoggedIn, mayFail } = runbook.shell
-  // The shell reports the executed command, and the project may name the written one.
+  // The shell reports commands after substitution, but `may-fail` may name them as written.
   const executedMayFail = Object.entries(mayFail).map(([command, statuses]) => {
     return [applySubstitutions(command, declared).executed, statuses]
   })
@@ -217,7 +218,7 @@ function withSubstitutions(
   }
 }
 
-/** What the stubs will get: the steps, and the login before each. */
+/** Inserts each `ssh` login as a step of its own, so that the stubs validate the login too. */
 function withLogins(procedure: Procedure): Procedure {
   const steps = procedure.steps.flatMap(({ login, ...step }) => [
     ...(login
@@ -257,7 +258,7 @@ function setValues(procedure: Procedure, values: Values): Procedure {
   return { ...procedure, before }
 }
 
-/** Masks what may quote a command: an error, and the title of a step without a heading. */
+/** Calls `read`, and masks secrets in step titles and errors, since both may quote a command. */
 function withSecrets(read: () => Procedure, runbook: UserRunbook | undefined): Procedure {
   const secrets = runbook?.secrets ?? []
   try {
@@ -277,7 +278,7 @@ const LARGEST_FILE_BYTES = 10 * 2 ** 20
 /** The runbook may be in the root of a project, beside the project file and the runs. */
 const NOT_COPIED = /^(\..+|node_modules|vault-drill\.yaml|\d{8}T\d{6}Z-.*)$/
 
-/** The files of a procedure's folder and below, at their place on a host: `~/runbook`. */
+/** Reads a procedure's folder recursively, as files to copy to `~/runbook` on a host. */
 export function filesBeside(folder: string): readonly File[] {
   const isLeftOut = (name: string) => NOT_COPIED.test(basename(name))
   return globSync('**', { cwd: folder, exclude: isLeftOut })

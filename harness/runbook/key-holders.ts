@@ -4,15 +4,16 @@ import type { UserProcedure } from '../verdict/record/plan.ts'
 import { usesKeyShares } from './library.ts'
 import { type Procedure, pathFromHere, type Step } from './procedure.ts'
 
-/** The title of the step that a free-form procedure may get. The project file states its duration. */
+/** The title of the manual step that {@link withKeyHolders} adds to a free-form procedure. */
 export const KEY_HOLDERS = 'Assemble the key holders'
 
-/** The shares of the original cluster. Those that a procedure prints itself are at hand. */
+/** Matches a use of the original cluster's key shares. Newly printed shares need no key holders. */
 const FROM_SAFE = /drill-secret\s+["']?(next-)?key-share/
 
 /**
- * Unseal keys are not at hand at once, so a timed manual step has to come before their first use.
- * A free-form procedure without one gets it. Until it has a duration, the RTO cannot be met.
+ * Ensures that a timed manual step precedes the first use of key shares, because assembling the key
+ * holders takes time. The step is added to a free-form procedure that lacks it. The RTO then cannot
+ * be met until the project file gives the step a duration.
  * @throws {WrongInput} when a procedure in the format of the built-in ones lacks that step
  */
 export function withKeyHolders(
@@ -39,7 +40,7 @@ export function withKeyHolders(
   return { ...procedure, steps: [holders, ...steps] }
 }
 
-/** The first step that gets shares: from the library, from the safe, or by a variable. */
+/** Finds the first step that gets key shares from the library, `drill-secret` or a variable. */
 function findFirstUse(procedure: Procedure, platform: string): Step | undefined {
   const steps = procedure.steps.filter(({ blocks }) => blocks.length > 0)
   if (procedure.before.some((block) => FROM_SAFE.test(block))) return steps[0]

@@ -5,9 +5,9 @@ import { RUNBOOK } from './built-in.ts'
 import type { Procedure } from './procedure.ts'
 
 /**
- * The programs that a procedure calls, although the operator's host lacks them. A function counts
- * only if the procedure reaches it.
- * @param platform selects the file of the verbs, such as `systemd` for `lib/systemd.sh`
+ * Returns the programs that a procedure calls and the operator's host lacks. Functions that the
+ * procedure never calls are ignored.
+ * @param platform selects the library file, such as `systemd` for `lib/systemd.sh`
  * @param lacking the programs that the host does not have
  */
 export function findMissingPrograms(
@@ -18,11 +18,11 @@ export function findMissingPrograms(
   return [...findCalls(procedure, platform)].filter((name) => lacking.includes(name))
 }
 
-/** Whether a procedure reaches the function of the library that fetches key shares. */
+/** Whether a procedure calls the library function that fetches key shares, even indirectly. */
 export const usesKeyShares = (procedure: Procedure, platform: string): boolean =>
   findCalls(procedure, platform).has('three_shares')
 
-/** The names of all commands that a procedure reaches. */
+/** Returns the names of all commands that a procedure calls, directly or through functions. */
 function findCalls(procedure: Procedure, platform: string): ReadonlySet<string> {
   const blocks = procedure.steps.flatMap((step) => step.blocks)
   const texts = [...openingOf(procedure, platform), ...blocks]
@@ -39,11 +39,11 @@ function findCalls(procedure: Procedure, platform: string): ReadonlySet<string> 
 }
 
 /**
- * The blocks of "Before you start", and the files that they source with `. ~/runbook/NAME`. They stay
- * separate texts, so that `readBash` parses each file once for all procedures.
+ * Returns the blocks of "Before you start", and the files that they source with `. ~/runbook/NAME`.
+ * The texts are not joined, so that `readBash` can cache each file.
  */
 export function openingOf({ before, path }: Procedure, platform: string): readonly string[] {
-  // A procedure for one platform is in a folder below the runbook. The host also has the built-in files.
+  // Search the parent folder too, because platform-specific procedures are in a subfolder.
   const folders = [dirname(path), dirname(dirname(path)), RUNBOOK]
   const texts = new Set([before.join('\n')])
   for (const text of texts) {

@@ -7,8 +7,8 @@ import type { GoOn, Procedure, Step } from './procedure.ts'
 import { DEFAULT_HOST, otherPlatformOf, PROGRAMS } from './programs.ts'
 
 /**
- * Finds what would stop an operator who pastes this procedure: one sentence each, with file and line.
- * @param host where it will run
+ * Returns a message, with file and line, for each problem that an operator would hit when pasting
+ * this procedure into a shell on `host`.
  */
 export function lintProcedure(procedure: Procedure, host = DEFAULT_HOST): readonly string[] {
   const file = basename(procedure.path)
@@ -33,7 +33,7 @@ export function lintProcedure(procedure: Procedure, host = DEFAULT_HOST): readon
   return [...problems, ...lintVariables(procedure, shared, scripts)]
 }
 
-/** The first program that a procedure calls, and that only another platform has. */
+/** Returns the first program that a procedure calls and that only another platform has. */
 export function missingProgram(procedure: Procedure, host: OperatorHost): string | undefined {
   const lacking = [...PROGRAMS].filter((program) => otherPlatformOf(program, host))
   return findMissingPrograms(procedure, host.platform, lacking)[0]
@@ -83,7 +83,7 @@ const WAITING: readonly (readonly [(command: ShellCommand) => boolean, advice: s
   [({ name }) => /^(less|more|vi|vim|nano|top|watch|passwd)$/.test(name), 'it is interactive'],
 ]
 
-/** Variables that no earlier block has set, for each way through the procedure. */
+/** Reports variables that are used before they are set, on each path through the procedure. */
 function lintVariables(
   procedure: Procedure,
   shared: readonly Script[],

@@ -50,7 +50,7 @@ async function makeToken(cluster: Cluster, name: string): Promise<Secret> {
   return new Secret(auth.client_token)
 }
 
-/** Where the backup job is a CronJob, it logs in. runbook/kubernetes/backup.md has the same commands. */
+/** Creates the auth role of the backup CronJob, as runbook/kubernetes/backup.md does. */
 async function createBackupRole(cluster: Cluster): Promise<void> {
   const { workloads } = cluster.can
   if (workloads === undefined) return
@@ -88,7 +88,8 @@ async function keepShares(cluster: Cluster, region: string): Promise<void> {
       }),
     )
   } catch (error) {
-    // An earlier scenario on this cluster has made it. A procedure may have put newer shares into it.
+    // Keep a secret from an earlier scenario, because a procedure may have stored newer shares in
+    // it.
     if ((error as Error).name !== 'ResourceExistsException') throw error
   }
 }

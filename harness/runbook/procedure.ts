@@ -13,22 +13,22 @@ import type { Substitution, Values } from './substitutions.ts'
  */
 export type Procedure = {
   readonly path: string
-  /** `restore-cluster`; for a user's procedure, its path. */
+  /** A name such as `restore-cluster`, or the path of a user's procedure. */
   readonly name: string
   readonly origin: 'built-in' | 'user'
   readonly title: string
-  /** It does not have the format of the built-in procedures. */
+  /** True if the file does not follow the format of the built-in procedures. */
   readonly isFreeForm?: boolean
   readonly before: readonly string[]
-  /** Those that were applied to `before`. */
+  /** The substitutions that were applied to the blocks in `before`. */
   readonly openingSubstitutions?: readonly Substitution[]
   readonly goOn?: GoOn | undefined
-  /** `findProcedure` puts it before the steps, if it applies to the cluster's seal. */
+  /** A manual step that `findProcedure` puts first, if it applies to the cluster's seal. */
   readonly preparation?: Preparation | undefined
   readonly steps: readonly Step[]
-  /** What its shell begins with, and which failures are harmless. Missing: it is built-in. */
+  /** The project's shell settings. Unset for a built-in procedure. */
   readonly shell?: ShellSettings
-  /** Values of substitutions. Mask them wherever a command or its output is shown. */
+  /** Secret values from the project file. Mask them wherever a command or its output is shown. */
   readonly secrets?: readonly Secret[]
 }
 
@@ -42,34 +42,34 @@ export type ShellSettings = {
 export type Step = {
   readonly number: number
   readonly title: string
-  /** Line of the file on which it begins. */
+  /** The step's first line in the file. */
   readonly line: number
-  /** What the procedure says beside the block. */
+  /** The prose of the step, without its commands. */
   readonly text: string
-  /** One block, or none in a manual step. A reader gives it as written; `findProcedure` substitutes. */
+  /** The step's shell block, or none for a manual step. `findProcedure` applies substitutions. */
   readonly blocks: readonly string[]
-  /** The block before the substitutions. Missing in a built-in procedure. */
+  /** The block before substitution. Unset in a built-in procedure. */
   readonly written?: string | undefined
-  /** Declared differences from the file. A reader adds its own, such as skipped lines. */
+  /** The differences between the file and what runs, including skipped lines. */
   readonly substitutions?: readonly Substitution[] | undefined
-  /** The nodes on which it runs, or `down` or `survivor`, as in the project file. Missing: the operator's host. */
+  /** Where the step runs: node names, `down` or `survivor`. Defaults to the operator's host. */
   readonly host?: string | undefined
-  /** The first sentence after "Expected:". The exit status has to be 0 in any case. */
+  /** The first sentence after "Expected:", which `findDifference` checks. */
   readonly expected?: string | undefined
   readonly goOn?: GoOn | undefined
   /** The assumed duration of a manual step. */
   readonly minutes?: number | undefined
-  /** The user of its shell, after a line such as `sudo -i`. Missing: the login user. */
+  /** The user who runs the step, after a line such as `sudo -i`. Defaults to the login user. */
   readonly user?: string | undefined
-  /** The line that has opened the shell of the account of `user`, such as `su - vault`. */
+  /** The line that opened the login shell of `user`, such as `su - vault`. */
   readonly accountShell?: { readonly line: number; readonly text: string } | undefined
   /** The line with which the operator has logged in to `host`, such as `ssh ops@vault-1`. */
   readonly login?: { readonly line: number; readonly text: string } | undefined
 }
 
 /**
- * "Go on with step 14 when the first block printed `restored`". That is a block of "Before you
- * start", wherever the sentence is. It is evaluated before the step that contains it.
+ * A conditional jump: "Go on with step 14 when the first block printed `restored`". The condition
+ * always refers to the output of "Before you start", and is tested before the step that states it.
  */
 export type GoOn = { readonly step: number; readonly printed: string }
 
@@ -88,13 +88,13 @@ export function readMarkdown(path: string): string {
   }
 }
 
-/** Relative where the path is below the working directory. */
+/** Returns a relative path for a file below the working directory, or else `path` unchanged. */
 export function pathFromHere(path: string): string {
   const short = relative('.', path)
   return short.startsWith('..') ? path : short
 }
 
-/** Whether a file is written as `Procedure` says. The heading "Procedure" alone is common. */
+/** Whether a file has both headings of the built-in format. Many files have only "Procedure". */
 export const isBuiltInFormat = (markdown: string): boolean =>
   /^## Before you start$[\s\S]*^## Procedure$/m.test(markdown)
 
@@ -158,7 +158,7 @@ function findPreparation(before: readonly Token[], markdown: string): Preparatio
 
 const isHeading = (token: Token): token is Tokens.Heading => token.type === 'heading'
 
-/** The tokens between a heading and the next one of its level or above. */
+/** Returns the tokens between a heading and the next heading of the same or a higher level. */
 function section(tokens: readonly Token[], text: string): readonly Token[] {
   const heading = tokens.filter(isHeading).find((each) => each.text.includes(text))
   if (heading === undefined) return []

@@ -11,19 +11,19 @@ const OF_PLATFORM: Readonly<Record<Platform, readonly string[]>> = {
   kubernetes: ['kubectl', 'helm'],
 }
 
-/** The operator's host where nobody names a target. */
+/** The operator's host that is assumed if no target is given. */
 export const DEFAULT_HOST: OperatorHost = { platform: 'systemd', stubs: [] }
 
-/** The platform that has a program which this host lacks. `undefined`: there is no such platform. */
+/** Returns the other platform that provides a program which this host lacks, if any. */
 export const otherPlatformOf = (program: string, host: OperatorHost): Platform | undefined =>
   PLATFORMS.find(
     (each) => !host.isReal && each !== host.platform && OF_PLATFORM[each].includes(program),
   )
 
-/** Whether the nodes are hosts of the site, with their names and a login. */
+/** Whether the nodes are hosts that the operator reaches with `ssh`, as opposed to pods. */
 export const hasLogins = (host: OperatorHost): boolean => OF_PLATFORM[host.platform].includes('ssh')
 
-/** All programs of the operator's host, with the words of bash. */
+/** All programs on the operator's host, including bash's builtins and keywords. */
 export const PROGRAMS: ReadonlySet<string> = new Set([
   ...readFileSync(join(import.meta.dirname, 'programs.txt'), 'utf8').split(/\s+/),
   ...[

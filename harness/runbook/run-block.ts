@@ -6,7 +6,7 @@ import { type Procedure, readMarkdown, type Step } from './procedure.ts'
 import type { Substitution } from './substitutions.ts'
 import { type LocatedFailure, ShellClosed, type Terminal } from './terminal.ts'
 
-/** The caller has to mask it. */
+/** The result of a block. Its texts may contain secrets, which the caller must mask. */
 export type BlockResult = {
   readonly ran: Ran
   /** Why the step has failed. Further lines are advice. */
@@ -66,7 +66,7 @@ function describeFailure(
   procedure: Procedure,
   ending: string,
 ): string {
-  // A secret is no longer found once it is cut, joined or quoted.
+  // Mask first: a secret is no longer recognized after truncation, joining or quoting.
   const masked = maskSecrets(failure.command, procedure.secrets)
   const command = masked.replaceAll(/\s*\n\s*/g, ' ').slice(0, 200)
   const advice =
@@ -75,16 +75,16 @@ function describeFailure(
   return `\`${command}\` ${ending}\n${advice}`
 }
 
-/** What to do about a failure that is not harmless. `undefined`: it may be harmless. */
+/** Returns advice for a well-known failure, or `undefined` if the failure may be harmless. */
 export const adviceFor = (failed: string, printed: string): string | undefined =>
   ADVICE.find(({ command = /^/, output = /^/ }) => {
     return command.test(failed) && output.test(printed.slice(-1000))
   })?.says
 
-// The preflight check of `vault kv` fails so for a valid token, when the mount does not exist.
+// Matches a refused token. A 403 from the `vault kv` preflight check may only mean a missing mount.
 const REFUSED = /Code: 403(?!.*\s+\* preflight)|missing client token/
 
-/** By the failed command and what it has printed. The first that matches counts. */
+/** Advice for failures, matched by command and output. The first match wins. */
 const ADVICE: readonly { command?: RegExp; output?: RegExp; says: string }[] = [
   {
     command: /^drill-secret /,

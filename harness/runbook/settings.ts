@@ -9,7 +9,7 @@ import { type Procedure, readMarkdown } from './procedure.ts'
  * Checks that a procedure which sources `lib.sh` overwrites none of its settings. `local` counts too,
  * because the functions of the library then see the local value. `override NAME=…` and
  * `NAME=… command` are deliberate.
- * @throws {WrongInput} with file, line and the way out
+ * @throws {WrongInput} with file, line and a hint
  */
 export function checkSettings({ path, before, steps }: Procedure): void {
   const blocks = [
@@ -32,7 +32,7 @@ export function checkSettings({ path, before, steps }: Procedure): void {
 const sourcesLibrary = ({ name, words: [file = ''] }: ShellCommand): boolean =>
   (name === '.' || name === 'source') && /(^|\/)lib\.sh$/.test(file)
 
-/** What `lib.sh` sets, without the environment. A copy beside the procedure replaces the built-in one. */
+/** Returns the lower-case globals of `lib.sh`, preferring the user's `lib.sh` in `folder`. */
 function readSettings(folder: string): ReadonlySet<string> {
   const own = join(folder, 'lib.sh')
   const { assigned } = readBash(
@@ -42,7 +42,7 @@ function readSettings(folder: string): ReadonlySet<string> {
   return new Set(global.map(({ name }) => name).filter((name) => /^[a-z]/.test(name)))
 }
 
-/** The first line with this text, from line `from` on. `from`, if a substitution has changed it. */
+/** Finds the first line with this text at or after line `from`. Falls back to `from`. */
 function findLine(path: string, from: number, text = ''): number {
   const lines = readMarkdown(path).split('\n')
   return lines.findIndex((each, i) => i + 1 >= from && each.trim() === text.trim()) + 1 || from

@@ -26,7 +26,7 @@ export async function openShell(
   const resize = () => tty.resize(stdout.columns ?? 80, stdout.rows ?? 24)
   const forward = (keys: Buffer) => stream.write(keys)
   const leave = () => stream.write('exit\r') // after the last line of a pipe
-  // All that runs in its terminal ends with it.
+  // Kill the whole session, so that the shell's child processes end too.
   const kill = () => void shell.script(`pkill -KILL -s $(cat ${PID}) || true`).catch(() => {})
   resize()
   stdout.on('resize', resize)

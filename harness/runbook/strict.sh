@@ -10,12 +10,13 @@ _drill_debug() {
   [[ ${FUNCNAME[1]-} != _drill_* ]] || return 0
   local IFS=' ' depth=${#FUNCNAME[@]} source=${BASH_SOURCE[1]:-$_drill_inline}
   local seen="$1:${*:3:$#-3}"
-  # In a function that has just begun, the status is still that from before the call.
+  # At the first command of a function, $? still holds the status from before the call.
   ((depth > _drill_depth)) || _drill_check seen "$depth" "$seen"
   # A sourced file, such as a step, has ended.
   [[ $depth -ge $_drill_depth || $_drill_within != source ]] || _drill_check seen "$_drill_depth" "$seen"
-  # The harness has only the steps, so it gets each other file when its first command runs. That may be in
-  # a function: a definition runs no trap. A file that is sourced again may have changed.
+  # Send each sourced file to the harness when its first command runs. That command may be inside a
+  # function, because definitions trigger no trap. Resend after `source`, as a file may have
+  # changed.
   [[ $BASH_COMMAND != @(.|source)' '* ]] || _drill_sent=
   if [[ $_drill_sent != *"<$source>"* && $source != "$_drill_folder"/* && -f $source ]]; then
     _drill_sent+="<$source>"
@@ -23,7 +24,7 @@ _drill_debug() {
   fi
   _drill_frames=("${_drill_frames[@]:0:depth}")
   while ((${#_drill_frames[@]} <= depth)); do _drill_frames+=(''); done
-  # The trap also runs at the entry of a function. terminal.sh is no part of the procedure.
+  # Skip the extra trap at the entry of a function, and the commands of terminal.sh.
   if [[ $source != "$_drill_folder/terminal.sh" ]] &&
     [[ $depth -le $_drill_depth || ${FUNCNAME[1]-source} == source ]]; then
     _drill_frames[depth]=$source$'\3'$2$'\3'${BASH_COMMAND:0:2000}$'\2'
@@ -39,19 +40,20 @@ _drill_debug() {
   export DRILL_CALLS=$_drill_callers${_drill_frames[*]}
 }
 
-# Reports the last command at depth $2, if it has failed. $1 is `error` where bash itself counts that
-# as unhandled. $3 is `$?:PIPESTATUS`.
+# Reports the last command at depth $2 if it has failed. $1 is `error` for the ERR trap, and `seen`
+# for the DEBUG trap. $3 is `$?:PIPESTATUS`.
 _drill_check() {
   local IFS='' last=${_drill_frames[$2]-} note='' repeated=
   [[ $3 == *[1-9]* && -n $last ]] || return 0
   if [[ $1 == seen ]]; then
-    # These have no status of their own.
+    # These constructs have no exit status of their own.
     case ${last##*$'\3'} in 'for '* | 'case '* | 'select '* | 'eval '*) return 0 ;; esac
     [[ $3 != "$_drill_seen" ]] || repeated=repeated
-    # A subshell of the last command, which has not ended yet.
+    # In a new subshell, an unchanged status is inherited: the parent's command is still running.
     [[ -z $repeated || $BASHPID == "$_drill_pid" ]] || return 0
-    # No trap runs for `( … )` in this shell, so a subshell leaves a note. It is its exit status when it
-    # has reported for itself, and its command when that has replaced it.
+    # The parent shell runs no trap for `( … )`, so each subshell writes a note to a file. The note
+    # is its exit status if it reported its own failures, or the command that replaced it through
+    # exec.
     [[ ! -e $_drill_folder/subshell.$_drill_id ]] || note=$(< "$_drill_folder/subshell.$_drill_id")
     [[ $note != "${3#*:}" ]] || return 0
     [[ $note != *$'\2' || $3 == *' '* ]] || last=$note
@@ -66,8 +68,8 @@ _drill_error() {
   _drill_check error "${#FUNCNAME[@]}" "$1:${*:2:$#-2}"
 }
 
-# Sends one line, through a file: long lines of concurrent processes would interleave in the pipe.
-# After a failure that ends the step, it ends this process group.
+# Sends a message to the harness, and kills this process group unless the answer is `go`. The text
+# goes through a file, because long lines of concurrent processes would interleave in the pipe.
 _drill_ask() {
   local IFS=$'\4' answer=$_drill_folder/answer.$BASHPID message=$_drill_folder/message.$BASHPID
   local fields="${*:2}"
@@ -83,20 +85,21 @@ _drill_start() {
   export BASH_ENV=$_drill_folder/strict.sh
   shopt -s expand_aliases # as in an interactive shell
   set -o errtrace -o functrace
-  # The DEBUG trap also runs before these, and so sees the last command of a function or shell.
+  # These empty traps trigger the DEBUG trap, which then sees the last command of a function or
+  # shell.
   trap '{ : "$_"; } 2> /dev/null' RETURN
   trap '{ :; } 2> /dev/null' EXIT
   trap '{ _drill_error $? "${PIPESTATUS[@]}" "$_"; } 2> /dev/null' ERR
   trap '{ _drill_debug $? $LINENO "${PIPESTATUS[@]}" "$_"; } 2> /dev/null' DEBUG
 }
 
-# Every bash reads this file, as $BASH_ENV. `bash -c` has text of the procedure. A script in a file
-# keeps its own rules.
+# Every child bash sources this file through $BASH_ENV. Inline scripts are part of the procedure, so
+# they are checked. A script file keeps its own error handling.
 if [[ -v BASH_EXECUTION_STRING ]]; then
   _drill_ask source "$_drill_folder/inline.$$" "$BASH_EXECUTION_STRING"
   _drill_start
 elif [[ ${0##*/} == bash && ! -v _drill_rules ]]; then
-  _drill_start # It reads its standard input, so the harness does not have the text.
+  _drill_start # The script comes from standard input, so the harness does not have its text.
 elif [[ ! -v _drill_rules ]]; then
   unset BASH_ENV DRILL_CALLS
 fi

@@ -3,12 +3,12 @@ import type { Substitution } from '../verdict/record/record.ts'
 
 export type { Substitution }
 
-/** Texts by name. As substitutions: a literal text of a procedure, and what runs in its place. */
+/** Variables by name, or substitutions that map a procedure's text to its replacement. */
 export type Values = Readonly<Record<string, string>>
 
 /**
- * Replaces each declared text, in one pass. It is literal, and is not found inside a longer word:
- * `vault-a` is not in `vault-ab`. Where two begin at the same place, the longer one wins.
+ * Applies all substitutions in one pass. Matches are literal and respect word boundaries: `vault-a`
+ * does not match in `vault-ab`. Of two matches at the same position, the longer one wins.
  * @returns the text for the shell, and each substitution that was applied, once
  */
 export function applySubstitutions(
@@ -32,7 +32,7 @@ export function applySubstitutions(
   return { executed, applied: [...applied.values()] }
 }
 
-/** A substitution without the known secrets, and without anything that has the form of a token or key. */
+/** Masks the known secrets in a substitution, and anything that looks like a token or key. */
 export const masked = (substitution: Substitution, secrets?: readonly Secret[]): Substitution => ({
   ...substitution,
   written: maskSecrets(substitution.written, secrets),

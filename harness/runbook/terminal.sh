@@ -1,4 +1,4 @@
-# The shell of a procedure. terminal.ts is the other side. $1: the folder that both share.
+# Runs the steps that terminal.ts sends. $1 is the folder through which the two communicate.
 # shellcheck disable=SC1090,SC2016 # The steps are sourced; traps are expanded when they run.
 # shellcheck disable=SC2154 # The ERR trap assigns _drill_error itself.
 _drill_folder=$1
@@ -6,8 +6,8 @@ set --
 _drill_rules=
 . "$_drill_folder/strict.sh"
 
-# A built-in step runs to its end. It has failed when a command did, by the rules of `set -e`.
-# _drill_status gets the status of the first.
+# A built-in step always runs to its end. _drill_status gets the status of the first command that
+# fails by the rules of `set -e`.
 # The pipe is opened for writing too. Otherwise a writer that closes it late would end this loop.
 while IFS=' ' read -r _drill_rules _drill_step <> "$_drill_folder/steps"; do
   _drill_status=0
@@ -26,7 +26,7 @@ while IFS=' ' read -r _drill_rules _drill_step <> "$_drill_folder/steps"; do
   else
     [[ -v _drill_frames ]] || _drill_start
     . "$_drill_step"
-    # Any other status has been reported.
+    # Keep only the status of an explicit `return`. strict.sh has reported all other failures.
     { _drill_status=$?; [[ ${_drill_typed-} == return* ]] || _drill_status=0; } 2> /dev/null
   fi
   { echo "done $_drill_status" > "$_drill_folder/messages"; } 2> /dev/null

@@ -5,11 +5,10 @@ import { readBash, readSsh, type ShellCommand, shellOf } from './bash.ts'
 import { contextOf } from './failures.ts'
 
 /**
- * The commands of a block that run a script in which a failure can go unseen, because `strict.sh` does
- * not follow into it and its exit status does not show it. A script whose text only a run can tell
- * counts too.
- * @param folder that of the procedure, with the scripts that it may call
- * @returns each command as it is written
+ * Returns the commands of a block, as written, that run a nested script in which a failure could go
+ * unnoticed by both `strict.sh` and the exit status. Scripts whose text is known only at run time
+ * are included.
+ * @param folder the procedure's folder, which holds the scripts that it may call
  */
 export function findUnchecked(block: string, folder: string): readonly string[] {
   const scope: Scope = { sight: 'all', folder, files: [] }
@@ -18,18 +17,18 @@ export function findUnchecked(block: string, folder: string): readonly string[] 
 }
 
 type Scope = {
-  /** What `strict.sh` sees in this shell. `errors`: only what would end it with `set -e`. */
+  /** The failures that `strict.sh` sees in this shell. `errors` are those that `set -e` catches. */
   readonly sight: 'all' | 'errors' | 'nothing'
   readonly folder: string
-  /** Those that are being read. A script may call itself. */
+  /** The files that are being analysed, to stop endless recursion. */
   readonly files: readonly string[]
 }
 
 const SHELL = /^(\/\S*\/)?(ba|da|a|z|k)?sh$/
 const INLINE = /^(-[a-z]*c[a-z]*|--command)$/
-/** Words before a command that keep the environment, and with it `strict.sh`. */
+/** Command prefixes that preserve the environment, so that `strict.sh` stays active. */
 const TRANSPARENT = /^(timeout|nohup|nice|time|command|exec|env|\d[\d.]*[smh]?|\w+=.*)$/
-/** Words that a command may follow. */
+/** Wrappers and separators that are followed by another command. */
 const RUNNER = /^(timeout|nohup|nice|time|exec|env|sudo|doas|sshpass|xargs|--)$/
 
 /** Whether a command runs a script that can hide a failure. */
@@ -85,7 +84,7 @@ function hides(command: ShellCommand, outer: Scope): boolean {
   return args.some((word) => /sh -/.test(word) && hidesInScript(word, scope))
 }
 
-/** `sudo -u vault ./restore.sh` runs the file, and `sudo chmod +x ./restore.sh` does not. */
+/** Whether the word at `at` is executed: true in `sudo ./a.sh`, false in `sudo chmod +x ./a.sh`. */
 const isRun = (words: readonly string[], at: number): boolean =>
   words.slice(0, at).every((word, i) => {
     const isOption = word.startsWith('-') || /^-\w*[ug]$/.test(words[i - 1] ?? '')
@@ -94,7 +93,9 @@ const isRun = (words: readonly string[], at: number): boolean =>
 
 const blind = (scope: Scope): Scope => ({ ...scope, sight: 'nothing' })
 
-/** Without the text, the harness cannot tell whether it handles a failure. Only bash can. */
+/**
+ * Returns the scope for a script whose text the harness never gets. Only the ERR trap works there.
+ */
 const withoutText = (scope: Scope): Scope =>
   scope.sight === 'all' ? { ...scope, sight: 'errors' } : scope
 
@@ -125,7 +126,7 @@ function hidesInFile(written: string, scope: Scope, options: readonly string[]):
   return file === undefined || hidesInScript(file.text, file.scope, options)
 }
 
-/** A file that is not beside the procedure is a script if its name says so. */
+/** Whether an executable can hide a failure. An unknown file is suspect if it ends in `.sh`. */
 function hidesInProgram(written: string, scope: Scope): boolean {
   const file = readScript(written, blind(scope))
   if (file === undefined) return written.endsWith('.sh')
@@ -140,13 +141,13 @@ function readScript(written: string, scope: Scope): { text: string; scope: Scope
   return { text, scope: { ...scope, files: [...scope.files, path] } }
 }
 
-/** A script beside the procedure: `./restore.sh`, `~/runbook/lib.sh` or `$(dirname "$0")/lib.sh`. */
+/** Resolves `./a.sh`, `~/runbook/a.sh` or `$(dirname "$0")/a.sh` in the procedure's folder. */
 export const pathBeside = (folder: string, written: string): string =>
   join(folder, written.replace(/^(\S*\/runbook|\$\(dirname .*\))\//, ''))
 
 /**
- * @param options of the shell, such as `-e`
- * @param caller its input is that of the script
+ * @param options the shell's options, such as `-e`
+ * @param caller the command from which the script inherits standard input
  */
 function hidesInScript(
   script: string,
@@ -161,7 +162,7 @@ function hidesInScript(
       : command
   if (commands.some((command) => hides(fed(command), scope))) return true
   if (scope.sight === 'all') return false
-  // The outer shell may put a whole script there: sh -c "$script"
+  // A variable may expand to a whole script: sh -c "$script"
   if (commands.some(({ name, words }) => /^(\$[^@]|`)/.test(name) && words.length === 0))
     return true
   const isSet = ({ name }: ShellCommand) => name === 'set'
@@ -179,23 +180,23 @@ function hidesInScript(
 
 /** How the failure of a command can become known. */
 type Reach = {
-  /** Its exit status becomes that of the script. */
+  /** True if the command's exit status becomes the script's exit status. */
   readonly isLast: boolean
-  /** It ends the script, as with `set -e`. */
+  /** True if a failure ends the script, as with `set -e`. */
   readonly stops: boolean
   readonly pipefail: boolean
 }
 
-/** They do not fail, unless a redirection does. */
+/** Commands that are assumed to fail only if a redirection fails. */
 const INFALLIBLE = /^(echo|printf|set|export|local|true|:|sleep|exit|return|trap|umask)$/
 
 /**
- * Whether a command below `node` can fail without being handled or seen.
- * @param functions the bodies of those that are defined so far. It adds to them.
+ * Whether a command below `node` can fail without being handled or noticed.
+ * @param functions the bodies of the functions defined so far; new definitions are added
  */
 function losesStatus(node: SyntaxNode, reach: Reach, functions: Map<string, SyntaxNode>): boolean {
   if (node.type === 'Function') functions.set(node.name.value, node.body)
-  // The place of a call decides whether `set -e` holds in the function.
+  // The call site decides whether `set -e` applies inside a function.
   const body = node.type === 'Command' && functions.get(node.name?.value ?? '')
   const others = () => new Map([...functions].filter(([, other]) => other !== body))
   if (body && losesStatus(body, reach, others())) return true

@@ -13,20 +13,20 @@ import type { Values } from './substitutions.ts'
 
 type Sources = Pick<RunbookPlan, 'project' | 'cluster' | 'folder' | 'procedures'>
 
-/** The `runbook:` section of a project, with its files found. It may hold secrets: do not record it. */
+/** A project's `runbook:` section with resolved paths. It may hold secrets: do not record it. */
 export type UserRunbook = Sources & {
   readonly substitutions: Values
   readonly shell: ShellSettings
-  /** The values that the project marks or names as secret. */
+  /** The values that are marked as secret, or that have a name such as `PGPASSWORD`. */
   readonly secrets: readonly Secret[]
-  /** What its procedures may name without a substitution. */
+  /** The site's hosts, users and bucket, which procedures may use without a substitution. */
   readonly names: SiteNames
   /** The paths of `server.secrets`. */
   readonly seededPaths: readonly string[]
   readonly placeOf: Project['placeOf']
 }
 
-/** The user's checks of a restored snapshot. `snapshot test` runs it, and there is no built-in one. */
+/** The name of the user's procedure that `snapshot test` runs on a restored snapshot. */
 export const SNAPSHOT_CHECKS = 'check-backup'
 
 /**
@@ -95,8 +95,8 @@ function declarationsOf(project: Project): Omit<UserRunbook, keyof Sources> {
 }
 
 /**
- * Whether a variable or a placeholder, such as `PGPASSWORD` or `<db password>`, gets a literal secret.
- * Masking a shorter value everywhere would hide ordinary words.
+ * Whether a variable or placeholder, such as `PGPASSWORD` or `<db password>`, is set to a literal
+ * secret. Values under six characters are exempt, because masking them would hide ordinary words.
  */
 const isUnmarkedSecret = (name: string, value: string): boolean =>
   /^(<.*>|\S+)$/.test(name) && isSecretName(name.replace(/[>}]+$/, '')) && /^[^$`]{6,}$/.test(value)
@@ -131,13 +131,13 @@ export function splitHeading(reference: string): { file: string; heading?: strin
   return rest.length === 0 ? { file } : { file, heading: rest.join('#') }
 }
 
-/** `did you mean "start-nodes"?`, or all valid names when none is near. */
+/** Returns `did you mean "start-nodes"?`, or lists all valid names if none is similar. */
 export function suggest(written: string, names: readonly string[]): string {
   const [near] = nearest(written, names)
   return near === undefined ? `there are: ${names.join(', ') || 'none'}` : `did you mean "${near}"?`
 }
 
-/** Each procedure that can be run by name, sorted. `file` is missing for a built-in one. */
+/** Lists the procedures that can be run by name, sorted. Built-in procedures have no `file`. */
 export function listProcedures(
   runbook?: UserRunbook,
 ): readonly { name: string; title: string; file?: string }[] {
@@ -150,7 +150,7 @@ export function listProcedures(
 }
 
 /**
- * What `plan.json` says of a runbook: of the substitutions only their names.
+ * Returns the runbook's entry for `plan.json`, which omits the values of substitutions.
  * @param needed the procedures that the scenario runs
  * @returns `undefined` when the project has no runbook
  */
@@ -162,9 +162,9 @@ export function planRunbook(
   const builtIn = needed.filter(
     (name) => procedureNames().includes(name) && !Object.hasOwn(procedures, name),
   )
-  // A name may be a token that the runbook has in its text.
+  // The key of a substitution may be a token that is written in the runbook.
   const names = Object.keys(substitutions).map((name) => maskSecrets(name, secrets))
-  // So may a line or a command of an entry.
+  // Omit `lines` and `steps`, which may also contain secrets.
   const sources = mapValues(procedures, ({ lines, steps, ...source }) => source)
   return {
     project,

@@ -4,9 +4,9 @@ import { quoted } from '../lib/quoted.ts'
 import type { Procedure, Step } from './procedure.ts'
 import { masked, type Substitution } from './substitutions.ts'
 
-/** What the shell of a user's procedure starts with. Nothing is refreshed after `init` or a restore. */
+/** Sets up the shell of a user's procedure. Tokens are not refreshed after `init` or a restore. */
 
-/** The address of the site, or on a node its own, and the CA certificate. */
+/** Sets the CA certificate and the site's Vault address. A node keeps its own address. */
 const DEFAULTS = `export VAULT_ADDR="\${VAULT_ADDR:-$VAULT_PUBLIC_ADDR}"
 [ ! -e "$VAULT_CA_FILE" ] || export VAULT_CACERT="$VAULT_CA_FILE"
 cd ~/runbook`
@@ -15,15 +15,15 @@ const LOGIN = { kind: 'login', written: '~/.vault-token', executed: 'root-token'
 
 type ShellPlace = {
   readonly isOperator: boolean
-  /** `drill-secret` exists. In a snapshot test it does not, and the shell has the test's token. */
+  /** True if `drill-secret` is available. In a snapshot test, the shell has a token instead. */
   readonly hasSafe: boolean
-  /** `sudo -i` has opened it, so nobody logs in to Vault again. */
+  /** True if `sudo -i` opened the shell, so the Vault login is not repeated. */
   readonly isAfterSudo?: boolean
-  /** It is on one of the user's hosts, which has its own token and folders. */
+  /** True on a host of a live cluster, which has its own token and folders. */
   readonly isReal?: boolean
 }
 
-/** The commands that a new shell runs first. `undefined` for a built-in procedure. */
+/** Returns the commands that a new shell runs first, or `undefined` if there are none. */
 export function beginUserShell(
   { shell, isFreeForm, secrets = [] }: Procedure,
   { isOperator, hasSafe, isAfterSudo, isReal }: ShellPlace,
@@ -51,7 +51,7 @@ export function beginUserShell(
   return { blocks: [commands.join('\n')], substitutions }
 }
 
-/** The substitutions of a procedure that runs to its end, and the failures that it may have. */
+/** Lists all substitutions and tolerated failures that could apply in a run of the procedure. */
 export function plannedSubstitutions(procedure: Procedure): readonly Substitution[] {
   const { steps, shell, openingSubstitutions = [], secrets } = procedure
   return [
@@ -64,16 +64,16 @@ export function plannedSubstitutions(procedure: Procedure): readonly Substitutio
   ].map((each) => masked(each, secrets))
 }
 
-/** Takes the token of the built-in runbook away from the operator's host, until it is disposed. */
+/** Hides the built-in runbook's token on the operator's host, until the result is disposed. */
 export async function hideOnCallToken(shell: Shell): Promise<AsyncDisposable> {
   const [token, hidden] = [`${HOME}/.vault-token`, `${HOME}/.drill-token`]
-  // After a run that was killed, it is still hidden.
+  // The token may already be hidden, if an earlier run was killed.
   await shell.script(
     `[ -e ${hidden} ] || [ ! -e ${token} ] || mv ${token} ${hidden}; rm -f ${token}`,
   )
   return {
     async [Symbol.asyncDispose]() {
-      // A run that is stopped removes the host. `openOperator` replaces a missing token.
+      // Ignore errors: a stopped run removes the host, and `openOperator` replaces a missing token.
       await shell.script(`[ ! -e ${hidden} ] || mv ${hidden} ${token}`).catch(() => {})
     },
   }

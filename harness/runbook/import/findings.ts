@@ -3,10 +3,10 @@ import type { OperatorHost } from '../../cluster/target.ts'
 import type { UserProcedure } from '../../verdict/record/plan.ts'
 import type { UserRunbook } from '../user-runbook.ts'
 
-/** Which procedure is read, and for which project. */
+/** The procedure that is being imported, and the project's settings for it. */
 export type Context = {
   readonly source: UserProcedure
-  /** The built-in procedure that it replaces. Missing: it is run by its path. */
+  /** The name of the built-in procedure to replace. Unset if the file is run by its path. */
   readonly name: string | undefined
   readonly runbook: UserRunbook
   readonly operator: OperatorHost
@@ -14,39 +14,39 @@ export type Context = {
 
 /** Something that a procedure needs, with the entry of the project file that provides it. */
 export type Finding = {
-  /** In the Markdown file. */
+  /** The line in the Markdown file. */
   readonly line: number
   readonly says: string
-  /** No run starts while it is there. Otherwise only `runbook import` reports it. */
+  /** If true, the procedure cannot run. Otherwise only `runbook import` reports the finding. */
   readonly stops?: boolean
   readonly entry?: Entry
 }
 
 type Entry = {
-  /** From the root of the project file. */
+  /** The key path, from the root of the project file. */
   readonly keys: readonly string[]
   readonly value: unknown
-  /** Only the user knows the value. `value` shows its form, and the entry is printed as a comment. */
+  /** True if the user must supply the value. The entry is then printed as a commented example. */
   readonly isOpen?: boolean
 }
 
-/** The keys of a procedure's entry in the project file, with these below it. */
+/** Returns the key path `runbook.procedures.NAME`, followed by `keys`. */
 export const keysOf = (
   { name = 'NAME' }: Context,
   ...keys: readonly string[]
 ): readonly string[] => ['runbook', 'procedures', name, ...keys]
 
-/** Stops a run until the user has written the entry, whose value only they know. */
+/** Creates a finding that blocks the run until the user supplies the value of an entry. */
 export const ask = (line: number, says: string, keys: Entry['keys'], value: unknown): Finding[] => [
   { line, says, stops: true, entry: { keys, value, isOpen: true } },
 ]
 
-/** Without repetitions of a message in a line. */
+/** Removes findings that repeat the same message for the same line. */
 export const distinct = (findings: readonly Finding[]): readonly Finding[] => [
   ...new Map(findings.map((each) => [`${each.line} ${each.says}`, each])).values(),
 ]
 
-/** The entries as YAML, each with its reason as a comment. Of two with one key, the first counts. */
+/** Formats the entries as YAML, with their reasons as comments. The first entry for a key wins. */
 export function yamlOf(findings: readonly Finding[], depth = 0): readonly string[] {
   const inline = (value: unknown) =>
     stringify(value, { collectionStyle: 'flow', lineWidth: 0, blockQuote: false }).trim()
@@ -62,7 +62,7 @@ export function yamlOf(findings: readonly Finding[], depth = 0): readonly string
   })
 }
 
-/** Adds the entries that are not open to the text of a project file. Its values and comments stay. */
+/** Adds the entries with known values to a project file, keeping its values and comments. */
 export function mergeInto(yaml: string, findings: readonly Finding[]): string {
   const document: Document = parseDocument(yaml)
   for (const { line, says, entry } of findings) {

@@ -21,16 +21,17 @@ export type FileImport = Imported & {
     depth: number
     replaces: string | undefined
   }[]
-  /** The file may have several procedures, and none is chosen. So nothing is proposed. */
+  /** True if the file may hold several procedures and none was chosen. Nothing is proposed then. */
   readonly needsSection: boolean
 }
 
 type Options = { readonly as?: string | undefined; readonly operator?: OperatorHost }
 
 /**
- * Reads a file for `runbook import`, with the entries that the project has for it, and proposes the others.
+ * Reads a file for `runbook import`, applies the project's entries, and proposes missing entries.
  * @param reference `FILE` or `FILE#HEADING`
- * @param options `as`: the built-in procedure that it replaces. Default: by the project, the file or the title
+ * @param options `as` names the built-in procedure to replace. By default, that name is inferred
+ *   from the project, the file name or the title.
  * @throws {WrongInput} when the file or the heading does not exist
  */
 export function importFile(

@@ -15,7 +15,7 @@ import { ALTERNATIVE, replacedBy } from './rules.ts'
 
 export type Imported = {
   readonly procedure: Procedure
-  /** What each line is, in the order of the file. Fences and empty lines have none. */
+  /** The classified lines in file order, without code fences and empty lines. */
   readonly pieces: readonly Piece[]
   readonly findings: readonly Finding[]
 }
@@ -53,7 +53,7 @@ export function importProcedure(context: Context): Imported {
   }
 }
 
-/** The entry that names the file and the section of a procedure. */
+/** Proposes the `file` entry, which names the file and the section of a procedure. */
 export function fileEntryOf(context: Context, says: string, line = 1): Finding {
   const { source, runbook } = context
   const file = relative(runbook.folder ?? dirname(runbook.project), source.path)
@@ -81,15 +81,15 @@ export function refuseToRun(findings: readonly Finding[], context: Context): voi
   throw new WrongInput([...places, ...(yaml.length > 0 ? advice : []), more].join('\n'))
 }
 
-/** The sections with commands. */
+/** Returns the sections that contain commands. */
 export function proceduresIn(parts: readonly Part[]): readonly Section[] {
   const pieces = readPieces(parts).filter(({ kind }) => /command|not understood/.test(kind))
   return sectionsOf(parts).filter((each) => pieces.some(({ part }) => each.parts.includes(part)))
 }
 
 /**
- * The sections of a file that may have several procedures; none if it has one. Sections are the steps of
- * one procedure only in a file with its name, such as `backup.md`.
+ * Returns the sections to choose from if a file may hold several procedures, or else an empty list.
+ * Sections count as steps of one procedure only if the file is named after it, such as `backup.md`.
  */
 export function rivalsIn(path: string, name: string | undefined): readonly Section[] {
   const all = proceduresIn(readParts(readMarkdown(path)))
@@ -101,7 +101,7 @@ export function rivalsIn(path: string, name: string | undefined): readonly Secti
   return leaves.length > 1 && (isMixed || basename(path) !== `${name}.md`) ? all : []
 }
 
-/** @throws {WrongInput} with the sections, when a file with several procedures is named without one */
+/** @throws {WrongInput} if the file may hold several procedures and no section was chosen */
 export function requireSection({ source: { path, heading }, name }: Context): void {
   const rivals = heading === undefined ? rivalsIn(path, name) : []
   if (rivals.length === 0) return
@@ -112,8 +112,9 @@ export function requireSection({ source: { path, heading }, name }: Context): vo
 }
 
 /**
- * A file in the format of the built-in procedures runs only the shell blocks of its steps.
- * @throws {WrongInput} for any other command in its two sections, unless our own file has that line
+ * Checks that a file in the built-in format has no command outside the shell blocks that will run.
+ * Text that the built-in procedure of the same name also has is exempt.
+ * @throws {WrongInput} for such a command in "Before you start" or "Procedure"
  */
 export function checkBuiltInFormat({ path, before, steps }: Procedure, context: Context): void {
   const ours = builtInPaths(basename(path, '.md'))
@@ -144,7 +145,7 @@ export function checkBuiltInFormat({ path, before, steps }: Procedure, context: 
   refuseToRun(findUnaccounted(pieces, context), context)
 }
 
-/** Lines that are not understood, and entries of `lines` that match none. */
+/** Reports lines that are not understood, and `lines` entries that match no line. */
 function findUnaccounted(pieces: readonly Piece[], context: Context): readonly Finding[] {
   const keys = pieces.map(({ key }) => key)
   const unknown = pieces.flatMap(({ kind, line, key, reason }) => {
@@ -170,7 +171,7 @@ function findUnused(
   })
 }
 
-/** A step with the project's entries for it. */
+/** Applies the project's `hosts`, `commands` and `takes` entries to a step. */
 function withEntries(draft: Draft, number: number, { source, operator }: Context): Step {
   const { pieces, host: named, ...step } = draft
   const isManual = step.blocks.length === 0
@@ -194,7 +195,7 @@ function withEntries(draft: Draft, number: number, { source, operator }: Context
   }
 }
 
-/** An entry that does not fit its step, and what only the user can say: its duration, or its nodes. */
+/** Reports an entry that does not fit the step, a missing duration, or unclear hosts. */
 function checkStep(step: Step, context: Context): readonly Finding[] {
   const { title, line } = step
   const { hosts, takesMs } = context.source.steps?.[title] ?? {}

@@ -7,13 +7,13 @@ import { WrongInput } from '../../lib/wrong-input.ts'
  */
 export type Part = {
   readonly type: 'heading' | 'code' | 'paragraph' | 'bullet' | 'numbered'
-  /** Of its first line in the file, from 1. A fence is not a line of its block. */
+  /** The number of the part's first line, from 1. A code block starts after its fence. */
   readonly line: number
-  /** Without the indentation and the markers of lists and quotes. */
+  /** The text, without indentation, list markers and quote markers. */
   readonly lines: string[]
-  /** Of a heading: 1 to 6, and 7 for a bold title. Otherwise the indentation. */
+  /** A heading's level (1 to 6, or 7 for a bold title), or any other part's indentation. */
   readonly depth: number
-  /** Of a code block, in lower case. */
+  /** A code block's language, in lower case. */
   readonly language?: string
 }
 
@@ -26,7 +26,7 @@ const BOLD_TITLE = /^(\*\*|__)(?!(?:note|warning|important|example|expected|outp
 /** Front matter and comments, which a reader does not see. */
 const HIDDEN = /^---\n(?:(?:[\w-]+:|[ -]) ?[^`\n]*\n)+?---(?=\n)|(?<=^|\n)<!--[\s\S]*?-->/g
 
-/** Splits Markdown into its parts. Lines that are in none of them are empty, or markup. */
+/** Splits Markdown into parts, dropping empty lines and pure markup. */
 export function readParts(markdown: string): readonly Part[] {
   const lines = markdown.split('\n')
   const visible = markdown.replaceAll(HIDDEN, (text) => text.replaceAll(/.+/g, '')).split('\n')
@@ -88,10 +88,10 @@ export function readParts(markdown: string): readonly Part[] {
   return parts
 }
 
-/** The number of a part's last line. */
+/** Returns the number of a part's last line. */
 const endOf = (part?: Part): number => (part ? part.line + part.lines.length - 1 : -1)
 
-/** The text of a part in one line, without emphasis, links and a final colon. */
+/** Returns a part's text on one line, without emphasis, links or a final colon. */
 export const titleOf = ({ lines }: Pick<Part, 'lines'>): string =>
   lines
     .join(' ')
@@ -99,7 +99,7 @@ export const titleOf = ({ lines }: Pick<Part, 'lines'>): string =>
     .replaceAll(/(?<!\w)[*_`]{1,3}(\S.*?)[*_`]{1,3}(?!\w)/g, '$1')
     .replaceAll(/^[#=\s]+|[=:\s]+$/g, '')
 
-/** A section for each heading and each bold title. */
+/** Returns a section for each heading and each bold title. */
 export const sectionsOf = (parts: readonly Part[]): readonly Section[] =>
   parts.flatMap((heading, i) => {
     if (heading.type !== 'heading') return []
@@ -110,9 +110,9 @@ export const sectionsOf = (parts: readonly Part[]): readonly Section[] =>
   })
 
 /**
- * The section that a reference means.
- * @param reference a title, or a part of only one title; `Parent#Child`; `*` for the whole file
- * @throws {WrongInput} with the titles that exist, when none or several match
+ * Finds a section by its title.
+ * @param reference a title, a unique part of a title, `Parent#Child`, or `*` for the whole file
+ * @throws {WrongInput} with the candidate titles, if none or several match
  */
 export function findSection(path: string, parts: readonly Part[], reference = '*'): Section {
   let chosen: Section = { title: sectionsOf(parts)[0]?.title ?? path, parts }
@@ -137,6 +137,6 @@ export function findSection(path: string, parts: readonly Part[], reference = '*
   return chosen
 }
 
-/** `"Restore" (line 3), "Verify" (line 9)`. */
+/** Formats sections for a message: `"Restore" (line 3), "Verify" (line 9)`. */
 export const listOf = (sections: readonly Section[]): string =>
   sections.map(({ title, parts }) => `"${title}" (line ${parts[0]?.line})`).join(', ')

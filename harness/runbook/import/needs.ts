@@ -12,10 +12,10 @@ import { ask, type Context, type Finding, keysOf } from './findings.ts'
 import { withoutPlaceholders } from './read-lines.ts'
 import { PLACEHOLDER } from './rules.ts'
 
-/** A command as it will run, with its line in the file. `all`: its name and words, with known variables. */
+/** A command after substitution. `all` is its command line, with known variables expanded. */
 export type Call = ShellCommand & { readonly step: Step; readonly all: string }
 
-/** The steps as the shell will get them. Empty lines in front give each line the number that it has in the file. */
+/** Parses the steps after substitution. Each is padded so that line numbers match the file. */
 export function readCalls(steps: readonly Step[], { runbook }: Context) {
   const scripts = steps.map((step) => {
     const { executed } = applySubstitutions(step.blocks.join('\n'), runbook.substitutions)
@@ -37,7 +37,7 @@ export function readCalls(steps: readonly Step[], { runbook }: Context) {
   return { scripts, variables, calls }
 }
 
-/** A text for each value of the variable. `$0` stands for one that only a run can tell. */
+/** Expands a variable to each of its possible values. `$0` stands for an unknown value. */
 function expand(
   texts: readonly string[],
   { name, values }: Pick<Variable, 'name' | 'values'>,
@@ -49,7 +49,7 @@ function expand(
   return [...new Set(expanded)].slice(0, 25)
 }
 
-/** What the steps need and the sandbox lacks: values, variables, programs, scripts, secrets, names. */
+/** Reports the values, variables, programs, scripts, secrets and names that the sandbox lacks. */
 export function findNeeds(steps: readonly Step[], context: Context): readonly Finding[] {
   const { scripts, variables, calls } = readCalls(steps, context)
   const { isReal } = context.operator
@@ -74,7 +74,7 @@ export function findNeeds(steps: readonly Step[], context: Context): readonly Fi
   const ofPrograms = calls
     .filter(({ name }) => !scripts.some(({ functions }) => functions.has(name)))
     .flatMap((call) => findProgram(call, text, context))
-  // Other procedures may run against the user's own snapshots.
+  // Only replacements of built-in procedures surely run in a sandbox. Others may use real snapshots.
   const inSandbox = procedureNames().includes(context.name ?? '') ? calls : []
   const hasAddress = variables.some(({ name }) => /^(VAULT|BAO)_ADDR$/.test(name))
   const ofNames = inSandbox.flatMap((call, i) => [
@@ -86,7 +86,7 @@ export function findNeeds(steps: readonly Step[], context: Context): readonly Fi
   return [...ofScripts, ...ofPrograms, ...ofNames]
 }
 
-/** The proposals are for the sandbox, and its entries do not apply on the user's own cluster. */
+/** Replaces a proposed entry, which applies only to the sandbox, with a hint for a live cluster. */
 function withWayOut({ says, ...finding }: Finding, entry: Finding['entry']): Finding {
   if (entry === undefined) return { says, ...finding }
   const [lacks] = says.split('. ')
@@ -94,7 +94,7 @@ function withWayOut({ says, ...finding }: Finding, entry: Finding['entry']): Fin
   return { ...finding, says: `${lacks}; add it to ${key} in the entry of this cluster` }
 }
 
-/** Which keys a text means is never guessed: the wrong ones are a mistake that a drill has to find. */
+/** Asks the user for a value. Keys are never guessed, because a drill must expose wrong keys. */
 function askForValue(text: string, line: number, key: 'substitutions' | 'environment') {
   const keys = ['runbook', key, text]
   const lacks = key === 'environment' ? `$${text} is not set` : `${text} has no value`
@@ -106,7 +106,7 @@ function askForValue(text: string, line: number, key: 'substitutions' | 'environ
   return ask(line, says, keys, `$(drill-secret ${name})`)
 }
 
-/** @param procedure the text of all steps */
+/** Reports a program or script that the sandbox lacks. `procedure` is the text of all steps. */
 function findProgram(
   { name, words, line, text }: Call,
   procedure: string,
@@ -158,7 +158,7 @@ function findBucket({ all, line }: Call, { runbook: { names } }: Context) {
 const VAULT_URL =
   /(?<=_ADDR=|-address[= ]|join )https?:\/\/([\w.-]+)(:\d+)?(?![\w.:$-])|https?:\/\/([\w.-]+)(:\d+)?(?=\/v1\b)/g
 
-/** Where the nodes are no hosts of the site, the platform names them. */
+/** Reports Vault URLs with an unknown host, unless the platform names the nodes (Kubernetes). */
 const findAddress = ({ all, line }: Call, { runbook, operator }: Context) =>
   [...all.matchAll(VAULT_URL)].flatMap(([url]) => {
     const { hostname = '' } = URL.parse(url) ?? {}
@@ -171,7 +171,7 @@ const findAddress = ({ all, line }: Call, { runbook, operator }: Context) =>
     )
   })
 
-/** The load balancer sends no request to a sealed node. */
+/** Reports an unseal command that names no node: the load balancer skips sealed nodes. */
 function findNode({ all, line, host, step }: Call, context: Context) {
   const { source, operator } = context
   const isDeclared = host ?? step.host ?? source.steps?.[step.title]?.hosts ?? source.hosts

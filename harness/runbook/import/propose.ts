@@ -6,11 +6,11 @@ import { type Call, readCalls } from './needs.ts'
 /** A command that needs an entry in the project file. */
 type Proposal = {
   readonly name: string
-  /** Of the name and the words of a command, without `sudo` and `ssh`. */
+  /** The pattern for the command line, after `sudo` and `ssh` have been stripped. */
   readonly pattern: RegExp
-  /** With what the entry may hide, if anything. */
+  /** Why the entry is needed, and which mistakes it could hide. */
   readonly reason: string
-  /** A command that gets this proposal. A test reads each. */
+  /** A matching command, for the unit test. */
   readonly example: string
   /** `$1` is the first group of the pattern, `$0` the command as written. */
   readonly entry: readonly [keys: string, value: unknown]
@@ -18,8 +18,8 @@ type Proposal = {
 }
 
 /**
- * For each command, all that match. None proposes a name of the site, such as a port or a path: a wrong
- * one, copied from the procedure, would hide that mistake.
+ * A command gets every proposal that matches. Site settings, such as ports and paths, are never
+ * proposed: copying a wrong value from the procedure would hide that mistake.
  */
 export const PROPOSALS: readonly Proposal[] = [
   {
@@ -89,7 +89,7 @@ export const PROPOSALS: readonly Proposal[] = [
   },
 ]
 
-/** Entries that a run does not require, but probably needs. Those that the project has are left out. */
+/** Proposes optional entries that a run probably needs and the project does not have yet. */
 export function propose(
   steps: readonly Step[],
   context: Context,
@@ -124,7 +124,8 @@ const proposeHosts = (calls: readonly Call[], context: Context): readonly Findin
   calls.flatMap(({ name, host, step, line }) => {
     if (!/^(systemctl|service|journalctl|docker|podman)$/.test(name) || host || step.host) return []
     const says = `"${name}" runs on a node, and the text names none. "down" is each node that does not serve, and "survivor" one that is left: the drill finds them for the operator`
-    // In other procedures, no node is down, or the commands are not meant for that one.
+    // Only these procedures act on the nodes that are down. For others, the user must name the
+    // nodes.
     const isOpen = !/^(start-nodes|unseal-nodes|restore-key)$/.test(context.name ?? '')
     const value = isOpen ? 'NODES' : 'down'
     return { line, says, entry: { keys: keysOf(context, 'hosts'), value, isOpen } }
@@ -133,7 +134,7 @@ const proposeHosts = (calls: readonly Call[], context: Context): readonly Findin
 const NEEDS_TOKEN =
   /^(vault|bao) (?!status|version|server|login|operator (init|unseal|rekey|generate-root|raft (join|snapshot inspect)))/
 
-/** The first command that needs a token, where nothing before it has given one. */
+/** Proposes a login if a command needs a token before the procedure has obtained one. */
 function proposeLogin(calls: readonly Call[], { runbook }: Context): readonly Finding[] {
   const first = calls.find(
     ({ all, text }) => NEEDS_TOKEN.test(all) || /^(vault|bao) login|_TOKEN=/.test(`${all} ${text}`),

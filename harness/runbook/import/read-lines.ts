@@ -3,20 +3,20 @@ import { readBash } from '../bash.ts'
 import { type Part, titleOf } from './markdown.ts'
 import * as rules from './rules.ts'
 
-/** A statement or another line of a block, a line of text, or `code` in a sentence. */
+/** The unit that the importer classifies: a shell statement, any other line, or inline code. */
 export type Piece = {
   readonly part: Part
-  /** Of its first line in the file. */
+  /** The number of the piece's first line in the file. */
   readonly line: number
-  /** As written, without prompts. A statement may have several lines. */
+  /** The text as written, without prompts. A statement may span several lines. */
   readonly text: string
-  /** Its name in `lines` of the project file. */
+  /** The key that identifies the piece under `lines` in the project file. */
   readonly key: string
   readonly kind: rules.Kind
-  /** The name of the rule that has decided, or `project`. */
+  /** The name of the rule that classified the piece, or `project` for an entry in `lines`. */
   readonly rule: string
   readonly reason: string
-  /** The host that its prompt names. */
+  /** The host name in the shell prompt, if any. */
   readonly promptHost?: string | undefined
 }
 
@@ -24,13 +24,13 @@ type Entries = NonNullable<UserProcedure['lines']>
 
 const DECLARED = { run: 'command', output: 'output', prose: 'prose', skip: 'skipped' } as const
 
-/** Decides what each line of these parts is: by the project's entries, and else by the rules. */
+/** Classifies each line of these parts. The project's entries override the rules. */
 export function readPieces(parts: readonly Part[], entries: Entries = {}): readonly Piece[] {
   const found = parts.flatMap((part, i) => {
     if (part.type === 'code') return readCode(part)
     return readText(part, isCaption(part, parts.slice(0, i), parts[i + 1]) ? 'caption' : 'text')
   })
-  // The same `code` may be a command in one sentence and a name in another. Its line tells them apart.
+  // The same inline code may be a command here and a name there, so add its sentence to the key.
   const pieces = found.map((piece) => {
     const { key, part, line } = piece
     const isRepeated =
@@ -43,7 +43,7 @@ export function readPieces(parts: readonly Part[], entries: Entries = {}): reado
       piece.kind === 'not understood' ||
       !pieces.some(({ key, kind }) => key === piece.key && kind === 'not understood')
     if (entry === undefined || !isMeant) return piece
-    // What the rules take for a command is never left out without a word in the verdict.
+    // A command that is declared as output or prose counts as skipped, so the verdict lists it.
     const kind = piece.kind === 'command' && entry !== 'run' ? 'skipped' : DECLARED[entry]
     const text = entry === 'run' ? piece.text.replace(/^\s*# /, '') : piece.text
     return { ...piece, text, kind, rule: 'project', reason: 'the project file says so' }
@@ -52,7 +52,7 @@ export function readPieces(parts: readonly Part[], entries: Entries = {}): reado
 
 export const isCommand = ({ kind }: Piece): boolean => kind === 'command' || kind === 'skipped'
 
-/** Text is a manual step unless it is sure that it asks for nothing but the commands that follow. */
+/** Whether text clearly asks for no action of its own. All other text is a manual step. */
 function isCaption(part: Part, before: readonly Part[], next?: Part): boolean {
   const text = titleOf(part)
   if (part.type === 'heading') return true
@@ -115,14 +115,14 @@ function readCode(part: Part): readonly Piece[] {
 function placeOfBlock({ language = '', lines }: Part): rules.Place {
   const place = rules.placeOf(language)
   if (place !== 'script' && place !== 'plain') return place
-  // A script may write a prompt into a file.
+  // Ignore prompts after the start of a here-document, where they may be file content.
   const first = lines.find((line) => rules.PROMPT.test(line) || /<<-?\s*['"]?\w/.test(line))
-  // Where all lines begin with "#", that may be the prompt of root.
+  // If all lines begin with "#", that character may be root's prompt rather than a comment.
   const isRoot = lines.every((line) => /^\s*(#|$)/.test(line))
   return isRoot || rules.PROMPT.test(first ?? '') ? 'mixed' : place
 }
 
-/** The lines that bash reads before it runs the first one. Only that one, if they never end. */
+/** Returns the lines of the statement that `first` begins, or only `first` if it is unterminated. */
 function statementOf(first: string, rest: readonly string[], prompt?: RegExp): readonly string[] {
   const lines = [first]
   for (const next of rest) {
@@ -137,6 +137,6 @@ function isComplete(lines: readonly string[]): boolean {
   return !/\\$|^[^#]*(&&|\|)\s*$/.test(lines.at(-1) ?? '') && readBash(text).problem === undefined
 }
 
-/** Bash would read `<node>` as two redirections. */
+/** Replaces placeholders with `$0`, because bash would parse `<node>` as two redirections. */
 export const withoutPlaceholders = (text: string): string =>
   text.replaceAll(rules.PLACEHOLDER, () => '$0')

@@ -14,7 +14,10 @@ type Shell = Pick<Step, 'host' | 'user' | 'accountShell' | 'login'> & {
   readonly from?: string | undefined
 }
 
-/** A line with its shell. `named`: the nodes that the text names. `logsIn`: it runs a command by `ssh`. */
+/**
+ * A line, and the shell in which it runs. `named` holds the nodes that the surrounding text names.
+ * `logsIn` is true if the line runs a remote command through `ssh`.
+ */
 type Placed = Shell & {
   readonly piece: Piece
   readonly named?: string | undefined
@@ -25,9 +28,10 @@ type Placed = Shell & {
 const STEP_COMMENT = /^\s*# (?:=+ )?STEP\b/
 
 /**
- * Makes steps of the lines. A block of commands is a step; a comment `# STEP` and a change of the host
- * begin another one. A section without commands is a manual step; in another one, each paragraph or
- * numbered item is, with the bullets and listings that follow it.
+ * Groups classified lines into steps. Each block of commands is a step, which is split at a
+ * `# STEP` comment or a change of host. A section without commands is one manual step. In other
+ * sections, each paragraph or numbered item is a manual step, with the bullets and listings after
+ * it.
  */
 export function readSteps(pieces: readonly Piece[], runbook: UserRunbook): readonly Draft[] {
   const nodes = runbook.names.hosts
@@ -61,7 +65,7 @@ export function readSteps(pieces: readonly Piece[], runbook: UserRunbook): reado
       ]
     })
   })
-  // The project file names a step by its title.
+  // The project file refers to steps by title, so add the first command to an ambiguous title.
   return drafts.map((draft) => {
     const first = draft.pieces.find(isCommand)?.key
     const isShared = drafts.some((each) => each !== draft && each.title === draft.title)
@@ -86,7 +90,7 @@ const splitBefore = <Item>(items: readonly Item[], begins: (item: Item, first: I
     return groups
   }, [])
 
-/** None without pieces. A time in the content of a file is not that of the step. */
+/** Builds one manual step from the pieces, if any. A step that lists a file gets no duration. */
 function manualStep(pieces: readonly Piece[], heading = ''): readonly Draft[] {
   const [first] = pieces
   if (first === undefined) return []
@@ -97,7 +101,7 @@ function manualStep(pieces: readonly Piece[], heading = ''): readonly Draft[] {
   return [{ title, line: first.line, text, blocks: [], pieces, minutes: ms && ms / minutes(1) }]
 }
 
-/** @param shells those that are open, the latest last. A login adds one, and `exit` removes one. */
+/** Turns commands into steps. `shells` is the stack of open shells: logins push, `exit` pops. */
 function readCommands(
   pieces: readonly Piece[],
   title: string,
@@ -110,7 +114,7 @@ function readCommands(
   const placed = pieces.flatMap((piece): readonly Placed[] => {
     const { promptHost, kind, text } = piece
     if (isComment(piece) && !isScript) named = hostsIn(text, nodes) ?? named
-    // The prompt is again that of the host from which the operator logged in.
+    // If the prompt shows the previous host again, the operator has logged out.
     const left = shells.findIndex(({ from }) => from !== undefined && from === promptHost)
     if (left !== -1) shells.length = left
     const prompted = nodes.find((node) => isNameOf(node, promptHost ?? ''))
@@ -145,14 +149,14 @@ function readCommands(
   return draftsOf(placed, title)
 }
 
-/** A step for each run of pieces in the same shell. */
+/** Builds one step from each sequence of consecutive lines that run in the same shell. */
 function draftsOf(placed: readonly Placed[], title: string): readonly Draft[] {
   const where = ({ host, user, named, isLogin }: Placed) => [host ?? named, user, isLogin].join()
   return splitBefore(placed, (each, start) => where(each) !== where(start)).flatMap((group) => {
     const own = group.map(({ piece }) => piece)
     const [start] = group
     if (start.isLogin || !own.some(isCommand)) return []
-    // "On each node" above a loop with ssh describes the loop.
+    // If the block uses ssh itself, "On each node" describes its loop, not where the block runs.
     const host = start.host ?? (group.some(({ logsIn }) => logsIn) ? undefined : start.named)
     const substitutions = own
       .filter(({ kind }) => kind === 'skipped')
@@ -172,7 +176,7 @@ function draftsOf(placed: readonly Placed[], title: string): readonly Draft[] {
   })
 }
 
-/** Each command stays on its line. What does not run leaves an empty line. */
+/** Joins the pieces into a script. Omitted lines stay empty, to preserve line numbers. */
 function textOf(pieces: readonly Piece[]): string {
   let text = ''
   for (const { kind, line, text: own } of pieces) {

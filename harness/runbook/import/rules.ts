@@ -1,14 +1,14 @@
 import { hours, minutes, seconds } from '../../lib/time.ts'
 import { PROGRAMS } from '../programs.ts'
 
-// All guesses about what a line of Markdown is. Where no rule is sure, the line is not understood.
+// The heuristics that classify lines of Markdown. If no rule is certain, a line is "not understood".
 
 export type Kind = 'command' | 'output' | 'manual' | 'prose' | 'skipped' | 'not understood'
 
-/** Where a text stands. */
+/** The context in which a line appears. */
 export type Place =
   | 'script' // a shell block without prompts
-  | 'prompt' // behind a prompt
+  | 'prompt' // after a prompt
   | 'plain' // a block without a language
   | 'mixed' // another line of a block with prompts, or a block in an unknown language
   | 'output'
@@ -21,16 +21,16 @@ type Rule = {
   readonly name: string
   readonly kind: Kind
   readonly reason: string
-  /** Markdown in which the rule decides a line. A test reads each. */
+  /** Markdown that triggers the rule, for the unit test. */
   readonly example: string
-  /** Without `places` or `test`, it applies to all. */
+  /** The contexts in which the rule applies. If unset, the rule applies everywhere. */
   readonly places?: readonly Place[]
   readonly test?: (text: string) => boolean
 }
 
 const fenced = (language: string, text: string) => `\`\`\`${language}\n${text}\n\`\`\``
 
-/** The first one that applies decides. */
+/** The first matching rule classifies a line. */
 export const LINE_RULES: readonly Rule[] = [
   {
     name: 'container-shell',
@@ -128,7 +128,7 @@ export const LINE_RULES: readonly Rule[] = [
   },
 ]
 
-/** The forms of output. `active` is none: it could be a program. */
+/** Patterns of program output. A single word such as `active` could also be a command. */
 const MESSAGES = [
   /^(# )?[A-Z][A-Za-z]*[.,!]?( |$)/, // a sentence
   /^"?[\w.-]+"?(:| +=)( |$)/, // a key and its value
@@ -136,29 +136,29 @@ const MESSAGES = [
   /^(\d+\b|\[\w|[-=*+|]|\P{ASCII})|^\W+$/u, // a number, a log level, or decoration
 ]
 
-/** One clause that leads to commands: "Start it:", but not "Call Ada, and then start it:". */
+/** Matches one clause that introduces commands: "Start it:", but not "Call Ada, then start it:". */
 export const CAPTION = /^(?!.*([.!?;] | (and|then)\b|\b(after|before|once|until|when|wait)\b))/i
-/** What leads to a block without commands, and asks for no action. */
+/** Matches text that introduces sample output. */
 export const OUTPUT_CAPTION = /\b(output|expected|should see)\b/i
 /** The title of a section that asks for no action. */
 export const REFERENCE =
   /^[\d. ]*(overview|architecture|background|purpose|scope|scenario|symptoms|contacts|references|see also|links|(table of )?contents)$/i
-/** The title of a section that is not a step after the one before it. */
+/** The title of a section that is an alternative to the previous section, not its next step. */
 export const ALTERNATIVE =
   /^[\d. ]*((scenario|option|method|case|procedure) \w+\b[:.]|alternative|emergency|roll ?back|troubleshoot|if )/i
 
 /**
- * `$ `, `% `, `❯ `, `~/folder $ `, `/ # `, `host:~$ `, `user@host:~$ `, `[root@host ~]# `.
- * Not `/some/path # `: that may be a program and a comment.
+ * Matches shell prompts: `$ `, `% `, `❯ `, `~/folder $ `, `/ # `, `host:~$ `, `user@host:~$ `,
+ * `[root@host ~]# `. `/some/path # ` is excluded, because it may be a program and a comment.
  */
 export const PROMPT =
   /^\s*(?:\[?[\w.-]+@(?<host>[\w.-]+)[^$#%\n]{0,60}[$#%]|(?<host>[\w.-]+)(?::\S*)?[$#]|[~/]\S* \$|[~/] #|[$%❯])\s+(?=\S)/
 
-/** `<node>`, `{{ node }}`, and `vault-YYYYMMDD.snap`. */
+/** Matches placeholders: `<node>`, `{{ node }}` and `vault-YYYYMMDD.snap`. */
 export const PLACEHOLDER =
   /(?<!<)<\p{L}(?:[^<>\n|&;]*[\p{L}\w.])?>|\{\{ *[a-z_]+ *\}\}|(?<![%+${\w])[\w.-]*YYYY(?![\w.-]*=)[\w.-]*/gu
 
-/** Where the lines without a prompt stand, in a block of this language. */
+/** Maps the language of a code block to the context of its lines that have no prompt. */
 export function placeOf(language: string): Place {
   if (/^(sh|bash|shell|zsh|ksh)$/.test(language)) return 'script'
   if (/^(|console|terminal|te?xt|plaintext|(ba)?sh(ell)?-?session)$/.test(language)) return 'plain'
@@ -166,13 +166,13 @@ export function placeOf(language: string): Place {
   return /^(hcl|tf|json|ya?ml|toml|ini|conf)$/.test(language) ? 'listing' : 'mixed'
 }
 
-/** Programs whose name begins no English sentence, unless a word of `ENGLISH` follows. */
+/** A line that begins with one of these programs is a command, unless an `ENGLISH` word follows. */
 const OPERATIONS =
   /^(vault|bao|sudo|doas|su|ssh|scp|rsync|systemctl|journalctl|docker(-compose)?|podman|kubectl|oc|helm|terra(form|grunt)|aws|gcloud|gsutil|az|consul|nomad|ansible(-playbook)?|curl|wget|git|apt(-get)?|yum|dnf|rm|mv|cp|cd|ls|cat|echo|mkdir|chown|chmod|tar|p?kill(all)?|export|unset|source|bash|sh|vim?|nano|python3?)$/
 const ENGLISH =
   /^(is|was|has|will|can|and|or|to|the|an?|in|into|on|with|for|must|should|cluster|nodes?)$/
 
-/** Whether a text has the form of a shell command, and not that of a sentence, a name or output. */
+/** Whether a text looks like a shell command rather than a sentence, a name or output. */
 function looksLikeCommand(text: string): boolean {
   const [first = '', second, ...rest] = text.trim().split(/\s+/)
   if (/^[A-Z_][A-Z\d_]*=|^(\.{1,2}\/[\w./-]*\w|reboot|poweroff)$/.test(first)) return true
@@ -191,13 +191,13 @@ const UNITS_MS = { s: seconds(1), m: minutes(1), h: hours(1) }
 /** A time in any form: "2 min", "1h30m", "half an hour". */
 export const TIME =
   /\b(seconds|mins?|minutes?|hrs?|hours?|days?|weeks?|overnight)\b|\d ?(s|secs?|m|min|h|hrs?)(?![a-z])/i
-/** What makes a time a limit, a schedule or an age: "every 2 h", "it is sealed for 5 min". */
+/** Words that mark a time as a limit, schedule or age, not a step's duration: "every 2 h". */
 const NO_EFFORT =
   /\b(if|every|each|once|per|within|older|last|past|expires?|valid|RTO|RPO|TTL|timeout|limit|retention|ago|since)\b|(?<!\bwait )\bfor (\w+ ){0,2}\d/i
 
 /**
- * The sum of the durations that a text states, in milliseconds. Of a range, the upper end counts.
- * @returns `undefined` if it has none, or any time that is not clearly an effort in digits
+ * Adds up the durations in a manual step's text, in milliseconds. A range counts as its maximum.
+ * @returns `undefined` if the text has no duration, or any time that is ambiguous or not in digits
  */
 export function durationIn(markdown: string): number | undefined {
   const text = markdown.replaceAll(/`[^`]*`/g, '')
@@ -215,7 +215,7 @@ const ALL_NODES = /^(each|every|all)( vault| openbao| three| five)? (node|server
 const DOUBT = /\b(not|never|except|but|or|other)\b|n['’]t\b/i
 
 /**
- * The nodes that a sentence names: "on vault-2", "on each node".
+ * Returns the nodes that a sentence names: "on vault-2", "on each node".
  * @returns `unclear` for nodes that only a person can find: "on the leader", "not on vault-2"
  */
 export function hostsIn(text: string, nodes: readonly string[]): string | undefined {
@@ -228,7 +228,7 @@ export function hostsIn(text: string, nodes: readonly string[]): string | undefi
   return undefined
 }
 
-/** A prompt shows only the first label of a host's name. */
+/** Whether `name` is the host's full name, or the short name that a prompt shows. */
 export const isNameOf = (host: string, name: string): boolean =>
   name === host || name === host.split('.')[0]
 
@@ -244,6 +244,6 @@ const TITLES: Readonly<Record<string, RegExp>> = {
   'start-nodes': /start|crash|\bdown\b/i,
 }
 
-/** The built-in procedure that a section with this title may replace. The first match counts. */
+/** Guesses from a section's title which built-in procedure the section replaces. */
 export const replacedBy = (title: string): string | undefined =>
   Object.keys(TITLES).find((name) => TITLES[name]?.test(title))

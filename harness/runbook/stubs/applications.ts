@@ -3,12 +3,12 @@ import { done, failed, type Stub } from '../../cluster/stubs/stub.ts'
 
 const VERBS = ['deploy', 'restart'] as const
 
-/** The applications of a run, as a procedure can act on them. Each verb acts on all copies of one. */
+/** The actions that a procedure can take on an application. Each affects all of its instances. */
 export type Deployments = { readonly names: readonly string[] } & {
   readonly [Verb in (typeof VERBS)[number]]: (name: string) => Promise<void>
 }
 
-/** The applications of the run. Missing: it has none. */
+/** Creates the stub state that holds the run's applications, if there are any. */
 export const currentDeployments = (): { deployments?: Deployments | undefined } => ({})
 
 /** `drill-app deploy|restart [NAME…]` stands in for the team's deployment tool. */

@@ -2,7 +2,7 @@ import type { Cluster } from '../../cluster/cluster.ts'
 import { readAwsService } from '../../cluster/stubs/aws.ts'
 import { done, type Stub } from '../../cluster/stubs/stub.ts'
 
-/** The real CLI. `bin/aws` passes on only the calls of other services, which are refused. */
+/** Refuses unsupported AWS services. `bin/aws` sends all other calls to the real CLI. */
 export const aws: Stub<unknown> = {
   names: ['aws'],
   parse: (args) => readAwsService(args),
@@ -11,7 +11,7 @@ export const aws: Stub<unknown> = {
   },
 }
 
-/** After `aws route53 change-…`: makes the DNS server serve the new records. */
+/** Publishes the new records to the DNS server after `aws route53 change-…`. */
 export const route53: Stub<undefined, Cluster> = {
   names: ['route53'],
   parse: () => undefined,

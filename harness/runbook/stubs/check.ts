@@ -15,18 +15,18 @@ import { type Procedure, pathFromHere, type Step } from '../procedure.ts'
 import { pathBeside } from '../unchecked.ts'
 import { stubOf } from './table.ts'
 
-/** A call in a procedure, or in a script beside it, that is outside the lists of its stub. */
+/** A call that its stub does not support, in a procedure or in one of its scripts. */
 export type UnsupportedCall = {
   readonly path: string
   readonly line: number
-  /** The command as it is written there. */
+  /** The command as written in the file. */
   readonly text: string
   readonly error: Unsupported
 }
 
 /**
  * Checks the calls of stubs without running anything.
- * @param stubs those of the target
+ * @param stubs the target's stubs
  * @param entry the procedure's key below `runbook.procedures`
  * @throws {WrongInput} with file, line and the lines to add to the project file
  */
@@ -38,7 +38,7 @@ export function checkStubCalls(
 ): void {
   const calls = findUnsupportedCalls(procedure, site, stubs)
   if (calls.length === 0) return
-  // One declaration settles all calls with its message. Their proposals may contradict each other.
+  // Show only the first proposed entry for each message, because later ones may contradict it.
   const shown = calls.filter((call) => {
     const { declaration, message } = call.error
     return (
@@ -48,7 +48,7 @@ export function checkStubCalls(
   throw new WrongInput(shown.map((call) => describeUnsupported(call, entry)).join('\n\n'))
 }
 
-/** Where the call is, why it cannot run, and the lines for the project file. */
+/** Formats the error for an unsupported call: location, reason, and a project-file entry. */
 export function describeUnsupported(
   { path, line, text, error }: UnsupportedCall,
   entry = path,
@@ -56,16 +56,16 @@ export function describeUnsupported(
   const hosts = `runbook:\n  procedures:\n    ${parse(entry).name}:\n      hosts: down # or survivor, or the names of nodes`
   const declaration = error instanceof NotOnNode ? hosts : error.declaration
   const substitution = `runbook:\n  substitutions:\n    ${JSON.stringify(text)}: COMMAND`
-  const wayOut =
+  const hint =
     declaration === undefined
       ? `Say in the project file what runs in its place ("true" skips it):\n${substitution}`
       : `If the procedure is right, add to the project file:\n${declaration}`
-  return `${pathFromHere(path)}:${line}: ${error.message}\n${wayOut}`
+  return `${pathFromHere(path)}:${line}: ${error.message}\n${hint}`
 }
 
 /**
- * Follows `ssh`, `sudo`, `bash -c` and the like, the functions that are called, and the scripts in the
- * procedure's folder. A word with a `$variable` is left to the run.
+ * Finds unsupported calls, also inside `ssh`, `sudo`, `bash -c`, called functions and the scripts
+ * in the procedure's folder. Arguments with a `$variable` are checked only at run time.
  */
 function findUnsupportedCalls(
   { path, before, steps }: Procedure,
@@ -86,7 +86,7 @@ function findUnsupportedCalls(
   return [...strangers, ...withoutShell.values(), ...walk.found.values()]
 }
 
-/** A step after `su - NAME` runs as that user, so its host has to have one. */
+/** Reports a step that runs after `su - NAME` on a host without that user. */
 function findUnknownUser(
   path: string,
   { user, host, line }: Step,
@@ -102,7 +102,7 @@ function findUnknownUser(
   return { path, line, text: user, error }
 }
 
-/** The official packages give the service user `/bin/false`, so `su - vault` ends at once. */
+/** Reports `su - vault`, which exits at once: the service user's shell is `/bin/false`. */
 function findMissingShell(
   path: string,
   { user, host, accountShell }: Step,
@@ -120,7 +120,7 @@ function findMissingShell(
 }
 
 /**
- * Where a step has made a call during the run: the one command that names its program, or else the step.
+ * Locates the command that made a stub call at run time, or the step if the command is ambiguous.
  * @param words the program and its arguments
  */
 export function sourceOf(path: string, step: Step | undefined, words: readonly string[]): Source {
@@ -132,7 +132,7 @@ export function sourceOf(path: string, step: Step | undefined, words: readonly s
   return locate(path, step?.line ?? 1, only && !second ? only.text : words.join(' '))
 }
 
-/** The first line from `start` on that has this text. A substituted command has the line of its step. */
+/** Finds the first line with this text at or after line `start`. Falls back to `start`. */
 function locate(path: string, start: number, text: string): Source {
   const [first = ''] = text.split('\n')
   const lines = readFileSync(path, 'utf8').split('\n')
@@ -149,7 +149,7 @@ type Call = Pick<ShellCommand, 'input' | 'stdin'> & {
 
 const isVariable = (word: string): boolean => /[$`*]|\{.*(,|\.\.).*\}/.test(word)
 
-/** Programs that run the command behind their options. */
+/** Wrappers that run another command, with the options of each. */
 const RUNNERS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   command: {},
   exec: {},
@@ -161,13 +161,13 @@ const RUNNERS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
 }
 
 class Walk {
-  /** By file and line, with the reason. */
+  /** The unsupported calls, keyed by file, line and message to drop duplicates. */
   readonly found = new Map<string, UnsupportedCall>()
   readonly #folder: string
   readonly #site: SiteNames
   readonly #stubs: readonly Stub[]
   readonly #functions = new Map<string, readonly Call[]>()
-  /** Functions and scripts that are being followed. They may call themselves. */
+  /** The functions and scripts that are being visited, to stop endless recursion. */
   readonly #open = new Set<string>()
 
   constructor(folder: string, site: SiteNames, stubs: readonly Stub[]) {
@@ -176,7 +176,7 @@ class Walk {
     this.#stubs = stubs
   }
 
-  /** @param input that of the whole script */
+  /** Checks each call in a script. Commands without input of their own inherit `input`. */
   script(
     text: string,
     host: Host,
@@ -189,7 +189,7 @@ class Walk {
         .filter(({ inFunction }) => inFunction === name)
         .map((command) => ({
           words: [command.name, ...command.words],
-          // The caller of a function may feed it.
+          // Inside a function, assume that the caller provides standard input.
           input: command.input ?? input ?? (name === undefined ? undefined : ('loop' as const)),
           stdin: command.stdin,
           source: () => sourceOf(command),
@@ -214,7 +214,7 @@ class Walk {
     else this.#stub(name, call, host)
   }
 
-  /** `"$@"` stands for the arguments, as in `on() { ssh -n "$@"; }`, unless the function changes them. */
+  /** Checks a function's body. `"$@"` expands to the arguments, unless the function changes them. */
   #function(body: readonly Call[], { words: [name = '', ...args] }: Call, host: Host): void {
     const isKept = !body.some(({ words: [first] }) => first === 'shift' || first === 'set')
     this.#once(name, () => {
@@ -268,7 +268,7 @@ class Walk {
       const words = operands.slice(name === 'timeout' ? start + 1 : start)
       if (start !== -1) this.#call({ ...call, words }, host)
     } catch (error) {
-      // The program is real, and knows more options. `command -v` runs nothing.
+      // Wrappers are real programs, so an unlisted option such as `command -v` is not an error.
       if (!(error instanceof Unsupported)) throw error
     }
   }

@@ -6,13 +6,13 @@ import { DRILL_SECRETS } from '../substitutions.ts'
 type Held = { readonly rootToken: Secret | undefined; readonly keys: readonly Secret[] }
 
 /**
- * What a person has during one procedure: the token and key shares of the original cluster from the safe,
- * and whatever is on the screen. It never asks a server which key would be right.
+ * The secrets that an operator would have during a procedure: the original cluster's root token and
+ * key shares (the "safe"), and whatever the procedure has printed. No server is asked for keys.
  */
 export class Keyring {
   readonly #safe: Held
   readonly #screen: () => string
-  /** How many shares `next-…` has given. */
+  /** The number of shares that each `next-…` name has returned so far. */
   readonly #given = new Map<string, number>()
 
   /** @param screen all that the procedure has printed so far */
@@ -21,7 +21,7 @@ export class Keyring {
     this.#screen = screen
   }
 
-  /** The value of `drill-secret NAME`. `undefined`: a person would not have it. */
+  /** Returns the value of `drill-secret NAME`, or `undefined` if an operator would not have it. */
   find(name: string, label = ''): string | undefined {
     if (name === 'printed') {
       const pattern = new RegExp(
@@ -33,7 +33,7 @@ export class Keyring {
     const { rootToken, keys } = name.includes('new-') ? printedSecrets(this.#screen()) : this.#safe
     if (name.endsWith('root-token')) return rootToken?.reveal()
     if (!name.startsWith('next-')) return keys[Number(/\d+$/.exec(name)) - 1]?.reveal()
-    // The holders take turns, so any run of calls up to their number gives different shares.
+    // Hand out the shares round-robin, so that consecutive calls get different shares.
     const given = this.#given.get(name) ?? 0
     if (keys.length > 0) this.#given.set(name, given + 1)
     return keys[given % keys.length]?.reveal()
@@ -41,14 +41,14 @@ export class Keyring {
 }
 
 const SHARE = /[A-Za-z\d+/]{43}[A-Za-z\d+/=]/g
-/** The table of `init` or `rekey`, their JSON, or one share in each line. */
+/** Matches the key shares that `init` or `rekey` prints: as a table, as JSON, or one per line. */
 const SHARES = new RegExp(
   `(?:^(?:.*\\bKey \\d+: )?${SHARE.source}\\r?$\\n?)+|keys_b(?:ase)?64":\\s*\\[\\s*"[^\\]]+`,
   'gm',
 )
 const ROOT_TOKEN = /(?:Root Token: +|"root_token": *")([\w.-]+)|^((?:hv)?s\.[\w-]{20,})\r?$/gm
 
-/** The last root token and the last set of key shares in the output of a procedure. */
+/** Returns the last root token and the last set of key shares in a procedure's output. */
 export function printedSecrets(output: string): Held {
   const [, labelled, token = labelled] = [...output.matchAll(ROOT_TOKEN)].at(-1) ?? []
   const keys = output.match(SHARES)?.at(-1)?.match(SHARE) ?? []
@@ -58,10 +58,10 @@ export function printedSecrets(output: string): Held {
   }
 }
 
-/** The keyring of the procedure that is running. Outside of one, nothing is on the screen. */
+/** Creates the stub state that holds the keyring of the running procedure. */
 export const currentKeyring = (): { keyring?: Keyring } => ({})
 
-/** The output of the command before travels on another connection. */
+/** How long to wait for the previous command's output, which arrives on another connection. */
 const OUTPUT_DELAY_MS = 200
 
 export const drillSecret: Stub<readonly [name: string, label?: string | undefined]> = {

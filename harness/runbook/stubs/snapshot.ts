@@ -1,8 +1,8 @@
 import { done, type Stub } from '../../cluster/stubs/stub.ts'
 
 /**
- * `bin/relay` reports each snapshot that the real CLI or curl has saved or restored. It asks for
- * `now` before and after the command: its host may have another clock, and the hash takes seconds.
+ * Records each snapshot that the real CLI or curl has saved or restored. `bin/relay` asks for `now`
+ * before and after the command, because its own clock may differ and hashing takes seconds.
  */
 export const snapshot: Stub<readonly string[]> = {
   names: ['snapshot'],
@@ -10,7 +10,7 @@ export const snapshot: Stub<readonly string[]> = {
   async run([what, sha256 = '', from, to, where], { events }) {
     if (what === 'now') return done(String(events.clock.now()))
     const type = what === 'save' ? 'snapshot' : 'restore'
-    // A server on this host only shows what is in a backup.
+    // Ignore a temporary local server, which a procedure starts only to inspect a backup.
     if (where === 'cluster') events.add({ type, from: Number(from), to: Number(to), sha256 })
     return done()
   },

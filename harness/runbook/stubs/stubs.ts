@@ -18,14 +18,14 @@ import { currentDeployments, type Deployments } from './applications.ts'
 import { currentKeyring, Keyring } from './keys.ts'
 import { installedFiles, stubOf } from './table.ts'
 
-/** What `bin/relay` sends. `input` is Latin-1, and missing until the stub has asked for it. */
+/** A request from `bin/relay`. `input` is Latin-1, and is sent only after the stub asks for it. */
 type Request = {
   readonly tool: string
   readonly args: readonly string[]
   readonly uid: number
   readonly cwd: string
   readonly input?: string
-  /** `$DRILL_CALLS`, if the caller is a strict shell. */
+  /** The caller's call stack (`$DRILL_CALLS`), if it runs under `strict.sh`. */
   readonly calls?: string
 }
 
@@ -34,7 +34,7 @@ export type Tool = (args: readonly string[]) => Promise<string>
 
 /** What a run adds to the operator's host. */
 export type Extras = {
-  /** By name: further programs for the operator's shell. */
+  /** Additional programs for the operator's shell, by name. */
   readonly tools?: Readonly<Record<string, Tool>>
   readonly deployments?: Deployments | undefined
 }
@@ -42,14 +42,14 @@ export type Extras = {
 /** @param words the program and its arguments */
 type Listener = (words: readonly string[], error: Unsupported) => void
 
-/** Serves the calls of the stubs on the hosts on which procedures run. */
+/** Handles the stub calls from all hosts on which procedures run. */
 export class Stubs {
   readonly #cluster: Cluster
   readonly #events: EventLog
   readonly #tools: Readonly<Record<string, Tool>>
   /** Relays by the boot ID of their host. */
   readonly #relays = new Map<string, OpenProcess>()
-  /** By boot ID: what reports the failures of `ssh HOST 'a; b'` to the step that is running. */
+  /** The terminals that report failures inside `ssh HOST 'a; b'`, by the boot ID of their host. */
   readonly #reporters = new Map<string, Promise<Terminal>>()
   #typing: () => Terminal | undefined = () => undefined
   readonly #listeners = new Set<Listener>()
@@ -90,16 +90,16 @@ export class Stubs {
   }
 
   /**
-   * Begins a procedure.
-   * @param screen all that it has printed so far, for `drill-secret`
-   * @param typing the terminal in which a block is running
+   * Connects the stubs to a procedure that is about to start.
+   * @param screen returns the procedure's output so far, for `drill-secret`
+   * @param typing returns the terminal in which a block is running
    */
   watch(screen: () => string, typing: () => Terminal | undefined): void {
     this.#typing = typing
     this.#state(currentKeyring).keyring = new Keyring(this.#cluster.need('admin'), screen)
   }
 
-  /** Ends a procedure, with the commands behind `ssh` that have failed and wait for an answer. */
+  /** Closes the remote terminals, which kills failed `ssh` commands that wait for the harness. */
   async endSessions(): Promise<void> {
     const open = [...this.#reporters.values()]
     this.#reporters.clear()
@@ -110,7 +110,7 @@ export class Stubs {
   logIn = async (host: string, user?: string): Promise<Login> =>
     this.#cluster.need('logins').logIn(host, this.#shared(), user)
 
-  /** Reports each call that no stub supports, until it is disposed. */
+  /** Calls `listener` for each unsupported stub call, until the returned value is disposed. */
   onUnsupported(listener: Listener): Disposable {
     this.#listeners.add(listener)
     return { [Symbol.dispose]: () => void this.#listeners.delete(listener) }
@@ -173,7 +173,7 @@ export class Stubs {
     return this.#states.get(create) as State
   }
 
-  /** The procedure sees a failed command. An error of the harness is also recorded as one. */
+  /** Turns an error into a failed command. Platform errors and bugs are also recorded as events. */
   #fail({ tool, args }: Request, error: unknown): Response {
     const why = maskSecrets(messageOf(error), this.#cluster.secrets)
     if (error instanceof Unsupported) {

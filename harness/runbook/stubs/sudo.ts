@@ -45,7 +45,7 @@ export const su: Stub<Nested> = {
   nested: (call) => call,
 }
 
-/** For a person, the following lines would run in that shell. Here it would end at once. */
+/** Refuses an interactive shell: without a terminal, it exits before the following lines run. */
 function refuseInteractive(program: string, user = 'root', place: Place): void {
   const isRoot = place.host === 'operator' || place.site.login === 'root'
   if (!place.lacksInput || (user === 'root' && isRoot)) return

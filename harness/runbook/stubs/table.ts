@@ -13,11 +13,11 @@ import { su, sudo } from './sudo.ts'
 /** The stubs that each target has. */
 const COMMON: readonly Stub[] = [aws, drillApp, drillSecret, route53, snapshot, su, sudo]
 
-/** The stub that is called by this name. One of the target wins over a common one. */
+/** Finds the stub for a program name. The target's stubs override the common stubs. */
 export const stubOf = (name: string, ofTarget: readonly Stub[]): Stub | undefined =>
   [...ofTarget, ...COMMON].find(({ names }) => names.includes(name))
 
-/** Programs of `bin/`, each with the names under which it is called. */
+/** Maps each program in `bin/` to the names under which it is installed. */
 function programsOf(stubs: readonly Stub[]): Readonly<Record<string, readonly string[]>> {
   const relayed = stubs.flatMap((stub) => (stub.run ? stub.names : []))
   return {
@@ -38,7 +38,7 @@ const PACKAGED = [
   ...['ssh', 'systemctl', 'terraform'],
 ].map((name) => `/usr/bin/${name}`)
 
-/** All stubs as files for a host. The CLI of Vault is only where the site has it. */
+/** Returns the stub files to install on a host. The Vault CLI goes to the site's path, if set. */
 export function installedFiles(ofTarget: readonly Stub[], { program }: SitePaths): readonly File[] {
   const stubs = Object.entries(programsOf([...ofTarget, ...COMMON])).flatMap(([file, names]) => {
     const content = contentOf(file)
@@ -52,7 +52,7 @@ export function installedFiles(ofTarget: readonly Stub[], { program }: SitePaths
   const clis = (program === undefined ? ['/usr/bin/vault', '/usr/bin/bao'] : [program]).map(
     (path) => ({ path, content: contentOf('vault'), mode: 0o755 }),
   )
-  // No name server knows the host's own name, and a terminal of sudo's own would outlive its shell.
+  // !fqdn: the host's own name does not resolve. !use_pty: sudo's terminal would outlive the shell.
   const sudoers = `Defaults !fqdn, !use_pty, secure_path="${PATH}"\n`
   return [
     ...stubs,
