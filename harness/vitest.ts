@@ -12,23 +12,23 @@ import { minutes } from './lib/time.ts'
 import { readRun } from './report/read-run.ts'
 import type { Verdict } from './verdict/record/verdict.ts'
 
-/** `report`: the path of `report.html`. */
+/** The verdict of a scenario, and the path of its `report.html`. */
 export type ScenarioResult = { readonly verdict: Verdict; readonly report: string }
 
 type Fixtures = {
-  /** For both of the others. Change them with `test.extend({ drillOptions: { … } })`. */
+  /** Options for `vault` and `runScenario`. Set them with `test.extend({ drillOptions })`. */
   drillOptions: Omit<StartOptions, 'signal'>
   /** A new cluster. It is removed after the test, also after a time-out. */
   vault: Sandbox
   /**
    * Runs a scenario on a cluster of its own, as `./drill run` does.
    * @param args the name or file of the scenario, and further options of that command
-   * @throws {ScenarioNotPassed} unless it is PASSED
+   * @throws {ScenarioNotPassed} unless the result is PASSED
    */
   runScenario: (...args: readonly string[]) => Promise<ScenarioResult>
 }
 
-/** Vitest's own limit for hooks is 10 s. */
+/** The timeout of the clean-up hooks. Vitest's default of 10 s is too short. */
 const CLEAN_UP_MS = minutes(3)
 
 /**
@@ -80,13 +80,13 @@ export class ScenarioNotPassed extends Error implements ScenarioResult {
     this.#verdict = verdict
   }
 
-  /** No field, because Vitest would print all of it. */
+  /** A getter rather than a field, because Vitest prints all fields of an error. */
   get verdict(): Verdict {
     return this.#verdict
   }
 }
 
-/** The start of a cluster counts in the time of its test. */
+/** Refuses Vitest's default timeout of 5 s, which is too short to start a cluster. */
 function checkTimeout({ timeout }: TestContext['task']): void {
   if (timeout <= 0 || timeout > 5000) return
   throw new Error(
@@ -102,7 +102,7 @@ function optionsOf({ project, product, vaultVersion, on, offline }: StartOptions
   ]
 }
 
-/** In a process of its own: the timing of a run must not depend on the test runner. */
+/** Starts a run in a child process, so that the test runner cannot affect its timing. */
 function startRun(args: readonly string[]) {
   const cli = fileURLToPath(new URL('./cli.ts', import.meta.url))
   const child = spawn(process.execPath, [cli, 'run', '--json', ...args], {

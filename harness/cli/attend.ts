@@ -14,7 +14,7 @@ export const askWho =
   (signal: AbortSignal): NonNullable<ProcedureOptions['askWho']> =>
   async ({ number, title }, { name }, person) => {
     const terminal = createInterface({ input: process.stdin, output: process.stdout })
-    terminal.on('SIGINT', () => process.kill(process.pid, 'SIGINT')) // it takes Ctrl-C for itself
+    terminal.on('SIGINT', () => process.kill(process.pid, 'SIGINT')) // readline intercepts Ctrl-C
     const question = `\n${chalk.bold(`${name}, step ${number}: ${title}`)}\n${person === undefined ? '' : `Ask ${person}. `}Who did it? (empty: skipped) `
     try {
       return (await terminal.question(question, { signal })).trim()

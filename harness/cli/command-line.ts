@@ -10,7 +10,7 @@ type Commands = Readonly<Record<string, () => Promise<Command>>>
 
 const HIDDEN = 'Hidden'
 
-/** The commands below the headings of the help. Each is loaded only when it is called. */
+/** The commands, grouped by their heading in the help. Each is imported only when needed. */
 const GROUPS: Readonly<Record<string, Commands>> = {
   'Set up': {
     init: async () => (await import('./init.ts')).initCommand(),
@@ -81,7 +81,7 @@ export async function runCommandLine(): Promise<void> {
     // Commander has printed the help or the version.
     if (error instanceof CommanderError) process.exitCode = error.exitCode === 0 ? 0 : 64
     else {
-      // Node's form: EACCES: permission denied, open 'run.json'
+      // Reword Node's "EACCES: permission denied, open 'FILE'" as "FILE: permission denied".
       const message = messageOf(error).replace(/^E[A-Z]+: (.+), \w+ '(.+)'$/, '$2: $1')
       say(`${isBug(error) ? (error as Error).stack : message}`)
       process.exitCode = exitCode

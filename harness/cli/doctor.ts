@@ -6,7 +6,7 @@ import { TARGETS } from '../sandbox/targets.ts'
 
 /** One cluster with its supporting containers needs 0.8 GiB. */
 const MEMORY_GIB = 2
-/** For building images. */
+/** The disk space that building the images needs. */
 const DISK_GIB = 4
 
 export const doctorCommand = (): Command =>

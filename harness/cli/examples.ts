@@ -4,7 +4,7 @@ import { pathOf } from './suggest.ts'
 
 type Example = readonly [commandLine: string, purpose?: string]
 
-/** By the command whose help shows them. */
+/** The examples in the help, keyed by command. */
 const EXAMPLES: Readonly<Record<string, readonly Example[]>> = {
   '': [
     ['init', 'describe your cluster, runbook and objectives'],
@@ -113,7 +113,7 @@ const EXAMPLES: Readonly<Record<string, readonly Example[]>> = {
   'images get': [['images get vault monitoring']],
 }
 
-/** Ends the help of a command, and of each subcommand, with its examples. */
+/** Appends the examples to the help of a command and of all its subcommands. */
 export function addExamples(command: Command): void {
   const examples = EXAMPLES[pathOf(command).split(' ').slice(1).join(' ')] ?? []
   const lines = align(

@@ -7,7 +7,7 @@ import { type ImageName, localImage, releaseOf, resolveImages } from '../sandbox
 import { print } from './print.ts'
 import { stopSignal } from './stop-signal.ts'
 
-/** `images list` and `images get`; for the rest Docker's own commands are named in the help. */
+/** Builds the `images` command. For saving and removing images, its help refers to Docker. */
 export function imagesCommand(): Command {
   const images = new Command('images').description(
     'list, pull or build the container images of runs',

@@ -37,7 +37,7 @@ async function inject(name: string, target: string | undefined, { set }: Options
   cluster.watchRestarts((node) => restarted.add(node))
   const [planned] = (await sandbox.inject(fault)) as [PlannedFault]
   if (kind.endsWithRestart && restarted.size > 0) {
-    // The service manager ends with this process.
+    // Wait for the restart, because the simulated service manager runs in this process.
     const withinMs = seconds(cluster.names.service.restartSec + 30)
     await untilGone(cluster, planned, { withinMs, signal })
     sandbox.forget(planned)

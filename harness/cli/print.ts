@@ -9,7 +9,7 @@ export function print(...lines: readonly string[]): void {
 /** Writes the output of `--json`. */
 export const printJson = (value: unknown): void => print(JSON.stringify(value, null, 2))
 
-/** Runs `work` with its output on standard error, and then prints its result as the only JSON. */
+/** Redirects the output of `work` to standard error, then prints its result as JSON. */
 export async function printResultAsJson(work: () => Promise<unknown>): Promise<void> {
   const { write } = process.stdout
   process.stdout.write = process.stderr.write.bind(process.stderr)
@@ -20,9 +20,9 @@ export async function printResultAsJson(work: () => Promise<unknown>): Promise<v
 }
 
 /**
- * Joins the cells of each row, padded to form columns. Colours and empty columns take no room, and
- * the last text of a row may reach into the columns to its right.
- * @param widest a wider cell does not widen its column
+ * Pads the cells of each row to form columns. Colour codes and empty columns take no space, and the
+ * last non-empty cell of a row may overflow to the right.
+ * @param widest cells wider than this do not widen their column
  */
 export function align(rows: readonly (readonly string[])[], widest = 36): readonly string[] {
   const widthOf = (cell = '') => stripVTControlCharacters(cell).length

@@ -78,7 +78,7 @@ async function runImport(reference: string, options: Options): Promise<void> {
   await printScenarios(imported, project, options)
 }
 
-/** Says how to test the procedure. */
+/** Prints the scenarios that can test the imported procedure. */
 async function printScenarios({ replaces }: FileImport, project: Project, { on }: Options) {
   if (replaces === undefined || replaces === SNAPSHOT_CHECKS) return
   const { scenarios } = await readCatalogue([], project)
@@ -104,7 +104,7 @@ const COLORS = {
   'not understood': chalk.red,
 }
 
-/** A row for each statement, each other line, and each `command` in a sentence. */
+/** Prints the classification of each statement, line and inline command, grouped by step. */
 function printLines({ pieces, procedure: { steps } }: FileImport): void {
   const waiting = [...steps]
   for (const { line, kind, text } of pieces) {

@@ -11,14 +11,11 @@ import type { Event } from '../verdict/record/record.ts'
 import { print } from './print.ts'
 import { describeEvent } from './print-run.ts'
 
-/**
- * The sandbox of the command line stays until `down`. Its state and secrets are in a folder that
- * only its user can read.
- */
+/** The private folder that holds the sandbox's state and secrets from `up` until `down`. */
 
 export const FOLDER = dirname(SANDBOX)
 
-/** Makes a cluster the one that `status`, `shell`, `runbook run` and `down` work with. */
+/** Saves a cluster as the sandbox for later commands. Returns false if a sandbox exists. */
 export function keepCluster(cluster: Cluster): boolean {
   if (existsSync(SANDBOX)) return false
   mkdirSync(FOLDER, { recursive: true, mode: 0o700 })
@@ -28,7 +25,7 @@ export function keepCluster(cluster: Cluster): boolean {
 
 type Options = Pick<SandboxSetup, 'project' | 'signal'>
 
-/** The sandbox of `up`. `undefined`: there is none, or this host was restarted since. */
+/** Returns the sandbox that `up` started, if it is still running. A stopped sandbox is removed. */
 export async function findSandbox(options?: Options): Promise<Sandbox | undefined> {
   if (!existsSync(SANDBOX)) return undefined
   const { docker } = await connectEngine()
@@ -40,7 +37,7 @@ export async function findSandbox(options?: Options): Promise<Sandbox | undefine
   return undefined
 }
 
-/** @throws if there is none */
+/** Returns the running sandbox. @throws if no sandbox is running */
 export async function openSandbox(options?: Options): Promise<Sandbox> {
   const sandbox = await findSandbox(options)
   if (sandbox !== undefined) return sandbox

@@ -18,7 +18,7 @@ const DOING: Readonly<Record<Phase, string>> = {
 
 type Screen = Pick<NodeJS.WriteStream, 'columns' | 'write'>
 
-/** The last line of a terminal: what each scenario does now. */
+/** A line at the bottom of the terminal that shows the phase of each running scenario. */
 export class StatusLine {
   readonly #screen: Screen
   readonly #total: number
@@ -37,7 +37,7 @@ export class StatusLine {
     this.#running.set(job, { doing: DOING[event.name], from: performance.now() })
   }
 
-  /** `isFinal`: it does not run again. */
+  /** Removes a job from the line. `isFinal` is false if the job will be retried. */
   finish(job: Job, isFinal: boolean): void {
     this.#running.delete(job)
     if (isFinal) this.#done++
@@ -68,7 +68,7 @@ export class StatusLine {
       return `${label}: ${doing}, ${time}`
     })
     const text = [`${this.#done} of ${this.#total} done`, ...now].join(' · ')
-    // A line that wraps could not be replaced.
+    // Truncate the text, because a line that wraps cannot be erased.
     this.#screen.write(`\r\u001b[K${chalk.dim(text.slice(0, this.#screen.columns - 1))}`)
   }
 }

@@ -5,6 +5,6 @@ export function stayAwake(): void {
   if (process.platform !== 'darwin') return
   const options = { detached: true, stdio: 'ignore' } as const
   const program = spawn('caffeinate', ['-i', '-w', String(process.pid)], options)
-  program.on('error', () => {}) // then it may sleep
+  program.on('error', () => {}) // the run also works without caffeinate
   program.unref()
 }

@@ -1,13 +1,13 @@
-/** Ctrl-C. */
+/** The cause that is reported after Ctrl-C: "stopped by you". */
 const YOU = 'you'
-/** The terminal sends Ctrl-C to all programs, and npx then sends it to its program once more. */
+/** Signals within this time count as one Ctrl-C, because both the terminal and npx send SIGINT. */
 const SAME_CTRL_C_MS = 500
 const CLOSED = 'a closed output'
 
 /**
- * Aborted by Ctrl-C, SIGTERM, SIGHUP from a terminal, or a closed output. A
- * second Ctrl-C ends the process at once.
- * @param afterwards what follows from that
+ * Returns a signal that aborts on Ctrl-C, SIGTERM, SIGHUP from a terminal, or a closed output. A
+ * second Ctrl-C exits without cleaning up.
+ * @param afterwards tells the user the consequence of a second Ctrl-C
  */
 export function stopSignal(afterwards = 'the next run removes what is left'): AbortSignal {
   const controller = new AbortController()
@@ -22,14 +22,14 @@ export function stopSignal(afterwards = 'the next run removes what is left'): Ab
     if (by !== CLOSED) process.stderr.write(message)
     controller.abort(Object.assign(new Error(`stopped by ${by}`), { exitCode }))
   }
-  // Not `once`: without a listener, a library that we use ends the process at the first signal.
+  // Use `on`, not `once`: a dependency exits the process if it finds no other signal listener.
   process.on('SIGINT', () => stop(YOU, 130))
   process.on('SIGTERM', () => stop('SIGTERM', 143))
-  // With `nohup` nothing is printed to a terminal. Node does not tell that the signal was ignored.
+  // Ignore SIGHUP under `nohup`, which Node can detect only by the absence of a terminal.
   const hasTerminal = process.stdout.isTTY || process.stderr.isTTY
   process.on('SIGHUP', () => hasTerminal && stop('SIGHUP', 129))
   for (const stream of [process.stdout, process.stderr]) {
-    stream.removeAllListeners('error') // one in cli.ts would end the process before the clean-up
+    stream.removeAllListeners('error') // the listener in cli.ts would exit before the clean-up
     stream.on('error', () => {
       process.exitCode = 74
       stop(CLOSED, 74)

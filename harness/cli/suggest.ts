@@ -1,7 +1,7 @@
 import type { Command } from 'commander'
 import { nearest } from '../lib/nearest.ts'
 
-/** Words of the field and of similar tools, and the commands that do what they mean. */
+/** Words that users may try as commands, and the real commands to suggest. */
 const COMMAND_SYNONYMS: readonly (readonly [words: string, ...commands: string[]])[] = [
   ['restore recover', 'snapshot test', 'run full-restore'],
   ['backup backups', 'snapshot test', 'snapshot inspect', 'list backup'],
@@ -21,7 +21,7 @@ const COMMAND_SYNONYMS: readonly (readonly [words: string, ...commands: string[]
   ['exec ssh', 'shell -- COMMAND'],
 ]
 
-/** Options that people expect, and the options that exist for them. */
+/** Options that users may try, and the real options to suggest. */
 const OPTION_SYNONYMS: Readonly<Record<string, readonly string[]>> = {
   '--rto': ['--limit rto=10min'],
   '--rpo': ['--limit rpo=15min'],
@@ -37,7 +37,7 @@ const OPTION_SYNONYMS: Readonly<Record<string, readonly string[]>> = {
   '--kubernetes': ['--on kubernetes'],
 }
 
-/** Settings that are no options, and their keys in the project file. */
+/** Settings that users may try as options, and their keys in the project file. */
 const PROJECT_KEYS: Readonly<Record<string, string>> = {
   '--rto': 'objectives.rto',
   '--rpo': 'objectives.rpo',
@@ -54,7 +54,7 @@ const PROJECT_KEYS: Readonly<Record<string, string>> = {
 
 const MOST_SUGGESTIONS = 3
 
-/** The error message for an unknown subcommand of `parent`, with the commands that may be meant. */
+/** Returns the error message for an unknown subcommand of `parent`, with suggestions. */
 export function explainCommand(parent: Command, word: string): string {
   const root = parent.parent === null
   const synonyms = COMMAND_SYNONYMS.filter(([words]) => words.split(' ').includes(word))
@@ -70,13 +70,13 @@ export function explainCommand(parent: Command, word: string): string {
   return `unknown command "${word}". ${didYouMean(meant) ?? `See ${pathOf(parent)} --help`}`
 }
 
-/** The error message for an unknown option, with the options or the project key that may be meant. */
+/** Returns the error message for an unknown option, with suggested options or a project key. */
 export function explainOption(command: Command, flag: string): string {
   const known = command.options.flatMap(({ long }) => long ?? [])
   const isKnown = (usage: string) => known.includes(usage.split(' ')[0] ?? '')
   const key = isKnown('--project') ? PROJECT_KEYS[flag] : undefined
   const synonyms = OPTION_SYNONYMS[flag]?.filter(isKnown) ?? []
-  // Without the dashes, which would make any two short options similar.
+  // Compare without the dashes, which would make any two short names look similar.
   const names = known.map((long) => long.slice(2))
   const similar = nearest(flag.replace(/^-+/, ''), names).map((name) => `--${name}`)
   const advice = [
@@ -86,7 +86,7 @@ export function explainOption(command: Command, flag: string): string {
   return `unknown option ${flag}. ${advice.join(' ') || `See ${pathOf(command)} --help`}`
 }
 
-/** `./drill snapshot test` */
+/** Returns the full name of a command: `./drill snapshot test`. */
 export const pathOf = (command: Command): string =>
   command.parent === null ? command.name() : `${pathOf(command.parent)} ${command.name()}`
 
