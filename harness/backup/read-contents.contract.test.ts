@@ -5,7 +5,8 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { type OneServer, startOneServer } from '../../tests/support/one-server.ts'
 import { readSnapshot } from '../cluster/snapshot/snapshot.ts'
 import { Secret } from '../lib/secret.ts'
-import { describeGaps, judgeContents } from './judge/contents.ts'
+import { describeCaveat } from '../verdict/caveats.ts'
+import { judgeContents, listContentCaveats } from './judge/contents.ts'
 import { ask, list } from './probes.ts'
 import { readContents } from './read-contents.ts'
 
@@ -54,7 +55,7 @@ describe.each(['vault', 'openbao'] as const)('the contents of %s', (product) => 
     const contents = await readContents(server.api.withToken(token), snapshot, options)
     const rows = Object.fromEntries(judgeContents(contents).map((row) => [row.id, row]))
     const mount = (name: string) => contents.mounts.find((each) => each.path === name)
-    return { contents, rows, mount, gaps: describeGaps(contents) }
+    return { contents, rows, mount, gaps: listContentCaveats([contents]).map(describeCaveat) }
   }
 
   async function tokenWith(policy: string): Promise<Secret> {

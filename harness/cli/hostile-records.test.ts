@@ -158,7 +158,7 @@ test.for([0, 1, 2])('no free text of run %i reaches an output unescaped', async 
     )
   }
   edit(join(scenario, 'verdict.json'), (json) =>
-    JSON.stringify({ ...JSON.parse(json), notChecked: [ATTACK] }),
+    JSON.stringify({ ...JSON.parse(json), caveats: [{ code: 'left-behind', path: ATTACK }] }),
   )
   await expectEscaped(readRun(run))
 })

@@ -1,7 +1,8 @@
 import chalk from 'chalk'
-import { describeUserInputs } from '../drill/judge/user-inputs.ts'
+import { listInputCaveats } from '../drill/judge/user-inputs.ts'
 import type { Job } from '../drill/run.ts'
 import { momentOf } from '../report/moments.ts'
+import { describeCaveat } from '../verdict/caveats.ts'
 import type { Event } from '../verdict/record/record.ts'
 import type { Verdict } from '../verdict/record/verdict.ts'
 import { print } from './print.ts'
@@ -59,9 +60,7 @@ export class RunScreen {
 
 /** Prints what is not tested of a user's files, once for all scenarios. */
 export function printUserInputs(jobs: readonly Job[]): void {
-  for (const line of new Set(jobs.flatMap(({ plan }) => describeUserInputs(plan)))) {
-    print(line)
-  }
+  print(...new Set(jobs.flatMap(({ plan }) => listInputCaveats(plan)).map(describeCaveat)))
 }
 
 /** Whether the player of a game day may see this event. */

@@ -4,8 +4,12 @@ import { formatMs } from '../lib/time.ts'
 import { adviceFor } from '../report/advice.ts'
 import { ASSUMPTION, curvesOf, describeCrossing, rowsOf } from '../report/growth.ts'
 import { missingIn, type Run } from '../report/read-run.ts'
-import { describeReplacements } from '../report/replacements.ts'
-import { describeSubstitution, withSubstitutions } from '../report/substitutions.ts'
+import {
+  countSubstitutions,
+  describeCaveat,
+  findCaveats,
+  listHeadlinePhrases,
+} from '../verdict/caveats.ts'
 import type { NotApplicable } from '../verdict/record/run-header.ts'
 import type { ObjectiveResult, Verdict } from '../verdict/record/verdict.ts'
 import { align, wrap } from './print.ts'
@@ -26,10 +30,13 @@ const MARKS = { met: chalk.green('✓'), missed: chalk.red('✗'), inconclusive:
  * @param isFinal `false`: the scenario runs again
  */
 export function describeVerdict(name: string, verdict: Verdict, isFinal = true): readonly string[] {
-  const { result, product, version, because, procedures, substitutions = [] } = verdict
+  const { result, product, version, because, procedures, caveats } = verdict
+  const substitutions = findCaveats(caveats, 'substitution')
   const server = version && ` (${products[product].title} ${version})`
-  const substituted = substitutions.length > 0 ? ` ${withSubstitutions(substitutions)}` : ''
-  const gaps = (verdict.notChecked ?? []).map((gap) => `; ${gap}`).join('')
+  const substituted = substitutions.length > 0 ? ` with ${countSubstitutions(substitutions)}` : ''
+  const gaps = listHeadlinePhrases(caveats)
+    .map((gap) => `; ${gap}`)
+    .join('')
   const next = isFinal ? adviceFor(verdict) : 'This host was busy, so it runs again alone.'
   // The title of a check is a sentence, which would make the first column too wide.
   const isCheck = ({ kind }: ObjectiveResult) => kind === 'check' || kind === 'fault-repaired'
@@ -51,9 +58,7 @@ export function describeVerdict(name: string, verdict: Verdict, isFinal = true):
     ...(verdict.data === undefined ? [] : [`Data: ${verdict.data.text}`]),
     ...(usedBy === undefined ? [] : [`The cluster had served: ${usedBy.join(', ')}`]),
     ...(procedures === undefined ? [] : [`Procedures: ${procedures || 'none'}`]),
-    ...describeReplacements(verdict.replacements),
-    ...(substitutions.length > 0 ? ['Substitutions:'] : []),
-    ...substitutions.map((each) => `  ${describeSubstitution(each)}`),
+    ...caveats.map(describeCaveat),
     ...(next === undefined ? [] : [`Next: ${next}`]),
   ]
   return [
@@ -98,7 +103,7 @@ function explain(
   // Without a restore, all rows are open for one reason. The row of the restore has it.
   const restore = verdict.objectives.find((each) => each.kind === 'restore')
   if (kind !== 'restore' && restore !== undefined && restore.result !== 'met') return []
-  return (kind === 'restore' ? verdict.doubts : [because ?? reason ?? ''])
+  return (kind === 'restore' ? [] : [because ?? reason ?? ''])
     .filter((why) => !verdict.because.toLowerCase().includes(why.toLowerCase()))
     .map((why) => `    ${why}`)
 }

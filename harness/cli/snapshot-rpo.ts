@@ -68,12 +68,11 @@ async function measure(named: string | undefined, options: Options): Promise<voi
   const { verdict } = scenario
   const period = periodOf(scenario.plan, await readEvents(scenario))
   if (json) {
-    const { result, because, reasons, objectives, limitations } = verdict
+    const { result, because, reasons, objectives, caveats } = verdict
     const { downloads } = period?.points.listing ?? {}
-    printJson({ location, result, because, reasons, objectives, limitations, downloads, report })
+    printJson({ location, result, because, reasons, objectives, caveats, downloads, report })
   } else {
-    const lines =
-      period === undefined ? [] : ['', ...drawPeriod(period), '', ...verdict.limitations]
+    const lines = period === undefined ? [] : ['', ...drawPeriod(period)]
     const indented = lines.map((line) => line && `  ${line}`)
     print(...describeVerdict(location, verdict), ...indented, '', `report ${report}`)
   }

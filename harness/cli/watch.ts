@@ -93,14 +93,7 @@ async function run(name: string, options: Options): Promise<void> {
   })
   const result = readRun(path)
   const [{ verdict }] = result.scenarios as [ScenarioRun]
-  const limitations = verdict.limitations.map((line) => `  ${line}`)
-  print(
-    ...describeVerdict(name, verdict),
-    '',
-    ...limitations,
-    '',
-    `report ${await writeReport(result)}`,
-  )
+  print(...describeVerdict(name, verdict), '', `report ${await writeReport(result)}`)
   process.exitCode = exitCodeOf([verdict], 1)
 }
 

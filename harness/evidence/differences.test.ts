@@ -80,7 +80,7 @@ describe.each([
     'node_id = "<host>"',
     'circonus_api_token = …',
   ])('lists the replaced setting %s', (cell) => {
-    expect(shownIn(pages[name], 'td')).toContain(cell)
+    expect(shownIn(pages[name], 'li').join()).toContain(cell)
   })
 
   test('shows no secret', () => {

@@ -7,10 +7,11 @@ import { formatMs } from '../lib/time.ts'
 import { manualStepsOf } from '../report/overview.ts'
 import { measureOf, type Run, type ScenarioRun } from '../report/read-run.ts'
 import {
+  countSubstitutions,
+  dedupeCaveats,
   describeSubstitution,
-  substitutionsIn,
-  withSubstitutions,
-} from '../report/substitutions.ts'
+  findCaveats,
+} from '../verdict/caveats.ts'
 import { describeMeasurement } from '../verdict/judge/judgement.ts'
 import type { RunFile } from '../verdict/record/run-file.ts'
 import type { CorrectiveAction } from './corrective-actions.ts'
@@ -111,7 +112,8 @@ export function answersOf(
   const procedures = scenarios
     .flatMap(({ verdict }) => verdict.timeline.steps)
     .flatMap(({ procedure, origin }) => (origin === 'user' ? procedure : []))
-  const substitutions = substitutionsIn(scenarios)
+  const caveats = dedupeCaveats(scenarios.flatMap(({ verdict }) => verdict.caveats))
+  const substitutions = findCaveats(caveats, 'substitution')
   return [
     ['How long did recovery take (RTO)?', outageOf(scenarios)],
     ['How much data was lost (RPO)?', lossOf(scenarios)],
@@ -127,7 +129,7 @@ export function answersOf(
       ? [
           [
             'What ran differently than our runbook says?',
-            `The procedures ran ${withSubstitutions(substitutions)}:`,
+            `The procedures ran with ${countSubstitutions(substitutions)}:`,
             ...substitutions.map(describeSubstitution),
           ] as const,
         ]

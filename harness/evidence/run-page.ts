@@ -2,7 +2,7 @@ import { formatMs } from '../lib/time.ts'
 import { backupFacts } from '../report/backup-facts.ts'
 import { manualStepsOf, overviewOf } from '../report/overview.ts'
 import { isMeasurement, type Run } from '../report/read-run.ts'
-import { REPLACEMENT_COLUMNS, replacementRows } from '../report/replacements.ts'
+import { describeCaveat } from '../verdict/caveats.ts'
 import { describeMeasurement } from '../verdict/judge/judgement.ts'
 import type { RunFile } from '../verdict/record/run-file.ts'
 import { describePerson } from '../verdict/record/signature.ts'
@@ -62,7 +62,7 @@ ${
 
 ${facts.length > 0 ? `## Snapshot\n\n${table(['', ''], facts)}` : ''}
 
-${describeReplacements(run)}
+${run.scenarios.flatMap(({ verdict }) => verdict.caveats.map((each) => `- ${text(describeCaveat(each))}`)).join('\n')}
 
 ## Corrective actions
 
@@ -95,10 +95,7 @@ This page: ${describeCode(writer)}.</small>
 /** What this kind of run does not show. */
 function describeLimits(run: Run): string {
   const isWatch = run.scenarios.some(({ plan }) => plan.watch)
-  if (isWatch || isMeasurement({ run })) {
-    const read = run.scenarios.flatMap(({ verdict }) => verdict.limitations).join(' ')
-    return `## ${isWatch ? 'Cluster' : 'Location'}\n\n${text(read)}\n\n${limitationsOf([run])}`
-  }
+  if (isWatch || isMeasurement({ run })) return limitationsOf([run])
   if (run.scenarios.some(({ plan }) => plan.backup)) return limitationsOf([run])
   return `## Manual steps\n\n${describeSteps(run)}\n\n${limitationsOf([run])}`
 }
@@ -137,13 +134,4 @@ function describeSteps({ scenarios }: Run): string {
   return rows.length === 0
     ? 'The procedures had no manual step.'
     : table(['Scenario', 'Step', 'Responsible', 'Status'], rows)
-}
-
-/** How the tested system differs from the user's configuration, Helm values and alert rules. */
-function describeReplacements({ scenarios }: Run): string {
-  const rows = replacementRows(scenarios.flatMap(({ verdict }) => verdict.replacements ?? []))
-  const cells = rows.map((row) => row.map(text))
-  return rows.length === 0
-    ? ''
-    : `## Replacements\n\n<div class="replacements">\n\n${table(REPLACEMENT_COLUMNS, cells)}\n\n</div>`
 }

@@ -121,7 +121,8 @@ test.each([
     const objectives = run.verdict.objectives.map((each) =>
       each.kind === 'recovery' ? { ...each, reason: 'busy-host' as const } : each,
     )
-    const verdict = { ...run.verdict, objectives, doubts, reasons: ['busy-host' as const] }
+    const caveats = doubts.map((text) => ({ code: 'doubt', reason: 'busy-host', text }) as const)
+    const verdict = { ...run.verdict, objectives, caveats, reasons: ['busy-host' as const] }
     return i === 0 ? run : { ...run, verdict }
   })
   expect(curvesOf({ scenarios })[0]).toMatchObject(expected)

@@ -62,9 +62,10 @@ const isTimed = ({ kind, isInformational, limit }: ObjectiveResult): boolean =>
   (kind === 'recovery' || kind === 'repair') && !isInformational && limit !== undefined
 
 /** A busy host spoils no time if it only leaves open whether a time limit is met. */
-function isAtMostSlow({ reasons, objectives, doubts }: Verdict): boolean {
+function isAtMostSlow({ reasons, objectives, caveats }: Verdict): boolean {
   const blurred = objectives.filter((each) => each.reason === 'busy-host' && !each.isInformational)
-  const isOfLimits = doubts.length === 0 && blurred.length > 0 && blurred.every(isTimed)
+  const hasDoubt = caveats.some(({ code }) => code === 'doubt')
+  const isOfLimits = !hasDoubt && blurred.length > 0 && blurred.every(isTimed)
   return reasons.every((why) => OF_LIMITS.includes(why) || (why === 'busy-host' && isOfLimits))
 }
 

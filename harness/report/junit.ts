@@ -1,9 +1,9 @@
 import { escapeMarkup } from '../lib/escape.ts'
+import { describeCaveat } from '../verdict/caveats.ts'
 import { nameOfObjective } from '../verdict/judge/describe-objective.ts'
 import { describeMeasurement } from '../verdict/judge/judgement.ts'
 import { type OverviewRow, overviewOf } from './overview.ts'
 import { missingIn, type Problem, type Run } from './read-run.ts'
-import { describeSubstitution, withSubstitutions } from './substitutions.ts'
 
 /**
  * JUnit XML: a test case for each scenario, with its time. What is inconclusive is an `error`: a CI
@@ -47,13 +47,10 @@ ${cases.join('\n')}
 
 function testCase(row: OverviewRow): string {
   const { name, result, because, command, scenario } = row
-  const { product, version, objectives, substitutions } = scenario.verdict
+  const { product, version, objectives, caveats } = scenario.verdict
   const classname = `${product} ${version}`
   const open = `    <testcase ${attributes({ name, classname, time: secondsOf(row) })}`
-  const lines = substitutions && [
-    `Run ${withSubstitutions(substitutions)}:`,
-    ...substitutions.map(describeSubstitution),
-  ]
+  const lines = caveats.length > 0 && caveats.map(describeCaveat)
   const output = lines ? `\n      <system-out>${escaped(lines.join('\n'))}</system-out>` : ''
   if (result === 'passed') return lines ? `${open}>${output}\n    </testcase>` : `${open}/>`
   const element = result === 'failed' ? 'failure' : 'error'

@@ -1,11 +1,11 @@
 import { escapeMarkdown as escaped } from '../lib/escape.ts'
+import { describeCaveat } from '../verdict/caveats.ts'
 import { describeNotApplicable } from '../verdict/record/run-header.ts'
 import { ASSUMPTION, curvesOf, describeCrossing } from './growth.ts'
 import { type Moment, momentsOf, relative, zeroOf } from './moments.ts'
 import { sparkline } from './news.ts'
 import { type Figure, type OverviewRow, overviewOf } from './overview.ts'
 import { type Run, readEvents } from './read-run.ts'
-import { describeSubstitution, withSubstitutions } from './substitutions.ts'
 
 /** GitHub takes 1 MiB for a job summary. */
 const MAX_TIMELINES = 50
@@ -29,7 +29,7 @@ ${escaped(about)}
 | --- | --- | --- | --- |
 ${rows.map(tableRow).join('\n')}
 
-${[...growthIn(run), ...notApplicableIn(run), ...rows.flatMap(substitutionsOf), ...timelines].join('\n')}`
+${[...growthIn(run), ...notApplicableIn(run), ...rows.flatMap(listCaveats), ...timelines].join('\n')}`
 }
 
 /** Markdown has no colours, so these marks show the result. */
@@ -63,11 +63,9 @@ function notApplicableIn({ file: { notApplicable } }: Run): readonly string[] {
   return [`**Not applicable**\n\n${items.join('')}`]
 }
 
-function substitutionsOf({ name, scenario }: OverviewRow): readonly string[] {
-  const { substitutions } = scenario.verdict
-  if (substitutions === undefined) return []
-  const items = substitutions.map((each) => `- ${escaped(describeSubstitution(each))}\n`)
-  return [`**${escaped(name)}** ran ${withSubstitutions(substitutions)}:\n\n${items.join('')}`]
+function listCaveats({ name, scenario }: OverviewRow): readonly string[] {
+  const items = scenario.verdict.caveats.map((each) => `- ${escaped(describeCaveat(each))}\n`)
+  return items.length === 0 ? [] : [`**${escaped(name)}**\n\n${items.join('')}`]
 }
 
 async function timelineOf({ name, scenario }: OverviewRow): Promise<string> {

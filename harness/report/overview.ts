@@ -2,14 +2,18 @@ import { products } from '../cluster/vault/products.ts'
 import { count } from '../lib/count.ts'
 import { quoteIfNeeded } from '../lib/quoted.ts'
 import { formatMs } from '../lib/time.ts'
+import {
+  countSubstitutions,
+  dedupeCaveats,
+  findCaveats,
+  listHeadlinePhrases,
+} from '../verdict/caveats.ts'
 import type { RunFile } from '../verdict/record/run-file.ts'
 import { describePerson, nameOfPerson } from '../verdict/record/signature.ts'
 import type { ObjectiveResult } from '../verdict/record/verdict.ts'
 import { adviceFor } from './advice.ts'
 import { type News, newsOf } from './news.ts'
 import { measureOf, type Run, type ScenarioRun } from './read-run.ts'
-import { replacementRows } from './replacements.ts'
-import { substitutionsIn, withSubstitutions } from './substitutions.ts'
 
 /** What the first screen of every report says. */
 type Overview = {
@@ -91,7 +95,7 @@ function headlineOf(
   const omissions = [
     ...(leftOut.length > 0 ? [`${count(leftOut.length, 'scenario')} not run`] : []),
     ...(skipped > 0 ? [`${count(skipped, 'manual step')} skipped`] : []),
-    ...rows.flatMap(({ scenario }) => scenario.verdict.notChecked ?? []),
+    ...rows.flatMap(({ scenario }) => listHeadlinePhrases(scenario.verdict.caveats)),
   ].join(', ')
   const again = rows.filter(({ scenario }) => scenario.entry.attempts !== undefined).length
   const result =
@@ -100,7 +104,8 @@ function headlineOf(
   const each = [...results].map(
     ([name, { length }]) => `${length} ${resultNames[name].toLowerCase()}`,
   )
-  const substitutions = substitutionsIn(rows.map(({ scenario }) => scenario))
+  const caveats = dedupeCaveats(rows.flatMap(({ scenario }) => scenario.verdict.caveats))
+  const substitutions = findCaveats(caveats, 'substitution')
   const counts = [
     all > 1 && rows.length > 0 && `${all} scenarios: ${each.join(', ')}.`,
     missing > 0 && worst?.result !== 'passed' && `There is no result for ${missing}.`,
@@ -109,7 +114,7 @@ function headlineOf(
     others > 0 && `Not applicable, and so not tested: ${count(others, 'scenario')}.`,
     skipped > 0 &&
       `Manual steps skipped: ${skipped} of ${steps.length}; --attended prompts for them.`,
-    substitutions.length > 0 && `The procedures ran ${withSubstitutions(substitutions)}.`,
+    substitutions.length > 0 && `The procedures ran with ${countSubstitutions(substitutions)}.`,
   ]
   const isPartial = result === 'passed' && omissions !== ''
   const headline = {
@@ -227,9 +232,6 @@ function rowOf(scenario: ScenarioRun, { file: { inputs }, before }: Run): Overvi
   const more = [
     adviceFor(verdict),
     verdict.procedures ? `Procedures: ${verdict.procedures}.` : undefined,
-    verdict.replacements &&
-      `With ${count(replacementRows(verdict.replacements).length, 'replacement')} in your files.`,
-    verdict.substitutions && `Run ${withSubstitutions(verdict.substitutions)}.`,
   ].filter((text) => text !== undefined)
   return {
     scenario,

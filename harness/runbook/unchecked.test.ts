@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
 import { quoted } from '../lib/quoted.ts'
-import { describeSubstitution, withSubstitutions } from '../report/substitutions.ts'
+import { countSubstitutions, describeSubstitution } from '../verdict/caveats.ts'
 import { findProcedure } from './find-procedure.ts'
 import { findUnchecked } from './unchecked.ts'
 import { plannedSubstitutions } from './user-shell.ts'
@@ -132,7 +132,7 @@ test('a procedure names its unchecked scripts apart from its substitutions', () 
   const path = join(folder, 'fix.md')
   writeFileSync(path, "# Fix\n\n```sh\nsh -c 'ls /none; date'\n```\n")
   const planned = plannedSubstitutions(findProcedure(path))
-  expect(withSubstitutions(planned)).toBe('with 1 unchecked script')
+  expect(countSubstitutions(planned)).toBe('1 unchecked script')
   expect(planned.map(describeSubstitution)).toEqual([
     "not checked: a failure inside sh -c 'ls /none; date'",
   ])

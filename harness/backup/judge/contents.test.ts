@@ -10,6 +10,7 @@ import { readReview } from '../../evidence/review.ts'
 import { isEvidenceFor, STANDARDS } from '../../evidence/standards.ts'
 import { overviewOf } from '../../report/overview.ts'
 import { readRun } from '../../report/read-run.ts'
+import { listHeadlinePhrases } from '../../verdict/caveats.ts'
 import { judgeRun } from '../../verdict/judge/judge.ts'
 import type { Contents, Mount, SecretCounts } from '../record/contents.ts'
 
@@ -111,7 +112,7 @@ test.each<[string, Partial<Contents>, string, boolean]>([
   (_, contents, gap, isEvidence) => {
     const record = recordOf(contents)
     const verdict = judge(record)
-    expect(verdict.notChecked?.join() ?? '').toBe(gap)
+    expect(listHeadlinePhrases(verdict.caveats).join()).toBe(gap)
     expect(describeVerdict('a.snap', verdict)[0]).toContain(gap)
     const run = readRun(writeRun(home, [record]))
     expect(overviewOf(run).title).toBe(gap ? `Passed (${gap})` : 'Passed')
@@ -196,7 +197,7 @@ test.each<[string, Partial<Contents>, string]>([
 test('a gap that only the upgraded server has is named with its release', () => {
   const policies = { stored: 2, parsed: 1, refused: [] }
   const upgraded = { upgrade: 'Vault 2.1', policies, mounts: [good, engine('aws/', 'unchecked')] }
-  expect(judge(recordOf({ policies }, upgraded)).notChecked).toEqual([
+  expect(listHeadlinePhrases(judge(recordOf({ policies }, upgraded)).caveats)).toEqual([
     '1 of 2 policies not checked',
     'on Vault 2.1, 1 mount not checked',
   ])

@@ -1,4 +1,6 @@
+import { isDeepStrictEqual } from 'node:util'
 import { count } from '../../lib/count.ts'
+import type { Caveat } from '../../verdict/caveats.ts'
 import type { ObjectiveResult } from '../../verdict/record/verdict.ts'
 import type { Contents, Mount, SecretCounts } from '../record/contents.ts'
 
@@ -47,24 +49,30 @@ export function judgeContents(contents: Contents): readonly ObjectiveResult[] {
   })
 }
 
-/** What was not read or checked, as short phrases for a headline: `40 of 42 secrets not read`. */
-export function describeGaps(contents: Contents): readonly string[] {
-  const { access, mounts, isSample, policies } = contents
+/** Lists what was not read or checked. A gap that both servers have is listed once. */
+export function listContentCaveats([restored, upgraded]: readonly Contents[]): readonly Caveat[] {
+  const gaps = restored ? listUnread(restored) : []
+  const later = (upgraded ? listUnread(upgraded) : [])
+    .filter((gap) => !gaps.some((each) => isDeepStrictEqual(each, gap)))
+    .map((gap) => ({ ...gap, upgrade: upgraded?.upgrade }))
+  return [...gaps, ...later]
+}
+
+function listUnread({ access, mounts, isSample, policies }: Contents): readonly Caveat[] {
   const total = sum(mounts)
-  const sample = isSample ? ` (a random sample of ${number(examined(total))} was read)` : ''
-  const unread = `${number(notRead(total))} of ${number(total.stored)} secrets not read${sample}`
-  if (access === 'none') {
-    return [`${total.stored > 0 ? unread : 'no secret read'}, and nothing else checked (no token)`]
-  }
+  const sample = isSample ? examined(total) : undefined
+  const secrets = { unread: notRead(total), stored: total.stored, sample }
+  if (access === 'none') return [{ code: 'no-token', ...secrets }]
   const unchecked = mounts.filter(
     (mount) => isUnseen(mount) || mount.probe?.outcome === 'unchecked',
   )
-  const unparsed = policies.stored - policies.parsed - policies.refused.length
-  return [
-    ...(notRead(total) > 0 ? [unread] : []),
-    ...(unchecked.length > 0 ? [`${count(unchecked.length, 'mount')} not checked`] : []),
-    ...(unparsed > 0 ? [`${unparsed} of ${policies.stored} policies not checked`] : []),
-  ]
+  const { stored, parsed, refused } = policies
+  const unparsed = stored - parsed - refused.length
+  const caveats: Caveat[] = []
+  if (secrets.unread > 0) caveats.push({ code: 'secrets-not-read', ...secrets })
+  if (unchecked.length > 0) caveats.push({ code: 'mounts-not-checked', mounts: unchecked.length })
+  if (unparsed > 0) caveats.push({ code: 'policies-not-checked', unparsed, stored })
+  return caveats
 }
 
 function judgeSecrets({ access, mounts, isSample }: Contents): Row {

@@ -2,10 +2,11 @@ import { expect, test } from 'vitest'
 import { smallFacts } from '../../../tests/records/small-run.ts'
 import { expectJudgement, type Outcome } from '../../../tests/support/verdict-text.ts'
 import { hours, minutes } from '../../lib/time.ts'
+import { describeCaveat } from '../../verdict/caveats.ts'
 import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
 import type { Event } from '../../verdict/record/record.ts'
 import type { ListedFile } from '../record/listing.ts'
-import { describeListings, judgeLocation } from './location.ts'
+import { judgeLocation, listLocationCaveats } from './location.ts'
 import { pointsOf } from './recovery-points.ts'
 
 const NOW = '2027-01-04T12:00:00.000Z'
@@ -192,9 +193,9 @@ test.each<[string, Files, Outcome]>([
   expectJudgement(judge({ measure: 'retention', limitMs: hours(8) }, files), outcome)
 })
 
-test('the limitations say what was read, and where the times come from', () => {
+test('the caveats say what was read, and where the times come from', () => {
   const events = list([listed(90), valid(60), valid(10, { savedAt: ago(30) })], series(60))
-  expect(describeListings(smallFacts({ events }))).toEqual([
+  expect(listLocationCaveats(smallFacts({ events })).map(describeCaveat)).toEqual([
     'the location s3://a has 3 backup files; 2 read in full and valid, none restored',
     'times: 2 from the archive, 1 from the listing (upload or modification time); the archive contradicts the listing for 1',
     'the copy s3://b has 1 backup file, and 2 of other jobs; 1 read in full and valid, none restored',

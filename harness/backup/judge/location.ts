@@ -1,6 +1,7 @@
 import type { Facts } from '../../drill/judge/facts.ts'
 import { count } from '../../lib/count.ts'
 import { formatMs } from '../../lib/time.ts'
+import { type Caveat, describeCaveat } from '../../verdict/caveats.ts'
 import { duration, type Judgement } from '../../verdict/judge/judgement.ts'
 import { ofType } from '../../verdict/judge/timeline.ts'
 import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
@@ -43,18 +44,22 @@ export function judgeLocation(objective: Objective, { events }: Facts): Judgemen
   }
 }
 
-/** What was listed and read, and where the times come from. Empty for other runs. */
-export const describeListings = ({ events }: Facts): readonly string[] =>
-  ofType(events, 'listing').flatMap(({ role, location, files, ignored }) => {
+/** Lists the part of the period that was not measured, what was read, and the source of the times. */
+export function listLocationCaveats({ plan, events }: Facts): readonly Caveat[] {
+  const points = pointsOf(events, 'primary')
+  const caveats = plan.objectives.flatMap((each) =>
+    points && each.kind === 'location' && each.measure === 'gap' ? findUncovered(each, points) : [],
+  )
+  for (const { role, location, files, ignored } of ofType(events, 'listing')) {
+    const valid = files.filter(({ content }) => content === 'valid').length
+    caveats.push({ code: 'files-read', role, location, files: files.length, ignored, valid })
+    if (role === 'copy') continue
     const dated = files.filter(({ savedAt }) => savedAt !== undefined).length
     const misdated = files.filter(isMisdated).length
-    const valid = files.filter(({ content }) => content === 'valid').length
-    const others = ignored > 0 ? `, and ${ignored} of other jobs` : ''
-    const listed = `the ${role === 'copy' ? 'copy' : 'location'} ${location} has ${count(files.length, 'backup file')}${others}; ${valid} read in full and valid, none restored`
-    const contradicted = misdated > 0 ? `; the archive contradicts the listing for ${misdated}` : ''
-    const times = `times: ${dated} from the archive, ${files.length - dated} from the listing (upload or modification time)${contradicted}`
-    return role === 'copy' ? [listed] : [listed, times]
-  })
+    caveats.push({ code: 'file-times', dated, undated: files.length - dated, misdated })
+  }
+  return caveats
+}
 
 const missed = (reason: Reason, because: string) => ({ result: 'missed', reason, because }) as const
 
@@ -147,24 +152,16 @@ function judgeGap(objective: Objective, points: Points): Judgement {
   ) {
     return unknown(describeUnsure(points))
   }
-  const [reach] = describeReach(objective, points)
+  const [reach] = findUncovered(objective, points).map(describeCaveat)
   if (isWholePeriod && reach !== undefined) return unknown(reach)
   return { result: 'met', ...about(proven, counted) }
 }
 
-/** Empty if the snapshots cover the whole period. */
-function describeReach({ limitMs, periodMs }: Objective, { now, counted }: Points): string[] {
+/** Returns a caveat unless the snapshots cover the whole period. */
+function findUncovered({ limitMs, periodMs }: Objective, { now, counted }: Points): Caveat[] {
   const coveredMs = Math.max(0, now - (counted[0]?.time ?? Number.NEGATIVE_INFINITY))
   if (periodMs - coveredMs <= limitMs) return []
-  return [`the snapshots cover only ${formatMs(coveredMs)} of the period of ${formatMs(periodMs)}`]
-}
-
-/** For the headline: the part of its period that `snapshot rpo` has not measured. */
-export function describeUnmeasured({ plan, events }: Facts): readonly string[] {
-  const points = pointsOf(events, 'primary')
-  return plan.objectives.flatMap((each) =>
-    points && each.kind === 'location' && each.measure === 'gap' ? describeReach(each, points) : [],
-  )
+  return [{ code: 'period-not-covered', coveredMs, periodMs }]
 }
 
 /** The lag is the age of the first snapshot that came after the newest one of the copy. */

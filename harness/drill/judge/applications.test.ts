@@ -18,6 +18,7 @@ import {
 import { event, inRestored, type Spoil, withObjectives } from '../../../tests/records/spoil.ts'
 import { expectJudgement, type Outcome } from '../../../tests/support/verdict-text.ts'
 import { rto } from '../../project/objective-factories.ts'
+import { listHeadlinePhrases } from '../../verdict/caveats.ts'
 import { type Copy, SYMPTOMS, type Symptom } from '../../verdict/record/applications.ts'
 import type { Event } from '../../verdict/record/record.ts'
 import { Verdict } from '../../verdict/record/verdict.ts'
@@ -127,7 +128,7 @@ test.each([
 test('a failover that the check notices is measured', () => {
   const verdict = judgeSpoiled(application({ first: prompt, 'in-outage': prompt }))
   expect(verdict).toMatchObject({ result: 'passed', because: expect.stringContaining('slowest') })
-  expect(verdict.notChecked).toBeUndefined()
+  expect(listHeadlinePhrases(verdict.caveats)).toEqual([])
 })
 
 const ADVICE: Readonly<Record<Symptom, string>> = {

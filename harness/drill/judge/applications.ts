@@ -1,5 +1,6 @@
 import { maxOf, minOf } from '../../lib/extremes.ts'
 import { formatMs } from '../../lib/time.ts'
+import type { Caveat } from '../../verdict/caveats.ts'
 import { duration, type Judgement, unended, worstOf } from '../../verdict/judge/judgement.ts'
 import { ofType } from '../../verdict/judge/timeline.ts'
 import { Copy, STABLE_MS, SYMPTOMS, type Symptom } from '../../verdict/record/applications.ts'
@@ -244,44 +245,33 @@ function explain(copy: CopyOnTimeline, facts: Facts): string {
   return end === undefined ? cause : `${cause}. While it is down, ${end.saw}`
 }
 
-/** For the headline: the applications about which a run shows nothing. */
-export function describeUnproven(
-  { plan, events, timeline }: Facts,
+/** Lists what a run does not show about its applications. */
+export function listApplicationCaveats(
+  facts: Facts,
   results: readonly ObjectiveResult[],
-): readonly string[] {
-  const lacksNewer =
-    ofType(events, 'restore').length > 0 &&
-    timeline.copies?.every(({ copy }) => copy !== 'after-backup')
+): Caveat[] {
+  const { plan, events, timeline, recoveries } = facts
+  const { applications = [], applicationsLeftOut = [] } = plan
+  const hasRestore = ofType(events, 'restore').length > 0
   const isUnproven = (name: string) =>
     Copy.options
       .flatMap((copy) => results.filter(({ id }) => id === idOf(name, copy)))
       .every(({ result, isInformational }) => result === 'inconclusive' && isInformational)
-  return [
-    ...(plan.applications ?? [])
-      .filter(({ name }) => isUnproven(name))
-      .map(({ name }) => `${name} not proven, as its health check noticed no outage`),
-    ...(lacksNewer ? ['no application started after the backup'] : []),
-    ...(plan.applicationsLeftOut ?? []).map(({ name }) => `${name} not run`),
-  ]
-}
-
-/** What a run does not show about its applications. */
-export function describeApplicationLimits(facts: Facts): readonly string[] {
-  const { plan, events, recoveries } = facts
-  const { applications = [], applicationsLeftOut = [] } = plan
-  const leftOut = applicationsLeftOut.map(({ name, why }) => `${name} did not run: ${why}`)
-  if (applications.length === 0) return leftOut
+  const caveats = applications
+    .filter(({ name }) => isUnproven(name))
+    .map(({ name }): Caveat => ({ code: 'application-not-proven', name }))
+  if (hasRestore && timeline.copies?.every(({ copy }) => copy !== 'after-backup')) {
+    caveats.push({ code: 'no-application-after-backup' })
+  }
+  for (const each of applicationsLeftOut) caveats.push({ code: 'application-not-run', ...each })
+  if (applications.length === 0) return caveats
   const assumedMs = maxOf([0, ...recoveries.map((each) => sumOf(statedTimes(facts, each)))])
-  const shared = applications.filter(({ deploy }) => deploy === undefined).map(({ name }) => name)
+  if (assumedMs > 0) caveats.push({ code: 'outage-shortened', assumedMs })
+  const names = applications.filter(({ deploy }) => deploy === undefined).map(({ name }) => name)
+  if (hasRestore && names.length > 0) caveats.push({ code: 'old-credentials', names })
   const changes = ofType(events, 'application').map(({ change }) => change)
-  const sentences = [
-    assumedMs > 0 &&
-      `applications did not wait for the ${formatMs(assumedMs)} that are assumed, so in a real outage more tokens expire, and back-offs grow; --attended lets that time pass`,
-    ofType(events, 'restore').length > 0 &&
-      shared.length > 0 &&
-      `the credentials of ${shared.join(', ')} were older than the backup; if your deployment creates new ones, add "deploy"`,
-    changes.some((change) => change === 'redeployed' || change === 'restarted') &&
-      'drill-app stood in for your deployment tool, which may take longer',
-  ]
-  return [...leftOut, ...sentences.filter((each) => each !== false)]
+  if (changes.includes('redeployed') || changes.includes('restarted')) {
+    caveats.push({ code: 'deployment-stub' })
+  }
+  return caveats
 }

@@ -48,9 +48,9 @@ test.for([
 
 test('the verdict does not call a measured RPO assumed', () => {
   const { events, history } = restore(minutes(2))
-  expect(judgeRun({ ...run, events, history }).limitations.join()).toContain(
-    'measured the age of one backup',
-  )
+  expect(judgeRun({ ...run, events, history }).caveats).toContainEqual({
+    code: 'rpo-from-one-backup',
+  })
 })
 
 test('a recent backup does not excuse a schedule that misses the RPO', () => {

@@ -2,6 +2,7 @@ import { expect, test } from 'vitest'
 import { fault, healed, smallFacts, step } from '../../../tests/records/small-run.ts'
 import { checkRecord } from '../../../tests/support/check-record.ts'
 import { formatValue } from '../../../tests/support/verdict-text.ts'
+import { describeCaveat } from '../../verdict/caveats.ts'
 import { judgeRun } from '../../verdict/judge/judge.ts'
 import type { Event, EventBody, EventOf } from '../../verdict/record/record.ts'
 import { needsNoProcedure } from './postconditions.ts'
@@ -37,7 +38,9 @@ test.each<[string, string, readonly EventBody[], number]>([
   const verdict = judgeRun(checkRecord('backup', { events }))
   expect(verdict.result).toBe(result)
   expect(formatValue(verdict.objectives[0])).toMatchSnapshot()
-  expect(verdict.limitations.filter((each) => each.includes('a.enc'))).toHaveLength(limitations)
+  expect(verdict.caveats.map(describeCaveat).filter((each) => each.includes('a.enc'))).toHaveLength(
+    limitations,
+  )
 })
 
 const RESTARTED = fault(10, { endsByItself: true })

@@ -1,3 +1,4 @@
+import { type Caveat, describeCaveat } from '../../verdict/caveats.ts'
 import { ofType } from '../../verdict/judge/timeline.ts'
 import type { EventOf } from '../../verdict/record/record.ts'
 import type { ObjectiveResult } from '../../verdict/record/verdict.ts'
@@ -60,7 +61,12 @@ function judgeOne(checked: Checked, isPreparation: boolean): ObjectiveResult {
       reason: 'not-tested',
       isInformational: isPreparation,
     } as const
-    return { ...about, ...open, measured: `not checked: ${saw}`, because: describeOpen(checked) }
+    return {
+      ...about,
+      ...open,
+      measured: `not checked: ${saw}`,
+      because: describeCaveat(toCaveat(checked)),
+    }
   }
   return { ...about, result: 'missed', reason: 'check', because: describeMissed(checked) }
 }
@@ -68,14 +74,14 @@ function judgeOne(checked: Checked, isPreparation: boolean): ObjectiveResult {
 export const describeMissed = (missed: Pick<Checked, 'procedure' | 'title' | 'saw'>): string =>
   `the procedure ${missed.procedure} did not do its job: expected that ${missed.title}, but ${missed.saw}`
 
-const describeOpen = ({ procedure, title, saw }: Checked): string =>
-  `after ${procedure}, it could not be checked that ${title}: ${saw}`
+const toCaveat = ({ procedure, title, saw }: Checked): Caveat => ({
+  code: 'postcondition-not-checked',
+  procedure,
+  title,
+  why: saw,
+})
 
-/** For the limitations of a verdict. */
-export const describeUnchecked = ({ events }: Facts): readonly string[] => [
-  ...new Set(
-    ofType(events, 'postcondition')
-      .filter(({ outcome }) => outcome === 'unchecked')
-      .map(describeOpen),
-  ),
-]
+export const listPostconditionCaveats = ({ events }: Facts): readonly Caveat[] =>
+  ofType(events, 'postcondition')
+    .filter(({ outcome }) => outcome === 'unchecked')
+    .map(toCaveat)

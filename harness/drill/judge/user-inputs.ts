@@ -1,25 +1,20 @@
+import type { Caveat } from '../../verdict/caveats.ts'
 import type { Plan } from '../../verdict/record/plan.ts'
 
-/** A sentence for each file that a user brought to a run, and for each part that was not tested. */
-export function describeUserInputs({
+/** Lists the parts of the user's files that a run does not test. */
+export function listInputCaveats({
   cluster,
   runbook,
-}: Pick<Plan, 'cluster' | 'runbook'>): readonly string[] {
-  const { config, alerts, caveats = [] } = cluster
-  const policies = Object.keys(cluster.policies ?? {})
-  return [
-    ...(runbook?.builtIn ?? []).map(
-      (name) =>
-        `your runbook has no procedure for ${name}, so the built-in one runs. To test yours, add "${name}: FILE.md" to runbook.procedures in ${runbook?.project}`,
-    ),
-    ...caveats,
-    cluster.bandwidth !== undefined &&
-      runbook !== undefined &&
-      'the bandwidth limits aws, vault, curl and kubectl; files that ssh or scp carry in the sandbox are not limited',
-    policies.length > 0 &&
-      `your policies: the servers accept ${policies.join(', ')}, but no client of the drill uses them`,
-    alerts !== undefined &&
-      config === undefined &&
-      'your alerts: the servers have the telemetry of the drill; for yours, set server.config',
-  ].filter((sentence) => typeof sentence === 'string')
+}: Pick<Plan, 'cluster' | 'runbook'>): Caveat[] {
+  const { config, alerts, bandwidth } = cluster
+  const names = Object.keys(cluster.policies ?? {})
+  const caveats: Caveat[] = []
+  for (const name of runbook?.builtIn ?? []) {
+    caveats.push({ code: 'built-in-procedure', name, project: runbook?.project })
+  }
+  for (const text of cluster.caveats ?? []) caveats.push({ code: 'target', text })
+  if (bandwidth !== undefined && runbook) caveats.push({ code: 'ssh-not-throttled' })
+  if (names.length > 0) caveats.push({ code: 'policies-unused', names })
+  if (alerts !== undefined && config === undefined) caveats.push({ code: 'built-in-telemetry' })
+  return caveats
 }

@@ -6,16 +6,16 @@ import { multiplierOf } from '../../cluster/vault/user-config.ts'
 import { say } from '../../lib/say.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
 import { loadProject, seededSecretsOf, siteNamesOf } from '../../project/project.ts'
-import { describeReplacements } from '../../report/replacements.ts'
 import { connectEngine, EngineMissing } from '../../sandbox/engine/engine.ts'
 import { sweep } from '../../sandbox/engine/sweep.ts'
 import { releaseOf } from '../../sandbox/images/images.ts'
 import { checkCapacity, resourcesOf } from '../../sandbox/synthetic/capacity.ts'
 import { amountsOf } from '../../sandbox/synthetic/count.ts'
 import { startAnyCluster, TARGETS, targetNamed } from '../../sandbox/targets.ts'
+import { describeCaveat, describeReplacements } from '../../verdict/caveats.ts'
 import type { ClusterOptions, Product } from '../../verdict/record/plan.ts'
 import { chooseProduct, imagesOf, resolveClusterImages } from '../clusters.ts'
-import { describeUserInputs } from '../judge/user-inputs.ts'
+import { listInputCaveats } from '../judge/user-inputs.ts'
 import { nodeCountOf } from '../plan/cluster-size.ts'
 import { replacementsOf } from '../plan/replacements.ts'
 import { sealOptionsOf, withSealOf } from '../plan/seal.ts'
@@ -74,7 +74,7 @@ export async function prepareSandbox(
   const { offline = false, signal } = options
   const { cluster, setup, inputs } = await readOptions(options)
   check?.(cluster)
-  for (const line of describeUserInputs({ cluster })) tell(line)
+  for (const caveat of listInputCaveats({ cluster })) tell(describeCaveat(caveat))
   const engine = await connectEngine()
   const obstacle = targetNamed(options.on).obstacle(engine, cluster)
   if (obstacle !== undefined) throw new EngineMissing(obstacle)

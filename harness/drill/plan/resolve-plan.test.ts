@@ -12,8 +12,9 @@ import { minutes, seconds } from '../../lib/time.ts'
 import { DEFAULT_PROJECT } from '../../project/project.ts'
 import { checkRepository } from '../../sandbox/kubernetes/read-files.ts'
 import { TARGETS } from '../../sandbox/targets.ts'
+import { describeCaveat } from '../../verdict/caveats.ts'
 import { balancerKilled, kill } from '../faults/processes.ts'
-import { describeUserInputs } from '../judge/user-inputs.ts'
+import { listInputCaveats } from '../judge/user-inputs.ts'
 import { runbook, type Scenario, scenario } from '../scenario.ts'
 import { readCatalogue } from './catalogue.ts'
 import { missingOn } from './needs.ts'
@@ -147,7 +148,7 @@ test('the plan lists the replacements, and has no secret of the configuration', 
     'plugin_directory',
     'plugin',
   ])
-  expect(describeUserInputs(plan)).toEqual([
+  expect(listInputCaveats(plan).map(describeCaveat)).toEqual([
     'your policies: the servers accept app, but no client of the drill uses them',
   ])
 })
@@ -252,7 +253,7 @@ test.each([
     ...inputs,
     name: 'it',
   })
-  const says = describeUserInputs(plan).join()
+  const says = listInputCaveats(plan).map(describeCaveat).join()
   expect(says.match(/(?<=targets\.kubernetes\.)(chart|values)/g)).toEqual(missing)
 })
 

@@ -6,6 +6,7 @@ import {
   type Outcome,
 } from '../../../tests/support/verdict-text.ts'
 import { seconds } from '../../lib/time.ts'
+import { listHeadlinePhrases } from '../../verdict/caveats.ts'
 import { judgeRun } from '../../verdict/judge/judge.ts'
 import { FORMAT } from '../../verdict/record/files.ts'
 import type { Objective, ObjectiveOf } from '../../verdict/record/objectives.ts'
@@ -417,8 +418,8 @@ test.each([
 test('the headline names a node that does not serve at the end', () => {
   const story = outage(2000)
   story.events.push({ type: 'node', at: story.now, node: 'kv-a', state: 'sealed' })
-  const { notChecked } = judge(story.readBack(), [rto(seconds(10))], ['kv-a'])
-  expect(notChecked).toEqual(['kv-a is sealed at the end'])
+  const { caveats } = judge(story.readBack(), [rto(seconds(10))], ['kv-a'])
+  expect(listHeadlinePhrases(caveats)).toEqual(['kv-a is sealed at the end'])
 })
 
 test('the verdict of a watch names its cluster, its remarks, and what it cannot see', () => {

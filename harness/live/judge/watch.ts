@@ -3,6 +3,7 @@
 import type { Facts } from '../../drill/judge/facts.ts'
 import { count } from '../../lib/count.ts'
 import { formatMs } from '../../lib/time.ts'
+import type { Caveat } from '../../verdict/caveats.ts'
 import { duration, type Judgement, unended, worstOf } from '../../verdict/judge/judgement.ts'
 import { ofType } from '../../verdict/judge/timeline.ts'
 import { countLost } from '../../verdict/judge/writes.ts'
@@ -122,27 +123,27 @@ function judgeLatency(
   return { result: value <= withinMs ? 'met' : 'missed', ...about }
 }
 
-/** For the headline: nodes that do not serve at the end, and secrets that were not removed. */
-export function describeWatchEnd({ events }: Facts): readonly string[] {
+/** Lists the nodes that do not serve at the end, and the secrets that were not removed. */
+export function listEndCaveats({ events }: Facts): readonly Caveat[] {
   const states = new Map(ofType(events, 'node').map(({ node, state }) => [node, state]))
   return [
     ...[...states]
       .filter(([, state]) => !isServing(state))
-      .map(([node, state]) => `${node} is ${state} at the end`),
-    ...ofType(events, 'left-behind').map(({ path }) => `${path} not removed`),
+      .map(([node, state]): Caveat => ({ code: 'node-not-serving', node, state })),
+    ...ofType(events, 'left-behind').map(({ path }): Caveat => ({ code: 'left-behind', path })),
   ]
 }
 
-/** Which cluster it was, and what a watch cannot see. */
-export function describeWatchLimits({ plan: { watch }, history }: Facts): readonly string[] {
+/** Names the watched cluster, and lists what a watch cannot see. */
+export function listWatchCaveats({ plan: { watch }, history }: Facts): readonly Caveat[] {
   if (watch === undefined) return []
   const { cluster, address, clusterId, nodes, perSecond } = watch
   return [
-    `this is no sandbox: it is ${cluster} at ${address}, with the cluster ID ${clusterId}`,
-    ...describeErrors(history),
-    'the watch did not see what people did, or when. Each outage counts from the last probe that succeeded, and includes the network of this host',
-    `it sent ${count(perSecond, 'probe')} a second, so a shorter outage or loss may be unseen. It read only its own secrets, and compared no disks`,
-    ...(nodes.length === 0 ? ['it did not see the nodes; list them in "nodes"'] : []),
-    'the version is that from the start of the watch, and the amount of data is unknown',
+    { code: 'live-cluster', cluster, address, clusterId },
+    ...describeErrors(history).map((text): Caveat => ({ code: 'failed-probes', text })),
+    { code: 'actions-not-seen' },
+    { code: 'probe-rate', perSecond },
+    ...(nodes.length === 0 ? [{ code: 'nodes-not-seen' } as const] : []),
+    { code: 'version-at-start' },
   ]
 }

@@ -1,14 +1,10 @@
-import { describeGaps, judgeContents } from '../../backup/judge/contents.ts'
+import { judgeContents, listContentCaveats } from '../../backup/judge/contents.ts'
 import { judgeExpectedData } from '../../backup/judge/expected-data.ts'
-import { describeListings, describeUnmeasured, judgeLocation } from '../../backup/judge/location.ts'
+import { judgeLocation, listLocationCaveats } from '../../backup/judge/location.ts'
 import { judgeRestore } from '../../backup/judge/restore.ts'
 import { judgeSnapshotAge } from '../../backup/judge/snapshot-age.ts'
 import { judgeAlert, judgeNoAlert } from '../../drill/judge/alerts.ts'
-import {
-  describeApplicationLimits,
-  describeUnproven,
-  judgeApplications,
-} from '../../drill/judge/applications.ts'
+import { judgeApplications, listApplicationCaveats } from '../../drill/judge/applications.ts'
 import { wasOftenBusy } from '../../drill/judge/busy-host.ts'
 import { judgeConsistency } from '../../drill/judge/consistency.ts'
 import { judgeCopies } from '../../drill/judge/copies.ts'
@@ -20,12 +16,14 @@ import { type Facts, factsOf } from '../../drill/judge/facts.ts'
 import { judgeLoad } from '../../drill/judge/latency.ts'
 import { judgeWrites } from '../../drill/judge/lost-writes.ts'
 import { judgeNoOutage } from '../../drill/judge/no-outage.ts'
-import { describeUnchecked, judgePostconditions } from '../../drill/judge/postconditions.ts'
+import { judgePostconditions, listPostconditionCaveats } from '../../drill/judge/postconditions.ts'
 import { judgeRecovery } from '../../drill/judge/recovery.ts'
 import { judgeRepairs, judgeRepairTime } from '../../drill/judge/repairs.ts'
 import { judgeSideEffects } from '../../drill/judge/side-effects.ts'
-import { describeUserInputs } from '../../drill/judge/user-inputs.ts'
-import { describeWatchEnd, describeWatchLimits, judgeWatched } from '../../live/judge/watch.ts'
+import { listInputCaveats } from '../../drill/judge/user-inputs.ts'
+import { toSentence } from '../../lib/sentence.ts'
+import { judgeWatched, listEndCaveats, listWatchCaveats } from '../../live/judge/watch.ts'
+import { type Caveat, dedupeCaveats, listHeadlinePhrases } from '../caveats.ts'
 import { FORMAT } from '../record/files.ts'
 import type { Objective, ObjectiveOf } from '../record/objectives.ts'
 import type { RunRecord } from '../record/read-record.ts'
@@ -69,8 +67,24 @@ export function judgeRun(record: RunRecord): Verdict {
   ]
   const doubts = doubtsOf(facts)
   const ending = endingOf(facts)
-  const notChecked = [...notCheckedIn(facts), ...describeUnproven(facts, objectives)]
-  const conclusion = conclude(objectives, doubts, ending, notChecked)
+  const caveats = dedupeCaveats([
+    ...doubts.map(({ reason, because }): Caveat => ({ code: 'doubt', reason, text: because })),
+    ...listContentCaveats(ofType(facts.events, 'contents')),
+    ...ofType(facts.events, 'unchecked').map(
+      ({ what, why }): Caveat => ({ code: 'not-checked', what, why }),
+    ),
+    ...listPostconditionCaveats(facts),
+    ...listDrillCaveats(facts),
+    ...listLocationCaveats(facts),
+    ...listEndCaveats(facts),
+    ...listApplicationCaveats(facts, objectives),
+    ...listWatchCaveats(facts),
+    ...ofType(facts.events, 'step')
+      .flatMap(({ substitutions = [] }) => substitutions)
+      .map((each): Caveat => ({ code: 'substitution', ...each })),
+    ...(plan.replacements ?? []).map((each): Caveat => ({ code: 'replacement', ...each })),
+  ])
+  const conclusion = conclude(objectives, doubts, ending, listHeadlinePhrases(caveats))
   return {
     format: FORMAT,
     name,
@@ -86,9 +100,7 @@ export function judgeRun(record: RunRecord): Verdict {
     started: times[0] ?? '',
     ended: times.at(-1) ?? '',
     ...(plan.runbook !== undefined && { procedures: describeProcedures(timeline) }),
-    ...substitutionsOf(facts),
     ...conclusion,
-    ...(notChecked.length > 0 && { notChecked }),
     objectives,
     timeline,
     numbers: {
@@ -99,51 +111,12 @@ export function judgeRun(record: RunRecord): Verdict {
       ...(facts.staleReads && { staleReads: facts.staleReads }),
     },
     ...gameDayOf(facts),
-    doubts: distinct(doubts.map(({ because }) => sentence(because))),
-    ...(plan.replacements !== undefined && { replacements: plan.replacements }),
-    limitations: [
-      ...describeUserInputs(plan),
-      ...describeUnchecked(facts),
-      ...ofType(facts.events, 'unchecked').map(
-        ({ what, why }) => `${what} was not checked: ${why}`,
-      ),
-      ...ofType(facts.events, 'no-further-fault').map(
-        ({ why }) => `a stop condition was met during the repair: ${why}`,
-      ),
-      ...describeChart(facts),
-      ...describeListings(facts),
-      ...describeProvisioning(facts),
-      ...describeSchedule(facts),
-      ...describeApplicationLimits(facts),
-      ...describeWatchLimits(facts),
-    ].map(sentence),
+    caveats,
     wasInterrupted:
       conclusion.result !== 'failed' &&
       conclusion.reasons.some((reason) => reason === 'stopped' || reason === 'no-end'),
     runAgainAlone: mayPassAlone(conclusion, ending, facts),
   }
-}
-
-/** A gap that only the upgraded server has is named with its release. */
-function notCheckedIn(facts: Facts): readonly string[] {
-  const { events } = facts
-  const [restored, upgraded] = ofType(events, 'contents')
-  const gaps = restored ? describeGaps(restored) : []
-  const later = upgraded ? describeGaps(upgraded).filter((gap) => !gaps.includes(gap)) : []
-  return [
-    ...gaps,
-    ...later.map((gap) => `on ${upgraded?.upgrade}, ${gap}`),
-    ...ofType(events, 'unchecked').map(({ what }) => `${what} not checked`),
-    ...describeUnmeasured(facts),
-    ...describeWatchEnd(facts),
-  ]
-}
-
-/** Each one once, in the order of the run. */
-function substitutionsOf({ events }: Facts): Pick<Verdict, 'substitutions'> {
-  const all = ofType(events, 'step').flatMap(({ substitutions = [] }) => substitutions)
-  const byContent = new Map(all.map((each) => [JSON.stringify(each), each]))
-  return all.length === 0 ? {} : { substitutions: [...byContent.values()] }
 }
 
 function gameDayOf({ events }: Facts): Pick<Verdict, 'gameDay'> {
@@ -176,32 +149,28 @@ function mayPassAlone(
 
 const distinct = (texts: readonly string[]): readonly string[] => [...new Set(texts)]
 
-/** The plan has only its address, where there may be a newer one tomorrow. */
-const describeChart = ({ events }: Facts): readonly string[] =>
-  ofType(events, 'cluster').flatMap(({ chart }) =>
-    chart === undefined ? [] : [`your chart: the drill installed ${chart}`],
-  )
-
-const describeProvisioning = ({ plan, events }: Facts): readonly string[] =>
-  plan.site?.provisioningMs === undefined && ofType(events, 'provisioned').length > 0
-    ? [
-        `the RTO does not include the provisioning of hosts, because ${plan.cluster.guest ? 'the hosts stayed' : 'containers take seconds'}; set site.provisioning-time in the project file`,
-      ]
-    : []
-
-function describeSchedule({ plan, events }: Facts): readonly string[] {
+/** Lists what a drill installed and assumed, and the stop conditions that it met. */
+function listDrillCaveats({ plan, events }: Facts): readonly Caveat[] {
+  const caveats = listInputCaveats(plan)
+  for (const { why } of ofType(events, 'no-further-fault')) {
+    caveats.push({ code: 'stop-condition', why })
+  }
+  // The plan has only the chart's address, which may serve a newer version tomorrow.
+  for (const { chart } of ofType(events, 'cluster')) {
+    if (chart !== undefined) caveats.push({ code: 'chart', chart })
+  }
+  if (plan.site?.provisioningMs === undefined && ofType(events, 'provisioned').length > 0) {
+    caveats.push({ code: 'no-provisioning-time', keptHosts: plan.cluster.guest !== undefined })
+  }
   const restores = ofType(events, 'restore')
   const hasSchedule = plan.objectives.some(
     (each) => each.kind === 'rpo' && each.backupEveryMs !== undefined,
   )
-  if (restores.length === 0 || !hasSchedule) return []
-  return restores.every(({ sha256 }) => findOlderBackup(events, sha256))
-    ? [
-        'this run has measured the age of one backup; "./drill snapshot rpo" measures the gaps between all',
-      ]
-    : [
-        'the RPO assumes the backup schedule of the project file; "./drill snapshot rpo" measures the real one',
-      ]
+  if (restores.length > 0 && hasSchedule) {
+    const isMeasured = restores.every(({ sha256 }) => findOlderBackup(events, sha256))
+    caveats.push({ code: isMeasured ? 'rpo-from-one-backup' : 'rpo-assumed' })
+  }
+  return caveats
 }
 
 /** The user's procedures by their path, and the built-in ones by their name. */
@@ -335,7 +304,7 @@ function conclude(
   const worst = groups.find(([, findings]) => findings.length > 0)
   if (worst !== undefined) {
     const [result, [first]] = worst
-    return { result, because: sentence(first?.because ?? ''), reasons }
+    return { result, because: toSentence(first?.because ?? ''), reasons }
   }
   if (objectives.every(({ isInformational }) => isInformational)) {
     const because = 'The scenario has no enforced objective, so it shows nothing.'
@@ -358,20 +327,12 @@ function conclude(
     .toSorted((a, b) => (b.value ?? 0) - (a.value ?? 0))
     .map(({ measured }) => `slowest application: ${measured}`)
   const parts = [because, ...(slowest ? [slowest] : []), ...notChecked]
-  return { result: 'passed', because: sentence(parts.join('; ')), reasons }
+  return { result: 'passed', because: toSentence(parts.join('; ')), reasons }
 }
 
 /** The limit had passed before the run was stopped, so another attempt must not replace this one. */
 const isRecoveryMissed = ({ reason }: Finding): boolean =>
   reason === 'slow-recovery' || reason === 'no-recovery'
-
-/** Makes a sentence of the first line. A failed command may have printed many. */
-const sentence = (text: string): string => {
-  const [line = ''] = text.split('\n')
-  // The name of a procedure's file keeps its case.
-  const first = /^\S+\.md\b/.test(line) ? line.slice(0, 1) : line.slice(0, 1).toUpperCase()
-  return `${first}${line.slice(1)}${/[.!?]$/.test(line) ? '' : '.'}`
-}
 
 /** `2.0.1`; `1.21.4 → 2.0.1` when nodes got another version. */
 function versionsOf({ events }: Facts): string {

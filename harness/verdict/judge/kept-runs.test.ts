@@ -38,7 +38,7 @@ test.each(keptRuns())(
 /** Fields of a record and of a verdict that hold text for display. */
 const WORDING = new Set([
   ...['message', 'text', 'title', 'source', 'saw', 'why', 'output', 'error', 'expected', 'found'],
-  ...['procedure', 'witness', 'because', 'label', 'measured', 'detail', 'doubts', 'procedures'],
+  ...['procedure', 'witness', 'because', 'label', 'measured', 'detail', 'procedures'],
 ])
 
 /** Words that once changed a verdict, and their absence. */
@@ -52,8 +52,8 @@ test.each(keptRuns())('no wording in the record of %s changes its verdict', (nam
   const run = readKeptRun(name)
   const factsOf = (record: RunRecord) =>
     JSON.stringify(judgeRun(record), (key, value) => {
-      // The limitations of a watch quote the most frequent error.
-      if (key === 'limitations') return value.map((each: string) => each.replace(/".*"/, ''))
+      // Caveats with the same wording are merged.
+      if (key === 'caveats') return [...new Set(value.map(({ code }: { code: string }) => code))]
       return WORDING.has(key) ? undefined : value
     })
   const facts = factsOf(run)
@@ -138,9 +138,9 @@ test('names the chart that was installed, with its version', () => {
   const events = run.events.map((event) =>
     event.type === 'cluster' ? { ...event, chart: 'vault-0.31.0' } : event,
   )
-  const named = 'Your chart: the drill installed vault-0.31.0.'
-  expect(judgeRun(run).limitations).not.toContain(named)
-  expect(judgeRun({ ...run, events }).limitations).toContain(named)
+  const named = { code: 'chart', chart: 'vault-0.31.0' }
+  expect(judgeRun(run).caveats).not.toContainEqual(named)
+  expect(judgeRun({ ...run, events }).caveats).toContainEqual(named)
 })
 
 test.each([

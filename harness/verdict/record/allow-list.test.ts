@@ -131,7 +131,7 @@ describe.for([
     )
     expect(shown).toContain(`${CANARY}-data`)
     expect(leaks).toEqual([])
-    expect(verdict.substitutions).toHaveLength(3)
+    expect(verdict.caveats.filter(({ code }) => code === 'substitution')).toHaveLength(3)
   })
 
   test('names a failed step by its file, line and exit status', async () => {

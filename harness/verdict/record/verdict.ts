@@ -1,8 +1,9 @@
 import { z } from 'zod'
+import type { Caveat } from '../caveats.ts'
 import { OF_COPY } from './applications.ts'
 import { Format, list, Ms } from './files.ts'
 import { Objective } from './objectives.ts'
-import { Product, Replacement } from './plan.ts'
+import { Product } from './plan.ts'
 import {
   DeliveredAlert,
   DOUBTS,
@@ -11,7 +12,6 @@ import {
   PerformedStep,
   Phase,
   Span,
-  Substitution,
 } from './record.ts'
 
 /** Why a snapshot is not the expected one. `backup/expectations.test.ts` plants each. */
@@ -256,8 +256,6 @@ export const Verdict = z.strictObject({
    * Which procedures ran, where the project has a runbook: `team/RECOVERY.md; backup (built-in)`.
    */
   procedures: z.string().optional(),
-  /** Each declared difference between the user's procedures and what ran. Missing: none. */
-  substitutions: list(Substitution).optional(),
   /**
    * `inconclusive`: the run shows neither, and that is never success. `error`: the harness or the host
    * failed, which says nothing about the cluster.
@@ -265,8 +263,6 @@ export const Verdict = z.strictObject({
   result: z.enum(['passed', 'failed', 'inconclusive', 'error']),
   /** One sentence for the first line of a report: why it is not `passed`, or what was shown. */
   because: z.string(),
-  /** What was not read, checked or proven, for the headline: `40 of 42 secrets not read`. */
-  notChecked: list(z.string()).optional(),
   /** All reasons why the run did not pass. The first one is that of `because`. */
   reasons: list(Reason),
   objectives: list(ObjectiveResult),
@@ -281,12 +277,7 @@ export const Verdict = z.strictObject({
     staleReads: z.strictObject({ count: z.number(), maxAgeMs: Ms }).optional(),
   }),
   gameDay: GameDay.optional(),
-  /** What makes the measurement doubtful, in sentences. */
-  doubts: list(z.string()),
-  /** All differences from the user's configuration, Helm values and alert rules. */
-  replacements: list(Replacement).optional(),
-  /** What the run did not test or count, such as the user's policies. */
-  limitations: list(z.string()),
+  caveats: list(z.custom<Caveat>()),
   /** The attempt was stopped, or its process died. It shows nothing, so the scenario runs again. */
   wasInterrupted: z.boolean(),
   /** A busy host is the only reason why it is inconclusive. So the scenario runs again, alone. */

@@ -1,0 +1,248 @@
+import { count } from '../lib/count.ts'
+import { formatMs } from '../lib/time.ts'
+import type { Replacement } from './record/plan.ts'
+import type { Substitution } from './record/record.ts'
+
+/**
+ * Something that a run assumed, replaced, doubted or did not check: a code, and the data for its
+ * sentence. A field named `text` holds a judge's wording, and is not stored.
+ */
+export type Caveat<Code extends CaveatCode = CaveatCode> = {
+  [Each in Code]: Readonly<{ code: Each } & Parameters<(typeof CAVEATS)[Each]['describe']>[0]>
+}[Code]
+
+export type CaveatCode = keyof typeof CAVEATS
+
+type Rule<Data> = {
+  readonly describe: (data: Data) => string
+  /** Returns a short phrase that is shown next to the result. */
+  readonly headline?: (data: Data) => string
+  readonly isRoutine?: (data: Data) => boolean
+}
+
+/** A caveat that can change the meaning of the verdict. Every output shows it. */
+const important = <Data>(describe: (data: Data) => string): Rule<Data> => ({ describe })
+
+/** An important caveat that also qualifies the result: `Passed (2 mounts not checked)`. */
+const gap = <Data>(headline: (data: Data) => string, describe = headline): Rule<Data> => ({
+  describe,
+  headline,
+})
+
+/** A caveat that is counted, and listed on request. */
+const routine = <Data>(
+  describe: (data: Data) => string,
+  isRoutine: (data: Data) => boolean = () => true,
+): Rule<Data> => ({ describe, isRoutine })
+
+/** `upgrade` names the release if the gap exists only on the upgraded server. */
+type OnServer<Data> = Data & { upgrade?: string | undefined }
+type Unread = OnServer<{ unread: number; stored: number; sample?: number | undefined }>
+type Listing = { role: string; location: string; files: number; ignored: number; valid: number }
+
+const CAVEATS = {
+  // Any run
+  doubt: important<{ reason: string; text: string }>(({ text }) => text),
+  'not-checked': gap<{ what: string; why: string }>(
+    ({ what }) => `${what} not checked`,
+    ({ what, why }) => `${what} was not checked: ${why}`,
+  ),
+  substitution: important(describeSubstitution),
+  replacement: routine(describeReplacement, ({ reason }) => ROUTINE_REPLACEMENTS.includes(reason)),
+
+  // Drills
+  target: important<{ text: string }>(({ text }) => text),
+  'built-in-procedure': important<{ name: string; project: string | undefined }>(
+    ({ name, project }) =>
+      `your runbook has no procedure for ${name}, so the built-in one runs. To test yours, add "${name}: FILE.md" to runbook.procedures in ${project}`,
+  ),
+  'ssh-not-throttled': important(
+    () => 'the bandwidth limit applies to aws, vault, curl and kubectl, but not to ssh or scp',
+  ),
+  'policies-unused': routine<{ names: readonly string[] }>(
+    ({ names }) =>
+      `your policies: the servers accept ${names.join(', ')}, but no client of the drill uses them`,
+  ),
+  'built-in-telemetry': important(
+    () =>
+      "your alerts: the servers use the drill's telemetry settings; for yours, set server.config",
+  ),
+  chart: routine<{ chart: string }>(({ chart }) => `your chart: the drill installed ${chart}`),
+  'postcondition-not-checked': important<{ procedure: string; title: string; why: string }>(
+    ({ procedure, title, why }) =>
+      `after ${procedure}, it could not be checked that ${title}: ${why}`,
+  ),
+  'stop-condition': important<{ why: string }>(
+    ({ why }) => `a stop condition was met during the repair: ${why}`,
+  ),
+  'no-provisioning-time': important<{ keptHosts: boolean }>(
+    ({ keptHosts }) =>
+      `the RTO does not include the provisioning of hosts, because ${keptHosts ? 'the hosts stayed' : 'containers take seconds'}; set site.provisioning-time in the project file`,
+  ),
+  'rpo-assumed': important(
+    () =>
+      'the RPO assumes the backup schedule of the project file; "./drill snapshot rpo" measures the real one',
+  ),
+  'rpo-from-one-backup': important(
+    () =>
+      'this run measured the age of one backup; "./drill snapshot rpo" measures the gaps between all backups',
+  ),
+
+  // Applications
+  'application-not-proven': gap<{ name: string }>(
+    ({ name }) => `${name} not proven, as its health check noticed no outage`,
+  ),
+  'application-not-run': gap<{ name: string; why: string }>(
+    ({ name }) => `${name} not run`,
+    ({ name, why }) => `${name} did not run: ${why}`,
+  ),
+  'no-application-after-backup': gap(() => 'no application started after the backup'),
+  'outage-shortened': important<{ assumedMs: number }>(
+    ({ assumedMs }) =>
+      `applications did not wait for the ${formatMs(assumedMs)} that are assumed, so in a real outage more tokens expire, and back-offs grow; --attended lets that time pass`,
+  ),
+  'old-credentials': important<{ names: readonly string[] }>(
+    ({ names }) =>
+      `the credentials of ${names.join(', ')} were older than the backup; if your deployment creates new ones, add "deploy"`,
+  ),
+  'deployment-stub': important(
+    () => 'drill-app stood in for your deployment tool, which may take longer',
+  ),
+
+  // Backups
+  'secrets-not-read': gap<Unread>((data) => `${nameServer(data)}${describeUnread(data)}`),
+  'no-token': gap<Unread>(
+    (data) => `${nameServer(data)}${describeUnread(data)}, and nothing else checked (no token)`,
+  ),
+  'mounts-not-checked': gap<OnServer<{ mounts: number }>>(
+    (data) => `${nameServer(data)}${count(data.mounts, 'mount')} not checked`,
+  ),
+  'policies-not-checked': gap<OnServer<{ unparsed: number; stored: number }>>(
+    (data) => `${nameServer(data)}${data.unparsed} of ${data.stored} policies not checked`,
+  ),
+  'period-not-covered': gap<{ coveredMs: number; periodMs: number }>(
+    ({ coveredMs, periodMs }) =>
+      `the snapshots cover only ${formatMs(coveredMs)} of the period of ${formatMs(periodMs)}`,
+  ),
+  'files-read': important<Listing>(({ role, location, files, ignored, valid }) => {
+    const others = ignored > 0 ? `, and ${ignored} of other jobs` : ''
+    return `the ${role === 'copy' ? 'copy' : 'location'} ${location} has ${count(files, 'backup file')}${others}; ${valid} read in full and valid, none restored`
+  }),
+  'file-times': important<{ dated: number; undated: number; misdated: number }>(
+    ({ dated, undated, misdated }) => {
+      const conflict = misdated > 0 ? `; the archive contradicts the listing for ${misdated}` : ''
+      return `times: ${dated} from the archive, ${undated} from the listing (upload or modification time)${conflict}`
+    },
+  ),
+
+  // Watches
+  'node-not-serving': gap<{ node: string; state: string }>(
+    ({ node, state }) => `${node} is ${state} at the end`,
+  ),
+  'left-behind': gap<{ path: string }>(({ path }) => `${path} not removed`),
+  'live-cluster': important<{ cluster: string; address: string; clusterId: string }>(
+    ({ cluster, address, clusterId }) =>
+      `this is not a sandbox: it is ${cluster} at ${address}, with the cluster ID ${clusterId}`,
+  ),
+  'failed-probes': important<{ text: string }>(({ text }) => text),
+  'actions-not-seen': important(
+    () =>
+      'the watch did not see what people did, or when. Each outage counts from the last probe that succeeded, and includes the network of this host',
+  ),
+  'probe-rate': important<{ perSecond: number }>(
+    ({ perSecond }) =>
+      `the watch sent ${count(perSecond, 'probe')} a second, so it may have missed a shorter outage or loss. It read only its own secrets, and compared no disks`,
+  ),
+  'nodes-not-seen': important(() => 'the watch did not see the nodes; list them in "nodes"'),
+  'version-at-start': routine(
+    () => 'the version was read at the start of the watch, and the amount of data is unknown',
+  ),
+}
+
+const getRule = ({ code }: Caveat) => CAVEATS[code] as Rule<unknown>
+
+/** Returns the text of a caveat, without an initial capital or a full stop. */
+export const describeCaveat = (caveat: Caveat): string => getRule(caveat).describe(caveat)
+
+/** Returns whether a caveat cannot change the meaning of the verdict. */
+export const isRoutine = (caveat: Caveat): boolean => getRule(caveat).isRoutine?.(caveat) ?? false
+
+/** Returns the phrases that are shown next to the result: `40 of 42 secrets not read`. */
+export const listHeadlinePhrases = (caveats: readonly Caveat[]): readonly string[] =>
+  caveats.flatMap((caveat) => getRule(caveat).headline?.(caveat) ?? [])
+
+export const findCaveats = <Code extends CaveatCode>(caveats: readonly Caveat[], code: Code) =>
+  caveats.filter((caveat): caveat is Extract<Caveat, { code: Code }> => caveat.code === code)
+
+/** Removes repeated caveats, and keeps the order. */
+export const dedupeCaveats = (caveats: readonly Caveat[]): readonly Caveat[] => [
+  ...new Map(caveats.map((caveat) => [JSON.stringify(caveat), caveat])).values(),
+]
+
+const nameServer = ({ upgrade }: OnServer<unknown>): string => (upgrade ? `on ${upgrade}, ` : '')
+
+function describeUnread({ unread, stored, sample }: Unread): string {
+  if (stored === 0) return 'no secret read'
+  const [some, all, size] = [unread, stored, sample].map((number) => number?.toLocaleString('en'))
+  return `${some} of ${all} secrets not read${size ? ` (a random sample of ${size} was read)` : ''}`
+}
+
+/** Returns one line, such as `<root token> → $(drill-secret root-token)`. */
+export function describeSubstitution({ kind, written, executed }: Substitution): string {
+  const [before, after] = [written, executed].map((text) =>
+    text.trim().replaceAll(/\s*\n\s*/g, ' ↵ '),
+  )
+  switch (kind) {
+    case 'variable':
+      return `the shell starts with ${before}=${after}`
+    case 'login':
+      return `the shell starts with the root token in ${before}`
+    case 'failure':
+      return `${before} may exit with status ${after}`
+    case 'unchecked':
+      return `not checked: a failure inside ${before}`
+    default:
+      return `${before || '(nothing)'} → ${after || '(nothing)'}`
+  }
+}
+
+/** Returns a phrase such as `3 substitutions and 1 unchecked script`, or an empty string. */
+export function countSubstitutions(all: readonly Substitution[]): string {
+  const nouns = all.map(({ kind }) => (kind === 'unchecked' ? 'unchecked script' : 'substitution'))
+  return [...Map.groupBy(nouns.sort(), String)]
+    .map(([noun, { length }]) => count(length, noun))
+    .join(' and ')
+}
+
+/** Why the sandbox differs from a user's file. */
+const REPLACEMENT_REASONS: Readonly<Record<Replacement['reason'], string>> = {
+  address: 'address',
+  certificate: 'certificate',
+  clients: "it would reject the drill's clients",
+  compose: 'the drill does not use this key',
+  logs: 'the drill reads the log',
+  mlock: 'a container cannot lock memory',
+  'node-id': 'each host has its own',
+  'outside-service': 'needs what the sandbox lacks',
+  path: 'path',
+  sandbox: 'needed by the sandbox',
+  scenario: 'needed by the scenario',
+  seal: "the sandbox's seal",
+  secret: 'a secret',
+  unread: 'with Raft, the chart reads only server.ha.raft.config',
+}
+
+/** Every sandbox needs these replacements, and they do not affect how a cluster recovers. */
+const ROUTINE_REPLACEMENTS = ['address', 'certificate', 'compose', 'logs', 'mlock', 'path']
+
+function describeReplacement(replacement: Replacement): string {
+  const { file, line, setting, written = 'absent', used = 'left out', reason } = replacement
+  const place = line === undefined ? `${file}: ${setting}` : `${file}:${line}`
+  return `${place}  ${written} → ${used}  (${REPLACEMENT_REASONS[reason]})`
+}
+
+/** Returns a heading and an indented line for each distinct replacement, before a cluster starts. */
+export function describeReplacements(all: readonly Replacement[] = []): readonly string[] {
+  const lines = [...new Set(all.map((each) => `  ${describeReplacement(each)}`))]
+  return lines.length === 0 ? [] : [`Replacements in your files: ${lines.length}`, ...lines]
+}
