@@ -6,6 +6,7 @@ import { text } from 'node:stream/consumers'
 import { fileURLToPath } from 'node:url'
 import { test as base, type TestContext } from 'vitest'
 import { describeVerdict } from './cli/print-verdict.ts'
+import { DRILL } from './drill/kind.ts'
 import type { Sandbox } from './drill/library/sandbox.ts'
 import { type StartOptions, startCluster } from './drill/library/start.ts'
 import { minutes } from './lib/time.ts'
@@ -113,7 +114,7 @@ function startRun(args: readonly string[]) {
     if (json === '') throw new Error(`vault-drill has ended with ${exitCode}:\n${printed.trim()}`)
     const { folder, report } = JSON.parse(json) as { folder: string; report: string }
     // A name such as `region` stands for several scenarios.
-    const verdicts = readRun(folder).scenarios.map(({ verdict }) => verdict)
+    const verdicts = readRun(folder, [DRILL]).scenarios.map(({ verdict }) => verdict)
     const verdict = verdicts.find(({ result }) => result !== 'passed') ?? verdicts[0]
     if (verdict === undefined) throw new Error(`no scenario has a result: ${report}`)
     return { verdict, report, exitCode: exitCode as number }

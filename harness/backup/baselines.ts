@@ -3,11 +3,12 @@ import { basename, dirname, join } from 'node:path'
 import { maskCredentials } from '../lib/secret.ts'
 import { hours } from '../lib/time.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
-import { readJson, readLines } from '../verdict/record/files.ts'
+import { readJson } from '../verdict/record/files.ts'
 import { AnyPlan } from '../verdict/record/plan.ts'
-import { Event } from '../verdict/record/record.ts'
+import { readEventFile } from '../verdict/record/read-record.ts'
 import { Verdict } from '../verdict/record/verdict.ts'
 import { inventoryOf, totalOf } from './judge/expected-data.ts'
+import { SNAPSHOT_TEST } from './kinds.ts'
 import type { Baseline, Expectations } from './record/expectations.ts'
 
 /** A decline in small steps is measured against the most secrets within this time of the last test. */
@@ -108,12 +109,15 @@ async function readTests({ out, location }: Search) {
 }
 
 async function readTest(folder: string, location: string): Promise<EarlierTest | undefined> {
-  const plan = readJson(join(folder, 'plan.json'), AnyPlan)
+  const path = join(folder, 'plan.json')
+  // A scenario's name may also contain "snapshot-test".
+  if (readJson(path, AnyPlan.loose()).kind !== SNAPSHOT_TEST.name) return undefined
+  const plan = readJson(path, SNAPSHOT_TEST.schema)
   const { backup, run } = plan
   // A part of a location may resemble a credential, and is then masked in the plan.
-  if (backup?.location !== maskCredentials(location) || backup.choice?.kind === 'random')
+  if (backup.location !== maskCredentials(location) || backup.choice?.kind === 'random')
     return undefined
-  const events = await Array.fromAsync(readLines(join(folder, 'events.jsonl'), Event))
+  const events = await readEventFile(folder, SNAPSHOT_TEST)
   const inventory = inventoryOf({ plan, events })
   if (inventory === undefined || run === undefined) return undefined
   const { started, objectives } = readJson(join(folder, 'verdict.json'), Verdict)

@@ -5,17 +5,18 @@ import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { callDrill } from '../../tests/support/call-drill.ts'
+import { judgeRun } from '../../tests/support/judge-run.ts'
 import { readKeptRun } from '../../tests/support/kept-run.ts'
 import { hours } from '../lib/time.ts'
-import { judgeRun } from '../verdict/judge/judge.ts'
 import { filterPlan } from '../verdict/record/allow-list.ts'
-import type { SnapshotPlan } from '../verdict/record/plan.ts'
 import type { Verdict } from '../verdict/record/verdict.ts'
 import { findBaselines } from './baselines.ts'
 import { dateLastUploads } from './choose-backup.ts'
 import { findBackupIn } from './find-backup.ts'
+import { SNAPSHOT_TEST } from './kinds.ts'
 import type { Mount } from './record/contents.ts'
 import type { Expectations } from './record/expectations.ts'
+import type { SnapshotPlan } from './record/plan.ts'
 
 const checkout = join(import.meta.dirname, '../..')
 const DAY = hours(24)
@@ -193,7 +194,7 @@ async function judgeNights(
     mkdirSync(folder, { recursive: true })
     writeFileSync(
       join(folder, 'plan.json'),
-      night.isRecordDamaged ? '{' : JSON.stringify(filterPlan(plan)),
+      night.isRecordDamaged ? '{' : JSON.stringify(filterPlan(plan, SNAPSHOT_TEST)),
     )
     writeFileSync(join(folder, 'verdict.json'), JSON.stringify(verdict))
     writeFileSync(join(folder, 'events.jsonl'), JSON.stringify(contents))

@@ -8,11 +8,12 @@ import { WrongInput } from '../lib/wrong-input.ts'
 import { normalizeLocation, storeOf } from '../project/location.ts'
 import type { Project } from '../project/project.ts'
 import type { Objective } from '../verdict/record/objectives.ts'
-import type { LocationPlan } from '../verdict/record/plan.ts'
 import { settingsOf } from '../verdict/record/run-header.ts'
 import { rpoOf } from './expectations.ts'
+import { SNAPSHOT_RPO } from './kinds.ts'
 import { type LocationOptions, sourcesOf } from './locations/locations.ts'
 import type { Listing } from './record/listing.ts'
+import type { LocationPlan } from './record/plan.ts'
 import { survey } from './survey.ts'
 
 type Measurement = {
@@ -67,7 +68,7 @@ export async function measureRpo(measurement: Measurement): Promise<string> {
     host: { ...hostOf({ os: platform(), version: '' }), engine: 'no containers' },
   }
   const { folder } = await recordRun(
-    { ...run, out, options, signal, blame: 'harness' },
+    { kind: SNAPSHOT_RPO, ...run, out, options, signal, blame: 'harness' },
     async (events) => {
       const record = async (
         role: Listing['role'],

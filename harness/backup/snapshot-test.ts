@@ -17,7 +17,6 @@ import { connectEngine, type Engine, memoryFor } from '../sandbox/engine/engine.
 import { removeRun, sweep } from '../sandbox/engine/sweep.ts'
 import type { Image } from '../sandbox/images/images.ts'
 import type { EventLog } from '../verdict/record/event-log.ts'
-import type { SnapshotPlan } from '../verdict/record/plan.ts'
 import type { Event } from '../verdict/record/record.ts'
 import { settingsOf } from '../verdict/record/run-header.ts'
 import type { ChosenBackup } from './choose-backup.ts'
@@ -31,8 +30,10 @@ import {
   startShell,
 } from './isolated-server.ts'
 import { askForKeys, checkKeySource, type KeySource, type Keys } from './keys.ts'
+import { SNAPSHOT_TEST } from './kinds.ts'
 import { checkMemory } from './memory.ts'
 import { type Excuse, readContents } from './read-contents.ts'
+import type { SnapshotPlan } from './record/plan.ts'
 import { acceptsToken, RestoreFailed, restore } from './restore.ts'
 import { accessToSeal, withoutSealSecrets } from './seal/seal.ts'
 import { checkConfig, checkNeeds, titleOf, tryUpgrade } from './upgrade.ts'
@@ -84,7 +85,7 @@ export async function testSnapshot(test: SnapshotTest): ReturnType<typeof record
     host: hostOf(engine instanceof Error ? { os: platform(), version: 'missing' } : engine),
   }
   return recordRun(
-    { ...about, plan, out, options, signal, onEvent, clock, blame: 'cluster' },
+    { kind: SNAPSHOT_TEST, ...about, plan, out, options, signal, onEvent, clock, blame: 'cluster' },
     async (events, secrets) => {
       const context = { ...test, events, secrets, step: stepsIn(events, NAME) }
       await runSteps(context, engine).catch((error) => {

@@ -16,6 +16,7 @@ import { dateOf, overviewOf } from '../report/overview.ts'
 import { readRun } from '../report/read-run.ts'
 import { describePerson, hashOfList, type Role } from '../verdict/record/signature.ts'
 import { checkPeriod, FROM, since, until } from './history.ts'
+import { KINDS } from './kinds.ts'
 import { print } from './print.ts'
 import { describeCoverage } from './print-coverage.ts'
 import { PROJECT } from './run-options.ts'
@@ -84,20 +85,20 @@ type SignOptions = { readonly key?: string; readonly as: Role; readonly operator
 
 async function sign(folder: string, { key, as: role, operator }: SignOptions): Promise<void> {
   if (key === undefined) {
-    await prepareEvidence(folder, operator)
+    await prepareEvidence(folder, KINDS, operator)
     print(`Fill in ${join(folder, REVIEW)}. Then sign with --key.`)
     return
   }
-  const hash = await signRun(folder, { key, role, name: operator })
+  const hash = await signRun(folder, KINDS, { key, role, name: operator })
   print(`${chalk.green('✓')} signed as ${role}; the list of files has the SHA-256 ${hash}`)
-  const { approver, actions } = readReview(readRun(folder))
+  const { approver, actions } = readReview(readRun(folder, KINDS))
   if (role === 'operator' && approver !== '') print(`· ${approver} has to sign --as approver`)
   const open = actions.filter(({ owner, due }) => owner === '' || due === '').length
   if (open > 0) print(`· corrective actions in ${REVIEW} without an owner or a due date: ${open}`)
 }
 
 async function verify(folder: string, { signers }: { readonly signers: string }): Promise<void> {
-  const { run, review, isSigned, notCompared } = await verifyRun(folder, { signers })
+  const { run, review, isSigned, notCompared } = await verifyRun(folder, KINDS, { signers })
   if (!isSigned) throw new WrongInput(`${folder} is not signed`)
   for (const { text } of run.problems) print(`${chalk.red('✗')} ${text}`)
   if (run.problems.length > 0) {
@@ -130,7 +131,7 @@ type Runs = { readonly project?: string; readonly from: string; readonly signers
 async function report(options: Runs & Period & { readonly out: string }): Promise<void> {
   const { from, signers, out, since, until } = options
   checkPeriod(options)
-  const drills = await readDrills(from, { signers })
+  const drills = await readDrills(from, KINDS, { signers })
   const coverage = await readCoverage(loadProject(options.project))
   const place = { coverage, folder: dirname(resolve(out)), signers }
   const { html, isGood, summary } = periodPage(drills, { since, until }, place)
@@ -145,7 +146,7 @@ async function status(
 ): Promise<void> {
   const what = `signed drill${scenario === undefined ? '' : ` with ${scenario}`} that met the project's objectives`
   const coverage = await readCoverage(loadProject(project))
-  const drills = await readDrills(from, { signers })
+  const drills = await readDrills(from, KINDS, { signers })
   const { lastGood, bad, open } = standingOf(drills, scenario, (run) => !wasLooser(run, coverage))
   const ageMs = lastGood ? Date.now() - Date.parse(lastGood.run.file.started) : Infinity
   print(

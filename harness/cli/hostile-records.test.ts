@@ -1,3 +1,4 @@
+import { DRILL } from '../drill/kind.ts'
 import { execFileSync } from 'node:child_process'
 import {
   cpSync,
@@ -16,6 +17,7 @@ import * as fc from 'fast-check'
 import { marked } from 'marked'
 import { afterAll, expect, test } from 'vitest'
 import { callDrill } from '../../tests/support/call-drill.ts'
+import { judgeRun } from '../../tests/support/judge-run.ts'
 import { readKeptRun } from '../../tests/support/kept-run.ts'
 import { writeRun } from '../../tests/support/write-run.ts'
 import { pagesOf, verifyRun } from '../evidence/verify.ts'
@@ -24,12 +26,12 @@ import { prometheusText } from '../report/metrics.ts'
 import { overviewOf } from '../report/overview.ts'
 import { type Run, readRun } from '../report/read-run.ts'
 import { encodeLink } from '../report/template.ts'
-import { judgeRun } from '../verdict/judge/judge.ts'
 import type { AnyPlan } from '../verdict/record/plan.ts'
 import { readRecord } from '../verdict/record/read-record.ts'
-import { Event, hashPlan } from '../verdict/record/record.ts'
+import { CommonEvent, hashPlan } from '../verdict/record/record.ts'
 import { findTokens } from '../verdict/record/secrets.ts'
 import { filesOf } from '../verdict/record/signature.ts'
+import { KINDS } from './kinds.ts'
 
 /** Anyone can write a record. For a longer search, set FUZZ_RUNS=5000. */
 const FUZZ = { seed: 61, numRuns: Number(process.env.FUZZ_RUNS ?? 20) }
@@ -70,9 +72,9 @@ async function expectEscaped(run: Run): Promise<void> {
 /** Each reader has to succeed, or to refuse the record with a message. Any other error is a bug. */
 async function readInEveryWay({ run, scenario }: ReturnType<typeof copyRun>): Promise<void> {
   const readers = [
-    async () => judgeRun(await readRecord(scenario)),
-    async () => expectEscaped(readRun(run)),
-    async () => expectEscaped((await verifyRun(run)).run),
+    async () => judgeRun(await readRecord(scenario, DRILL)),
+    async () => expectEscaped(readRun(run, KINDS)),
+    async () => expectEscaped((await verifyRun(run, KINDS)).run),
   ]
   for (const read of readers) {
     await read().catch((error) => {
@@ -160,7 +162,7 @@ test.for([0, 1, 2])('no free text of run %i reaches an output unescaped', async 
   edit(join(scenario, 'verdict.json'), (json) =>
     JSON.stringify({ ...JSON.parse(json), caveats: [{ code: 'left-behind', path: ATTACK }] }),
   )
-  await expectEscaped(readRun(run))
+  await expectEscaped(readRun(run, KINDS))
 })
 
 test('an error about a record has no control sequence', async () => {
@@ -172,7 +174,7 @@ test('an error about a record has no control sequence', async () => {
 test('the command to reproduce a run is one command of its kind', () => {
   const options = ['heal', 'production', "a'; echo $(echo evil)"]
   const run = writeRun(home, [readKeptRun<AnyPlan>('made-snapshot-test')], { options })
-  const command = overviewOf(readRun(run)).rows[0]?.command
+  const command = overviewOf(readRun(run, KINDS)).rows[0]?.command
   const words = execFileSync('sh', ['-c', `printf '%s|' ${command}`], { encoding: 'utf8' })
   expect(words).toBe(`./drill|snapshot|test|${options[2]}|`)
 })
@@ -236,9 +238,9 @@ test('signing refuses a decompression bomb inside a page', async () => {
 })
 
 test.for(['../../a', '/etc/passwd'])('an event cannot link to %s', (dump) => {
-  expect(() => Event.parse({ type: 'unresponsive', at: 0, from: 0, node: 'a', dump })).toThrow(
-    'inside the folder',
-  )
+  expect(() =>
+    CommonEvent.parse({ type: 'unresponsive', at: 0, from: 0, node: 'a', dump }),
+  ).toThrow('inside the folder')
 })
 
 test('the name of a file cannot make its link an address', () => {
@@ -248,6 +250,6 @@ test('the name of a file cannot make its link an address', () => {
 test('a review with deeply nested Markdown is read', async () => {
   const { run } = copyRun()
   writeFileSync(join(run, 'review.md'), `${'>'.repeat(2e4)} a\n\n| a | b |\n|-|-|\n| c \\| d | e |`)
-  const { review } = await verifyRun(run)
+  const { review } = await verifyRun(run, KINDS)
   expect(review.actions[0]).toMatchObject({ failure: 'c | d', action: 'e' })
 })

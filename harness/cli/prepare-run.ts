@@ -4,6 +4,7 @@ import { dirname, resolve } from 'node:path'
 import type { Command } from 'commander'
 import { explainRefusal, titleOf } from '../backup/upgrade.ts'
 import { chooseProduct, imagesOf, type RunImages, resolveClusterImages } from '../drill/clusters.ts'
+import { DRILL } from '../drill/kind.ts'
 import { rememberPlans, requireOwnPlans } from '../drill/own-runs.ts'
 import { type Catalogue, readCatalogue } from '../drill/plan/catalogue.ts'
 import { nodeCountOf } from '../drill/plan/cluster-size.ts'
@@ -37,6 +38,7 @@ import type { Plan, Product } from '../verdict/record/plan.ts'
 import { settingsOf } from '../verdict/record/run-header.ts'
 import { checkTerminal } from './attend.ts'
 import { filesIn, forProducts, readWanted, type Wanted } from './choose-scenarios.ts'
+import { KINDS } from './kinds.ts'
 import { print } from './print.ts'
 import { listNotApplicable } from './print-verdict.ts'
 import type { Options } from './run-options.ts'
@@ -86,8 +88,8 @@ export async function prepareRun(
     host: hostOf(engine),
   }
   const name = options.sizes ? 'scale' : (header.suite ?? folderNameOf(plans))
-  const folder = RunFolder.create(options.out, name, header, plans)
-  rememberPlans(folder.allPlans)
+  const folder = RunFolder.create(DRILL, options.out, name, header, plans)
+  rememberPlans(folder.plans)
   return { engine, images, folder, jobs: jobsOf(folder.plans, catalogue) }
 }
 
@@ -256,8 +258,8 @@ export async function reopenRun(
       `${path} has its own scenarios and options; leave out ${surplus}: ./drill run --resume ${path}`,
     )
   }
-  const folder = await RunFolder.resume(path)
-  requireOwnPlans(path, folder.allPlans)
+  const folder = await RunFolder.resume(path, KINDS)
+  requireOwnPlans(path, folder.plans)
   const [first] = folder.plans as [Plan]
   const { inputs = {} } = first.run ?? {}
   if (folder.plans.some(({ attended }) => attended)) checkTerminal()

@@ -14,6 +14,7 @@ import { minutes } from '../lib/time.ts'
 import { objectivesOf } from '../project/objectives.ts'
 import { loadProject } from '../project/project.ts'
 import type { Objective } from '../verdict/record/objectives.ts'
+import { KINDS } from './kinds.ts'
 import { describeCoverage } from './print-coverage.ts'
 
 const home = mkdtempSync(join(tmpdir(), 'coverage-'))
@@ -113,10 +114,10 @@ describe('a full restore that passed', () => {
     const [folder, key] = [newFolder(), join(newFolder(), 'key')]
     execFileSync('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', key])
     const run = writeRun(folder, [restore(1, { rto: { withinMs: minutes(limit) } })])
-    await signRun(run, { key, role: 'operator', name: 'ada@example.com' })
+    await signRun(run, KINDS, { key, role: 'operator', name: 'ada@example.com' })
     const options = { folder, coverage: await readCoverage(projectOf()) }
     const period = { since: '2026-01-01', until: '2026-01-31' }
-    const drills = await readDrills(folder)
+    const drills = await readDrills(folder, KINDS)
     const { lastGood } = standingOf(drills, undefined, (each) => !wasLooser(each, options.coverage))
     expect(lastGood !== undefined).toBe(isGood)
     const page = periodPage(drills, period, options)

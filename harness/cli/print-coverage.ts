@@ -12,6 +12,7 @@ import { isInvalid } from '../evidence/verify.ts'
 import { count } from '../lib/count.ts'
 import { formatMs, hours } from '../lib/time.ts'
 import type { Project } from '../project/project.ts'
+import { KINDS } from './kinds.ts'
 import { listNotApplicable } from './print-verdict.ts'
 
 /**
@@ -25,7 +26,7 @@ export async function describeCoverage(
   now = Date.now(),
 ): Promise<readonly string[]> {
   const { objectives, requirements } = await readCoverage(project)
-  const drills = await readDrills(reports)
+  const drills = await readDrills(reports, KINDS)
   const describeRow = (row: CoverageRow) => {
     const { title, target, source, tests, notTested } = row
     const heading = `${title}${target ? `: ${target}` : ''}  ${chalk.dim(source)}`

@@ -58,7 +58,7 @@ export function describeJob(
     plan.cluster.seal,
   )
   const sections = {
-    Cluster: plan.cluster.guest ? [] : [describeCluster(plan)],
+    Cluster: plan.cluster.live ? [] : [describeCluster(plan)],
     Data: describeSize(plan.cluster),
     Load: plan.load ? [describeLoad(plan.load)] : [],
     Rehearsal: rehearsal,

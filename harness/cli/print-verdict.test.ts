@@ -4,10 +4,11 @@ import { join } from 'node:path'
 import { stripVTControlCharacters } from 'node:util'
 import { expect, onTestFinished, test } from 'vitest'
 import { checkRecord } from '../../tests/support/check-record.ts'
+import { judgeRun } from '../../tests/support/judge-run.ts'
 import { writeRun } from '../../tests/support/write-run.ts'
 import { readRun } from '../report/read-run.ts'
-import { judgeRun } from '../verdict/judge/judge.ts'
 import type { ObjectiveResult, Verdict } from '../verdict/record/verdict.ts'
+import { KINDS } from './kinds.ts'
 import { describeTotals, describeVerdict } from './print-verdict.ts'
 
 const RTO: ObjectiveResult = {
@@ -65,7 +66,9 @@ test('totals name what did not pass, and count each result', () => {
   const out = mkdtempSync(join(tmpdir(), 'totals-'))
   onTestFinished(() => rmSync(out, { recursive: true }))
   const records = ['a', 'b', 'c'].map((name) => checkRecord(name, { holds: name !== 'b' }))
-  expect(describeTotals(readRun(writeRun(out, records))).map(stripVTControlCharacters)).toEqual([
+  expect(
+    describeTotals(readRun(writeRun(out, records), KINDS)).map(stripVTControlCharacters),
+  ).toEqual([
     expect.stringMatching(/^FAILED {2}b {2}\S/),
     expect.stringMatching(/^3 scenarios in .*: 2 passed, 1 failed$/),
   ])

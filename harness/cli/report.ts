@@ -14,6 +14,7 @@ import { prometheusText } from '../report/metrics.ts'
 import { exitCodeOfRun } from '../report/read-run.ts'
 import { writeReport } from '../report/report.ts'
 import { mergeRuns } from '../verdict/record/run-file.ts'
+import { KINDS } from './kinds.ts'
 import { print } from './print.ts'
 import { describeTotals } from './print-verdict.ts'
 
@@ -48,8 +49,8 @@ async function report(folders: readonly string[], options: Options): Promise<voi
   const { out, metrics, durations, notify, expect, open } = options
   const address = notify ? notifyAddress() : undefined
   const folder = folders.length > 1 ? await merge(folders, out) : (folders[0] as string)
-  await RunFolder.endKilledWatch(folder)
-  const { run, notCompared } = await verifyRun(folder, { suites: expect })
+  await RunFolder.endKilledRun(folder, KINDS)
+  const { run, notCompared } = await verifyRun(folder, KINDS, { suites: expect })
   if (metrics === undefined) {
     const path = await writeReport(run, out).catch(suggestFolder)
     const notes = notCompared.map((file) => `${file} differs: another version wrote it`)
@@ -76,14 +77,14 @@ async function openInBrowser(path: string): Promise<void> {
 async function merge(folders: readonly string[], out: string | undefined): Promise<string> {
   if (out === undefined) throw new WrongInput('name a new folder for all of them: --out FOLDER')
   for (const folder of folders) {
-    const shard = await verifyRun(folder)
+    const shard = await verifyRun(folder, KINDS)
     if (!isInvalid(shard)) continue
     const lines = shard.run.problems.map(({ text }) => `\n  ${text}`)
     throw new WrongInput(
       `${folder} is not as it was recorded, so nothing was merged:${lines.join('')}`,
     )
   }
-  mergeRuns(folders, out)
+  mergeRuns(folders, out, KINDS)
   return out
 }
 

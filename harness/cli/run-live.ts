@@ -11,6 +11,7 @@ import { WrongInput } from '../lib/wrong-input.ts'
 import { computeCode, isConfirmed } from '../live/confirmation.ts'
 import { describeConsent } from '../live/consent.ts'
 import { clearAgain, drive } from '../live/drive.ts'
+import { LIVE_DRILL } from '../live/kinds.ts'
 import { checkJob, type LiveJob, subjectOf } from '../live/plan.ts'
 import { type Cleared, preflight } from '../live/preflight.ts'
 import { findScripts } from '../live/shell-input.ts'
@@ -64,7 +65,13 @@ export async function runAsGuest(
   }
   if (await confirmDataLoss(cleared, jobs, signal)) cleared = await clearAgain(cleared)
   const plans = jobs.map((job) => job.plan)
-  const folder = RunFolder.create(options.out, header.suite ?? folderNameOf(plans), header, plans)
+  const folder = RunFolder.create(
+    LIVE_DRILL,
+    options.out,
+    header.suite ?? folderNameOf(plans),
+    header,
+    plans,
+  )
   const begun = jobsOf(folder.plans, wanted.catalogue)
   const screen = new RunScreen(begun, process.stdout.isTTY && !options.attended)
   const file = await drive({

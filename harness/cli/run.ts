@@ -1,6 +1,7 @@
 import type { Command } from 'commander'
 import type { Cluster } from '../cluster/cluster.ts'
 import { defaultParallelism } from '../drill/clusters.ts'
+import { DRILL } from '../drill/kind.ts'
 import { runAll } from '../drill/run.ts'
 import { prepareReview } from '../evidence/sign.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
@@ -16,6 +17,7 @@ import { filterPlan } from '../verdict/record/allow-list.ts'
 import type { RunFile } from '../verdict/record/run-file.ts'
 import { identityOf } from '../verdict/record/signature.ts'
 import { askWho } from './attend.ts'
+import { KINDS } from './kinds.ts'
 import { planDry, prepareRun, reopenRun, type Work } from './prepare-run.ts'
 import { print, printResultAsJson } from './print.ts'
 import { describePlans } from './print-plan.ts'
@@ -57,7 +59,7 @@ async function showPlans(names: readonly string[], options: Options) {
   const replacements = describeReplacements(jobs.flatMap(({ plan }) => plan.replacements ?? []))
   if (replacements.length > 0) print(...replacements)
   print(...describePlans(loadProject(options.project), jobs))
-  return jobs.map(({ plan }) => filterPlan(plan))
+  return jobs.map(({ plan }) => filterPlan(plan, DRILL))
 }
 
 /**
@@ -78,13 +80,13 @@ export async function run(names: readonly string[], options: Options, command: C
   if (ran === undefined) return {}
   const { path } = ran
   const { exitCode = 2, asked, scenarios, missing } = ran.file
-  const run = readRun(path)
-  if (options.operator !== undefined) await prepareReview(run, options.operator)
+  const run = readRun(path, KINDS)
+  if (options.operator !== undefined) await prepareReview(run, KINDS, options.operator)
   const report = await writeReport(run)
   const hasTotals = asked.length > 1 || run.file.notApplicable !== undefined
   print('', ...(hasTotals ? describeTotals(run) : []), ...describeGrowth(run), `report ${report}`)
   // A shard does not announce: the merged report does.
-  if (missing === undefined) await announce(readRun(path), address)
+  if (missing === undefined) await announce(readRun(path, KINDS), address)
   if (on === undefined && (signal.aborted || scenarios.length < asked.length)) {
     print(`to continue: ./drill run --resume ${path}`)
   }

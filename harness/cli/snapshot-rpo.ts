@@ -10,6 +10,7 @@ import { prometheusText } from '../report/metrics.ts'
 import { readEvents, readRun, type ScenarioRun } from '../report/read-run.ts'
 import { writeReport } from '../report/report.ts'
 import { exitCodeOf } from '../verdict/record/run-file.ts'
+import { KINDS } from './kinds.ts'
 import {
   ENDPOINT,
   IDENTITY_FD,
@@ -61,6 +62,7 @@ async function measure(named: string | undefined, options: Options): Promise<voi
       options: process.argv.slice(2),
       signal,
     }),
+    KINDS,
   )
   const report = await writeReport(run)
   if (metrics !== undefined) replaceFile(metrics, prometheusText(run))

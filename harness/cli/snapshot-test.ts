@@ -19,6 +19,7 @@ import type { Product } from '../verdict/record/plan.ts'
 import type { Event } from '../verdict/record/record.ts'
 import { exitCodeOf } from '../verdict/record/run-file.ts'
 import type { Verdict } from '../verdict/record/verdict.ts'
+import { KINDS } from './kinds.ts'
 import {
   ENDPOINT,
   IDENTITY_FD,
@@ -143,7 +144,7 @@ async function run(named: string | undefined, options: Options): Promise<void> {
       signal,
       onEvent: json ? () => {} : printEvent,
     })
-    const report = await writeReport(readRun(folder))
+    const report = await writeReport(readRun(folder, KINDS))
     if (json) {
       const { result, because, objectives: checks } = verdict
       const { name: file, snapshot } = backup

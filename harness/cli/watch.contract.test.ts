@@ -10,6 +10,7 @@ import { hostDestroyed, kill, type Sandbox, startCluster } from '../index.ts'
 import { pause, until } from '../lib/until.ts'
 import { readRun, type ScenarioRun } from '../report/read-run.ts'
 import type { Product } from '../verdict/record/plan.ts'
+import { KINDS } from './kinds.ts'
 
 /** `watch` runs in its own process. It knows only addresses and a token, and has no Docker. */
 
@@ -67,7 +68,7 @@ function startWatch(token: string, args: readonly string[], changes: object = {}
       expect(printed).not.toContain(token)
       const run = dirname(/^report (.*)$/m.exec(printed)?.[1] ?? '')
       const path = run.startsWith('/') ? run : join(folder, run)
-      return { ...(readRun(path).scenarios[0] as ScenarioRun), printed, path }
+      return { ...(readRun(path, KINDS).scenarios[0] as ScenarioRun), printed, path }
     },
   }
 }

@@ -3,6 +3,7 @@ import chalk from 'chalk'
 import { Command, Option } from 'commander'
 import { formatMs, hours, parseMs, seconds } from '../lib/time.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
+import type { WatchPlan } from '../live/record/plan.ts'
 import { preflight } from '../live/watch/preflight.ts'
 import { KEYS } from '../live/watch/probes.ts'
 import { watch } from '../live/watch/watch.ts'
@@ -11,9 +12,9 @@ import { loadProject } from '../project/project.ts'
 import { readRun, type ScenarioRun } from '../report/read-run.ts'
 import { writeReport } from '../report/report.ts'
 import { describeObjective } from '../verdict/judge/describe-objective.ts'
-import type { WatchPlan } from '../verdict/record/plan.ts'
 import type { Event } from '../verdict/record/record.ts'
 import { exitCodeOf } from '../verdict/record/run-file.ts'
+import { KINDS } from './kinds.ts'
 import { print } from './print.ts'
 import { describeEvent, timeOf } from './print-run.ts'
 import { describeVerdict } from './print-verdict.ts'
@@ -91,7 +92,7 @@ async function run(name: string, options: Options): Promise<void> {
     clearTimeout(timer)
     screen.end()
   })
-  const result = readRun(path)
+  const result = readRun(path, KINDS)
   const [{ verdict }] = result.scenarios as [ScenarioRun]
   print(...describeVerdict(name, verdict), '', `report ${await writeReport(result)}`)
   process.exitCode = exitCodeOf([verdict], 1)

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
+import { judgeRun } from '../../tests/support/judge-run.ts'
 import { readKeptRun } from '../../tests/support/kept-run.ts'
 import { failover, noOutage, rto } from '../project/objective-factories.ts'
-import { judgeRun } from '../verdict/judge/judge.ts'
 import { isLeftIntact, timesElection } from './clusters.ts'
 
 test.each([

@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
 import { checkRecord } from '../../tests/support/check-record.ts'
 import { startedAt, writeRun } from '../../tests/support/write-run.ts'
+import { KINDS } from '../cli/kinds.ts'
 import { minutes } from '../lib/time.ts'
 import { readRun } from '../report/read-run.ts'
 import type { LoadPlan } from '../verdict/record/plan.ts'
@@ -62,7 +63,7 @@ test('a run replaces the durations of the scenarios that passed, and no others',
   }
   const records = [record('one', 9500), record('one', 19_500), record('two', 5000, false)]
   const file = fileWith({ docker: { two: 60, one: 60 }, kubernetes: { one: 90 } })
-  recordDurations(file, readRun(writeRun(home, records)).scenarios)
+  recordDurations(file, readRun(writeRun(home, records), KINDS).scenarios)
   expect(JSON.parse(readFileSync(file, 'utf8'))).toEqual({
     docker: { one: 15, two: 60 },
     kubernetes: { one: 90 },

@@ -45,7 +45,7 @@ export function recordDurations(path: string, scenarios: readonly ScenarioRun[])
   // Any other may have ended early, or waited for a timeout.
   const complete = scenarios.flatMap(({ plan, verdict }) => {
     const { cluster } = plan
-    if (!isLeftIntact(verdict) || cluster === undefined || cluster.guest || plan.attended) return []
+    if (!isLeftIntact(verdict) || cluster === undefined || cluster.live || plan.attended) return []
     const { target = TARGETS[0].name } = cluster
     return { target, name: plan.name, ms: Date.parse(verdict.ended) - Date.parse(verdict.started) }
   })

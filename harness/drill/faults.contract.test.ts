@@ -35,6 +35,7 @@ import {
 import { isolated } from './faults/network.ts'
 import { podDeleted } from './faults/pods.ts'
 import { kill } from './faults/processes.ts'
+import { DRILL } from './kind.ts'
 import { resolvePlan } from './plan/resolve-plan.ts'
 import { readUserInputs } from './plan/user-inputs.ts'
 import { runScenario } from './run-scenario.ts'
@@ -351,6 +352,7 @@ on ${node} sudo systemctl reload vault`,
     const record = mkdtempSync(join(folder, 'skips-'))
     writeJson(join(record, 'plan.json'), plan)
     const verdict = await runScenario({
+      kind: DRILL,
       scenario: skips,
       plan,
       folder: record,

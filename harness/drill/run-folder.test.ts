@@ -4,10 +4,12 @@ import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:f
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
+import { judgeRun } from '../../tests/support/judge-run.ts'
 import { readKeptRun } from '../../tests/support/kept-run.ts'
 import { HEADER, HOST, writeRecord } from '../../tests/support/write-run.ts'
-import { judgeRun } from '../verdict/judge/judge.ts'
+import { KINDS } from '../cli/kinds.ts'
 import type { RunRecord } from '../verdict/record/read-record.ts'
+import { DRILL } from './kind.ts'
 import { RunFolder } from './run-folder.ts'
 
 const crash = readKeptRun('leader-crash-2')
@@ -30,7 +32,7 @@ const stopped: RunRecord = {
 function newRun(plans = [crash.plan]): RunFolder {
   const out = mkdtempSync(join(tmpdir(), 'run-folder-'))
   onTestFinished(() => rmSync(out, { recursive: true }))
-  return RunFolder.create(out, 'smoke', HEADER, plans)
+  return RunFolder.create(DRILL, out, 'smoke', HEADER, plans)
 }
 
 /** Runs the first scenario. `isKilled`: before it has a verdict. */
@@ -74,7 +76,7 @@ describe('a run that is resumed', () => {
   ])('%s', async (_, act, state, next) => {
     const run = newRun()
     act(run)
-    const resumed = await RunFolder.resume(killed(run))
+    const resumed = await RunFolder.resume(killed(run), KINDS)
     const [plan] = resumed.plans
     if (plan === undefined) throw new Error('it has no plan')
     expect(resumed.stateOf(plan)).toBe(state)
@@ -90,7 +92,7 @@ test('a record that was truncated anywhere stays, and the scenario runs again', 
   for (let part = 0; part < end; part += 0.05) {
     const left = killed(run)
     writeFileSync(join(left, 'leader-crash/events.jsonl'), events.subarray(0, part * events.length))
-    const resumed = await RunFolder.resume(left)
+    const resumed = await RunFolder.resume(left, KINDS)
     attempt(resumed, crash)
     const { scenarios, exitCode } = resumed.close([])
     expect(exitCode).toBe(0)
@@ -112,23 +114,23 @@ test('a living run is not resumed, and a killed one is', async () => {
   onTestFinished(() => void living.kill('SIGKILL'))
   const [printed] = await once(living.stdout, 'data')
   expect(String(printed)).toBe('true\n')
-  await expect(RunFolder.resume(left)).rejects.toThrow('is still running')
+  await expect(RunFolder.resume(left, KINDS)).rejects.toThrow('is still running')
   living.kill('SIGKILL')
   await once(living, 'close')
-  expect((await RunFolder.resume(left)).plans).toHaveLength(1)
+  expect((await RunFolder.resume(left, KINDS)).plans).toHaveLength(1)
 })
 
 test('a run without one of its scenarios is not resumed', async () => {
   const run = newRun([crash.plan, readKeptRun('standby-loss').plan])
   const left = killed(run)
   rmSync(join(left, 'standby-loss'), { recursive: true })
-  await expect(RunFolder.resume(left)).rejects.toThrow('scenario 2 of 2 is missing')
+  await expect(RunFolder.resume(left, KINDS)).rejects.toThrow('scenario 2 of 2 is missing')
 })
 
 test('two runs that start in the same second have two folders', () => {
   const { path } = newRun()
   const out = join(path, '..')
-  const both = [0, 1, 2].map(() => RunFolder.create(out, 'smoke', HEADER, [crash.plan]).path)
+  const both = [0, 1, 2].map(() => RunFolder.create(DRILL, out, 'smoke', HEADER, [crash.plan]).path)
   expect(new Set([path, ...both]).size).toBe(4)
 })
 

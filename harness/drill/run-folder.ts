@@ -3,10 +3,9 @@ import { join } from 'node:path'
 import { lockFile } from '../lib/lock.ts'
 import { writeJson } from '../lib/replace-file.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
-import { judgeRun } from '../verdict/judge/judge.ts'
 import { filterPlan } from '../verdict/record/allow-list.ts'
 import type { AnyPlan, Plan } from '../verdict/record/plan.ts'
-import { readRecord } from '../verdict/record/read-record.ts'
+import { type RecordKind, readRecord } from '../verdict/record/read-record.ts'
 import {
   type Attempt,
   byScenario,
@@ -28,7 +27,7 @@ import type { Verdict } from '../verdict/record/verdict.ts'
  * The folder of a run while a process works on it. The plans of all scenarios are written before
  * the first one starts, so the folder alone says what a run that was killed still has to do.
  */
-export class RunFolder {
+export class RunFolder<Planned extends AnyPlan = Plan> {
   readonly path: string
   readonly #unlock: () => void
   /** The key is the first plan of each scenario. */
@@ -43,20 +42,21 @@ export class RunFolder {
   }
 
   /** Makes a new folder in `out`, named after the time and `name`, with all plans. */
-  static create(
+  static create<Planned extends AnyPlan>(
+    kind: RecordKind<Planned>,
     out: string,
     name: string,
     header: Omit<RunHeader, 'id' | 'number' | 'of'>,
-    plans: readonly AnyPlan[],
-  ): RunFolder {
+    plans: readonly Planned[],
+  ): RunFolder<Planned> {
     // It makes the folder: another process may begin a run of this name in the same second.
     const isTaken = (id: string) => mkdirSync(join(out, id), { recursive: true }) === undefined
     const id = firstFree(runId(name, new Date()), isTaken)
-    const run = new RunFolder(join(out, id))
+    const run = new RunFolder<Planned>(join(out, id))
     folderNames(plans).forEach((folder, i) => {
       const place = { number: i + 1, of: plans.length }
-      const plan = { ...(plans[i] as AnyPlan), run: { id, ...header, ...place } }
-      run.#attempts.set(plan, [run.#write(folder, plan)])
+      const plan = { ...(plans[i] as AnyPlan), kind: kind.name, run: { id, ...header, ...place } }
+      run.#attempts.set(plan, [run.#write(kind, folder, plan)])
     })
     run.#sumUp(false)
     linkLatest(run.path)
@@ -67,25 +67,21 @@ export class RunFolder {
    * Opens the folder of a run that was stopped or killed. An incomplete record stays, as one attempt.
    * @throws {WrongInput} when the run is alive, signed or damaged
    */
-  static async resume(path: string): Promise<RunFolder> {
+  static async resume(path: string, kinds: readonly RecordKind[]): Promise<RunFolder> {
     if (isSigned(path)) throw new WrongInput(`${path} is signed, and nothing can be added to it`)
     const { leaks = [] } = readRunFile(path)
     const run = new RunFolder(path)
     try {
       run.#leaks = leaks
-      const before = readAttempts(path)
-      if (before.every(({ plan }) => plan.kind !== undefined)) {
-        throw new WrongInput(`${path} has no scenario; repeat its command`)
-      }
-      if (before.some(({ plan }) => plan.cluster?.guest)) {
-        throw new WrongInput(`${path} ran on your own cluster; plan and confirm a new run`)
-      }
-      for (const { folder, outcome } of before) {
+      const before = readAttempts(path, kinds)
+      const [refusal] = before.flatMap(({ kind }) => kind.resumeRefusal ?? [])
+      if (refusal !== undefined) throw new WrongInput(`${path} ${refusal}`)
+      for (const { kind, folder, outcome } of before) {
         const at = join(path, folder)
         if (outcome !== undefined || !hasBegun(at)) continue
-        writeJson(join(at, 'verdict.json'), judgeRun(await readRecord(at)))
+        writeJson(join(at, 'verdict.json'), kind.judge(await readRecord(at, kind)))
       }
-      const attempts = readAttempts(path)
+      const attempts = readAttempts(path, kinds)
       const gaps = findGaps(attempts)
       if (gaps.length > 0) throw new WrongInput(gaps.join('\n'))
       for (const same of byScenario(attempts)) run.#attempts.set(same[0].plan, same)
@@ -97,27 +93,23 @@ export class RunFolder {
   }
 
   /**
-   * Judges and ends the record of a watch that was killed. Any other run is left as it is.
-   * @throws {WrongInput} when the watch is still running
+   * Judges and ends the record of a killed run, if its kind `isJudgedWhenKilled`.
+   * @throws {WrongInput} when the run is still running
    */
-  static async endKilledWatch(path: string): Promise<void> {
+  static async endKilledRun(path: string, kinds: readonly RecordKind[]): Promise<void> {
     if (isSigned(path) || readRunFile(path).ended !== undefined) return
-    const [attempt, ...others] = readAttempts(path)
-    if (attempt?.plan.kind !== 'watch' || others.length > 0) return
+    const [attempt, ...others] = readAttempts(path, kinds)
+    if (!attempt?.kind.isJudgedWhenKilled || others.length > 0) return
     const run = new RunFolder(path)
-    run.#attempts.set(attempt.plan, [attempt])
-    run.end(attempt.plan, judgeRun(await readRecord(join(path, attempt.folder))))
+    const { kind, plan, folder } = attempt
+    run.#attempts.set(plan, [attempt])
+    run.end(plan, kind.judge(await readRecord(join(path, folder), kind)))
     run.close([])
   }
 
   /** One for each scenario or test of snapshots, in the order asked for. */
-  get allPlans(): readonly AnyPlan[] {
-    return [...this.#attempts.keys()]
-  }
-
-  /** Those of scenarios. */
-  get plans(): readonly Plan[] {
-    return this.allPlans.filter((plan) => plan.kind === undefined)
+  get plans(): readonly Planned[] {
+    return [...this.#attempts.keys()] as Planned[]
   }
 
   /** What a scenario still needs. */
@@ -126,10 +118,10 @@ export class RunFolder {
   /** Path of the folder for the next attempt of a scenario, on this host. Its plan is in it. */
   begin(plan: AnyPlan, host: RunHeader['host']): string {
     const attempts = this.#attemptsOf(plan)
-    const [{ folder: first, plan: planned }] = attempts
+    const [{ kind, folder: first, plan: planned }] = attempts
     const isTaken = (name: string) => hasBegun(join(this.path, name))
     const folder = isTaken(first) ? firstFree(`${first}-again`, isTaken) : first
-    const begun = this.#write(folder, { ...planned, run: { ...planned.run, host } })
+    const begun = this.#write(kind, folder, { ...planned, run: { ...planned.run, host } })
     const before = attempts.filter((each) => each.folder !== folder)
     this.#attempts.set(plan, [...before, begun] as readonly Attempt[] as [Attempt, ...Attempt[]])
     return join(this.path, folder)
@@ -166,11 +158,11 @@ export class RunFolder {
     return attempts
   }
 
-  #write(folder: string, planned: Attempt['plan']): Attempt {
-    const plan = filterPlan(planned)
+  #write(kind: RecordKind, folder: string, planned: Attempt['plan']): Attempt {
+    const plan = filterPlan(planned, kind)
     mkdirSync(join(this.path, folder), { recursive: true })
     writeJson(join(this.path, folder, 'plan.json'), plan)
-    return { folder, plan }
+    return { kind, folder, plan }
   }
 
   #sumUp(isOver: boolean): RunFile {

@@ -7,6 +7,7 @@ import { readKeptRun } from '../../tests/support/kept-run.ts'
 import { HEADER } from '../../tests/support/write-run.ts'
 import { fingerprint } from '../lib/code-version.ts'
 import { NeverHappened } from '../lib/until.ts'
+import { DRILL } from './kind.ts'
 import { PhaseLog } from './run-scenario.ts'
 
 const ofDocker = (statusCode: number) =>
@@ -23,7 +24,7 @@ async function eventsOf(act: () => Promise<unknown>, folder = newFolder(), input
   const run = { ...HEADER, id: 'a', number: 1, of: 1, inputs }
   const plan = { ...readKeptRun('bring-up').plan, run }
   writeFileSync(join(folder, 'plan.json'), JSON.stringify(plan))
-  const log = new PhaseLog({ folder, signal: new AbortController().signal })
+  const log = new PhaseLog({ kind: DRILL, folder, signal: new AbortController().signal })
   await log.phase('body', 'cluster', act)
   log.close()
   return readFileSync(join(folder, 'events.jsonl'), 'utf8')

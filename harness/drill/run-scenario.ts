@@ -10,13 +10,12 @@ import { messageOf, pause, TimedOut } from '../lib/until.ts'
 import { type ProcedureOptions, StepFailed } from '../runbook/operator.ts'
 import { timeInContainers } from '../sandbox/engine/engine.ts'
 import { checkSyntheticData } from '../sandbox/synthetic/fill.ts'
-import { judgeRun } from '../verdict/judge/judge.ts'
 import { ofType } from '../verdict/judge/timeline.ts'
 import { saveLog } from '../verdict/record/allow-list.ts'
 import { EventLog } from '../verdict/record/event-log.ts'
 import { FORMAT, readJson } from '../verdict/record/files.ts'
 import { AnyPlan, type Plan } from '../verdict/record/plan.ts'
-import { readRecord } from '../verdict/record/read-record.ts'
+import { type RecordKind, readRecord } from '../verdict/record/read-record.ts'
 import {
   type Blame,
   type Event,
@@ -43,6 +42,7 @@ import { watchUnresponsive } from './unresponsive.ts'
 import { failoverLimit, timeForApplications, timeForFailover, timeForRecovery } from './waits.ts'
 
 type RunSetup = {
+  readonly kind: RecordKind
   readonly scenario: Scenario
   readonly plan: Plan
   /** It has the plan, and nothing else yet. */
@@ -90,7 +90,7 @@ export async function runScenario(run: RunSetup): Promise<Verdict> {
     await log.attempt('host', async () => stage.cluster.guest?.leave(log.events))
   }
   log.close()
-  return judgeRun(await readRecord(folder))
+  return run.kind.judge(await readRecord(folder, run.kind))
 }
 
 /** The record of a run, phase by phase. It records at once when the run is stopped. */
@@ -101,13 +101,13 @@ export class PhaseLog {
 
   /** @param clock one that was started earlier, when work began before the run had a folder */
   constructor(
-    { folder, signal, onEvent }: Pick<RunSetup, 'folder' | 'signal' | 'onEvent'>,
+    { kind, folder, signal, onEvent }: Pick<RunSetup, 'kind' | 'folder' | 'signal' | 'onEvent'>,
     clock = new Clock(),
   ) {
     mkdirSync(join(folder, 'logs'), { recursive: true })
     this.#folder = folder
     this.#signal = signal
-    this.events = new EventLog(folder, clock, onEvent)
+    this.events = new EventLog(folder, clock, onEvent, kind)
     this.events.add({ type: 'plan', format: FORMAT, sha256: hashPlan(folder) })
     this.#addTime()
     signal.addEventListener('abort', this.#addStop)
@@ -138,7 +138,7 @@ export class PhaseLog {
 
   /** A procedure that is edited during a run is not the one that the record names. */
   #compareInputs(): void {
-    const { run } = readJson(join(this.#folder, 'plan.json'), AnyPlan)
+    const { run } = readJson(join(this.#folder, 'plan.json'), AnyPlan.loose())
     const inputs = Object.entries(run?.inputs ?? {}).filter(([name]) => isReadAgain(name))
     let changed: string | undefined
     try {

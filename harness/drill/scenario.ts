@@ -58,7 +58,7 @@ export type Scenario = {
   /** Metrics that the faults of `body` change. A rule of the project has to read each. */
   readonly metrics?: readonly string[]
   readonly objectives: readonly ScenarioObjective[]
-  readonly cluster?: Omit<ClusterOptions, 'target' | 'guest' | 'names' | 'keyShares' | 'secrets'>
+  readonly cluster?: Omit<ClusterOptions, 'target' | 'live' | 'names' | 'keyShares' | 'secrets'>
   /** They run in place of the project's applications. Paths are absolute, or relative to the working directory. */
   readonly applications?: readonly Application[]
   /** Requests of k6, for objectives on latency. Such a scenario runs alone. */

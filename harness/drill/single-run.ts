@@ -3,11 +3,10 @@ import { type Progress, withProgress } from '../lib/progress.ts'
 import type { Secret } from '../lib/secret.ts'
 import type { Clock } from '../lib/time.ts'
 import { messageOf } from '../lib/until.ts'
-import { judgeRun } from '../verdict/judge/judge.ts'
 import type { EventLog } from '../verdict/record/event-log.ts'
 import { FORMAT } from '../verdict/record/files.ts'
-import type { AnyPlan, LocationPlan, SnapshotPlan, WatchPlan } from '../verdict/record/plan.ts'
-import { readRecord } from '../verdict/record/read-record.ts'
+import type { AnyPlan } from '../verdict/record/plan.ts'
+import { type RecordKind, readRecord } from '../verdict/record/read-record.ts'
 import type { Blame, Event } from '../verdict/record/record.ts'
 import type { RunHeader } from '../verdict/record/run-header.ts'
 import { findSecrets } from '../verdict/record/secrets.ts'
@@ -19,7 +18,8 @@ import { PhaseLog } from './run-scenario.ts'
 export type SinglePlan<Kind> = Omit<Kind, 'format' | 'changes'>
 
 type SingleRun = Pick<RunHeader, 'options' | 'settings' | 'inputs' | 'host'> & {
-  readonly plan: SinglePlan<SnapshotPlan> | SinglePlan<LocationPlan> | SinglePlan<WatchPlan>
+  readonly kind: RecordKind
+  readonly plan: SinglePlan<AnyPlan>
   readonly servers: RunHeader['selection']['servers']
   /** Where the folder of the run is created. */
   readonly out: string
@@ -44,25 +44,35 @@ type Recorded = {
  * @param body adds to `secrets` what must not appear in the record
  */
 export async function recordRun(
-  { plan: planned, servers, out, blame, signal, onEvent = () => {}, clock, ...about }: SingleRun,
+  {
+    kind,
+    plan: planned,
+    servers,
+    out,
+    blame,
+    signal,
+    onEvent = () => {},
+    clock,
+    ...about
+  }: SingleRun,
   body: (events: EventLog, secrets: Secret[], folder: string) => Promise<void>,
 ): Promise<Recorded> {
   const selection = { scenarios: [planned.name], servers }
   const header = { ...about, selection, userScenarios: [], seed: '', code: codeVersion() }
-  const run = RunFolder.create(out, planned.name, header, [
+  const run = RunFolder.create(kind, out, planned.name, header, [
     { format: FORMAT, ...planned, changes: [] },
   ])
-  const [plan] = run.allPlans as [AnyPlan]
+  const [plan] = run.plans as [AnyPlan]
   const folder = run.begin(plan, about.host)
-  const log = new PhaseLog({ folder, signal, onEvent }, clock)
+  const log = new PhaseLog({ kind, folder, signal, onEvent }, clock)
   const secrets: Secret[] = []
   await log.phase('body', blame, () => body(log.events, secrets, folder))
   log.close()
-  const record = await readRecord(folder)
-  const verdict = judgeRun(record)
+  const record = await readRecord(folder, kind)
+  const verdict = kind.judge(record)
   run.end(plan, verdict)
   run.close(await findSecrets(run.path, secrets))
-  const explain = () => judgeRun({ ...record, plan, events: log.events.all })
+  const explain = () => kind.judge({ ...record, plan, events: log.events.all })
   return { folder: run.path, verdict, explain }
 }
 

@@ -5,8 +5,9 @@ import { afterAll, describe, expect, test } from 'vitest'
 import { checkRecord, snapshotTestRecord } from '../../tests/support/check-record.ts'
 import { readKeptRun } from '../../tests/support/kept-run.ts'
 import { writeRun } from '../../tests/support/write-run.ts'
+import type { SnapshotPlan } from '../backup/record/plan.ts'
+import { KINDS } from '../cli/kinds.ts'
 import { readRun } from '../report/read-run.ts'
-import type { SnapshotPlan } from '../verdict/record/plan.ts'
 import type { RunRecord } from '../verdict/record/read-record.ts'
 import type { EventBody } from '../verdict/record/record.ts'
 import type { RunHeader } from '../verdict/record/run-header.ts'
@@ -19,7 +20,7 @@ const home = mkdtempSync(join(tmpdir(), 'corrections-'))
 afterAll(() => rmSync(home, { recursive: true }))
 
 function drillOf(record: RunRecord, header: Partial<RunHeader> = {}): Reviewed {
-  const run = readRun(writeRun(home, [record], header))
+  const run = readRun(writeRun(home, [record], header), KINDS)
   return { run, review: readReview(run) }
 }
 

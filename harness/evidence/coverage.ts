@@ -235,7 +235,7 @@ const isRunOf = (run: ScenarioRun, test: Test): boolean =>
 /** The user's own cluster has its real data. */
 function isAsStrict(run: ScenarioRun, { objectives, size }: Test, project: Project): boolean {
   const { cluster = {} } = run.plan
-  const hasData = cluster.guest !== undefined || coversSize(cluster, size)
+  const hasData = cluster.live !== undefined || coversSize(cluster, size)
   return hasData && objectives.every((wanted) => enforces(run, wanted, project))
 }
 

@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { readKeptRun } from '../../tests/support/kept-run.ts'
 import { writeRun } from '../../tests/support/write-run.ts'
+import { KINDS } from '../cli/kinds.ts'
 import { readUserConfig } from '../cluster/vault/user-config.ts'
 import { replacementsOf } from '../drill/plan/replacements.ts'
 import { Secret } from '../lib/secret.ts'
@@ -40,7 +41,7 @@ beforeAll(async () => {
     each.type === 'step' ? { ...each, substitutions } : each,
   )
   const record = { ...kept, plan: { ...kept.plan, replacements }, events }
-  const run = readRun(writeRun(out, [record]))
+  const run = readRun(writeRun(out, [record]), KINDS)
   pages.report = readFileSync(await writeReport(run), 'utf8')
   pages.evidence = runPage({ run, review: readReview(run) }, run.file.code)
 })

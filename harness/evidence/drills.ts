@@ -1,6 +1,7 @@
 import { runFoldersIn } from '../report/history.ts'
 import { overviewOf } from '../report/overview.ts'
 import { isMeasurement, type ScenarioRun } from '../report/read-run.ts'
+import type { RunKind } from '../report/run-kind.ts'
 import { isSigned } from '../verdict/record/signature.ts'
 import { type OpenAction, openCorrectiveActions } from './corrective-actions.ts'
 import { type Drill, isInvalid, verifyRun } from './verify.ts'
@@ -13,11 +14,12 @@ import { type Drill, isInvalid, verifyRun } from './verify.ts'
  */
 export async function readDrills(
   reports: string,
+  kinds: readonly RunKind[],
   { signers, onlySigned }: { signers?: string | undefined; onlySigned?: boolean } = {},
 ): Promise<readonly Drill[]> {
   const all: Drill[] = []
   for (const folder of runFoldersIn(reports)) {
-    if (!onlySigned || isSigned(folder)) all.push(await verifyRun(folder, { signers }))
+    if (!onlySigned || isSigned(folder)) all.push(await verifyRun(folder, kinds, { signers }))
   }
   const bestFirst = all.toSorted(
     (a, b) => Number(counts(b)) - Number(counts(a)) || b.contents.size - a.contents.size,

@@ -13,6 +13,7 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { callDrill } from '../../tests/support/call-drill.ts'
 import { writeRun } from '../../tests/support/write-run.ts'
+import { KINDS } from '../cli/kinds.ts'
 import { resolvePlan } from '../drill/plan/resolve-plan.ts'
 import { scenario } from '../drill/scenario.ts'
 import { codeVersion } from '../lib/code-version.ts'
@@ -42,11 +43,11 @@ beforeAll(async () => {
   })
   writeFileSync(signers, known.join(''))
   renameSync(writeQuarterly(home, 'a'), join(home, 'unsigned'))
-  await prepareEvidence(join(home, 'unsigned'))
+  await prepareEvidence(join(home, 'unsigned'), KINDS)
   cpSync(join(home, 'unsigned'), original, { recursive: true })
   edit(original, 'review.md', '- Approver:', `- Approver: ${GRACE}`)
-  await signRun(original, { key: keyOf('ada'), role: 'operator', name: ADA })
-  await signRun(original, { key: keyOf('grace'), role: 'approver' })
+  await signRun(original, KINDS, { key: keyOf('ada'), role: 'operator', name: ADA })
+  await signRun(original, KINDS, { key: keyOf('grace'), role: 'approver' })
 }, 60_000)
 
 afterAll(() => rmSync(home, { recursive: true, force: true }))
@@ -88,7 +89,7 @@ function writeQuarterly(out: string, seed: string, index?: number): string {
     ]
     return {
       folder: '',
-      plan: { ...resolvePlan(parts, options), clients: NO_CLIENTS },
+      plan: { ...resolvePlan(parts, options), ...{ clients: NO_CLIENTS } },
       events: events.map((event, at) => ({ at, ...event })),
       ...{ history: [], host: [], load: [] },
     }
@@ -107,7 +108,7 @@ function writeQuarterly(out: string, seed: string, index?: number): string {
 }
 
 async function verify(folder: string, list: string) {
-  const { run, notCompared } = await verifyRun(folder, { signers: list })
+  const { run, notCompared } = await verifyRun(folder, KINDS, { signers: list })
   return { problems: run.problems.map(({ text }) => text), notCompared }
 }
 
@@ -145,11 +146,11 @@ test('accepts a run that was opened and copied on macOS', async () => {
 test('accepts a run that was merged from shards', async () => {
   const parts = [1, 2].map((shard) => writeQuarterly(mkdtempSync(`${home}/`), 'a', shard))
   const joined = join(home, 'joined')
-  mergeRuns(parts, joined)
-  await prepareEvidence(joined)
+  mergeRuns(parts, joined, KINDS)
+  await prepareEvidence(joined, KINDS)
   edit(joined, 'review.md', '- Approver:', `- Approver: ${GRACE}`)
-  await signRun(joined, { key: keyOf('ada'), role: 'operator', name: ADA })
-  await signRun(joined, { key: keyOf('grace'), role: 'approver' })
+  await signRun(joined, KINDS, { key: keyOf('ada'), role: 'operator', name: ADA })
+  await signRun(joined, KINDS, { key: keyOf('grace'), role: 'approver' })
   expect(await verify(joined, signers)).toEqual({ problems: [], notCompared: [] })
   edit(joined, '2-key-rotated/events.jsonl', 'the state of the key', 'the state of a key')
   const { problems } = await verify(joined, signers)
@@ -305,7 +306,7 @@ describe('does not sign', () => {
     [
       what: string,
       act: (folder: string) => unknown,
-      options: Omit<Parameters<typeof signRun>[1], 'key'>,
+      options: Omit<Parameters<typeof signRun>[2], 'key'>,
       message: string,
     ]
   >([
@@ -380,7 +381,7 @@ describe('does not sign', () => {
   ])('%s', async ([, act, options, message]) => {
     const folder = copyOf(join(home, 'unsigned'))
     await act(folder)
-    await expect(signRun(folder, { key: keyOf('ada'), ...options })).rejects.toThrow(message)
+    await expect(signRun(folder, KINDS, { key: keyOf('ada'), ...options })).rejects.toThrow(message)
   })
 })
 
@@ -392,7 +393,7 @@ describe('signs no person who could not be verified:', () => {
     ['Ada Lovelace <>', false],
     ['ada', false],
   ])('%s', async ([name, isFine]) => {
-    const prepared = prepareEvidence(copyOf(join(home, 'unsigned')), name)
+    const prepared = prepareEvidence(copyOf(join(home, 'unsigned')), KINDS, name)
     if (isFine) await prepared
     else
       await expect(prepared).rejects.toThrow('has no address. Write it as in the list of signers')
@@ -402,7 +403,7 @@ describe('signs no person who could not be verified:', () => {
 test('does not sign as approver with the key of the operator', async () => {
   const folder = copyOf(original)
   rmSync(join(folder, 'SHA256SUMS.approver.sig'))
-  await expect(signRun(folder, { key: keyOf('ada'), role: 'approver' })).rejects.toThrow(
+  await expect(signRun(folder, KINDS, { key: keyOf('ada'), role: 'approver' })).rejects.toThrow(
     'has signed as operator; the approver needs a key of their own',
   )
   expect((await verify(folder, signers)).problems).toEqual([`${GRACE} has not signed as approver`])
@@ -412,7 +413,7 @@ test('the first page says what was drilled, by whom, and the corrective actions'
   const folder = copyOf(join(home, 'unsigned'))
   const failure = '| key-rotated: the state of the key: false |'
   edit(folder, 'review.md', `${failure} | | |`, `${failure} Rotate it | Linus | 1 March |`)
-  await prepareEvidence(folder, ADA)
+  await prepareEvidence(folder, KINDS, ADA)
   const text = readFileSync(join(folder, 'evidence.html'), 'utf8')
     .replaceAll(/<[^>]+>|\s+/g, ' ')
     .replaceAll(/&#(\d+);/g, (_, code) => String.fromCharCode(code))
@@ -522,7 +523,7 @@ describe('does not sign when one field was changed in', () => {
       edit(folder, 'review.md', '- Approver:', `- Approver: ${GRACE}`)
       const forged = { ...read(file), [name]: name in read(file) ? changed(value) : value }
       writeFileSync(join(folder, file), JSON.stringify(forged))
-      const signed = signRun(folder, { key: keyOf('ada'), role: 'operator', name: ADA })
+      const signed = signRun(folder, KINDS, { key: keyOf('ada'), role: 'operator', name: ADA })
       await expect(signed, name).rejects.toThrow(problem(name))
     }
   })
@@ -532,8 +533,8 @@ test('accepts a verdict that another version has worded, and says so', async () 
   const folder = copyOf(join(home, 'unsigned'))
   edit(folder, 'review.md', '- Approver:', `- Approver: ${GRACE}`)
   edit(folder, 'key-rotated/verdict.json', '"title": "', '"title": "Reworded: ')
-  await signRun(folder, { key: keyOf('ada'), role: 'operator', name: ADA })
-  await signRun(folder, { key: keyOf('grace'), role: 'approver' })
+  await signRun(folder, KINDS, { key: keyOf('ada'), role: 'operator', name: ADA })
+  await signRun(folder, KINDS, { key: keyOf('grace'), role: 'approver' })
   expect(await verify(folder, signers)).toEqual({
     problems: [],
     notCompared: ['the wording of key-rotated/verdict.json'],
@@ -553,10 +554,10 @@ test('does not call pages good that it cannot compare', async () => {
 test('a name is verified only by the key of its address', async () => {
   const reports = join(home, 'borrowed-name')
   const folder = writeQuarterly(reports, 'b')
-  await prepareEvidence(folder)
+  await prepareEvidence(folder, KINDS)
   edit(folder, 'review.md', '- Approver:', '- Approver: Grace Hopper <linus@example.com>')
-  await signRun(folder, { key: keyOf('ada'), role: 'operator', name: ADA })
-  await signRun(folder, { key: keyOf('linus'), role: 'approver' })
+  await signRun(folder, KINDS, { key: keyOf('ada'), role: 'operator', name: ADA })
+  await signRun(folder, KINDS, { key: keyOf('linus'), role: 'approver' })
   const audit = async (...options: readonly string[]) => {
     const out = join(reports, 'audit.html')
     await callDrill([

@@ -153,12 +153,12 @@ export function answersOf(
 function describeSubjects(scenarios: readonly ScenarioRun[]): string {
   const distinct = (names: readonly string[]) => [...new Set(names)].join(', ')
   const backups = distinct(scenarios.flatMap(({ plan }) => plan.backup?.name ?? []))
-  const clustersOf = (kind: 'watch' | undefined) =>
+  const clustersOf = (kind: string) =>
     distinct(
       scenarios.flatMap(({ plan }) => (plan.kind === kind && describeOwnCluster(plan)) || []),
     )
-  const [watched, driven] = [clustersOf('watch'), clustersOf(undefined)]
-  const hasSandbox = scenarios.some(({ plan }) => plan.cluster && !plan.cluster.guest)
+  const [watched, driven] = [clustersOf('watch'), clustersOf('live-drill')]
+  const hasSandbox = scenarios.some(({ plan }) => plan.cluster && !plan.cluster.live)
   const parts = [
     watched && `Watched on ${watched}.`,
     driven && `Faults were injected on ${driven}.`,
@@ -170,7 +170,7 @@ function describeSubjects(scenarios: readonly ScenarioRun[]): string {
 
 /** `staging (https://vault.example.com)`. `undefined`: it ran on none of the user's clusters. */
 export function describeOwnCluster({ watch, cluster }: ScenarioRun['plan']): string | undefined {
-  const own = watch ?? cluster?.guest
+  const own = watch ?? cluster?.live
   return own && `${own.cluster} (${own.address})`
 }
 
@@ -233,9 +233,7 @@ const SIGNATURES = `**Signatures**
 
 /** The section on what these runs do not show, as Markdown. Each kind of run has its own list. */
 export function limitationsOf(runs: readonly Run[]): string {
-  const files = runs
-    .flatMap(({ scenarios }) => scenarios)
-    .map(({ plan }) => `${plan.kind ?? (plan.cluster.guest ? 'guest' : 'drill')}.md`)
+  const files = runs.flatMap(({ scenarios }) => scenarios).map(({ plan }) => `${plan.kind}.md`)
   const lists = [...new Set(files)].sort().map((file) => readBundled(file))
   return ['## Limitations\n', ...lists, SIGNATURES].join('\n')
 }

@@ -7,6 +7,7 @@ import { callDrill } from '../../tests/support/call-drill.ts'
 import { readKeptRun } from '../../tests/support/kept-run.ts'
 import { writeQuarter } from '../../tests/support/write-quarter.ts'
 import { writeRun } from '../../tests/support/write-run.ts'
+import { KINDS } from '../cli/kinds.ts'
 import { readRun } from '../report/read-run.ts'
 import type { RunRecord } from '../verdict/record/read-record.ts'
 import { readDrills, standingOf } from './drills.ts'
@@ -48,7 +49,7 @@ afterAll(() => rmSync(home, { recursive: true, force: true }))
 
 /** A signed drill, as far as a review can say it. */
 function drillOf(...records: readonly RunRecord[]): Reviewed {
-  const run = readRun(writeRun(home, records))
+  const run = readRun(writeRun(home, records), KINDS)
   return { run, review: readReview(run) }
 }
 
@@ -89,7 +90,7 @@ test('the audit report of a quarter answers the questions of an auditor', async 
 test('the audit report of a quarter says what does not count, and why', async () => {
   const copy = join(home, 'copy')
   cpSync(reports, copy, { recursive: true })
-  const [first = '', second = '', third = '', slow = ''] = (await readDrills(copy)).map(
+  const [first = '', second = '', third = '', slow = ''] = (await readDrills(copy, KINDS)).map(
     ({ run }) => run.folder,
   )
   appendFileSync(join(first, 'report.md'), 'All is well.\n')
@@ -148,7 +149,7 @@ describe('an auditor reads', () => {
 describe('the last good drill', () => {
   let drills: readonly Drill[] = []
   beforeAll(async () => {
-    drills = await readDrills(reports)
+    drills = await readDrills(reports, KINDS)
   })
 
   test.each([

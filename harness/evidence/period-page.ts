@@ -265,7 +265,9 @@ const titleOf = ({ file }: Run): string => text(file.suite ?? file.asked.join(',
 const conditionsOf = ({ file, scenarios }: Run): string =>
   [
     ...new Set(
-      scenarios.flatMap(({ plan }) => describeOwnCluster(plan) ?? (plan.kind ? [] : 'sandbox')),
+      scenarios.flatMap(
+        ({ plan }) => describeOwnCluster(plan) ?? (plan.kind === 'drill' ? 'sandbox' : []),
+      ),
     ),
     ...serversOf(file),
     ...new Set(scenarios.flatMap(({ plan }) => plan.changes)),

@@ -2,6 +2,7 @@ import { existsSync, writeFileSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { type Run, readRun } from '../report/read-run.ts'
+import type { RunKind } from '../report/run-kind.ts'
 import { findTokens } from '../verdict/record/secrets.ts'
 import { identityOf, isSigned, type Role, signList } from '../verdict/record/signature.ts'
 import { openCorrectiveActions } from './corrective-actions.ts'
@@ -15,11 +16,15 @@ import { findWrongSigners, pagesOf, verifyRun } from './verify.ts'
  * @param operator replaces the operator in the review
  * @throws {WrongInput} when the operator has no address
  */
-export async function prepareReview(run: Run, operator?: string): Promise<void> {
+export async function prepareReview(
+  run: Run,
+  kinds: readonly RunKind[],
+  operator?: string,
+): Promise<void> {
   if (operator !== undefined) identityOf(operator)
   const signed = existsSync(join(run.folder, REVIEW))
     ? []
-    : await readDrills(dirname(resolve(run.folder)), { onlySigned: true })
+    : await readDrills(dirname(resolve(run.folder)), kinds, { onlySigned: true })
   const earlier = signed.filter((each) => counts(each) && each.run.file.started < run.file.started)
   writeReview(run, openCorrectiveActions([...earlier, { run, review: { actions: [] } }]), operator)
 }
@@ -29,18 +34,26 @@ export async function prepareReview(run: Run, operator?: string): Promise<void> 
  * @param operator replaces the operator in the review
  * @throws {WrongInput} when it is signed already, or does not count
  */
-export async function prepareEvidence(folder: string, operator?: string): Promise<void> {
-  await writePages(await openReview(folder, operator))
+export async function prepareEvidence(
+  folder: string,
+  kinds: readonly RunKind[],
+  operator?: string,
+): Promise<void> {
+  await writePages(await openReview(folder, kinds, operator))
 }
 
-async function openReview(folder: string, operator: string | undefined): Promise<Run> {
+async function openReview(
+  folder: string,
+  kinds: readonly RunKind[],
+  operator: string | undefined,
+): Promise<Run> {
   if (isSigned(folder)) {
     throw new WrongInput(`${folder} is signed; remove its files SHA256SUMS* to sign it again`)
   }
-  const { run } = await verifyRun(folder)
+  const { run } = await verifyRun(folder, kinds)
   const merge = run.file.missing ? ['merge all shards: ./drill report SHARD… --out FOLDER'] : []
   refuse(folder, [...run.problems.map(({ text }) => text), ...merge])
-  await prepareReview(run, operator)
+  await prepareReview(run, kinds, operator)
   return run
 }
 
@@ -68,13 +81,17 @@ type Signer = {
  * Signs a run and returns the SHA-256 of its list of files.
  * @throws {WrongInput} with all reasons why it cannot be signed
  */
-export async function signRun(folder: string, { key, role, name }: Signer): Promise<string> {
-  const run = role === 'operator' ? await openReview(folder, name) : readRun(folder)
+export async function signRun(
+  folder: string,
+  kinds: readonly RunKind[],
+  { key, role, name }: Signer,
+): Promise<string> {
+  const run = role === 'operator' ? await openReview(folder, kinds, name) : readRun(folder, kinds)
   const review = readReview(run)
   const problems =
     role === 'operator'
       ? [...(await findLeaks(run)), ...findWrongSigners(run, review)]
-      : await findForgery(folder)
+      : await findForgery(folder, kinds)
   const person = review[role]
   if (person === '' && role === 'operator') {
     problems.push('the review names no operator. Add --operator "Ada Lovelace <ada@example.com>"')
@@ -89,9 +106,9 @@ export async function signRun(folder: string, { key, role, name }: Signer): Prom
 }
 
 /** What an approver must not sign. The run is incomplete until they have signed. */
-async function findForgery(folder: string): Promise<string[]> {
+async function findForgery(folder: string, kinds: readonly RunKind[]): Promise<string[]> {
   if (!isSigned(folder)) throw new WrongInput(`${folder} is not signed; the operator signs first`)
-  const { run } = await verifyRun(folder)
+  const { run } = await verifyRun(folder, kinds)
   return run.problems.flatMap(({ kind, text }) => (kind === 'invalid' ? text : []))
 }
 

@@ -14,6 +14,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { callDrill } from '../../tests/support/call-drill.ts'
 import { checkRecord } from '../../tests/support/check-record.ts'
 import { HEADER, writeRun } from '../../tests/support/write-run.ts'
+import { KINDS } from '../cli/kinds.ts'
 import { hours } from '../lib/time.ts'
 import { mergeRuns } from '../verdict/record/run-file.ts'
 import type { RunHeader } from '../verdict/record/run-header.ts'
@@ -79,7 +80,7 @@ function without(folder: string, path: string): string {
 }
 
 async function sign(folder: string): Promise<string> {
-  await signRun(folder, { key, role: 'operator', name: 'ada@example.com' })
+  await signRun(folder, KINDS, { key, role: 'operator', name: 'ada@example.com' })
   return folder
 }
 
@@ -307,6 +308,7 @@ test('shards that do not fit are not signed, and not verified when they are sign
   mergeRuns(
     [shard(out, 1), shard(out, 2, { daysAgo: 202, code: { commit: 'b', isChanged: false } })],
     all,
+    KINDS,
   )
   await expect(sign(all)).rejects.toThrow('different commits')
   signList(all, 'operator', key)
@@ -376,7 +378,7 @@ describe('beside a good drill, the page of a period and --max-age', () => {
     [
       'a signed night with its shards',
       (reports) => {
-        mergeRuns([shard(reports, 1), shard(reports, 2)], join(reports, 'night'))
+        mergeRuns([shard(reports, 1), shard(reports, 2)], join(reports, 'night'), KINDS)
         return sign(join(reports, 'night'))
       },
       2,

@@ -16,7 +16,7 @@ import {
   readRun,
   scenarioOf,
 } from '../report/read-run.ts'
-import { judgeRun } from '../verdict/judge/judge.ts'
+import type { RunKind } from '../report/run-kind.ts'
 import { ofType } from '../verdict/judge/timeline.ts'
 import { FORMAT, Format, readJson, readText } from '../verdict/record/files.ts'
 import { readRecord } from '../verdict/record/read-record.ts'
@@ -76,13 +76,17 @@ type Demands = {
  * @throws {WrongInput} when the folder is no run, a file is malformed, or there is no such list of
  *   signers. The exit code is 1 when a signed file was changed.
  */
-export async function verifyRun(folder: string, demands: Demands = {}): Promise<Drill> {
+export async function verifyRun(
+  folder: string,
+  kinds: readonly RunKind[],
+  demands: Demands = {},
+): Promise<Drill> {
   const { signers, suites = [] } = demands
   if (signers !== undefined && !existsSync(signers)) {
     throw new WrongInput(`there is no list of signers ${signers}`)
   }
   const changes = isSigned(folder) ? findChanges(folder) : []
-  const { stored, attempts } = readStored(folder, changes)
+  const { stored, attempts } = readStored(folder, kinds, changes)
   const judged: Judged[] = []
   for (const each of attempts) judged.push(await judgeAgain(folder, each))
   const run = deriveRun(stored, judged)
@@ -122,9 +126,9 @@ function thisVersion(): RunFile['code'] {
   return cachedVersion
 }
 
-function readStored(folder: string, changes: readonly string[]) {
+function readStored(folder: string, kinds: readonly RunKind[], changes: readonly string[]) {
   try {
-    return { stored: readRun(folder), attempts: readAttempts(folder) }
+    return { stored: readRun(folder, kinds), attempts: readAttempts(folder, kinds) }
   } catch (error) {
     if (!(error instanceof WrongInput) || changes.length === 0) throw error
     const message = [...changes.map((change) => `${folder}: ${change}`), error.message].join('\n')
@@ -133,7 +137,7 @@ function readStored(folder: string, changes: readonly string[]) {
 }
 
 /** An attempt whose `outcome` is the verdict of its raw files. */
-type Judged = Attempt & {
+type Judged = Attempt<RunKind> & {
   readonly problem?: string
   readonly notCompared?: string
 }
@@ -141,19 +145,19 @@ type Judged = Attempt & {
 /** Derives the verdict of an attempt again, and compares it with the one that is stored. */
 async function judgeAgain(
   runFolder: string,
-  { folder, plan, outcome: stored }: Attempt,
+  { kind, folder, plan, outcome: stored }: Attempt<RunKind>,
 ): Promise<Judged> {
-  if (stored === undefined) return { folder, plan }
+  if (stored === undefined) return { kind, folder, plan }
   try {
     const path = join(runFolder, folder)
-    const record = await readRecord(path)
+    const record = await readRecord(path, kind)
     const [began] = ofType(record.events, 'plan')
     if (began?.sha256 !== hashPlan(path)) {
       const problem = `${folder}/plan.json is not the plan with which the scenario began`
-      return { folder, plan, problem }
+      return { kind, folder, plan, problem }
     }
-    const verdict = judgeRun(record)
-    const judged = { folder, plan, outcome: verdict }
+    const verdict = kind.judge(record)
+    const judged = { kind, folder, plan, outcome: verdict }
     if (isDeepStrictEqual(JSON.parse(JSON.stringify(verdict)), stored)) return judged
     const { commit } = plan.run.code
     const isThisVersion = commit === thisVersion().commit
@@ -164,7 +168,7 @@ async function judgeAgain(
     const hint = isThisVersion ? '' : ` (commit ${commit} made this run, and may judge differently)`
     return { ...judged, problem: `${folder}/verdict.json is wrong: ${gives}${hint}` }
   } catch (error) {
-    return { folder, plan, problem: `${folder} cannot be judged: ${messageOf(error)}` }
+    return { kind, folder, plan, problem: `${folder} cannot be judged: ${messageOf(error)}` }
   }
 }
 
@@ -174,8 +178,8 @@ function deriveRun(stored: Run, judged: readonly Judged[]): Run {
   const { ended, leaks } = stored.file
   const file = { ...describeRun(judged, ended !== undefined), ...(leaks && { leaks }) }
   const scenarios = file.scenarios.flatMap((entry) => {
-    const { plan, outcome } = judged.find(({ folder }) => folder === entry.folder) ?? {}
-    return plan && outcome ? scenarioOf(stored.folder, entry, plan, outcome) : []
+    const last = judged.find(({ folder }) => folder === entry.folder)
+    return last?.outcome ? scenarioOf(stored.folder, entry, last, last.outcome) : []
   })
   return { ...stored, file, scenarios }
 }

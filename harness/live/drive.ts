@@ -10,6 +10,7 @@ import type { RunFile } from '../verdict/record/run-file.ts'
 import type { RunHeader } from '../verdict/record/run-header.ts'
 import { findSecrets } from '../verdict/record/secrets.ts'
 import type { Verdict } from '../verdict/record/verdict.ts'
+import { LIVE_DRILL } from './kinds.ts'
 import { checkJob } from './plan.ts'
 import { type Cleared, preflight } from './preflight.ts'
 import { rehearse } from './rehearsal.ts'
@@ -70,6 +71,7 @@ async function runJob(job: Job, options: Drive, secrets: Secret[]): Promise<bool
   try {
     const verdict = await runScenario({
       ...job,
+      kind: LIVE_DRILL,
       folder: folder.begin(job.plan, host),
       started: Promise.resolve({ cluster, rehearsedOn }),
       signal,

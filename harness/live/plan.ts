@@ -29,7 +29,7 @@ export function subjectOf(cleared: Cleared): { project: Project; inputs: UserInp
   const applications = Object.keys(cleared.project.applications)
   const ofTarget = {
     target: infrastructure.target.name,
-    guest: { cluster: name, address, clusterId, consent: consent.written },
+    live: { cluster: name, address, clusterId, consent: consent.written },
     raftMultiplier: config ? multiplierOf(readFile(config, readUserConfig)) : RAFT_MULTIPLIER,
     caveats: [
       `this is not a sandbox: it is ${name} at ${address}, with the cluster ID ${clusterId}`,

@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { crash } from '../../tests/records/spoil.ts'
 import { writeRun } from '../../tests/support/write-run.ts'
+import { KINDS } from '../cli/kinds.ts'
 import { seconds } from '../lib/time.ts'
 import { syntheticData } from '../verdict/record/amounts.ts'
 import { type Curve, curvesOf, describeCrossing, estimateOf, rowsOf } from './growth.ts'
@@ -97,19 +98,19 @@ function runAt(
 }
 
 test('a run at several sizes has a chart, and each time has its amount of data', async () => {
-  const run = readRun(runAt([10, 20, 40]))
+  const run = readRun(runAt([10, 20, 40]), KINDS)
   expect(await htmlReport(run)).toMatch(/Recovery time by amount of data.*<svg/s)
   expect(await markdownReport(run)).toMatch(/target 5 s<br>Data: 20 MB: [\d,]+ secrets/)
   expect(trendsOf(readPastResults(run.folder))).toHaveLength(3)
 })
 
 test('a run at one size has no curve', () => {
-  expect(curvesOf(readRun(runAt([10, 10])))).toEqual([])
+  expect(curvesOf(readRun(runAt([10, 10]), KINDS))).toEqual([])
 })
 
 test('runs with another bandwidth are not on the same curve', () => {
-  const slow = readRun(runAt([10], { bandwidth: 1e6 })).scenarios
-  const [only] = curvesOf({ scenarios: [...slow, ...readRun(runAt([20, 40])).scenarios] })
+  const slow = readRun(runAt([10], { bandwidth: 1e6 }), KINDS).scenarios
+  const [only] = curvesOf({ scenarios: [...slow, ...readRun(runAt([20, 40]), KINDS).scenarios] })
   expect(only?.points.map(({ bytes }) => bytes)).toEqual([20e6, 40e6])
 })
 
@@ -117,7 +118,7 @@ test.each([
   ['a limit that a busy host leaves open keeps its time', [], { points: [{}, { isClose: true }] }],
   ['a stall of the host gives no time', ['The host stalled.'], { gaps: [{ bytes: 20e6 }] }],
 ])('%s', (_, doubts, expected) => {
-  const scenarios = readRun(runAt([10, 20])).scenarios.map((run, i) => {
+  const scenarios = readRun(runAt([10, 20]), KINDS).scenarios.map((run, i) => {
     const objectives = run.verdict.objectives.map((each) =>
       each.kind === 'recovery' ? { ...each, reason: 'busy-host' as const } : each,
     )
@@ -129,7 +130,7 @@ test.each([
 })
 
 test('a recovery whose data was not read back gives no time', () => {
-  const [only] = curvesOf(readRun(runAt([10, 20, 40], { withoutReadBack: 40 })))
+  const [only] = curvesOf(readRun(runAt([10, 20, 40], { withoutReadBack: 40 }), KINDS))
   expect(only).toMatchObject({
     points: [{ bytes: 10e6 }, { bytes: 20e6 }],
     gaps: [{ bytes: 40e6 }],

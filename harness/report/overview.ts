@@ -251,7 +251,7 @@ function listArguments(
   { entry, plan, verdict }: ScenarioRun,
   inputs: RunFile['inputs'],
 ): readonly string[] {
-  if (plan.kind !== undefined) {
+  if (plan.cluster === undefined || plan.seed === undefined) {
     const command = plan.kind.split('-')
     return [...command, ...(plan.run?.options.slice(command.length) ?? [])]
   }

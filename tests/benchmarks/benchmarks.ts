@@ -8,6 +8,7 @@ import { mkdirSync, readFileSync, realpathSync } from 'node:fs'
 import { availableParallelism, cpus } from 'node:os'
 import { join } from 'node:path'
 import { Command } from 'commander'
+import { KINDS } from '../../harness/cli/kinds.ts'
 import { print } from '../../harness/cli/print.ts'
 import { formatBytes } from '../../harness/lib/bytes.ts'
 import { formatMs } from '../../harness/lib/time.ts'
@@ -133,7 +134,7 @@ function drill(...args: readonly string[]): {
   }
   if (status !== 0) process.exitCode = 1
   return {
-    run: readRun(realpathSync(join(out, 'latest'))),
+    run: readRun(realpathSync(join(out, 'latest')), KINDS),
     peakBytes: 1024 * Number(output[3]),
     cpuMs: childrenCpuMs() - cpuBefore,
     wallMs: performance.now() - from,

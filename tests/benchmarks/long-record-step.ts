@@ -5,20 +5,22 @@
 
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { KINDS } from '../../harness/cli/kinds.ts'
+import { DRILL } from '../../harness/drill/kind.ts'
 import { signRun } from '../../harness/evidence/sign.ts'
 import { verifyRun } from '../../harness/evidence/verify.ts'
 import { writeJson } from '../../harness/lib/replace-file.ts'
 import { Secret } from '../../harness/lib/secret.ts'
-import { judgeRun } from '../../harness/verdict/judge/judge.ts'
 import { readRecord } from '../../harness/verdict/record/read-record.ts'
 import { findSecrets } from '../../harness/verdict/record/secrets.ts'
+import { judgeRun } from '../support/judge-run.ts'
 
 export type StepResult = { readonly found: string; readonly peakBytes: number }
 export type StepName = keyof typeof STEPS
 
 const STEPS = {
   async judge(run: string, scenario: string) {
-    const verdict = judgeRun(await readRecord(join(run, scenario)))
+    const verdict = judgeRun(await readRecord(join(run, scenario), DRILL))
     writeJson(join(run, scenario, 'verdict.json'), verdict)
     return verdict.result === 'passed' ? 'passed' : `${verdict.result}: ${verdict.because}`
   },
@@ -26,11 +28,11 @@ const STEPS = {
     return `found in ${(await findSecrets(run, [new Secret(secret)])).join(', ') || 'no file'}`
   },
   async sign(run: string, key: string) {
-    await signRun(run, { key, role: 'operator', name: 'Benchmark <benchmark@example.com>' })
+    await signRun(run, KINDS, { key, role: 'operator', name: 'Benchmark <benchmark@example.com>' })
     return 'signed'
   },
   async verify(run: string, signers: string) {
-    const drill = await verifyRun(run, { signers })
+    const drill = await verifyRun(run, KINDS, { signers })
     if (!drill.isSigned) return 'not signed'
     return drill.run.problems.map(({ text }) => text).join('; ') || 'valid'
   },

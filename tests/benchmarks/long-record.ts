@@ -11,6 +11,7 @@ import {
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
+import { KINDS } from '../../harness/cli/kinds.ts'
 import { formatBytes } from '../../harness/lib/bytes.ts'
 import { writeJson } from '../../harness/lib/replace-file.ts'
 import { formatMs } from '../../harness/lib/time.ts'
@@ -33,7 +34,9 @@ export async function benchmarkLongRecord(
   runFolder: string,
   requests: number,
 ): Promise<readonly string[]> {
-  const passed = readRun(runFolder).scenarios.find(({ verdict }) => verdict.result === 'passed')
+  const passed = readRun(runFolder, KINDS).scenarios.find(
+    ({ verdict }) => verdict.result === 'passed',
+  )
   if (passed === undefined) throw new WrongInput(`${runFolder} has no scenario that passed`)
   const scenario = passed.entry.folder
   using temporary = mkdtempDisposableSync(join(tmpdir(), 'drill-long-record-'))
@@ -43,8 +46,8 @@ export async function benchmarkLongRecord(
   await stretchRecord(join(run, scenario), requests)
 
   const judged = await measure('judge', run, scenario, 'passed')
-  writeJson(join(run, 'run.json'), describeRun(readAttempts(run), true))
-  const counted = readRun(run).scenarios.find(({ entry }) => entry.folder === scenario)
+  writeJson(join(run, 'run.json'), describeRun(readAttempts(run, KINDS), true))
+  const counted = readRun(run, KINDS).scenarios.find(({ entry }) => entry.folder === scenario)
   const number = counted?.verdict.numbers.requests.toLocaleString('en-US')
   const size = formatBytes(statSync(join(run, history)).size)
   const secret = `hvs.${randomBytes(18).toString('base64url')}`

@@ -1,8 +1,9 @@
 import { join } from 'node:path'
+import { KINDS } from '../../harness/cli/kinds.ts'
 import { align } from '../../harness/cli/print.ts'
 import { ofType } from '../../harness/verdict/judge/timeline.ts'
 import { readLines } from '../../harness/verdict/record/files.ts'
-import { Event, Phase, type Span } from '../../harness/verdict/record/record.ts'
+import { CommonEvent, Phase, type Span } from '../../harness/verdict/record/record.ts'
 import { readAttempts } from '../../harness/verdict/record/run-file.ts'
 
 const PHASES = Phase.exclude(['end']).options
@@ -43,9 +44,11 @@ type RunProfile = {
  */
 export async function profileRun(runFolder: string): Promise<RunProfile> {
   const scenarios = []
-  for (const { folder, outcome } of readAttempts(runFolder)) {
+  for (const { folder, outcome } of readAttempts(runFolder, KINDS)) {
     if (outcome?.wasInterrupted !== false) continue
-    const events = await Array.fromAsync(readLines(join(runFolder, folder, 'events.jsonl'), Event))
+    const events = await Array.fromAsync(
+      readLines(join(runFolder, folder, 'events.jsonl'), CommonEvent),
+    )
     const preparing = preparingIn(events)
     scenarios.push({ name: folder, ...profileOf((phase) => secondsIn(events, phase), preparing) })
   }
@@ -91,20 +94,20 @@ const sumOf = (all: readonly Profile[]): Profile =>
 const add = (numbers: readonly number[]): number => numbers.reduce((sum, each) => sum + each, 0)
 
 /** A phase lasts until the next one begins. One that was left out is empty. */
-function spanOf(events: readonly Event[], phase: TimedPhase): Span {
+function spanOf(events: readonly CommonEvent[], phase: TimedPhase): Span {
   const starts = ofType(events, 'phase')
   const from = starts.find(({ name }) => name === phase)
   const to = from && starts[starts.indexOf(from) + 1]
   return from && to ? { from: from.at, to: to.at } : { from: 0, to: 0 }
 }
 
-function secondsIn(events: readonly Event[], phase: TimedPhase): number {
+function secondsIn(events: readonly CommonEvent[], phase: TimedPhase): number {
   const { from, to } = spanOf(events, phase)
   return (to - from) / 1000
 }
 
 /** Without a fault, preparing ends with the first thing that the scenario does. */
-function preparingIn(events: readonly Event[]): number {
+function preparingIn(events: readonly CommonEvent[]): number {
   const body = spanOf(events, 'body')
   const busy = (['step', 'restart', 'wait'] as const)
     .flatMap((type): readonly Span[] => ofType(events, type))

@@ -2,6 +2,7 @@ import { hash } from 'node:crypto'
 import { createWriteStream, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { pipeline } from 'node:stream/promises'
+import { DRILL } from '../../harness/drill/kind.ts'
 import { maxOf } from '../../harness/lib/extremes.ts'
 import { WrongInput } from '../../harness/lib/wrong-input.ts'
 import type { ClientsPlan } from '../../harness/verdict/record/rates.ts'
@@ -15,7 +16,7 @@ import type { Event, Operation } from '../../harness/verdict/record/record.ts'
  * @throws {WrongInput} when it has more already, or no clients that write
  */
 export async function stretchRecord(folder: string, requests: number): Promise<void> {
-  const { plan, events, history, host } = await readRecord(folder)
+  const { plan, events, history, host } = await readRecord(folder, DRILL)
   const sent = history.filter(({ lane }) => lane !== 'read-back')
   if (!plan.clients?.write || sent.length > requests) {
     throw new WrongInput(`${folder} must have clients that write, and at most ${requests} requests`)

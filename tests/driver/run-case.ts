@@ -1,6 +1,7 @@
 import { cpSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect } from 'vitest'
+import { KINDS } from '../../harness/cli/kinds.ts'
 import { quoted } from '../../harness/lib/quoted.ts'
 import { STATE } from '../../harness/lib/state-folder.ts'
 import { readRun } from '../../harness/report/read-run.ts'
@@ -42,7 +43,7 @@ export async function runCase(run: CaseRun): Promise<void> {
   const missing = run.prints.filter((choices) => !choices.some((text) => output.includes(text)))
   expect({ status, missing }, context).toEqual({ status: EXIT_CODES[run.result], missing: [] })
   if (run['fails-with'].length === 0) return
-  const { scenarios } = readRun(join(copy, 'reports/latest'))
+  const { scenarios } = readRun(join(copy, 'reports/latest'), KINDS)
   const failures = scenarios.flatMap(({ verdict }) => failuresOf(verdict))
   expect(failures, context).toEqual(expect.arrayContaining(run['fails-with']))
 }

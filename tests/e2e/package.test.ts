@@ -2,6 +2,7 @@ import { appendFileSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
+import { KINDS } from '../../harness/cli/kinds.ts'
 import { readRun, type ScenarioRun } from '../../harness/report/read-run.ts'
 import { readRecord } from '../../harness/verdict/record/read-record.ts'
 import { openPage, startBrowser } from '../support/browser.ts'
@@ -17,11 +18,12 @@ test('the packed file runs a drill, whose report opens in a browser and can be s
 
   await shell(`${DRILL} init --rto 10min --rpo 15min`, home)
   await shell(`${DRILL} run leader-crash --product vault --limit failover=30s`, home)
-  const { verdict, folder } = readRun(join(home, 'reports/latest')).scenarios[0] as ScenarioRun
+  const { verdict, folder } = readRun(join(home, 'reports/latest'), KINDS)
+    .scenarios[0] as ScenarioRun
   const failover = verdict.objectives.find(({ id }) => id === 'failover')
   expect(failover?.low).toBeGreaterThan(0)
   // Only a sampler that has recognized the cluster's containers knows the foreign share.
-  const { host, history } = await readRecord(folder)
+  const { host, history } = await readRecord(folder, DRILL)
   expect(host.filter(({ foreign }) => foreign !== undefined).length).toBeGreaterThan(5)
   expect(host[0]?.from).toBeLessThan(history[0]?.call ?? 0)
 

@@ -1,4 +1,5 @@
-import { ofType, timelineOf } from '../../harness/verdict/judge/timeline.ts'
+import { timelineOf } from '../../harness/drill/judge/timeline.ts'
+import { ofType } from '../../harness/verdict/judge/timeline.ts'
 import type { Copy, HealthCheck, Symptom } from '../../harness/verdict/record/applications.ts'
 import type { Event } from '../../harness/verdict/record/record.ts'
 import { faultOf, type Spoil } from './spoil.ts'

@@ -1,7 +1,6 @@
 import { expect, test } from 'vitest'
 import * as objectives from '../../harness/project/objective-factories.ts'
 import { adviceFor } from '../../harness/report/advice.ts'
-import { judgeRun } from '../../harness/verdict/judge/judge.ts'
 import { ofType } from '../../harness/verdict/judge/timeline.ts'
 import type { Blame, EventOf, Operation } from '../../harness/verdict/record/record.ts'
 import {
@@ -10,6 +9,7 @@ import {
   SNAPSHOT_REASONS,
   type Verdict,
 } from '../../harness/verdict/record/verdict.ts'
+import { judgeRun } from '../support/judge-run.ts'
 import { allCopies, application } from './application.ts'
 import { judgeSpoiled } from './judge-spoiled.ts'
 import {

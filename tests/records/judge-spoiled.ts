@@ -1,6 +1,6 @@
 import { expect } from 'vitest'
-import { judgeRun } from '../../harness/verdict/judge/judge.ts'
 import type { Verdict } from '../../harness/verdict/record/verdict.ts'
+import { judgeRun } from '../support/judge-run.ts'
 import { readKeptRun } from '../support/kept-run.ts'
 import { formatChanges } from '../support/verdict-text.ts'
 import { crash, type Spoil } from './spoil.ts'

@@ -1,8 +1,10 @@
 import { expect, test } from 'vitest'
-import type { z } from 'zod'
+import { KINDS } from '../../harness/cli/kinds.ts'
+import { DRILL } from '../../harness/drill/kind.ts'
 import { TARGETS } from '../../harness/sandbox/targets.ts'
-import { AnyPlan } from '../../harness/verdict/record/plan.ts'
-import { Event } from '../../harness/verdict/record/record.ts'
+import type { Plan } from '../../harness/verdict/record/plan.ts'
+import type { Event } from '../../harness/verdict/record/record.ts'
+import { EVENT_SCHEMAS } from '../support/judge-run.ts'
 import { keptRuns, readKeptRun } from '../support/kept-run.ts'
 
 /** What no real record has yet, and what produces it. Keep such a run with `keep.ts`, and remove its row. */
@@ -23,27 +25,25 @@ const MISSING_EVENTS: Partial<Record<Event['type'], string>> = {
 const real = keptRuns()
   .filter((name) => !name.startsWith('made-'))
   .map((name) => {
-    const { plan, events } = readKeptRun<AnyPlan>(name)
+    const { plan, events } = readKeptRun(name)
     return { kind: nameKind(plan), types: events.map(({ type }) => type) }
   })
 
-function nameKind({ kind, cluster }: AnyPlan): string {
-  return kind ?? (cluster.guest ? 'live drill' : `drill on ${cluster.target ?? 'docker'}`)
+function nameKind({ kind, cluster }: Plan): string {
+  return kind === 'drill' ? `drill on ${cluster.target ?? 'docker'}` : kind
 }
 
 test('each kind of run has a real record', () => {
-  const plans = (AnyPlan as unknown as z.ZodUnion<z.ZodObject[]>).options
   const kinds = [
     ...TARGETS.map(({ name }) => `drill on ${name}`),
-    'live drill',
-    ...plans.flatMap(({ shape }) => shape.kind.value ?? []),
+    ...KINDS.filter((kind) => kind !== DRILL).map(({ name }) => name),
   ]
   const missing = kinds.filter((kind) => !real.some((run) => run.kind === kind))
   expect(missing).toEqual([])
 })
 
 test('each type of event has a real record, or is listed as missing', () => {
-  const types = Event.options.map(({ shape }) => shape.type.value)
+  const types = EVENT_SCHEMAS.map(({ shape }) => shape.type.value)
   const missing = types.filter((type) => !real.some((run) => run.types.includes(type)))
   expect(missing.sort()).toEqual(Object.keys(MISSING_EVENTS).sort())
 })

@@ -1,15 +1,19 @@
 /** Records with round times in milliseconds, for the boundaries that no real run hits exactly. */
 
+import type { SnapshotPlan } from '../../harness/backup/record/plan.ts'
 import { type Facts, factsOf } from '../../harness/drill/judge/facts.ts'
-import type { AnyPlan, Plan } from '../../harness/verdict/record/plan.ts'
+import { LIVE_CLUSTER } from '../../harness/live/judge/live-drill.ts'
+import type { WatchPlan } from '../../harness/live/record/plan.ts'
+import type { Plan } from '../../harness/verdict/record/plan.ts'
 import { NO_CLIENTS } from '../../harness/verdict/record/rates.ts'
-import type { RunRecord } from '../../harness/verdict/record/read-record.ts'
+import type { DrillRecord, RunRecord } from '../../harness/verdict/record/read-record.ts'
 import type { EventOf, HostSample, Lane, Operation } from '../../harness/verdict/record/record.ts'
 
-export type Parts = Partial<RunRecord<Partial<Plan> | Partial<AnyPlan>>>
+export type Parts = Partial<RunRecord<Partial<Plan> | Partial<SnapshotPlan> | Partial<WatchPlan>>>
 
 const PLAN: Plan = {
   format: 1,
+  kind: 'drill',
   name: 'small',
   title: 'A small run',
   product: 'vault',
@@ -25,7 +29,7 @@ const PLAN: Plan = {
 }
 
 /** Returns a run of 60 s on the nodes `a`, `b` and `c`, in which only the given things happen. */
-export function smallRun({ plan, events = [], history = [], ...rest }: Parts = {}): RunRecord {
+export function smallRun({ plan, events = [], history = [], ...rest }: Parts = {}): DrillRecord {
   const all: RunRecord['events'] = [
     { type: 'cluster', at: 0, nodes: ['a', 'b', 'c'], leader: 'a' },
     { type: 'phase', at: 0, name: 'steady' },
@@ -34,7 +38,7 @@ export function smallRun({ plan, events = [], history = [], ...rest }: Parts = {
   ]
   return {
     folder: '',
-    plan: { ...PLAN, ...plan } as AnyPlan,
+    plan: { ...PLAN, ...plan },
     events: all.toSorted((a, b) => a.at - b.at),
     history: history.toSorted((a, b) => a.call - b.call),
     host: [],
@@ -44,9 +48,13 @@ export function smallRun({ plan, events = [], history = [], ...rest }: Parts = {
 }
 
 /** Returns what the judges read of a small run. */
-export const smallFacts = (parts?: Parts): Facts => factsOf(smallRun(parts))
+export const smallFacts = (parts?: Parts): Facts =>
+  factsOf(smallRun(parts), parts?.plan?.kind === LIVE_PLAN.kind ? LIVE_CLUSTER : undefined)
 
-export const GUEST = { cluster: 'staging', address: 'https://kv', clusterId: 'c1', consent: {} }
+export const LIVE_PLAN = {
+  kind: 'live-drill',
+  cluster: { live: { cluster: 'staging', address: 'https://kv', clusterId: 'c1', consent: {} } },
+}
 export const BACKUP = { name: 'a.snap', peers: [], policies: [], skipped: [], by: 'ada' }
 
 /** By default, the node `a` is killed. The number of a fault is its time. */

@@ -3,6 +3,7 @@ import { existsSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished } from 'vitest'
+import { KINDS } from '../../harness/cli/kinds.ts'
 import { readRun, type ScenarioRun } from '../../harness/report/read-run.ts'
 import { SUPERVISED } from './run-shell.ts'
 
@@ -20,7 +21,7 @@ export function runDrill(...args: readonly string[]): ScenarioRun & { readonly p
   const { stdout, stderr } = spawnSync(program, rest, { encoding: 'utf8', cwd: ROOT })
   const printed = stdout + stderr
   expect(existsSync(join(out, 'latest')), printed).toBe(true)
-  const { scenarios } = readRun(join(out, 'latest'))
+  const { scenarios } = readRun(join(out, 'latest'), KINDS)
   expect(scenarios, printed).toHaveLength(1)
   return { ...(scenarios[0] as ScenarioRun), printed }
 }

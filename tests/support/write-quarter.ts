@@ -1,5 +1,6 @@
 import { appendFileSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { KINDS } from '../../harness/cli/kinds.ts'
 import { prepareEvidence, signRun } from '../../harness/evidence/sign.ts'
 import type { RunRecord } from '../../harness/verdict/record/read-record.ts'
 import { readKeptRun } from './kept-run.ts'
@@ -35,7 +36,7 @@ export async function writeQuarter(out: string, keys: readonly [string, string])
   ]
   for (const [record, more] of runs) {
     const folder = writeRun(out, [record], { suite: record.plan.name })
-    await prepareEvidence(folder, ADA)
+    await prepareEvidence(folder, KINDS, ADA)
     const review = join(folder, 'review.md')
     const filled = readFileSync(review, 'utf8')
       .replace('- Approver:', `- Approver: ${GRACE}`)
@@ -45,8 +46,8 @@ export async function writeQuarter(out: string, keys: readonly [string, string])
     writeFileSync(review, filled)
     if (more !== undefined)
       appendFileSync(review, `| ${more} | Ask the bank | Ada | 1 December 2026 |\n`)
-    await signRun(folder, { key: keys[0], role: 'operator', name: ADA })
-    await signRun(folder, { key: keys[1], role: 'approver' })
+    await signRun(folder, KINDS, { key: keys[0], role: 'operator', name: ADA })
+    await signRun(folder, KINDS, { key: keys[1], role: 'approver' })
   }
   writeRun(out, [kept('leader-crash', '2026-12-22')])
   writeRun(out, [kept('leader-crash', '2026-12-23')], { shard: { index: 1, count: 2 } })

@@ -1,14 +1,15 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
+import { KINDS } from '../../harness/cli/kinds.ts'
 import { rememberPlans } from '../../harness/drill/own-runs.ts'
 import { RunFolder } from '../../harness/drill/run-folder.ts'
-import { judgeRun } from '../../harness/verdict/judge/judge.ts'
 import { FORMAT } from '../../harness/verdict/record/files.ts'
 import type { RunRecord } from '../../harness/verdict/record/read-record.ts'
 import { hashPlan } from '../../harness/verdict/record/record.ts'
 import { readAttempts } from '../../harness/verdict/record/run-file.ts'
 import type { RunHeader } from '../../harness/verdict/record/run-header.ts'
+import { findKind, judgeRun } from './judge-run.ts'
 
 export const HOST = { cores: 2, memoryGiB: 24, os: 'Debian 12', engine: 'Docker 29.1.2' }
 export const HEADER = {
@@ -29,6 +30,7 @@ export function writeRun(
   header: Partial<RunHeader> = {},
 ): string {
   const run = RunFolder.create(
+    findKind((records[0] as RunRecord).plan),
     out,
     header.suite ?? 'run',
     {
@@ -38,7 +40,7 @@ export function writeRun(
     },
     records.map(({ plan }) => plan),
   )
-  run.allPlans.forEach((plan, i) => {
+  run.plans.forEach((plan, i) => {
     const record = { ...(records[i] as RunRecord), plan }
     writeRecord(run.begin(plan, HOST), record)
     run.end(plan, judgeRun(record))
@@ -49,7 +51,7 @@ export function writeRun(
 
 /** Lets `--resume` accept a run, as if this installation had started it. Returns its folder. */
 export function adoptRun(folder: string): string {
-  rememberPlans(readAttempts(folder).map(({ plan }) => plan))
+  rememberPlans(readAttempts(folder, KINDS).map(({ plan }) => plan))
   return folder
 }
 

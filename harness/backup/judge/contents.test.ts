@@ -3,15 +3,16 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
 import { snapshotTestRecord } from '../../../tests/support/check-record.ts'
+import { judgeRun } from '../../../tests/support/judge-run.ts'
 import { formatChanges } from '../../../tests/support/verdict-text.ts'
 import { writeRun } from '../../../tests/support/write-run.ts'
+import { KINDS } from '../../cli/kinds.ts'
 import { describeVerdict } from '../../cli/print-verdict.ts'
 import { readReview } from '../../evidence/review.ts'
 import { isEvidenceFor, STANDARDS } from '../../evidence/standards.ts'
 import { overviewOf } from '../../report/overview.ts'
 import { readRun } from '../../report/read-run.ts'
 import { listHeadlinePhrases } from '../../verdict/caveats.ts'
-import { judgeRun } from '../../verdict/judge/judge.ts'
 import type { Contents, Mount, SecretCounts } from '../record/contents.ts'
 
 const home = mkdtempSync(join(tmpdir(), 'contents-'))
@@ -114,7 +115,7 @@ test.each<[string, Partial<Contents>, string, boolean]>([
     const verdict = judge(record)
     expect(listHeadlinePhrases(verdict.caveats).join()).toBe(gap)
     expect(describeVerdict('a.snap', verdict)[0]).toContain(gap)
-    const run = readRun(writeRun(home, [record]))
+    const run = readRun(writeRun(home, [record]), KINDS)
     expect(overviewOf(run).title).toBe(gap ? `Passed (${gap})` : 'Passed')
     const supported = STANDARDS.filter((each) =>
       isEvidenceFor(each, { run, review: readReview(run) }),

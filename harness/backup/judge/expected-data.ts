@@ -1,13 +1,13 @@
 import type { Judgement } from '../../verdict/judge/judgement.ts'
 import { ofType } from '../../verdict/judge/timeline.ts'
 import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
-import type { AnyPlan } from '../../verdict/record/plan.ts'
 import type { RunRecord } from '../../verdict/record/read-record.ts'
 import type { Reason } from '../../verdict/record/verdict.ts'
 import type { Mount } from '../record/contents.ts'
 import type { Baseline, Expectations, Inventory, InventoryMount } from '../record/expectations.ts'
+import type { SnapshotPlan } from '../record/plan.ts'
 
-type Recorded = Pick<RunRecord<Pick<AnyPlan, 'backup' | 'run'>>, 'plan' | 'events'>
+type Recorded = Pick<RunRecord<Pick<SnapshotPlan, 'backup' | 'run'>>, 'plan' | 'events'>
 
 /** A large drop: more than this share of all secrets, or of the secrets of one mount. */
 const DROP = { ofAll: 0.2, ofMount: 0.4 }
@@ -23,7 +23,7 @@ type Finding = { readonly reason: Reason; readonly because: string }
  */
 export function judgeExpectedData(_: ObjectiveOf<'expected-data'>, record: Recorded): Judgement {
   const { backup, run } = record.plan
-  const { expected = { baselines: [] }, mountsWithData, choice } = backup ?? {}
+  const { expected = { baselines: [] }, mountsWithData, choice } = backup
   const found = inventoryOf(record)
   const changes = found ? expected.baselines.flatMap((each) => compare(found, each, expected)) : []
   const stated = found ? compareWithProject(found, expected) : []
@@ -61,7 +61,7 @@ export function inventoryOf({ plan, events }: Recorded): Inventory | undefined {
   const mounts = contents.mounts.map(({ id, namespace = '', path, entries, secrets }) => ({
     id,
     path: path && `${namespace}${path}`,
-    entries: plan.backup?.mountsWithData?.includes(id) ? entries : 0,
+    entries: plan.backup.mountsWithData?.includes(id) ? entries : 0,
     secrets: secrets?.stored,
     values: secrets && valuesOf(secrets),
   }))

@@ -1,10 +1,10 @@
-import type { Facts } from '../../drill/judge/facts.ts'
 import { count } from '../../lib/count.ts'
 import { formatMs } from '../../lib/time.ts'
 import { type Caveat, describeCaveat } from '../../verdict/caveats.ts'
 import { duration, type Judgement } from '../../verdict/judge/judgement.ts'
 import { ofType } from '../../verdict/judge/timeline.ts'
 import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
+import type { RunRecord } from '../../verdict/record/read-record.ts'
 import type { Span } from '../../verdict/record/record.ts'
 import type { Reason } from '../../verdict/record/verdict.ts'
 import { isMisdated } from '../record/listing.ts'
@@ -27,7 +27,7 @@ type Objective = ObjectiveOf<'location'>
  * Judges one measure of `snapshot rpo`. It is met by proven snapshots alone, and missed only when the
  * unproven files would not meet it either.
  */
-export function judgeLocation(objective: Objective, { events }: Facts): Judgement {
+export function judgeLocation(objective: Objective, { events }: RunRecord): Judgement {
   const points = pointsOf(events, 'primary')
   if (points === undefined) return unknown('the location was not listed')
   switch (objective.measure) {
@@ -45,7 +45,7 @@ export function judgeLocation(objective: Objective, { events }: Facts): Judgemen
 }
 
 /** Lists the part of the period that was not measured, what was read, and the source of the times. */
-export function listLocationCaveats({ plan, events }: Facts): readonly Caveat[] {
+export function listLocationCaveats({ plan, events }: RunRecord): readonly Caveat[] {
   const points = pointsOf(events, 'primary')
   const caveats = plan.objectives.flatMap((each) =>
     points && each.kind === 'location' && each.measure === 'gap' ? findUncovered(each, points) : [],

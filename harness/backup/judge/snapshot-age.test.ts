@@ -2,7 +2,7 @@ import { test } from 'vitest'
 import { BACKUP, smallFacts } from '../../../tests/records/small-run.ts'
 import { expectJudgement, type Outcome } from '../../../tests/support/verdict-text.ts'
 import { hours, minutes } from '../../lib/time.ts'
-import type { SnapshotPlan } from '../../verdict/record/plan.ts'
+import type { SnapshotPlan } from '../record/plan.ts'
 import { judgeSnapshotAge } from './snapshot-age.ts'
 
 const NOW = '2027-01-04T09:00:00.000Z'
@@ -32,5 +32,5 @@ test.each<[string, Partial<SnapshotPlan['backup']>, number | undefined, Outcome]
     events: [{ type: 'clock', at: 0, utc: NOW }],
   })
   const objective = { id: 'age', kind: 'snapshot-age', source: '--max-age', maxAgeMs } as const
-  expectJudgement(judgeSnapshotAge(objective, facts), outcome)
+  expectJudgement(judgeSnapshotAge(objective, facts as never), outcome)
 })

@@ -1,10 +1,11 @@
-import type { Facts } from '../../drill/judge/facts.ts'
 import { formatMs } from '../../lib/time.ts'
 import { duration, type Judgement } from '../../verdict/judge/judgement.ts'
 import { ofType } from '../../verdict/judge/timeline.ts'
 import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
+import type { RunRecord } from '../../verdict/record/read-record.ts'
 import type { Choice } from '../record/expectations.ts'
 import { TOLERANCE_MS } from '../record/listing.ts'
+import type { SnapshotPlan } from '../record/plan.ts'
 
 /**
  * Judges the time from the date inside a snapshot to the recorded start of its test. A date in the
@@ -12,9 +13,9 @@ import { TOLERANCE_MS } from '../record/listing.ts'
  */
 export function judgeSnapshotAge(
   { maxAgeMs, source }: ObjectiveOf<'snapshot-age'>,
-  { plan, events }: Facts,
+  { plan, events }: RunRecord<SnapshotPlan>,
 ): Judgement {
-  const { savedAt = '', choice, damaged = [] } = plan.backup ?? {}
+  const { savedAt = '', choice, damaged = [] } = plan.backup
   const ageMs = Date.parse(ofType(events, 'clock')[0]?.utc ?? '') - Date.parse(savedAt)
   if (Number.isNaN(ageMs)) {
     const because = 'the age of the snapshot is unknown'

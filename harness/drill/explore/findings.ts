@@ -1,6 +1,7 @@
 import { logLinesNear } from '../../report/log-lines.ts'
 import { readEvents, readRun, type ScenarioRun } from '../../report/read-run.ts'
 import type { Verdict } from '../../verdict/record/verdict.ts'
+import { DRILL } from '../kind.ts'
 import type { Problem } from './summary.ts'
 
 /** A problem seen in one round. Problems with the same key count as the same. */
@@ -16,27 +17,29 @@ type Round = Pick<Verdict, 'result' | 'because'> & {
 
 /** Reads the rounds of a run, except interrupted ones. */
 export async function readRounds(folder: string): Promise<readonly Round[]> {
-  const rounds = readRun(folder).scenarios.map(async (round): Promise<readonly Round[]> => {
-    const { entry, verdict } = round
-    if (verdict === undefined || verdict.wasInterrupted) return []
-    const { result, because, timeline } = verdict
-    const skipped = (await readEvents(round)).flatMap((event) =>
-      event.type === 'skipped' ? event.step : [],
-    )
-    const stops = timeline.steps
-      .filter(({ outcome }) => outcome === 'failed')
-      .map(
-        ({ procedure, number, title }): Finding => ({
-          key: `${procedure} ${number}`,
-          title: `the procedure ${procedure} stops at step ${number}: ${title}`,
-          about: 'unclear',
-        }),
+  const rounds = readRun(folder, [DRILL]).scenarios.map(
+    async (round): Promise<readonly Round[]> => {
+      const { entry, verdict } = round
+      if (verdict === undefined || verdict.wasInterrupted) return []
+      const { result, because, timeline } = verdict
+      const skipped = (await readEvents(round)).flatMap((event) =>
+        event.type === 'skipped' ? event.step : [],
       )
-    const procedures = new Map(stops.map((stop) => [stop.key, stop])).values()
-    const cause = result === 'passed' ? [] : [(await findKnown(round)) ?? findingOf(verdict)]
-    const number = Number(entry.name.split(':').at(-1))
-    return [{ number, result, because, skipped, problems: [...cause, ...procedures] }]
-  })
+      const stops = timeline.steps
+        .filter(({ outcome }) => outcome === 'failed')
+        .map(
+          ({ procedure, number, title }): Finding => ({
+            key: `${procedure} ${number}`,
+            title: `the procedure ${procedure} stops at step ${number}: ${title}`,
+            about: 'unclear',
+          }),
+        )
+      const procedures = new Map(stops.map((stop) => [stop.key, stop])).values()
+      const cause = result === 'passed' ? [] : [(await findKnown(round)) ?? findingOf(verdict)]
+      const number = Number(entry.name.split(':').at(-1))
+      return [{ number, result, because, skipped, problems: [...cause, ...procedures] }]
+    },
+  )
   return (await Promise.all(rounds)).flat()
 }
 

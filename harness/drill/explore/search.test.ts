@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { readKeptRun } from '../../../tests/support/kept-run.ts'
 import { writeRun } from '../../../tests/support/write-run.ts'
+import { KINDS } from '../../cli/kinds.ts'
 import { readRun } from '../../report/read-run.ts'
 import type { RunRecord } from '../../verdict/record/read-record.ts'
 import type { Event } from '../../verdict/record/record.ts'
@@ -40,7 +41,7 @@ function seenIn(records: readonly RunRecord[], line = '') {
       plan: { ...record.plan, name: `rounds-1:${i + 1}` },
     })),
   )
-  writeFileSync(join(readRun(folder).scenarios[0]?.folder ?? out, 'logs/vault-1.log'), line)
+  writeFileSync(join(readRun(folder, KINDS).scenarios[0]?.folder ?? out, 'logs/vault-1.log'), line)
   return readRounds(folder)
 }
 

@@ -13,6 +13,7 @@ import { readJson } from '../../verdict/record/files.ts'
 import type { Product } from '../../verdict/record/plan.ts'
 import type { Verdict } from '../../verdict/record/verdict.ts'
 import { Clusters, defaultParallelism } from '../clusters.ts'
+import { DRILL } from '../kind.ts'
 import { runAll } from '../run.ts'
 import { drawSteps, type Kind, shrink } from '../sequence.ts'
 import { readRounds } from './findings.ts'
@@ -219,7 +220,7 @@ export class Search {
       const release = vaultVersion === undefined ? '' : ` --vault-version ${this.#version}`
       const ofProject = project === undefined ? '' : ` --project ${project}`
       failure.command = `./drill run ${best.file} --product ${product}${release}${ofProject}`
-      failure.again = `it was reproduced in ${best.times} of ${ATTEMPTS} attempts: ${await writeReport(readRun(best.path))}`
+      failure.again = `it was reproduced in ${best.times} of ${ATTEMPTS} attempts: ${await writeReport(readRun(best.path, [DRILL]))}`
     }
     this.#save()
     say(`  ${failure.again}`)

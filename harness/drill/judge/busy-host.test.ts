@@ -7,8 +7,8 @@ import {
   second,
   smallFacts,
 } from '../../../tests/records/small-run.ts'
+import { judgeRun } from '../../../tests/support/judge-run.ts'
 import { readKeptRun } from '../../../tests/support/kept-run.ts'
-import { judgeRun } from '../../verdict/judge/judge.ts'
 import type { HostSample, Operation } from '../../verdict/record/record.ts'
 import { delayOfSecond, findStalls, hostDelay, outageDelay, wasOftenBusy } from './busy-host.ts'
 

@@ -1,7 +1,7 @@
 import { formatMs } from '../../lib/time.ts'
-import type { JudgedRecord } from '../../verdict/judge/judged-record.ts'
 import { duration, type Judgement } from '../../verdict/judge/judgement.ts'
 import { ofType } from '../../verdict/judge/timeline.ts'
+import type { DrillRecord } from '../../verdict/record/read-record.ts'
 import type { HostSample, Span } from '../../verdict/record/record.ts'
 import { CLIENT_TIMEOUT_MS } from '../../verdict/record/timeout.ts'
 import type { Outage } from '../../verdict/record/verdict.ts'
@@ -16,7 +16,7 @@ import type { Outage } from '../../verdict/record/verdict.ts'
  * How many milliseconds of an interval a busy host may have caused. A fixed wait inside the interval
  * would have taken as long on an idle host.
  */
-export function hostDelay(record: JudgedRecord, span: Span): number {
+export function hostDelay(record: DrillRecord, span: Span): number {
   const { host, events } = record
   const waits = ofType(events, 'wait').filter(({ from, to }) => from >= span.from && to <= span.to)
   const inside = (noise: Span) =>
@@ -39,7 +39,7 @@ const ELECTION_MS = 6000
  * Finds where the host stood still for so long that a healthy cluster may have lost its leader. Each
  * span lasts from the oldest request that was in flight until the end of an election.
  */
-export function findStalls({ host, plan, history }: JudgedRecord): readonly Span[] {
+export function findStalls({ host, plan, history }: DrillRecord): readonly Span[] {
   const { raftMultiplier = 1 } = plan.cluster
   return host
     .filter(({ delayMs }) => delayMs >= Math.min(raftMultiplier * LEASE_MS, HEALTH_CHECK_MS))
@@ -51,7 +51,7 @@ export function findStalls({ host, plan, history }: JudgedRecord): readonly Span
     })
 }
 
-function hasKeptLeader(history: JudgedRecord['history'], span: Span): boolean {
+function hasKeptLeader(history: DrillRecord['history'], span: Span): boolean {
   const probes = history.filter(({ lane, call }) => lane === 'health' && isDuring([span], call))
   const nodes = [...Map.groupBy(probes, ({ key }) => key).values()]
   return nodes.some((ofNode) => ofNode.every(({ value }) => value === 'leader'))
@@ -95,7 +95,7 @@ export const delayOfSecond = ({ delayMs, idle, diskMs, steal = 0 }: HostSample):
 const COVERED = 0.9
 
 /** Whether the host was busy for all of an interval, so that clients could send or complete little. */
-export function wasBusy(record: JudgedRecord, span: Span): boolean {
+export function wasBusy(record: DrillRecord, span: Span): boolean {
   const delayMs = hostDelay(record, span)
   return delayMs > 0 && delayMs >= COVERED * (SATURATED_MS / 1000) * (span.to - span.from)
 }
@@ -107,7 +107,7 @@ const STARVED_MS = 4000
  * How many milliseconds of an outage a busy host may have caused. It can make all requests time out
  * for some seconds. Only a stall makes a server respond with an error.
  */
-export function outageDelay(record: JudgedRecord, outage: Outage): number {
+export function outageDelay(record: DrillRecord, outage: Outage): number {
   const lengthMs = outage.to - outage.from
   const isTimeout = !outage.hasErrors && lengthMs <= STARVED_MS
   const isStarved = isTimeout && (wasBusy(record, outage) || haveClientsStalled(record, outage))
@@ -119,13 +119,13 @@ export function outageDelay(record: JudgedRecord, outage: Outage): number {
  * costs a new TLS handshake, and the load balancer's health checks time out too. That can go on until
  * the load ends. A hang looks similar, so this may lower a bound, but must never dismiss an outage.
  */
-export function bestCaseDelay(record: JudgedRecord, outage: Outage): number {
+export function bestCaseDelay(record: DrillRecord, outage: Outage): number {
   const isStarved = wasOverloaded(record, outage) && wasLeaderOnlySlow(record, outage)
   return isStarved && !outage.isOpen ? outage.to - outage.from : outageDelay(record, outage)
 }
 
 /** Whether tasks waited for a CPU all the time, and not only because of the cluster's own load. */
-function wasOverloaded({ host }: JudgedRecord, span: Span): boolean {
+function wasOverloaded({ host }: DrillRecord, span: Span): boolean {
   const averageOf = (read: (sample: HostSample) => number) =>
     sum(host.map((each) => read(each) * overlap(sampledSpan(each), span))) / (span.to - span.from)
   return (
@@ -135,7 +135,7 @@ function wasOverloaded({ host }: JudgedRecord, span: Span): boolean {
 }
 
 /** Whether one node stayed the leader, no server returned an error, and none was found to hang. */
-function wasLeaderOnlySlow({ history, events }: JudgedRecord, outage: Outage): boolean {
+function wasLeaderOnlySlow({ history, events }: DrillRecord, outage: Outage): boolean {
   const during = history.filter(({ call }) => isDuring([outage], call))
   const probes = during.filter(({ lane, call, end = call }) => {
     return lane === 'health' && end - call < HEALTH_CHECK_MS
@@ -148,7 +148,7 @@ function wasLeaderOnlySlow({ history, events }: JudgedRecord, outage: Outage): b
 }
 
 /** Requests also time out while the clients' own process stands still. */
-function haveClientsStalled({ history }: JudgedRecord, { from, to }: Span): boolean {
+function haveClientsStalled({ history }: DrillRecord, { from, to }: Span): boolean {
   const calls = history.filter(({ call }) => call >= from && call <= to).map(({ call }) => call)
   return calls.some((call, i) => call - (calls[i - 1] ?? call) > CLIENT_TIMEOUT_MS / 2)
 }

@@ -1,12 +1,12 @@
 import { maxOf, minOf } from '../../lib/extremes.ts'
 import type { Judgement } from '../../verdict/judge/judgement.ts'
-import { splitAtLosses } from '../../verdict/judge/timeline.ts'
 import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
 import type { Operation } from '../../verdict/record/record.ts'
 import type { Reason, Timeline } from '../../verdict/record/verdict.ts'
 import { wasBusy } from './busy-host.ts'
 import type { Facts } from './facts.ts'
 import { describeStaleReads, type MayLag } from './standby-reads.ts'
+import { splitAtLosses } from './timeline.ts'
 
 /** A contradiction: a single copy of the data cannot have given these responses. */
 type Violation = {

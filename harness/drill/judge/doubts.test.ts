@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
 import {
   fault,
-  GUEST,
   healed,
+  LIVE_PLAN,
   type Parts,
   probe,
   request,
@@ -22,7 +22,6 @@ const jump = (ms: number): readonly Event[] => [
   { type: 'clock', at: 9000, utc: new Date(9000 + ms).toISOString() },
 ]
 const LOAD = { load: { perSecond: 1, lengthMs: 1, writes: 0 } }
-const LIVE = { cluster: { guest: GUEST } }
 const down = (node: string, at: number) => [0, 100, 200].map((ms) => probe(node, at + ms))
 const late = (...events: readonly Event[]) => ({ ...traffic([30_000, 31_000]), events })
 const hang = (from: number, at: number): Event => ({ type: 'unresponsive', node: 'b', from, at })
@@ -31,8 +30,12 @@ const OLD_RESTORE = [transfer('snapshot', -9, 0), transfer('restore', 11_000, 12
 test.each<[string, Parts, string]>([
   ['the clock of a load drifts by 500 ms', { plan: LOAD, events: jump(500) }, ''],
   ['the clock of a load drifts by more', { plan: LOAD, events: jump(501) }, 'clock-set met'],
-  ['the clock of a live drill drifts by 2 s', { plan: LIVE, events: jump(2000) }, ''],
-  ['the clock of a live drill drifts by more', { plan: LIVE, events: jump(2001) }, 'clock-set met'],
+  ['the clock of a live drill drifts by 2 s', { plan: LIVE_PLAN, events: jump(2000) }, ''],
+  [
+    'the clock of a live drill drifts by more',
+    { plan: LIVE_PLAN, events: jump(2001) },
+    'clock-set met',
+  ],
   ['the clock of another drill jumps', { events: jump(9000) }, ''],
   [
     'a fault has ended early',

@@ -1,35 +1,20 @@
-import { maxOf, minOf } from '../../lib/extremes.ts'
 import { formatMs } from '../../lib/time.ts'
+import { type Doubt, findClockJump, findSuspension, listRecordedDoubts } from '../../verdict/judge/doubts.ts'
 import { faultName } from '../../verdict/judge/judgement.ts'
-import { findOlderBackup, firstAct, firstChange, ofType } from '../../verdict/judge/timeline.ts'
+import { ofType } from '../../verdict/judge/timeline.ts'
 import type { Operation } from '../../verdict/record/record.ts'
 import type { Reason } from '../../verdict/record/verdict.ts'
 import { outageDelay, wasBusy } from './busy-host.ts'
 import type { Facts } from './facts.ts'
 import { isInForce } from './recoveries.ts'
-
-/** A reason not to believe a result. */
-export type Doubt = {
-  readonly reason: Reason
-  readonly because: string
-  /**
-   * `met`: too little was tried or seen, so do not believe that an objective was met. `all`: there was
-   * outside interference, so do not believe any result.
-   */
-  readonly about: 'met' | 'all'
-}
+import { findOlderBackup, firstAct, firstChange } from './timeline.ts'
 
 /** Clocks that are kept in time by NTP run apart by less in an hour. */
 const MAX_DRIFT_MS = 500
 
 export function doubtsOf(facts: Facts): readonly Doubt[] {
   const { plan, events, timeline } = facts
-  const doubts = ofType(events, 'doubt').map(({ kind, text }): Doubt => {
-    const isForeign = kind === 'interference' || kind === 'fault-ended'
-    return { reason: kind, because: text, about: isForeign ? 'all' : 'met' }
-  })
-  // People disturb a watched cluster on purpose, and its judges know what was not seen.
-  if (plan.watch !== undefined) return [...doubts, ...clockJump(facts, 2000, SUSPENDED)]
+  const doubts = listRecordedDoubts(facts)
   for (const { fault, witness, isFinal, ...named } of timeline.faults) {
     const what = `"${faultName(named)}"`
     if (witness === undefined) {
@@ -45,11 +30,11 @@ export function doubtsOf(facts: Facts): readonly Doubt[] {
       doubts.push({ reason: 'not-healed', because, about: 'met' })
     }
   }
-  if (plan.backup === undefined && plan.location === undefined) doubts.push(...unread(facts))
+  doubts.push(...unread(facts))
   if (plan.load !== undefined) {
-    doubts.push(...clockJump(facts, MAX_DRIFT_MS, "the times of k6's requests are unknown"))
+    doubts.push(...findClockJump(facts, MAX_DRIFT_MS, "the times of k6's requests are unknown"))
   }
-  if (plan.cluster.guest) doubts.push(...clockJump(facts, 2000, SUSPENDED))
+  if (facts.environment.isRemote) doubts.push(...findSuspension(facts))
   return [...findLostToken(facts), ...doubts, ...interference(facts)]
 }
 
@@ -60,16 +45,6 @@ function findLostToken({ events, history, dataLosses }: Facts): readonly Doubt[]
   const because =
     "the restored backup does not have the drill's token; use a token that is older than the backup"
   return [foreign('token-refused', because)]
-}
-
-const SUSPENDED = 'it may have been suspended, and that time is missing from the record'
-
-function clockJump({ events }: Facts, atMostMs: number, consequence: string): readonly Doubt[] {
-  const clocks = ofType(events, 'clock').map(({ at, utc }) => Date.parse(utc) - at)
-  const driftMs = maxOf(clocks) - minOf(clocks)
-  if (driftMs <= atMostMs) return []
-  const because = `the host's clock jumped by ${formatMs(driftMs)} during the run, so ${consequence}`
-  return [{ reason: 'clock-set', because, about: 'met' }]
 }
 
 /** Data that was not read back, or that came from the snapshot of another run. */

@@ -1,10 +1,10 @@
-import type { JudgedRecord } from '../../verdict/judge/judged-record.ts'
 import { type Copy, type HealthCheck, STABLE_MS } from '../../verdict/record/applications.ts'
+import type { DrillRecord } from '../../verdict/record/read-record.ts'
 import type { CopyOnTimeline, Downtime, Outage, Timeline } from '../../verdict/record/verdict.ts'
 
 /** When each copy of each application was down, in the order of the plan. */
 export function copiesOf(
-  { plan, events, healthChecks = [] }: JudgedRecord,
+  { plan, events, healthChecks = [] }: DrillRecord,
   outages: readonly Outage[],
 ): readonly CopyOnTimeline[] {
   const starts = events.filter((event) => event.type === 'application')

@@ -1,9 +1,10 @@
 import { formatMs } from '../../lib/time.ts'
 import { type Judgement, NO_FAULT } from '../../verdict/judge/judgement.ts'
-import { ofType, restoresOf } from '../../verdict/judge/timeline.ts'
+import { ofType } from '../../verdict/judge/timeline.ts'
 import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
 import type { Operation } from '../../verdict/record/record.ts'
 import type { Facts } from './facts.ts'
+import { restoresOf } from './timeline.ts'
 
 /** An empty Vault knows no token (403) and no path (404). Before `init`, it may return 501. */
 const OF_EMPTY_VAULT = [403, 404, 501]

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import {
   error,
   fault,
-  GUEST,
+  LIVE_PLAN,
   type Parts,
   probe,
   request,
@@ -13,9 +13,9 @@ import {
   traffic,
   transfer,
 } from '../../../tests/records/small-run.ts'
-import { endingOf } from '../../verdict/judge/ending.ts'
+import { judgeRun } from '../../../tests/support/judge-run.ts'
 import type { Event, Operation } from '../../verdict/record/record.ts'
-import { factsOf } from './facts.ts'
+import { endingOf } from './ending.ts'
 
 const refusals = (length: number) => [
   request('read', 1),
@@ -107,12 +107,12 @@ test.each<[string, Parts, string]>([
 })
 
 test('a watch that was killed cannot pass', () => {
-  const watch = { ...GUEST, nodes: [], path: '', perSecond: 2 }
+  const watch = { ...LIVE_PLAN.cluster.live, nodes: [], path: '', perSecond: 2 }
   const run = smallRun({ plan: { kind: 'watch', watch }, history: [request('write', 5000)] })
-  expect(endingOf(factsOf({ ...run, events: run.events.slice(0, -1) }))).toEqual({
+  expect(judgeRun({ ...run, events: run.events.slice(0, -1) })).toMatchObject({
     result: 'inconclusive',
-    reason: 'short-watch',
-    because: 'the watch was killed after 5 s, so its last writes were not read back',
+    reasons: ['short-watch'],
+    because: 'The watch was killed after 5 s, so its last writes were not read back.',
   })
 })
 

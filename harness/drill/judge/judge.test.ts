@@ -3,18 +3,18 @@ import {
   BACKUP,
   BUSY,
   error,
-  GUEST,
+  LIVE_PLAN,
   type Parts,
   request,
   smallRun,
   step,
 } from '../../../tests/records/small-run.ts'
+import { judgeRun } from '../../../tests/support/judge-run.ts'
 import {
   expectJudgement,
   formatChanges,
   type Outcome,
 } from '../../../tests/support/verdict-text.ts'
-import { judgeRun } from '../../verdict/judge/judge.ts'
 import type { EventOf } from '../../verdict/record/record.ts'
 
 const CHECK = {
@@ -82,11 +82,7 @@ test.each<[string, Parts, string]>([
     'A stop condition was met',
   ],
   ['new containers', { events: PROVISIONED }, 'containers take seconds'],
-  [
-    'hosts that stayed',
-    { events: PROVISIONED, plan: { cluster: { guest: GUEST } } },
-    'the hosts stayed',
-  ],
+  ['hosts that stayed', { events: PROVISIONED, plan: LIVE_PLAN }, 'the hosts stayed'],
   [
     'a caveat, and no stated provisioning',
     {
@@ -161,7 +157,7 @@ test('a check that expects "yes" says only what it found', () => {
 test.each<[string, Parts, boolean]>([
   ['a drill on a busy host', {}, true],
   ['a drill on an idle host', { host: [] }, false],
-  ['a live drill', { plan: { cluster: { guest: GUEST } } }, false],
+  ['a live drill', { plan: LIVE_PLAN }, false],
   ['a game day', { plan: { isGameDay: true } }, false],
   ['a load', { plan: { load: { perSecond: 1, lengthMs: 1, writes: 0 } } }, false],
 ])('whether %s runs again after a timeout of the harness', (_, parts, isAgain) => {

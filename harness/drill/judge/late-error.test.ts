@@ -7,9 +7,10 @@ import {
   operations,
   withObjectives,
 } from '../../../tests/records/spoil.ts'
+import { judgeRun } from '../../../tests/support/judge-run.ts'
 import { failover } from '../../project/objective-factories.ts'
-import { judgeRun } from '../../verdict/judge/judge.ts'
-import { startOf, timelineOf } from '../../verdict/judge/timeline.ts'
+import { startOf } from '../../verdict/judge/timeline.ts'
+import { timelineOf } from './timeline.ts'
 
 const collecting = (startOf(timelineOf(crash), 'collect') ?? 0) - faultOf(crash) + 1
 const harnessError = (after: number, kind: 'timeout' | 'other') =>

@@ -1,7 +1,6 @@
 import { maxOf } from '../../lib/extremes.ts'
 import { formatMs } from '../../lib/time.ts'
 import { describeMeasurement, type Judgement, worstOf } from '../../verdict/judge/judgement.ts'
-import { firstChange } from '../../verdict/judge/timeline.ts'
 import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
 import type { LoadPlan } from '../../verdict/record/plan.ts'
 import type { LoadLine, Span } from '../../verdict/record/record.ts'
@@ -9,6 +8,7 @@ import type { SloPhase } from '../../verdict/record/verdict.ts'
 import { delayOfSecond, findStalls, isDuring, SATURATED_MS, sampledSpan, sum } from './busy-host.ts'
 import type { Facts } from './facts.ts'
 import { findDisturbances, MAX_SET_ASIDE, measureSetAside, WARM_UP_MS } from './set-aside.ts'
+import { firstChange } from './timeline.ts'
 
 type AboutLoad = ObjectiveOf<'latency' | 'errors'>
 

@@ -1,13 +1,14 @@
 import { maxOf, minOf } from '../../lib/extremes.ts'
 import { formatMs } from '../../lib/time.ts'
 import { duration, faultName, type Judgement, worstOf } from '../../verdict/judge/judgement.ts'
-import { type DataLoss, findOlderBackup, ofType } from '../../verdict/judge/timeline.ts'
+import { ofType } from '../../verdict/judge/timeline.ts'
 import { countLost } from '../../verdict/judge/writes.ts'
 import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
 import type { Operation } from '../../verdict/record/record.ts'
 import type { Timeline } from '../../verdict/record/verdict.ts'
 import { wasBusy } from './busy-host.ts'
 import type { Facts } from './facts.ts'
+import { type DataLoss, findOlderBackup } from './timeline.ts'
 
 /** A lost acknowledged write is a miss whatever else is doubtful. */
 export function judgeWrites(
@@ -125,7 +126,7 @@ function judgeLoss(
   { kept, lost }: { readonly kept: readonly Operation[]; readonly lost: readonly Operation[] },
   faults: Timeline['faults'],
   { from, ...loss }: DataLoss,
-  { events, plan }: Facts,
+  { events, environment }: Facts,
 ): Judgement {
   const count = `${lost.length} of ${kept.length + lost.length} writes`
   const snapshot = ofType(events, 'snapshot').findLast(({ sha256 }) => sha256 === loss.sha256)
@@ -146,8 +147,7 @@ function judgeLoss(
     return { result: 'missed', reason: 'lost-write', ...about, because }
   }
   if (old.length === 0 && snapshot === undefined) {
-    // Only a real cluster has backups from before the run.
-    if (plan.cluster.guest !== undefined && loss.sha256 !== undefined) {
+    if (environment.hasOlderBackups && loss.sha256 !== undefined) {
       const because =
         'the restored backup is older than the drill, and its age is unknown: no readable file in the backup location fits it'
       return { result: 'inconclusive', reason: 'foreign-snapshot', ...about, because }

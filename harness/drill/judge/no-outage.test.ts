@@ -20,9 +20,9 @@ import {
 } from '../../../tests/records/spoil.ts'
 import { expectJudgement, type Outcome } from '../../../tests/support/verdict-text.ts'
 import { noOutage } from '../../project/objective-factories.ts'
-import { timelineOf } from '../../verdict/judge/timeline.ts'
 import type { Operation } from '../../verdict/record/record.ts'
 import { judgeNoOutage } from './no-outage.ts'
+import { timelineOf } from './timeline.ts'
 
 const calm = withObjectives(noOutage({ source: 'test', ignoreBelowMs: 1000 }))(inUsualCalm(crash))
 const judge = (...spoils: readonly Spoil[]) => judgeSpoiled(() => calm, ...spoils)

@@ -1,6 +1,5 @@
 import { formatMs } from '../../lib/time.ts'
 import { duration, type Judgement, unended } from '../../verdict/judge/judgement.ts'
-import { type BlindSpot, firstChange } from '../../verdict/judge/timeline.ts'
 import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
 import type { Span } from '../../verdict/record/record.ts'
 import { CLIENT_TIMEOUT_MS } from '../../verdict/record/timeout.ts'
@@ -9,6 +8,7 @@ import { applyBestCase, bestCaseDelay, hostDelay, sum } from './busy-host.ts'
 import type { Facts } from './facts.ts'
 import { TOGETHER_MS } from './recoveries.ts'
 import { worstOutage } from './recovery.ts'
+import { type BlindSpot, firstChange } from './timeline.ts'
 
 /** No request fails from the first change on. `doubts.ts` judges outages before it. */
 export function judgeNoOutage(

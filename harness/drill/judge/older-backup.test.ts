@@ -1,8 +1,9 @@
 import { expect, test } from 'vitest'
+import { judgeRun } from '../../../tests/support/judge-run.ts'
 import { readKeptRun } from '../../../tests/support/kept-run.ts'
 import { expectJudgement, formatValue } from '../../../tests/support/verdict-text.ts'
 import { hours, minutes } from '../../lib/time.ts'
-import { judgeRun } from '../../verdict/judge/judge.ts'
+import { LIVE_CLUSTER } from '../../live/judge/live-drill.ts'
 import type { Event, Operation } from '../../verdict/record/record.ts'
 import { doubtsOf } from './doubts.ts'
 import { factsOf } from './facts.ts'
@@ -10,7 +11,6 @@ import { judgeWrites } from './lost-writes.ts'
 
 const run = readKeptRun('full-restore')
 const FAULT_AT = 51_000
-const guest = { cluster: 'staging', address: '', clusterId: '', consent: {} }
 
 /** The run on a live cluster, with a backup of this age. All writes from before the fault are lost. */
 function restore(ageMs: number | undefined, change = (each: Operation) => each) {
@@ -22,7 +22,7 @@ function restore(ageMs: number | undefined, change = (each: Operation) => each) 
   const history = run.history.map((each) =>
     each.lane === 'read-back' && early.has(each.key) ? { ...each, value: null } : change(each),
   )
-  return factsOf({ ...run, events, history, plan: { ...run.plan, cluster: { guest } } })
+  return factsOf({ ...run, events, history }, LIVE_CLUSTER)
 }
 
 const RPO = {

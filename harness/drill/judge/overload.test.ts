@@ -10,8 +10,8 @@ import {
   type Spoil,
   withObjectives,
 } from '../../../tests/records/spoil.ts'
+import { judgeRun } from '../../../tests/support/judge-run.ts'
 import { noOutage } from '../../project/objective-factories.ts'
-import { judgeRun } from '../../verdict/judge/judge.ts'
 import { wasBusy } from './busy-host.ts'
 
 const calm = withObjectives(noOutage({ source: 'test', ignoreBelowMs: 1000 }))(inUsualCalm(crash))

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { checkRecord } from '../../../tests/support/check-record.ts'
+import { judgeRun } from '../../../tests/support/judge-run.ts'
 import { formatValue } from '../../../tests/support/verdict-text.ts'
-import { judgeRun } from '../../verdict/judge/judge.ts'
 import type { EventBody, EventOf } from '../../verdict/record/record.ts'
 
 type Case = {

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest'
 import { fault, healed, smallFacts, step } from '../../../tests/records/small-run.ts'
 import { checkRecord } from '../../../tests/support/check-record.ts'
+import { judgeRun } from '../../../tests/support/judge-run.ts'
 import { formatValue } from '../../../tests/support/verdict-text.ts'
 import { describeCaveat } from '../../verdict/caveats.ts'
-import { judgeRun } from '../../verdict/judge/judge.ts'
 import type { Event, EventBody, EventOf } from '../../verdict/record/record.ts'
 import { needsNoProcedure } from './postconditions.ts'
 

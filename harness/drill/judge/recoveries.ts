@@ -1,9 +1,9 @@
 import { maxOf, minOf } from '../../lib/extremes.ts'
-import type { JudgedRecord } from '../../verdict/judge/judged-record.ts'
 import { faultName } from '../../verdict/judge/judgement.ts'
-import { firstAct } from '../../verdict/judge/timeline.ts'
+import type { DrillRecord } from '../../verdict/record/read-record.ts'
 import type { FaultOnTimeline, Outage, Timeline } from '../../verdict/record/verdict.ts'
 import { bestCaseDelay } from './busy-host.ts'
+import { firstAct } from './timeline.ts'
 
 /** A loss of service, from its cause until clients were served again without a break. */
 export type Recovery = {
@@ -45,7 +45,7 @@ export const HELD = 0.9
  * were served in between. Any other outage after `RELAPSE_MS` of good service counts from its own
  * beginning. So does one where the fault itself caused none, such as that of a planned step-down.
  */
-export function recoveriesOf(record: JudgedRecord, timeline: Timeline): readonly Recovery[] {
+export function recoveriesOf(record: DrillRecord, timeline: Timeline): readonly Recovery[] {
   const causes = causesOf(timeline.faults)
   const incidents: Incident[] = []
   for (const outage of causes.length === 0 ? [] : timeline.outages) {
@@ -94,7 +94,7 @@ export const isInForce = ({ isFinal, issued, healed }: FaultOnTimeline, at: numb
 
 function measure(
   { cause, outages, to }: Incident,
-  record: JudgedRecord,
+  record: DrillRecord,
   timeline: Timeline,
 ): Recovery {
   const { issued = Number.POSITIVE_INFINITY, effective = issued } = cause ?? {}

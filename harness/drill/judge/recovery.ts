@@ -7,12 +7,13 @@ import {
   unended,
   worstOf,
 } from '../../verdict/judge/judgement.ts'
-import { firstChange, ofType } from '../../verdict/judge/timeline.ts'
+import { ofType } from '../../verdict/judge/timeline.ts'
 import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
 import type { Timeline } from '../../verdict/record/verdict.ts'
 import { applyBestCase, hostDelay } from './busy-host.ts'
 import type { Facts } from './facts.ts'
 import { HELD, type Recovery } from './recoveries.ts'
+import { firstChange } from './timeline.ts'
 
 /** Clients are served again within the limit, each time that they lost service. */
 export function judgeRecovery(

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
+import { judgeRun } from '../../../tests/support/judge-run.ts'
 import { formatValue } from '../../../tests/support/verdict-text.ts'
-import { judgeRun } from '../../verdict/judge/judge.ts'
-import type { SnapshotPlan } from '../../verdict/record/plan.ts'
+import type { SnapshotPlan } from '../../backup/record/plan.ts'
 import type { EventBody } from '../../verdict/record/record.ts'
 
 const plan: SnapshotPlan = {

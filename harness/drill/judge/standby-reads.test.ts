@@ -9,9 +9,9 @@ import {
   traffic,
 } from '../../../tests/records/small-run.ts'
 import { checkRecord } from '../../../tests/support/check-record.ts'
-import { timelineOf } from '../../verdict/judge/timeline.ts'
 import type { Event, Operation } from '../../verdict/record/record.ts'
 import { mayLagIn } from './standby-reads.ts'
+import { timelineOf } from './timeline.ts'
 
 /** The leader is frozen from 1 s to 10 s, and is a standby afterwards. */
 const history: readonly Operation[] = [

@@ -1,9 +1,9 @@
 import { maxOf, minOf } from '../../lib/extremes.ts'
 import { formatMs } from '../../lib/time.ts'
-import type { JudgedRecord } from '../../verdict/judge/judged-record.ts'
-import { type DataLoss, splitAtLosses } from '../../verdict/judge/timeline.ts'
+import type { DrillRecord } from '../../verdict/record/read-record.ts'
 import type { Operation, Span } from '../../verdict/record/record.ts'
 import type { Timeline } from '../../verdict/record/verdict.ts'
+import { type DataLoss, splitAtLosses } from './timeline.ts'
 
 /**
  * OpenBao's standbys serve reads from their own copy, and so does a leader that has stepped down. It
@@ -23,7 +23,7 @@ export type StaleReads = { readonly count: number; readonly maxAgeMs: number }
 const STALE_ROUTE_MS = 15_000
 
 /** A response does not name its node. So this follows from who was asked, and when. */
-export function mayLagIn({ plan, history }: JudgedRecord, timeline: Timeline): MayLag {
+export function mayLagIn({ plan, history }: DrillRecord, timeline: Timeline): MayLag {
   if (plan.standbyReads === undefined) return () => false
   const { reachableMs = Number.POSITIVE_INFINITY } = plan.standbyReads
   const atStandby = [

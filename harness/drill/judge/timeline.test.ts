@@ -7,10 +7,11 @@ import {
   step,
   traffic,
 } from '../../../tests/records/small-run.ts'
-import type { JudgedRecord } from '../../verdict/judge/judged-record.ts'
-import { dataLossesOf, faultsOf, timelineOf } from '../../verdict/judge/timeline.ts'
+import { faultsOf } from '../../verdict/judge/timeline.ts'
 import { USUAL_CLIENTS } from '../../verdict/record/rates.ts'
+import type { DrillRecord } from '../../verdict/record/read-record.ts'
 import type { Event, EventOf, Operation } from '../../verdict/record/record.ts'
+import { dataLossesOf, timelineOf } from './timeline.ts'
 
 /** One request; `second` is when it was sent. */
 const asked = (second: number, rest: Partial<Operation>): Operation => {
@@ -20,7 +21,7 @@ const asked = (second: number, rest: Partial<Operation>): Operation => {
 }
 
 const timeline = (history: readonly Operation[]) =>
-  timelineOf({ plan: { clients: USUAL_CLIENTS }, events: [], history } as unknown as JudgedRecord)
+  timelineOf({ plan: { clients: USUAL_CLIENTS }, events: [], history } as unknown as DrillRecord)
 
 test('each second has the share of each region', () => {
   const { regions } = timeline([
@@ -56,7 +57,7 @@ test('a node leads from the first response that says so to the last one', () => 
 
 test('data losses are in the order of their times, also where a restore was recorded late', () => {
   const restore = (at: number, from: number) => ({ type: 'restore', at, from, to: from + 5 })
-  const record = { events: [restore(60, 50), restore(90, 10)] } as unknown as JudgedRecord
+  const record = { events: [restore(60, 50), restore(90, 10)] } as unknown as DrillRecord
   expect(dataLossesOf(record, timeline([]), []).map(({ from }) => from)).toEqual([10, 50])
 })
 

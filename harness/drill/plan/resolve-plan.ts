@@ -91,6 +91,7 @@ export function resolvePlan(scenario: Scenario, options: PlanOptions): Plan {
   ]
   const plan: Plan = {
     format: FORMAT,
+    kind: 'drill',
     name,
     title: scenario.title,
     source: scenario.source,
@@ -221,7 +222,7 @@ function clusterOf(scenario: Scenario, options: PlanOptions, isSlower: boolean):
     ...ofTarget,
     ...(nodes !== 3 && { nodes }),
     ...wanted,
-    ...(ofTarget.guest === undefined && sizeOf(scenario, options)),
+    ...(ofTarget.live === undefined && sizeOf(scenario, options)),
     ...sealOptionsOf(project, seal),
     ...seededSecretsOf(project),
     names: target.namesOf(siteNamesOf(project)),

@@ -1,3 +1,4 @@
+import { DRILL } from '../kind.ts'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
@@ -67,7 +68,7 @@ beforeAll(async () => {
   await new Reader().readBack({ folder, clock, via: 'balancer', endpoint, token: rootToken })
   vault.http.close()
   writeFileSync(join(folder, 'plan.json'), JSON.stringify(readKeptRun('bring-up').plan))
-  record = await readRecord(folder)
+  record = await readRecord(folder, DRILL)
 })
 
 afterAll(async () => {

@@ -1,3 +1,4 @@
+import { DRILL } from '../kind.ts'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -36,7 +37,7 @@ test('clients without a server report and record the errors', async () => {
   await clients.stop()
   expect(clients.died.aborted).toBe(false)
   writeFileSync(join(folder, 'plan.json'), JSON.stringify(readKeptRun('bring-up').plan))
-  const { history } = await readRecord(folder)
+  const { history } = await readRecord(folder, DRILL)
   const writes = history.filter(({ lane }) => lane === 'write')
   expect(new Set(writes.map(({ outcome }) => outcome))).toEqual(new Set(['refused']))
 })

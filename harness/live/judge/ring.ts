@@ -2,8 +2,16 @@
 
 import { minOf } from '../../lib/extremes.ts'
 import type { WritesFound } from '../../verdict/judge/writes.ts'
+import type { RunRecord } from '../../verdict/record/read-record.ts'
 import type { Operation } from '../../verdict/record/record.ts'
 import type { Outage } from '../../verdict/record/verdict.ts'
+import type { WatchPlan } from '../record/plan.ts'
+
+/** The record of a watch, and what its judges derive from the history. */
+export type WatchFacts = RunRecord<WatchPlan> & {
+  readonly gaps: readonly Gap[]
+  readonly writes: ReturnType<typeof findRingWrites>
+}
 
 /** The data went back once. */
 export type Rollback = {

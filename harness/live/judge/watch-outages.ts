@@ -3,16 +3,14 @@
  * so the servers have to confirm the drill, and each outage that fails it.
  */
 
-import type { Facts } from '../../drill/judge/facts.ts'
 import { count } from '../../lib/count.ts'
 import { maxOf } from '../../lib/extremes.ts'
 import { formatMs } from '../../lib/time.ts'
 import { duration, type Judgement, unended, worstOf } from '../../verdict/judge/judgement.ts'
 import { ofType } from '../../verdict/judge/timeline.ts'
 import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
-import type { WatchPlan } from '../../verdict/record/plan.ts'
 import type { Operation } from '../../verdict/record/record.ts'
-import { type Gap, isRejected } from './ring.ts'
+import { type WatchFacts, type Gap, isRejected } from './ring.ts'
 
 /** Service is back only after this long without a failed request. A witness may be as late. */
 const SETTLED_MS = 5000
@@ -28,10 +26,9 @@ export const untested = (because: string, measured = 'not observed'): Judgement 
 /** Each outage counts from its own beginning, because nobody knows when its fault was injected. */
 export function judgeOutages(
   { withinMs, isFailover }: ObjectiveOf<'recovery'>,
-  gaps: readonly Gap[],
-  { perSecond }: WatchPlan['watch'],
-  facts: Facts,
+  facts: WatchFacts,
 ): Judgement {
+  const { plan, gaps } = facts
   const witnesses = findWitnesses(facts)
   const failing = gaps.filter(({ failed }) => failed.length > 0)
   // A late witness belongs to the next outage, if that has already begun.
@@ -56,7 +53,7 @@ export function judgeOutages(
     gap.isOpen && !isWitnessed(gap) && gap.failed.every(({ status }) => status === 403)
   const outages = groupGaps(failing.filter((gap) => !isExpiry(gap)))
   const pauses = gaps.filter(({ failed }) => failed.length === 0).map((gap) => [gap])
-  const unseen = { from: 0, to: 1000 / perSecond, failed: [], isOpen: false }
+  const unseen = { from: 0, to: 1000 / plan.watch.perSecond, failed: [], isOpen: false }
   const worst = worstOf(
     [[unseen], ...outages, ...pauses].map((parts) =>
       judgeIncident(parts, maxOf(parts.map(measureProvenMs)), withinMs, facts),
@@ -83,7 +80,7 @@ type Witness = { readonly at: number; readonly isNewLeader?: boolean }
 const NOT_SERVING = ['sealed', 'uninitialized', 'removed']
 
 /** Finds the moments at which a server reported that something had happened to the cluster. */
-function findWitnesses({ events, history, rollbacks = [] }: Facts): readonly Witness[] {
+function findWitnesses({ events, history, writes: { rollbacks } }: WatchFacts): readonly Witness[] {
   const states = ofType(events, 'node')
   const leaders = states.filter(({ state }) => state === 'leader')
   return [
@@ -158,7 +155,7 @@ function judgeIncident(
   parts: readonly Gap[],
   low: number,
   withinMs: number,
-  { history }: Facts,
+  { history }: WatchFacts,
 ): Judgement {
   const [{ from, failed }, { to, isOpen }] = [parts[0], parts.at(-1)] as [Gap, Gap]
   const high = to - from

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { judgeRun } from '../../../tests/support/judge-run.ts'
 import {
   expectJudgement,
   formatChanges,
@@ -7,11 +8,10 @@ import {
 } from '../../../tests/support/verdict-text.ts'
 import { seconds } from '../../lib/time.ts'
 import { listHeadlinePhrases } from '../../verdict/caveats.ts'
-import { judgeRun } from '../../verdict/judge/judge.ts'
 import { FORMAT } from '../../verdict/record/files.ts'
 import type { Objective, ObjectiveOf } from '../../verdict/record/objectives.ts'
-import type { WatchPlan } from '../../verdict/record/plan.ts'
 import type { Event, Lane, Operation } from '../../verdict/record/record.ts'
+import type { WatchPlan } from '../record/plan.ts'
 
 const KEYS = 8
 type Store = Map<string, { readonly value: string; readonly version: number }>

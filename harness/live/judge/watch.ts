@@ -1,45 +1,82 @@
 /** Judges a watch: people broke and repaired the cluster, and only its clients saw that. */
 
-import type { Facts } from '../../drill/judge/facts.ts'
+import type { Caveat } from '../../verdict/caveats.ts'
 import { count } from '../../lib/count.ts'
 import { formatMs } from '../../lib/time.ts'
-import type { Caveat } from '../../verdict/caveats.ts'
-import { duration, type Judgement, unended, worstOf } from '../../verdict/judge/judgement.ts'
-import { ofType } from '../../verdict/judge/timeline.ts'
+import { findSuspension, listRecordedDoubts } from '../../verdict/judge/doubts.ts'
+import { type Ending, findInterruption } from '../../verdict/judge/ending.ts'
+import { type Judges, buildVerdict, judgeObjective, summarizeResults } from '../../verdict/judge/judge.ts'
+import {
+  duration,
+  type Judgement,
+  UNKNOWN_DATA,
+  unended,
+  worstOf,
+} from '../../verdict/judge/judgement.ts'
+import {
+  buildTimeline,
+  listServiceRequests,
+  ofType,
+  startOf,
+} from '../../verdict/judge/timeline.ts'
 import { countLost } from '../../verdict/judge/writes.ts'
-import type { Objective, ObjectiveOf } from '../../verdict/record/objectives.ts'
-import type { WatchPlan } from '../../verdict/record/plan.ts'
+import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
+import type { RunRecord } from '../../verdict/record/read-record.ts'
 import type { Operation } from '../../verdict/record/record.ts'
-import { findGaps, type Gap, type Rollback } from './ring.ts'
+import type { Timeline, Verdict } from '../../verdict/record/verdict.ts'
+import type { WatchPlan } from '../record/plan.ts'
+import { type WatchFacts, findGaps, findRingWrites, outagesIn, type Rollback } from './ring.ts'
 import { describeErrors, judgeOutages, untested } from './watch-outages.ts'
 
-type Watch = WatchPlan['watch']
-
-/** @throws {RangeError} for a kind of objective that no watch has */
-export function judgeWatched(objective: Objective, watch: Watch, facts: Facts): Judgement {
-  const gaps = findGaps(facts.history, watch.perSecond)
-  switch (objective.kind) {
-    case 'recovery':
-      return judgeOutages(objective, gaps, watch, facts)
-    case 'no-lost-writes':
-    case 'rpo':
-      return judgeLoss(objective, gaps, facts)
-    case 'latency':
-      return judgeLatency(objective, facts)
-    default:
-      throw new RangeError(`a watch has no objective of the kind ${objective.kind}`)
+export function judgeWatch(record: RunRecord<WatchPlan>): Verdict {
+  const { plan, events, history } = record
+  const gaps = findGaps(history, plan.watch.perSecond)
+  const writes = findRingWrites(history)
+  const facts = { ...record, gaps, writes }
+  const objectives = plan.objectives.map((each) => judgeObjective(each, JUDGES, facts))
+  const timeline = {
+    ...buildTimeline(record, listServiceRequests(history)),
+    outages: outagesIn(gaps),
+    remarks: ofType(events, 'remark').map(({ at, text }) => ({ at, text })),
   }
+  return buildVerdict(record, {
+    timeline,
+    objectives,
+    writes,
+    ending: findInterruption(record) ?? findWatchEnding(record, timeline),
+    // People disturb a watched cluster on purpose, so interference is no doubt.
+    doubts: [...listRecordedDoubts(record), ...findSuspension(record)],
+    summary: [summarizeResults(objectives)],
+    caveats: [...listEndCaveats(record), ...listWatchCaveats(facts)],
+    details: { cluster: plan.watch.cluster, data: UNKNOWN_DATA },
+  })
+}
+
+const JUDGES: Judges<WatchFacts> = {
+  recovery: judgeOutages,
+  'no-lost-writes': judgeLoss,
+  rpo: judgeLoss,
+  latency: judgeLatency,
+}
+
+/** A watch that ended early is judged by what it recorded. It can fail, but it cannot pass. */
+function findWatchEnding({ history }: RunRecord, timeline: Timeline): Ending | undefined {
+  if (startOf(timeline, 'end') === undefined) {
+    const because = `the watch was killed after ${formatMs(timeline.watched.to)}, so its last writes were not read back`
+    return { result: 'inconclusive', reason: 'short-watch', because }
+  }
+  if (history.findLast(({ f }) => f !== 'health')?.status !== 403) return undefined
+  // An empty cluster refuses the token too, and so does one that has lost it in a restore.
+  const because =
+    'the token was refused until the end. It may have expired, or be newer than the backup'
+  return { result: 'inconclusive', reason: 'token-refused', because }
 }
 
 const isServing = (state: string): boolean => state === 'leader' || state === 'standby'
 
-function judgeLoss(
-  objective: ObjectiveOf<'no-lost-writes' | 'rpo'>,
-  gaps: readonly Gap[],
-  facts: Facts,
-): Judgement {
-  const { writes, rollbacks = [] } = facts
-  const { acknowledged, lost, damaged, refusedButThere, unread } = writes
+function judgeLoss(objective: ObjectiveOf<'no-lost-writes' | 'rpo'>, facts: WatchFacts): Judgement {
+  const { writes } = facts
+  const { acknowledged, lost, damaged, refusedButThere, unread, rollbacks } = writes
   const about = { measured: countLost(writes), unit: 'count', value: lost.length } as const
   if (damaged[0] !== undefined) {
     const because = `${damaged[0]} had a value that the watch did not write there`
@@ -55,7 +92,7 @@ function judgeLoss(
   }
   const judged =
     objective.kind === 'rpo'
-      ? worstOf(rollbacks.map((each) => judgeRollback(each, objective.withinMs, gaps, facts)))
+      ? worstOf(rollbacks.map((each) => judgeRollback(each, objective.withinMs, facts)))
       : ({ result: 'met', ...about } as const)
   if (judged !== undefined && judged.result !== 'met') return judged
   if (unread.length > 0 || acknowledged.length === 0) {
@@ -71,8 +108,7 @@ const endOf = ({ call, end = call }: Operation): number => end
 function judgeRollback(
   rollback: Rollback,
   withinMs: number,
-  gaps: readonly Gap[],
-  { events, writes }: Facts,
+  { events, writes, gaps }: WatchFacts,
 ): Judgement {
   const { lost, lastKept, seenAt } = rollback
   const [first] = lost
@@ -110,7 +146,7 @@ function judgeRollback(
 
 function judgeLatency(
   { percentile, withinMs, operation: wanted }: ObjectiveOf<'latency'>,
-  facts: Facts,
+  facts: WatchFacts,
 ): Judgement {
   const times = facts.history
     .filter(({ lane, outcome }) => (lane === 'read' || lane === 'write') && outcome === 'ok')
@@ -124,7 +160,7 @@ function judgeLatency(
 }
 
 /** Lists the nodes that do not serve at the end, and the secrets that were not removed. */
-export function listEndCaveats({ events }: Facts): readonly Caveat[] {
+export function listEndCaveats({ events }: RunRecord): readonly Caveat[] {
   const states = new Map(ofType(events, 'node').map(({ node, state }) => [node, state]))
   return [
     ...[...states]
@@ -135,8 +171,7 @@ export function listEndCaveats({ events }: Facts): readonly Caveat[] {
 }
 
 /** Names the watched cluster, and lists what a watch cannot see. */
-export function listWatchCaveats({ plan: { watch }, history }: Facts): readonly Caveat[] {
-  if (watch === undefined) return []
+function listWatchCaveats({ plan: { watch }, history }: WatchFacts): readonly Caveat[] {
   const { cluster, address, clusterId, nodes, perSecond } = watch
   return [
     { code: 'live-cluster', cluster, address, clusterId },
@@ -147,3 +182,4 @@ export function listWatchCaveats({ plan: { watch }, history }: Facts): readonly 
     { code: 'version-at-start' },
   ]
 }
+

@@ -85,7 +85,7 @@ export class SshCluster extends Cluster implements Guest {
       destroy: async (node) => {
         this.#permit(node, 'host-destroyed')
         this.#withoutData.add(node)
-        await this.#hostOf(node).ssh.run('data_aside', this.data.options.guest?.clusterId ?? '')
+        await this.#hostOf(node).ssh.run('data_aside', this.data.options.live?.clusterId ?? '')
       },
       provide: async () => refuse('a new host'),
     },
@@ -261,7 +261,7 @@ export class SshCluster extends Cluster implements Guest {
   }
 
   get #healHint(): string {
-    return `run "./drill heal ${this.data.options.guest?.cluster}"`
+    return `run "./drill heal ${this.data.options.live?.cluster}"`
   }
 
   #hostOf(node: string): ProvenHost {

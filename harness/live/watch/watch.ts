@@ -2,9 +2,10 @@ import { platform } from 'node:os'
 import { hostOf } from '../../drill/run.ts'
 import { recordRun, type SinglePlan } from '../../drill/single-run.ts'
 import { maskSecrets } from '../../lib/secret.ts'
-import type { WatchPlan } from '../../verdict/record/plan.ts'
 import type { Event } from '../../verdict/record/record.ts'
 import { settingsOf } from '../../verdict/record/run-header.ts'
+import { WATCH } from '../kinds.ts'
+import type { WatchPlan } from '../record/plan.ts'
 import type { Watched } from './preflight.ts'
 import { Watcher, type WatchStatus } from './watcher.ts'
 
@@ -41,7 +42,7 @@ export async function watch(options: Watch): Promise<string> {
     signal: new AbortController().signal,
   }
   const { folder } = await recordRun(
-    { ...run, out, options: options.options, blame: 'harness', onEvent },
+    { kind: WATCH, ...run, out, options: options.options, blame: 'harness', onEvent },
     async (events, secrets, folder) => {
       onStart((text) => events.add({ type: 'remark', text: maskSecrets(text, token.all) }))
       const watcher = new Watcher({ watched, perSecond, folder, events, onStatus })

@@ -47,3 +47,6 @@ export function worstOf(judgements: readonly Judgement[]): Judgement | undefined
     return RANKS[b.result] - RANKS[a.result] || (b.value ?? 0) - (a.value ?? 0)
   })[0]
 }
+
+/** The `data` of a verdict about a cluster or a snapshot whose size was not measured. */
+export const UNKNOWN_DATA = { text: 'an unknown amount' }

@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest'
+import { judgeRun } from '../../../tests/support/judge-run.ts'
 import { keptRuns, readKeptRun } from '../../../tests/support/kept-run.ts'
 import { formatVerdict } from '../../../tests/support/verdict-text.ts'
 import type { RunRecord } from '../record/read-record.ts'
 import type { Blame, EventBody, EventOf } from '../record/record.ts'
 import { Verdict } from '../record/verdict.ts'
-import { judgeRun } from './judge.ts'
 import { ofType } from './timeline.ts'
 
 /**

@@ -1,5 +1,5 @@
+import type { RunRecord } from '../record/read-record.ts'
 import type { Operation } from '../record/record.ts'
-import type { JudgedRecord } from './judged-record.ts'
 
 /** What the read-back found of the writes of the lane `write`; each wrote a secret of its own. */
 export type WritesFound = {
@@ -14,7 +14,7 @@ export type WritesFound = {
   readonly unread: readonly Operation[]
 }
 
-export function findWrites({ history }: JudgedRecord): WritesFound {
+export function findWrites({ history }: RunRecord): WritesFound {
   const reads = new Map<string, Operation>()
   for (const operation of history) {
     if (operation.lane === 'read-back' && operation.outcome === 'ok') {

@@ -15,14 +15,17 @@ import {
   findCanary,
   writeCanaryProcedure,
 } from '../../../tests/support/canary.ts'
+import { findKind, judgeRun } from '../../../tests/support/judge-run.ts'
 import { readKeptRun } from '../../../tests/support/kept-run.ts'
 import { HEADER, HOST } from '../../../tests/support/write-run.ts'
 import { oneLine } from '../../backup/probes.ts'
 import { failuresIn } from '../../backup/server-log.ts'
+import { KINDS } from '../../cli/kinds.ts'
 import type { Guest } from '../../cluster/guest.ts'
 import { kindOf } from '../../cluster/snapshot/file-kinds.ts'
 import { StopSwitch } from '../../cluster/stop-switch.ts'
 import { VaultError } from '../../cluster/vault/api.ts'
+import { DRILL } from '../../drill/kind.ts'
 import { RunFolder } from '../../drill/run-folder.ts'
 import { PhaseLog } from '../../drill/run-scenario.ts'
 import { Recorder } from '../../drill/traffic/recorder.ts'
@@ -30,17 +33,18 @@ import { CommandFailed } from '../../lib/command.ts'
 import { markForeign } from '../../lib/foreign-text.ts'
 import { HttpClient } from '../../lib/http.ts'
 import { NeverHappened } from '../../lib/until.ts'
+import { LIVE_DRILL } from '../../live/kinds.ts'
 import { loadProject } from '../../project/project.ts'
 import { readRun } from '../../report/read-run.ts'
 import { writeReport } from '../../report/report.ts'
+import type { RunKind } from '../../report/run-kind.ts'
 import { Operator } from '../../runbook/operator.ts'
 import { runbookOf } from '../../runbook/user-runbook.ts'
-import { judgeRun } from '../judge/judge.ts'
 import { filterEvent, filterOperation, filterPlan, saveLog } from './allow-list.ts'
 import type { EventLog } from './event-log.ts'
-import { AnyPlan, DEFAULT_NAMES, type Plan } from './plan.ts'
+import { type AnyPlan, DEFAULT_NAMES, type Plan } from './plan.ts'
 import { readRecord } from './read-record.ts'
-import { Event, Operation, type Substitution } from './record.ts'
+import { CommonEvent, type Event, Operation, type Substitution } from './record.ts'
 import { RunHeader } from './run-header.ts'
 import { findTokens } from './secrets.ts'
 
@@ -48,11 +52,12 @@ const SANDBOX: Plan = {
   ...readKeptRun('made-step-failed').plan,
   clients: { ...readKeptRun('made-step-failed').plan.clients, write: 0 },
 }
-const SNAPSHOT_TEST = readKeptRun<AnyPlan>('made-snapshot-test').plan
+const SNAPSHOT_PLAN = readKeptRun<AnyPlan>('made-snapshot-test').plan
 const LIVE: Plan = {
   ...SANDBOX,
+  kind: 'live-drill',
   cluster: {
-    guest: { cluster: 'staging', address: 'https://secrets', clusterId: '1', consent: {} },
+    live: { cluster: 'staging', address: 'https://secrets', clusterId: '1', consent: {} },
     names: { ...DEFAULT_NAMES, environment: { COLOUR: CANARY } },
     policies: { app: CANARY },
   },
@@ -73,12 +78,14 @@ function newFolder(): string {
 type Body = (events: EventLog, folder: string, stop: AbortController) => unknown
 
 /** Writes all files of a run. `shown` is what the terminal gets. */
-async function record(planned: AnyPlan, body: Body) {
-  const run = RunFolder.create(newFolder(), 'run', HEADER, [planned])
-  const [plan] = run.allPlans as [AnyPlan]
+async function record(planned: AnyPlan | Plan, body: Body) {
+  const kind = findKind(planned)
+  const run = RunFolder.create(kind, newFolder(), 'run', HEADER, [planned])
+  const [plan] = run.plans as [AnyPlan]
   const [folder, stop] = [run.begin(plan, HOST), new AbortController()]
   let shown = ''
   const log = new PhaseLog({
+    kind,
     folder,
     signal: stop.signal,
     onEvent: (event) => {
@@ -87,10 +94,10 @@ async function record(planned: AnyPlan, body: Body) {
   })
   await log.phase('body', 'cluster', async () => body(log.events, folder, stop))
   log.close()
-  const verdict = judgeRun(await readRecord(folder))
+  const verdict = judgeRun(await readRecord(folder, kind))
   run.end(plan, verdict)
   run.close([])
-  await writeReport(readRun(run.path))
+  await writeReport(readRun(run.path, KINDS))
   return { path: run.path, folder, verdict, shown, leaks: await findCanary(run.path) }
 }
 
@@ -121,7 +128,7 @@ const runProcedure =
 const REFUSAL = new VaultError('kv-a', 'GET', 'apps/a', 500, { errors: [`bad ${CANARY}`] })
 
 describe.for([
-  ['a snapshot test', SNAPSHOT_TEST],
+  ['a snapshot test', SNAPSHOT_PLAN],
   ['a live drill', LIVE],
 ] as const)('the record of %s', ([, plan]) => {
   test('has no text, variable or output of a procedure', async () => {
@@ -280,11 +287,16 @@ function listTexts(value: unknown, path: string): readonly string[] {
 }
 
 test('a restricted record holds these texts, and no other', () => {
-  const events = Event.options.map((schema) => fill(schema) as Event)
-  const plans = (AnyPlan as unknown as z.ZodUnion).options.map((schema) => fill(schema) as AnyPlan)
+  const listEventTexts = (schemas: readonly z.ZodType[] = [], kind?: RunKind) =>
+    schemas
+      .map((schema) => fill(schema) as Event)
+      .flatMap((event) => listTexts(filterEvent(event, true, kind), event.type))
   const texts = [
-    ...events.flatMap((event) => listTexts(filterEvent(event, true), event.type)),
-    ...plans.flatMap((plan) => listTexts(filterPlan(plan), plan.kind ?? 'drill')),
+    ...listEventTexts(CommonEvent.options),
+    ...new Set(KINDS.flatMap((kind) => listEventTexts(kind.events?.schemas, kind))),
+    ...KINDS.filter((kind) => kind !== DRILL).flatMap((kind) =>
+      listTexts(filterPlan(fill(kind.schema) as AnyPlan, kind), kind.name),
+    ),
     ...listTexts(
       filterOperation({ ...(fill(Operation) as Operation), f: 'read' }, true),
       'request',
@@ -323,5 +335,5 @@ test.for([
 
 test('a restricted plan has no query of a URL', () => {
   const run = { ...(fill(RunHeader) as RunHeader), options: ['https://host/a?b=c why?'] }
-  expect(filterPlan({ ...LIVE, run }).run.options).toEqual(['https://host/a why?'])
+  expect(filterPlan({ ...LIVE, run }, LIVE_DRILL).run.options).toEqual(['https://host/a why?'])
 })

@@ -3,8 +3,9 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { markForeign, NOT_RECORDED, omitForeign, removeMarks } from '../../lib/foreign-text.ts'
 import { maskCredentials, maskVariable } from '../../lib/secret.ts'
-import type { AnyPlan, LocationPlan, Plan, SnapshotPlan, WatchPlan } from './plan.ts'
-import type { Event, EventOf, Operation, Substitution } from './record.ts'
+import type { AnyPlan, ClusterOptions } from './plan.ts'
+import type { RecordKind } from './read-record.ts'
+import type { CommonEvent, Event, EventOf, Operation, Substitution } from './record.ts'
 
 /**
  * This file decides what a record may hold. Plans, events, requests and logs pass through it before
@@ -17,8 +18,9 @@ import type { Event, EventOf, Operation, Substitution } from './record.ts'
  * The clients' process imports this file, so it must not load zod.
  */
 
-const isRestricted = (plan: AnyPlan): boolean =>
-  plan.kind !== undefined || plan.cluster.guest !== undefined
+/** Only a drill in a sandbox is exempt, so a new kind of run is restricted by default. */
+const isRestricted = (plan: AnyPlan & { readonly cluster?: ClusterOptions }): boolean =>
+  plan.kind !== 'drill' || plan.cluster?.live !== undefined
 
 /** Whether the record that is being written to this folder is restricted. `up` has no plan. */
 export function isRestrictedFolder(folder: string): boolean {
@@ -27,14 +29,15 @@ export function isRestrictedFolder(folder: string): boolean {
 }
 
 /** Returns a plan as `plan.json` may hold it. */
-export const filterPlan = <Planned extends AnyPlan>(plan: Planned): Planned =>
-  maskTexts(isRestricted(plan) ? applyRule(PLANS[plan.kind ?? 'drill'], plan) : plan) as Planned
+export const filterPlan = <Planned extends AnyPlan>(plan: Planned, kind: RecordKind): Planned =>
+  maskTexts(isRestricted(plan) ? applyRule(kind.planRules, plan) : plan) as Planned
 
 /** Returns an event as `events.jsonl` may hold it. */
-export const filterEvent = (event: Event, isRestricted: boolean): Event =>
-  maskTexts(
-    isRestricted ? applyRule({ type: 'name', ...EVENTS[event.type] }, event) : event,
-  ) as Event
+export function filterEvent(event: Event, isRestricted: boolean, kind?: RecordKind): Event {
+  const rules: Readonly<Record<string, object>> = { ...EVENTS, ...kind?.events?.rules }
+  const allowed = isRestricted ? applyRule({ type: 'name', ...rules[event.type] }, event) : event
+  return maskTexts(allowed) as Event
+}
 
 /** Returns a client's request as `history.jsonl` may hold it. */
 export function filterOperation(operation: Operation, isRestricted: boolean): Operation {
@@ -68,7 +71,7 @@ type Rule<Value, Parent> =
           : Rules<NonNullable<Value>>)
 
 /** A rule for each field that can hold text, in any member of a union. */
-type Rules<Value> = { readonly [Key in TextKey<Value>]: Rule<Field<Value, Key>, Value> }
+export type Rules<Value> = { readonly [Key in TextKey<Value>]: Rule<Field<Value, Key>, Value> }
 
 type Field<Value, Key> = Value extends unknown ? Value[Key & keyof Value] : never
 
@@ -95,14 +98,19 @@ function maskTexts(value: unknown, key = ''): unknown {
   return typeof value === 'object' && value !== null ? mapFields(value, maskTexts) : value
 }
 
-const mapFields = <Mapped>(value: object, map: (field: never, key: string) => Mapped) =>
+export const mapFields = <Mapped>(value: object, map: (field: never, key: string) => Mapped) =>
   Object.fromEntries(Object.entries(value).map(([key, field]) => [key, map(field as never, key)]))
 
 /** The rule `name` for each of these fields. */
-const names = <Key extends string>(...keys: readonly Key[]) =>
+export const names = <Key extends string>(...keys: readonly Key[]) =>
   Object.fromEntries(keys.map((key) => [key, 'name'])) as Record<Key, 'name'>
 
-const EVENTS: { readonly [Type in Event['type']]: Rules<Omit<EventOf<Type>, 'type'>> } = {
+/** The rules for each type of event in a union. */
+export type EventRules<Events extends Event> = {
+  readonly [Type in Events['type']]: Rules<Omit<EventOf<Type>, 'type'>>
+}
+
+const EVENTS: EventRules<CommonEvent> = {
   plan: names('sha256'),
   phase: names('name'),
   clock: names('utc'),
@@ -133,21 +141,7 @@ const EVENTS: { readonly [Type in Event['type']]: Rules<Omit<EventOf<Type>, 'typ
   snapshot: names('sha256'),
   restore: names('sha256'),
   'cron-jobs': { jobs: names('namespace', 'name', 'schedule') },
-  contents: {
-    ...names('clusterId', 'upgrade', 'access'),
-    mounts: {
-      ...names('id', 'namespace', 'path', 'type'),
-      secrets: {},
-      probe: { outcome: 'name', text: 'sentence' },
-    },
-    policies: { refused: { name: 'name', why: 'sentence' } },
-  },
   unchecked: { what: 'sentence', why: 'sentence' },
-  listing: {
-    ...names('role', 'location'),
-    files: { ...names('name', 'digest', 'content', 'mounts'), is: 'sentence' },
-    downloads: {},
-  },
   provisioned: names('nodes'),
   dns: names('region', 'nodes'),
   copies: { different: { node: 'name', example: () => NOT_RECORDED } },
@@ -202,8 +196,9 @@ function isClientValue(value: string): boolean {
 /** Any part of a URL's query may be a credential. */
 const omitQuery = (text: string): string => text.replace(/(:\/\/[^?\s]*)\?\S*/g, '$1')
 
-const COMMON: Rules<Omit<LocationPlan, 'kind' | 'location'>> = {
-  ...names('name', 'title', 'source', 'product', 'version', 'changes'),
+/** The rules for the fields that all plans have. Each kind of run adds rules for its own fields. */
+export const PLAN_RULES = {
+  ...names('kind', 'name', 'title', 'source', 'product', 'version', 'changes'),
   objectives: names('kind', 'id', 'source', 'from', 'operation', 'alert', 'measure'),
   run: {
     ...names('id', 'suite', 'leftOut', 'userScenarios', 'operator', 'seed', 'inputs'),
@@ -216,69 +211,4 @@ const COMMON: Rules<Omit<LocationPlan, 'kind' | 'location'>> = {
     code: names('commit'),
     host: names('os', 'engine'),
   },
-}
-
-const DRILL: Rules<Plan> = {
-  ...COMMON,
-  ...names('upgradeTo', 'seed', 'alert'),
-  clients: {},
-  load: {},
-  standbyReads: {},
-  cluster: {
-    ...names('target', 'seal', 'monitoring'),
-    caveats: 'sentence',
-    guest: names('cluster', 'address', 'clusterId', 'consent'),
-    keyShares: {},
-    kubernetes: 'omit',
-    names: 'omit',
-    secrets: 'omit',
-    synthetic: 'omit',
-    alerts: 'omit',
-    settings: 'omit',
-    config: 'omit',
-    policies: 'omit',
-  },
-  applications: 'omit',
-  applicationsLeftOut: { name: 'name', why: 'sentence' },
-  runbook: {
-    ...names('project', 'cluster', 'folder', 'builtIn'),
-    procedures: (all) => mapFields(all, ({ path }: { path: string }) => ({ path })),
-    substitutions: (texts) => texts.map(() => NOT_RECORDED),
-  },
-  sideEffects: 'omit',
-  site: names('commander', 'operator'),
-  replacements: { ...names('file', 'setting', 'reason'), written: 'omit', used: 'omit' },
-}
-
-const SNAPSHOT_TEST: Rules<SnapshotPlan> = {
-  ...COMMON,
-  kind: 'name',
-  backup: {
-    ...names('name', 'sha256', 'savedAt', 'peers', 'policies', 'mountsWithData', 'location', 'by'),
-    problem: 'sentence',
-    warning: 'sentence',
-    opensWith: 'sentence',
-    skipped: { name: 'name', is: 'sentence' },
-    damaged: { name: 'name', is: 'sentence' },
-    choice: names('kind'),
-    expected: {
-      ...names('clusterId', 'mounts', 'exception', 'accepted', 'unreadable'),
-      baselines: { ...names('clusterId', 'run'), mounts: names('id', 'path') },
-    },
-  },
-}
-
-const SNAPSHOT_RPO: Rules<LocationPlan> = { ...COMMON, ...names('kind', 'location') }
-
-const WATCH: Rules<WatchPlan> = {
-  ...COMMON,
-  kind: 'name',
-  watch: names('cluster', 'address', 'clusterId', 'nodes', 'path', 'expects'),
-}
-
-const PLANS = {
-  drill: DRILL,
-  'snapshot-test': SNAPSHOT_TEST,
-  'snapshot-rpo': SNAPSHOT_RPO,
-  watch: WATCH,
-}
+} satisfies Rules<AnyPlan>

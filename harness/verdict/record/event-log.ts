@@ -2,6 +2,7 @@ import { join } from 'node:path'
 import { JsonLines } from '../../lib/json-lines.ts'
 import type { Clock } from '../../lib/time.ts'
 import { filterEvent, isRestrictedFolder } from './allow-list.ts'
+import type { RecordKind } from './read-record.ts'
 import { type CheckTitle, checkOf, type Event, type EventBody } from './record.ts'
 
 /** The events of a run: kept on disk, and told to `listen` as they happen. */
@@ -11,9 +12,16 @@ export class EventLog {
   readonly isRestricted: boolean
   readonly #all: Event[] = []
   readonly #lines: JsonLines<Event>
+  readonly #kind: RecordKind | undefined
   readonly #listen: (event: Event) => void
 
-  constructor(folder: string, clock: Clock, listen: (event: Event) => void = () => {}) {
+  constructor(
+    folder: string,
+    clock: Clock,
+    listen: (event: Event) => void = () => {},
+    kind?: RecordKind,
+  ) {
+    this.#kind = kind
     this.clock = clock
     this.isRestricted = isRestrictedFolder(folder)
     this.#lines = new JsonLines(join(folder, 'events.jsonl'))
@@ -29,7 +37,7 @@ export class EventLog {
     const event: Event = { at: this.clock.now(), ...body }
     const shown = filterEvent(event, false)
     this.#all.push(shown)
-    this.#lines.append(this.isRestricted ? filterEvent(event, true) : shown)
+    this.#lines.append(this.isRestricted ? filterEvent(event, true, this.#kind) : shown)
     this.#listen(shown)
   }
 

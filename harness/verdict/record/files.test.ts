@@ -1,9 +1,11 @@
+import { DRILL } from '../../drill/kind.ts'
 import { appendFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { readKeptRun } from '../../../tests/support/kept-run.ts'
 import { writeRun } from '../../../tests/support/write-run.ts'
+import { KINDS } from '../../cli/kinds.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
 import { readRun } from '../../report/read-run.ts'
 import { readRecord } from './read-record.ts'
@@ -17,8 +19,8 @@ async function readChanged(file: string, change: (path: string) => void) {
   const run = writeRun(out, [record])
   const folder = join(run, record.plan.name)
   change(join(folder, file))
-  readRun(run)
-  return readRecord(folder)
+  readRun(run, KINDS)
+  return readRecord(folder, DRILL)
 }
 
 const replace = (old: string | RegExp, text: string) => (path: string) =>

@@ -1,5 +1,4 @@
 import { z } from 'zod'
-import { Choice, Expectations } from '../../backup/record/expectations.ts'
 import { Amounts } from './amounts.ts'
 import { Application } from './applications.ts'
 import { Format, list, Ms } from './files.ts'
@@ -10,7 +9,7 @@ import { RunHeader } from './run-header.ts'
 export const Product = z.enum(['vault', 'openbao'])
 export type Product = z.infer<typeof Product>
 
-const Texts = list(z.string())
+export const Texts = list(z.string())
 const TextsByName = z.record(z.string(), z.string()).readonly()
 
 /** What a drill cannot measure: `site` of the project file. */
@@ -22,35 +21,6 @@ const Site = z.strictObject({
   operator: z.string().optional(),
 })
 export type Site = z.infer<typeof Site>
-
-/** The user's backup. */
-const BackupFacts = z.strictObject({
-  /** The path or address where it was found. */
-  name: z.string(),
-  bytes: z.number().optional(),
-  sha256: z.string().optional(),
-  /** ISO 8601. */
-  savedAt: z.iso.datetime({ offset: true }).optional(),
-  /** Why no server can restore it, as the end of "it is …". */
-  problem: z.string().optional(),
-  warning: z.string().optional(),
-  /** `3 of 5 unseal keys`. */
-  opensWith: z.string().optional(),
-  peers: Texts,
-  policies: Texts,
-  /** Newer files that are no backup, and what they are. */
-  skipped: list(z.strictObject({ name: z.string(), is: z.string() })),
-  /** Newer backups that are damaged, and how. */
-  damaged: list(z.strictObject({ name: z.string(), is: z.string() })).optional(),
-  choice: Choice.optional(),
-  /** The UUIDs of the mounts that have more entries than a new one. */
-  mountsWithData: Texts.optional(),
-  /** Equal in all tests of one location. */
-  location: z.string().optional(),
-  expected: Expectations.optional(),
-  /** Who tested it: `ada@laptop`. */
-  by: z.string(),
-})
 
 const Share = z.number().min(0).max(1)
 
@@ -285,8 +255,8 @@ export const NodeCount = z.literal([1, 3, 5])
 
 export type NodeCount = z.infer<typeof NodeCount>
 
-/** One of the user's clusters, on which the drill is a guest. */
-const GuestPlan = z.strictObject({
+/** The user's cluster on which a live drill runs. */
+const LiveClusterPlan = z.strictObject({
   /** Its key below `clusters` in the project file. */
   cluster: z.string(),
   address: z.string(),
@@ -302,7 +272,7 @@ export const ClusterOptions = z.strictObject({
   /** How its cluster differs from a real one. The verdict shows each sentence. */
   caveats: Texts.optional(),
   /** Missing: the cluster is a sandbox. */
-  guest: GuestPlan.optional(),
+  live: LiveClusterPlan.optional(),
   /** Settings that only this target reads. */
   kubernetes: KubernetesOptions.optional(),
   /** From the project, never from a scenario. Missing: `DEFAULT_NAMES`. */
@@ -398,9 +368,11 @@ const RunbookPlan = z.strictObject({
 })
 export type RunbookPlan = z.infer<typeof RunbookPlan>
 
-/** What each kind of plan has. */
-const COMMON = {
+/** The fields that `plan.json` has in every kind of run. Each kind extends this schema. */
+export const AnyPlan = z.strictObject({
   format: Format,
+  /** The name of the run's `RunKind`. */
+  kind: z.string(),
   /** `leader-crash`, or `file:name` where a file has several scenarios. */
   name: z.string(),
   title: z.string(),
@@ -412,16 +384,18 @@ const COMMON = {
   changes: Texts,
   /** Set when the run begins. */
   run: RunHeader.optional(),
-}
+})
+export type AnyPlan = z.infer<typeof AnyPlan>
+
+/** A plan that was written to the folder of a run. */
+export type BegunPlan = AnyPlan & { readonly run: RunHeader }
 
 /**
  * The plan of a scenario and its objectives, as plain data. It is made once, from the scenario and the
  * options of the command line, and written to `plan.json` before anything starts.
  * The clients, k6, `--dry-run` and the judge read only this. Only the scenario's code is not in it.
  */
-export const Plan = z.strictObject({
-  ...COMMON,
-  kind: z.undefined().optional(),
+export const Plan = AnyPlan.extend({
   /** The release that its nodes get during the run, where it upgrades them. */
   upgradeTo: z.string().optional(),
   /** Decides every random choice of the run. */
@@ -467,64 +441,3 @@ export const Plan = z.strictObject({
   projectBytes: z.number().optional(),
 })
 export type Plan = z.infer<typeof Plan>
-
-/** The plan of `snapshot test`. */
-const SnapshotPlan = z.strictObject({
-  ...COMMON,
-  kind: z.literal('snapshot-test'),
-  /** What it restores. */
-  backup: BackupFacts,
-})
-export type SnapshotPlan = z.infer<typeof SnapshotPlan>
-
-/** The plan of `snapshot rpo`. No server runs, so it is no drill. */
-const LocationPlan = z.strictObject({
-  ...COMMON,
-  kind: z.literal('snapshot-rpo'),
-  /** The backup location whose RPO is measured. */
-  location: z.string(),
-})
-export type LocationPlan = z.infer<typeof LocationPlan>
-
-/** The plan of `watch`. People run the drill, on a cluster of the user. */
-const WatchPlan = z.strictObject({
-  ...COMMON,
-  kind: z.literal('watch'),
-  watch: z.strictObject({
-    /** Its key below `clusters` in the project file. */
-    cluster: z.string(),
-    address: z.string(),
-    /** As the cluster reported it at the start. */
-    clusterId: z.string(),
-    nodes: Texts,
-    /** The folder of the watch's secrets, with its mount. */
-    path: z.string(),
-    /** Probes. Each is a read and a write. */
-    perSecond: z.number().positive(),
-    expects: z.enum(['failover', 'restore']).optional(),
-  }),
-})
-export type WatchPlan = z.infer<typeof WatchPlan>
-
-type Field = keyof Plan | keyof SnapshotPlan | keyof LocationPlan | keyof WatchPlan
-
-/** The fields of the other kinds can be read, and are missing. */
-type Only<Own> = Own & { readonly [Other in Exclude<Field, keyof Own>]?: undefined }
-
-/** What a `plan.json` holds. */
-export type AnyPlan = Only<Plan> | Only<SnapshotPlan> | Only<LocationPlan> | Only<WatchPlan>
-export const AnyPlan: z.ZodType<AnyPlan> = z.discriminatedUnion('kind', [
-  Plan,
-  SnapshotPlan,
-  LocationPlan,
-  WatchPlan,
-])
-
-/** A plan in the folder of a run. */
-export type BegunPlan = AnyPlan & { readonly run: RunHeader }
-export const BegunPlan: z.ZodType<BegunPlan> = z.discriminatedUnion('kind', [
-  Plan.required({ run: true }),
-  SnapshotPlan.required({ run: true }),
-  LocationPlan.required({ run: true }),
-  WatchPlan.required({ run: true }),
-])

@@ -1,10 +1,34 @@
 import { join } from 'node:path'
-import type { z } from 'zod'
+import { z } from 'zod'
 import { HealthCheck } from './applications.ts'
-import { readJson, readLines } from './files.ts'
-import { AnyPlan } from './plan.ts'
-import { Event, HostSample, LoadLine, Operation } from './record.ts'
+import { Format, readJson, readLines, validate } from './files.ts'
+import type { AnyPlan, Plan } from './plan.ts'
+import { CommonEvent, type Event, HostSample, LoadLine, Operation } from './record.ts'
+import type { Verdict } from './verdict.ts'
 
+/** How one kind of run is recorded and judged. `RunKind` adds how it is reported. */
+export type RecordKind<Planned extends AnyPlan = AnyPlan> = {
+  /** The value of `kind` in `plan.json`. */
+  readonly name: string
+  readonly schema: z.ZodType<Planned>
+  /** The allow-list for the plan. Only a drill in a sandbox needs none. */
+  readonly planRules?: object
+  /** The events that only this kind records, and their allow-list. */
+  readonly events?: {
+    readonly schemas: readonly z.ZodObject[]
+    readonly rules: Readonly<Record<string, object>>
+  }
+  /** Derives the verdict from the record alone. */
+  judge(record: RunRecord<Planned>): Verdict
+  /** Why `--resume` refuses such a run. The text follows the path of the run's folder. */
+  readonly resumeRefusal?: string
+  /** Such a run cannot be repeated, so `report` judges the partial record of a killed one. */
+  readonly isJudgedWhenKilled?: boolean
+  /** No server takes part, so reports name no product or version. */
+  readonly hasNoServer?: boolean
+}
+
+/** The contents of a scenario's folder. */
 export type RunRecord<Planned = AnyPlan> = {
   readonly folder: string
   readonly plan: Planned
@@ -18,16 +42,22 @@ export type RunRecord<Planned = AnyPlan> = {
   readonly healthChecks?: readonly HealthCheck[]
 }
 
+/** The record of a scenario, in a sandbox or on a live cluster. */
+export type DrillRecord = RunRecord<Plan>
+
 /**
  * Reads a run from its folder. A write is in the history twice, before it is sent and after it has
  * completed; the later line counts.
  * @throws {WrongInput} with file, line and field for a malformed or foreign file
  */
-export async function readRecord(folder: string): Promise<RunRecord> {
-  const plan = readJson(join(folder, 'plan.json'), AnyPlan)
+export async function readRecord<Planned extends AnyPlan>(
+  folder: string,
+  kind: RecordKind<Planned>,
+): Promise<RunRecord<Planned>> {
+  const plan = readJson(join(folder, 'plan.json'), kind.schema)
   const all = <Line>(file: string, schema: z.ZodType<Line>) =>
     Array.fromAsync(readLines(join(folder, file), schema))
-  const events = await all('events.jsonl', Event)
+  const events = await readEventFile(folder, kind)
   const operations = new Map<number, Operation>()
   for await (const operation of readLines(join(folder, 'history.jsonl'), Operation)) {
     operations.set(operation.id, operation)
@@ -38,4 +68,22 @@ export async function readRecord(folder: string): Promise<RunRecord> {
   load.sort((a, b) => a.at - b.at)
   const healthChecks = await all('applications.jsonl', HealthCheck)
   return { folder, plan, events, history, host, load, healthChecks }
+}
+
+/**
+ * Reads `plan.json`, and finds its kind among `kinds`.
+ * @throws {WrongInput} with the field, if the file is malformed or of another kind
+ */
+export function readPlan<Kind extends RecordKind>(folder: string, kinds: readonly Kind[]) {
+  const path = join(folder, 'plan.json')
+  const Head = z.looseObject({ format: Format, kind: z.enum(kinds.map(({ name }) => name)) })
+  const plan = readJson(path, Head)
+  const kind = kinds.find(({ name }) => name === plan.kind) as Kind
+  return { kind, plan: validate(plan, kind.schema, path) }
+}
+
+/** Reads `events.jsonl`. @throws {WrongInput} with the line and field of a malformed event */
+export function readEventFile(folder: string, kind: RecordKind): Promise<readonly Event[]> {
+  const schema = z.discriminatedUnion('type', [CommonEvent, ...(kind.events?.schemas ?? [])])
+  return Array.fromAsync(readLines(join(folder, 'events.jsonl'), schema as z.ZodType<Event>))
 }

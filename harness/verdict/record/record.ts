@@ -2,8 +2,6 @@ import { hash } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { z } from 'zod'
-import { Contents } from '../../backup/record/contents.ts'
-import { Listing } from '../../backup/record/listing.ts'
 import { OF_COPY, SYMPTOMS } from './applications.ts'
 import { Change, Part } from './changes.ts'
 import { Format, list, Ms, PathBelow } from './files.ts'
@@ -40,8 +38,11 @@ export const Phase = z.enum([
 ])
 export type Phase = z.infer<typeof Phase>
 
-const event = <const Type extends string, Shape extends z.ZodRawShape>(type: Type, shape: Shape) =>
-  z.strictObject({ type: z.literal(type), at: Ms, ...shape })
+/** Returns the schema of one type of event. */
+export const event = <const Type extends string, Shape extends z.ZodRawShape>(
+  type: Type,
+  shape: Shape,
+) => z.strictObject({ type: z.literal(type), at: Ms, ...shape })
 
 /** An interval on the clock of the run. */
 export const Span = z.strictObject({ from: Ms, to: Ms })
@@ -139,8 +140,8 @@ export const DOUBTS = [
   'doubt',
 ] as const
 
-/** One line of `events.jsonl`. */
-export const Event = z.discriminatedUnion('type', [
+/** The events that any kind of run may record. */
+export const CommonEvent = z.discriminatedUnion('type', [
   /** The first line. It has the SHA-256 of `plan.json`, which reveals a later change of the plan. */
   event('plan', { format: Format, sha256: z.string() }),
   event('phase', { name: Phase }),
@@ -205,12 +206,8 @@ export const Event = z.discriminatedUnion('type', [
   event('cron-jobs', {
     jobs: list(z.strictObject({ namespace: z.string(), name: z.string(), schedule: z.string() })),
   }),
-  /** A snapshot test has read the restored server. With `--upgrade-to`, a second one follows. */
-  event('contents', Contents.shape),
   /** Something else that a snapshot test could not check. The headline names it. */
   event('unchecked', { what: z.string(), why: z.string() }),
-  /** `snapshot rpo` has listed a backup location. */
-  event('listing', Listing.shape),
   /** New hosts were provisioned. Here they are containers and take seconds. */
   event('provisioned', { nodes: list(z.string()) }),
   /** DNS leads clients to this region from now on. */
@@ -298,7 +295,15 @@ export const Event = z.discriminatedUnion('type', [
     message: z.string(),
   }),
 ])
-export type Event = z.infer<typeof Event>
+export type CommonEvent = z.infer<typeof CommonEvent>
+
+/** A kind of run adds the types of its own events to this interface, with `declare module`. */
+export interface EventGroups {
+  common: CommonEvent
+}
+
+/** One line of `events.jsonl`. */
+export type Event = EventGroups[keyof EventGroups]
 export type EventOf<Type extends Event['type']> = Extract<Event, { type: Type }>
 /** An event before the log gives it its time. */
 export type EventBody = { [Type in Event['type']]: Omit<EventOf<Type>, 'at'> }[Event['type']]

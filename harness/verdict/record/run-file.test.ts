@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { readKeptRun } from '../../../tests/support/kept-run.ts'
 import { writeRun } from '../../../tests/support/write-run.ts'
+import { KINDS } from '../../cli/kinds.ts'
 import { linkLatest, mergeRuns, readRunFile } from './run-file.ts'
 
 const reports = (): string => {
@@ -33,6 +34,6 @@ test('what one host could not run, and another one did, is not missing in the wh
     writeRun(folder, [readKeptRun('standby-loss')], { leftOut }),
     writeRun(folder, [readKeptRun('leader-crash')]),
   ]
-  mergeRuns(parts, join(folder, 'all'))
+  mergeRuns(parts, join(folder, 'all'), KINDS)
   expect(readRunFile(join(folder, 'all')).leftOut).toEqual(['region:failover'])
 })

@@ -13,7 +13,8 @@ import { z } from 'zod'
 import { writeJson } from '../../lib/replace-file.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
 import { FORMAT, Format, list, PathBelow, readJson, validate } from './files.ts'
-import { BegunPlan, Product } from './plan.ts'
+import { type BegunPlan, Product } from './plan.ts'
+import { type RecordKind, readPlan } from './read-record.ts'
 import { RunHeader, Shard } from './run-header.ts'
 import { findMissing, type Part } from './shards.ts'
 import { filesOf } from './signature.ts'
@@ -78,7 +79,8 @@ export type RunFile = z.infer<typeof RunFile>
 export type ScenarioEntry = z.infer<typeof ScenarioEntry>
 type AttemptEntry = z.infer<typeof AttemptEntry>
 
-export type Attempt = {
+export type Attempt<Kind = RecordKind> = {
+  readonly kind: Kind
   readonly folder: string
   readonly plan: BegunPlan
   /** Missing until the attempt has ended, and forever when it was killed. */
@@ -86,13 +88,18 @@ export type Attempt = {
 }
 
 /** All attempts in the folder of a run. @throws {WrongInput} for an invalid file. */
-export const readAttempts = (runFolder: string): readonly Attempt[] =>
+export const readAttempts = <Kind extends RecordKind>(
+  runFolder: string,
+  kinds: readonly Kind[],
+): readonly Attempt<Kind>[] =>
   readdirSync(runFolder)
     .filter((folder) => existsSync(join(runFolder, folder, 'plan.json')))
     .map((folder) => {
-      const plan = readJson(join(runFolder, folder, 'plan.json'), BegunPlan)
+      const { kind, plan } = readPlan(join(runFolder, folder), kinds)
+      validate(plan, z.looseObject({ run: RunHeader }), join(runFolder, folder, 'plan.json'))
       const path = join(runFolder, folder, 'verdict.json')
-      return { folder, plan, outcome: existsSync(path) ? readJson(path, Verdict) : undefined }
+      const outcome = existsSync(path) ? readJson(path, Verdict) : undefined
+      return { kind, folder, plan: plan as BegunPlan, outcome }
     })
 
 /** The same for all scenarios of one call of `./drill run`, and for no other. */
@@ -211,7 +218,7 @@ function joined(parts: readonly Part[], started: string) {
 
 /** A product that no server has named yet has the version that was planned. */
 function productsOf(all: readonly Attempt[]): RunFile['products'] {
-  const attempts = all.filter(({ plan }) => plan.location === undefined)
+  const attempts = all.filter(({ kind }) => !kind.hasNoServer)
   const seen = attempts.flatMap(({ outcome }) => outcome ?? [])
   const planned = attempts
     .map(({ plan: { product, version } }) => ({ product, version, images: [] }))
@@ -292,11 +299,15 @@ export function readRunFile(folder: string): RunFile {
  * not check the result: `verifyRun` says whether the shards are complete and fit together.
  * @throws {WrongInput} when the folder exists, or a shard has lost a scenario
  */
-export function mergeRuns(folders: readonly string[], to: string): void {
+export function mergeRuns(
+  folders: readonly string[],
+  to: string,
+  kinds: readonly RecordKind[],
+): void {
   if (existsSync(to)) throw new WrongInput(`${to} exists; name a new folder`)
   const runs = folders.map((folder, i) => {
     const rename = (name: string) => `${i + 1}-${name}`
-    return { folder, rename, file: readRunFile(folder), attempts: readAttempts(folder) }
+    return { folder, rename, file: readRunFile(folder), attempts: readAttempts(folder, kinds) }
   })
   const attempts = runs.flatMap(({ rename, attempts }) =>
     attempts.map((each) => ({ ...each, folder: rename(each.folder) })),

@@ -1,0 +1,80 @@
+import { listLocationCaveats, judgeLocation } from './location.ts'
+import { listContentCaveats, judgeContents } from './contents.ts'
+import { formatBytes } from '../../lib/bytes.ts'
+import { listRecordedDoubts } from '../../verdict/judge/doubts.ts'
+import { findFailure, findInterruption } from '../../verdict/judge/ending.ts'
+import { type Assessment, type Judges, buildVerdict, judgeCheck, judgeObjective, summarizeResults } from '../../verdict/judge/judge.ts'
+import { type Judgement, duration, UNKNOWN_DATA } from '../../verdict/judge/judgement.ts'
+import { buildTimeline, ofType } from '../../verdict/judge/timeline.ts'
+import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
+import type { RunRecord } from '../../verdict/record/read-record.ts'
+import type { Verdict } from '../../verdict/record/verdict.ts'
+import type { LocationPlan, SnapshotPlan } from '../record/plan.ts'
+import { judgeExpectedData } from './expected-data.ts'
+import { judgeSnapshotAge } from './snapshot-age.ts'
+
+/** Judges `snapshot test`: the restore, the snapshot's age, and the data that the server returned. */
+export function judgeSnapshotTest(record: RunRecord<SnapshotPlan>): Verdict {
+  const { plan, events } = record
+  const { bytes } = plan.backup
+  const objectives = [
+    ...plan.objectives.map((each) => judgeObjective(each, JUDGES, record)),
+    ...ofType(events, 'check').map(judgeCheck),
+    ...ofType(events, 'contents').flatMap(judgeContents),
+  ]
+  const data = bytes === undefined ? UNKNOWN_DATA : { text: `a snapshot of ${formatBytes(bytes)}` }
+  return buildVerdict(record, {
+    ...assessSteps(record),
+    objectives,
+    summary: [summarizeResults(objectives, 3)],
+    caveats: listContentCaveats(ofType(events, 'contents')),
+    details: { data },
+  })
+}
+
+/** Judges `snapshot rpo` from the recorded listings. */
+export function judgeSnapshotRpo(record: RunRecord<LocationPlan>): Verdict {
+  const objectives = record.plan.objectives.map((each) =>
+    judgeObjective(each, { location: judgeLocation }, record),
+  )
+  return buildVerdict(record, {
+    ...assessSteps(record),
+    objectives,
+    summary: [summarizeResults(objectives.filter(({ target }) => target !== undefined))],
+    caveats: listLocationCaveats(record),
+  })
+}
+
+function assessSteps(record: RunRecord): Pick<Assessment, 'timeline' | 'ending' | 'doubts'> {
+  const timeline = buildTimeline(record)
+  const ending = findInterruption(record) ?? findFailure(record, timeline)
+  return { timeline, ending, doubts: listRecordedDoubts(record) }
+}
+
+const JUDGES: Judges<RunRecord<SnapshotPlan>> = {
+  restore: judgeRestore,
+  'snapshot-age': judgeSnapshotAge,
+  'expected-data': judgeExpectedData,
+}
+
+/** Met when a server has restored this exact file and become the leader with its data. */
+function judgeRestore(
+  _: ObjectiveOf<'restore'>,
+  { plan, events }: RunRecord<SnapshotPlan>,
+): Judgement {
+  const { sha256, opensWith } = plan.backup
+  const restore = ofType(events, 'restore').find((event) => event.sha256 === sha256)
+  if (restore === undefined) {
+    const error = ofType(events, 'error').find(({ blame }) => blame === 'cluster')
+    if (error !== undefined) {
+      return { result: 'missed', reason: 'no-recovery', measured: 'no', because: error.message }
+    }
+    const because = 'the backup was not restored'
+    return { result: 'inconclusive', reason: 'not-tested', measured: 'not tried', because }
+  }
+  const value = restore.to - restore.from
+  const detail = `with ${opensWith ?? 'its keys'}`
+  return { result: 'met', ...duration(value), detail }
+}
+
+

@@ -1,0 +1,39 @@
+import { z } from 'zod'
+import { type EventRules, names } from '../../verdict/record/allow-list.ts'
+import { event } from '../../verdict/record/record.ts'
+import { Contents } from './contents.ts'
+import { Listing } from './listing.ts'
+
+const BackupEvent = z.discriminatedUnion('type', [
+  /** A snapshot test has read the restored server. With `--upgrade-to`, a second one follows. */
+  event('contents', Contents.shape),
+  /** `snapshot rpo` has listed a backup location. */
+  event('listing', Listing.shape),
+])
+type BackupEvent = z.infer<typeof BackupEvent>
+
+declare module '../../verdict/record/record.ts' {
+  interface EventGroups {
+    backup: BackupEvent
+  }
+}
+
+const rules: EventRules<BackupEvent> = {
+  contents: {
+    ...names('clusterId', 'upgrade', 'access'),
+    mounts: {
+      ...names('id', 'namespace', 'path', 'type'),
+      secrets: {},
+      probe: { outcome: 'name', text: 'sentence' },
+    },
+    policies: { refused: { name: 'name', why: 'sentence' } },
+  },
+  listing: {
+    ...names('role', 'location'),
+    files: { ...names('name', 'digest', 'content', 'mounts'), is: 'sentence' },
+    downloads: {},
+  },
+}
+
+/** The events that only snapshot tests and RPO measurements record. */
+export const BACKUP_EVENTS = { schemas: BackupEvent.options, rules }

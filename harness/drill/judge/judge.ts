@@ -1,0 +1,187 @@
+import { listPostconditionCaveats, judgePostconditions } from './postconditions.ts'
+import { listInputCaveats } from './user-inputs.ts'
+import { listApplicationCaveats, judgeApplications } from './applications.ts'
+import type { Caveat } from '../../verdict/caveats.ts'
+import type { Ending } from '../../verdict/judge/ending.ts'
+import { type Assessment, type Judges, buildVerdict, distinct, judgeCheck, judgeObjective, summarizeResults } from '../../verdict/judge/judge.ts'
+import { ofType } from '../../verdict/judge/timeline.ts'
+import type { Objective } from '../../verdict/record/objectives.ts'
+import type { DrillRecord } from '../../verdict/record/read-record.ts'
+import type { ObjectiveResult, Reason, Timeline, Verdict } from '../../verdict/record/verdict.ts'
+import { judgeAlert, judgeNoAlert } from './alerts.ts'
+import { wasOftenBusy } from './busy-host.ts'
+import { judgeConsistency } from './consistency.ts'
+import { judgeCopies } from './copies.ts'
+import { describeData } from './data.ts'
+import { judgeDns } from './dns.ts'
+import { doubtsOf } from './doubts.ts'
+import { judgeEmptyVault } from './empty-vault.ts'
+import { endingOf } from './ending.ts'
+import { type Facts, factsOf } from './facts.ts'
+import { judgeLoad } from './latency.ts'
+import { judgeWrites } from './lost-writes.ts'
+import { judgeNoOutage } from './no-outage.ts'
+import { judgeRecovery } from './recovery.ts'
+import { judgeRepairs, judgeRepairTime } from './repairs.ts'
+import { judgeSideEffects } from './side-effects.ts'
+import { findOlderBackup } from './timeline.ts'
+
+/** Judges a drill in a sandbox. */
+export function judgeDrill(record: DrillRecord): Verdict {
+  const facts = factsOf(record)
+  const assessment = assessDrill(facts)
+  const verdict = buildVerdict(record, assessment)
+  const runAgainAlone = mayPassAlone(verdict, assessment.ending, facts)
+  return { ...verdict, data: describeData(record), runAgainAlone }
+}
+
+/** Runs the judges that drills in a sandbox and live drills share. */
+export function assessDrill(facts: Facts): Assessment {
+  const { plan, events, timeline, writes, staleReads } = facts
+  const usedBy = ofType(events, 'cluster')[0]?.usedBy
+  const objectives = [
+    ...[...plan.objectives, ...implicitObjectives(facts)].flatMap((objective) =>
+      objective.kind === 'application'
+        ? judgeApplications(objective, facts)
+        : judgeObjective(objective, JUDGES, facts),
+    ),
+    ...judgeRepairs(facts),
+    ...judgePostconditions(facts),
+    ...judgeSideEffects(facts),
+    ...ofType(events, 'check').map(judgeCheck),
+  ]
+  return {
+    timeline,
+    objectives,
+    writes,
+    staleReads,
+    ending: endingOf(facts),
+    doubts: doubtsOf(facts),
+    summary: summarizeDrill(objectives),
+    caveats: [
+      ...listPostconditionCaveats(facts),
+      ...listDrillCaveats(facts),
+      ...listApplicationCaveats(facts, objectives),
+      ...ofType(events, 'step')
+        .flatMap(({ substitutions = [] }) => substitutions)
+        .map((each): Caveat => ({ code: 'substitution', ...each })),
+      ...(plan.replacements ?? []).map((each): Caveat => ({ code: 'replacement', ...each })),
+    ],
+    details: {
+      seed: plan.seed,
+      ...(usedBy && { clusterUsedBy: usedBy }),
+      ...(plan.runbook && { procedures: describeProcedures(timeline) }),
+      ...gameDayOf(facts),
+    },
+  }
+}
+
+const JUDGES: Judges<Facts> = {
+  recovery: judgeRecovery,
+  repair: judgeRepairTime,
+  'no-lost-writes': judgeWrites,
+  rpo: judgeWrites,
+  consistency: judgeConsistency,
+  'shared-writes': judgeConsistency,
+  'same-data': judgeCopies,
+  'no-outage': judgeNoOutage,
+  'no-empty-vault': judgeEmptyVault,
+  dns: judgeDns,
+  latency: judgeLoad,
+  errors: judgeLoad,
+  alert: judgeAlert,
+  'no-alert': judgeNoAlert,
+}
+
+/** Every run must meet these, unless the scenario lists them or a weaker objective. */
+function implicitObjectives({ plan, dataLosses, environment }: Facts): readonly Objective[] {
+  const { clients, objectives } = plan
+  const source = 'every run'
+  // An informational objective fails no run, so it replaces nothing.
+  const isListed = (...kinds: readonly Objective['kind'][]) =>
+    objectives.some(({ kind, isInformational }) => !isInformational && kinds.includes(kind))
+  const always: Objective[] = []
+  if (clients.write > 0 && !isListed('no-lost-writes', 'rpo')) {
+    const mayLose = dataLosses.length > 0
+    const lostWrites = { id: 'lost-writes', source }
+    always.push(
+      mayLose
+        ? { ...lostWrites, kind: 'rpo', withinMs: Number.POSITIVE_INFINITY }
+        : { ...lostWrites, kind: 'no-lost-writes' },
+    )
+  }
+  if (objectives.some(({ kind, isInformational }) => kind === 'consistency' && isInformational)) {
+    always.push({ id: 'shared-writes', kind: 'shared-writes', source })
+  } else if (clients.register > 0 && !isListed('consistency')) {
+    always.push({ id: 'consistency', kind: 'consistency', source })
+  }
+  if (clients.write > 0 && environment.comparesReplicas)
+    always.push({ id: 'same-data', kind: 'same-data', source })
+  return always
+}
+
+function summarizeDrill(objectives: readonly ObjectiveResult[]): readonly string[] {
+  const slowest = objectives
+    .filter(({ kind, result }) => kind === 'application' && result === 'met')
+    .toSorted((a, b) => (b.value ?? 0) - (a.value ?? 0))
+    .slice(0, 1)
+    .map(({ measured }) => `slowest application: ${measured}`)
+  return [summarizeResults(objectives.filter(({ kind }) => kind !== 'application')), ...slowest]
+}
+
+function gameDayOf({ events }: Facts): Pick<Verdict, 'gameDay'> {
+  const [played] = ofType(events, 'game-day')
+  if (played === undefined) return {}
+  const { isTerminal, commands, hints, performed } = played
+  return { gameDay: { isTerminal, commands, hints, performed } }
+}
+
+/** Reasons that a busy host alone can cause in a run that has not failed. */
+const SPEED_REASONS: readonly Reason[] = ['busy-host', 'limit-inside']
+
+/** Whether a busy host is the only reason why a run has no clear result. A failure is final. */
+function mayPassAlone(
+  { result, reasons }: Pick<Verdict, 'result' | 'reasons'>,
+  ending: Ending | undefined,
+  { plan, host }: Facts,
+): boolean {
+  // A load runs alone anyway, and an operator should not repeat manual steps.
+  if (plan.load !== undefined || plan.isGameDay || plan.attended) return false
+  if (result === 'error') return ending?.kind === 'timeout' && wasOftenBusy(host)
+  if (ending !== undefined) return false
+  return (
+    result === 'inconclusive' &&
+    (reasons.includes('busy-host') || wasOftenBusy(host)) &&
+    reasons.every((reason) => SPEED_REASONS.includes(reason))
+  )
+}
+
+/** Lists what a drill installed and assumed. */
+function listDrillCaveats({ plan, events, environment }: Facts): readonly Caveat[] {
+  const caveats = listInputCaveats(plan)
+  // The plan has only the chart's address, which may serve a newer version tomorrow.
+  for (const { chart } of ofType(events, 'cluster')) {
+    if (chart !== undefined) caveats.push({ code: 'chart', chart })
+  }
+  if (plan.site?.provisioningMs === undefined && ofType(events, 'provisioned').length > 0) {
+    caveats.push({ code: 'no-provisioning-time', keptHosts: environment.isRemote })
+  }
+  const restores = ofType(events, 'restore')
+  const hasSchedule = plan.objectives.some(
+    (each) => each.kind === 'rpo' && each.backupEveryMs !== undefined,
+  )
+  if (restores.length > 0 && hasSchedule) {
+    const isMeasured = restores.every(({ sha256 }) => findOlderBackup(events, sha256))
+    caveats.push({ code: isMeasured ? 'rpo-from-one-backup' : 'rpo-assumed' })
+  }
+  return caveats
+}
+
+/** The user's procedures by their path, and the built-in ones by their name. */
+function describeProcedures({ steps }: Timeline): string {
+  const proceduresOf = (wanted: Timeline['steps'][number]['origin']) =>
+    distinct(steps.filter(({ origin }) => origin === wanted).map(({ procedure }) => procedure))
+  const [ofUser, builtIn] = [proceduresOf('user'), proceduresOf('built-in')]
+  return [...ofUser, ...(builtIn.length > 0 ? [`${builtIn.join(', ')} (built-in)`] : [])].join('; ')
+}
+

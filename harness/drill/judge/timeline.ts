@@ -1,0 +1,159 @@
+import { type ServiceLane, type ServiceRequest, buildTimeline, listServiceRequests, ofType, SERVICE_LANES } from '../../verdict/judge/timeline.ts'
+import type { DrillRecord } from '../../verdict/record/read-record.ts'
+import type { Event, EventOf, Operation, Span } from '../../verdict/record/record.ts'
+import { CLIENT_TIMEOUT_MS } from '../../verdict/record/timeout.ts'
+import type { Outage, Timeline } from '../../verdict/record/verdict.ts'
+import { copiesOf } from './downtimes.ts'
+
+/**
+ * When so many requests in a row are missing, a lane has a hole: the process of the clients had to
+ * wait, or it died.
+ */
+const HOLE = 3
+
+/** Derives the timeline of a drill, with the outages of its clients and applications. */
+export function timelineOf(record: DrillRecord): Timeline {
+  const { plan, history } = record
+  const written = new Map<string, Operation['value']>()
+  for (const { lane, key, value } of history) if (lane === 'write') written.set(key, value)
+  // The read lanes ask for acknowledged writes, so a stale read does not count as service.
+  const requests = listServiceRequests(history, ({ key, value }) => value === written.get(key))
+  const timeline = buildTimeline(record, requests)
+  const outages = SERVICE_LANES.flatMap((lane) => {
+    if (plan.clients[lane] <= 0) return []
+    const ofLane = requests.filter((request) => request.lane === lane)
+    return outagesOf(lane, ofLane, 1000 / plan.clients[lane], timeline.watched)
+  }).sort((a, b) => a.from - b.from)
+  return { ...timeline, outages, ...(plan.applications && { copies: copiesOf(record, outages) }) }
+}
+
+function outagesOf(
+  lane: ServiceLane,
+  requests: readonly ServiceRequest[],
+  intervalMs: number,
+  watched: Timeline['watched'],
+): readonly Outage[] {
+  const outages: Outage[] = []
+  let open: Omit<Outage, 'lane' | 'to' | 'isOpen'> | undefined
+  let previous = requests[0]?.at ?? watched.from
+  // Between two good requests, a gap below the clients' timeout is only a blind spot.
+  const checkForHole = (next: number, isGood: boolean): void => {
+    if (next - previous <= Math.max(HOLE * intervalMs, isGood ? CLIENT_TIMEOUT_MS : 0)) return
+    open ??= { from: previous, noticed: next, isHole: true, hasErrors: false }
+  }
+  for (const { at, end, isGood, isError } of requests) {
+    checkForHole(at, isGood)
+    previous = at
+    if (!isGood) {
+      // The hole ends here. It is unknown whether clients would have been served in it.
+      if (open?.isHole) outages.push({ lane, ...open, to: at, isOpen: false })
+      const begun = open?.isHole === false ? open : { from: at, noticed: end, isHole: false }
+      open = { ...begun, lastBad: at, hasErrors: isError || open?.hasErrors === true }
+    } else if (open !== undefined) {
+      outages.push({ lane, ...open, to: end, isOpen: false })
+      open = undefined
+    }
+  }
+  checkForHole(watched.to, true)
+  if (open !== undefined) outages.push({ lane, ...open, to: watched.to, isOpen: true })
+  return outages
+}
+
+/** An interval in which a lane sent no request, so that it is unknown whether clients were served. */
+export type BlindSpot = Span & { readonly lane: ServiceLane }
+
+/** Finds where a lane skipped at least one request of its schedule. */
+export function blindSpotsOf(
+  { plan, history }: DrillRecord,
+  { watched }: Timeline,
+): readonly BlindSpot[] {
+  return SERVICE_LANES.flatMap((lane) => {
+    if (plan.clients[lane] <= 0) return []
+    const intervalMs = 1000 / plan.clients[lane]
+    const calls = history.filter((each) => each.lane === lane).map(({ call }) => call)
+    return [...calls, watched.to]
+      .map((to, i) => ({ lane, from: calls[i - 1] ?? calls[0] ?? watched.from, to }))
+      .filter(({ from, to }) => to - from >= SKIPPED * intervalMs)
+  })
+}
+
+/** A skipped request doubles the interval. Timers fire up to some milliseconds late. */
+const SKIPPED = 1.9
+
+/** When the run first changed something: by a fault, a step of a procedure, or a planned restart. */
+export const firstChange = (timeline: Timeline): number =>
+  Math.min(timeline.faults[0]?.issued ?? timeline.watched.to, firstAct(timeline))
+
+/** The first step or planned restart. */
+export const firstAct = ({ steps, restarts, watched }: Timeline): number =>
+  Math.min(steps[0]?.from ?? watched.to, restarts[0]?.from ?? watched.to)
+
+/** Faults that leave a node without its data. */
+const DESTROY_DATA: readonly string[] = [
+  'host-destroyed',
+  'data-file-damaged',
+  'second-init',
+  'namespace-lost',
+  'kubernetes-lost',
+]
+
+/** In the order of their times. One that only a server's log shows is recorded at the end. */
+export const restoresOf = (events: readonly Event[]): readonly EventOf<'restore'>[] =>
+  ofType(events, 'restore').sort((a, b) => a.from - b.from)
+
+/** A time in which data may go back. */
+export type DataLoss = {
+  readonly from: number
+  readonly to: number
+  /** SHA-256 of the restored backup. Missing: disks were lost. */
+  readonly sha256?: string
+  /** It is a restore, or all disks were lost: then there was one, even if the record lacks it. */
+  readonly needsBackup: boolean
+}
+
+/**
+ * Data may go back at a restore, and when most nodes are without their data at the same time, until
+ * clients are served again: the nodes that are left may not have the newest writes.
+ * @returns the earliest first
+ */
+export function dataLossesOf(
+  { events, history }: DrillRecord,
+  { faults }: Timeline,
+  recoveries: readonly { readonly from: number; readonly to: number }[],
+): readonly DataLoss[] {
+  const restores = restoresOf(events)
+  if (restores.length > 0) return restores.map((each) => ({ ...each, needsBackup: true }))
+  const nodes = ofType(events, 'cluster').at(-1)?.nodes ?? []
+  const destroying = faults.filter(({ kind }) => DESTROY_DATA.includes(kind))
+  const isBack = (node: string, from: number, to: number) =>
+    history.some(({ lane, key, value, call }) => {
+      const isThere = lane === 'health' && key === node && call > from && call < to
+      return isThere && (value === 'leader' || value === 'standby')
+    })
+  const losses: DataLoss[] = []
+  for (const { issued, effective } of destroying) {
+    const gone = nodes.filter((node) =>
+      destroying.some((each) => {
+        const isHit = each.nodes.includes(node) && each.issued <= issued
+        return isHit && !isBack(node, each.effective, issued)
+      }),
+    )
+    const isNew = issued > (losses.at(-1)?.to ?? 0)
+    if (!isNew || gone.length <= nodes.length / 2) continue
+    const outage = recoveries.find(({ from, to }) => from <= effective && to > effective)
+    const needsBackup = gone.length === nodes.length
+    losses.push({ from: issued, to: outage?.to ?? effective, needsBackup })
+  }
+  return losses
+}
+
+/** Returns when the backup with this hash was saved, if that was before the run began. */
+export const findOlderBackup = (events: readonly Event[], sha256: string | undefined) =>
+  ofType(events, 'snapshot').find((each) => each.sha256 === sha256 && each.to <= 0)
+
+/** The operations between losses of data. Responses from before and after one cannot agree. */
+export const splitAtLosses = (operations: readonly Operation[], losses: readonly DataLoss[]) =>
+  [Number.NEGATIVE_INFINITY, ...losses.map(({ to }) => to)].map((start, i) => {
+    const stop = losses[i]?.from ?? Number.POSITIVE_INFINITY
+    return operations.filter(({ call, end = call }) => call > start && end < stop)
+  })

@@ -1,0 +1,44 @@
+import { maxOf, minOf } from '../../lib/extremes.ts'
+import { formatMs } from '../../lib/time.ts'
+import type { RunRecord } from '../record/read-record.ts'
+import type { Reason } from '../record/verdict.ts'
+import { ofType } from './timeline.ts'
+
+/** A reason not to believe a result. */
+export type Doubt = {
+  readonly reason: Reason
+  readonly because: string
+  /**
+   * `met`: too little was tried or seen, so do not believe that an objective was met. `all`: there was
+   * outside interference, so do not believe any result.
+   */
+  readonly about: 'met' | 'all'
+}
+
+/** Lists the doubts that the run itself recorded as events. */
+export const listRecordedDoubts = ({ events }: RunRecord): Doubt[] =>
+  ofType(events, 'doubt').map(({ kind, text }) => {
+    const isForeign = kind === 'interference' || kind === 'fault-ended'
+    return { reason: kind, because: text, about: isForeign ? 'all' : 'met' }
+  })
+
+/** Detects a suspended host: its monotonic clock stops, while a remote cluster keeps running. */
+export const findSuspension = (record: RunRecord): readonly Doubt[] =>
+  findClockJump(
+    record,
+    2000,
+    'it may have been suspended, and that time is missing from the record',
+  )
+
+/** Returns a doubt if the wall clock and the monotonic clock drift apart by more than `atMostMs`. */
+export function findClockJump(
+  { events }: RunRecord,
+  atMostMs: number,
+  consequence: string,
+): readonly Doubt[] {
+  const clocks = ofType(events, 'clock').map(({ at, utc }) => Date.parse(utc) - at)
+  const driftMs = maxOf(clocks) - minOf(clocks)
+  if (driftMs <= atMostMs) return []
+  const because = `the host's clock jumped by ${formatMs(driftMs)} during the run, so ${consequence}`
+  return [{ reason: 'clock-set', because, about: 'met' }]
+}
