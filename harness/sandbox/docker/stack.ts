@@ -151,11 +151,6 @@ export abstract class DockerStack extends Cluster {
     return this.container(this.region.balancer)
   }
 
-  /** The DNS name of this region's load balancer. */
-  get balancerName(): string {
-    return balancerNameOf(this.region, this.names)
-  }
-
   links(netns: string): Links {
     const { host, port } = this.#address(netns, 'toxiproxy')
     return new Links(host, port)
@@ -541,19 +536,16 @@ export abstract class DockerStack extends Cluster {
     return hasTls ? { ...address, ca: this.data.authority.ca, servername: name } : address
   }
 
-  /** Whether this host can reach a host of the stack. */
-  async isReachable(netns: string): Promise<boolean> {
+  /** Whether a host's region is partitioned. With one region, a timeout only means a slow host. */
+  async isPartitioned(netns: string): Promise<boolean> {
+    if (this.data.dns === undefined) return false
     const { host, port } = this.#address(netns, 'toxiproxy')
     const signal = AbortSignal.timeout(2000)
     return fetch(`http://${host}:${port}/version`, { signal }).then(
-      ({ ok }) => ok,
-      () => false,
+      ({ ok }) => !ok,
+      () => true,
     )
   }
-
-  /** Whether a host's region is partitioned. With one region, a timeout only means a slow host. */
-  isPartitioned = async (host: string): Promise<boolean> =>
-    this.data.dns !== undefined && !(await this.isReachable(host))
 
   isUp = async (): Promise<boolean> => (await this.netns('operator').state())?.running === true
 

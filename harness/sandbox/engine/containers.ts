@@ -292,12 +292,12 @@ export class Container {
     return this.#readLog(tail === undefined ? {} : { tail })
   }
 
-  /** Returns the log with an ISO 8601 timestamp on each line. */
-  timedLogs(): Promise<string> {
-    return this.#readLog({ timestamps: true })
+  /** Returns the log with an ISO 8601 timestamp on each line. `since` is Unix time in seconds. */
+  timedLogs(range: { readonly tail?: number; readonly since?: string } = {}): Promise<string> {
+    return this.#readLog({ timestamps: true, ...range })
   }
 
-  async #readLog(options: { readonly tail?: number; readonly timestamps?: true }): Promise<string> {
+  async #readLog(options: Omit<Dockerode.ContainerLogsOptions, 'follow'>): Promise<string> {
     const framed = await this.raw.logs({ stdout: true, stderr: true, ...options })
     return (await buffer(unframe([framed]))).toString('utf8')
   }

@@ -150,8 +150,7 @@ export async function checkRules(
     files: [{ path: '/rules.yml', content: rules }],
   })
   await tool.start()
-  const { StatusCode } = await tool.raw.wait()
-  if (StatusCode === 0) return undefined
+  if ((await tool.wait()) === 0) return undefined
   const [, problem = ''] = (await tool.logs()).split(/FAILED:\s*/)
   return problem.trim().replaceAll(/\/rules\.yml: (\d+:\d+: )?/g, '')
 }

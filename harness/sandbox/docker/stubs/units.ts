@@ -1,9 +1,8 @@
-import { buffer } from 'node:stream/consumers'
 import { NotOnNode, type Place, Unsupported } from '../../../cluster/stubs/stub.ts'
 import { seconds } from '../../../lib/time.ts'
 import { NotYet, TimedOut, until } from '../../../lib/until.ts'
 import { OFFICIAL_SERVICE } from '../../../verdict/record/plan.ts'
-import { type Container, ignore, unframe } from '../../engine/containers.ts'
+import { type Container, ignore } from '../../engine/containers.ts'
 import { BALANCER_CONFIG, RELOAD_BALANCER } from '../balancer.ts'
 import { type ActiveState, type LogLine, Service, type UnitStatus } from '../service.ts'
 import type { Context } from './context.ts'
@@ -162,15 +161,11 @@ function processUnit(name: string, container: Service, program: Program): Unit {
   }
 }
 
-async function readLog({ raw }: Container, { tail, since = 0 }: LogRange) {
-  const framed = await raw.logs({
-    stdout: true,
-    stderr: true,
-    timestamps: true,
+async function readLog(container: Container, { tail, since = 0 }: LogRange) {
+  const text = await container.timedLogs({
     ...(since > 0 && { since: (since / 1000).toFixed(3) }),
     ...(tail !== undefined && { tail }),
   })
-  const text = String(await buffer(unframe([framed])))
   return [...text.matchAll(/^(\S+) (.*)$/gm)].map(([, at = '', text = '']) => {
     return { at: new Date(at), text }
   })

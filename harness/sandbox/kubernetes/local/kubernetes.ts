@@ -64,11 +64,8 @@ export class Kubernetes extends KubernetesApi {
   }
 
   /** Runs `kubectl` as an administrator and returns its output. @throws {Error} */
-  async kubectl(args: readonly string[], input?: string, withinMs = 15_000): Promise<string> {
-    const { exitCode, output } = await this.control.exec(['kubectl', ...args], {
-      withinMs,
-      ...(input !== undefined && { input }),
-    })
+  async kubectl(args: readonly string[], withinMs = 15_000): Promise<string> {
+    const { exitCode, output } = await this.control.exec(['kubectl', ...args], { withinMs })
     if (exitCode === 0) return output
     const last = output.trim().split('\n').at(-1)
     throw new Error(`kubectl ${args.join(' ').slice(0, 120)}: ${last}`)

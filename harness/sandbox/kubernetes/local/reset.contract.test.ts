@@ -99,7 +99,7 @@ test.for([
 
 test('without its namespace, a cluster still responds, and blames nobody', async () => {
   const endWatch = await cluster.watch((act) => expect.fail(act))
-  await cluster.kubernetes.kubectl(['delete', 'namespace', 'vault'], '', 120_000)
+  await cluster.kubernetes.kubectl(['delete', 'namespace', 'vault'], 120_000)
   endWatch()
   expect(await cluster.server('vault-0').state()).toBeUndefined()
   expect([...(await cluster.healths()).values()]).toEqual([undefined, undefined, undefined])
