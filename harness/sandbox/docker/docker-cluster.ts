@@ -60,7 +60,7 @@ function capabilitiesOf(cluster: DockerStack): Partial<Capabilities> {
     },
     machine: {
       exists: async (node) => (await cluster.server(node).state()) !== undefined,
-      // The volumes of a node are created and removed with its container.
+      // The container's ID identifies the disk, because both are created and removed together.
       diskOf: async (node) => (await cluster.server(node).raw.inspect().catch(ignore(404)))?.Id,
       destroy: (node) => cluster.destroyNode(node),
       provide: (node) => cluster.provideNode(node),

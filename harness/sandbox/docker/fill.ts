@@ -4,7 +4,7 @@ import { minutes } from '../../lib/time.ts'
 import { fillCluster } from '../synthetic/fill.ts'
 import type { DockerCluster } from './docker-cluster.ts'
 
-/** A slow host uploads this much within the listener's default `http_read_timeout` of 30 s. */
+/** The bytes that even a slow host can upload within the default `http_read_timeout` of 30 s. */
 const BYTES_WITHIN_TIMEOUT = 600e6
 
 /**

@@ -54,7 +54,7 @@ type LayoutOptions = {
 /** Docker assigns the lowest addresses to containers without a static one. */
 const FIRST_ADDRESS = 1000
 
-/** Lays out all hosts. The first node comes first. */
+/** Returns the layout of each host, beginning with the node that is started first. */
 export function layoutOf(options: LayoutOptions): readonly NetnsLayout[] {
   const network = new Network(options)
   const hostsOf = (region: Region) => [

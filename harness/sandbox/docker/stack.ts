@@ -355,7 +355,10 @@ export abstract class DockerStack extends Cluster {
     await createContainer(this.docker, { ...spec, volumes: { ...spec.volumes, ...PROGRAMS } })
   }
 
-  /** A site without TLS gets no CA file unless it names one, so procedures fail as they would there. */
+  /**
+   * Whether hosts get a CA file: only if the site uses TLS or sets a CA path. Otherwise a procedure
+   * that reads the file must fail, as it would on the user's real hosts.
+   */
   get #hasCaFile(): boolean {
     return this.names.tls || this.names.publicTls || this.paths.ca !== DEFAULT_PATHS.ca
   }
@@ -453,7 +456,7 @@ export abstract class DockerStack extends Cluster {
     return auditFilesOf(this.paths, this.data.options)
   }
 
-  /** A host's IP address in the stack's network. */
+  /** Returns a host's IP address in the stack's network. */
   ip = (netns: string): string => this.#layout(netns).ip
 
   #layout(netns: string): NetnsLayout {
@@ -536,7 +539,7 @@ export abstract class DockerStack extends Cluster {
     return hasTls ? { ...address, ca: this.data.authority.ca, servername: name } : address
   }
 
-  /** Whether a host's region is partitioned. With one region, a timeout only means a slow host. */
+  /** Whether a host is cut off by a region outage. Always false with a single region. */
   async isPartitioned(netns: string): Promise<boolean> {
     if (this.data.dns === undefined) return false
     const { host, port } = this.#address(netns, 'toxiproxy')

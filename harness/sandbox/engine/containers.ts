@@ -357,7 +357,7 @@ export async function createContainer(docker: Dockerode, spec: ContainerSpec): P
     Image: spec.image.reference,
     Entrypoint: [...(spec.entrypoint ?? spec.image.entrypoint)],
     ...(spec.command && { Cmd: [...spec.command] }),
-    // New volumes belong to root, whichever user the image has.
+    // Default to root, because the image's own user could not write to a new volume.
     User: `${spec.user ?? 0}:${spec.user ?? 0}`,
     // systemd sends SIGTERM too. The stop signal of HAProxy's image would leave connections open.
     StopSignal: 'SIGTERM',

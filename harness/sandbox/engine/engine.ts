@@ -39,7 +39,7 @@ const MAX_SKEW_MS = minutes(5)
 let skewMs = 0
 
 /**
- * Unix time in containers, in ms. On macOS, Docker's VM has its own clock, which can be seconds
+ * Returns Unix time in containers, in ms. On macOS, Docker's VM has its own clock, which can be seconds
  * behind after a sleep.
  */
 export const timeInContainers = (): number => Date.now() + skewMs
@@ -111,7 +111,7 @@ function createClient(): Dockerode {
   }
 }
 
-/** The host of the current Docker context. Colima, OrbStack and rootless Docker set one. */
+/** Returns the host of the current Docker context. Colima, OrbStack and rootless Docker set one. */
 export function hostOfContext(): string | undefined {
   const folder = process.env.DOCKER_CONFIG || join(homedir(), '.docker')
   const read = (path: string) => JSON.parse(readFileSync(join(folder, path), 'utf8'))

@@ -108,7 +108,7 @@ export async function watchExternalChanges(
   report: (act: string) => void,
 ): Promise<() => void> {
   const stream = await docker.getEvents({ filters: { type: ['container', 'network'] } })
-  /** Signals sent since the last start, by container ID. A hung disk can delay the exit for long. */
+  /** The signals that each container has received since it started, by container ID. */
   const signals = new Map<string, readonly number[]>()
   /** Containers with a memory limit. Any other OOM kill means that the host ran out of memory. */
   const limited = new Set<string>()

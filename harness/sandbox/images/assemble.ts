@@ -84,7 +84,7 @@ export async function assemble(
   }
 }
 
-/** Proxy settings. Docker passes them to each build step and stores them in no image. */
+/** Returns proxy settings. Docker passes them to each build step and stores them in no image. */
 function proxies(): Readonly<Record<string, string>> {
   const names = ['http_proxy', 'https_proxy', 'no_proxy']
   const settings = names.map((name) => {

@@ -155,7 +155,7 @@ export async function checkRules(
   return problem.trim().replaceAll(/\/rules\.yml: (\d+:\d+: )?/g, '')
 }
 
-/** Initializes the server and returns its error, if any. Only `init` reads some Raft settings. */
+/** Initializes the server and returns its error, if any. Some bad Raft settings fail only then. */
 const refusalOfConfig = (
   server: Container,
   { entrypoint }: ImageRef,

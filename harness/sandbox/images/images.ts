@@ -41,9 +41,9 @@ export type ImageOptions = {
 }
 
 /**
- * Binaries are started directly. The entrypoint scripts of the public Vault and OpenBao images
- * change owners and capabilities, and a signal would hit the script instead of the server. For
- * `monitoring`, the command names one of several binaries. Others use the image's entrypoint.
+ * Entrypoints that start the binary directly. The entrypoint scripts of the public Vault and
+ * OpenBao images change owners and capabilities, and would receive the server's signals. For
+ * `monitoring`, the command selects the binary. Unlisted images keep their own entrypoint.
  */
 const entrypoints: Readonly<Partial<Record<ImageName, readonly string[]>>> = {
   openbao: ['/usr/bin/bao'],
@@ -188,7 +188,7 @@ function checkSettings(): void {
 }
 
 /**
- * The reference of the pinned public image; `undefined` when there is none. A mirror serves the
+ * Returns the reference of the pinned public image; `undefined` when there is none. A mirror serves the
  * images of all registries under its own host name.
  */
 export function publicReference(name: ImageName, version = versionOf(name)): string | undefined {

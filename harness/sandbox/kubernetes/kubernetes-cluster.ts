@@ -44,7 +44,7 @@ export abstract class KubernetesCluster extends Cluster {
   /** Sends a signal to a node's server. The API server cannot do that. */
   protected abstract signal(node: string, name: string): Promise<void>
 
-  /** The API path of objects in Vault's namespace, such as `pods/vault-0`. */
+  /** Returns the API path of objects in Vault's namespace, such as `pods/vault-0`. */
   pathOf = (path: string): string => `/api/v1/namespaces/${this.namespace}/${path}`
 
   /** Gets an object in Vault's namespace, such as `pods/vault-0`, if it exists. */

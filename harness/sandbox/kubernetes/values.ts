@@ -88,7 +88,10 @@ const INITIAL = [TAG, REPLICAS, 'server.service.targetPort']
 /** Dev, standalone and non-Raft settings: the chart ignores them in Raft mode. */
 const UNUSED = ['server.dev', 'server.ha.config', 'server.standalone']
 
-/** Values that turn a standalone server into a one-node HA cluster, which has an active Service. */
+/**
+ * The sandbox runs a standalone server as a one-node HA cluster, by setting these values. Only in
+ * HA mode does the chart create the `vault-active` Service, which clients use.
+ */
 const FOR_STANDALONE = ['server.ha.enabled', 'server.ha.raft.enabled', REPLICAS]
 
 /** Values that must be true, each with its default in the chart. */
@@ -177,7 +180,7 @@ export function readValues(text: string): Yaml {
   return user
 }
 
-/** The values for a project that has none. */
+/** Returns the values for a project that has none. */
 export const builtInValues = (): string => String(sandboxValues())
 
 function sandboxValues(): Document {
@@ -240,7 +243,7 @@ export function adaptValues(
   }
 }
 
-/** Whether the values configure a standalone server. The default (file storage) does not count. */
+/** Whether HA is off and the values have an explicit `server.standalone.config`. */
 export const isStandalone = ({ server }: Yaml): boolean =>
   String(server?.ha?.enabled) !== 'true' &&
   String(server?.standalone?.enabled) !== 'false' &&
@@ -502,7 +505,7 @@ function withSealVariables(config: UserConfig, server: Yaml): UserConfig {
 
 type Mounts = readonly { readonly [name: string]: string }[] | null
 
-/** Mount points of the user's volumes, which do not exist here. */
+/** Lists the mount points of the user's volumes, which do not exist here. */
 const foldersOf = ({ volumeMounts, extraVolumes }: Readonly<Record<string, Mounts>>) => [
   ...Object.values(volumeMounts ?? []).map(({ mountPath }) => String(mountPath)),
   ...Object.values(extraVolumes ?? []).map(({ path = '/userconfig', name }) => `${path}/${name}`),

@@ -171,7 +171,7 @@ export async function readLease(api: VaultApi, i: number): Promise<void> {
   if (data.accessor !== body.accessor || !data.expire_time) throw new Error('it has no lease')
 }
 
-const uuderiveId = (name: string): string =>
+const deriveUuid = (name: string): string =>
   crypto.hash('md5', name).replace(/(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-')
 
 const entityNameOf = (i: number): string => `${SYNTHETIC}-${i}`
@@ -184,7 +184,7 @@ const entityNameOf = (i: number): string => `${SYNTHETIC}-${i}`
 export function* entityEntries(mountId: string, accessor: string, count: number): Generator<Entry> {
   const buckets = Map.groupBy(
     Array.from({ length: count }).keys(),
-    (i) => crypto.hash('md5', uuderiveId(entityNameOf(i)), 'buffer')[0],
+    (i) => crypto.hash('md5', deriveUuid(entityNameOf(i)), 'buffer')[0],
   )
   const now = timestamp()
   const namespace = 'root'
@@ -192,10 +192,10 @@ export function* entityEntries(mountId: string, accessor: string, count: number)
     const bucket = `packer/buckets/${number}`
     const items = members.map((i) => {
       const name = entityNameOf(i)
-      const id = uuderiveId(name)
+      const id = deriveUuid(name)
       const alias = field(
         1,
-        field(1, uuderiveId(`alias of ${name}`)),
+        field(1, deriveUuid(`alias of ${name}`)),
         field(2, id),
         field(4, accessor),
         field(7, name),

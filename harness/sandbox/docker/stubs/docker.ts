@@ -182,8 +182,7 @@ function checkNames(
   const declared = isCompose
     ? `name: ${name}, service: ${word}`
     : `name: ${word}, service: ${service}`
-  // Suggest `site.container` only for a single name. Several names are applications, which need a
-  // substitution.
+  // Suggest `site.container` only for a single name: a node has only one server container.
   throw new Unsupported(`the server's ${what}, and the sandbox has no "${word}"`, {
     word,
     ...(names.length === 1 && { declaration: `site:\n  container: { ${declared} }` }),

@@ -105,7 +105,8 @@ function readFilter(word: string): (instance: Instance) => boolean {
   const [, name = '', values = ''] = /^Name=([^,]+),Values=(.*)$/.exec(word) ?? []
   if (!Object.hasOwn(FILTERS, name)) {
     const known = `Name=NAME,Values=VALUES with ${Object.keys(FILTERS).join(', ')}`
-    // Report only the filter's name, or a wildcard in its values would pass for a variable.
+    // The check before the run ignores an error whose `word` contains `*`, as a shell expansion.
+    // Filter values often contain `*`, so pass only the filter's name.
     throw new Unsupported(`the filter ${word} is not supported, only ${known}`, {
       word: name || word,
     })

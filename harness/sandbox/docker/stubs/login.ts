@@ -125,7 +125,7 @@ ${isNode ? add(user, SERVICE_UID, '-r -m -s /bin/false') : ''}
 echo '${login} ALL=(ALL:ALL) NOPASSWD: ALL' > /etc/sudoers.d/login`
 }
 
-/** Builds a script that creates the backup folder. Each host runs it, as the project names none. */
+/** Builds a script that creates the site's backup folder, if the host lacks it. */
 const backupFolderOf = ({ backupFolder, login }: SiteNames): string =>
   backupFolder === undefined
     ? ''

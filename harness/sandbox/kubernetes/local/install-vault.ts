@@ -188,7 +188,8 @@ export function podSandboxOf(
     product,
     version,
     hasRegistry: true,
-    // Every chart adds disable_mlock. Only with the built-in chart is that a change to report.
+    // The official charts add disable_mlock themselves, so it is no difference from the user's
+    // site.
     addsMlock: options.kubernetes?.chart === undefined,
     host: `HOSTNAME.${internal}`,
     ip: '[::]',
@@ -201,7 +202,7 @@ export function podSandboxOf(
       const [, release, ordinal] = /^([^.]+)-(\d+)\.\1-internal(\.|$)/.exec(host) ?? []
       if (release !== undefined) return `${product}-${ordinal}.${internal}`
       if (/^[^.]+-active(\.|$)/.test(host)) return `${product}-active`
-      // Any other pod name would not resolve in the user's cluster either, so keep the mistake.
+      // Leave other pod names unchanged: they would fail to resolve in the user's cluster too.
       return /^[\w-]+-\d+(\.[\w-]+)?$/.test(host) ? host : undefined
     },
     seal: autoUnsealFor(options, { keyId: namesOf(options).kmsAlias, region: REGION }, transit),

@@ -30,7 +30,7 @@ export async function takeInventory(api: KubernetesApi): Promise<Inventory> {
   return new Map((await Promise.all(lists)).flat().filter(([path]) => !OWN.test(path)))
 }
 
-/** The paths of all objects that were added, changed or removed. */
+/** Returns the paths of all objects that were added, changed or removed. */
 export const differences = (before: Inventory, now: Inventory): readonly string[] =>
   [...new Set([...before.keys(), ...now.keys()])].filter(
     (path) => before.get(path) !== now.get(path),

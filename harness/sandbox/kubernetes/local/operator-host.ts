@@ -49,7 +49,7 @@ export async function createOperatorHost(cluster: Installation): Promise<Contain
   return container
 }
 
-/** The site settings that runbook/lib.sh reads. */
+/** Returns the site settings that runbook/lib.sh reads. */
 function settingsOf(cluster: Installation): Readonly<Record<string, string>> {
   const { names, paths, product, data } = cluster
   const hasTls = cluster.endpoint('balancer').ca !== undefined

@@ -29,8 +29,8 @@ export const processOf = (cluster: Installation): Capabilities['process'] => ({
       return send(task, 'SIGKILL')
     })
   },
-  // The cgroup freezer would keep exec probes from starting, which the kubelet counts as no
-  // failure.
+  // Use SIGSTOP, not the cgroup freezer. In a frozen cgroup, exec probes cannot start, and the
+  // kubelet does not count that as a failed probe.
   freeze: (node) => signalServer(cluster, node, 'SIGSTOP'),
   thaw: (node) => signalServer(cluster, node, 'SIGCONT'),
 })
@@ -46,8 +46,8 @@ export function machineOf(cluster: Installation): Capabilities['machine'] {
     const task = await findTask(cluster, node)
     await cluster.forceDelete(claimOf(node))
     await cluster.forceDelete(`pods/${node}`)
-    // Prevent a graceful stop. Kill only after the deletion, or the kubelet could restart the
-    // server.
+    // The kubelet would stop the server gracefully, so kill it. The pod must be deleted first, or
+    // the kubelet could restart the server.
     if (task !== undefined) await send(task, 'SIGKILL')
   }
   return {

@@ -84,7 +84,7 @@ export async function emptyKubernetes(cluster: Installation, empty: Inventory): 
   await Promise.all(repairs)
   const findDamage = async () => {
     const changed = differences(empty, await takeInventory(kubernetes))
-    // Wait for a changed Node: its taints go away some seconds after its host has started.
+    // A changed Node object is not damage: its taints disappear soon after its host starts.
     const damaged = changed.find((path) => empty.has(path) && !path.startsWith('/api/v1/nodes/'))
     if (damaged !== undefined || changed.length === 0) return damaged
     await deleteAll(
