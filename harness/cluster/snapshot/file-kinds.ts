@@ -134,14 +134,17 @@ const TEXTS: readonly Row[] = [
     "an error response of Vault: the job's token was refused",
   ],
   [/^\{\s*"errors":.*sealed/s, 'an error response of Vault: the node was sealed'],
-  [/^\{\s*"errors":/, 'an error response of Vault: let the job check the status (curl --fail)'],
+  [/^\{\s*"errors":/, 'an error response of Vault: make the job check the status (curl --fail)'],
   [
     /"(root_token|unseal_keys_b64|recovery_keys_b64|keys_base64)"|^(Unseal|Recovery) Key 1:/,
-    'a list of unencrypted keys, not a backup. Together they expose every secret: store it elsewhere',
+    'a list of unencrypted keys, not a backup. With a snapshot, they expose every secret: store them elsewhere',
   ],
   [/^<a href=.*Redirect/, 'the redirect of a standby: call the leader, or follow it (curl -L)'],
   [/^<\?xml.*<Error>/s, 'an error response of the object store'],
-  [/^\s*<(!doctype|html)/i, 'a web page, of a proxy or a login: call the leader'],
+  [
+    /^\s*<(!doctype|html)/i,
+    'a web page from a proxy or a login form: make the job call the leader',
+  ],
   [/^version https:\/\/git-lfs/, 'a pointer of Git LFS: git lfs pull'],
   [
     /^(\{"Version":1,"ID":"bolt-snapshot"|.{1,3}\n.(audit|auth|core|logical|sys)\/)/s,
@@ -164,7 +167,7 @@ export function kindOf(head: Buffer, name = ''): Kind {
     BINARIES.find(([begins]) => begins.test(hex)) ?? TEXTS.find(([begins]) => begins.test(text))
   if (kind !== undefined) return { is: kind[1], isLocked: false, ...kind[2] }
   if (!isUtf8(head) || !/^(0[9ad]|1b|[2-9a-f].)+$/.test(hex)) {
-    return { is: 'encrypted, only a part of a backup, or none at all', isLocked: true }
+    return { is: 'in an unknown format: encrypted, incomplete, or not a backup', isLocked: true }
   }
   // Quote only the field `message` of JSON, because the file could be an export of secrets.
   const [, message] = /^[[{].*?"message": ?"(.*?[^\\])"/s.exec(text) ?? []

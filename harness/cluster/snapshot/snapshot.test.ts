@@ -220,7 +220,7 @@ describe('a file that is something else is called by its name', () => {
     [
       'random bytes',
       () => Buffer.concat([Buffer.from([0xf0]), randomBytes(100)]),
-      /^encrypted, only a part of a backup, or none/,
+      /^in an unknown format: encrypted, incomplete, or not a backup/,
     ],
   ])('%s', async (_, make, name) => {
     expect(removeMarks((await read(await make())).problem ?? '')).toMatch(name)
@@ -240,7 +240,7 @@ describe('a damaged snapshot has one problem, its first', () => {
       'a changed byte under a new checksum of gzip',
       () =>
         changed((files) => ({ ...files, 'state.bin': flip(files['state.bin'] as Buffer, 9000) })),
-      /state.bin is not what was saved/,
+      /state.bin does not match its checksum/,
     ],
     [
       'saved while the KMS was away',
@@ -256,7 +256,7 @@ describe('a damaged snapshot has one problem, its first', () => {
       /leave out -i of curl/,
     ],
     ['a damaged archive under a valid gzip', () => gzipSync(flip(unpacked, 100)), /^a damaged/],
-    ['a second half', () => valid.subarray(10_000), /only a part of a backup/],
+    ['a second half', () => valid.subarray(10_000), /encrypted, incomplete, or not a backup/],
     [
       'through a terminal',
       () => Buffer.from(valid.toString('latin1').replaceAll('\n', '\r\n'), 'latin1'),

@@ -111,7 +111,7 @@ export async function readSnapshot(content: Content): Promise<Snapshot> {
     if (isOfSystem(error)) throw error
     if (error instanceof OfConsul) return { ...noSnapshot(error.message), isOfConsul: true }
     const hasMore = messageOf(error).includes('trailing garbage')
-    if (hasMore) warning = 'log output of the job at its end: let the job leave out "2>&1"'
+    if (hasMore) warning = 'log output of the job at its end: remove "2>&1" from the job'
     else problem = describeDamage(error as Error, head)
     isTruncated = ENDS_EARLY.test(messageOf(error))
   }
@@ -168,7 +168,7 @@ async function readArchive(
     if (type === 'directory') continue
     if (!FILES.includes(name)) return describeForeignFile(name.slice(0, 200), files.size > 0)
     if (files.has(name)) {
-      return 'several snapshots one after the other, of which servers restore the oldest: let the job write with ">", not ">>"'
+      return 'several snapshots one after the other, of which servers restore the oldest: make the job write with ">", not ">>"'
     }
     if (Number.isNaN(at.getTime())) return describeForgery(`${name} has an invalid date`)
     const hash = createHash('sha256')
@@ -199,7 +199,7 @@ function findDamage(files: Files): string | undefined {
   const changed = FILES.slice(0, 2).find(
     (name) => !sums?.includes(`${files.get(name)?.sha256}  ${name}`),
   )
-  return changed && `a damaged snapshot: ${changed} is not what was saved`
+  return changed && `a damaged snapshot: ${changed} does not match its checksum`
 }
 
 /** Matches the errors of gzip and tar for a truncated file. */

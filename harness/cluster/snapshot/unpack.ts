@@ -64,7 +64,7 @@ export async function* unpack(
     yield* unpackLayer(name, budget.countPacked(content), { folder, keys, budget, depth: 0 })
   } catch (error) {
     if (!(error instanceof LimitExceeded)) throw error
-    const is = `beyond a limit: ${error.message}. If you trust it, extract the snapshot yourself`
+    const is = `unsafe to unpack: ${error.message}. If you trust it, extract the snapshot yourself`
     yield { name, is, isLocked: true }
   }
 }
@@ -171,7 +171,9 @@ async function* unpackZip(name: string, path: string, inside: Inside): AsyncGene
     if (entry.canDecodeFileData()) {
       yield* inside(await zip.openReadStreamPromise(entry), fileName)
     } else {
-      const how = entry.isEncrypted() ? 'encrypted with a password' : 'compressed in a rare way'
+      const how = entry.isEncrypted()
+        ? 'encrypted with a password'
+        : 'compressed with an unsupported method'
       const command = `unzip -p FILE ${quoteIfNeeded(fileName)} | ./drill snapshot test -`
       yield { name: `${name}: ${fileName}`, is: `${how}: ${command}`, isLocked: true }
     }

@@ -114,7 +114,7 @@ export function readCompose({ compose, services: wanted }: InCompose, given: Var
   const services = read.map(({ service }) => service)
   if (services.every(({ check }) => check === undefined)) {
     throw new WrongInput(
-      `${placeOf(['services'])}: no service has a health check. Add one that needs Vault: healthcheck: { test: COMMAND }`,
+      `${placeOf(['services'])}: no service has a health check. Add one that fails without Vault: healthcheck: { test: COMMAND }`,
     )
   }
   checkMounts(services)
@@ -225,7 +225,7 @@ function testOf({ test, disable }: z.infer<typeof Healthcheck>, place: string) {
   if (disable || form === 'NONE') return undefined
   if (form === 'CMD-SHELL' && words.length > 0) return ['/bin/sh', '-c', ...words]
   if (form === 'CMD' && words.length > 0) return words
-  throw new WrongInput(`${place}: expected a text, or a list that begins with CMD or CMD-SHELL`)
+  throw new WrongInput(`${place}: expected a string, or a list that begins with CMD or CMD-SHELL`)
 }
 
 /** Reads `environment`. A variable without a value is inherited from the drill, if set there. */
@@ -258,7 +258,7 @@ function readMount(
   const source = posix.normalize(named).replace(/(?<=.)\/$/, '')
   if (/^([/~]|\.\.(\/|$))/.test(source)) {
     throw new WrongInput(
-      `${place}: ${named} is outside of the folder of this file. Each copy gets its own files from that folder, and none of this host`,
+      `${place}: ${named} is outside of the folder of this file. Only paths inside that folder can be mounted`,
     )
   }
   const isPath = named.startsWith('.') || (typeof written !== 'string' && written.type === 'bind')

@@ -124,7 +124,7 @@ class Sources {
     const [root, joined] = [realpathSync(this.#folder), join(this.#folder, path)]
     if (!existsSync(joined) || `${realpathSync(joined)}/`.startsWith(`${root}/`)) return joined
     throw new ApplicationFailed(
-      `${joined} is outside of the folder of its Compose file, and a container gets no other file of this host`,
+      `${joined} is outside of the folder of its Compose file. Containers can use only files inside that folder`,
     )
   }
 

@@ -22,7 +22,7 @@ export function listFilesBeside(script: string): readonly string[] {
   const paths = listFiles(folder, /^(node_modules|\.venv|\.terraform)$/)
   if (paths.length > MAX_FILES) {
     throw new WrongInput(
-      `${script} gets a copy of its folder, and that has ${paths.length} files. Move it to a folder with at most ${MAX_FILES}`,
+      `${script} runs in a copy of its folder, which has ${paths.length} files. Move the script to a folder with at most ${MAX_FILES}`,
     )
   }
   return paths.filter((path) => statSync(join(folder, path)).size <= LARGEST_FILE_BYTES)

@@ -119,7 +119,7 @@ export class Search {
     await using _ = { [Symbol.asyncDispose]: close }
     this.#save()
     const text = join(this.#folder, 'summary.txt')
-    say(`A round on ${this.#release} takes about a minute. What was seen so far: ${text}`)
+    say(`A round on ${this.#release} takes about a minute. Results so far: ${text}`)
     say('Ctrl-C ends the search, and the same command continues it.')
     const { problems } = this.#summary
     while (!this.#isOver() && hasSpace(this.#folder) && this.#errors < ERRORS) {
@@ -136,7 +136,7 @@ export class Search {
       }
     }
     if (this.#errors >= ERRORS)
-      say('The search ends, because nothing can run here: the line above says why.')
+      say('The search ends, because rounds repeatedly failed to run. See the error above.')
     say(this.#describe())
     if (Object.values(problems).some(({ about }) => about === 'failed'))
       say('What to do with a failure: docs/bugs.md')

@@ -140,7 +140,7 @@ const DATA_FILE_DAMAGED: FaultKind = {
       }
       const log = await cluster.server(node).logs(20)
       const line = log.split('\n').find((each) => /invalid database|bolt|checksum/i.test(each))
-      if (line === undefined) throw new Error(`the log of ${node} does not name its data file`)
+      if (line === undefined) throw new Error(`the log of ${node} shows no corrupt data file`)
       return `${node} has exited: ${line.trim().slice(0, 160)}`
     }),
 }
@@ -271,7 +271,8 @@ const BACKUP_DAMAGED: FaultKind = {
   ],
   async prepare(cluster) {
     const newest = await newestBackup(cluster)
-    if (newest === undefined) throw new WrongInput('there is no backup')
+    if (newest === undefined)
+      throw new WrongInput('there is no backup to damage; run the procedure backup first')
     return newest
   },
   async inject(cluster, { found: { key }, settings: { how } }) {

@@ -29,7 +29,7 @@ const KUBERNETES_LOST: FaultKind<'namespace' | 'rebuild'> = {
   witness: (cluster, { found }) => [
     async () => {
       if ((await cluster.can.rebuild.id()) === found.id)
-        throw new NotYet('it is the same Kubernetes')
+        throw new NotYet('Kubernetes has not been replaced')
       return `Kubernetes has another UID; ${await namespaceIsGone(cluster)()}`
     },
   ],

@@ -67,7 +67,7 @@ const DATA_FILE_LOCKED: FaultKind<'process' | 'logins'> = {
       await checkUnreachable(cluster, node)
       const [line] =
         /failed to open bolt file: timeout/.exec(await cluster.server(node).logs(5)) ?? []
-      if (line === undefined) throw new NotYet(`the log of ${node} does not name the lock`)
+      if (line === undefined) throw new NotYet(`the log of ${node} shows no lock timeout`)
       return `${node} is unreachable, and logs "${line}"`
     }),
   // The log message outlives a repair, so test the lock. A responding server holds it legitimately.

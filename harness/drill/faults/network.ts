@@ -79,7 +79,8 @@ function partitioning({ scope, sides, ...facts }: Partitioning): FaultKind<'part
   function sidesOf({ nodes }: Cluster, fault: PlannedFault): Sides {
     const others = nodes.filter((node) => !fault.on.includes(node))
     const [own, peers] = sides?.(fault) ?? [fault.on, others]
-    if (peers.length === 0) throw new WrongInput('no other node is left; select other nodes')
+    if (peers.length === 0)
+      throw new WrongInput('a partition needs a node on each side; change the selector')
     return [own, peers]
   }
   function pairsOf(cluster: Cluster, fault: PlannedFault): readonly Pair[] {
@@ -217,7 +218,7 @@ function slow({ shape, leastMs, ...facts }: Slowing): FaultKind<'shaping'> {
         const tookMs = await can.shaping.responseMs(host, toOf(fault))
         const least = leastMs(fault.settings)
         if (tookMs < least) throw new NotYet(`a response took ${tookMs} ms at ${host}`)
-        return `a response through the links of ${host} took ${tookMs} ms, at least ${least} ms`
+        return `a response through the links of ${host} took ${tookMs} ms (expected: at least ${least} ms)`
       }),
     heal: ({ can }, fault) =>
       each(fault.on, (host) => can.shaping.remove(host, toOf(fault), fault.id)),

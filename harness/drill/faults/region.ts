@@ -48,8 +48,8 @@ const LOST: FaultKind<'firewall' | 'awsLink' | 'balancer'> = {
     ...HOSTS.witness(cluster, fault),
     async () => {
       const response = await cluster.can.awsLink.probe('operator')
-      if (response.startsWith('HTTP')) throw new NotYet('its KMS and S3 respond')
-      return 'operator cannot reach its KMS and S3'
+      if (response.startsWith('HTTP')) throw new NotYet('KMS and S3 of the primary region respond')
+      return 'the operator cannot reach KMS and S3 of the primary region'
     },
   ],
   async heal(cluster, fault) {

@@ -138,7 +138,8 @@ export class Sandbox {
   async heal(): Promise<readonly PlannedFault[]> {
     const faults = this.faults.filter(({ kind }) => kind.heal !== undefined)
     const left = await healFaults(this.cluster, faults, this.#events, this.#stopping.signal)
-    if (left.length > 0) throw new NotDone(left.map((line) => `not undone: ${line}`).join('\n'))
+    if (left.length > 0)
+      throw new NotDone(left.map((line) => `could not heal a fault: ${line}`).join('\n'))
     this.forget(...faults)
     return faults
   }

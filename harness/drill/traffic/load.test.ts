@@ -46,5 +46,5 @@ test('k6 samples that break off are an error, and no shorter load', async () => 
     { at: 0, utc: 0 },
     { at: 1, utc: 1 },
   )
-  await expect(Array.fromAsync(lines)).rejects.toThrow('breaks off')
+  await expect(Array.fromAsync(lines)).rejects.toThrow('is truncated')
 })

@@ -155,7 +155,7 @@ export async function* convert(
     const end = Number(row.timestamp)
     const sent = Number(new URLSearchParams(row.metadata).get('sent'))
     if (row.metric_name === 'http_req_duration' && !(end - sent < minutes(60))) {
-      throw new Error(`k6's output breaks off: ${line}`)
+      throw new Error(`k6's output is truncated: ${line}`)
     }
     const sample: LoadSample | LoadDropped =
       row.metric_name === 'dropped_iterations'
