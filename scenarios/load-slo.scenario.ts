@@ -13,7 +13,7 @@ import {
 
 const objectives = [slo()]
 
-/** The SLO is enforced before and after a change. During an outage it is informational. */
+/** Defines a scenario under load. The SLO is enforced before and after an outage, not during it. */
 const during = (title: string, parts: Pick<Scenario, 'objectives'> & Partial<Scenario>) =>
   scenario(title, {
     suites: ['weekly'],
@@ -23,7 +23,7 @@ const during = (title: string, parts: Pick<Scenario, 'objectives'> & Partial<Sce
   })
 
 export default {
-  // Light enough for two cores, so that the result is reproducible.
+  // This load is light enough for two cores, so that the result is reproducible.
   small: scenario('Latency SLO under a short, light load', {
     suites: ['smoke', 'weekly'],
     load: { perSecond: 90, lengthMs: seconds(15), writes: 0.1 },

@@ -20,7 +20,7 @@ import { askPrometheus } from '../harness/cluster/monitoring.ts'
 import { repairDeadBackupJob } from './support/dead-backup-job.ts'
 
 const suites = ['weekly'] as const
-/** Quick monitoring divides all durations in the alert rules by ten, as `fires` does its limits. */
+/** Quick monitoring divides all durations of the alert rules by ten. `fires` allows for that. */
 export const cluster = { monitoring: 'quick' } as const
 
 /**

@@ -56,7 +56,7 @@ export default {
     keywords: ['expired token', '13130'],
     suites: ['weekly'],
     cluster,
-    // The leader steps down once.
+    // Expect a failover, because the procedure makes the leader step down once.
     objectives: [failover(), noLostWrites()],
     needs: ['transit'],
     procedures: { backup: {}, 'renew-seal-token': {} },

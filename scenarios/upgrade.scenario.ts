@@ -67,7 +67,7 @@ export default {
     product: 'vault',
     version: '1.19.0',
     upgradeTo: '1.21.4',
-    // The audit file needs a host, because a pod has no folder for it.
+    // `logins` excludes Kubernetes, where a pod has no folder for the audit file.
     needs: ['logins'],
     // After a step-down, the old leader waits for 10 s before it leads again.
     objectives: [plannedFailover(), noLostWrites()],

@@ -1,7 +1,7 @@
 import type { NetworkNames } from '../verdict/record/plan.ts'
 import { REGION, REPLICA_REGION } from './aws/aws.ts'
 
-/** A region and its load balancer's container. Host names are unique in the stack. */
+/** An AWS region, and the name of the container of its load balancer. */
 export type Region = {
   readonly name: typeof REGION | typeof REPLICA_REGION
   readonly balancer: string

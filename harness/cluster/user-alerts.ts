@@ -6,7 +6,7 @@ import { WrongInput } from '../lib/wrong-input.ts'
 import { plainValueOf } from '../lib/yaml.ts'
 import type { Replacement, UserAlerts } from '../verdict/record/plan.ts'
 
-/** Only the fields that we read. Prometheus validates the rest. */
+/** Validates only the fields that the drill reads. Prometheus validates the rest. */
 const Rule = z.object({ alert: Scalar, record: Scalar, for: Scalar, expr: Scalar })
 type Rule = z.input<typeof Rule>
 const Group = z.object({ name: Scalar, interval: Scalar, rules: z.array(Rule).nullish() })

@@ -12,9 +12,9 @@ export type Change = {
   readonly what: string
   /** What happens to the object after the backup, such as `rotated`. */
   readonly planted: string
-  /** Runs before the backup. */
+  /** Commands that run before the backup. */
   readonly setUp?: string
-  /** Runs after the backup. */
+  /** Commands that run after the backup. */
   readonly change?: string
   /** A command that succeeds if the state is correct, or else prints the problem last. */
   readonly check: string

@@ -245,7 +245,7 @@ const isSnapshot = (head: Buffer): boolean =>
 /** How many bytes of a file {@link savedAtOf} needs. */
 export const HEADER_BYTES = 4096
 
-/** Adds `savedAt` from the first bytes of a file. An unreadable file fails later, when it is used. */
+/** Adds `savedAt` from the first bytes of a file. Read errors surface later, when it is used. */
 export async function withSavedAt(source: Source): Promise<Source> {
   const read = source.open({ firstBytes: HEADER_BYTES }).then(buffer)
   return { ...source, savedAt: savedAtOf(await read.catch(() => Buffer.alloc(0))) }
@@ -265,7 +265,7 @@ export function savedAtOf(head: Buffer): number | undefined {
 function startOfGzip(head: Buffer): Buffer | 'damaged' | undefined {
   if (head[0] !== 0x1f || head[1] !== 0x8b) return undefined
   try {
-    // These bytes unpack to 8 MB at most.
+    // Only 8 KiB are decompressed, which limits the output to about 8 MB.
     return gunzipSync(head.subarray(0, 2 * HEADER_BYTES), { finishFlush: constants.Z_SYNC_FLUSH })
   } catch {
     return 'damaged'

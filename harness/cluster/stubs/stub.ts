@@ -35,7 +35,7 @@ export type Place = {
   readonly lacksInput?: boolean
 }
 
-/** A script, or the words of one command. `host` is set, as written, if it runs on another host. */
+/** The inner command of a wrapper, as a script or as words. `host` is the destination of `ssh`. */
 export type Nested = { readonly command: string | readonly string[]; readonly host?: string }
 
 /** Who calls a stub during a run, and what the stub can act on. */

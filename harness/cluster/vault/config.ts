@@ -129,7 +129,7 @@ export const auditFilesOf = (
   { secondAudit }: ClusterOptions,
 ): ServerConfig['audit'] => ({
   file: paths.audit,
-  // Not on the audit disk, so that a fault of that disk leaves this device working.
+  // This file is not on the audit disk, so that the device survives a fault of that disk.
   ...(secondAudit && { second: `${dirname(paths.config)}/second-audit.log` }),
 })
 

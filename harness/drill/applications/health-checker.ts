@@ -24,7 +24,7 @@ export class HealthChecker {
     this.#check = check
   }
 
-  /** Concurrent callers share one result. A container that is down fails its check. */
+  /** Runs the check, which fails if the container is down. Concurrent callers share one result. */
   run(): Promise<CheckResult> {
     this.#running ??= this.#execute()
       .then(({ exitCode, output }) => ({ isHealthy: exitCode === 0, output }))

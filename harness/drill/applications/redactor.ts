@@ -6,7 +6,7 @@ import { maskSecrets, Secret } from '../../lib/secret.ts'
 import { SYNTHETIC } from '../../sandbox/synthetic/kinds.ts'
 import { CLOCK_FOLDER } from './clock.ts'
 
-/** A shorter value would mask ordinary words and numbers. */
+/** Shorter values are not masked, because they would match ordinary words and numbers. */
 const MIN_LENGTH = 6
 const MAX_SECRETS = 1000
 

@@ -192,7 +192,7 @@ export class RunningCopy {
     events.add({ type: 'application-end', application, copy, symptoms, saw: this.#describe(lines) })
   }
 
-  /** Returns the last log lines without timestamps, up to the last failure if it has recovered. */
+  /** Returns the last ten log lines, without timestamps. Lines after a recovery are ignored. */
   async #lastLines(): Promise<readonly string[]> {
     const isDown = this.#last?.since === undefined
     return (await this.#instance.logs())

@@ -19,7 +19,6 @@ import { drawSteps, type Kind, shrink } from '../sequence.ts'
 import { readRounds } from './findings.ts'
 import { describeAll, type Problem, Summary } from './summary.ts'
 
-/** What to search for, and where. */
 export type SearchOptions = {
   readonly seed: string
   /** The number of steps in each round. */
@@ -58,7 +57,7 @@ export function exitCodeOfSearch(
   return hasUsedItsTime && results.size === 1 && results.has('passed') ? 0 : 2
 }
 
-/** A run of one file with scenarios. */
+/** One run of a generated scenario file. */
 type Batch = {
   readonly file: string
   readonly path: string
@@ -297,7 +296,7 @@ export class Search {
     return isNew
   }
 
-  /** Writes a file with scenarios, and runs it like any other. */
+  /** Writes a scenario file, and runs it. */
   async #play(name: string, code: string, repeat = 1): Promise<Batch> {
     const [signal, parallel] = [this.#signal, this.#parallel]
     const file = join(this.#folder, `${name}.scenario.ts`)

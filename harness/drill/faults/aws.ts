@@ -85,7 +85,7 @@ const KEY_PENDING_DELETION: FaultKind = {
   isRepairable: true,
   keepsWrites: true,
   changes: (_, { found }) => [`changes kms-keys ${found.key}`],
-  // A procedure may have rotated the cluster's original key.
+  // Look the key up, because a procedure may have rotated the cluster's original key.
   prepare: async (cluster) => ({ key: (await sealKey(cluster))?.KeyId ?? '' }),
   async inject(cluster, { found }) {
     const { ScheduleKeyDeletionCommand } = await import('@aws-sdk/client-kms')

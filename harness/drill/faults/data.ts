@@ -89,7 +89,7 @@ const DISK_HANGS: FaultKind<'disk'> = {
   selectors: ['leader', 'standby', '<node>'],
   prepare: startTools,
   inject: ({ can }, { id, on }) => each(on, (node) => can.disk.holdWrites(node, id)),
-  // Every node writes client data to its disk, standbys too.
+  // A client write must change the files of every node, including standbys.
   witness: (cluster, fault) =>
     fault.on.map((node) => async () => {
       const why = await cluster.can.disk.whyNotHeld(node, fault.id)
@@ -135,7 +135,7 @@ const DATA_FILE_DAMAGED: FaultKind = {
   witness: (cluster, { on }) =>
     on.map((node) => async () => {
       if ((await cluster.server(node).state())?.running) {
-        // A server with a corrupt file runs for a moment, but it does not respond.
+        // `health` throws while a corrupt server is about to exit, which leaves the state unknown.
         throw new NotYet(`${node} is ${await health(cluster.vault(node))}`)
       }
       const log = await cluster.server(node).logs(20)

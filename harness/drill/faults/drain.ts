@@ -18,7 +18,7 @@ export const DRAINED: FaultKind<'drain' | 'power'> = {
   },
   inject: ({ can }, fault) => can.drain.start(machinesOf(fault)),
   seenWithinMs: ({ found }) => seconds(30 + Number(found.graceSeconds)),
-  // A disruption budget may block the eviction of the other nodes.
+  // Check only the first node, because a disruption budget may block the other evictions.
   witness: ({ can }, { on: [node], found }) => [
     async () => {
       const left = String(found[node])

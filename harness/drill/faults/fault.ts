@@ -256,7 +256,7 @@ async function runProbes(probes: readonly Probe[]): Promise<Findings> {
   }
 }
 
-/** Whether the platform ends this fault, without a procedure and before it is healed. */
+/** Whether the platform ends this fault on its own, by restarting the server. */
 const endsByItself = (cluster: Cluster, { kind }: PlannedFault): boolean =>
   cluster.restartsServers && kind.endsWithRestart === true
 

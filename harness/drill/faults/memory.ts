@@ -2,7 +2,7 @@ import { NotYet } from '../../lib/until.ts'
 import { aim, type Fault, type FaultKind, type Selector } from './fault.ts'
 import { checkUnreachable, each } from './processes.ts'
 
-/** Enough for the container runtime, and too little for either product to start. */
+/** This limit is enough for the container runtime, but too low for a server to start. */
 const LIMIT_MIB = 10
 
 const OUT_OF_MEMORY: FaultKind<'memory' | 'process'> = {
@@ -44,8 +44,8 @@ const OUT_OF_MEMORY: FaultKind<'memory' | 'process'> = {
 export const MEMORY_FAULTS = [OUT_OF_MEMORY]
 
 /**
- * Restarts a server with a cgroup limit of 10 MiB; by default the leader. The kernel kills it at each
- * start, until the limit is raised. Needs `memory` and `process`.
+ * Restarts a server (default: the leader) with a cgroup limit of 10 MiB. The kernel kills it at
+ * each start, until the limit is raised. Needs `memory` and `process`.
  * @example fault: outOfMemory('leader')
  */
 export const outOfMemory = <const S extends string>(selector?: Selector<S>): Fault =>

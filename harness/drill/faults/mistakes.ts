@@ -128,24 +128,25 @@ const otherIdOf = (node: string): string => `renamed-${node}`
 export const MISTAKE_FAULTS = [SECOND_INIT, DATA_FILE_LOCKED, NODE_ID_CHANGED]
 
 /**
- * Replaces a node, by default one standby, with an empty one, and initializes that. Two clusters are
- * then behind the load balancer. Only a procedure can repair it. Needs `machine`, `firewall` and `logins`.
+ * Replaces a node (default: one standby) with an empty one, and initializes it. The load balancer
+ * then serves two clusters, until a procedure repairs this. Needs `machine`, `firewall` and
+ * `logins`.
  * @example fault: secondInit('standby')
  */
 export const secondInit = <const S extends string>(selector?: Selector<S>): Fault =>
   aim(SECOND_INIT, selector)
 
 /**
- * Lets another process lock `vault.db` of a node, by default of one standby, so that its server does
- * not start. Needs `process` and `logins`.
+ * Makes another process lock `vault.db` of a node (default: one standby), so that its server cannot
+ * start. Needs `process` and `logins`.
  * @example fault: dataFileLocked('standby')
  */
 export const dataFileLocked = <const S extends string>(selector?: Selector<S>): Fault =>
   aim(DATA_FILE_LOCKED, selector)
 
 /**
- * Restarts a node, by default one standby, with its data and a node ID that Raft does not know. Only a
- * procedure can repair it. Needs `process` and `logins`.
+ * Restarts a node (default: one standby) with its data, but with a node ID that Raft does not know.
+ * Only a procedure can repair this. Needs `process` and `logins`.
  * @example fault: nodeIdChanged('all')
  */
 export const nodeIdChanged = <const S extends string>(selector?: Selector<S>): Fault =>

@@ -182,7 +182,7 @@ const PACKET_LOSS: FaultKind<'firewall'> = {
 
 type Slowing = Pick<FaultKind, 'name' | 'description' | 'settings'> & {
   readonly shape: (settings: Settings) => Shape
-  /** The minimum response time with this shape. */
+  /** Returns the response time from which the witness considers the link to be slowed down. */
   readonly leastMs: (settings: Settings) => number
 }
 

@@ -47,7 +47,7 @@ const SEALED: FaultKind<'transit'> = {
   heal: ({ can }) => can.transit.start(),
 }
 
-/** Also simulates an expired token, which has the same effect but would take a day to wait for. */
+/** Revocation also stands in for expiry, which has the same effect but takes a day. */
 const TOKEN_REVOKED: FaultKind<'transit'> = {
   needs: ['transit'],
   name: 'transit-token-revoked',

@@ -92,7 +92,7 @@ export async function prepareSandbox(
 
 async function readOptions(options: StartOptions) {
   const { on = TARGETS[0].name, product, monitoring } = options
-  // JavaScript callers have no compiler.
+  // Validate at run time, because JavaScript callers have no type checking.
   checkChoice(
     'on',
     on,
@@ -108,7 +108,7 @@ async function readOptions(options: StartOptions) {
   if (monitoring && !target.offers.includes('monitoring')) {
     throw new WrongInput(`--monitoring does not work with --on ${target.name}`)
   }
-  // `quick` suits only the built-in rules and telemetry.
+  // Quick monitoring works only with the built-in alert rules and telemetry settings.
   const pace = alerts || config ? 'real-time' : 'quick'
   const cluster: ClusterOptions = {
     ...ofTarget,

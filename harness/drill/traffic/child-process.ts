@@ -5,7 +5,7 @@ type Child = {
   readonly process: ChildProcess
   /** Settles when the process exits. On failure it rejects with the last error that was printed. */
   readonly end: Promise<void>
-  /** If the process has exited, the message is dropped, and `end` says why. */
+  /** Sends a message to the child. If the child has exited, the message is dropped. */
   readonly send: (message: object) => void
 }
 
@@ -17,7 +17,7 @@ export function startProcess(module: string): Child {
   const child = fork(new URL(module, import.meta.url), {
     env: { NODE_COMPILE_CACHE: process.env.NODE_COMPILE_CACHE },
     execArgv: [],
-    // A separate session, so Ctrl-C reaches only the harness, which decides when to stop the child.
+    // Detached, so that Ctrl-C reaches only the harness, which decides when to stop the child.
     detached: true,
     stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
   })

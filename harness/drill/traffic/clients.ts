@@ -49,7 +49,7 @@ class AllClients {
   readonly #lanes: LaneClients[] = []
   readonly #writers: LaneClients
   #written = 0
-  /** When the writes of the last second were acknowledged. */
+  /** The times of the write acknowledgements in the last second. */
   #acknowledged: number[] = []
   /** The journal secret that was acknowledged last. */
   #newest: Operation | undefined
@@ -256,7 +256,7 @@ export type ClientsSetup = {
 
 export type ToClients = { readonly burst: boolean } | { readonly stop: true }
 
-/** The current state of all lanes. The run uses it only to wait; verdicts come from the files. */
+/** The current state of all lanes. It is used only for waiting; verdicts come from the files. */
 export type ClientsStatus = {
   readonly at: number
   readonly lanes: readonly LaneStatus[]

@@ -23,7 +23,7 @@ export type Reading = {
   readonly pressureMs?: number
   readonly delayMs: number
   readonly diskMs: number
-  /** CPU time by container IDs. The key `harness` includes the engine and the kernel's threads. */
+  /** CPU time by container ID. The key `harness` also covers the engine and kernel threads. */
   readonly usedMs: Readonly<Record<string, number>>
 }
 
@@ -52,7 +52,7 @@ export class HostSampler {
     this.#container = new Container(host.docker, `drill-${run}-sampler`)
   }
 
-  /** Resolves with the first sample, or when the sampler has failed. */
+  /** Starts the sampler, and waits for its first sample. A failure is recorded, not thrown. */
   async start(folder: string, events: EventLog): Promise<void> {
     const giveUp = (error: unknown) =>
       events.add({ type: 'unchecked', what: "the host's load", why: messageOf(error) })

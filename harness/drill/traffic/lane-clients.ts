@@ -9,9 +9,9 @@ export type LaneStatus = {
   readonly via: string
   /** `good` or `bad`. A health lane has the node's state in place of `good`, such as `leader`. */
   readonly state: string
-  /** When the first request with this state was sent. */
+  /** When the first request of the current state was sent. */
   readonly since: number
-  /** All requests that were sent before this time have completed. */
+  /** Every request sent before this time has completed. */
   readonly knownUntil: number
   /** The error of the latest failed request. */
   readonly error?: string | undefined
@@ -97,7 +97,7 @@ export class LaneClients {
     this.#since = call
   }
 
-  /** A new client has no TLS session to resume, so its handshake is a full one. */
+  /** Creates an HTTP client. It has no TLS session to resume, so it makes a full handshake. */
   #connect(): HttpClient {
     const { endpoint, lookup } = this.#target
     return new HttpClient(endpoint, { keepAlive: this.#about.lane !== 'fresh', lookup })

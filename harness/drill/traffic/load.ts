@@ -40,8 +40,8 @@ type LoadOptions = {
 }
 
 /**
- * Starts k6 in the network of the cluster. Its requests go to the load balancer.
- * @throws {ImageMissing}, or when k6 does not run
+ * Starts k6 in the cluster's network. Its requests go to the load balancer.
+ * @throws {ImageMissing} without the k6 image; any other error means that k6 could not start
  */
 export async function startLoad(
   cluster: Cluster,
@@ -105,7 +105,7 @@ export async function startLoad(
   started.catch(() => {}) // `measure` throws the error, unless the scenario has failed before
   const measure = async (ms: number, since = 0) => {
     const from = Math.max(since, (await started) + WARM_UP_MS)
-    // The newest second has no sample yet, and may still turn out to be disturbed.
+    // Exclude the last second: it has no host sample yet, and may turn out to be noisy.
     while (!isLongEnough(host, { from, to: clock.now() - 1000 }, ms)) {
       if (await Promise.race([ended.then(() => true), pause(250, signal)])) return
     }
@@ -146,7 +146,7 @@ export async function* convert(
     Math.round(1000 * (begun.at + speed * (utc - begun.utc))) / 1000
   let columns: readonly string[] | undefined
   for await (const line of createInterface({ input: samples })) {
-    // No value has a comma: the script chooses all tags.
+    // Splitting at commas is safe, because the k6 script chooses all tag values.
     columns ??= line.split(',')
     if (!/^(http_req_duration|dropped_iterations),/.test(line)) continue
     const values = line.split(',')

@@ -51,7 +51,7 @@ export function classifyUntrusted(
   return isFromClient ? found : { ...found, value: 'a value that no client wrote to this secret' }
 }
 
-/** What follows the key in each value that the `Recorder` writes. */
+/** Matches the text after the key in a value that the `Recorder` has written. */
 const AFTER_KEY = /^ by (watch|(write|register)-\d{1,9}), operation \d{1,12}, sha256 [0-9a-f]{64}$/
 
 const CAS_MISMATCH = 'check-and-set parameter did not match the current version'
@@ -92,7 +92,7 @@ function read(status: number, { data, errors }: Body): Done {
   return isLost ? { value: VERSION_IS_LOST } : undefined
 }
 
-/** The clients write `{ value: text }`. Any other data is returned as JSON, so that it matches no write. */
+/** Returns the text that a client wrote. Other data becomes JSON, so that it matches no write. */
 function textOf(data: Readonly<Record<string, unknown>>): string {
   const isFromClient = typeof data.value === 'string' && Object.keys(data).length === 1
   return isFromClient ? (data.value as string) : JSON.stringify(data)
@@ -113,7 +113,7 @@ type Body = {
   }
 }
 
-/** A response that is not JSON came from a proxy, so its text proves nothing. */
+/** Parses a response body. Anything but JSON is ignored, because it came from a proxy. */
 function parse(body: Buffer): Body {
   try {
     const { data, errors } = JSON.parse(body.toString())

@@ -20,7 +20,7 @@ export class Recorder {
   readonly #isRestricted: boolean
   #lastId: number
 
-  /** @param lastId the highest id in the history; new ones follow it. */
+  /** @param lastId the highest ID in the existing history, from which new IDs continue */
   constructor(folder: string, clock: Clock, access: Access, lastId = 0) {
     this.#lines = new JsonLines(join(folder, 'history.jsonl'))
     this.#isRestricted = isRestrictedFolder(folder)
