@@ -14,11 +14,9 @@ export function sshHostsOf(names: SiteNames): ReadonlyMap<string, string> {
   ])
 }
 
-const hostsOf = (names: SiteNames): readonly string[] => [...sshHostsOf(names).keys()]
-
 /** Lists every host name that resolves in the sandbox of a project. */
 export const addressesOf = (names: SiteNames): readonly string[] => [
-  ...hostsOf(names),
+  ...sshHostsOf(names).keys(),
   names.hostname,
   'localhost',
   '127.0.0.1',

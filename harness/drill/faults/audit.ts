@@ -20,7 +20,7 @@ const LOG_HOST = cutting({
   proof: () => [],
 })
 
-const AUDIT_BLOCKED: FaultKind<'firewall' | 'logins'> = {
+export const AUDIT_BLOCKED: FaultKind<'firewall' | 'logins'> = {
   ...LOG_HOST,
   needs: ['firewall', 'logins'], // `logins`, to edit the configuration file on each host
   name: 'audit-blocked',
@@ -81,8 +81,6 @@ async function configure(cluster: Cluster, script: string): Promise<void> {
     await cluster.server(node).kill('SIGHUP')
   }
 }
-
-export const AUDIT_FAULTS = [AUDIT_BLOCKED]
 
 /**
  * Adds a socket audit device whose log host drops all packets. Every request waits for seconds,

@@ -1,33 +1,33 @@
 import { nearest } from '../../lib/nearest.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
-import { AUDIT_FAULTS } from './audit.ts'
+import { AUDIT_BLOCKED } from './audit.ts'
 import { AWS_FAULTS } from './aws.ts'
 import { DATA_FAULTS } from './data.ts'
 import { DISASTER_FAULTS } from './disasters.ts'
 import { DRAINED } from './drain.ts'
 import type { FaultKind } from './fault.ts'
-import { MEMORY_FAULTS } from './memory.ts'
+import { OUT_OF_MEMORY } from './memory.ts'
 import { MISTAKE_FAULTS } from './mistakes.ts'
-import { MONITORING_FAULTS } from './monitoring.ts'
+import { JOB_FAILS } from './monitoring.ts'
 import { NETWORK_FAULTS } from './network.ts'
 import { POD_DELETED } from './pods.ts'
 import { HOST_LOST } from './power.ts'
 import { PROCESS_FAULTS } from './processes.ts'
-import { REGION_FAULTS } from './region.ts'
+import { REGION_LOST } from './region.ts'
 import { TRANSIT_FAULTS } from './transit.ts'
 
 /** All kinds of faults, for `inject` and `list --faults`. */
 export const FAULTS: readonly FaultKind[] = [
   ...PROCESS_FAULTS,
-  ...MEMORY_FAULTS,
+  OUT_OF_MEMORY,
   ...NETWORK_FAULTS,
   ...AWS_FAULTS,
   ...TRANSIT_FAULTS,
   ...DATA_FAULTS,
   ...MISTAKE_FAULTS,
-  ...AUDIT_FAULTS,
-  ...REGION_FAULTS,
-  ...MONITORING_FAULTS,
+  AUDIT_BLOCKED,
+  REGION_LOST,
+  JOB_FAILS,
   POD_DELETED,
   HOST_LOST,
   DRAINED,

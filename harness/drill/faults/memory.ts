@@ -5,7 +5,7 @@ import { checkUnreachable, each } from './processes.ts'
 /** This limit is enough for the container runtime, but too low for a server to start. */
 const LIMIT_MIB = 10
 
-const OUT_OF_MEMORY: FaultKind<'memory' | 'process'> = {
+export const OUT_OF_MEMORY: FaultKind<'memory' | 'process'> = {
   needs: ['memory', 'process'],
   name: 'out-of-memory',
   description:
@@ -40,8 +40,6 @@ const OUT_OF_MEMORY: FaultKind<'memory' | 'process'> = {
       await cluster.server(node).start()
     }),
 }
-
-export const MEMORY_FAULTS = [OUT_OF_MEMORY]
 
 /**
  * Restarts a server (default: the leader) with a cgroup limit of 10 MiB. The kernel kills it at

@@ -5,7 +5,7 @@ import { aim, type Fault, type FaultKind } from './fault.ts'
 
 const metricOf = ({ job }: Fault['settings']): string => `vault_${job}_success_timestamp`
 
-const JOB_FAILS: FaultKind<'monitoring'> = {
+export const JOB_FAILS: FaultKind<'monitoring'> = {
   needs: ['monitoring'],
   name: 'job-fails',
   description: 'backdates or deletes the success metric of a scheduled job in Prometheus',
@@ -35,8 +35,6 @@ const JOB_FAILS: FaultKind<'monitoring'> = {
     },
   ],
 }
-
-export const MONITORING_FAULTS = [JOB_FAILS]
 
 /**
  * Makes Prometheus see a scheduled job as failing. Needs `cluster.monitoring`.

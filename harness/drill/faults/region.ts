@@ -15,7 +15,7 @@ const HOSTS = cutting({
   proof: ({ on }) => [...on, 'balancer'].map((host) => ['operator', host]),
 })
 
-const LOST: FaultKind<'firewall' | 'awsLink' | 'balancer'> = {
+export const REGION_LOST: FaultKind<'firewall' | 'awsLink' | 'balancer'> = {
   ...HOSTS,
   needs: ['firewall', 'awsLink', 'balancer'],
   name: 'region-lost',
@@ -60,8 +60,6 @@ const LOST: FaultKind<'firewall' | 'awsLink' | 'balancer'> = {
   },
 }
 
-export const REGION_FAULTS = [LOST]
-
 /**
  * Makes the primary region unreachable: nodes, load balancer, KMS and S3.
  * Needs `firewall`, `awsLink` and `balancer`.
@@ -71,4 +69,4 @@ export const REGION_FAULTS = [LOST]
  * @example fault: regionLost({ lagMs: minutes(5) })
  */
 export const regionLost = (settings: { readonly lagMs?: number } = {}): Fault =>
-  aim(LOST, 'all', settings)
+  aim(REGION_LOST, 'all', settings)
