@@ -32,7 +32,7 @@ export async function seedNamespace(root: VaultApi, signal?: AbortSignal): Promi
   }
 }
 
-/** Checks that the token from {@link seedNamespace} still reads its secrets, if there is one. */
+/** Checks that the seeded namespace is still readable. Skipped on releases without namespaces. */
 export async function checkNamespace(
   cluster: Cluster,
   events: EventLog,

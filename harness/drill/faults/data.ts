@@ -135,7 +135,7 @@ const DATA_FILE_DAMAGED: FaultKind = {
   witness: (cluster, { on }) =>
     on.map((node) => async () => {
       if ((await cluster.server(node).state())?.running) {
-        // `health` throws while a corrupt server is about to exit, which leaves the state unknown.
+        // Even a corrupt server runs briefly, so only a response shows that the file is intact.
         throw new NotYet(`${node} is ${await health(cluster.vault(node))}`)
       }
       const log = await cluster.server(node).logs(20)
