@@ -1,4 +1,3 @@
-import { DRILL } from '../drill/kind.ts'
 import { execFileSync } from 'node:child_process'
 import {
   cpSync,
@@ -20,6 +19,7 @@ import { callDrill } from '../../tests/support/call-drill.ts'
 import { judgeRun } from '../../tests/support/judge-run.ts'
 import { readKeptRun } from '../../tests/support/kept-run.ts'
 import { writeRun } from '../../tests/support/write-run.ts'
+import { DRILL } from '../drill/kind.ts'
 import { pagesOf, verifyRun } from '../evidence/verify.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { prometheusText } from '../report/metrics.ts'

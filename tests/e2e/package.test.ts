@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { KINDS } from '../../harness/cli/kinds.ts'
 import { readRun, type ScenarioRun } from '../../harness/report/read-run.ts'
-import { readRecord } from '../../harness/verdict/record/read-record.ts'
+import { readPlan, readRecord } from '../../harness/verdict/record/read-record.ts'
 import { openPage, startBrowser } from '../support/browser.ts'
 import { installPackage } from '../support/install-package.ts'
 import { runShell, shell } from '../support/run-shell.ts'
@@ -23,7 +23,7 @@ test('the packed file runs a drill, whose report opens in a browser and can be s
   const failover = verdict.objectives.find(({ id }) => id === 'failover')
   expect(failover?.low).toBeGreaterThan(0)
   // Only a sampler that has recognized the cluster's containers knows the foreign share.
-  const { host, history } = await readRecord(folder, DRILL)
+  const { host, history } = await readRecord(folder, readPlan(folder, KINDS).kind)
   expect(host.filter(({ foreign }) => foreign !== undefined).length).toBeGreaterThan(5)
   expect(host[0]?.from).toBeLessThan(history[0]?.call ?? 0)
 

@@ -1,16 +1,23 @@
-import { listLocationCaveats, judgeLocation } from './location.ts'
-import { listContentCaveats, judgeContents } from './contents.ts'
 import { formatBytes } from '../../lib/bytes.ts'
 import { listRecordedDoubts } from '../../verdict/judge/doubts.ts'
 import { findFailure, findInterruption } from '../../verdict/judge/ending.ts'
-import { type Assessment, type Judges, buildVerdict, judgeCheck, judgeObjective, summarizeResults } from '../../verdict/judge/judge.ts'
-import { type Judgement, duration, UNKNOWN_DATA } from '../../verdict/judge/judgement.ts'
+import {
+  type Assessment,
+  buildVerdict,
+  type Judges,
+  judgeCheck,
+  judgeObjective,
+  summarizeResults,
+} from '../../verdict/judge/judge.ts'
+import { duration, type Judgement, UNKNOWN_DATA } from '../../verdict/judge/judgement.ts'
 import { buildTimeline, ofType } from '../../verdict/judge/timeline.ts'
 import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
 import type { RunRecord } from '../../verdict/record/read-record.ts'
 import type { Verdict } from '../../verdict/record/verdict.ts'
 import type { LocationPlan, SnapshotPlan } from '../record/plan.ts'
+import { judgeContents, listContentCaveats } from './contents.ts'
 import { judgeExpectedData } from './expected-data.ts'
+import { judgeLocation, listLocationCaveats } from './location.ts'
 import { judgeSnapshotAge } from './snapshot-age.ts'
 
 /** Judges `snapshot test`: the restore, the snapshot's age, and the data that the server returned. */
@@ -76,5 +83,3 @@ function judgeRestore(
   const detail = `with ${opensWith ?? 'its keys'}`
   return { result: 'met', ...duration(value), detail }
 }
-
-

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { type Rules, names, PLAN_RULES } from '../../verdict/record/allow-list.ts'
+import { names, PLAN_RULES, type Rules } from '../../verdict/record/allow-list.ts'
 import { list } from '../../verdict/record/files.ts'
 import { AnyPlan, Texts } from '../../verdict/record/plan.ts'
 import { Choice, Expectations } from './expectations.ts'

@@ -1,5 +1,10 @@
 import { formatMs } from '../../lib/time.ts'
-import { type Doubt, findClockJump, findSuspension, listRecordedDoubts } from '../../verdict/judge/doubts.ts'
+import {
+  type Doubt,
+  findClockJump,
+  findSuspension,
+  listRecordedDoubts,
+} from '../../verdict/judge/doubts.ts'
 import { faultName } from '../../verdict/judge/judgement.ts'
 import { ofType } from '../../verdict/judge/timeline.ts'
 import type { Operation } from '../../verdict/record/record.ts'

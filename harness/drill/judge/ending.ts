@@ -1,5 +1,10 @@
 import { formatMs } from '../../lib/time.ts'
-import { type Ending, findFailure, findFirstError, findInterruption } from '../../verdict/judge/ending.ts'
+import {
+  type Ending,
+  findFailure,
+  findFirstError,
+  findInterruption,
+} from '../../verdict/judge/ending.ts'
 import { startOf } from '../../verdict/judge/timeline.ts'
 import { findStalls, isDuring } from './busy-host.ts'
 import type { Facts } from './facts.ts'

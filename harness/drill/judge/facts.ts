@@ -3,7 +3,13 @@ import type { DrillRecord } from '../../verdict/record/read-record.ts'
 import type { Timeline } from '../../verdict/record/verdict.ts'
 import { type Recovery, recoveriesOf } from './recoveries.ts'
 import { type MayLag, mayLagIn, measureStaleReads, type StaleReads } from './standby-reads.ts'
-import { type BlindSpot, type DataLoss, blindSpotsOf, dataLossesOf, timelineOf } from './timeline.ts'
+import {
+  type BlindSpot,
+  blindSpotsOf,
+  type DataLoss,
+  dataLossesOf,
+  timelineOf,
+} from './timeline.ts'
 
 /** What the judges of a drill must know about the place where its cluster runs. */
 export type Environment = {

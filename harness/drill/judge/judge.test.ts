@@ -78,8 +78,11 @@ test.each<[string, Parts, string]>([
   ],
   [
     'a stop condition',
-    { events: [{ type: 'no-further-fault', at: 1, why: 'the consent has changed' }] },
-    'A stop condition was met',
+    {
+      plan: LIVE_PLAN,
+      events: [{ type: 'no-further-fault', at: 1, why: 'the consent has changed' }],
+    },
+    'a stop condition was met',
   ],
   ['new containers', { events: PROVISIONED }, 'containers take seconds'],
   ['hosts that stayed', { events: PROVISIONED, plan: LIVE_PLAN }, 'the hosts stayed'],
@@ -105,7 +108,7 @@ test.each<[string, Parts, string]>([
         replacements: [{ file: 'vault.hcl', setting: 'seal', reason: 'seal' }],
       },
     },
-    'setting=seal',
+    'vault.hcl: seal',
   ],
   [
     'the amount of data',
@@ -122,7 +125,7 @@ test.each<[string, Parts, string]>([
   [
     'what the bandwidth does not limit',
     { plan: { runbook, cluster: { bandwidth: 8e6 } } },
-    'are not limited',
+    'not to ssh or scp',
   ],
   [
     'the size of a snapshot',

@@ -1,14 +1,20 @@
-import { listPostconditionCaveats, judgePostconditions } from './postconditions.ts'
-import { listInputCaveats } from './user-inputs.ts'
-import { listApplicationCaveats, judgeApplications } from './applications.ts'
 import type { Caveat } from '../../verdict/caveats.ts'
 import type { Ending } from '../../verdict/judge/ending.ts'
-import { type Assessment, type Judges, buildVerdict, distinct, judgeCheck, judgeObjective, summarizeResults } from '../../verdict/judge/judge.ts'
+import {
+  type Assessment,
+  buildVerdict,
+  distinct,
+  type Judges,
+  judgeCheck,
+  judgeObjective,
+  summarizeResults,
+} from '../../verdict/judge/judge.ts'
 import { ofType } from '../../verdict/judge/timeline.ts'
 import type { Objective } from '../../verdict/record/objectives.ts'
 import type { DrillRecord } from '../../verdict/record/read-record.ts'
 import type { ObjectiveResult, Reason, Timeline, Verdict } from '../../verdict/record/verdict.ts'
 import { judgeAlert, judgeNoAlert } from './alerts.ts'
+import { judgeApplications, listApplicationCaveats } from './applications.ts'
 import { wasOftenBusy } from './busy-host.ts'
 import { judgeConsistency } from './consistency.ts'
 import { judgeCopies } from './copies.ts'
@@ -21,10 +27,12 @@ import { type Facts, factsOf } from './facts.ts'
 import { judgeLoad } from './latency.ts'
 import { judgeWrites } from './lost-writes.ts'
 import { judgeNoOutage } from './no-outage.ts'
+import { judgePostconditions, listPostconditionCaveats } from './postconditions.ts'
 import { judgeRecovery } from './recovery.ts'
 import { judgeRepairs, judgeRepairTime } from './repairs.ts'
 import { judgeSideEffects } from './side-effects.ts'
 import { findOlderBackup } from './timeline.ts'
+import { listInputCaveats } from './user-inputs.ts'
 
 /** Judges a drill in a sandbox. */
 export function judgeDrill(record: DrillRecord): Verdict {
@@ -62,9 +70,6 @@ export function assessDrill(facts: Facts): Assessment {
       ...listPostconditionCaveats(facts),
       ...listDrillCaveats(facts),
       ...listApplicationCaveats(facts, objectives),
-      ...ofType(events, 'step')
-        .flatMap(({ substitutions = [] }) => substitutions)
-        .map((each): Caveat => ({ code: 'substitution', ...each })),
       ...(plan.replacements ?? []).map((each): Caveat => ({ code: 'replacement', ...each })),
     ],
     details: {
@@ -184,4 +189,3 @@ function describeProcedures({ steps }: Timeline): string {
   const [ofUser, builtIn] = [proceduresOf('user'), proceduresOf('built-in')]
   return [...ofUser, ...(builtIn.length > 0 ? [`${builtIn.join(', ')} (built-in)`] : [])].join('; ')
 }
-

@@ -1,4 +1,11 @@
-import { type ServiceLane, type ServiceRequest, buildTimeline, listServiceRequests, ofType, SERVICE_LANES } from '../../verdict/judge/timeline.ts'
+import {
+  buildTimeline,
+  listServiceRequests,
+  ofType,
+  SERVICE_LANES,
+  type ServiceLane,
+  type ServiceRequest,
+} from '../../verdict/judge/timeline.ts'
 import type { DrillRecord } from '../../verdict/record/read-record.ts'
 import type { Event, EventOf, Operation, Span } from '../../verdict/record/record.ts'
 import { CLIENT_TIMEOUT_MS } from '../../verdict/record/timeout.ts'

@@ -1,4 +1,3 @@
-import { DRILL } from '../kind.ts'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
@@ -17,6 +16,7 @@ import { resolveImages } from '../../sandbox/images/images.ts'
 import { USUAL_CLIENTS } from '../../verdict/record/rates.ts'
 import { type RunRecord, readRecord } from '../../verdict/record/read-record.ts'
 import type { Operation } from '../../verdict/record/record.ts'
+import { DRILL } from '../kind.ts'
 import { Reader } from './read-back.ts'
 import { startClients } from './start-clients.ts'
 

@@ -1,4 +1,3 @@
-import { DRILL } from '../kind.ts'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -8,6 +7,7 @@ import { Secret } from '../../lib/secret.ts'
 import { Clock } from '../../lib/time.ts'
 import { USUAL_CLIENTS } from '../../verdict/record/rates.ts'
 import { readRecord } from '../../verdict/record/read-record.ts'
+import { DRILL } from '../kind.ts'
 import { startClients } from './start-clients.ts'
 
 /** Nothing listens on this port. */

@@ -1,12 +1,12 @@
-import type { Caveat } from '../../verdict/caveats.ts'
-import { listEndCaveats } from './watch.ts'
 import { type Environment, factsOf } from '../../drill/judge/facts.ts'
 import { assessDrill } from '../../drill/judge/judge.ts'
+import type { Caveat } from '../../verdict/caveats.ts'
 import { buildVerdict } from '../../verdict/judge/judge.ts'
 import { UNKNOWN_DATA } from '../../verdict/judge/judgement.ts'
 import { ofType } from '../../verdict/judge/timeline.ts'
 import type { DrillRecord } from '../../verdict/record/read-record.ts'
 import type { Verdict } from '../../verdict/record/verdict.ts'
+import { listEndCaveats } from './watch.ts'
 
 /** Comparing the replicas would copy all of the user's data from their hosts. */
 export const LIVE_CLUSTER: Environment = {
@@ -27,4 +27,3 @@ export function judgeLiveDrill(record: DrillRecord): Verdict {
     details: { ...drill.details, cluster: record.plan.cluster.live?.cluster, data: UNKNOWN_DATA },
   })
 }
-

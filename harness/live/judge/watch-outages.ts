@@ -10,7 +10,7 @@ import { duration, type Judgement, unended, worstOf } from '../../verdict/judge/
 import { ofType } from '../../verdict/judge/timeline.ts'
 import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
 import type { Operation } from '../../verdict/record/record.ts'
-import { type WatchFacts, type Gap, isRejected } from './ring.ts'
+import { type Gap, isRejected, type WatchFacts } from './ring.ts'
 
 /** Service is back only after this long without a failed request. A witness may be as late. */
 const SETTLED_MS = 5000

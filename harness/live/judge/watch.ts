@@ -1,11 +1,16 @@
 /** Judges a watch: people broke and repaired the cluster, and only its clients saw that. */
 
-import type { Caveat } from '../../verdict/caveats.ts'
 import { count } from '../../lib/count.ts'
 import { formatMs } from '../../lib/time.ts'
+import type { Caveat } from '../../verdict/caveats.ts'
 import { findSuspension, listRecordedDoubts } from '../../verdict/judge/doubts.ts'
 import { type Ending, findInterruption } from '../../verdict/judge/ending.ts'
-import { type Judges, buildVerdict, judgeObjective, summarizeResults } from '../../verdict/judge/judge.ts'
+import {
+  buildVerdict,
+  type Judges,
+  judgeObjective,
+  summarizeResults,
+} from '../../verdict/judge/judge.ts'
 import {
   duration,
   type Judgement,
@@ -25,7 +30,7 @@ import type { RunRecord } from '../../verdict/record/read-record.ts'
 import type { Operation } from '../../verdict/record/record.ts'
 import type { Timeline, Verdict } from '../../verdict/record/verdict.ts'
 import type { WatchPlan } from '../record/plan.ts'
-import { type WatchFacts, findGaps, findRingWrites, outagesIn, type Rollback } from './ring.ts'
+import { findGaps, findRingWrites, outagesIn, type Rollback, type WatchFacts } from './ring.ts'
 import { describeErrors, judgeOutages, untested } from './watch-outages.ts'
 
 export function judgeWatch(record: RunRecord<WatchPlan>): Verdict {
@@ -182,4 +187,3 @@ function listWatchCaveats({ plan: { watch }, history }: WatchFacts): readonly Ca
     { code: 'version-at-start' },
   ]
 }
-

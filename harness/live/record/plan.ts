@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { NOT_RECORDED } from '../../lib/foreign-text.ts'
-import { type Rules, mapFields, names, PLAN_RULES } from '../../verdict/record/allow-list.ts'
+import { mapFields, names, PLAN_RULES, type Rules } from '../../verdict/record/allow-list.ts'
 import { AnyPlan, ClusterOptions, Plan, Texts } from '../../verdict/record/plan.ts'
 
 /** The plan of a scenario that runs on one of the user's clusters. */

@@ -1,5 +1,5 @@
 import { toSentence } from '../../lib/sentence.ts'
-import { dedupeCaveats, listHeadlinePhrases, type Caveat } from '../caveats.ts'
+import { type Caveat, dedupeCaveats, listHeadlinePhrases } from '../caveats.ts'
 import { FORMAT } from '../record/files.ts'
 import type { Objective, ObjectiveOf } from '../record/objectives.ts'
 import type { RunRecord } from '../record/read-record.ts'
@@ -40,7 +40,12 @@ export function buildVerdict(
   const caveats = dedupeCaveats([
     ...doubts.map(({ reason, because }): Caveat => ({ code: 'doubt', reason, text: because })),
     ...assessment.caveats,
-    ...ofType(events, 'unchecked').map(({ what, why }): Caveat => ({ code: 'not-checked', what, why })),
+    ...ofType(events, 'step')
+      .flatMap(({ substitutions = [] }) => substitutions)
+      .map((each): Caveat => ({ code: 'substitution', ...each })),
+    ...ofType(events, 'unchecked').map(
+      ({ what, why }): Caveat => ({ code: 'not-checked', what, why }),
+    ),
   ])
   const conclusion = conclude({ ...assessment, caveats })
   return {
@@ -164,7 +169,11 @@ function conclude(assessment: Assessment): Pick<Verdict, 'result' | 'because' | 
     const because = 'The scenario has no enforced objective, so it shows nothing.'
     return { result: 'inconclusive', because, reasons: ['no-objective'] }
   }
-  return { result: 'passed', because: toSentence([...summary, ...listHeadlinePhrases(caveats)].join('; ')), reasons }
+  return {
+    result: 'passed',
+    because: toSentence([...summary, ...listHeadlinePhrases(caveats)].join('; ')),
+    reasons,
+  }
 }
 
 /** The limit had passed before the run was stopped, so another attempt must not replace this one. */
@@ -179,4 +188,3 @@ function versionsOf(events: RunRecord['events']): string {
   })
   return before === after ? (before ?? '') : `${before} → ${after}`
 }
-
