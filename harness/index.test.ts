@@ -7,6 +7,7 @@ import { FAULTS } from './drill/faults/catalogue.ts'
 import type { Fault, FaultKind } from './drill/faults/fault.ts'
 import { readCatalogue } from './drill/plan/catalogue.ts'
 import { missingOn } from './drill/plan/needs.ts'
+import { CONDITIONS } from './drill/scenario.ts'
 import * as api from './index.ts'
 import { formatMs } from './lib/time.ts'
 import { TARGETS } from './sandbox/targets.ts'
@@ -90,6 +91,16 @@ ${Object.entries(REQUIREMENTS)
 | Fault | Setting | Meaning | Default | Values |
 |---|---|---|---|---|
 ${FAULTS.flatMap(settingRows).join('\n')}
+
+### Conditions
+
+A scenario lists capabilities and these conditions in \`requires\`. It is skipped if one is missing.
+
+| Condition | The scenario requires |
+|---|---|
+${Object.entries(CONDITIONS)
+  .map(([name, text]) => row(`\`${name}\``, text))
+  .join('\n')}
 
 ## Objectives
 

@@ -34,7 +34,7 @@ export const FULL_RESTORE = {
 const WITH_AFTER_RESTORE = {
   ...FULL_RESTORE,
   suites: ['weekly'],
-  needs: ['logins'], // the nodes forward their audit logs
+  requires: ['logins'], // the nodes forward their audit logs
   procedures: { backup: {}, 'restore-cluster': {}, 'after-restore': {} },
   async before(drill) {
     await shipAuditLogs(drill)

@@ -63,8 +63,7 @@ async function findTlsVersions({ cluster }: Drill): Promise<readonly string[]> {
 export default {
   renewed: scenario('The TLS certificate of a node is renewed without an outage', {
     suites: ['weekly'],
-    needsTls: true,
-    needs: ['certificates', 'firewall'],
+    requires: ['tls', 'certificates', 'firewall'],
     objectives: [noOutage(), noLostWrites()],
     procedures: { 'renew-certificate': {} },
     async body(drill) {
@@ -89,9 +88,7 @@ export default {
   // All nodes are healthy, and the load balancer sends clients to a leader that they do not trust.
   expired: scenario('The TLS certificate of the leader expires, and new connections fail', {
     suites: ['nightly'],
-    needsTls: true,
-    needs: ['certificates'],
-    minNodes: 1,
+    requires: ['tls', 'certificates', 'oneNodeOrMore'],
     objectives: [rto(), noLostWrites()],
     procedures: { 'renew-certificate': {} },
     async body(drill) {

@@ -3,11 +3,10 @@ import { backupDamaged, hostDestroyed, minutes, rpo, rto, scenario } from 'vault
 export default scenario('The newest snapshot is damaged, so the one before is restored', {
   keywords: ['snapshot-restore', 'checksum'],
   suites: ['weekly'],
-  needs: ['machine'],
+  requires: ['machine', 'oneNodeOrMore'],
   procedures: { backup: {}, 'restore-cluster': {} },
   objectives: [rto(), rpo()],
   deadlineMs: minutes(8),
-  minNodes: 1,
   async body(drill) {
     await drill.runProcedure('backup')
     await drill.runProcedure('backup')

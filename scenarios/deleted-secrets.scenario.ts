@@ -8,7 +8,7 @@ export default {
     suites: ['nightly'],
     objectives: [noOutage(), noLostWrites()],
     procedures: { 'undelete-secret': { path: SECRET } },
-    minNodes: 1,
+    requires: ['oneNodeOrMore'],
     async body(drill) {
       const vault = drill.cluster.vault('balancer')
       await vault.call('POST', `secret/data/${SECRET}`, { body: { data } })
@@ -21,7 +21,7 @@ export default {
     objectives: [noOutage(), noLostWrites()],
     deadlineMs: minutes(8),
     procedures: { backup: {}, 'recover-secrets': { under: 'tenants/drill/' } },
-    minNodes: 1,
+    requires: ['oneNodeOrMore'],
     async body(drill) {
       const vault = drill.cluster.vault('balancer')
       await vault.call('POST', `secret/data/${SECRET}`, { body: { data } })

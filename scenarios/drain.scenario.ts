@@ -5,7 +5,7 @@ export default {
     'Two hosts are drained at once, and the disruption budget evicts only one pod',
     {
       suites: ['nightly'],
-      needs: ['drain', 'power'],
+      requires: ['drain', 'power'],
       async body(drill) {
         await drill.inject(drained('leader,standby'))
         await drill.wait('the hosts are upgraded', seconds(20))

@@ -48,7 +48,7 @@ const level = (
 ): Scenario =>
   scenario(title, {
     cluster: { monitoring: 'quick', auditMiB: 64 },
-    needs: ['process', 'machine', 'balancer', 'certificates', 'firewall'],
+    requires: ['process', 'machine', 'balancer', 'certificates', 'firewall'],
     objectives: [rto(), noLostWrites()],
     procedures: Object.fromEntries(
       disasters.flatMap(([, ...procedures]) => procedures.map((procedure) => [procedure, {}])),

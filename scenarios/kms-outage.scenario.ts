@@ -38,9 +38,8 @@ export default {
       suites: ['nightly'],
       cluster,
       objectives: [rto(), noLostWrites()],
-      needs: ['process'],
+      requires: ['process', 'oneNodeOrMore'],
       procedures: { 'restore-key': {} },
-      minNodes: 1,
       async body(drill) {
         await drill.operator()
         await drill.inject(kmsKeyPendingDeletion(), kill('all'))

@@ -31,7 +31,7 @@ export default {
     keywords: [...common.keywords, 'trailing_logs'],
     // hashicorp/vault #11983, scaled down: clients write about 400 entries during one transfer.
     cluster: { synthetic: syntheticData({ bytes: 30e6 }), settings: { trailingLogs: 100 } },
-    needs: ['machine', 'firewall'],
+    requires: ['machine', 'firewall'],
     procedures: { 'replace-node': {}, 'raise-trailing-logs': {} },
     objectives: [repairTime(), rto(), noLostWrites()],
     async body(drill) {

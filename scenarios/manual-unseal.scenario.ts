@@ -5,9 +5,8 @@ export default scenario('Shamir unseal: all servers restart sealed, and key hold
   suites: ['nightly'],
   cluster: { seal: 'shamir' },
   objectives: [rto(), noLostWrites()],
-  needs: ['process'],
+  requires: ['process', 'oneNodeOrMore'],
   procedures: { 'unseal-nodes': {} },
-  minNodes: 1,
   async body(drill) {
     await drill.operator()
     await drill.inject(crash('all'))

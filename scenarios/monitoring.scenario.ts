@@ -75,7 +75,7 @@ export default {
   // Heartbeats need no disk, so the standby stays in contact.
   'standby-behind': scenario('The disk of a standby hangs: it stays in contact, and falls behind', {
     keywords: ['replication lag'],
-    needs: ['disk'],
+    requires: ['disk'],
     suites,
     cluster,
     objectives: [fires('VaultStandbyBehind', minutes(1), seconds(32)), noLostWrites(), noOutage()],
@@ -104,7 +104,7 @@ export default {
   'backup-job-dead': scenario('The backup job is dead, and is repaired before the RPO is broken', {
     suites,
     cluster,
-    minNodes: 1,
+    requires: ['oneNodeOrMore'],
     metrics: ['vault_backup_success_timestamp'],
     objectives: [fires('VaultBackupTooOld', minutes(1)), rpo(), noOutage()],
     procedures: { 'restart-backups': {} },

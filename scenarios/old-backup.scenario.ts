@@ -103,7 +103,7 @@ export const restored = (
   rest: Partial<Scenario> = {},
 ) =>
   scenario(title, {
-    needs: ['machine', 'firewall', 'awsLink', ...(fault.kind.needs ?? [])],
+    requires: ['machine', 'firewall', 'awsLink', ...(fault.kind.needs ?? []), 'oneNodeOrMore'],
     cluster: { database: true },
     procedures: {
       ...{ backup: {}, [procedure]: {}, 'after-restore': {}, 'revoke-orphaned-credentials': {} },
@@ -111,7 +111,6 @@ export const restored = (
     },
     objectives: [rto(), rpo()],
     deadlineMs: minutes(9),
-    minNodes: 1,
     body: (drill) => restoreOldBackup(drill, procedure, fault, kinds),
     ...rest,
   })

@@ -3,7 +3,7 @@ import { failover, NotYet, noLostWrites, outOfMemory, scenario } from 'vault-dri
 export default scenario('The leader runs out of memory, and is killed at each restart', {
   keywords: ['oom', 'memory limit', 'crash loop'],
   suites: ['weekly'],
-  needs: ['memory', 'process'],
+  requires: ['memory', 'process'],
   objectives: [failover(), noLostWrites()],
   procedures: { 'out-of-memory': {} },
   async body(drill) {

@@ -14,7 +14,7 @@ import {
 const disksLost = scenario('Quorum loss: most nodes are lost with their disks', {
   suites: ['nightly'],
   objectives: [rto()],
-  needs: ['machine'],
+  requires: ['machine'],
   procedures: { 'recover-quorum': {} },
   async body(drill) {
     const { cluster } = drill
@@ -37,7 +37,7 @@ const machinesReturn = scenario(
     suites: ['nightly'],
     objectives: [rto(), noLostWrites()],
     deadlineMs: minutes(8),
-    needs: ['power'],
+    requires: ['power'],
     procedures: { 'recover-quorum': {} },
     async body(drill) {
       await drill.operator()

@@ -13,7 +13,7 @@ import {
 const objectives = [rto(), dnsFailover(), rpo()]
 export const common = {
   objectives,
-  needs: ['firewall', 'awsLink', 'balancer', 'machine'] as const,
+  requires: ['firewall', 'awsLink', 'balancer', 'machine'] as const,
   cluster: { secondRegion: true },
   procedures: { backup: {}, 'region-failover': {} },
   deadlineMs: minutes(12),

@@ -39,7 +39,7 @@ const routine = ROUTINE.map((procedure) => {
     procedure,
     scenario(`The procedure ${procedure} runs while clients write`, {
       suites,
-      minNodes: 1,
+      requires: ['oneNodeOrMore'],
       objectives: [
         RESTARTING.includes(procedure) ? plannedRestart() : plannedFailover(),
         noLostWrites(),
@@ -61,7 +61,7 @@ export default {
     {
       keywords: ['snapshot-restore'],
       suites,
-      minNodes: 1,
+      requires: ['oneNodeOrMore'],
       objectives: [rto(), rpo()],
       deadlineMs: minutes(8),
       procedures: { backup: {}, 'restore-in-place': {} },
@@ -79,7 +79,7 @@ export default {
     // The procedure itself destroys the cluster, and compares the time with 30 min.
     objectives: [rpo()],
     deadlineMs: minutes(10),
-    minNodes: 1,
+    requires: ['oneNodeOrMore'],
     body: runbook('monthly-drill'),
   }),
 }

@@ -16,8 +16,7 @@ export default {
     keywords: ['systemd', 'restart policy'],
     suites: ['nightly'],
     objectives: [failover(), noLostWrites()],
-    needs: ['process'],
-    needsService: 'restart',
+    requires: ['process', 'autoRestart'],
     async body(drill) {
       const { cluster } = drill
       const node = await cluster.waitForLeader()
@@ -36,8 +35,7 @@ export default {
     suites: ['weekly'],
     cluster: { seal: 'awskms' },
     objectives: [noOutage(), noLostWrites()],
-    needs: ['awsLink', 'process', 'logins'],
-    needsService: 'start-limit',
+    requires: ['awsLink', 'process', 'logins', 'startLimit'],
     procedures: { 'start-nodes': {} },
     async body(drill) {
       const { cluster } = drill

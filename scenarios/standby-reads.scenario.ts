@@ -17,8 +17,7 @@ import {
 const PATHS = ['secret/data/standby-reads', 'team/secret/data/standby-reads']
 
 const common = {
-  product: 'openbao',
-  readsAtStandbys: true,
+  requires: ['openbao', 'standbyReads'],
   keywords: ['stale read', 'eventual consistency', 'namespace'],
   suites: ['weekly'],
 } as const
@@ -27,7 +26,7 @@ export default {
   partition: scenario('A standby loses its peers, serves stale reads, and catches up', {
     ...common,
     objectives: [noOutage(), noLostWrites()],
-    needs: ['partitions'],
+    requires: [...common.requires, 'partitions'],
     async body(drill) {
       const [standby = ''] = await drill.cluster.standbys()
       await write(drill, 'old')

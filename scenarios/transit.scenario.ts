@@ -25,7 +25,7 @@ export default {
     suites: ['weekly'],
     cluster,
     objectives: [noOutage(), noLostWrites()],
-    needs: ['transit', 'process'],
+    requires: ['transit', 'process'],
     async body(drill) {
       const [node = ''] = await drill.cluster.standbys()
       await drill.inject(transitDown())
@@ -40,8 +40,7 @@ export default {
     suites: ['weekly'],
     cluster,
     objectives: [rto(), noLostWrites()],
-    needs: ['transit', 'process'],
-    minNodes: 1,
+    requires: ['transit', 'process', 'oneNodeOrMore'],
     procedures: { 'unseal-transit': {} },
     async body(drill) {
       await drill.operator()
@@ -58,7 +57,7 @@ export default {
     cluster,
     // Expect a failover, because the procedure makes the leader step down once.
     objectives: [failover(), noLostWrites()],
-    needs: ['transit'],
+    requires: ['transit'],
     procedures: { backup: {}, 'renew-seal-token': {} },
     async body(drill) {
       await drill.operator()

@@ -57,18 +57,17 @@ export default {
     ...common,
     objectives: [plannedRestart(), noLostWrites()],
     procedures: { backup, upgrade: {} },
-    minNodes: 1,
+    requires: ['oneNodeOrMore'],
     body: upgrade,
   }),
 
   // Newer versions reject an executable audit file, but only the leader opens that file.
   'cannot-lead': scenario('Upgraded standbys are healthy but cannot lead, so all are rolled back', {
     ...common,
-    product: 'vault',
+    // `logins` excludes Kubernetes, where a pod has no folder for the audit file.
+    requires: ['vault', 'logins'],
     version: '1.19.0',
     upgradeTo: '1.21.4',
-    // `logins` excludes Kubernetes, where a pod has no folder for the audit file.
-    needs: ['logins'],
     // After a step-down, the old leader waits for 10 s before it leads again.
     objectives: [plannedFailover(), noLostWrites()],
     procedures: { backup, upgrade: {}, 'undo-upgrade': {} },
@@ -83,8 +82,7 @@ export default {
 
   'rolled-back': scenario('The new version has led, so the rollback needs a snapshot restore', {
     ...common,
-    needs: ['machine', 'release'],
-    minNodes: 1,
+    requires: ['machine', 'release', 'oneNodeOrMore'],
     objectives: [rto(), rpo()],
     procedures: { backup, upgrade: {}, 'undo-upgrade': {}, 'restore-cluster': {} },
     async body(drill) {

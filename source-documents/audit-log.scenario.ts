@@ -14,7 +14,7 @@ export default scenario(
   {
     suites: ['weekly'],
     takesMs: seconds(90),
-    needs: ['process', 'logins'],
+    requires: ['process', 'logins'],
     procedures: { backup: {}, 'start-nodes': {} },
     objectives: [failover(), noLostWrites()],
     async body(drill) {

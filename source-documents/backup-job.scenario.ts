@@ -98,11 +98,10 @@ const UPLOAD_IS_CUT = jobWith(
 export default scenario('The backup job fails in eight ways, and no bad file becomes a backup', {
   suites: ['weekly'],
   takesMs: minutes(5.5),
-  needs: ['awsLink', 'shaping'],
+  requires: ['awsLink', 'shaping', 'oneNodeOrMore'],
   objectives: [noLostWrites()],
   deadlineMs: minutes(10),
   procedures: { backup: {} },
-  minNodes: 1,
   async body(drill) {
     await drill.operator()
     /** The job has to end with this line, and may not report a success. */

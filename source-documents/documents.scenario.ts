@@ -114,7 +114,7 @@ const rulesIn = (folder: string): string =>
 
 export default {
   healthy: scenario('What the documents say of a healthy cluster is still wrong', {
-    needs: ['logins'],
+    requires: ['logins'],
     source: 'RB 3, 4.2, 5, 6; HLD',
     suites,
     cluster,
@@ -126,7 +126,7 @@ export default {
   }),
 
   application: scenario('Two leaders are killed, and applications use the client of the design', {
-    needs: ['process', 'logins'],
+    requires: ['process', 'logins'],
     source: 'HLD, Vault client configuration; testing strategy; caching strategy',
     suites,
     cluster,
@@ -137,7 +137,7 @@ export default {
   }),
 
   'lost-cluster': scenario('The restore of the documents still fails as it did', {
-    needs: ['logins'],
+    requires: ['logins'],
     source: 'RB 4.1',
     suites,
     cluster,
@@ -151,8 +151,7 @@ export default {
   kubernetes: scenario('The design is still wrong about Kubernetes, and applications log in', {
     source: 'HLD, production environment and authentication methods',
     suites,
-    needs: ['pods'],
-    product: 'vault', // the procedure names its pods
+    requires: ['pods', 'vault'], // the procedure names its pods
     objectives: [],
     async body(drill) {
       await showFindings(drill, 'kubernetes')
@@ -181,7 +180,7 @@ export default {
 
   // Word for word, with the telemetry of the design: metrics vanish after 30 s.
   alerts: scenario('The alerts of the documents run beside ours, and one of six fires', {
-    needs: ['process', 'shaping'],
+    requires: ['process', 'shaping'],
     source: 'RB 7',
     suites,
     cluster: {

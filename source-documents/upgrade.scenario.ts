@@ -8,7 +8,7 @@ export default {
   // The procedure stops before it installs anything, so this release need not exist.
   'needs-backup': scenario('The upgrade does not begin without a recent backup', {
     suites: ['weekly'],
-    minNodes: 1,
+    requires: ['oneNodeOrMore'],
     objectives: [plannedFailover(), noLostWrites()],
     procedures: { backup, upgrade: { version: '99.0.0' } },
     async body(drill) {

@@ -1,27 +1,24 @@
 import { Command, Option } from 'commander'
-import { resolveClusterImages } from '../drill/clusters.ts'
+import { chooseServers, resolveClusterImages } from '../drill/clusters.ts'
 import { Search } from '../drill/explore/search.ts'
-import { setupOf } from '../drill/plan/user-inputs.ts'
+import { type Overrides, resolveSystem } from '../drill/plan/system.ts'
 import { KINDS, type Kind } from '../drill/sequence.ts'
 import { parseMs } from '../lib/time.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { loadProject } from '../project/project.ts'
 import { connectEngine } from '../sandbox/engine/engine.ts'
-import type { Product } from '../verdict/record/plan.ts'
-import { chooseProducts, prepareRun } from './prepare-run.ts'
+import { readSystem } from './check-system.ts'
+import { prepareRun } from './prepare-run.ts'
 import { count, PROJECT, VERSION } from './run-options.ts'
 import { stayAwake } from './stay-awake.ts'
 import { stopSignal } from './stop-signal.ts'
 
-type Options = {
+type Options = Overrides & {
   readonly for: number
   readonly seed: string
   readonly steps: number
   readonly kinds: readonly Kind[]
   readonly procedures?: true
-  readonly product: Product | 'auto' | 'both'
-  readonly project?: string
-  readonly vaultVersion?: string
   readonly parallel?: number
 }
 
@@ -60,18 +57,19 @@ async function explore(options: Options): Promise<void> {
       'explore tests elections, so it needs at least 3 nodes, and your cluster has 1. Run what applies: ./drill run --suite nightly',
     )
   }
-  const setup = setupOf(project, options)
   const signal = stopSignal()
+  const system = await readSystem(project, options)
   stayAwake()
   const engine = await connectEngine()
-  const products = await chooseProducts(engine, setup, signal)
+  const products = await chooseServers(engine, system, { signal })
   // Of both products, before the first one has used its half of the time.
   const clusters = products.map((each) => ({ ...each, cluster: {} }))
-  await resolveClusterImages(engine, clusters, { version: setup.version, signal })
+  await resolveClusterImages(engine, clusters, { version: system.version, signal })
   const searches = products
     .map(({ product, version }) => {
+      const single = resolveSystem(project, { ...options, product }, system.cluster.synthetic)
       const prepare = (file: string, out: string, repeat: number) =>
-        prepareRun([file], { ...options, product, limit: {}, repeat, out, shard: [1, 1] }, signal)
+        prepareRun(single, [file], { ...options, repeat, out, shard: [1, 1] }, signal)
       return new Search(engine, { ...options, product, prepare }, version, signal)
     })
     // The search may always be stopped early, so the one with fewer rounds is first.

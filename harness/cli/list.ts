@@ -3,15 +3,14 @@ import { Command, Option } from 'commander'
 import { FAULTS } from '../drill/faults/catalogue.ts'
 import { type Catalogue, readCatalogue, search, select } from '../drill/plan/catalogue.ts'
 import { missingOn } from '../drill/plan/needs.ts'
-import { findMisfit, type Subject } from '../drill/plan/scenario-fit.ts'
-import { readUserInputs, setupOf } from '../drill/plan/user-inputs.ts'
+import { findSkipReason } from '../drill/plan/skip-reasons.ts'
+import { resolveSystem, type System } from '../drill/plan/system.ts'
 import type { Scenario } from '../drill/scenario.ts'
 import { say } from '../lib/say.ts'
 import { formatMs } from '../lib/time.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
-import { loadProject, type Project } from '../project/project.ts'
-import { runbookOf } from '../runbook/user-runbook.ts'
-import { TARGETS, targetNamed } from '../sandbox/targets.ts'
+import { loadProject } from '../project/project.ts'
+import { TARGETS } from '../sandbox/targets.ts'
 import { align, print, printJson, wrap } from './print.ts'
 import { ON, PROJECT } from './run-options.ts'
 
@@ -66,19 +65,17 @@ const HEADINGS = [...Object.keys(GROUPS), OTHER, PROJECT_GROUP]
 
 async function listScenarios(text: string, options: Options): Promise<void> {
   const { suite, json } = options
-  const project = loadProject(options.project)
-  const target = targetNamed(options.on)
-  const catalogue = await readCatalogue([], project, target)
+  const system = resolveSystem(loadProject(options.project), options)
+  const catalogue = await readCatalogue([], system.project, system.target)
   const { scenarios, suites, broken } = catalogue
   for (const { file, why } of broken) {
     say(`${chalk.yellow('not readable')} ${file}: ${why}`)
   }
   const names = suite === undefined ? scenarios.keys() : select(catalogue, { names: [], suite })
   const found = search(text, scenarios)
-  const subject = subjectOf(project, options.on)
   const rows = [...names]
     .filter((name) => found.includes(name))
-    .map((name) => rowOf(name, catalogue, subject))
+    .map((name) => rowOf(name, catalogue, system))
   if (rows.length === 0)
     throw new WrongInput(`no scenario matches "${text}"; ./drill list shows all`)
   if (json) {
@@ -96,14 +93,9 @@ async function listScenarios(text: string, options: Options): Promise<void> {
   print(chalk.bold('Suites, with their number of scenarios'), ...align(about))
 }
 
-function subjectOf(project: Project, on: string | undefined): Subject {
-  const { product } = project.server
-  const inputs = readUserInputs(setupOf(project, { on }))
-  return { ...inputs, project, ...(product && { products: [product] }) }
-}
-
-function rowOf(name: string, { scenarios, suites, userScenarios }: Catalogue, subject: Subject) {
-  const runbook = runbookOf(subject.project)
+function rowOf(name: string, { scenarios, suites, userScenarios }: Catalogue, system: System) {
+  const { runbook } = system
+  const { product } = system.project.server
   const scenario = scenarios.get(name) as Scenario
   const { title, takesMs } = scenario
   const [file = ''] = name.split(':')
@@ -115,7 +107,7 @@ function rowOf(name: string, { scenarios, suites, userScenarios }: Catalogue, su
     takesMs,
     group: userScenarios.includes(name) ? PROJECT_GROUP : topic,
     targets: TARGETS.filter((each) => !missingOn(each, scenario, runbook)).map((each) => each.name),
-    notApplicable: findMisfit(name, scenario, subject),
+    notApplicable: findSkipReason(name, scenario, system, product && [product]),
     suites: [...suites].filter(([, each]) => each.scenarios.includes(name)).map(([each]) => each),
   }
 }
@@ -126,8 +118,8 @@ function describeGroup(rows: readonly ReturnType<typeof rowOf>[]): readonly stri
     const duration = (takesMs === undefined ? '' : roughly(takesMs)).padStart(6)
     const indent = `  ${name.padEnd(nameWidth)}  ${duration}  `.length
     const width = Math.max(COLUMNS - indent, 20)
-    const { why, wayOut } = notApplicable ?? {}
-    const needs = why ? wrap(`Not applicable: ${why}${wayOut ? `. ${wayOut}` : ''}`, width) : []
+    const { why, hint } = notApplicable ?? {}
+    const needs = why ? wrap(`Not applicable: ${why}${hint ? `. ${hint}` : ''}`, width) : []
     const [first, ...rest] = [...wrap(title, width), ...needs.map((line) => chalk.yellow(line))]
     return [
       `  ${chalk.cyan(name.padEnd(nameWidth))}  ${chalk.dim(duration)}  ${first}`,

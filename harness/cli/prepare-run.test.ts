@@ -2,19 +2,22 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, relative } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
-import { readWanted } from './choose-scenarios.ts'
-import { describeWhole } from './prepare-run.ts'
+import { resolveSystem } from '../drill/plan/system.ts'
+import { loadProject } from '../project/project.ts'
+import { chooseScenarios } from './choose-scenarios.ts'
+import { buildRunHeader } from './prepare-run.ts'
 import type { Options } from './run-options.ts'
 
 const home = mkdtempSync(join(tmpdir(), 'prepare-run-'))
 afterAll(() => rmSync(home, { recursive: true }))
 
-const OPTIONS: Options = { product: 'vault', limit: {}, repeat: 1, out: home, shard: [1, 2] }
+const OPTIONS: Options = { product: 'vault', seed: 'a', repeat: 1, out: home, shard: [1, 2] }
 
 async function headerOf(change: Partial<Options>, names = ['leader-crash', 'out-of-memory']) {
   const options = { ...OPTIONS, ...change }
-  const wanted = await readWanted(names, options)
-  return describeWhole(wanted, [{ product: 'vault', version: '2.0.1' }], names, options)
+  const system = resolveSystem(loadProject(options.project), options)
+  const selection = await chooseScenarios(system, names, options)
+  return buildRunHeader(system, selection, [{ product: 'vault', version: '2.0.1' }], options)
 }
 
 test('each shard records the whole list of scenarios, wherever it writes', async () => {
@@ -27,8 +30,11 @@ test('the recorded durations decide which shard has a scenario', async () => {
   const names = ['leader-crash', 'out-of-memory', 'standby-loss']
   const durations = join(home, 'durations.json')
   writeFileSync(durations, JSON.stringify({ docker: { 'standby-loss': 3600 } }))
-  const chosenBy = async (index: number) =>
-    (await readWanted(names, { ...OPTIONS, durations, shard: [index, 2] })).chosen
+  const chosenBy = async (index: number) => {
+    const options = { ...OPTIONS, durations, shard: [index, 2] } as const
+    const { chosen } = await chooseScenarios(resolveSystem(loadProject()), names, options)
+    return [...chosen.keys()]
+  }
   expect(await chosenBy(1)).toEqual(['standby-loss'])
   expect(await chosenBy(2)).toEqual(['leader-crash', 'out-of-memory'])
 })

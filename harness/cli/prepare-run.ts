@@ -1,18 +1,17 @@
 import { randomBytes } from 'node:crypto'
-import { existsSync, readFileSync } from 'node:fs'
+import { existsSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
 import type { Command } from 'commander'
-import { explainRefusal, titleOf } from '../backup/upgrade.ts'
-import { chooseProduct, imagesOf, type RunImages, resolveClusterImages } from '../drill/clusters.ts'
+import type { Release } from '../cluster/target.ts'
+import { chooseServers, resolveClusterImages } from '../drill/clusters.ts'
 import { DRILL } from '../drill/kind.ts'
 import { rememberPlans, requireOwnPlans } from '../drill/own-runs.ts'
 import { type Catalogue, readCatalogue } from '../drill/plan/catalogue.ts'
-import { nodeCountOf } from '../drill/plan/cluster-size.ts'
 import { applicationFilesOf, getApplicationImages } from '../drill/plan/plan-applications.ts'
 import { scenariosRunning } from '../drill/plan/procedures.ts'
 import { planScenarios } from '../drill/plan/resolve-plan.ts'
-import { checkUserInputs, type Setup } from '../drill/plan/user-inputs.ts'
-import { hostOf, type Job } from '../drill/run.ts'
+import type { SandboxSystem, System } from '../drill/plan/system.ts'
+import { hostOf, type Job, type PreparedRun } from '../drill/run.ts'
 import { RunFolder } from '../drill/run-folder.ts'
 import type { Scenario } from '../drill/scenario.ts'
 import { formatBytes } from '../lib/bytes.ts'
@@ -25,110 +24,98 @@ import {
   PROCEDURES,
 } from '../lib/code-version.ts'
 import { say } from '../lib/say.ts'
-import { isBug, messageOf } from '../lib/until.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
-import { runbookOf } from '../runbook/user-runbook.ts'
+import { DEFAULT_PROJECT, loadProject } from '../project/project.ts'
+import { runbookOf, type UserRunbook } from '../runbook/user-runbook.ts'
 import { connectEngine, type Engine, EngineMissing } from '../sandbox/engine/engine.ts'
 import { sweep } from '../sandbox/engine/sweep.ts'
-import { type ImageName, localImage, releaseOf } from '../sandbox/images/images.ts'
+import { type ImageOptions, releaseOf } from '../sandbox/images/images.ts'
 import { checkCapacity, resourcesOf, whyTooLarge } from '../sandbox/synthetic/capacity.ts'
-import { targetNamed } from '../sandbox/targets.ts'
-import { type Amounts, formatAmounts } from '../verdict/record/amounts.ts'
-import type { Plan, Product } from '../verdict/record/plan.ts'
+import { formatAmounts } from '../verdict/record/amounts.ts'
+import type { Plan } from '../verdict/record/plan.ts'
 import { settingsOf } from '../verdict/record/run-header.ts'
 import { checkTerminal } from './attend.ts'
-import { filesIn, forProducts, readWanted, type Wanted } from './choose-scenarios.ts'
+import { checkFiles, checkFilesOffline, checkUpgrades } from './check-system.ts'
+import { chooseScenarios, filesIn, type Selection, skipOtherProducts } from './choose-scenarios.ts'
 import { KINDS } from './kinds.ts'
 import { print } from './print.ts'
 import { listNotApplicable } from './print-verdict.ts'
-import type { Options } from './run-options.ts'
+import { findGivenOption, type Options } from './run-options.ts'
 
-/** All that a run needs before its first scenario starts. */
-export type Work = {
-  readonly engine: Engine
-  readonly images: RunImages
-  readonly folder: RunFolder
-  readonly jobs: readonly Job[]
-}
-
-/** Plans a new run. @throws {WrongInput} before anything is pulled or started */
+/** Plans a new run, gets its images, and creates its folder. No cluster starts yet. */
 export async function prepareRun(
+  system: SandboxSystem,
   names: readonly string[],
   options: Options,
   signal: AbortSignal,
-): Promise<Work> {
+): Promise<PreparedRun> {
   const { attended, shard } = options
   if (attended) checkTerminal()
-  const asked = await readWanted(names, options)
+  const asked = await chooseScenarios(system, names, options)
   const engine = await openEngine()
-  const { catalogue, setup } = asked
-  const { version } = setup
-  const products = await chooseProducts(engine, { ...options, ...setup }, signal)
-  const applicable = forProducts(
-    asked,
-    products.map(({ product }) => product),
-    names,
-  )
-  const wanted = { ...applicable, chosen: onThisEngine(engine, applicable) }
-  const leftOut = applicable.chosen.filter((name) => !wanted.chosen.includes(name))
-  await targetNamed(setup.on).checkOnline?.(setup, products)
-  const seed = options.seed ?? randomBytes(4).toString('hex')
-  const plans = planAll(wanted, products, seed, options)
-  for (const { cluster } of plans) checkCapacity(cluster, resourcesOf(engine))
-  const images = await resolveClusterImages(engine, plans, { ...options, version, signal })
-  await getApplicationImages(engine, plans, { ...options, signal })
-  await checkUserInputs(engine, images, wanted.userInputs, setup, signal)
-  await checkUpgrades(engine, images, plans, setup.config)
+  const servers = await chooseServers(engine, system, { ...options, signal })
+  const selection = skipOtherProducts(system, asked, servers)
+  const chosen = keepRunnable(engine, system, selection)
+  const leftOut = [...selection.chosen.keys()].filter((name) => !chosen.has(name))
+  await system.target.checkOnline?.(system.files, servers)
   const header = {
-    ...describeWhole(wanted, products, names, options),
+    ...buildRunHeader(system, selection, servers, options),
     ...(shard[1] > 1 && { shard: { index: shard[0], count: shard[1] } }),
     ...(leftOut.length > 0 && { leftOut }),
-    options: process.argv.slice(2),
-    seed,
     host: hostOf(engine),
   }
+  const plans = planRepeats(chosen, system, servers, { ...options, seed: header.seed })
+  const images = await getImages(engine, plans, { ...options, version: system.version, signal })
+  await checkFiles(engine, images, system, signal)
+  await checkUpgrades(engine, images, plans, system.files.config)
   const name = options.sizes ? 'scale' : (header.suite ?? folderNameOf(plans))
   const folder = RunFolder.create(DRILL, options.out, name, header, plans)
   rememberPlans(folder.plans)
-  return { engine, images, folder, jobs: jobsOf(folder.plans, catalogue) }
+  return { engine, images, folder, jobs: buildJobs(folder.plans, chosen, system.runbook) }
 }
 
-/** The name of the one scenario, or of the one file of all, or else `run`. */
+/** Names a run after its only scenario or its only scenario file. Any other run is `run`. */
 export function folderNameOf(plans: readonly Plan[]): string {
   const about = new Set(plans.map(({ name }) => (plans.length > 1 ? name.split(':')[0] : name)))
   const [name = 'run'] = about.size === 1 ? about : []
   return name
 }
 
-/** The part of a header that is the same in all shards of a run. */
-export function describeWhole(
-  { project, setup, catalogue, suite, all, notApplicable, userInputs }: Wanted,
-  servers: readonly Pick<Plan, 'product' | 'version'>[],
-  names: readonly string[],
+/** Builds the run header, except for the fields that depend on the host or the shard. */
+export function buildRunHeader(
+  system: System,
+  { named, suite, all, notApplicable, userScenarios }: Selection,
+  servers: readonly Release[],
   options: Options,
 ) {
-  const { config, policies, alerts, values, chart, version } = setup
-  const { folder: runbook, procedures } = runbookOf(project)
+  const { project, version } = system
+  const { config, alerts, values, chart } = system.files
+  const { folder: runbook, procedures } = system.runbook
+  const { target } = system.cluster
+  const { policies } = project.server
   const { upgradeTo, repeat, attended } = options
-  const { target } = userInputs.ofTarget ?? {}
   const files = { project: project.file, config, policies, runbook, alerts, values, chart }
   // A procedure may be outside the runbook's folder.
   const procedurePaths = Object.values(procedures).map(({ path }) => path)
-  // The project's own folder also holds what changes during a run, such as the log of this command.
+  // The project folder is not hashed: it may hold files that change, such as this command's log.
   const isProjectFolder = (path: string) => resolve(path) === resolve(dirname(project.file ?? '/'))
   const paths = [
     ...Object.values(files),
     ...procedurePaths,
     ...applicationFilesOf(project),
   ].flatMap((path) => (path && existsSync(path) && !isProjectFolder(path) ? path : []))
-  const inputs = [OURS, PROCEDURES, IMAGES, ...project.scenarios, ...filesIn(names), ...paths]
-  const limit = Object.entries(options.limit).sort().join(' ')
+  const inputs = [OURS, PROCEDURES, IMAGES, ...project.scenarios, ...filesIn(named), ...paths]
+  const limit = Object.entries(options.limit ?? {})
+    .sort()
+    .join(' ')
   return {
-    // The same suite has other scenarios and times on another target.
+    // The same suite has different scenarios and durations on each target.
     ...(suite !== undefined && { suite: target === undefined ? suite : `${suite}-${target}` }),
     selection: { scenarios: all, servers },
     ...(notApplicable.length > 0 && { notApplicable }),
-    userScenarios: catalogue.userScenarios,
+    userScenarios,
+    options: process.argv.slice(2),
+    seed: options.seed ?? randomBytes(4).toString('hex'),
     ...(options.operator !== undefined && { operator: options.operator }),
     settings: settingsOf({
       ...files,
@@ -147,73 +134,39 @@ export function describeWhole(
   }
 }
 
-/** Names the scenarios that this engine cannot run, and leaves them out. */
-function onThisEngine(engine: Engine, wanted: Wanted): readonly string[] {
-  const { catalogue, chosen, setup, project, userInputs } = wanted
+/** Returns the scenarios that this engine can run, and prints why the others are left out. */
+function keepRunnable(engine: Engine, system: SandboxSystem, { chosen }: Selection) {
   const free = resourcesOf(engine)
-  const byObstacle = Map.groupBy(chosen, (name) => {
-    const { cluster = {} } = catalogue.scenarios.get(name) ?? {}
-    const nodes = cluster.secondRegion ? 3 : nodeCountOf(project, userInputs)
-    return (
-      targetNamed(setup.on).obstacle(engine, cluster) ?? whyTooLarge({ nodes, ...cluster }, free)
-    )
+  const byObstacle = Map.groupBy(chosen, ([, { cluster = {} }]) => {
+    const nodes = cluster.secondRegion ? 3 : system.cluster.nodes
+    return system.target.obstacle(engine, cluster) ?? whyTooLarge({ nodes, ...cluster }, free)
   })
-  const here = byObstacle.get(undefined) ?? []
-  for (const [obstacle, names] of byObstacle) {
+  const runnable = new Map(byObstacle.get(undefined))
+  for (const [obstacle, entries] of byObstacle) {
     if (obstacle === undefined) continue
-    if (here.length === 0) throw new EngineMissing(obstacle)
-    print(`Left out: ${names.join(', ')}. Why: ${obstacle}`)
+    if (runnable.size === 0) throw new EngineMissing(obstacle)
+    print(`Left out: ${entries.map(([name]) => name).join(', ')}. Why: ${obstacle}`)
   }
-  return here
+  return runnable
 }
 
-/**
- * Lets the newer release read the user's whole file. The drill has its own `disable_mlock` and
- * seal, so an upgrade could pass here, and stop every server in production.
- * @throws {WrongInput} with what to do before the upgrade
- */
-async function checkUpgrades(
-  engine: Engine,
-  images: RunImages,
-  plans: readonly Plan[],
-  config: string | undefined,
-): Promise<void> {
-  // A mixed suite is no request for an upgrade.
-  if (config === undefined || plans.some(({ upgradeTo }) => upgradeTo === undefined)) return
-  const text = readFileSync(config, 'utf8')
-  const pairs = new Map(
-    plans.map((plan) => [`${plan.product} ${plan.version} ${plan.upgradeTo}`, plan]),
-  )
-  for (const { product, version, upgradeTo = version } of pairs.values()) {
-    const image = imagesOf({ product, version }, images).server
-    const newer = imagesOf({ product, version: upgradeTo }, images).server
-    const refusal = await explainRefusal(engine, { version, image }, newer, text).catch((error) => {
-      if (isBug(error)) throw error
-      // It may wait for what only the user's hosts have.
-      say(`could not check whether ${titleOf(newer)} accepts ${config}: ${messageOf(error)}`)
-    })
-    if (refusal) {
-      throw new WrongInput(`${titleOf(newer)} refuses ${config}: ${refusal}`)
-    }
-  }
+/** Plans a run without pulling, building or starting anything. */
+export async function planDry(system: SandboxSystem, names: readonly string[], options: Options) {
+  const product = system.product === 'openbao' ? 'openbao' : 'vault'
+  const asked = await chooseScenarios(system, names, options)
+  const servers = [{ product, version: releaseOf(product, system.version) }] as const
+  const selection = skipOtherProducts(system, asked, servers)
+  const { chosen, notApplicable } = selection
+  print(...listNotApplicable(notApplicable))
+  const hasMonitoring = chosen.values().some(({ cluster }) => cluster?.monitoring)
+  await checkFilesOffline(system, hasMonitoring)
+  nameUntested(system, selection)
+  return buildJobs(planScenarios(chosen, system, servers, 'any'), chosen, system.runbook)
 }
 
-/** What a new run would do. Nothing is pulled, built or started. */
-export async function planDry(names: readonly string[], options: Options): Promise<readonly Job[]> {
-  const asked = await readWanted(names, options)
-  const product = asked.setup.product === 'openbao' ? 'openbao' : 'vault'
-  const wanted = forProducts(asked, [product], names)
-  print(...listNotApplicable(wanted.notApplicable))
-  await checkWithoutRun(wanted)
-  nameUntested(wanted)
-  const version = releaseOf(product, wanted.setup.version)
-  const plans = planAll(wanted, [{ product, version }], 'any', { ...options, repeat: 1 })
-  return jobsOf(plans, wanted.catalogue)
-}
-
-/** A dry run checks only the procedures of its scenarios, so it names the user's other ones. */
-function nameUntested({ project, catalogue: { scenarios }, all }: Wanted): void {
-  const untested = Object.keys(runbookOf(project).procedures).flatMap((procedure) => {
+/** Prints the user's procedures that a dry run does not check, because no scenario of it runs them. */
+function nameUntested({ runbook }: System, { scenarios, all }: Selection): void {
+  const untested = Object.keys(runbook.procedures).flatMap((procedure) => {
     const running = scenariosRunning(procedure, scenarios)
     if (running.length === 0 || running.some((name) => all.includes(name))) return []
     return `${procedure} (in ${running[0]})`
@@ -237,9 +190,8 @@ const WITH_RESUME = [
 ]
 
 /**
- * Opens a run that was stopped or killed. Scenarios, products, limits and all else that decides a
- * result come from its folder.
- * @throws {WrongInput} when something has changed since, or other options are given
+ * Reopens an interrupted run. Everything that affects a result comes from the run's folder.
+ * @throws {WrongInput} if an input file has changed, or the command line has conflicting options
  */
 export async function reopenRun(
   path: string,
@@ -247,12 +199,8 @@ export async function reopenRun(
   options: Options,
   command: Command,
   signal: AbortSignal,
-): Promise<Work> {
-  const other = command.options.find((option) => {
-    const key = option.attributeName()
-    return command.getOptionValueSource(key) === 'cli' && !WITH_RESUME.includes(key)
-  })
-  const surplus = names[0] ?? other?.long
+): Promise<PreparedRun> {
+  const surplus = names[0] ?? findGivenOption(command, (key) => !WITH_RESUME.includes(key))
   if (surplus !== undefined) {
     throw new WrongInput(
       `${path} has its own scenarios and options; leave out ${surplus}: ./drill run --resume ${path}`,
@@ -270,25 +218,21 @@ export async function reopenRun(
   if (changed !== undefined) {
     throw new WrongInput(`${changed} has changed since ${path} was started; start a new run`)
   }
-  const catalogue = await readCatalogue(filesIn(Object.keys(inputs)))
-  const jobs = jobsOf(folder.plans, catalogue)
+  const { scenarios } = await readCatalogue(filesIn(Object.keys(inputs)))
+  // A plan omits the values of substitutions and secrets, so they come from the project file.
+  const file = first.runbook?.project ?? first.cluster.secrets?.project
+  const runbook = runbookOf(file === undefined ? DEFAULT_PROJECT : loadProject(file))
   const engine = await openEngine()
-  for (const { cluster } of folder.plans) checkCapacity(cluster, resourcesOf(engine))
-  const images = await resolveClusterImages(engine, folder.plans, { ...options, signal })
-  await getApplicationImages(engine, folder.plans, { ...options, signal })
-  return { engine, images, folder, jobs }
+  const images = await getImages(engine, folder.plans, { ...options, signal })
+  return { engine, images, folder, jobs: buildJobs(folder.plans, scenarios, runbook) }
 }
 
-/** The products of a run, each with the release for all scenarios that do not choose one. */
-export async function chooseProducts(
-  engine: Engine,
-  options: Pick<Setup, 'product' | 'version'> & Pick<Options, 'offline'>,
-  signal: AbortSignal,
-): Promise<readonly Pick<Plan, 'product' | 'version'>[]> {
-  const { product: asked, version } = options
-  const chosen = asked === 'auto' ? await chooseProduct(engine, { ...options, signal }) : asked
-  const products: readonly Product[] = chosen === 'both' ? ['openbao', 'vault'] : [chosen]
-  return products.map((product) => ({ product, version: releaseOf(product, version) }))
+/** Checks that each cluster fits on this host, and then pulls or builds all images. */
+async function getImages(engine: Engine, plans: readonly Plan[], options: ImageOptions) {
+  for (const { cluster } of plans) checkCapacity(cluster, resourcesOf(engine))
+  const images = await resolveClusterImages(engine, plans, options)
+  await getApplicationImages(engine, plans, options)
+  return images
 }
 
 async function openEngine(): Promise<Engine> {
@@ -297,44 +241,28 @@ async function openEngine(): Promise<Engine> {
   return engine
 }
 
-/** Plans each scenario on each product and at each size, as often as wanted. */
-export function planAll(
-  { project, setup, catalogue: { scenarios }, chosen, userInputs, amounts }: Wanted,
-  products: Parameters<typeof planScenarios>[2],
-  seed: string,
-  options: Options,
+/** Plans the scenarios `repeat` times with different seeds, and at each size of `scale`. */
+function planRepeats(
+  chosen: Selection['chosen'],
+  system: System,
+  servers: readonly Release[],
+  { seed, repeat, sizes }: Options & { readonly seed: string },
 ): readonly Plan[] {
-  const { bandwidth, sizes } = options
-  const planOnce = (each: string, synthetic: Amounts | undefined) =>
-    planScenarios(scenarios, chosen, products, {
-      seed: each,
-      isVersionChosen: setup.version !== undefined,
-      upgradeTo: options.upgradeTo,
-      limits: options.limit,
-      project,
-      amounts: synthetic ?? amounts,
-      bandwidth,
-      attended: options.attended,
-      userOptions: Object.entries({
-        project: options.project,
-        on: options.on,
-        data: synthetic && formatAmounts(synthetic),
-        bandwidth: bandwidth && `${bandwidth / 1000}kbit/s`,
-      }).flatMap(([name, value]) => (value === undefined ? [] : `--${name} ${value}`)),
-      ...userInputs,
-    })
-  // Each time makes other random choices.
-  const seeds = Array.from({ length: options.repeat }, (_, i) =>
-    i === 0 ? seed : `${seed}-${i + 1}`,
-  )
-  if (sizes === undefined) return seeds.flatMap((each) => planOnce(each, options.data))
-  return sizes
-    .flatMap((size) => seeds.flatMap((each) => planOnce(each, size)))
-    .map((plan) => ({ ...plan, projectBytes: amounts?.bytes }))
+  const seeds = Array.from({ length: repeat }, (_, i) => (i === 0 ? seed : `${seed}-${i + 1}`))
+  const planOn = (on: System) => seeds.flatMap((each) => planScenarios(chosen, on, servers, each))
+  if (sizes === undefined) return planOn(system)
+  return sizes.flatMap((data) => {
+    const cluster = { ...system.cluster, synthetic: data }
+    const plans = planOn({ ...system, cluster, overrides: { ...system.overrides, data } })
+    return plans.map((plan) => ({ ...plan, projectBytes: system.cluster.synthetic?.bytes }))
+  })
 }
 
-/** Puts plans and the code of their scenarios together. */
-export function jobsOf(plans: readonly Plan[], { scenarios }: Catalogue): readonly Job[] {
+export function buildJobs(
+  plans: readonly Plan[],
+  scenarios: Catalogue['scenarios'],
+  runbook: UserRunbook,
+): readonly Job[] {
   const hasBoth = new Set(plans.map(({ product }) => product)).size > 1
   const sizeOf = ({ name, cluster: { synthetic } }: Plan) => {
     const isOther = (other: Plan) => other.cluster.synthetic?.bytes !== synthetic?.bytes
@@ -345,28 +273,6 @@ export function jobsOf(plans: readonly Plan[], { scenarios }: Catalogue): readon
     plan,
     label: [plan.name, hasBoth && plan.product, sizeOf(plan)].filter(Boolean).join(' '),
     scenario: scenarios.get(plan.name) as Scenario,
+    runbook,
   }))
-}
-
-/** For `--dry-run`: checks with the images that are on this host. */
-async function checkWithoutRun({ userInputs, setup }: Wanted): Promise<void> {
-  if (!userInputs.config && !userInputs.policies && !userInputs.alerts) return
-  const engine = await connectEngine().catch(() => undefined)
-  const find = (name: ImageName, version?: string) =>
-    engine ? localImage(engine, name, version) : undefined
-  const { product, version } = setup
-  const vault = product === 'openbao' ? undefined : await find('vault', version)
-  const server = vault ?? (await find('openbao', version))
-  const monitoring = userInputs.alerts && (await find('monitoring'))
-  const servers = server ? [server] : []
-  if (engine) await checkUserInputs(engine, { servers, monitoring }, userInputs, setup)
-  const missing = [
-    ...(server ? [] : [product === 'openbao' ? product : 'vault']),
-    ...(userInputs.alerts && !monitoring ? ['monitoring'] : []),
-  ]
-  if (missing.length > 0) {
-    print(
-      `Not all of your files were checked: images are missing on this host. Get them: ./drill images get ${missing.join(' ')}`,
-    )
-  }
 }

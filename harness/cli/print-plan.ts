@@ -1,18 +1,16 @@
 import chalk from 'chalk'
-import type { OperatorHost } from '../cluster/target.ts'
+import type { OperatorHost, Target } from '../cluster/target.ts'
 import { products } from '../cluster/vault/products.ts'
 import { describeFault } from '../drill/faults/fault.ts'
 import { describeSize } from '../drill/judge/data.ts'
 import { readProcedures } from '../drill/plan/procedures.ts'
+import type { System } from '../drill/plan/system.ts'
 import type { Job } from '../drill/run.ts'
 import { count } from '../lib/count.ts'
 import { formatMs } from '../lib/time.ts'
-import type { Project } from '../project/project.ts'
 import { describeStep } from '../runbook/describe-procedure.ts'
 import type { Procedure } from '../runbook/procedure.ts'
-import { loadRunbook } from '../runbook/user-runbook.ts'
 import { plannedSubstitutions } from '../runbook/user-shell.ts'
-import { targetOf } from '../sandbox/targets.ts'
 import { describeSubstitution } from '../verdict/caveats.ts'
 import { describeObjective } from '../verdict/judge/describe-objective.ts'
 import type { Application } from '../verdict/record/applications.ts'
@@ -21,7 +19,10 @@ import type { LoadPlan, Plan } from '../verdict/record/plan.ts'
 import { align } from './print.ts'
 
 /** The output of `run --dry-run`: the project, the plan of each scenario, and the total. */
-export function describePlans({ file }: Project, jobs: readonly Job[]): readonly string[] {
+export function describePlans(
+  { project, target }: System,
+  jobs: readonly Job[],
+): readonly string[] {
   const times = jobs.flatMap(({ scenario: { takesMs, load }, plan }) => {
     // The project's rate and limits can make a load longer.
     const addedMs = (plan.load?.lengthMs ?? 0) - (load?.lengthMs ?? 0)
@@ -34,34 +35,31 @@ export function describePlans({ file }: Project, jobs: readonly Job[]): readonly
     ...(sumMs > 0 ? [`${bound} ${formatMs(sumMs)}${jobs.length > 1 ? ' one at a time' : ''}`] : []),
   ]
   return [
-    `Project: ${file ?? 'none, so the default objectives apply; "./drill init" writes one'}`,
-    ...jobs.flatMap((job) => ['', ...describeJob(job)]),
+    `Project: ${project.file ?? 'none, so the default objectives apply; "./drill init" writes one'}`,
+    ...jobs.flatMap((job) => [
+      '',
+      ...describeJob(job, target, { Cluster: [describeCluster(job.plan, target)] }),
+    ]),
     '',
     `Total: ${total.join(', ')}. Nothing was started.`,
   ]
 }
 
-/** The lines of one scenario. `rehearsal` describes what a live drill does before the fault. */
+/** Returns the lines of one scenario. `opening` holds the sections to print first, by heading. */
 export function describeJob(
-  { plan, scenario }: Job,
-  rehearsal: readonly string[] = [],
+  { plan, scenario, runbook }: Job,
+  { onlyFaults, operator }: Target,
+  opening: Readonly<Record<string, readonly string[]>>,
 ): readonly string[] {
-  const { name, title, source, runbook, objectives, changes } = plan
-  const { onlyFaults, operator } = targetOf(plan.cluster)
+  const { name, title, source, objectives, changes } = plan
   const faults = [scenario.fault ?? []].flat().map((fault) => {
     return [describeFault(fault), onlyFaults?.[fault.kind.name] ?? []].flat().join(': ')
   })
-  const procedures = readProcedures(
-    scenario,
-    runbook && loadRunbook(runbook),
-    operator,
-    plan.cluster.seal,
-  )
+  const procedures = readProcedures(scenario, plan.runbook && runbook, operator, plan.cluster.seal)
   const sections = {
-    Cluster: plan.cluster.live ? [] : [describeCluster(plan)],
+    ...opening,
     Data: describeSize(plan.cluster),
     Load: plan.load ? [describeLoad(plan.load)] : [],
-    Rehearsal: rehearsal,
     Fault: faults.length === 0 && scenario.body ? ["any that the scenario's code injects"] : faults,
     Apps: (plan.applications ?? []).map(describeApplication),
     Procedures: procedures.flatMap((each) => describeProcedure(each, operator)),
@@ -83,11 +81,11 @@ function describeLoad({ perSecond, lengthMs, writes, lists = 0, doublings }: Loa
   return `${count(perSecond, 'request')} a second (${mix}) for ${formatMs(lengthMs)}${growth}`
 }
 
-function describeCluster({ product, version, upgradeTo, cluster }: Plan): string {
+function describeCluster({ product, version, upgradeTo, cluster }: Plan, target: Target): string {
   const { nodes = 3, seal = 'awskms', secondRegion, monitoring, config } = cluster
   return [
     `${products[product].title} ${version}${upgradeTo ? ` → ${upgradeTo}` : ''}`,
-    `${count(nodes, 'node')} in ${targetOf(cluster).title}`,
+    `${count(nodes, 'node')} in ${target.title}`,
     { awskms: 'AWS KMS auto-unseal', shamir: 'Shamir seal', transit: 'transit auto-unseal' }[seal],
     ...(config ? ['your configuration'] : []),
     ...(secondRegion ? ['second region'] : []),

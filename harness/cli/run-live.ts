@@ -1,8 +1,8 @@
-import { randomBytes } from 'node:crypto'
 import { platform } from 'node:os'
 import { createInterface } from 'node:readline/promises'
 import chalk from 'chalk'
 import type { Command } from 'commander'
+import { planScenarios } from '../drill/plan/resolve-plan.ts'
 import { hostOf, type Job } from '../drill/run.ts'
 import { RunFolder } from '../drill/run-folder.ts'
 import { hashInput } from '../lib/code-version.ts'
@@ -12,19 +12,19 @@ import { computeCode, isConfirmed } from '../live/confirmation.ts'
 import { describeConsent } from '../live/consent.ts'
 import { clearAgain, drive } from '../live/drive.ts'
 import { LIVE_DRILL } from '../live/kinds.ts'
-import { checkJob, type LiveJob, subjectOf } from '../live/plan.ts'
+import { buildLiveSystem, checkJob, type LiveJob } from '../live/plan.ts'
 import { type Cleared, preflight } from '../live/preflight.ts'
 import { findScripts } from '../live/shell-input.ts'
-import { loadProject } from '../project/project.ts'
+import type { Project } from '../project/project.ts'
 import type { RunFile } from '../verdict/record/run-file.ts'
 import { askWho, checkTerminal } from './attend.ts'
-import { chooseScenarios, forProducts } from './choose-scenarios.ts'
-import { describeWhole, folderNameOf, jobsOf, planAll } from './prepare-run.ts'
+import { chooseScenarios, skipOtherProducts } from './choose-scenarios.ts'
+import { buildJobs, buildRunHeader, folderNameOf } from './prepare-run.ts'
 import { align, print } from './print.ts'
 import { describeJob, describeProcedure } from './print-plan.ts'
 import { RunScreen } from './print-run.ts'
 import { listNotApplicable } from './print-verdict.ts'
-import type { Options } from './run-options.ts'
+import { findGivenOption, type Options } from './run-options.ts'
 
 /** The cluster decides these, or they would repeat a fault without a new confirmation. */
 const ONLY_IN_SANDBOX = [
@@ -36,7 +36,6 @@ const ONLY_IN_SANDBOX = [
   'durations',
   'data',
   'bandwidth',
-  'resume',
   'keep',
 ]
 
@@ -46,18 +45,19 @@ const ONLY_IN_SANDBOX = [
  * @throws {WrongInput} with nothing changed, unless an earlier scenario has run
  */
 export async function runAsGuest(
+  project: Project,
   names: readonly string[],
   options: Options & { readonly on: string },
   command: Command,
   signal: AbortSignal,
 ): Promise<{ readonly path: string; readonly file: RunFile } | undefined> {
   checkOptions(names, options, command)
-  let cleared = await preflight(options.on, loadProject(options.project))
-  const { header, jobs, live, wanted } = await plan(cleared, names, options)
+  let cleared = await preflight(options.on, project)
+  const { header, jobs, live, selection, runbook } = await plan(cleared, names, options)
   const unseeded = jobs.map((job) => ({ ...job.plan, seed: '', run: undefined }))
   const code = computeCode([unseeded, live, header.inputs])
   if (!isConfirmed(options, code)) {
-    print(...listNotApplicable(wanted.notApplicable), ...describePlan(cleared, jobs, live), '')
+    print(...listNotApplicable(selection.notApplicable), ...describePlan(cleared, jobs, live), '')
     const next = `Nothing was changed. To run this plan, add --yes ${code}`
     if (options.dryRun) return void print(next)
     const other = `${options.yes} is the code of another plan: a file, the consent or an environment variable differs`
@@ -65,14 +65,9 @@ export async function runAsGuest(
   }
   if (await confirmDataLoss(cleared, jobs, signal)) cleared = await clearAgain(cleared)
   const plans = jobs.map((job) => job.plan)
-  const folder = RunFolder.create(
-    LIVE_DRILL,
-    options.out,
-    header.suite ?? folderNameOf(plans),
-    header,
-    plans,
-  )
-  const begun = jobsOf(folder.plans, wanted.catalogue)
+  const name = header.suite ?? folderNameOf(plans)
+  const folder = RunFolder.create(LIVE_DRILL, options.out, name, header, plans)
+  const begun = buildJobs(folder.plans, selection.chosen, runbook)
   const screen = new RunScreen(begun, process.stdout.isTTY && !options.attended)
   const file = await drive({
     ...{ cleared, folder, host: header.host, jobs: begun, signal },
@@ -84,11 +79,8 @@ export async function runAsGuest(
 }
 
 function checkOptions(names: readonly string[], options: Options, command: Command): void {
-  const other = command.options.find((option) => {
-    const key = option.attributeName()
-    return command.getOptionValueSource(key) === 'cli' && ONLY_IN_SANDBOX.includes(key)
-  })
-  if (other !== undefined) throw new WrongInput(`${other.long} works only in the sandbox`)
+  const other = findGivenOption(command, (key) => ONLY_IN_SANDBOX.includes(key))
+  if (other !== undefined) throw new WrongInput(`${other} works only in the sandbox`)
   if (names.length === 0 && options.suite === undefined) {
     throw new WrongInput(`name the scenarios for ${options.on}, such as leader-crash`)
   }
@@ -96,16 +88,18 @@ function checkOptions(names: readonly string[], options: Options, command: Comma
 }
 
 async function plan(cleared: Cleared, names: readonly string[], options: Options) {
-  const { name, product, infrastructure } = cleared
-  if (![product, 'auto'].includes(options.product)) {
+  const { name, product } = cleared
+  if (![product, 'auto'].includes(options.product ?? 'auto')) {
     throw new WrongInput(`${name} runs ${product}; leave out --product`)
   }
-  const setup = { product, version: undefined }
-  const subject = { ...subjectOf(cleared), setup, target: infrastructure.target }
-  const wanted = forProducts(await chooseScenarios(subject, names, options), [product], names)
+  const system = buildLiveSystem(cleared, options)
+  const { runbook } = system
   const servers = [{ product, version: cleared.version.replace(/\+.*/, '') }]
-  const seed = options.seed ?? randomBytes(4).toString('hex')
-  const jobs = jobsOf(planAll(wanted, servers, seed, options), wanted.catalogue)
+  const asked = await chooseScenarios(system, names, options)
+  const selection = skipOtherProducts(system, asked, servers)
+  const whole = buildRunHeader(system, selection, servers, options)
+  const plans = planScenarios(selection.chosen, system, servers, whole.seed)
+  const jobs = buildJobs(plans, selection.chosen, runbook)
   const live: LiveJob[] = []
   for (const job of jobs) live.push(await checkJob(cleared, job))
   const scripts = live.flatMap(({ procedures, environment }) =>
@@ -113,16 +107,13 @@ async function plan(cleared: Cleared, names: readonly string[], options: Options
   )
   const files = [scripts, cleared.entry.ssh?.config ?? []].flat()
   const hashes = Object.fromEntries(files.map((file) => [file, hashInput(file) ?? '']))
-  const whole = describeWhole(wanted, servers, names, options)
   const header = {
     ...whole,
     inputs: { ...whole.inputs, ...hashes },
     settings: { ...whole.settings, cluster: name },
-    options: process.argv.slice(2),
-    seed,
     host: { ...hostOf({ os: platform(), version: '' }), engine: 'no containers' },
   }
-  return { header, jobs, live, wanted }
+  return { header, jobs, live, selection, runbook }
 }
 
 function describePlan(
@@ -158,7 +149,12 @@ function describePlan(
   ]
   return [
     ...align(rows),
-    ...jobs.flatMap((job, i) => ['', ...describeJob(job, describeRehearsal(live[i] as LiveJob))]),
+    ...jobs.flatMap((job, i) => [
+      '',
+      ...describeJob(job, infrastructure.target, {
+        Rehearsal: describeRehearsal(live[i] as LiveJob),
+      }),
+    ]),
     '',
     ...warnings.map((text) => chalk.yellow(text)),
   ]

@@ -1,22 +1,14 @@
 import { Command, InvalidArgumentError, Option } from 'commander'
+import type { Overrides } from '../drill/plan/system.ts'
 import { suites } from '../drill/scenario.ts'
 import { parseBandwidth, parseBytes } from '../lib/bytes.ts'
 import { TARGETS } from '../sandbox/targets.ts'
 import { type Amounts, syntheticData } from '../verdict/record/amounts.ts'
-import type { Product } from '../verdict/record/plan.ts'
 
-export type Options = {
-  readonly project?: string
+export type Options = Overrides & {
   readonly suite?: string
-  readonly product: Product | 'both' | 'auto'
-  readonly vaultVersion?: string
-  readonly upgradeTo?: string
   readonly parallel?: number
-  readonly limit: Readonly<Record<string, string>>
-  readonly data?: Amounts | undefined
-  /** In bits a second. */
-  readonly bandwidth?: number
-  /** Only from `scale`: each scenario runs with each of these. */
+  /** The amounts of data at which `scale` runs each scenario. */
   readonly sizes?: readonly Amounts[]
   readonly seed?: string
   readonly repeat: number
@@ -26,13 +18,11 @@ export type Options = {
   readonly failFast?: true
   readonly offline?: boolean
   readonly operator?: string
-  readonly attended?: boolean
   readonly keep?: 'failed'
   readonly notify?: true
   readonly shard: readonly [number, number]
   readonly durations?: string
   readonly resume?: string
-  readonly on?: string
   readonly yes?: string
 }
 
@@ -136,6 +126,13 @@ export const commandWithOptions = (): Command =>
     .option('--notify', 'send the result to the webhook in the variable DRILL_NOTIFY')
     .option('--dry-run', 'show the plan and start nothing')
     .option('--json', 'print the result as JSON, and progress on standard error')
+
+/** Returns the flag of the first option that the user has typed and whose key matches. */
+export const findGivenOption = (command: Command, matches: (key: string) => boolean) =>
+  command.options.find((option) => {
+    const key = option.attributeName()
+    return command.getOptionValueSource(key) === 'cli' && matches(key)
+  })?.long
 
 /** Reads a whole number from 1 to `max`. */
 export function count(max: number): (text: string) => number {

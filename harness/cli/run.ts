@@ -2,10 +2,10 @@ import type { Command } from 'commander'
 import type { Cluster } from '../cluster/cluster.ts'
 import { defaultParallelism } from '../drill/clusters.ts'
 import { DRILL } from '../drill/kind.ts'
-import { runAll } from '../drill/run.ts'
+import { type PreparedRun, runAll } from '../drill/run.ts'
 import { prepareReview } from '../evidence/sign.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
-import { loadProject } from '../project/project.ts'
+import { loadProject, type Project } from '../project/project.ts'
 import { announce, notifyAddress } from '../report/announce.ts'
 import { readRun } from '../report/read-run.ts'
 import { writeReport } from '../report/report.ts'
@@ -17,8 +17,9 @@ import { filterPlan } from '../verdict/record/allow-list.ts'
 import type { RunFile } from '../verdict/record/run-file.ts'
 import { identityOf } from '../verdict/record/signature.ts'
 import { askWho } from './attend.ts'
+import { readSystem } from './check-system.ts'
 import { KINDS } from './kinds.ts'
-import { planDry, prepareRun, reopenRun, type Work } from './prepare-run.ts'
+import { planDry, prepareRun, reopenRun } from './prepare-run.ts'
 import { print, printResultAsJson } from './print.ts'
 import { describePlans } from './print-plan.ts'
 import { printUserInputs, RunScreen } from './print-run.ts'
@@ -32,51 +33,66 @@ export const runCommand = (): Command =>
   commandWithOptions().action(
     async (names: readonly string[], options: Options, command: Command) => {
       if (options.operator !== undefined) identityOf(options.operator)
-      const isGuest = ownClusterOf(options) !== undefined
-      if (options.yes !== undefined && !isGuest) {
-        throw new WrongInput('--yes confirms a plan for your own cluster; name that with --on')
-      }
-      const isDry = options.dryRun && options.resume === undefined && !isGuest
-      const work = () => (isDry ? showPlans(names, options) : run(names, options, command))
+      const work = () => dispatch(names, options, command)
       await (options.json ? printResultAsJson(work) : work())
     },
   )
 
-/** The key below `clusters` that `--on` names. `undefined`: the run is in a sandbox. */
-function ownClusterOf({ on, project }: Options): string | undefined {
+/** Chooses between a resumed, a live, a dry and a sandbox run. Returns the output of `--json`. */
+async function dispatch(names: readonly string[], options: Options, command: Command) {
+  const { resume } = options
+  if (resume !== undefined) {
+    return runInSandbox(options, (signal) => reopenRun(resume, names, options, command, signal))
+  }
+  const project = loadProject(options.project)
+  const on = findLiveCluster(options, project)
+  if (on !== undefined) {
+    const { runAsGuest } = await import('./run-live.ts')
+    const run: Run = (signal) => runAsGuest(project, names, { ...options, on }, command, signal)
+    return runAndReport(options, run, on)
+  }
+  if (options.yes !== undefined) {
+    throw new WrongInput('--yes confirms a plan for your own cluster; name that with --on')
+  }
+  if (options.dryRun) return showPlans(project, names, options)
+  return runInSandbox(options, async (signal) =>
+    prepareRun(await readSystem(project, options), names, options, signal),
+  )
+}
+
+/** Returns the entry of `clusters` that `--on` names, or `undefined` for a sandbox target. */
+export function findLiveCluster({ on }: Options, { clusters }: Project): string | undefined {
   const targets = TARGETS.map(({ name }) => name)
   if (on === undefined || targets.includes(on)) return undefined
-  const clusters = Object.keys(loadProject(project).clusters)
-  if (clusters.includes(on)) return on
-  const all = [...targets, ...clusters]
+  if (Object.hasOwn(clusters, on)) return on
+  const all = [...targets, ...Object.keys(clusters)]
   throw new WrongInput(`--on: there is no target or cluster "${on}"; ${suggest(on, all)}`)
 }
 
-/** @returns the output of `--json` */
-async function showPlans(names: readonly string[], options: Options) {
-  const jobs = await planDry(names, options)
+async function showPlans(project: Project, names: readonly string[], options: Options) {
+  const system = await readSystem(project, options)
+  const jobs = await planDry(system, names, options)
   printUserInputs(jobs)
   const replacements = describeReplacements(jobs.flatMap(({ plan }) => plan.replacements ?? []))
   if (replacements.length > 0) print(...replacements)
-  print(...describePlans(loadProject(options.project), jobs))
+  print(...describePlans(system, jobs))
   return jobs.map(({ plan }) => filterPlan(plan, DRILL))
 }
 
+type Run = (signal: AbortSignal) => Promise<{ path: string; file: RunFile } | undefined>
+
 /**
  * Runs scenarios, writes their report, and sets the exit code.
+ * @param on the name of the live cluster, if any
  * @returns the output of `--json`: `run.json`, with the objectives of each scenario
  */
-export async function run(names: readonly string[], options: Options, command: Command) {
+async function runAndReport(options: Options, execute: Run, on?: string) {
   const address = options.notify ? notifyAddress() : undefined
-  const on = ownClusterOf(options)
   const signal = stopSignal(
     on && `the hosts undo their faults, and "./drill heal ${on}" does the rest`,
   )
   stayAwake()
-  const ran =
-    on === undefined
-      ? await runInSandbox(names, options, command, signal)
-      : await (await import('./run-live.ts')).runAsGuest(names, { ...options, on }, command, signal)
+  const ran = await execute(signal)
   if (ran === undefined) return {}
   const { path } = ran
   const { exitCode = 2, asked, scenarios, missing } = ran.file
@@ -97,21 +113,17 @@ export async function run(names: readonly string[], options: Options, command: C
   return { ...run.file, scenarios: results, folder: path, report }
 }
 
-async function runInSandbox(
-  names: readonly string[],
+export const runInSandbox = (
   options: Options,
-  command: Command,
-  signal: AbortSignal,
-): Promise<{ readonly path: string; readonly file: RunFile }> {
-  const work =
-    options.resume === undefined
-      ? await prepareRun(names, options, signal)
-      : await reopenRun(options.resume, names, options, command, signal)
-  return { path: work.folder.path, file: await runAndShow(work, options, signal) }
-}
+  prepare: (signal: AbortSignal) => Promise<PreparedRun>,
+) =>
+  runAndReport(options, async (signal) => {
+    const work = await prepare(signal)
+    return { path: work.folder.path, file: await runAndShow(work, options, signal) }
+  })
 
-/** Runs what has no result yet, and prints what happens. */
-async function runAndShow(work: Work, options: Options, signal: AbortSignal): Promise<RunFile> {
+/** Runs the jobs that have no result yet, and prints their progress. */
+async function runAndShow(work: PreparedRun, options: Options, signal: AbortSignal) {
   const open = work.jobs.filter(({ plan }) => work.folder.stateOf(plan) !== 'done')
   const isAttended = open.some(({ plan }) => plan.attended)
   const isGameDay = open.some(({ plan }) => plan.isGameDay)

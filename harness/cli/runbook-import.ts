@@ -82,9 +82,10 @@ async function runImport(reference: string, options: Options): Promise<void> {
 async function printScenarios({ replaces }: FileImport, project: Project, { on }: Options) {
   if (replaces === undefined || replaces === SNAPSHOT_CHECKS) return
   const { scenarios } = await readCatalogue([], project)
+  const runbook = runbookOf(project)
   const [first, ...others] = scenariosRunning(replaces, scenarios).filter((name) => {
     const scenario = scenarios.get(name) as Scenario
-    return missingOn(targetNamed(on), scenario, runbookOf(project)) === undefined
+    return missingOn(targetNamed(on), scenario, runbook) === undefined
   })
   if (first === undefined) {
     print('', `No scenario runs ${replaces}. In a sandbox: ./drill runbook run ${replaces}`)

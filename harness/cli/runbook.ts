@@ -68,7 +68,7 @@ async function runProcedure(
   name: string,
   options: Options & { readonly step?: true; readonly lastStep?: number },
 ): Promise<void> {
-  const sandbox = await openSandbox({ project: options.project })
+  const sandbox = await openSandbox({ runbook: runbookOf(loadProject(options.project)) })
   const terminal = createInterface({ input: process.stdin, output: process.stdout })
   try {
     await sandbox.runProcedure(name, {

@@ -23,7 +23,7 @@ export function keepCluster(cluster: Cluster): boolean {
   return true
 }
 
-type Options = Pick<SandboxSetup, 'project' | 'signal'>
+type Options = Pick<SandboxSetup, 'runbook' | 'signal'>
 
 /** Returns the sandbox that `up` started, if it is still running. A stopped sandbox is removed. */
 export async function findSandbox(options?: Options): Promise<Sandbox | undefined> {

@@ -1,5 +1,4 @@
 import { Command, InvalidArgumentError } from 'commander'
-import { nodeCountOf } from '../drill/plan/cluster-size.ts'
 import { formatBytes, parseBytes } from '../lib/bytes.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { loadProject } from '../project/project.ts'
@@ -12,9 +11,11 @@ import {
   syntheticData,
 } from '../verdict/record/amounts.ts'
 import type { ClusterOptions } from '../verdict/record/plan.ts'
-import { readWanted } from './choose-scenarios.ts'
+import { readSystem } from './check-system.ts'
+import { chooseScenarios } from './choose-scenarios.ts'
+import { prepareRun } from './prepare-run.ts'
 import { print } from './print.ts'
-import { run } from './run.ts'
+import { findLiveCluster, runInSandbox } from './run.ts'
 import { commandWithOptions, type Options } from './run-options.ts'
 
 /** Restore, node replacement and failover. */
@@ -65,27 +66,22 @@ function parseSizes(text: string): readonly number[] {
 async function scale(
   names: readonly string[],
   given: Omit<Options, 'sizes' | 'shard'> & { readonly sizes?: readonly number[] },
-  command: Command,
 ): Promise<void> {
-  const { clusters, server } = loadProject(given.project)
-  if (given.on !== undefined && Object.hasOwn(clusters, given.on)) {
+  // A second cluster on the host would distort the measured times.
+  const options = { ...given, sizes: [], shard: [1, 1], parallel: 1 } as const
+  const project = loadProject(given.project)
+  if (findLiveCluster(options, project) !== undefined) {
     throw new WrongInput(`scale writes synthetic data, so it never runs on your ${given.on}`)
   }
-  const scenarios = names.length > 0 ? names : SCENARIOS.slice(0, server.nodes === 1 ? 1 : 3)
-  // A second cluster would bend the curve.
-  const options = { ...given, sizes: [], shard: [1, 1], parallel: 1 } as const
-  const {
-    catalogue,
-    chosen,
-    amounts: own,
-    project,
-    userInputs,
-  } = await readWanted(scenarios, options)
-  const wanted = chosen.map((name): ClusterOptions => {
-    const { cluster } = catalogue.scenarios.get(name) ?? {}
+  const scenarios =
+    names.length > 0 ? names : SCENARIOS.slice(0, project.server.nodes === 1 ? 1 : 3)
+  const system = await readSystem(project, options)
+  const { nodes, synthetic: own } = system.cluster
+  const { chosen } = await chooseScenarios(system, scenarios, options)
+  const wanted = [...chosen].map(([name, { cluster }]): ClusterOptions => {
     if (cluster?.synthetic)
       throw new WrongInput(`${name} has its own data; use ./drill run ${name}`)
-    return { nodes: nodeCountOf(project, userInputs), ...cluster }
+    return { nodes, ...cluster }
   })
   const shape = own ?? DEFAULT_SHAPE
   const sizes = given.sizes ?? (await chooseSizes(shape, wanted))
@@ -93,8 +89,8 @@ async function scale(
     `Shape: ${describeAmounts(shape)}${own ? '' : '. For yours, add "data" to the project file'}`,
     `Sizes: ${sizes.map(formatBytes).join(', ')}`,
   )
-  const amounts = sizes.map((bytes) => scaleAmounts(shape, bytes))
-  await run(scenarios, { ...options, data: own, sizes: amounts }, command)
+  const scaled = { ...options, sizes: sizes.map((bytes) => scaleAmounts(shape, bytes)) }
+  await runInSandbox(scaled, (signal) => prepareRun(system, scenarios, scaled, signal))
 }
 
 /** Below this, the sizes would differ too little. The run refuses it if it does not fit. */

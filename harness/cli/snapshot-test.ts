@@ -4,8 +4,9 @@ import { expectationsOf } from '../backup/expectations.ts'
 import { type Checks, testSnapshot } from '../backup/snapshot-test.ts'
 import { limitsOf } from '../backup/upload.ts'
 import { inNewFolder } from '../cluster/snapshot/unpack.ts'
-import { readUserInputs } from '../drill/plan/user-inputs.ts'
+import { readUserConfig } from '../cluster/vault/user-config.ts'
 import { withProgress } from '../lib/progress.ts'
+import { readFile } from '../lib/read-file.ts'
 import { say } from '../lib/say.ts'
 import { Clock, parseMs } from '../lib/time.ts'
 import { isBug, messageOf } from '../lib/until.ts'
@@ -109,7 +110,7 @@ async function run(named: string | undefined, options: Options): Promise<void> {
   const project = loadProject(options.project)
   const place = named ?? locationOf(project)
   const config = vaultConfig ?? project.server.config
-  const limits = limitsOf(readUserInputs({ config }).config)
+  const limits = limitsOf(config === undefined ? undefined : readFile(config, readUserConfig))
   const access = locationOptionsOf(place, options, project)
   const signal = stopSignal()
   const procedure = findChecks(options.procedure, project)

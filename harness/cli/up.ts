@@ -6,7 +6,7 @@ import { prepareSandbox, type StartOptions, startSandbox } from '../drill/librar
 import { composeFolder } from '../lib/packages/recipe.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { SANDBOX } from '../sandbox/engine/sweep.ts'
-import { COMPOSE_USAGE, TARGETS, targetOf, writeCompose } from '../sandbox/targets.ts'
+import { COMPOSE_USAGE, writeCompose } from '../sandbox/targets.ts'
 import type { ClusterOptions } from '../verdict/record/plan.ts'
 import { align, print, printResultAsJson } from './print.ts'
 import { ON, PROJECT, VERSION } from './run-options.ts'
@@ -62,10 +62,8 @@ async function up({ compose, ...given }: UpOptions) {
 }
 
 function checkCompose(cluster: ClusterOptions): void {
-  const { seal = 'awskms' } = cluster
-  const target = targetOf(cluster)
-  if (target !== TARGETS[0])
-    throw new WrongInput(`--compose does not work with --on ${target.name}`)
+  const { target, seal = 'awskms' } = cluster
+  if (target !== undefined) throw new WrongInput(`--compose does not work with --on ${target}`)
   if (cluster.synthetic) throw new WrongInput('"data" does not work with --compose')
   if (seal !== 'awskms') throw new WrongInput(`"seal: ${seal}" does not work with --compose`)
 }

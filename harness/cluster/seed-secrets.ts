@@ -1,7 +1,7 @@
 import { Secret } from '../lib/secret.ts'
 import { seconds } from '../lib/time.ts'
 import { until } from '../lib/until.ts'
-import { loadProject } from '../project/project.ts'
+import { loadProject, type Project } from '../project/project.ts'
 import type { Cluster } from './cluster.ts'
 
 /** Short values and plain words cannot be masked, because they also occur in logs and titles. */
@@ -11,11 +11,16 @@ const isMaskable = (value: string): boolean => value.length >= 8 && !/^[A-Za-z][
  * Writes `server.secrets` of the project file, mounting KV version 2 engines as needed. The values
  * are masked in all later output. The cluster must be healthy.
  */
-export async function seedSecrets(cluster: Cluster): Promise<void> {
+export async function seedSecrets(
+  cluster: Cluster,
+  seeded: Project['server']['secrets'],
+): Promise<void> {
   const { secrets } = cluster.data.options
   if (secrets === undefined) return
   const root = cluster.vault('balancer')
-  for (const [path, data] of Object.entries(loadProject(secrets.project).server.secrets ?? {})) {
+  // `drill shell` has not loaded a project, and may be the first to use a cluster from `--keep`.
+  const byPath = seeded ?? loadProject(secrets.project).server.secrets ?? {}
+  for (const [path, data] of Object.entries(byPath)) {
     const values = Object.values(data).map(String).filter(isMaskable)
     cluster.secrets.push(...values.map((value) => new Secret(value)))
     const [mount, ...rest] = path.split('/')

@@ -76,6 +76,8 @@ export type Target = {
   lacks(options: ClusterOptions): string | undefined
   /** Its own choice for the suite `nightly`, where that would take too long. `weekly` gets the rest. */
   readonly nightly?: readonly string[]
+  /** How many cores of this host one cluster keeps busy. */
+  readonly cores?: number
 }
 
 /** A target on which the drill starts its own clusters. `--on` and `targets` of a project have its name. */
@@ -93,6 +95,5 @@ export type SandboxTarget = Target & {
   obstacle(engine: Engine, options: ClusterOptions): string | undefined
   /** Images that each of its clusters needs, beyond those of all targets. */
   readonly images: readonly string[]
-  /** The cores that one cluster keeps busy. */
   readonly cores: number
 }

@@ -1,5 +1,6 @@
 import { availableParallelism } from 'node:os'
 import type { Cluster } from '../cluster/cluster.ts'
+import type { Release } from '../cluster/target.ts'
 import { allOrNone } from '../lib/all-or-none.ts'
 import { say } from '../lib/say.ts'
 import type { Secret } from '../lib/secret.ts'
@@ -11,6 +12,7 @@ import {
   ImageMissing,
   type ImageName,
   type ImageOptions,
+  releaseOf,
   resolveImages,
 } from '../sandbox/images/images.ts'
 import {
@@ -23,6 +25,7 @@ import {
 import type { Plan, Product } from '../verdict/record/plan.ts'
 import type { EventOf } from '../verdict/record/record.ts'
 import { isAboutData, type Verdict } from '../verdict/record/verdict.ts'
+import type { System } from './plan/system.ts'
 
 /** The images that every cluster needs, beside that of the server. */
 export const STACK_IMAGES = ['localstack', 'toxiproxy', 'haproxy', 'toolbox', 'operator'] as const
@@ -83,8 +86,19 @@ export function imagesOf({ product, version }: Pick<Plan, 'product' | 'version'>
   return { ...all, server }
 }
 
-/** HashiCorp Vault where it is available, else OpenBao. */
-export async function chooseProduct(engine: Engine, options: ImageOptions): Promise<Product> {
+/** Returns the products of a run, each with its default release. */
+export async function chooseServers(
+  engine: Engine,
+  { product: asked, version }: System,
+  options: ImageOptions,
+): Promise<readonly Release[]> {
+  const chosen = asked === 'auto' ? await chooseProduct(engine, { ...options, version }) : asked
+  const products: readonly Product[] = chosen === 'both' ? ['openbao', 'vault'] : [chosen]
+  return products.map((product) => ({ product, version: releaseOf(product, version) }))
+}
+
+/** Returns Vault if its image is available, and otherwise OpenBao. */
+async function chooseProduct(engine: Engine, options: ImageOptions): Promise<Product> {
   try {
     // With all the others: on a new host each of them takes a minute.
     await resolveImages(engine, ['vault', ...STACK_IMAGES], options)

@@ -9,7 +9,7 @@ import { type Operator, openOperator, type ProcedureOptions } from '../runbook/o
 import type { Procedure, Step } from '../runbook/procedure.ts'
 import type { Tool } from '../runbook/stubs/stubs.ts'
 import type { Values } from '../runbook/substitutions.ts'
-import { loadRunbook, type UserRunbook } from '../runbook/user-runbook.ts'
+import { type UserRunbook } from '../runbook/user-runbook.ts'
 import { isOfDocker } from '../sandbox/engine/containers.ts'
 import { faultsOf, ofType } from '../verdict/judge/timeline.ts'
 import type { EventLog } from '../verdict/record/event-log.ts'
@@ -53,6 +53,7 @@ type Parts = {
   /** All that were delivered so far. */
   readonly alerts: readonly Alert[]
   readonly plan: Plan
+  readonly runbook?: UserRunbook | undefined
   /** Variables for the procedures that the scenario's body runs. */
   readonly procedures?: Readonly<Record<string, Values>> | undefined
   /** Throws for a fault that the scenario may not inject. */
@@ -92,7 +93,7 @@ export class Drill {
 
   constructor(parts: Parts) {
     this.#parts = parts
-    this.#runbook = parts.plan.runbook && loadRunbook(parts.plan.runbook)
+    this.#runbook = parts.plan.runbook && parts.runbook
     this.cluster = parts.cluster
     const canRead = parts.cluster.can.admin !== undefined
     const read = () => readInventory(parts.cluster)
@@ -471,7 +472,8 @@ export class Drill {
   /** Makes the operator's host ready. It takes a second or two, so do it before the fault. */
   operator(): Promise<Operator> {
     const { events, applications: deployments } = this.#parts
-    this.#operator ??= openOperator(this.cluster, events, { tools: this.#tools, deployments })
+    const extras = { tools: this.#tools, deployments }
+    this.#operator ??= openOperator(this.cluster, events, this.#parts.runbook, extras)
     return this.#operator
   }
 

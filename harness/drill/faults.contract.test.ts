@@ -11,6 +11,7 @@ import type { Target } from '../cluster/target.ts'
 import { writeJson } from '../lib/replace-file.ts'
 import { Clock, minutes } from '../lib/time.ts'
 import { NotYet, until } from '../lib/until.ts'
+import { DEFAULT_PROJECT } from '../project/project.ts'
 import { connectEngine } from '../sandbox/engine/engine.ts'
 import { removeRun } from '../sandbox/engine/sweep.ts'
 import { releaseOf } from '../sandbox/images/images.ts'
@@ -37,7 +38,7 @@ import { podDeleted } from './faults/pods.ts'
 import { kill } from './faults/processes.ts'
 import { DRILL } from './kind.ts'
 import { resolvePlan } from './plan/resolve-plan.ts'
-import { readUserInputs } from './plan/user-inputs.ts'
+import { resolveSystem } from './plan/system.ts'
 import { runScenario } from './run-scenario.ts'
 import { type Scenario, scenario } from './scenario.ts'
 import { sequence } from './sequence.ts'
@@ -179,10 +180,11 @@ describe.for(SYSTEMS)('$product in $target.title', ({ target, product }) => {
 
 async function start({ name, offers }: Target, product: Product, run: string): Promise<void> {
   const options = Object.assign({}, ...offers.map((capability) => OPTIONS[capability]))
-  const plan = resolvePlan(scenario('', { source: '', cluster: options, objectives: [] }), {
-    ...{ name: '', product, version: releaseOf(product), seed: '', limits: {} },
-    ...readUserInputs({ on: name }),
-  })
+  const plan = resolvePlan(
+    scenario('', { source: '', cluster: options, objectives: [] }),
+    { name: '', product, version: releaseOf(product), seed: '' },
+    resolveSystem(DEFAULT_PROJECT, { on: name }),
+  )
   const images = imagesOf(plan, await resolveClusterImages(engine, [plan], {}))
   cluster = await startAnyCluster(engine, { ...plan, run, images })
   const log = new EventLog(folder, new Clock(), (event) => events.push(event))
@@ -348,12 +350,13 @@ on ${node} sudo systemctl reload vault`,
     await cluster.waitUntilHealthy()
     const skips = sequence('', ['kill vault-2', 'kill vault-2'])
     const { product, version } = cluster.data
-    const plan = resolvePlan(skips, { name: 'skips', product, version, seed: '', limits: {} })
+    const plan = resolvePlan(skips, { name: 'skips', product, version, seed: '' })
     const record = mkdtempSync(join(folder, 'skips-'))
     writeJson(join(record, 'plan.json'), plan)
     const verdict = await runScenario({
       kind: DRILL,
       scenario: skips,
+      runbook: resolveSystem(DEFAULT_PROJECT).runbook,
       plan,
       folder: record,
       started: Promise.resolve({ cluster, bootMs: 0 }),

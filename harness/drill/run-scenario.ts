@@ -8,6 +8,7 @@ import { findChanged, isReadAgain } from '../lib/code-version.ts'
 import { Clock, formatMs, hours, minutes, seconds } from '../lib/time.ts'
 import { messageOf, pause, TimedOut } from '../lib/until.ts'
 import { type ProcedureOptions, StepFailed } from '../runbook/operator.ts'
+import type { UserRunbook } from '../runbook/user-runbook.ts'
 import { timeInContainers } from '../sandbox/engine/engine.ts'
 import { checkSyntheticData } from '../sandbox/synthetic/fill.ts'
 import { ofType } from '../verdict/judge/timeline.ts'
@@ -45,6 +46,7 @@ type RunSetup = {
   readonly kind: RecordKind
   readonly scenario: Scenario
   readonly plan: Plan
+  readonly runbook: UserRunbook
   /** It has the plan, and nothing else yet. */
   readonly folder: string
   /** Its cluster, as soon as that has started. */
@@ -231,6 +233,7 @@ async function setStage(run: RunSetup, log: PhaseLog): Promise<Stage> {
   const applications = planned && new Applications({ planned, limitMs, cluster, events, folder })
   const drill = new Drill({
     plan,
+    runbook: run.runbook,
     procedures,
     checkFaults: (faults) => checkDeclared(faults, needsOf(run.scenario)),
     cluster,

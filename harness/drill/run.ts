@@ -1,6 +1,7 @@
 import { availableParallelism, totalmem } from 'node:os'
 import type { Cluster } from '../cluster/cluster.ts'
 import type { ProcedureOptions } from '../runbook/operator.ts'
+import type { UserRunbook } from '../runbook/user-runbook.ts'
 import type { Engine } from '../sandbox/engine/engine.ts'
 import { howManyFit, resourcesFor, resourcesOf } from '../sandbox/synthetic/capacity.ts'
 import type { Plan } from '../verdict/record/plan.ts'
@@ -15,19 +16,24 @@ import type { RunFolder } from './run-folder.ts'
 import { runScenario } from './run-scenario.ts'
 import type { Scenario } from './scenario.ts'
 
+/** A plan, with the code and the secret values that a plan cannot hold. */
 export type Job = {
   /** The scenario's name in the output. It has the product when the run uses both. */
   readonly label: string
   readonly scenario: Scenario
   readonly plan: Plan
+  readonly runbook: UserRunbook
 }
 
-type RunOptions = {
+export type PreparedRun = {
   readonly engine: Engine
   readonly images: RunImages
   readonly folder: RunFolder
   /** One for each plan of the folder. Those that have a result are left out. */
   readonly jobs: readonly Job[]
+}
+
+type RunOptions = PreparedRun & {
   /**
    * Gets the image of k6 before the first scenario with a load, when all others have ended: to build
    * it takes minutes. Missing: no scenario has a load.
@@ -136,10 +142,9 @@ async function runJob(
   clusters: Clusters,
   { engine, images, folder, keep, signal, askWho, onEvent, onVerdict }: RunOptions,
 ): Promise<boolean> {
-  const { scenario, plan } = job
+  const { plan } = job
   const run = {
-    scenario,
-    plan,
+    ...job,
     folder: folder.begin(plan, hostOf(engine)),
     started: clusters.take(plan),
     host: { docker: engine.docker, toolbox: images.toolbox },

@@ -2,7 +2,7 @@ import type { Capability } from '../cluster/capabilities.ts'
 import type { ScenarioObjective } from '../project/objectives.ts'
 import type { Values } from '../runbook/substitutions.ts'
 import type { Application } from '../verdict/record/applications.ts'
-import type { ClusterOptions, LoadPlan, Product } from '../verdict/record/plan.ts'
+import type { ClusterOptions, LoadPlan } from '../verdict/record/plan.ts'
 import type { Drill } from './drill.ts'
 import type { Fault } from './faults/fault.ts'
 
@@ -49,10 +49,11 @@ export type Scenario = {
   /** Procedures that `body` runs, each with the variables to set in it: `{ backup: {} }`. */
   readonly procedures?: Readonly<Record<string, Values>>
   /**
-   * Capabilities that its code needs: those of the faults that it injects, and those that it calls.
-   * What `fault`, `load`, `cluster` and the procedures need follows from them.
+   * What the scenario's code requires: the capabilities that it uses, and conditions such as `tls`.
+   * The scenario is skipped if one is missing. What `fault`, `load`, `cluster` and the procedures
+   * require is derived, and need not be listed.
    */
-  readonly needs?: readonly Capability[]
+  readonly requires?: readonly (Capability | keyof typeof CONDITIONS)[]
   /** Selectors of the faults that `body` injects, to check them before the run. */
   readonly selectors?: readonly string[]
   /** Metrics that the faults of `body` change. A rule of the project has to read each. */
@@ -70,19 +71,6 @@ export type Scenario = {
   readonly holdMs?: number
   /** Timeout for `before`, `fault` and `repair`; default: 5 min. The longest objective is added. */
   readonly deadlineMs?: number
-  /** The only product on which it can run. Missing: it runs on both. */
-  readonly product?: Product
-  /**
-   * The smallest cluster on which its code works. Default: 3 with a `body`, else 1. A failover, a
-   * standby, or a fault between nodes needs 3 anyway.
-   */
-  readonly minNodes?: 1 | 3
-  /** It is about certificates. On a site without TLS from the clients to the nodes, it does not apply. */
-  readonly needsTls?: true
-  /** Clients also read directly at each standby. With `disable_standby_reads`, it is left out. */
-  readonly readsAtStandbys?: true
-  /** What `site.service` must do with a server that crashes. Otherwise it is left out. */
-  readonly needsService?: 'restart' | 'start-limit'
   /**
    * The release that its nodes start with: `previous` or a number. Missing: the current one, or the
    * previous one where they are upgraded.
@@ -91,6 +79,18 @@ export type Scenario = {
   /** The release that nodes get: `current` or a number. `--vault-version` and `--upgrade-to` change both. */
   readonly upgradeTo?: string
 }
+
+/** What a scenario can require besides capabilities. */
+export const CONDITIONS = {
+  vault: 'HashiCorp Vault',
+  openbao: 'OpenBao',
+  oneNodeOrMore: 'a cluster of any size; otherwise a `body` requires three nodes',
+  threeNodesOrMore: 'at least three nodes',
+  tls: 'TLS from the clients to the nodes',
+  standbyReads: 'standbys that serve reads; clients then also read from each standby directly',
+  autoRestart: 'a `site.service` that restarts a crashed server',
+  startLimit: 'a `site.service` that gives up on a server that keeps crashing',
+} as const
 
 export const suites = {
   smoke: 'for each push: the most important failures, in about 90 s',

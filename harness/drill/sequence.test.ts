@@ -49,7 +49,7 @@ test.each([
   expect(await shrink(round, async (fewer) => needs.test(fewer.join()))).toEqual(kept)
 })
 
-const PLAN = { name: 'a', product: 'vault', version: '2.0.1', seed: '1', limits: {} } as const
+const PLAN = { name: 'a', product: 'vault', version: '2.0.1', seed: '1' } as const
 
 test('a sequence with valid steps is planned', () => {
   expect(resolvePlan(sequence('', ['kill first', 'wait 1s']), PLAN).isSequence).toBe(true)

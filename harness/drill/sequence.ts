@@ -38,7 +38,7 @@ export const sequence = (
     procedures: Object.fromEntries(procedures.map((procedure) => [procedure, {}])),
     selectors: faults.map(({ selector }) => selector),
     // `letLead` freezes a node.
-    needs: ['process', ...faults.flatMap(({ kind }) => kind.needs ?? [])],
+    requires: ['process', ...faults.flatMap(({ kind }) => kind.needs ?? [])],
     isSequence: true,
     cluster: { nodes: 3 }, // `letLead` needs that
     deadlineMs: minutes(10) + steps.length * seconds(20),

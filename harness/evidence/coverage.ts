@@ -1,7 +1,8 @@
 import { readCatalogue } from '../drill/plan/catalogue.ts'
-import { DEFAULT_TARGET, firstTargetOf } from '../drill/plan/needs.ts'
+import { missingOn } from '../drill/plan/needs.ts'
 import { objectivesWithApplications } from '../drill/plan/plan-applications.ts'
-import { findMisfit } from '../drill/plan/scenario-fit.ts'
+import { findSkipReason } from '../drill/plan/skip-reasons.ts'
+import { buildSystem, type System } from '../drill/plan/system.ts'
 import { nearest } from '../lib/nearest.ts'
 import { formatMs } from '../lib/time.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
@@ -9,8 +10,8 @@ import { isNamed, TIMED } from '../project/objectives.ts'
 import { type Project, withObjectivesOf } from '../project/project.ts'
 import { type Requirement, readRequirements } from '../project/requirements.ts'
 import { isBuiltIn, type ScenarioRun } from '../report/read-run.ts'
-import { runbookOf } from '../runbook/user-runbook.ts'
 import { amountsOf } from '../sandbox/synthetic/count.ts'
+import { TARGETS } from '../sandbox/targets.ts'
 import { describeObjective } from '../verdict/judge/describe-objective.ts'
 import { coversSize, type Size } from '../verdict/record/amounts.ts'
 import type { Objective } from '../verdict/record/objectives.ts'
@@ -60,15 +61,16 @@ export async function readCoverage(project: Project): Promise<Coverage> {
   if (broken.length > 0) {
     throw new WrongInput(broken.map(({ file, why }) => `${file}: ${why}`).join('\n'))
   }
-  const runbook = runbookOf(project)
+  const systems = TARGETS.map((each) => buildSystem(withObjectivesOf(each.name, project), each))
+  const usual = systems[0] as System
   const amounts = await amountsOf(project)
   const all = [...scenarios].map(([name, scenario]) => {
-    const { name: target } = firstTargetOf(scenario, runbook)
-    const there = withObjectivesOf(target, project)
+    const system = systems.find((each) => !missingOn(each.target, scenario, each.runbook)) ?? usual
+    const there = system.project
     const objectives = objectivesWithApplications(name, scenario, there).filter(
       (each) => !each.isInformational,
     )
-    const notApplicable = findMisfit(name, scenario, { project, ofTarget: { target } })?.why
+    const notApplicable = findSkipReason(name, scenario, system)?.why
     const isBuiltIn = !userScenarios.includes(name)
     const { synthetic = amounts, bandwidth = project.backups.bandwidth } = scenario.cluster ?? {}
     const size = { synthetic, bandwidth }
@@ -82,7 +84,7 @@ export async function readCoverage(project: Project): Promise<Coverage> {
   })
   const tests = all.map(({ test }) => test)
   const stated = all.flatMap((each) => each.stated)
-  const informational = informationalRows(withObjectivesOf(DEFAULT_TARGET.name, project))
+  const informational = informationalRows(usual.project)
   return {
     project,
     objectives: [...objectiveRows(stated), ...informational],

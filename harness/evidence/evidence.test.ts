@@ -60,7 +60,7 @@ function writeQuarterly(out: string, seed: string, index?: number): string {
       source: 'DR policy 5.1',
       objectives: [],
     })
-    const options = { name, product: 'openbao', version: '2.6.2', seed, limits: {} } as const
+    const options = { name, product: 'openbao', version: '2.6.2', seed } as const
     const step = {
       type: 'step',
       origin: 'built-in',

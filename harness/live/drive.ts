@@ -62,7 +62,7 @@ async function runJob(job: Job, options: Drive, secrets: Secret[]): Promise<bool
   const onEvent = (event: Event) => options.onEvent(job, event)
   const { faults, rehearsal } = await checkJob(options.cleared, job)
   const rehearsedOn =
-    rehearsal && (await rehearse(rehearsal, options.cleared, job.plan, { ...options, onEvent }))
+    rehearsal && (await rehearse(rehearsal, options.cleared, job, { ...options, onEvent }))
   // The consent, the token and the backup have aged during the rehearsal.
   const cleared = rehearsal ? await clearAgain(options.cleared) : options.cleared
   const names = faults.map(({ kind }) => kind.name)

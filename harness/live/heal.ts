@@ -4,10 +4,10 @@ import { lastSeen, messageOf, pause, until } from '../lib/until.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { clusterEntryOf } from '../project/clusters.ts'
 import type { Project } from '../project/project.ts'
-import { type HealVerb, infrastructureOf, type SshHosts } from '../sandbox/targets.ts'
 import { computeCode } from './confirmation.ts'
 import { type HealStep, listNodes, planHeal } from './heal-plan.ts'
 import { isAlive, listVisits, removeSecrets } from './secrets.ts'
+import { type HealVerb, infrastructureOf, type SshHosts } from './ssh/hosts.ts'
 import { connect } from './watch/preflight.ts'
 
 type Options = {

@@ -1,34 +1,33 @@
 import { multiplierOf, readUserConfig } from '../cluster/vault/user-config.ts'
 import type { Fault } from '../drill/faults/fault.ts'
 import { readProcedures } from '../drill/plan/procedures.ts'
-import type { UserInputs } from '../drill/plan/user-inputs.ts'
+import { buildSystem, type Overrides, type System } from '../drill/plan/system.ts'
 import type { Job } from '../drill/run.ts'
 import { readFile } from '../lib/read-file.ts'
 import { projectOn } from '../project/clusters.ts'
-import type { Project } from '../project/project.ts'
 import { findProcedure } from '../runbook/find-procedure.ts'
 import type { Procedure } from '../runbook/procedure.ts'
-import { runbookOf } from '../runbook/user-runbook.ts'
 import { Seal } from '../verdict/record/plan.ts'
 import { checkFaults, describeConsent } from './consent.ts'
 import type { Cleared } from './preflight.ts'
 import { planRehearsal, type Rehearsal } from './rehearsal.ts'
 import { buildEnvironment, checkNames } from './shell-input.ts'
+import { findLiveSkipReason } from './skip-rules.ts'
 import { listShells, tryShell } from './try-shells.ts'
 
 /** Vault's default. */
 const RAFT_MULTIPLIER = 5
 
-/** What scenarios are planned against: the cluster as it is, whatever the project says of a sandbox. */
-export function subjectOf(cleared: Cleared): { project: Project; inputs: UserInputs } {
+/** Builds the system from the live cluster as it is. The project's sandbox settings do not apply. */
+export function buildLiveSystem(cleared: Cleared, overrides: Overrides): System {
   const { name, address, clusterId, consent, infrastructure } = cleared
   const project = projectOn(name, cleared.project)
   // All other kinds of auto-unseal behave as this one.
   const seal = Seal.catch('awskms').parse(cleared.seal)
   const { config } = cleared.project.server
   const applications = Object.keys(cleared.project.applications)
-  const ofTarget = {
-    target: infrastructure.target.name,
+  const server = { ...project.server, seal, product: cleared.product }
+  const system = buildSystem({ ...project, server }, infrastructure.target, {
     live: { cluster: name, address, clusterId, consent: consent.written },
     raftMultiplier: config ? multiplierOf(readFile(config, readUserConfig)) : RAFT_MULTIPLIER,
     caveats: [
@@ -39,8 +38,8 @@ export function subjectOf(cleared: Cleared): { project: Project; inputs: UserInp
         ? [`these run only in the sandbox: ${applications.join(', ')}`]
         : []),
     ],
-  }
-  return { project: { ...project, server: { ...project.server, seal } }, inputs: { ofTarget } }
+  })
+  return { ...system, overrides, skipRule: findLiveSkipReason }
 }
 
 /** What a scenario does on a live cluster, beyond what its plan holds. It may contain secrets. */
@@ -57,12 +56,11 @@ export type LiveJob = {
  * their shells work, and the disks have room for the repair. It changes nothing.
  * @throws {WrongInput}
  */
-export async function checkJob(cleared: Cleared, { scenario }: Job): Promise<LiveJob> {
+export async function checkJob(cleared: Cleared, { scenario, runbook }: Job): Promise<LiveJob> {
   const { name, project, consent, seal, step, infrastructure } = cleared
   const nodes = Object.keys(cleared.nodes)
   const faults = [scenario.fault ?? []].flat()
   await step('consent', async () => checkFaults(consent, faults, nodes.length))
-  const runbook = runbookOf(projectOn(name, project))
   const { operator } = infrastructure.target
   const rehearsal = planRehearsal(
     faults,

@@ -10,10 +10,10 @@ import { formatMs, seconds } from '../lib/time.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { type ClusterEntry, clusterEntryOf } from '../project/clusters.ts'
 import type { Project } from '../project/project.ts'
-import { infrastructureOf, type SshHosts } from '../sandbox/targets.ts'
 import { NodeCount } from '../verdict/record/plan.ts'
 import { type Consent, proposeConsent, readConsent } from './consent.ts'
 import { verifyRights } from './rights.ts'
+import { infrastructureOf, type SshHosts } from './ssh/hosts.ts'
 import { type Connection, connect, type KvPath } from './watch/preflight.ts'
 
 /** One of the user's clusters, which the drill may enter now. */

@@ -1,12 +1,11 @@
 import type { Cluster } from '../cluster/cluster.ts'
 import type { Fault } from '../drill/faults/fault.ts'
+import type { Job } from '../drill/run.ts'
 import { say } from '../lib/say.ts'
 import { Clock, minutes } from '../lib/time.ts'
 import { isBug, lastSeen, until } from '../lib/until.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { describeHost, Operator, type ProcedureOptions } from '../runbook/operator.ts'
-import { loadRunbook } from '../runbook/user-runbook.ts'
-import type { Plan } from '../verdict/record/plan.ts'
 import type { Event, EventBody } from '../verdict/record/record.ts'
 import { mayCostQuorum } from './consent.ts'
 import type { Cleared } from './preflight.ts'
@@ -57,7 +56,7 @@ type Options = {
 export async function rehearse(
   { procedure }: Rehearsal,
   cleared: Cleared,
-  plan: Plan,
+  { plan, runbook }: Job,
   { signal: interrupt, askWho, onEvent }: Options,
 ): Promise<string> {
   const cluster = await enter(cleared, plan, ['stop'], interrupt)
@@ -75,7 +74,6 @@ export async function rehearse(
     else {
       const operator = new Operator(describeHost(cluster), events)
       signal.addEventListener('abort', () => void operator.close())
-      const runbook = plan.runbook && loadRunbook(plan.runbook)
       await operator.run(procedure, { runbook, site: plan.site, askWho: askWho?.(signal) })
     }
     await waitUntilStarted(cluster, node, noFurtherFault)

@@ -3,7 +3,6 @@ import { dirname, isAbsolute, join, relative, resolve } from 'node:path'
 import { formatMs } from '../lib/time.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import {
-  type ClusterOptions,
   DEFAULT_NAMES,
   type NodeCount,
   OFFICIAL_SERVICE,
@@ -212,12 +211,6 @@ function servicePolicyOf({ site: { service, container } }: Project): ServicePoli
     startLimitIntervalSec: service['start-limit-interval-sec'],
     timeoutStopSec: service['timeout-stop-sec'],
   }
-}
-
-/** `ClusterOptions.secrets`: where `server.secrets` are, without their values. */
-export function seededSecretsOf({ file, server }: Project): Pick<ClusterOptions, 'secrets'> {
-  const paths = Object.keys(server.secrets ?? {})
-  return file === undefined || paths.length === 0 ? {} : { secrets: { project: file, paths } }
 }
 
 /** General objectives that contradict other numbers of the project, each with its line. */

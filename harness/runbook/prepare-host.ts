@@ -9,12 +9,13 @@ import { quoted } from '../lib/quoted.ts'
 import { Secret } from '../lib/secret.ts'
 import { until } from '../lib/until.ts'
 import { RUNBOOK } from './built-in.ts'
+import type { UserRunbook } from './user-runbook.ts'
 
 /**
  * Creates tokens for the operator and for the backup job, and stores the key shares in Secrets
  * Manager. It also writes the project's secrets. It needs a healthy cluster.
  */
-export async function prepareHost(cluster: Cluster, shell: Shell): Promise<void> {
+export async function prepareHost(cluster: Cluster, shell: Shell, runbook?: UserRunbook) {
   const tokens = { oncall: `${HOME}/.vault-token`, backup: '/etc/vault.d/backup-token' }
   const files = Object.entries(tokens).map(async ([name, path]): Promise<File> => {
     // On a busy host the load balancer may mark a node as down, and close its connections.
@@ -27,7 +28,8 @@ export async function prepareHost(cluster: Cluster, shell: Shell): Promise<void>
   // The copy in the second region stands in for the replication of the secret.
   const regions = cluster.data.options.secondRegion ? [REGION, REPLICA_REGION] : [REGION]
   const shares = regions.map((region) => keepShares(cluster, region))
-  const [all] = await Promise.all([Promise.all(files), seedSecrets(cluster), ...shares])
+  const seeding = seedSecrets(cluster, runbook?.seeded)
+  const [all] = await Promise.all([Promise.all(files), seeding, ...shares])
   await until('the backup job has a role', () => createBackupRole(cluster), { withinMs: 30_000 })
   const { backupFolder } = cluster.names
   if (backupFolder) await shell.script(`mkdir -p ${quoted(backupFolder)}`, 60_000)

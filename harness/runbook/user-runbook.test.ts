@@ -5,7 +5,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { loadProject } from '../project/project.ts'
 import { describeStep } from './describe-procedure.ts'
 import { filesBeside, findProcedure } from './find-procedure.ts'
-import { listProcedures, loadRunbook, planRunbook, runbookOf } from './user-runbook.ts'
+import { listProcedures, planRunbook, runbookOf } from './user-runbook.ts'
 
 const DR = `# Disaster recovery
 ## Restart a node
@@ -75,13 +75,14 @@ test("a procedure may name the project's bucket and host name", () => {
 
 test('the value of a substitution is not in the plan, a title or the screen', () => {
   const files = { 'backup.md': '```sh\necho <passphrase>\n```' }
-  const plan = planRunbook(
-    runbookWith('folder: .\nsubstitutions: { <passphrase>: { secret: sesame } }', files),
-    [],
+  const runbook = runbookWith(
+    'folder: .\nsubstitutions: { <passphrase>: { secret: sesame } }',
+    files,
   )
+  const plan = planRunbook(runbook, [])
   expect(plan?.substitutions).toEqual(['<passphrase>'])
   expect(JSON.stringify(plan)).not.toContain('sesame')
-  const procedure = findProcedure('backup', { runbook: plan && loadRunbook(plan) })
+  const procedure = findProcedure('backup', { runbook })
   expect(procedure.steps).toMatchObject([{ title: 'echo <passphrase>', blocks: ['echo sesame'] }])
   expect(procedure.steps.flatMap((step) => describeStep(step, procedure)).join()).not.toContain(
     'sesame',
@@ -110,9 +111,10 @@ test('the project file and earlier runs are not copied to the hosts', () => {
 test('the entries of a procedure apply to a run, and are not in its plan', () => {
   const files = { 'backup.md': '```sh\necho sesame\ndate\n```' }
   const entries = 'folder: .\nprocedures: { backup: { lines: { echo sesame: skip } } }'
-  const plan = planRunbook(runbookWith(entries, files), [])
+  const runbook = runbookWith(entries, files)
+  const plan = planRunbook(runbook, [])
   expect(JSON.stringify(plan)).not.toContain('sesame')
-  const { steps } = findProcedure('backup', { runbook: plan && loadRunbook(plan) })
+  const { steps } = findProcedure('backup', { runbook })
   expect(steps.flatMap(({ blocks }) => blocks).join()).not.toContain('sesame')
 })
 

@@ -3,8 +3,7 @@ import { isAbsolute, join } from 'node:path'
 import { nearest } from '../lib/nearest.ts'
 import { isSecretName, maskSecrets, Secret } from '../lib/secret.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
-import { projectOn } from '../project/clusters.ts'
-import { loadProject, PROJECT_FILE, type Project, siteNamesOf } from '../project/project.ts'
+import { PROJECT_FILE, type Project, siteNamesOf } from '../project/project.ts'
 import type { RunbookPlan, SiteNames, UserProcedure } from '../verdict/record/plan.ts'
 import { builtInPaths, procedureNames } from './built-in.ts'
 import { findSection, readParts } from './import/markdown.ts'
@@ -21,8 +20,8 @@ export type UserRunbook = Sources & {
   readonly secrets: readonly Secret[]
   /** The site's hosts, users and bucket, which procedures may use without a substitution. */
   readonly names: SiteNames
-  /** The paths of `server.secrets`. */
-  readonly seededPaths: readonly string[]
+  /** `server.secrets`, by path. */
+  readonly seeded: NonNullable<Project['server']['secrets']>
   readonly placeOf: Project['placeOf']
 }
 
@@ -89,7 +88,7 @@ function declarationsOf(project: Project): Omit<UserRunbook, keyof Sources> {
     shell,
     secrets,
     names: siteNamesOf(project),
-    seededPaths: Object.keys(project.server.secrets ?? {}),
+    seeded: project.server.secrets ?? {},
     placeOf: project.placeOf,
   }
 }
@@ -165,33 +164,16 @@ export function planRunbook(
   // The key of a substitution may be a token that is written in the runbook.
   const names = Object.keys(substitutions).map((name) => maskSecrets(name, secrets))
   // Omit `lines` and `steps`, which may also contain secrets.
-  const sources = mapValues(procedures, ({ lines, steps, ...source }) => source)
+  const sources = Object.entries(procedures).map(([name, { lines, steps, ...rest }]) => [
+    name,
+    rest,
+  ])
   return {
     project,
     ...(cluster && { cluster }),
     folder,
-    procedures: sources,
+    procedures: Object.fromEntries(sources),
     substitutions: names,
     builtIn,
   }
 }
-
-/**
- * The runbook of a plan. Its entries and substitutions are read from the project file again. That
- * file is an input of the run, so a change since the plan was made is noticed.
- * @throws {WrongInput} when the project file cannot be read
- */
-export function loadRunbook({ project, cluster, folder, procedures }: RunbookPlan): UserRunbook {
-  const read = loadProject(project)
-  const loaded = runbookOf(cluster === undefined ? read : projectOn(cluster, read))
-  const withEntries = mapValues(procedures, (source, name) => {
-    return { ...loaded.procedures[name], ...source }
-  })
-  return { ...loaded, project, folder, procedures: withEntries }
-}
-
-const mapValues = (
-  procedures: RunbookPlan['procedures'],
-  map: (source: UserProcedure, name: string) => UserProcedure,
-): RunbookPlan['procedures'] =>
-  Object.fromEntries(Object.entries(procedures).map(([name, each]) => [name, map(each, name)]))

@@ -1,16 +1,10 @@
 /** Where clusters run. Other folders import only this file, and use clusters by their capabilities. */
 
 import type { Cluster } from '../cluster/cluster.ts'
-import type { SandboxTarget, Target } from '../cluster/target.ts'
+import type { SandboxTarget } from '../cluster/target.ts'
 import { say } from '../lib/say.ts'
 import { Secret } from '../lib/secret.ts'
 import { messageOf } from '../lib/until.ts'
-import { WrongInput } from '../lib/wrong-input.ts'
-import { SshHosts } from '../live/ssh/hosts.ts'
-import { SSH } from '../live/ssh/target.ts'
-import { clusterEntryOf } from '../project/clusters.ts'
-import { type Project, siteNamesOf } from '../project/project.ts'
-import type { ClusterOptions } from '../verdict/record/plan.ts'
 import { DockerCluster } from './docker/docker-cluster.ts'
 import { startCluster } from './docker/start.ts'
 import { DOCKER } from './docker/target.ts'
@@ -24,7 +18,6 @@ import {
 } from './kubernetes/local/start.ts'
 import { KUBERNETES } from './kubernetes/target.ts'
 
-export type { HealVerb, SshHosts } from '../live/ssh/hosts.ts'
 export { COMPOSE_USAGE, writeCompose } from './docker/compose.ts'
 export { adaptValues } from './kubernetes/values.ts'
 export { findingsInValues } from './kubernetes/values-findings.ts'
@@ -63,22 +56,6 @@ function rowOf(name: string = TARGETS[0].name): Row {
 
 /** The target of sandboxes with this name; by default the first. */
 export const targetNamed = (name?: string): SandboxTarget => rowOf(name).target
-
-/** The target on which a cluster with these options runs. */
-export const targetOf = ({ target }: ClusterOptions): Target =>
-  target === SSH.name ? SSH : targetNamed(target)
-
-/**
- * The hosts of an entry of `clusters`. Nothing is contacted yet.
- * @throws {WrongInput} unless the entry has `ssh`
- */
-export function infrastructureOf(name: string, project: Project): SshHosts {
-  const { ssh, nodes } = clusterEntryOf(name, project)
-  if (ssh) return new SshHosts(nodes, ssh, siteNamesOf(project))
-  throw new WrongInput(
-    `${project.placeOf(['clusters', name])}: a fault needs "ssh": see docs/own-cluster.md. In Kubernetes, run "./drill watch ${name}" and delete the pod yourself`,
-  )
-}
 
 /** Starts a cluster on the target that its options name. When that fails, everything is removed. */
 export async function startAnyCluster(engine: Engine, options: StartOptions): Promise<Cluster> {

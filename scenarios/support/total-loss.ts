@@ -16,7 +16,7 @@ export const totalLoss = (title: string, fault: Fault): Scenario =>
   scenario(title, {
     keywords: ['snapshot-restore', 'disaster recovery', 'kubernetes auth'],
     suites: ['nightly'],
-    needs: ['workloads'],
+    requires: ['workloads'],
     procedures: { backup: {}, 'restore-cluster': {}, 'repair-logins': {} },
     // The RTO covers clients that have a token. The repair time covers pods, which must log in.
     objectives: [rto(), rpo(), repairTime(), noEmptyVault()],

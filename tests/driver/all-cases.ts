@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { join, relative } from 'node:path'
 import { readCatalogue } from '../../harness/drill/plan/catalogue.ts'
-import { firstTargetOf } from '../../harness/drill/plan/needs.ts'
+import { findRequiredProduct, firstTargetOf } from '../../harness/drill/plan/needs.ts'
 import { judgesApplications } from '../../harness/drill/plan/plan-applications.ts'
 import { scenariosRunning } from '../../harness/drill/plan/procedures.ts'
 import type { Scenario } from '../../harness/drill/scenario.ts'
@@ -73,7 +73,7 @@ function commandFor(name: string): string {
   // Only the test project has an application of its own.
   const needsApplication = judgesApplications(scenario) && !scenario.applications
   const project = ofCheckout.has(name) && !needsApplication ? '' : ` --project ${TEST_PROJECT}`
-  const product = scenario.product ?? 'vault'
+  const product = findRequiredProduct(scenario) ?? 'vault'
   return `run ${name} --product ${product} --on ${firstTargetOf(scenario).name}${project}`
 }
 

@@ -26,7 +26,7 @@ test('the snapshot that the backup procedure stores in S3 is restored and read',
     rmSync(folder, { recursive: true })
   })
   const about = { name: '', product: 'vault', version: releaseOf('vault'), seed: '' } as const
-  const plan = resolvePlan(scenario('', { source: '', objectives: [] }), { ...about, limits: {} })
+  const plan = resolvePlan(scenario('', { source: '', objectives: [] }), about)
   const images = imagesOf(plan, await resolveClusterImages(engine, [plan], {}))
   const cluster = await startCluster(engine, { ...plan, run, images })
   onTestFinished(() => cluster.close())

@@ -7,7 +7,7 @@ import { auditLogOfRoot, deadVoter, loopbackAddress } from './support/incident-f
 export default {
   'audit-log-owner': incident(2083, 'No node can open its audit log, so none becomes the leader', {
     keywords: ['permission denied', 'post-unseal'],
-    minNodes: 3,
+    requires: ['threeNodesOrMore'],
     fault: auditLogOfRoot(),
     repair: runbook('repair-ownership'),
   }),
@@ -15,7 +15,7 @@ export default {
   'dead-voter': incident(18004, 'A dead voter is left in Raft, so one lost node costs the quorum', {
     keywords: ['peers.json', 'autopilot'],
     cluster: { nodes: 3 },
-    needs: ['process', 'machine', 'logins'],
+    requires: ['process', 'machine', 'logins'],
     procedures: { 'writes-fail': {}, 'recover-quorum': {} },
     async body(drill) {
       await drill.operator()
@@ -33,7 +33,7 @@ export default {
   'loopback-address': incident(10361, 'Raft has a standby under 127.0.0.1, and cannot reach it', {
     keywords: ['cluster_addr'],
     cluster: { nodes: 3 },
-    needs: ['process', 'logins'],
+    requires: ['process', 'logins'],
     procedures: { 'replace-node': {} },
     async body(drill) {
       const [other = '', , node = ''] = drill.cluster.nodes

@@ -70,7 +70,7 @@ const interrupted = (
   const { fault, isRestore = false, values = {} } = options
   return scenario(`The procedure ${procedure} is interrupted, and run again`, {
     objectives: [isRestore ? rpo() : noLostWrites()],
-    needs: ['process', ...(fault?.kind.needs ?? [])],
+    requires: ['process', ...(fault?.kind.needs ?? [])],
     deadlineMs: minutes(10),
     procedures: { ...(isRestore && { backup: {} }), [procedure]: values },
     async body(drill) {

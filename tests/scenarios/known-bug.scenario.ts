@@ -16,13 +16,11 @@ import {
 } from 'vault-drill'
 import { letNewNodeLead } from './support/upgrade.ts'
 
-const bug = (
-  title: string,
-  parts: Pick<Scenario, 'product' | 'cluster' | 'readsAtStandbys' | 'body'>,
-) => scenario(title, { objectives: [noLostWrites()], ...parts })
+const bug = (title: string, parts: Pick<Scenario, 'requires' | 'cluster' | 'body'>) =>
+  scenario(title, { objectives: [noLostWrites()], ...parts })
 
 const atStandby = (title: string, body: NonNullable<Scenario['body']>) =>
-  bug(title, { product: 'openbao', readsAtStandbys: true, body })
+  bug(title, { requires: ['openbao', 'standbyReads'], body })
 
 /** The HTTP status of a standby's response. */
 async function askStandby(
@@ -68,9 +66,8 @@ async function makeUser({ cluster }: Drill) {
 /** hashicorp/vault #31742. After each restore, the run restarts a standby and checks that it catches up. */
 const restoreIntoRunning = (title: string, restart: 'yes' | 'no') =>
   scenario(title, {
-    product: 'vault',
+    requires: ['vault', 'logins'],
     cluster: { seal: 'awskms' },
-    needs: ['logins'],
     before: runbook('backup'),
     fault: hostDestroyed('all'),
     repair: runbook(join(import.meta.dirname, 'support/restore-into-running.md'), { restart }),
@@ -99,7 +96,7 @@ export default {
   }),
 
   'lockout-avoided': bug('A user is locked out, and tries another spelling of the name', {
-    product: 'vault',
+    requires: ['vault'],
     async body(drill) {
       const logIn = await makeUser(drill)
       for (let i = 0; i < 5; i++) await logIn('drill', 'wrong')
@@ -109,7 +106,7 @@ export default {
   }),
 
   'rekey-canceled': bug('An unauthenticated client cancels a rekey', {
-    product: 'vault',
+    requires: ['vault'],
     cluster: { seal: 'awskms' }, // only auto-unseal has recovery keys
     body: (drill) =>
       cancelWithoutToken(drill, 'sys/rekey-recovery-key/init', {
@@ -119,7 +116,7 @@ export default {
   }),
 
   'root-token-canceled': bug('An unauthenticated client cancels the generation of a root token', {
-    product: 'vault',
+    requires: ['vault'],
     cluster: { settings: { generateRootNeedsToken: true } },
     body: (drill) => cancelWithoutToken(drill, 'sys/generate-root/attempt', {}),
   }),

@@ -26,12 +26,12 @@ const UPLOAD = { bytes: 15e6, bitsPerSecond: 1.6e6, ms: seconds(70) }
 /** Takes a backup, limits the uploads of the operator's host, and runs `act`. */
 const slowUpload = (
   what: string,
-  { cluster, ...parts }: Pick<Scenario, 'cluster' | 'needs' | 'procedures' | 'minNodes'>,
+  { cluster, ...parts }: Pick<Scenario, 'cluster' | 'requires' | 'procedures'>,
   act: (drill: Drill, restore: (procedure: string) => Promise<void>) => Promise<void>,
 ) =>
   scenario(`The upload of the snapshot takes 70 s: ${what}`, {
     ...parts,
-    needs: ['firewall', ...(parts.needs ?? [])],
+    requires: ['firewall', ...(parts.requires ?? [])],
     procedures: { backup: {}, ...parts.procedures },
     cluster: { ...cluster, synthetic: syntheticData({ bytes: UPLOAD.bytes }) },
     objectives: [rto(), rpo()],
@@ -71,9 +71,8 @@ export default {
 
   entities: scenario('Failover: the leader is killed, and the new one loads 200,000 entities', {
     deadlineMs: minutes(10),
-    product: 'vault', // OpenBao's new leader reports `standby` while it loads, so it never looks down
+    requires: ['vault', 'process'], // OpenBao's new leader reports `standby` while it loads, so it never looks down
     cluster: { synthetic: syntheticData({ entities: 200_000 }) },
-    needs: ['process'],
     procedures: { 'start-nodes': {} },
     objectives: [rto(), noLostWrites()],
     async body(drill) {
@@ -107,7 +106,7 @@ export default {
 
   'slow-restore': slowUpload(
     'all nodes are lost',
-    { needs: ['machine'], procedures: { 'restore-cluster': {} }, minNodes: 1 },
+    { requires: ['machine', 'oneNodeOrMore'], procedures: { 'restore-cluster': {} } },
     async (drill, restore) => {
       await drill.inject(hostDestroyed('all'))
       await restore('restore-cluster')
@@ -116,7 +115,7 @@ export default {
 
   'slow-restore-in-place': slowUpload(
     'a deployment deletes all tenants',
-    { procedures: { 'restore-in-place': {} }, minNodes: 1 },
+    { procedures: { 'restore-in-place': {} }, requires: ['oneNodeOrMore'] },
     async (drill, restore) => {
       await drill.inject(secretsDeleted('tenants'))
       await restore('restore-in-place')
@@ -127,7 +126,7 @@ export default {
     'region failover and failback',
     {
       cluster: { secondRegion: true },
-      needs: ['awsLink', 'balancer', 'machine'],
+      requires: ['awsLink', 'balancer', 'machine'],
       procedures: { 'region-failover': { ttl: '10' }, 'region-failback': { ttl: '10' } },
     },
     async (drill, restore) => {
@@ -143,8 +142,7 @@ export default {
   'expired-leases': scenario('Snapshot restore: 20,000 leases have expired since the backup', {
     deadlineMs: minutes(10),
     cluster: { synthetic: LEASES },
-    needs: ['machine'],
-    minNodes: 1,
+    requires: ['machine', 'oneNodeOrMore'],
     procedures: { backup: {}, 'restore-cluster': {} },
     objectives: [rto(), rpo()],
     async body(drill) {

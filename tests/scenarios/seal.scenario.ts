@@ -22,7 +22,7 @@ export default {
   'half-way': scenario('The leader crashes in the middle of a seal migration', {
     deadlineMs: minutes(8),
     cluster: { seal: 'shamir' },
-    minNodes: 3,
+    requires: ['threeNodesOrMore'],
     before: prepareOne,
     fault: kill('leader'),
     repair: runbook('migrate-seal'),

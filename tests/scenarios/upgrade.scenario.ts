@@ -22,7 +22,7 @@ export default {
     upgradeTo: 'current',
     deadlineMs: minutes(15),
     // A StatefulSet would replace the host by itself, before the procedure meets the gap.
-    needs: ['release', 'logins'],
+    requires: ['release', 'logins'],
     objectives: [rto(), noLostWrites()],
     procedures: { backup, upgrade: {}, 'replace-node': {} },
     async before(drill) {
@@ -43,9 +43,8 @@ export default {
   'cannot-start': scenario('The new version does not start, and the node is rolled back', {
     upgradeTo: 'current',
     deadlineMs: minutes(10),
-    product: 'openbao',
+    requires: ['openbao', 'logins'],
     cluster: { seal: 'awskms' },
-    needs: ['logins'],
     objectives: [plannedRestart(), noLostWrites()],
     procedures: { backup, upgrade: {}, 'undo-upgrade': {} },
     async body(drill) {

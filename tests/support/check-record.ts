@@ -39,7 +39,6 @@ export function checkRecord(name: string, options: Options = {}): RunRecord<Plan
     product: 'openbao',
     version: '2.6.2',
     seed: 'a',
-    limits: {},
   })
   const all: readonly EventBody[] = [
     { type: 'clock', utc: started },

@@ -14,7 +14,7 @@ import type { Product } from '../../verdict/record/plan.ts'
 import type { Verdict } from '../../verdict/record/verdict.ts'
 import { Clusters, defaultParallelism } from '../clusters.ts'
 import { DRILL } from '../kind.ts'
-import { runAll } from '../run.ts'
+import { type PreparedRun, runAll } from '../run.ts'
 import { drawSteps, type Kind, shrink } from '../sequence.ts'
 import { readRounds } from './findings.ts'
 import { describeAll, type Problem, Summary } from './summary.ts'
@@ -26,14 +26,12 @@ export type SearchOptions = {
   readonly kinds: readonly Kind[]
   readonly procedures?: true
   readonly product: Product
-  readonly project?: string
-  readonly vaultVersion?: string
+  readonly project?: string | undefined
+  readonly vaultVersion?: string | undefined
   readonly parallel?: number
   /** Plans a run of the scenarios in `file`, `repeat` times each, below the folder `out`. */
-  readonly prepare: (file: string, out: string, repeat: number) => Promise<Prepared>
+  readonly prepare: (file: string, out: string, repeat: number) => Promise<PreparedRun>
 }
-
-type Prepared = Pick<Parameters<typeof runAll>[0], 'engine' | 'images' | 'folder' | 'jobs'>
 
 /** A failure may depend on timing, so it gets `ATTEMPTS` tries, of which `MOST` must reproduce it. */
 const ATTEMPTS = 3

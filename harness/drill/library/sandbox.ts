@@ -7,11 +7,10 @@ import { say } from '../../lib/say.ts'
 import { Clock, minutes } from '../../lib/time.ts'
 import { until } from '../../lib/until.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
-import { loadProject } from '../../project/project.ts'
 import { findProcedure } from '../../runbook/find-procedure.ts'
 import { type Operator, openOperator, type ProcedureOptions } from '../../runbook/operator.ts'
 import { runInShell } from '../../runbook/shell.ts'
-import { runbookOf } from '../../runbook/user-runbook.ts'
+import type { UserRunbook } from '../../runbook/user-runbook.ts'
 import { connectEngine } from '../../sandbox/engine/engine.ts'
 import { removeRun } from '../../sandbox/engine/sweep.ts'
 import { ofType } from '../../verdict/judge/timeline.ts'
@@ -32,8 +31,8 @@ import {
 export type SandboxSetup = {
   /** A private folder for the sandbox's state. It is removed with the cluster. */
   readonly folder: string
-  /** The project file with the runbook. Default: the nearest one. */
-  readonly project?: string | undefined
+  /** If unset, only built-in procedures run. */
+  readonly runbook?: UserRunbook
   readonly onEvent?: ((event: Event) => void) | undefined
   /** Aborts an injection in progress. The fault is then healed. */
   readonly signal?: AbortSignal | undefined
@@ -157,14 +156,14 @@ export class Sandbox {
   ): Promise<void> {
     const { cluster } = this
     const { values = {}, lastStep } = options
-    const runbook = runbookOf(loadProject(this.#setup.project))
+    const { runbook } = this.#setup
     const place = { operator: cluster.target.operator, names: cluster.names }
     const { origin, steps } = findProcedure(procedure, { runbook, values, ...place })
     const last = steps.at(-1)?.number ?? 0
     if (lastStep !== undefined && lastStep > last) {
       throw new WrongInput(`--last-step ${lastStep}: ${procedure} has steps 1 to ${last}`)
     }
-    if (origin === 'built-in' && runbook.folder !== undefined) {
+    if (origin === 'built-in' && runbook?.folder !== undefined) {
       const text = `Your runbook has no procedure for ${procedure}, so the built-in one runs`
       this.#events.add({ type: 'note', text })
     }
@@ -231,7 +230,7 @@ export class Sandbox {
   /** Serves the stubs of the operator's host, until this process ends. @internal */
   openOperator(): Promise<Operator> {
     this.#stopping.signal.throwIfAborted()
-    this.#operator ??= openOperator(this.cluster, this.#events)
+    this.#operator ??= openOperator(this.cluster, this.#events, this.#setup.runbook)
     return this.#operator
   }
 

@@ -2,24 +2,22 @@ import { randomBytes } from 'node:crypto'
 import { mkdtempSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { multiplierOf } from '../../cluster/vault/user-config.ts'
+import type { Release } from '../../cluster/target.ts'
 import { say } from '../../lib/say.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
-import { loadProject, seededSecretsOf, siteNamesOf } from '../../project/project.ts'
+import { loadProject } from '../../project/project.ts'
 import { connectEngine, EngineMissing } from '../../sandbox/engine/engine.ts'
 import { sweep } from '../../sandbox/engine/sweep.ts'
-import { releaseOf } from '../../sandbox/images/images.ts'
 import { checkCapacity, resourcesOf } from '../../sandbox/synthetic/capacity.ts'
 import { amountsOf } from '../../sandbox/synthetic/count.ts'
-import { startAnyCluster, TARGETS, targetNamed } from '../../sandbox/targets.ts'
+import { startAnyCluster, TARGETS } from '../../sandbox/targets.ts'
 import { describeCaveat, describeReplacements } from '../../verdict/caveats.ts'
 import type { ClusterOptions, Product } from '../../verdict/record/plan.ts'
-import { chooseProduct, imagesOf, resolveClusterImages } from '../clusters.ts'
+import { chooseServers, imagesOf, resolveClusterImages } from '../clusters.ts'
 import { listInputCaveats } from '../judge/user-inputs.ts'
-import { nodeCountOf } from '../plan/cluster-size.ts'
 import { replacementsOf } from '../plan/replacements.ts'
-import { sealOptionsOf, withSealOf } from '../plan/seal.ts'
-import { readUserInputs, setupOf } from '../plan/user-inputs.ts'
+import { planCluster } from '../plan/resolve-plan.ts'
+import { resolveSystem } from '../plan/system.ts'
 import { Sandbox } from './sandbox.ts'
 
 /**
@@ -72,22 +70,20 @@ export async function prepareSandbox(
   check?: (cluster: ClusterOptions) => void,
 ) {
   const { offline = false, signal } = options
-  const { cluster, setup, inputs } = await readOptions(options)
+  const { cluster, system } = await readOptions(options)
   check?.(cluster)
   for (const caveat of listInputCaveats({ cluster })) tell(describeCaveat(caveat))
   const engine = await connectEngine()
-  const obstacle = targetNamed(options.on).obstacle(engine, cluster)
+  const obstacle = system.target.obstacle(engine, cluster)
   if (obstacle !== undefined) throw new EngineMissing(obstacle)
   checkCapacity(cluster, resourcesOf(engine))
   await sweep(engine.docker) // a test runner may have been killed
-  const { product: chosen, version } = setup
-  const wanted = { version, offline, ...(signal && { signal }) }
-  const product =
-    chosen === 'vault' || chosen === 'openbao' ? chosen : await chooseProduct(engine, wanted)
-  const release = { product, version: releaseOf(product, version) }
+  const wanted = { version: system.version, offline, ...(signal && { signal }) }
+  const [release] = (await chooseServers(engine, system, wanted)) as [Release]
   const images = await resolveClusterImages(engine, [{ ...release, cluster }], wanted)
-  for (const line of describeReplacements(replacementsOf(cluster, release, inputs))) tell(line)
-  return { engine, options, cluster, parts: { ...release, images: imagesOf(release, images) } }
+  for (const line of describeReplacements(replacementsOf(cluster, release, system))) tell(line)
+  const parts = { ...release, images: imagesOf(release, images) }
+  return { engine, signal, cluster, parts, runbook: system.runbook }
 }
 
 async function readOptions(options: StartOptions) {
@@ -99,32 +95,17 @@ async function readOptions(options: StartOptions) {
     TARGETS.map(({ name }) => name),
   )
   checkChoice('product', product, ['vault', 'openbao'])
-  const written = loadProject(options.project)
-  const setup = setupOf(written, options)
-  const inputs = readUserInputs(setup)
-  const { ofTarget, config, policies, alerts } = inputs
-  const project = withSealOf(config, written)
-  const target = targetNamed(on)
+  const project = loadProject(options.project)
+  const system = resolveSystem(project, options, await amountsOf(project))
+  const { target } = system
   if (monitoring && !target.offers.includes('monitoring')) {
     throw new WrongInput(`--monitoring does not work with --on ${target.name}`)
   }
-  // Quick monitoring works only with the built-in alert rules and telemetry settings.
-  const pace = alerts || config ? 'real-time' : 'quick'
   const cluster: ClusterOptions = {
-    ...ofTarget,
     ...(target.offers.includes('disk') && { dataMiB: 256, auditMiB: 64 }),
-    nodes: nodeCountOf(project, inputs),
-    ...(monitoring && { monitoring: pace, alerts }),
-    ...sealOptionsOf(project),
-    ...seededSecretsOf(project),
-    synthetic: await amountsOf(project),
-    bandwidth: project.backups.bandwidth,
-    names: target.namesOf(siteNamesOf(project)),
-    config,
-    policies,
-    raftMultiplier: config ? multiplierOf(config) : 1,
+    ...(monitoring && { monitoring: 'quick' }),
   }
-  return { cluster, setup, inputs }
+  return { system, cluster: planCluster('', { title: '', objectives: [], cluster }, system) }
 }
 
 function checkChoice(name: string, value: string | undefined, choices: readonly string[]): void {
@@ -138,12 +119,12 @@ function checkChoice(name: string, value: string | undefined, choices: readonly 
  * @param folderOf returns the state folder; called after the cluster has started
  */
 export async function startSandbox(
-  { engine, options: { project, signal }, cluster: wanted, parts }: Prepared,
+  { engine, signal, cluster: wanted, parts, runbook }: Prepared,
   run: string,
   folderOf: () => string,
 ): Promise<Sandbox> {
   const cluster = await startAnyCluster(engine, { ...parts, run, cluster: wanted, signal })
-  const sandbox = new Sandbox(cluster, { folder: folderOf(), project })
+  const sandbox = new Sandbox(cluster, { folder: folderOf(), runbook })
   try {
     await sandbox.openOperator()
     signal?.throwIfAborted()

@@ -6,7 +6,7 @@ import { WrongInput } from '../../lib/wrong-input.ts'
 import { Application } from '../../verdict/record/applications.ts'
 import { Objective } from '../../verdict/record/objectives.ts'
 import { ClusterOptions, LoadPlan, Product } from '../../verdict/record/plan.ts'
-import { type Scenario, suites } from '../scenario.ts'
+import { CONDITIONS, type Scenario, suites } from '../scenario.ts'
 
 const Action = z.custom((value) => typeof value === 'function', {
   error: "must be a function, such as runbook('start-nodes')",
@@ -17,6 +17,12 @@ const Faults = z.custom((value) => [value].flat().every(isFault), {
   error: "must be a fault, such as kill('leader'), or a list of faults",
 })
 const Ms = z.number().nonnegative()
+
+const Requires = z
+  .array(z.enum(Object.keys({ ...REQUIREMENTS, ...CONDITIONS })))
+  .refine((all) => !Product.options.every((each) => all.includes(each)), {
+    error: 'must name at most one product',
+  })
 
 const OfProject = z.looseObject({ kind: z.literal('project') })
 
@@ -34,7 +40,7 @@ const Shape = z.strictObject({
   isGameDay: z.boolean().optional(),
   isSequence: z.boolean().optional(),
   procedures: z.record(z.string(), z.record(z.string(), z.string())).optional(),
-  needs: z.array(z.enum(Object.keys(REQUIREMENTS))).optional(),
+  requires: Requires.optional(),
   selectors: z.array(z.string()).optional(),
   metrics: z.array(z.string()).optional(),
   objectives: z.array(z.discriminatedUnion('kind', [Objective, OfProject])),
@@ -44,18 +50,12 @@ const Shape = z.strictObject({
   holdMs: Ms.optional(),
   takesMs: Ms.optional(),
   deadlineMs: Ms.optional(),
-  product: Product.optional(),
-  minNodes: z.literal([1, 3]).optional(),
-  needsTls: z.literal(true).optional(),
-  readsAtStandbys: z.literal(true).optional(),
-  needsService: z.enum(['restart', 'start-limit']).optional(),
   version: z.string().optional(),
   upgradeTo: z.string().optional(),
 } satisfies Record<keyof Scenario, z.ZodType>)
 
 /**
  * Checks what a scenario file exports. Node strips types without checking them.
- * @param name of the scenario, for the error
  * @throws {WrongInput} with the field that is wrong, missing or unknown
  */
 export function checkScenario(name: string, value: unknown): void {

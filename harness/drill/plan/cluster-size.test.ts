@@ -5,16 +5,17 @@ import { minutes, seconds } from '../../lib/time.ts'
 import { loadProject } from '../../project/project.ts'
 import type { Scenario } from '../scenario.ts'
 import { readCatalogue } from './catalogue.ts'
-import { minNodesOf } from './cluster-size.ts'
+import { minNodesOf } from './needs.ts'
 import { resolvePlan } from './resolve-plan.ts'
+import { resolveSystem } from './system.ts'
 
 const { scenarios } = await readCatalogue([], TEST_PROJECT)
 const single = loadProject(join(import.meta.dirname, '../../../fixtures/projects/one-node'))
 
 function plan(name: string, nodes: 1 | 3) {
   const project = { ...single, server: { ...single.server, nodes } }
-  const options = { product: 'vault', version: '2.0.1', seed: 'a', limits: {} } as const
-  return resolvePlan(scenarios.get(name) as Scenario, { ...options, name, project })
+  const options = { product: 'vault', version: '2.0.1', seed: 'a' } as const
+  return resolvePlan(scenarios.get(name) as Scenario, { ...options, name }, resolveSystem(project))
 }
 
 test.each([

@@ -9,12 +9,17 @@ const { scenarios } = await readCatalogue()
 
 test('needs follow from the cluster, the faults and the load, and from the declared ones', () => {
   const load = { perSecond: 1, lengthMs: 1, writes: 0 }
-  const needs = needsOf({ cluster: { database: true }, fault: kill(), needs: ['disk'], load })
+  const needs = needsOf({
+    cluster: { database: true },
+    fault: kill(),
+    requires: ['disk', 'tls'],
+    load,
+  })
   expect(needs).toEqual(['database', 'process', 'disk', 'load'])
 })
 
 test('a fault whose need the scenario has not declared is refused', () => {
-  expect(() => checkDeclared([kill()], ['disk'])).toThrow("needs: ['process']")
+  expect(() => checkDeclared([kill()], ['disk'])).toThrow("requires: ['process']")
   expect(() => checkDeclared([kill()], ['process'])).not.toThrow()
 })
 

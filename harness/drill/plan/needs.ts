@@ -1,17 +1,18 @@
-/** What a scenario needs of a target. It follows from the scenario's parts; none names a target. */
+/** Derives what a scenario needs, from its `requires` list and from its other fields. */
 
 import { type Capability, REQUIREMENTS } from '../../cluster/capabilities.ts'
 import type { Target } from '../../cluster/target.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
+import type { ScenarioObjective } from '../../project/objectives.ts'
 import { whyBuiltInCannotRun } from '../../runbook/find-procedure.ts'
 import type { UserRunbook } from '../../runbook/user-runbook.ts'
 import { TARGETS } from '../../sandbox/targets.ts'
-import type { ClusterOptions } from '../../verdict/record/plan.ts'
-import type { Fault } from '../faults/fault.ts'
+import { type ClusterOptions, type NodeCount, Product } from '../../verdict/record/plan.ts'
+import { type Fault, needsPeers } from '../faults/fault.ts'
 import type { Scenario } from '../scenario.ts'
-import { proceduresOf } from './procedures.ts'
+import { listBuiltInProcedures, proceduresOf } from './procedures.ts'
 
-/** Cluster options that only a target with this capability has. */
+/** The capability that each cluster option needs. */
 const OF_OPTION = {
   secondRegion: 'regions',
   monitoring: 'monitoring',
@@ -20,25 +21,23 @@ const OF_OPTION = {
   auditMiB: 'disk',
 } as const satisfies Partial<Record<keyof ClusterOptions, Capability>>
 
-/** The capabilities that a scenario needs for its cluster, its faults, its load and its code. */
+/** Lists the capabilities that a scenario needs for its cluster, its faults, its load and its code. */
 export function needsOf(
-  scenario: Pick<Scenario, 'cluster' | 'fault' | 'load' | 'needs' | 'applications'>,
+  scenario: Pick<Scenario, 'cluster' | 'fault' | 'load' | 'requires' | 'applications'>,
 ): readonly Capability[] {
-  const { cluster = {}, fault = [], load, needs = [], applications } = scenario
+  const { cluster = {}, fault = [], load, requires = [], applications } = scenario
   const ofCluster = Object.entries(OF_OPTION).flatMap(([option, capability]) =>
     cluster[option as keyof typeof OF_OPTION] ? capability : [],
   )
   const ofFaults = [fault].flat().flatMap(({ kind }) => kind.needs ?? [])
-  const ofClients = [load && 'load', applications && 'applications'] as const
-  return [
-    ...new Set([...ofCluster, ...ofFaults, ...needs, ...ofClients.flatMap((each) => each ?? [])]),
-  ]
+  const declared = requires.filter((each): each is Capability => each in REQUIREMENTS)
+  const ofClients = [load ? 'load' : [], applications ? 'applications' : []] as const
+  return [...new Set([...ofCluster, ...ofFaults, ...declared, ...ofClients.flat()])]
 }
 
 /**
- * What a target lacks for a scenario, such as `shaping (network links that can be slowed down)`.
- * `undefined`: it can run there.
- * @param runbook its procedures replace the built-in ones, and are checked when they are read
+ * Returns what a target lacks for a scenario, such as `5 nodes`, or `undefined` if it lacks nothing.
+ * The user's procedures are checked later, when they are read.
  */
 export function missingOn(
   target: Target,
@@ -47,29 +46,49 @@ export function missingOn(
 ): string | undefined {
   const capability = needsOf(scenario).find((each) => !target.offers.includes(each))
   if (capability !== undefined) return `${capability} (${REQUIREMENTS[capability]})`
-  const builtIn = Object.keys(proceduresOf(scenario)).filter(
-    (name) => !Object.hasOwn(runbook?.procedures ?? {}, name),
-  )
+  const builtIn = listBuiltInProcedures(scenario, runbook)
   return (
     target.lacks(scenario.cluster ?? {}) ??
     builtIn.map((name) => whyBuiltInCannotRun(name, target.operator)).find(Boolean)
   )
 }
 
-/** Where scenarios run without `--on`. */
-export const [DEFAULT_TARGET] = TARGETS
+/** Returns the first target that can run a scenario, or else the default target. */
+export const firstTargetOf = (scenario: Scenario, runbook?: UserRunbook) =>
+  TARGETS.find((target) => !missingOn(target, scenario, runbook)) ?? TARGETS[0]
 
-/** The first target that can run a scenario. If none can, the default one. */
-export const firstTargetOf = (scenario: Scenario, runbook?: UserRunbook): Target =>
-  TARGETS.find((target) => !missingOn(target, scenario, runbook)) ?? DEFAULT_TARGET
-
-/** @throws {WrongInput} for an undeclared need: `list` and `--dry-run` would be untrue for another target */
+/** @throws {WrongInput} for an undeclared capability, which `list` and `--dry-run` cannot see */
 export function checkDeclared(faults: readonly Fault[], declared: readonly Capability[]): void {
   for (const { kind } of faults) {
     const missing = kind.needs?.find((each) => !declared.includes(each))
     if (missing === undefined) continue
     throw new WrongInput(
-      `"${kind.name}" needs the capability "${missing}". Add it to the scenario: needs: ['${missing}']`,
+      `"${kind.name}" needs the capability "${missing}". Add it to the scenario: requires: ['${missing}']`,
     )
   }
 }
+
+export const findRequiredProduct = ({ requires }: Scenario): Product | undefined =>
+  Product.options.find((product) => requires?.includes(product))
+
+/** Procedures that need another node, in the built-in runbook or in a user's. */
+const WITH_PEERS = ['host-lost', 'recover-quorum', 'replace-node', 'writes-fail']
+
+/** Returns the size of the smallest cluster on which a scenario can run. */
+export function minNodesOf(scenario: Scenario): NodeCount {
+  const { cluster = {}, requires = [], body, fault = [], objectives } = scenario
+  if (cluster.nodes !== undefined) return cluster.nodes
+  const needsOthers =
+    requires.includes('threeNodesOrMore') ||
+    (body && !requires.includes('oneNodeOrMore')) ||
+    cluster.secondRegion ||
+    objectives.some(isFailover) ||
+    [fault].flat().some(needsPeers) ||
+    Object.keys(proceduresOf(scenario)).some((name) => WITH_PEERS.includes(name))
+  return needsOthers ? 3 : 1
+}
+
+const isFailover = (objective: ScenarioObjective): boolean =>
+  objective.kind === 'project'
+    ? objective.name === 'failover' && !objective.isPlanned
+    : objective.kind === 'recovery' && objective.isFailover === true

@@ -6,6 +6,7 @@ import { DEFAULT_PROJECT, loadProject } from '../../project/project.ts'
 import type { Scenario } from '../scenario.ts'
 import { readCatalogue } from './catalogue.ts'
 import { resolvePlan } from './resolve-plan.ts'
+import { resolveSystem } from './system.ts'
 
 const { scenarios } = await readCatalogue()
 const COMMAND = 'command: node shop.js, url: "http://localhost:$PORT/"'
@@ -19,11 +20,12 @@ function projectWith(entry: string, objectives = '') {
   return loadProject(folder)
 }
 
-const planOf = (name: string, project = DEFAULT_PROJECT, limits = {}) =>
-  resolvePlan(scenarios.get(name) as Scenario, {
-    ...{ name, product: 'vault', version: '2.0.1', seed: 'a' },
-    ...{ project, limits },
-  })
+const planOf = (name: string, project = DEFAULT_PROJECT, limit = {}) =>
+  resolvePlan(
+    scenarios.get(name) as Scenario,
+    { name, product: 'vault', version: '2.0.1', seed: 'a' },
+    resolveSystem(project, { limit }),
+  )
 
 const limitIn = ({ objectives }: ReturnType<typeof planOf>) =>
   objectives.flatMap((each) => (each.kind === 'application' ? each.withinMs : []))

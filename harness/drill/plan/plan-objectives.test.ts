@@ -4,16 +4,15 @@ import { join } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { hours, minutes, seconds } from '../../lib/time.ts'
 import { failover, slo } from '../../project/objective-factories.ts'
-import { loadProject, withObjectivesOf } from '../../project/project.ts'
+import { loadProject } from '../../project/project.ts'
 import type { Plan } from '../../verdict/record/plan.ts'
 import { kill } from '../faults/processes.ts'
 import { type Scenario, scenario } from '../scenario.ts'
 import { timeForFailover, timeForRecovery } from '../waits.ts'
 import { readCatalogue } from './catalogue.ts'
 import { firstTargetOf } from './needs.ts'
-import type { Limits } from './plan-objectives.ts'
 import { planScenarios, resolvePlan } from './resolve-plan.ts'
-import { readUserInputs } from './user-inputs.ts'
+import { resolveSystem } from './system.ts'
 
 const checkout = loadProject(join(import.meta.dirname, '../../..'))
 const { scenarios } = await readCatalogue([], checkout)
@@ -26,13 +25,10 @@ function projectWith(text: string) {
   return loadProject(folder)
 }
 
-const plan = (name: string, project = checkout, limits: Limits = {}) =>
-  planScenarios(scenarios, [name], [server], {
-    seed: 'a',
-    project,
-    limits,
-    isVersionChosen: false,
-  })[0] as Plan
+function plan(name: string, project = checkout, limit = {}, on?: string) {
+  const chosen = new Map([[name, scenarios.get(name) as Scenario]])
+  return planScenarios(chosen, resolveSystem(project, { limit, on }), [server], 'a')[0] as Plan
+}
 
 /** The enforced limits of a plan, by the id of their objective. */
 const limitsOf = ({ objectives }: Plan) =>
@@ -68,14 +64,8 @@ test('no built-in scenario has a limit or a source of its own, except that of an
 applications: { shop: { command: shop, url: "http://localhost:$PORT/" } }`,
   )
   for (const [name, each] of (await readCatalogue()).scenarios) {
-    const { objectives, ...rest } = resolvePlan(each, {
-      ...server,
-      ...readUserInputs({ on: firstTargetOf(each).name }),
-      name,
-      seed: '',
-      limits: {},
-      project,
-    })
+    const system = resolveSystem(project, { on: firstTargetOf(each).name })
+    const { objectives, ...rest } = resolvePlan(each, { ...server, name, seed: '' }, system)
     const others = objectives.filter(({ source }) => source !== 'the rule')
     const limits = Object.values(limitsOf({ ...rest, objectives: others }))
     expect(
@@ -167,7 +157,7 @@ test('a fault under load needs an enforced objective for the outage', () => {
   const load = { perSecond: 10, lengthMs: minutes(1), writes: 0.1 }
   const planWith = (...more: Scenario['objectives']) => {
     const mine = scenario('Mine', { load, fault: kill('leader'), objectives: [slo(), ...more] })
-    return () => resolvePlan(mine, { ...server, name: 'mine', seed: '', limits: {} })
+    return () => resolvePlan(mine, { ...server, name: 'mine', seed: '' })
   }
   expect(planWith()).toThrow('add failover(), rto() or noOutage()')
   expect(planWith(failover(seconds(1), { informational: true }))).toThrow('add failover()')
@@ -186,6 +176,6 @@ objectives:
   per-scenario: [{ scenarios: [step-down], target: kubernetes, failover: 7s }]
 targets: { kubernetes: { objectives: { failover: 10s } } }`)
   for (const [name, failover] of Object.entries(limits)) {
-    expect(limitsOf(plan(name, withObjectivesOf(target, project)))).toEqual({ failover })
+    expect(limitsOf(plan(name, project, {}, target))).toEqual({ failover })
   }
 })

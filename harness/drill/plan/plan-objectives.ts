@@ -5,43 +5,41 @@ import { hasAlertLimit, type ScenarioObjective, TIMED } from '../../project/obje
 import { type Project, whyRpoIsImpossible, whyRtoIsImpossible } from '../../project/project.ts'
 import type { Procedure } from '../../runbook/procedure.ts'
 import type { Objective } from '../../verdict/record/objectives.ts'
-import type { Plan, UserAlerts } from '../../verdict/record/plan.ts'
+import type { Plan } from '../../verdict/record/plan.ts'
 import type { Scenario } from '../scenario.ts'
 import { objectivesWithApplications } from './plan-applications.ts'
+import type { Overrides, System } from './system.ts'
 
-/** `--limit rto=10min`, by the name of the objective. */
-export type Limits = Readonly<Record<string, string>>
+type Limits = NonNullable<Overrides['limit']>
 
-type Options = {
-  readonly name: string
-  readonly project: Project
-  readonly limits: Limits
-  readonly alerts?: UserAlerts | undefined
-  /** The scenario asks for quick monitoring, and gets real time. */
-  readonly isSlower: boolean
-}
-
-/** The objectives of one scenario, with the limits of the project and of the command line. */
-export function planObjectives(scenario: Scenario, options: Options): readonly Objective[] {
-  const { name, project, limits } = options
-  const listed = scenario.objectives.map((objective) => adaptAlert(objective, options))
+/** Returns the objectives of a scenario, with the limits of the project and the command line. */
+export function planObjectives(name: string, scenario: Scenario, system: System): Objective[] {
+  const { project, overrides } = system
+  const isSlower = needsRealTime(name, scenario, system)
+  const listed = scenario.objectives.map((each) => adaptAlert(each, name, system, isSlower))
   return objectivesWithApplications(name, { ...scenario, objectives: listed }, project)
     .map((objective) => addSchedule(objective, project))
-    .map((objective) => applyLimit(objective, limits))
+    .map((objective) => applyLimit(objective, overrides.limit))
 }
 
-/** Whether the user sets the limit for an alert of this scenario. Such a limit is in real time. */
-export const hasUserAlertLimit = (
-  { objectives }: Scenario,
-  { name, project, limits }: Pick<Options, 'name' | 'project' | 'limits'>,
-): boolean =>
-  objectives.some(({ kind }) => kind === 'alert') &&
-  ('alert' in limits || hasAlertLimit(name, project))
+/**
+ * Whether a scenario with `quick` monitoring must run in real time instead. `quick` speeds up only
+ * the built-in rules, so it would distort the user's rules, telemetry settings and alert limits.
+ */
+export function needsRealTime(name: string, scenario: Scenario, system: System): boolean {
+  const { project, overrides, cluster } = system
+  if (scenario.cluster?.monitoring !== 'quick') return false
+  if (cluster.alerts || cluster.config) return true
+  const hasLimit = overrides.limit?.alert !== undefined || hasAlertLimit(name, project)
+  return hasLimit && scenario.objectives.some(({ kind }) => kind === 'alert')
+}
 
-/** The alert that the project names has to fire instead of the scenario's. */
+/** Switches an alert objective to the project's alert, or scales its limit to real time. */
 function adaptAlert(
   objective: ScenarioObjective,
-  { name, project, alerts, isSlower }: Options,
+  name: string,
+  { project, cluster: { alerts } }: System,
+  isSlower: boolean,
 ): ScenarioObjective {
   if (objective.kind !== 'alert') return objective
   if (alerts) {
@@ -54,13 +52,13 @@ function adaptAlert(
   return isSlower ? { ...objective, withinMs: lateMs + 10 * (withinMs - lateMs) } : objective
 }
 
-/** An RPO with an explicit limit includes the project's backup schedule, too. */
+/** Adds the project's backup interval to an RPO objective that has none. */
 const addSchedule = (objective: Objective, { backups: { every } }: Project): Objective =>
   objective.kind === 'rpo' && every !== undefined
     ? { backupEveryMs: every, ...objective }
     : objective
 
-/** The name in `limits` that replaces the limit of this objective. `alert` names each alert. */
+/** Returns the key of `limits` that applies to an objective. `alert` applies to every alert. */
 export function limitNameOf(objective: Objective, limits: Limits): string | undefined {
   return namesOf(objective).find((name) => Object.hasOwn(limits, name))
 }
@@ -71,8 +69,8 @@ function namesOf(objective: Objective): readonly string[] {
   return isOutage || 'withinMs' in objective || 'atMost' in objective ? [objective.id] : []
 }
 
-/** A limit of the command line is always enforced. */
-function applyLimit(objective: Objective, limits: Limits): Objective {
+/** Applies `--limit`, which also makes an informational objective enforced. */
+function applyLimit(objective: Objective, limits: Limits = {}): Objective {
   const name = limitNameOf(objective, limits)
   if (name === undefined) return objective
   const text = limits[name] ?? ''
@@ -96,7 +94,7 @@ function parsePercentage(name: string, text: string): number {
   throw new WrongInput(`--limit ${name}=${text}: expected a percentage such as ${name}=0.1%`)
 }
 
-/** A built-in scenario for each name of an objective. */
+/** For each objective name, a built-in scenario that has this objective. */
 const EXAMPLES: Readonly<Record<string, string>> = {
   rto: 'full-restore',
   rpo: 'full-restore',
@@ -110,17 +108,17 @@ const EXAMPLES: Readonly<Record<string, string>> = {
 }
 
 /** @throws {WrongInput} for a limit that would change no objective of these plans */
-export function checkLimits(plans: readonly Plan[], limits: Limits): void {
+export function checkLimits(plans: readonly Plan[], limits: Limits = {}): void {
   const names = [...new Set(plans.flatMap(({ objectives }) => objectives.flatMap(namesOf)))]
   const unused = Object.keys(limits).find((name) => !names.includes(name))
   if (unused === undefined) return
   const theirs = `The chosen scenarios have: ${names.join(', ') || 'no objective with a limit'}`
   if (Object.hasOwn(EXAMPLES, unused) || Object.hasOwn(TIMED, unused)) {
-    const wayOut = EXAMPLES[unused]
+    const hint = EXAMPLES[unused]
       ? `${EXAMPLES[unused]} has it`
       : 'objectives.per-scenario of the project file adds it'
     throw new WrongInput(
-      `--limit ${unused}: no chosen scenario has this objective; ${wayOut}. ${theirs}`,
+      `--limit ${unused}: no chosen scenario has this objective; ${hint}. ${theirs}`,
     )
   }
   const [near] = nearest(unused, [...names, ...Object.keys(EXAMPLES)])
@@ -129,9 +127,9 @@ export function checkLimits(plans: readonly Plan[], limits: Limits): void {
 }
 
 /**
- * @param repair the procedure that repairs the scenario's fault, if its manual steps are assumed
- * @throws {WrongInput} for an enforced objective that arithmetic rules out, and for an outage under
- *   load that no objective would judge
+ * @param repair the repair procedure, if the durations of its manual steps are assumed
+ * @throws {WrongInput} if an enforced objective is impossible to meet, or no objective would judge
+ *   an outage under load
  */
 export function checkObjectives(plan: Plan, scenario: Scenario, repair?: Procedure): void {
   const enforced = plan.objectives.filter(({ isInformational }) => !isInformational)
@@ -158,8 +156,8 @@ function whyImpossible(objective: Objective, assumedMs: number): string | undefi
 }
 
 /**
- * A lower bound for the time that is added to the measured RTO. It counts only faults that take all
- * nodes: after any other, service may return before the repair.
+ * Returns a lower bound for the assumed time that is added to the measured RTO. Only faults that
+ * take down all nodes count, because after other faults service may return before the repair.
  */
 function assumedTime({ site }: Plan, { fault = [] }: Scenario, repair?: Procedure): number {
   const kinds = [fault]

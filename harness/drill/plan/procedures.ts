@@ -6,7 +6,7 @@ import type { UserRunbook } from '../../runbook/user-runbook.ts'
 import type { Seal } from '../../verdict/record/plan.ts'
 import { type Scenario, suites } from '../scenario.ts'
 
-/** The procedures that a scenario runs, each with the variables that the scenario sets. */
+/** Returns the procedures that a scenario runs, each with the variables that the scenario sets. */
 export function proceduresOf(scenario: Scenario): Readonly<Record<string, Values>> {
   const { before, repair, body, procedures } = scenario
   const actions = [before, repair, body].flatMap((action) =>
@@ -15,8 +15,14 @@ export function proceduresOf(scenario: Scenario): Readonly<Record<string, Values
   return { ...Object.fromEntries(actions), ...procedures }
 }
 
+/** Lists the procedures of a scenario that the user's runbook does not replace. */
+export const listBuiltInProcedures = (scenario: Scenario, runbook?: UserRunbook) =>
+  Object.keys(proceduresOf(scenario)).filter(
+    (name) => !Object.hasOwn(runbook?.procedures ?? {}, name),
+  )
+
 /**
- * Reads the procedures that a scenario runs: those of the user's runbook, and else the built-in ones.
+ * Reads the procedures that a scenario runs. The user's procedures replace the built-in ones.
  * @throws {WrongInput} for a procedure that cannot run
  */
 export const readProcedures = (
@@ -30,8 +36,8 @@ export const readProcedures = (
   )
 
 /**
- * The names of the scenarios that run a procedure. The simplest come first, then those of the most
- * frequent suite, then the shortest. Recorded durations alone would put a rare case before the usual one.
+ * Lists the scenarios that run a procedure, the most typical first. They are sorted by their number
+ * of procedures, then by how often their suite runs, then by duration.
  */
 export const scenariosRunning = (
   procedure: string,

@@ -6,16 +6,16 @@ import { LOOPBACK } from '../../project/listeners.ts'
 import { needsKmsPlugin } from '../../sandbox/images/programs.ts'
 import { targetNamed } from '../../sandbox/targets.ts'
 import type { ClusterOptions, Replacement, UserConfig } from '../../verdict/record/plan.ts'
-import type { UserInputs } from './user-inputs.ts'
+import type { System } from './system.ts'
 
 /**
- * All differences between the user's files and what a cluster with these options runs.
+ * Lists all differences between the user's files and what a cluster with these options runs.
  * @throws {WrongInput} with file and line, for a mistake that a replacement would hide
  */
 export function replacementsOf(
   cluster: ClusterOptions,
   release: Release,
-  { replacements }: UserInputs,
+  { replacements }: Pick<System, 'replacements'>,
 ): readonly Replacement[] {
   const { config, alerts } = cluster
   if (config !== undefined) checkConfig(config, targetNamed(cluster.target))
@@ -26,14 +26,14 @@ export function replacementsOf(
   ]
 }
 
-/** The sandbox before it exists. What differs from node to node has a placeholder. */
+/** Describes a sandbox node before it exists, with placeholders for its name and address. */
 function anyNodeOf(cluster: ClusterOptions, release: Release): Sandbox {
   const plugin = needsKmsPlugin(release.product, release.version) ? '' : undefined
   const sandbox = targetNamed(cluster.target).sandboxOf(release, cluster, plugin)
   return { ...sandbox, plugin: sandbox.plugin && { ...sandbox.plugin, sha256: '<checksum>' } }
 }
 
-/** Refuses a configuration with which no cluster of several nodes can form. */
+/** Refuses a configuration whose nodes could not reach each other. */
 function checkConfig(config: UserConfig, target: SandboxTarget): void {
   const refuse = (line: number | undefined, why: string): never => {
     throw new WrongInput(`${config.file}: ${line ? `line ${line}: ` : ''}${why}`)

@@ -1,12 +1,11 @@
 import { once } from 'node:events'
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { TEST_PROJECT } from '../../../tests/scenarios/project.ts'
-import { readUserConfig } from '../../cluster/vault/user-config.ts'
 import { versionOf } from '../../lib/packages/recipe.ts'
 import { minutes, seconds } from '../../lib/time.ts'
 import { DEFAULT_PROJECT } from '../../project/project.ts'
@@ -20,22 +19,46 @@ import { readCatalogue } from './catalogue.ts'
 import { missingOn } from './needs.ts'
 import { judgesApplications } from './plan-applications.ts'
 import { planScenarios, resolvePlan } from './resolve-plan.ts'
-import { readUserInputs } from './user-inputs.ts'
+import { type Overrides, resolveSystem, type System } from './system.ts'
 
 const { scenarios, broken } = await readCatalogue([], TEST_PROJECT)
-const options = { product: 'openbao', version: '2.6.2', seed: 'a', limits: {} } as const
+const options = { product: 'openbao', version: '2.6.2', seed: 'a' } as const
 const WITH_APPLICATION = {
   ...DEFAULT_PROJECT,
   applications: { shop: { command: 'node shop.js', url: 'http://localhost:$PORT/' } },
 }
 
+type Files = Partial<
+  Record<'config' | 'policies' | 'alerts' | 'values' | 'chart', string | undefined>
+>
+
+/** Resolves the default project with these files. `entries` is `alerts.scenarios`. */
+function systemWith(given: Files & Overrides, entries = {}) {
+  const { config, policies, alerts, values, chart, ...overrides } = given
+  const { targets } = DEFAULT_PROJECT
+  const project = {
+    ...DEFAULT_PROJECT,
+    server: { config, policies },
+    targets: { ...targets, kubernetes: { ...targets.kubernetes, values, chart } },
+    ...(alerts && { alerts: { rules: alerts, scenarios: entries, labels: {} } }),
+  }
+  return resolveSystem(project, overrides)
+}
+
+function writeTemporary(name: string, text: string): string {
+  const folder = mkdtempSync(join(tmpdir(), 'plan-'))
+  onTestFinished(() => rmSync(folder, { recursive: true }))
+  writeFileSync(join(folder, name), text)
+  return join(folder, name)
+}
+
 test.each(TARGETS)('each scenario of $name has a plan, with unique objectives', (target) => {
-  const inputs = readUserInputs({ on: target.name })
   expect(broken).toEqual([])
   for (const [name, scenario] of scenarios) {
     if (missingOn(target, scenario)) continue
     const project = judgesApplications(scenario) ? WITH_APPLICATION : DEFAULT_PROJECT
-    const { objectives, cluster } = resolvePlan(scenario, { ...options, ...inputs, name, project })
+    const system = resolveSystem(project, { on: target.name })
+    const { objectives, cluster } = resolvePlan(scenario, { ...options, name }, system)
     expect(new Set(objectives.map(({ id }) => id)).size, name).toBe(objectives.length)
     expect(cluster.raftMultiplier, name).toBeGreaterThan(0)
   }
@@ -65,7 +88,7 @@ test.each([
 ])('in a project with five nodes, %s has %i', (name, nodes) => {
   const scenario = scenarios.get(name) as Scenario
   const project = { ...DEFAULT_PROJECT, server: { nodes: 5 } } as const
-  const plan = resolvePlan(scenario, { ...options, name, project })
+  const plan = resolvePlan(scenario, { ...options, name }, resolveSystem(project))
   expect(plan.cluster.nodes ?? 3).toBe(nodes)
 })
 
@@ -84,16 +107,12 @@ test.each([
   'with %o an upgrade says: %s',
   (chosen: { name?: string; version?: string; upgradeTo?: string }, wanted) => {
     const releases = () => {
+      const { name = 'upgrade:rolling', version, upgradeTo } = chosen
       const [plan] = planScenarios(
-        scenarios,
-        [chosen.name ?? 'upgrade:rolling'],
-        [{ product: 'vault', version: chosen.version ?? versionOf('vault') }],
-        {
-          seed: 'a',
-          limits: {},
-          isVersionChosen: chosen.version !== undefined,
-          upgradeTo: chosen.upgradeTo,
-        },
+        new Map([[name, scenarios.get(name) as Scenario]]),
+        systemWith({ vaultVersion: version, upgradeTo }),
+        [{ product: 'vault', version: version ?? versionOf('vault') }],
+        'a',
       )
       // The report shows them, so that the run can be reproduced.
       const isChosen = (chosen.version ?? chosen.upgradeTo) !== undefined
@@ -108,38 +127,37 @@ test.each([
 
 const FIXTURES = join(import.meta.dirname, '../../../fixtures/alerts')
 
-const withAlerts = (scenarios: Readonly<Record<string, string>>) => {
-  const alerts = { rules: join(FIXTURES, 'alerts.yml'), scenarios, labels: {} }
-  return { project: { ...DEFAULT_PROJECT, alerts }, ...readUserInputs({ alerts: alerts.rules }) }
-}
-const planOf = (name: string, inputs: object) =>
-  resolvePlan(scenarios.get(name) as Scenario, { ...options, name, ...inputs })
+const planOf = (name: string, system: System) =>
+  resolvePlan(scenarios.get(name) as Scenario, { ...options, name }, system)
 const configWith = (text: string) =>
-  readUserConfig(
-    `storage "raft" {}\nlistener "tcp" { address = "0.0.0.0:8200" }\n${text}`,
+  writeTemporary(
     'vault.hcl',
+    `storage "raft" {}\nlistener "tcp" { address = "0.0.0.0:8200" }\n${text}`,
   )
 
 test.each([
   [
     'rules',
-    withAlerts({ 'monitoring:sealed': 'VaultSealed' }),
+    systemWith({ alerts: join(FIXTURES, 'alerts.yml') }, { 'monitoring:sealed': 'VaultSealed' }),
     { id: 'alert-VaultSealed', alert: 'VaultSealed', withinMs: minutes(3), source: 'your rule' },
   ],
   [
     'telemetry',
-    readUserInputs({ config: join(FIXTURES, 'telemetry.hcl') }),
+    systemWith({ config: join(FIXTURES, 'telemetry.hcl') }),
     { id: 'alert-VaultSealedOrDown', withinMs: seconds(100) },
   ],
-])("a user's %s are never judged at a quicker pace than their own", (_, inputs, objective) => {
-  const plan = planOf('monitoring:sealed', inputs)
+])("a user's %s are never judged at a quicker pace than their own", (_, system, objective) => {
+  const plan = planOf('monitoring:sealed', system)
   expect(plan.cluster.monitoring).toBe('real-time')
   expect(plan.objectives[0]).toMatchObject(objective)
 })
 
 test('the plan lists the replacements, and has no secret of the configuration', () => {
   const config = configWith('seal "ocikms" { token = "s.secret" }\nlicense_path = "/v.hclic"')
-  const plan = planOf('leader-crash', { config, policies: { app: '' } })
+  const plan = planOf(
+    'leader-crash',
+    systemWith({ config, policies: writeTemporary('app.hcl', '') }),
+  )
   expect(JSON.stringify(plan)).not.toContain('s.secret')
   expect(plan.replacements?.map(({ setting }) => setting)).toEqual([
     'listener.address',
@@ -160,15 +178,15 @@ test.each([
   ['a KMS', 'seal "gcpckms" {}', undefined],
   ['another Vault', 'seal "transit" {}', 'transit'],
 ])('the cluster has the seal of a configuration with %s', (_, text, seal) => {
-  expect(planOf('step-down:api', { config: configWith(text) }).cluster.seal).toBe(seal)
+  expect(planOf('step-down:api', systemWith({ config: configWith(text) })).cluster.seal).toBe(seal)
 })
 
 const KMS = 'seal "awskms" {}\n'
 
 test.each([
-  ['kms-outage:refused', '', 'your servers have a Shamir seal (vault.hcl has no seal stanza)'],
-  ['manual-unseal', KMS, 'your servers have KMS auto-unseal (vault.hcl:3)'],
-  ['monitoring:sealed', KMS, 'needs metrics for Prometheus, and vault.hcl has none'],
+  ['kms-outage:refused', '', /your servers have a Shamir seal \(\S+hcl has no seal stanza\)/],
+  ['manual-unseal', KMS, /your servers have KMS auto-unseal \(\S+vault.hcl:3\)/],
+  ['monitoring:sealed', KMS, /needs metrics for Prometheus, and \S+vault.hcl has none/],
   ['known-bug:root-token-canceled', KMS, 'tests a server configuration of its own'],
   [
     'step-down:api',
@@ -176,22 +194,18 @@ test.each([
     'line 4: cluster_addr is on loopback',
   ],
 ])('%s is refused with the configuration %j', (name, text, says) => {
-  expect(() => planOf(name, { config: configWith(text) })).toThrow(says)
+  expect(() => planOf(name, systemWith({ config: configWith(text) }))).toThrow(says)
 })
 
 test("a user's alert gets the same plan, whether its scenario asks for quick or not", async () => {
-  const inputs = readUserInputs({
+  const system = systemWith({
     alerts: join(FIXTURES, 'alerts.yml'),
     config: join(FIXTURES, 'telemetry.hcl'),
   })
   const mine = await readCatalogue([join(FIXTURES, 'sealed.scenario.ts')])
   const [quick, realTime] = ['sealed:quick', 'sealed:real-time'].map((name) => {
     const scenario = mine.scenarios.get(name) as Scenario
-    const { cluster, objectives, deadlineMs } = resolvePlan(scenario, {
-      ...options,
-      name,
-      ...inputs,
-    })
+    const { cluster, objectives, deadlineMs } = resolvePlan(scenario, { ...options, name }, system)
     return { cluster, objectives, deadlineMs }
   })
   expect(quick).toEqual(realTime)
@@ -203,14 +217,9 @@ test.each([
   ['values', 'values', 'server: { ha: {} } # Vault\nimage: quay.io/openbao/openbao'],
   ['rules', 'alerts', 'expr: up{job="openbao"} == 0'],
 ])('%s of OpenBao are tested only on a product that the user chose', (_, option, text) => {
-  const folder = mkdtempSync(join(tmpdir(), 'openbao-'))
-  onTestFinished(() => rmSync(folder, { recursive: true }))
-  const path = join(folder, 'own')
-  const read = (product: string) => {
-    const paths: object = { [option]: path, product }
-    return () => readUserInputs(paths)
-  }
-  writeFileSync(path, text)
+  const path = writeTemporary('own', text)
+  const on = option === 'values' ? 'kubernetes' : 'docker'
+  const read = (product: System['product']) => () => systemWith({ [option]: path, product, on })
   expect(read('auto')).toThrow(`${path} names OpenBao: set server.product`)
   expect(read('openbao')).not.toThrow('names OpenBao')
   writeFileSync(path, '# as for OpenBao')
@@ -222,15 +231,15 @@ test('policies may lie in a folder for each team', () => {
   onTestFinished(() => rmSync(policies, { recursive: true }))
   mkdirSync(join(policies, 'trading'))
   writeFileSync(join(policies, 'trading/read.hcl'), '# x')
-  expect(readUserInputs({ policies }).policies).toEqual({ 'trading-read': '# x' })
+  expect(systemWith({ policies }).cluster.policies).toEqual({ 'trading-read': '# x' })
   const file = join(policies, 'trading/read.hcl')
-  expect(readUserInputs({ policies: file }).policies).toEqual({ read: '# x' })
+  expect(systemWith({ policies: file }).cluster.policies).toEqual({ read: '# x' })
 })
 
 test.each([
   ['five nodes', { cluster: { nodes: 5 } }, 'Kubernetes lacks: 5 nodes'],
   ['a database', { cluster: { database: true } }, 'Kubernetes lacks: database'],
-  ['a declared need', { needs: ['regions'] }, 'Kubernetes lacks: regions'],
+  ['a declared need', { requires: ['regions'] }, 'Kubernetes lacks: regions'],
   ['a fault of the load balancer', { fault: balancerKilled() }, 'Kubernetes lacks: balancer'],
   [
     'a procedure with ssh',
@@ -239,20 +248,16 @@ test.each([
   ],
 ] as const)('in Kubernetes a plan with %s is refused', (_, parts, says) => {
   const scenario = { ...(scenarios.get('step-down:api') as Scenario), ...parts }
-  const inputs = readUserInputs({ on: 'kubernetes' })
-  expect(() => resolvePlan(scenario, { ...options, ...inputs, name: 'it' })).toThrow(says)
+  const system = systemWith({ on: 'kubernetes' })
+  expect(() => resolvePlan(scenario, { ...options, name: 'it' }, system)).toThrow(says)
 })
 
 test.each([
   ['a chart and a Raft timing of its own', undefined, ['chart', 'values']],
   ['a Raft timing of its own', 'https://charts.example.com', ['values']],
 ])('in Kubernetes, the plan says when the drill has %s', (_, chart, missing) => {
-  const inputs = readUserInputs({ on: 'kubernetes', chart })
-  const plan = resolvePlan(scenarios.get('pod-deleted') as Scenario, {
-    ...options,
-    ...inputs,
-    name: 'it',
-  })
+  const system = systemWith({ on: 'kubernetes', chart })
+  const plan = planOf('pod-deleted', system)
   const says = listInputCaveats(plan).map(describeCaveat).join()
   expect(says.match(/(?<=targets\.kubernetes\.)(chart|values)/g)).toEqual(missing)
 })
@@ -275,7 +280,7 @@ test('a repository without a chart of the product is refused before Kubernetes s
 
 test('the address of a chart may have no password, because each plan keeps it', () => {
   const chart = 'https://ada:secret@charts.example.com'
-  expect(() => readUserInputs({ on: 'kubernetes', chart })).toThrow('has a password')
+  expect(() => systemWith({ on: 'kubernetes', chart })).toThrow('has a password')
 })
 
 test.each([
@@ -286,25 +291,25 @@ test.each([
   const chart = mkdtempSync(join(tmpdir(), 'chart-'))
   onTestFinished(() => rmSync(chart, { recursive: true }))
   if (text !== undefined) writeFileSync(join(chart, 'Chart.yaml'), text)
-  expect(() => readUserInputs({ on: 'kubernetes', chart, product: 'vault' })).toThrow(says)
+  expect(() => systemWith({ on: 'kubernetes', chart, product: 'vault' })).toThrow(says)
 })
 
 test.each([
   ['OpenBao', {}, { reachableMs: 3000 }],
-  ['OpenBao in Kubernetes', readUserInputs({ on: 'kubernetes' }), {}],
+  ['OpenBao in Kubernetes', { on: 'kubernetes' }, {}],
   ['Vault', { product: 'vault', version: '2.6.2' }, undefined],
   ['OpenBao 2.4', { version: '2.4.4' }, undefined],
   ['an upgrade to OpenBao 2.5', { version: '2.4.4', upgradeTo: '2.5.0' }, { reachableMs: 3000 }],
 ] as const)('the plan says whether standbys serve reads for %s', (_, more, expected) => {
-  const plan = resolvePlan(scenario('', { objectives: [] }), { ...options, name: 'a', ...more })
+  const { on, ...variant } = { ...options, name: 'a', on: 'docker', ...more }
+  const plan = resolvePlan(scenario('', { objectives: [] }), variant, systemWith({ on }))
   expect(plan.standbyReads).toEqual(expected)
 })
 
 test('with disable_standby_reads, no read may be stale, and no scenario reads at standbys', () => {
-  const file = 'tests/cases/own-config/openbao.hcl'
-  const own = { ...options, name: 'a', config: readUserConfig(readFileSync(file, 'utf8'), file) }
-  expect(resolvePlan(scenario('', { objectives: [] }), own).standbyReads).toBeUndefined()
-  expect(() => resolvePlan(scenario('', { objectives: [], readsAtStandbys: true }), own)).toThrow(
-    'has disable_standby_reads = true',
-  )
+  const system = systemWith({ config: 'tests/cases/own-config/openbao.hcl', product: 'openbao' })
+  const plan = (parts: Partial<Scenario>) =>
+    resolvePlan(scenario('', { objectives: [], ...parts }), { ...options, name: 'a' }, system)
+  expect(plan({}).standbyReads).toBeUndefined()
+  expect(() => plan({ requires: ['standbyReads'] })).toThrow('has disable_standby_reads = true')
 })

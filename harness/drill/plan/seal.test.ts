@@ -6,6 +6,7 @@ import { loadProject } from '../../project/project.ts'
 import type { Scenario } from '../scenario.ts'
 import { readCatalogue } from './catalogue.ts'
 import { resolvePlan } from './resolve-plan.ts'
+import { resolveSystem } from './system.ts'
 
 const { scenarios } = await readCatalogue([])
 
@@ -15,14 +16,8 @@ function plan(name: string, server: string, rest = '', rto = '30min') {
   const text = `objectives: { rto: ${rto}, rpo: 1h }\nserver: { ${server} }\n${rest}`
   writeFileSync(join(folder, 'vault-drill.yaml'), text)
   writeFileSync(join(folder, 'DR.md'), '# Restore\n\n```sh\nvault operator raft list-peers\n```\n')
-  return resolvePlan(scenarios.get(name) as Scenario, {
-    name,
-    product: 'vault',
-    version: '2.0.1',
-    seed: '',
-    limits: {},
-    project: loadProject(folder),
-  })
+  const variant = { name, product: 'vault', version: '2.0.1', seed: '' } as const
+  return resolvePlan(scenarios.get(name) as Scenario, variant, resolveSystem(loadProject(folder)))
 }
 
 test.each([

@@ -7,7 +7,9 @@ import type { OpenProcess } from '../../cluster/shell.ts'
 import { onAbort } from '../../cluster/stop-switch.ts'
 import { hours } from '../../lib/time.ts'
 import { messageOf } from '../../lib/until.ts'
-import type { ClusterEntry } from '../../project/clusters.ts'
+import { WrongInput } from '../../lib/wrong-input.ts'
+import { type ClusterEntry, clusterEntryOf } from '../../project/clusters.ts'
+import { type Project, siteNamesOf } from '../../project/project.ts'
 import type { SiteNames } from '../../verdict/record/plan.ts'
 import { type Guard, startGuard } from './guard.ts'
 import { checkDataCanMove, observeHost } from './host-state.ts'
@@ -119,4 +121,16 @@ export class SshHosts {
     const visit = oldData && { id: oldData.drill }
     await ssh.with({ key, visit, withinMs: hours(2) }).run(verb, ssh.settings.url.origin)
   }
+}
+
+/**
+ * Returns the hosts of an entry of `clusters`, without contacting them.
+ * @throws {WrongInput} unless the entry has `ssh`
+ */
+export function infrastructureOf(name: string, project: Project): SshHosts {
+  const { ssh, nodes } = clusterEntryOf(name, project)
+  if (ssh) return new SshHosts(nodes, ssh, siteNamesOf(project))
+  throw new WrongInput(
+    `${project.placeOf(['clusters', name])}: a fault needs "ssh": see docs/own-cluster.md. In Kubernetes, run "./drill watch ${name}" and delete the pod yourself`,
+  )
 }

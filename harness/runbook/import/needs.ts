@@ -141,7 +141,7 @@ function findSecret({ all, line }: Call, earlier: readonly Call[], { runbook }: 
   const isWritten = earlier.some(
     (each) => / (put|write) /.test(each.all) && each.all.includes(name),
   )
-  if (verb !== 'get' || isWritten || runbook.seededPaths.includes(path)) return []
+  if (verb !== 'get' || isWritten || Object.hasOwn(runbook.seeded, path)) return []
   const [, field = 'value'] = /-field[= ](\S+)/.exec(all) ?? []
   const says = `the sandbox has no secret ${path}. Add it if your cluster has it`
   return ask(line, says, ['server', 'secrets', path], { [field]: 'test' })

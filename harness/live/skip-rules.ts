@@ -1,30 +1,29 @@
-import type { Target } from '../../cluster/target.ts'
-import type { Project } from '../../project/project.ts'
-import { runbookOf } from '../../runbook/user-runbook.ts'
-import { FAULTS } from '../faults/catalogue.ts'
-import { isProcedureCall, type Scenario } from '../scenario.ts'
-import { proceduresOf } from './procedures.ts'
+import type { Target } from '../cluster/target.ts'
+import { FAULTS } from '../drill/faults/catalogue.ts'
+import { listBuiltInProcedures, proceduresOf } from '../drill/plan/procedures.ts'
+import type { SkipReason, System } from '../drill/plan/system.ts'
+import { isProcedureCall, type Scenario } from '../drill/scenario.ts'
+import type { Project } from '../project/project.ts'
 
-/** After these, a node that a dead man's switch starts with its old data would form a second cluster. */
+/**
+ * Procedures that form a new cluster. If the dead man's switch then restarts a node with its old
+ * data, there are two clusters.
+ */
 const FORM_A_CLUSTER = ['monthly-drill', 'recover-quorum', 'restore-cluster']
 
 /**
- * On the user's own cluster, a scenario runs only if a plan can show all that it does, and a host can
- * undo its faults at any time.
- * @returns as a `Misfit`. `undefined`: it may run, or the target is a sandbox
+ * Returns why a scenario may not run on a live cluster. The plan must show everything that the
+ * scenario does, and each host must be able to undo its faults at any time.
  */
-export function misfitOfGuest(scenario: Scenario, target: Target, project: Project) {
-  if (target.onlyFaults === undefined) return undefined
+export function findLiveSkipReason(scenario: Scenario, system: System): SkipReason | undefined {
+  const { target, project, runbook } = system
   const why = whyNoPlan(scenario, target, project) ?? whyNoUndo(scenario, project)
-  if (why !== undefined) return { why, wayOut: 'Run it in the sandbox' }
-  const { procedures } = runbookOf(project)
-  const builtIn = Object.keys(proceduresOf(scenario)).find(
-    (name) => !Object.hasOwn(procedures, name),
-  )
+  if (why !== undefined) return { why, hint: 'Run it in the sandbox' }
+  const [builtIn] = listBuiltInProcedures(scenario, runbook)
   if (builtIn === undefined) return undefined
   return {
     why: `runs the procedure ${builtIn}, and on your own cluster only your procedures run`,
-    wayOut: `Add "${builtIn}: FILE.md" to runbook.procedures in ${project.file}`,
+    hint: `Add "${builtIn}: FILE.md" to runbook.procedures in ${project.file}`,
   }
 }
 

@@ -1,0 +1,159 @@
+/** Finds mistakes in the user's project and files before a cluster starts. */
+
+import { readFileSync } from 'node:fs'
+import chalk from 'chalk'
+import { explainRefusal, titleOf } from '../backup/upgrade.ts'
+import { NO_MLOCK } from '../cluster/vault/adapt-config.ts'
+import { products } from '../cluster/vault/products.ts'
+import { settingIn, settingsAt } from '../cluster/vault/user-config.ts'
+import { imagesOf, type RunImages } from '../drill/clusters.ts'
+import {
+  type Overrides,
+  resolveSystem,
+  type SandboxSystem,
+  type System,
+} from '../drill/plan/system.ts'
+import { count } from '../lib/count.ts'
+import { nearest } from '../lib/nearest.ts'
+import { say } from '../lib/say.ts'
+import { isBug, messageOf } from '../lib/until.ts'
+import { WrongInput } from '../lib/wrong-input.ts'
+import { describeMissingStore, findContradictions, type Project } from '../project/project.ts'
+import { connectEngine, type Engine } from '../sandbox/engine/engine.ts'
+import { checkRules, checkServerInput, type Refusal } from '../sandbox/images/check-input.ts'
+import { type Image, type ImageRef, localImage } from '../sandbox/images/images.ts'
+import { amountsOf } from '../sandbox/synthetic/count.ts'
+import type { Plan, UserConfig } from '../verdict/record/plan.ts'
+import { print } from './print.ts'
+
+/** Resolves the system with its data, and warns about settings that a sandbox run cannot honour. */
+export async function readSystem(written: Project, overrides: Overrides): Promise<SandboxSystem> {
+  const system = resolveSystem(written, overrides, overrides.data ?? (await amountsOf(written)))
+  const { project, target, cluster } = system
+  const warnings = findContradictions(project).concat(describeMissingStore(project) ?? [])
+  if (cluster.nodes !== (project.server.nodes ?? cluster.nodes)) {
+    const place = project.placeOf(['server', 'nodes'])
+    warnings.push(`${place}: in ${target.title}, the cluster has ${count(cluster.nodes, 'node')}`)
+  }
+  for (const line of warnings) say(`${chalk.yellow('warning')} ${line}`)
+  return system
+}
+
+/** @throws {WrongInput} if `alerts.scenarios` names an unknown scenario or alert */
+export function checkAlertEntries({ project, cluster }: System, scenarios: string[]): void {
+  if (cluster.alerts === undefined) return
+  const { withinMs } = cluster.alerts
+  for (const [scenario, alert] of Object.entries(project.alerts?.scenarios ?? {})) {
+    const place = project.placeOf(['alerts', 'scenarios', scenario])
+    if (!scenarios.includes(scenario)) {
+      const [near] = nearest(scenario, scenarios)
+      const hint = near ? `did you mean "${near}"?` : '"./drill list" shows all'
+      throw new WrongInput(`${place}: there is no scenario "${scenario}"; ${hint}`)
+    }
+    if (!Object.hasOwn(withinMs, alert)) {
+      throw new WrongInput(
+        `${place}: ${project.alerts?.rules} has no alert "${alert}" that reads metrics of Vault; choose one of ${Object.keys(withinMs).join(', ')}`,
+      )
+    }
+  }
+}
+
+/** Runs {@link checkFiles} for a dry run, with only the images that this host already has. */
+export async function checkFilesOffline(system: SandboxSystem, hasMonitoring: boolean) {
+  const { product, version, cluster } = system
+  const hasAlerts = hasMonitoring && cluster.alerts !== undefined
+  if (!cluster.config && !cluster.policies && !hasAlerts) return
+  const engine = await connectEngine().catch(() => undefined)
+  const vault = engine && product !== 'openbao' && (await localImage(engine, 'vault', version))
+  const server = vault || (engine && (await localImage(engine, 'openbao', version)))
+  const monitoring = engine && hasAlerts ? await localImage(engine, 'monitoring') : undefined
+  if (engine) await checkFiles(engine, { servers: server ? [server] : [], monitoring }, system)
+  const missing = [
+    ...(server ? [] : [product === 'openbao' ? product : 'vault']),
+    ...(hasAlerts && !monitoring ? ['monitoring'] : []),
+  ]
+  if (missing.length > 0) {
+    print(
+      `Not all of your files were checked: images are missing on this host. Get them: ./drill images get ${missing.join(' ')}`,
+    )
+  }
+}
+
+/**
+ * Validates the configuration and policies with the real server, and the rules with Prometheus.
+ * @throws {WrongInput} with the line and the program's message
+ */
+export async function checkFiles(
+  engine: Engine,
+  images: { readonly servers: readonly Image[]; readonly monitoring?: ImageRef | undefined },
+  { target, files, cluster: { alerts, config, policies } }: SandboxSystem,
+  signal?: AbortSignal,
+): Promise<void> {
+  if (alerts && images.monitoring) {
+    const says = await checkRules(engine, images.monitoring, alerts.rules)
+    if (says !== undefined) throw refusedAlerts(says, files.alerts ?? '')
+  }
+  if (config === undefined && policies === undefined) return
+  const input =
+    target.completesConfig && config
+      ? { config: withMlock(config), policies, isComplete: false }
+      : { config, policies }
+  for (const product of ['vault', 'openbao'] as const) {
+    const image = images.servers.find(({ name }) => name === product)
+    const refusal = image && (await checkServerInput(engine, product, image, input, signal))
+    if (refusal === undefined) continue
+    const what = nameRefused(refusal, config)
+    throw new WrongInput(`${products[product].title} refuses ${what}: ${refusal.says}`)
+  }
+}
+
+function refusedAlerts(says: string, file: string): WrongInput {
+  const [, alert = ''] = /rule \d+, "([^"]+)"/.exec(says) ?? []
+  const lines = readFileSync(file, 'utf8').split('\n')
+  const line = lines.findIndex((each) => alert !== '' && each.includes(`alert: ${alert}`)) + 1
+  return new WrongInput(`Prometheus refuses ${line ? `line ${line} of ` : ''}${file}: ${says}`)
+}
+
+/** Adds `disable_mlock` if the configuration lacks it, as the Helm chart does. */
+const withMlock = (config: UserConfig): UserConfig =>
+  settingsAt(config, NO_MLOCK.name).length > 0
+    ? config
+    : { ...config, settings: [...config.settings, NO_MLOCK] }
+
+/** Returns `line 12 of vault.hcl, max_lease_ttl`, or `the policy trading`. */
+function nameRefused({ policy, says }: Refusal, config: UserConfig | undefined): string {
+  if (policy !== undefined || config === undefined) return `the policy ${policy}`
+  const setting = settingIn(config, says)
+  return setting?.line ? `line ${setting.line} of ${config.file}, ${setting.name}` : config.file
+}
+
+/**
+ * Validates the user's unmodified configuration with the newer release. The sandbox replaces
+ * `disable_mlock` and the seal, so an upgrade could pass there and still fail in production.
+ * @throws {WrongInput} with what to change before the upgrade
+ */
+export async function checkUpgrades(
+  engine: Engine,
+  images: RunImages,
+  plans: readonly Plan[],
+  config: string | undefined,
+): Promise<void> {
+  // A suite with other scenarios does not mean that the user plans an upgrade.
+  if (config === undefined || plans.some(({ upgradeTo }) => upgradeTo === undefined)) return
+  const text = readFileSync(config, 'utf8')
+  const pairs = new Map(
+    plans.map((plan) => [`${plan.product} ${plan.version} ${plan.upgradeTo}`, plan]),
+  )
+  for (const { product, version, upgradeTo = version } of pairs.values()) {
+    const image = imagesOf({ product, version }, images).server
+    const newer = imagesOf({ product, version: upgradeTo }, images).server
+    const refusal = await explainRefusal(engine, { version, image }, newer, text).catch((error) => {
+      if (isBug(error)) throw error
+      // The server may wait for a service that only the user's hosts can reach.
+      say(`could not check whether ${titleOf(newer)} accepts ${config}: ${messageOf(error)}`)
+    })
+    if (refusal) {
+      throw new WrongInput(`${titleOf(newer)} refuses ${config}: ${refusal}`)
+    }
+  }
+}

@@ -1,0 +1,141 @@
+/** Decides whether a scenario applies to a system. A skipped scenario never counts as passed. */
+
+import { disablesStandbyReads, hasMetrics, multiplierOf } from '../../cluster/vault/user-config.ts'
+import { whyNoTls } from '../../project/network.ts'
+import { TARGETS } from '../../sandbox/targets.ts'
+import type { Product, Seal } from '../../verdict/record/plan.ts'
+import { describeNotApplicable } from '../../verdict/record/run-header.ts'
+import type { Scenario } from '../scenario.ts'
+import { findRequiredProduct, minNodesOf, missingOn } from './needs.ts'
+import { applicationsIn, judgesApplications } from './plan-applications.ts'
+import { listBuiltInProcedures } from './procedures.ts'
+import { SEAL_TITLES, type SkipReason, type System } from './system.ts'
+
+/**
+ * Returns why a scenario does not apply to the system, or `undefined` if it applies.
+ * @param products the products of the run, once they are known
+ */
+export function findSkipReason(
+  name: string,
+  scenario: Scenario,
+  system: System,
+  products?: readonly Product[],
+): SkipReason | undefined {
+  const reason =
+    system.skipRule?.(scenario, system) ??
+    checkTarget(scenario, system) ??
+    checkProduct(scenario, products) ??
+    checkSize(scenario, system) ??
+    checkSite(scenario, system) ??
+    checkHasApplication(name, scenario, system) ??
+    checkSeal(scenario, system) ??
+    checkConfig(scenario, system) ??
+    checkAlerts(name, scenario, system)
+  return typeof reason === 'string' ? { why: reason } : reason
+}
+
+/** Returns the error message for skipped scenarios that the user asked for by name. */
+export function explainSkip(scenarios: readonly string[], { why, hint }: SkipReason): string {
+  return `${describeNotApplicable({ scenarios, why })}. ${hint ?? './drill list shows which scenarios apply'}`
+}
+
+function checkTarget(scenario: Scenario, { target, runbook }: System) {
+  const missing = missingOn(target, scenario, runbook)
+  if (missing === undefined) return undefined
+  const other = TARGETS.find((each) => !missingOn(each, scenario, runbook))
+  const hint = other && `Run it with --on ${other.name}`
+  return { why: `needs what ${target.title} lacks: ${missing}`, hint }
+}
+
+function checkProduct(scenario: Scenario, products?: readonly Product[]) {
+  const product = findRequiredProduct(scenario)
+  if (!product || !products || products.includes(product)) return undefined
+  return { why: `runs only on ${product}`, hint: `Run it with --product ${product}` }
+}
+
+/** A scenario may enlarge a three-node cluster, but an enlarged single node is a different system. */
+function checkSize(scenario: Scenario, { cluster }: System) {
+  const needed = minNodesOf(scenario)
+  if (cluster.nodes > 1 || needed === 1) return undefined
+  return `needs at least ${needed} nodes, and your cluster has 1`
+}
+
+function checkSite({ requires = [] }: Scenario, { cluster: { names } }: System) {
+  const noTls = requires.includes('tls') && whyNoTls(names)
+  if (noTls) return `needs TLS, and ${noTls}`
+  if (!requires.includes('autoRestart') && !requires.includes('startLimit')) return undefined
+  const { restart, restartSec, startLimitBurst, startLimitIntervalSec } = names.service
+  if (restart === 'no') return 'needs automatic restarts, and site.service.restart is no'
+  // A server takes about 2 s to fail.
+  const hitsLimit =
+    startLimitBurst > 0 && startLimitBurst * (restartSec + 2) < startLimitIntervalSec
+  if (!requires.includes('startLimit') || hitsLimit) return undefined
+  return 'needs a server that hits its start limit, and with site.service none does'
+}
+
+function checkHasApplication(name: string, scenario: Scenario, { project }: System) {
+  const { applications } = applicationsIn(name, scenario, project)
+  if (applications || !judgesApplications(scenario)) return undefined
+  const hint = 'Add one below "applications" in the project file: see docs/applications.md'
+  return { why: 'needs an application of the project', hint }
+}
+
+/** Built-in procedures that work only with certain seals. */
+const SEAL_OF_PROCEDURE: Readonly<Record<string, readonly Seal[]>> = {
+  'migrate-seal': ['awskms', 'shamir'],
+  'renew-seal-token': ['transit'],
+  'restore-key': ['awskms'],
+  'rotate-kms-key': ['awskms'],
+  'unseal-transit': ['transit'],
+}
+
+function checkSeal(scenario: Scenario, { project, runbook, cluster: { seal } }: System) {
+  if (seal === undefined) return undefined
+  const yours = `your servers have ${SEAL_TITLES[seal]} (${project.placeOf(['server', 'seal'])})`
+  const needed = scenario.cluster?.seal ?? seal
+  if (needed !== seal) return `needs ${SEAL_TITLES[needed]}, and ${yours}`
+  const unfit = listBuiltInProcedures(scenario, runbook).find(
+    (name) => SEAL_OF_PROCEDURE[name]?.includes(seal) === false,
+  )
+  if (unfit === undefined) return undefined
+  const fitting = SEAL_OF_PROCEDURE[unfit]?.map((each) => SEAL_TITLES[each]).join(' or ')
+  return `runs the built-in procedure ${unfit}, which needs ${fitting}, and ${yours}. Add your own to runbook.procedures: "${unfit}: FILE.md"`
+}
+
+function checkConfig({ cluster = {}, requires }: Scenario, { cluster: { config } }: System) {
+  if (config === undefined) return undefined
+  const { settings, raftMultiplier, monitoring } = cluster
+  if (settings !== undefined) {
+    return `tests a server configuration of its own, not ${config.file}. Run it in a project without server.config`
+  }
+  if (requires?.includes('standbyReads') && disablesStandbyReads(config)) {
+    return `needs standbys that serve reads, and ${config.file} has disable_standby_reads = true`
+  }
+  if (raftMultiplier !== undefined && raftMultiplier !== multiplierOf(config)) {
+    return `needs performance_multiplier = ${raftMultiplier}, and ${config.file} has ${multiplierOf(config)}`
+  }
+  if (monitoring !== undefined && !hasMetrics(config)) {
+    return `needs metrics for Prometheus, and ${config.file} has none. Add to it: telemetry { prometheus_retention_time = "24h" }`
+  }
+  return undefined
+}
+
+function checkAlerts(name: string, scenario: Scenario, { project, cluster: { alerts } }: System) {
+  const { cluster, objectives, fault = [], metrics = [] } = scenario
+  if (alerts === undefined || cluster?.monitoring === undefined) return undefined
+  const { withinMs, rules } = alerts
+  if (cluster.alerts !== undefined) return 'tests alert rules of its own, not those of alerts.rules'
+  const unread = [fault]
+    .flat()
+    .flatMap(({ kind, settings }) => kind.metricOf?.(settings) ?? [])
+    .concat(metrics)
+    .find((metric) => !rules.includes(metric))
+  if (unread !== undefined) return `changes the metric ${unread}, which none of your rules reads`
+  const wanted = objectives.flatMap((each) => (each.kind === 'alert' ? each.alert : []))
+  const hasEntry = Object.hasOwn(project.alerts?.scenarios ?? {}, name)
+  if (hasEntry && new Set(wanted).size > 1) {
+    return 'names several alerts itself; remove its entry from alerts.scenarios'
+  }
+  if (hasEntry || wanted.every((alert) => Object.hasOwn(withinMs, alert))) return undefined
+  return `needs to know which of your alerts has to fire. Add to alerts.scenarios in ${project.file}: "${name}": ALERT, with one of ${Object.keys(withinMs).join(', ')}`
+}

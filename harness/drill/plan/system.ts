@@ -1,0 +1,192 @@
+import { readdirSync, statSync } from 'node:fs'
+import { basename, join, relative } from 'node:path'
+import type { SandboxTarget, ServerFiles, Target } from '../../cluster/target.ts'
+import { readAlerts } from '../../cluster/user-alerts.ts'
+import { autoUnsealOf, multiplierOf } from '../../cluster/vault/user-config.ts'
+import { readFile } from '../../lib/read-file.ts'
+import { WrongInput } from '../../lib/wrong-input.ts'
+import { type Project, siteNamesOf, withObjectivesOf } from '../../project/project.ts'
+import { runbookOf, type UserRunbook } from '../../runbook/user-runbook.ts'
+import { TARGETS, targetNamed } from '../../sandbox/targets.ts'
+import type { Amounts } from '../../verdict/record/amounts.ts'
+import type {
+  ClusterOptions,
+  NodeCount,
+  Product,
+  Replacement,
+  SiteNames,
+  UserConfig,
+} from '../../verdict/record/plan.ts'
+import type { Scenario } from '../scenario.ts'
+
+/** The system under test. Each command resolves it once, and plans all scenarios from it. */
+export type System<T extends Target = Target> = {
+  /** The project, with the objectives of this target and the seal of the server configuration. */
+  readonly project: Project
+  readonly overrides: Overrides
+  readonly target: T
+  readonly runbook: UserRunbook
+  /** The options of every cluster, before a scenario adds its own. */
+  readonly cluster: ClusterOptions & { readonly nodes: NodeCount; readonly names: SiteNames }
+  /** `auto` means that the user has not chosen a product. */
+  readonly product: Product | 'both' | 'auto'
+  /** The release that the user has chosen, if any. */
+  readonly version?: string | undefined
+  /** The files that `cluster` was read from. */
+  readonly files: ServerFiles
+  /** What the sandbox replaces in the Helm values and in the alert rules. */
+  readonly replacements?: Readonly<Record<'values' | 'alerts', readonly Replacement[] | undefined>>
+  /** An additional skip rule, which is checked before the common rules. */
+  readonly skipRule?: (scenario: Scenario, system: System) => SkipReason | undefined
+}
+
+export type SandboxSystem = System<SandboxTarget>
+
+/** The command-line options that affect a plan. */
+export type Overrides = {
+  readonly project?: string | undefined
+  readonly on?: string | undefined
+  readonly product?: System['product'] | undefined
+  readonly vaultVersion?: string | undefined
+  readonly upgradeTo?: string | undefined
+  /** Limits by objective name: `{ rto: '10min' }`. */
+  readonly limit?: Readonly<Record<string, string>>
+  readonly data?: Amounts | undefined
+  /** In bits per second. */
+  readonly bandwidth?: number
+  readonly attended?: boolean
+}
+
+export type SkipReason = {
+  /** Completes a sentence that begins with the scenario's name. */
+  readonly why: string
+  /** How to make the scenario run. */
+  readonly hint?: string | undefined
+}
+
+/**
+ * Resolves a project for a sandbox, and reads the files that describe its servers.
+ * @param synthetic the data that clusters start with
+ * @throws {WrongInput} if a file is unusable, or contradicts the project
+ */
+export function resolveSystem(
+  written: Project,
+  overrides: Overrides = {},
+  synthetic = overrides.data,
+): SandboxSystem {
+  const { file, server, backups } = written
+  const { product: asked = 'auto', vaultVersion, bandwidth = backups.bandwidth } = overrides
+  const product = asked === 'auto' ? (server.product ?? asked) : asked
+  // The products number their releases independently.
+  const isSameProduct = product === (server.product ?? product)
+  const version = vaultVersion ?? (isSameProduct ? server.version : undefined)
+  const target = targetNamed(overrides.on)
+  const files = target.filesOf(written)
+  if (product === 'auto') refuseOpenbaoFiles(files)
+  const { options, config, replacements: values } = target.read(files, product)
+  const { alerts, labels } = files
+  const rules = alerts ? readFile(alerts, (text) => readAlerts(text, alerts, labels)) : undefined
+  const project = applyConfiguredSeal(config, withObjectivesOf(target.name, written))
+  const paths = Object.keys(server.secrets ?? {})
+  const system = buildSystem(project, target, {
+    ...options,
+    ...(config && { config, raftMultiplier: multiplierOf(config) }),
+    ...(server.policies && { policies: readPolicies(server.policies) }),
+    ...(rules && { alerts: rules.alerts }),
+    ...(file && paths.length > 0 && { secrets: { project: file, paths } }),
+    ...(synthetic && { synthetic }),
+    ...(bandwidth && { bandwidth }),
+    ...readKeyShares(project),
+  })
+  const replacements = { values, alerts: rules?.replacements }
+  return { ...system, overrides, product, version, files, replacements }
+}
+
+/** Builds a system on any target, without reading the files that describe the servers. */
+export function buildSystem<T extends Target>(
+  project: Project,
+  target: T,
+  options: ClusterOptions = {},
+): System<T> {
+  const { seal, product = 'auto' } = project.server
+  const nodes = options.nodes ?? project.server.nodes ?? 3
+  const cluster = {
+    ...options,
+    ...(target.name !== TARGETS[0].name && { target: target.name }),
+    ...(seal && { seal }),
+    nodes: Math.min(nodes, target.maxNodes ?? nodes) as NodeCount,
+    names: target.namesOf(siteNamesOf(project)),
+  }
+  const runbook = runbookOf(project)
+  return { project, overrides: {}, target, runbook, cluster, product, files: {} }
+}
+
+/** Without a chosen product, files that were written for OpenBao would be tested on Vault. */
+function refuseOpenbaoFiles({ config, values, alerts }: ServerFiles): void {
+  for (const path of [config, values, alerts]) {
+    if (path === undefined || !/^[^#\n]*openbao/im.test(readFile(path, String))) continue
+    throw new WrongInput(`${path} names OpenBao: set server.product to openbao or vault`)
+  }
+}
+
+export const SEAL_TITLES = {
+  awskms: 'KMS auto-unseal',
+  shamir: 'a Shamir seal',
+  transit: 'a transit seal',
+} as const
+
+/**
+ * Sets `server.seal` from the seal stanza of the configuration. The sandbox supports only transit
+ * and awskms, so awskms stands in for any other auto-unseal.
+ * @throws {WrongInput} if `server.seal` names another seal
+ */
+function applyConfiguredSeal(config: UserConfig | undefined, project: Project): Project {
+  if (config === undefined) return project
+  const stanza = autoUnsealOf(config)
+  const autoUnseal = stanza?.labels[0] === 'transit' ? 'transit' : 'awskms'
+  const seal = stanza === undefined ? 'shamir' : autoUnseal
+  const place = stanza ? `${config.file}:${stanza.line}` : `${config.file} has no seal stanza`
+  const { server, placeOf } = project
+  if (server.seal === seal) return project
+  if (server.seal !== undefined) {
+    throw new WrongInput(
+      `${placeOf(['server', 'seal'])}: it is ${server.seal}, but your servers have ${SEAL_TITLES[seal]} (${place}); correct one of them, or remove this key`,
+    )
+  }
+  return {
+    ...project,
+    server: { ...server, seal },
+    placeOf: (keys) => (keys.join('.') === 'server.seal' ? place : placeOf(keys)),
+  }
+}
+
+function readPolicies(path: string): Readonly<Record<string, string>> {
+  const files = statSync(path).isDirectory()
+    ? readdirSync(path, { recursive: true, encoding: 'utf8' }).map((file) => join(path, file))
+    : [path]
+  const policies = files
+    // Terraform keeps its own files in hidden folders.
+    .filter((file) => file.endsWith('.hcl') && !/(^|\/)\./.test(relative(path, file)))
+    .map((file) => {
+      const name = (relative(path, file) || basename(file)).slice(0, -'.hcl'.length)
+      return [name.replaceAll('/', '-'), readFile(file, String)] as const
+    })
+  if (policies.length === 0)
+    throw new WrongInput(`${path} has no policy: expected one NAME.hcl per policy`)
+  return Object.fromEntries(policies)
+}
+
+function readKeyShares({ server, placeOf }: Project): Pick<ClusterOptions, 'keyShares'> {
+  const { 'key-shares': shares, 'key-threshold': threshold } = server
+  if ((shares ?? threshold) === undefined) return {}
+  const place = placeOf(['server', shares === undefined ? 'key-threshold' : 'key-shares'])
+  if (server.seal !== 'shamir') throw new WrongInput(`${place}: this needs "seal: shamir"`)
+  if (shares === undefined || threshold === undefined) {
+    throw new WrongInput(`${place}: set both key-shares and key-threshold`)
+  }
+  if (threshold > shares || (threshold === 1 && shares > 1)) {
+    const range = shares === 1 ? '1' : `2 to ${shares}`
+    throw new WrongInput(`${place}: with key-shares: ${shares}, key-threshold must be ${range}`)
+  }
+  return { keyShares: { shares, threshold } }
+}
