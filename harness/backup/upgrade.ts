@@ -71,7 +71,7 @@ export async function checkConfig(
     events.check(`${titleOf(newer)} accepts your configuration`, 'no error', refusal)
   } else {
     events.check(`${titleOf(newer)} accepts a copy of your configuration for this host`, 'no error')
-    events.add({ type: 'unchecked', what: 'your unchanged configuration', why: markForeign(stop) })
+    events.notChecked('your unchanged configuration', markForeign(stop))
   }
   if (!asksForToken(old, newer)) return
   const isSet = readHcl(userConfig).some(
@@ -123,7 +123,7 @@ export async function checkNeeds(
   { type }: Seal,
   events: EventLog,
 ): Promise<void> {
-  events.add({ type: 'unchecked', what: 'your configuration', why: '--vault-config names it' })
+  events.notChecked('your configuration', '--vault-config names it')
   if (asksForToken(old, newer)) {
     const text = `${titleOf(newer)} generates a root token from key shares alone only with the setting ${ROOT_SETTING}`
     events.add({ type: 'note', text })

@@ -1,8 +1,13 @@
+import { maxOf } from '../lib/extremes.ts'
 import { varintAt } from '../lib/protobuf.ts'
 import { NotYet } from '../lib/until.ts'
-import type { EventOf } from '../verdict/record/record.ts'
+import type { EventBody } from '../verdict/record/record.ts'
 
-type Comparison = Pick<EventOf<'copies'>, 'entries' | 'different'>
+type Comparison = {
+  readonly entries: number
+  /** The replicas that differ from the majority: in how many entries, and one of their keys. */
+  readonly different: readonly { node: string; entries: number; example: string }[]
+}
 
 /** Sums of all parts behind a key, or the entries of ranges. Empty: only the position. */
 export type Request = { readonly after?: string; readonly ranges?: readonly Range[] }
@@ -46,6 +51,20 @@ export async function compare(nodes: readonly string[], readAll: ReadAll): Promi
     unequal = unequal.slice(count)
   }
   return { entries, different: found.filter((own) => own.entries > 0) }
+}
+
+export function checkReplicas({ entries, different }: Comparison): EventBody {
+  const counts = different.map((each) => `${each.entries} on ${each.node}`)
+  return {
+    type: 'check',
+    kind: 'replicas',
+    title: 'all nodes have the same data on disk',
+    outcome: different.length === 0 ? 'met' : 'missed',
+    saw: `${counts.join(' and ') || 'none'} differ`,
+    detail: different.map(({ node, example }) => `${node}: ${example}`).join(', '),
+    entries,
+    different: maxOf([0, ...different.map((each) => each.entries)]),
+  }
 }
 
 /** Counts the entries of the parts that all nodes agree on, and returns the other ranges. */

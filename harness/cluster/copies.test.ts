@@ -7,6 +7,7 @@ import { crc32, gunzipSync } from 'node:zlib'
 import { afterAll, expect, test } from 'vitest'
 import { Clock } from '../lib/time.ts'
 import { EventLog } from '../verdict/record/event-log.ts'
+import { checkReplicas } from './copies.decide.ts'
 import { type Disk, readDisk, recordCopies } from './copies.ts'
 
 /**
@@ -49,8 +50,7 @@ async function compareDisks(disks: readonly Disk[]) {
   }
   const events = new EventLog(mkdtempSync(join(folder, 'run-')), new Clock())
   await recordCopies(cluster, events).finally(() => events.close())
-  const { entries, different } = events.all.find((event) => event.type === 'copies') ?? {}
-  return { entries, different }
+  return events.all[0]
 }
 
 const replaced = (old: string, now: string, file = good) =>
@@ -99,7 +99,7 @@ test.each([
   ['both of two nodes that disagree', [good, withValue(7)], [on('a', 1, 7), on('b', 1, 7)]],
 ])('a comparison finds %s', async (_, files, different) => {
   const disks = files.map((file, i) => diskOf(file, 'abc'[i]))
-  expect(await compareDisks(disks)).toEqual({ entries: 1001, different })
+  expect(await compareDisks(disks)).toMatchObject(checkReplicas({ entries: 1001, different }))
 })
 
 test('a comparison continues where a write has ended a scan', async () => {
@@ -108,9 +108,12 @@ test('a comparison continues where a write has ended a scan', async () => {
     return JSON.stringify({ position, items: items.slice(0, 1) })
   }
   const disks = [diskOf(good, 'a', firstOnly), diskOf(withValue(7, withValue(998)), 'b')]
-  expect(await compareDisks(disks)).toEqual({
+  expect(await compareDisks(disks)).toMatchObject({
+    outcome: 'missed',
     entries: 1001,
-    different: [on('a', 2, 7), on('b', 2, 7)],
+    different: 2,
+    saw: '2 on a and 2 on b differ',
+    detail: `a: data/${keyOf(7)}, b: data/${keyOf(7)}`,
   })
 })
 
@@ -120,7 +123,11 @@ test('a node that lags is compared only when it has caught up', async () => {
     if (call === 1) writeFileSync(lagging.file, good)
     return output
   })
-  expect(await compareDisks([diskOf(good), lagging])).toEqual({ entries: 1001, different: [] })
+  expect(await compareDisks([diskOf(good), lagging])).toMatchObject({
+    outcome: 'met',
+    entries: 1001,
+    different: 0,
+  })
 })
 
 test.each([

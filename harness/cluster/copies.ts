@@ -23,7 +23,7 @@ export type Disk = {
 
 /** Records the result of {@link compareCopies} for the judge. */
 export async function recordCopies(cluster: Nodes, events: EventLog, signal?: AbortSignal) {
-  events.add({ type: 'copies', ...(await compareCopies(cluster, signal)) })
+  events.add(decide.checkReplicas(await compareCopies(cluster, signal)))
 }
 
 /**

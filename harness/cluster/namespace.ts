@@ -49,14 +49,7 @@ export async function checkNamespace(
     },
   )
   const title = `A token of the namespace ${NAMESPACE}/ reads its secrets`
-  events.add({
-    type: 'check',
-    id: 'namespace',
-    title,
-    expected: 'yes',
-    found,
-    holds: found === 'yes',
-  })
+  events.check({ id: 'namespace', title }, 'yes', found)
 }
 
 async function readNamespace(root: VaultApi): Promise<void> {

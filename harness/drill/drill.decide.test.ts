@@ -5,10 +5,11 @@ import * as decide from './drill.decide.ts'
 
 const event = (expected: string, found: string, holds: boolean) => ({
   type: 'check',
+  kind: 'fact',
   title: 'it',
   expected,
-  found,
-  holds,
+  saw: found,
+  outcome: holds ? 'met' : 'missed',
 })
 
 testDecision(decide.check, [

@@ -5,9 +5,9 @@ import { type CheckTitle, checkOf } from '../verdict/record/record.ts'
 
 /** Returns the event of `drill.check`. A check holds if both values have the same JSON. */
 export function check(title: CheckTitle, expected: unknown, found: unknown) {
-  const holds = toJson(expected, reveal) === toJson(found, reveal)
-  const texts = { expected: asText(expected), found: asText(found) }
-  return { type: 'check', ...checkOf(title), ...texts, holds } as const
+  const outcome = toJson(expected, reveal) === toJson(found, reveal) ? 'met' : 'missed'
+  const texts = { expected: asText(expected), saw: asText(found) }
+  return { type: 'check', kind: 'fact', ...checkOf(title), ...texts, outcome } as const
 }
 
 /** In plain JSON, all Sets, all Maps and all Secrets are equal. */

@@ -14,7 +14,7 @@ import { isOfDocker } from '../sandbox/engine/containers.ts'
 import { faultsOf, ofType } from '../verdict/judge/timeline.ts'
 import type { EventLog } from '../verdict/record/event-log.ts'
 import type { Plan } from '../verdict/record/plan.ts'
-import { BY_HAND, type CheckTitle, type EventOf } from '../verdict/record/record.ts'
+import { BY_HAND, type CheckTitle } from '../verdict/record/record.ts'
 import { nameOfPerson } from '../verdict/record/signature.ts'
 import type { Applications } from './applications/applications.ts'
 import { Postconditions } from './checks/postconditions/postconditions.ts'
@@ -60,6 +60,16 @@ type Parts = {
   readonly checkFaults?: (faults: readonly Fault[]) => void
   readonly askWho?: ProcedureOptions['askWho']
   readonly signal: AbortSignal
+}
+
+type RestoredObject = {
+  readonly what: string
+  /** How the object was changed after the backup. */
+  readonly planted: string
+  /** What is wrong after the restore, if anything. */
+  readonly found?: string | undefined
+  /** What an operator should do about that. */
+  readonly advice: string
 }
 
 type HealOptions = { readonly only?: string; readonly signal?: AbortSignal }
@@ -158,13 +168,19 @@ export class Drill {
     })
     const checks = attempted.map(async ([fault]) => {
       const gone = untilGone(this.cluster, fault, { withinMs: AFTER_PROCEDURE_MS, signal })
-      const left = await gone
-        .then(() => ({}))
+      const seen = await gone
+        .then(() => ({ outcome: 'met', saw: 'yes' }) as const)
         .catch((error) => {
           if (isOfDocker(error)) throw error
-          return { left: lastSeen(error) }
+          return { outcome: 'missed', saw: lastSeen(error) } as const
         })
-      this.#parts.events.add({ type: 'repair', fault: fault.id, ...left })
+      this.#parts.events.add({
+        type: 'check',
+        kind: 'repair',
+        title: 'the fault is gone',
+        fault: fault.id,
+        ...seen,
+      })
       // Later procedures have nothing to do with it.
       if (fault.kind.heal === undefined) this.#inForce.delete(fault)
     })
@@ -581,12 +597,14 @@ export class Drill {
     })
     const event = decide.check(title, expected, found)
     this.#parts.events.add(event)
-    return event.holds
+    return event.outcome === 'met'
   }
 
   /** Records the state of something after a restore. It is reported, and changes no verdict. */
-  cameBack(about: Omit<EventOf<'came-back'>, 'at' | 'type'>): void {
-    this.#parts.events.add({ type: 'came-back', ...about })
+  cameBack({ what, planted, found, advice }: RestoredObject): void {
+    const outcome = found === undefined ? 'met' : 'missed'
+    const texts = { title: what, detail: planted, saw: found ?? 'correct', hint: advice }
+    this.#parts.events.add({ type: 'check', kind: 'after-restore', outcome, ...texts })
   }
 
   /** Says why the run cannot prove its objectives. It then cannot pass, and can still fail. */

@@ -16,6 +16,7 @@ import { connectEngine } from '../sandbox/engine/engine.ts'
 import { removeRun } from '../sandbox/engine/sweep.ts'
 import { releaseOf } from '../sandbox/images/images.ts'
 import { startAnyCluster, TARGETS, targetNamed } from '../sandbox/targets.ts'
+import { findChecks } from '../verdict/judge/timeline.ts'
 import { EventLog } from '../verdict/record/event-log.ts'
 import type { Product } from '../verdict/record/plan.ts'
 import type { Event } from '../verdict/record/record.ts'
@@ -215,9 +216,8 @@ async function repairAndHeal({ name }: FaultKind): Promise<void> {
   if (procedure !== undefined) await drill.runProcedure(procedure)
   await drill.checkRepairs(signal)
   expect(await drill.heal()).toEqual([])
-  expect(events.filter(({ type }) => type === 'doubt' || type === 'repair')).toEqual(
-    procedure === undefined ? [] : [expect.not.objectContaining({ left: expect.anything() })],
-  )
+  expect(events.filter(({ type }) => type === 'doubt')).toEqual([])
+  expect(findChecks(events, 'repair')).toMatchObject(procedure ? [{ outcome: 'met' }] : [])
 }
 
 /** What a fault may leave: firewall rules, a broken link, a cordoned machine, containers. */
@@ -272,8 +272,8 @@ function testDrill(): void {
     await drill.inject(kill('standby'))
     await drill.runProcedure(writeProcedure('nothing', 'true'))
     await drill.checkRepairs(signal)
-    expect(events.filter(({ type }) => type === 'repair')).toMatchObject([
-      { left: expect.stringContaining('exited with code 137') },
+    expect(findChecks(events, 'repair')).toMatchObject([
+      { outcome: 'missed', saw: expect.stringContaining('exited with code 137') },
     ])
     expect(await drill.heal()).toEqual([])
   })
@@ -301,8 +301,8 @@ on ${node} sudo systemctl reload vault`,
     )
     await drill.runProcedure(procedure)
     await drill.checkRepairs(signal)
-    const left = events.flatMap((event) => (event.type === 'repair' ? [event.left] : [])).sort()
-    expect(left).toEqual([
+    const left = findChecks(events, 'repair').map(({ saw }) => saw)
+    expect(left.sort()).toEqual([
       '1 of 2 secrets below secret/tenants are gone, such as tenants/2',
       expect.stringContaining('self-signed certificate'),
       'the state of the KMS key is Disabled',

@@ -25,7 +25,8 @@ export async function checkRestartAfterRestore(
   if (restore === undefined) return true
   const step = ofType(events.all, 'step').find(({ to }) => to >= restore.to)
   const about = {
-    type: 'postcondition',
+    type: 'check',
+    kind: 'postcondition',
     procedure: step?.procedure ?? 'that restored the snapshot',
     id: 'restarted-standby',
     title:

@@ -40,11 +40,12 @@ const BACKUP = {
 }
 const check = (id: string): EventBody => ({
   type: 'check',
+  kind: 'fact',
   id,
   title: 'any words',
   expected: '',
-  found: '',
-  holds: true,
+  saw: '',
+  outcome: 'met',
 })
 
 describe('the corrective action of a failed snapshot test with --upgrade-to', () => {
@@ -161,7 +162,15 @@ describe('a corrective action', () => {
     )
     const withCheck = (holds: boolean) => [
       ...events,
-      { at: 0, type: 'check', title: 'a', expected: '', found: '', holds } as const,
+      {
+        at: 0,
+        type: 'check',
+        kind: 'fact',
+        title: 'a',
+        expected: '',
+        saw: '',
+        outcome: holds ? 'met' : 'missed',
+      } as const,
     ]
     const drills = [
       drillOf({ ...record, plan, events: withCheck(false) }),
@@ -212,10 +221,11 @@ describe('a drill', () => {
     snapshotTestRecord({ backup: BACKUP }, { events })
   const worded = {
     type: 'check',
+    kind: 'fact',
     title: 'nothing else; secrets can be read',
     expected: '',
-    found: '',
-    holds: true,
+    saw: '',
+    outcome: 'met',
   } as const
   const FULL = 'NIST SP 800-53 Rev. 5, CP-4(3), (4)'
   const TRAINING = 'NIST SP 800-53 Rev. 5, CP-3(1)'

@@ -79,10 +79,11 @@ function writeQuarterly(out: string, seed: string, index?: number): string {
       { ...step, number: 2, title: 'Decide', manualMs: 600_000 },
       {
         type: 'check',
+        kind: 'fact',
         title: 'the state of the key',
         expected: 'true',
-        found: String(holds),
-        holds,
+        saw: String(holds),
+        outcome: holds ? 'met' : 'missed',
       },
       { type: 'phase', name: 'end' },
       { type: 'clock', utc: `2026-01-18T02:0${i}:30.000Z` },

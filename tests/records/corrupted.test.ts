@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { checkReplicas } from '../../harness/cluster/copies.decide.ts'
 import * as objectives from '../../harness/project/objective-factories.ts'
 import { adviceFor } from '../../harness/report/advice.ts'
 import { ofType } from '../../harness/verdict/judge/timeline.ts'
@@ -12,6 +13,7 @@ import {
 import { judgeRun } from '../support/judge-run.ts'
 import { allCopies, application } from './application.ts'
 import { judgeSpoiled } from './judge-spoiled.ts'
+import { repairCheck } from './small-run.ts'
 import {
   bad,
   busy,
@@ -52,11 +54,13 @@ import {
   wrote,
 } from './spoil.ts'
 
-const oneLacks = event(20_000, {
-  type: 'copies',
-  entries: 900,
-  different: [{ node: 'vault-2', entries: 2, example: 'data/logical/1' }],
-})
+const oneLacks = event(
+  20_000,
+  checkReplicas({
+    entries: 900,
+    different: [{ node: 'vault-2', entries: 2, example: 'data/logical/1' }],
+  }),
+)
 const refused = operations(({ lane, key }) =>
   lane === 'write' && key === oneKey ? { outcome: 'refused' } : undefined,
 )
@@ -147,13 +151,20 @@ const alert = event(2000, {
   receiver: 'pagerduty',
   procedure: '',
 })
-const check = { type: 'check', title: 'voters', expected: '3', found: '2', holds: false } as const
+const check = {
+  type: 'check',
+  kind: 'fact',
+  title: 'voters',
+  expected: '3',
+  saw: '2',
+  outcome: 'missed',
+} as const
 const rest = { type: 'healed', fault: 1, from: faultOf(crash) + 14_400, left: ['a rule'] } as const
 /** The fault is healed after 9 s, so it explains nothing that comes long after that. */
 const healedEarly: Spoil = (run) =>
   event(9000, { ...rest, from: faultOf(crash) + 9000, left: [] })(without('healed')(run))
-const notRepaired = { type: 'repair', fault: 1, left: 'vault-1 has ended' } as const
-const repaired = event(14_000, { type: 'repair', fault: 1 })
+const notRepaired = repairCheck(1, 'vault-1 has ended')
+const repaired = event(14_000, repairCheck(1))
 /** What all nodes say from the fault until 200 ms after the healing began. */
 const untilHealed = (value: string) =>
   operations(({ lane }, after) =>
@@ -338,8 +349,8 @@ const DEFECTS: readonly Defect[] = [
   ],
   ['foreign-snapshot', 'another file was restored than the run had saved', inRestored, otherFile],
   ['foreign-snapshot', 'only the log of a server tells of a restore', inRestored, seenInLog],
-  ['not-read-back', 'the disks of the nodes were not compared', without('copies')],
-  ['different-copies', 'one node lacks a write on its disk', without('copies'), oneLacks],
+  ['not-read-back', 'the disks of the nodes were not compared', without('replicas')],
+  ['different-copies', 'one node lacks a write on its disk', without('replicas'), oneLacks],
   ['refused-write', 'a refused write took effect', refused],
   ['refused-write', 'only the read-back shows that it took effect', refused, notReadByClients],
   [

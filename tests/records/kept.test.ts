@@ -9,7 +9,6 @@ import { keptRuns, readKeptRun } from '../support/kept-run.ts'
 
 /** What no real record has yet, and what produces it. Keep such a run with `keep.ts`, and remove its row. */
 const MISSING_EVENTS: Partial<Record<Event['type'], string>> = {
-  'came-back': './drill run old-backup',
   canary: 'a watch of a restore whose backup is older than the watch, with a canary',
   'cron-jobs': 'the case kubernetes-restore',
   'game-day': 'cli/gameday.contract.test.ts',
@@ -19,7 +18,6 @@ const MISSING_EVENTS: Partial<Record<Event['type'], string>> = {
   'old-data': 'a live drill that destroys a host',
   remark: 'a watch in which a person types a line',
   skipped: 'a sequence with an impossible step',
-  unchecked: './drill snapshot test --upgrade-to, without --vault-config',
 }
 
 const real = keptRuns()

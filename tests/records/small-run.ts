@@ -146,3 +146,9 @@ export const second = (at: number, rest?: Partial<HostSample>): HostSample => ({
 
 /** A host that has no idle CPU during the whole run. */
 export const BUSY = Array.from({ length: 60 }, (_, i) => second(1000 * (i + 1), { idle: 0 }))
+
+/** The check of a repair. @param left what remains of the fault, if it was not repaired */
+export function repairCheck(fault: number, left?: string) {
+  const outcome = left === undefined ? 'met' : 'missed'
+  return { type: 'check', kind: 'repair', title: '', fault, outcome, saw: left ?? 'yes' } as const
+}

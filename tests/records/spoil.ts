@@ -55,10 +55,11 @@ export const withObjectives = (...objective: readonly objectives.Objective[]) =>
 export const clients = (change: Partial<ClientsPlan>) =>
   plan((before) => ({ clients: { ...before.clients, ...change } }))
 export const without =
-  (type: Event['type'], phase?: string): Spoil =>
+  (type: Event['type'] | 'repair' | 'replicas', phase?: string): Spoil =>
   (run) => {
     const isGone = (event: Event) =>
-      event.type === type && (event.type !== 'phase' || event.name === phase)
+      (event.type === 'check' && event.kind === type) ||
+      (event.type === type && (event.type !== 'phase' || event.name === phase))
     return { ...run, events: run.events.filter((event) => !isGone(event)) }
   }
 /** Adds an event some milliseconds after the fault. */

@@ -1,3 +1,4 @@
+import { judgeChecks } from '../../verdict/judge/checks.ts'
 import { formatBytes } from '../../lib/bytes.ts'
 import { listRecordedDoubts } from '../../verdict/judge/doubts.ts'
 import { findFailure, findInterruption } from '../../verdict/judge/ending.ts'
@@ -5,7 +6,6 @@ import {
   type Assessment,
   buildVerdict,
   type Judges,
-  judgeCheck,
   judgeObjective,
   summarizeResults,
 } from '../../verdict/judge/judge.ts'
@@ -26,7 +26,7 @@ export function judgeSnapshotTest(record: RunRecord<SnapshotPlan>): Verdict {
   const { bytes } = plan.backup
   const objectives = [
     ...plan.objectives.map((each) => judgeObjective(each, JUDGES, record)),
-    ...ofType(events, 'check').map(judgeCheck),
+    ...judgeChecks(events),
     ...ofType(events, 'contents').flatMap(judgeContents),
   ]
   const data = bytes === undefined ? UNKNOWN_DATA : { text: `a snapshot of ${formatBytes(bytes)}` }

@@ -27,7 +27,16 @@ const withEvents = (...events: readonly Event[]): RunRecord => ({
 
 const at = crash.events.at(-1)?.at ?? 0
 const missed = (id: string): Event => {
-  return { at, type: 'check', id, title: 'any', expected: 'yes', found: 'no', holds: false }
+  return {
+    at,
+    type: 'check',
+    kind: 'fact',
+    id,
+    title: 'any',
+    expected: 'yes',
+    saw: 'no',
+    outcome: 'missed',
+  }
 }
 
 /** Writes rounds, the first one with this line in a log, and reads what was seen in them. */

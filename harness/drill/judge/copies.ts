@@ -1,24 +1,21 @@
-import { maxOf } from '../../lib/extremes.ts'
 import type { Judgement } from '../../verdict/judge/judgement.ts'
-import { ofType } from '../../verdict/judge/timeline.ts'
+import { findChecks } from '../../verdict/judge/timeline.ts'
 import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
 import type { Facts } from './facts.ts'
 
 /** Nodes that applied the same writes have the same data, so no doubt can excuse a difference. */
 export function judgeCopies(_: ObjectiveOf<'same-data'>, { events, plan }: Facts): Judgement {
-  const { entries = 0, different = [] } = ofType(events, 'copies').at(-1) ?? {}
+  const { entries = 0, different: value, saw } = findChecks(events, 'replicas').at(-1) ?? {}
   if (entries === 0) {
     const because = 'what the nodes have on disk was not compared'
     return { result: 'inconclusive', reason: 'not-read-back', measured: 'not compared', because }
   }
-  const value = maxOf([0, ...different.map((node) => node.entries)])
   const measured =
     plan.cluster.nodes === 1
       ? `one copy of ${entries} entries`
       : `${value} of ${entries} entries differ`
   const about = { measured, unit: 'count', value } as const
   if (value === 0) return { result: 'met', ...about }
-  const nodes = different.map((node) => `${node.entries} on ${node.node}`).join(' and ')
-  const because = `the nodes have different data on disk: of ${entries} entries, ${nodes} differ`
+  const because = `the nodes have different data on disk: of ${entries} entries, ${saw}`
   return { result: 'missed', reason: 'different-copies', ...about, because }
 }

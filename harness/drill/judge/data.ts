@@ -1,6 +1,6 @@
 import { formatBandwidth } from '../../lib/bytes.ts'
 import { count } from '../../lib/count.ts'
-import { ofType } from '../../verdict/judge/timeline.ts'
+import { findChecks } from '../../verdict/judge/timeline.ts'
 import { describeAmounts, formatAmounts } from '../../verdict/record/amounts.ts'
 import type { ClusterOptions } from '../../verdict/record/plan.ts'
 import type { DrillRecord } from '../../verdict/record/read-record.ts'
@@ -9,7 +9,7 @@ import type { Verdict } from '../../verdict/record/verdict.ts'
 /** Describes how much data the sandbox held when the times were measured. */
 export function describeData({ plan: { cluster }, events }: DrillRecord): Verdict['data'] {
   const { synthetic, bandwidth } = cluster
-  const entries = ofType(events, 'copies').at(-1)?.entries
+  const entries = findChecks(events, 'replicas').at(-1)?.entries
   const own = entries === undefined ? 'few entries' : count(entries, 'entry', 'entries')
   const texts = [...(synthetic ? [] : [`only the drill's own ${own}`]), ...describeSize(cluster)]
   const settings = [synthetic && formatAmounts(synthetic), bandwidth && `bandwidth=${bandwidth}`]

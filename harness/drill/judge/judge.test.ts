@@ -15,15 +15,17 @@ import {
   formatChanges,
   type Outcome,
 } from '../../../tests/support/verdict-text.ts'
-import type { EventOf } from '../../verdict/record/record.ts'
+import type { Event } from '../../verdict/record/record.ts'
+import { checkSideEffects, type InventoryDiff } from '../checks/side-effects/changes.decide.ts'
 
 const CHECK = {
   type: 'check',
+  kind: 'fact',
   at: 1,
   title: 'voters',
   expected: '3',
-  found: '3',
-  holds: true,
+  saw: '3',
+  outcome: 'met',
 } as const
 
 /** Adds what a run needs to pass: one check, and a read-back. */
@@ -73,7 +75,7 @@ test.each<[string, Parts, string]>([
   ['a game day', { events: [{ type: 'game-day', at: 1, ...PLAYED }] }, 'hints=2'],
   [
     'what was not checked',
-    { events: [{ type: 'unchecked', at: 1, what: 'the load', why: 'no Python' }] },
+    { events: [{ ...CHECK, title: 'the load', outcome: 'not-checked', saw: 'no Python' }] },
     'the load not checked',
   ],
   [
@@ -141,7 +143,7 @@ test.each<[string, Parts, string]>([
     'a single copy',
     {
       plan: { cluster: { nodes: 1 }, objectives: [{ id: 'same', kind: 'same-data' }] },
-      events: [{ type: 'copies', at: 1, entries: 9, different: [] }],
+      events: [{ ...CHECK, kind: 'replicas', entries: 9, different: 0 }],
     },
     'one copy of 9',
   ],
@@ -153,7 +155,7 @@ test.each<[string, Parts, string]>([
 })
 
 test('a check that expects "yes" says only what it found', () => {
-  const events = [{ ...CHECK, expected: 'yes', found: 'b is missing', holds: false }]
+  const events = [{ ...CHECK, expected: 'yes', saw: 'b is missing', outcome: 'missed' }]
   expect(judge({ events }).because).toBe('Voters: b is missing.')
 })
 
@@ -168,16 +170,11 @@ test.each<[string, Parts, boolean]>([
   expect(judge({ host: BUSY, events, ...parts }).runAgainAlone).toBe(isAgain)
 })
 
-type Compared = EventOf<'side-effects'>
-const compared = (rest: Partial<Compared>): Compared => ({
-  type: 'side-effects',
+const compared = (rest: Partial<InventoryDiff>): Event => ({
   at: 1,
-  procedures: ['backup', 'upgrade'],
-  changes: [],
-  unread: [],
-  ...rest,
+  ...checkSideEffects({ procedures: ['backup', 'upgrade'], changes: [], unread: [], ...rest }),
 })
-const changed = (meant: Compared['changes'][number]['meant']) => [
+const changed = (meant: InventoryDiff['changes'][number]['meant']) => [
   compared({
     changes: [
       { verb: 'adds', part: 'kms-keys', name: 'k1', meant },
@@ -188,7 +185,7 @@ const changed = (meant: Compared['changes'][number]['meant']) => [
   compared({ changes: [{ verb: 'removes', part: 'backups', name: '1.snap', meant }] }),
 ]
 
-test.each<[string, readonly Compared[], Outcome]>([
+test.each<[string, readonly Event[], Outcome]>([
   ['are their job', changed('job'), 'met'],
   ['are declared', changed('declared'), 'met'],
   ['are not intended', changed('no'), 'check'],

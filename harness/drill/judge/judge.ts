@@ -5,7 +5,6 @@ import {
   buildVerdict,
   distinct,
   type Judges,
-  judgeCheck,
   judgeObjective,
   summarizeResults,
 } from '../../verdict/judge/judge.ts'
@@ -27,10 +26,9 @@ import { type Facts, factsOf } from './facts.ts'
 import { judgeLoad } from './latency.ts'
 import { judgeWrites } from './lost-writes.ts'
 import { judgeNoOutage } from './no-outage.ts'
-import { judgePostconditions, listPostconditionCaveats } from './postconditions.ts'
+import { judgeChecks } from '../../verdict/judge/checks.ts'
 import { judgeRecovery } from './recovery.ts'
-import { judgeRepairs, judgeRepairTime } from './repairs.ts'
-import { judgeSideEffects } from './side-effects.ts'
+import { judgeRepairs, judgeRepairTime, needsNoProcedure } from './repairs.ts'
 import { findOlderBackup } from './timeline.ts'
 import { listInputCaveats } from './user-inputs.ts'
 
@@ -54,9 +52,7 @@ export function assessDrill(facts: Facts): Assessment {
         : judgeObjective(objective, JUDGES, facts),
     ),
     ...judgeRepairs(facts),
-    ...judgePostconditions(facts),
-    ...judgeSideEffects(facts),
-    ...ofType(events, 'check').map(judgeCheck),
+    ...judgeChecks(events, (check) => needsNoProcedure(check, facts)),
   ]
   return {
     timeline,
@@ -67,7 +63,6 @@ export function assessDrill(facts: Facts): Assessment {
     doubts: doubtsOf(facts),
     summary: summarizeDrill(objectives),
     caveats: [
-      ...listPostconditionCaveats(facts),
       ...listDrillCaveats(facts),
       ...listApplicationCaveats(facts, objectives),
       ...(plan.replacements ?? []).map((each): Caveat => ({ code: 'replacement', ...each })),

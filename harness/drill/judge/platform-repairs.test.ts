@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { repairCheck } from '../../../tests/records/small-run.ts'
 import { checkRecord } from '../../../tests/support/check-record.ts'
 import { judgeRun } from '../../../tests/support/judge-run.ts'
 import { formatValue } from '../../../tests/support/verdict-text.ts'
@@ -43,8 +44,16 @@ function judge(
     ...(restartsLater
       ? [{ type: 'service-manager', node: 'a', decision: 'restarts' } as const]
       : []),
-    { type: 'postcondition', procedure, id: 'nodes-started', title: '', outcome: 'met', saw: '' },
-    { type: 'repair', fault: 1, ...(left && { left }) },
+    {
+      type: 'check',
+      kind: 'postcondition',
+      procedure,
+      id: 'nodes-started',
+      title: '',
+      outcome: 'met',
+      saw: '',
+    },
+    repairCheck(1, left),
   ]
   const record = checkRecord('crash', { events })
   const plan = { ...record.plan, cluster: { ...record.plan.cluster, ...(seal && { seal }) } }

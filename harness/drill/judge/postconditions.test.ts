@@ -5,10 +5,11 @@ import { judgeRun } from '../../../tests/support/judge-run.ts'
 import { formatValue } from '../../../tests/support/verdict-text.ts'
 import { describeCaveat } from '../../verdict/caveats.ts'
 import type { Event, EventBody, EventOf } from '../../verdict/record/record.ts'
-import { needsNoProcedure } from './postconditions.ts'
+import { needsNoProcedure } from './repairs.ts'
 
-const checked = (outcome: EventOf<'postcondition'>['outcome']): EventBody => ({
-  type: 'postcondition',
+const checked = (outcome: EventOf<'check'>['outcome']): EventBody => ({
+  type: 'check',
+  kind: 'postcondition',
   procedure: 'backup',
   id: 'backup-stored',
   title: 'a snapshot is stored',
@@ -31,9 +32,9 @@ test.each<[string, string, readonly EventBody[], number]>([
   ['is met', 'passed', [checked('met')], 0],
   ['is missed', 'failed', [checked('missed')], 0],
   ['is missed before another procedure', 'failed', [checked('missed'), laterStep], 0],
-  ['cannot be checked after the last step', 'inconclusive', [laterStep, checked('unchecked')], 1],
-  ['cannot be checked', 'inconclusive', [checked('unchecked')], 1],
-  ['cannot be checked before another procedure', 'passed', [checked('unchecked'), laterStep], 1],
+  ['cannot be checked after the last step', 'inconclusive', [laterStep, checked('not-checked')], 1],
+  ['cannot be checked', 'inconclusive', [checked('not-checked')], 1],
+  ['cannot be checked before another procedure', 'passed', [checked('not-checked'), laterStep], 1],
 ])('a run whose postcondition %s is %s', (_, result, events, limitations) => {
   const verdict = judgeRun(checkRecord('backup', { events }))
   expect(verdict.result).toBe(result)

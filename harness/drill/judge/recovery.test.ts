@@ -4,6 +4,7 @@ import {
   fault,
   type Parts,
   probe,
+  repairCheck,
   smallFacts,
   step,
   traffic,
@@ -466,7 +467,7 @@ test.each([
   ['is missed by a slow procedure', minutes(2), true, 'slow-recovery'],
 ] as const)('a limit for the repair %s', (_, withinMs, isSeen, expected) => {
   const record = run({ manualMinutes: 2, manualAt: 13 })
-  const repair = { at: 14_000, type: 'repair', fault: 0 } as const
+  const repair = { at: 14_000, ...repairCheck(0) } as const
   const events = isSeen ? [...record.events, repair] : record.events
   const objective = { ...repairTime(withinMs, { source: 'RB 1' }), kind: 'repair' } as const
   const { reason, value } = judgeRepairTime(objective as never, factsOf({ ...record, events }))

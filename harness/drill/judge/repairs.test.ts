@@ -6,6 +6,7 @@ import {
   healed,
   type Parts,
   probe,
+  repairCheck,
   smallFacts,
   step,
   traffic,
@@ -16,7 +17,7 @@ import { judgeRepairs, judgeRepairTime } from './repairs.ts'
 
 const FAULT = fault(10_000)
 const STEP = step(10_000, 12_000)
-const REPAIRED = { type: 'repair', at: 13_000, fault: 10_000 } as const
+const REPAIRED = { at: 13_000, ...repairCheck(10_000) } as const
 const CLEAN_UP = { type: 'phase', at: 20_000, name: 'heal' } as const
 
 const states = (at: number, ...all: readonly string[]) =>
@@ -53,7 +54,7 @@ test.each<[string, number, readonly Event[], readonly Operation[], string]>([
   [
     'the platform had not ended the fault',
     10_000,
-    [{ ...FAULT, endsByItself: true }, STEP, { ...REPAIRED, left: 'a is down' }],
+    [{ ...FAULT, endsByItself: true }, STEP, { ...REPAIRED, outcome: 'missed', saw: 'a is down' }],
     [],
     'missed missed',
   ],

@@ -1,12 +1,11 @@
 import { formatMs } from '../../lib/time.ts'
 import { duration, faultName, type Judgement, NO_FAULT } from '../../verdict/judge/judgement.ts'
-import { ofType, startOf } from '../../verdict/judge/timeline.ts'
+import { findChecks, ofType, startOf } from '../../verdict/judge/timeline.ts'
 import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
-import { BY_HAND, type Operation } from '../../verdict/record/record.ts'
+import { BY_HAND, type EventOf, type Operation } from '../../verdict/record/record.ts'
 import type { ObjectiveResult } from '../../verdict/record/verdict.ts'
 import { applyBestCase, hostDelay } from './busy-host.ts'
 import type { Facts } from './facts.ts'
-import { needsNoProcedure } from './postconditions.ts'
 import { describeSum, statedTimes, sumOf, unlessUntimed } from './recovery.ts'
 
 /** A response that was on its way when the healing began may be bad because of it. */
@@ -34,7 +33,7 @@ const REPAIR = {
 /** Whether each fault was gone after its procedures. */
 function judgeRepairEvents({ events, timeline }: Facts): readonly ObjectiveResult[] {
   const { faults, steps } = timeline
-  return ofType(events, 'repair').map(({ at, fault, left }): ObjectiveResult => {
+  return findChecks(events, 'repair').map(({ at, fault, outcome, saw }): ObjectiveResult => {
     const injected = faults.find((each) => each.fault === fault)
     const { kind = '', nodes = [], issued = at, endsByItself } = injected ?? {}
     const what = `"${faultName({ kind, nodes })}"`
@@ -45,15 +44,15 @@ function judgeRepairEvents({ events, timeline }: Facts): readonly ObjectiveResul
     const who = player ? [player] : [...new Set(ran.map(({ procedure }) => procedure))]
     const procedures = who.join(' and ')
     const about = { ...REPAIR, detail: `${what}, by ${procedures}` }
-    if (left === undefined && endsByItself) {
+    if (outcome === 'met' && endsByItself) {
       const measured = `the platform ended the fault; no credit to ${procedures} for that`
       return { ...REPAIR, detail: what, result: 'met', isInformational: true, measured }
     }
-    if (left === undefined) {
+    if (outcome === 'met') {
       const measured = `within ${formatMs(at - issued)}`
       return { ...about, result: 'met', ...duration(at - issued), measured }
     }
-    const because = `${procedures} did not repair ${what}: ${left}`
+    const because = `${procedures} did not repair ${what}: ${saw}`
     return { ...about, result: 'missed', reason: 'not-repaired', measured: 'not repaired', because }
   })
 }
@@ -86,7 +85,7 @@ function judgeHealedFaults(facts: Facts): readonly ObjectiveResult[] {
       }
       // Another fault came after the procedure.
       if (faults.some((each) => each.issued > step.to && each.issued <= outage.noticed)) return []
-      const isGone = ofType(events, 'repair').some((each) => each.fault === fault && !each.left)
+      const isGone = findChecks(events, 'repair', 'met').some((each) => each.fault === fault)
       // Healing does nothing to a fault that the platform has ended.
       if (isGone && (endsByItself || onlyElected(facts, healed, outage.to))) return []
       const detail = `${what}, by ${step.procedure}`
@@ -127,7 +126,7 @@ export function judgeRepairTime({ withinMs }: ObjectiveOf<'repair'>, facts: Fact
   const stated = statedTimes(facts, { from, to: last.to })
   const value = last.to - from + sumOf(stated)
   const about = { ...duration(value), detail: describeSum(last.to - from, stated) }
-  if (value <= withinMs && ofType(events, 'repair').length === 0) {
+  if (value <= withinMs && findChecks(events, 'repair').length === 0) {
     const because = `no witness confirmed that ${last.procedure} repaired the fault`
     return { result: 'inconclusive', reason: 'no-witness', ...about, because }
   }
@@ -140,4 +139,25 @@ export function judgeRepairTime({ withinMs }: ObjectiveOf<'repair'>, facts: Fact
   const because = `${last.procedure} ended only ${formatMs(value)} after the fault; the target is ${formatMs(withinMs)}`
   const missed: Judgement = { result: 'missed', reason: 'slow-recovery', ...about, because }
   return applyBestCase(missed, value - withinMs, hostDelay(facts, { from, to: last.to }))
+}
+
+/**
+ * Whether the cluster would have recovered without this procedure: the platform has ended each fault
+ * that the procedure was to repair, the servers unseal themselves, and most disks are left.
+ */
+export function needsNoProcedure(
+  { procedure, at }: Pick<EventOf<'check'>, 'procedure' | 'at'>,
+  { plan, events, timeline }: Facts,
+): boolean {
+  // The steps of a user's procedure have the name of its file.
+  const begun = timeline.steps.findLast((step) => {
+    return (step.procedure === procedure || step.origin === 'user') && step.from <= at
+  })
+  const faults = timeline.faults.filter(({ issued, healed = Number.POSITIVE_INFINITY }) => {
+    return begun !== undefined && issued < begun.from && healed > begun.from
+  })
+  if (faults.length === 0 || plan.cluster.seal === 'shamir') return false
+  const destroyed = new Set(faults.flatMap(({ isFinal, nodes }) => (isFinal ? nodes : [])))
+  const nodes = ofType(events, 'cluster').at(-1)?.nodes ?? []
+  return faults.every(({ endsByItself }) => endsByItself) && destroyed.size < nodes.length / 2
 }

@@ -89,10 +89,11 @@ describe('a snapshot test', () => {
         restored(),
         {
           type: 'check',
+          kind: 'fact',
           title: 'its secrets can be read',
           expected: '4',
-          found: '3',
-          holds: false,
+          saw: '3',
+          outcome: 'missed',
         },
       ],
       'failed',

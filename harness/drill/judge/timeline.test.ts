@@ -3,6 +3,7 @@ import {
   fault,
   healed,
   probe,
+  repairCheck,
   smallFacts,
   step,
   traffic,
@@ -117,7 +118,7 @@ test.each<[string, Partial<EventOf<'fault'>>, readonly Event[], true?]>([
   ['restarts its server', {}, [restarts(1000)], true],
   ['restarted it before the fault', {}, [restarts(999)]],
   ['restarts it after the healing', { kind: 'crash' }, [healed(1000, 2000), restarts(2001)]],
-  ['restarts it after the repair', {}, [{ type: 'repair', at: 2000, fault: 1000 }, restarts(2001)]],
+  ['restarts it after the repair', {}, [{ at: 2000, ...repairCheck(1000) }, restarts(2001)]],
   [
     'restarts it after another healing',
     {},

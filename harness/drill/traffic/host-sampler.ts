@@ -54,8 +54,7 @@ export class HostSampler {
 
   /** Starts the sampler, and waits for its first sample. A failure is recorded, not thrown. */
   async start(folder: string, events: EventLog): Promise<void> {
-    const giveUp = (error: unknown) =>
-      events.add({ type: 'unchecked', what: "the host's load", why: messageOf(error) })
+    const giveUp = (error: unknown) => events.notChecked("the host's load", messageOf(error))
     try {
       const script = readFileSync(join(import.meta.dirname, 'sample-host.py'), 'utf8')
       await createContainer(this.#host.docker, {

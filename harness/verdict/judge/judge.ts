@@ -3,8 +3,8 @@ import { type Caveat, dedupeCaveats, listHeadlinePhrases } from '../caveats.ts'
 import { FORMAT } from '../record/files.ts'
 import type { Objective, ObjectiveOf } from '../record/objectives.ts'
 import type { RunRecord } from '../record/read-record.ts'
-import type { EventOf } from '../record/record.ts'
 import { isAboutData, type ObjectiveResult, type Verdict } from '../record/verdict.ts'
+import { listCheckCaveats } from './checks.ts'
 import { describeObjective } from './describe-objective.ts'
 import type { Doubt } from './doubts.ts'
 import type { Ending, Finding } from './ending.ts'
@@ -43,9 +43,7 @@ export function buildVerdict(
     ...ofType(events, 'step')
       .flatMap(({ substitutions = [] }) => substitutions)
       .map((each): Caveat => ({ code: 'substitution', ...each })),
-    ...ofType(events, 'unchecked').map(
-      ({ what, why }): Caveat => ({ code: 'not-checked', what, why }),
-    ),
+    ...listCheckCaveats(events),
   ])
   const conclusion = conclude({ ...assessment, caveats })
   return {
@@ -107,21 +105,6 @@ export function summarizeResults(objectives: readonly ObjectiveResult[], atMost 
         `${each.label}: ${each.target ? `${each.measured}, target ${each.target}` : describeMeasurement(each)}`,
     )
   return phrases.slice(0, atMost).join('; ') || `all ${checks} checks passed`
-}
-
-export function judgeCheck(check: EventOf<'check'>): ObjectiveResult {
-  const { id = 'check', title, expected, found, holds } = check
-  const about = {
-    id,
-    kind: 'check',
-    label: title,
-    source: 'the scenario',
-    isInformational: false,
-  } as const
-  if (holds) return { ...about, result: 'met', measured: found }
-  // Where a title says all, "yes" is expected.
-  const because = `${title}: ${expected === 'yes' ? found : `expected ${expected}, found ${found}`}`
-  return { ...about, result: 'missed', reason: 'check', measured: found, because }
 }
 
 /**

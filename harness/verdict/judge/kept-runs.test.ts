@@ -1,3 +1,4 @@
+import { repairCheck } from '../../../tests/records/small-run.ts'
 import { describe, expect, test } from 'vitest'
 import { judgeRun } from '../../../tests/support/judge-run.ts'
 import { keptRuns, readKeptRun } from '../../../tests/support/kept-run.ts'
@@ -37,7 +38,7 @@ test.each(keptRuns())(
 
 /** Fields of a record and of a verdict that hold text for display. */
 const WORDING = new Set([
-  ...['message', 'text', 'title', 'source', 'saw', 'why', 'output', 'error', 'expected', 'found'],
+  ...['message', 'text', 'title', 'source', 'saw', 'why', 'output', 'error', 'expected', 'hint'],
   ...['procedure', 'witness', 'because', 'label', 'measured', 'detail', 'procedures'],
 ])
 
@@ -175,8 +176,8 @@ test.each([
       outcome: 'done',
     } as const
   })
-  const repair = { at: at + 10, type: 'repair', fault } as const
-  const events = run.events.filter(({ type }) => type !== 'step' && type !== 'repair')
+  const repair = { at: at + 10, ...repairCheck(fault) } as const
+  const events = run.events.filter(({ type }) => type !== 'step' && type !== 'check')
   const { objectives } = judgeRun({ ...run, events: [...events, ...steps, repair] })
   expect(objectives.map((each) => each.detail)).toContainEqual(
     expect.stringMatching(`kill.*, by ${says}$`),

@@ -37,6 +37,16 @@ export function buildTimeline(
 export const ofType = <Type extends Event['type']>(events: readonly Event[], type: Type) =>
   events.filter((event): event is EventOf<Type> => event.type === type)
 
+/** Returns the checks of one kind, optionally only those with one outcome. */
+export const findChecks = (
+  events: readonly Event[],
+  kind: EventOf<'check'>['kind'],
+  outcome?: EventOf<'check'>['outcome'],
+) =>
+  ofType(events, 'check').filter(
+    (check) => check.kind === kind && (outcome === undefined || check.outcome === outcome),
+  )
+
 function phasesOf(events: readonly Event[]): Timeline['phases'] {
   const end = events.at(-1)?.at ?? 0
   const starts = ofType(events, 'phase')
@@ -130,7 +140,7 @@ function isLeftToServiceManager(
   events: readonly Event[],
 ): boolean {
   if (isFinal || !endsWithRestart) return false
-  const ends = [...ofType(events, 'repair'), ...ofType(events, 'healed')]
+  const ends = [...findChecks(events, 'repair'), ...ofType(events, 'healed')]
   const endedAt = minOf(ends.filter((each) => each.fault === fault).map(({ at }) => at))
   const decisions = ofType(events, 'service-manager').filter(
     ({ at }) => at >= issued && at <= endedAt,

@@ -228,6 +228,18 @@ test('a field without a rule is not recorded', () => {
   expect(filterEvent({ ...event, ...{ added: CANARY } }, true)).toEqual(event)
 })
 
+test.for([
+  ['fact', 'ours [not recorded]'],
+  ['postcondition', 'ours [not recorded]'],
+  ['repair', 'ours [not recorded]'],
+  ['side-effects', '[not recorded]'],
+  ['after-restore', '[not recorded]'],
+] as const)('a restricted check of the kind %s has seen "%s"', ([kind, saw]) => {
+  const check = { type: 'check', at: 1, kind, title: 'a', outcome: 'missed' } as const
+  const texts = { saw: `ours ${markForeign(CANARY)}`, detail: CANARY }
+  expect(filterEvent({ ...check, ...texts }, true)).toEqual({ ...check, saw })
+})
+
 test('the record of a sandbox keeps the output of a step', async () => {
   const { folder } = await record(SANDBOX, runProcedure(writeCanaryProcedure('cat data')))
   expect(readFileSync(join(folder, 'events.jsonl'), 'utf8')).toContain(`${CANARY}-data`)

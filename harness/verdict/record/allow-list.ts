@@ -121,7 +121,6 @@ const EVENTS: EventRules<CommonEvent> = {
   fault: names('kind', 'nodes'),
   witnessed: { saw: 'sentence' },
   'not-witnessed': { saw: 'sentence' },
-  repair: { left: 'sentence' },
   healed: { left: 'sentence' },
   step: {
     ...names('procedure', 'origin', 'outcome', 'asked', 'by'),
@@ -141,18 +140,18 @@ const EVENTS: EventRules<CommonEvent> = {
   snapshot: names('sha256'),
   restore: names('sha256'),
   'cron-jobs': { jobs: names('namespace', 'name', 'schedule') },
-  unchecked: { what: 'sentence', why: 'sentence' },
   provisioned: names('nodes'),
   dns: names('region', 'nodes'),
-  copies: { different: { node: 'name', example: () => NOT_RECORDED } },
-  check: { id: 'name', title: 'sentence', expected: 'sentence', found: 'sentence' },
-  postcondition: { ...names('procedure', 'id', 'outcome'), title: 'sentence', saw: 'sentence' },
-  'side-effects': {
-    procedures: 'name',
-    changes: { ...names('verb', 'part', 'name', 'meant'), detail: 'omit' },
-    unread: { part: 'name', why: 'sentence' },
+  check: {
+    ...names('kind', 'id', 'outcome', 'procedure'),
+    title: 'sentence',
+    expected: 'sentence',
+    // These two kinds quote the cluster's data without marking it as foreign text.
+    saw: (saw, { kind }) =>
+      kind === 'side-effects' || kind === 'after-restore' ? NOT_RECORDED : omitForeign(saw),
+    detail: 'omit',
+    hint: 'sentence',
   },
-  'came-back': { what: 'name', planted: 'sentence', found: () => NOT_RECORDED, advice: 'sentence' },
   application: { ...names('application', 'copy', 'change'), saw: () => NOT_RECORDED },
   'application-end': { ...names('application', 'copy', 'symptoms'), saw: () => NOT_RECORDED },
   alert: names('name', 'status', 'receiver', 'procedure'),

@@ -19,15 +19,14 @@ export const Part = z.enum(Object.keys(PARTS) as Part[])
 
 const Verb = z.enum(['adds', 'changes', 'removes'])
 
-/** A difference between before and after. */
-export const Change = z.strictObject({
-  verb: Verb,
-  part: Part,
-  name: z.string(),
+/** A difference between the states before and after a procedure. */
+export type Change = {
+  readonly verb: z.infer<typeof Verb>
+  readonly part: Part
+  readonly name: string
   /** For display: `PendingDeletion, was Enabled`. Never the text of a policy. */
-  detail: z.string().optional(),
-})
-export type Change = z.infer<typeof Change>
+  readonly detail?: string
+}
 
 /** Changes that a procedure is meant to make: `removes backups`, or by name: `adds policies app-*`. */
 export type ChangeRule = `${Change['verb']} ${Part}${'' | ` ${string}`}`

@@ -43,7 +43,13 @@ export class EventLog {
 
   /** Records whether something is as expected. `found` is missing when it is. */
   check(about: CheckTitle, expected: string, found = expected): void {
-    this.add({ type: 'check', ...checkOf(about), expected, found, holds: found === expected })
+    const outcome = found === expected ? 'met' : 'missed'
+    this.add({ type: 'check', kind: 'fact', ...checkOf(about), expected, outcome, saw: found })
+  }
+
+  /** Records that something could not be checked. The verdict names it, and can still pass. */
+  notChecked(what: string, why: string): void {
+    this.add({ type: 'check', kind: 'fact', title: what, outcome: 'not-checked', saw: why })
   }
 
   close(): void {

@@ -3,7 +3,6 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { z } from 'zod'
 import { OF_COPY, SYMPTOMS } from './applications.ts'
-import { Change, Part } from './changes.ts'
 import { Format, list, Ms, PathBelow } from './files.ts'
 
 /**
@@ -122,6 +121,37 @@ export const DeliveredAlert = z.strictObject({
   receiver: z.string(),
 })
 
+/** What a check expected, and what it saw. Unlike an objective, a check has no limit. */
+const CheckResult = z.strictObject({
+  /**
+   * - `fact`: a value is as a scenario or a task expects
+   * - `postcondition`: `procedure` has done its job
+   * - `side-effects`: `procedure` has changed nothing else
+   * - `repair`: `fault` is gone after the procedures that followed it
+   * - `replicas`: all nodes have the same data on disk
+   * - `after-restore`: a change made after the backup still holds; reported, but never judged
+   */
+  kind: z.enum(['fact', 'postcondition', 'side-effects', 'repair', 'replicas', 'after-restore']),
+  /** Identifies the check for code, because its title may be reworded. */
+  id: z.string().optional(),
+  title: z.string(),
+  /** The expected value. Unset or `yes` if the title states the expectation. */
+  expected: z.string().optional(),
+  outcome: z.enum(['met', 'missed', 'not-checked']),
+  /** The observation, or why the check was impossible. */
+  saw: z.string(),
+  /** Background for a reader, which no verdict quotes. */
+  detail: z.string().optional(),
+  /** What to do if the check is missed. */
+  hint: z.string().optional(),
+  procedure: z.string().optional(),
+  fault: z.number().optional(),
+  /** The number of storage entries compared, and how many differ on the worst replica. */
+  entries: z.number().optional(),
+  different: z.number().optional(),
+})
+export type CheckResult = z.infer<typeof CheckResult>
+
 /** Whose fault an error was. `input`: a procedure asks for too much, or an application does not start. */
 const Blame = z.enum(['cluster', 'harness', 'host', 'input', 'stopped'])
 export type Blame = z.infer<typeof Blame>
@@ -169,8 +199,6 @@ export const CommonEvent = z.discriminatedUnion('type', [
   /** A check by other means than the injection saw the fault. */
   event('witnessed', { fault: z.number(), saw: z.string() }),
   event('not-witnessed', { fault: z.number(), saw: z.string() }),
-  /** A procedure ran after the fault, and is to undo it. `left`: what was seen of it afterwards. */
-  event('repair', { fault: z.number(), left: z.string().optional() }),
   /** `from`: when healing began; `left`: what it did not undo, in words. */
   event('healed', { fault: z.number(), from: Ms, left: list(z.string()) }),
   event('step', {
@@ -206,54 +234,11 @@ export const CommonEvent = z.discriminatedUnion('type', [
   event('cron-jobs', {
     jobs: list(z.strictObject({ namespace: z.string(), name: z.string(), schedule: z.string() })),
   }),
-  /** Something else that a snapshot test could not check. The headline names it. */
-  event('unchecked', { what: z.string(), why: z.string() }),
   /** New hosts were provisioned. Here they are containers and take seconds. */
   event('provisioned', { nodes: list(z.string()) }),
   /** DNS leads clients to this region from now on. */
   event('dns', { region: z.string(), nodes: list(z.string()) }),
-  /** After the repair, the disks of all nodes were compared, entry by entry. */
-  event('copies', {
-    entries: z.number(),
-    /** Nodes whose data is not that of most nodes: how many entries, and one of them. */
-    different: list(z.strictObject({ node: z.string(), entries: z.number(), example: z.string() })),
-  }),
-  /** A fact that the scenario compared. */
-  event('check', {
-    /** For code that has to find this check. Its title may be reworded. */
-    id: z.string().optional(),
-    title: z.string(),
-    expected: z.string(),
-    found: z.string(),
-    holds: z.boolean(),
-  }),
-  /** A condition was checked after a procedure. `unchecked`: it was impossible, and `saw` says why. */
-  event('postcondition', {
-    procedure: z.string(),
-    id: z.string(),
-    title: z.string(),
-    outcome: z.enum(['met', 'missed', 'unchecked']),
-    saw: z.string(),
-  }),
-  /**
-   * What differs after these procedures. `meant`: it is their `job`, or `declared` in the project file.
-   * `unread`: parts that could not be compared.
-   */
-  event('side-effects', {
-    procedures: list(z.string()),
-    changes: list(Change.extend({ meant: z.enum(['job', 'declared', 'no']) })),
-    unread: list(z.strictObject({ part: Part, why: z.string() })),
-  }),
-  /** A restore has undone or broken something that had changed since the backup. */
-  event('came-back', {
-    what: z.string(),
-    /** What was done after the backup. */
-    planted: z.string(),
-    /** What was wrong after the restore; missing: nothing. */
-    found: z.string().optional(),
-    /** What a person does about it. */
-    advice: z.string(),
-  }),
+  event('check', CheckResult.shape),
   /**
    * A copy of an application has changed. A procedure has `restarted` or `redeployed` it, or its
    * health check now `passes` or `fails`. `saw`: what that printed, or the images of a new copy.

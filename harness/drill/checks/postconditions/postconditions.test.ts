@@ -35,7 +35,8 @@ const condition = (check: Check | undefined): Condition => ({ ...about, prepare:
 const sees = (saw: string) => condition(async () => saw)
 const throws = (error: Error) => condition(() => rejected(error))
 const event = (outcome: string, saw: string) => ({
-  type: 'postcondition',
+  type: 'check',
+  kind: 'postcondition',
   procedure: 'backup',
   ...about,
   outcome,
@@ -47,7 +48,7 @@ const next = event('met', 'next')
 test.each([
   ['is met', sees('yes'), [event('met', 'yes'), next], undefined],
   ['does not apply', condition(undefined), [next], undefined],
-  ['cannot tell', throws(new Unchecked('why')), [event('unchecked', 'why'), next], undefined],
+  ['cannot tell', throws(new Unchecked('why')), [event('not-checked', 'why'), next], undefined],
   ['is missed', throws(new Error('no')), [event('missed', 'no')], missed],
   [
     'never holds',
@@ -77,7 +78,7 @@ test('without the root token, only the conditions that do not need it are checke
   const { run, events } = start({ isAdmin: false })
   await run([sees('yes'), { ...sees('next'), worksWithoutAdmin: true }])
   expect(events).toEqual([
-    event('unchecked', 'the drill lacks the rights for that on your own cluster'),
+    event('not-checked', 'the drill lacks the rights for that on your own cluster'),
     next,
   ])
 })

@@ -1,6 +1,7 @@
 import { isBug, lastSeen } from '../../../lib/until.ts'
 import type { ProcedureOptions } from '../../../runbook/operator.ts'
-import { describeMissed } from '../../judge/postconditions.ts'
+import { explainCheck } from '../../../verdict/judge/checks.ts'
+import type { CheckResult } from '../../../verdict/record/record.ts'
 import { type Check, type Condition, type Context, Unchecked } from './condition.ts'
 
 type Prepared = { readonly context: Context; readonly condition: Condition; readonly check: Check }
@@ -85,7 +86,7 @@ const lacksRights: Check = () =>
 async function checkOne({ context, condition, check }: Prepared, signal: AbortSignal) {
   const { procedure, events } = context
   const { id, title } = condition
-  const about = { type: 'postcondition', procedure, id, title } as const
+  const about = { type: 'check', kind: 'postcondition', procedure, id, title } as const
   signal.throwIfAborted()
   try {
     events.add({ ...about, outcome: 'met', saw: await check(signal) })
@@ -93,7 +94,7 @@ async function checkOne({ context, condition, check }: Prepared, signal: AbortSi
     signal.throwIfAborted()
     if (isBug(error) || context.cluster.isPlatformError(error)) throw error
     const saw = lastSeen(error)
-    events.add({ ...about, outcome: error instanceof Unchecked ? 'unchecked' : 'missed', saw })
+    events.add({ ...about, outcome: error instanceof Unchecked ? 'not-checked' : 'missed', saw })
     if (!(error instanceof Unchecked)) throw new PostconditionMissed({ procedure, title, saw })
   }
 }
@@ -102,7 +103,7 @@ async function checkOne({ context, condition, check }: Prepared, signal: AbortSi
 export class PostconditionMissed extends Error {
   override readonly name = 'PostconditionMissed'
   readonly exitCode = 1
-  constructor(missed: Parameters<typeof describeMissed>[0]) {
-    super(describeMissed(missed))
+  constructor(missed: Pick<CheckResult, 'procedure' | 'title' | 'saw'>) {
+    super(explainCheck({ kind: 'postcondition', outcome: 'missed', ...missed }))
   }
 }

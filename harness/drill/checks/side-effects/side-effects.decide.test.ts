@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest'
+import { judgeChecks } from '../../../verdict/judge/checks.ts'
 import { covers, Part } from '../../../verdict/record/changes.ts'
-import type { Event, EventBody, EventOf } from '../../../verdict/record/record.ts'
-import { judgeSideEffects } from '../../judge/side-effects.ts'
+import type { Event, EventBody } from '../../../verdict/record/record.ts'
+import { checkSideEffects, type InventoryDiff } from './changes.decide.ts'
 import type { Inventory } from './inventory.ts'
 import { findChanges, SideEffects } from './side-effects.decide.ts'
 
@@ -38,11 +39,9 @@ test.each([
   expect(covers(rule, change)).toBe(wanted)
 })
 
-const recordWith = (found: Partial<EventOf<'side-effects'>>) => ({
-  events: [
-    { type: 'side-effects', at: 1, procedures: ['backup'], changes: [], unread: [], ...found },
-  ] as const,
-})
+const recordWith = (found: Partial<InventoryDiff>) => [
+  { at: 1, ...checkSideEffects({ procedures: ['backup'], changes: [], unread: [], ...found }) },
+]
 
 test.each([
   ['a change that is the job', { changes: [{ ...change, meant: 'job' }] }, 'met'],
@@ -50,18 +49,18 @@ test.each([
   ['any other change', { changes: [{ ...change, meant: 'no' }] }, 'missed'],
   ['a part that cannot be read', { unread: [{ part: 'policies', why: '403' }] }, 'inconclusive'],
 ] as const)('the result of %s', (_, found, result) => {
-  expect(judgeSideEffects(recordWith(found))).toMatchObject([{ result }])
+  expect(judgeChecks(recordWith(found))).toMatchObject([{ result }])
 })
 
 test('a side effect is named with the entry that declares it', () => {
-  const [{ because } = {}] = judgeSideEffects(recordWith({ changes: [{ ...change, meant: 'no' }] }))
+  const [{ because } = {}] = judgeChecks(recordWith({ changes: [{ ...change, meant: 'no' }] }))
   expect(because).toContain('removed the policy app.read')
   expect(because).toContain('backup: ["removes policies app.read"]')
 })
 
 test('only a declared change is listed beside the verdict', () => {
   const listed = (meant: 'job' | 'declared') =>
-    judgeSideEffects(recordWith({ changes: [{ ...change, meant }] }))[0]?.measured
+    judgeChecks(recordWith({ changes: [{ ...change, meant }] }))[0]?.measured
   expect(listed('declared')).toContain('app.read')
   expect(listed('job')).toBe('none')
 })
@@ -103,14 +102,16 @@ function start(readings: readonly Inventory[], { plan = {}, canRead = true } = {
     effects.around({ procedure, isRepair: false, isPartial: false, ...how }, steps, signal)
   const recorded = () => {
     expect(taken).toBe(readings.length)
-    return all.filter(({ type }) => type === 'side-effects').map(({ at, type, ...rest }) => rest)
+    return all.filter(({ type }) => type === 'check').map(({ at, ...rest }) => rest)
   }
   return { effects, add, run, recorded }
 }
 
 const REPAIR = { isRepair: true }
-const found = (procedures: string[], ...changes: object[]) => ({ procedures, changes, unread: [] })
-const adds = (part: Part, meant = 'no') => ({ verb: 'adds', part, name: 'a', meant })
+const found = (procedures: string[], ...changes: InventoryDiff['changes']) =>
+  checkSideEffects({ procedures, changes, unread: [] })
+const adds = (part: Part, meant: 'job' | 'declared' | 'no' = 'no') =>
+  ({ verb: 'adds', part, name: 'a', meant }) as const
 
 test.each([
   ['is the job', 'backup', { backup: ['adds backups'] }, 'job'],
@@ -118,7 +119,7 @@ test.each([
   ['is declared for another procedure', 'own', { other: ['adds backups'] }, 'no'],
   ['is not the declared one', 'own', { own: ['removes backups'] }, 'no'],
   ['is not the job', 'generate-root-token', undefined, 'no'],
-])('who meant a change that %s', async (_, procedure, sideEffects, meant) => {
+] as const)('who meant a change that %s', async (_, procedure, sideEffects, meant) => {
   const { run, recorded } = start([empty, withBackup], { plan: { sideEffects } })
   await run(procedure)
   expect(recorded()).toEqual([found([procedure], adds('backups', meant))])
@@ -189,11 +190,11 @@ test.each([
   ],
   ['on a broken cluster', [withPolicy, denied], false, [{ part: 'policies', why: '403' }]],
   ['during an election', [empty, denied, empty], true, []],
-])('the record of a part that is unreadable %s', async (_, readings, isServed, unread) => {
+] as const)('the record of a part that is unreadable %s', async (_, readings, isServed, unread) => {
   const { effects, run, recorded } = start(readings)
   await run('one', REPAIR)
   await effects.conclude(signal, isServed)
-  expect(recorded()).toEqual([{ ...found(['one']), unread }])
+  expect(recorded()).toEqual([checkSideEffects({ procedures: ['one'], changes: [], unread })])
 })
 
 test('a comparison that is stopped records nothing', async () => {
@@ -222,8 +223,8 @@ test.each([
     add({ type: 'snapshot', from: 2, to: 2, sha256: 'saved' }, 2)
     add({ type: 'restore', from: at, to: at, sha256 }, at)
     await run('one')
-    const changed = { ...adds(part), verb: 'changes', detail: `text is ${last}, was 5` }
-    expect(recorded()).toEqual([{ ...found(['one']), changes: hasChanged ? [changed] : [] }])
+    const changed = { ...adds(part), verb: 'changes', detail: `text is ${last}, was 5` } as const
+    expect(recorded()).toEqual([hasChanged ? found(['one'], changed) : found(['one'])])
   },
 )
 

@@ -4,8 +4,9 @@ import { NeverHappened, NotYet, until } from '../../../lib/until.ts'
 import { ofType } from '../../../verdict/judge/timeline.ts'
 import { type Change, type ChangeRule, covers, Part } from '../../../verdict/record/changes.ts'
 import type { Plan } from '../../../verdict/record/plan.ts'
-import type { Event, EventBody, EventOf } from '../../../verdict/record/record.ts'
+import type { Event, EventBody } from '../../../verdict/record/record.ts'
 import { POSTCONDITIONS } from '../postconditions/table.ts'
+import { checkSideEffects } from './changes.decide.ts'
 import type { Items } from './inventory.decide.ts'
 import { IN_SNAPSHOT, type Inventory } from './inventory.ts'
 
@@ -139,7 +140,7 @@ export class SideEffects {
       const changes = group
         .flatMap((part) => this.#changesOf(part, inventory))
         .map((change) => ({ ...change, meant: this.#whoMeant(change, procedures) }))
-      this.#events.add({ type: 'side-effects', procedures, changes, unread })
+      this.#events.add(checkSideEffects({ procedures, changes, unread }))
     }
     for (const part of parts) {
       this.#windows.delete(part)
@@ -180,10 +181,7 @@ export class SideEffects {
     return { ...change, name }
   }
 
-  #whoMeant(
-    change: Change,
-    procedures: readonly string[],
-  ): EventOf<'side-effects'>['changes'][number]['meant'] {
+  #whoMeant(change: Change, procedures: readonly string[]): 'job' | 'declared' | 'no' {
     const isIn = (rulesOf: (procedure: string) => readonly string[] | undefined) =>
       procedures.some((procedure) => rulesOf(procedure)?.some((rule) => covers(rule, change)))
     if (isIn((procedure) => POSTCONDITIONS[procedure]?.changes)) return 'job'

@@ -1,0 +1,48 @@
+import { type Change, PARTS, type Part } from '../../../verdict/record/changes.ts'
+import type { EventBody } from '../../../verdict/record/record.ts'
+import { ofType } from '../../verdict/judge/timeline.ts'
+
+/** What differs after some procedures, and which parts could not be compared. */
+export type InventoryDiff = {
+  readonly procedures: readonly string[]
+  /** A change is intended if it is a procedure's `job`, or `declared` in the project file. */
+  readonly changes: readonly (Change & { readonly meant: 'job' | 'declared' | 'no' })[]
+  readonly unread: readonly { readonly part: Part; readonly why: string }[]
+}
+
+/** Returns the event of the check, which any unintended change misses. */
+export function checkSideEffects({ procedures, changes, unread }: InventoryDiff): EventBody {
+  const { job = [], declared, no: unintended } = Object.groupBy(changes, ({ meant }) => meant)
+  const procedure = procedures.join(' or ')
+  const texts = { title: 'Side effects of procedures', procedure, detail: describeAll(job) }
+  const about = { type: 'check', kind: 'side-effects', ...texts } as const
+  if (unintended) {
+    const rules = [...new Set(unintended.map(ruleFor))].map((rule) => JSON.stringify(rule))
+    const entry = `${procedures.at(-1)}: [${rules.join(', ')}]`
+    const hint = `If that is intended, add to runbook.side-effects in the project file: ${entry}`
+    return { ...about, outcome: 'missed', saw: describeAll(unintended), hint }
+  }
+  if (unread[0]) {
+    const parts = unread.map(({ part }) => part).join(', ')
+    const saw = `it is unknown whether ${procedure} changed ${parts}: ${unread[0].why}`
+    return { ...about, outcome: 'not-checked', saw }
+  }
+  const saw = declared && `declared in runbook.side-effects: ${procedure} ${describeAll(declared)}`
+  return { ...about, outcome: 'met', saw: saw ?? '' }
+}
+
+/** These names differ from run to run, so a rule cannot have them. */
+const hasRandomName = ({ verb, part }: Change): boolean =>
+  part === 'backups' || (part === 'kms-keys' && verb === 'adds')
+
+const ruleFor = (change: Change): string =>
+  `${change.verb} ${change.part}${hasRandomName(change) ? '' : ` ${change.name}`}`
+
+const PAST = { adds: 'added', changes: 'changed', removes: 'removed' } as const
+
+const describeAll = (changes: readonly Change[]): string =>
+  changes
+    .map(({ verb, part, name, detail }) => {
+      return `${PAST[verb]} the ${PARTS[part]} ${name}${detail ? ` (${detail})` : ''}`
+    })
+    .join(', ')

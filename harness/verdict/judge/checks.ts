@@ -1,0 +1,81 @@
+import { type Caveat, describeCaveat } from '../caveats.ts'
+import type { CheckResult, Event, EventOf } from '../record/record.ts'
+import type { ObjectiveResult } from '../record/verdict.ts'
+import { findChecks, ofType } from './timeline.ts'
+
+/**
+ * Judges the postconditions, side effects and facts of a run. A fact that was not checked has no
+ * result, only a caveat. The checks of repairs and replicas are inputs to objectives.
+ * @param isByPlatform whether a postcondition would also hold without its procedure
+ */
+export function judgeChecks(
+  events: readonly Event[],
+  isByPlatform: (check: EventOf<'check'>) => boolean = () => false,
+): readonly ObjectiveResult[] {
+  const postconditions = findChecks(events, 'postcondition').map((check) => {
+    const { id, procedure, title, outcome, saw, at } = check
+    const result = judgeCheck(check, `postcondition:${id}`, `after ${procedure}, ${title}`)
+    if (outcome === 'met' && isByPlatform(check)) {
+      const measured = `${saw}; the platform may have done that by itself`
+      return { ...result, measured, isInformational: true }
+    }
+    // A procedure that prepares another one, such as a backup, is tested by that one.
+    const isPreparation = ofType(events, 'step').some(({ from }) => from > at)
+    return { ...result, isInformational: outcome === 'not-checked' && isPreparation }
+  })
+  const facts = findChecks(events, 'fact').filter(({ outcome }) => outcome !== 'not-checked')
+  return [...postconditions, ...judgeSideEffects(events), ...facts.map((fact) => judgeCheck(fact))]
+}
+
+function judgeCheck(
+  check: CheckResult,
+  id = check.id ?? 'check',
+  label = check.title,
+): ObjectiveResult {
+  const { kind, outcome, saw } = check
+  const source = kind === 'fact' ? 'the scenario' : 'every run'
+  const about = { id, kind: 'check', label, source, isInformational: false, measured: saw } as const
+  if (outcome === 'met') return { ...about, result: 'met' }
+  const because = explainCheck(check)
+  if (outcome === 'missed') return { ...about, result: 'missed', reason: 'check', because }
+  const measured = kind === 'side-effects' ? 'not read' : `not checked: ${saw}`
+  return { ...about, result: 'inconclusive', reason: 'not-tested', measured, because }
+}
+
+/** Merges the side effects of all procedures into one result. The worst outcome wins. */
+function judgeSideEffects(events: readonly Event[]): readonly ObjectiveResult[] {
+  const all = findChecks(events, 'side-effects')
+  const missed = all.filter(({ outcome }) => outcome === 'missed')
+  const worst = missed[0] ?? all.find(({ outcome }) => outcome === 'not-checked') ?? all[0]
+  if (worst === undefined) return []
+  const result = judgeCheck(worst, 'side-effects')
+  if (worst.outcome === 'not-checked') return [result]
+  if (worst.outcome === 'met') {
+    return [{ ...result, measured: all.flatMap(({ saw }) => saw || []).join('; ') || 'none' }]
+  }
+  const measured = missed.map(({ saw }) => saw).join(', ')
+  return [{ ...result, measured, because: missed.map(explainCheck).join('. ') }]
+}
+
+/** Says why a check was missed, or why it was not checked. */
+export function explainCheck(check: CheckResult): string {
+  const { kind, procedure, title, expected = 'yes', outcome, saw, hint } = check
+  if (kind === 'side-effects') {
+    return outcome === 'missed' ? `side effects of ${procedure}: it ${saw}. ${hint}` : saw
+  }
+  if (outcome === 'not-checked') return describeCaveat(toCaveat(check))
+  return kind === 'postcondition'
+    ? `the procedure ${procedure} did not do its job: expected that ${title}, but ${saw}`
+    : `${title}: ${expected === 'yes' ? saw : `expected ${expected}, found ${saw}`}`
+}
+
+/** Returns a caveat for each postcondition and each fact that was not checked. */
+export const listCheckCaveats = (events: readonly Event[]): readonly Caveat[] => [
+  ...findChecks(events, 'postcondition', 'not-checked').map(toCaveat),
+  ...findChecks(events, 'fact', 'not-checked').map(toCaveat),
+]
+
+const toCaveat = ({ procedure, title, saw: why }: CheckResult): Caveat =>
+  procedure === undefined
+    ? { code: 'not-checked', what: title, why }
+    : { code: 'postcondition-not-checked', procedure, title, why }
