@@ -7,7 +7,7 @@ import { StepFailed } from '../runbook/operator.ts'
 import { ExecTooSlow, isOfDocker } from '../sandbox/engine/containers.ts'
 import type { Blame, EventBody } from '../verdict/record/record.ts'
 import { ApplicationFailed } from './applications/instance.ts'
-import { PostconditionMissed } from './checks/postconditions/postconditions.ts'
+import { PostconditionMissed } from './checks/procedure-checks.ts'
 import { ProcessFailed } from './traffic/child-process.ts'
 
 /**

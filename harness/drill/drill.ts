@@ -3,22 +3,23 @@ import { nodeServes, restartNode } from '../cluster/form-cluster.ts'
 import { type Alert, procedureOf } from '../cluster/monitoring.ts'
 import { choose } from '../lib/choose.ts'
 import { hours, minutes, seconds } from '../lib/time.ts'
-import { lastSeen, NotYet, pause, until } from '../lib/until.ts'
+import { NotYet, pause, until } from '../lib/until.ts'
 import { findProcedure, originOf } from '../runbook/find-procedure.ts'
 import { type Operator, openOperator, type ProcedureOptions } from '../runbook/operator.ts'
 import type { Procedure, Step } from '../runbook/procedure.ts'
 import type { Tool } from '../runbook/stubs/stubs.ts'
 import type { Values } from '../runbook/substitutions.ts'
-import { type UserRunbook } from '../runbook/user-runbook.ts'
-import { isOfDocker } from '../sandbox/engine/containers.ts'
+import type { UserRunbook } from '../runbook/user-runbook.ts'
 import { faultsOf, ofType } from '../verdict/judge/timeline.ts'
 import type { EventLog } from '../verdict/record/event-log.ts'
 import type { Plan } from '../verdict/record/plan.ts'
 import { BY_HAND, type CheckTitle } from '../verdict/record/record.ts'
 import { nameOfPerson } from '../verdict/record/signature.ts'
 import type { Applications } from './applications/applications.ts'
-import { Postconditions } from './checks/postconditions/postconditions.ts'
+import { type Check, runCheck } from './checks/check.ts'
+import { prepareChecks } from './checks/postconditions/condition.ts'
 import { conditionsOf } from './checks/postconditions/table.ts'
+import { ProcedureChecks } from './checks/procedure-checks.ts'
 import { readInventory } from './checks/side-effects/inventory.ts'
 import { SideEffects } from './checks/side-effects/side-effects.decide.ts'
 import { recordUnseenSnapshots } from './checks/unseen-restores.ts'
@@ -95,8 +96,7 @@ export class Drill {
   #operator: Promise<Operator> | undefined
   /** Programs for a person at the operator's shell. */
   readonly #tools: Record<string, Tool> = {}
-  readonly #postconditions: Postconditions
-  readonly #sideEffects: SideEffects
+  readonly #checks: ProcedureChecks
   readonly #endRestartWatch: () => void
   #faults = 0
   #hasRunBackup = false
@@ -105,11 +105,10 @@ export class Drill {
     this.#parts = parts
     this.#runbook = parts.plan.runbook && parts.runbook
     this.cluster = parts.cluster
-    const canRead = parts.cluster.can.admin !== undefined
     const read = () => readInventory(parts.cluster)
-    this.#sideEffects = new SideEffects({ ...parts, canRead, read })
-    this.#postconditions = new Postconditions(parts.signal)
-    this.signal = AbortSignal.any([parts.signal, this.#postconditions.failed])
+    const sideEffects = parts.cluster.can.admin && new SideEffects({ ...parts, read })
+    this.#checks = new ProcedureChecks(parts, sideEffects)
+    this.signal = AbortSignal.any([parts.signal, this.#checks.failed])
     this.#endRestartWatch = parts.cluster.watchRestarts((node, decision) =>
       parts.events.add({ type: 'service-manager', node, decision }),
     )
@@ -122,13 +121,13 @@ export class Drill {
     await this.checkPostconditions()
     await this.startNewCopies()
     await this.cluster.guest?.checkBeforeFault()
+    const { sideEffects } = this.#checks
     // The baseline of a repair. Preparing the operator's host adds policies, so that comes first.
-    if (this.#inForce.size === 0 && (await this.#operator)) await this.#sideEffects.sample()
+    if (this.#inForce.size === 0 && (await this.#operator)) await sideEffects?.sample()
     const planned = await Promise.all(
       faults.map((fault) => planFault(this.cluster, fault, ++this.#faults)),
     )
-    for (const fault of planned)
-      this.#sideEffects.exclude(fault.kind.changes?.(this.cluster, fault))
+    for (const fault of planned) sideEffects?.exclude(fault.kind.changes?.(this.cluster, fault))
     for (const fault of faults) {
       const { name, description } = fault.kind
       const effect = this.cluster.target.onlyFaults?.[name] ?? description
@@ -167,25 +166,15 @@ export class Drill {
       return since === 'a procedure ran' && kind.isRepairable
     })
     const checks = attempted.map(async ([fault]) => {
-      const gone = untilGone(this.cluster, fault, { withinMs: AFTER_PROCEDURE_MS, signal })
-      const seen = await gone
-        .then(() => ({ outcome: 'met', saw: 'yes' }) as const)
-        .catch((error) => {
-          if (isOfDocker(error)) throw error
-          return { outcome: 'missed', saw: lastSeen(error) } as const
-        })
-      this.#parts.events.add({
-        type: 'check',
-        kind: 'repair',
-        title: 'the fault is gone',
-        fault: fault.id,
-        ...seen,
-      })
+      const wait = { withinMs: AFTER_PROCEDURE_MS, signal }
+      const observe = () => untilGone(this.cluster, fault, wait).then(() => 'yes')
+      const check: Check = { kind: 'repair', title: 'the fault is gone', fault: fault.id, observe }
+      await runCheck(check, { ...this.#parts, signal })
       // Later procedures have nothing to do with it.
       if (fault.kind.heal === undefined) this.#inForce.delete(fault)
     })
     await Promise.all(checks)
-    await this.#sideEffects.settle(signal)
+    await this.#checks.compareSideEffects(signal)
   }
 
   /**
@@ -194,21 +183,20 @@ export class Drill {
    * @internal
    */
   async checkPostconditions(): Promise<void> {
-    await this.#sideEffects.settle(this.signal)
-    await this.#postconditions.settle()
+    await this.#checks.settle()
   }
 
   /**
    * Records the side effects that could not be compared earlier. Call it once, at the end.
    * @internal
    */
-  concludeSideEffects(signal: AbortSignal, isServed: boolean): Promise<void> {
-    return this.#sideEffects.conclude(signal, isServed)
+  async concludeSideEffects(signal: AbortSignal, isServed: boolean): Promise<void> {
+    await this.#checks.sideEffects?.conclude(signal, isServed)
   }
 
   /** @internal */
   get hasMissedPostcondition(): boolean {
-    return this.#postconditions.failed.aborted
+    return this.#checks.failed.aborted
   }
 
   /**
@@ -349,12 +337,9 @@ export class Drill {
       if (jobs.length > 0) events.add({ type: 'cron-jobs', jobs })
     }
     try {
-      const compared = () =>
-        this.#sideEffects.around({ procedure, isRepair, isPartial }, run, this.signal)
       // A player may try a procedure that does not fit the fault. Only the repair counts there.
-      await (plan.isGameDay
-        ? compared()
-        : this.#postconditions.around(context, conditionsOf(procedure), options, compared))
+      const prepare = () => prepareChecks(context, plan.isGameDay ? [] : conditionsOf(procedure))
+      await this.#checks.around({ ...context, isPartial }, run, prepare)
     } catch (error) {
       this.signal.throwIfAborted()
       throw error
@@ -423,8 +408,8 @@ export class Drill {
         run: (procedure) => this.runProcedure(procedure, { askWho: async () => player }),
         signal: ends,
       })
-    const attempt = { procedure: player, isRepair: true, isPartial: false }
-    await this.#sideEffects.around(attempt, play, signal)
+    const attempt = { procedure: player, values: {}, isRepair: true, isPartial: false }
+    await this.#checks.around(attempt, play)
     done.abort()
     signal.throwIfAborted()
     for (const fault of faults) this.#inForce.set(fault, 'a procedure ran')

@@ -1,5 +1,5 @@
-import { judgeChecks } from '../../verdict/judge/checks.ts'
 import { formatBytes } from '../../lib/bytes.ts'
+import { judgeChecks } from '../../verdict/judge/checks.ts'
 import { listRecordedDoubts } from '../../verdict/judge/doubts.ts'
 import { findFailure, findInterruption } from '../../verdict/judge/ending.ts'
 import {

@@ -155,7 +155,7 @@ test.each<[string, Parts, string]>([
 })
 
 test('a check that expects "yes" says only what it found', () => {
-  const events = [{ ...CHECK, expected: 'yes', saw: 'b is missing', outcome: 'missed' }]
+  const events = [{ ...CHECK, expected: 'yes', saw: 'b is missing', outcome: 'missed' } as const]
   expect(judge({ events }).because).toBe('Voters: b is missing.')
 })
 

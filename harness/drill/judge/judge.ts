@@ -1,4 +1,5 @@
 import type { Caveat } from '../../verdict/caveats.ts'
+import { judgeChecks } from '../../verdict/judge/checks.ts'
 import type { Ending } from '../../verdict/judge/ending.ts'
 import {
   type Assessment,
@@ -26,7 +27,6 @@ import { type Facts, factsOf } from './facts.ts'
 import { judgeLoad } from './latency.ts'
 import { judgeWrites } from './lost-writes.ts'
 import { judgeNoOutage } from './no-outage.ts'
-import { judgeChecks } from '../../verdict/judge/checks.ts'
 import { judgeRecovery } from './recovery.ts'
 import { judgeRepairs, judgeRepairTime, needsNoProcedure } from './repairs.ts'
 import { findOlderBackup } from './timeline.ts'

@@ -16,8 +16,9 @@ import { removeRun } from '../../sandbox/engine/sweep.ts'
 import { ofType } from '../../verdict/judge/timeline.ts'
 import { EventLog } from '../../verdict/record/event-log.ts'
 import type { Event } from '../../verdict/record/record.ts'
-import { Postconditions } from '../checks/postconditions/postconditions.ts'
+import { prepareChecks } from '../checks/postconditions/condition.ts'
 import { conditionsOf } from '../checks/postconditions/table.ts'
+import { ProcedureChecks } from '../checks/procedure-checks.ts'
 import { faultKind } from '../faults/catalogue.ts'
 import {
   type Fault,
@@ -175,8 +176,9 @@ export class Sandbox {
       runAgain: () => operator.run(procedure, { runbook, values }),
     }
     const run = () => operator.run(procedure, { ...options, runbook })
-    const postconditions = new Postconditions(this.#stopping.signal)
-    await postconditions.around(context, conditionsOf(procedure), { lastStep }, run)
+    const checks = new ProcedureChecks({ ...context, signal: this.#stopping.signal })
+    const prepare = () => prepareChecks(context, conditionsOf(procedure))
+    await checks.around({ ...context, isPartial: lastStep !== undefined }, run, prepare)
   }
 
   /**

@@ -1,5 +1,5 @@
-import { repairCheck } from '../../../tests/records/small-run.ts'
 import { describe, expect, test } from 'vitest'
+import { repairCheck } from '../../../tests/records/small-run.ts'
 import { judgeRun } from '../../../tests/support/judge-run.ts'
 import { keptRuns, readKeptRun } from '../../../tests/support/kept-run.ts'
 import { formatVerdict } from '../../../tests/support/verdict-text.ts'

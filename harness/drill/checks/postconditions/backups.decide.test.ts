@@ -1,6 +1,6 @@
 import { notAsked, testDecision } from '../../../../tests/support/test-decision.ts'
+import { Unchecked } from '../check.ts'
 import * as decide from './backups.decide.ts'
-import { Unchecked } from './condition.ts'
 
 testDecision(decide.requiredPrefix, [
   ["the procedure is the user's", [{ origin: 'user', isOwnLocation: false }, 'raft/'], 'raft/'],

@@ -1,6 +1,7 @@
 import type { BackupFile } from '../../../cluster/backups.ts'
 import type { Snapshot } from '../../../cluster/snapshot/snapshot.ts'
-import { type Context, Unchecked } from './condition.ts'
+import { Unchecked } from '../check.ts'
+import { type Context } from './condition.ts'
 
 type Listed = Omit<BackupFile, 'open'>
 

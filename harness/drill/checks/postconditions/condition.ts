@@ -6,6 +6,7 @@ import type { Procedure } from '../../../runbook/procedure.ts'
 import type { Values } from '../../../runbook/substitutions.ts'
 import type { ChangeRule } from '../../../verdict/record/changes.ts'
 import type { EventLog } from '../../../verdict/record/event-log.ts'
+import { type Check, Unchecked } from '../check.ts'
 
 /** One row of the table: what has to be true after a procedure, built-in or the user's. */
 export type Postcondition = {
@@ -32,15 +33,11 @@ export type Condition = {
    * Called before the first step. It reads the cluster only through {@link takeSample}.
    * @returns `undefined`: the condition does not apply to this cluster
    */
-  readonly prepare: (context: Context) => Promise<Check | undefined> | Check | undefined
+  readonly prepare: (context: Context) => Promise<Observe | undefined> | Observe | undefined
 }
 
-/**
- * Called once after the last step. It returns what it saw, for the record. It only observes: a
- * function in `NAME.decide.ts` gets the observations, and returns or throws in its place.
- * @throws {Unchecked} if it cannot tell. Any other error says what was not done.
- */
-export type Check = (signal: AbortSignal) => Promise<string>
+/** Called once after the last step. It leaves the decision to a function in `NAME.decide.ts`. */
+type Observe = Check['observe']
 
 export type Context = {
   readonly cluster: Cluster
@@ -57,10 +54,26 @@ export type Context = {
   readonly runAgain: () => Promise<void>
 }
 
-/** A condition can be neither confirmed nor refuted. The verdict says so. */
-export class Unchecked extends Error {
-  override readonly name = 'Unchecked'
+export type PreparedCheck = { readonly check: Check; readonly isDisruptive: boolean }
+
+/** Takes the samples for the conditions that apply, and returns their checks. */
+export async function prepareChecks(
+  context: Context,
+  conditions: readonly Condition[],
+): Promise<readonly PreparedCheck[]> {
+  const { cluster, procedure } = context
+  const all = conditions.map(async (condition): Promise<PreparedCheck[]> => {
+    const { id, title, isDisruptive = false } = condition
+    const isAllowed = condition.worksWithoutAdmin || cluster.can.admin !== undefined
+    const observe = isAllowed ? await condition.prepare(context) : lacksRights
+    if (observe === undefined) return []
+    return [{ check: { kind: 'postcondition', procedure, id, title, observe }, isDisruptive }]
+  })
+  return (await Promise.all(all)).flat()
 }
+
+const lacksRights: Observe = () =>
+  Promise.reject(new Unchecked('the drill lacks the rights for that on your own cluster'))
 
 /**
  * Reads what a check compares with. Before a repair it reads once, while the procedure starts, so that

@@ -1,7 +1,7 @@
 import { testDecision } from '../../../../tests/support/test-decision.ts'
 import { Secret } from '../../../lib/secret.ts'
 import { NotYet } from '../../../lib/until.ts'
-import { Unchecked } from './condition.ts'
+import { Unchecked } from '../check.ts'
 import * as decide from './keys.decide.ts'
 
 testDecision(decide.barrierKeyNew, [

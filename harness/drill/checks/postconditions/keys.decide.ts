@@ -2,7 +2,7 @@ import { KEY_SHARES_SECRET } from '../../../cluster/aws/aws.ts'
 import type { Snapshot } from '../../../cluster/snapshot/snapshot.ts'
 import { Secret } from '../../../lib/secret.ts'
 import { NotYet } from '../../../lib/until.ts'
-import { Unchecked } from './condition.ts'
+import { Unchecked } from '../check.ts'
 
 export type Shares = readonly Secret[]
 type Accepts = (shares: Shares) => Promise<boolean>

@@ -1,6 +1,6 @@
 import { mapOf, testDecision } from '../../../../tests/support/test-decision.ts'
 import { NotYet } from '../../../lib/until.ts'
-import { Unchecked } from './condition.ts'
+import { Unchecked } from '../check.ts'
 import * as decide from './nodes.decide.ts'
 
 const at = (ms: number) => new Date(ms).toISOString()

@@ -1,6 +1,7 @@
 import { compareVersions } from '../../../cluster/vault/products.ts'
 import { NotYet } from '../../../lib/until.ts'
-import { type Context, Unchecked } from './condition.ts'
+import { Unchecked } from '../check.ts'
+import { type Context } from './condition.ts'
 
 type ByNode<T> = ReadonlyMap<string, T>
 export type SealStatus = { readonly type: string; readonly migration: boolean }

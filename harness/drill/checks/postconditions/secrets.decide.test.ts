@@ -1,6 +1,6 @@
 import { mapOf, notAsked, testDecision } from '../../../../tests/support/test-decision.ts'
 import { NotYet } from '../../../lib/until.ts'
-import { Unchecked } from './condition.ts'
+import { Unchecked } from '../check.ts'
 import * as decide from './secrets.decide.ts'
 
 const before = mapOf({ a: '1' })

@@ -1,7 +1,7 @@
 import { count } from '../../../lib/count.ts'
 import { NotYet } from '../../../lib/until.ts'
 import { SYNTHETIC } from '../../../sandbox/synthetic/kinds.ts'
-import { Unchecked } from './condition.ts'
+import { Unchecked } from '../check.ts'
 
 /** Where the log host keeps the audit logs of all nodes: see `runbook/audit-collector.conf`. */
 export const COLLECTED_LOGS = '/var/vault/audit'

@@ -1,7 +1,7 @@
 import { mapOf, notAsked, rejected, testDecision } from '../../../../tests/support/test-decision.ts'
 import { VaultError } from '../../../cluster/vault/api.ts'
 import { NeverHappened, NotYet } from '../../../lib/until.ts'
-import { Unchecked } from './condition.ts'
+import { Unchecked } from '../check.ts'
 import * as decide from './service.decide.ts'
 
 const failure = (status: number) => new VaultError('a', 'GET', 'secret/data/a', status, {})

@@ -1,6 +1,7 @@
 import type { Health } from '../../../cluster/vault/health.ts'
 import { lastSeen, NeverHappened, NotYet } from '../../../lib/until.ts'
-import { ignoreStatus, Unchecked } from './condition.ts'
+import { Unchecked } from '../check.ts'
+import { ignoreStatus } from './condition.ts'
 
 type Nodes = readonly string[]
 type Healths = ReadonlyMap<string, Health | undefined>

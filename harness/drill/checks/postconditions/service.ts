@@ -7,7 +7,8 @@ import { VaultApi } from '../../../cluster/vault/api.ts'
 import { HttpClient } from '../../../lib/http.ts'
 import { seconds } from '../../../lib/time.ts'
 import { until } from '../../../lib/until.ts'
-import { type Condition, takeSample, Unchecked } from './condition.ts'
+import { Unchecked } from '../check.ts'
+import { type Condition, takeSample } from './condition.ts'
 import * as decide from './service.decide.ts'
 
 /** The folder of `secret/` to which checks write. No client uses it. */

@@ -1,6 +1,6 @@
 import { notAsked, rejected, testDecision } from '../../../../tests/support/test-decision.ts'
 import { VaultError } from '../../../cluster/vault/api.ts'
-import { Unchecked } from './condition.ts'
+import { Unchecked } from '../check.ts'
 import * as decide from './workloads.decide.ts'
 
 const hourly = { namespace: 'ops', name: 'backup', schedule: '0 * * * *' }

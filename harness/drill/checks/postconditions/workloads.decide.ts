@@ -1,6 +1,6 @@
 import { VaultError } from '../../../cluster/vault/api.ts'
 import { SYNTHETIC } from '../../../sandbox/synthetic/kinds.ts'
-import { Unchecked } from './condition.ts'
+import { Unchecked } from '../check.ts'
 
 type Named = { readonly namespace: string; readonly name: string }
 type CronJob = Named & { readonly schedule: string }

@@ -1,6 +1,5 @@
 import { type Change, PARTS, type Part } from '../../../verdict/record/changes.ts'
 import type { EventBody } from '../../../verdict/record/record.ts'
-import { ofType } from '../../verdict/judge/timeline.ts'
 
 /** What differs after some procedures, and which parts could not be compared. */
 export type InventoryDiff = {

@@ -2,6 +2,7 @@ import { expect, test } from 'vitest'
 import { judgeChecks } from '../../../verdict/judge/checks.ts'
 import { covers, Part } from '../../../verdict/record/changes.ts'
 import type { Event, EventBody } from '../../../verdict/record/record.ts'
+import { ProcedureChecks } from '../procedure-checks.ts'
 import { checkSideEffects, type InventoryDiff } from './changes.decide.ts'
 import type { Inventory } from './inventory.ts'
 import { findChanges, SideEffects } from './side-effects.decide.ts'
@@ -91,20 +92,22 @@ const withBackup = inventoryOf({ backups: { a: v1 } })
 const denied = inventoryOf({}, { policies: '403' })
 
 /** @param readings in their order. The clock shows how many were taken, and all must be taken. */
-function start(readings: readonly Inventory[], { plan = {}, canRead = true } = {}) {
+function start(readings: readonly Inventory[], { plan = {} } = {}) {
   let taken = 0
   const all: Event[] = []
   const add = (body: EventBody, at = taken) => void all.push({ at, ...body })
   const events = { all, add, clock: { now: () => taken } }
   const read = async () => readings[taken++] ?? expect.unreachable('there is no further reading')
-  const effects = new SideEffects({ plan, events, canRead, read })
+  const effects = new SideEffects({ plan, events, read })
+  const cluster = { isPlatformError: () => false }
+  const checks = new ProcedureChecks({ cluster, events, signal }, effects)
   const run = (procedure: string, how = {}, steps = async () => {}) =>
-    effects.around({ procedure, isRepair: false, isPartial: false, ...how }, steps, signal)
+    checks.around({ procedure, values: {}, isRepair: false, isPartial: false, ...how }, steps)
   const recorded = () => {
     expect(taken).toBe(readings.length)
     return all.filter(({ type }) => type === 'check').map(({ at, ...rest }) => rest)
   }
-  return { effects, add, run, recorded }
+  return { effects, checks, add, run, recorded }
 }
 
 const REPAIR = { isRepair: true }
@@ -133,14 +136,14 @@ test('a change between two procedures is not a side effect', async () => {
 })
 
 test('repairs are compared together and once, with the state before the fault', async () => {
-  const { effects, run, recorded } = start([empty, withBackup, withBackup])
+  const { effects, checks, run, recorded } = start([empty, withBackup, withBackup])
   await effects.sample()
   await run('one', REPAIR)
   await run('backup', REPAIR)
-  await effects.settle(signal)
+  await checks.settle()
   await run('two', REPAIR)
-  await effects.settle(signal)
-  await effects.settle(signal)
+  await checks.settle()
+  await checks.settle()
   await effects.conclude(signal, true)
   expect(recorded()).toEqual([found(['one', 'backup'], adds('backups', 'job')), found(['two'])])
 })
@@ -149,9 +152,9 @@ test.each([
   ['stops early', { isPartial: true }, undefined],
   ['fails', {}, () => Promise.reject(new Error('step 1 failed'))],
 ])('a procedure that %s keeps its baseline for its next attempt', async (_, how, steps) => {
-  const { effects, run, recorded } = start([empty, withBackup, withBackup])
+  const { checks, run, recorded } = start([empty, withBackup, withBackup])
   await run('one', how, steps).catch(() => {})
-  await effects.settle(signal)
+  await checks.settle()
   await run('one')
   expect(recorded()).toEqual([found(['one'], adds('backups'))])
 })
@@ -173,9 +176,9 @@ test.each([
     inventoryOf({ 'raft-peers': { a: v1 } }),
   ],
 ] as const)('%s that are not ready are compared later', async (part, meanwhile, last) => {
-  const { effects, run, recorded } = start([empty, meanwhile, last])
+  const { effects, checks, run, recorded } = start([empty, meanwhile, last])
   await run('one', REPAIR)
-  await effects.settle(signal)
+  await checks.settle()
   await run('two', REPAIR)
   await effects.conclude(signal, true)
   expect(recorded()).toEqual([found(['one']), found(['one', 'two'], adds(part)), found(['two'])])
@@ -200,7 +203,9 @@ test.each([
 test('a comparison that is stopped records nothing', async () => {
   const { effects, run, recorded } = start([empty])
   await run('one', REPAIR)
-  await expect(effects.settle(AbortSignal.abort(new Error('stopped')))).rejects.toThrow('stopped')
+  await expect(effects.compare(AbortSignal.abort(new Error('stopped')), 0)).rejects.toThrow(
+    'stopped',
+  )
   expect(recorded()).toEqual([])
 })
 
@@ -244,10 +249,18 @@ test('a KMS key is named by its alias, if it has one', async () => {
   expect(recorded()).toEqual([found(['one'], adds('policies'), ...keys)])
 })
 
-test("on the user's cluster, the procedure runs and nothing is read", async () => {
-  const { effects, run, recorded } = start([], { canRead: false })
-  await effects.sample()
-  await expect(run('one', {}, () => Promise.reject(new Error('it ran')))).rejects.toThrow('it ran')
-  await effects.conclude(signal, true)
-  expect(recorded()).toEqual([])
-})
+test.each([true, false])(
+  'with isRepair %s, no disruptive check precedes the comparison',
+  async (isRepair) => {
+    const { checks, recorded } = start([empty, empty])
+    const check = { kind: 'postcondition', title: 'it', observe: async () => 'yes' } as const
+    const prepare = async () => [{ check, isDisruptive: true }]
+    await checks.around(
+      { procedure: 'one', values: {}, isRepair, isPartial: false },
+      async () => {},
+      prepare,
+    )
+    await checks.settle()
+    expect(recorded()).toMatchObject([{ kind: 'side-effects' }, { kind: 'postcondition' }])
+  },
+)

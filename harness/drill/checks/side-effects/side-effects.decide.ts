@@ -16,12 +16,11 @@ type Window = { readonly from: number; readonly procedures: Set<string> }
 type Parts = {
   readonly plan: Pick<Plan, 'sideEffects'>
   readonly events: { all: readonly Event[]; clock: { now(): number }; add(event: EventBody): void }
-  readonly canRead: boolean
   readonly read: () => Promise<Inventory>
 }
 
 /** A procedure may end during an election. */
-const READABLE_WITHIN_MS = seconds(20)
+export const READABLE_WITHIN_MS = seconds(20)
 
 /**
  * Finds what procedures change besides their job. Nothing is read during a recovery: the baseline of a
@@ -36,8 +35,6 @@ export class SideEffects {
   readonly #baseline: Partial<Record<Part, Items>> = {}
   readonly #windows = new Map<Part, Window>()
   readonly #ofFaults: ChangeRule[] = []
-  /** A procedure is running, or has stopped half-way. Its next attempt may undo what it has changed. */
-  #isUnfinished = false
 
   constructor(parts: Parts) {
     this.#parts = parts
@@ -46,7 +43,6 @@ export class SideEffects {
 
   /** Reads a new baseline. A part that cannot be read, or is yet to be compared, keeps its old one. */
   async sample(): Promise<void> {
-    if (!this.#parts.canRead) return
     const { items } = await this.#read()
     for (const part of Part.options) {
       if (items[part] && !this.#windows.has(part)) this.#baseline[part] = items[part]
@@ -58,20 +54,8 @@ export class SideEffects {
     this.#ofFaults.push(...changes)
   }
 
-  /**
-   * Runs a procedure between a baseline and a comparison. A repair is compared by {@link settle}.
-   * @param isPartial it is told to stop before its end
-   */
-  async around(
-    {
-      procedure,
-      isRepair,
-      isPartial,
-    }: { procedure: string; isRepair: boolean; isPartial: boolean },
-    run: () => Promise<void>,
-    signal: AbortSignal,
-  ): Promise<void> {
-    if (!this.#parts.canRead) return run()
+  /** Attributes all changes from now until the next comparison to this procedure. */
+  async track(procedure: string, isRepair: boolean): Promise<void> {
     if (!isRepair || this.#readings.length === 0) await this.sample()
     const from = this.#events.clock.now()
     for (const part of Part.options) {
@@ -79,23 +63,19 @@ export class SideEffects {
       this.#windows.set(part, window)
       window.procedures.add(procedure)
     }
-    this.#isUnfinished = true
-    await run()
-    this.#isUnfinished = isPartial
-    if (!isRepair) await this.settle(signal, READABLE_WITHIN_MS)
   }
 
   /**
    * Compares what can be compared now. Call it before anything but a procedure changes the cluster.
    * Unreadable parts wait for a later call. So do changed Raft peers: a new one votes only after a while.
    */
-  async settle(signal: AbortSignal, withinMs = 0): Promise<void> {
-    if (this.#isUnfinished || this.#windows.size === 0) return
+  async compare(signal: AbortSignal, withinMs: number): Promise<void> {
+    if (this.#windows.size === 0) return
     const inventory = await this.#readWithin(withinMs, signal)
     const isReady = (part: Part) =>
       inventory.items[part] &&
       (part !== 'raft-peers' || this.#changesOf(part, inventory).length === 0)
-    this.#compare([...this.#windows.keys()].filter(isReady), inventory)
+    this.#record([...this.#windows.keys()].filter(isReady), inventory)
   }
 
   /**
@@ -105,7 +85,7 @@ export class SideEffects {
   async conclude(signal: AbortSignal, isServed: boolean): Promise<void> {
     if (this.#windows.size === 0) return
     const inventory = await this.#readWithin(isServed ? READABLE_WITHIN_MS : 0, signal)
-    this.#compare([...this.#windows.keys()], inventory)
+    this.#record([...this.#windows.keys()], inventory)
   }
 
   async #read(): Promise<Inventory> {
@@ -129,7 +109,7 @@ export class SideEffects {
   }
 
   /** Records one event for the parts that the same procedures may have changed. */
-  #compare(parts: readonly Part[], inventory: Inventory): void {
+  #record(parts: readonly Part[], inventory: Inventory): void {
     const proceduresOf = (part: Part) => [...(this.#windows.get(part)?.procedures ?? [])]
     for (const group of Map.groupBy(parts, (part) => proceduresOf(part).join()).values()) {
       const procedures = proceduresOf(group[0] as Part)

@@ -1,9 +1,15 @@
 import { setImmediate } from 'node:timers/promises'
 import { expect, test } from 'vitest'
-import { rejected, testDecision } from '../../../../tests/support/test-decision.ts'
-import { NeverHappened, NotYet } from '../../../lib/until.ts'
-import { type Check, type Condition, type Context, takeSample, Unchecked } from './condition.ts'
-import { PostconditionMissed, Postconditions } from './postconditions.ts'
+import { rejected, testDecision } from '../../../tests/support/test-decision.ts'
+import { NeverHappened, NotYet } from '../../lib/until.ts'
+import { type Check, Unchecked } from './check.ts'
+import {
+  type Condition,
+  type Context,
+  prepareChecks,
+  takeSample,
+} from './postconditions/condition.ts'
+import { PostconditionMissed, ProcedureChecks } from './procedure-checks.ts'
 
 const ofPlatform = new Error('the container engine is gone')
 const bug = new ReferenceError('x is not defined')
@@ -24,14 +30,19 @@ function start({ isRepair = false, isAdmin = true } = {}) {
     isRepair,
   } as unknown as Context
   const stop = new AbortController()
-  const checks = new Postconditions(stop.signal)
+  const checks = new ProcedureChecks({ ...context, signal: stop.signal })
   const run = (conditions: Condition[], options = {}, steps = async () => {}) =>
-    checks.around(context, conditions, options, steps)
+    checks.around({ ...context, isPartial: false, ...options }, steps, () =>
+      prepareChecks(context, conditions),
+    )
   return { events, context, stop, checks, run }
 }
 
 const about = { id: 'stored', title: 'it is stored' }
-const condition = (check: Check | undefined): Condition => ({ ...about, prepare: () => check })
+const condition = (check: Check['observe'] | undefined): Condition => ({
+  ...about,
+  prepare: () => check,
+})
 const sees = (saw: string) => condition(async () => saw)
 const throws = (error: Error) => condition(() => rejected(error))
 const event = (outcome: string, saw: string) => ({
@@ -42,7 +53,9 @@ const event = (outcome: string, saw: string) => ({
   outcome,
   saw,
 })
-const missed = new PostconditionMissed({ procedure: 'backup', ...about, saw: 'no' })
+const missed = new PostconditionMissed(
+  'the procedure backup did not do its job: expected that it is stored, but no',
+)
 const next = event('met', 'next')
 
 test.each([
@@ -68,12 +81,6 @@ test.each([
   },
 )
 
-test('a miss names the procedure, the condition and the observation', () => {
-  expect(String(missed)).toBe(
-    'PostconditionMissed: the procedure backup did not do its job: expected that it is stored, but no',
-  )
-})
-
 test('without the root token, only the conditions that do not need it are checked', async () => {
   const { run, events } = start({ isAdmin: false })
   await run([sees('yes'), { ...sees('next'), worksWithoutAdmin: true }])
@@ -94,12 +101,11 @@ test('after a repair, a disruptive check waits until the checks are settled', as
 
 test.each([
   ['fails', {}, () => rejected(new Error('step 1 failed'))],
-  ['is interrupted', { interrupt: {} }, undefined],
-  ['stops early', { lastStep: 1 }, undefined],
+  ['stops early', { isPartial: true }, undefined],
 ])('a procedure that %s leaves its sample to its next attempt', async (_, options, steps) => {
-  const { run, events, checks, context } = start()
+  const { run, events } = start()
   await run([sees('first')], options, steps).catch(() => {})
-  await checks.around({ ...context, values: { node: 'b' } }, [sees('other')], {}, async () => {})
+  await run([sees('other')], { values: { node: 'b' } })
   await run([sees('second')])
   await run([sees('third')])
   expect(events).toEqual(['other', 'first', 'third'].map((saw) => event('met', saw)))

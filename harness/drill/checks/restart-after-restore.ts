@@ -1,10 +1,11 @@
-import type { Cluster } from '../cluster/cluster.ts'
-import { restartNode } from '../cluster/form-cluster.ts'
-import { appliedIndexOf } from '../cluster/replication.ts'
-import { formatMs, minutes, seconds } from '../lib/time.ts'
-import { isBug, lastSeen, NotYet, until } from '../lib/until.ts'
-import { ofType } from '../verdict/judge/timeline.ts'
-import type { EventLog } from '../verdict/record/event-log.ts'
+import type { Cluster } from '../../cluster/cluster.ts'
+import { restartNode } from '../../cluster/form-cluster.ts'
+import { appliedIndexOf } from '../../cluster/replication.ts'
+import { formatMs, minutes, seconds } from '../../lib/time.ts'
+import { isBug, lastSeen, NotYet, until } from '../../lib/until.ts'
+import { ofType } from '../../verdict/judge/timeline.ts'
+import type { EventLog } from '../../verdict/record/event-log.ts'
+import { type Check, runCheck } from './check.ts'
 
 /** A standby that applies nothing for this long is cut off. No busy host explains that. */
 const PROGRESS_WITHIN_MS = seconds(20)
@@ -24,31 +25,26 @@ export async function checkRestartAfterRestore(
   const restore = ofType(events.all, 'restore').at(-1)
   if (restore === undefined) return true
   const step = ofType(events.all, 'step').find(({ to }) => to >= restore.to)
-  const about = {
-    type: 'check',
-    kind: 'postcondition',
-    procedure: step?.procedure ?? 'that restored the snapshot',
-    id: 'restarted-standby',
-    title:
-      cluster.nodes.length === 1
-        ? 'the only node acknowledges writes after a restart'
-        : 'a restarted standby catches up',
-  } as const
+  const procedure = step?.procedure ?? 'that restored the snapshot'
+  const title =
+    cluster.nodes.length === 1
+      ? 'the only node acknowledges writes after a restart'
+      : 'a restarted standby catches up'
   const node = (await longestRunningStandby(cluster)) ?? (await cluster.waitForLeader(signal))
-  const from = events.clock.now()
-  try {
-    await restartNode(cluster, node, { withinMs: minutes(1), signal })
-    await waitUntilCaughtUp(cluster, node, signal)
-    const saw = `${node} caught up within ${formatMs(events.clock.now() - from)}`
-    events.add({ ...about, outcome: 'met', saw })
-    return true
-  } catch (error) {
-    signal.throwIfAborted()
-    if (isBug(error) || cluster.isPlatformError(error)) throw error
-    const saw = `${node} did not: ${lastSeen(error)}. After a restore, restart each node that was running during it`
-    events.add({ ...about, outcome: 'missed', saw })
-    return false
+  const observe = async () => {
+    const from = events.clock.now()
+    try {
+      await restartNode(cluster, node, { withinMs: minutes(1), signal })
+      await waitUntilCaughtUp(cluster, node, signal)
+    } catch (error) {
+      if (isBug(error) || cluster.isPlatformError(error)) throw error
+      const hint = 'After a restore, restart each node that was running during it'
+      throw new Error(`${node} did not: ${lastSeen(error)}. ${hint}`)
+    }
+    return `${node} caught up within ${formatMs(events.clock.now() - from)}`
   }
+  const check: Check = { kind: 'postcondition', id: 'restarted-standby', procedure, title, observe }
+  return (await runCheck(check, { cluster, events, signal })).outcome === 'met'
 }
 
 /** A standby that the procedure has restarted would prove less. */

@@ -1,0 +1,95 @@
+import { explainCheck } from '../../verdict/judge/checks.ts'
+import { type Check, type CheckScope, runCheck } from './check.ts'
+import type { Context, PreparedCheck } from './postconditions/condition.ts'
+import { READABLE_WITHIN_MS, type SideEffects } from './side-effects/side-effects.decide.ts'
+
+/** One run of a procedure. It is partial if it is told to stop before its end. */
+type Attempt = Pick<Context, 'procedure' | 'values' | 'isRepair'> & { readonly isPartial: boolean }
+
+/**
+ * Decides when the side effects and the postconditions of procedures are checked. No check may delay
+ * a recovery. A procedure that fails or stops early is not checked yet. Its samples are kept for its
+ * next attempt, which may have nothing left to do.
+ */
+export class ProcedureChecks {
+  /** Unset if side effects are not checked. */
+  readonly sideEffects: SideEffects | undefined
+  readonly #scope: CheckScope
+  readonly #failure = new AbortController()
+  /** Aborted, with the error, as soon as a postcondition has failed. */
+  readonly failed = this.#failure.signal
+  readonly #unfinished = new Map<string, readonly PreparedCheck[]>()
+  readonly #running: Promise<void>[] = []
+  readonly #deferred: Check[] = []
+  /** The last procedure is running, or has stopped early. A retry may undo its side effects. */
+  #isMidProcedure = false
+
+  constructor({ cluster, events, signal }: CheckScope, sideEffects?: SideEffects) {
+    this.#scope = { cluster, events, signal: AbortSignal.any([signal, this.failed]) }
+    this.sideEffects = sideEffects
+  }
+
+  /**
+   * Takes the samples, runs the procedure, and checks it. After a repair it returns without waiting
+   * for any check: call {@link settle} for the results.
+   * @param prepare returns the postconditions
+   * @throws {PostconditionMissed}, and what `run` throws
+   */
+  async around(
+    { procedure, values, isRepair, isPartial }: Attempt,
+    run: () => Promise<void>,
+    prepare?: () => Promise<readonly PreparedCheck[]>,
+  ): Promise<void> {
+    const job = JSON.stringify([procedure, values])
+    const checks = this.#unfinished.get(job) ?? (await prepare?.()) ?? []
+    this.#unfinished.set(job, checks)
+    await this.sideEffects?.track(procedure, isRepair)
+    this.#isMidProcedure = true
+    await run()
+    this.#isMidProcedure = isPartial
+    if (isPartial) return
+    if (!isRepair) await this.compareSideEffects(this.#scope.signal, READABLE_WITHIN_MS)
+    this.#unfinished.delete(job)
+    this.#running.push(
+      this.#runAll(checks.flatMap((each) => (each.isDisruptive ? [] : each.check))),
+    )
+    this.#deferred.push(...checks.flatMap((each) => (each.isDisruptive ? each.check : [])))
+    if (!isRepair) await this.#finishPostconditions()
+  }
+
+  /**
+   * Completes all checks. Call it before anything but a procedure changes the cluster.
+   * @throws {PostconditionMissed} for the first postcondition that was missed
+   */
+  async settle(): Promise<void> {
+    await this.compareSideEffects(this.#scope.signal)
+    await this.#finishPostconditions()
+  }
+
+  async compareSideEffects(signal: AbortSignal, withinMs = 0): Promise<void> {
+    if (!this.#isMidProcedure) await this.sideEffects?.compare(signal, withinMs)
+  }
+
+  async #finishPostconditions(): Promise<void> {
+    await Promise.all(this.#running.splice(0))
+    await this.#runAll(this.#deferred.splice(0))
+    this.failed.throwIfAborted()
+  }
+
+  async #runAll(checks: readonly Check[]): Promise<void> {
+    try {
+      for (const check of checks) {
+        const result = await runCheck(check, this.#scope)
+        if (result.outcome === 'missed') throw new PostconditionMissed(explainCheck(result))
+      }
+    } catch (error) {
+      this.#failure.abort(error)
+    }
+  }
+}
+
+/** A procedure has reached its end, and has not done its job. */
+export class PostconditionMissed extends Error {
+  override readonly name = 'PostconditionMissed'
+  readonly exitCode = 1
+}
