@@ -4,8 +4,6 @@ import { type Command, forEachChild, parse, type SyntaxNode, type Word } from 'u
 export type Script = {
   /** The first syntax error, such as `unterminated single quote`. Lines count from 1. */
   readonly problem?: { readonly line: number; readonly why: string } | undefined
-  /** True if the block has no commands. */
-  readonly isEmpty: boolean
   readonly commands: readonly ShellCommand[]
   readonly functions: ReadonlySet<string>
   /** The variables that the block reads without a default: `$name`, but not `${name:-other}`. */
@@ -43,8 +41,6 @@ export type ShellCommand = {
   readonly stdin?: { readonly text: string } | { readonly file: string } | undefined
   /** The name of the enclosing function. */
   readonly inFunction?: string | undefined
-  /** True if the command redirects output to a file. */
-  readonly writes: boolean
   /** The remote host, if the command runs through `ssh`. */
   readonly host?: string | undefined
 }
@@ -79,9 +75,8 @@ function parseBash(text: string): Script {
         const words = wordsOf(node)
         if (name === undefined) break
         for (const each of node.prefix) temporary.add(each)
-        const writes = node.redirects.some(isOutput)
         const parsed = { name: name.value, words, text: text.slice(pos, end), line: lineAt(pos) }
-        commands.push({ ...parsed, input, stdin: stdinOf(node), inFunction, writes })
+        commands.push({ ...parsed, input, stdin: stdinOf(node), inFunction })
         break
       }
       case 'Function':
@@ -113,7 +108,6 @@ function parseBash(text: string): Script {
   const [first] = problems
   return {
     problem: first && { line: lineAt(first[0]), why: first[1] },
-    isEmpty: script.commands.length === 0,
     commands,
     functions,
     used: new Set([...used].filter((name) => /^[A-Za-z_]\w*$/.test(name))),
@@ -156,8 +150,6 @@ function stdinOf({ redirects }: Command): ShellCommand['stdin'] {
 
 type Redirection = Command['redirects'][number]
 const isInput = ({ operator }: Redirection): boolean => operator.startsWith('<')
-const isOutput = ({ operator, target }: Redirection & { target?: { value: string } | undefined }) =>
-  /^&?>/.test(operator) && !/^(\/dev\/.*|\d|-)?$/.test(target?.value ?? '')
 
 // --- commands that run others --------------------------------------------------------------------
 
