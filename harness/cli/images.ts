@@ -21,7 +21,7 @@ export function imagesCommand(): Command {
     .command('get')
     .description('pull or build images before a run needs them')
     .addArgument(
-      new Argument('[name...]', 'without names: all that a run on OpenBao needs').choices(
+      new Argument('[name...]', 'default: all images that a run on OpenBao needs').choices(
         imageNames,
       ),
     )

@@ -52,7 +52,7 @@ async function inject(name: string, target: string | undefined, { set }: Options
 }
 
 const ONLY_REPAIR =
-  'only a procedure repairs it: ./drill runbook run PROCEDURE (see ./drill runbook list)'
+  'only a procedure repairs this fault: ./drill runbook run PROCEDURE (see ./drill runbook list)'
 
 export const healCommand = (): Command =>
   new Command('heal')

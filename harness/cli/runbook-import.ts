@@ -27,7 +27,7 @@ type Options = {
 
 export const importCommand = (): Command =>
   new Command('import')
-    .description('say what each line of your Markdown is, and propose entries for the project file')
+    .description('classify each line of your Markdown, and propose entries for the project file')
     .argument('<file>', 'FILE, or FILE#HEADING for one procedure')
     .addOption(PROJECT)
     .option('--as <procedure>', 'the built-in procedure that it replaces')
@@ -133,12 +133,12 @@ function printFindings(
     findings
       .filter((each) => (stops ? each.stops : !each.stops && each.entry === undefined))
       .map(({ line, says }) => `  line ${line}: ${says}`)
-  section('No run starts because of', listed(true))
+  section('Problems that prevent a run', listed(true))
   section('Check', listed(false))
   const title = options.write
     ? `Added to ${file}, except`
     : `Proposed for ${file}. --write adds all but`
-  section(`${title} the entries that are comments: these need your value`, yamlOf(findings))
+  section(`${title} the commented-out entries, which need a value from you`, yamlOf(findings))
   if (findings.length === 0) print('', `Nothing is proposed for ${file}.`)
 }
 

@@ -18,7 +18,7 @@ export function stopSignal(afterwards = 'the next run removes what is left'): Ab
       return
     }
     stoppedAt = performance.now()
-    const message = `\nStopping and cleaning up. Ctrl-C again ends at once; ${afterwards}.\n`
+    const message = `\nStopping and cleaning up. Press Ctrl-C again to exit immediately; ${afterwards}.\n`
     if (by !== CLOSED) process.stderr.write(message)
     controller.abort(Object.assign(new Error(`stopped by ${by}`), { exitCode }))
   }

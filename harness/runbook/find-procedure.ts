@@ -185,7 +185,7 @@ function withSubstitutions(
     if (endless !== undefined) {
       throw new WrongInput(
         `${pathFromHere(procedure.path)}:${step.line}: "${endless}" runs until a person stops it. ` +
-          `Say in the project file what runs in its place, such as "true", or the command with "&":\n` +
+          `Add a substitution to the project file, such as "true", or the command with "&":\n` +
           `runbook:\n  substitutions:\n    ${JSON.stringify(endless)}: "true"`,
       )
     }

@@ -12,7 +12,8 @@ import { DEFAULT_HOST, otherPlatformOf, PROGRAMS } from './programs.ts'
  */
 export function lintProcedure(procedure: Procedure, host = DEFAULT_HOST): readonly string[] {
   const file = basename(procedure.path)
-  if (procedure.steps.length === 0) return [`${file}: it has no numbered step below "## Procedure"`]
+  if (procedure.steps.length === 0)
+    return [`${file}: there is no numbered step below "## Procedure"`]
   const shared = openingOf(procedure, host.platform).map(readBash)
   const scripts = procedure.steps.map(({ blocks }) => readBash(blocks.join('\n')))
   const missing = missingProgram(procedure, host)
@@ -46,12 +47,13 @@ function lintBlock(block: string): readonly string[] {
     return advice === undefined ? [] : [`"${command.text}" waits for input: ${advice}`]
   })
   if (problem === undefined) return waiting
-  return [`bash cannot read it: line ${problem.line}: ${problem.why}`, ...waiting]
+  return [`Bash syntax error: line ${problem.line}: ${problem.why}`, ...waiting]
 }
 
 function lintStep({ blocks, expected, minutes }: Step): readonly string[] {
   const problems: string[] = []
-  if (blocks.length > 1) problems.push(`it has ${blocks.length} blocks; make a step of each`)
+  if (blocks.length > 1)
+    problems.push(`it has ${blocks.length} blocks; put each block in its own step`)
   if (blocks.length === 0 && minutes === undefined) {
     problems.push('a manual step needs a duration, such as "2 min"')
   }

@@ -56,8 +56,12 @@ test('a procedure is read with its steps, lines, blocks and jumps', () => {
 })
 
 test.each([
-  ['nothing to do', 'Just text.', 'example.md: it has no numbered step below "## Procedure"'],
-  ['two blocks', `1. A${block('true')}${block('true')}`, 'it has 2 blocks; make a step of each'],
+  ['nothing to do', 'Just text.', 'example.md: there is no numbered step below "## Procedure"'],
+  [
+    'two blocks',
+    `1. A${block('true')}${block('true')}`,
+    'it has 2 blocks; put each block in its own step',
+  ],
   ['a manual step without a duration', '1. A', 'a manual step needs a duration, such as "2 min"'],
   [
     'an expectation in words only',
@@ -70,7 +74,7 @@ test.each([
     `1. A${block('x=1')}\n\n2. B${block('echo')}\n\n3. C${block('echo $x')}`,
     'step 3: no block sets $x when `done` leads to step 3',
   ],
-  ['a block that bash cannot read', `1. A${block('if true')}`, 'bash cannot read it: line'],
+  ['a block that bash cannot read', `1. A${block('if true')}`, 'Bash syntax error: line'],
   ['ssh without -n', `1. A${block('ssh vault-1 uptime')}`, 'write ssh -n'],
   ['a log that is followed', `1. A${block('tail -f audit.log')}`, 'it never ends'],
 ])('%s is a problem', (_, steps, problem) => {

@@ -7,7 +7,7 @@ test.each([
   ['drill-secret new-root-token', '', 'would not have this secret'],
   ['vault login hvs.old', DENIED, 'refused the login'],
   ['vault login -method=ldap username=ada password=x', 'Code: 400. Errors:', 'refused the login'],
-  ['vault login', 'file descriptor 0 is not a terminal', 'prompts a person'],
+  ['vault login', 'file descriptor 0 is not a terminal', 'prompts for input'],
   ['docker exec vault vault token lookup', DENIED, '-e VAULT_TOKEN'],
   ['docker compose exec vault vault token lookup', DENIED, '-e VAULT_TOKEN'],
   ['vault token lookup', DENIED, 'logged-in: true'],

@@ -88,11 +88,11 @@ const REFUSED = /Code: 403(?!.*\s+\* preflight)|missing client token/
 const ADVICE: readonly { command?: RegExp; output?: RegExp; says: string }[] = [
   {
     command: /^drill-secret /,
-    says: 'A person would not have this secret here. Let an earlier step print it, or name another secret in the project file',
+    says: 'An operator would not have this secret at this step. Let an earlier step print it, or name another secret in the project file',
   },
   {
     output: /is not a terminal|inappropriate ioctl|not a tty|terminal is required/i,
-    says: 'It prompts a person. Give the answer by a substitution, such as "vault operator unseal": vault operator unseal $(drill-secret next-key-share)',
+    says: 'The command prompts for input. Supply the answer with a substitution, such as "vault operator unseal": vault operator unseal $(drill-secret next-key-share)',
   },
   {
     command: /\b(vault|bao) login\b/,
@@ -110,7 +110,7 @@ const ADVICE: readonly { command?: RegExp; output?: RegExp; says: string }[] = [
   },
   {
     command: /^cd /,
-    says: 'The sandbox has none of your folders. If this one exists at your site, name another for it below runbook.substitutions in the project file',
+    says: 'The sandbox has none of your folders. If this one exists at your site, replace its path under runbook.substitutions in the project file',
   },
 ]
 

@@ -30,7 +30,7 @@ test.each([
   ['f() { local nodes; states; }', 'nodes'],
   ['f() { local bucket=a; list_backups; }', 'bucket'],
 ])('"%s" is refused', (command, name) => {
-  expect(find(inOurFormat(command))).toThrow(`mine.md:12: it overwrites "${name}"`)
+  expect(find(inOurFormat(command))).toThrow(`mine.md:12: the procedure overwrites "${name}"`)
 })
 
 test.each(['override slow=10', 'slow=10 wait_for 1 true', 'stuck=1', 'export AWS_REGION=a'])(
@@ -39,9 +39,11 @@ test.each(['override slow=10', 'slow=10 wait_for 1 true', 'stuck=1', 'export AWS
 )
 
 test('the first block and a free-form procedure are checked too', () => {
-  expect(find(inOurFormat('true', `${SOURCE}; slow=a`))).toThrow('mine.md:4: it overwrites')
+  expect(find(inOurFormat('true', `${SOURCE}; slow=a`))).toThrow(
+    'mine.md:4: the procedure overwrites',
+  )
   expect(find(`# Mine\n\n\`\`\`sh\n${SOURCE}\nslow=a\n\`\`\`\n`, 'slow=1')).toThrow(
-    'mine.md:5: it overwrites',
+    'mine.md:5: the procedure overwrites',
   )
 })
 
@@ -50,7 +52,7 @@ test('a procedure that does not source lib.sh may use any name', () => {
 })
 
 test("the settings are those of the user's copy of lib.sh", () => {
-  expect(find(inOurFormat('team=a'), 'team=b\n')).toThrow('it overwrites "team"')
+  expect(find(inOurFormat('team=a'), 'team=b\n')).toThrow('the procedure overwrites "team"')
 })
 
 test.each(globSync(['*.md', '*/*.md'], { cwd: RUNBOOK }))('%s overwrites no setting', (file) => {

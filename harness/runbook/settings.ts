@@ -23,7 +23,7 @@ export function checkSettings({ path, before, steps }: Procedure): void {
       .assigned.filter(({ name, isTemporary }) => settings.has(name) && !isTemporary)
       .map(({ name, line }) => {
         const place = `${basename(path)}:${findLine(path, from, text.split('\n')[line - 1])}`
-        return `${place}: it overwrites "${name}", a setting of lib.sh. Rename the variable. To change the setting on purpose, write: override ${name}=VALUE`
+        return `${place}: the procedure overwrites "${name}", a setting of lib.sh. Rename the variable. To change the setting on purpose, write: override ${name}=VALUE`
       }),
   )
   if (problems.length > 0) throw new WrongInput([...new Set(problems)].join('\n'))

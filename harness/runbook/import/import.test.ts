@@ -309,8 +309,8 @@ test.each([
   ['a script', sh('bash scripts/restore.sh'), 'there is no script scripts/restore.sh'],
   ['a secret', sh('vault kv get -mount=kv -field at beat'), 'no secret kv/beat'],
   ['a bucket', sh('b=acme; aws s3api list-objects --bucket "$b"'), 'not acme'],
-  ['a syntax error', sh('true\nif true'), 'md:3: bash cannot read it'],
-  ['unclear nodes', `On the leader:\n${sh('id')}`, 'only a person can tell on which nodes'],
+  ['a syntax error', sh('true\nif true'), 'md:3: Bash syntax error'],
+  ['unclear nodes', `On the leader:\n${sh('id')}`, 'it is unclear on which nodes'],
   ['no nodes to unseal', sh('vault operator unseal a'), 'which nodes it unseals'],
   ['no commands', '# Start\nAsk Ada.', '# Start: { commands: COMMANDS }'],
   [

@@ -73,7 +73,7 @@ export function refuseToRun(findings: readonly Finding[], context: Context): voi
     ...(isOwn && name === undefined
       ? ['NAME is the procedure that this file replaces. Run it by that name.']
       : []),
-    `Add this to ${runbook.project}. An entry that is a comment needs your value.`,
+    `Add this to ${runbook.project}. Commented-out entries need a value from you.`,
     ...yaml.filter((line) => !/^ *# Line /.test(line)),
   ]
   const reference = [pathFromHere(source.path), source.heading ?? []].flat().join('#')
@@ -131,7 +131,7 @@ export function checkBuiltInFormat({ path, before, steps }: Procedure, context: 
         type !== 'code' || !blocks.includes(lines.join('').replaceAll(/\s/g, '')),
     )
   const reason =
-    'in this format, only the sh blocks of "Before you start" and of numbered steps run; move it there, or declare it as output or prose'
+    'in this format, only the sh blocks of "Before you start" and of numbered steps run; move the command there, or declare it as output or prose'
   const pieces = readPieces(parts, context.source.lines)
     .filter(
       ({ part, line }) =>
@@ -208,10 +208,10 @@ function checkStep(step: Step, context: Context): readonly Finding[] {
     return [{ line, says: `"${title}" ${why}`, stops: true }]
   }
   if (step.host === 'unclear') {
-    const says = `only a person can tell on which nodes "${title}" runs; name them, or "down", "survivor" or "operator"`
+    const says = `it is unclear on which nodes "${title}" runs; name them, or "down", "survivor" or "operator"`
     return ask(line, says, keys, { hosts: 'NODES' })
   }
   if (!isManual || step.minutes !== undefined) return []
-  const says = `the manual step "${title}" has no duration. Before the recovery, it makes the RTO inconclusive. Write 0 if it asks for no action`
+  const says = `the manual step "${title}" has no duration. If the step precedes the recovery, the RTO is inconclusive. Write 0 if the step needs no action`
   return [{ line, says, entry: { keys, value: { takes: 'DURATION' }, isOpen: true } }]
 }

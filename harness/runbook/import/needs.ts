@@ -66,7 +66,7 @@ export function findNeeds(steps: readonly Step[], context: Context): readonly Fi
       const line = lines.findIndex((each) => new RegExp(`\\$\\{?${name}\\b`).test(each)) + 1
       return askForValue(name, line || 1, 'environment')
     })
-    const unread = problem && { line: problem.line, says: `bash cannot read it: ${problem.why}` }
+    const unread = problem && { line: problem.line, says: `Bash syntax error: ${problem.why}` }
     return [...placeholders, ...unset, ...(unread ? [{ ...unread, stops: true }] : [])]
   })
   if (isReal) return ofScripts.map(({ entry, ...finding }) => withWayOut(finding, entry))
@@ -102,7 +102,7 @@ function askForValue(text: string, line: number, key: 'substitutions' | 'environ
     return ask(line, lacks, keys, 'VALUE')
   const name = /token/i.test(text) ? 'root-token' : 'next-key-share'
   const made = name.replace(/root|key/, 'new-$&')
-  const says = `${lacks}. ${name} is of the original cluster, ${made} of the procedure's own "init"`
+  const says = `${lacks}. Use ${name} for the original cluster, or ${made} after the procedure's own "init"`
   return ask(line, says, keys, `$(drill-secret ${name})`)
 }
 
@@ -182,6 +182,6 @@ function findNode({ all, line, host, step }: Call, context: Context) {
   )
     return []
   const says =
-    'the procedure does not say which nodes it unseals. "down" is each node that does not serve'
+    'the procedure does not say which nodes it unseals. Use "down" for all unavailable nodes'
   return ask(line, says, keysOf(context, 'hosts'), 'down')
 }

@@ -32,7 +32,7 @@ export const PROPOSALS: readonly Proposal[] = [
   {
     name: 'key-prompt',
     pattern: /^(?:vault|bao) operator (?:unseal|rekey)(?: -(?!init|status|cancel|reset)\S+)*$/,
-    reason: 'it asks for a key share. After an "init", the text may mean next-new-key-share',
+    reason: 'the command prompts for a key share. After an "init", you may need next-new-key-share',
     example: 'vault operator unseal',
     entry: ['runbook substitutions $0', '$0 $(drill-secret next-key-share)'],
     isOpen: true,
@@ -41,7 +41,7 @@ export const PROPOSALS: readonly Proposal[] = [
     name: 'login',
     pattern: /^(?:vault|bao) login(?: -method[= ](?!token).*)?$/,
     reason:
-      'it asks for credentials. The root token hides a missing permission, and a login method that does not work',
+      'the command prompts for credentials. With the root token, the drill cannot detect a missing permission or a broken auth method',
     example: 'vault login -method=oidc',
     entry: ['runbook substitutions $0', 'vault login $(drill-secret root-token)'],
     isOpen: true,
@@ -50,7 +50,7 @@ export const PROPOSALS: readonly Proposal[] = [
     name: 'token',
     pattern: /(?:TOKEN=|login |Token: )((?:hv)?s\.[\w.-]+)/,
     reason:
-      'a token of your cluster. The root token hides that it has expired or lacks a permission',
+      'this token belongs to your cluster. With the root token, the drill cannot detect that yours has expired or lacks a permission',
     example: 'vault login hvs.CAES',
     entry: ['runbook substitutions $1', '$(drill-secret root-token)'],
     isOpen: true,
@@ -67,7 +67,7 @@ export const PROPOSALS: readonly Proposal[] = [
     name: 'notification',
     pattern:
       /^(?:curl .*(?:slack|pagerduty|opsgenie|office)\.com|\S*(?:slack|notify|pagerduty)\S*( |$)|(?:send)?mailx? )/,
-    reason: 'it only notifies people. The drill will not test it',
+    reason: 'the command only notifies people. The drill will not test it',
     example: 'curl -d done https://hooks.slack.com/x',
     entry: ['runbook substitutions $0', 'true'],
   },
@@ -75,7 +75,7 @@ export const PROPOSALS: readonly Proposal[] = [
     name: 'sealed-status',
     pattern: /^((?:vault|bao) status)\b/,
     reason:
-      'it exits with 2 on a sealed node. This also hides a final check that finds the node sealed',
+      'the command exits with 2 on a sealed node. This entry also hides a final check that finds the node sealed',
     example: 'vault status',
     entry: ['runbook may-fail $1', [2]],
   },
@@ -83,7 +83,7 @@ export const PROPOSALS: readonly Proposal[] = [
     name: 'unit-status',
     pattern: /^(systemctl (?:status|is-active))\b/,
     reason:
-      'it exits with 3 for a stopped unit. This also hides a final check that finds it stopped',
+      'the command exits with 3 for a stopped unit. This entry also hides a final check that finds it stopped',
     example: 'systemctl status vault',
     entry: ['runbook may-fail $1', [3]],
   },
@@ -123,7 +123,7 @@ function isIn(project: Project, keys: readonly string[], value: unknown): boolea
 const proposeHosts = (calls: readonly Call[], context: Context): readonly Finding[] =>
   calls.flatMap(({ name, host, step, line }) => {
     if (!/^(systemctl|service|journalctl|docker|podman)$/.test(name) || host || step.host) return []
-    const says = `"${name}" runs on a node, and the text names none. "down" is each node that does not serve, and "survivor" one that is left: the drill finds them for the operator`
+    const says = `"${name}" runs on a node, and the text names none. Use "down" for all unavailable nodes, or "survivor" for one remaining node; the drill then finds them for the operator`
     // Only these procedures act on the nodes that are down. For others, the user must name the
     // nodes.
     const isOpen = !/^(start-nodes|unseal-nodes|restore-key)$/.test(context.name ?? '')
@@ -146,7 +146,7 @@ function proposeLogin(calls: readonly Call[], { runbook }: Context): readonly Fi
   )
     return []
   const says =
-    'it needs a token, and the procedure has no login. If your operators are not logged in already, this hides that mistake'
+    'the command needs a token, and the procedure has no login. If your operators are not logged in already, this entry hides that mistake'
   const entry =
     (first.host ?? first.step.host)
       ? { keys: ['runbook', 'environment', 'VAULT_TOKEN'], value: '$(drill-secret root-token)' }

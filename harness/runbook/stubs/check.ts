@@ -58,7 +58,7 @@ export function describeUnsupported(
   const substitution = `runbook:\n  substitutions:\n    ${JSON.stringify(text)}: COMMAND`
   const hint =
     declaration === undefined
-      ? `Say in the project file what runs in its place ("true" skips it):\n${substitution}`
+      ? `Add a substitution to the project file ("true" skips the command):\n${substitution}`
       : `If the procedure is right, add to the project file:\n${declaration}`
   return `${pathFromHere(path)}:${line}: ${error.message}\n${hint}`
 }
