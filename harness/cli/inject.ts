@@ -82,7 +82,7 @@ export const healCommand = (): Command =>
       },
     )
 
-/** @throws {WrongInput} unless `--yes` has the code of the plan, or a person at a terminal agrees */
+/** Requires `--yes CODE` or a confirmation at the terminal. @throws {WrongInput} otherwise */
 async function confirmPlan(name: string, code: string, yes: string | undefined): Promise<void> {
   if (isConfirmed({ yes }, code)) return
   if (process.stdin.isTTY) {

@@ -17,7 +17,7 @@ export function codeVersion(): CodeVersion {
   const git = (...args: readonly string[]) =>
     execFileSync('git', args, { cwd: ROOT, encoding: 'utf8', stdio: 'pipe' }).trim()
   try {
-    // build-package.ts writes this file for a package, and git for an archive (.gitattributes).
+    // version.json is filled in by build-package.ts, or by `git archive` (see .gitattributes).
     const written = readFileSync(join(ROOT, 'version.json'), 'utf8')
     if (!written.includes('$Format')) return JSON.parse(written)
     const changes = git('status', '--porcelain', '--', ...PARTS.map((part) => `:/${part}`))

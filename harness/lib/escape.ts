@@ -31,7 +31,7 @@ export const escapeForTerminal = (text: string, hasColors = chalk.level > 0): st
 export const escapeMarkup = (text: string): string =>
   escapeControls(text).replace(/[&<>"']/g, (character) => `&#${character.charCodeAt(0)};`)
 
-/** Escapes a text for one line or table cell of Markdown. HTML blocks ignore backslashes. */
+/** Escapes one line or table cell of Markdown. `&<>` become entities, which also work in HTML. */
 export const escapeMarkdown = (text: string): string =>
   escapeControls(text.replace(/\s+/g, ' ').trim())
     .replace(/[\\`*_|~[\]]|^[#=+-]/g, '\\$&')

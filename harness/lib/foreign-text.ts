@@ -55,5 +55,5 @@ export const removeMarks = (message: string): string =>
 export const omitForeign = (message: string): string =>
   message.replace(QUOTATION, (text) => findKnownErrors(text).join(', ') || NOT_RECORDED)
 
-/** A truncated message may have lost either mark. */
+/** Matches a marked quotation, even if truncation has removed its start or end mark. */
 const QUOTATION = new RegExp(`${START}[^${END}]*${END}?|^[^${START}]*${END}`, 'g')

@@ -97,7 +97,7 @@ export class HttpClient {
       let isSent = false
       const fail = (error: NodeJS.ErrnoException) => {
         clearTimeout(timer)
-        // Node's messages quote the names in a certificate, and the status line of a proxy.
+        // Keep only the error code: Node's messages quote certificate names and proxy responses.
         const { code } = error
         const cause = isUntrusted && code ? Object.assign(new Error(code), { code }) : error
         reject(signal?.aborted ? signal.reason : new RequestFailed(host, cause, isSent))

@@ -20,7 +20,6 @@ export function bytesAt(buffer: Buffer, at: number): { bytes: Buffer; end: numbe
   return span && { bytes: buffer.subarray(span.start, span.end), end: span.end }
 }
 
-/** Offsets in a buffer. */
 export type Span = { readonly start: number; readonly end: number }
 
 /** Returns the offsets of a length-delimited value, or `undefined` if it is truncated. */

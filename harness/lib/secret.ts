@@ -85,8 +85,8 @@ const CREDENTIALS: readonly RegExp[] = [
   /()\b(?:A[KS]IA[A-Z0-9]{16}\b|(?:gh[opsu]_|github_pat_|glpat-|xox[abp]-|AGE-SECRET-KEY-)[\w-]{20}[\w-]*)/g,
   // JSON Web Tokens
   /()(?<![\w-])eyJ[\w-]+\.[\w-]+\.[\w-]*/g,
-  // URLs: a password, a token in place of the user, the query, and the path of a webhook.
-  // An Azure container is not a webhook, whatever its name.
+  // Secrets in URLs: passwords, tokens as user names, query parameters and webhook paths. The
+  // webhook pattern skips Azure Blob URLs, because a container may be named "hooks".
   /(:\/\/[\w.%+@-]{0,100}:)(?![$[&])[^\s"'`<>\\/]{1,500}(?=@)/g,
   /(https?:\/\/)[\w.%+-]{1,500}(?=@)/g,
   new RegExp(
@@ -119,7 +119,7 @@ const GUESSES: readonly RegExp[] = [
     String.raw`(\bcurl .{0,200}?(?:-u|--user) ["']?[\w.@-]{0,100}:|sshpass -p ?["']?)${VALUE}`,
     'g',
   ),
-  // In a shell, a value may begin with any symbol, be a default, or have escaped quotes.
+  // Shell values that begin with a symbol, follow `:-` or `:=`, or have escaped quotes
   new RegExp(
     String.raw`(${NAME}(?:=|:[-=])(?:\\?["'])?)(?![\s"'\x60\\<[(){}|;&]|(?<!')\$|\$[({])${WORD}`,
     'g',

@@ -32,10 +32,7 @@ export type ShellCommand = {
   readonly text: string
   /** Line of the block, from 1. */
   readonly line: number
-  /**
-   * Set if stdin is piped or redirected: for the command (`own`), or for an enclosing `loop` or
-   * group.
-   */
+  /** Whose standard input is piped or redirected: the command's `own`, or an enclosing `loop`'s. */
   readonly input?: 'own' | 'loop' | undefined
   /** The here-document, here-string or file that is redirected to standard input. */
   readonly stdin?: { readonly text: string } | { readonly file: string } | undefined

@@ -2,7 +2,6 @@ import { existsSync, globSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { PLATFORMS, type Platform } from '../cluster/target.ts'
 
-/** The folder of the built-in runbook. */
 export const RUNBOOK = join(import.meta.dirname, '../../runbook')
 
 /** Lists the names of the built-in procedures of all platforms, such as `restore-cluster`. */

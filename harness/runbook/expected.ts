@@ -1,4 +1,4 @@
-/** What a block printed, and the exit status of the first command that failed in it, or 0. */
+/** A block's output, and the exit status of its first failed command (0 if none failed). */
 export type Ran = { readonly exitCode: number; readonly output: string }
 
 type Condition = {

@@ -54,7 +54,7 @@ export function unhandledFailures(
   const place = places.at(-1)
   if (place?.isBuiltIn ?? isOnBuiltInLine(calls.at(-1))) return []
   const members = place?.pipeline ?? [{ command, isSimple: !command.startsWith('(') }]
-  // `exit`, and a redirection or an expansion that fails, do not set PIPESTATUS.
+  // PIPESTATUS is stale after `exit`, a failed redirection or a failed expansion, so use $? then.
   const isOwnStatus = isError || (!isRepeated && /\$(\(\(|\{)/.test(command))
   const isLeftOver = /^exit\b/.test(command) || (isOwnStatus && !sighting.statuses.includes(status))
   const statuses = isLeftOver ? [status] : sighting.statuses
@@ -138,13 +138,16 @@ type Place = {
   readonly lines: readonly [first: number, last: number]
   readonly context: Context
   readonly pipeline: readonly { command: string; isSimple: boolean }[] | undefined
-  /** Bash starts another simple command of the pipeline after this one. */
+  /** True if another simple command follows in the same pipeline. */
   readonly isPipelineOpen: boolean
   /** True inside a function that is identical in the built-in library. Users may edit their copy. */
   readonly isBuiltIn: boolean
 }
 
-/** How a failure is treated. Left of `&&` (`before-and`), it is unhandled but skips the ERR trap. */
+/**
+ * Whether a script handles a failure. `before-and` is the left side of `&&`, where a failure is
+ * unhandled but does not trigger the ERR trap.
+ */
 type Context = 'plain' | 'before-and' | 'handled'
 
 function findPlace({ source, line, command }: Call, isError: boolean): Place | undefined {

@@ -275,7 +275,7 @@ function withSecrets(read: () => Procedure, runbook: UserRunbook | undefined): P
 
 /** Larger files are not copied: a snapshot may be in the folder of a procedure. */
 const LARGEST_FILE_BYTES = 10 * 2 ** 20
-/** The runbook may be in the root of a project, beside the project file and the runs. */
+/** Files that are not copied to a host. The runbook's folder may be the project's root. */
 const NOT_COPIED = /^(\..+|node_modules|vault-drill\.yaml|\d{8}T\d{6}Z-.*)$/
 
 /** Reads a procedure's folder recursively, as files to copy to `~/runbook` on a host. */

@@ -18,7 +18,7 @@ import type { UserRunbook } from './user-runbook.ts'
 export async function prepareHost(cluster: Cluster, shell: Shell, runbook?: UserRunbook) {
   const tokens = { oncall: `${HOME}/.vault-token`, backup: '/etc/vault.d/backup-token' }
   const files = Object.entries(tokens).map(async ([name, path]): Promise<File> => {
-    // On a busy host the load balancer may mark a node as down, and close its connections.
+    // Retry, because on a busy host the load balancer may mark a node as down and drop connections.
     const token = await until(`there is a token for ${name}`, () => makeToken(cluster, name), {
       withinMs: 30_000,
     })

@@ -11,7 +11,7 @@ export type BlockResult = {
   readonly ran: Ran
   /** Why the step has failed. Further lines are advice. */
   readonly why: string | undefined
-  /** The same reason without any text of the procedure. */
+  /** A version of `why` for restricted records, which quotes nothing from the procedure. */
   readonly summary: string
   /** Failures that the project declares as harmless. */
   readonly tolerated: readonly Substitution[]

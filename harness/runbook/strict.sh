@@ -49,7 +49,7 @@ _drill_check() {
     # These constructs have no exit status of their own.
     case ${last##*$'\3'} in 'for '* | 'case '* | 'select '* | 'eval '*) return 0 ;; esac
     [[ $3 != "$_drill_seen" ]] || repeated=repeated
-    # In a new subshell, an unchanged status is inherited: the parent's command is still running.
+    # Ignore a status that a new subshell has only inherited from its parent.
     [[ -z $repeated || $BASHPID == "$_drill_pid" ]] || return 0
     # The parent shell runs no trap for `( … )`, so each subshell writes a note to a file. The note
     # is its exit status if it reported its own failures, or the command that replaced it through

@@ -5,9 +5,9 @@ import { readBash, readSsh, type ShellCommand, shellOf } from './bash.ts'
 import { contextOf } from './failures.ts'
 
 /**
- * Returns the commands of a block, as written, that run a nested script in which a failure could go
- * unnoticed by both `strict.sh` and the exit status. Scripts whose text is known only at run time
- * are included.
+ * Returns the commands of a block that run a nested script which can hide a failure. A failure is
+ * hidden if neither `strict.sh` nor the script's exit status reveals it. Scripts whose text is
+ * known only at run time are included.
  * @param folder the procedure's folder, which holds the scripts that it may call
  */
 export function findUnchecked(block: string, folder: string): readonly string[] {
@@ -94,7 +94,8 @@ const isRun = (words: readonly string[], at: number): boolean =>
 const blind = (scope: Scope): Scope => ({ ...scope, sight: 'nothing' })
 
 /**
- * Returns the scope for a script whose text the harness never gets. Only the ERR trap works there.
+ * Limits a scope to the failures that the ERR trap reports. This applies to `eval`, traps and
+ * standard input, whose text the harness does not receive.
  */
 const withoutText = (scope: Scope): Scope =>
   scope.sight === 'all' ? { ...scope, sight: 'errors' } : scope
@@ -178,7 +179,7 @@ function hidesInScript(
   return losesStatus(parse(script), reach, new Map())
 }
 
-/** How the failure of a command can become known. */
+/** The ways in which a command's failure propagates to its script. */
 type Reach = {
   /** True if the command's exit status becomes the script's exit status. */
   readonly isLast: boolean

@@ -186,7 +186,7 @@ async function condaPackages(
   await writeFile(join(build.context, 'packages'), await atCondaMirror(list))
 }
 
-/** Points the URLs of conda-forge in a text to the mirror that the host's micromamba uses. */
+/** Rewrites the conda-forge URLs in a text to use the mirror of the host's micromamba. */
 export async function atCondaMirror(text: string): Promise<string> {
   const config = await ask('micromamba', ['config', 'list', 'channel_alias']).catch(() => '')
   const [, mirror = CONDA] = /channel_alias: (\S+?)\/?$/m.exec(config) ?? []
@@ -272,7 +272,7 @@ async function addAuthorities({ context }: Build): Promise<void> {
   await copyFile(AUTHORITIES, copy).catch(() => {}) // the path differs on other systems
 }
 
-/** @throws {Error} where this host's tools cannot build an image for the engine */
+/** @throws {Error} unless this host runs Linux on the container engine's architecture */
 function checkHost({ arch }: Build): void {
   if (process.platform === 'linux' && arch === process.arch) return
   throw new Error(`${arch} images can be assembled only on ${arch} Linux`)

@@ -61,7 +61,7 @@ export function fileEntryOf(context: Context, says: string, line = 1): Finding {
   return { line, says, entry: { keys: keysOf(context, 'file'), value } }
 }
 
-/** @throws {WrongInput} with file, line and entry of each finding that stops a run */
+/** @throws {WrongInput} if any finding blocks the run, with its location and proposed entry */
 export function refuseToRun(findings: readonly Finding[], context: Context): void {
   const stopping = findings.filter(({ stops }) => stops)
   if (stopping.length === 0) return

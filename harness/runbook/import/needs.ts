@@ -74,7 +74,7 @@ export function findNeeds(steps: readonly Step[], context: Context): readonly Fi
   const ofPrograms = calls
     .filter(({ name }) => !scripts.some(({ functions }) => functions.has(name)))
     .flatMap((call) => findProgram(call, text, context))
-  // Only replacements of built-in procedures surely run in a sandbox. Others may use real snapshots.
+  // Check names only if the procedure replaces a built-in one. Others may run on a real snapshot.
   const inSandbox = procedureNames().includes(context.name ?? '') ? calls : []
   const hasAddress = variables.some(({ name }) => /^(VAULT|BAO)_ADDR$/.test(name))
   const ofNames = inSandbox.flatMap((call, i) => [

@@ -3,7 +3,7 @@ import type { Step } from '../procedure.ts'
 import { type Context, type Finding, keysOf } from './findings.ts'
 import { type Call, readCalls } from './needs.ts'
 
-/** A command that needs an entry in the project file. */
+/** A rule that proposes a project-file entry for matching commands. */
 type Proposal = {
   readonly name: string
   /** The pattern for the command line, after `sudo` and `ssh` have been stripped. */
@@ -12,7 +12,7 @@ type Proposal = {
   readonly reason: string
   /** A matching command, for the unit test. */
   readonly example: string
-  /** `$1` is the first group of the pattern, `$0` the command as written. */
+  /** The entry to propose. `$0` is replaced by the command, and `$1` by the pattern's first group. */
   readonly entry: readonly [keys: string, value: unknown]
   readonly isOpen?: true
 }

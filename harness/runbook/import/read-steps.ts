@@ -90,7 +90,10 @@ const splitBefore = <Item>(items: readonly Item[], begins: (item: Item, first: I
     return groups
   }, [])
 
-/** Builds one manual step from the pieces, if any. A step that lists a file gets no duration. */
+/**
+ * Builds one manual step from the pieces, if any. If the step shows a configuration file, no
+ * duration is inferred, because a time in that file is a setting.
+ */
 function manualStep(pieces: readonly Piece[], heading = ''): readonly Draft[] {
   const [first] = pieces
   if (first === undefined) return []

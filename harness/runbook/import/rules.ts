@@ -140,7 +140,7 @@ const MESSAGES = [
 export const CAPTION = /^(?!.*([.!?;] | (and|then)\b|\b(after|before|once|until|when|wait)\b))/i
 /** Matches text that introduces sample output. */
 export const OUTPUT_CAPTION = /\b(output|expected|should see)\b/i
-/** The title of a section that asks for no action. */
+/** Matches the title of a purely informational section. */
 export const REFERENCE =
   /^[\d. ]*(overview|architecture|background|purpose|scope|scenario|symptoms|contacts|references|see also|links|(table of )?contents)$/i
 /** The title of a section that is an alternative to the previous section, not its next step. */

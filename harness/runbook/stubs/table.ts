@@ -10,7 +10,6 @@ import { drillSecret } from './keys.ts'
 import { snapshot } from './snapshot.ts'
 import { su, sudo } from './sudo.ts'
 
-/** The stubs that each target has. */
 const COMMON: readonly Stub[] = [aws, drillApp, drillSecret, route53, snapshot, su, sudo]
 
 /** Finds the stub for a program name. The target's stubs override the common stubs. */
