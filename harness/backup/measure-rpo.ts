@@ -1,7 +1,7 @@
 import { platform } from 'node:os'
 import { inNewFolder, type Source } from '../cluster/snapshot/unpack.ts'
 import { hostOf } from '../drill/run.ts'
-import { recordRun, type SinglePlan } from '../drill/single-run.ts'
+import { type Run, recordRun, type SinglePlan, type Task } from '../drill/runner.ts'
 import { hours } from '../lib/time.ts'
 import { isBug, messageOf } from '../lib/until.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
@@ -60,36 +60,44 @@ export async function measureRpo(measurement: Measurement): Promise<string> {
     throw new WrongInput('a pipe has no history; name a folder or a bucket')
   }
 
-  const run = {
-    plan: planOf(objectivesOf(measurement, backups, periodMs), location),
-    servers: [],
-    settings: settingsOf({ location, copy: backups.copy, period: measurement.periodMs }),
+  const { copy } = backups
+  const tasks: Task<unknown>[] = [
+    {
+      title: 'survey the location',
+      phase: 'body',
+      blame: 'harness',
+      setup: (run) => recordListing(run, 'primary', location, sources, Date.now() - periodMs),
+    },
+    {
+      title: 'survey the copy',
+      blame: 'harness',
+      setup: async (run) => copy && recordListing(run, 'copy', copy, await list(copy)),
+    },
+  ]
+  const header = {
+    options,
+    settings: settingsOf({ location, copy, period: measurement.periodMs }),
     inputs: {},
     host: { ...hostOf({ os: platform(), version: '' }), engine: 'no containers' },
   }
-  const { folder } = await recordRun(
-    { kind: SNAPSHOT_RPO, ...run, out, options, signal, blame: 'harness' },
-    async (events) => {
-      const record = async (
-        role: Listing['role'],
-        place: string,
-        listed: Listed,
-        since?: number,
-      ) => {
-        if (listed instanceof Error) {
-          const text = `not measured, because ${messageOf(listed)}`
-          return events.add({ type: 'doubt', kind: 'not-tested', text })
-        }
-        const found = await inNewFolder((folder) =>
-          survey(place, listed, { since, folder, signal }),
-        )
-        events.add({ type: 'listing', role, ...found })
-      }
-      await record('primary', location, sources, Date.now() - periodMs)
-      if (backups.copy !== undefined) await record('copy', backups.copy, await list(backups.copy))
-    },
-  )
-  return folder
+  const plan = planOf(objectivesOf(measurement, backups, periodMs), location)
+  const run = { kind: SNAPSHOT_RPO, plan, header, servers: [], secrets: [], out, signal }
+  return (await recordRun(tasks, run)).folder
+}
+
+async function recordListing(
+  { events, signal }: Run,
+  role: Listing['role'],
+  place: string,
+  listed: Listed,
+  since?: number,
+): Promise<void> {
+  if (listed instanceof Error) {
+    const text = `not measured, because ${messageOf(listed)}`
+    return events.add({ type: 'doubt', kind: 'not-tested', text })
+  }
+  const found = await inNewFolder((folder) => survey(place, listed, { since, folder, signal }))
+  events.add({ type: 'listing', role, ...found })
 }
 
 type Listed = readonly Source[] | Error

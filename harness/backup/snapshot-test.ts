@@ -4,20 +4,23 @@ import { hostname, platform, userInfo } from 'node:os'
 import { describeKeys, type Seal } from '../cluster/snapshot/snapshot.ts'
 import type { VaultApi } from '../cluster/vault/api.ts'
 import { generateRootToken } from '../cluster/vault/root-token.ts'
+import { errorEvent } from '../drill/describe-error.ts'
 import { hostOf } from '../drill/run.ts'
-import { recordRun, type SinglePlan, type Step, stepsIn } from '../drill/single-run.ts'
+import { recordRun, type SinglePlan, type TaskList } from '../drill/runner.ts'
 import { fingerprint } from '../lib/code-version.ts'
+import { type Progress, withProgress } from '../lib/progress.ts'
 import { say } from '../lib/say.ts'
 import type { Secret } from '../lib/secret.ts'
 import type { Clock } from '../lib/time.ts'
 import { isBug, messageOf } from '../lib/until.ts'
 import { Operator, StepFailed } from '../runbook/operator.ts'
+import { createContainerHost } from '../runbook/procedure-host.ts'
 import type { UserRunbook } from '../runbook/user-runbook.ts'
 import { connectEngine, type Engine, memoryFor } from '../sandbox/engine/engine.ts'
 import { removeRun, sweep } from '../sandbox/engine/sweep.ts'
 import type { Image } from '../sandbox/images/images.ts'
 import type { EventLog } from '../verdict/record/event-log.ts'
-import type { Event } from '../verdict/record/record.ts'
+import type { Blame, Event, EventBody } from '../verdict/record/record.ts'
 import { settingsOf } from '../verdict/record/run-header.ts'
 import type { ChosenBackup } from './choose-backup.ts'
 import { chooseImages, describeImages, type ImageOptions, type Images } from './choose-images.ts'
@@ -72,76 +75,117 @@ const NAME = 'snapshot-test'
  * be unsealed with the right keys, or lacks data. It is `inconclusive` when that could not be tested.
  */
 export async function testSnapshot(test: SnapshotTest): ReturnType<typeof recordRun> {
-  const { location, image, upgradeTo, config, procedure, out, options, signal, onEvent, clock } =
-    test
+  const { location, image, upgradeTo, config, procedure, options } = test
   // Without Docker there is a record too.
   const engine = await connectEngine().catch((error: Error) => error)
   const userFiles = [procedure?.path, config].filter((path) => path !== undefined)
   const plan = planOf(test)
-  const about = {
-    servers: [{ product: plan.product, version: plan.version }],
+  const servers = [{ product: plan.product, version: plan.version }]
+  const header = {
+    options,
     settings: settingsOf({ location, image, upgradeTo, config, runbook: procedure?.path }),
     inputs: Object.fromEntries(userFiles.map((path) => [path, fingerprint(path)])),
     host: hostOf(engine instanceof Error ? { os: platform(), version: 'missing' } : engine),
   }
-  return recordRun(
-    { kind: SNAPSHOT_TEST, ...about, plan, out, options, signal, onEvent, clock, blame: 'cluster' },
-    async (events, secrets) => {
-      const context = { ...test, events, secrets, step: stepsIn(events, NAME) }
-      await runSteps(context, engine).catch((error) => {
-        if (isFinding(error) || signal.aborted || isBug(error)) throw error
-        events.add({
-          type: 'doubt',
-          kind: 'not-tested',
-          text: `not tested, because ${messageOf(error)}`,
-        })
-      })
-    },
-  )
+  const run = { kind: SNAPSHOT_TEST, plan, header, servers, describeError }
+  return recordRun(TASKS, { ...test, ...run, connection: engine, secrets: [] })
 }
 
-/** Any other error says nothing about the snapshot. */
-const isFinding = (error: unknown): boolean =>
-  error instanceof RestoreFailed ||
-  error instanceof StepFailed ||
-  (error instanceof CutOff && !error.isAssumed)
-
-/** A test while it runs. */
-type Context = SnapshotTest & {
-  readonly events: EventLog
-  readonly step: Step
-  /** Keys and tokens. None may appear in the record. */
-  readonly secrets: Secret[]
+/** Only a failed restore, upload or procedure fails the snapshot. Other errors leave it untested. */
+function describeError(blame: Blame, error: unknown): EventBody {
+  const isAboutSnapshot =
+    error instanceof RestoreFailed ||
+    error instanceof StepFailed ||
+    (error instanceof CutOff && !error.isAssumed)
+  if (isAboutSnapshot || isBug(error)) return errorEvent(blame, error)
+  return { type: 'doubt', kind: 'not-tested', text: `not tested, because ${messageOf(error)}` }
 }
 
-/** The whole test, in order. */
-async function runSteps(context: Context, engine: Engine | Error): Promise<void> {
-  const { backup, procedure, signal, events, step, secrets } = context
-  const note = (text: string) => events.add({ type: 'note', text })
-  const file = await step('Read the snapshot', async () => validFileOf(backup), 0)
-  // Before anyone is asked for keys. A lost seal key is found without Docker too.
-  if (!(engine instanceof Error)) {
-    const memory = { available: memoryFor(engine), total: engine.memoryBytes }
-    note(checkMemory(backup.snapshot.size, memory))
+/** What the tasks of a snapshot test share. */
+type Context = SnapshotTest &
+  Access &
+  Keys & {
+    readonly events: EventLog
+    readonly connection: Engine | Error
+    /** Keys and tokens, none of which may appear in the record. */
+    readonly secrets: Secret[]
+    step: Step
+    file: File
+    engine: Engine
+    images: Images
+    /** The ID in the names of the test's containers and volumes. */
+    run: string
+    server: IsolatedServer
   }
-  const access = await getAccess(context)
-  checkKeySource(access.seal, context.keys)
+
+const TASKS: TaskList<Context> = [
+  { title: 'check the file and its seal', phase: 'body', setup: checkFile },
+  { title: 'get the images and the keys', setup: getImagesAndKeys },
+  {
+    title: 'start an isolated server',
+    async setup(context) {
+      await sweep(context.engine.docker)
+      context.run = `${NAME}-${randomBytes(3).toString('hex')}`
+      context.server = await startServer(context)
+    },
+    teardown: ({ engine, run }) => engine && run && removeRun(engine.docker, run),
+  },
+  { title: 'restore the snapshot', setup: restoreFile },
+  { title: 'check the restored data', setup: checkData },
+]
+
+/** Finds the problems that need neither keys nor Docker, such as a lost seal key. */
+async function checkFile(context: Context): Promise<void> {
+  const { backup, connection, events } = context
+  context.step = createStepRecorder(events)
+  context.file = await context.step('Read the snapshot', async () => validFileOf(backup), 0)
+  if (!(connection instanceof Error)) {
+    const memory = { available: memoryFor(connection), total: connection.memoryBytes }
+    events.add({ type: 'note', text: checkMemory(backup.snapshot.size, memory) })
+  }
+  Object.assign(context, await getAccess(context))
+  checkKeySource(context.seal, context.keys)
+}
+
+async function getImagesAndKeys(context: Context): Promise<void> {
+  const { connection: engine, backup, seal, procedure, events, secrets, signal } = context
   if (engine instanceof Error) throw engine
+  const note = (text: string) => events.add({ type: 'note', text })
   const images = await chooseImages(engine, backup.snapshot, context, note)
   for (const line of await describeImages(engine, images)) say(line)
-  const keys = await askForKeys(access.seal, context.keys, procedure !== undefined, signal)
+  const keys = await askForKeys(seal, context.keys, procedure !== undefined, signal)
   secrets.push(...keys.shares, ...(keys.token ? [keys.token] : []))
-  await using run = await reserveRun(engine)
-  const sandbox = { ...context, ...access, ...keys, engine, images, run: run.name }
+  Object.assign(context, { engine, images, ...keys })
+}
 
-  const server = await startServer(sandbox)
-  await restoreFile(sandbox, server, file)
-  const token = await findToken(sandbox, server.api)
-  const read = readerOf(sandbox, server.api, token)
+async function checkData(context: Context): Promise<void> {
+  const { server, images, events, step } = context
+  const token = await findToken(context, server.api)
+  const read = readerOf(context, server.api, token)
   const { clusterId } = await step('Read its data', () => read(excusesOf(context, images.server)))
-  note(`cluster ID: ${clusterId}`)
-  const isRunning = await checkUpgrade(sandbox, server, read)
-  if (isRunning && token) await runChecks(sandbox, token)
+  events.add({ type: 'note', text: `cluster ID: ${clusterId}` })
+  const isRunning = await checkUpgrade(context, server, read)
+  if (isRunning && token) await runChecks(context, token)
+}
+
+/** Runs one step. `from` is its start on the run's clock, if the step began earlier. */
+type Step = <T>(title: string, act: (progress: Progress) => Promise<T>, from?: number) => Promise<T>
+
+/** Returns a function that records how long each step takes, and shows the progress of long ones. */
+function createStepRecorder(events: EventLog): Step {
+  const about = { type: 'step', procedure: NAME, origin: 'built-in' } as const
+  let number = 0
+  return async (title, act, from = events.clock.now()) => {
+    const step = { ...about, number: ++number, title, from }
+    try {
+      const result = await withProgress(title, act)
+      events.add({ ...step, to: events.clock.now(), outcome: 'done' })
+      return result
+    } catch (error) {
+      events.add({ ...step, to: events.clock.now(), outcome: 'failed', why: messageOf(error) })
+      throw error
+    }
+  }
 }
 
 type File = NonNullable<Backup['file']>
@@ -176,20 +220,8 @@ async function getAccess(context: Context): Promise<Access> {
   return { seal, autoUnseal }
 }
 
-/** A name for the containers and volumes of this test. Disposing of it removes them. */
-async function reserveRun({ docker }: Engine) {
-  await sweep(docker)
-  const name = `${NAME}-${randomBytes(3).toString('hex')}`
-  return { name, [Symbol.asyncDispose]: () => removeRun(docker, name) }
-}
-
-/** A test that has all it needs to start containers. */
-type Sandbox = Context &
-  Access &
-  Keys & { readonly engine: Engine; readonly images: Images; readonly run: string }
-
-async function startServer(sandbox: Sandbox): Promise<IsolatedServer> {
-  const { engine, run, images, autoUnseal, signal, limits, events, step } = sandbox
+async function startServer(context: Context): Promise<IsolatedServer> {
+  const { engine, run, images, autoUnseal, signal, limits, events, step } = context
   const server = await step('Start an isolated server', () =>
     startIsolatedServer(engine, run, images, autoUnseal, signal, limits),
   )
@@ -203,8 +235,8 @@ async function startServer(sandbox: Sandbox): Promise<IsolatedServer> {
   return server
 }
 
-async function restoreFile(sandbox: Sandbox, server: IsolatedServer, file: File): Promise<void> {
-  const { backup, seal, shares, image, limits, events, step } = sandbox
+async function restoreFile(context: Context): Promise<void> {
+  const { backup, server, file, seal, shares, image, limits, events, step } = context
   const { version } = server
   const from = events.clock.now()
   await step('Restore the snapshot', (progress) =>
@@ -226,7 +258,7 @@ async function restoreFile(sandbox: Sandbox, server: IsolatedServer, file: File)
 
 /** A token for the restored server: the user's, or a root token from the key shares. */
 async function findToken(
-  { token: given, shares, events, secrets }: Sandbox,
+  { token: given, shares, events, secrets }: Context,
   api: VaultApi,
 ): Promise<Secret | undefined> {
   const token = given ?? (await generateRootToken(api, shares))
@@ -240,7 +272,7 @@ async function findToken(
 
 /** Reads and records the data of the server that runs now. `upgrade`: the title of a newer one. */
 const readerOf =
-  ({ backup, events, signal }: Sandbox, api: VaultApi, token: Secret | undefined) =>
+  ({ backup, events, signal }: Context, api: VaultApi, token: Secret | undefined) =>
   async (excuses: readonly Excuse[], upgrade?: string) => {
     const options = { hasToken: token !== undefined, excuses, signal }
     const contents = await readContents(api.withToken(token), backup.snapshot, options)
@@ -258,7 +290,7 @@ function excusesOf({ backup, image, upgradeTo }: SnapshotTest, server: Image): r
 
 /** Does what `--upgrade-to` asks for. Returns whether a server is the leader afterwards. */
 async function checkUpgrade(
-  { backup, config, engine, images, seal, shares, events, step }: Sandbox,
+  { backup, config, engine, images, seal, shares, events, step }: Context,
   server: IsolatedServer,
   read: ReturnType<typeof readerOf>,
 ): Promise<boolean> {
@@ -289,13 +321,14 @@ async function checkUpgrade(
 
 /** Runs the user's procedure, if there is one, against the server that runs now. */
 async function runChecks(
-  { procedure, engine, run, images, secrets, events, signal }: Sandbox,
+  { procedure, engine, run, images, secrets, events, signal }: Context,
   token: Secret,
 ): Promise<void> {
   if (procedure === undefined) return
   const server = images.newer ?? images.server
   const shell = await startShell(engine, run, { ...images, server }, token)
-  const operator = new Operator({ shell: async () => shell, secrets }, events)
+  const host = createContainerHost(async () => shell, { secrets })
+  const operator = new Operator(host, events)
   signal.addEventListener('abort', () => operator.close().catch(() => {}))
   await operator.run(procedure.name, {
     runbook: procedure.runbook,

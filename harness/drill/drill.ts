@@ -60,7 +60,15 @@ type Parts = {
   /** Throws for a fault that the scenario may not inject. */
   readonly checkFaults?: (faults: readonly Fault[]) => void
   readonly askWho?: ProcedureOptions['askWho']
+  readonly hooks?: DrillHooks
   readonly signal: AbortSignal
+}
+
+/** Replaces the defaults, which suit a sandbox. */
+export type DrillHooks = {
+  /** Throws if the cluster must not get a fault now. */
+  readonly checkBeforeFault: () => Promise<void>
+  readonly openOperator: (events: EventLog) => Promise<Operator>
 }
 
 type RestoredObject = {
@@ -116,11 +124,11 @@ export class Drill {
 
   /** Injects faults at the same time, and returns when each one was witnessed. */
   async inject(...faults: readonly Fault[]): Promise<void> {
-    const { plan, clients, applications, events, checkFaults, signal } = this.#parts
+    const { plan, clients, applications, events, checkFaults, hooks, signal } = this.#parts
     checkFaults?.(faults)
     await this.checkPostconditions()
     await this.startNewCopies()
-    await this.cluster.guest?.checkBeforeFault()
+    await hooks?.checkBeforeFault()
     const { sideEffects } = this.#checks
     // The baseline of a repair. Preparing the operator's host adds policies, so that comes first.
     if (this.#inForce.size === 0 && (await this.#operator)) await sideEffects?.sample()
@@ -137,8 +145,9 @@ export class Drill {
       // A crash can lose only the writes acknowledged just before it, so there have to be many.
       clients?.burst(true)
       await pause(1000, signal)
-      // A sequence keeps its timing, and a live drill acts on the state that it has just checked.
-      if (!plan.isSequence && !this.cluster.guest) await clients?.written(0.65 * plan.clients.burst)
+      // A longer wait would change the timing of a sequence, or outdate the check above.
+      const mayWait = !plan.isSequence && !hooks?.checkBeforeFault
+      if (mayWait) await clients?.written(0.65 * plan.clients.burst)
       setTimeout(() => clients?.burst(false), 1500).unref()
     }
     for (const fault of planned) this.#inForce.set(fault, 'nothing')
@@ -472,9 +481,9 @@ export class Drill {
 
   /** Makes the operator's host ready. It takes a second or two, so do it before the fault. */
   operator(): Promise<Operator> {
-    const { events, applications: deployments } = this.#parts
+    const { cluster, events, hooks, runbook, applications: deployments } = this.#parts
     const extras = { tools: this.#tools, deployments }
-    this.#operator ??= openOperator(this.cluster, events, this.#parts.runbook, extras)
+    this.#operator ??= hooks?.openOperator(events) ?? openOperator(cluster, events, runbook, extras)
     return this.#operator
   }
 

@@ -37,7 +37,6 @@ import {
 import { isolated } from './faults/network.ts'
 import { podDeleted } from './faults/pods.ts'
 import { kill } from './faults/processes.ts'
-import { DRILL } from './kind.ts'
 import { resolvePlan } from './plan/resolve-plan.ts'
 import { resolveSystem } from './plan/system.ts'
 import { runScenario } from './run-scenario.ts'
@@ -354,7 +353,6 @@ on ${node} sudo systemctl reload vault`,
     const record = mkdtempSync(join(folder, 'skips-'))
     writeJson(join(record, 'plan.json'), plan)
     const verdict = await runScenario({
-      kind: DRILL,
       scenario: skips,
       runbook: resolveSystem(DEFAULT_PROJECT).runbook,
       plan,

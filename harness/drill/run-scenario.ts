@@ -1,37 +1,33 @@
-import { mkdirSync } from 'node:fs'
-import { join } from 'node:path'
 import type { Cluster } from '../cluster/cluster.ts'
 import { recordCopies } from '../cluster/copies.ts'
 import type { Alert } from '../cluster/monitoring.ts'
 import { checkNamespace } from '../cluster/namespace.ts'
-import { findChanged, isReadAgain } from '../lib/code-version.ts'
-import { Clock, formatMs, hours, minutes, seconds } from '../lib/time.ts'
+import { formatMs, hours, minutes, seconds } from '../lib/time.ts'
 import { messageOf, pause, TimedOut } from '../lib/until.ts'
 import { type ProcedureOptions, StepFailed } from '../runbook/operator.ts'
 import type { UserRunbook } from '../runbook/user-runbook.ts'
-import { timeInContainers } from '../sandbox/engine/engine.ts'
 import { checkSyntheticData } from '../sandbox/synthetic/fill.ts'
 import { ofType } from '../verdict/judge/timeline.ts'
 import { saveLog } from '../verdict/record/allow-list.ts'
-import { EventLog } from '../verdict/record/event-log.ts'
-import { FORMAT, readJson } from '../verdict/record/files.ts'
-import { AnyPlan, type Plan } from '../verdict/record/plan.ts'
-import { type RecordKind, readRecord } from '../verdict/record/read-record.ts'
-import {
-  type Blame,
-  type Event,
-  type EventOf,
-  hashPlan,
-  type Phase,
-} from '../verdict/record/record.ts'
+import type { EventLog } from '../verdict/record/event-log.ts'
+import type { Plan } from '../verdict/record/plan.ts'
+import type { EventOf } from '../verdict/record/record.ts'
 import type { Verdict } from '../verdict/record/verdict.ts'
 import { Applications } from './applications/applications.ts'
 import { checkRestartAfterRestore } from './checks/restart-after-restore.ts'
 import { recordUnseenRestores } from './checks/unseen-restores.ts'
-import { errorEvent } from './describe-error.ts'
-import { Drill } from './drill.ts'
+import { Drill, type DrillHooks } from './drill.ts'
+import { DRILL } from './kind.ts'
 import { dropEarlierLines } from './own-logs.ts'
 import { checkDeclared, needsOf } from './plan/needs.ts'
+import {
+  type RecordOptions,
+  type Run,
+  recordTasks,
+  runTasks,
+  type Task,
+  type TaskList,
+} from './runner.ts'
 import type { Scenario } from './scenario.ts'
 import type { ClientsSetup } from './traffic/clients.ts'
 import { HostSampler, type SampledHost } from './traffic/host-sampler.ts'
@@ -42,212 +38,206 @@ import { type Clients, startClients } from './traffic/start-clients.ts'
 import { watchUnresponsive } from './unresponsive.ts'
 import { failoverLimit, timeForApplications, timeForFailover, timeForRecovery } from './waits.ts'
 
-type RunSetup = {
-  readonly kind: RecordKind
+export type DrillSetup = Omit<RecordOptions, 'kind' | 'plan'> & {
   readonly scenario: Scenario
   readonly plan: Plan
   readonly runbook: UserRunbook
-  /** It has the plan, and nothing else yet. */
-  readonly folder: string
-  /** Its cluster, as soon as that has started. */
+  /** Resolves when the cluster has started. */
   readonly started: Promise<
     { readonly cluster: Cluster } & Pick<EventOf<'cluster'>, 'bootMs' | 'usedBy' | 'rehearsedOn'>
   >
-  /** Where the cluster's containers run. The user's own cluster has no such host. */
+  /** The host of the cluster's containers. If unset, no host is sampled. */
   readonly host?: SampledHost
-  readonly signal: AbortSignal
-  /** In an attended run: asks who has done a manual step. The deadline is then longer. */
+  /** In an attended run, asks who has done a manual step. The deadline is then 2 h later. */
   readonly askWho?: ProcedureOptions['askWho']
-  readonly onEvent?: (event: Event) => void
-}
-
-/**
- * Runs one scenario once and judges it by its record. The functions below are its phases, in their
- * order. After a failure the later phases still run; a run that is stopped only
- * collects its logs.
- */
-export async function runScenario(run: RunSetup): Promise<Verdict> {
-  const { folder, signal } = run
-  const log = new PhaseLog(run)
-  const stage = await log.phase('start', 'host', () => setStage(run, log))
-  if (stage !== undefined) {
-    const endHangWatch = watchForHangs(stage)
-    const isReady = await log.phase('steady', 'cluster', () => untilSteady(stage))
-    const isDone = isReady && (await log.phase('body', 'cluster', () => breakAndRepair(stage)))
-    const isServed = !signal.aborted && (await healAndHold(stage, log, isDone))
-    await watchApplications(stage, log, isServed && isDone === true)
-    await stage.drill.close()
-    await stage.clients.stop()
-    await log.attempt('host', async () => stage.applications?.close())
-    if (!signal.aborted) {
-      await log.phase('read-back', 'cluster', () => readAllBack(stage, isServed))
-      await log.attempt('cluster', () => stage.drill.concludeSideEffects(signal, isServed))
-    } else if (stage.cluster.guest !== undefined) {
-      await log.phase('read-back', 'cluster', () => readBackAfterStop(stage))
-    }
-    stage.reader.close()
-    await endHangWatch()
-    await stage.sampler?.stop().catch(() => {}) // it is removed with the cluster
-    await log.phase('collect', 'host', () => collect(stage))
-    await log.attempt('host', async () => stage.cluster.guest?.leave(log.events))
-  }
-  log.close()
-  return run.kind.judge(await readRecord(folder, run.kind))
-}
-
-/** The record of a run, phase by phase. It records at once when the run is stopped. */
-export class PhaseLog {
-  readonly events: EventLog
-  readonly #folder: string
-  readonly #signal: AbortSignal
-
-  /** @param clock one that was started earlier, when work began before the run had a folder */
-  constructor(
-    { kind, folder, signal, onEvent }: Pick<RunSetup, 'kind' | 'folder' | 'signal' | 'onEvent'>,
-    clock = new Clock(),
-  ) {
-    mkdirSync(join(folder, 'logs'), { recursive: true })
-    this.#folder = folder
-    this.#signal = signal
-    this.events = new EventLog(folder, clock, onEvent, kind)
-    this.events.add({ type: 'plan', format: FORMAT, sha256: hashPlan(folder) })
-    this.#addTime()
-    signal.addEventListener('abort', this.#addStop)
-  }
-
-  /** Records a failure instead of throwing it, because the later phases have to be done too. */
-  async phase<T>(name: Phase, blame: Blame, act: () => Promise<T>): Promise<T | undefined> {
-    this.events.add({ type: 'phase', name })
-    return this.attempt(blame, act)
-  }
-
-  async attempt<T>(blame: Blame, act: () => Promise<T>): Promise<T | undefined> {
-    try {
-      return await act()
-    } catch (error) {
-      if (!this.#signal.aborted) this.events.add(errorEvent(blame, error))
-      return undefined
-    }
-  }
-
-  close(): void {
-    this.#signal.removeEventListener('abort', this.#addStop)
-    this.#compareInputs()
-    this.events.add({ type: 'phase', name: 'end' })
-    this.#addTime()
-    this.events.close()
-  }
-
-  /** A procedure that is edited during a run is not the one that the record names. */
-  #compareInputs(): void {
-    const { run } = readJson(join(this.#folder, 'plan.json'), AnyPlan.loose())
-    const inputs = Object.entries(run?.inputs ?? {}).filter(([name]) => isReadAgain(name))
-    let changed: string | undefined
-    try {
-      changed = findChanged(Object.fromEntries(inputs))
-    } catch {
-      changed = 'a file of this run' // it was replaced at this very moment
-    }
-    if (changed === undefined) return
-    const text = `${changed} has changed since the run began`
-    this.events.add({ type: 'doubt', kind: 'input-changed', text })
-  }
-
-  #addTime = () =>
-    this.events.add({ type: 'clock', utc: new Date(timeInContainers()).toISOString() })
-
-  #addStop = () => {
-    const message = messageOf(this.#signal.reason)
-    this.events.add({ type: 'error', blame: 'stopped', kind: 'other', message })
+  readonly hooks?: DrillHooks & {
+    /** Returns the signal that ends the scenario in place of the deadline and the clients' exit. */
+    readonly followLimits: (limits: AbortSignal) => AbortSignal
   }
 }
 
-/** What the phases of a run work with. */
-type Stage = RunSetup & {
-  readonly events: EventLog
-  readonly cluster: Cluster
-  readonly clients: Clients
-  readonly reader: Reader
-  readonly sampler: HostSampler | undefined
+/** What the tasks of a drill share. */
+export type DrillState = DrillSetup & {
+  cluster: Cluster
   /** The logs that earlier scenarios have left on the cluster. */
-  readonly earlierLogs: Readonly<Record<string, string>>
-  readonly applications: Applications | undefined
-  readonly drill: Drill
-  /** Ends the scenario: its time is over, the clients died, or the run was stopped. */
-  readonly stops: AbortSignal
-  /** Ends the watch for outside changes to the containers. */
-  readonly endWatch: () => void
+  earlierLogs: Readonly<Record<string, string>>
+  endInterferenceWatch: () => void
+  endHangWatch: () => Promise<void>
+  sampler: HostSampler | undefined
+  clients: Clients
+  applications: Applications | undefined
+  drill: Drill
+  reader: Reader
+  /** Aborts at the deadline, when the clients' process dies, or when the run is stopped. */
+  stops: AbortSignal
+  isSteady?: true
+  isBodyDone?: true
+  /** Clients were served for `holdMs` after the faults were healed. */
+  hasHeld?: true
+  /** Clients were still served when all nodes had returned. */
+  isServed?: true
 }
 
-/** Takes a cluster, and starts the clients and the delivery of alerts. */
-async function setStage(run: RunSetup, log: PhaseLog): Promise<Stage> {
-  const { plan, folder, signal, askWho } = run
-  const { events } = log
-  const { cluster, bootMs, usedBy, rehearsedOn } = await run.started
-  const earlierLogs = usedBy ? await cluster.logs() : {}
+type Stage = Run & DrillState
+
+/** Runs one scenario once in a sandbox, and judges its record. */
+export async function runScenario(setup: DrillSetup): Promise<Verdict> {
+  const tasks = [...START, WATCH_HANGS, ...EXERCISE, ...VERIFY]
+  return (await recordTasks(tasks, { ...setup, kind: DRILL })).verdict
+}
+
+const SAMPLE_HOST: Task<DrillState> = {
+  title: 'sample the host',
+  blame: 'host',
+  async setup(stage) {
+    stage.sampler = stage.host && new HostSampler(stage.host, stage.cluster.data.run)
+    await stage.sampler?.start(stage.folder, stage.events)
+  },
+  teardown: ({ sampler }) => sampler?.stop().catch(() => {}), // it is removed with the cluster
+}
+
+const START_CLIENTS: Task<DrillState> = {
+  title: 'start the clients',
+  blame: 'host',
+  setup: startTraffic,
+  teardown: ({ clients }) => clients?.stop(),
+}
+
+const CREATE_APPLICATIONS: Task<DrillState> = {
+  title: 'create the applications',
+  blame: 'host',
+  setup(stage) {
+    const { plan, cluster, events, folder } = stage
+    const planned = plan.applications
+    const limitMs = timeForApplications(plan)
+    stage.applications = planned && new Applications({ planned, limitMs, cluster, events, folder })
+  },
+  teardown: ({ applications }) => applications?.close(),
+}
+
+const CREATE_DRILL: Task<DrillState> = {
+  title: "create the scenario's API",
+  blame: 'host',
+  setup: createDrill,
+  teardown: ({ drill }) => drill?.close(),
+}
+
+const START_READER: Task<DrillState> = {
+  title: 'load the read-back process while no time is measured',
+  blame: 'host',
+  setup: (stage) => Object.assign(stage, { reader: new Reader() }),
+  teardown: ({ reader }) => reader?.close(),
+}
+
+const WATCH_HANGS: Task<DrillState> = {
+  title: 'save a goroutine dump of each server that hangs',
+  blame: 'host',
+  setup: watchForHangs,
+  teardown: ({ endHangWatch }) => endHangWatch?.(),
+}
+
+/** Takes the cluster, and starts what observes it. An error ends the run. */
+export const START: TaskList<DrillState> = [
+  {
+    title: 'take the cluster',
+    phase: 'start',
+    blame: 'host',
+    setup: takeCluster,
+    teardown: ({ endInterferenceWatch }) => endInterferenceWatch?.(),
+  },
+  // The host is busiest while the clients start, so sampling begins first.
+  SAMPLE_HOST,
+  START_CLIENTS,
+  CREATE_APPLICATIONS,
+  CREATE_DRILL,
+  START_READER,
+]
+
+/** Once the clients run, no error may keep a drill from healing its faults and reading back. */
+const continueOnError = (tasks: TaskList<DrillState>): TaskList<DrillState> =>
+  tasks.map((task) => ({ ...task, continuesOnError: true }))
+
+/** Breaks, repairs and heals the cluster while the clients measure it. */
+export const EXERCISE = continueOnError([
+  { title: 'wait for a steady state', phase: 'steady', setup: waitUntilSteady },
+  {
+    title: 'run the scenario',
+    phase: 'body',
+    when: ({ isSteady }) => isSteady === true,
+    setup: breakAndRepair,
+  },
+  {
+    title: 'check the repairs',
+    phase: 'heal',
+    setup: ({ drill, signal }) => drill.checkRepairs(signal),
+  },
+  {
+    title: 'check the postconditions',
+    when: ({ isBodyDone }) => isBodyDone === true,
+    setup: ({ drill }) => drill.checkPostconditions(),
+  },
+  { title: 'heal the remaining faults', setup: ({ drill, signal }) => drill.heal({ signal }) },
+  { title: 'wait until clients are served', phase: 'hold', setup: hold },
+  {
+    title: 'wait for all nodes',
+    phase: 'return',
+    when: ({ hasHeld }) => hasHeld === true,
+    setup: waitForNodes,
+  },
+  {
+    title: 'wait for the applications',
+    phase: 'applications',
+    when: ({ applications, isServed, isBodyDone }) => !!(applications && isServed && isBodyDone),
+    setup: ({ applications, signal }) => applications?.waitForRecovery(signal),
+  },
+  { ends: [CREATE_DRILL, START_CLIENTS, CREATE_APPLICATIONS] },
+])
+
+/** Verifies the data, and saves the logs. */
+export const VERIFY = continueOnError([
+  { title: 'read the data back', phase: 'read-back', setup: readAllBack },
+  {
+    title: 'compare the remaining side effects',
+    setup: ({ drill, signal, isServed = false }) => drill.concludeSideEffects(signal, isServed),
+  },
+  { ends: [START_READER, WATCH_HANGS, SAMPLE_HOST] },
+  {
+    title: 'collect the logs',
+    phase: 'collect',
+    blame: 'host',
+    runsAfterStop: true,
+    when: ({ drill }) => drill !== undefined,
+    setup: collect,
+  },
+])
+
+/** `serving` is the region that serves, and `reads` is the read-back that runs meanwhile. */
+type NodeState = { cluster: Cluster; serving: Cluster; reads: Promise<void> }
+
+export const NODE_CHECKS: TaskList<NodeState> = [
+  {
+    title: 'pre-existing data',
+    needs: ['admin'],
+    async setup({ serving, events, signal }) {
+      await checkNamespace(serving, events, signal)
+      await checkSyntheticData(serving, events, signal)
+    },
+  },
+  { title: 'replica consistency', needs: ['rootShell', 'admin'], setup: checkReplicas },
+]
+
+async function takeCluster(stage: Stage): Promise<void> {
+  const { events, signal } = stage
+  const { cluster, bootMs, usedBy, rehearsedOn } = await stage.started
+  stage.cluster = cluster
+  stage.earlierLogs = usedBy ? await cluster.logs() : {}
   const leader = await cluster.waitForLeader(signal)
   const { chart } = cluster.data
   events.add({ type: 'cluster', nodes: cluster.nodes, leader, bootMs, usedBy, rehearsedOn, chart })
   await recordServers(cluster, events)
-  const endWatch = await cluster.watch((text) =>
+  stage.endInterferenceWatch = await cluster.watch((text) =>
     events.add({ type: 'doubt', kind: 'interference', text }),
   )
-  // The host is busiest while the clients start, and a time without samples excuses nothing.
-  const sampler = run.host && new HostSampler(run.host, cluster.data.run)
-  await sampler?.start(folder, events)
-  const clients = await startClients({
-    folder,
-    origin: events.clock.origin,
-    token: cluster.data.clientsToken,
-    path: cluster.clientPath,
-    seed: plan.seed,
-    rates: plan.clients,
-    ...balancerOf(cluster),
-    nodes: Object.fromEntries(cluster.nodes.map((node) => [node, cluster.endpoint(node)])),
-    steadyMs: plan.steadyMs,
-    signal,
-  }).catch(async (error) => {
-    await sampler?.stop()
-    throw error
-  })
-  const alerts: Alert[] = []
-  if (plan.cluster.monitoring !== undefined) {
-    const monitoring = cluster.need('monitoring')
-    const onAlert = (alert: Alert) => {
-      alerts.push(alert)
-      events.add({ type: 'alert', ...alert })
-    }
-    for (const name of monitoring.pending) {
-      onAlert({ name, status: 'pending', receiver: '', procedure: '' })
-    }
-    void log.attempt('host', () => monitoring.receiveAlerts(onAlert))
-  }
-  const late = new AbortController()
-  const why = new TimedOut(`the scenario did not end within ${formatMs(plan.deadlineMs)}`)
-  setTimeout(() => late.abort(why), plan.deadlineMs + (askWho ? hours(2) : 0)).unref()
-  const limits = AbortSignal.any([late.signal, clients.died])
-  const stops = AbortSignal.any([signal, cluster.guest?.stop.follow(limits) ?? limits])
-  const { procedures } = run.scenario
-  const planned = plan.applications
-  const limitMs = timeForApplications(plan)
-  const applications = planned && new Applications({ planned, limitMs, cluster, events, folder })
-  const drill = new Drill({
-    plan,
-    runbook: run.runbook,
-    procedures,
-    checkFaults: (faults) => checkDeclared(faults, needsOf(run.scenario)),
-    cluster,
-    events,
-    clients,
-    applications,
-    alerts,
-    askWho,
-    signal: stops,
-  })
-  // It loads during the steady state, where no time is measured.
-  const reader = new Reader()
-  const observers = { clients, reader, sampler, earlierLogs, endWatch }
-  return { ...run, ...observers, events, cluster, applications, drill, stops }
 }
 
 async function recordServers(cluster: Cluster, events: EventLog): Promise<void> {
@@ -256,8 +246,24 @@ async function recordServers(cluster: Cluster, events: EventLog): Promise<void> 
   }
 }
 
-/** Where clients find the load balancer. With two regions they ask DNS. */
-function balancerOf(cluster: Cluster): Pick<ClientsSetup, 'balancer' | 'dns'> {
+async function startTraffic(stage: Stage): Promise<void> {
+  const { plan, folder, cluster, events, signal } = stage
+  stage.clients = await startClients({
+    folder,
+    origin: events.clock.origin,
+    token: cluster.data.clientsToken,
+    path: cluster.clientPath,
+    seed: plan.seed,
+    rates: plan.clients,
+    ...locateBalancer(cluster),
+    nodes: Object.fromEntries(cluster.nodes.map((node) => [node, cluster.endpoint(node)])),
+    steadyMs: plan.steadyMs,
+    signal,
+  })
+}
+
+/** Returns the clients' address of the load balancer. With two regions, they resolve it by DNS. */
+function locateBalancer(cluster: Cluster): Pick<ClientsSetup, 'balancer' | 'dns'> {
   const balancer = cluster.endpoint('balancer')
   const { regions } = cluster.can
   if (regions === undefined) return { balancer }
@@ -265,10 +271,39 @@ function balancerOf(cluster: Cluster): Pick<ClientsSetup, 'balancer' | 'dns'> {
   return { balancer: { ...balancer, host: hostname }, dns: { ...regions.dns, name: hostname } }
 }
 
-/** Saves a goroutine dump of each server that hangs. The returned function ends the watch. */
-function watchForHangs({ cluster, drill, events, folder }: Stage): () => Promise<void> {
-  // A dump needs a signal, which no owner has agreed to.
-  if (cluster.guest !== undefined) return async () => {}
+function createDrill(stage: Stage): void {
+  const { plan, scenario, clients, hooks, askWho, signal } = stage
+  const late = new AbortController()
+  const why = new TimedOut(`the scenario did not end within ${formatMs(plan.deadlineMs)}`)
+  setTimeout(() => late.abort(why), plan.deadlineMs + (askWho ? hours(2) : 0)).unref()
+  const limits = AbortSignal.any([late.signal, clients.died])
+  stage.stops = AbortSignal.any([signal, hooks?.followLimits(limits) ?? limits])
+  stage.drill = new Drill({
+    ...stage,
+    procedures: scenario.procedures,
+    checkFaults: (faults) => checkDeclared(faults, needsOf(scenario)),
+    alerts: plan.cluster.monitoring === undefined ? [] : receiveAlerts(stage),
+    signal: stage.stops,
+  })
+}
+
+/** Records each alert, and appends it to the returned list, until the cluster is removed. */
+function receiveAlerts({ cluster, events, onError }: Stage): readonly Alert[] {
+  const alerts: Alert[] = []
+  const monitoring = cluster.need('monitoring')
+  const onAlert = (alert: Alert) => {
+    alerts.push(alert)
+    events.add({ type: 'alert', ...alert })
+  }
+  for (const name of monitoring.pending) {
+    onAlert({ name, status: 'pending', receiver: '', procedure: '' })
+  }
+  monitoring.receiveAlerts(onAlert).catch((error) => onError('host', error))
+  return alerts
+}
+
+function watchForHangs(stage: Stage): void {
+  const { cluster, drill, events, folder } = stage
   const ended = new AbortController()
   const watch = { events, folder, isExplained: drill.mayBeUnreachable, signal: ended.signal }
   const second = cluster.can.regions ? [cluster.can.regions.second()] : []
@@ -278,34 +313,34 @@ function watchForHangs({ cluster, drill, events, folder }: Stage): () => Promise
       drill.note(`no further goroutine dumps are taken: ${messageOf(error)}`)
     }),
   )
-  return async () => {
+  stage.endHangWatch = async () => {
     ended.abort()
     await Promise.all(watches)
     for (const region of second) region.close()
   }
 }
 
-/** Waits until all clients are served. The applications start first, and the operator's host meanwhile. */
-async function untilSteady(stage: Stage): Promise<true> {
+/** Starts the applications and the operator's host, and waits until all clients are served. */
+async function waitUntilSteady(stage: Stage): Promise<void> {
   const { plan, scenario, clients, applications, drill, stops } = stage
   if (applications !== undefined) {
     await drill.operator()
     await applications.start(stops)
   }
   // k6 sends for a fixed time. So all long waits come before it starts.
-  const served = plan.load === undefined ? clients.steady() : untilFaultCounts(stage)
+  const served = plan.load === undefined ? clients.steady() : waitUntilMeasurable(stage)
   await Promise.all([served, scenario.repair && drill.operator()])
-  return true
+  stage.isSteady = true
 }
 
 /** Waits until a fault can be measured: the servers are at rest, and all clients are served. */
-async function untilFaultCounts({ plan, cluster, clients, stops }: Stage): Promise<void> {
+async function waitUntilMeasurable({ plan, cluster, clients, stops }: Stage): Promise<void> {
   if (plan.objectives.some(({ kind }) => kind === 'recovery')) await cluster.settled(stops)
   await clients.steady()
 }
 
-/** Does what the scenario says, under the load of k6 where it has one. */
-async function breakAndRepair(stage: Stage): Promise<true> {
+/** Runs the scenario's faults and procedures, under its k6 load if it has one. */
+async function breakAndRepair(stage: Stage): Promise<void> {
   const { plan, folder, cluster, drill, stops, events } = stage
   const { body, before, fault, lastsMs, aloneMs, repair } = stage.scenario
   const options = { folder, clock: events.clock, host: stage.sampler?.samples ?? [], signal: stops }
@@ -316,12 +351,12 @@ async function breakAndRepair(stage: Stage): Promise<true> {
     // The judge compares with the latency before anything is broken.
     if (load !== undefined) drill.note('k6 measures the usual latency')
     await load?.measure(Math.max(seconds(10), (plan.load?.lengthMs ?? 0) / 10))
-    await untilFaultCounts(stage)
+    await waitUntilMeasurable(stage)
     if (body !== undefined) await body(drill)
     else {
       if (fault !== undefined) await drill.inject(...[fault].flat())
       if (lastsMs !== undefined) await letFaultLast(stage, lastsMs)
-      // Otherwise the clean-up would end the fault at once, and the cause of the recovery would be unknown.
+      // Without a repair, wait before healing. Otherwise the cause of the recovery is unknown.
       const isHealed = [fault ?? []].flat().some(({ kind }) => kind.heal !== undefined)
       const isLeft = isHealed && (lastsMs ?? repair) === undefined
       const alone = aloneMs ?? (isLeft ? minutes(1) : undefined)
@@ -334,7 +369,7 @@ async function breakAndRepair(stage: Stage): Promise<true> {
     // A long repair must leave time to measure its result.
     if (repair !== undefined) await load?.measure(seconds(15), events.clock.now())
     await load?.finish()
-    return true
+    stage.isBodyDone = true
   } catch (error) {
     // Say why everything was stopped, and not which wait happened to notice it.
     throw stops.aborted && !(error instanceof StepFailed) ? stops.reason : error
@@ -343,7 +378,7 @@ async function breakAndRepair(stage: Stage): Promise<true> {
   }
 }
 
-/** The end of a fault must not meet a failover objective, so the fault outlasts that limit. */
+/** Keeps a fault active past the failover limit, so that healing cannot meet that objective. */
 async function letFaultLast({ plan, drill }: Stage, lastsMs: number): Promise<void> {
   // The cause of a slow failover can be seen only while it lasts.
   const limitMs = Math.min(failoverLimit(plan) || lastsMs, lastsMs)
@@ -353,50 +388,46 @@ async function letFaultLast({ plan, drill }: Stage, lastsMs: number): Promise<vo
   await drill.heal()
 }
 
-/** Heals what is still broken. Then clients have to be served, also while nodes come back. */
-async function healAndHold(stage: Stage, log: PhaseLog, isDone = false) {
-  const { plan, signal, drill, clients, events } = stage
-  await log.phase('heal', 'cluster', async () => {
-    await log.attempt('cluster', () => drill.checkRepairs(signal))
-    if (isDone) await log.attempt('cluster', () => drill.checkPostconditions())
-    await drill.heal({ signal })
-  })
-  const isRepaired = isDone && !drill.hasMissedPostcondition
+async function hold(stage: Stage): Promise<void> {
+  await waitUntilServed(stage, stage.events.clock.now())
+  stage.hasHeld = true
+}
+
+/** Returning nodes get their data from the leader, and clients may notice that. */
+async function waitForNodes(stage: Stage): Promise<void> {
+  const { plan, drill, events, signal } = stage
+  // The outage has ended, so unsealing does not shorten the recovery time.
+  await drill.unsealRestartedNodes(signal)
+  // A missed postcondition has already waited for the nodes, and has failed the run.
+  const limit = drill.hasMissedPostcondition && { withinMs: seconds(10) }
+  await (await findServingRegion(stage)).waitUntilHealthy({ signal, ...limit })
+  // Wait for pending requests too, because they may show an outage that has just begun.
+  await waitUntilServed(stage, events.clock.now() - plan.holdMs)
+  stage.isServed = true
+}
+
+function waitUntilServed({ plan, drill, clients, isBodyDone }: Stage, sinceMs: number) {
+  const isRepaired = isBodyDone && !drill.hasMissedPostcondition
   // After a failure there is no further repair: a new leader comes soon or never.
-  const withinMs =
-    plan.holdMs + (isRepaired ? Math.max(minutes(1), timeForRecovery(plan)) : seconds(10))
-  const served = async (sinceMs: number) => {
-    await clients.served(sinceMs, plan.holdMs, withinMs)
-    return true
-  }
-  if (!(await log.phase('hold', 'cluster', () => served(events.clock.now())))) return false
-  // Nodes that come back get their data from the leader, and clients may notice that.
-  const areBack = await log.phase('return', 'cluster', async () => {
-    // The outage has ended, so this does not shorten the recovery time.
-    await drill.unsealRestartedNodes(signal)
-    // The postcondition has waited for them already, and the run has failed.
-    const limit = drill.hasMissedPostcondition && { withinMs: seconds(10) }
-    await (await servingCluster(stage)).waitUntilHealthy({ signal, ...limit })
-    // All responses until now must have arrived, too: a pending request may
-    // show an outage that has just begun.
-    return served(events.clock.now() - plan.holdMs)
-  })
-  return areBack ?? false
+  const waitMs = isRepaired ? Math.max(minutes(1), timeForRecovery(plan)) : seconds(10)
+  return clients.served(sinceMs, plan.holdMs, plan.holdMs + waitMs)
 }
 
-/** Gives the applications their time after Vault. Without a repaired cluster, no wait would help. */
-async function watchApplications(stage: Stage, log: PhaseLog, isRepaired: boolean): Promise<void> {
-  const { applications, signal } = stage
-  if (applications === undefined || !isRepaired) return
-  await log.phase('applications', 'cluster', () => applications.waitForRecovery(signal))
-}
-
-/** Where there are two regions: the one that serves. */
-const servingCluster = async ({ cluster }: Stage): Promise<Cluster> =>
+const findServingRegion = async ({ cluster }: Stage): Promise<Cluster> =>
   cluster.can.regions?.serving() ?? cluster
 
-/** Another process reads every secret back. */
-async function readSecretsBack(stage: Stage, cluster: Cluster, signal: AbortSignal) {
+/** Reads the secrets back, and checks the nodes meanwhile. A failed check never ends the reads. */
+async function readAllBack(stage: Stage): Promise<void> {
+  const serving = await findServingRegion(stage)
+  const reads = readSecretsBack(stage, serving, stage.signal)
+  const nodes = checkNodes({ ...stage, serving, reads })
+  await Promise.allSettled([reads, nodes])
+  await reads
+  await nodes
+}
+
+/** Reads every secret of the clients back, in a separate process. */
+export async function readSecretsBack(stage: Stage, cluster: Cluster, signal: AbortSignal) {
   const { plan, folder, events, reader } = stage
   const via = await chooseVia(plan, () => cluster.healths())
   const access = { token: cluster.data.clientsToken, path: cluster.clientPath }
@@ -404,49 +435,31 @@ async function readSecretsBack(stage: Stage, cluster: Cluster, signal: AbortSign
   await reader.readBack({ folder, clock: events.clock, via, endpoint, ...access, signal })
 }
 
-/** The user's cluster stays in use, so its owner has to know whether a stopped drill has lost writes. */
-async function readBackAfterStop(stage: Stage): Promise<void> {
-  const signal = AbortSignal.timeout(minutes(2))
-  await stage.cluster.waitForLeader(signal)
-  await readSecretsBack(stage, stage.cluster, signal)
-}
-
-/** Reads change no disk, so the nodes are checked meanwhile. A failed check never ends the reads. */
-async function readAllBack(stage: Stage, isServed: boolean) {
-  const cluster = await servingCluster(stage)
-  const secrets = readSecretsBack(stage, cluster, stage.signal)
-  const nodes = checkNodes(stage, cluster, isServed, secrets)
-  await Promise.allSettled([secrets, nodes])
-  await secrets
-  await nodes
-}
-
-/** Checks what needs the root token or the disks: all nodes have the same data. */
-async function checkNodes(
-  stage: Stage,
-  cluster: Cluster,
-  isServed: boolean,
-  secrets: Promise<void>,
-) {
-  const { signal, events } = stage
+async function checkNodes(stage: Stage & NodeState): Promise<void> {
+  const { serving, isServed, reads, signal } = stage
   // A broken cluster may still come back during the reads.
-  if (!isServed) await secrets
-  await cluster.waitUntilHealthy({ signal, ...(!isServed && { withinMs: seconds(5) }) })
-  if (cluster.guest !== undefined) return
-  await checkNamespace(cluster, events, signal)
-  await checkSyntheticData(cluster, events, signal)
-  // A restore inside a pod needs the next check too.
-  if (ofType(events.all, 'step').some(({ origin }) => origin !== 'built-in')) {
-    await recordUnseenRestores(stage.cluster, events, await stage.cluster.logs())
+  if (!isServed) await reads
+  await serving.waitUntilHealthy({ signal, ...(!isServed && { withinMs: seconds(5) }) })
+  // An error of the reads takes precedence, so the caller decides which error is recorded.
+  const onError = (_: unknown, error: unknown) => {
+    throw error
   }
-  // The next check then restarts a node.
-  if (ofType(events.all, 'restore').length > 0) await secrets
-  if (!(await checkRestartAfterRestore(cluster, events, signal))) return
-  await recordCopies(cluster, events, signal)
+  await runTasks(NODE_CHECKS, { ...stage, onError })
+}
+
+async function checkReplicas({ cluster, serving, reads, events, signal }: Run & NodeState) {
+  // A user's procedure may have restored a snapshot inside a pod, where no stub reports it.
+  if (ofType(events.all, 'step').some(({ origin }) => origin !== 'built-in')) {
+    await recordUnseenRestores(cluster, events, await cluster.logs())
+  }
+  // After a restore, the next check restarts a node, which would disturb the reads.
+  if (ofType(events.all, 'restore').length > 0) await reads
+  if (!(await checkRestartAfterRestore(serving, events, signal))) return
+  await recordCopies(serving, events, signal)
 }
 
 /** Saves the server logs, and checks for leftovers of the faults. */
-async function collect({ plan, folder, signal, events, cluster, earlierLogs, endWatch }: Stage) {
+async function collect({ plan, folder, signal, events, cluster, earlierLogs }: Stage) {
   // If a node does not respond now, the record has its version from the start.
   if (cluster.wasChanged || plan.upgradeTo) await recordServers(cluster, events).catch(() => {})
   const logs = await cluster.logs()
@@ -455,5 +468,4 @@ async function collect({ plan, folder, signal, events, cluster, earlierLogs, end
   }
   await recordUnseenRestores(cluster, events, logs)
   if (!signal.aborted) for (const trouble of await cluster.findLeftovers()) events.add(trouble)
-  endWatch()
 }

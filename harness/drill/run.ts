@@ -11,7 +11,6 @@ import type { RunHeader } from '../verdict/record/run-header.ts'
 import { findSecrets } from '../verdict/record/secrets.ts'
 import type { Verdict } from '../verdict/record/verdict.ts'
 import { Clusters, keyOf, type RunImages } from './clusters.ts'
-import { DRILL } from './kind.ts'
 import type { RunFolder } from './run-folder.ts'
 import { runScenario } from './run-scenario.ts'
 import type { Scenario } from './scenario.ts'
@@ -153,7 +152,7 @@ async function runJob(
     onEvent: (event: Event) => onEvent?.(job, event),
   }
   run.started.catch(() => {}) // on a full disk, the run ends before this is awaited
-  const verdict = await runScenario({ ...run, kind: DRILL })
+  const verdict = await runScenario(run)
   folder.end(plan, verdict)
   onVerdict?.(job, verdict, signal.aborted || folder.stateOf(plan) === 'done')
   const isPassed = verdict.result === 'passed'

@@ -1,7 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { Job } from '../drill/run.ts'
 import type { RunFolder } from '../drill/run-folder.ts'
-import { runScenario } from '../drill/run-scenario.ts'
 import type { Secret } from '../lib/secret.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import type { ProcedureOptions } from '../runbook/operator.ts'
@@ -10,7 +9,7 @@ import type { RunFile } from '../verdict/record/run-file.ts'
 import type { RunHeader } from '../verdict/record/run-header.ts'
 import { findSecrets } from '../verdict/record/secrets.ts'
 import type { Verdict } from '../verdict/record/verdict.ts'
-import { LIVE_DRILL } from './kinds.ts'
+import { runLiveDrill } from './live-drill.ts'
 import { checkJob } from './plan.ts'
 import { type Cleared, preflight } from './preflight.ts'
 import { rehearse } from './rehearsal.ts'
@@ -69,12 +68,10 @@ async function runJob(job: Job, options: Drive, secrets: Secret[]): Promise<bool
   const cluster = await enter(cleared, job.plan, names, options.signal)
   const { signal, noFurtherFault } = cluster.stop
   try {
-    const verdict = await runScenario({
+    const verdict = await runLiveDrill(cluster, {
       ...job,
-      kind: LIVE_DRILL,
       folder: folder.begin(job.plan, host),
-      started: Promise.resolve({ cluster, rehearsedOn }),
-      signal,
+      rehearsedOn,
       askWho: askWho?.(signal),
       onEvent,
     })
@@ -82,7 +79,7 @@ async function runJob(job: Job, options: Drive, secrets: Secret[]): Promise<bool
     onVerdict(job, verdict, true)
     return verdict.result === 'passed' && !noFurtherFault.aborted
   } finally {
-    // It has left already, unless it failed before its clients ran.
+    // The drill has already left, unless its record could not be opened.
     await cluster.leave({ add: () => {} })
     secrets.push(...cluster.secrets)
     cluster.close()

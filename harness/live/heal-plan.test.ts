@@ -1,7 +1,7 @@
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import type { HostState } from '../cluster/infrastructure.ts'
 import { planHeal } from './heal-plan.ts'
+import type { HostState } from './ssh/types.ts'
 
 const OLD = { drill: 'drill-1', folder: '/old', clusterId: 'ours', bytes: 1e9, freeBytes: 2e9 }
 

@@ -1,6 +1,6 @@
 import { describeLackOfSpace } from '../cluster/disk-space.ts'
-import type { HostState } from '../cluster/infrastructure.ts'
 import type { HealVerb } from './ssh/hosts.ts'
+import type { HostState } from './ssh/types.ts'
 
 /** `failures` has a message for each host whose state is unknown. */
 export type Observed = {

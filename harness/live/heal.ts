@@ -1,4 +1,3 @@
-import type { HostState } from '../cluster/infrastructure.ts'
 import { minutes, seconds } from '../lib/time.ts'
 import { lastSeen, messageOf, pause, until } from '../lib/until.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
@@ -8,6 +7,7 @@ import { computeCode } from './confirmation.ts'
 import { type HealStep, listNodes, planHeal } from './heal-plan.ts'
 import { isAlive, listVisits, removeSecrets } from './secrets.ts'
 import { type HealVerb, infrastructureOf, type SshHosts } from './ssh/hosts.ts'
+import type { HostState } from './ssh/types.ts'
 import { connect } from './watch/preflight.ts'
 
 type Options = {

@@ -1,6 +1,5 @@
 import { dirname } from 'node:path'
 import { chooseBackup } from '../backup/choose-backup.ts'
-import { type Claims, leadsSince } from '../cluster/infrastructure.ts'
 import type { Snapshot } from '../cluster/snapshot/snapshot.ts'
 import { inNewFolder } from '../cluster/snapshot/unpack.ts'
 import { type Autopilot, autopilot, health, VaultApi, VaultError } from '../cluster/vault/api.ts'
@@ -14,6 +13,7 @@ import { NodeCount } from '../verdict/record/plan.ts'
 import { type Consent, proposeConsent, readConsent } from './consent.ts'
 import { verifyRights } from './rights.ts'
 import { infrastructureOf, type SshHosts } from './ssh/hosts.ts'
+import { type Claims, leadsSince } from './ssh/types.ts'
 import { type Connection, connect, type KvPath } from './watch/preflight.ts'
 
 /** One of the user's clusters, which the drill may enter now. */

@@ -5,7 +5,7 @@ import { say } from '../lib/say.ts'
 import { Clock, minutes } from '../lib/time.ts'
 import { isBug, lastSeen, until } from '../lib/until.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
-import { describeHost, Operator, type ProcedureOptions } from '../runbook/operator.ts'
+import { Operator, type ProcedureOptions } from '../runbook/operator.ts'
 import type { Event, EventBody } from '../verdict/record/record.ts'
 import { mayCostQuorum } from './consent.ts'
 import type { Cleared } from './preflight.ts'
@@ -72,7 +72,7 @@ export async function rehearse(
     await cluster.need('process').stop(node)
     if (procedure === undefined) await cluster.server(node).start()
     else {
-      const operator = new Operator(describeHost(cluster), events)
+      const operator = new Operator(cluster.createProcedureHost(events), events)
       signal.addEventListener('abort', () => void operator.close())
       await operator.run(procedure, { runbook, site: plan.site, askWho: askWho?.(signal) })
     }

@@ -1,6 +1,6 @@
-import { VISIT_ID } from '../cluster/infrastructure.ts'
 import { listKeys, type VaultApi, VaultError } from '../cluster/vault/api.ts'
 import { pause } from '../lib/until.ts'
+import { VISIT_ID } from './ssh/types.ts'
 import { ignoreFailure } from './watch/access.ts'
 import type { KvPath } from './watch/preflight.ts'
 

@@ -1,9 +1,9 @@
 import { dirname } from 'node:path'
-import type { ShellPlace } from '../cluster/guest.ts'
 import { seconds } from '../lib/time.ts'
 import { messageOf } from '../lib/until.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import type { Procedure } from '../runbook/procedure.ts'
+import type { ShellPlace } from '../runbook/procedure-host.ts'
 import { kindOf, ShellClosed, type Spawn, Terminal } from '../runbook/terminal.ts'
 
 /** `runsPrograms`: a step there is not a shell script, so it is executed from a file in `/tmp`. */

@@ -1,16 +1,16 @@
 import { randomBytes } from 'node:crypto'
 import { sourcesOf } from '../backup/locations/locations.ts'
 import type { BackupFile } from '../cluster/backups.ts'
-import type { Visit } from '../cluster/infrastructure.ts'
-import { onAbort, StopSwitch } from '../cluster/stop-switch.ts'
-import { findChanged, isReadAgain } from '../lib/code-version.ts'
+import { findChangedInput } from '../drill/runner.ts'
 import { seconds } from '../lib/time.ts'
 import { lastSeen, pause, until } from '../lib/until.ts'
 import type { Plan } from '../verdict/record/plan.ts'
 import type { Cleared } from './preflight.ts'
 import { keepSecrets, removeSecrets } from './secrets.ts'
 import { buildEnvironment } from './shell-input.ts'
+import type { Visit } from './ssh/types.ts'
 import { supervise } from './stop-conditions.ts'
+import { onAbort, StopSwitch } from './stop-switch.ts'
 
 /** A stop ends a partition just before the clean-up. TCP still delivers the writes that it has held back. */
 const LATE_WRITES_MS = seconds(15)
@@ -57,8 +57,7 @@ export async function enter(
     environment: buildEnvironment(cleared.entry, process.env),
     stop,
     checkInputs() {
-      const inputs = Object.entries(plan.run?.inputs ?? {}).filter(([input]) => isReadAgain(input))
-      const changed = findChanged(Object.fromEntries(inputs))
+      const changed = findChangedInput(plan)
       if (changed !== undefined)
         stop.automatically(`${changed} has changed since the plan was confirmed`)
     },

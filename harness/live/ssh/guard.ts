@@ -1,9 +1,9 @@
-import type { Visit } from '../../cluster/infrastructure.ts'
 import { HostUnreachable } from '../../cluster/shell.ts'
 import { markForeign } from '../../lib/foreign-text.ts'
 import { hours } from '../../lib/time.ts'
 import { until } from '../../lib/until.ts'
 import type { Ssh } from './ssh.ts'
+import type { Visit } from './types.ts'
 
 /** The unit `vault-drill` on one host. When it ends, systemd undoes the faults there. */
 export type Guard = {

@@ -1,8 +1,8 @@
 import { basename } from 'node:path'
 import { describeLackOfSpace } from '../../cluster/disk-space.ts'
-import { type HostState, VISIT_ID } from '../../cluster/infrastructure.ts'
 import { HEALTH } from '../../cluster/vault/health.ts'
 import type { Facts, Ssh } from './ssh.ts'
+import { type HostState, VISIT_ID } from './types.ts'
 
 /** Asks a host for its state. @throws if it is unreachable, or is not the host of that node */
 export async function observeHost(ssh: Ssh): Promise<HostState> {

@@ -1,7 +1,7 @@
 import { isIP } from 'node:net'
-import { type Claims, type HostState, leadsSince } from '../../cluster/infrastructure.ts'
 import { hostName, observeHost, readResponse } from './host-state.ts'
 import type { Facts, Ssh } from './ssh.ts'
+import { type Claims, type HostState, leadsSince } from './types.ts'
 
 /** A host that has proved which node it is. */
 export type ProvenHost = {

@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process'
 import { PassThrough } from 'node:stream'
-import type { ShellPlace } from '../../cluster/guest.ts'
 import { HostUnreachable, type OpenProcess } from '../../cluster/shell.ts'
+import type { ShellPlace } from '../../runbook/procedure-host.ts'
 import type { Ssh } from './ssh.ts'
 
 /**

@@ -1,22 +1,23 @@
 import { isIPv6 } from 'node:net'
 import type { Partition } from '../../cluster/capabilities.ts'
 import { type Capabilities, Cluster, type ClusterData, type Server } from '../../cluster/cluster.ts'
-import type { Events, Guest, ShellPlace } from '../../cluster/guest.ts'
-import type { Visit } from '../../cluster/infrastructure.ts'
-import { HostUnreachable, type OpenProcess, type Shell } from '../../cluster/shell.ts'
-import { onAbort } from '../../cluster/stop-switch.ts'
+import { HostUnreachable, type Shell, STEP_LIMIT_MS } from '../../cluster/shell.ts'
 import { readVersion } from '../../cluster/vault/products.ts'
 import type { Endpoint } from '../../lib/http.ts'
 import { maskSecrets, type Secret } from '../../lib/secret.ts'
 import { seconds } from '../../lib/time.ts'
 import { messageOf } from '../../lib/until.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
+import type { ProcedureHost } from '../../runbook/procedure-host.ts'
+import { Terminal } from '../../runbook/terminal.ts'
 import type { EventBody } from '../../verdict/record/record.ts'
+import { onAbort } from '../stop-switch.ts'
 import { checkDataCanMove, observeHost } from './host-state.ts'
 import type { ProvenHost } from './identify.ts'
 import { spawnShell } from './spawn-shell.ts'
 import type { Ssh } from './ssh.ts'
 import { SSH } from './target.ts'
+import type { Events, Visit } from './types.ts'
 
 const PARTITIONS: Readonly<Record<Partition['scope'], readonly string[]>> = {
   everything: ['isolated'],
@@ -32,9 +33,8 @@ const INTERFERES =
  * The user's hosts during one scenario. It refuses all that the confirmed plan lacks. Each host has a
  * guard, without which the host refuses a fault too.
  */
-export class SshCluster extends Cluster implements Guest {
+export class SshCluster extends Cluster {
   readonly target = SSH
-  override readonly guest: Guest = this
   override readonly clientPath: string
   readonly data: ClusterData
   readonly nodes: readonly string[]
@@ -51,6 +51,7 @@ export class SshCluster extends Cluster implements Guest {
   /** When procedures ran, in milliseconds since 1970. */
   readonly #procedures: { readonly from: number; to: number }[] = []
   readonly #withoutData = new Set<string>()
+  #isChecked = false
   #hasFault = false
   #left: Promise<void> | undefined
 
@@ -149,6 +150,7 @@ export class SshCluster extends Cluster implements Guest {
     return (await Promise.all(all)).flat()
   }
 
+  /** Repeats the checks that may have changed since the pre-flight. No fault is accepted before. */
   async checkBeforeFault(): Promise<void> {
     this.#visit.checkInputs()
     if (this.#visit.faults.includes('host-destroyed')) {
@@ -158,13 +160,36 @@ export class SshCluster extends Cluster implements Guest {
     }
     // The consent counts on all other nodes for the quorum.
     await this.waitUntilHealthy({ withinMs: seconds(10), signal: this.stop.signal })
+    this.#isChecked = true
   }
 
   get isInProcedure(): boolean {
     return this.#procedures.some(({ to }) => to === Number.POSITIVE_INFINITY)
   }
 
-  async beginProcedure(events: Events): Promise<Disposable> {
+  /** Returns a host that runs procedures on the user's machines, with the user's own rights. */
+  createProcedureHost(events: Events): ProcedureHost {
+    const { environment } = this.#visit
+    return {
+      secrets: this.secrets,
+      names: this.names,
+      operator: this.target.operator,
+      seal: this.data.options.seal,
+      isReal: true,
+      beginProcedure: () => this.#beginProcedure(events),
+      openTerminal: (place) => {
+        const spawn = async (command: readonly string[]) =>
+          spawnShell(command, place, environment, this.#connections)
+        return Terminal.open(spawn, { isPrivate: true })
+      },
+      findDown: () => this.#findDown(),
+      findSurvivor: async () => this.nodes.find((node) => !this.#withoutData.has(node)),
+      // A timeout must never end the repair of a real cluster.
+      getStepTimeoutMs: () => (this.stop.isRepairing ? Number.POSITIVE_INFINITY : STEP_LIMIT_MS),
+    }
+  }
+
+  async #beginProcedure(events: Events): Promise<Disposable> {
     this.#visit.checkInputs()
     this.stop.signal.throwIfAborted()
     if (this.#hasFault) await this.#beginRepair(events)
@@ -213,17 +238,12 @@ export class SshCluster extends Cluster implements Guest {
     await this.#hostOf(node).ssh.run('start_server')
   }
 
-  async findDown(): Promise<readonly string[]> {
+  async #findDown(): Promise<readonly string[]> {
     const healths = await this.healths()
     return this.nodes.filter((node) => !['leader', 'standby'].includes(healths.get(node) ?? ''))
   }
 
-  findSurvivor = (): string | undefined => this.nodes.find((node) => !this.#withoutData.has(node))
-
-  async spawn(command: readonly string[], place: ShellPlace): Promise<OpenProcess> {
-    return spawnShell(command, place, this.#visit.environment, this.#connections)
-  }
-
+  /** Undoes active faults, removes the clients' secrets, and records what is left. Idempotent. */
   leave(events: Events): Promise<void> {
     this.#left ??= this.#release(events).then(() => this.#visit.end(events))
     return this.#left
@@ -288,6 +308,7 @@ export class SshCluster extends Cluster implements Guest {
   #permit(node: string, ...faults: readonly string[]): void {
     this.stop.signal.throwIfAborted()
     if (this.stop.isRepairing) refuse('a fault during the repair')
+    if (!this.#isChecked) refuse('a fault without a health check')
     if (!this.nodes.includes(node)) refuse(`a fault on ${node}`)
     if (!faults.some((fault) => this.#visit.faults.includes(fault))) refuse(`"${faults[0]}"`)
     this.#hasFault = true

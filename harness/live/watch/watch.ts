@@ -1,6 +1,6 @@
 import { platform } from 'node:os'
 import { hostOf } from '../../drill/run.ts'
-import { recordRun, type SinglePlan } from '../../drill/single-run.ts'
+import { recordRun, type SinglePlan, type TaskList } from '../../drill/runner.ts'
 import { maskSecrets } from '../../lib/secret.ts'
 import type { Event } from '../../verdict/record/record.ts'
 import { settingsOf } from '../../verdict/record/run-header.ts'
@@ -30,27 +30,51 @@ type Watch = {
 
 /** Measures one of the user's clusters while people run a drill on it. Returns the folder of the run. */
 export async function watch(options: Watch): Promise<string> {
-  const { name, watched, expects, perSecond, out, end, onStart, onStatus, onEvent } = options
-  const { product, version, address, token } = watched
-  const run = {
+  const { name, watched, expects } = options
+  const { product, version, address } = watched
+  const { folder } = await recordRun(TASKS, {
+    ...options,
+    kind: WATCH,
     plan: planOf(options),
     servers: [{ product, version }],
-    settings: settingsOf({ cluster: name, address, expects }),
-    inputs: {},
-    host: { ...hostOf({ os: platform(), version: '' }), engine: 'no containers' },
-    // Nobody can repeat this drill, so its end is no interruption.
-    signal: new AbortController().signal,
-  }
-  const { folder } = await recordRun(
-    { kind: WATCH, ...run, out, options: options.options, blame: 'harness', onEvent },
-    async (events, secrets, folder) => {
-      onStart((text) => events.add({ type: 'remark', text: maskSecrets(text, token.all) }))
-      const watcher = new Watcher({ watched, perSecond, folder, events, onStatus })
-      await watcher.run(end).finally(() => secrets.push(...token.all))
+    header: {
+      options: options.options,
+      settings: settingsOf({ cluster: name, address, expects }),
+      inputs: {},
+      host: { ...hostOf({ os: platform(), version: '' }), engine: 'no containers' },
     },
-  )
+    secrets: watched.token.all,
+    // Ctrl-C ends a watch normally, through `end`. A watch never counts as stopped.
+    signal: new AbortController().signal,
+  })
   return folder
 }
+
+const TASKS: TaskList<Watch & { watcher: Watcher }> = [
+  {
+    title: "accept the operator's notes",
+    phase: 'body',
+    blame: 'harness',
+    setup: ({ onStart, events, watched }) =>
+      onStart((text) => events.add({ type: 'remark', text: maskSecrets(text, watched.token.all) })),
+  },
+  {
+    title: 'probe the cluster',
+    phase: 'steady',
+    blame: 'harness',
+    async setup(run) {
+      run.watcher = new Watcher(run)
+      await run.watcher.probe(run.end)
+    },
+    teardown: ({ watcher }) => watcher?.close(),
+  },
+  {
+    title: 'read the last writes back',
+    phase: 'read-back',
+    blame: 'harness',
+    setup: ({ watcher }) => watcher.readBack(),
+  },
+]
 
 function planOf({ name, watched, expects, perSecond }: Watch): SinglePlan<WatchPlan> {
   const { product, version, address, clusterId, folder, nodes, objectives } = watched

@@ -39,6 +39,8 @@ export class Watcher {
   readonly #nodes = new Map<string, string>()
   readonly #leader = new LeaderTracker()
   readonly #startedUtc: number
+  readonly #closed = new AbortController()
+  #renewals: Promise<void> | undefined
   #outage: WatchStatus['outage']
   /** When the newest probe with a result was sent. Probes end out of order. */
   #latest = 0
@@ -54,29 +56,30 @@ export class Watcher {
     this.#probes = new Probes(watched.folder.path, endpoint, this.#recorder, events.clock)
   }
 
-  /** Probes until `end` aborts. Then it reads the last writes back, and removes its secrets. */
-  async run(end: AbortSignal): Promise<void> {
-    const { watched, perSecond, events } = this.#setup
-    const done = new AbortController()
-    const renewals = watched.token.keepAlive(watched.api, done.signal)
-    try {
-      events.add({ type: 'phase', name: 'steady' })
-      await Promise.all([
-        this.#every(1000 / perSecond, end, async (due) => this.#note(await this.#probes.send(due))),
-        this.#pollLeader(end),
-        ...Object.keys(watched.nodes).map((node) => this.#pollHealth(node, end)),
-      ])
-      events.add({ type: 'phase', name: 'read-back' })
-      await this.#probes.readBack(AbortSignal.timeout(LAST_WAIT_MS), (each) => this.#note(each))
-      await this.#checkLeader() // an outage may have ended during the read-back
-      await this.#canaryRead
-    } finally {
-      await this.#removeSecrets()
-      done.abort()
-      await renewals
-      this.#probes.close()
-      this.#recorder.close()
-    }
+  /** Sends probes until `end` aborts. The token is renewed until {@link close}. */
+  async probe(end: AbortSignal): Promise<void> {
+    const { watched, perSecond } = this.#setup
+    this.#renewals = watched.token.keepAlive(watched.api, this.#closed.signal)
+    await Promise.all([
+      this.#every(1000 / perSecond, end, async (due) => this.#note(await this.#probes.send(due))),
+      this.#pollLeader(end),
+      ...Object.keys(watched.nodes).map((node) => this.#pollHealth(node, end)),
+    ])
+  }
+
+  async readBack(): Promise<void> {
+    await this.#probes.readBack(AbortSignal.timeout(LAST_WAIT_MS), (each) => this.#note(each))
+    await this.#checkLeader() // an outage may have ended during the read-back
+    await this.#canaryRead
+  }
+
+  /** Removes the secrets of the probes, and ends the renewal of the token. */
+  async close(): Promise<void> {
+    await this.#removeSecrets()
+    this.#closed.abort()
+    await this.#renewals
+    this.#probes.close()
+    this.#recorder.close()
   }
 
   /** An open loop: it sends when that is due, and skips what a delay of this host has missed. */

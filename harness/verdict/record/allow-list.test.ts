@@ -1,4 +1,3 @@
-import { spawn } from 'node:child_process'
 import { hash } from 'node:crypto'
 import { once } from 'node:events'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
@@ -15,19 +14,18 @@ import {
   findCanary,
   writeCanaryProcedure,
 } from '../../../tests/support/canary.ts'
-import { findKind, judgeRun } from '../../../tests/support/judge-run.ts'
+import { createHostlessCluster } from '../../../tests/support/hostless-cluster.ts'
+import { findKind } from '../../../tests/support/judge-run.ts'
 import { readKeptRun } from '../../../tests/support/kept-run.ts'
 import { HEADER, HOST } from '../../../tests/support/write-run.ts'
 import { oneLine } from '../../backup/probes.ts'
 import { failuresIn } from '../../backup/server-log.ts'
 import { KINDS } from '../../cli/kinds.ts'
-import type { Guest } from '../../cluster/guest.ts'
 import { kindOf } from '../../cluster/snapshot/file-kinds.ts'
-import { StopSwitch } from '../../cluster/stop-switch.ts'
 import { VaultError } from '../../cluster/vault/api.ts'
 import { DRILL } from '../../drill/kind.ts'
 import { RunFolder } from '../../drill/run-folder.ts'
-import { PhaseLog } from '../../drill/run-scenario.ts'
+import { type Run, recordTasks } from '../../drill/runner.ts'
 import { Recorder } from '../../drill/traffic/recorder.ts'
 import { CommandFailed } from '../../lib/command.ts'
 import { markForeign } from '../../lib/foreign-text.ts'
@@ -43,7 +41,6 @@ import { runbookOf } from '../../runbook/user-runbook.ts'
 import { filterEvent, filterOperation, filterPlan, saveLog } from './allow-list.ts'
 import type { EventLog } from './event-log.ts'
 import { type AnyPlan, DEFAULT_NAMES, type Plan } from './plan.ts'
-import { readRecord } from './read-record.ts'
 import { CommonEvent, type Event, Operation, type Substitution } from './record.ts'
 import { RunHeader } from './run-header.ts'
 import { findTokens } from './secrets.ts'
@@ -84,7 +81,9 @@ async function record(planned: AnyPlan | Plan, body: Body) {
   const [plan] = run.plans as [AnyPlan]
   const [folder, stop] = [run.begin(plan, HOST), new AbortController()]
   let shown = ''
-  const log = new PhaseLog({
+  const setup = ({ events }: Run) => body(events, folder, stop)
+  const { verdict } = await recordTasks<unknown>([{ title: 'body', phase: 'body', setup }], {
+    plan,
     kind,
     folder,
     signal: stop.signal,
@@ -92,9 +91,6 @@ async function record(planned: AnyPlan | Plan, body: Body) {
       shown += JSON.stringify(event)
     },
   })
-  await log.phase('body', 'cluster', async () => body(log.events, folder, stop))
-  log.close()
-  const verdict = judgeRun(await readRecord(folder, kind))
   run.end(plan, verdict)
   run.close([])
   await writeReport(readRun(run.path, KINDS))
@@ -112,15 +108,7 @@ const runProcedure =
       join(cwd, 'vault-drill.yaml'),
       JSON.stringify({ objectives: { rto: '1h', rpo: '1h' }, runbook: settings }),
     )
-    const thisHost: Partial<Guest> = {
-      stop: new StopSwitch(),
-      beginProcedure: async () => new DisposableStack(),
-      spawn: async ([program = '', ...args]) => {
-        const child = spawn(program, args, { cwd, detached: true })
-        return { stream: child.stdin, output: child.stdout.setEncoding('utf8') }
-      },
-    }
-    const host = { shell: () => Promise.reject(), secrets: [], guest: thisHost as Guest }
+    const host = createHostlessCluster().createProcedureHost(events)
     const runbook = runbookOf(loadProject(join(cwd, 'vault-drill.yaml')))
     return new Operator(host, events).run(join(cwd, 'check.md'), { runbook })
   }

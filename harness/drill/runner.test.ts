@@ -8,27 +8,82 @@ import { HEADER } from '../../tests/support/write-run.ts'
 import { fingerprint } from '../lib/code-version.ts'
 import { NeverHappened } from '../lib/until.ts'
 import { DRILL } from './kind.ts'
-import { PhaseLog } from './run-scenario.ts'
+import { type RecordOptions, recordTasks, type Task, type TaskList } from './runner.ts'
 
 const ofDocker = (statusCode: number) =>
   Object.assign(new Error(`(HTTP code ${statusCode}) Docker says why`), { statusCode })
 
 function newFolder(): string {
-  const folder = mkdtempSync(join(tmpdir(), 'phase-log-'))
+  const folder = mkdtempSync(join(tmpdir(), 'runner-'))
   onTestFinished(() => rmSync(folder, { recursive: true }))
   return folder
 }
 
-/** Gives the events of a run in which this phase takes place. */
-async function eventsOf(act: () => Promise<unknown>, folder = newFolder(), inputs = {}) {
+/** Runs tasks, and returns their recorded events. */
+async function record(tasks: TaskList<unknown>, options: Partial<RecordOptions> = {}, inputs = {}) {
+  const { folder = newFolder(), signal = new AbortController().signal } = options
   const run = { ...HEADER, id: 'a', number: 1, of: 1, inputs }
   const plan = { ...readKeptRun('bring-up').plan, run }
   writeFileSync(join(folder, 'plan.json'), JSON.stringify(plan))
-  const log = new PhaseLog({ kind: DRILL, folder, signal: new AbortController().signal })
-  await log.phase('body', 'cluster', act)
-  log.close()
+  await recordTasks(tasks, { ...options, kind: DRILL, plan, folder, signal })
   return readFileSync(join(folder, 'events.jsonl'), 'utf8')
 }
+
+const eventsOf = (setup: () => Promise<unknown>, folder = newFolder(), inputs = {}) =>
+  record([{ title: 'body', phase: 'body', setup }], { folder }, inputs)
+
+/** Returns tasks that log `+title` at their set-up, and `-title` at their tear-down. */
+function trace() {
+  const calls: string[] = []
+  const task = (title: string, more: Partial<Task<unknown>> = {}): Task<unknown> => ({
+    ...more,
+    title,
+    setup: (run) => calls.push(`+${title}`) && more.setup?.(run),
+    teardown: (run) => calls.push(`-${title}`) && more.teardown?.(run),
+  })
+  return { task, list: () => calls.join(' ') }
+}
+
+function fail(): never {
+  throw new Error('broken')
+}
+
+test.for<[string, Partial<Task<unknown>>, string]>([
+  ['succeeds', {}, '+a +b +c -c -b -a'],
+  ['fails', { setup: fail }, '+a +b -b -a'],
+  ['fails, and may do so', { setup: fail, continuesOnError: true }, '+a +b +c -c -b -a'],
+  ['fails in its tear-down', { teardown: fail }, '+a +b +c -c -b -a'],
+  ['does not apply', { when: () => false }, '+a +c -c -a'],
+  ['lacks a capability', { needs: ['admin'] }, '+a +c -c -a'],
+])('each task that has begun is torn down when the second %s', async ([, second, calls]) => {
+  const { task, list } = trace()
+  const events = await record([task('a'), task('b', second), task('c')])
+  expect(list()).toBe(calls)
+  expect(events.includes('broken')).toBe(Object.values(second).includes(fail))
+})
+
+test('a task that is ended early is torn down only once', async () => {
+  const { task, list } = trace()
+  const first = task('a')
+  await record([first, task('b'), { ends: [first, task('unused')] }, task('c')])
+  expect(list()).toBe('+a +b -a +c -c -b')
+})
+
+test('after a stop, only tear-downs and the tasks for that case run', async () => {
+  const { task, list } = trace()
+  const stop = new AbortController()
+  const setup = () => stop.abort()
+  const tasks = [task('a', { setup }), task('b'), task('c', { runsAfterStop: true })]
+  expect(await record(tasks, { signal: stop.signal })).toContain('"blame":"stopped"')
+  expect(list()).toBe('+a +c -c -a')
+})
+
+test('all tear-downs run even if errors cannot be recorded', async () => {
+  const { task, list } = trace()
+  const tasks = [task('a'), task('b', { setup: fail, teardown: fail })]
+  await expect(record(tasks, { describeError: fail })).rejects.toThrow('broken')
+  expect(list()).toBe('+a +b -b -a')
+})
 
 test.each([
   ['Docker fails', ofDocker(500), 'harness'],

@@ -1,9 +1,11 @@
-import type { Endpoint } from '../lib/http.ts'
-import type { Backups } from './backups.ts'
-import type { ClusterData } from './cluster.ts'
-import type { Events } from './guest.ts'
-import type { StopSwitch } from './stop-switch.ts'
-import type { Health } from './vault/health.ts'
+import type { Backups } from '../../cluster/backups.ts'
+import type { ClusterData } from '../../cluster/cluster.ts'
+import type { Health } from '../../cluster/vault/health.ts'
+import type { Endpoint } from '../../lib/http.ts'
+import type { EventLog } from '../../verdict/record/event-log.ts'
+import type { StopSwitch } from '../stop-switch.ts'
+
+export type Events = Pick<EventLog, 'add'>
 
 /** One confirmed scenario on the user's cluster. */
 export type Visit = {

@@ -1,0 +1,78 @@
+import { HostUnreachable, loginAsRoot, type Shell, STEP_LIMIT_MS } from '../cluster/shell.ts'
+import type { OperatorHost } from '../cluster/target.ts'
+import type { Secret } from '../lib/secret.ts'
+import type { Seal, SiteNames } from '../verdict/record/plan.ts'
+import { filesBeside } from './find-procedure.ts'
+import type { Procedure } from './procedure.ts'
+import type { Stubs } from './stubs/stubs.ts'
+import { openProcess, Terminal } from './terminal.ts'
+import { hideOnCallToken } from './user-shell.ts'
+
+/** Where an operator runs procedures. */
+export type ProcedureHost = Setting & {
+  /** The hosts are the user's own, so no file may be added or removed there. */
+  readonly isReal: boolean
+  /** Is called before each procedure. The result is disposed of when the procedure ends. */
+  beginProcedure(procedure: Procedure): Promise<Disposable | AsyncDisposable | undefined>
+  /** @throws {HostUnreachable} */
+  openTerminal(place: ShellPlace): Promise<Terminal>
+  /** Returns the nodes that do not serve. `terminal` is on the operator's host. */
+  findDown(terminal: Terminal): Promise<readonly string[]>
+  /** Returns the first node that the fault has not destroyed. */
+  findSurvivor(): Promise<string | undefined>
+  getStepTimeoutMs(): number
+}
+
+type Setting = {
+  /** These secrets are masked in the output of steps. */
+  readonly secrets: Secret[]
+  readonly operator?: OperatorHost
+  readonly names?: SiteNames
+  readonly seal?: Seal | undefined
+  readonly stubs?: Stubs
+}
+
+export type ShellPlace = {
+  /** An empty name means the operator's host. */
+  readonly node: string
+  /** The folder of the procedure on this host. */
+  readonly folder: string
+  /** Defaults to the login user. */
+  readonly user: string | undefined
+}
+
+const FIND_DOWN = `for node in $VAULT_NODES; do
+  CURL_CA_BUNDLE=$VAULT_CA_FILE command curl -sf -m 3 "$VAULT_NODE_SCHEME://$node:$VAULT_NODE_PORT/v1/sys/health?standbyok=true" > /dev/null || echo $node
+done`
+
+/** Returns a host whose shells are in containers. Nodes can be reached only through `stubs`. */
+export function createContainerHost(open: () => Promise<Shell>, setting: Setting): ProcedureHost {
+  const { names, stubs } = setting
+  return {
+    ...setting,
+    isReal: false,
+    beginProcedure: async ({ isFreeForm }) =>
+      isFreeForm ? hideOnCallToken(await open()) : undefined,
+    async openTerminal({ node, folder, user }) {
+      const login = node === '' ? loginAsRoot(await open()) : await stubs?.logIn(node, user)
+      if (login === undefined) throw new HostUnreachable(`there is no node ${node} here`)
+      await login.put(filesBeside(folder))
+      return Terminal.open((command) => openProcess(login.shell, [...login.enter, ...command]))
+    },
+    async findDown(terminal) {
+      const { output } = await terminal.run(FIND_DOWN, 'built-in', STEP_LIMIT_MS)
+      return output.split(/\s+/).filter((node) => node !== '')
+    },
+    async findSurvivor() {
+      for (const node of names?.hosts ?? []) {
+        try {
+          if (await stubs?.logIn(node)) return node
+        } catch (error) {
+          if (!(error instanceof HostUnreachable)) throw error
+        }
+      }
+      return undefined
+    },
+    getStepTimeoutMs: () => STEP_LIMIT_MS,
+  }
+}
