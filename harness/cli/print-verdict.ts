@@ -2,7 +2,7 @@ import chalk from 'chalk'
 import { products } from '../cluster/vault/products.ts'
 import { formatMs } from '../lib/time.ts'
 import { adviceFor } from '../report/advice.ts'
-import { ASSUMPTION, curvesOf, describeCrossing, rowsOf } from '../report/growth.ts'
+import { ASSUMPTION, curvesOf, describeCrossing, rowsOf } from '../drill/report/growth.ts'
 import { missingIn, type Run } from '../report/read-run.ts'
 import {
   countSubstitutions,

@@ -1,5 +1,5 @@
 import { formatMs } from '../lib/time.ts'
-import { backupFacts } from '../report/backup-facts.ts'
+import { backupFacts } from '../backup/report/snapshot-test.ts'
 import { manualStepsOf, overviewOf } from '../report/overview.ts'
 import { isMeasurement, type Run } from '../report/read-run.ts'
 import { describeCaveat } from '../verdict/caveats.ts'

@@ -1,7 +1,7 @@
 import { escapeMarkdown as escaped } from '../lib/escape.ts'
 import { describeCaveat } from '../verdict/caveats.ts'
 import { describeNotApplicable } from '../verdict/record/run-header.ts'
-import { ASSUMPTION, curvesOf, describeCrossing } from './growth.ts'
+import { ASSUMPTION, curvesOf, describeCrossing } from '../drill/report/growth.ts'
 import { type Moment, momentsOf, relative, zeroOf } from './moments.ts'
 import { sparkline } from './news.ts'
 import { type Figure, type OverviewRow, overviewOf } from './overview.ts'

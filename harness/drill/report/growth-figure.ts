@@ -1,5 +1,5 @@
-import { formatBytes } from '../lib/bytes.ts'
-import { formatMs, seconds } from '../lib/time.ts'
+import { formatBytes } from '../../lib/bytes.ts'
+import { formatMs, seconds } from '../../lib/time.ts'
 import {
   ASSUMPTION,
   type Curve,
@@ -10,7 +10,7 @@ import {
   REACH,
   rowsOf,
 } from './growth.ts'
-import { type Html, html } from './template.ts'
+import { type Html, html } from '../../report/template.ts'
 
 /** For each curve: where it crosses its objective, a chart, and its numbers. Nothing without curves. */
 export const growthSection = (curves: readonly Curve[]): Html | '' =>

@@ -1,6 +1,6 @@
-import { formatMs } from '../lib/time.ts'
-import { describePerson } from '../verdict/record/signature.ts'
-import type { ScenarioRun } from './read-run.ts'
+import { formatMs } from '../../lib/time.ts'
+import { describePerson } from '../../verdict/record/signature.ts'
+import type { ScenarioRun } from '../../report/read-run.ts'
 
 /** What a snapshot test restored, where, and who did it, as names and texts. Empty for other runs. */
 export function backupFacts(run: ScenarioRun): readonly (readonly [name: string, text: string])[] {

@@ -5,11 +5,11 @@ import {
   type Points,
   pointsOf,
   utcOf,
-} from '../backup/judge/recovery-points.ts'
-import { formatMs } from '../lib/time.ts'
-import type { AnyPlan } from '../verdict/record/plan.ts'
-import type { Event, Span } from '../verdict/record/record.ts'
-import { type Html, html } from './template.ts'
+} from '../judge/recovery-points.ts'
+import { formatMs } from '../../lib/time.ts'
+import type { AnyPlan } from '../../verdict/record/plan.ts'
+import type { Event, Span } from '../../verdict/record/record.ts'
+import { type Html, html } from '../../report/template.ts'
 
 /** The period of `snapshot rpo`, in milliseconds since 1970. */
 export type Period = Span & {

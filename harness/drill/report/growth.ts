@@ -1,9 +1,9 @@
 /** How a recovery time grows with the amount of data, in a run that has a scenario at several sizes. */
 
-import { formatBytes } from '../lib/bytes.ts'
-import { formatMs } from '../lib/time.ts'
-import type { ObjectiveResult, Reason, Verdict } from '../verdict/record/verdict.ts'
-import type { Run, ScenarioRun } from './read-run.ts'
+import { formatBytes } from '../../lib/bytes.ts'
+import { formatMs } from '../../lib/time.ts'
+import type { ObjectiveResult, Reason, Verdict } from '../../verdict/record/verdict.ts'
+import type { Run, ScenarioRun } from '../../report/read-run.ts'
 
 type Point = {
   readonly bytes: number
