@@ -110,11 +110,11 @@ function startRun(args: readonly string[]) {
     stdio: ['ignore', 'pipe', 'pipe'],
   })
   const outputs = Promise.all([text(child.stdout), text(child.stderr), once(child, 'close')])
-  const ended = outputs.then(([json, printed, [exitCode]]) => {
+  const ended = outputs.then(async ([json, printed, [exitCode]]) => {
     if (json === '') throw new Error(`vault-drill has ended with ${exitCode}:\n${printed.trim()}`)
     const { folder, report } = JSON.parse(json) as { folder: string; report: string }
     // A name such as `region` stands for several scenarios.
-    const verdicts = readRun(folder, [DRILL]).scenarios.map(({ verdict }) => verdict)
+    const verdicts = (await readRun(folder, [DRILL])).scenarios.map(({ verdict }) => verdict)
     const verdict = verdicts.find(({ result }) => result !== 'passed') ?? verdicts[0]
     if (verdict === undefined) throw new Error(`no scenario has a result: ${report}`)
     return { verdict, report, exitCode: exitCode as number }

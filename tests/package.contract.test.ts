@@ -207,7 +207,7 @@ test('${name}', { timeout: ${timeout} }, ${body})`,
   timeOut('scenario', 12_000, "async ({ runScenario }) => void (await runScenario('full-restore'))")
   const { printed } = vitest('late.test.ts', '--maxWorkers', '2')
   expect(printed.match(/^\w*Error: Test timed out/gm), printed).toHaveLength(3)
-  expect(readFileSync(join(folder, 'reports/latest/run.json'), 'utf8')).toContain('SIGTERM')
+  expect(readFileSync(join(folder, 'reports/latest/report.md'), 'utf8')).toContain('SIGTERM')
 })
 
 test('an inconclusive scenario fails its test, with the path of the report', () => {

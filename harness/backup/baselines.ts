@@ -6,7 +6,7 @@ import { WrongInput } from '../lib/wrong-input.ts'
 import { readJson } from '../verdict/record/files.ts'
 import { AnyPlan } from '../verdict/record/plan.ts'
 import { readEventFile } from '../verdict/record/read-record.ts'
-import { Verdict } from '../verdict/record/verdict.ts'
+import { StoredVerdict } from '../verdict/record/verdict.ts'
 import { inventoryOf, totalOf } from './judge/expected-data.ts'
 import { SNAPSHOT_TEST } from './kinds.ts'
 import type { Baseline, Expectations } from './record/expectations.ts'
@@ -120,7 +120,7 @@ async function readTest(folder: string, location: string): Promise<EarlierTest |
   const events = await readEventFile(folder, SNAPSHOT_TEST)
   const inventory = inventoryOf({ plan, events })
   if (inventory === undefined || run === undefined) return undefined
-  const { started, objectives } = readJson(join(folder, 'verdict.json'), Verdict)
+  const { started, objectives } = readJson(join(folder, 'verdict.json'), StoredVerdict)
   return {
     baseline: { run: run.id, ...inventory },
     started: Date.parse(started),

@@ -9,7 +9,7 @@ import { judgeRun } from '../../tests/support/judge-run.ts'
 import { readKeptRun } from '../../tests/support/kept-run.ts'
 import { hours } from '../lib/time.ts'
 import { filterPlan } from '../verdict/record/allow-list.ts'
-import type { Verdict } from '../verdict/record/verdict.ts'
+import { toStoredVerdict, type Verdict } from '../verdict/record/verdict.ts'
 import { findBaselines } from './baselines.ts'
 import { dateLastUploads } from './choose-backup.ts'
 import { findBackupIn } from './find-backup.ts'
@@ -196,7 +196,7 @@ async function judgeNights(
       join(folder, 'plan.json'),
       night.isRecordDamaged ? '{' : JSON.stringify(filterPlan(plan, SNAPSHOT_TEST)),
     )
-    writeFileSync(join(folder, 'verdict.json'), JSON.stringify(verdict))
+    writeFileSync(join(folder, 'verdict.json'), JSON.stringify(toStoredVerdict(verdict)))
     writeFileSync(join(folder, 'events.jsonl'), JSON.stringify(contents))
     verdicts.push(verdict)
   }

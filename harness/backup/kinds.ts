@@ -1,4 +1,4 @@
-import type { RunKind } from '../report/run-kind.ts'
+import { type RunKind, repeatCommand } from '../report/run-kind.ts'
 import { judgeSnapshotRpo, judgeSnapshotTest } from './judge/judge.ts'
 import { BACKUP_EVENTS } from './record/events.ts'
 import {
@@ -7,6 +7,8 @@ import {
   SNAPSHOT_TEST_RULES,
   SnapshotPlan,
 } from './record/plan.ts'
+import { listPeriodSections, listRpoAnswers, RPO_METRICS } from './report/snapshot-rpo.ts'
+import { isSameOrNewer, listSnapshotSections } from './report/snapshot-test.ts'
 
 /** `snapshot test`: restores one of the user's snapshots into an isolated server. */
 export const SNAPSHOT_TEST: RunKind<SnapshotPlan> = {
@@ -16,6 +18,18 @@ export const SNAPSHOT_TEST: RunKind<SnapshotPlan> = {
   events: BACKUP_EVENTS,
   judge: judgeSnapshotTest,
   resumeRefusal: 'has no scenario; repeat its command',
+  describeSubject: ({ backup: { name, sha256 } }) => ({ lead: 'Snapshots tested:', name, sha256 }),
+  listArguments: repeatCommand('snapshot', 'test'),
+  listSections: listSnapshotSections,
+  coversData: isSameOrNewer,
+  limitations: {
+    title: 'Snapshot tests',
+    items: [
+      'One server was started, not a cluster. It could reach the service of its seal, where there is one, and nothing else.',
+      'Only what the table of objectives shows as met was checked. The headline names what was not read or not checked. A test is evidence that secrets can be read only if it has read all of them, or a random sample of all.',
+      'Values were not compared with production. No engine created credentials in another system, and nobody logged in.',
+    ],
+  },
 }
 
 /** `snapshot rpo`: measures the RPO of a backup location from its files. */
@@ -27,4 +41,17 @@ export const SNAPSHOT_RPO: RunKind<LocationPlan> = {
   judge: judgeSnapshotRpo,
   resumeRefusal: 'has no scenario; repeat its command',
   hasNoServer: true,
+  describeSubject: ({ location }) => ({ lead: 'Backups were listed in', name: location }),
+  listArguments: repeatCommand('snapshot', 'rpo'),
+  listSections: listPeriodSections,
+  listAnswers: listRpoAnswers,
+  metrics: RPO_METRICS,
+  labelMetrics: ({ location }) => ({ location }),
+  limitations: {
+    title: 'RPO measurements',
+    items: [
+      'No snapshot was restored. Those that were read in full have correct checksums; that does not show that their keys still exist.',
+      'The other files were judged by their header, or by their size, digest and time in the listing.',
+    ],
+  },
 }

@@ -5,7 +5,7 @@ import { Command, Option } from 'commander'
 import { readCoverage, wasLooser } from '../evidence/coverage.ts'
 import { readDrills, standingOf } from '../evidence/drills.ts'
 import { type Period, periodPage } from '../evidence/period-page.ts'
-import { REVIEW, readReview } from '../evidence/review.ts'
+import { REVIEW } from '../evidence/review.ts'
 import { prepareEvidence, signRun } from '../evidence/sign.ts'
 import { FIRST_PAGE, verifyRun } from '../evidence/verify.ts'
 import { say } from '../lib/say.ts'
@@ -13,7 +13,6 @@ import { formatMs, parseMs } from '../lib/time.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { loadProject } from '../project/project.ts'
 import { dateOf, overviewOf } from '../report/overview.ts'
-import { readRun } from '../report/read-run.ts'
 import { describePerson, hashOfList, type Role } from '../verdict/record/signature.ts'
 import { checkPeriod, FROM, since, until } from './history.ts'
 import { KINDS } from './kinds.ts'
@@ -89,9 +88,9 @@ async function sign(folder: string, { key, as: role, operator }: SignOptions): P
     print(`Fill in ${join(folder, REVIEW)}. Then sign with --key.`)
     return
   }
-  const hash = await signRun(folder, KINDS, { key, role, name: operator })
+  const { hash, review } = await signRun(folder, KINDS, { key, role, name: operator })
   print(`${chalk.green('✓')} signed as ${role}; the list of files has the SHA-256 ${hash}`)
-  const { approver, actions } = readReview(readRun(folder, KINDS))
+  const { approver, actions } = review
   if (role === 'operator' && approver !== '') print(`· ${approver} has to sign --as approver`)
   const open = actions.filter(({ owner, due }) => owner === '' || due === '').length
   if (open > 0) print(`· corrective actions in ${REVIEW} without an owner or a due date: ${open}`)
@@ -121,7 +120,9 @@ async function verify(folder: string, { signers }: { readonly signers: string })
     }),
     '',
     `What the run shows: ${title}. ${sentence} ${counts}`.trimEnd(),
-    `Read ${join(folder, FIRST_PAGE)} first.`,
+    notCompared.length === 0
+      ? `Read ${join(folder, FIRST_PAGE)} first.`
+      : `For a report with verified text: ./drill report ${folder} --out FOLDER`,
   )
   if (notCompared.length > 0) process.exitCode = 2
 }

@@ -1,5 +1,5 @@
 import type { Command } from 'commander'
-import { align } from './print.ts'
+import { align } from '../lib/columns.ts'
 import { pathOf } from './suggest.ts'
 
 type Example = readonly [commandLine: string, purpose?: string]

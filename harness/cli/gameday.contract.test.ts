@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { findProcedure } from '../runbook/find-procedure.ts'
-import type { Verdict } from '../verdict/record/verdict.ts'
+import type { StoredVerdict } from '../verdict/record/verdict.ts'
 
 /** Finds the fault as a person does: by the first command of the table of procedures. */
 test('level 1 is played through the shell', async () => {
@@ -53,10 +53,8 @@ test('level 1 is played through the shell', async () => {
 
   const read = (path: string) => readFileSync(globSync(join(out, '2*', path))[0] ?? '', 'utf8')
   expect(read('gameday-level-1/events.jsonl')).toContain(': password=[secret]')
-  const { objectives, gameDay } = JSON.parse(read('gameday-level-1/verdict.json')) as Verdict
+  const { gameDay } = JSON.parse(read('gameday-level-1/verdict.json')) as StoredVerdict
   expect(gameDay).toMatchObject({ isTerminal: false, hints: 0, performed: 0 })
-  expect(objectives.map(({ detail }) => detail)).toContain(
-    '"kill vault-1, vault-2, vault-3", by the operator',
-  )
+  expect(read('report.md')).toContain('"kill vault-1, vault-2, vault-3", by the operator')
   expect(read('report.html')).toMatch(/Time to repair: .* \(vault-drill: .*\)\. 0 hints/)
 })

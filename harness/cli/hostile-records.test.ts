@@ -73,7 +73,7 @@ async function expectEscaped(run: Run): Promise<void> {
 async function readInEveryWay({ run, scenario }: ReturnType<typeof copyRun>): Promise<void> {
   const readers = [
     async () => judgeRun(await readRecord(scenario, DRILL)),
-    async () => expectEscaped(readRun(run, KINDS)),
+    async () => expectEscaped(await readRun(run, KINDS)),
     async () => expectEscaped((await verifyRun(run, KINDS)).run),
   ]
   for (const read of readers) {
@@ -159,10 +159,10 @@ test.for([0, 1, 2])('no free text of run %i reaches an output unescaped', async 
       json.replace(FREE, (_, key) => key + JSON.stringify(ATTACK)),
     )
   }
-  edit(join(scenario, 'verdict.json'), (json) =>
-    JSON.stringify({ ...JSON.parse(json), caveats: [{ code: 'left-behind', path: ATTACK }] }),
-  )
-  await expectEscaped(readRun(run, KINDS))
+  const unchecked = { at: 1, type: 'check', kind: 'fact', outcome: 'not-checked' }
+  const line = JSON.stringify({ ...unchecked, title: ATTACK, saw: ATTACK })
+  edit(join(scenario, 'events.jsonl'), (lines) => `${lines}${line}\n`)
+  await expectEscaped(await readRun(run, KINDS))
 })
 
 test('an error about a record has no control sequence', async () => {
@@ -171,10 +171,10 @@ test('an error about a record has no control sequence', async () => {
   expect((await callDrill(['report', run])).stderr).toContain('\\u001b]0;\\u0007\\u009b\\u202e')
 })
 
-test('the command to reproduce a run is one command of its kind', () => {
+test('the command to reproduce a run is one command of its kind', async () => {
   const options = ['heal', 'production', "a'; echo $(echo evil)"]
   const run = writeRun(home, [readKeptRun<AnyPlan>('made-snapshot-test')], { options })
-  const command = overviewOf(readRun(run, KINDS)).rows[0]?.command
+  const command = overviewOf(await readRun(run, KINDS)).rows[0]?.command
   const words = execFileSync('sh', ['-c', `printf '%s|' ${command}`], { encoding: 'utf8' })
   expect(words).toBe(`./drill|snapshot|test|${options[2]}|`)
 })

@@ -9,6 +9,7 @@ import {
 } from '../evidence/coverage.ts'
 import { readDrills } from '../evidence/drills.ts'
 import { isInvalid } from '../evidence/verify.ts'
+import { wrap } from '../lib/columns.ts'
 import { count } from '../lib/count.ts'
 import { formatMs, hours } from '../lib/time.ts'
 import type { Project } from '../project/project.ts'
@@ -35,7 +36,7 @@ export async function describeCoverage(
     const results = describeResults(lastResultsOf(row, drills, project), names.length, now)
     const lines = [
       ...(names.length > 0 ? [results] : []),
-      ...wrap(names).map((line) => chalk.dim(line)),
+      ...(names.length > 0 ? wrap(names.join(', '), 96) : []).map((line) => chalk.dim(line)),
       ...listNotApplicable(notApplicableIn(row)),
     ]
     return [heading, ...lines.map((line) => `  ${line}`)]
@@ -77,6 +78,3 @@ function describeResults(all: readonly Evidence[], scenarios: number, now: numbe
   })
   return products.sort().join(' · ')
 }
-
-const wrap = (names: readonly string[]): readonly string[] =>
-  names.join(', ').match(/\S.{0,95}(?= |$)|\S+/g) ?? []

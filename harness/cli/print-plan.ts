@@ -6,6 +6,7 @@ import { describeSize } from '../drill/judge/data.ts'
 import { readProcedures } from '../drill/plan/procedures.ts'
 import type { System } from '../drill/plan/system.ts'
 import type { Job } from '../drill/run.ts'
+import { align } from '../lib/columns.ts'
 import { count } from '../lib/count.ts'
 import { formatMs } from '../lib/time.ts'
 import { describeStep } from '../runbook/describe-procedure.ts'
@@ -16,7 +17,6 @@ import { describeObjective } from '../verdict/judge/describe-objective.ts'
 import type { Application } from '../verdict/record/applications.ts'
 import type { Objective } from '../verdict/record/objectives.ts'
 import type { LoadPlan, Plan } from '../verdict/record/plan.ts'
-import { align } from './print.ts'
 
 /** The output of `run --dry-run`: the project, the plan of each scenario, and the total. */
 export function describePlans(

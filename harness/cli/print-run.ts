@@ -45,7 +45,9 @@ export class RunScreen {
 
   verdict = (job: Job, verdict: Verdict, isFinal: boolean): void => {
     this.#status.finish(job, isFinal)
-    this.above(() => print(...describeVerdict(job.plan.name, verdict, isFinal)))
+    const options = isFinal ? {} : { next: 'This host was busy, so the scenario runs again alone.' }
+    // A drill's own sections are left out: they would repeat the events above.
+    this.above(() => print(...describeVerdict(job.plan.name, verdict, options)))
   }
 
   /** Lets `write` print whole lines. */

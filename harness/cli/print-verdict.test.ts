@@ -44,9 +44,9 @@ test('a verdict is an aligned table, whatever the titles of its checks', () => {
   expect(linesOf({ objectives })).toEqual([
     'PASSED one (OpenBao 2.6.2)',
     '  ✓ RTO          2 min 33 s  target 5 min  33 s measured  [DR policy 4.2]',
-    '  · Failover     3 s         target 5 min  informational, missed  [DR policy 4.2]',
     '  ✓ Lost writes  0 of 916 acknowledged writes',
     `  ✓ ${title}: yes`,
+    '  · Failover     3 s         target 5 min  informational, missed  [DR policy 4.2]',
   ])
 })
 
@@ -62,12 +62,12 @@ test('a verdict that did not pass has its reason, and so has each "?", once', ()
   ])
 })
 
-test('totals name what did not pass, and count each result', () => {
+test('totals name what did not pass, and count each result', async () => {
   const out = mkdtempSync(join(tmpdir(), 'totals-'))
   onTestFinished(() => rmSync(out, { recursive: true }))
   const records = ['a', 'b', 'c'].map((name) => checkRecord(name, { holds: name !== 'b' }))
   expect(
-    describeTotals(readRun(writeRun(out, records), KINDS)).map(stripVTControlCharacters),
+    describeTotals(await readRun(writeRun(out, records), KINDS)).map(stripVTControlCharacters),
   ).toEqual([
     expect.stringMatching(/^FAILED {2}b {2}\S/),
     expect.stringMatching(/^3 scenarios in .*: 2 passed, 1 failed$/),

@@ -1,4 +1,3 @@
-import { stripVTControlCharacters } from 'node:util'
 import { escapeForTerminal } from '../lib/escape.ts'
 
 /** Writes each line to standard output. Control characters are escaped. */
@@ -18,26 +17,3 @@ export async function printResultAsJson(work: () => Promise<unknown>): Promise<v
   })
   printJson(result)
 }
-
-/**
- * Pads the cells of each row to form columns. Colour codes and empty columns take no space, and the
- * last non-empty cell of a row may overflow to the right.
- * @param widest cells wider than this do not widen their column
- */
-export function align(rows: readonly (readonly string[])[], widest = 36): readonly string[] {
-  const widthOf = (cell = '') => stripVTControlCharacters(cell).length
-  const widthAt = (column: number) => {
-    const continued = rows.filter((row) => row.slice(column + 1).some((cell) => cell !== ''))
-    const widths = continued.map((row) => widthOf(row[column]))
-    return Math.max(0, ...widths.filter((width) => width <= widest))
-  }
-  const pad = (cell: string, column: number) => {
-    const width = Math.max(widthAt(column), widthOf(cell))
-    return width === 0 ? '' : `${cell}${' '.repeat(width - widthOf(cell))}  `
-  }
-  return rows.map((row) => row.map(pad).join('').trimEnd())
-}
-
-/** Breaks a text at spaces into lines of at most `width` characters. A longer word stays whole. */
-export const wrap = (text: string, width: number): readonly string[] =>
-  text.match(new RegExp(`\\S.{0,${width - 1}}(?=\\s|$)|\\S+`, 'g')) ?? ['']

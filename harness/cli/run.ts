@@ -7,7 +7,7 @@ import { prepareReview } from '../evidence/sign.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { loadProject, type Project } from '../project/project.ts'
 import { announce, notifyAddress } from '../report/announce.ts'
-import { readRun } from '../report/read-run.ts'
+import { readResultsBefore, readRun } from '../report/read-run.ts'
 import { writeReport } from '../report/report.ts'
 import { suggest } from '../runbook/user-runbook.ts'
 import { resolveImages } from '../sandbox/images/images.ts'
@@ -23,7 +23,7 @@ import { planDry, prepareRun, reopenRun } from './prepare-run.ts'
 import { print, printResultAsJson } from './print.ts'
 import { describePlans } from './print-plan.ts'
 import { printUserInputs, RunScreen } from './print-run.ts'
-import { describeGrowth, describeTotals } from './print-verdict.ts'
+import { describeTotals } from './print-verdict.ts'
 import { commandWithOptions, type Options } from './run-options.ts'
 import { keepCluster } from './sandbox.ts'
 import { stayAwake } from './stay-awake.ts'
@@ -96,20 +96,22 @@ async function runAndReport(options: Options, execute: Run, on?: string) {
   if (ran === undefined) return {}
   const { path } = ran
   const { exitCode = 2, asked, scenarios, missing } = ran.file
-  const run = readRun(path, KINDS)
+  const run = await readRun(path, KINDS)
   if (options.operator !== undefined) await prepareReview(run, KINDS, options.operator)
   const report = await writeReport(run)
   const hasTotals = asked.length > 1 || run.file.notApplicable !== undefined
-  print('', ...(hasTotals ? describeTotals(run) : []), ...describeGrowth(run), `report ${report}`)
+  print('', ...(hasTotals ? describeTotals(run) : []), `report ${report}`)
   // A shard does not announce: the merged report does.
-  if (missing === undefined) await announce(readRun(path, KINDS), address)
+  if (missing === undefined) await announce({ ...run, before: readResultsBefore(path) }, address)
   if (on === undefined && (signal.aborted || scenarios.length < asked.length)) {
     print(`to continue: ./drill run --resume ${path}`)
   }
   process.exitCode = signal.aborted ? signal.reason.exitCode : exitCode
-  const results = run.scenarios.map(({ entry, verdict: { product, objectives } }) => {
-    return { ...entry, product, objectives }
-  })
+  const results = run.scenarios.map(
+    ({ entry, verdict: { because, product, objectives, caveats } }) => {
+      return { ...entry, because, product, objectives, caveats }
+    },
+  )
   return { ...run.file, scenarios: results, folder: path, report }
 }
 

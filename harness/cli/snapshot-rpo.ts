@@ -1,14 +1,14 @@
-import chalk from 'chalk'
 import { Command } from 'commander'
-import { utcOf } from '../backup/judge/recovery-points.ts'
+import { pointsOf } from '../backup/judge/recovery-points.ts'
 import { measureRpo } from '../backup/measure-rpo.ts'
 import { replaceFile } from '../lib/replace-file.ts'
 import { parseMs } from '../lib/time.ts'
 import { loadProject } from '../project/project.ts'
-import { type Period, periodOf, slotsOf, TONES } from '../backup/report/snapshot-rpo.ts'
+import { readSections } from '../report/content.ts'
 import { prometheusText } from '../report/metrics.ts'
-import { readEvents, readRun, type ScenarioRun } from '../report/read-run.ts'
+import { readEvents, readRun } from '../report/read-run.ts'
 import { writeReport } from '../report/report.ts'
+import type { ScenarioRun } from '../report/run-kind.ts'
 import { exitCodeOf } from '../verdict/record/run-file.ts'
 import { KINDS } from './kinds.ts'
 import {
@@ -52,7 +52,7 @@ async function measure(named: string | undefined, options: Options): Promise<voi
   const location = named ?? locationOf(project)
   const access = locationOptionsOf(location, options, project)
   const signal = stopSignal()
-  const run = readRun(
+  const run = await readRun(
     await measureRpo({
       location,
       access,
@@ -68,36 +68,13 @@ async function measure(named: string | undefined, options: Options): Promise<voi
   if (metrics !== undefined) replaceFile(metrics, prometheusText(run))
   const [scenario] = run.scenarios as [ScenarioRun]
   const { verdict } = scenario
-  const period = periodOf(scenario.plan, await readEvents(scenario))
   if (json) {
     const { result, because, reasons, objectives, caveats } = verdict
-    const { downloads } = period?.points.listing ?? {}
+    const { downloads } = pointsOf(await readEvents(scenario), 'primary')?.listing ?? {}
     printJson({ location, result, because, reasons, objectives, caveats, downloads, report })
   } else {
-    const lines = period === undefined ? [] : ['', ...drawPeriod(period)]
-    const indented = lines.map((line) => line && `  ${line}`)
-    print(...describeVerdict(location, verdict), ...indented, '', `report ${report}`)
+    const sections = await readSections(scenario)
+    print(...describeVerdict(location, verdict, { sections }), '', `report ${report}`)
   }
   process.exitCode = signal.aborted ? signal.reason.exitCode : exitCodeOf([verdict], 1)
-}
-
-const COLUMNS = 72
-
-/** They differ without colours too. */
-const MARKS: Readonly<Record<keyof typeof TONES, string>> = {
-  covered: chalk.green('█'),
-  unproven: chalk.yellow('?'),
-  gap: chalk.red('_'),
-  bad: chalk.red('x'),
-  none: chalk.dim('·'),
-}
-
-function drawPeriod(period: Period): readonly string[] {
-  const slots = slotsOf(period, COLUMNS)
-  const [from, to] = [utcOf(period.from), utcOf(period.to)]
-  return [
-    slots.map((tone) => MARKS[tone]).join(''),
-    `${from}${to.padStart(COLUMNS - from.length)}`,
-    [...new Set(slots)].map((tone) => `${MARKS[tone]} ${TONES[tone]}`).join('   '),
-  ]
 }

@@ -60,6 +60,7 @@ test.for([
     const run = join(cwd, 'reports/latest')
     expect([...(await findCanary(run)), ...(await findCanary(env.TMPDIR))]).toEqual([])
     const verdict = JSON.parse(readFileSync(join(run, 'snapshot-test/verdict.json'), 'utf8'))
-    expect(verdict, stdout).toMatchObject({ result, because: expect.stringMatching(because) })
+    expect(verdict, stdout).toMatchObject({ result })
+    expect(readFileSync(join(run, 'report.md'), 'utf8')).toMatch(because)
   },
 )

@@ -12,8 +12,10 @@ import { Clock, parseMs } from '../lib/time.ts'
 import { isBug, messageOf } from '../lib/until.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { loadProject, type Project } from '../project/project.ts'
+import { readSections } from '../report/content.ts'
 import { readRun } from '../report/read-run.ts'
 import { writeReport } from '../report/report.ts'
+import type { ScenarioRun } from '../report/run-kind.ts'
 import { findProcedure } from '../runbook/find-procedure.ts'
 import { runbookOf, SNAPSHOT_CHECKS } from '../runbook/user-runbook.ts'
 import type { Product } from '../verdict/record/plan.ts'
@@ -145,13 +147,18 @@ async function run(named: string | undefined, options: Options): Promise<void> {
       signal,
       onEvent: json ? () => {} : printEvent,
     })
-    const report = await writeReport(readRun(folder, KINDS))
+    const run = await readRun(folder, KINDS)
+    const report = await writeReport(run)
     if (json) {
-      const { result, because, objectives: checks } = verdict
+      const { result, because, objectives: checks, caveats } = verdict
       const { name: file, snapshot } = backup
-      printJson({ file, ...snapshot, result, because, checks, report })
-    } else
-      print(...describeVerdict(titleOf(backup.name, verdict), explain()), '', `report ${report}`)
+      printJson({ file, ...snapshot, result, because, checks, caveats, report })
+    } else {
+      const explained = { ...(run.scenarios[0] as ScenarioRun), verdict: explain() }
+      const sections = await readSections(explained)
+      print(...describeVerdict(titleOf(backup.name, verdict), explained.verdict, { sections }))
+      print('', `report ${report}`)
+    }
     process.exitCode = signal.aborted ? signal.reason.exitCode : exitCodeOf([verdict], 1)
   })
 }

@@ -5,10 +5,11 @@ import { describeClusters, findClusters } from '../cluster/membership.ts'
 import { autopilot, health } from '../cluster/vault/api.ts'
 import { inShort, nameOf, probe } from '../drill/faults/fault.ts'
 import type { Sandbox } from '../drill/library/sandbox.ts'
+import { align } from '../lib/columns.ts'
 import { count } from '../lib/count.ts'
 import { formatMs } from '../lib/time.ts'
 import { messageOf } from '../lib/until.ts'
-import { align, print, printJson } from './print.ts'
+import { print, printJson } from './print.ts'
 import { openSandbox } from './sandbox.ts'
 
 export const statusCommand = (): Command =>

@@ -23,15 +23,15 @@ test.each([
     'fixtures/runbooks/northwind/VAULT_DR.md',
     [done, manual, manual, done, done, manual, done, done, done, manual],
   ],
-])("a user's runbook %s, run as written", (_, runbook, scenario, procedure, steps) => {
-  const { verdict, printed } = runWith(runbook, scenario)
+])("a user's runbook %s, run as written", async (_, runbook, scenario, procedure, steps) => {
+  const { verdict, printed } = await runWith(runbook, scenario)
   expect(verdict.result, printed).toBe('passed')
   expect(verdict.procedures).toBe(procedure)
   expect(verdict.timeline.steps.filter(({ number }) => number > 0)).toMatchObject(steps)
 })
 
-test('a procedure that ends well and saves no backup fails', () => {
-  const { verdict } = runWith('no-backup', 'runbook:backup')
+test('a procedure that ends well and saves no backup fails', async () => {
+  const { verdict } = await runWith('no-backup', 'runbook:backup')
   expect(verdict.because).toMatch(/backup did not do its job: .* nothing new is in s3:/)
   expect(verdict.result).toBe('failed')
 })

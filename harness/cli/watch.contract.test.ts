@@ -8,7 +8,8 @@ import { stringify } from 'yaml'
 import { listKeys } from '../cluster/vault/api.ts'
 import { hostDestroyed, kill, type Sandbox, startCluster } from '../index.ts'
 import { pause, until } from '../lib/until.ts'
-import { readRun, type ScenarioRun } from '../report/read-run.ts'
+import { readRun } from '../report/read-run.ts'
+import type { ScenarioRun } from '../report/run-kind.ts'
 import type { Product } from '../verdict/record/plan.ts'
 import { KINDS } from './kinds.ts'
 
@@ -68,7 +69,7 @@ function startWatch(token: string, args: readonly string[], changes: object = {}
       expect(printed).not.toContain(token)
       const run = dirname(/^report (.*)$/m.exec(printed)?.[1] ?? '')
       const path = run.startsWith('/') ? run : join(folder, run)
-      return { ...(readRun(path, KINDS).scenarios[0] as ScenarioRun), printed, path }
+      return { ...((await readRun(path, KINDS)).scenarios[0] as ScenarioRun), printed, path }
     },
   }
 }

@@ -9,8 +9,9 @@ import { KEYS } from '../live/watch/probes.ts'
 import { watch } from '../live/watch/watch.ts'
 import type { WatchStatus } from '../live/watch/watcher.ts'
 import { loadProject } from '../project/project.ts'
-import { readRun, type ScenarioRun } from '../report/read-run.ts'
+import { readRun } from '../report/read-run.ts'
 import { writeReport } from '../report/report.ts'
+import type { ScenarioRun } from '../report/run-kind.ts'
 import { describeObjective } from '../verdict/judge/describe-objective.ts'
 import type { Event } from '../verdict/record/record.ts'
 import { exitCodeOf } from '../verdict/record/run-file.ts'
@@ -92,7 +93,7 @@ async function run(name: string, options: Options): Promise<void> {
     clearTimeout(timer)
     screen.end()
   })
-  const result = readRun(path, KINDS)
+  const result = await readRun(path, KINDS)
   const [{ verdict }] = result.scenarios as [ScenarioRun]
   print(...describeVerdict(name, verdict), '', `report ${await writeReport(result)}`)
   process.exitCode = exitCodeOf([verdict], 1)

@@ -55,7 +55,7 @@ test('a malformed file is refused with its field', () => {
   expect(() => readDurations('docker', file)).toThrow(`${file}: docker.mine: `)
 })
 
-test('a run replaces the durations of the scenarios that passed, and no others', () => {
+test('a run replaces the durations of the scenarios that passed, and no others', async () => {
   const record = (name: string, lastsMs: number, holds = true) => {
     const made = checkRecord(name, { holds })
     const events = made.events.map((event) => ({ ...event, at: event.at + lastsMs }))
@@ -63,7 +63,7 @@ test('a run replaces the durations of the scenarios that passed, and no others',
   }
   const records = [record('one', 9500), record('one', 19_500), record('two', 5000, false)]
   const file = fileWith({ docker: { two: 60, one: 60 }, kubernetes: { one: 90 } })
-  recordDurations(file, readRun(writeRun(home, records), KINDS).scenarios)
+  recordDurations(file, (await readRun(writeRun(home, records), KINDS)).scenarios)
   expect(JSON.parse(readFileSync(file, 'utf8'))).toEqual({
     docker: { one: 15, two: 60 },
     kubernetes: { one: 90 },

@@ -3,9 +3,10 @@ import { join } from 'node:path'
 import { z } from 'zod'
 import { writeJson } from '../lib/replace-file.ts'
 import { minutes, seconds } from '../lib/time.ts'
-import type { ScenarioRun } from '../report/read-run.ts'
+import type { ScenarioRun } from '../report/run-kind.ts'
 import { TARGETS } from '../sandbox/targets.ts'
 import { readJson } from '../verdict/record/files.ts'
+import type { Plan } from '../verdict/record/plan.ts'
 import { isLeftIntact } from './clusters.ts'
 import type { Scenario } from './scenario.ts'
 
@@ -44,8 +45,8 @@ export function recordDurations(path: string, scenarios: readonly ScenarioRun[])
   const all: Durations = existsSync(path) ? readJson(path, Durations) : {}
   // Any other may have ended early, or waited for a timeout.
   const complete = scenarios.flatMap(({ plan, verdict }) => {
-    const { cluster } = plan
-    if (!isLeftIntact(verdict) || cluster === undefined || cluster.live || plan.attended) return []
+    const { cluster, attended } = plan as Partial<Plan>
+    if (!isLeftIntact(verdict) || cluster === undefined || cluster.live || attended) return []
     const { target = TARGETS[0].name } = cluster
     return { target, name: plan.name, ms: Date.parse(verdict.ended) - Date.parse(verdict.started) }
   })

@@ -14,22 +14,22 @@ function startNeighbour(seconds: number): void {
 // The case `defects` shows that each of them fails on a quiet host.
 test.each(['latency', 'pauses', 'failover'])(
   'the defect "%s" does not pass beside a neighbour',
-  (name) => {
+  async (name) => {
     startNeighbour(0.3)
-    const { verdict, printed } = runDrill(`tests/scenarios/twins.scenario.ts:${name}`)
+    const { verdict, printed } = await runDrill(`tests/scenarios/twins.scenario.ts:${name}`)
     expect(verdict.result, printed).toBeOneOf(['failed', 'inconclusive'])
   },
 )
 
-test("a healthy cluster meets its SLO beside a neighbour, and the verdict has the neighbour's share", () => {
+test("a healthy cluster meets its SLO beside a neighbour, and the verdict has the neighbour's share", async () => {
   startNeighbour(0.3)
-  const { verdict, printed } = runDrill('load-slo:small')
+  const { verdict, printed } = await runDrill('load-slo:small')
   expect(verdict.result, printed).toBe('passed')
   expect(verdict.objectives[0]?.detail).toMatch(/\d % of the time/)
 })
 
-test('an election that a neighbour causes does not fail the run', () => {
+test('an election that a neighbour causes does not fail the run', async () => {
   startNeighbour(1)
-  const { verdict, printed } = runDrill('load-slo:small')
+  const { verdict, printed } = await runDrill('load-slo:small')
   expect(verdict.result, printed).toBeOneOf(['passed', 'inconclusive'])
 })

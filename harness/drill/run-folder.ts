@@ -21,7 +21,7 @@ import {
 } from '../verdict/record/run-file.ts'
 import type { RunHeader } from '../verdict/record/run-header.ts'
 import { isSigned } from '../verdict/record/signature.ts'
-import type { Verdict } from '../verdict/record/verdict.ts'
+import { toStoredVerdict, type Verdict } from '../verdict/record/verdict.ts'
 
 /**
  * The folder of a run while a process works on it. The plans of all scenarios are written before
@@ -79,7 +79,7 @@ export class RunFolder<Planned extends AnyPlan = Plan> {
       for (const { kind, folder, outcome } of before) {
         const at = join(path, folder)
         if (outcome !== undefined || !hasBegun(at)) continue
-        writeJson(join(at, 'verdict.json'), kind.judge(await readRecord(at, kind)))
+        writeJson(join(at, 'verdict.json'), toStoredVerdict(kind.judge(await readRecord(at, kind))))
       }
       const attempts = readAttempts(path, kinds)
       const gaps = findGaps(attempts)
@@ -131,7 +131,7 @@ export class RunFolder<Planned extends AnyPlan = Plan> {
   end(plan: AnyPlan, outcome: Verdict): void {
     const attempts = this.#attemptsOf(plan)
     const last = { ...(attempts.at(-1) as Attempt), outcome }
-    writeJson(join(this.path, last.folder, 'verdict.json'), outcome)
+    writeJson(join(this.path, last.folder, 'verdict.json'), toStoredVerdict(outcome))
     this.#attempts.set(plan, [...attempts.slice(0, -1), last] as readonly Attempt[] as [
       Attempt,
       ...Attempt[],

@@ -9,7 +9,7 @@ const scenario = join(import.meta.dirname, '../../tests/scenarios/unresponsive.s
 test.each(['vault', 'openbao'])(
   '%s leaves a goroutine dump when it does not respond',
   async (product) => {
-    const run = runDrill(scenario, '--product', product)
+    const run = await runDrill(scenario, '--product', product)
     const hangs = (await readEvents(run)).filter((event) => event.type === 'unresponsive')
     expect(hangs, run.printed).toHaveLength(1)
     const dump = readFileSync(join(run.folder, hangs[0]?.dump ?? 'no dump'), 'utf8')

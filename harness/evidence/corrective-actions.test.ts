@@ -19,8 +19,8 @@ import { isEvidenceFor, STANDARDS } from './standards.ts'
 const home = mkdtempSync(join(tmpdir(), 'corrections-'))
 afterAll(() => rmSync(home, { recursive: true }))
 
-function drillOf(record: RunRecord, header: Partial<RunHeader> = {}): Reviewed {
-  const run = readRun(writeRun(home, [record], header), KINDS)
+async function drillOf(record: RunRecord, header: Partial<RunHeader> = {}): Promise<Reviewed> {
+  const run = await readRun(writeRun(home, [record], header), KINDS)
   return { run, review: readReview(run) }
 }
 
@@ -105,21 +105,19 @@ describe('the corrective action of a failed snapshot test with --upgrade-to', ()
       { header: { userScenarios: ['snapshot-test'] } },
       1,
     ],
-  ])('%s', (_, change, open) => {
+  ])('%s', async (_, change, open) => {
     expect(
-      openCorrectiveActions([snapshotTest(false, {}), snapshotTest(true, change)]),
+      openCorrectiveActions([await snapshotTest(false, {}), await snapshotTest(true, change)]),
     ).toHaveLength(open)
   })
 })
 
-describe('a corrective action', () => {
-  const failed = drillOf(checkRecord('one', { holds: false }))
+describe('a corrective action', async () => {
+  const failed = await drillOf(checkRecord('one', { holds: false }))
   const rows = (change: Partial<CorrectiveAction>) =>
     failed.review.actions.map((row) => ({ ...row, ...change }))
-  const [passed, other] = ['one', 'two'].map((name) => drillOf(checkRecord(name))) as [
-    Reviewed,
-    Reviewed,
-  ]
+  const passed = await drillOf(checkRecord('one'))
+  const other = await drillOf(checkRecord('two'))
 
   test.each<[string, readonly Reviewed[], open: number]>([
     [
@@ -155,7 +153,7 @@ describe('a corrective action', () => {
   test.each([
     ['ends when its scenario passes with the same limit', 1, 0],
     ['stays open when it passes with a looser limit', 2, 1],
-  ])('%s', (_, factor, open) => {
+  ])('%s', async (_, factor, open) => {
     const { plan, events, ...record } = readKeptRun('made-leader-crash-passed')
     const objectives = plan.objectives.map((each) =>
       each.kind === 'recovery' ? { ...each, withinMs: factor * each.withinMs } : each,
@@ -173,8 +171,8 @@ describe('a corrective action', () => {
       } as const,
     ]
     const drills = [
-      drillOf({ ...record, plan, events: withCheck(false) }),
-      drillOf({ ...record, plan: { ...plan, objectives }, events: withCheck(true) }),
+      await drillOf({ ...record, plan, events: withCheck(false) }),
+      await drillOf({ ...record, plan: { ...plan, objectives }, events: withCheck(true) }),
     ]
     expect(openCorrectiveActions(drills)).toHaveLength(open)
   })
@@ -189,8 +187,8 @@ describe('a drill', () => {
     system: '',
     reportedTo: 'd',
   }
-  const supportedBy = (record: RunRecord, header?: Partial<RunHeader>) => {
-    const { run, review } = drillOf(record, header)
+  const supportedBy = async (record: RunRecord, header?: Partial<RunHeader>) => {
+    const { run, review } = await drillOf(record, header)
     const drill = { run, review: { ...review, ...said } }
     return STANDARDS.filter((each) => isEvidenceFor(each, drill)).map(({ name }) => name)
   }
@@ -259,19 +257,21 @@ describe('a drill', () => {
       'NIST SP 800-53 Rev. 5, CP-4',
       checkRecord('one', { holds: false }),
     ],
-  ])('%s is no evidence for %s', (_, requirement, record, header) => {
+  ])('%s is no evidence for %s', async (_, requirement, record, header) => {
     expect(STANDARDS.map(({ name }) => name)).toContain(requirement)
-    expect(supportedBy(record, header)).not.toContain(requirement)
+    expect(await supportedBy(record, header)).not.toContain(requirement)
   })
 
-  test('that shows the facts is evidence, for each requirement', () => {
+  test('that shows the facts is evidence, for each requirement', async () => {
     const supported = [
       ...['full-restore', 'region:failback'].map((name) => checkRecord(name)),
       game(),
       step(),
       snapshotTest(check('isolated'), check('secrets-read')),
       readKeptRun('made-leader-crash-passed'),
-    ].flatMap((record) => supportedBy(record))
-    expect(new Set(supported)).toEqual(new Set(STANDARDS.map(({ name }) => name)))
+    ].map((record) => supportedBy(record))
+    expect(new Set((await Promise.all(supported)).flat())).toEqual(
+      new Set(STANDARDS.map(({ name }) => name)),
+    )
   })
 })

@@ -1,9 +1,9 @@
 import { hash } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
 import { compareVersions } from '../cluster/vault/products.ts'
-import { isBuiltIn, missingIn, type Run, type ScenarioRun } from '../report/read-run.ts'
+import { isBuiltIn, missingIn, type Run } from '../report/read-run.ts'
+import type { ScenarioRun } from '../report/run-kind.ts'
 import { nameOfObjective } from '../verdict/judge/describe-objective.ts'
-import { coversSize } from '../verdict/record/amounts.ts'
 
 /** One row of the table in a review. */
 export type CorrectiveAction = {
@@ -43,11 +43,11 @@ const missedIn = ({ verdict }: ScenarioRun) =>
   )
 
 function describeFailure(scenario: ScenarioRun): string {
-  const { name, because } = scenario.entry
-  // In a snapshot test, "Data: 32 secrets" or "Restore: no" does not say what is wrong.
+  const { name, because } = scenario.verdict
+  // Without a target, "Data: 32 secrets" or "Restore: no" does not say what is wrong.
   const missed = missedIn(scenario).map(
     (each) =>
-      (scenario.plan.backup && each.because) || `${nameOfObjective(each)}: ${each.measured}`,
+      (each.target === undefined && each.because) || `${nameOfObjective(each)}: ${each.measured}`,
   )
   return `${name}: ${missed.join('; ') || because}`
 }
@@ -81,24 +81,17 @@ function corrects(passed: ScenarioRun, failed: ScenarioRun): boolean {
     met.some((each) => each.id === id && (each.limit ?? Infinity) <= limit)
   return (
     isDeepStrictEqual(setupOf(passed), setupOf(failed)) &&
-    coversSize(passed.plan.cluster ?? {}, failed.plan.cluster ?? {}) &&
+    passed.kind === failed.kind &&
+    (failed.kind.coversData?.(passed.plan, failed.plan) ?? true) &&
     compareVersions(passed.plan.version, failed.plan.version) >= 0 &&
     failed.verdict.objectives.every((each) => each.isInformational || isMet(each)) &&
-    delayLimitOf(passed) <= delayLimitOf(failed) &&
-    isOfSameCluster(passed.plan.backup, failed.plan.backup)
+    delayLimitOf(passed) <= delayLimitOf(failed)
   )
 }
 
 /** The result of an application has only the RTO as its limit. */
 const delayLimitOf = ({ plan }: ScenarioRun): number =>
   plan.objectives.find((each) => each.kind === 'application')?.withinMs ?? Infinity
-
-type Backup = ScenarioRun['plan']['backup']
-
-/** An older snapshot, or one of another cluster, proves nothing. A damaged one may name no node or time. */
-const isOfSameCluster = (later: Backup, earlier: Backup): boolean =>
-  (later?.savedAt ?? '') >= (earlier?.savedAt ?? '') &&
-  (!earlier?.peers.length || earlier.peers.some((peer) => later?.peers.includes(peer)))
 
 /**
  * Corrective actions that are still open. One is closed when a later drill corrects its failure, or when a

@@ -9,12 +9,14 @@ import { WrongInput } from '../lib/wrong-input.ts'
 import { isNamed, TIMED } from '../project/objectives.ts'
 import { type Project, withObjectivesOf } from '../project/project.ts'
 import { type Requirement, readRequirements } from '../project/requirements.ts'
-import { isBuiltIn, type ScenarioRun } from '../report/read-run.ts'
+import { isBuiltIn } from '../report/read-run.ts'
+import type { ScenarioRun } from '../report/run-kind.ts'
 import { amountsOf } from '../sandbox/synthetic/count.ts'
 import { TARGETS } from '../sandbox/targets.ts'
 import { describeObjective } from '../verdict/judge/describe-objective.ts'
 import { coversSize, type Size } from '../verdict/record/amounts.ts'
 import type { Objective } from '../verdict/record/objectives.ts'
+import type { Plan } from '../verdict/record/plan.ts'
 import type { NotApplicable } from '../verdict/record/run-header.ts'
 import type { Verdict } from '../verdict/record/verdict.ts'
 import { type Drill, isInvalid } from './verify.ts'
@@ -236,13 +238,13 @@ const isRunOf = (run: ScenarioRun, test: Test): boolean =>
 
 /** The user's own cluster has its real data. */
 function isAsStrict(run: ScenarioRun, { objectives, size }: Test, project: Project): boolean {
-  const { cluster = {} } = run.plan
-  const hasData = cluster.live !== undefined || coversSize(cluster, size)
-  return hasData && objectives.every((wanted) => enforces(run, wanted, project))
+  const plan = run.plan as Plan // only a drill has the name of a scenario
+  const hasData = run.verdict.cluster !== undefined || coversSize(plan.cluster ?? {}, size)
+  return hasData && objectives.every((wanted) => enforces(plan, wanted, project))
 }
 
 /** Whether a run was judged against this objective, or a stricter one. */
-function enforces({ plan }: ScenarioRun, wanted: Objective, { site }: Project): boolean {
+function enforces(plan: Plan, wanted: Objective, { site }: Project): boolean {
   const enforced = plan.objectives.filter(
     ({ kind, isInformational }) => kind === wanted.kind && !isInformational,
   )

@@ -41,9 +41,9 @@ beforeAll(async () => {
     each.type === 'step' ? { ...each, substitutions } : each,
   )
   const record = { ...kept, plan: { ...kept.plan, replacements }, events }
-  const run = readRun(writeRun(out, [record]), KINDS)
+  const run = await readRun(writeRun(out, [record]), KINDS)
   pages.report = readFileSync(await writeReport(run), 'utf8')
-  pages.evidence = runPage({ run, review: readReview(run) }, run.file.code)
+  pages.evidence = await runPage({ run, review: readReview(run) }, run.file.code)
 })
 
 const ENTITIES: Readonly<Record<string, string>> = { lt: '<', gt: '>', amp: '&', quot: '"' }
@@ -81,7 +81,7 @@ describe.each([
     'node_id = "<host>"',
     'circonus_api_token = …',
   ])('lists the replaced setting %s', (cell) => {
-    expect(shownIn(pages[name], 'li').join()).toContain(cell)
+    expect(shownIn(pages[name], 'td').join()).toContain(cell)
   })
 
   test('shows no secret', () => {

@@ -530,15 +530,15 @@ describe('does not sign when one field was changed in', () => {
   })
 })
 
-test('accepts a verdict that another version has worded, and says so', async () => {
+test('accepts a verdict to which another version has added a caveat, and says so', async () => {
   const folder = copyOf(join(home, 'unsigned'))
   edit(folder, 'review.md', '- Approver:', `- Approver: ${GRACE}`)
-  edit(folder, 'key-rotated/verdict.json', '"title": "', '"title": "Reworded: ')
+  edit(folder, 'key-rotated/verdict.json', '"caveats": [', '"caveats": [{ "code": "newer" }')
   await signRun(folder, KINDS, { key: keyOf('ada'), role: 'operator', name: ADA })
   await signRun(folder, KINDS, { key: keyOf('grace'), role: 'approver' })
   expect(await verify(folder, signers)).toEqual({
     problems: [],
-    notCompared: ['the wording of key-rotated/verdict.json'],
+    notCompared: ['part of key-rotated/verdict.json'],
   })
 })
 

@@ -1,17 +1,11 @@
-import { readFileSync } from 'node:fs'
-import { join } from 'node:path'
-import { Marked } from 'marked'
 import { count } from '../lib/count.ts'
-import { escapeControls } from '../lib/escape.ts'
 import { formatMs } from '../lib/time.ts'
 import { manualStepsOf } from '../report/overview.ts'
-import { measureOf, type Run, type ScenarioRun } from '../report/read-run.ts'
-import {
-  countSubstitutions,
-  dedupeCaveats,
-  describeSubstitution,
-  findCaveats,
-} from '../verdict/caveats.ts'
+import { collectCaveats, groupByKind, type Run } from '../report/read-run.ts'
+import type { ScenarioRun } from '../report/run-kind.ts'
+import { renderHtml, type Section } from '../report/section.ts'
+import { type Html, html, renderList, renderTable } from '../report/template.ts'
+import { countSubstitutions, describeSubstitution, findCaveats } from '../verdict/caveats.ts'
 import { describeMeasurement } from '../verdict/judge/judgement.ts'
 import type { RunFile } from '../verdict/record/run-file.ts'
 import type { CorrectiveAction } from './corrective-actions.ts'
@@ -20,64 +14,26 @@ import type { Review } from './review.ts'
 /** A run with its review. */
 export type Reviewed = { readonly run: Run; readonly review: Review }
 
-/** A page for auditors, from Markdown. It needs no network. */
-export const htmlPage = (title: string, markdown: string): string => `<!doctype html>
-<html lang="en">
-<head>
-<meta charset="utf-8">
-<meta http-equiv="Content-Security-Policy" content="default-src 'none'; style-src 'unsafe-inline'; img-src data:">
-<meta name="viewport" content="width=device-width">
-<title>${text(title)}</title>
-<link rel="icon" href="data:,">
-<style>${readBundled('../report/page.css')}${STYLE}</style>
-</head>
-<body>
-${MARKDOWN.parse(markdown, { async: false })}</body>
-</html>
-`
-
-/** A bare URL stays text. As a link, it would show the entities that `text` has written into it. */
-const MARKDOWN = new Marked({ tokenizer: { url: () => undefined } })
-
-const STYLE = `h2 { display: block; margin: 2.5rem 0 0.75rem }
-p + p, p + table, table + p { margin-top: 0.75rem }
+/** The head of an audit page. Such a page runs no script. */
+export const AUDIT_HEAD = html`<meta http-equiv="Content-Security-Policy" content="default-src 'none'; style-src 'unsafe-inline'; img-src data:">
+<style>body h2 { display: block; margin: 2.5rem 0 0.75rem }
+body > p + p, p + table, table + p { margin-top: 0.75rem }
 li, p { max-width: 52rem }
-td { padding-block: 0.4rem }
 td:first-child { min-width: 10rem }
 td ul { margin: 0.25rem 0 0; padding-left: 1.25rem; overflow-wrap: anywhere }
 td details { width: 20rem }
-@media (max-width: 40rem) { table { display: block; overflow-x: auto } td { padding-right: 0.5rem } }
-@media print { h2 { break-after: avoid } }`
+@media (max-width: 40rem) { table { display: block; overflow-x: auto } body td { padding-right: 0.5rem } }
+@media print { h2 { break-after: avoid } }</style>`
 
-export const table = (head: readonly string[], rows: readonly (readonly string[])[]): string =>
-  [head, head.map(() => '---'), ...rows].map((cells) => `| ${cells.join(' | ')} |`).join('\n')
-
-export const actionTable = (actions: readonly CorrectiveAction[]): string =>
-  table(
-    ['Finding', 'Corrective action', 'Owner', 'Due date'],
-    actions.map(({ failure, action, owner, due }) => [
-      text(failure),
-      text(action || 'not decided'),
-      text(owner || 'not assigned'),
-      text(due || 'not set'),
-    ]),
-  )
-
-/** Escapes a text, so that nothing in it is Markdown or HTML. */
-export const text = (value: string): string =>
-  escapeControls(value.replaceAll(/\s+/g, ' ')).replaceAll(
-    /[^\p{L}\p{N}\s.,:;()%/+-]/gu,
-    (character) => `&#${character.codePointAt(0)};`,
-  )
-
-/** The same, with each number and its unit on one line. */
-export const quantity = (value = ''): string => text(value).replaceAll(/(?<=\d) /g, '&nbsp;')
-
-/** Reads a file that ships with vault-drill, relative to this folder. */
-const readBundled = (file: string): string => readFileSync(join(import.meta.dirname, file), 'utf8')
+export function renderActions(actions: readonly CorrectiveAction[]) {
+  const rows = actions.map(({ failure, action, owner, due }) => {
+    return [failure, action || 'not decided', owner || 'not assigned', due || 'not set']
+  })
+  return renderTable(['Finding', 'Corrective action', 'Owner', 'Due date'], rows) || 'None.'
+}
 
 export const describeCode = ({ commit, isChanged }: RunFile['code']): string =>
-  `vault-drill at commit ${text(commit)}${isChanged ? ', with changes' : ''}`
+  `vault-drill at commit ${commit}${isChanged ? ', with changes' : ''}`
 
 /** What the reviews say, and in how many drills where not in all. */
 export function statedIn(drills: readonly Reviewed[], read: (review: Review) => string): string {
@@ -93,14 +49,12 @@ export function statedIn(drills: readonly Reviewed[], read: (review: Review) => 
 /** `items` are listed below the answer. */
 type Answer = readonly [question: string, answer: string, ...items: string[]]
 
-export const answerTable = (answers: readonly Answer[]): string =>
-  table(
-    ['Question', 'Answer'],
-    answers.map(([question, answer, ...items]) => {
-      const list = items.map((item) => `<li><code>${text(item)}</code></li>`).join('')
-      return [text(question), `${text(answer)}${list && `<ul>${list}</ul>`}`]
-    }),
-  )
+export function renderAnswers(answers: readonly Answer[]) {
+  const rows = answers.map(([question, answer, ...items]) => {
+    return [question, [answer, renderList(items.map((item) => html`<code>${item}</code>`))]]
+  })
+  return renderTable(['Question', 'Answer'], rows)
+}
 
 /** The questions of an auditor, answered from the records. */
 export function answersOf(
@@ -112,18 +66,15 @@ export function answersOf(
   const procedures = scenarios
     .flatMap(({ verdict }) => verdict.timeline.steps)
     .flatMap(({ procedure, origin }) => (origin === 'user' ? procedure : []))
-  const caveats = dedupeCaveats(scenarios.flatMap(({ verdict }) => verdict.caveats))
-  const substitutions = findCaveats(caveats, 'substitution')
+  const substitutions = findCaveats(collectCaveats(scenarios), 'substitution')
   return [
     ['How long did recovery take (RTO)?', outageOf(scenarios)],
     ['How much data was lost (RPO)?', lossOf(scenarios)],
-    ...measuredRpoOf(scenarios),
+    ...groupByKind(scenarios).flatMap(([kind, same]) => kind.listAnswers?.(same) ?? []),
     [
       'Which procedures of our runbook were run?',
       [...new Set(procedures)].join(', ') ||
-        (scenarios.some(({ plan }) => plan.watch)
-          ? 'None by vault-drill. In a watch, it does not see which ones people run.'
-          : 'None. Any procedure that ran is built into vault-drill.'),
+        'None. vault-drill ran only built-in procedures, if any, and does not see what people run.',
     ],
     ...(substitutions.length > 0
       ? [
@@ -149,44 +100,15 @@ export function answersOf(
   ]
 }
 
-/** The user's own clusters and snapshots, as opposed to the sandbox. */
+/** Names the user's clusters, snapshots and locations that were tested. */
 function describeSubjects(scenarios: readonly ScenarioRun[]): string {
-  const distinct = (names: readonly string[]) => [...new Set(names)].join(', ')
-  const backups = distinct(scenarios.flatMap(({ plan }) => plan.backup?.name ?? []))
-  const clustersOf = (kind: string) =>
-    distinct(
-      scenarios.flatMap(({ plan }) => (plan.kind === kind && describeOwnCluster(plan)) || []),
-    )
-  const [watched, driven] = [clustersOf('watch'), clustersOf('live-drill')]
-  const hasSandbox = scenarios.some(({ plan }) => plan.cluster && !plan.cluster.live)
-  const parts = [
-    watched && `Watched on ${watched}.`,
-    driven && `Faults were injected on ${driven}.`,
-    (watched || driven) && hasSandbox && 'Each other drill ran on a test cluster.',
-    backups && `Snapshots tested: ${backups}.`,
-  ]
-  return parts.filter(Boolean).join(' ') || 'Each drill ran on a test cluster.'
-}
-
-/** `staging (https://vault.example.com)`. `undefined`: it ran on none of the user's clusters. */
-export function describeOwnCluster({ watch, cluster }: ScenarioRun['plan']): string | undefined {
-  const own = watch ?? cluster?.live
-  return own && `${own.cluster} (${own.address})`
-}
-
-/** For each location that `snapshot rpo` has measured: how often it passed, and its longest gap. */
-function measuredRpoOf(scenarios: readonly ScenarioRun[]): readonly Answer[] {
-  const measured = scenarios.filter(({ plan }) => plan.location !== undefined)
-  return [...Map.groupBy(measured, ({ plan }) => plan.location)].map(([location, all]) => {
-    const passed = all.filter(({ entry }) => entry.result === 'passed').length
-    const [gap] = all
-      .flatMap((each) => measureOf(each, 'gap') ?? [])
-      .sort((a, b) => (b.value ?? 0) - (a.value ?? 0))
-    return [
-      'What is the RPO of the real backups?',
-      `${location}: ${passed} of ${count(all.length, 'measurement')} passed. Longest gap: ${gap && describeMeasurement(gap)}, target ${gap?.target}.`,
-    ]
-  })
+  const subjects = scenarios.flatMap(({ kind, plan }) => kind.describeSubject?.(plan) ?? [])
+  if (subjects.length === 0) return 'Each drill ran on a test cluster.'
+  const sentences = [...Map.groupBy(subjects, ({ lead }) => lead)].map(
+    ([lead, same]) => `${lead} ${[...new Set(same.map(({ name }) => name))].join(', ')}.`,
+  )
+  if (subjects.length < scenarios.length) sentences.push('Each other drill ran on a test cluster.')
+  return sentences.join(' ')
 }
 
 /**
@@ -214,9 +136,10 @@ function lossOf(scenarios: readonly ScenarioRun[]): string {
 /** The scenario in which clients waited longest. An outage that did not end is the worst. */
 function outageOf(scenarios: readonly ScenarioRun[]): string {
   const [worst] = scenarios
-    .flatMap(({ entry, plan, verdict, recovery, noOutage }) => {
+    .flatMap(({ entry, verdict, recovery, noOutage }) => {
       const outage = recovery ?? noOutage
-      if (outage?.value === undefined || entry.result === 'error' || plan.backup) return []
+      if (outage?.value === undefined || entry.result === 'error') return []
+      if (outage.kind === 'restore') return [] // the restore of one server is not an RTO
       const { value, hasEnded = true } = outage
       const measured = hasEnded ? describeMeasurement(outage) : `Longer than ${formatMs(value)}`
       return { name: entry.name, measured, value, hasEnded, data: verdict.data?.text }
@@ -226,14 +149,16 @@ function outageOf(scenarios: readonly ScenarioRun[]): string {
   return `${worst.measured}, in ${worst.name}.${worst.data ? ` Data: ${worst.data}.` : ''}`
 }
 
-const SIGNATURES = `**Signatures**
+const SIGNATURES: Section = {
+  title: 'Signatures',
+  items: [
+    'A signature shows who signed these files, and that they have not changed since. It does not show when they were signed, or that the run took place as recorded. A CI log with the hash of SHA256SUMS shows that the files existed by then.',
+  ],
+}
 
-- A signature shows who signed these files, and that they have not changed since. It does not show when they were signed, or that the run took place as recorded. A CI log with the hash of \`SHA256SUMS\` shows that the files existed by then.
-`
-
-/** The section on what these runs do not show, as Markdown. Each kind of run has its own list. */
-export function limitationsOf(runs: readonly Run[]): string {
-  const files = runs.flatMap(({ scenarios }) => scenarios).map(({ plan }) => `${plan.kind}.md`)
-  const lists = [...new Set(files)].sort().map((file) => readBundled(file))
-  return ['## Limitations\n', ...lists, SIGNATURES].join('\n')
+/** Renders what these kinds of run cannot show. */
+export function renderLimitations(runs: readonly Run[]): Html {
+  const kinds = groupByKind(runs.flatMap(({ scenarios }) => scenarios))
+  const sections = [...kinds.map(([kind]) => kind.limitations), SIGNATURES]
+  return html`<h2>Limitations</h2>${renderHtml(sections)}`
 }

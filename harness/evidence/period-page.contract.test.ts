@@ -48,8 +48,8 @@ beforeAll(async () => {
 afterAll(() => rmSync(home, { recursive: true, force: true }))
 
 /** A signed drill, as far as a review can say it. */
-function drillOf(...records: readonly RunRecord[]): Reviewed {
-  const run = readRun(writeRun(home, records), KINDS)
+async function drillOf(...records: readonly RunRecord[]): Promise<Reviewed> {
+  const run = await readRun(writeRun(home, records), KINDS)
   return { run, review: readReview(run) }
 }
 
@@ -68,10 +68,7 @@ test('the audit report of a quarter answers the questions of an auditor', async 
       '4 min 39 s (38.6 s measured + 4 min assumed for manual steps)',
     ],
     ['Which procedures of our runbook were run?', 'None.'],
-    [
-      'Who approved?',
-      'Grace Hopper &lt;grace@example.com&gt; (not verified) Runbook last reviewed',
-    ],
+    ['Who approved?', 'Grace Hopper <grace@example.com> (not verified) Runbook last reviewed'],
     ['What is still open?', '3 corrective actions. 2 manual steps skipped.'],
     ['Which system is in scope?', 'vault.acme.internal, the secrets of the trading desk.'],
   ]) {
@@ -80,7 +77,7 @@ test('the audit report of a quarter answers the questions of an auditor', async 
   expect(page).toContain('the phone number of the bank was old Ask the bank Ada 1 December 2026')
   expect(page).toContain('Shorten the timeout Linus 1 March 2027')
   expect(page).toContain(
-    'The second region takes over 25&nbsp;min RB 6.1, 8.2 not drilled region:failover',
+    'The second region takes over 25 min RB 6.1, 8.2 not drilled region:failover',
   )
   expect(page).toContain('Unsigned runs do not count: 2.')
   expect(page).toMatch(/DORA, art. 12\(2\) .{0,60} snapshot-test , 14 Oct 2026/)
@@ -141,8 +138,8 @@ describe('an auditor reads', () => {
       length,
       `3.26–3.61 s, in leader-crash. ${data}`,
     ],
-  ])('%s', (_, records, question, answer) => {
-    expect(answersOf([drillOf(...records)], [])).toContainEqual([question, answer])
+  ])('%s', async (_, records, question, answer) => {
+    expect(answersOf([await drillOf(...records)], [])).toContainEqual([question, answer])
   })
 })
 

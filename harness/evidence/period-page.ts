@@ -3,7 +3,14 @@ import { codeVersion } from '../lib/code-version.ts'
 import { count } from '../lib/count.ts'
 import { manualStepsOf, overviewOf, serversOf } from '../report/overview.ts'
 import { isMeasurement, type Run } from '../report/read-run.ts'
-import { encodeLink } from '../report/template.ts'
+import {
+  encodeLink,
+  type Html,
+  html,
+  renderList,
+  renderPage,
+  renderTable,
+} from '../report/template.ts'
 import { describeNotApplicable } from '../verdict/record/run-header.ts'
 import { describePerson, hashOfList } from '../verdict/record/signature.ts'
 import { openCorrectiveActions } from './corrective-actions.ts'
@@ -16,17 +23,13 @@ import {
 } from './coverage.ts'
 import { counts, hasPassed } from './drills.ts'
 import {
-  actionTable,
+  AUDIT_HEAD,
   answersOf,
-  answerTable,
   describeCode,
-  describeOwnCluster,
-  htmlPage,
-  limitationsOf,
-  quantity,
+  renderActions,
+  renderAnswers,
+  renderLimitations,
   statedIn,
-  table,
-  text,
 } from './page.ts'
 import { ABOUT_STANDARDS, conclusiveIn, isEvidenceFor, STANDARDS } from './standards.ts'
 import { type Drill, isInvalid } from './verify.ts'
@@ -64,8 +67,8 @@ export function periodPage(
   const { drills, measurements, open, unsigned, unsignedBad } = audit
   const { title, findings, isGood } = headlineOf(audit)
   const when = `${dayOf(period.since)} to ${dayOf(period.until)}`
-  const link: Link = ({ run }) =>
-    `[${titleOf(run)}](${encodeLink(relative(folder, run.folder))}/evidence.html)`
+  const link: Link = ({ run, notCompared }) =>
+    html`<a href="${encodeLink(relative(folder, run.folder))}/evidence.html">${titleOf(run)}</a>${notCompared.length > 0 && html` <small>Written by another version, and not verified: ${notCompared.join(', ')}</small>`}`
   // Only drills that count are listed. With a list of signers, each of their signatures was checked.
   const name = (person: string) => person && describePerson(person, signers !== undefined)
   const answers = [
@@ -78,51 +81,31 @@ export function periodPage(
       return [what, `${dayOf(day)}, according to the project file.`] as const
     }),
   ]
-  const html = htmlPage(
-    `Audit report, ${when}`,
-    `<small>Audit report: signed disaster recovery drills and snapshot tests, ${when}</small>
-
-# <span class="result ${isGood ? 'passed' : ''}">${title}</span> <span>${text(findings)}</span>
-
-${answerTable(answers)}
-
-## Objectives
-
+  const body = html`<p class="about">Audit report: signed disaster recovery drills and snapshot tests, ${when}</p>
+<h1><span class="result ${isGood && 'passed'}">${title}</span> <span>${findings}</span></h1>
+${renderAnswers(answers)}
+<h2>Objectives</h2>
 ${coverageTable('Objective', audit.objectives)}
-
-## Drills
-
-${drillTable(drills, link, name)}
-
-${measurements.length === 0 ? '' : `## Measured RPO\n\n${measurementTable(measurements, link)}`}
-
-${unsigned.length > 0 ? `Unsigned runs do not count: ${unsigned.length}.` : ''}${unsignedBad.length > 0 ? ' These did not pass:' : ''}
-
-${unsignedBad.map(({ run }) => `- ${dayOf(run.file.started)}, ${titleOf(run)}: ${text(overviewOf(run).title)}`).join('\n')}
-
-## Open corrective actions
-
-${open.length === 0 ? 'None.' : actionTable(open)}
-
-${audit.requirements.length === 0 ? '' : `## Requirements of the DR plan\n\n${coverageTable('Requirement', audit.requirements)}`}
-
-## Evidence for standards and regulations
-
-${ABOUT_STANDARDS}
-
+<h2>Drills</h2>
+${drillTable(drills, link, name) || 'None.'}
+${measurements.length > 0 && html`<h2>Measured RPO</h2>${measurementTable(measurements, link)}`}
+<p>${unsigned.length > 0 && `Unsigned runs do not count: ${unsigned.length}.`}${unsignedBad.length > 0 && ' These did not pass:'}</p>
+${renderList(unsignedBad.map(({ run }) => `${dayOf(run.file.started)}, ${titleOf(run)}: ${overviewOf(run).title}`))}
+<h2>Open corrective actions</h2>
+${renderActions(open)}
+${audit.requirements.length > 0 && html`<h2>Requirements of the DR plan</h2>${coverageTable('Requirement', audit.requirements)}`}
+<h2>Evidence for standards and regulations</h2>
+<p>${ABOUT_STANDARDS}</p>
 ${standardsTable(drills.filter(hasPassed), link)}
-
-${limitationsOf([...drills, ...measurements].map(({ run }) => run))}
-
-<small>This report: ${describeCode(codeVersion())}. It is not signed; the drills are.
-${signers === undefined ? 'Their keys were not checked against a list of allowed signers.' : `Their keys are in ${text(signers)}.`}</small>
-`,
-  )
-  return { html, isGood, summary: `${title}. ${findings}` }
+${renderLimitations([...drills, ...measurements].map(({ run }) => run))}
+<footer>This report: ${describeCode(codeVersion())}. It is not signed; the drills are.
+${signers === undefined ? 'Their keys were not checked against a list of allowed signers.' : `Their keys are in ${signers}.`}</footer>`
+  const page = renderPage(`Audit report, ${when}`, AUDIT_HEAD, body)
+  return { html: page, isGood, summary: `${title}. ${findings}` }
 }
 
 type Audit = ReturnType<typeof auditOf>
-type Link = (drill: Drill) => string
+type Link = (drill: Drill) => Html
 
 function auditOf(all: readonly Drill[], period: Period, coverage: Coverage) {
   // The date of an invalid run may be forged too.
@@ -184,37 +167,33 @@ function headlineOf({ drills, months, open, unsignedBad, rejected, ...rows }: Au
 /** A longer list of scenarios is collapsed. */
 const MAX_NAMES = 4
 
-const coverageTable = (name: string, rows: Audit['objectives']): string =>
-  table(
+const coverageTable = (name: string, rows: Audit['objectives']) =>
+  renderTable(
     [name, 'Target', 'Source', 'Last result in this period', 'Not drilled in this period'],
     rows.map((row) => {
       const { title, target, source, tests, notTested, results } = row
       const lines = results.map(({ scenario, product, result, drill }) => {
         const word = result === 'looser' ? 'no evidence (looser limit or less data)' : result
-        const when = text(`${product}, ${dayOf(drill.run.file.started)}`)
-        return `${text(scenario)}: <span class="${result}">${word}</span> <small>${when}</small>`
+        const when = `${product}, ${dayOf(drill.run.file.started)}`
+        return html`${scenario}: <span class="${result}">${word}</span> <small>${when}</small>`
       })
       const others = tests
         .flatMap(({ scenario, notApplicable }) => (notApplicable ? [] : scenario))
         .filter((scenario) => !results.some((each) => each.scenario === scenario))
-      const none = `<span class="inconclusive">${notTested ? 'no test' : 'not drilled'}</span>`
+      const none = html`<span class="inconclusive">${notTested ? 'no test' : 'not drilled'}</span>`
       const excluded = notApplicableIn(row)
       const reasons = excluded.map((each) => `Not applicable: ${describeNotApplicable(each)}`)
       const parts = [notTested ?? others.join(', '), ...reasons].filter((part) => part !== '')
-      const names = `<small>${parts.map(text).join('<br>')}</small>`
+      const names = parts.map((part) => html`<small>${part}</small>`)
       const number = others.length + excluded.flatMap(({ scenarios }) => scenarios).length
-      const summary = `<summary>${number} of ${tests.length} scenarios</summary>`
-      const rest = number > MAX_NAMES ? `<details>${summary}${names}</details>` : names
-      return [text(title), quantity(target), text(source), lines.join('') || none, rest]
+      const summary = html`<summary>${number} of ${tests.length} scenarios</summary>`
+      const rest = number > MAX_NAMES ? html`<details>${summary}${names}</details>` : names
+      return [title, target, source, lines.length > 0 ? lines : none, rest]
     }),
   )
 
-const drillTable = (
-  drills: readonly Drill[],
-  link: Link,
-  name: (person: string) => string,
-): string =>
-  table(
+const drillTable = (drills: readonly Drill[], link: Link, name: (person: string) => string) =>
+  renderTable(
     ['Date', 'Drill', 'Conditions', 'Result', 'Manual steps', 'Operator', 'Approver', 'SHA-256'],
     drills.map((drill) => {
       const { result, title } = overviewOf(drill.run)
@@ -223,56 +202,56 @@ const drillTable = (
       return [
         dayOf(drill.run.file.started),
         link(drill),
-        text(conditionsOf(drill.run)),
-        `<span class="${result}">${text(title)}</span>`,
+        conditionsOf(drill.run),
+        html`<span class="${result}">${title}</span>`,
         steps.length === 0 ? 'none' : `${done} of ${steps.length} done`,
-        text(name(drill.review.operator)),
-        text(name(drill.review.approver) || 'none'),
-        `<code>${hashOfList(drill.run.folder).slice(0, 10)}…</code>`,
+        name(drill.review.operator),
+        name(drill.review.approver) || 'none',
+        html`<code>${hashOfList(drill.run.folder).slice(0, 10)}…</code>`,
       ]
     }),
   )
 
-const measurementTable = (measurements: readonly Drill[], link: Link): string =>
-  table(
+const measurementTable = (measurements: readonly Drill[], link: Link) =>
+  renderTable(
     ['Date', 'Record', 'Location', 'Result', 'Finding', 'SHA-256'],
     measurements.map((drill) => {
       const { result, title, sentence } = overviewOf(drill.run)
       return [
         dayOf(drill.run.file.started),
         link(drill),
-        text(drill.run.scenarios[0]?.plan.location ?? ''),
-        `<span class="${result}">${text(title)}</span>`,
-        text(sentence),
-        `<code>${hashOfList(drill.run.folder).slice(0, 10)}…</code>`,
+        nameSubjects(drill.run).join(', '),
+        html`<span class="${result}">${title}</span>`,
+        sentence,
+        html`<code>${hashOfList(drill.run.folder).slice(0, 10)}…</code>`,
       ]
     }),
   )
 
-const standardsTable = (passed: readonly Drill[], link: Link): string =>
-  table(
+const standardsTable = (passed: readonly Drill[], link: Link) =>
+  renderTable(
     ['Standard', 'Requirement', 'Newest passed drill that is evidence'],
     STANDARDS.map((standard) => {
       const newest = passed.findLast((drill) => isEvidenceFor(standard, drill))
-      const shown = newest && `${link(newest)}, ${dayOf(newest.run.file.started)}`
-      return [text(standard.name), text(standard.requires), shown ?? '**none**']
+      const shown = newest && html`${link(newest)}, ${dayOf(newest.run.file.started)}`
+      return [standard.name, standard.requires, shown ?? html`<b>none</b>`]
     }),
   )
 
-const titleOf = ({ file }: Run): string => text(file.suite ?? file.asked.join(', '))
+const titleOf = ({ file }: Run): string => file.suite ?? file.asked.join(', ')
 
 /** `sandbox, HashiCorp Vault 2.0.1, --limit rto=10min`: what decides how much a result says about production. */
 const conditionsOf = ({ file, scenarios }: Run): string =>
   [
-    ...new Set(
-      scenarios.flatMap(
-        ({ plan }) => describeOwnCluster(plan) ?? (plan.kind === 'drill' ? 'sandbox' : []),
-      ),
-    ),
+    ...nameSubjects({ scenarios }),
     ...serversOf(file),
     ...new Set(scenarios.flatMap(({ plan }) => plan.changes)),
     ...(file.code.isChanged ? ['a modified vault-drill'] : []),
   ].join(', ')
+
+const nameSubjects = ({ scenarios }: Pick<Run, 'scenarios'>): readonly string[] => [
+  ...new Set(scenarios.map(({ kind, plan }) => kind.describeSubject?.(plan).name ?? 'sandbox')),
+]
 
 /** Names of the months without one of these drills, such as `November 2026`. */
 function emptyMonths({ since, until }: Period, drills: readonly Drill[]): readonly string[] {

@@ -1,13 +1,13 @@
 import { existsSync, writeFileSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 import { WrongInput } from '../lib/wrong-input.ts'
-import { type Run, readRun } from '../report/read-run.ts'
+import type { Run } from '../report/read-run.ts'
 import type { RunKind } from '../report/run-kind.ts'
 import { findTokens } from '../verdict/record/secrets.ts'
 import { identityOf, isSigned, type Role, signList } from '../verdict/record/signature.ts'
 import { openCorrectiveActions } from './corrective-actions.ts'
 import { counts, readDrills } from './drills.ts'
-import { REVIEW, readReview, writeReview } from './review.ts'
+import { REVIEW, type Review, readReview, writeReview } from './review.ts'
 import { findWrongSigners, pagesOf, verifyRun } from './verify.ts'
 
 /**
@@ -78,20 +78,27 @@ type Signer = {
 }
 
 /**
- * Signs a run and returns the SHA-256 of its list of files.
+ * Signs a run and returns the SHA-256 of its list of files, and its review.
  * @throws {WrongInput} with all reasons why it cannot be signed
  */
 export async function signRun(
   folder: string,
   kinds: readonly RunKind[],
   { key, role, name }: Signer,
-): Promise<string> {
-  const run = role === 'operator' ? await openReview(folder, kinds, name) : readRun(folder, kinds)
+): Promise<{ readonly hash: string; readonly review: Review }> {
+  if (role === 'approver' && !isSigned(folder)) {
+    throw new WrongInput(`${folder} is not signed; the operator signs first`)
+  }
+  const run =
+    role === 'operator'
+      ? await openReview(folder, kinds, name)
+      : (await verifyRun(folder, kinds)).run
   const review = readReview(run)
+  // A run is incomplete until the approver has signed, so only an invalid run is refused then.
   const problems =
     role === 'operator'
       ? [...(await findLeaks(run)), ...findWrongSigners(run, review)]
-      : await findForgery(folder, kinds)
+      : run.problems.flatMap(({ kind, text }) => (kind === 'invalid' ? text : []))
   const person = review[role]
   if (person === '' && role === 'operator') {
     problems.push('the review names no operator. Add --operator "Ada Lovelace <ada@example.com>"')
@@ -102,14 +109,7 @@ export async function signRun(
   }
   refuse(folder, problems)
   if (role === 'operator') await writePages(run)
-  return signList(folder, role, key)
-}
-
-/** What an approver must not sign. The run is incomplete until they have signed. */
-async function findForgery(folder: string, kinds: readonly RunKind[]): Promise<string[]> {
-  if (!isSigned(folder)) throw new WrongInput(`${folder} is not signed; the operator signs first`)
-  const { run } = await verifyRun(folder, kinds)
-  return run.problems.flatMap(({ kind, text }) => (kind === 'invalid' ? text : []))
+  return { hash: signList(folder, role, key), review }
 }
 
 /** A run searches its files for its own secrets when it ends. Other tokens are found by pattern. */

@@ -2,7 +2,8 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { tableRows } from '../lib/markdown-table.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
-import { isBuiltIn, type ScenarioRun } from '../report/read-run.ts'
+import { isBuiltIn } from '../report/read-run.ts'
+import type { ScenarioRun } from '../report/run-kind.ts'
 import type { Reviewed } from './page.ts'
 
 const FILE = readFileSync(join(import.meta.dirname, 'standards.md'), 'utf8')
@@ -54,14 +55,17 @@ const FACTS: Readonly<Record<string, Fact>> = {
     where: 'verdict.numbers',
     holds: ({ verdict }) => verdict.numbers.writesAcknowledged > 0,
   },
-  backup: { where: 'plan.backup', holds: ({ plan }) => plan.backup?.sha256 !== undefined },
+  backup: {
+    where: 'plan.backup',
+    holds: ({ kind, plan }) => kind.describeSubject?.(plan).sha256 !== undefined,
+  },
   isolated: { where: 'verdict.objectives (isolated)', holds: (each) => isMet(each, 'isolated') },
   'secrets-read': {
     where: 'verdict.objectives (secrets-read)',
     holds: (each) => isMet(each, 'secrets-read'),
   },
   'user-procedure': {
-    where: 'verdict.timeline.steps.origin',
+    where: 'events.step.origin',
     holds: ({ verdict }) =>
       verdict.timeline.steps.some(
         ({ origin, outcome }) => origin === 'user' && (outcome === 'done' || outcome === 'failed'),
@@ -106,8 +110,8 @@ function factNamed(name: string, standard: string): Fact {
 /** The scenarios that passed or failed. An error, an inconclusive result or a listing is no drill. */
 export const conclusiveIn = ({ run }: Reviewed): readonly ScenarioRun[] =>
   run.scenarios.filter(
-    ({ entry: { result }, plan }) =>
-      plan.location === undefined && (result === 'passed' || result === 'failed'),
+    ({ entry: { result }, kind }) =>
+      !kind.hasNoServer && (result === 'passed' || result === 'failed'),
   )
 
 /** Whether one scenario shows all facts. That another one has passed shows nothing about it. */

@@ -328,7 +328,7 @@ test('the signed page shows no fact that was added to the verdict of another ver
     `${gameDay} "numbers"`,
   )
   const page = readFileSync(join(await sign(folder), 'evidence.html'), 'utf8')
-  expect(page).toMatch(/It is no evidence for .*CP-3\(1\)/)
+  expect(page).toMatch(/This record is not evidence for .*CP-3\(1\)/)
 })
 
 describe('beside a good drill, the page of a period and --max-age', () => {

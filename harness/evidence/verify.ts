@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import { z } from 'zod'
-import { codeVersion } from '../lib/code-version.ts'
+import { codeVersion, fingerprint } from '../lib/code-version.ts'
 import { hours } from '../lib/time.ts'
 import { messageOf } from '../lib/until.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
@@ -11,10 +11,10 @@ import { junitXml } from '../report/junit.ts'
 import { markdownReport } from '../report/markdown.ts'
 import {
   admittedProblems,
+  buildRun,
   type Problem,
   type Run,
-  readRun,
-  scenarioOf,
+  readResultsBefore,
 } from '../report/read-run.ts'
 import type { RunKind } from '../report/run-kind.ts'
 import { ofType } from '../verdict/judge/timeline.ts'
@@ -29,6 +29,7 @@ import {
   partsOf,
   type RunFile,
   readAttempts,
+  readRunFile,
 } from '../verdict/record/run-file.ts'
 import { Code } from '../verdict/record/run-header.ts'
 import { unpackInline } from '../verdict/record/secrets.ts'
@@ -41,7 +42,7 @@ import {
   roles,
   signatureFile,
 } from '../verdict/record/signature.ts'
-import type { Verdict } from '../verdict/record/verdict.ts'
+import { type StoredVerdict, toStoredVerdict, type Verdict } from '../verdict/record/verdict.ts'
 import { REVIEW, type Review, readReview } from './review.ts'
 import { runPage } from './run-page.ts'
 
@@ -89,7 +90,7 @@ export async function verifyRun(
   const { stored, attempts } = readStored(folder, kinds, changes)
   const judged: Judged[] = []
   for (const each of attempts) judged.push(await judgeAgain(folder, each))
-  const run = deriveRun(stored, judged)
+  const run = deriveRun(folder, stored, judged)
   const review = readReview(run)
   // Each step relies on the one before, and would only repeat its findings.
   let problems = changes.map(invalid)
@@ -118,17 +119,11 @@ export const isInvalid = ({ run }: Drill): boolean =>
 const invalid = (text: string): Problem => ({ kind: 'invalid', text })
 const incomplete = (text: string): Problem => ({ kind: 'incomplete', text })
 
-let cachedVersion: RunFile['code'] | undefined
-
-/** Asking Git takes longer than judging a scenario. */
-function thisVersion(): RunFile['code'] {
-  cachedVersion ??= codeVersion()
-  return cachedVersion
-}
-
 function readStored(folder: string, kinds: readonly RunKind[], changes: readonly string[]) {
   try {
-    return { stored: readRun(folder, kinds), attempts: readAttempts(folder, kinds) }
+    const stored = readRunFile(folder)
+    readResultsBefore(folder) // throws for a malformed file
+    return { stored, attempts: readAttempts(folder, kinds) }
   } catch (error) {
     if (!(error instanceof WrongInput) || changes.length === 0) throw error
     const message = [...changes.map((change) => `${folder}: ${change}`), error.message].join('\n')
@@ -137,7 +132,8 @@ function readStored(folder: string, kinds: readonly RunKind[], changes: readonly
 }
 
 /** An attempt whose `outcome` is the verdict of its raw files. */
-type Judged = Attempt<RunKind> & {
+type Judged = Omit<Attempt<RunKind>, 'outcome'> & {
+  readonly outcome?: Verdict
   readonly problem?: string
   readonly notCompared?: string
 }
@@ -158,11 +154,11 @@ async function judgeAgain(
     }
     const verdict = kind.judge(record)
     const judged = { kind, folder, plan, outcome: verdict }
-    if (isDeepStrictEqual(JSON.parse(JSON.stringify(verdict)), stored)) return judged
+    if (isDeepStrictEqual(toStoredVerdict(verdict), stored)) return judged
     const { commit } = plan.run.code
-    const isThisVersion = commit === thisVersion().commit
-    if (!isThisVersion && new Set(factsOf(stored)).isSubsetOf(new Set(factsOf(verdict)))) {
-      return { ...judged, notCompared: `the wording of ${folder}/verdict.json` }
+    const isThisVersion = commit === identifyWriter().code.commit
+    if (!isThisVersion && listStableFacts(stored).isSubsetOf(listStableFacts(verdict))) {
+      return { ...judged, notCompared: `part of ${folder}/verdict.json` }
     }
     const gives = `its files give "${verdict.result}: ${verdict.because}"`
     const hint = isThisVersion ? '' : ` (commit ${commit} made this run, and may judge differently)`
@@ -172,16 +168,13 @@ async function judgeAgain(
   }
 }
 
-/** The run as its raw files give it. */
-function deriveRun(stored: Run, judged: readonly Judged[]): Run {
-  if (judged.length === 0) return { ...stored, scenarios: [] }
-  const { ended, leaks } = stored.file
+/** Builds the run from its raw files, ignoring the stored results. */
+function deriveRun(folder: string, stored: RunFile, judged: readonly Judged[]): Run {
+  if (judged.length === 0) return buildRun(folder, stored, [])
+  const { ended, leaks } = stored
   const file = { ...describeRun(judged, ended !== undefined), ...(leaks && { leaks }) }
-  const scenarios = file.scenarios.flatMap((entry) => {
-    const last = judged.find(({ folder }) => folder === entry.folder)
-    return last?.outcome ? scenarioOf(stored.folder, entry, last, last.outcome) : []
-  })
-  return { ...stored, file, scenarios }
+  const finished = judged.flatMap(({ outcome, ...rest }) => (outcome ? { outcome, ...rest } : []))
+  return buildRun(folder, file, finished)
 }
 
 /** The clocks of two CI runners may differ by this much. */
@@ -189,7 +182,7 @@ const CLOCK_SKEW_MS = hours(1)
 
 /** Finds what the records contradict in the verdicts and in `run.json`. */
 function findContradictions(
-  { file }: Run,
+  file: RunFile,
   attempts: readonly Attempt[],
   judged: readonly Judged[],
 ): readonly string[] {
@@ -222,24 +215,16 @@ function findOmissions(
   return [...omissions.map(incomplete), ...admittedProblems(file)]
 }
 
-/** What every version derives from the same files. It may have more, and other words. */
-const factsOf = ({ numbers, objectives, ...verdict }: Verdict): readonly string[] => {
-  const { result, product, version, images, started, ended, wasInterrupted, runAgainAlone } =
-    verdict
-  return [
-    ...Object.entries({
-      result,
-      product,
-      version,
-      images,
-      started,
-      ended,
-      wasInterrupted,
-      runAgainAlone,
-      ...numbers,
-    }),
-    ...objectives.map(({ id, result, value, limit }) => [id, result, value, limit]),
-  ].map((fact) => JSON.stringify(fact))
+/** Lists the results and numbers on which all versions must agree. A newer version may add some. */
+function listStableFacts(verdict: StoredVerdict): ReadonlySet<string> {
+  const { result, product, version, images, started, ended, numbers, objectives } = verdict
+  const facts = [
+    [result, product, version, images, started, ended],
+    [verdict.wasInterrupted, verdict.runAgainAlone],
+    ...Object.entries(numbers),
+    ...objectives.map(({ id, result, value, low, limit }) => [id, result, value, low, limit]),
+  ]
+  return new Set(facts.map((fact) => JSON.stringify(fact)))
 }
 
 /** Names each part of `run.json` that the records do not give, and shows where it differs. */
@@ -296,34 +281,53 @@ export const FIRST_PAGE = 'evidence.html'
 
 /** Says which version wrote the pages. Only the same version writes the same text again. */
 const WRITER = 'pages.json'
-const Writer = z.strictObject({ format: Format, code: Code })
+const Writer = z.strictObject({ format: Format, code: Code, sha256: z.string().optional() })
+type Writer = z.infer<typeof Writer>
+
+/** A cache, because asking Git takes longer than judging a scenario. */
+let thisWriter: Writer | undefined
+
+/** Identifies this code. The commit is not enough if the work tree has changes. */
+function identifyWriter(): Writer {
+  const code = thisWriter?.code ?? codeVersion()
+  thisWriter ??= { format: FORMAT, code, ...(code.isChanged && { sha256: fingerprint() }) }
+  return thisWriter
+}
 
 /** All pages about a run, by the names of their files. */
 export const pagesOf = async (
   run: Run,
-  writer: RunFile['code'] = thisVersion(),
+  writer = identifyWriter(),
 ): Promise<Readonly<Record<string, string>>> => ({
-  [FIRST_PAGE]: runPage({ run, review: readReview(run) }, writer),
-  [WRITER]: `${JSON.stringify({ format: FORMAT, code: writer })}\n`,
+  [FIRST_PAGE]: await runPage({ run, review: readReview(run) }, writer.code),
+  [WRITER]: `${JSON.stringify(writer)}\n`,
   'report.html': await htmlReport(run),
   'report.md': await markdownReport(run),
-  'junit.xml': junitXml(run),
+  'junit.xml': await junitXml(run),
 })
 
 /** Writes all pages again, and compares them. Another version may word them differently. */
 async function comparePages(run: Run) {
   const path = (name: string) => join(run.folder, name)
-  const writer = existsSync(path(WRITER)) ? readJson(path(WRITER), Writer).code : undefined
+  const writer = existsSync(path(WRITER)) ? readJson(path(WRITER), Writer) : undefined
   const pages = Object.entries(await pagesOf(run, writer))
   const missing = pages.filter(([name]) => !existsSync(path(name)))
   if (missing.length > 0) {
     return { problems: missing.map(([name]) => `the run has no ${name}`), notCompared: [] }
   }
   const different = pages
-    .filter(([name, page]) => unpackInline(readText(path(name))) !== unpackInline(page))
+    .filter(([name, page]) => normalizePage(readText(path(name))) !== normalizePage(page))
     .map(([name]) => name)
-  const isThisVersion = writer !== undefined && writer.commit === thisVersion().commit
-  if (!isThisVersion || writer.commit === 'unknown') return { problems: [], notCompared: different }
+  if (!isDeepStrictEqual(writer, identifyWriter())) return { problems: [], notCompared: different }
   const problems = different.map((name) => `${name} does not match the records of the run`)
   return { problems, notCompared: [] }
 }
+
+/**
+ * Removes what differs between installations of one version: compression, the name of the command,
+ * and the width of the columns that contain this name.
+ */
+const normalizePage = (page: string): string =>
+  unpackInline(page)
+    .replaceAll(/\.\/drill\b|Vault-drill/g, 'vault-drill')
+    .replaceAll(/ {2,}/g, '  ')

@@ -55,6 +55,7 @@ test.for([
     ])
     expect(unpackInline(await staging.ada('cat reports/latest/report.html'))).not.toContain(CANARY)
     const verdict = JSON.parse(await staging.ada('cat reports/latest/*/verdict.json'))
-    expect(verdict, output).toMatchObject({ result, because: expect.stringMatching(because) })
+    expect(verdict, output).toMatchObject({ result })
+    expect(await staging.ada('cat reports/latest/report.md')).toMatch(because)
   },
 )

@@ -6,11 +6,9 @@ import type { AxeResults } from 'axe-core'
 import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { openPage, startBrowser } from '../../tests/support/browser.ts'
-import { writeExampleRun } from '../../tests/support/example-run.ts'
+import { readExampleRun, writeExampleRun } from '../../tests/support/example-run.ts'
 import { readKeptRun } from '../../tests/support/kept-run.ts'
 import { writeRun } from '../../tests/support/write-run.ts'
-import { KINDS } from '../cli/kinds.ts'
-import { readRun } from './read-run.ts'
 import { writeReport } from './report.ts'
 
 const axe = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8')
@@ -25,7 +23,7 @@ beforeAll(async () => {
     { name: 'full-restore', story: 'restore', recoveryMs: 24_800 },
     { name: 'load', story: 'load', result: 'inconclusive' },
   ])
-  report = await writeReport(readRun(run, KINDS))
+  report = await writeReport(await readExampleRun(run))
 })
 
 afterAll(async () => {
@@ -85,7 +83,7 @@ test('the filter of the logs leaves the lines of one source that have all its wo
 
 test('informational objectives are collapsed until they are opened', async () => {
   const run = writeRun(join(folder, 'informational'), [readKeptRun('vault-leader-crash')])
-  const path = await writeReport(readRun(run, KINDS))
+  const path = await writeReport(await readExampleRun(run))
   const details = (await openReport({ path })).locator('.informational')
   expect(await details.count()).toBe(1)
   expect(await details.locator('table').isVisible()).toBe(false)
@@ -100,7 +98,7 @@ test('a filter above more than ten rows leaves those with all its words', async 
   }))
   const run = writeExampleRun(join(folder, 'many'), scenarios)
   const page = await openReport({
-    path: await writeReport(readRun(run, KINDS)),
+    path: await writeReport(await readExampleRun(run)),
   })
   await page.locator('.filter').fill('FAILED crash-1')
   expect(await page.locator('.overview tbody tr:visible a').allTextContents()).toEqual(['crash-10'])

@@ -1,95 +1,85 @@
 import { escapeMarkup } from '../lib/escape.ts'
-import { describeCaveat } from '../verdict/caveats.ts'
-import { nameOfObjective } from '../verdict/judge/describe-objective.ts'
-import { describeMeasurement } from '../verdict/judge/judgement.ts'
-import { type OverviewRow, overviewOf } from './overview.ts'
-import { missingIn, type Problem, type Run } from './read-run.ts'
+import { listRunSections, readSections } from './content.ts'
+import { overviewOf } from './overview.ts'
+import { missingIn, type Run } from './read-run.ts'
+import { renderPlainText } from './section.ts'
 
-/**
- * JUnit XML: a test case for each scenario, with its time. What is inconclusive is an `error`: a CI
- * that shows it green would be wrong.
- */
-export function junitXml(run: Run): string {
-  const { rows } = overviewOf(run)
-  const missing = missingIn(run)
-  const { leftOut = [], notApplicable = [] } = run.file
-  const skipped = [
-    ...leftOut.map((name) => skippedCase(name, 'This host cannot run it.')),
-    ...notApplicable.flatMap(({ why, scenarios }) =>
-      scenarios.map((name) => skippedCase(name, `Not applicable: ${why}.`)),
-    ),
-  ]
-  const { problems } = run
-  const count = (...results: readonly string[]) =>
-    rows.filter(({ result }) => results.includes(result)).length
-  const numbers = attributes({
+type TestCase = {
+  readonly name: string
+  readonly classname?: string
+  /** In seconds. */
+  readonly time?: number
+  /** Unset if the scenario passed. */
+  readonly element?: 'failure' | 'error' | 'skipped' | undefined
+  readonly message: string
+  readonly type?: string
+  readonly output?: string
+}
+
+/** Renders a test case for each scenario. An inconclusive one is an `error`, so CI is not green. */
+export async function junitXml(run: Run): Promise<string> {
+  const cases = await readTestCases(run)
+  const count = (wanted: string) => cases.filter(({ element }) => element === wanted).length
+  const totals = formatAttributes({
     name: run.file.id,
-    tests: rows.length + missing.length + skipped.length + problems.length,
-    failures: count('failed'),
-    errors: count('inconclusive', 'error') + missing.length + problems.length,
-    skipped: skipped.length,
-    time: rows.map(secondsOf).reduce((total, seconds) => total + seconds, 0),
+    tests: cases.length,
+    failures: count('failure'),
+    errors: count('error'),
+    skipped: count('skipped'),
+    time: cases.reduce((total, { time = 0 }) => total + time, 0),
   })
-  const cases = [
-    ...problems.map(problemCase),
-    ...rows.map(testCase),
-    ...missing.map(missingCase),
-    ...skipped,
-  ]
   return `<?xml version="1.0" encoding="UTF-8"?>
-<testsuites ${numbers}>
-  <testsuite ${numbers} timestamp="${escaped(run.file.started.slice(0, 19))}">
-${cases.join('\n')}
+<testsuites ${totals}>
+  <testsuite ${totals} ${formatAttributes({ timestamp: run.file.started.slice(0, 19) })}>
+${cases.map(renderTestCase).join('\n')}
+    <system-out>${escapeMarkup(renderPlainText(listRunSections(run)))}</system-out>
   </testsuite>
 </testsuites>
 `
 }
 
-function testCase(row: OverviewRow): string {
-  const { name, result, because, command, scenario } = row
-  const { product, version, objectives, caveats } = scenario.verdict
-  const classname = `${product} ${version}`
-  const open = `    <testcase ${attributes({ name, classname, time: secondsOf(row) })}`
-  const lines = caveats.length > 0 && caveats.map(describeCaveat)
-  const output = lines ? `\n      <system-out>${escaped(lines.join('\n'))}</system-out>` : ''
-  if (result === 'passed') return lines ? `${open}>${output}\n    </testcase>` : `${open}/>`
-  const element = result === 'failed' ? 'failure' : 'error'
-  const details = objectives
-    .filter((objective) => !objective.isInformational && objective.result !== 'met')
-    .map(
-      (objective) =>
-        `${objective.result}: ${nameOfObjective(objective)}; measured: ${describeMeasurement(objective)}`,
-    )
-  const text = [...details, `Reproduce: ${command}`].join('\n')
-  return `${open}>
-      <${element} ${attributes({ message: because, type: result })}>${escaped(text)}</${element}>${output}
+async function readTestCases(run: Run): Promise<readonly TestCase[]> {
+  const cases = run.problems.map(({ kind, text }): TestCase => {
+    return { name: text, classname: 'run', element: 'error', message: text, type: kind }
+  })
+  for (const { name, result, because, command, scenario } of overviewOf(run).rows) {
+    const { product, version, timeline } = scenario.verdict
+    cases.push({
+      name,
+      classname: `${product} ${version}`,
+      time: (timeline.phases.at(-1)?.to ?? 0) / 1000,
+      element: result === 'passed' ? undefined : result === 'failed' ? 'failure' : 'error',
+      message: because,
+      type: result,
+      output: `${renderPlainText(await readSections(scenario))}\nReproduce: ${command}`,
+    })
+  }
+  for (const name of missingIn(run)) {
+    const message = 'There is no result: the scenario did not run, or did not finish.'
+    cases.push({ name, element: 'error', message, type: 'unfinished' })
+  }
+  const skip = (names: readonly string[], message: string) =>
+    names.map((name): TestCase => ({ name, element: 'skipped', message }))
+  const { leftOut = [], notApplicable = [] } = run.file
+  return [
+    ...cases,
+    ...skip(leftOut, 'This host cannot run the scenario.'),
+    ...notApplicable.flatMap(({ why, scenarios }) => skip(scenarios, `Not applicable: ${why}.`)),
+  ]
+}
+
+function renderTestCase(testCase: TestCase): string {
+  const { name, classname = 'scenario', time = 0, element, output = '', ...reason } = testCase
+  const start = element ? `${element} ${formatAttributes(reason)}` : 'system-out'
+  return `    <testcase ${formatAttributes({ name, classname, time })}>
+      <${start}>${escapeMarkup(output)}</${element ?? 'system-out'}>
     </testcase>`
 }
 
-const problemCase = ({ kind, text }: Problem): string =>
-  `    <testcase ${attributes({ name: text, classname: 'run', time: 0 })}>
-      <error ${attributes({ message: text, type: kind })}/>
-    </testcase>`
-
-const missingCase = (name: string): string =>
-  `    <testcase ${attributes({ name, classname: 'scenario', time: 0 })}>
-      <error message="There is no result: it did not run, or did not finish." type="unfinished"/>
-    </testcase>`
-
-const skippedCase = (name: string, message: string): string =>
-  `    <testcase ${attributes({ name, classname: 'scenario', time: 0 })}>
-      <skipped ${attributes({ message })}/>
-    </testcase>`
-
-const secondsOf = ({ scenario }: OverviewRow): number =>
-  (scenario.verdict.timeline.phases.at(-1)?.to ?? 0) / 1000
-
-const attributes = (values: Readonly<Record<string, string | number>>): string =>
+const formatAttributes = (values: Readonly<Record<string, string | number>>): string =>
   Object.entries(values)
-    .map(
-      ([name, value]) =>
-        `${name}="${escaped(typeof value === 'number' ? String(Number(value.toFixed(3))) : value)}"`,
-    )
+    .map(([name, value]) => {
+      const text = typeof value === 'number' ? String(Number(value.toFixed(3))) : value
+      return `${name}="${escapeMarkup(text).replaceAll('\n', '&#10;')}"`
+    })
     .join(' ')
-
-const escaped = (text: string): string => escapeMarkup(text).replaceAll('\n', '&#10;')

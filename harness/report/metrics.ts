@@ -1,30 +1,17 @@
 import { escapeControls } from '../lib/escape.ts'
-import { measureOf, missingIn, type Run, type ScenarioRun } from './read-run.ts'
-
-type Metric = {
-  readonly name: string
-  readonly help: string
-  readonly read: (scenario: ScenarioRun) => number | undefined
-}
-
-/** The durations of `snapshot rpo`: the measure, the name of its metric, and what it is. */
-const MEASURES = [
-  ['age', 'backup_age', 'Age of the newest snapshot at the time of the run.'],
-  ['gap', 'backup_gap', 'Longest time without a snapshot in the period: the measured RPO.'],
-  ['copy-lag', 'backup_copy_lag', 'Age of the oldest snapshot that the copy still waits for.'],
-  ['retention', 'backup_retention', 'How far the snapshots reach back.'],
-] as const
+import { groupByKind, missingIn, type Run } from './read-run.ts'
+import type { Metric, ScenarioRun } from './run-kind.ts'
 
 const METRICS: readonly Metric[] = [
   {
     name: 'recovery_seconds',
     help: 'Recovery time, measured for the RTO or the failover target: from the fault until clients were served again.',
-    read: ({ recovery }) => inSeconds(recovery?.value),
+    read: ({ recovery }) => toSeconds(recovery?.value),
   },
   {
     name: 'recovery_target_seconds',
     help: 'The target for the recovery time, such as the RTO.',
-    read: ({ recovery }) => inSeconds(recovery?.limit),
+    read: ({ recovery }) => toSeconds(recovery?.limit),
   },
   {
     name: 'lost_writes',
@@ -42,30 +29,17 @@ const METRICS: readonly Metric[] = [
       // Where no write may be lost, the value of a failure is their number.
       const { result, reason = '', value } = lostWrites ?? {}
       const isTime = result === 'met' || ['old-loss', 'limit-inside'].includes(reason)
-      return isTime ? inSeconds(value) : undefined
+      return isTime ? toSeconds(value) : undefined
     },
   },
   {
     name: 'unread_writes',
     help: 'Acknowledged writes that could not be read back.',
-    read: ({ plan, verdict }) => (plan.location ? undefined : verdict.numbers.writesUnread),
-  },
-  ...MEASURES.flatMap(([measure, name, help]): readonly Metric[] => [
-    { name: `${name}_seconds`, help, read: (run) => inSeconds(measureOf(run, measure)?.value) },
-    {
-      name: `${name}_target_seconds`,
-      help: `The target for ${name}_seconds.`,
-      read: (run) => inSeconds(measureOf(run, measure)?.limit),
-    },
-  ]),
-  {
-    name: 'backup_bad_files',
-    help: 'Files of the backup job in the period that are no usable snapshot.',
-    read: (run) => measureOf(run, 'files')?.value,
+    read: ({ kind, verdict }) => (kind.hasNoServer ? undefined : verdict.numbers.writesUnread),
   },
 ]
 
-const inSeconds = (ms: number | undefined) => (ms === undefined ? undefined : ms / 1000)
+export const toSeconds = (ms: number | undefined) => (ms === undefined ? undefined : ms / 1000)
 
 /**
  * Prometheus text format, as the `textfile` collector of node_exporter reads it. In a run with a
@@ -89,8 +63,8 @@ export function prometheusText(run: Run): string {
     })),
   ]
   // node_exporter refuses a series that two of its files have.
-  const location = scenarios[0]?.plan.location
-  const ofRun = location === undefined ? {} : { location }
+  const ofRun = scenarios[0]?.kind.labelMetrics?.(scenarios[0].plan) ?? {}
+  const metrics = [...METRICS, ...groupByKind(scenarios).flatMap(([kind]) => kind.metrics ?? [])]
   const lines = [
     ...header('result', 'How the scenario ended: 1 for its result, 0 for the others.'),
     ...results.flatMap(({ labels, actual }) =>
@@ -98,7 +72,7 @@ export function prometheusText(run: Run): string {
         return `${seriesOf('result', { ...labels, result })} ${Number(result === actual)}`
       }),
     ),
-    ...METRICS.flatMap(({ name, help, read }) => [
+    ...metrics.flatMap(({ name, help, read }) => [
       ...header(name, help),
       ...worst.flatMap((each) => {
         const value = read(each)
@@ -117,11 +91,11 @@ export function prometheusText(run: Run): string {
 const RESULTS = ['passed', 'unverified', 'missing', 'inconclusive', 'error', 'failed'] as const
 
 /** Not the version: after an upgrade, alerts and graphs must continue. */
-const labelsOf = ({ entry, plan, verdict }: ScenarioRun) => ({
+const labelsOf = ({ entry, kind, plan, verdict }: ScenarioRun) => ({
   scenario: entry.name,
   // Only for data from the command line: the project's own may grow, and its series must continue.
   ...(plan.run?.settings.data !== undefined && { data: verdict.data?.setting ?? '' }),
-  ...(plan.location === undefined ? { product: plan.product } : { location: plan.location }),
+  ...(kind.labelMetrics?.(plan) ?? { product: plan.product }),
 })
 
 const header = (name: string, help: string): readonly string[] => [

@@ -11,7 +11,8 @@ import {
   runFoldersIn,
   trendsOf,
 } from './history.ts'
-import { BEFORE, type Run, type ScenarioRun } from './read-run.ts'
+import { BEFORE, type Run } from './read-run.ts'
+import type { ScenarioRun } from './run-kind.ts'
 
 /** Stores and returns what the other runs beside this one say about its scenarios. */
 export function keepResultsBefore({ folder, file }: Run): readonly PastResult[] {

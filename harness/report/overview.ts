@@ -4,8 +4,8 @@ import { quoteIfNeeded } from '../lib/quoted.ts'
 import { formatMs } from '../lib/time.ts'
 import {
   countSubstitutions,
-  dedupeCaveats,
   findCaveats,
+  isRoutine,
   listHeadlinePhrases,
 } from '../verdict/caveats.ts'
 import type { RunFile } from '../verdict/record/run-file.ts'
@@ -13,7 +13,8 @@ import { describePerson, nameOfPerson } from '../verdict/record/signature.ts'
 import type { ObjectiveResult } from '../verdict/record/verdict.ts'
 import { adviceFor } from './advice.ts'
 import { type News, newsOf } from './news.ts'
-import { measureOf, type Run, type ScenarioRun } from './read-run.ts'
+import { collectCaveats, type Run } from './read-run.ts'
+import type { ScenarioRun } from './run-kind.ts'
 
 /** What the first screen of every report says. */
 type Overview = {
@@ -80,22 +81,23 @@ export function overviewOf(run: Run): Overview {
 }
 
 function headlineOf(
-  { file, problems }: Run,
+  { file, problems, scenarios }: Run,
   rows: readonly OverviewRow[],
 ): Pick<Overview, 'result' | 'isPartial' | 'title' | 'sentence' | 'counts'> {
   const all = file.asked.length
   const missing = all - rows.length
   const [worst] = rows
-  const game = rows.find(({ scenario }) => scenario.plan.isGameDay)
+  const game = rows.find(({ scenario }) => isGameDay(scenario))
   // In a game day, only vault-drill's run for comparison skips manual steps.
-  const steps = game ? [] : manualStepsOf(rows.map(({ scenario }) => scenario))
+  const steps = game ? [] : manualStepsOf(scenarios)
   const skipped = steps.filter(({ by }) => by === undefined).length
   const { leftOut = [], notApplicable = [] } = file
   const others = notApplicable.flatMap(({ scenarios }) => scenarios).length
+  const caveats = collectCaveats(scenarios)
   const omissions = [
     ...(leftOut.length > 0 ? [`${count(leftOut.length, 'scenario')} not run`] : []),
     ...(skipped > 0 ? [`${count(skipped, 'manual step')} skipped`] : []),
-    ...rows.flatMap(({ scenario }) => listHeadlinePhrases(scenario.verdict.caveats)),
+    ...listHeadlinePhrases(caveats),
   ].join(', ')
   const again = rows.filter(({ scenario }) => scenario.entry.attempts !== undefined).length
   const result =
@@ -104,7 +106,6 @@ function headlineOf(
   const each = [...results].map(
     ([name, { length }]) => `${length} ${resultNames[name].toLowerCase()}`,
   )
-  const caveats = dedupeCaveats(rows.flatMap(({ scenario }) => scenario.verdict.caveats))
   const substitutions = findCaveats(caveats, 'substitution')
   const counts = [
     all > 1 && rows.length > 0 && `${all} scenarios: ${each.join(', ')}.`,
@@ -131,6 +132,8 @@ function headlineOf(
   return { ...headline, result: 'unfinished', isPartial: false, title, sentence: why }
 }
 
+const isGameDay = ({ plan }: ScenarioRun): boolean => 'isGameDay' in plan && plan.isGameDay === true
+
 /** Who played, the times to detect and to repair, and how much help they took. */
 function describeGameDay(game: OverviewRow, rows: readonly OverviewRow[]): readonly string[] {
   const { plan, verdict } = game.scenario
@@ -141,7 +144,7 @@ function describeGameDay(game: OverviewRow, rows: readonly OverviewRow[]): reado
   const alert = timeline.alerts.find(({ status, at }) => status === 'firing' && at >= fault.issued)
   const manualMs = repairMsOf(game)
   const automatedMs = repairMsOf(
-    rows.find((row) => !row.scenario.plan.isGameDay && faultsOf(row) === faultsOf(game)),
+    rows.find((row) => !isGameDay(row.scenario) && faultsOf(row) === faultsOf(game)),
   )
   const compared = automatedMs === undefined ? '' : ` (vault-drill: ${formatMs(automatedMs)})`
   return [
@@ -175,7 +178,7 @@ function sentenceOf(rows: readonly OverviewRow[], all: number): string {
   if (result === 'passed' && all > 1)
     return `${all === 2 ? 'Both' : `All ${all}`} scenarios met their objectives.`
   const fresh = rows.filter((row) => row.news.newSince !== undefined).map((row) => row.name)
-  const { because } = scenario.entry
+  const { because } = scenario.verdict
   const since = rows.find((row) => row.name === fresh[0])?.news.newSince
   const why = all === 1 || fresh.join() === name ? because : `${name}: ${because}`
   if (fresh.length === 0) return why
@@ -186,11 +189,9 @@ function sentenceOf(rows: readonly OverviewRow[], all: number): string {
 
 /** Steps that a person has to do, such as approving a restore. `by`: who did it; missing if skipped. */
 export const manualStepsOf = (scenarios: readonly ScenarioRun[]) =>
-  scenarios.flatMap(({ entry, verdict }) =>
-    verdict.timeline.steps
-      .filter(({ outcome }) => outcome === 'manual')
-      .map((step) => ({ scenario: entry.name, ...step })),
-  )
+  scenarios
+    .flatMap(({ verdict }) => verdict.timeline.steps)
+    .filter(({ outcome }) => outcome === 'manual')
 
 function aboutOf({ file }: Run): string {
   const { suite, asked, started, ended } = file
@@ -216,22 +217,17 @@ const dateTime = new Intl.DateTimeFormat('en-GB', {
   timeZone: 'UTC',
 })
 
-/** The name for the command line. A user's scenario is named by its file. */
-function argumentFor(name: string, inputs: RunFile['inputs']): string {
-  const [file = '', ...more] = name.split(':')
-  const isOfFile = (path: string) => /([^/]+?)(\.scenario)?\.ts$/.exec(path)?.[1] === file
-  return [Object.keys(inputs).find(isOfFile) ?? file, ...more].join(':')
-}
-
 function rowOf(scenario: ScenarioRun, { file: { inputs }, before }: Run): OverviewRow {
-  const { entry, verdict, recovery, noOutage, lostWrites } = scenario
+  const { entry, kind, verdict, recovery, noOutage, lostWrites } = scenario
   const { name, result } = entry
   const hasFigures = recovery !== undefined || noOutage !== undefined || lostWrites !== undefined
   // The figures beside it say what was shown.
-  const because = result === 'passed' && hasFigures ? verdict.title : entry.because
+  const because = result === 'passed' && hasFigures ? verdict.title : verdict.because
+  const caveats = verdict.caveats.filter((caveat) => !isRoutine(caveat)).length
   const more = [
     adviceFor(verdict),
     verdict.procedures ? `Procedures: ${verdict.procedures}.` : undefined,
+    caveats > 0 ? `With ${count(caveats, 'caveat')}.` : undefined,
   ].filter((text) => text !== undefined)
   return {
     scenario,
@@ -241,37 +237,12 @@ function rowOf(scenario: ScenarioRun, { file: { inputs }, before }: Run): Overvi
     news: newsOf(scenario, before),
     because: more.length === 0 ? because : [because.replace(/\.?$/, '.'), ...more].join(' '),
     recovery: figureOf(recovery ?? noOutage, result, verdict.data?.text),
-    lostWrites: figureOf(lostWrites ?? measureOf(scenario, 'gap'), result),
-    command: ['./drill', ...listArguments(scenario, inputs).map(quoteIfNeeded)].join(' '),
+    lostWrites: figureOf(lostWrites ?? verdict.objectives.find(isBackupGap), result),
+    command: ['./drill', ...kind.listArguments(scenario, inputs).map(quoteIfNeeded)].join(' '),
   }
 }
 
-/** The arguments that repeat a run. The kind of its plan decides the command, whatever it recorded. */
-function listArguments(
-  { entry, plan, verdict }: ScenarioRun,
-  inputs: RunFile['inputs'],
-): readonly string[] {
-  if (plan.cluster === undefined || plan.seed === undefined) {
-    const command = plan.kind.split('-')
-    return [...command, ...(plan.run?.options.slice(command.length) ?? [])]
-  }
-  const changes = plan.changes.flatMap((change) => /^(\S+) (.*)$/s.exec(change)?.slice(1) ?? change)
-  // A red result may depend on what earlier scenarios left. One at a time, they share a cluster again.
-  const usedBy = entry.result === 'passed' ? [] : (verdict.clusterUsedBy ?? [])
-  const earlier = new Set(usedBy.filter((name) => name !== entry.name))
-  const scenarios = [...earlier, entry.name].map((name) => argumentFor(name, inputs))
-  const inTurn = earlier.size > 0 ? ['--parallel', '1'] : []
-  return [
-    'run',
-    ...scenarios,
-    ...inTurn,
-    '--product',
-    plan.product,
-    '--seed',
-    plan.seed,
-    ...changes,
-  ]
-}
+const isBackupGap = ({ kind, id }: ObjectiveResult): boolean => kind === 'location' && id === 'gap'
 
 function figureOf(
   objective: ObjectiveResult | undefined,

@@ -1,8 +1,65 @@
 import type { AnyPlan } from '../verdict/record/plan.ts'
 import type { RecordKind } from '../verdict/record/read-record.ts'
+import type { Event } from '../verdict/record/record.ts'
+import type { RunFile, ScenarioEntry } from '../verdict/record/run-file.ts'
+import type { ObjectiveResult, Verdict } from '../verdict/record/verdict.ts'
+import type { Section } from './section.ts'
 
 /**
  * One kind of run: a drill, a live drill, a watch, a snapshot test or an RPO measurement. The CLI
  * holds the table of kinds and passes it down, so shared code never asks which kind it serves.
  */
-export type RunKind<Planned extends AnyPlan = AnyPlan> = RecordKind<Planned>
+export type RunKind<Planned extends AnyPlan = AnyPlan> = RecordKind<Planned> & {
+  /** What no run of this kind can show. The audit report lists it. */
+  readonly limitations: Section
+  /** Names the user's cluster, snapshot or location. A drill in a sandbox has no subject. */
+  describeSubject?(plan: Planned): Subject
+  /** Lists the command-line arguments that repeat a scenario. */
+  listArguments(scenario: ScenarioRun<Planned>, inputs: RunFile['inputs']): readonly string[]
+  /** Lists the sections that follow the objectives and caveats of a scenario. */
+  listSections?(scenario: ScenarioRun<Planned>, events: readonly Event[]): readonly Section[]
+  /** Lists the sections that compare the scenarios of a run. */
+  listRunSections?(scenarios: readonly ScenarioRun<Planned>[]): readonly Section[]
+  /** Lists further questions of an auditor, with their answers. */
+  listAnswers?(scenarios: readonly ScenarioRun<Planned>[]): readonly (readonly [string, string])[]
+  /** Returns whether `later` tests at least the data of `earlier`, and so can correct its failure. */
+  coversData?(later: Planned, earlier: Planned): boolean
+  /** Further Prometheus metrics. */
+  readonly metrics?: readonly Metric[]
+  /** Returns labels for all Prometheus series of a run. They replace the label `product`. */
+  labelMetrics?(plan: Planned): Readonly<Record<string, string>>
+}
+
+type Subject = {
+  readonly name: string
+  /** The words before the name in a sentence: `Watched on`. */
+  readonly lead: string
+  /** The checksum, if the subject is a file. */
+  readonly sha256?: string | undefined
+}
+
+export type Metric = {
+  readonly name: string
+  readonly help: string
+  readonly read: (scenario: ScenarioRun) => number | undefined
+}
+
+/** One scenario of a run, with the verdict of its last attempt. */
+export type ScenarioRun<Planned = AnyPlan> = {
+  readonly entry: ScenarioEntry
+  readonly runFolder: string
+  readonly folder: string
+  readonly kind: RunKind
+  readonly plan: Planned
+  readonly verdict: Verdict
+  readonly earlier: readonly { readonly folder: string; readonly outcome: Verdict }[]
+  /** The objectives that reports show first, if the scenario has them. */
+  readonly recovery: ObjectiveResult | undefined
+  readonly noOutage: ObjectiveResult | undefined
+  readonly lostWrites: ObjectiveResult | undefined
+}
+
+/** Repeats the recorded options after a fixed command, so that a forged record cannot choose one. */
+export const repeatCommand =
+  (...command: readonly string[]): RunKind['listArguments'] =>
+  ({ plan }) => [...command, ...(plan.run?.options.slice(command.length) ?? [])]

@@ -1,3 +1,5 @@
+import { readFileSync } from 'node:fs'
+import { createRequire } from 'node:module'
 import { escapeMarkup } from '../lib/escape.ts'
 
 /** Text that is HTML already. */
@@ -6,17 +8,54 @@ export type Html = { readonly text: string }
 /** Marks a text as HTML, so that a template does not escape it. */
 export const raw = (text: string): Html => ({ text })
 
-type Part = string | number | undefined | Html | readonly Part[]
+type Part = string | number | false | undefined | Html | readonly Part[]
 
 /** A template whose values are escaped, except for those that are templates themselves. */
 export const html = (strings: TemplateStringsArray, ...values: readonly Part[]): Html =>
   raw(String.raw({ raw: strings }, ...values.map(asHtml)))
 
 function asHtml(part: Part): string {
-  if (part === undefined) return ''
+  if (part === undefined || part === false) return ''
   if (typeof part === 'object') return 'text' in part ? part.text : part.map(asHtml).join('')
   return escapeMarkup(String(part)).replace(/(\d) (?=(ms|s|min|h|%)\b)/g, '$1\u00a0') // a number and its unit stay on one line
 }
+
+/** Renders a list, or nothing if there are no items. */
+export const renderList = (items: readonly Part[]): Part =>
+  items.length > 0 && html`<ul>${items.map((item) => html`<li>${item}</li>`)}</ul>`
+
+/** Renders a table, or nothing if there are no rows. */
+export const renderTable = (
+  columns: readonly string[] | undefined,
+  rows: readonly (readonly Part[])[],
+): Part =>
+  rows.length > 0 &&
+  html`<table class="compact">
+  ${columns && html`<thead><tr>${columns.map((name) => html`<th>${name}</th>`)}</tr></thead>`}
+  <tbody>${rows.map((row) => html`<tr>${row.map((cell) => html`<td>${cell}</td>`)}</tr>\n`)}</tbody>
+</table>`
+
+/** Renders a page that needs no network. `head` precedes the shared style sheet. */
+export const renderPage = (title: string, head: Html, body: Html): string =>
+  html`<!doctype html>
+<html lang="en">
+<head>
+<meta charset="utf-8">
+<meta name="viewport" content="width=device-width">
+<title>${title}</title>
+<link rel="icon" href="data:,">
+${head}
+<style>${inlineFile('./page.css')}</style>
+</head>
+<body>
+${body}
+</body>
+</html>
+`.text
+
+/** Reads a file from this folder, or from an installed package. */
+export const inlineFile = (name: string): Html =>
+  raw(readFileSync(createRequire(import.meta.url).resolve(name), 'utf8'))
 
 /** Encodes a relative path for a link in HTML or Markdown. No name in it can make it an address. */
 export const encodeLink = (path: string): string =>

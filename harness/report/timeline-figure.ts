@@ -6,7 +6,7 @@ import { readLines } from '../verdict/record/files.ts'
 import { LoadLine, type LoadSample, Operation } from '../verdict/record/record.ts'
 import type { CopyOnTimeline, FaultOnTimeline, Timeline } from '../verdict/record/verdict.ts'
 import { COPY_NAMES, joined, zeroOf } from './moments.ts'
-import type { ScenarioRun } from './read-run.ts'
+import type { ScenarioRun } from './run-kind.ts'
 import { type Html, html } from './template.ts'
 
 /**

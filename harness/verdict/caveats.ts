@@ -5,7 +5,7 @@ import type { Substitution } from './record/record.ts'
 
 /**
  * Something that a run assumed, replaced, doubted or did not check: a code, and the data for its
- * sentence. A field named `text` holds a judge's wording, and is not stored.
+ * sentence. Fields named `text`, `title` and `why` hold wording, and are not stored.
  */
 export type Caveat<Code extends CaveatCode = CaveatCode> = {
   [Each in Code]: Readonly<{ code: Each } & Parameters<(typeof CAVEATS)[Each]['describe']>[0]>
@@ -48,7 +48,10 @@ const CAVEATS = {
     ({ what, why }) => `${what} was not checked: ${why}`,
   ),
   substitution: important(describeSubstitution),
-  replacement: routine(describeReplacement, ({ reason }) => ROUTINE_REPLACEMENTS.includes(reason)),
+  replacement: routine<Replacement>(
+    (each) => tabulateReplacement(each).join('  '),
+    ({ reason }) => ROUTINE_REPLACEMENTS.includes(reason),
+  ),
 
   // Drills
   target: important<{ text: string }>(({ text }) => text),
@@ -175,7 +178,7 @@ export const findCaveats = <Code extends CaveatCode>(caveats: readonly Caveat[],
   caveats.filter((caveat): caveat is Extract<Caveat, { code: Code }> => caveat.code === code)
 
 /** Removes repeated caveats, and keeps the order. */
-export const dedupeCaveats = (caveats: readonly Caveat[]): readonly Caveat[] => [
+export const dedupeCaveats = <Each>(caveats: readonly Each[]): readonly Each[] => [
   ...new Map(caveats.map((caveat) => [JSON.stringify(caveat), caveat])).values(),
 ]
 
@@ -235,14 +238,15 @@ const REPLACEMENT_REASONS: Readonly<Record<Replacement['reason'], string>> = {
 /** Every sandbox needs these replacements, and they do not affect how a cluster recovers. */
 const ROUTINE_REPLACEMENTS = ['address', 'certificate', 'compose', 'logs', 'mlock', 'path']
 
-function describeReplacement(replacement: Replacement): string {
+/** Returns the place, the change and the reason. */
+export function tabulateReplacement(replacement: Replacement): readonly string[] {
   const { file, line, setting, written = 'absent', used = 'left out', reason } = replacement
   const place = line === undefined ? `${file}: ${setting}` : `${file}:${line}`
-  return `${place}  ${written} → ${used}  (${REPLACEMENT_REASONS[reason]})`
+  return [place, `${written} → ${used}`, `(${REPLACEMENT_REASONS[reason]})`]
 }
 
 /** Returns a heading and an indented line for each distinct replacement, before a cluster starts. */
 export function describeReplacements(all: readonly Replacement[] = []): readonly string[] {
-  const lines = [...new Set(all.map((each) => `  ${describeReplacement(each)}`))]
+  const lines = [...new Set(all.map((each) => `  ${tabulateReplacement(each).join('  ')}`))]
   return lines.length === 0 ? [] : [`Replacements in your files: ${lines.length}`, ...lines]
 }

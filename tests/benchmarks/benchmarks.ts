@@ -10,12 +10,13 @@ import { join } from 'node:path'
 import { Command } from 'commander'
 import { KINDS } from '../../harness/cli/kinds.ts'
 import { print } from '../../harness/cli/print.ts'
+import { curvesOf, describeCrossing, estimateOf } from '../../harness/drill/report/growth.ts'
 import { formatBytes } from '../../harness/lib/bytes.ts'
 import { formatMs } from '../../harness/lib/time.ts'
-import { curvesOf, describeCrossing, estimateOf } from '../../harness/drill/report/growth.ts'
-import { type Run, readEvents, readRun, type ScenarioRun } from '../../harness/report/read-run.ts'
+import { type Run, readEvents, readRun } from '../../harness/report/read-run.ts'
+import type { ScenarioRun } from '../../harness/report/run-kind.ts'
 import { ofType } from '../../harness/verdict/judge/timeline.ts'
-import type { Product } from '../../harness/verdict/record/plan.ts'
+import type { Plan, Product } from '../../harness/verdict/record/plan.ts'
 import { benchmarkLongRecord } from './long-record.ts'
 import { describeProfile, profileRun } from './overhead.ts'
 
@@ -37,16 +38,17 @@ const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
   'slow-upload:regions': () => verdictsOf('large:slow-region-failover'),
   'slow-upload:kubernetes': () => verdictsOf('large:slow-restore', '--on', 'kubernetes'),
   entities: () => verdictsOf('large:entities'),
-  'long-record': () => benchmarkLongRecord(drill('run', 'standby-loss').run.folder, 2_000_000),
+  'long-record': async () =>
+    benchmarkLongRecord((await drill('run', 'standby-loss')).run.folder, 2_000_000),
   nightly: async () => {
     // One at a time: where two clusters saturate a host, each phase also waits for the other cluster.
-    const { run } = drill('run', '--suite', 'nightly', '--parallel', '1')
+    const { run } = await drill('run', '--suite', 'nightly', '--parallel', '1')
     return describeProfile(await profileRun(run.folder))
   },
 }
 
 async function largeRestore(name: string, product: Product): Promise<readonly string[]> {
-  const { run, peakBytes, cpuMs, wallMs } = drill(
+  const { run, peakBytes, cpuMs, wallMs } = await drill(
     'run',
     name,
     '--product',
@@ -69,12 +71,20 @@ async function largeRestore(name: string, product: Product): Promise<readonly st
 const MEASURED = ['--product', 'vault', '--limit', 'automated-rto=30min']
 
 async function prediction(): Promise<readonly string[]> {
-  const { run } = drill('scale', 'full-restore', '--sizes', '10MB,100MB,175MB,250MB', ...MEASURED)
-  const curve = curvesOf(run).find(({ title }) => title.endsWith('Automated RTO'))
+  const { run } = await drill(
+    'scale',
+    'full-restore',
+    '--sizes',
+    '10MB,100MB,175MB,250MB',
+    ...MEASURED,
+  )
+  const curve = curvesOf(run.scenarios as ScenarioRun<Plan>[]).find(({ title }) =>
+    title.endsWith('Automated RTO'),
+  )
   const estimate = curve && estimateOf(curve)?.(1e9)
   if (curve === undefined || estimate === undefined)
     return [curve ? describeCrossing(curve) : 'no time']
-  const large = drill('run', 'full-restore', '--data', 'bytes=1GB', ...MEASURED)
+  const large = await drill('run', 'full-restore', '--data', 'bytes=1GB', ...MEASURED)
   const last = large.run.scenarios.at(-1) as ScenarioRun
   const ms = last.verdict.objectives.find(({ id }) => id === 'automated-rto')?.value ?? Number.NaN
   const { low, likely, high } = estimate
@@ -88,7 +98,7 @@ async function prediction(): Promise<readonly string[]> {
 
 async function verdictsOf(...args: readonly string[]): Promise<readonly string[]> {
   return (
-    await Promise.all(drill('run', ...args, ...ALL_SCENARIOS).run.scenarios.map(describe))
+    await Promise.all((await drill('run', ...args, ...ALL_SCENARIOS)).run.scenarios.map(describe))
   ).flat()
 }
 
@@ -111,13 +121,13 @@ const PEAK = `data:text/javascript,import { writeSync } from 'node:fs'
   if (process.argv[1].endsWith('cli.ts')) process.on('exit', () => writeSync(3, String(process.resourceUsage().maxRSS)))`
 
 /** Runs a command of vault-drill. Its output goes to standard error. */
-function drill(...args: readonly string[]): {
+async function drill(...args: readonly string[]): Promise<{
   readonly run: Run
   readonly peakBytes: number
   /** Of the command and all its child processes. Containers are those of the engine. */
   readonly cpuMs: number
   readonly wallMs: number
-} {
+}> {
   const out = join(ROOT, 'reports/benchmarks')
   mkdirSync(out, { recursive: true })
   const [from, cpuBefore] = [performance.now(), childrenCpuMs()]
@@ -134,10 +144,10 @@ function drill(...args: readonly string[]): {
   }
   if (status !== 0) process.exitCode = 1
   return {
-    run: readRun(realpathSync(join(out, 'latest')), KINDS),
     peakBytes: 1024 * Number(output[3]),
     cpuMs: childrenCpuMs() - cpuBefore,
     wallMs: performance.now() - from,
+    run: await readRun(realpathSync(join(out, 'latest')), KINDS),
   }
 }
 

@@ -13,6 +13,7 @@ import { writeJson } from '../../harness/lib/replace-file.ts'
 import { Secret } from '../../harness/lib/secret.ts'
 import { readRecord } from '../../harness/verdict/record/read-record.ts'
 import { findSecrets } from '../../harness/verdict/record/secrets.ts'
+import { toStoredVerdict } from '../../harness/verdict/record/verdict.ts'
 import { judgeRun } from '../support/judge-run.ts'
 
 export type StepResult = { readonly found: string; readonly peakBytes: number }
@@ -21,7 +22,7 @@ export type StepName = keyof typeof STEPS
 const STEPS = {
   async judge(run: string, scenario: string) {
     const verdict = judgeRun(await readRecord(join(run, scenario), DRILL))
-    writeJson(join(run, scenario, 'verdict.json'), verdict)
+    writeJson(join(run, scenario, 'verdict.json'), toStoredVerdict(verdict))
     return verdict.result === 'passed' ? 'passed' : `${verdict.result}: ${verdict.because}`
   },
   async search(run: string, secret: string) {

@@ -34,7 +34,7 @@ export async function benchmarkLongRecord(
   runFolder: string,
   requests: number,
 ): Promise<readonly string[]> {
-  const passed = readRun(runFolder, KINDS).scenarios.find(
+  const passed = (await readRun(runFolder, KINDS)).scenarios.find(
     ({ verdict }) => verdict.result === 'passed',
   )
   if (passed === undefined) throw new WrongInput(`${runFolder} has no scenario that passed`)
@@ -47,7 +47,9 @@ export async function benchmarkLongRecord(
 
   const judged = await measure('judge', run, scenario, 'passed')
   writeJson(join(run, 'run.json'), describeRun(readAttempts(run, KINDS), true))
-  const counted = readRun(run, KINDS).scenarios.find(({ entry }) => entry.folder === scenario)
+  const counted = (await readRun(run, KINDS)).scenarios.find(
+    ({ entry }) => entry.folder === scenario,
+  )
   const number = counted?.verdict.numbers.requests.toLocaleString('en-US')
   const size = formatBytes(statSync(join(run, history)).size)
   const secret = `hvs.${randomBytes(18).toString('base64url')}`

@@ -1,6 +1,6 @@
 import { join } from 'node:path'
 import { KINDS } from '../../harness/cli/kinds.ts'
-import { align } from '../../harness/cli/print.ts'
+import { align } from '../../harness/lib/columns.ts'
 import { ofType } from '../../harness/verdict/judge/timeline.ts'
 import { readLines } from '../../harness/verdict/record/files.ts'
 import { CommonEvent, Phase, type Span } from '../../harness/verdict/record/record.ts'

@@ -43,7 +43,7 @@ export async function runCase(run: CaseRun): Promise<void> {
   const missing = run.prints.filter((choices) => !choices.some((text) => output.includes(text)))
   expect({ status, missing }, context).toEqual({ status: EXIT_CODES[run.result], missing: [] })
   if (run['fails-with'].length === 0) return
-  const { scenarios } = readRun(join(copy, 'reports/latest'), KINDS)
+  const { scenarios } = await readRun(join(copy, 'reports/latest'), KINDS)
   const failures = scenarios.flatMap(({ verdict }) => failuresOf(verdict))
   expect(failures, context).toEqual(expect.arrayContaining(run['fails-with']))
 }

@@ -3,7 +3,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { KINDS } from '../../harness/cli/kinds.ts'
-import { readRun, type ScenarioRun } from '../../harness/report/read-run.ts'
+import { readRun } from '../../harness/report/read-run.ts'
+import type { ScenarioRun } from '../../harness/report/run-kind.ts'
 import { readPlan, readRecord } from '../../harness/verdict/record/read-record.ts'
 import { openPage, startBrowser } from '../support/browser.ts'
 import { installPackage } from '../support/install-package.ts'
@@ -18,7 +19,7 @@ test('the packed file runs a drill, whose report opens in a browser and can be s
 
   await shell(`${DRILL} init --rto 10min --rpo 15min`, home)
   await shell(`${DRILL} run leader-crash --product vault --limit failover=30s`, home)
-  const { verdict, folder } = readRun(join(home, 'reports/latest'), KINDS)
+  const { verdict, folder } = (await readRun(join(home, 'reports/latest'), KINDS))
     .scenarios[0] as ScenarioRun
   const failover = verdict.objectives.find(({ id }) => id === 'failover')
   expect(failover?.low).toBeGreaterThan(0)

@@ -2,13 +2,11 @@
 
 import { writeFileSync } from 'node:fs'
 import { homedir, hostname, tmpdir } from 'node:os'
-import { join, resolve } from 'node:path'
+import { resolve } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { KINDS } from '../../harness/cli/kinds.ts'
-import { readJson } from '../../harness/verdict/record/files.ts'
 import { readPlan, readRecord } from '../../harness/verdict/record/read-record.ts'
 import { findTokens } from '../../harness/verdict/record/secrets.ts'
-import { Verdict } from '../../harness/verdict/record/verdict.ts'
 import { pathOfKeptRun } from '../support/kept-run.ts'
 
 const [folder, name] = process.argv.slice(2)
@@ -16,8 +14,9 @@ if (!folder || !name) throw new Error('usage: node tests/records/keep.ts reports
 const [leak] = await findTokens(folder)
 if (leak !== undefined) throw new Error(`${leak} has text that looks like a credential`)
 
-const record = await readRecord(folder, readPlan(folder, KINDS).kind)
-const { result, because } = readJson(join(folder, 'verdict.json'), Verdict)
+const { kind } = readPlan(folder, KINDS)
+const record = await readRecord(folder, kind)
+const { result, because } = kind.judge(record)
 const kept = {
   ...record,
   folder: undefined,

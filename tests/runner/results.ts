@@ -1,6 +1,6 @@
 import { existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { align } from '../../harness/cli/print.ts'
+import { align } from '../../harness/lib/columns.ts'
 import { writeJson } from '../../harness/lib/replace-file.ts'
 import { formatMs } from '../../harness/lib/time.ts'
 import type { Item } from './selection.ts'

@@ -1,10 +1,13 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { DRILL } from '../../harness/drill/kind.ts'
 import { writeJson } from '../../harness/lib/replace-file.ts'
 import { formatMs } from '../../harness/lib/time.ts'
 import { recoveryIn } from '../../harness/report/history.ts'
+import { readRun } from '../../harness/report/read-run.ts'
+import type { DrillRecord } from '../../harness/verdict/record/read-record.ts'
 import { type RunFile, runId, type ScenarioEntry } from '../../harness/verdict/record/run-file.ts'
-import type { Verdict } from '../../harness/verdict/record/verdict.ts'
+import { toStoredVerdict, type Verdict } from '../../harness/verdict/record/verdict.ts'
 import { judgeRun } from './judge-run.ts'
 import { readKeptRun } from './kept-run.ts'
 import { writeRecord } from './write-run.ts'
@@ -20,8 +23,17 @@ const STORIES = {
 export type ExampleScenario = {
   readonly name: string
   readonly result?: Verdict['result']
+  readonly because?: string
   readonly recoveryMs?: number
   readonly story?: keyof typeof STORIES
+}
+
+const examples = new Map<string, Verdict>()
+
+/** Reads a run of drills. The scenarios of an example run keep the results that the test chose. */
+export function readExampleRun(folder: string) {
+  const judge = (record: DrillRecord) => examples.get(record.folder) ?? DRILL.judge(record)
+  return readRun(folder, [{ ...DRILL, judge }])
 }
 
 /** Writes a run folder as `./drill run` leaves it, and returns its path. */
@@ -34,8 +46,8 @@ export function writeExampleRun(
   const id = runId(suite, new Date(started))
   const folder = join(reports, id)
   const entries = scenarios.map((scenario): ScenarioEntry => {
-    const { name, result, because } = writeScenario(join(folder, scenario.name), scenario, started)
-    return { folder: name, name, result, because }
+    const { name, result } = writeScenario(join(folder, scenario.name), scenario, started)
+    return { folder: name, name, result }
   })
   mkdirSync(folder, { recursive: true })
   writeJson(join(folder, 'run.json'), {
@@ -77,6 +89,7 @@ function writeScenario(
       result === 'inconclusive'
         ? 'The host was too busy to time the recovery.'
         : `Clients were served again after ${formatMs(recoveryMs)}.`,
+    ...asked,
     objectives: judged.objectives.map((each) =>
       each === objective ? { ...each, ...measured, result: isSlow ? 'missed' : 'met' } : each,
     ),
@@ -85,7 +98,8 @@ function writeScenario(
   }
   mkdirSync(folder, { recursive: true })
   writeJson(join(folder, 'plan.json'), { ...record.plan, name })
-  writeJson(join(folder, 'verdict.json'), verdict)
+  writeJson(join(folder, 'verdict.json'), toStoredVerdict(verdict))
+  examples.set(folder, verdict)
   const clock = { at: 0, type: 'clock', utc: started } as const
   writeRecord(folder, { ...record, events: [clock, ...record.events] })
   const log = Array.from({ length: judged.timeline.watched.to / 640 }, (_, i) => {

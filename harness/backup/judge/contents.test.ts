@@ -110,12 +110,12 @@ test.each<[string, Partial<Contents>, string, boolean]>([
   ],
 ])(
   'a snapshot test passes, and names what it left out, when %s',
-  (_, contents, gap, isEvidence) => {
+  async (_, contents, gap, isEvidence) => {
     const record = recordOf(contents)
     const verdict = judge(record)
     expect(listHeadlinePhrases(verdict.caveats).join()).toBe(gap)
     expect(describeVerdict('a.snap', verdict)[0]).toContain(gap)
-    const run = readRun(writeRun(home, [record]), KINDS)
+    const run = await readRun(writeRun(home, [record]), KINDS)
     expect(overviewOf(run).title).toBe(gap ? `Passed (${gap})` : 'Passed')
     const supported = STANDARDS.filter((each) =>
       isEvidenceFor(each, { run, review: readReview(run) }),

@@ -1,3 +1,12 @@
+import chalk from 'chalk'
+import { count } from '../../lib/count.ts'
+import { formatMs } from '../../lib/time.ts'
+import { toSeconds } from '../../report/metrics.ts'
+import type { Metric, ScenarioRun } from '../../report/run-kind.ts'
+import type { Section } from '../../report/section.ts'
+import { type Html, html } from '../../report/template.ts'
+import { describeMeasurement } from '../../verdict/judge/judgement.ts'
+import type { Event, Span } from '../../verdict/record/record.ts'
 import {
   endsOfGaps,
   gapsOf,
@@ -6,41 +15,79 @@ import {
   pointsOf,
   utcOf,
 } from '../judge/recovery-points.ts'
-import { formatMs } from '../../lib/time.ts'
-import type { AnyPlan } from '../../verdict/record/plan.ts'
-import type { Event, Span } from '../../verdict/record/record.ts'
-import { type Html, html } from '../../report/template.ts'
+import type { LocationPlan } from '../record/plan.ts'
 
-/** The period of `snapshot rpo`, in milliseconds since 1970. */
-export type Period = Span & {
-  readonly rpoMs: number
-  readonly points: Points
+/** The period that `snapshot rpo` measures, in milliseconds since 1970. */
+type Period = Span & { readonly rpoMs: number; readonly points: Points }
+
+/** The states of a slot on the timeline. The marks differ even without colours. */
+const STATES = {
+  covered: { mark: chalk.green('█'), label: 'within the RPO' },
+  unproven: { mark: chalk.yellow('?'), label: 'not verified' },
+  gap: { mark: chalk.red('_'), label: 'gap longer than the RPO' },
+  bad: { mark: chalk.red('x'), label: 'bad file' },
+  none: { mark: chalk.dim('·'), label: 'before the oldest snapshot' },
 }
 
-/** `undefined` for other runs, and where the location could not be listed. */
-export function periodOf(plan: AnyPlan, events: readonly Event[]): Period | undefined {
-  const gap = plan.objectives.find((each) => each.kind === 'location' && each.measure === 'gap')
-  if (gap?.kind !== 'location') return undefined
+const HTML_SLOTS = 336
+const TERMINAL_SLOTS = 72
+const MAX_ROWS = 20
+
+/** Lists the timeline of the period, with its gaps and bad files, if the location was listed. */
+export function listPeriodSections({ plan }: ScenarioRun, events: readonly Event[]): Section[] {
+  const rpo = plan.objectives.find((each) => each.kind === 'location' && each.measure === 'gap')
   const points = pointsOf(events, 'primary')
-  if (points === undefined) return undefined
-  const span = { from: points.now - gap.periodMs, to: points.now }
-  return { ...span, rpoMs: gap.limitMs, points }
+  if (rpo?.kind !== 'location' || points === undefined) return []
+  const period = { from: points.now - rpo.periodMs, to: points.now, rpoMs: rpo.limitMs, points }
+  const { from, to, rpoMs } = period
+  const gaps = gapsOf(points.counted, from, to)
+    .filter((gap) => gap.to - gap.from > rpoMs)
+    .map(({ from: time, to }) => {
+      return { time, text: `No verified snapshot for ${formatMs(to - time)}, until ${utcOf(to)}` }
+    })
+  const bad = points.all
+    .filter(({ time, defect }) => defect !== undefined && time >= from)
+    .map((point) => {
+      const text = `${point.file.name} is ${point.defect?.is} (time from ${originOf(point)})`
+      return { time: point.time, text }
+    })
+  const rows = [...gaps, ...bad].sort((a, b) => b.time - a.time)
+  const more = rows.length > MAX_ROWS ? [['', `and ${rows.length - MAX_ROWS} older ones`]] : []
+  return [
+    {
+      title: `Snapshots of the last ${formatMs(to - from)}`,
+      figure: { html: drawAsHtml(period), lines: drawAsText(period) },
+      columns: ['Time', 'Gap or bad file'],
+      rows: [...rows.slice(0, MAX_ROWS).map(({ time, text }) => [utcOf(time), text]), ...more],
+    },
+  ]
 }
 
-/** What a part of the timeline can show. */
-export const TONES = {
-  covered: 'within the RPO',
-  unproven: 'not verified',
-  gap: 'gap longer than the RPO',
-  bad: 'bad file',
-  none: 'before the oldest snapshot',
-} as const
+function drawAsHtml(period: Period): Html {
+  const slots = dividePeriod(period, HTML_SLOTS)
+  const timeAt = (share: number) => utcOf(period.from + share * (period.to - period.from))
+  return html`<figure class="period">
+  <div class="slots" role="img" aria-label="Timeline; the table below lists its gaps and bad files">${slots.map((state, i) => html`<i class="slot-${state}" title="${timeAt(i / HTML_SLOTS)}: ${STATES[state].label}"></i>`)}</div>
+  <div class="ticks">${[0, 0.5, 1].map((share) => html`<small>${timeAt(share)}</small>`)}</div>
+  <figcaption>${[...new Set(slots)].map((state) => html`<small><i class="slot-${state}"></i> ${STATES[state].label}</small>`)}</figcaption>
+</figure>`
+}
 
-/** Divides the period into equal parts. Each has the worst thing in it, so a short gap stays visible. */
-export function slotsOf(
+function drawAsText(period: Period): readonly string[] {
+  const slots = dividePeriod(period, TERMINAL_SLOTS).map((state) => STATES[state])
+  const [from, to] = [utcOf(period.from), utcOf(period.to)]
+  return [
+    slots.map(({ mark }) => mark).join(''),
+    `${from}${to.padStart(TERMINAL_SLOTS - from.length)}`,
+    [...new Set(slots)].map(({ mark, label }) => `${mark} ${label}`).join('   '),
+  ]
+}
+
+/** Divides the period into equal slots. A slot shows its worst state, so short gaps stay visible. */
+function dividePeriod(
   { from, to, rpoMs, points }: Period,
   length: number,
-): readonly (keyof typeof TONES)[] {
+): readonly (keyof typeof STATES)[] {
   const { all, counted } = points
   const possible = endsOfGaps(points, from)
   const tooLong = (some: Points['all']) =>
@@ -59,33 +106,43 @@ export function slotsOf(
   })
 }
 
-const SLOTS = 336
-const MAX_ROWS = 20
+const findMeasure = ({ verdict }: ScenarioRun, measure: string) =>
+  verdict.objectives.find(({ id }) => id === measure)
 
-/** The timeline of the period, with its gaps and bad files. `undefined` for other runs. */
-export function locationFigure(plan: AnyPlan, events: readonly Event[]): Html | undefined {
-  const period = periodOf(plan, events)
-  if (period === undefined) return undefined
-  const { from, to, rpoMs, points } = period
-  const slots = slotsOf(period, SLOTS)
-  const timeAt = (share: number) => utcOf(from + share * (to - from))
-  const gaps = gapsOf(points.counted, from, to)
-    .filter((gap) => gap.to - gap.from > rpoMs)
-    .map(({ from: time, to }) => {
-      return { time, text: `No verified snapshot for ${formatMs(to - time)}, until ${utcOf(to)}` }
-    })
-  const bad = points.all
-    .filter(({ time, defect }) => defect !== undefined && time >= from)
-    .map((point) => {
-      const text = `${point.file.name} is ${point.defect?.is} (time from ${originOf(point)})`
-      return { time: point.time, text }
-    })
-  const rows = [...gaps, ...bad].sort((a, b) => b.time - a.time)
-  return html`<figure class="period">
-  <h3>Snapshots of the last ${formatMs(to - from)}</h3>
-  <div class="slots" role="img" aria-label="Timeline; the table below lists its gaps and bad files">${slots.map((tone, i) => html`<i class="slot-${tone}" title="${timeAt(i / SLOTS)}: ${TONES[tone]}"></i>`)}</div>
-  <div class="ticks">${[0, 0.5, 1].map((share) => html`<small>${timeAt(share)}</small>`)}</div>
-  <figcaption>${[...new Set(slots)].map((tone) => html`<small><i class="slot-${tone}"></i> ${TONES[tone]}</small>`)}</figcaption>
-</figure>
-${rows.length === 0 ? '' : html`<table class="compact"><thead><tr><th>Time</th><th>Gap or bad file${rows.length > MAX_ROWS ? ` (the newest ${MAX_ROWS} of ${rows.length})` : ''}</th></tr></thead><tbody>${rows.slice(0, MAX_ROWS).map(({ time, text }) => html`<tr><td>${utcOf(time)}</td><td>${text}</td></tr>`)}</tbody></table>`}`
+/** Tells an auditor how often each location passed, and its longest gap. */
+export function listRpoAnswers(measured: readonly ScenarioRun<LocationPlan>[]): [string, string][] {
+  return [...Map.groupBy(measured, ({ plan }) => plan.location)].map(([location, all]) => {
+    const passed = all.filter(({ entry }) => entry.result === 'passed').length
+    const [gap] = all
+      .flatMap((each) => findMeasure(each, 'gap') ?? [])
+      .sort((a, b) => (b.value ?? 0) - (a.value ?? 0))
+    return [
+      'What is the RPO of the real backups?',
+      `${location}: ${passed} of ${count(all.length, 'measurement')} passed. Longest gap: ${gap && describeMeasurement(gap)}, target ${gap?.target}.`,
+    ]
+  })
 }
+
+/** The durations of `snapshot rpo`: the measure, the name of its metric, and the help text. */
+const MEASURES = [
+  ['age', 'backup_age', 'Age of the newest snapshot at the time of the run.'],
+  ['gap', 'backup_gap', 'Longest time without a snapshot in the period: the measured RPO.'],
+  ['copy-lag', 'backup_copy_lag', 'Age of the oldest snapshot that the copy still waits for.'],
+  ['retention', 'backup_retention', 'How far the snapshots reach back.'],
+] as const
+
+export const RPO_METRICS: readonly Metric[] = [
+  ...MEASURES.flatMap(([measure, name, help]): readonly Metric[] => [
+    { name: `${name}_seconds`, help, read: (run) => toSeconds(findMeasure(run, measure)?.value) },
+    {
+      name: `${name}_target_seconds`,
+      help: `The target for ${name}_seconds.`,
+      read: (run) => toSeconds(findMeasure(run, measure)?.limit),
+    },
+  ]),
+  {
+    name: 'backup_bad_files',
+    help: 'Files of the backup job in the period that are no usable snapshot.',
+    read: (run) => findMeasure(run, 'files')?.value,
+  },
+]

@@ -1,25 +1,34 @@
+import { count } from '../../lib/count.ts'
 import { formatMs } from '../../lib/time.ts'
+import type { ScenarioRun } from '../../report/run-kind.ts'
+import type { Section } from '../../report/section.ts'
 import { describePerson } from '../../verdict/record/signature.ts'
-import type { ScenarioRun } from '../../report/read-run.ts'
+import type { SnapshotPlan } from '../record/plan.ts'
 
-/** What a snapshot test restored, where, and who did it, as names and texts. Empty for other runs. */
-export function backupFacts(run: ScenarioRun): readonly (readonly [name: string, text: string])[] {
-  const { plan, verdict } = run
-  if (plan.backup === undefined) return []
+/** Lists what a snapshot test restored, on which server, and who ran it. */
+export function listSnapshotSections({ plan, verdict }: ScenarioRun<SnapshotPlan>): Section[] {
   const { name, bytes = 0, sha256, savedAt, peers, policies, warning, skipped, by } = plan.backup
-  const facts: readonly (readonly [string, string | undefined])[] = [
-    ['Snapshot', name],
-    ['Saved', savedAt && `${savedAt}, ${ageOf(savedAt, verdict.started)} before the test`],
+  const age = savedAt && formatMs(Date.parse(verdict.started) - Date.parse(savedAt))
+  const facts = [
+    ['File', name],
+    ['Saved', savedAt && `${savedAt}, ${age} before the test`],
     ['Size and SHA-256', sha256 && `${bytes.toLocaleString('en')} bytes, ${sha256}`],
     ['Server', `${plan.product} ${verdict.version}, image ${verdict.images.join(', ')}`],
     ['Peers', peers.join(', ')],
-    ['Policies', policies.join(', ')],
-    ['Warning', warning && `it has ${warning}`],
+    ['Warning', warning && `the snapshot has ${warning}`],
     ['Skipped', skipped.map((other) => `${other.name}: ${other.is}`).join('; ')],
     ['Tested by', describePerson(by)],
   ]
-  return facts.flatMap(([title, text]) => (text ? [[title, text] as const] : []))
+  return [
+    { title: 'Snapshot', rows: facts.filter((row): row is string[] => Boolean(row[1])) },
+    { title: count(policies.length, 'policy', 'policies'), isFolded: true, items: policies },
+  ]
 }
 
-const ageOf = (savedAt: string, started: string): string =>
-  formatMs(Date.parse(started) - Date.parse(savedAt))
+/**
+ * Returns whether a snapshot is from the same cluster as an earlier one, and not older. A damaged
+ * earlier snapshot may name no peer or time.
+ */
+export const isSameOrNewer = ({ backup }: SnapshotPlan, { backup: earlier }: SnapshotPlan) =>
+  (backup.savedAt ?? '') >= (earlier.savedAt ?? '') &&
+  (earlier.peers.length === 0 || earlier.peers.some((peer) => backup.peers.includes(peer)))

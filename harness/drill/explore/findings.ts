@@ -1,5 +1,6 @@
 import { logLinesNear } from '../../report/log-lines.ts'
-import { readEvents, readRun, type ScenarioRun } from '../../report/read-run.ts'
+import { readEvents, readRun } from '../../report/read-run.ts'
+import type { ScenarioRun } from '../../report/run-kind.ts'
 import type { Verdict } from '../../verdict/record/verdict.ts'
 import { DRILL } from '../kind.ts'
 import type { Problem } from './summary.ts'
@@ -17,7 +18,7 @@ type Round = Pick<Verdict, 'result' | 'because'> & {
 
 /** Reads the rounds of a run, except interrupted ones. */
 export async function readRounds(folder: string): Promise<readonly Round[]> {
-  const rounds = readRun(folder, [DRILL]).scenarios.map(
+  const rounds = (await readRun(folder, [DRILL])).scenarios.map(
     async (round): Promise<readonly Round[]> => {
       const { entry, verdict } = round
       if (verdict === undefined || verdict.wasInterrupted) return []

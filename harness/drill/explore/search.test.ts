@@ -40,7 +40,7 @@ const missed = (id: string): Event => {
 }
 
 /** Writes rounds, the first one with this line in a log, and reads what was seen in them. */
-function seenIn(records: readonly RunRecord[], line = '') {
+async function seenIn(records: readonly RunRecord[], line = '') {
   const out = mkdtempSync(join(tmpdir(), 'explore-'))
   onTestFinished(() => rmSync(out, { recursive: true }))
   const folder = writeRun(
@@ -50,7 +50,10 @@ function seenIn(records: readonly RunRecord[], line = '') {
       plan: { ...record.plan, name: `rounds-1:${i + 1}` },
     })),
   )
-  writeFileSync(join(readRun(folder, KINDS).scenarios[0]?.folder ?? out, 'logs/vault-1.log'), line)
+  writeFileSync(
+    join((await readRun(folder, KINDS)).scenarios[0]?.folder ?? out, 'logs/vault-1.log'),
+    line,
+  )
   return readRounds(folder)
 }
 

@@ -217,7 +217,7 @@ export class Search {
       const release = vaultVersion === undefined ? '' : ` --vault-version ${this.#version}`
       const ofProject = project === undefined ? '' : ` --project ${project}`
       failure.command = `./drill run ${best.file} --product ${product}${release}${ofProject}`
-      failure.again = `it was reproduced in ${best.times} of ${ATTEMPTS} attempts: ${await writeReport(readRun(best.path, [DRILL]))}`
+      failure.again = `it was reproduced in ${best.times} of ${ATTEMPTS} attempts: ${await writeReport(await readRun(best.path, [DRILL]))}`
     }
     this.#save()
     say(`  ${failure.again}`)

@@ -1,30 +1,33 @@
 import { formatBytes } from '../../lib/bytes.ts'
 import { formatMs, seconds } from '../../lib/time.ts'
+import type { ScenarioRun } from '../../report/run-kind.ts'
+import type { Section } from '../../report/section.ts'
+import { type Html, html } from '../../report/template.ts'
+import type { Plan } from '../../verdict/record/plan.ts'
 import {
   ASSUMPTION,
   type Curve,
   crossingOf,
+  curvesOf,
   describeCrossing,
   type Estimate,
   estimateOf,
   REACH,
   rowsOf,
 } from './growth.ts'
-import { type Html, html } from '../../report/template.ts'
 
-/** For each curve: where it crosses its objective, a chart, and its numbers. Nothing without curves. */
-export const growthSection = (curves: readonly Curve[]): Html | '' =>
-  curves.length === 0
-    ? ''
-    : html`<section class="growth"><h2>Recovery time by amount of data</h2>
-    <p>${ASSUMPTION}</p>
-    <div>${curves.map(figureOf)}</div></section>`
-
-const figureOf = (curve: Curve): Html => html`<figure>
-    <figcaption><h3>${curve.title}</h3><p>${describeCrossing(curve)}</p></figcaption>
-    ${curve.points.length === 0 ? '' : chartOf(curve)}
-    <table class="compact"><tbody>${rowsOf(curve).map((cells) => html`<tr>${cells.map((cell) => html`<td>${cell}</td>`)}</tr>`)}</tbody></table>
-  </figure>`
+/** Lists a section for each curve: where it crosses its objective, a chart, and the numbers. */
+export function listGrowthSections(scenarios: readonly ScenarioRun<Plan>[]): readonly Section[] {
+  const sections = curvesOf(scenarios).map((curve) => ({
+    title: curve.title,
+    style: 'growth',
+    paragraphs: [describeCrossing(curve)],
+    figure: curve.points.length > 0 ? { html: chartOf(curve) } : undefined,
+    rows: rowsOf(curve),
+  }))
+  if (sections.length === 0) return []
+  return [{ title: 'Recovery time by amount of data', paragraphs: [ASSUMPTION] }, ...sections]
+}
 
 /** The plot area inside the picture. */
 const AREA = { left: 84, right: 500, top: 16, bottom: 220 }

@@ -6,12 +6,14 @@ import { crash } from '../../../tests/records/spoil.ts'
 import { writeRun } from '../../../tests/support/write-run.ts'
 import { KINDS } from '../../cli/kinds.ts'
 import { seconds } from '../../lib/time.ts'
-import { syntheticData } from '../../verdict/record/amounts.ts'
-import { type Curve, curvesOf, describeCrossing, estimateOf, rowsOf } from './growth.ts'
 import { readPastResults, trendsOf } from '../../report/history.ts'
 import { htmlReport } from '../../report/html.ts'
 import { markdownReport } from '../../report/markdown.ts'
 import { readRun } from '../../report/read-run.ts'
+import type { ScenarioRun } from '../../report/run-kind.ts'
+import { syntheticData } from '../../verdict/record/amounts.ts'
+import type { Plan } from '../../verdict/record/plan.ts'
+import { type Curve, curvesOf, describeCrossing, estimateOf, rowsOf } from './growth.ts'
 
 /** @param times seconds, by megabytes */
 const curve = (times: Record<number, number>, limit: number, gaps: Curve['gaps'] = []): Curve => ({
@@ -97,28 +99,31 @@ function runAt(
   return writeRun(out, records)
 }
 
+const readDrills = async (folder: string) =>
+  (await readRun(folder, KINDS)).scenarios as ScenarioRun<Plan>[]
+
 test('a run at several sizes has a chart, and each time has its amount of data', async () => {
-  const run = readRun(runAt([10, 20, 40]), KINDS)
+  const run = await readRun(runAt([10, 20, 40]), KINDS)
   expect(await htmlReport(run)).toMatch(/Recovery time by amount of data.*<svg/s)
   expect(await markdownReport(run)).toMatch(/target 5 s<br>Data: 20 MB: [\d,]+ secrets/)
   expect(trendsOf(readPastResults(run.folder))).toHaveLength(3)
 })
 
-test('a run at one size has no curve', () => {
-  expect(curvesOf(readRun(runAt([10, 10]), KINDS))).toEqual([])
+test('a run at one size has no curve', async () => {
+  expect(curvesOf(await readDrills(runAt([10, 10])))).toEqual([])
 })
 
-test('runs with another bandwidth are not on the same curve', () => {
-  const slow = readRun(runAt([10], { bandwidth: 1e6 }), KINDS).scenarios
-  const [only] = curvesOf({ scenarios: [...slow, ...readRun(runAt([20, 40]), KINDS).scenarios] })
+test('runs with another bandwidth are not on the same curve', async () => {
+  const slow = await readDrills(runAt([10], { bandwidth: 1e6 }))
+  const [only] = curvesOf([...slow, ...(await readDrills(runAt([20, 40])))])
   expect(only?.points.map(({ bytes }) => bytes)).toEqual([20e6, 40e6])
 })
 
 test.each([
   ['a limit that a busy host leaves open keeps its time', [], { points: [{}, { isClose: true }] }],
   ['a stall of the host gives no time', ['The host stalled.'], { gaps: [{ bytes: 20e6 }] }],
-])('%s', (_, doubts, expected) => {
-  const scenarios = readRun(runAt([10, 20]), KINDS).scenarios.map((run, i) => {
+])('%s', async (_, doubts, expected) => {
+  const scenarios = (await readDrills(runAt([10, 20]))).map((run, i) => {
     const objectives = run.verdict.objectives.map((each) =>
       each.kind === 'recovery' ? { ...each, reason: 'busy-host' as const } : each,
     )
@@ -126,11 +131,11 @@ test.each([
     const verdict = { ...run.verdict, objectives, caveats, reasons: ['busy-host' as const] }
     return i === 0 ? run : { ...run, verdict }
   })
-  expect(curvesOf({ scenarios })[0]).toMatchObject(expected)
+  expect(curvesOf(scenarios)[0]).toMatchObject(expected)
 })
 
-test('a recovery whose data was not read back gives no time', () => {
-  const [only] = curvesOf(readRun(runAt([10, 20, 40], { withoutReadBack: 40 }), KINDS))
+test('a recovery whose data was not read back gives no time', async () => {
+  const [only] = curvesOf(await readDrills(runAt([10, 20, 40], { withoutReadBack: 40 })))
   expect(only).toMatchObject({
     points: [{ bytes: 10e6 }, { bytes: 20e6 }],
     gaps: [{ bytes: 40e6 }],

@@ -2,8 +2,11 @@
 
 import { formatBytes } from '../../lib/bytes.ts'
 import { formatMs } from '../../lib/time.ts'
+import type { ScenarioRun } from '../../report/run-kind.ts'
+import type { Plan } from '../../verdict/record/plan.ts'
 import type { ObjectiveResult, Reason, Verdict } from '../../verdict/record/verdict.ts'
-import type { Run, ScenarioRun } from '../../report/read-run.ts'
+
+type DrillRun = ScenarioRun<Plan>
 
 type Point = {
   readonly bytes: number
@@ -35,14 +38,14 @@ export type Curve = {
 const OF_LIMITS: readonly Reason[] = ['slow-recovery', 'limit-inside', 'no-schedule', 'old-loss']
 
 /** Empty for a run with one size. */
-export function curvesOf({ scenarios }: Pick<Run, 'scenarios'>): readonly Curve[] {
+export function curvesOf(scenarios: readonly DrillRun[]): readonly Curve[] {
   const sized = scenarios
     .filter((each) => bytesOf(each) > 0)
     .sort((a, b) => bytesOf(a) - bytesOf(b))
   return [...Map.groupBy(sized, seriesOf).values()]
     .filter((runs) => new Set(runs.map(bytesOf)).size > 1)
     .flatMap((runs) => {
-      const { plan } = runs[0] as ScenarioRun
+      const { plan } = runs[0] as DrillRun
       const name = `${plan.name} on ${plan.product} ${plan.version}`
       const timed = runs.flatMap(({ verdict }) => verdict.objectives.filter(isTimed))
       return [...Map.groupBy(timed, ({ id }) => id).values()].flatMap(([objective]) =>
@@ -52,11 +55,11 @@ export function curvesOf({ scenarios }: Pick<Run, 'scenarios'>): readonly Curve[
 }
 
 /** Equal for runs that differ only in their data. A merged report may have others too. */
-function seriesOf({ plan: { name, product, version, cluster, objectives } }: ScenarioRun): string {
+function seriesOf({ plan: { name, product, version, cluster, objectives } }: DrillRun): string {
   return JSON.stringify([name, product, version, { ...cluster, synthetic: undefined }, objectives])
 }
 
-const bytesOf = ({ plan }: ScenarioRun): number => plan.cluster?.synthetic?.bytes ?? 0
+const bytesOf = ({ plan }: DrillRun): number => plan.cluster.synthetic?.bytes ?? 0
 
 const isTimed = ({ kind, isInformational, limit }: ObjectiveResult): boolean =>
   (kind === 'recovery' || kind === 'repair') && !isInformational && limit !== undefined
@@ -69,7 +72,7 @@ function isAtMostSlow({ reasons, objectives, caveats }: Verdict): boolean {
   return reasons.every((why) => OF_LIMITS.includes(why) || (why === 'busy-host' && isOfLimits))
 }
 
-function curveOf(title: string, { id, limit = 0 }: ObjectiveResult, runs: readonly ScenarioRun[]) {
+function curveOf(title: string, { id, limit = 0 }: ObjectiveResult, runs: readonly DrillRun[]) {
   const points: Point[] = []
   const gaps: Curve['gaps'][number][] = []
   for (const run of runs) {

@@ -93,7 +93,7 @@ async function record(planned: AnyPlan | Plan, body: Body) {
   })
   run.end(plan, verdict)
   run.close([])
-  await writeReport(readRun(run.path, KINDS))
+  await writeReport(await readRun(run.path, KINDS))
   return { path: run.path, folder, verdict, shown, leaks: await findCanary(run.path) }
 }
 

@@ -7,8 +7,8 @@ import { writeRun } from '../../../tests/support/write-run.ts'
 import { KINDS } from '../../cli/kinds.ts'
 import { DRILL } from '../../drill/kind.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
-import { readRun } from '../../report/read-run.ts'
 import { readRecord } from './read-record.ts'
+import { readAttempts } from './run-file.ts'
 
 const record = readKeptRun('made-leader-crash-passed')
 
@@ -19,7 +19,7 @@ async function readChanged(file: string, change: (path: string) => void) {
   const run = writeRun(out, [record])
   const folder = join(run, record.plan.name)
   change(join(folder, file))
-  readRun(run, KINDS)
+  readAttempts(run, KINDS)
   return readRecord(folder, DRILL)
 }
 

@@ -14,7 +14,7 @@ import { Format, list, Ms, PathBelow } from './files.ts'
  * - `host.jsonl`: once a second, the load of the host on which the containers ran
  * - `load.jsonl.gz`: the samples of k6, where the scenario has a load
  * - `applications.jsonl`: the health checks of applications, where the scenario has some
- * - `verdict.json`: derived from the files above, at any time again
+ * - `verdict.json`: the codes and numbers that are derived from the files above
  * - `logs/`: what servers and clients printed, and the goroutine dumps of unresponsive servers
  *
  * `allow-list.ts` decides what these files may hold.

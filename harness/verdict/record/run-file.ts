@@ -18,12 +18,12 @@ import { type RecordKind, readPlan } from './read-record.ts'
 import { RunHeader, Shard } from './run-header.ts'
 import { findMissing, type Part } from './shards.ts'
 import { filesOf } from './signature.ts'
-import { Verdict } from './verdict.ts'
+import { StoredVerdict } from './verdict.ts'
 
 const AttemptEntry = z.strictObject({
   /** Name of the scenario's folder, below that of the run. */
   folder: PathBelow,
-  ...Verdict.pick({ result: true, because: true }).shape,
+  result: StoredVerdict.shape.result,
   /** Its result is `error` because of one of the user's files. */
   isInputWrong: z.literal(true).optional(),
 })
@@ -84,7 +84,7 @@ export type Attempt<Kind = RecordKind> = {
   readonly folder: string
   readonly plan: BegunPlan
   /** Missing until the attempt has ended, and forever when it was killed. */
-  readonly outcome?: Verdict | undefined
+  readonly outcome?: StoredVerdict | undefined
 }
 
 /** All attempts in the folder of a run. @throws {WrongInput} for an invalid file. */
@@ -98,7 +98,7 @@ export const readAttempts = <Kind extends RecordKind>(
       const { kind, plan } = readPlan(join(runFolder, folder), kinds)
       validate(plan, z.looseObject({ run: RunHeader }), join(runFolder, folder, 'plan.json'))
       const path = join(runFolder, folder, 'verdict.json')
-      const outcome = existsSync(path) ? readJson(path, Verdict) : undefined
+      const outcome = existsSync(path) ? readJson(path, StoredVerdict) : undefined
       return { kind, folder, plan: plan as BegunPlan, outcome }
     })
 
@@ -188,10 +188,8 @@ export const partsOf = (attempts: readonly Attempt[]): readonly Part[] =>
 function entryOf(attempts: readonly Attempt[]): readonly ScenarioEntry[] {
   const ended = attempts.flatMap(({ folder, outcome }): readonly AttemptEntry[] => {
     if (outcome === undefined) return []
-    const { result, because, reasons } = outcome
-    return [
-      { folder, result, because, ...(reasons.includes('wrong-input') && { isInputWrong: true }) },
-    ]
+    const { result, reasons } = outcome
+    return [{ folder, result, ...(reasons.includes('wrong-input') && { isInputWrong: true }) }]
   })
   const last = ended.at(-1)
   if (last === undefined) return []
@@ -228,8 +226,8 @@ function productsOf(all: readonly Attempt[]): RunFile['products'] {
     ({ product, version }) => `${product} ${version}`,
   )
   return [...byRelease.values()].map((same) => ({
-    product: (same[0] as Verdict).product,
-    version: (same[0] as Verdict).version,
+    product: (same[0] as StoredVerdict).product,
+    version: (same[0] as StoredVerdict).version,
     images: [...new Set(same.flatMap(({ images }) => images))],
   }))
 }

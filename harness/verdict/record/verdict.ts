@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import type { Caveat } from '../caveats.ts'
+import { type Caveat, dedupeCaveats } from '../caveats.ts'
 import { OF_COPY } from './applications.ts'
 import { Format, list, Ms } from './files.ts'
 import { Objective } from './objectives.ts'
@@ -225,7 +225,7 @@ export type Timeline = z.infer<typeof Timeline>
 /** ISO 8601, UTC. Empty when the process died before it had written the time. */
 const Time = z.union([z.iso.datetime(), z.literal('')])
 
-/** What `verdict.json` holds: derived from the files of a run and from nothing else. */
+/** The result of a run, derived from its record alone. Only a `StoredVerdict` is written to disk. */
 export const Verdict = z.strictObject({
   format: Format,
   name: z.string(),
@@ -284,3 +284,43 @@ export const Verdict = z.strictObject({
   runAgainAlone: z.boolean(),
 })
 export type Verdict = z.infer<typeof Verdict>
+
+const StoredObjective = ObjectiveResult.omit({
+  label: true,
+  target: true,
+  source: true,
+  measured: true,
+  detail: true,
+  because: true,
+})
+
+/**
+ * The contents of `verdict.json`: codes, names and numbers. It has no sentences, so a change of
+ * wording cannot invalidate a signed record. Reports judge the record again to get their text.
+ */
+export const StoredVerdict = Verdict.omit({
+  title: true,
+  source: true,
+  procedures: true,
+  because: true,
+  timeline: true,
+}).extend({
+  data: z.object({ setting: z.string().optional() }).optional(),
+  objectives: list(StoredObjective),
+  caveats: list(z.looseObject({ code: z.string() })),
+})
+export type StoredVerdict = z.infer<typeof StoredVerdict>
+
+/** Removes the wording and the timeline from a verdict. */
+export function toStoredVerdict(verdict: Verdict): StoredVerdict {
+  const pickFields = (value: object, { shape }: z.ZodObject) =>
+    Object.fromEntries(Object.entries(value).filter(([key]) => key in shape))
+  const noWording = { text: undefined, title: undefined, why: undefined }
+  const stored = {
+    ...pickFields(verdict, StoredVerdict),
+    data: verdict.data?.setting && { setting: verdict.data.setting },
+    objectives: verdict.objectives.map((each) => pickFields(each, StoredObjective)),
+    caveats: dedupeCaveats(verdict.caveats.map((each) => ({ ...each, ...noWording }))),
+  }
+  return JSON.parse(JSON.stringify(stored)) // without the undefined fields
+}

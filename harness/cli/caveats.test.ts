@@ -1,0 +1,116 @@
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterAll, describe, expect, test } from 'vitest'
+import { checkRecord } from '../../tests/support/check-record.ts'
+import { writeRun } from '../../tests/support/write-run.ts'
+import { pagesOf } from '../evidence/verify.ts'
+import { readRun } from '../report/read-run.ts'
+import type { Caveat, CaveatCode } from '../verdict/caveats.ts'
+import { KINDS } from './kinds.ts'
+import { describeVerdict } from './print-verdict.ts'
+
+type Example<Code extends CaveatCode> = readonly [data: Omit<Caveat<Code>, 'code'>, shows: string]
+
+const SETTING = { file: 'vault.hcl', setting: 'a', written: 'theirs', used: 'ours' }
+
+/** The type demands an example for every code. */
+const EXAMPLES: { readonly [Code in CaveatCode]: Example<Code> } = {
+  doubt: [{ reason: 'clock-set', text: 'the clock jumped' }, 'The clock jumped.'],
+  'not-checked': [{ what: 'the disk', why: 'no shell' }, 'The disk was not checked: no shell.'],
+  substitution: [{ written: '<token>', executed: 'a|b' }, '<token> → a|b'],
+  replacement: [{ ...SETTING, reason: 'seal' }, 'theirs → ours'],
+  target: [{ text: 'the chart is built in' }, 'The chart is built in.'],
+  'built-in-procedure': [{ name: 'backup', project: 'a.yaml' }, 'no procedure for backup'],
+  'ssh-not-throttled': [{}, 'not to ssh or scp'],
+  'policies-unused': [{ names: ['app'] }, 'the servers accept app'],
+  'built-in-telemetry': [{}, 'telemetry settings'],
+  chart: [{ chart: 'vault-0.31.0' }, 'installed vault-0.31.0'],
+  'postcondition-not-checked': [{ procedure: 'a', title: 'b', why: 'c' }, 'checked that b: c'],
+  'stop-condition': [{ why: 'an alert' }, 'during the repair: an alert'],
+  'no-provisioning-time': [{ keptHosts: false }, 'does not include the provisioning'],
+  'rpo-assumed': [{}, 'assumes the backup schedule'],
+  'rpo-from-one-backup': [{}, 'the age of one backup'],
+  'application-not-proven': [{ name: 'shop' }, 'hop not proven'],
+  'application-not-run': [{ name: 'shop', why: 'no image' }, 'did not run: no image'],
+  'no-application-after-backup': [{}, 'application started after the backup'],
+  'outage-shortened': [{ assumedMs: 240_000 }, 'did not wait for the 4 min'],
+  'old-credentials': [{ names: ['shop'] }, 'credentials of shop were older'],
+  'deployment-stub': [{}, 'your deployment tool'],
+  'secrets-not-read': [{ unread: 40, stored: 42 }, '40 of 42 secrets not read'],
+  'no-token': [{ unread: 0, stored: 0 }, 'nothing else checked (no token)'],
+  'mounts-not-checked': [{ mounts: 2, upgrade: '2.1' }, '2.1, 2 mounts not checked'],
+  'policies-not-checked': [{ unparsed: 1, stored: 2 }, '1 of 2 policies not checked'],
+  'period-not-covered': [{ coveredMs: 60_000, periodMs: 1e6 }, 'cover only 1 min'],
+  'files-read': [{ role: 'copy', location: 'b', files: 3, ignored: 0, valid: 1 }, '3 backup files'],
+  'file-times': [{ dated: 2, undated: 1, misdated: 0 }, '2 from the archive'],
+  'node-not-serving': [{ node: 'kv-a', state: 'sealed' }, 'is sealed at the end'],
+  'left-behind': [{ path: 'secret/a/' }, '/a/ not removed'],
+  'live-cluster': [{ cluster: 'a', address: 'b', clusterId: 'c1' }, 'the cluster ID c1'],
+  'failed-probes': [{ text: '4 probes failed' }, '4 probes failed'],
+  'actions-not-seen': [{}, 'did not see what people did'],
+  'probe-rate': [{ perSecond: 2 }, '2 probes a second'],
+  'nodes-not-seen': [{}, 'did not see the nodes'],
+  'version-at-start': [{}, 'at the start of the watch'],
+}
+
+const ROUTINE = ['policies-unused', 'chart', 'version-at-start']
+
+const all = Object.entries(EXAMPLES).map(([code, [data, shows]]) => {
+  return { code, caveat: { code, ...data } as Caveat, shows, isRoutine: ROUTINE.includes(code) }
+})
+all.push({
+  code: 'replacement of a path',
+  caveat: { code: 'replacement', ...SETTING, used: '/data', reason: 'path' },
+  shows: 'theirs → /data',
+  isRoutine: true,
+})
+
+const out = mkdtempSync(join(tmpdir(), 'caveats-'))
+afterAll(() => rmSync(out, { recursive: true }))
+
+/** Renders a run whose scenarios have passed with all caveats. */
+async function renderOutputs(names: readonly string[]): Promise<Record<string, string>> {
+  const records = names.map((name) => checkRecord(name))
+  const run = await readRun(writeRun(out, records), KINDS)
+  const caveats = all.map(({ caveat }) => caveat)
+  const scenarios = run.scenarios.map((each) => ({
+    ...each,
+    verdict: { ...each.verdict, caveats },
+  }))
+  const terminal = scenarios.flatMap(({ verdict }) => describeVerdict('a', verdict)).join('\n')
+  return { terminal, ...(await pagesOf({ ...run, scenarios })) }
+}
+
+const removeEscapes = (text: string): string =>
+  text
+    .replaceAll(/&#(\d+);/g, (_, code) => String.fromCodePoint(Number(code)))
+    .replaceAll('\\', '')
+    .replaceAll('\u00a0', ' ')
+
+const removeFolded = (text: string): string =>
+  text.replaceAll(/(<details(?![^>]* open>).*?<\/summary>).*?<\/details>/gs, '$1')
+
+// With more than three scenarios, the HTML report closes those that passed.
+describe.each([['a'], ['a', 'b', 'c', 'd']])('in run %#', async (...names) => {
+  const outputs = await renderOutputs(names)
+
+  describe.each(['terminal', 'report.html', 'report.md', 'junit.xml', 'evidence.html'])(
+    '%s',
+    (format) => {
+      const output = outputs[format] ?? ''
+      const [whole, visible] = [removeEscapes(output), removeEscapes(removeFolded(output))]
+
+      test.each(all.filter(({ isRoutine }) => !isRoutine))('always shows $code', ({ shows }) => {
+        expect(visible.includes(shows)).toBe(true)
+      })
+
+      // JUnit cannot fold text, and the terminal refers to the report.
+      test.each(all.filter(({ isRoutine }) => isRoutine))('counts $code', ({ shows }) => {
+        expect(visible.includes('4 routine caveats')).toBe(true)
+        expect(visible.includes(shows)).toBe(format === 'junit.xml')
+        expect(whole.includes(shows)).toBe(format !== 'terminal')
+      })
+    },
+  )
+})

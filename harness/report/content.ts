@@ -1,0 +1,153 @@
+/** Chooses what a report says. Every output format renders these sections. */
+
+import chalk from 'chalk'
+import { align } from '../lib/columns.ts'
+import { count } from '../lib/count.ts'
+import { toSentence } from '../lib/sentence.ts'
+import {
+  type Caveat,
+  describeCaveat,
+  findCaveats,
+  isRoutine,
+  listHeadlinePhrases,
+  tabulateReplacement,
+} from '../verdict/caveats.ts'
+import { describeNotApplicable } from '../verdict/record/run-header.ts'
+import type { ObjectiveResult, Verdict } from '../verdict/record/verdict.ts'
+import { groupByKind, type Run, readEvents } from './read-run.ts'
+import type { ScenarioRun } from './run-kind.ts'
+import type { Cell, Section } from './section.ts'
+
+/** Lists the sections about a run as a whole. */
+export const listRunSections = ({ file, scenarios }: Run): readonly Section[] => [
+  ...groupByKind(scenarios).flatMap(([kind, same]) => kind.listRunSections?.(same) ?? []),
+  { title: 'Not applicable', items: file.notApplicable?.map(describeNotApplicable) ?? [] },
+]
+
+/** Lists the sections about one scenario: first the common ones, then those of its kind of run. */
+export async function readSections(scenario: ScenarioRun): Promise<readonly Section[]> {
+  const { kind, verdict, earlier } = scenario
+  const attempts = earlier.map(
+    ({ outcome }, i) => `Attempt ${i + 1}: ${outcome.result}. ${outcome.because}`,
+  )
+  const specific = kind.listSections?.(scenario, await readEvents(scenario)) ?? []
+  return [{ paragraphs: attempts }, ...listVerdictSections(verdict), ...specific]
+}
+
+/** Lists the objectives, conditions and caveats of a verdict. */
+export function listVerdictSections(verdict: Verdict): readonly Section[] {
+  const { objectives, data, clusterUsedBy, procedures, caveats, because } = verdict
+  const enforced = objectives.filter(({ isInformational }) => !isInformational)
+  const informational = objectives.filter(({ isInformational }) => isInformational)
+  const tabulate = (some: readonly ObjectiveResult[]) => ({
+    columns: ['Objective', 'Measured', 'Target', 'Result', 'Source'],
+    rows: some.map((objective) => tabulateObjective(objective, verdict)),
+    lines: alignObjectives(some, verdict),
+  })
+  const conditions = [
+    data && `Data: ${data.text}`,
+    clusterUsedBy && `The cluster had served: ${clusterUsedBy.join(', ')}`,
+    procedures !== undefined && `Procedures: ${procedures || 'none'}`,
+  ]
+  return [
+    { style: 'objectives', ...tabulate(enforced) },
+    {
+      title: `${count(informational.length, 'informational objective')}, not enforced`,
+      // Informational rows have the details of what the headline calls "not checked".
+      isFolded: listHeadlinePhrases(caveats).length === 0,
+      style: 'objectives informational',
+      ...tabulate(informational),
+    },
+    { paragraphs: conditions.filter((line) => typeof line === 'string') },
+    // A doubt may be the reason for the result, which every output has shown already.
+    ...listCaveatSections(caveats.filter((each) => toSentence(describeCaveat(each)) !== because)),
+  ]
+}
+
+/** Lists the caveats that can change the meaning of a verdict, and folds the routine ones. */
+export function listCaveatSections(caveats: readonly Caveat[]): readonly Section[] {
+  const routine = caveats.filter(isRoutine)
+  const important = caveats.filter((caveat) => !isRoutine(caveat))
+  const listSentences = (some: readonly Caveat[]) =>
+    some
+      .filter(({ code }) => code !== 'substitution' && code !== 'replacement')
+      .map((caveat) => toSentence(describeCaveat(caveat)))
+  const tabulateReplacements = (some: readonly Caveat[]) => ({
+    style: 'replacements',
+    columns: ['Setting', 'Your file → sandbox', 'Reason'],
+    rows: findCaveats(some, 'replacement').map(tabulateReplacement),
+  })
+  const substitutions = findCaveats(caveats, 'substitution').map(describeCaveat)
+  return [
+    { title: 'Caveats', style: 'caveats', items: listSentences(important) },
+    { title: 'Substitutions', style: 'substitutions', items: substitutions },
+    { title: 'Replacements in your files', ...tabulateReplacements(important) },
+    {
+      title: count(routine.length, 'routine caveat'),
+      isFolded: true,
+      items: listSentences(routine),
+      ...tabulateReplacements(routine),
+    },
+  ]
+}
+
+function tabulateObjective(objective: ObjectiveResult, verdict: Verdict): readonly Cell[] {
+  const { label, measured, detail, target = '', result, source = '', isInformational } = objective
+  const notes = [...(detail ? [detail] : []), ...explainObjective(objective, verdict)]
+  // A missed informational objective is not a failure, and must not look like one.
+  const style = isInformational ? '' : result
+  return [label, { value: measured, notes }, target, { value: result, style }, source]
+}
+
+/** Returns why an objective was not met, unless the verdict's own reason already says so. */
+const explainObjective = (
+  { because = '' }: ObjectiveResult,
+  verdict: Verdict,
+): readonly string[] =>
+  verdict.because.toLowerCase().includes(because.toLowerCase()) ? [] : [because]
+
+/** Lays out `shown` for the terminal, in columns that fit all objectives of the verdict. */
+function alignObjectives(shown: readonly ObjectiveResult[], verdict: Verdict): readonly string[] {
+  const { objectives } = verdict
+  // The title of a check is a sentence, which would make the first column too wide.
+  const checks = objectives.filter(({ kind }) => kind === 'check' || kind === 'fault-repaired')
+  const instances = objectives.filter(({ kind }) => kind === 'application')
+  const others = objectives.filter((each) => !checks.includes(each) && !instances.includes(each))
+  const lines = [
+    ...align(others.map(formatObjective)),
+    ...align(instances.map(formatObjective), Infinity),
+    ...checks.map((check) => `${chooseMark(check)} ${check.label}: ${check.measured}`),
+  ]
+  // Without a restore, all rows are inconclusive for one reason, which the verdict states.
+  const lacksRestore = objectives.some(({ kind, result }) => kind === 'restore' && result !== 'met')
+  return [...others, ...instances, ...checks].flatMap((each, i) => {
+    if (!shown.includes(each)) return []
+    const isUnclear = each.result === 'inconclusive' || each.kind === 'application'
+    const needsReason = isUnclear && !each.isInformational && !lacksRestore
+    const reasons = needsReason ? explainObjective(each, verdict) : []
+    return [lines[i] ?? '', ...reasons.map((reason) => `    ${reason}`)]
+  })
+}
+
+function formatObjective(objective: ObjectiveResult): readonly string[] {
+  const { label, measured, target, detail, source, isInformational, result } = objective
+  const notes = [
+    isInformational ? `informational, ${result}` : undefined,
+    detail,
+    target && source && chalk.dim(`[${source.replace(/[;:] .*/, '')}]`), // only the first clause
+  ]
+  return [
+    `${chooseMark(objective)} ${label}`,
+    measured,
+    target === undefined ? '' : `target ${target}`,
+    notes.filter((note) => note !== undefined).join('  '),
+  ]
+}
+
+const MARKS = { met: chalk.green('✓'), missed: chalk.red('✗'), inconclusive: chalk.yellow('?') }
+
+function chooseMark({ kind, result, target, isInformational }: ObjectiveResult): string {
+  // A check mark beside "200 days" would say that this age is good.
+  const isUnjudged = kind === 'snapshot-age' && result === 'met' && target === undefined
+  return isInformational || isUnjudged ? '·' : MARKS[result]
+}
