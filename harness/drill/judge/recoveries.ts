@@ -1,5 +1,6 @@
 import { maxOf, minOf } from '../../lib/extremes.ts'
 import { faultName } from '../../verdict/judge/judgement.ts'
+import { RELAPSE_MS } from '../../verdict/judge/timeline.ts'
 import type { DrillRecord } from '../../verdict/record/read-record.ts'
 import type { FaultOnTimeline, Outage, Timeline } from '../../verdict/record/verdict.ts'
 import { bestCaseDelay } from './busy-host.ts'
@@ -28,8 +29,6 @@ type Cause = { readonly what: string; readonly issued: number; readonly effectiv
 
 /** Two faults that are closer together count as one. The same for outages. */
 export const TOGETHER_MS = 1000
-/** Service is back only after this long without a failed request. */
-export const RELAPSE_MS = 5000
 /**
  * Good service for this share of `holdMs` is enough. The run ends as soon as the clients report
  * `holdMs`, and that report can come some requests early.

@@ -3,6 +3,9 @@ import type { RunRecord } from '../record/read-record.ts'
 import type { Event, EventOf, Lane, Operation, Phase } from '../record/record.ts'
 import type { FaultOnTimeline, Timeline } from '../record/verdict.ts'
 
+/** Service is back only after this long without a failed request. */
+export const RELAPSE_MS = 5000
+
 /** Lanes whose successful requests mean that clients are served. */
 export const SERVICE_LANES = ['write', 'read', 'fresh'] as const
 export type ServiceLane = (typeof SERVICE_LANES)[number]
