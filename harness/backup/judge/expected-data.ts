@@ -1,8 +1,7 @@
-import type { Judgement } from '../../verdict/judge/judgement.ts'
+import type { Judgement, Objection } from '../../verdict/judge/judgement.ts'
 import { ofType } from '../../verdict/judge/timeline.ts'
 import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
 import type { RunRecord } from '../../verdict/record/read-record.ts'
-import type { Reason } from '../../verdict/record/verdict.ts'
 import type { Mount } from '../record/contents.ts'
 import type { Baseline, Expectations, Inventory, InventoryMount } from '../record/expectations.ts'
 import type { SnapshotPlan } from '../record/plan.ts'
@@ -15,8 +14,6 @@ const DROP = { ofAll: 0.2, ofMount: 0.4 }
 /** A smaller sample says too little about the share of deleted secrets. */
 const SMALLEST_SAMPLE = 500
 
-type Finding = { readonly reason: Reason; readonly because: string }
-
 /**
  * Compares the cluster ID, mounts and numbers of secrets of a snapshot with `backups.expect`, and
  * with the earlier tests in the plan. An empty snapshot is a miss, unless the project expects one.
@@ -28,28 +25,28 @@ export function judgeExpectedData(_: ObjectiveOf<'expected-data'>, record: Recor
   const changes = found ? expected.baselines.flatMap((each) => compare(found, each, expected)) : []
   const stated = found ? compareWithProject(found, expected) : []
   const isEmpty = mountsWithData?.length === 0 && expected.secrets !== 0
-  const findings = [...(isEmpty ? [EMPTY] : []), ...stated, ...changes]
+  const objections = [...(isEmpty ? [EMPTY] : []), ...stated, ...changes]
   const about = {
     measured: found ? describeSecrets(totalOf(found)) : isEmpty ? 'empty' : 'not compared',
     ...(found && { detail: describeComparison(expected) }),
   }
-  const misses = findings.filter(({ reason }) => reason !== 'not-tested')
+  const misses = objections.filter(({ reason }) => reason !== 'not-tested')
   if (misses[0] !== undefined) {
     const canAccept = misses.length === changes.length && choice?.kind !== 'random'
-    const wayOut = canAccept ? `. If this is intended, test again with --accept ${run?.id}` : ''
-    const because = `${misses.map((each) => each.because).join('; ')}${wayOut}`
+    const hint = canAccept ? `. If this is intended, test again with --accept ${run?.id}` : ''
+    const because = `${misses.map((each) => each.because).join('; ')}${hint}`
     return { result: 'missed', reason: misses[0].reason, ...about, because }
   }
-  const doubt = found ? findings[0] : NOT_READ
+  const doubt = found ? objections[0] : NOT_READ
   return doubt ? { result: 'inconclusive', ...about, ...doubt } : { result: 'met', ...about }
 }
 
-const EMPTY: Finding = {
+const EMPTY: Objection = {
   reason: 'empty-snapshot',
   because: 'the snapshot is empty: no secrets engine has any data',
 }
 
-const NOT_READ: Finding = {
+const NOT_READ: Objection = {
   reason: 'not-tested',
   because: 'the data of the snapshot was not compared, because no server has read it',
 }
@@ -89,29 +86,29 @@ const sum = (numbers: readonly number[]): number => numbers.reduce((a, b) => a +
 const describeSecrets = (count: number): string =>
   `${count.toLocaleString('en')} ${count === 1 ? 'secret' : 'secrets'}`
 
-function compareWithProject(found: Inventory, expected: Expectations): readonly Finding[] {
+function compareWithProject(found: Inventory, expected: Expectations): readonly Objection[] {
   const { clusterId = found.clusterId, mounts = [], secrets = 0 } = expected
-  const findings: Finding[] = []
+  const objections: Objection[] = []
   if (clusterId !== found.clusterId) {
     const because = `the snapshot is of cluster ${found.clusterId}, and backups.expect.cluster-id is ${clusterId}`
-    findings.push({ reason: 'other-cluster', because })
+    objections.push({ reason: 'other-cluster', because })
   }
   const unseen = found.mounts.filter(({ path }) => path === undefined)
   const missing = mounts.filter((path) => !found.mounts.some((mount) => mount.path === path))
   if (missing.length > 0) {
     const because = `backups.expect.mounts has ${missing.join(', ')}, which the test did not find`
-    findings.push(missingData(because, found.hasAllMounts && unseen.length === 0))
+    objections.push(missingData(because, found.hasAllMounts && unseen.length === 0))
   }
   if (totalOf(found) < secrets) {
     // An entry of an unseen mount may be a secret of KV version 1.
     const possible = sum(unseen.map((mount) => (mount.secrets === undefined ? mount.entries : 0)))
     const because = `the test found ${describeSecrets(totalOf(found))}, and backups.expect.secrets is ${secrets}`
-    findings.push(missingData(because, totalOf(found) + possible < secrets))
+    objections.push(missingData(because, totalOf(found) + possible < secrets))
   }
-  return findings
+  return objections
 }
 
-const missingData = (because: string, isCertain: boolean): Finding =>
+const missingData = (because: string, isCertain: boolean): Objection =>
   isCertain
     ? { reason: 'missing-data', because }
     : { reason: 'not-tested', because: `${because}; it needs a token that can list all mounts` }
@@ -120,7 +117,7 @@ function compare(
   found: Inventory,
   baseline: Baseline,
   { exception, baselines }: Expectations,
-): readonly Finding[] {
+): readonly Objection[] {
   const isLast = baseline === baselines[0]
   if (found.clusterId !== baseline.clusterId) {
     const because = `the snapshot is of cluster ${found.clusterId}, and that of the test ${baseline.run} was of cluster ${baseline.clusterId}`

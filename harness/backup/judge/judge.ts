@@ -9,7 +9,7 @@ import {
   judgeObjective,
   summarizeResults,
 } from '../../verdict/judge/judge.ts'
-import { duration, type Judgement, UNKNOWN_DATA } from '../../verdict/judge/judgement.ts'
+import { duration, type Judgement, notTested, UNKNOWN_DATA } from '../../verdict/judge/judgement.ts'
 import { buildTimeline, ofType } from '../../verdict/judge/timeline.ts'
 import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
 import type { RunRecord } from '../../verdict/record/read-record.ts'
@@ -76,8 +76,7 @@ function judgeRestore(
     if (error !== undefined) {
       return { result: 'missed', reason: 'no-recovery', measured: 'no', because: error.message }
     }
-    const because = 'the backup was not restored'
-    return { result: 'inconclusive', reason: 'not-tested', measured: 'not tried', because }
+    return notTested('the backup was not restored', 'not tried')
   }
   const value = restore.to - restore.from
   const detail = `with ${opensWith ?? 'its keys'}`

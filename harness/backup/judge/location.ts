@@ -1,7 +1,7 @@
 import { count } from '../../lib/count.ts'
 import { formatMs } from '../../lib/time.ts'
 import { type Caveat, describeCaveat } from '../../verdict/caveats.ts'
-import { duration, type Judgement } from '../../verdict/judge/judgement.ts'
+import { duration, type Judgement, notTested } from '../../verdict/judge/judgement.ts'
 import { ofType } from '../../verdict/judge/timeline.ts'
 import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
 import type { RunRecord } from '../../verdict/record/read-record.ts'
@@ -29,7 +29,7 @@ type Objective = ObjectiveOf<'location'>
  */
 export function judgeLocation(objective: Objective, { events }: RunRecord): Judgement {
   const points = pointsOf(events, 'primary')
-  if (points === undefined) return unknown('the location was not listed')
+  if (points === undefined) return notTested('the location was not listed')
   switch (objective.measure) {
     case 'files':
       return judgeFiles(objective, points)
@@ -62,9 +62,6 @@ export function listLocationCaveats({ plan, events }: RunRecord): readonly Cavea
 }
 
 const missed = (reason: Reason, because: string) => ({ result: 'missed', reason, because }) as const
-
-const unknown = (because: string) =>
-  ({ result: 'inconclusive', reason: 'not-tested', measured: 'unknown', because }) as const
 
 /** Why the newest of the unproven files is so. */
 function describeUnsure({ all }: Points): string {
@@ -100,7 +97,7 @@ function judgeFiles({ limitMs, periodMs }: Objective, points: Points): Judgement
     return { ...numbers, ...missed(reason, `the file ${failure.file.name} is ${is}`) }
   }
   if (all.some((point) => isUnsure(point) && point.time > (newest?.time ?? 0))) {
-    return unknown(`the newest file was not verified: ${describeUnsure(points)}`)
+    return notTested(`the newest file was not verified: ${describeUnsure(points)}`)
   }
   const last = bad.at(-1)
   return { ...numbers, result: 'met', detail: last && `${last.file.name} is ${last.defect?.is}` }
@@ -119,7 +116,7 @@ function judgeAge({ limitMs }: Objective, points: Points): Judgement {
     detail: `${point.file.name}, ${utcOf(point.time)}, from ${originOf(point)}`,
   })
   if (newest !== undefined && ageOf(newest) <= limitMs) return { result: 'met', ...about(newest) }
-  if (ageOf(last) <= limitMs) return unknown(describeUnsure(points))
+  if (ageOf(last) <= limitMs) return notTested(describeUnsure(points))
   const because = `the newest snapshot is ${formatMs(ageOf(last))} old, and the RPO is ${formatMs(limitMs)}: check the backup job`
   return { ...about(last), ...missed('job-stopped', because) }
 }
@@ -137,7 +134,7 @@ function judgeGap(objective: Objective, points: Points): Judgement {
   const lastUndated = all.findLast(({ status }) => status === 'undated')?.time ?? 0
   const possible = endsOfGaps(points, since)
   const certain = longest(gapsOf(possible, since, now).filter(({ from }) => from >= lastUndated))
-  if (certain === undefined) return unknown('there is no valid snapshot')
+  if (certain === undefined) return notTested('there is no valid snapshot')
   if (lengthOf(certain) > limitMs) {
     const because = `there is no snapshot for ${formatMs(lengthOf(certain))} after ${utcOf(certain.from)}, and the RPO is ${formatMs(limitMs)}`
     return { ...about(certain, possible), ...missed('backup-gap', because) }
@@ -150,10 +147,10 @@ function judgeGap(objective: Objective, points: Points): Judgement {
     lengthOf(proven) > limitMs ||
     start - startOf(possibleIn(points)) > limitMs
   ) {
-    return unknown(describeUnsure(points))
+    return notTested(describeUnsure(points))
   }
   const [reach] = findUncovered(objective, points).map(describeCaveat)
-  if (isWholePeriod && reach !== undefined) return unknown(reach)
+  if (isWholePeriod && reach !== undefined) return notTested(reach)
   return { result: 'met', ...about(proven, counted) }
 }
 
@@ -170,7 +167,7 @@ function judgeCopy(
   primary: Points,
   copy: Points | undefined,
 ): Judgement {
-  if (copy === undefined) return unknown('the copy was not listed')
+  if (copy === undefined) return notTested('the copy was not listed')
   const { location } = copy.listing
   const last = possibleIn(copy).at(-1)
   if (last === undefined) {
@@ -197,7 +194,7 @@ function judgeCopy(
     detail: `its newest is ${point.file.name}, ${utcOf(point.time)}, from ${originOf(point)}`,
   })
   if (copy.newest && lagOf(copy.newest) <= limitMs) return { result: 'met', ...about(copy.newest) }
-  if (lagOf(last) <= limitMs) return unknown(`in the copy, ${describeUnsure(copy)}`)
+  if (lagOf(last) <= limitMs) return notTested(`in the copy, ${describeUnsure(copy)}`)
   const because = `the copy ${location} is ${formatMs(lagOf(last))} behind: check the replication`
   return { ...about(last), ...missed('stalled-copy', because) }
 }
@@ -218,9 +215,9 @@ function judgeRetention({ limitMs, rpoMs = 0 }: Objective, points: Points): Judg
   })
   const [proven, possible] = [oldestOf(counted), oldestOf(possibleIn(points))]
   if (proven !== undefined && isKept(proven)) return { result: 'met', ...about(proven) }
-  if (possible === undefined) return unknown('there is no valid snapshot')
+  if (possible === undefined) return notTested('there is no valid snapshot')
   if (isKept(possible) || all.some(({ status }) => status === 'undated')) {
-    return unknown(describeUnsure(points))
+    return notTested(describeUnsure(points))
   }
   const because = `the snapshots reach back ${about(possible).measured}, and the retention is ${formatMs(limitMs)}: check what deletes them`
   return { ...about(possible), ...missed('short-retention', because) }

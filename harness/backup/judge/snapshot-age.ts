@@ -1,5 +1,5 @@
 import { formatMs } from '../../lib/time.ts'
-import { duration, type Judgement } from '../../verdict/judge/judgement.ts'
+import { duration, type Judgement, notTested } from '../../verdict/judge/judgement.ts'
 import { ofType } from '../../verdict/judge/timeline.ts'
 import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
 import type { RunRecord } from '../../verdict/record/read-record.ts'
@@ -17,10 +17,7 @@ export function judgeSnapshotAge(
 ): Judgement {
   const { savedAt = '', choice, damaged = [] } = plan.backup
   const ageMs = Date.parse(ofType(events, 'clock')[0]?.utc ?? '') - Date.parse(savedAt)
-  if (Number.isNaN(ageMs)) {
-    const because = 'the age of the snapshot is unknown'
-    return { result: 'inconclusive', reason: 'not-tested', measured: 'unknown', because }
-  }
+  if (Number.isNaN(ageMs)) return notTested('the age of the snapshot is unknown')
   if (ageMs < -TOLERANCE_MS) {
     const measured = `${formatMs(-ageMs)} in the future`
     const because = `the snapshot is dated ${savedAt}, ${measured}, so its age is unknown; check the clocks of the server and of this host`

@@ -85,7 +85,7 @@ export const SATURATED_MS = 500
  */
 export const delayOfSecond = ({ delayMs, idle, diskMs, steal = 0 }: HostSample): number =>
   Math.max(
-    Math.min(1000, 2 * 1000 * steal), // all of it may have hit the leader's core
+    Math.min(1000, 2 * 1000 * steal), // all steal time may have hit the leader's core
     delayMs > 25 ? delayMs : 0,
     idle < 0.1 ? SATURATED_MS : 0,
     diskMs > 50 ? Math.min(1000, 10 * diskMs) : 0,

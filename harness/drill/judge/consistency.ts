@@ -1,17 +1,15 @@
 import { maxOf, minOf } from '../../lib/extremes.ts'
-import type { Judgement } from '../../verdict/judge/judgement.ts'
+import type { Judgement, Objection } from '../../verdict/judge/judgement.ts'
 import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
 import type { Operation } from '../../verdict/record/record.ts'
-import type { Reason, Timeline } from '../../verdict/record/verdict.ts'
+import type { Timeline } from '../../verdict/record/verdict.ts'
 import { wasBusy } from './busy-host.ts'
 import type { Facts } from './facts.ts'
 import { describeStaleReads, type MayLag } from './standby-reads.ts'
 import { splitAtLosses } from './timeline.ts'
 
 /** A contradiction: a single copy of the data cannot have given these responses. */
-type Violation = {
-  readonly reason: Reason
-  readonly because: string
+type Violation = Objection & {
   /** When the response of a stale read came. */
   readonly at?: number
 }
@@ -318,17 +316,14 @@ function checkParts(
   return undefined
 }
 
-function noStandbyResponds({
-  plan,
-  history,
-}: Facts): Pick<Judgement, 'reason' | 'because'> | undefined {
+function noStandbyResponds({ plan, history }: Facts): Objection | undefined {
   const hasResponse = history.some(({ lane, value }) => lane === 'standby' && value)
   if (!plan.clients.standby || hasResponse) return undefined
   return { reason: 'few-responses', because: 'no standby returned a secret' }
 }
 
 /** Contradictions arise around a fault, so half of the planned responses are needed on both sides of it. */
-function tooFewResponses(facts: Facts): Pick<Judgement, 'reason' | 'because'> | undefined {
+function tooFewResponses(facts: Facts): Objection | undefined {
   const { plan, history, timeline } = facts
   const { faults, outages, watched } = timeline
   const responses = history.filter(({ lane, outcome }) => lane === 'register' && outcome === 'ok')
@@ -343,7 +338,7 @@ function tooFewResponses(facts: Facts): Pick<Judgement, 'reason' | 'because'> | 
   const issued = first?.issued ?? watched.to
   const before = tooFew('before the first fault', Math.max(watched.from, issued - 5000), issued)
   if (first === undefined || before !== undefined) return before
-  if (outages.some(({ isOpen }) => isOpen)) return undefined // other reasons tell that
+  if (outages.some(({ isOpen }) => isOpen)) return undefined // the recovery objective reports that
   const served = maxOf([issued, ...outages.filter(({ isHole }) => !isHole).map(({ to }) => to)])
   // A request from the outage can block each client for 5 s more. One may be free before the others, so
   // later responses count, too.

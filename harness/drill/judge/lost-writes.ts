@@ -1,8 +1,15 @@
 import { maxOf, minOf } from '../../lib/extremes.ts'
 import { formatMs } from '../../lib/time.ts'
-import { duration, faultName, type Judgement, worstOf } from '../../verdict/judge/judgement.ts'
+import {
+  compareWithLimit,
+  duration,
+  faultName,
+  type Judgement,
+  type Objection,
+  worstOf,
+} from '../../verdict/judge/judgement.ts'
 import { ofType } from '../../verdict/judge/timeline.ts'
-import { countLost } from '../../verdict/judge/writes.ts'
+import { countLost, endOf } from '../../verdict/judge/writes.ts'
 import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
 import type { Operation } from '../../verdict/record/record.ts'
 import type { Timeline } from '../../verdict/record/verdict.ts'
@@ -162,21 +169,16 @@ function judgeLoss(
   const low = Math.max(0, minOf([from, ...faults.map(({ issued }) => issued)]) - firstLost)
   const high = Math.max(0, effective - lastKept)
   const lossMs = { ...duration(high, low), detail: count }
-  if (high <= withinMs) return { result: 'met', ...lossMs }
   const because = `writes of the last ${formatMs(high)} before the fault are lost; the target is ${formatMs(withinMs)}`
-  return low > withinMs
-    ? { result: 'missed', reason: 'old-loss', ...lossMs, because }
-    : { result: 'inconclusive', reason: 'limit-inside', ...lossMs, because }
+  return { ...lossMs, ...compareWithLimit([low, high], withinMs, { reason: 'old-loss', because }) }
 }
-
-const endOf = ({ call, end = call }: Operation): number => end
 
 /**
  * A crash loses the writes that were acknowledged just before it. With only a few of them, "nothing
  * was lost" proves little. Half of the writes planned for that second are enough: with the usual
  * burst that is one every 33 ms. In an outage that went on until then, there could be none.
  */
-function tooFewWrites(facts: Facts): Pick<Judgement, 'reason' | 'because'> | undefined {
+function tooFewWrites(facts: Facts): Objection | undefined {
   const { plan, timeline, writes } = facts
   const { acknowledged } = writes
   if (acknowledged.length < 10) {

@@ -1,6 +1,7 @@
 import { maxOf } from '../../lib/extremes.ts'
-import { formatMs } from '../../lib/time.ts'
+import { DURATION, formatMs } from '../../lib/time.ts'
 import {
+  compareWithLimit,
   duration,
   type Judgement,
   NO_FAULT,
@@ -173,22 +174,17 @@ function judgeOne(
   const after = cause === undefined ? 'after a new outage began' : `after ${cause}`
   const limit = `the target is ${formatMs(withinMs)}`
   if (!isOver) {
-    if (low <= withinMs) {
-      const because = `the record ends too early to show when clients were served again ${after}`
-      return { result: 'inconclusive', reason: 'short-watch', ...unended(low), because }
-    }
     const because = `clients were still not served without a break ${formatMs(low)} ${after}; ${limit}`
-    return { result: 'missed', reason: 'no-recovery', ...unended(low), because }
+    const unclear = `the record ends too early to show when clients were served again ${after}`
+    const miss = { reason: 'no-recovery', because } as const
+    return { ...unended(low), ...compareWithLimit([low, undefined], withinMs, miss, unclear) }
   }
   const sum = { measured: formatMs(high), detail: describeSum(recovery.high, stated) }
   const about = { ...duration(high, low), ...(stated.length > 0 && sum) }
-  if (high <= withinMs) return { result: 'met', ...about }
-  if (low > withinMs) {
-    const because = `the service was back only ${formatMs(high)} ${after}; ${limit}`
-    const missed: Judgement = { result: 'missed', reason: 'slow-recovery', ...about, because }
-    return applyBestCase(missed, low - withinMs, delayMs)
-  }
-  const because = `clients were served again between ${formatMs(low)} and ${formatMs(high)} ${after}; ${limit}`
-  const open: Judgement = { result: 'inconclusive', reason: 'limit-inside', ...about, because }
-  return applyBestCase(open, high - withinMs, delayMs)
+  const because = `the service was back only ${formatMs(high)} ${after}; ${limit}`
+  const unclear = `clients were served again between ${formatMs(low)} and ${formatMs(high)} ${after}; ${limit}`
+  const miss = { reason: 'slow-recovery', because } as const
+  const judged = { ...about, ...compareWithLimit([low, high], withinMs, miss, unclear) }
+  if (judged.result === 'met') return judged
+  return applyBestCase(judged, (judged.result === 'missed' ? low : high) - withinMs, delayMs)
 }

@@ -6,7 +6,14 @@
 import { count } from '../../lib/count.ts'
 import { maxOf } from '../../lib/extremes.ts'
 import { formatMs } from '../../lib/time.ts'
-import { duration, type Judgement, unended, worstOf } from '../../verdict/judge/judgement.ts'
+import {
+  compareWithLimit,
+  duration,
+  type Judgement,
+  notTested,
+  unended,
+  worstOf,
+} from '../../verdict/judge/judgement.ts'
 import { ofType } from '../../verdict/judge/timeline.ts'
 import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
 import type { Operation } from '../../verdict/record/record.ts'
@@ -14,14 +21,6 @@ import { type Gap, isRejected, type WatchFacts } from './ring.ts'
 
 /** Service is back only after this long without a failed request. A witness may be as late. */
 const SETTLED_MS = 5000
-
-/** The judgement of an objective that the watch could not test. */
-export const untested = (because: string, measured = 'not observed'): Judgement => ({
-  result: 'inconclusive',
-  reason: 'not-tested',
-  measured,
-  because,
-})
 
 /** Each outage counts from its own beginning, because nobody knows when its fault was injected. */
 export function judgeOutages(
@@ -64,7 +63,7 @@ export function judgeOutages(
     const why = isFailover
       ? 'a failover was expected, and no server reported a new leader'
       : 'the watch saw no drill: no server reported an election, a sealed node or a restore'
-    return untested([why, ...describeErrors(facts.history)].join('; '))
+    return notTested([why, ...describeErrors(facts.history)].join('; '), 'not observed')
   }
   if (outages.length < 2 || worst.detail !== undefined) return worst
   const totalMs = outages.flat().reduce((sum, { from, to }) => sum + to - from, 0)
@@ -174,18 +173,15 @@ function judgeIncident(
     ...(isOpen ? unended(low) : duration(high, low)),
     ...(isPartial && { detail: errors }),
   }
-  if (low > withinMs) {
-    const because = `clients were not served for ${about.measured}, ${when}; ${target}; ${errors}`
-    return { result: 'missed', reason: isOpen ? 'no-recovery' : 'slow-recovery', ...about, because }
-  }
-  if (high <= withinMs && !isOpen) return { result: 'met', ...about }
+  const miss = {
+    reason: isOpen ? 'no-recovery' : 'slow-recovery',
+    because: `clients were not served for ${about.measured}, ${when}; ${target}; ${errors}`,
+  } as const
   const span = isOpen ? 'until its end' : `for up to ${formatMs(high)}`
   const because = `from ${when}, and ${span}, ${errors}. The confirmed downtime is ${formatMs(low)}; ${target}`
   return {
-    result: 'inconclusive',
-    reason: isOpen ? 'short-watch' : 'limit-inside',
     ...about,
-    because,
+    ...compareWithLimit([low, isOpen ? undefined : high], withinMs, miss, because),
   }
 }
 

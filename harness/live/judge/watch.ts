@@ -12,8 +12,10 @@ import {
   summarizeResults,
 } from '../../verdict/judge/judge.ts'
 import {
+  compareWithLimit,
   duration,
   type Judgement,
+  notTested,
   UNKNOWN_DATA,
   unended,
   worstOf,
@@ -24,14 +26,13 @@ import {
   ofType,
   startOf,
 } from '../../verdict/judge/timeline.ts'
-import { countLost } from '../../verdict/judge/writes.ts'
+import { countLost, endOf } from '../../verdict/judge/writes.ts'
 import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
 import type { RunRecord } from '../../verdict/record/read-record.ts'
-import type { Operation } from '../../verdict/record/record.ts'
 import type { Timeline, Verdict } from '../../verdict/record/verdict.ts'
 import type { WatchPlan } from '../record/plan.ts'
 import { findGaps, findRingWrites, outagesIn, type Rollback, type WatchFacts } from './ring.ts'
-import { describeErrors, judgeOutages, untested } from './watch-outages.ts'
+import { describeErrors, judgeOutages } from './watch-outages.ts'
 
 export function judgeWatch(record: RunRecord<WatchPlan>): Verdict {
   const { plan, events, history } = record
@@ -104,10 +105,8 @@ function judgeLoss(objective: ObjectiveOf<'no-lost-writes' | 'rpo'>, facts: Watc
     const because = `${unread.length} of ${count(acknowledged.length, 'acknowledged write')} could not be read back`
     return { result: 'inconclusive', reason: 'not-read-back', measured: about.measured, because }
   }
-  return judged ?? untested('a restore was expected, and no write was lost')
+  return judged ?? notTested('a restore was expected, and no write was lost', 'not observed')
 }
-
-const endOf = ({ call, end = call }: Operation): number => end
 
 /** The RPO is the time between the snapshot and the last instant at which a write was possible. */
 function judgeRollback(
@@ -139,14 +138,12 @@ function judgeRollback(
     const about = { ...unended(low), measured: `at least ${formatMs(low)}`, detail }
     const why =
       'the restored backup is older than the watch, so its age is unknown. Add a "canary" to the cluster, or start the watch before the backup'
-    return low > withinMs ? { ...missed, ...about } : { ...untested(why), ...about }
+    return low > withinMs ? { ...missed, ...about } : { ...notTested(why), ...about }
   }
   const source = lastKept ? '' : '; older than the watch, dated by the canary'
   const about = { ...duration(stoppedAt - keptAt, low), detail: `${detail}${source}` }
-  if (about.value <= withinMs) return { result: 'met', ...about }
-  if (low > withinMs) return { ...missed, ...about }
   const because = `the restore has lost the writes of ${about.measured}; ${target}`
-  return { result: 'inconclusive', reason: 'limit-inside', ...about, because }
+  return { ...about, ...compareWithLimit([low, about.value], withinMs, missed, because) }
 }
 
 function judgeLatency(

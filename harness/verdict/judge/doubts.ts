@@ -1,13 +1,11 @@
 import { maxOf, minOf } from '../../lib/extremes.ts'
 import { formatMs } from '../../lib/time.ts'
 import type { RunRecord } from '../record/read-record.ts'
-import type { Reason } from '../record/verdict.ts'
+import type { Objection } from './judgement.ts'
 import { ofType } from './timeline.ts'
 
 /** A reason not to believe a result. */
-export type Doubt = {
-  readonly reason: Reason
-  readonly because: string
+export type Doubt = Objection & {
   /**
    * `met`: too little was tried or seen, so do not believe that an objective was met. `all`: there was
    * outside interference, so do not believe any result.

@@ -1,13 +1,11 @@
 import type { RunRecord } from '../record/read-record.ts'
 import type { EventOf } from '../record/record.ts'
-import type { Reason, Timeline } from '../record/verdict.ts'
+import type { Timeline } from '../record/verdict.ts'
+import type { Objection } from './judgement.ts'
 import { ofType, startOf } from './timeline.ts'
 
-/** Why a run does not pass: a code for programs, and a sentence for the user. */
-export type Finding = { readonly reason: Reason; readonly because: string }
-
 /** Why a scenario did not run to its end. */
-export type Ending = Finding & {
+export type Ending = Objection & {
   readonly result: 'failed' | 'error' | 'inconclusive'
   /** Of the error event, where there is one. */
   readonly kind?: EventOf<'error'>['kind']

@@ -7,8 +7,8 @@ import { isAboutData, type ObjectiveResult, type Verdict } from '../record/verdi
 import { listCheckCaveats } from './checks.ts'
 import { describeObjective } from './describe-objective.ts'
 import type { Doubt } from './doubts.ts'
-import type { Ending, Finding } from './ending.ts'
-import { describeMeasurement, type Judgement } from './judgement.ts'
+import type { Ending } from './ending.ts'
+import { describeMeasurement, type Judgement, type Objection } from './judgement.ts'
 import { ofType } from './timeline.ts'
 import type { WritesFound } from './writes.ts'
 
@@ -129,7 +129,7 @@ function conclude(assessment: Assessment): Pick<Verdict, 'result' | 'because' | 
   const isStopped = ending?.reason === 'stopped'
   const hasHarnessFailed = ending?.result === 'error' && !ending.isLate
   const unclear = [...disturbances, ...endings('inconclusive'), ...doubts, ...open]
-  const groups: readonly (readonly [Verdict['result'], readonly Finding[]])[] = [
+  const groups: readonly (readonly [Verdict['result'], readonly Objection[]])[] = [
     // The sandbox has cut a procedure short, so what followed says nothing about that procedure.
     ['error', ending?.reason === 'wrong-input' ? [ending] : []],
     ['failed', missed.filter(({ reason }) => isAboutData(reason))],
@@ -141,9 +141,9 @@ function conclude(assessment: Assessment): Pick<Verdict, 'result' | 'because' | 
     ['inconclusive', [...unclear, ...endings('failed')]],
   ]
   const reasons = [
-    ...new Set(groups.flatMap(([, findings]) => findings.map(({ reason }) => reason))),
+    ...new Set(groups.flatMap(([, objections]) => objections.map(({ reason }) => reason))),
   ]
-  const worst = groups.find(([, findings]) => findings.length > 0)
+  const worst = groups.find(([, objections]) => objections.length > 0)
   if (worst !== undefined) {
     const [result, [first]] = worst
     return { result, because: toSentence(first?.because ?? ''), reasons }
@@ -160,7 +160,7 @@ function conclude(assessment: Assessment): Pick<Verdict, 'result' | 'because' | 
 }
 
 /** The limit had passed before the run was stopped, so another attempt must not replace this one. */
-const isRecoveryMissed = ({ reason }: Finding): boolean =>
+const isRecoveryMissed = ({ reason }: Objection): boolean =>
   reason === 'slow-recovery' || reason === 'no-recovery'
 
 /** `2.0.1`; `1.21.4 → 2.0.1` when nodes got another version. */

@@ -1,5 +1,5 @@
 import { formatInterval, formatMs } from '../../lib/time.ts'
-import type { FaultOnTimeline, ObjectiveResult } from '../record/verdict.ts'
+import type { FaultOnTimeline, ObjectiveResult, Reason } from '../record/verdict.ts'
 
 /** What a judge adds to an objective. */
 export type Judgement = Omit<
@@ -38,6 +38,35 @@ export const describeMeasurement = ({ measured, detail }: Judgement): string =>
 /** `kill vault-1, vault-2`. */
 export const faultName = ({ kind, nodes }: Pick<FaultOnTimeline, 'kind' | 'nodes'>): string =>
   `${kind} ${nodes.join(', ')}`
+
+/** Why a run does not pass: a code for programs, and a sentence for the user. */
+export type Objection = { readonly reason: Reason; readonly because: string }
+
+/**
+ * Compares a measured interval with a limit, in milliseconds. The limit is met if the worst case
+ * meets it, missed if the best case misses it, and otherwise inconclusive.
+ * @param high `undefined` if the measured time had not ended when the record did
+ * @param unclear the explanation of an inconclusive result
+ */
+export function compareWithLimit(
+  [low, high]: readonly [low: number, high: number | undefined],
+  limit: number,
+  miss: Objection,
+  unclear = miss.because,
+): Pick<Judgement, 'result' | 'reason' | 'because'> {
+  if (high !== undefined && high <= limit) return { result: 'met' }
+  if (low > limit) return { result: 'missed', ...miss }
+  const reason = high === undefined ? 'short-watch' : 'limit-inside'
+  return { result: 'inconclusive', reason, because: unclear }
+}
+
+/** Returns the judgement of an objective that the run could not test. */
+export const notTested = (because: string, measured = 'unknown'): Judgement => ({
+  result: 'inconclusive',
+  reason: 'not-tested',
+  measured,
+  because,
+})
 
 const RANKS = { missed: 2, inconclusive: 1, met: 0 } as const
 

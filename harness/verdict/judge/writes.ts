@@ -44,3 +44,6 @@ export function countLost({ acknowledged, lost, unread }: WritesFound): string {
   const unknown = `${unread.length} ${all} could not be read back`
   return lost.length === 0 ? unknown : `${lost.length} ${all}, and ${unknown}`
 }
+
+/** Returns when a request completed, or when it was sent if it never completed. */
+export const endOf = ({ call, end = call }: Operation): number => end
