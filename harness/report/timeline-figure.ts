@@ -4,8 +4,8 @@ import { faultName } from '../verdict/judge/judgement.ts'
 import { isService } from '../verdict/judge/timeline.ts'
 import { readLines } from '../verdict/record/files.ts'
 import { LoadLine, type LoadSample, Operation } from '../verdict/record/record.ts'
-import type { CopyOnTimeline, FaultOnTimeline, Timeline } from '../verdict/record/verdict.ts'
-import { COPY_NAMES, joined, zeroOf } from './moments.ts'
+import type { InstanceOnTimeline, FaultOnTimeline, Timeline } from '../verdict/record/verdict.ts'
+import { INSTANCE_NAMES, joined, zeroOf } from './moments.ts'
 import type { ScenarioRun } from './run-kind.ts'
 import { type Html, html } from './template.ts'
 
@@ -33,7 +33,7 @@ export async function timelineFigure(scenario: ScenarioRun): Promise<Html | unde
     latency: seconds.map(({ at, p50, p99 }) => [inSeconds(at), p50, p99]),
   }
   const limitMs = faults.length === 0 ? undefined : scenario.recovery?.limit
-  return html`<figure class="timeline${timeline.copies ? ' with-copies' : ''}" style="--min:${data.from};--max:${data.to}" data-series="${JSON.stringify(data)}">
+  return html`<figure class="timeline${timeline.instances ? ' with-instances' : ''}" style="--min:${data.from};--max:${data.to}" data-series="${JSON.stringify(data)}">
   <div class="plot"></div><div class="chosen-at">${
     limitMs === undefined
       ? ''
@@ -100,7 +100,7 @@ type Bar = ReturnType<typeof bar>
 
 /** The bars of each row, by its name. */
 function barsOf(timeline: Timeline, end: number): Readonly<Record<string, readonly Bar[]>> {
-  const { faults, steps, leaders, outages, regions, copies = [], remarks = [] } = timeline
+  const { faults, steps, leaders, outages, regions, instances = [], remarks = [] } = timeline
   /** A step-down ends when a node leads. Other faults that are not healed last until the end. */
   const endOf = ({ kind, effective, healed = end }: FaultOnTimeline) =>
     (kind === 'step-down' && leaders.find(({ from }) => from > effective)?.from) || healed
@@ -125,13 +125,13 @@ function barsOf(timeline: Timeline, end: number): Readonly<Record<string, readon
     'Reads fail': outagesOf('read'),
     'Connects fail': outagesOf('fresh'),
     ...Object.fromEntries(
-      copies.map((each) => [`${each.application}, ${COPY_NAMES[each.copy]}`, barsOfCopy(each)]),
+      instances.map((each) => [`${each.application}, ${INSTANCE_NAMES[each.instance]}`, barsOfInstance(each)]),
     ),
   }
 }
 
 /** Its life, divided into the times in which it worked and those in which it was down. */
-function barsOfCopy({ from, to, downtimes }: CopyOnTimeline): readonly Bar[] {
+function barsOfInstance({ from, to, downtimes }: InstanceOnTimeline): readonly Bar[] {
   const down = downtimes.map((each) =>
     bar(each.from, each.to, each.isOpen ? 'still down' : formatMs(each.to - each.from), 'bad'),
   )

@@ -1,6 +1,6 @@
 import { timelineOf } from '../../harness/drill/judge/timeline.ts'
 import { ofType } from '../../harness/verdict/judge/timeline.ts'
-import type { Copy, HealthCheck, Symptom } from '../../harness/verdict/record/applications.ts'
+import type { InstanceName, HealthCheck, Symptom } from '../../harness/verdict/record/applications.ts'
 import type { Event } from '../../harness/verdict/record/record.ts'
 import { faultOf, type Spoil } from './spoil.ts'
 
@@ -20,10 +20,10 @@ type Options = {
   readonly symptoms?: readonly Symptom[]
 }
 
-/** Adds the application `shop`, with these copies. */
+/** Adds the application `shop`, with these instances. */
 export const application =
   (
-    copies: Partial<Record<Copy, Health>>,
+    instances: Partial<Record<InstanceName, Health>>,
     { limitMs = 30_000, watchedMs = 40_000, symptoms = [] }: Options = {},
   ): Spoil =>
   (run) => {
@@ -32,10 +32,10 @@ export const application =
     const saved = ofType(run.events, 'snapshot')[0]?.at ?? fault - 2000
     const starts = { first: saved - 3000, 'after-backup': saved + 1, 'in-outage': fault + 500 }
     const [events, healthChecks]: [Event[], HealthCheck[]] = [[...run.events], []]
-    for (const [copy, isHealthyAt] of Object.entries(copies) as [Copy, Health][]) {
-      const about = { application: 'shop', copy }
-      events.push({ type: 'application', at: starts[copy], ...about, change: 'started', saw: '' })
-      for (let from = starts[copy]; from < vault + watchedMs; from += 1000) {
+    for (const [instance, isHealthyAt] of Object.entries(instances) as [InstanceName, Health][]) {
+      const about = { application: 'shop', instance }
+      events.push({ type: 'application', at: starts[instance], ...about, change: 'started', saw: '' })
+      for (let from = starts[instance]; from < vault + watchedMs; from += 1000) {
         const isHealthy = isHealthyAt({
           fault: (from - fault) / 1000,
           vault: (from - vault) / 1000,
@@ -51,6 +51,6 @@ export const application =
     return { ...run, plan, healthChecks, events: events.sort((a, b) => a.at - b.at) }
   }
 
-/** All three copies behave in the same way. */
-export const allCopies = (health: Health) =>
+/** All three instances behave in the same way. */
+export const allInstances = (health: Health) =>
   ({ first: health, 'after-backup': health, 'in-outage': health }) as const

@@ -11,7 +11,7 @@ import {
   type Verdict,
 } from '../../harness/verdict/record/verdict.ts'
 import { judgeRun } from '../support/judge-run.ts'
-import { allCopies, application } from './application.ts'
+import { allInstances, application } from './application.ts'
 import { judgeSpoiled } from './judge-spoiled.ts'
 import { repairCheck } from './small-run.ts'
 import {
@@ -307,7 +307,7 @@ const DEFECTS: readonly Defect[] = [
     'check-proves-nothing',
     'a health check passes while Vault is down',
     inRestored,
-    application(allCopies(() => true)),
+    application(allInstances(() => true)),
   ],
   ['lost-write', 'a restore lost a write from before its snapshot', inRestored, loseFirst],
   ['lost-write', 'a write from after the restore is lost', inRestored, loseLast],
@@ -350,7 +350,7 @@ const DEFECTS: readonly Defect[] = [
   ['foreign-snapshot', 'another file was restored than the run had saved', inRestored, otherFile],
   ['foreign-snapshot', 'only the log of a server tells of a restore', inRestored, seenInLog],
   ['not-read-back', 'the disks of the nodes were not compared', without('replicas')],
-  ['different-copies', 'one node lacks a write on its disk', without('replicas'), oneLacks],
+  ['different-replicas', 'one node lacks a write on its disk', without('replicas'), oneLacks],
   ['refused-write', 'a refused write took effect', refused],
   ['refused-write', 'only the read-back shows that it took effect', refused, notReadByClients],
   [

@@ -9,7 +9,7 @@ import { NeverHappened, NotYet, until } from '../../lib/until.ts'
 import type { Deployments } from '../../runbook/stubs/applications.ts'
 import {
   type Application,
-  type Copy,
+  type InstanceName,
   type HealthCheck,
   STABLE_MS,
 } from '../../verdict/record/applications.ts'
@@ -19,7 +19,7 @@ import { createInContainers } from './in-containers.ts'
 import { ApplicationFailed, type Instance } from './instance.ts'
 import { createOnHost } from './on-host.ts'
 import { Redactor } from './redactor.ts'
-import { RunningCopy } from './running-copy.ts'
+import { RunningInstance } from './running-instance.ts'
 import { runScript } from './scripts.ts'
 
 type Setup = {
@@ -42,14 +42,14 @@ export class Applications implements Deployments {
   readonly #setup: Setup
   readonly #checks: JsonLines<HealthCheck>
   readonly #redactor: Redactor
-  readonly #copies: RunningCopy[] = []
+  readonly #instances: RunningInstance[] = []
   /** The files that the `setup` script of each application wrote. */
   readonly #files = new Map<Application, readonly File[]>()
   readonly #closed = new AbortController()
   #clock: Promise<void> | undefined
   #deployments = 0
   /** The instances that will start after the first fault. Unset until `beforeFault` is called. */
-  #waiting: RunningCopy[] | undefined
+  #waiting: RunningInstance[] | undefined
 
   constructor(setup: Setup) {
     this.#setup = setup
@@ -80,26 +80,26 @@ export class Applications implements Deployments {
     if (this.#waiting !== undefined) return
     this.#waiting = []
     const created = await this.#create(hasBackup ? ['after-backup', 'in-outage'] : ['in-outage'])
-    this.#waiting = created.filter(({ copy }) => copy === 'in-outage')
+    this.#waiting = created.filter(({ instance }) => instance === 'in-outage')
     await this.#startHealthy(
-      created.filter(({ copy }) => copy === 'after-backup'),
+      created.filter(({ instance }) => instance === 'after-backup'),
       signal,
     )
   }
 
   /** Starts the `in-outage` instances in the background, so that the repair is not delayed. */
   afterFault(): void {
-    for (const copy of this.#waiting?.splice(0) ?? []) copy.start()
+    for (const instance of this.#waiting?.splice(0) ?? []) instance.start()
   }
 
   /** Implements `drill-app deploy`: reruns the `deploy` script, and replaces each instance. */
   async deploy(name: string): Promise<void> {
-    await settleAll(this.#running(name).map((copy) => copy.redeploy()))
+    await settleAll(this.#running(name).map((instance) => instance.redeploy()))
   }
 
   /** Implements `drill-app restart`: restarts each instance with its current files. */
   async restart(name: string): Promise<void> {
-    await settleAll(this.#running(name).map((copy) => copy.restart()))
+    await settleAll(this.#running(name).map((instance) => instance.restart()))
   }
 
   /** Waits until all health checks pass, but no longer than `atMostMs` or the recovery limit. */
@@ -110,36 +110,36 @@ export class Applications implements Deployments {
   /** Waits until all instances are stably healthy, or the recovery limit has passed. */
   async waitForRecovery(signal: AbortSignal): Promise<void> {
     await this.#waitUntilHealthy(STABLE_MS, this.#setup.limitMs + STABLE_MS + 2000, signal)
-    for (const copy of this.#copies) copy.endChecks()
+    for (const instance of this.#instances) instance.endChecks()
   }
 
   /** Records the final state and the log of each instance, and removes the instances. */
   async close(): Promise<void> {
     const { cluster, folder } = this.#setup
-    for (const copy of this.#copies) copy.endChecks()
+    for (const instance of this.#instances) instance.endChecks()
     this.#closed.abort()
     this.#checks.close()
     // Lockouts only help to explain a failure, so errors are ignored: the cluster may be down.
     const locked = await inServingRegion(cluster, (serving) =>
       findLockedRoles(serving.vault('balancer')),
     ).catch(() => [])
-    const closings = this.#copies.map(async (copy) => {
-      const name = `app-${copy.application}-${copy.copy}.log`
-      writeFileSync(join(folder, 'logs', name), await copy.close(locked))
+    const closings = this.#instances.map(async (instance) => {
+      const name = `app-${instance.application}-${instance.instance}.log`
+      writeFileSync(join(folder, 'logs', name), await instance.close(locked))
     })
     await settleAll([...closings, this.#clock])
   }
 
-  #running = (name?: string): readonly RunningCopy[] =>
-    this.#copies.filter((copy) => {
-      return copy.application === (name ?? copy.application) && !this.#waiting?.includes(copy)
+  #running = (name?: string): readonly RunningInstance[] =>
+    this.#instances.filter((instance) => {
+      return instance.application === (name ?? instance.application) && !this.#waiting?.includes(instance)
     })
 
   /** Does not throw on timeout, because the judge sees the failure in the health checks. */
   async #waitUntilHealthy(forMs: number, withinMs: number, signal: AbortSignal): Promise<void> {
     const since = this.#setup.events.clock.now()
     const allWork = () => {
-      const failing = this.#running().find((copy) => !copy.wasHealthy(since, forMs))
+      const failing = this.#running().find((instance) => !instance.wasHealthy(since, forMs))
       if (failing !== undefined) throw new NotYet(`${failing.application} does not work`)
     }
     await until('all applications work', allWork, { withinMs, everyMs: 100, signal }).catch(
@@ -149,7 +149,7 @@ export class Applications implements Deployments {
     )
   }
 
-  async #create(kinds: readonly Copy[]): Promise<readonly RunningCopy[]> {
+  async #create(kinds: readonly InstanceName[]): Promise<readonly RunningInstance[]> {
     const { planned, events } = this.#setup
     const shared = {
       events,
@@ -158,30 +158,30 @@ export class Applications implements Deployments {
       redactor: this.#redactor,
     }
     const creations = planned.flatMap((each) =>
-      kinds.map(async (copy) => {
+      kinds.map(async (instance) => {
         const create = () => this.#deployOne(each)
-        const created = await RunningCopy.create({
+        const created = await RunningInstance.create({
           application: each.name,
-          copy,
+          instance,
           create,
           ...shared,
         })
-        this.#copies.push(created)
+        this.#instances.push(created)
         return created
       }),
     )
     return settleAll(creations)
   }
 
-  async #startHealthy(copies: readonly RunningCopy[], signal: AbortSignal): Promise<void> {
+  async #startHealthy(instances: readonly RunningInstance[], signal: AbortSignal): Promise<void> {
     await this.#redactor.addStoredValues(this.#setup.cluster)
-    for (const copy of copies) copy.start()
-    for (const copy of copies) {
-      await copy.waitUntilHealthy(signal).catch((error) => {
+    for (const instance of instances) instance.start()
+    for (const instance of instances) {
+      await instance.waitUntilHealthy(signal).catch((error) => {
         // If the first instance is down too, the scenario caused the failure, and the judge
         // decides.
-        const [first = copy] = this.#running(copy.application)
-        if (first === copy || first.wasHealthy(0, 0) || signal.aborted) throw error
+        const [first = instance] = this.#running(instance.application)
+        if (first === instance || first.wasHealthy(0, 0) || signal.aborted) throw error
       })
     }
   }
@@ -190,11 +190,11 @@ export class Applications implements Deployments {
     const { cluster } = this.#setup
     const files = await this.#run(application, 'deploy', this.#files.get(application) ?? [])
     const name = `${application.name}-${++this.#deployments}`
-    const instance = await ('compose' in application
+    const deployment = await ('compose' in application
       ? createInContainers(cluster, application, name, files)
       : createOnHost(cluster, application, files))
-    this.#redactor.addFiles(instance.settings)
-    return instance
+    this.#redactor.addFiles(deployment.settings)
+    return deployment
   }
 
   /** Runs a script, if the application has one. Returns `earlier` plus the files that it wrote. */

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import {
-  allCopies,
+  allInstances,
   application,
   backAfter,
   type Health,
@@ -19,7 +19,7 @@ import { event, inRestored, type Spoil, withObjectives } from '../../../tests/re
 import { expectJudgement, type Outcome } from '../../../tests/support/verdict-text.ts'
 import { rto } from '../../project/objective-factories.ts'
 import { listHeadlinePhrases } from '../../verdict/caveats.ts'
-import { type Copy, SYMPTOMS, type Symptom } from '../../verdict/record/applications.ts'
+import { type InstanceName, SYMPTOMS, type Symptom } from '../../verdict/record/applications.ts'
 import type { Event } from '../../verdict/record/record.ts'
 import { Verdict } from '../../verdict/record/verdict.ts'
 import { judgeApplications } from './applications.ts'
@@ -29,7 +29,7 @@ const rowsOf = ({ objectives }: Verdict) => objectives.filter(({ kind }) => kind
 const prompt = backAfter(2)
 const never = backAfter(Infinity)
 const always: Health = () => true
-const withNewer = (health: Health) => ({ ...allCopies(prompt), 'after-backup': health })
+const withNewer = (health: Health) => ({ ...allInstances(prompt), 'after-backup': health })
 /** After its recovery, it fails again between these seconds after Vault. */
 const relapse =
   (from: number, to: number): Health =>
@@ -38,7 +38,7 @@ const relapse =
 const afterStart: Health = ({ fault }) => fault > 4
 
 test.each<[string, Spoil, Verdict['result'], ...string[]]>([
-  ['all copies recover', application(allCopies(prompt)), 'passed'],
+  ['all instances recover', application(allInstances(prompt)), 'passed'],
   ['one stays down', application(withNewer(never)), 'failed', 'no-recovery'],
   ['one is late', application(withNewer(backAfter(34))), 'failed', 'slow-recovery'],
   [
@@ -61,27 +61,27 @@ test.each<[string, Spoil, Verdict['result'], ...string[]]>([
     'short-watch',
   ],
   [
-    'a copy did not run',
+    'an instance did not run',
     application({ first: prompt, 'in-outage': prompt }),
     'inconclusive',
     'short-watch',
   ],
-  ['the check is `true`', application(allCopies(always)), 'inconclusive', 'check-proves-nothing'],
+  ['the check is `true`', application(allInstances(always)), 'inconclusive', 'check-proves-nothing'],
   [
     'the check fails only at the start',
-    application({ ...allCopies(always), 'in-outage': afterStart }),
+    application({ ...allInstances(always), 'in-outage': afterStart }),
     'inconclusive',
     'check-proves-nothing',
   ],
   [
     'the check passes again before Vault is back',
-    application(allCopies(({ fault }) => fault < 0 || fault > 4)),
+    application(allInstances(({ fault }) => fault < 0 || fault > 4)),
     'inconclusive',
     'check-proves-nothing',
   ],
   [
-    'a cache hides the outage, and a new copy never starts',
-    application({ ...allCopies(always), 'in-outage': never }),
+    'a cache hides the outage, and a new instance never starts',
+    application({ ...allInstances(always), 'in-outage': never }),
     'failed',
     'no-recovery',
     'check-proves-nothing',
@@ -93,7 +93,7 @@ test.each<[string, Spoil, Verdict['result'], ...string[]]>([
   expect(verdict, verdict.because).toMatchObject({ result, reasons })
 })
 
-test('the RTO of a copy is that of Vault and its own delay', () => {
+test('the RTO of an instance is that of Vault and its own delay', () => {
   const verdict = judgeSpoiled(
     inRestored,
     withObjectives(rto(600_000)),
@@ -108,7 +108,7 @@ test('the RTO of a copy is that of Vault and its own delay', () => {
   expect(((rows[1]?.value ?? 0) - vault) % 120_000).toSatisfy((ms) => ms >= 9000 && ms < 10_100)
 })
 
-test('a copy misses the RTO that Vault meets', () => {
+test('an instance misses the RTO that Vault meets', () => {
   const limitMs = judgeSpoiled(inRestored, withObjectives(rto(600_000))).objectives[0]?.value ?? 0
   const late = application(withNewer(backAfter(9)))
   const { because, reasons } = judgeSpoiled(inRestored, withObjectives(rto(limitMs + 5000)), late)
@@ -148,33 +148,33 @@ test.each(SYMPTOMS)('%s is named before the less specific symptoms', (symptom) =
 })
 
 test.each([
-  ['only the newer copy', withNewer(never), 'probably lost its token'],
-  ['each copy', allCopies(never), 'the cause is unknown'],
+  ['only the newer instance', withNewer(never), 'probably lost its token'],
+  ['each instance', allInstances(never), 'the cause is unknown'],
 ])(
   'without a symptom, the verdict guesses no more than it can when %s fails',
-  (_, copies, says) => {
-    expect(judgeSpoiled(inRestored, application(copies)).because).toContain(says)
+  (_, instances, says) => {
+    expect(judgeSpoiled(inRestored, application(instances)).because).toContain(says)
   },
 )
 
-test('the back-off of a late copy is named', () => {
+test('the back-off of a late instance is named', () => {
   const symptoms = ['token-refused', 'backing-off'] as const
   const { because } = judgeSpoiled(inRestored, application(withNewer(backAfter(34)), { symptoms }))
   expect(because).toContain('max_backoff')
 })
 
-test('the restore has not lost the token of a copy from before the backup', () => {
-  const copies = { ...allCopies(prompt), first: never }
-  const { because } = judgeSpoiled(inRestored, application(copies, { symptoms: ['token-refused'] }))
+test('the restore has not lost the token of an instance from before the backup', () => {
+  const instances = { ...allInstances(prompt), first: never }
+  const { because } = judgeSpoiled(inRestored, application(instances, { symptoms: ['token-refused'] }))
   expect(because).toContain('which may have expired')
 })
 
 test('a check of `true` that fails during a restart proves nothing', () => {
   const stopped: Health = ({ fault }) => fault < 5 || fault > 15
-  const restart = (copy: Copy) =>
-    event(5000, { type: 'application', application: 'shop', copy, change: 'restarted', saw: '' })
-  const copies = application({ first: stopped, 'in-outage': stopped })
-  expect(judgeSpoiled(copies, restart('first'), restart('in-outage')).because).toContain(
+  const restart = (instance: InstanceName) =>
+    event(5000, { type: 'application', application: 'shop', instance, change: 'restarted', saw: '' })
+  const instances = application({ first: stopped, 'in-outage': stopped })
+  expect(judgeSpoiled(instances, restart('first'), restart('in-outage')).because).toContain(
     'not proven',
   )
 })
@@ -184,19 +184,19 @@ type Case = Parts & {
   readonly vault?: readonly (readonly [number, number])[]
   /** When the health checks fail. By default, from 10 s to 15 s. */
   readonly down?: readonly [number, number]
-  readonly copy?: Copy
+  readonly instance?: InstanceName
   readonly checks?: number
 }
 
-/** Judges one copy that starts after 5 s, and may need 3 s longer than Vault. */
-function judgeCopy({
+/** Judges one instance that starts after 5 s, and may need 3 s longer than Vault. */
+function judgeInstance({
   vault = [[10_000, 12_000]],
   down = [10_000, 15_000],
-  copy = 'first',
+  instance = 'first',
   checks = 55,
   ...parts
 }: Case) {
-  const about = { application: 'shop', copy }
+  const about = { application: 'shop', instance }
   const { plan, history } = traffic(...vault)
   const facts = smallFacts({
     ...parts,
@@ -217,7 +217,7 @@ function judgeCopy({
     }),
   })
   const rows = judgeApplications({ id: 'a', kind: 'application', withinMs: 3000 }, facts)
-  return rows.find(({ id }) => id.endsWith(copy))
+  return rows.find(({ id }) => id.endsWith(instance))
 }
 
 const LATE = { down: [10_000, 16_000] } as const
@@ -232,7 +232,7 @@ const ended = (symptom: Symptom): Event => ({
   type: 'application-end',
   at: 59_000,
   application: 'shop',
-  copy: 'after-backup',
+  instance: 'after-backup',
   symptoms: [symptom],
   saw: 'it logs 403',
 })
@@ -240,7 +240,7 @@ const redeployed = (at: number, application = 'shop'): Event => ({
   type: 'application',
   at,
   application,
-  copy: 'first',
+  instance: 'first',
   change: 'redeployed',
   saw: '',
 })
@@ -321,22 +321,22 @@ test.each<[string, Case, Outcome]>([
   ['fails while another is redeployed', { events: [redeployed(11_000, 'other')] }, 'met'],
   ['passes again in an outage of 20 s', LONG, 'check-proves-nothing'],
   ['follows DNS before our clients do', { ...LONG, events: [moved(9000), moved(14_010)] }, 'met'],
-  ['is newer than the restored snapshot', { copy: 'after-backup', events: restoreOf(4999) }, 'met'],
+  ['is newer than the restored snapshot', { instance: 'after-backup', events: restoreOf(4999) }, 'met'],
   [
     'is older than the restored snapshot',
-    { copy: 'after-backup', events: restoreOf(5000) },
+    { instance: 'after-backup', events: restoreOf(5000) },
     'short-watch',
   ],
-  ['follows a backup that is not restored', { copy: 'after-backup' }, 'met'],
+  ['follows a backup that is not restored', { instance: 'after-backup' }, 'met'],
   [
     'has lost its secret ID',
-    { ...LATE, copy: 'after-backup', events: [...restoreOf(2), ended('secret-id-refused')] },
+    { ...LATE, instance: 'after-backup', events: [...restoreOf(2), ended('secret-id-refused')] },
     'slow-recovery',
   ],
   [
     'has lost its token',
-    { ...LATE, copy: 'after-backup', events: [...restoreOf(2), ended('token-refused')] },
+    { ...LATE, instance: 'after-backup', events: [...restoreOf(2), ended('token-refused')] },
     'slow-recovery',
   ],
-  ["does not have another copy's symptom", { ...LATE, events: [ended('exited')] }, 'slow-recovery'],
-])('a copy that %s', (_, given, outcome) => expectJudgement(judgeCopy(given), outcome))
+  ["does not have another instance's symptom", { ...LATE, events: [ended('exited')] }, 'slow-recovery'],
+])('an instance that %s', (_, given, outcome) => expectJudgement(judgeInstance(given), outcome))

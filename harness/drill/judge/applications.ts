@@ -3,16 +3,16 @@ import { formatMs } from '../../lib/time.ts'
 import type { Caveat } from '../../verdict/caveats.ts'
 import { duration, type Judgement, unended, worstOf } from '../../verdict/judge/judgement.ts'
 import { ofType } from '../../verdict/judge/timeline.ts'
-import { Copy, STABLE_MS, SYMPTOMS, type Symptom } from '../../verdict/record/applications.ts'
+import { InstanceName, STABLE_MS, SYMPTOMS, type Symptom } from '../../verdict/record/applications.ts'
 import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
 import type {
-  CopyOnTimeline,
+  InstanceOnTimeline,
   Downtime,
   ObjectiveResult,
   Outage,
 } from '../../verdict/record/verdict.ts'
 import { applyBestCase, hostDelay } from './busy-host.ts'
-import { describeCopy } from './downtimes.ts'
+import { describeInstance } from './downtimes.ts'
 import type { Facts } from './facts.ts'
 import { describeSum, statedTimes, sumOf, unlessUntimed } from './recovery.ts'
 
@@ -25,7 +25,7 @@ type Limits = {
   readonly rto: ObjectiveOf<'recovery'> | undefined
 }
 
-/** One result for each copy of each application. */
+/** One result for each instance of each application. */
 export function judgeApplications(
   objective: ObjectiveOf<'application'>,
   facts: Facts,
@@ -36,12 +36,12 @@ export function judgeApplications(
     .find(({ includesManualSteps, isInformational }) => includesManualSteps && !isInformational)
   const limits = { delayMs: objective.withinMs, rto }
   return (plan.applications ?? []).flatMap(({ name }) =>
-    expectedCopies(facts).map((copy): ObjectiveResult => {
-      const found = timeline.copies?.find((each) => each.application === name && each.copy === copy)
-      const label = `${name}, ${describeCopy(copy, timeline)}`
-      const judged = judgeCopy(found, limits, facts)
+    expectedInstances(facts).map((instance): ObjectiveResult => {
+      const found = timeline.instances?.find((each) => each.application === name && each.instance === instance)
+      const label = `${name}, ${describeInstance(instance, timeline)}`
+      const judged = judgeInstance(found, limits, facts)
       return {
-        id: idOf(name, copy),
+        id: idOf(name, instance),
         kind: 'application',
         label: `RTO of ${label}`,
         target: rto ? formatMs(rto.withinMs) : `${formatMs(objective.withinMs)} after Vault`,
@@ -55,15 +55,15 @@ export function judgeApplications(
   )
 }
 
-const idOf = (application: string, copy: Copy): string => `application-${application}-${copy}`
+const idOf = (application: string, instance: InstanceName): string => `application-${application}-${instance}`
 
-function expectedCopies({ events, timeline: { faults, copies } }: Facts): readonly Copy[] {
+function expectedInstances({ events, timeline: { faults, instances } }: Facts): readonly InstanceName[] {
   const [fault] = faults
   if (fault === undefined) return ['first']
   const hasBackup =
     ofType(events, 'snapshot').some(({ to }) => to < fault.issued) ||
-    copies?.some(({ copy }) => copy === 'after-backup')
-  return Copy.options.filter((copy) => copy !== 'after-backup' || hasBackup)
+    instances?.some(({ instance }) => instance === 'after-backup')
+  return InstanceName.options.filter((instance) => instance !== 'after-backup' || hasBackup)
 }
 
 const unmeasured = (because: string): Judgement => ({
@@ -73,20 +73,20 @@ const unmeasured = (because: string): Judgement => ({
   because,
 })
 
-function judgeCopy(copy: CopyOnTimeline | undefined, limits: Limits, facts: Facts): Judgement {
-  if (copy === undefined) return unmeasured('did not run')
+function judgeInstance(instance: InstanceOnTimeline | undefined, limits: Limits, facts: Facts): Judgement {
+  if (instance === undefined) return unmeasured('did not run')
   const vault = facts.recoveries.at(-1)
   if (vault?.isOver === false) return unmeasured('had no Vault until the end')
-  const worst = worstOf(copy.downtimes.map((each) => judgeDowntime(copy, each, limits, facts)))
+  const worst = worstOf(instance.downtimes.map((each) => judgeDowntime(instance, each, limits, facts)))
   if (worst !== undefined && worst.result !== 'met') return worst
-  if (copy.to - (vault?.to ?? copy.from) < STABLE_MS) {
+  if (instance.to - (vault?.to ?? instance.from) < STABLE_MS) {
     return unmeasured('was not watched for long enough after the recovery of Vault')
   }
   const wasRestored = ofType(facts.events, 'restore').length > 0
-  if (copy.copy === 'after-backup' && wasRestored && !isNewerThanRestored(copy, facts)) {
+  if (instance.instance === 'after-backup' && wasRestored && !isNewerThanRestored(instance, facts)) {
     return unmeasured('is older than the restored snapshot, so the restore lost nothing of it')
   }
-  if (worst !== undefined && isWitnessed(copy, facts)) return worst
+  if (worst !== undefined && isWitnessed(instance, facts)) return worst
   const outage = findLongOutage(facts)
   if (outage === undefined) {
     const measured = 'not proven'
@@ -102,7 +102,7 @@ function judgeCopy(copy: CopyOnTimeline | undefined, limits: Limits, facts: Fact
 }
 
 /** Whether a snapshot from before its start was restored while it ran. */
-const isNewerThanRestored = ({ from }: CopyOnTimeline, { events }: Facts): boolean =>
+const isNewerThanRestored = ({ from }: InstanceOnTimeline, { events }: Facts): boolean =>
   ofType(events, 'restore')
     .filter(({ to }) => to > from)
     .some(({ sha256 }) =>
@@ -116,30 +116,30 @@ const findLongOutage = ({ timeline }: Facts): Outage | undefined =>
     .toSorted((a, b) => b.to - b.from - (a.to - a.from))[0]
 
 /**
- * Whether its health check depends on Vault. Each new process fails its first checks, so a copy that
+ * Whether its health check depends on Vault. Each new process fails its first checks, so an instance that
  * was healthy before the fault has to show that too.
  */
-function isWitnessed(copy: CopyOnTimeline, facts: Facts): boolean {
-  const earlier = (facts.timeline.copies ?? []).filter(
-    (each) => each.application === copy.application && each.copy !== 'in-outage',
+function isWitnessed(instance: InstanceOnTimeline, facts: Facts): boolean {
+  const earlier = (facts.timeline.instances ?? []).filter(
+    (each) => each.application === instance.application && each.instance !== 'in-outage',
   )
-  return hasNoticed(copy, facts) && earlier.some((each) => hasNoticed(each, facts))
+  return hasNoticed(instance, facts) && earlier.some((each) => hasNoticed(each, facts))
 }
 
 /** A check has to fail at the end of a long outage. After a short one, a failure soon after will do. */
-function hasNoticed(copy: CopyOnTimeline, facts: Facts): boolean {
+function hasNoticed(instance: InstanceOnTimeline, facts: Facts): boolean {
   const { events, timeline, healthChecks = [] } = facts
-  const isOwn = (each: Pick<CopyOnTimeline, 'application' | 'copy'>) =>
-    each.application === copy.application && each.copy === copy.copy
+  const isOwn = (each: Pick<InstanceOnTimeline, 'application' | 'instance'>) =>
+    each.application === instance.application && each.instance === instance.instance
   // A stopped container fails any check.
   const [stopped = Infinity] = ofType(events, 'application')
     .filter((each) => isOwn(each) && ['restarted', 'redeployed'].includes(each.change))
     .map(({ at }) => at)
   const outage = findLongOutage(facts)
-  if (outage === undefined || copy.from > outage.to) {
+  if (outage === undefined || instance.from > outage.to) {
     const followsOutage = (at: number) =>
       timeline.outages.some(({ from, to }) => at >= from - 1000 && at <= to + LONG_OUTAGE_MS)
-    return copy.downtimes.some(({ from }) => from + 1000 < stopped && followsOutage(from))
+    return instance.downtimes.some(({ from }) => from + 1000 < stopped && followsOutage(from))
   }
   // Our clients keep an old address for its TTL. Others may follow a DNS change at once.
   const moves = ofType(events, 'dns').flatMap(({ at }) => (at > outage.from ? at : []))
@@ -148,11 +148,11 @@ function hasNoticed(copy: CopyOnTimeline, facts: Facts): boolean {
 }
 
 /**
- * The RTO of a copy counts from the fault, as that of Vault does. A manual step counts if a command
- * followed it before the copy recovered: that command may have brought it back.
+ * The RTO of an instance counts from the fault, as that of Vault does. A manual step counts if a command
+ * followed it before the instance recovered: that command may have brought it back.
  */
 function judgeDowntime(
-  copy: CopyOnTimeline,
+  instance: InstanceOnTimeline,
   downtime: Downtime,
   { delayMs, rto }: Limits,
   facts: Facts,
@@ -180,7 +180,7 @@ function judgeDowntime(
       : `the RTO is ${formatMs(rto?.withinMs ?? 0)}`
   if (isOpen) {
     const about = { ...unended(total), detail: `still down ${lag}` }
-    const because = `was still down ${lag}; ${explain(copy, facts)}`
+    const because = `was still down ${lag}; ${explain(instance, facts)}`
     return overMs > 0
       ? { result: 'missed', reason: 'no-recovery', ...about, because }
       : { result: 'inconclusive', reason: 'short-watch', ...about, because }
@@ -191,14 +191,14 @@ function judgeDowntime(
     const met: Judgement = { result: 'met', ...about }
     return rto === undefined ? met : unlessUntimed(met, facts, counted)
   }
-  const because = `worked again only after ${formatMs(total)}, ${lag}; ${limit}; ${explain(copy, facts)}`
+  const because = `worked again only after ${formatMs(total)}, ${lag}; ${limit}; ${explain(instance, facts)}`
   const missed: Judgement = { result: 'missed', reason: 'slow-recovery', ...about, because }
   return applyBestCase(missed, overMs, hostDelay(facts, { from: since, to }))
 }
 
 const REDEPLOY = 'redeploy it with a new secret ID (after-restore, step 3)'
 
-/** What a restore may have taken from a copy. */
+/** What a restore may have taken from an instance. */
 type Losses = { readonly token: boolean; readonly secretId: boolean }
 
 /** The cause of each symptom, and the setting or step that helps. */
@@ -222,24 +222,24 @@ const AGENT_ADVICE = {
   openbao: "OpenBao's Agent and Proxy do that only when a renewal fails, so shorten token_ttl",
 }
 
-/** Why a copy is or was down, as far as the record shows, and its last output. */
-function explain(copy: CopyOnTimeline, facts: Facts): string {
+/** Why an instance is or was down, as far as the record shows, and its last output. */
+function explain(instance: InstanceOnTimeline, facts: Facts): string {
   const { plan, events, timeline } = facts
-  const { application } = copy
+  const { application } = instance
   const end = ofType(events, 'application-end').find(
-    (each) => each.application === application && each.copy === copy.copy,
+    (each) => each.application === application && each.instance === instance.instance,
   )
-  const isNewer = copy.copy !== 'first' && isNewerThanRestored(copy, facts)
+  const isNewer = instance.instance !== 'first' && isNewerThanRestored(instance, facts)
   const deploy = plan.applications?.find(({ name }) => name === application)?.deploy
-  const lost = { token: isNewer && copy.copy === 'after-backup', secretId: isNewer && !!deploy }
-  // A copy that has recovered was only waiting for its next attempt.
-  const hasRecovered = copy.downtimes.at(-1)?.isOpen === false
+  const lost = { token: isNewer && instance.instance === 'after-backup', secretId: isNewer && !!deploy }
+  // An instance that has recovered was only waiting for its next attempt.
+  const hasRecovered = instance.downtimes.at(-1)?.isOpen === false
   const order = hasRecovered ? ['backing-off' as const, ...SYMPTOMS] : SYMPTOMS
   const symptom = order.find((each) => end?.symptoms.includes(each))
-  const first = timeline.copies?.find((each) => each.application === application)
+  const first = timeline.instances?.find((each) => each.application === application)
   const guess =
     lost.token && !first?.downtimes.at(-1)?.isOpen
-      ? 'the copy from before the backup works, so the restore has probably lost its token. Log in again after a 403'
+      ? 'the instance from before the backup works, so the restore has probably lost its token. Log in again after a 403'
       : 'the cause is unknown'
   const cause = symptom === undefined ? guess : CAUSES[symptom](lost, facts)
   return end === undefined ? cause : `${cause}. While it is down, ${end.saw}`
@@ -254,13 +254,13 @@ export function listApplicationCaveats(
   const { applications = [], applicationsLeftOut = [] } = plan
   const hasRestore = ofType(events, 'restore').length > 0
   const isUnproven = (name: string) =>
-    Copy.options
-      .flatMap((copy) => results.filter(({ id }) => id === idOf(name, copy)))
+    InstanceName.options
+      .flatMap((instance) => results.filter(({ id }) => id === idOf(name, instance)))
       .every(({ result, isInformational }) => result === 'inconclusive' && isInformational)
   const caveats = applications
     .filter(({ name }) => isUnproven(name))
     .map(({ name }): Caveat => ({ code: 'application-not-proven', name }))
-  if (hasRestore && timeline.copies?.every(({ copy }) => copy !== 'after-backup')) {
+  if (hasRestore && timeline.instances?.every(({ instance }) => instance !== 'after-backup')) {
     caveats.push({ code: 'no-application-after-backup' })
   }
   for (const each of applicationsLeftOut) caveats.push({ code: 'application-not-run', ...each })

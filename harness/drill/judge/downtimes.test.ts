@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest'
 import { smallFacts, traffic } from '../../../tests/records/small-run.ts'
-import type { Copy } from '../../verdict/record/applications.ts'
+import type { InstanceName } from '../../verdict/record/applications.ts'
 import type { Downtime } from '../../verdict/record/verdict.ts'
 
 /** Each character is the health check of one second, and `x` fails. */
-test.each<[string, Copy, string, readonly [number, number], string]>([
+test.each<[string, InstanceName, string, readonly [number, number], string]>([
   ['fails at its start', 'first', 'xx......', [0, 0], ''],
   ['starts in an outage', 'in-outage', 'xx......', [0, 0], '0-2020'],
   ['is healthy for only 4 s', 'first', '.xx.....', [0, 0], '1000-7020 open'],
@@ -14,8 +14,8 @@ test.each<[string, Copy, string, readonly [number, number], string]>([
   ['fails once before an outage', 'first', '.x......', [1100, 2000], ''],
   ['fails once after an outage', 'first', '.x......', [0, 900], ''],
   ['is never checked', 'first', '', [0, 0], ''],
-])('the downtimes of a copy that %s', (_, copy, checks, outage, expected) => {
-  const about = { application: 'shop', copy }
+])('the downtimes of an instance that %s', (_, instance, checks, outage, expected) => {
+  const about = { application: 'shop', instance }
   const { plan, history } = traffic(outage)
   const own = [...checks].map((check, i) => ({
     ...about,
@@ -24,7 +24,7 @@ test.each<[string, Copy, string, readonly [number, number], string]>([
     isHealthy: check === '.',
   }))
   const started = { type: 'application', at: 0, ...about, change: 'started', saw: '' } as const
-  const { copies = [] } = smallFacts({
+  const { instances = [] } = smallFacts({
     plan: { ...plan, applications: [{ name: 'shop', compose: '' }] },
     history,
     events: [started, { ...started, change: 'fails' }, { ...started, application: 'other' }],
@@ -32,7 +32,7 @@ test.each<[string, Copy, string, readonly [number, number], string]>([
   }).timeline
   const describeDowntime = ({ from, to, isOpen }: Downtime) =>
     `${from}-${to}${isOpen ? ' open' : ''}`
-  expect(copies.map(({ downtimes }) => downtimes.map(describeDowntime).join(', '))).toEqual([
+  expect(instances.map(({ downtimes }) => downtimes.map(describeDowntime).join(', '))).toEqual([
     expected,
   ])
 })

@@ -1,22 +1,22 @@
-import { type Copy, type HealthCheck, STABLE_MS } from '../../verdict/record/applications.ts'
+import { type InstanceName, type HealthCheck, STABLE_MS } from '../../verdict/record/applications.ts'
 import type { DrillRecord } from '../../verdict/record/read-record.ts'
-import type { CopyOnTimeline, Downtime, Outage, Timeline } from '../../verdict/record/verdict.ts'
+import type { InstanceOnTimeline, Downtime, Outage, Timeline } from '../../verdict/record/verdict.ts'
 
-/** When each copy of each application was down, in the order of the plan. */
-export function copiesOf(
+/** When each instance of each application was down, in the order of the plan. */
+export function listInstances(
   { plan, events, healthChecks = [] }: DrillRecord,
   outages: readonly Outage[],
-): readonly CopyOnTimeline[] {
+): readonly InstanceOnTimeline[] {
   const starts = events.filter((event) => event.type === 'application')
   return (plan.applications ?? []).flatMap(({ name }) =>
     starts
       .filter(({ application, change }) => application === name && change === 'started')
-      .map(({ application, copy, at: from }) => {
-        const all = healthChecks.filter((each) => each.application === name && each.copy === copy)
-        // The other copies start on a healthy cluster. Their start is no downtime.
-        const isUp = ({ isHealthy }: HealthCheck) => isHealthy || copy === 'in-outage'
+      .map(({ application, instance, at: from }) => {
+        const all = healthChecks.filter((each) => each.application === name && each.instance === instance)
+        // The other instances start on a healthy cluster. Their start is no downtime.
+        const isUp = ({ isHealthy }: HealthCheck) => isHealthy || instance === 'in-outage'
         const downtimes = downtimesOf(all.slice(Math.max(0, all.findIndex(isUp))), outages)
-        return { application, copy, from, to: all.at(-1)?.to ?? from, downtimes }
+        return { application, instance, from, to: all.at(-1)?.to ?? from, downtimes }
       }),
   )
 }
@@ -47,13 +47,13 @@ function downtimesOf(checks: readonly HealthCheck[], outages: readonly Outage[])
 }
 
 /** `started after the backup`. */
-export function describeCopy(copy: Copy, { copies = [], outages }: Timeline): string {
-  if (copy === 'after-backup') return 'started after the backup'
-  if (copy === 'first') {
-    const hasBackup = copies.some((each) => each.copy === 'after-backup')
+export function describeInstance(instance: InstanceName, { instances = [], outages }: Timeline): string {
+  if (instance === 'after-backup') return 'started after the backup'
+  if (instance === 'first') {
+    const hasBackup = instances.some((each) => each.instance === 'after-backup')
     return `started before the ${hasBackup ? 'backup' : 'fault'}`
   }
-  const start = copies.find((each) => each.copy === copy)?.from ?? 0
+  const start = instances.find((each) => each.instance === instance)?.from ?? 0
   const isInOutage = outages.some(({ from, to, isHole }) => !isHole && from <= start && start <= to)
   return isInOutage ? 'started during the outage' : 'started after the fault'
 }

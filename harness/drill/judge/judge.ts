@@ -17,7 +17,7 @@ import { judgeAlert, judgeNoAlert } from './alerts.ts'
 import { judgeApplications, listApplicationCaveats } from './applications.ts'
 import { wasOftenBusy } from './busy-host.ts'
 import { judgeConsistency } from './consistency.ts'
-import { judgeCopies } from './copies.ts'
+import { judgeReplicas } from './replicas.ts'
 import { describeData } from './data.ts'
 import { judgeDns } from './dns.ts'
 import { doubtsOf } from './doubts.ts'
@@ -83,7 +83,7 @@ const JUDGES: Judges<Facts> = {
   rpo: judgeWrites,
   consistency: judgeConsistency,
   'shared-writes': judgeConsistency,
-  'same-data': judgeCopies,
+  'same-data': judgeReplicas,
   'no-outage': judgeNoOutage,
   'no-empty-vault': judgeEmptyVault,
   dns: judgeDns,

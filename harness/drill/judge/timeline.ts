@@ -10,7 +10,7 @@ import type { DrillRecord } from '../../verdict/record/read-record.ts'
 import type { Event, EventOf, Operation, Span } from '../../verdict/record/record.ts'
 import { CLIENT_TIMEOUT_MS } from '../../verdict/record/timeout.ts'
 import type { Outage, Timeline } from '../../verdict/record/verdict.ts'
-import { copiesOf } from './downtimes.ts'
+import { listInstances } from './downtimes.ts'
 
 /**
  * When so many requests in a row are missing, a lane has a hole: the process of the clients had to
@@ -31,7 +31,7 @@ export function timelineOf(record: DrillRecord): Timeline {
     const ofLane = requests.filter((request) => request.lane === lane)
     return outagesOf(lane, ofLane, 1000 / plan.clients[lane], timeline.watched)
   }).sort((a, b) => a.from - b.from)
-  return { ...timeline, outages, ...(plan.applications && { copies: copiesOf(record, outages) }) }
+  return { ...timeline, outages, ...(plan.applications && { instances: listInstances(record, outages) }) }
 }
 
 function outagesOf(

@@ -152,8 +152,8 @@ const EVENTS: EventRules<CommonEvent> = {
     detail: 'omit',
     hint: 'sentence',
   },
-  application: { ...names('application', 'copy', 'change'), saw: () => NOT_RECORDED },
-  'application-end': { ...names('application', 'copy', 'symptoms'), saw: () => NOT_RECORDED },
+  application: { ...names('application', 'instance', 'change'), saw: () => NOT_RECORDED },
+  'application-end': { ...names('application', 'instance', 'symptoms'), saw: () => NOT_RECORDED },
   alert: names('name', 'status', 'receiver', 'procedure'),
   note: { text: 'sentence' },
   // A person types a remark in order to have it recorded.

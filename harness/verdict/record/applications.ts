@@ -3,9 +3,9 @@ import { list, Ms } from './files.ts'
 
 const COMMON = {
   name: z.string(),
-  /** A script that runs once, before the backup. Each copy gets the files that it writes. */
+  /** A script that runs once, before the backup. Each instance gets the files that it writes. */
   setup: z.string().optional(),
-  /** A script that runs before each start of a copy. Only that copy gets its files. */
+  /** A script that runs before each start of an instance. Only that instance gets its files. */
   deploy: z.string().optional(),
 }
 
@@ -31,23 +31,23 @@ export const Application = z.union([InCompose, OnHost])
 export type Application = z.infer<typeof Application>
 
 /**
- * When a copy starts. `first`: before the backup, if there is one. `after-backup`: just before the
+ * When an instance starts. `first`: before the backup, if there is one. `after-backup`: just before the
  * first fault, if there is a backup. `in-outage`: just after that fault.
  */
-export const Copy = z.enum(['first', 'after-backup', 'in-outage'])
-export type Copy = z.infer<typeof Copy>
+export const InstanceName = z.enum(['first', 'after-backup', 'in-outage'])
+export type InstanceName = z.infer<typeof InstanceName>
 
-/** The fields that name one copy of an application. */
-export const OF_COPY = { application: z.string(), copy: Copy }
+/** The fields that name one instance of an application. */
+export const INSTANCE_FIELDS = { application: z.string(), instance: InstanceName }
 
-/** One line of `applications.jsonl`: a health check of one copy. */
-export const HealthCheck = z.strictObject({ ...OF_COPY, from: Ms, to: Ms, isHealthy: z.boolean() })
+/** One line of `applications.jsonl`: a health check of one instance. */
+export const HealthCheck = z.strictObject({ ...INSTANCE_FIELDS, from: Ms, to: Ms, isHealthy: z.boolean() })
 export type HealthCheck = z.infer<typeof HealthCheck>
 
-/** A copy has recovered when its health check has passed for this long. */
+/** An instance has recovered when its health check has passed for this long. */
 export const STABLE_MS = 5000
 
-/** What Vault or the output of a copy says about its failure. The most specific one is first. */
+/** What Vault or the output of an instance says about its failure. The most specific one is first. */
 export const SYMPTOMS = [
   'locked-out',
   'secret-id-refused',

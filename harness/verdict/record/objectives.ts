@@ -32,8 +32,8 @@ export const Objective = z.discriminatedUnion('kind', [
   /** From the first fault until a procedure has ended. Clients may be served all the time. */
   kind('repair', { withinMs: Limit }),
   /**
-   * Each copy of each application works again this soon after Vault, or after the last step that
-   * began before that. The objective `rto` applies to each copy too.
+   * Each instance of each application works again this soon after Vault, or after the last step that
+   * began before that. The objective `rto` applies to each instance too.
    */
   kind('application', { withinMs: Limit }),
   /** No acknowledged write is missing or damaged. */

@@ -2,7 +2,7 @@ import { hash } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { z } from 'zod'
-import { OF_COPY, SYMPTOMS } from './applications.ts'
+import { INSTANCE_FIELDS, SYMPTOMS } from './applications.ts'
 import { Format, list, Ms, PathBelow } from './files.ts'
 
 /**
@@ -240,16 +240,16 @@ export const CommonEvent = z.discriminatedUnion('type', [
   event('dns', { region: z.string(), nodes: list(z.string()) }),
   event('check', CheckResult.shape),
   /**
-   * A copy of an application has changed. A procedure has `restarted` or `redeployed` it, or its
-   * health check now `passes` or `fails`. `saw`: what that printed, or the images of a new copy.
+   * An instance of an application has changed. A procedure has `restarted` or `redeployed` it, or its
+   * health check now `passes` or `fails`. `saw`: what that printed, or the images of a new instance.
    */
   event('application', {
-    ...OF_COPY,
+    ...INSTANCE_FIELDS,
     change: z.enum(['started', 'restarted', 'redeployed', 'passes', 'fails']),
     saw: z.string(),
   }),
-  /** Why a copy is down at the end of its watch, or else why it last was. `saw`: its output then. */
-  event('application-end', { ...OF_COPY, symptoms: list(z.enum(SYMPTOMS)), saw: z.string() }),
+  /** Why an instance is down at the end of its watch, or else why it last was. `saw`: its output then. */
+  event('application-end', { ...INSTANCE_FIELDS, symptoms: list(z.enum(SYMPTOMS)), saw: z.string() }),
   /** `procedure`: the procedure of the runbook that it names. */
   event('alert', { ...DeliveredAlert.shape, procedure: z.string() }),
   event('note', { text: z.string() }),

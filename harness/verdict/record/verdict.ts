@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { type Caveat, dedupeCaveats } from '../caveats.ts'
-import { OF_COPY } from './applications.ts'
+import { INSTANCE_FIELDS } from './applications.ts'
 import { Format, list, Ms } from './files.ts'
 import { Objective } from './objectives.ts'
 import { Product } from './plan.ts'
@@ -29,7 +29,7 @@ const DATA_REASONS = [
   ...SNAPSHOT_REASONS,
   'damaged-write',
   'deleted-is-back',
-  'different-copies',
+  'different-replicas',
   'lost-write',
   'mixed-data',
   'refused-write',
@@ -190,9 +190,9 @@ export type Outage = z.infer<typeof Outage>
 const Downtime = Span.extend({ isOpen: z.boolean() })
 export type Downtime = z.infer<typeof Downtime>
 
-/** A copy of an application, from its start to its last health check. */
-const CopyOnTimeline = Span.extend({ ...OF_COPY, downtimes: list(Downtime) })
-export type CopyOnTimeline = z.infer<typeof CopyOnTimeline>
+/** An instance of an application, from its start to its last health check. */
+const InstanceOnTimeline = Span.extend({ ...INSTANCE_FIELDS, downtimes: list(Downtime) })
+export type InstanceOnTimeline = z.infer<typeof InstanceOnTimeline>
 
 /**
  * What happened, derived once; every objective and check reads it. Times are milliseconds since the
@@ -214,7 +214,7 @@ const Timeline = z.strictObject({
   /** Only in a watch: what people have typed. */
   remarks: list(z.strictObject({ at: Ms, text: z.string() })).optional(),
   /** Only where the scenario has applications. */
-  copies: list(CopyOnTimeline).optional(),
+  instances: list(InstanceOnTimeline).optional(),
   /** Where clients went, where there are two regions: `us-east-1 40 %, us-west-2 60 %`. */
   regions: list(Span.extend({ text: z.string() })),
   /** Responses per second at the balancer: good and bad, for the chart. */

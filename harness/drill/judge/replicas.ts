@@ -4,7 +4,7 @@ import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
 import type { Facts } from './facts.ts'
 
 /** Nodes that applied the same writes have the same data, so no doubt can excuse a difference. */
-export function judgeCopies(_: ObjectiveOf<'same-data'>, { events, plan }: Facts): Judgement {
+export function judgeReplicas(_: ObjectiveOf<'same-data'>, { events, plan }: Facts): Judgement {
   const { entries = 0, different: value, saw } = findChecks(events, 'replicas').at(-1) ?? {}
   if (entries === 0) {
     const because = 'what the nodes have on disk was not compared'
@@ -12,10 +12,10 @@ export function judgeCopies(_: ObjectiveOf<'same-data'>, { events, plan }: Facts
   }
   const measured =
     plan.cluster.nodes === 1
-      ? `one copy of ${entries} entries`
+      ? `one replica with ${entries} entries`
       : `${value} of ${entries} entries differ`
   const about = { measured, unit: 'count', value } as const
   if (value === 0) return { result: 'met', ...about }
   const because = `the nodes have different data on disk: of ${entries} entries, ${saw}`
-  return { result: 'missed', reason: 'different-copies', ...about, because }
+  return { result: 'missed', reason: 'different-replicas', ...about, because }
 }

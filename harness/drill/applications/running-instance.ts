@@ -1,13 +1,13 @@
 import type { JsonLines } from '../../lib/json-lines.ts'
 import { messageOf, NeverHappened, NotYet, pause, until } from '../../lib/until.ts'
-import type { Copy, HealthCheck, Symptom } from '../../verdict/record/applications.ts'
+import type { InstanceName, HealthCheck, Symptom } from '../../verdict/record/applications.ts'
 import type { EventLog } from '../../verdict/record/event-log.ts'
 import { ApplicationFailed, type Instance } from './instance.ts'
 import type { Redactor } from './redactor.ts'
 
 type Setup = {
   readonly application: string
-  readonly copy: Copy
+  readonly instance: InstanceName
   /** Deploys the instance, without starting it. */
   readonly create: () => Promise<Instance>
   readonly events: EventLog
@@ -34,12 +34,12 @@ const PATTERNS: readonly (readonly [Symptom, RegExp])[] = [
 const OF_FILE = /EACCES|Errno 13|\b(open|mkdir|remove) \S+: permission|: Permission denied/
 
 /** One instance of an application. Its health check runs once a second, even during a redeploy. */
-export class RunningCopy {
+export class RunningInstance {
   readonly application: string
-  readonly copy: Copy
+  readonly instance: InstanceName
   readonly #setup: Setup
   readonly #closed = new AbortController()
-  #instance: Instance
+  #deployment: Instance
   #start = new AbortController()
   #starting: Promise<void> = Promise.resolve()
   #startError: string | undefined
@@ -51,21 +51,21 @@ export class RunningCopy {
   /** The output of the last failed health check, and its end time on the log's clock. */
   #failure = { output: '', utc: '' }
 
-  private constructor(setup: Setup, instance: Instance) {
+  private constructor(setup: Setup, deployment: Instance) {
     this.application = setup.application
-    this.copy = setup.copy
+    this.instance = setup.instance
     this.#setup = setup
-    this.#instance = instance
+    this.#deployment = deployment
   }
 
   /** Deploys an instance, without starting it. */
-  static async create(setup: Setup): Promise<RunningCopy> {
-    return new RunningCopy(setup, await setup.create())
+  static async create(setup: Setup): Promise<RunningInstance> {
+    return new RunningInstance(setup, await setup.create())
   }
 
   /** Starts the instance in the background. {@link waitUntilHealthy} reports a failed start. */
   start(): void {
-    this.#record('started', this.#instance.images)
+    this.#record('started', this.#deployment.images)
     this.#launch()
     this.#watch = this.#runChecks()
   }
@@ -73,7 +73,7 @@ export class RunningCopy {
   async restart(): Promise<void> {
     this.#record('restarted', '')
     await this.#cancelStart()
-    await this.#instance.stop()
+    await this.#deployment.stop()
     this.#launch()
   }
 
@@ -83,9 +83,9 @@ export class RunningCopy {
     if (this.#closed.signal.aborted) return next.remove()
     this.#record('redeployed', next.images)
     await this.#cancelStart()
-    const old = this.#instance
+    const old = this.#deployment
     this.#oldLogs += await old.logs()
-    this.#instance = next
+    this.#deployment = next
     await old.remove()
     this.#launch()
   }
@@ -100,11 +100,11 @@ export class RunningCopy {
   async waitUntilHealthy(signal: AbortSignal): Promise<void> {
     const findEnd = async () => {
       if (this.#last?.since !== undefined) return undefined
-      const end = this.#startError ?? (await this.#instance.findExit())
+      const end = this.#startError ?? (await this.#deployment.findExit())
       if (end === undefined) throw new NotYet('its health check fails')
       return end
     }
-    const wait = { withinMs: this.#instance.startsWithinMs, everyMs: 200, signal }
+    const wait = { withinMs: this.#deployment.startsWithinMs, everyMs: 200, signal }
     const why = await until('its health check passes', findEnd, wait).catch((error) => {
       if (error instanceof NeverHappened) return 'its health check did not pass in time'
       throw error
@@ -113,7 +113,7 @@ export class RunningCopy {
     const lines = await this.#lastLines()
     // If only a later instance fails, shared credentials are the likely cause.
     const hint =
-      this.copy === 'first' ? '' : '. If each instance needs its own credentials, add "deploy"'
+      this.instance === 'first' ? '' : '. If each instance needs its own credentials, add "deploy"'
     const headline = `the application ${this.application} does not work before the fault: ${why}; ${this.#describe(lines)}${hint}`
     throw new ApplicationFailed([headline, ...lines.map(this.#redact)].join('\n    '))
   }
@@ -132,9 +132,9 @@ export class RunningCopy {
     try {
       await this.#cancelStart()
       if (this.#watch !== undefined) await this.#recordEnd(lockedRoles)
-      return this.#setup.redactor.redact(this.#oldLogs + (await this.#instance.logs()))
+      return this.#setup.redactor.redact(this.#oldLogs + (await this.#deployment.logs()))
     } finally {
-      await this.#instance.remove()
+      await this.#deployment.remove()
       await this.#watch
     }
   }
@@ -144,7 +144,7 @@ export class RunningCopy {
     this.#start = new AbortController()
     this.#startError = undefined
     const { signal } = this.#start
-    this.#starting = this.#instance.start(signal).catch((error) => {
+    this.#starting = this.#deployment.start(signal).catch((error) => {
       if (!signal.aborted) this.#startError = messageOf(error)
     })
   }
@@ -155,14 +155,14 @@ export class RunningCopy {
   }
 
   async #runChecks(): Promise<void> {
-    const { application, copy, events, checks } = this.#setup
+    const { application, instance, events, checks } = this.#setup
     const { signal } = this.#closed
     while (!signal.aborted) {
       const from = events.clock.now()
-      const { isHealthy, output } = await this.#instance.check()
+      const { isHealthy, output } = await this.#deployment.check()
       if (signal.aborted) return
       const to = events.clock.now()
-      checks.append({ application, copy, from, to, isHealthy })
+      checks.append({ application, instance, from, to, isHealthy })
       const since = this.#last?.since
       this.#last = { to, ...(isHealthy && { since: since ?? to }) }
       if (!isHealthy) this.#failure = { output, utc: new Date(this.#setup.now()).toISOString() }
@@ -173,29 +173,29 @@ export class RunningCopy {
   }
 
   #record(change: 'started' | 'restarted' | 'redeployed' | 'passes' | 'fails', saw: string): void {
-    const { application, copy, events } = this.#setup
-    events.add({ type: 'application', application, copy, change, saw })
+    const { application, instance, events } = this.#setup
+    events.add({ type: 'application', application, instance, change, saw })
   }
 
   async #recordEnd(lockedRoles: readonly string[]): Promise<void> {
-    const { application, copy, events } = this.#setup
+    const { application, instance, events } = this.#setup
     const lines = await this.#lastLines()
     const printed = [...lines, this.#failure.output]
       .filter((line) => !OF_FILE.test(line))
       .join('\n')
-    const words = this.#instance.settings.flatMap(({ content }) => String(content).split(/[^\w.-]/))
+    const words = this.#deployment.settings.flatMap(({ content }) => String(content).split(/[^\w.-]/))
     const symptoms: Symptom[] = PATTERNS.flatMap(([name, text]) => (text.test(printed) ? name : []))
     if (lockedRoles.some((role) => words.includes(role))) symptoms.push('locked-out')
-    if (await this.#instance.findExit()) symptoms.push('exited')
+    if (await this.#deployment.findExit()) symptoms.push('exited')
     // An agent is still waiting if its log ends with a back-off: a login would add several lines.
     if (/\bbackoff"?[=:]/.test(lines.slice(-3).join())) symptoms.push('backing-off')
-    events.add({ type: 'application-end', application, copy, symptoms, saw: this.#describe(lines) })
+    events.add({ type: 'application-end', application, instance, symptoms, saw: this.#describe(lines) })
   }
 
   /** Returns the last ten log lines, without timestamps. Lines after a recovery are ignored. */
   async #lastLines(): Promise<readonly string[]> {
     const isDown = this.#last?.since === undefined
-    return (await this.#instance.logs())
+    return (await this.#deployment.logs())
       .split('\n')
       .filter((line) => isDown || line < this.#failure.utc)
       .map((line) => line.replace(/^\S+ ?/, ''))
