@@ -4,7 +4,7 @@ import { faultName } from '../verdict/judge/judgement.ts'
 import { isService } from '../verdict/judge/timeline.ts'
 import { readLines } from '../verdict/record/files.ts'
 import { LoadLine, type LoadSample, Operation } from '../verdict/record/record.ts'
-import type { InstanceOnTimeline, FaultOnTimeline, Timeline } from '../verdict/record/verdict.ts'
+import type { FaultOnTimeline, InstanceOnTimeline, Timeline } from '../verdict/record/verdict.ts'
 import { INSTANCE_NAMES, joined, zeroOf } from './moments.ts'
 import type { ScenarioRun } from './run-kind.ts'
 import { type Html, html } from './template.ts'
@@ -125,7 +125,10 @@ function barsOf(timeline: Timeline, end: number): Readonly<Record<string, readon
     'Reads fail': outagesOf('read'),
     'Connects fail': outagesOf('fresh'),
     ...Object.fromEntries(
-      instances.map((each) => [`${each.application}, ${INSTANCE_NAMES[each.instance]}`, barsOfInstance(each)]),
+      instances.map((each) => [
+        `${each.application}, ${INSTANCE_NAMES[each.instance]}`,
+        barsOfInstance(each),
+      ]),
     ),
   }
 }

@@ -1,6 +1,10 @@
 import { timelineOf } from '../../harness/drill/judge/timeline.ts'
 import { ofType } from '../../harness/verdict/judge/timeline.ts'
-import type { InstanceName, HealthCheck, Symptom } from '../../harness/verdict/record/applications.ts'
+import type {
+  HealthCheck,
+  InstanceName,
+  Symptom,
+} from '../../harness/verdict/record/applications.ts'
 import type { Event } from '../../harness/verdict/record/record.ts'
 import { faultOf, type Spoil } from './spoil.ts'
 
@@ -34,7 +38,13 @@ export const application =
     const [events, healthChecks]: [Event[], HealthCheck[]] = [[...run.events], []]
     for (const [instance, isHealthyAt] of Object.entries(instances) as [InstanceName, Health][]) {
       const about = { application: 'shop', instance }
-      events.push({ type: 'application', at: starts[instance], ...about, change: 'started', saw: '' })
+      events.push({
+        type: 'application',
+        at: starts[instance],
+        ...about,
+        change: 'started',
+        saw: '',
+      })
       for (let from = starts[instance]; from < vault + watchedMs; from += 1000) {
         const isHealthy = isHealthyAt({
           fault: (from - fault) / 1000,

@@ -7,7 +7,7 @@ import type { Contents, Mount, SecretCounts } from '../record/contents.ts'
 /** A mount with fewer destroyed secrets does not fail a test by itself: it may just be retired. */
 const MANY_DESTROYED = 10
 
-/** What one row found. Without `problem`, it is met only if it `isShown`, and else informational. */
+/** One result. Without a `problem`, it is met if fully checked (`isShown`), and else informational. */
 type Row = { readonly measured: string; readonly problem: string; readonly isShown: boolean }
 
 /**
@@ -121,7 +121,7 @@ function problemOf(mount: Mount, isSample: boolean): string | undefined {
   return isLost ? `in ${name}, ${describeLoss(counts)}` : undefined
 }
 
-/** More values are destroyed than are left, or none is left. Soft deletion alone is normal. */
+/** Whether most values are destroyed, or none is left. Some soft deletion is normal. */
 function isMostlyGone(counts: SecretCounts, isSample: boolean): boolean {
   const mayBeLeft = counts.returned + (isSample ? counts.denied : notRead(counts))
   return counts.destroyed > mayBeLeft || (counts.deleted > 0 && mayBeLeft === 0)
@@ -183,7 +183,7 @@ const notRead = (counts: SecretCounts): number => Math.max(0, counts.stored - ex
 
 const number = (value: number): string => value.toLocaleString('en')
 
-/** The first ten. The event has all. */
+/** Joins the first ten texts, and counts the rest. */
 const some = (texts: readonly string[], separator = ', '): string =>
   [...texts.slice(0, 10), ...(texts.length > 10 ? [`${texts.length - 10} more`] : [])].join(
     separator,

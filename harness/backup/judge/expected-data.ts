@@ -8,7 +8,7 @@ import type { SnapshotPlan } from '../record/plan.ts'
 
 type Recorded = Pick<RunRecord<Pick<SnapshotPlan, 'backup' | 'run'>>, 'plan' | 'events'>
 
-/** A large drop: more than this share of all secrets, or of the secrets of one mount. */
+/** The tolerated decrease in the number of secrets, overall and in one mount. */
 const DROP = { ofAll: 0.2, ofMount: 0.4 }
 
 /** A smaller sample says too little about the share of deleted secrets. */
@@ -51,7 +51,7 @@ const NOT_READ: Objection = {
   because: 'the data of the snapshot was not compared, because no server has read it',
 }
 
-/** What the snapshot of a test holds. `undefined`: it was not restored. */
+/** Returns what the tested snapshot holds, or `undefined` if it was not restored. */
 export function inventoryOf({ plan, events }: Recorded): Inventory | undefined {
   const contents = ofType(events, 'contents').find(({ upgrade }) => upgrade === undefined)
   if (contents === undefined) return undefined
@@ -69,7 +69,7 @@ export function inventoryOf({ plan, events }: Recorded): Inventory | undefined {
   }
 }
 
-/** Exact when all secrets were read, and else estimated from the sample. */
+/** Counts the secrets that have a value. If only a sample was read, this is an estimate. */
 function valuesOf(counts: NonNullable<Mount['secrets']>): number | undefined {
   const { stored, returned, deleted, destroyed, unreadable } = counts
   const examined = returned + deleted + destroyed + unreadable
@@ -77,7 +77,7 @@ function valuesOf(counts: NonNullable<Mount['secrets']>): number | undefined {
   return examined < SMALLEST_SAMPLE ? undefined : Math.round((stored * returned) / examined)
 }
 
-/** The number of KV secrets, without those that are known to be deleted. */
+/** Counts the KV secrets, without those that are known to be deleted. */
 export const totalOf = ({ mounts }: Inventory): number =>
   sum(mounts.map(({ values, secrets }) => values ?? secrets ?? 0))
 
@@ -111,7 +111,10 @@ function compareWithProject(found: Inventory, expected: Expectations): readonly 
 const missingData = (because: string, isCertain: boolean): Objection =>
   isCertain
     ? { reason: 'missing-data', because }
-    : { reason: 'not-tested', because: `${because}; it needs a token that can list all mounts` }
+    : {
+        reason: 'not-tested',
+        because: `${because}; the comparison needs a token that can list all mounts`,
+      }
 
 function compare(
   found: Inventory,
@@ -120,7 +123,7 @@ function compare(
 ): readonly Objection[] {
   const isLast = baseline === baselines[0]
   if (found.clusterId !== baseline.clusterId) {
-    const because = `the snapshot is of cluster ${found.clusterId}, and that of the test ${baseline.run} was of cluster ${baseline.clusterId}`
+    const because = `the snapshot is of cluster ${found.clusterId}, but the snapshot of the test ${baseline.run} was of cluster ${baseline.clusterId}`
     return isLast ? [{ reason: 'other-cluster', because }] : []
   }
   const losses = exception === 'older' ? [] : findLosses(found, baseline)
@@ -130,7 +133,7 @@ function compare(
   ]
 }
 
-/** The mounts that are gone, and the large drops, as phrases. */
+/** Describes the mounts that are gone, and large decreases in the number of secrets. */
 function findLosses(found: Inventory, baseline: Baseline): readonly string[] {
   const pairs = baseline.mounts.map((before) => {
     // A mount keeps its UUID when it is moved, and its path when it is made again.
@@ -154,7 +157,7 @@ function findLosses(found: Inventory, baseline: Baseline): readonly string[] {
   ]
 }
 
-/** The secrets of one mount in two tests, counted alike even if only one test had a token. */
+/** Counts a mount's secrets in two tests by the same method, even if only one test had a token. */
 function countsOf(before: InventoryMount, now: InventoryMount | undefined) {
   if (now === undefined) return { was: before.values ?? before.secrets ?? 0, is: 0 }
   if (before.values !== undefined && now.values !== undefined) {
@@ -164,7 +167,7 @@ function countsOf(before: InventoryMount, now: InventoryMount | undefined) {
   return { was: before.secrets ?? before.entries, is: now.secrets ?? now.entries }
 }
 
-/** One deleted secret of few is everyday work, unless it was the last. */
+/** Whether a count fell by more than `share`. One deleted secret counts only if it was the last. */
 const hasDropped = ({ was, is }: { was: number; is: number }, share: number): boolean =>
   was - is > share * was && (was - is > 1 || is === 0)
 

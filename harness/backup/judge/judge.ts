@@ -64,7 +64,7 @@ const JUDGES: Judges<RunRecord<SnapshotPlan>> = {
   'expected-data': judgeExpectedData,
 }
 
-/** Met when a server has restored this exact file and become the leader with its data. */
+/** Judges whether a server restored this exact file, and became the leader with its data. */
 function judgeRestore(
   _: ObjectiveOf<'restore'>,
   { plan, events }: RunRecord<SnapshotPlan>,

@@ -24,8 +24,8 @@ import {
 type Objective = ObjectiveOf<'location'>
 
 /**
- * Judges one measure of `snapshot rpo`. It is met by proven snapshots alone, and missed only when the
- * unproven files would not meet it either.
+ * Judges one measure of `snapshot rpo`. Only verified snapshots can meet it. It is missed only if
+ * it would fail even with all unverified files counted as snapshots.
  */
 export function judgeLocation(objective: Objective, { events }: RunRecord): Judgement {
   const points = pointsOf(events, 'primary')
@@ -63,7 +63,7 @@ export function listLocationCaveats({ plan, events }: RunRecord): readonly Cavea
 
 const missed = (reason: Reason, because: string) => ({ result: 'missed', reason, because }) as const
 
-/** Why the newest of the unproven files is so. */
+/** Explains why files could not be verified. */
 function describeUnsure({ all }: Points): string {
   const locked = all.findLast(({ file }) => file.content === 'locked')?.file
   if (locked !== undefined) return `${locked.name} is ${locked.is}`
@@ -75,7 +75,7 @@ const lengthOf = ({ from, to }: Span): number => to - from
 const longest = (gaps: readonly Span[]): Span | undefined =>
   gaps.toSorted((a, b) => lengthOf(b) - lengthOf(a))[0]
 
-/** A bad file fails the check while the job still fails, or where it has left too long a gap. */
+/** Judges bad files. A bad file is a miss if no good one follows, or if it leaves too long a gap. */
 function judgeFiles({ limitMs, periodMs }: Objective, points: Points): Judgement {
   const { all, now, newest } = points
   const since = now - periodMs
@@ -161,7 +161,7 @@ function findUncovered({ limitMs, periodMs }: Objective, { now, counted }: Point
   return [{ code: 'period-not-covered', coveredMs, periodMs }]
 }
 
-/** The lag is the age of the first snapshot that came after the newest one of the copy. */
+/** Judges the replication lag: the age of the oldest snapshot that is newer than the whole copy. */
 function judgeCopy(
   { limitMs, rpoMs = 0 }: Objective,
   primary: Points,
@@ -179,19 +179,19 @@ function judgeCopy(
     return { measured: 'another cluster', ...missed('mixed-clusters', because) }
   }
   const lagOf = ({ time, file }: Point) => {
-    // The original of the copied file may have only the later time of its upload.
+    // The original may be dated only by its upload, and so look newer than its copy.
     const isOriginal = (point: Point) =>
       point.file.name === file.name && point.file.savedAt === undefined
     const possible = possibleIn(primary)
     const next = possible.find((point) => point.time > time && !isOriginal(point))
     if (next === undefined) return 0
-    // The location may have deleted the snapshots between. The first one was due within the RPO.
+    // The primary may have expired older snapshots. The next snapshot was due within the RPO.
     const due = next === possible[0] ? Math.min(next.time, time + rpoMs) : next.time
     return Math.max(0, primary.now - due)
   }
   const about = (point: Point) => ({
     ...duration(lagOf(point)),
-    detail: `its newest is ${point.file.name}, ${utcOf(point.time)}, from ${originOf(point)}`,
+    detail: `the newest copied snapshot is ${point.file.name}, ${utcOf(point.time)}, from ${originOf(point)}`,
   })
   if (copy.newest && lagOf(copy.newest) <= limitMs) return { result: 'met', ...about(copy.newest) }
   if (lagOf(last) <= limitMs) return notTested(`in the copy, ${describeUnsure(copy)}`)
@@ -199,7 +199,7 @@ function judgeCopy(
   return { ...about(last), ...missed('stalled-copy', because) }
 }
 
-/** Older snapshots may be thinned out. But one stray file must not stand for the whole retention. */
+/** The longest gap as a share of the retention. It allows thinning, but not one stray old file. */
 const LONGEST_HOLE_SHARE = 1 / 4
 
 function judgeRetention({ limitMs, rpoMs = 0 }: Objective, points: Points): Judgement {

@@ -17,26 +17,28 @@ export type Point = {
   readonly file: ListedFile
   readonly time: number
   /**
-   * Only `counted` closes a gap. `unproven`: it may be a snapshot of that time. `undated`: it may be one of
-   * any earlier time. `duplicate`: a second name of a snapshot, such as `latest.snap`.
+   * - `counted`: a recovery point; no other status closes a gap
+   * - `unproven`: possibly a snapshot of that time
+   * - `undated`: possibly a snapshot of any earlier time
+   * - `duplicate`: a second name for a snapshot, such as `latest.snap`
    */
   readonly status: 'counted' | 'unproven' | 'undated' | 'duplicate' | 'bad'
-  /** Of a bad file: why, and what it is, as the end of "it is …". */
+  /** Why the file is bad. `is` completes "the file is …". */
   readonly defect?: { readonly reason: Reason; readonly is: string }
 }
 
-/** One location at the time of the check. */
+/** The recovery points of one location at the time of the check. */
 export type Points = {
   readonly listing: Listing
   readonly now: number
-  /** The oldest one first. A file that was uploaded again stands at the time of its upload. */
+  /** All files, the oldest first. A repeated upload is dated by its upload time. */
   readonly all: readonly Point[]
   readonly counted: readonly Point[]
   /** The newest snapshot that was read in full and is valid. */
   readonly newest: Point | undefined
 }
 
-/** Decides which files of a recorded listing are recovery points. `undefined`: it was not listed. */
+/** Classifies the files of a location. Returns `undefined` if the location was not listed. */
 export function pointsOf(events: readonly Event[], role: Listing['role']): Points | undefined {
   const listing = ofType(events, 'listing').find((each) => each.role === role)
   const [clock] = ofType(events, 'clock')
@@ -92,13 +94,13 @@ function defectOf(file: ListedFile, now: number, newest: ListedFile | undefined)
   return { reason: 'mixed-clusters', is: `a snapshot of another cluster than ${newest.name}` }
 }
 
-/** Whether both were read in full, and have no mount in common. */
+/** Whether both snapshots were read in full, and have no mount in common. */
 export const isOfOtherCluster = ({ mounts = [] }: ListedFile, other: ListedFile): boolean =>
   mounts.length > 0 &&
   other.mounts !== undefined &&
   new Set(mounts).isDisjointFrom(new Set(other.mounts))
 
-/** For each file that repeats an earlier one, by its digest or by the time in its archive: that one. */
+/** Maps each duplicate to its original, which has the same digest or the same archive time. */
 function originalsOf(files: readonly ListedFile[]): ReadonlyMap<ListedFile, ListedFile> {
   const first = new Map<string | number, ListedFile>()
   const originals = new Map<ListedFile, ListedFile>()
@@ -112,7 +114,7 @@ function originalsOf(files: readonly ListedFile[]): ReadonlyMap<ListedFile, List
   return originals
 }
 
-/** For each file: the last one up to it that has shown its time, or is locked. */
+/** For each position, returns the latest file so far that has an archive time or is locked. */
 function lastOpened(files: readonly ListedFile[]): readonly (ListedFile | undefined)[] {
   let last: ListedFile | undefined
   return files.map((file) => {
@@ -121,7 +123,7 @@ function lastOpened(files: readonly ListedFile[]): readonly (ListedFile | undefi
   })
 }
 
-/** A time from the listing counts only between files whose archives confirm theirs. */
+/** Classifies a file. Its listed time is trusted only if its neighbors' archives match the listing. */
 function statusOf(
   file: ListedFile,
   neighbors: readonly (ListedFile | undefined)[],
@@ -137,13 +139,13 @@ function statusOf(
 export const isUnsure = ({ status }: Point): boolean =>
   status === 'unproven' || status === 'undated'
 
-/** All that are or may be snapshots. */
+/** Lists the files that are, or may be, snapshots. */
 export const possibleIn = ({ all }: Points): readonly Point[] =>
   all.filter((point) => point.status === 'counted' || isUnsure(point))
 
 /**
- * All that may be snapshots, after the first bad file since `since` if that is older. A job that keeps
- * a number of files replaces its last good snapshot with bad ones, and the gap must still show.
+ * Lists the possible snapshots, preceded by the period's first bad file if that is older. A job
+ * that keeps N files may rotate out its last good snapshot, and that gap must still be visible.
  */
 export function endsOfGaps(points: Points, since: number): readonly Point[] {
   const possible = possibleIn(points)
@@ -151,16 +153,16 @@ export function endsOfGaps(points: Points, since: number): readonly Point[] {
   return bad && possible[0] && bad.time < possible[0].time ? [bad, ...possible] : possible
 }
 
-/** The times without any of these points that end after `since`. The last one ends `now`. */
+/** Lists the intervals between points that end after `since`. The last interval ends `now`. */
 export const gapsOf = (points: readonly Point[], since: number, now: number): readonly Span[] =>
   points
     .map(({ time }, i) => ({ from: time, to: points[i + 1]?.time ?? Math.max(now, time) }))
     .filter(({ to }) => to > since)
 
-/** `2026-10-05 02:00 UTC`. */
+/** Returns a text such as `2026-10-05 02:00 UTC`. */
 export const utcOf = (time: number): string =>
   `${new Date(time).toISOString().slice(0, 16).replace('T', ' ')} UTC`
 
-/** Where the time of a point comes from. */
+/** Names the source of a point's time. */
 export const originOf = ({ file, time }: Point): string =>
   time === file.savedAt ? 'the archive' : 'the listing'

@@ -1,11 +1,11 @@
 import { z } from 'zod'
 import { list } from '../../verdict/record/files.ts'
 
-/** The secrets of one KV mount. Those that no number after `listed` counts were not read. */
+/** The secrets of one KV mount, counted by the outcome of reading them. Some may be unread. */
 const SecretCounts = z.strictObject({
-  /** In the snapshot file. Deleted secrets of KV version 2 count too. */
+  /** The secrets in the snapshot file, including deleted secrets of KV version 2. */
   stored: z.int(),
-  /** Names that the server lists. Missing: the listing was denied or did not finish. */
+  /** The names that the server lists. Unset if the listing was denied or did not finish. */
   listed: z.int().optional(),
   /** The server returned a value. */
   returned: z.int(),
@@ -15,29 +15,29 @@ const SecretCounts = z.strictObject({
   destroyed: z.int(),
   /** The server should have a value, and returned an error or nothing. */
   unreadable: z.int(),
-  /** The token may not read them. */
+  /** The token lacks permission to read the secret. */
   denied: z.int(),
 })
 export type SecretCounts = z.infer<typeof SecretCounts>
 
-/** One use of an engine or auth method. `text`: what was done, the error, or why it was not tried. */
+/** A test request to an engine or auth method. `text` is the action, error or skip reason. */
 const Probe = z.strictObject({ outcome: z.enum(['used', 'failed', 'unchecked']), text: z.string() })
 export type Probe = z.infer<typeof Probe>
 
 /** A secrets engine or an auth method. If no token could see it, it has no path and no type. */
 const Mount = z.strictObject({
-  /** Its UUID. */
+  /** The mount's UUID. */
   id: z.string(),
-  /** `team/`. Empty for the root namespace. */
+  /** The namespace, such as `team/`. Empty for the root namespace. */
   namespace: z.string().optional(),
-  /** Within its namespace: `secret/`, `auth/approle/`. */
+  /** The path within the namespace, such as `secret/` or `auth/approle/`. */
   path: z.string().optional(),
   type: z.string().optional(),
-  /** Its storage entries in the snapshot file. */
+  /** The number of the mount's storage entries in the snapshot file. */
   entries: z.int(),
-  /** Only for KV. */
+  /** Set only for a KV mount. */
   secrets: SecretCounts.optional(),
-  /** Missing for a KV mount without errors, and for a mount that no token could see. */
+  /** Unset for a KV mount without errors, and for a mount that no token could see. */
   probe: Probe.optional(),
 })
 export type Mount = z.infer<typeof Mount>
@@ -45,9 +45,9 @@ export type Mount = z.infer<typeof Mount>
 /** What a restored server holds, and how much of it was read. */
 export const Contents = z.strictObject({
   clusterId: z.string(),
-  /** The release of `--upgrade-to` that was read, as a title. Missing: the restoring server. */
+  /** The release's display name, if these contents were read after `--upgrade-to`. */
   upgrade: z.string().optional(),
-  /** `none`: there was no valid token. `limited`: it may not list the mounts. */
+  /** Whether the token can list the `mounts`, is `limited`, or is absent or invalid (`none`). */
   access: z.enum(['none', 'limited', 'mounts']),
   mounts: list(Mount),
   /** The time budget ended, so the secrets that were read are a random sample. */

@@ -5,7 +5,7 @@ import { Contents } from './contents.ts'
 import { Listing } from './listing.ts'
 
 const BackupEvent = z.discriminatedUnion('type', [
-  /** A snapshot test has read the restored server. With `--upgrade-to`, a second one follows. */
+  /** What a snapshot test read from the restored server. `--upgrade-to` adds a second event. */
   event('contents', Contents.shape),
   /** `snapshot rpo` has listed a backup location. */
   event('listing', Listing.shape),

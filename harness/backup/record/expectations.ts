@@ -3,15 +3,15 @@ import { list } from '../../verdict/record/files.ts'
 
 /** A secrets engine or auth method, as far as two snapshots can be compared. */
 const InventoryMount = z.strictObject({
-  /** Its UUID. */
+  /** The mount's UUID. */
   id: z.string(),
-  /** With its namespace. Missing: no token could see it. */
+  /** The path including the namespace. Unset if no token could see the mount. */
   path: z.string().optional(),
-  /** Storage entries in the snapshot file. 0 if it has only those that a new mount has. */
+  /** The storage entries in the snapshot file, or 0 if the mount holds no user data. */
   entries: z.int(),
-  /** Missing: it is not KV, or it is KV version 1 and no token could see it. */
+  /** The number of KV secrets. Unset for other engines, and for KV version 1 without access. */
   secrets: z.int().optional(),
-  /** Secrets that are neither deleted nor destroyed. Missing: too few were read to tell. */
+  /** The secrets that are neither deleted nor destroyed. Unset if too few were read. */
   values: z.int().optional(),
 })
 export type InventoryMount = z.infer<typeof InventoryMount>
@@ -19,7 +19,7 @@ export type InventoryMount = z.infer<typeof InventoryMount>
 /** What a snapshot holds. */
 const Inventory = z.strictObject({
   clusterId: z.string(),
-  /** Whether a token could list the mounts. Otherwise one without data is missing here. */
+  /** Whether a token could list the mounts. If not, `mounts` lacks the empty ones. */
   hasAllMounts: z.boolean(),
   mounts: list(InventoryMount),
 })
@@ -41,9 +41,10 @@ export const Expectations = z.strictObject({
   /** The last test, and an earlier one with more secrets if there is any. */
   baselines: list(Baseline),
   /**
-   * Why the baselines say less than usual. `pipe`: it has no location. `older`: the snapshot is
-   * older than all tested ones, so only its cluster is compared. `changed`: a change was accepted
-   * around its time.
+   * Why the comparison with earlier tests is limited:
+   * - `pipe`: the snapshot came from a pipe, which has no location
+   * - `older`: the snapshot predates all tested ones, so only its cluster ID is compared
+   * - `changed`: a change was accepted around the snapshot's time
    */
   exception: z.enum(['pipe', 'older', 'changed']).optional(),
   /** The run that `--accept` named. */
@@ -56,7 +57,7 @@ export type Expectations = z.infer<typeof Expectations>
 /** How a snapshot was chosen. */
 export const Choice = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.enum(['newest', 'named']) }),
-  /** `of`: the number of older backups. */
+  /** A random choice among `of` older backups. */
   z.strictObject({ kind: z.literal('random'), of: z.int() }),
 ])
 export type Choice = z.infer<typeof Choice>

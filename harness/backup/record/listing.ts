@@ -6,27 +6,27 @@ const Instant = z.number().min(-1e15).max(1e15)
 
 /** One file of a backup location, and what was read of it. */
 const ListedFile = z.strictObject({
-  /** Below the location. */
+  /** The path relative to the location. */
   name: z.string(),
   bytes: z.number(),
-  /** From the listing. Equal digests mean equal content. */
+  /** The store's checksum. Equal digests mean equal content. */
   digest: z.string().optional(),
-  /** The upload time, or the modification time in a folder. A copy changes it. */
+  /** The upload time, or the modification time in a folder. Copying the file changes it. */
   listedAt: Instant,
   /** The time inside the archive. */
   savedAt: Instant.optional(),
   /**
-   * `valid`: it was read in full. `header`: its first bytes begin a snapshot. `locked`: it is encrypted,
-   * or the store does not return it. `other`: no snapshot. Missing: only the listing is known.
+   * What reading the file showed, if it was read. `valid` needs a full read, and `header` only the
+   * first bytes. A `locked` file is encrypted or cannot be downloaded. `other` is not a snapshot.
    */
   content: z
     .enum(['valid', 'header', 'locked', 'empty', 'truncated', 'corrupt', 'other'])
     .optional(),
-  /** What it is instead of a valid snapshot, as the end of "it is …". */
+  /** Describes a file that is not a valid snapshot. The text completes "the file is …". */
   is: z.string().optional(),
-  /** Its size or its first bytes are unusual, and the limit of downloads was reached. */
+  /** The file's size or header is unusual, but the download limit prevented a full check. */
   isSuspect: z.literal(true).optional(),
-  /** Of a valid snapshot: the UUIDs of its mounts. A restore keeps them, and no other cluster has them. */
+  /** The mount UUIDs of a valid snapshot. They identify the cluster, even after a restore. */
   mounts: list(z.string()).optional(),
 })
 export type ListedFile = z.infer<typeof ListedFile>
@@ -44,13 +44,13 @@ export const Listing = z.strictObject({
 })
 export type Listing = z.infer<typeof Listing>
 
-/** How far two clocks may differ, or an upload may come after its snapshot, without a finding. */
+/** The tolerance for clock skew, and for the delay between a snapshot and its upload. */
 export const TOLERANCE_MS = 5 * 60_000
 
-/** The time inside the archive where it was read, else that of the listing. */
+/** Returns the time inside the archive if it was read, and otherwise the listed time. */
 export const timeOfFile = ({ savedAt, listedAt }: ListedFile): number => savedAt ?? listedAt
 
-/** The name without its numbers. The files of one job mostly have the same. */
+/** Returns the file name with its numbers masked. Files of one job usually share this pattern. */
 export const patternOf = ({ name }: ListedFile): string => name.replace(/\d+/g, '#')
 
 /** Whether the archive contradicts the time of the listing. */

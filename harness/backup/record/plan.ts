@@ -4,44 +4,42 @@ import { list } from '../../verdict/record/files.ts'
 import { AnyPlan, Texts } from '../../verdict/record/plan.ts'
 import { Choice, Expectations } from './expectations.ts'
 
-/** The user's backup. */
+/** What is known about the tested backup before it is restored. */
 const BackupFacts = z.strictObject({
-  /** The path or address where it was found. */
+  /** The backup's path or URL. */
   name: z.string(),
   bytes: z.number().optional(),
   sha256: z.string().optional(),
-  /** ISO 8601. */
   savedAt: z.iso.datetime({ offset: true }).optional(),
-  /** Why no server can restore it, as the end of "it is …". */
+  /** Why the file cannot be restored. The text completes "the file is …". */
   problem: z.string().optional(),
   warning: z.string().optional(),
-  /** `3 of 5 unseal keys`. */
+  /** The keys that unseal the snapshot, such as `3 of 5 unseal keys`. */
   opensWith: z.string().optional(),
   peers: Texts,
   policies: Texts,
-  /** Newer files that are no backup, and what they are. */
+  /** Newer files that are not backups. `is` describes each file. */
   skipped: list(z.strictObject({ name: z.string(), is: z.string() })),
-  /** Newer backups that are damaged, and how. */
+  /** Newer backups that are damaged. `is` describes the damage. */
   damaged: list(z.strictObject({ name: z.string(), is: z.string() })).optional(),
   choice: Choice.optional(),
-  /** The UUIDs of the mounts that have more entries than a new one. */
+  /** The UUIDs of the mounts that have more entries than an empty mount. */
   mountsWithData: Texts.optional(),
-  /** Equal in all tests of one location. */
+  /** Identifies the backup location, so that later tests can find their baseline. */
   location: z.string().optional(),
   expected: Expectations.optional(),
-  /** Who tested it: `ada@laptop`. */
+  /** Who ran the test, such as `ada@laptop`. */
   by: z.string(),
 })
 
 /** The plan of `snapshot test`. */
 export const SnapshotPlan = AnyPlan.extend({
   kind: z.literal('snapshot-test'),
-  /** What it restores. */
   backup: BackupFacts,
 })
 export type SnapshotPlan = z.infer<typeof SnapshotPlan>
 
-/** The plan of `snapshot rpo`. No server runs, so it is no drill. */
+/** The plan of `snapshot rpo`. */
 export const LocationPlan = AnyPlan.extend({
   kind: z.literal('snapshot-rpo'),
   /** The backup location whose RPO is measured. */

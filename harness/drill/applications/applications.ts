@@ -9,8 +9,8 @@ import { NeverHappened, NotYet, until } from '../../lib/until.ts'
 import type { Deployments } from '../../runbook/stubs/applications.ts'
 import {
   type Application,
-  type InstanceName,
   type HealthCheck,
+  type InstanceName,
   STABLE_MS,
 } from '../../verdict/record/applications.ts'
 import type { EventLog } from '../../verdict/record/event-log.ts'
@@ -132,7 +132,10 @@ export class Applications implements Deployments {
 
   #running = (name?: string): readonly RunningInstance[] =>
     this.#instances.filter((instance) => {
-      return instance.application === (name ?? instance.application) && !this.#waiting?.includes(instance)
+      return (
+        instance.application === (name ?? instance.application) &&
+        !this.#waiting?.includes(instance)
+      )
     })
 
   /** Does not throw on timeout, because the judge sees the failure in the health checks. */

@@ -1,6 +1,6 @@
 import type { JsonLines } from '../../lib/json-lines.ts'
 import { messageOf, NeverHappened, NotYet, pause, until } from '../../lib/until.ts'
-import type { InstanceName, HealthCheck, Symptom } from '../../verdict/record/applications.ts'
+import type { HealthCheck, InstanceName, Symptom } from '../../verdict/record/applications.ts'
 import type { EventLog } from '../../verdict/record/event-log.ts'
 import { ApplicationFailed, type Instance } from './instance.ts'
 import type { Redactor } from './redactor.ts'
@@ -183,13 +183,21 @@ export class RunningInstance {
     const printed = [...lines, this.#failure.output]
       .filter((line) => !OF_FILE.test(line))
       .join('\n')
-    const words = this.#deployment.settings.flatMap(({ content }) => String(content).split(/[^\w.-]/))
+    const words = this.#deployment.settings.flatMap(({ content }) =>
+      String(content).split(/[^\w.-]/),
+    )
     const symptoms: Symptom[] = PATTERNS.flatMap(([name, text]) => (text.test(printed) ? name : []))
     if (lockedRoles.some((role) => words.includes(role))) symptoms.push('locked-out')
     if (await this.#deployment.findExit()) symptoms.push('exited')
     // An agent is still waiting if its log ends with a back-off: a login would add several lines.
     if (/\bbackoff"?[=:]/.test(lines.slice(-3).join())) symptoms.push('backing-off')
-    events.add({ type: 'application-end', application, instance, symptoms, saw: this.#describe(lines) })
+    events.add({
+      type: 'application-end',
+      application,
+      instance,
+      symptoms,
+      saw: this.#describe(lines),
+    })
   }
 
   /** Returns the last ten log lines, without timestamps. Lines after a recovery are ignored. */

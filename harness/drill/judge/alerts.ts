@@ -5,7 +5,7 @@ import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
 import { applyBestCase, hostDelay } from './busy-host.ts'
 import type { Facts } from './facts.ts'
 
-/** The alert is delivered in time after the first fault, and not before it. No other alert counts. */
+/** Judges whether the named alert fired within the limit after the first fault, and not before it. */
 export function judgeAlert({ alert, withinMs }: ObjectiveOf<'alert'>, facts: Facts): Judgement {
   const { alerts, faults, phases } = facts.timeline
   const [fault] = faults
@@ -26,12 +26,12 @@ export function judgeAlert({ alert, withinMs }: ObjectiveOf<'alert'>, facts: Fac
     return { result: 'inconclusive', reason: 'short-watch', ...about, because }
   }
   const missed: Judgement = { result: 'missed', reason: 'late-alert', ...about, because }
-  // A busy host makes an alert late, and holds none back.
+  // A busy host can delay an alert, but cannot suppress it.
   const delayMs = first === undefined ? 0 : hostDelay(facts, { from: fault.issued, to: first.at })
   return applyBestCase(missed, afterMs - withinMs, delayMs)
 }
 
-/** Settings of the user that can keep an alert from firing. */
+/** Names the user's settings that can keep an alert from firing. */
 function explainSilence({ cluster: { config, alerts } }: Facts['plan']): string {
   const retention = valueAt(config, 'telemetry', 'prometheus_retention_time') ?? ''
   const labels = Object.entries({ job: 'vault', ...alerts?.labels }).map((each) => each.join('='))

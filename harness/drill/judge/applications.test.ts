@@ -66,7 +66,12 @@ test.each<[string, Spoil, Verdict['result'], ...string[]]>([
     'inconclusive',
     'short-watch',
   ],
-  ['the check is `true`', application(allInstances(always)), 'inconclusive', 'check-proves-nothing'],
+  [
+    'the check is `true`',
+    application(allInstances(always)),
+    'inconclusive',
+    'check-proves-nothing',
+  ],
   [
     'the check fails only at the start',
     application({ ...allInstances(always), 'in-outage': afterStart }),
@@ -165,14 +170,23 @@ test('the back-off of a late instance is named', () => {
 
 test('the restore has not lost the token of an instance from before the backup', () => {
   const instances = { ...allInstances(prompt), first: never }
-  const { because } = judgeSpoiled(inRestored, application(instances, { symptoms: ['token-refused'] }))
+  const { because } = judgeSpoiled(
+    inRestored,
+    application(instances, { symptoms: ['token-refused'] }),
+  )
   expect(because).toContain('which may have expired')
 })
 
 test('a check of `true` that fails during a restart proves nothing', () => {
   const stopped: Health = ({ fault }) => fault < 5 || fault > 15
   const restart = (instance: InstanceName) =>
-    event(5000, { type: 'application', application: 'shop', instance, change: 'restarted', saw: '' })
+    event(5000, {
+      type: 'application',
+      application: 'shop',
+      instance,
+      change: 'restarted',
+      saw: '',
+    })
   const instances = application({ first: stopped, 'in-outage': stopped })
   expect(judgeSpoiled(instances, restart('first'), restart('in-outage')).because).toContain(
     'not proven',
@@ -321,7 +335,11 @@ test.each<[string, Case, Outcome]>([
   ['fails while another is redeployed', { events: [redeployed(11_000, 'other')] }, 'met'],
   ['passes again in an outage of 20 s', LONG, 'check-proves-nothing'],
   ['follows DNS before our clients do', { ...LONG, events: [moved(9000), moved(14_010)] }, 'met'],
-  ['is newer than the restored snapshot', { instance: 'after-backup', events: restoreOf(4999) }, 'met'],
+  [
+    'is newer than the restored snapshot',
+    { instance: 'after-backup', events: restoreOf(4999) },
+    'met',
+  ],
   [
     'is older than the restored snapshot',
     { instance: 'after-backup', events: restoreOf(5000) },
@@ -338,5 +356,9 @@ test.each<[string, Case, Outcome]>([
     { ...LATE, instance: 'after-backup', events: [...restoreOf(2), ended('token-refused')] },
     'slow-recovery',
   ],
-  ["does not have another instance's symptom", { ...LATE, events: [ended('exited')] }, 'slow-recovery'],
+  [
+    "does not have another instance's symptom",
+    { ...LATE, events: [ended('exited')] },
+    'slow-recovery',
+  ],
 ])('an instance that %s', (_, given, outcome) => expectJudgement(judgeInstance(given), outcome))

@@ -3,11 +3,16 @@ import { formatMs } from '../../lib/time.ts'
 import type { Caveat } from '../../verdict/caveats.ts'
 import { duration, type Judgement, unended, worstOf } from '../../verdict/judge/judgement.ts'
 import { ofType } from '../../verdict/judge/timeline.ts'
-import { InstanceName, STABLE_MS, SYMPTOMS, type Symptom } from '../../verdict/record/applications.ts'
+import {
+  InstanceName,
+  STABLE_MS,
+  SYMPTOMS,
+  type Symptom,
+} from '../../verdict/record/applications.ts'
 import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
 import type {
-  InstanceOnTimeline,
   Downtime,
+  InstanceOnTimeline,
   ObjectiveResult,
   Outage,
 } from '../../verdict/record/verdict.ts'
@@ -16,16 +21,16 @@ import { describeInstance } from './downtimes.ts'
 import type { Facts } from './facts.ts'
 import { describeSum, statedTimes, sumOf, unlessUntimed } from './recovery.ts'
 
-/** A shorter outage may fall between two reads of a sound health check. */
+/** Even a correct health check may miss an outage that is shorter than this. */
 const LONG_OUTAGE_MS = 20_000
 
 type Limits = {
-  /** After Vault, or after the last step. */
+  /** The allowed delay after Vault's recovery, or after the procedure's last step. */
   readonly delayMs: number
   readonly rto: ObjectiveOf<'recovery'> | undefined
 }
 
-/** One result for each instance of each application. */
+/** Returns one result for each instance of each application. */
 export function judgeApplications(
   objective: ObjectiveOf<'application'>,
   facts: Facts,
@@ -37,7 +42,9 @@ export function judgeApplications(
   const limits = { delayMs: objective.withinMs, rto }
   return (plan.applications ?? []).flatMap(({ name }) =>
     expectedInstances(facts).map((instance): ObjectiveResult => {
-      const found = timeline.instances?.find((each) => each.application === name && each.instance === instance)
+      const found = timeline.instances?.find(
+        (each) => each.application === name && each.instance === instance,
+      )
       const label = `${name}, ${describeInstance(instance, timeline)}`
       const judged = judgeInstance(found, limits, facts)
       return {
@@ -55,9 +62,13 @@ export function judgeApplications(
   )
 }
 
-const idOf = (application: string, instance: InstanceName): string => `application-${application}-${instance}`
+const idOf = (application: string, instance: InstanceName): string =>
+  `application-${application}-${instance}`
 
-function expectedInstances({ events, timeline: { faults, instances } }: Facts): readonly InstanceName[] {
+function expectedInstances({
+  events,
+  timeline: { faults, instances },
+}: Facts): readonly InstanceName[] {
   const [fault] = faults
   if (fault === undefined) return ['first']
   const hasBackup =
@@ -73,18 +84,31 @@ const unmeasured = (because: string): Judgement => ({
   because,
 })
 
-function judgeInstance(instance: InstanceOnTimeline | undefined, limits: Limits, facts: Facts): Judgement {
+function judgeInstance(
+  instance: InstanceOnTimeline | undefined,
+  limits: Limits,
+  facts: Facts,
+): Judgement {
   if (instance === undefined) return unmeasured('did not run')
   const vault = facts.recoveries.at(-1)
-  if (vault?.isOver === false) return unmeasured('had no Vault until the end')
-  const worst = worstOf(instance.downtimes.map((each) => judgeDowntime(instance, each, limits, facts)))
+  if (vault?.isOver === false)
+    return unmeasured('could not recover, because Vault was still down at the end')
+  const worst = worstOf(
+    instance.downtimes.map((each) => judgeDowntime(instance, each, limits, facts)),
+  )
   if (worst !== undefined && worst.result !== 'met') return worst
   if (instance.to - (vault?.to ?? instance.from) < STABLE_MS) {
     return unmeasured('was not watched for long enough after the recovery of Vault')
   }
   const wasRestored = ofType(facts.events, 'restore').length > 0
-  if (instance.instance === 'after-backup' && wasRestored && !isNewerThanRestored(instance, facts)) {
-    return unmeasured('is older than the restored snapshot, so the restore lost nothing of it')
+  if (
+    instance.instance === 'after-backup' &&
+    wasRestored &&
+    !isNewerThanRestored(instance, facts)
+  ) {
+    return unmeasured(
+      'is older than the restored snapshot, so the restore did not affect its credentials',
+    )
   }
   if (worst !== undefined && isWitnessed(instance, facts)) return worst
   const outage = findLongOutage(facts)
@@ -101,7 +125,7 @@ function judgeInstance(instance: InstanceOnTimeline | undefined, limits: Limits,
   }
 }
 
-/** Whether a snapshot from before its start was restored while it ran. */
+/** Whether a snapshot that predates the instance was restored while the instance ran. */
 const isNewerThanRestored = ({ from }: InstanceOnTimeline, { events }: Facts): boolean =>
   ofType(events, 'restore')
     .filter(({ to }) => to > from)
@@ -109,15 +133,15 @@ const isNewerThanRestored = ({ from }: InstanceOnTimeline, { events }: Facts): b
       ofType(events, 'snapshot').every((each) => each.sha256 !== sha256 || each.to < from),
     )
 
-/** The longest time in which no read succeeded, if each health check had to notice it. */
+/** Returns the longest read outage, if it is so long that any health check must notice it. */
 const findLongOutage = ({ timeline }: Facts): Outage | undefined =>
   timeline.outages
     .filter(({ lane, from, lastBad = from }) => lane === 'read' && lastBad - from >= LONG_OUTAGE_MS)
     .toSorted((a, b) => b.to - b.from - (a.to - a.from))[0]
 
 /**
- * Whether its health check depends on Vault. Each new process fails its first checks, so an instance that
- * was healthy before the fault has to show that too.
+ * Whether the health check is shown to depend on Vault. Any new process fails its first checks, so
+ * an instance that was healthy before the fault must have noticed the outage too.
  */
 function isWitnessed(instance: InstanceOnTimeline, facts: Facts): boolean {
   const earlier = (facts.timeline.instances ?? []).filter(
@@ -126,7 +150,7 @@ function isWitnessed(instance: InstanceOnTimeline, facts: Facts): boolean {
   return hasNoticed(instance, facts) && earlier.some((each) => hasNoticed(each, facts))
 }
 
-/** A check has to fail at the end of a long outage. After a short one, a failure soon after will do. */
+/** Whether the health check failed at the end of a long outage, or soon after a short one. */
 function hasNoticed(instance: InstanceOnTimeline, facts: Facts): boolean {
   const { events, timeline, healthChecks = [] } = facts
   const isOwn = (each: Pick<InstanceOnTimeline, 'application' | 'instance'>) =>
@@ -141,7 +165,7 @@ function hasNoticed(instance: InstanceOnTimeline, facts: Facts): boolean {
       timeline.outages.some(({ from, to }) => at >= from - 1000 && at <= to + LONG_OUTAGE_MS)
     return instance.downtimes.some(({ from }) => from + 1000 < stopped && followsOutage(from))
   }
-  // Our clients keep an old address for its TTL. Others may follow a DNS change at once.
+  // The drill's clients cache an address for its TTL. Applications may follow DNS at once.
   const moves = ofType(events, 'dns').flatMap(({ at }) => (at > outage.from ? at : []))
   const end = minOf([outage.lastBad ?? 0, stopped, ...moves])
   return healthChecks.findLast((each) => isOwn(each) && each.to <= end)?.isHealthy === false
@@ -160,7 +184,7 @@ function judgeDowntime(
   const { timeline, recoveries } = facts
   const { to, isOpen } = downtime
   const earlier = recoveries.filter((each) => each.from <= to)
-  // A check may begin just before the fault, and fail through it.
+  // A check may begin just before the fault, and fail because of it.
   const cause = earlier.findLast((each) => each.from <= downtime.from + 1000) ?? earlier[0]
   const fault = timeline.faults.findLast(({ issued }) => issued <= downtime.from)
   const from = Math.min(cause?.from ?? fault?.issued ?? downtime.from, downtime.from)
@@ -204,7 +228,7 @@ type Losses = { readonly token: boolean; readonly secretId: boolean }
 /** The cause of each symptom, and the setting or step that helps. */
 const CAUSES: Readonly<Record<Symptom, (lost: Losses, facts: Facts) => string>> = {
   'locked-out': () =>
-    'the user lockout of Vault has locked its AppRole, because a client of that role tried an invalid secret ID. Redeploy those with a new one, then unlock the role (after-restore, steps 3 and 4). To prevent it: vault auth tune -user-lockout-disable=true approle/',
+    'the user lockout of Vault has locked its AppRole, because a client of that role tried an invalid secret ID. Redeploy those clients with a new secret ID, then unlock the role (after-restore, steps 3 and 4). To prevent it: vault auth tune -user-lockout-disable=true approle/',
   'secret-id-refused': ({ secretId }) =>
     `Vault refuses its secret ID, which ${secretId ? 'is newer than the backup' : 'may have expired or be used up'}: ${REDEPLOY}`,
   'secret-id-missing': () =>
@@ -222,7 +246,7 @@ const AGENT_ADVICE = {
   openbao: "OpenBao's Agent and Proxy do that only when a renewal fails, so shorten token_ttl",
 }
 
-/** Why an instance is or was down, as far as the record shows, and its last output. */
+/** Explains an instance's downtime from its symptoms, and quotes its last output. */
 function explain(instance: InstanceOnTimeline, facts: Facts): string {
   const { plan, events, timeline } = facts
   const { application } = instance
@@ -231,7 +255,10 @@ function explain(instance: InstanceOnTimeline, facts: Facts): string {
   )
   const isNewer = instance.instance !== 'first' && isNewerThanRestored(instance, facts)
   const deploy = plan.applications?.find(({ name }) => name === application)?.deploy
-  const lost = { token: isNewer && instance.instance === 'after-backup', secretId: isNewer && !!deploy }
+  const lost = {
+    token: isNewer && instance.instance === 'after-backup',
+    secretId: isNewer && !!deploy,
+  }
   // An instance that has recovered was only waiting for its next attempt.
   const hasRecovered = instance.downtimes.at(-1)?.isOpen === false
   const order = hasRecovered ? ['backing-off' as const, ...SYMPTOMS] : SYMPTOMS

@@ -7,14 +7,14 @@ import { CLIENT_TIMEOUT_MS } from '../../verdict/record/timeout.ts'
 import type { Outage } from '../../verdict/record/verdict.ts'
 
 /**
- * Noise widens an interval. The upper end of a time is what the clients saw, with all that they could
- * not see counted against the cluster. The lower end is the best case: without all that the host may
- * have caused. So a busy host never makes an objective met.
+ * Host noise widens a measured interval. The upper bound is what the clients saw, with unobserved
+ * time counted as downtime. The lower bound subtracts every delay that the host may have caused. A
+ * busy host can therefore never cause an objective to be met.
  */
 
 /**
- * How many milliseconds of an interval a busy host may have caused. A fixed wait inside the interval
- * would have taken as long on an idle host.
+ * Returns how many milliseconds of an interval a busy host may have caused. A fixed wait inside the
+ * interval would have taken as long on an idle host.
  */
 export function hostDelay(record: DrillRecord, span: Span): number {
   const { host, events } = record
@@ -32,7 +32,7 @@ export function hostDelay(record: DrillRecord, span: Span): number {
 const LEASE_MS = 400
 /** The health checks of the load balancer time out after this long, whatever Raft's timing is. */
 const HEALTH_CHECK_MS = 900
-/** An election with one split vote, until the load balancer has found the new leader. */
+/** The duration of an election with one split vote, until the load balancer finds the leader. */
 const ELECTION_MS = 6000
 
 /**
@@ -74,14 +74,14 @@ export const overlap = (a: Span, b: Span): number =>
   Math.max(0, Math.min(a.to, b.to) - Math.max(a.from, b.from))
 
 /**
- * What a second without an idle CPU may cost. That is more than enough: on two cores, beside three
- * other clusters, recovery took at most a quarter longer.
+ * The delay attributed to one second of CPU saturation. This is generous: on two cores, beside
+ * three other clusters, recovery took at most 25 % longer.
  */
 export const SATURATED_MS = 500
 
 /**
- * How many ms of this second a busy host may have cost. One write of the cluster needs the disk about
- * ten times, so none may get through while the disk is slow.
+ * Returns how many milliseconds of a sample a busy host may have cost. One Vault write needs about
+ * ten disk writes, so disk latency counts tenfold.
  */
 export const delayOfSecond = ({ delayMs, idle, diskMs, steal = 0 }: HostSample): number =>
   Math.max(
@@ -104,8 +104,8 @@ export function wasBusy(record: DrillRecord, span: Span): boolean {
 const STARVED_MS = 4000
 
 /**
- * How many milliseconds of an outage a busy host may have caused. It can make all requests time out
- * for some seconds. Only a stall makes a server respond with an error.
+ * Returns how many milliseconds of an outage a busy host may have caused. CPU starvation explains a
+ * few seconds of timeouts, but only a stall explains error responses.
  */
 export function outageDelay(record: DrillRecord, outage: Outage): number {
   const lengthMs = outage.to - outage.from
@@ -115,9 +115,10 @@ export function outageDelay(record: DrillRecord, outage: Outage): number {
 }
 
 /**
- * How many milliseconds the best case of an outage is shorter. On an overloaded host, each timeout
- * costs a new TLS handshake, and the load balancer's health checks time out too. That can go on until
- * the load ends. A hang looks similar, so this may lower a bound, but must never dismiss an outage.
+ * Returns the milliseconds to subtract from an outage for its best case. On an overloaded host,
+ * each timeout costs a new TLS handshake, and the load balancer's health checks time out too. That
+ * can go on until the load ends. A hang looks similar, so this may lower a bound, but must never
+ * dismiss an outage.
  */
 export function bestCaseDelay(record: DrillRecord, outage: Outage): number {
   const isStarved = wasOverloaded(record, outage) && wasLeaderOnlySlow(record, outage)

@@ -8,7 +8,7 @@ import type { Facts } from './facts.ts'
 import { describeStaleReads, type MayLag } from './standby-reads.ts'
 import { splitAtLosses } from './timeline.ts'
 
-/** A contradiction: a single copy of the data cannot have given these responses. */
+/** Responses that are not linearizable. */
 type Violation = Objection & {
   /** When the response of a stale read came. */
   readonly at?: number
@@ -67,7 +67,7 @@ export function checkVersions(
     const version = versions.get(operation)
     return version === undefined ? [] : [{ operation, version }]
   })
-  // A standby compares the condition with its own copy, and forwards the write only if it holds.
+  // A standby checks the condition against its own replica before it forwards the write.
   const current = operations.filter((each) => each.outcome !== 'conflict' || !mayLag(each))
   return (
     checkOrder(versioned) ??
@@ -87,15 +87,15 @@ const wrongValue = ({ key, version }: Operation): Violation => ({
 const wasRefused = ({ key, outcome }: Operation): Violation | undefined =>
   outcome === 'ok' || outcome === 'unknown'
     ? undefined
-    : { reason: 'refused-write', because: `a write to ${key} was refused and took effect` }
+    : { reason: 'refused-write', because: `a write to ${key} was refused but took effect` }
 
-/** When an operation was surely over. A write without a response can still take effect later. */
+/** Returns when an operation had certainly ended. An unanswered write may apply at any time. */
 const overAt = ({ outcome, end }: Operation): number =>
   outcome === 'unknown' || end === undefined ? Number.POSITIVE_INFINITY : end
 
 /**
- * Take the newest version that was known when an operation began. A read must not return an older
- * one, and a write must make a newer one.
+ * Checks real-time order: a read must not return a version older than the newest one known when it
+ * began, and a write must create a newer one.
  */
 function checkOrder(versioned: readonly Versioned[]): Violation | undefined {
   const newestBefore = newestVersionIn(versioned)
@@ -115,8 +115,8 @@ function checkOrder(versioned: readonly Versioned[]): Violation | undefined {
 }
 
 /**
- * The newest version that is known at an instant: from operations that were over before it. A secret
- * has few versions, but clients read the same one for as long as writes fail.
+ * Returns a lookup for the newest version that completed operations had seen by a given time. It
+ * groups by version for speed: a secret has few versions, but may have many reads.
  */
 function newestVersionIn(versioned: readonly Versioned[]): (at: number) => number {
   const known = [...Map.groupBy(versioned, ({ version }) => version)].map(([version, same]) => {
@@ -170,9 +170,8 @@ function checkOwners(
 }
 
 /**
- * A conditional write that was refused saw another version than the expected one, at some instant
- * between its call and its end. We assume the oldest version that it can have seen: what later
- * operations see must not be older, so this leaves them the most room.
+ * Checks that each rejected check-and-set can have seen another version than it expected. It
+ * assumes the oldest possible version, which constrains later operations least.
  */
 function checkConflicts(
   operations: readonly Operation[],
@@ -210,7 +209,7 @@ function checkConflicts(
   return undefined
 }
 
-/** As `checkVersions`, for a secret that is written once and then deleted. */
+/** Checks linearizability for a secret that is written once and then deleted. */
 export function checkDeleted(
   operations: readonly Operation[],
   mayLag: MayLag = () => false,
@@ -248,9 +247,9 @@ export function checkDeleted(
 }
 
 /**
- * Judges the secrets that clients share, and what clients read of the journal (the secrets of the
- * lane `write`). `lost-writes.ts` judges what the read-back finds of the journal.
- * `standby-reads.ts` says which responses may be stale. `shared-writes` asks only whether the writes are there in the end.
+ * Judges the linearizability of the shared secrets, and of the clients' reads of the journal (the
+ * secrets of the `write` lane). `lost-writes.ts` judges the journal's read-back. The objective
+ * `shared-writes` ignores the clients' reads, and only requires that no write is lost.
  */
 export function judgeConsistency(
   { kind }: ObjectiveOf<'consistency' | 'shared-writes'>,
@@ -322,7 +321,7 @@ function noStandbyResponds({ plan, history }: Facts): Objection | undefined {
   return { reason: 'few-responses', because: 'no standby returned a secret' }
 }
 
-/** Contradictions arise around a fault, so half of the planned responses are needed on both sides of it. */
+/** Requires half of the planned responses before and after the fault, where violations arise. */
 function tooFewResponses(facts: Facts): Objection | undefined {
   const { plan, history, timeline } = facts
   const { faults, outages, watched } = timeline
@@ -340,8 +339,8 @@ function tooFewResponses(facts: Facts): Objection | undefined {
   if (first === undefined || before !== undefined) return before
   if (outages.some(({ isOpen }) => isOpen)) return undefined // the recovery objective reports that
   const served = maxOf([issued, ...outages.filter(({ isHole }) => !isHole).map(({ to }) => to)])
-  // A request from the outage can block each client for 5 s more. One may be free before the others, so
-  // later responses count, too.
+  // A request from the outage can block a client for 5 s more. Clients resume at different times,
+  // so later responses count too.
   const free = responses.find(({ call }) => call >= served)?.call ?? watched.to
   const from = Math.min(free, served + 5000)
   return tooFew('after the last outage', from, Math.min(watched.to, from + 5000), from + 10_000)

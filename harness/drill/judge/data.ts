@@ -16,7 +16,7 @@ export function describeData({ plan: { cluster }, events }: DrillRecord): Verdic
   return { text: texts.join('; '), setting: settings.filter(Boolean).join() || undefined }
 }
 
-/** The synthetic data and the bandwidth of a cluster, where it has them. */
+/** Describes a cluster's synthetic data and bandwidth limit, if it has any. */
 export const describeSize = ({ synthetic, bandwidth }: ClusterOptions): readonly string[] => [
   ...(synthetic ? [`${describeAmounts(synthetic)} (synthetic)`] : []),
   ...(bandwidth ? [`backups at ${formatBandwidth(bandwidth / 8, 1000)}`] : []),

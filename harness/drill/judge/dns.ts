@@ -4,7 +4,7 @@ import { isService, ofType } from '../../verdict/judge/timeline.ts'
 import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
 import type { Facts } from './facts.ts'
 
-/** How long clients still went to another region after each change of the DNS record. */
+/** Judges how long clients kept using the old region after each DNS change. */
 export function judgeDns({ withinMs }: ObjectiveOf<'dns'>, { events, history }: Facts): Judgement {
   const changes = ofType(events, 'dns')
   const judged = changes.map(({ at, region }, i): Judgement => {

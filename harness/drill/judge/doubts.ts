@@ -14,7 +14,7 @@ import type { Facts } from './facts.ts'
 import { isInForce } from './recoveries.ts'
 import { findOlderBackup, firstAct, firstChange } from './timeline.ts'
 
-/** Clocks that are kept in time by NTP run apart by less in an hour. */
+/** A clock that NTP synchronizes drifts less than this in an hour. */
 const MAX_DRIFT_MS = 500
 
 export function doubtsOf(facts: Facts): readonly Doubt[] {
@@ -43,7 +43,7 @@ export function doubtsOf(facts: Facts): readonly Doubt[] {
   return [...findLostToken(facts), ...doubts, ...interference(facts)]
 }
 
-/** A correct restore of an older backup removes a newer token. The clients then measure nothing. */
+/** Detects that restoring an older backup removed the clients' token, so they measured nothing. */
 function findLostToken({ events, history, dataLosses }: Facts): readonly Doubt[] {
   const isRefused = history.findLast(({ lane }) => lane === 'read')?.status === 403
   if (!isRefused || !findOlderBackup(events, dataLosses.at(-1)?.sha256)) return []
@@ -52,7 +52,7 @@ function findLostToken({ events, history, dataLosses }: Facts): readonly Doubt[]
   return [foreign('token-refused', because)]
 }
 
-/** Data that was not read back, or that came from the snapshot of another run. */
+/** Returns doubts if no data was read back, or if the restored snapshot is not from this run. */
 function unread({ events, history }: Facts): readonly Doubt[] {
   const doubts: Doubt[] = []
   for (const restore of ofType(events, 'restore')) {
@@ -70,7 +70,7 @@ function unread({ events, history }: Facts): readonly Doubt[] {
   return doubts
 }
 
-/** Signs of outside interference: what no fault and no step of this run explains. */
+/** Finds signs of outside interference: failures that no fault or step explains. */
 const interference = (facts: Facts): readonly Doubt[] => [
   ...troubleBefore(facts),
   ...unexplainedOutages(facts),
@@ -79,14 +79,14 @@ const interference = (facts: Facts): readonly Doubt[] => [
 
 const foreign = (reason: Reason, because: string): Doubt => ({ reason, because, about: 'all' })
 
-/** A busy host is no interference: it makes a pass doubtful, and hides no failure. */
+/** Unlike interference, a busy host casts doubt only on a pass, and never hides a failure. */
 const ofBusyHost = (because: string): Doubt => ({
   reason: 'busy-host',
   because: `${because}, on a busy host`,
   about: 'met',
 })
 
-/** Failed requests or a new leader before the first fault. */
+/** Finds failed requests and elections before the first fault. */
 function troubleBefore(facts: Facts): readonly Doubt[] {
   const { plan, timeline } = facts
   const begun = firstChange(timeline)
@@ -113,7 +113,7 @@ function troubleBefore(facts: Facts): readonly Doubt[] {
 function unexplainedOutages(facts: Facts): readonly Doubt[] {
   const { events, timeline, recoveries } = facts
   const { faults, steps, restarts, phases, leaders } = timeline
-  // Nodes that come back may disturb clients. They do not explain why a leader ends.
+  // Rejoining nodes may disturb clients, but do not explain why the leader exited.
   const returns = phases.filter(({ name }) => name === 'return')
   const hasLeaderEnded = (from: number, to: number) => {
     const led = leaders.findLast((leader) => leader.from < from)
@@ -132,8 +132,8 @@ function unexplainedOutages(facts: Facts): readonly Doubt[] {
       return !isOfFault && !isPlanned && !isOfHost && isRepeated
     })
     .map(({ from, to }): Doubt => {
-      const because = `clients were not served for ${formatMs(to - from)}, without a fault or a step of a repair`
-      // A server that hangs or ends is a failure of the cluster, and no sign of interference.
+      const because = `clients were not served for ${formatMs(to - from)}, and no fault or repair step explains it`
+      // A server that hangs or exits is a failure of the cluster, not interference.
       const hung = ofType(events, 'unresponsive').find((each) => each.from < to && each.at > from)
       const [ended] = findNodesDown(facts, from, to)
       const own = hung ? `${because}; ${hung.node} did not respond` : ended && endedByItself(ended)
@@ -145,8 +145,8 @@ function unexplainedOutages(facts: Facts): readonly Doubt[] {
 }
 
 /**
- * Before the first fault, only outside interference stops a server. Later it may be a fault of the server.
- * That excuses no missed objective.
+ * Finds servers that went down without being targeted. Before the first fault, that is
+ * interference. Afterwards it may be a server bug, which does not excuse a missed objective.
  */
 function nodesDown(facts: Facts): readonly Doubt[] {
   const { timeline } = facts
@@ -165,7 +165,7 @@ const describeDown = ({ key, call }: Operation): string =>
 const endedByItself = (probe: Operation): string =>
   `${describeDown(probe)}, although the fault was aimed at another node`
 
-/** The first of three refused connections, for each node that no fault was aimed at. */
+/** For each untargeted node, returns the first of three consecutive refused health probes. */
 function findNodesDown(
   { history, timeline }: Facts,
   from: number,

@@ -1,8 +1,17 @@
-import { type InstanceName, type HealthCheck, STABLE_MS } from '../../verdict/record/applications.ts'
+import {
+  type HealthCheck,
+  type InstanceName,
+  STABLE_MS,
+} from '../../verdict/record/applications.ts'
 import type { DrillRecord } from '../../verdict/record/read-record.ts'
-import type { InstanceOnTimeline, Downtime, Outage, Timeline } from '../../verdict/record/verdict.ts'
+import type {
+  Downtime,
+  InstanceOnTimeline,
+  Outage,
+  Timeline,
+} from '../../verdict/record/verdict.ts'
 
-/** When each instance of each application was down, in the order of the plan. */
+/** Lists each application instance with its downtimes, in the order of the plan. */
 export function listInstances(
   { plan, events, healthChecks = [] }: DrillRecord,
   outages: readonly Outage[],
@@ -12,8 +21,10 @@ export function listInstances(
     starts
       .filter(({ application, change }) => application === name && change === 'started')
       .map(({ application, instance, at: from }) => {
-        const all = healthChecks.filter((each) => each.application === name && each.instance === instance)
-        // The other instances start on a healthy cluster. Their start is no downtime.
+        const all = healthChecks.filter(
+          (each) => each.application === name && each.instance === instance,
+        )
+        // The start-up of an instance on a healthy cluster does not count as downtime.
         const isUp = ({ isHealthy }: HealthCheck) => isHealthy || instance === 'in-outage'
         const downtimes = downtimesOf(all.slice(Math.max(0, all.findIndex(isUp))), outages)
         return { application, instance, from, to: all.at(-1)?.to ?? from, downtimes }
@@ -22,8 +33,8 @@ export function listInstances(
 }
 
 /**
- * A downtime ends when checks pass for `STABLE_MS`. A single failed check outside of an outage is
- * none: a client that logs in only after a 403 fails once for each token.
+ * Finds the downtimes. Each ends when checks pass for `STABLE_MS`. A single failed check outside an
+ * outage is ignored: a client that logs in only after a 403 fails once per token.
  */
 function downtimesOf(checks: readonly HealthCheck[], outages: readonly Outage[]): Downtime[] {
   const all: { from: number; failures: number; back?: number | undefined; isOpen: boolean }[] = []
@@ -46,8 +57,11 @@ function downtimesOf(checks: readonly HealthCheck[], outages: readonly Outage[])
     .map(({ from, back = end, isOpen }) => ({ from, to: isOpen ? end : back, isOpen }))
 }
 
-/** `started after the backup`. */
-export function describeInstance(instance: InstanceName, { instances = [], outages }: Timeline): string {
+/** Returns a phrase such as `started after the backup`. */
+export function describeInstance(
+  instance: InstanceName,
+  { instances = [], outages }: Timeline,
+): string {
   if (instance === 'after-backup') return 'started after the backup'
   if (instance === 'first') {
     const hasBackup = instances.some((each) => each.instance === 'after-backup')

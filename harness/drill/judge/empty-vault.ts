@@ -10,9 +10,9 @@ import { restoresOf } from './timeline.ts'
 const OF_EMPTY_VAULT = [403, 404, 501]
 
 /**
- * Between the loss of all data and its restore, clients must get no answer that they would believe.
- * They retry after a refused connection or a 503. After a 403 they drop their token, and a write
- * that an empty Vault accepts is lost in the restore.
+ * Judges whether an empty Vault responded to clients between the data loss and the restore. Clients
+ * retry after a refused connection or a 503. After a 403 they drop their token, and a write that an
+ * empty Vault accepts is lost in the restore.
  */
 export function judgeEmptyVault(
   _: ObjectiveOf<'no-empty-vault'>,

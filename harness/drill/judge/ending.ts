@@ -25,7 +25,7 @@ function findClientFailure(facts: Facts): Ending | undefined {
   const isRefused = last.length > 0 && last.every(({ status }) => status === 403)
   if (isRefused && dataLosses.length === 0) {
     const because = "the clients' token was refused until the end"
-    // A procedure may have revoked it, or left an empty cluster.
+    // A procedure may have revoked the token, or left an empty cluster.
     if (timeline.steps.length > 0 && findFirstError(facts) === undefined) {
       return {
         result: 'failed',
@@ -47,11 +47,11 @@ function findStallFailure(facts: Facts): Ending | undefined {
   const error = findFirstError(facts)
   const isCommandError = error?.kind === 'step-failed' || error?.kind === 'other'
   if (!isCommandError || !hasStallCostLeader(facts, error.at)) return undefined
-  const because = `the host stood still, the cluster lost its leader, and then: ${error.message}`
+  const because = `the host stalled, the cluster lost its leader, and then: ${error.message}`
   return { result: 'inconclusive', reason: 'busy-host', kind: error.kind, because }
 }
 
-/** A correct command fails during an election that the host has caused. */
+/** Whether a host stall caused an election, during which even a correct command fails. */
 function hasStallCostLeader(facts: Facts, at: number): boolean {
   const { outages, faults } = facts.timeline
   const stalls = findStalls(facts).filter((stall) => isDuring([stall], at))

@@ -23,7 +23,7 @@ export type Environment = {
 
 const SANDBOX: Environment = { comparesReplicas: true, hasOlderBackups: false, isRemote: false }
 
-/** The record of a run, and what follows from it. It is derived once; all judges read it. */
+/** The record of a drill, and the facts that are derived from it once for all judges. */
 export type Facts = DrillRecord & {
   readonly environment: Environment
   readonly timeline: Timeline
@@ -32,7 +32,7 @@ export type Facts = DrillRecord & {
   readonly writes: WritesFound
   readonly dataLosses: readonly DataLoss[]
   readonly mayLag: MayLag
-  /** Only where standbys serve reads. */
+  /** Set only if standbys serve reads. */
   readonly staleReads: StaleReads | undefined
 }
 

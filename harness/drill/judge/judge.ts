@@ -17,7 +17,6 @@ import { judgeAlert, judgeNoAlert } from './alerts.ts'
 import { judgeApplications, listApplicationCaveats } from './applications.ts'
 import { wasOftenBusy } from './busy-host.ts'
 import { judgeConsistency } from './consistency.ts'
-import { judgeReplicas } from './replicas.ts'
 import { describeData } from './data.ts'
 import { judgeDns } from './dns.ts'
 import { doubtsOf } from './doubts.ts'
@@ -29,6 +28,7 @@ import { judgeWrites } from './lost-writes.ts'
 import { judgeNoOutage } from './no-outage.ts'
 import { judgeRecovery } from './recovery.ts'
 import { judgeRepairs, judgeRepairTime, needsNoProcedure } from './repairs.ts'
+import { judgeReplicas } from './replicas.ts'
 import { findOlderBackup } from './timeline.ts'
 import { listInputCaveats } from './user-inputs.ts'
 
@@ -93,7 +93,7 @@ const JUDGES: Judges<Facts> = {
   'no-alert': judgeNoAlert,
 }
 
-/** Every run must meet these, unless the scenario lists them or a weaker objective. */
+/** Lists the objectives of every drill. A scenario may replace them with its own or weaker ones. */
 function implicitObjectives({ plan, dataLosses, environment }: Facts): readonly Objective[] {
   const { clients, objectives } = plan
   const source = 'every run'
@@ -177,7 +177,7 @@ function listDrillCaveats({ plan, events, environment }: Facts): readonly Caveat
   return caveats
 }
 
-/** The user's procedures by their path, and the built-in ones by their name. */
+/** Names the procedures that ran: the user's by path, and the built-in ones by name. */
 function describeProcedures({ steps }: Timeline): string {
   const proceduresOf = (wanted: Timeline['steps'][number]['origin']) =>
     distinct(steps.filter(({ origin }) => origin === wanted).map(({ procedure }) => procedure))

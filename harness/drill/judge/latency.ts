@@ -12,10 +12,7 @@ import { firstChange } from './timeline.ts'
 
 type AboutLoad = ObjectiveOf<'latency' | 'errors'>
 
-/**
- * How many of the usual number of requests a phase needs. There are only some seconds before a fault,
- * and a procedure may be as short.
- */
+/** The share of `countNeeded` that each phase requires. Some phases last only a few seconds. */
 const SHARES = { whole: 1, before: 0.1, outage: 0, procedure: 0.5, after: 1 }
 
 /**
@@ -60,7 +57,7 @@ const PHASES: Readonly<Record<SloPhase['name'], string>> = {
   after: 'afterwards',
 }
 
-/** Splits k6's requests from an instant on. Phases that did not take place are left out. */
+/** Splits k6's requests since `from` into phases, and omits phases that did not occur. */
 function phasesOf(
   objective: AboutLoad,
   { load, timeline, recoveries }: Facts,
@@ -83,7 +80,7 @@ function phasesOf(
   const done = maxOf([changed, ...steps.map(({ to }) => to), ...faults.map((f) => f.effective)])
   const procedure = partOf('procedure', served, { from: changed, to: done })
   const after = partOf('after', served, { from: done, to: watched.to })
-  // Where one of them has too few requests, both are judged together.
+  // If either phase has too few requests, both are judged together.
   const isShort = steps.length === 0 || [procedure, after].some((part) => lacks(objective, part))
   const outage = partOf('outage', load.filter(isInOutage), { from, to: watched.to })
   return [
@@ -98,7 +95,7 @@ function phasesOf(
 /** The clients that time an outage ask ten times a second, so its edges are this uncertain. */
 const MARGIN_MS = 100
 
-/** k6 may have ended before it had sent its load, or before a procedure was over. */
+/** Returns an inconclusive result if k6 ended before its load or the procedure was complete. */
 function judgeEnd({ plan, load, timeline: { steps } }: Facts): readonly Judgement[] {
   const planned = ((plan.load?.perSecond ?? 0) * (plan.load?.lengthMs ?? 0)) / 1000
   const due = sum(load.map((line) => ('dropped' in line ? line.dropped : 1)))
@@ -113,7 +110,7 @@ function judgeEnd({ plan, load, timeline: { steps } }: Facts): readonly Judgemen
   return [{ result: 'inconclusive', reason: 'few-samples', measured: '–', because }]
 }
 
-/** Judges the first load, and says at which greater one the SLO is missed. */
+/** Judges the initial request rate, and reports the doubled rate at which the SLO is missed. */
 function judgeGrowth(
   objective: AboutLoad,
   facts: Facts,
@@ -158,7 +155,7 @@ const partOf = <Name extends Part['name']>(name: Name, load: readonly LoadLine[]
 
 /** The requests of a part that count for an objective. */
 type Sample = {
-  /** How long each took, in ms, fastest first. A refusal can be fast, and is no response: infinite. */
+  /** The latencies in milliseconds, ascending. A failed request counts as infinitely slow. */
   readonly times: readonly number[]
   readonly failed: number
   /** Requests that k6 could not send in time. */
@@ -166,8 +163,8 @@ type Sample = {
 }
 
 /**
- * Judges all requests, and then those of the undisturbed seconds. An objective that all requests meet
- * needs nothing set aside. A request that failed always counts.
+ * Judges all requests of a phase. If they miss the objective, judges only the seconds without host
+ * noise. Failed requests always count.
  */
 function judgePart(objective: AboutLoad, facts: Facts, part: Part): Judgement {
   const all = judgeRequests(objective, facts, part)
@@ -236,8 +233,8 @@ function judgeRequests(objective: AboutLoad, facts: Facts, part: Part): Judgemen
 const IDLE_NEEDED = 0.33
 
 /**
- * Takes from each request what the host may have cost it, for any cause. That decides only between
- * missed and inconclusive. A host with some idle time makes some requests slow, but not most.
+ * Subtracts the delay that the host may have added to each request. This only decides between
+ * missed and inconclusive. A host with some idle time explains a slow tail, but not a slow median.
  */
 function toBestCase(part: Part, facts: Facts, isMostlySlow: boolean): Part {
   const stalls = findStalls(facts)
@@ -321,10 +318,10 @@ function judgeLatency(
   }
   const measured = `${formatMs(value)} in ${times.length} requests`
   const about = { measured, unit: 'ms', value } as const
-  // As if those that were not sent had been the slowest.
+  // Dropped requests count as the slowest.
   if (at(percentile, times.length + dropped) <= withinMs) return { result: 'met', ...about }
   if (value <= withinMs) {
-    const because = `${notSent(dropped)}, and those would have been the slowest`
+    const because = `${notSent(dropped)}, and they might have been the slowest`
     return { result: 'inconclusive', reason: 'limit-inside', ...about, because }
   }
   const because = `the p${percentile} ${operation ? `${operation} ` : ''}latency was ${formatMs(value)}; the target is ${formatMs(withinMs)}`

@@ -17,7 +17,7 @@ import { wasBusy } from './busy-host.ts'
 import type { Facts } from './facts.ts'
 import { type DataLoss, findOlderBackup } from './timeline.ts'
 
-/** A lost acknowledged write is a miss whatever else is doubtful. */
+/** Judges lost writes or the RPO. No doubt can excuse the loss of an acknowledged write. */
 export function judgeWrites(
   objective: ObjectiveOf<'no-lost-writes' | 'rpo'>,
   facts: Facts,
@@ -31,7 +31,7 @@ export function judgeWrites(
     return { result: 'missed', reason: 'damaged-write', ...about, because }
   }
   if (refusedButThere[0] !== undefined) {
-    const because = `${countOf(refusedButThere, 'write')} had been refused and took effect, such as ${refusedButThere[0]}`
+    const because = `${countOf(refusedButThere, 'write')} had been refused but took effect, such as ${refusedButThere[0]}`
     return { result: 'missed', reason: 'refused-write', ...about, because }
   }
   const mayLose = objective.kind === 'rpo' && facts.dataLosses.length > 0
@@ -79,8 +79,8 @@ const countOf = ({ length }: readonly unknown[], what: string): string =>
   `${length} ${what}${length === 1 ? '' : 's'}`
 
 /**
- * In the run the backup was new. A real disaster can come just before the next one, so the time
- * between two scheduled backups is lost as well. The project states that time; nobody measured it.
+ * Adds the project's backup interval to the measured loss. The drill's backup was fresh, but a real
+ * disaster can strike just before the next backup.
  */
 function addSchedule(
   { withinMs, backupEveryMs }: ObjectiveOf<'rpo'>,
@@ -104,7 +104,7 @@ function addSchedule(
   return { result: 'missed', reason: 'old-loss', ...about, because }
 }
 
-/** Judges each loss of data by the writes since the one before it. */
+/** Judges each data loss by the writes since the previous loss. */
 function judgeWindow(withinMs: number, facts: Facts): Judgement {
   const { timeline, writes, dataLosses } = facts
   const isKept = new Set(writes.acknowledged)
@@ -123,10 +123,10 @@ function judgeWindow(withinMs: number, facts: Facts): Judgement {
 }
 
 /**
- * A snapshot has the data of one instant, between the begin and the end of its save. After a
- * restore, a write acknowledged before that instant has to be there, and one sent after it cannot
- * be. When only disks were lost, only the first half holds.
- * @param faults since the loss before it, and until this one
+ * Judges one data loss. A snapshot holds the data of one instant during its save. After a restore,
+ * writes acknowledged before that instant must exist, and writes sent after it must not. If only
+ * disks were lost, only the first rule applies.
+ * @param faults the faults between the previous loss and this one
  */
 function judgeLoss(
   withinMs: number,
@@ -138,7 +138,7 @@ function judgeLoss(
   const count = `${lost.length} of ${kept.length + lost.length} writes`
   const snapshot = ofType(events, 'snapshot').findLast(({ sha256 }) => sha256 === loss.sha256)
   const effective = faults.length > 0 ? maxOf(faults.map((fault) => fault.effective)) : from
-  // With the disks, only writes from before the last fault may be lost.
+  // Lost disks explain only the loss of writes from before the last fault.
   const to = loss.sha256 === undefined ? effective : loss.to
   const old = kept.filter((write) => endOf(write) < from)
   // No write of the clients can date a backup that is older than the run.
@@ -156,14 +156,14 @@ function judgeLoss(
   if (old.length === 0 && snapshot === undefined) {
     if (environment.hasOlderBackups && loss.sha256 !== undefined) {
       const because =
-        'the restored backup is older than the drill, and its age is unknown: no readable file in the backup location fits it'
+        'the restored backup is older than the drill, and its age is unknown: no readable file in the backup location matches it'
       return { result: 'inconclusive', reason: 'foreign-snapshot', ...about, because }
     }
     const because = `all ${lost.length} writes from before the loss are gone, and not only the newest`
     return { result: 'missed', reason: 'lost-write', ...about, because }
   }
   if (lastKept > Math.min(firstLost, snapshot?.to ?? Number.POSITIVE_INFINITY)) {
-    const because = `${count} are lost, and newer ones are there: the data mixes two moments`
+    const because = `${count} are lost, but newer ones exist: the data is not from a single point in time`
     return { result: 'missed', reason: 'mixed-data', ...about, because }
   }
   const low = Math.max(0, minOf([from, ...faults.map(({ issued }) => issued)]) - firstLost)
@@ -174,9 +174,9 @@ function judgeLoss(
 }
 
 /**
- * A crash loses the writes that were acknowledged just before it. With only a few of them, "nothing
- * was lost" proves little. Half of the writes planned for that second are enough: with the usual
- * burst that is one every 33 ms. In an outage that went on until then, there could be none.
+ * Requires enough writes just before each fault, because a crash would lose exactly those. Half of
+ * the writes planned for the last second suffice, normally one every 33 ms. No writes are required
+ * for time spent in an outage.
  */
 function tooFewWrites(facts: Facts): Objection | undefined {
   const { plan, timeline, writes } = facts
@@ -185,7 +185,7 @@ function tooFewWrites(facts: Facts): Objection | undefined {
     const because = `only ${countOf(acknowledged, 'write')} had been acknowledged`
     return { reason: 'few-writes', because }
   }
-  // Its faults come one after the other, often within a second. Few writes fit between them.
+  // A sequence injects faults in quick succession, so few writes fit between them.
   if (plan.isSequence) return undefined
   const perSecond = Math.max(plan.clients.write, plan.clients.burst)
   for (const { issued, effective, keepsWrites, ...fault } of timeline.faults) {

@@ -10,7 +10,7 @@ import { TOGETHER_MS } from './recoveries.ts'
 import { worstOutage } from './recovery.ts'
 import { type BlindSpot, firstChange } from './timeline.ts'
 
-/** No request fails from the first change on. `doubts.ts` judges outages before it. */
+/** Judges availability from the first fault or step on. `doubts.ts` handles earlier outages. */
 export function judgeNoOutage(
   { ignoreBelowMs }: ObjectiveOf<'no-outage'>,
   facts: Facts,
@@ -21,7 +21,7 @@ export function judgeNoOutage(
   const from = isQuiet ? watched.from : firstChange(timeline)
   const outages = timeline.outages.filter(({ to, isHole }) => to > from && !isHole)
   const judged = joinFlapping(outages).map((outage): Judgement => {
-    // It may have begun in a hole just before its first bad request.
+    // The outage may have begun in a hole just before its first failed request.
     const hole = timeline.outages.find(({ lane, to, isHole }) => {
       return isHole && lane === outage.lane && to === outage.from
     })
@@ -70,7 +70,7 @@ function joinFlapping(outages: readonly Outage[]): readonly Outage[] {
   })
 }
 
-/** With more of the time unobserved, nothing can be said about single requests. */
+/** If a larger share of the time is unobserved, availability is inconclusive. */
 const MAX_BLIND_SHARE = 0.1
 
 function judgeCoverage(spots: readonly BlindSpot[], span: Span, facts: Facts): Judgement[] {

@@ -8,26 +8,26 @@ import { firstAct } from './timeline.ts'
 
 /** A loss of service, from its cause until clients were served again without a break. */
 export type Recovery = {
-  /** `"kill vault-1"`; missing when the outage began after some seconds of good service. */
+  /** The fault, such as `"kill vault-1"`. Unset if the outage began seconds after any fault. */
   readonly cause: string | undefined
   /** When the fault was issued, or when the first bad request was sent, if that was earlier. */
   readonly from: number
   readonly to: number
   /** The end of the last outage that a busy host does not explain. */
   readonly certainTo: number
-  /** Clients were watched for `holdMs` afterwards, and served. */
+  /** Whether clients were then served for `holdMs`. */
   readonly isOver: boolean
   /** Clients were certainly not served for this long. */
   readonly low: number
   /** Clients were certainly served again after this long. */
   readonly high: number
-  /** Clients may have been served between them. */
+  /** The individual outages. Clients may have been served between them. */
   readonly outages: readonly Outage[]
 }
 
 type Cause = { readonly what: string; readonly issued: number; readonly effective: number }
 
-/** Two faults that are closer together count as one. The same for outages. */
+/** Faults, or outages, that are closer together than this count as one. */
 export const TOGETHER_MS = 1000
 /**
  * Good service for this share of `holdMs` is enough. The run ends as soon as the clients report
@@ -36,13 +36,13 @@ export const TOGETHER_MS = 1000
 export const HELD = 0.9
 
 /**
- * An outage counts from the fault that broke the service: the latest one before the first bad
- * response. It counts from the first request without a response, if that was sent earlier. Further
- * faults during an outage do not start the clock again.
+ * Groups outages into recoveries. A recovery starts at the latest fault before the first failed
+ * response, or at the first failed request if that was sent earlier. Further faults during an
+ * outage do not restart the clock.
  *
- * The recovery ends with the last outage that the fault or the procedure causes, however long clients
- * were served in between. Any other outage after `RELAPSE_MS` of good service counts from its own
- * beginning. So does one where the fault itself caused none, such as that of a planned step-down.
+ * A recovery ends with the last outage that the fault or the procedure causes, even if clients were
+ * served in between. Any other outage, such as that of a planned step-down, starts a new recovery
+ * if it follows `RELAPSE_MS` of good service.
  */
 export function recoveriesOf(record: DrillRecord, timeline: Timeline): readonly Recovery[] {
   const causes = causesOf(timeline.faults)
@@ -54,7 +54,7 @@ export function recoveriesOf(record: DrillRecord, timeline: Timeline): readonly 
     if (latest === undefined && outage.noticed < firstAct(timeline)) continue
     const last = incidents.at(-1)
     const goodMs = last === undefined ? 0 : outage.from - last.to
-    // Successful requests for a shorter time are no recovery.
+    // A brief period of successful requests does not end the incident.
     const isShort = goodMs < (latest === last?.latest ? RELAPSE_MS : TOGETHER_MS)
     const hasSameCause = last?.cause !== undefined && last.cause === latest
     if (last !== undefined && (isShort || (hasSameCause && isRelapse(outage, timeline)))) {
@@ -74,7 +74,7 @@ export function recoveriesOf(record: DrillRecord, timeline: Timeline): readonly 
 }
 
 type Incident = {
-  /** The last fault or healing before it. It is the `cause` when the outage began soon after. */
+  /** The last fault or healing before the incident. It is the `cause` if the outage followed soon. */
   readonly latest: Cause | undefined
   readonly cause: Cause | undefined
   readonly outages: Outage[]
@@ -107,7 +107,7 @@ function measure(
     return !isLater || bestCaseDelay(record, outage) < outage.to - outage.from
   })
   const lastBad = maxOf([0, ...certain.map((outage) => outage.lastBad ?? 0)])
-  // As in the run, from the last bad request: the first successful response may come late.
+  // The hold phase counts from the last failed request, because the first success may be slow.
   const calm = maxOf(outages.map(({ to, lastBad = to, isOpen }) => (isOpen ? to : lastBad)))
   return {
     cause: cause?.what,
@@ -121,7 +121,7 @@ function measure(
   }
 }
 
-/** The moments that can break the service: each fault, and the healing of each fault. */
+/** Lists the moments that can break the service: each fault, and the healing of each fault. */
 function causesOf(faults: readonly FaultOnTimeline[]): readonly Cause[] {
   const all = faults.flatMap(({ issued, effective, healed, ...fault }) => {
     const what = `"${faultName(fault)}"`

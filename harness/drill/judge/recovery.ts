@@ -16,7 +16,7 @@ import type { Facts } from './facts.ts'
 import { HELD, type Recovery } from './recoveries.ts'
 import { firstChange } from './timeline.ts'
 
-/** Clients are served again within the limit, each time that they lost service. */
+/** Judges whether service returned within the limit after every outage. */
 export function judgeRecovery(
   { withinMs, includesManualSteps, from: start }: ObjectiveOf<'recovery'>,
   facts: Facts,
@@ -42,8 +42,8 @@ export function judgeRecovery(
 }
 
 /**
- * With a high `performance_multiplier`, Raft waits long before it elects a new leader. If the user
- * has set it, this says so, with the time that the same recovery would take with 1.
+ * Returns a hint if the user's `performance_multiplier` delayed the election, with an estimate of
+ * the recovery time at a multiplier of 1.
  */
 function explainElection({ from, to }: Recovery, { plan, timeline }: Facts): string {
   const { config, raftMultiplier = 1 } = plan.cluster
@@ -54,7 +54,7 @@ function explainElection({ from, to }: Recovery, { plan, timeline }: Facts): str
   return `; ${setting}, and with 1 it takes about ${Math.max(1, Math.round(atOneMs / 1000))} s`
 }
 
-/** Why clients were not served, where the cluster could tell. */
+/** Returns the target's last diagnosis of the outage, if there is one. */
 const reasonOf = ({ from, to }: Recovery, { events }: Facts): string =>
   ofType(events, 'diagnosis')
     .filter(({ at }) => at >= from && at <= to)
@@ -62,7 +62,7 @@ const reasonOf = ({ from, to }: Recovery, { events }: Facts): string =>
     .map(({ text }) => `; ${text}`)
     .join('')
 
-/** Subtracts the time until an alert was delivered. Without an alert, all of it counts. */
+/** Subtracts the time until an alert was delivered, if one was. */
 function afterAlert(recovery: Recovery, { alerts }: Timeline): Recovery {
   const { from, to, low, high } = recovery
   const alert = alerts.find(({ at, status }) => status === 'firing' && at >= from && at <= to)
@@ -125,7 +125,7 @@ function judgeUnseen(withinMs: number, facts: Facts, since: number): Judgement {
 
 type Stated = readonly (readonly [what: string, ms: number])[]
 
-/** Times that did not pass in the run, but would in a real disaster: manual steps and provisioning. */
+/** Lists the assumed times that a real disaster would add: manual steps and provisioning. */
 export function statedTimes(
   { plan, events, timeline }: Facts,
   { from, to }: { readonly from: number; readonly to: number },
@@ -139,7 +139,7 @@ export function statedTimes(
   return times.filter(([, ms]) => ms > 0)
 }
 
-/** A time that met its target is only a lower bound while a manual step in it has no duration. */
+/** Turns a met time limit into inconclusive if a manual step has no stated duration. */
 export function unlessUntimed(
   met: Judgement,
   { timeline }: Facts,
@@ -156,7 +156,7 @@ export function unlessUntimed(
 
 export const sumOf = (stated: Stated): number => stated.reduce((sum, [, ms]) => sum + ms, 0)
 
-/** `39 s measured + 1 min assumed for manual steps`. */
+/** Returns a text such as `39 s measured + 1 min assumed for manual steps`. */
 export const describeSum = (measuredMs: number, stated: Stated): string =>
   [
     `${formatMs(measuredMs)} measured`,
@@ -174,7 +174,7 @@ function judgeOne(
   const after = cause === undefined ? 'after a new outage began' : `after ${cause}`
   const limit = `the target is ${formatMs(withinMs)}`
   if (!isOver) {
-    const because = `clients were still not served without a break ${formatMs(low)} ${after}; ${limit}`
+    const because = `clients were still not served reliably ${formatMs(low)} ${after}; ${limit}`
     const unclear = `the record ends too early to show when clients were served again ${after}`
     const miss = { reason: 'no-recovery', because } as const
     return { ...unended(low), ...compareWithLimit([low, undefined], withinMs, miss, unclear) }

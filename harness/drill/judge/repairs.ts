@@ -8,14 +8,13 @@ import { applyBestCase, hostDelay } from './busy-host.ts'
 import type { Facts } from './facts.ts'
 import { describeSum, statedTimes, sumOf, unlessUntimed } from './recovery.ts'
 
-/** A response that was on its way when the healing began may be bad because of it. */
+/** Healing may break a request that was sent up to this long before it. */
 const ON_ITS_WAY_MS = 1000
 
 /**
- * A procedure gets the credit only for what it repaired. What was still broken afterwards, and what came
- * back only when the harness healed its own faults, are missed. Without a procedure, the scenario itself
- * has to heal them: the clean-up at the end shows no recovery. What the platform repairs by itself is
- * only reported.
+ * Judges whether procedures repaired the faults. It is a miss if a fault remained, or if service
+ * returned only when the harness healed it. Without a procedure, the scenario must heal its faults
+ * before the final clean-up. Repairs by the platform are informational.
  */
 export function judgeRepairs(facts: Facts): readonly ObjectiveResult[] {
   const late = facts.plan.isSequence ? [] : judgeHealedFaults(facts).slice(0, 1)
@@ -30,7 +29,7 @@ const REPAIR = {
   isInformational: false,
 } as const
 
-/** Whether each fault was gone after its procedures. */
+/** Judges whether each fault was gone after its procedures. */
 function judgeRepairEvents({ events, timeline }: Facts): readonly ObjectiveResult[] {
   const { faults, steps } = timeline
   return findChecks(events, 'repair').map(({ at, fault, outcome, saw }): ObjectiveResult => {
@@ -57,12 +56,12 @@ function judgeRepairEvents({ events, timeline }: Facts): readonly ObjectiveResul
   })
 }
 
-/** Faults that kept clients out until vault-drill itself healed them. */
+/** Reports faults whose outage lasted until vault-drill itself healed them. */
 function judgeHealedFaults(facts: Facts): readonly ObjectiveResult[] {
   const { events, timeline } = facts
   const { faults, steps, outages } = timeline
   const procedureBefore = (at: number) => steps.findLast(({ to }) => to <= at)
-  // An aborted scenario says nothing of what would have come.
+  // An aborted scenario might have healed the fault later.
   const isComplete = ofType(events, 'error').length === 0
   const cleanUp = (isComplete ? startOf(timeline, 'heal') : undefined) ?? Number.POSITIVE_INFINITY
   return faults.flatMap(
@@ -70,7 +69,7 @@ function judgeHealedFaults(facts: Facts): readonly ObjectiveResult[] {
       const what = `"${faultName({ kind, nodes })}"`
       const step = procedureBefore(healed)
       const hasProcedure = step !== undefined && step.from >= issued
-      // A procedure that stopped gets no blame here: some must refuse to destroy a live cluster.
+      // A failed step is not blamed here: some procedures must refuse to destroy a working cluster.
       if (hasProcedure ? step.outcome === 'failed' : healed < cleanUp) return []
       const outage = outages.find(({ from, noticed, to, isHole, isOpen }) => {
         const isBefore = from < healed - ON_ITS_WAY_MS || (!hasProcedure && noticed < healed)
@@ -79,7 +78,7 @@ function judgeHealedFaults(facts: Facts): readonly ObjectiveResult[] {
       if (outage === undefined) return []
       const measured = `${formatMs(outage.to - healed)} after the healing began`
       if (!hasProcedure) {
-        const because = `vault-drill ended ${what} before clients were served again, so it is unknown what would have repaired it`
+        const because = `vault-drill ended ${what} before clients were served again, so the run does not show a recovery`
         const open = { result: 'inconclusive', reason: 'not-repaired', because } as const
         return [{ ...REPAIR, detail: what, measured, ...open }]
       }
@@ -89,7 +88,7 @@ function judgeHealedFaults(facts: Facts): readonly ObjectiveResult[] {
       // Healing does nothing to a fault that the platform has ended.
       if (isGone && (endsByItself || onlyElected(facts, healed, outage.to))) return []
       const detail = `${what}, by ${step.procedure}`
-      const because = `${step.procedure} did not bring clients back: they were served again only when vault-drill had ended ${what}`
+      const because = `${step.procedure} did not restore service: clients were served again only when vault-drill had ended ${what}`
       return [{ ...REPAIR, detail, result: 'missed', reason: 'not-repaired', measured, because }]
     },
   )
@@ -115,8 +114,8 @@ function onlyElected({ history, timeline }: Facts, healed: number, served: numbe
 }
 
 /**
- * `judgeRepairs` says whether the fault is gone; this is about the time alone. Without a witness,
- * something else may have repaired it, such as Kubernetes.
+ * Judges only the duration of the repair; `judgeRepairs` judges its effect. Without a witness the
+ * result is inconclusive, because something else, such as Kubernetes, may have ended the fault.
  */
 export function judgeRepairTime({ withinMs }: ObjectiveOf<'repair'>, facts: Facts): Judgement {
   const { timeline, events } = facts

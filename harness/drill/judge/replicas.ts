@@ -3,7 +3,7 @@ import { findChecks } from '../../verdict/judge/timeline.ts'
 import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
 import type { Facts } from './facts.ts'
 
-/** Nodes that applied the same writes have the same data, so no doubt can excuse a difference. */
+/** Judges whether all replicas hold the same data. No doubt can excuse a difference. */
 export function judgeReplicas(_: ObjectiveOf<'same-data'>, { events, plan }: Facts): Judgement {
   const { entries = 0, different: value, saw } = findChecks(events, 'replicas').at(-1) ?? {}
   if (entries === 0) {

@@ -2,13 +2,13 @@ import type { HostSample, Span } from '../../verdict/record/record.ts'
 import { overlap, sampledSpan, sum } from './busy-host.ts'
 
 /**
- * Which seconds of a latency measurement do not count. Only the host's samples decide that, with fixed
- * thresholds: these functions never see a latency.
+ * Decides which seconds of a latency measurement do not count. Only the host's samples decide that,
+ * with fixed thresholds: these functions never see a latency.
  */
 
 /** On two shared cores, p99 was 37 ms with up to this much steal time, and 94 ms with more. */
 const MAX_STEAL = 0.03
-/** The share of other programs. It is well above the error of the kernel's accounting. */
+/** The tolerated CPU share of other programs, well above the kernel's accounting error. */
 const MAX_FOREIGN = 0.1
 /** With less pressure, the host has enough cores for the other programs. */
 const MIN_PRESSURE = 0.05
@@ -19,13 +19,13 @@ export const WARM_UP_MS = 3000
 /** A request that was sent this long before a disturbance may still be in flight. */
 const IN_FLIGHT_MS = 50
 
-/** A request needs several cores in turn, so it may lose this multiple of the time that was taken. */
+/** A request passes several cores, so its delay may be this multiple of the stolen CPU time. */
 const MAX_DELAY = 5
 
-/** `delayMs`: how much it can have added to one request. */
+/** An interval of host noise, which may have added up to `delayMs` to a request. */
 type Disturbance = { from: number; to: number; delayMs: number }
 
-/** Pressure alone is no outside cause, because the cluster's own containers cause it too. */
+/** CPU pressure alone is not noise, because the cluster's own containers cause it too. */
 const isDisturbed = ({ steal = 0, foreign = 0, pressure = 1 }: HostSample): boolean =>
   steal > MAX_STEAL || (foreign > MAX_FOREIGN && pressure > MIN_PRESSURE)
 
@@ -59,5 +59,5 @@ export function isLongEnough(host: readonly HostSample[], span: Span, wantedMs: 
   return lengthMs - measureSetAside(host, span) >= wantedMs || lengthMs >= longestFor(wantedMs)
 }
 
-/** Returns the bound for a measurement that needs this many undisturbed milliseconds. */
+/** Returns the maximum length of a measurement that needs `wantedMs` of undisturbed time. */
 export const longestFor = (wantedMs: number): number => wantedMs / (1 - MAX_SET_ASIDE)

@@ -6,29 +6,29 @@ import type { Timeline } from '../../verdict/record/verdict.ts'
 import { type DataLoss, splitAtLosses } from './timeline.ts'
 
 /**
- * OpenBao's standbys serve reads from their own copy, and so does a leader that has stepped down. It
+ * OpenBao's standbys, including a former leader, serve reads from their own replica. OpenBao
  * promises eventual consistency for them: any earlier state, without a limit for its age
  * (openbao.org/docs/next/concepts/consistency). The leader's responses and all writes stay strict.
  */
 
-/** Whether a standby may have responded to an operation from its own copy. */
+/** Whether a standby may have served an operation from its own replica. */
 export type MayLag = (operation: Operation) => boolean
 
 export type StaleReads = { readonly count: number; readonly maxAgeMs: number }
 
 /**
- * How long a new connection may reach a former leader, where open ones stay without a limit. A pod
- * changes its own label and retries every 5 s; then the endpoints and kube-proxy follow.
+ * How long Kubernetes may route new connections to a former leader. The pod updates its own label,
+ * retrying every 5 s, and then the endpoints and kube-proxy follow.
  */
 const STALE_ROUTE_MS = 15_000
 
-/** A response does not name its node. So this follows from who was asked, and when. */
+/** Infers `MayLag` from each request's recipient and time, because responses name no node. */
 export function mayLagIn({ plan, history }: DrillRecord, timeline: Timeline): MayLag {
   if (plan.standbyReads === undefined) return () => false
   const { reachableMs = Number.POSITIVE_INFINITY } = plan.standbyReads
   const atStandby = [
     ...afterStepDowns(history, reachableMs),
-    // Only a load balancer with health checks of its own routes before the first one.
+    // Only a load balancer with its own health checks routes to standbys while it starts.
     ...(Number.isFinite(reachableMs) ? afterBalancerStarts(timeline, reachableMs) : []),
   ]
   const ofNewConnections = Number.isFinite(reachableMs)
@@ -43,8 +43,8 @@ export function mayLagIn({ plan, history }: DrillRecord, timeline: Timeline): Ma
 }
 
 /**
- * From the last probe before a leader responds as a standby, while it is one and the load balancer may
- * still reach it. A leader that has died, is frozen or was sealed serves nothing.
+ * Lists the intervals in which the load balancer may still route to a leader that stepped down. A
+ * dead, frozen or sealed leader serves nothing, so it has no such interval.
  */
 function afterStepDowns(history: readonly Operation[], reachableMs: number): readonly Span[] {
   const probes = history.filter(({ lane }) => lane === 'health')
@@ -66,9 +66,9 @@ function afterStepDowns(history: readonly Operation[], reachableMs: number): rea
 const START_MS = 1000
 
 /**
- * A load balancer that starts or opens routes to all nodes until its first health checks. The record
- * shows that as the end of an outage, during a step or when a killed load balancer is healed, while
- * a node has been leading for some time: an election does not explain it.
+ * Lists the intervals in which a starting load balancer routes to all nodes, before its first
+ * health checks. A start is inferred from an outage that ends during a step or the healing of the
+ * load balancer, and that no election explains.
  */
 function afterBalancerStarts(
   { outages, steps, faults, leaders }: Timeline,
@@ -85,7 +85,7 @@ function afterBalancerStarts(
     .map(({ to, lastBad = to }) => ({ from: lastBad, to: to + reachableMs }))
 }
 
-/** The age of a stale read: how long before its call the first change that it lacks was acknowledged. */
+/** Counts stale reads. A read's age counts from the acknowledgement of the first change it lacks. */
 export function measureStaleReads(
   history: readonly Operation[],
   losses: readonly DataLoss[],
@@ -108,13 +108,13 @@ export function measureStaleReads(
   return { count: ages.length, maxAgeMs: maxOf([0, ...ages]) }
 }
 
-/** A deleted secret keeps its version. One that a node does not know has none. */
+/** Whether a read misses a change. A deleted secret keeps its version; an unknown one has none. */
 function lacks({ version = 0, value }: Operation, change: Operation): boolean {
   if (change.f === 'delete') return typeof value === 'string'
   return change.f === 'write' && (change.version ?? 0) > version
 }
 
-/** `3 stale reads at standbys, at most 1.2 s old`. */
+/** Returns a text such as `3 stale reads at standbys, at most 1.2 s old`. */
 export const describeStaleReads = ({ count, maxAgeMs }: StaleReads): string =>
   count === 0
     ? 'no stale read at a standby'

@@ -12,10 +12,7 @@ import { CLIENT_TIMEOUT_MS } from '../../verdict/record/timeout.ts'
 import type { Outage, Timeline } from '../../verdict/record/verdict.ts'
 import { listInstances } from './downtimes.ts'
 
-/**
- * When so many requests in a row are missing, a lane has a hole: the process of the clients had to
- * wait, or it died.
- */
+/** A lane has a hole if this many consecutive requests are missing: the clients stalled or died. */
 const HOLE = 3
 
 /** Derives the timeline of a drill, with the outages of its clients and applications. */
@@ -31,7 +28,11 @@ export function timelineOf(record: DrillRecord): Timeline {
     const ofLane = requests.filter((request) => request.lane === lane)
     return outagesOf(lane, ofLane, 1000 / plan.clients[lane], timeline.watched)
   }).sort((a, b) => a.from - b.from)
-  return { ...timeline, outages, ...(plan.applications && { instances: listInstances(record, outages) }) }
+  return {
+    ...timeline,
+    outages,
+    ...(plan.applications && { instances: listInstances(record, outages) }),
+  }
 }
 
 function outagesOf(
@@ -87,11 +88,11 @@ export function blindSpotsOf(
 /** A skipped request doubles the interval. Timers fire up to some milliseconds late. */
 const SKIPPED = 1.9
 
-/** When the run first changed something: by a fault, a step of a procedure, or a planned restart. */
+/** Returns the time of the first fault, step or planned restart. */
 export const firstChange = (timeline: Timeline): number =>
   Math.min(timeline.faults[0]?.issued ?? timeline.watched.to, firstAct(timeline))
 
-/** The first step or planned restart. */
+/** Returns the time of the first step or planned restart. */
 export const firstAct = ({ steps, restarts, watched }: Timeline): number =>
   Math.min(steps[0]?.from ?? watched.to, restarts[0]?.from ?? watched.to)
 
@@ -104,24 +105,23 @@ const DESTROY_DATA: readonly string[] = [
   'kubernetes-lost',
 ]
 
-/** In the order of their times. One that only a server's log shows is recorded at the end. */
+/** Lists restores by start time. A restore found only in a server log is recorded out of order. */
 export const restoresOf = (events: readonly Event[]): readonly EventOf<'restore'>[] =>
   ofType(events, 'restore').sort((a, b) => a.from - b.from)
 
-/** A time in which data may go back. */
+/** An interval in which the data may be rolled back. */
 export type DataLoss = {
   readonly from: number
   readonly to: number
-  /** SHA-256 of the restored backup. Missing: disks were lost. */
+  /** The SHA-256 of the restored backup. Unset if the loss was caused by lost disks. */
   readonly sha256?: string
-  /** It is a restore, or all disks were lost: then there was one, even if the record lacks it. */
+  /** A backup was restored. Losing all disks implies a restore, even if none was recorded. */
   readonly needsBackup: boolean
 }
 
 /**
- * Data may go back at a restore, and when most nodes are without their data at the same time, until
- * clients are served again: the nodes that are left may not have the newest writes.
- * @returns the earliest first
+ * Lists the intervals in which data may be rolled back, the earliest first. That happens in a
+ * restore, or when a majority of nodes lose their disks, because the rest may lack recent writes.
  */
 export function dataLossesOf(
   { events, history }: DrillRecord,
@@ -158,7 +158,7 @@ export function dataLossesOf(
 export const findOlderBackup = (events: readonly Event[], sha256: string | undefined) =>
   ofType(events, 'snapshot').find((each) => each.sha256 === sha256 && each.to <= 0)
 
-/** The operations between losses of data. Responses from before and after one cannot agree. */
+/** Splits operations at each data loss, because consistency cannot hold across a rollback. */
 export const splitAtLosses = (operations: readonly Operation[], losses: readonly DataLoss[]) =>
   [Number.NEGATIVE_INFINITY, ...losses.map(({ to }) => to)].map((start, i) => {
     const stop = losses[i]?.from ?? Number.POSITIVE_INFINITY

@@ -1,4 +1,4 @@
-/** What the history of a watch shows. `live/watch/probes.ts` describes its clients. */
+/** Derives lost writes and outages from a watch, whose probes overwrite a ring of secrets. */
 
 import { minOf } from '../../lib/extremes.ts'
 import type { WritesFound } from '../../verdict/judge/writes.ts'
@@ -13,15 +13,15 @@ export type WatchFacts = RunRecord<WatchPlan> & {
   readonly writes: ReturnType<typeof findRingWrites>
 }
 
-/** The data went back once. */
+/** One rollback of the data, as a restore causes it. */
 export type Rollback = {
-  /** When the first read showed it. */
+  /** When a read first revealed the rollback. */
   readonly seenAt: number
-  /** The newest write that it kept. Missing: the data is older than the watch. */
+  /** The newest surviving write. Unset if the restored data is older than the watch. */
   readonly lastKept: Operation | undefined
   /** A secret had a lower version than its last write. A deletion or `kv rollback` cannot cause that. */
   readonly hasOldVersion: boolean
-  /** In their order. */
+  /** The lost writes, the oldest first. */
   readonly lost: readonly [Operation, ...Operation[]]
 }
 
@@ -55,9 +55,9 @@ export function findRingWrites(history: readonly Operation[]) {
       const seen = byValue.get(value)
       if (typeof value === 'string' && seen?.key !== key) found.damaged.push(key)
       if (seen?.outcome === 'refused') refusedButThere.push(key)
-      // A standby may serve a stale read. Only the check-and-set after it proves that it was none.
+      // A standby may serve a stale read. Only a successful check-and-set proves a read current.
       if (open === undefined || !tookEffect(operations[i + 1])) continue
-      // A later write without a response may have replaced it.
+      // A later write that got no response may have replaced the value.
       if (seen !== undefined && seen.call >= open.call) continue
       found.misses.push({ write: open, found: seen, version, at: call })
       open = undefined
@@ -71,7 +71,7 @@ export function findRingWrites(history: readonly Operation[]) {
   return { ...all, rollbacks }
 }
 
-/** A write that was sent after a loss had shown belongs to another loss. */
+/** Groups missing writes by rollback. A write sent after one rollback was seen belongs to the next. */
 function groupMisses(misses: readonly Miss[]): readonly (readonly Miss[])[] {
   const groups: Miss[][] = []
   for (const miss of misses.toSorted((a, b) => a.write.call - b.write.call)) {
@@ -108,18 +108,15 @@ function rollbackOf(
 
 /** A time between two good probes, or after the last one. */
 export type Gap = {
-  /** When the last good probe before it was sent, and when the next one ended. */
+  /** The gap lasts from the start of the last good probe to the end of the next one. */
   readonly from: number
   readonly to: number
-  /** The requests that failed in it. None: this host sent nothing for a while. */
+  /** The failed requests. If there are none, this host sent nothing during the gap. */
   readonly failed: readonly Operation[]
   readonly isOpen: boolean
 }
 
-/**
- * The outages of a watch, and the times in which it was blind. A slow second of this host only makes
- * one of them longer.
- */
+/** Finds the outages of a watch and its unobserved intervals. A slow host can only lengthen them. */
 export function findGaps(history: readonly Operation[], perSecond: number): readonly Gap[] {
   const blindMs = Math.max(1000, 3000 / perSecond)
   const gaps: { from: number; to: number; failed: Operation[]; isOpen: boolean }[] = []
@@ -148,7 +145,7 @@ export function findGaps(history: readonly Operation[], perSecond: number): read
 /** A refused token or a rate limit concerns one client, and is no downtime of the cluster. */
 export const isRejected = ({ status }: Operation): boolean => status === 403 || status === 429
 
-/** The gaps with failed requests, for the timeline. */
+/** Converts the gaps with failed requests into outages for the timeline. */
 export const outagesIn = (gaps: readonly Gap[]): readonly Outage[] =>
   gaps.flatMap(({ to, failed, isOpen }) => {
     const [first, last] = [failed[0], failed.at(-1)]

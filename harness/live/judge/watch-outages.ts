@@ -1,6 +1,6 @@
 /**
- * Judges the outages of a watch. A failed request alone may come from the network of the watching host,
- * so the servers have to confirm the drill, and each outage that fails it.
+ * Judges the outages of a watch. A failed request may be caused by the watching host's network. So
+ * the servers must confirm that a drill took place, and any outage that fails the watch.
  */
 
 import { count } from '../../lib/count.ts'
@@ -19,7 +19,7 @@ import type { ObjectiveOf } from '../../verdict/record/objectives.ts'
 import type { Operation } from '../../verdict/record/record.ts'
 import { type Gap, isRejected, type WatchFacts } from './ring.ts'
 
-/** Service is back only after this long without a failed request. A witness may be as late. */
+/** Service counts as restored after this long without a failure. A witness may lag by as much. */
 const SETTLED_MS = 5000
 
 /** Each outage counts from its own beginning, because nobody knows when its fault was injected. */
@@ -47,7 +47,7 @@ export function judgeOutages(
     })
     return measureLongestRunMs(proofs)
   }
-  // An expired token ends the measurement, and `ending.ts` reports that. Earlier outages still count.
+  // `findWatchEnding` reports an expired token. Earlier outages still count.
   const isExpiry = (gap: Gap) =>
     gap.isOpen && !isWitnessed(gap) && gap.failed.every(({ status }) => status === 403)
   const outages = groupGaps(failing.filter((gap) => !isExpiry(gap)))
@@ -61,7 +61,7 @@ export function judgeOutages(
   if (worst.result === 'missed') return worst
   if (!witnesses.some(({ isNewLeader }) => isNewLeader || !isFailover)) {
     const why = isFailover
-      ? 'a failover was expected, and no server reported a new leader'
+      ? 'a failover was expected, but no server reported a new leader'
       : 'the watch saw no drill: no server reported an election, a sealed node or a restore'
     return notTested([why, ...describeErrors(facts.history)].join('; '), 'not observed')
   }
@@ -91,7 +91,7 @@ function findWitnesses({ events, history, writes: { rollbacks } }: WatchFacts): 
       .filter(({ node }, i) => node !== (leaders[i - 1]?.node ?? node))
       .map(({ at }) => ({ at, isNewLeader: true })),
     ...states.filter(({ state }) => NOT_SERVING.includes(state)),
-    // Vault's own "sealed" and "no active node". The 5xx of a proxy has the outcome `unknown`.
+    // These are Vault's "sealed" and "no active node" errors. A proxy's 5xx is `unknown`.
     ...history
       .filter(({ outcome, status = 0 }) => outcome === 'refused' && status >= 500)
       .map(({ call }) => ({ at: call })),
@@ -124,7 +124,7 @@ function provesOutage(
   return (request.status ?? 0) >= 500 || (isOpen && hasContact && !states.includes('leader'))
 }
 
-/** A pause of this host between two failed requests proves nothing. */
+/** Measures the longest series of failed requests. A pause of this host ends a series. */
 function measureLongestRunMs(failed: readonly Operation[]): number {
   let [from = 0, longest] = [failed[0]?.call, 0]
   for (const [i, { call }] of failed.entries()) {
@@ -147,7 +147,7 @@ function groupGaps(gaps: readonly Gap[]): readonly (readonly Gap[])[] {
 }
 
 /**
- * An incident meets the limit by its whole length, and misses it only by proven downtime.
+ * Judges one incident. Its whole length must meet the limit, but only proven downtime can miss it.
  * @param low the longest proven downtime in it, in milliseconds
  */
 function judgeIncident(

@@ -1,4 +1,4 @@
-/** Judges a watch: people broke and repaired the cluster, and only its clients saw that. */
+/** Judges a watch. People break and repair the cluster, so the probes are the only evidence. */
 
 import { count } from '../../lib/count.ts'
 import { formatMs } from '../../lib/time.ts'
@@ -50,7 +50,7 @@ export function judgeWatch(record: RunRecord<WatchPlan>): Verdict {
     objectives,
     writes,
     ending: findInterruption(record) ?? findWatchEnding(record, timeline),
-    // People disturb a watched cluster on purpose, so interference is no doubt.
+    // People disturb a watched cluster on purpose, so interference is not checked.
     doubts: [...listRecordedDoubts(record), ...findSuspension(record)],
     summary: [summarizeResults(objectives)],
     caveats: [...listEndCaveats(record), ...listWatchCaveats(facts)],
@@ -89,7 +89,7 @@ function judgeLoss(objective: ObjectiveOf<'no-lost-writes' | 'rpo'>, facts: Watc
     return { result: 'missed', reason: 'damaged-write', ...about, because }
   }
   if (refusedButThere[0] !== undefined) {
-    const because = `a write to ${refusedButThere[0]} was refused, and took effect`
+    const because = `a write to ${refusedButThere[0]} was refused but took effect`
     return { result: 'missed', reason: 'refused-write', ...about, because }
   }
   if (objective.kind === 'no-lost-writes' && lost.length > 0) {
@@ -105,7 +105,7 @@ function judgeLoss(objective: ObjectiveOf<'no-lost-writes' | 'rpo'>, facts: Watc
     const because = `${unread.length} of ${count(acknowledged.length, 'acknowledged write')} could not be read back`
     return { result: 'inconclusive', reason: 'not-read-back', measured: about.measured, because }
   }
-  return judged ?? notTested('a restore was expected, and no write was lost', 'not observed')
+  return judged ?? notTested('a restore was expected, but no write was lost', 'not observed')
 }
 
 /** The RPO is the time between the snapshot and the last instant at which a write was possible. */
@@ -119,7 +119,7 @@ function judgeRollback(
   const lastLost = endOf(lost.at(-1) ?? first)
   const detail = `${lost.length} of ${writes.acknowledged.length} writes`
   if (lastKept !== undefined && lastKept.call > endOf(first)) {
-    const because = `${detail} are lost, and newer ones are there: the data mixes two moments`
+    const because = `${detail} are lost, but newer ones exist: the data is not from a single point in time`
     return { result: 'missed', reason: 'mixed-data', measured: detail, because }
   }
   const failure = gaps.flatMap(({ failed }) => failed).find(({ call }) => call > lastLost)

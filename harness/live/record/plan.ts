@@ -9,19 +9,19 @@ export const LivePlan = Plan.extend({
   cluster: ClusterOptions.required({ live: true }),
 })
 
-/** The plan of `watch`. People run the drill, on a cluster of the user. */
+/** The plan of `watch`. */
 export const WatchPlan = AnyPlan.extend({
   kind: z.literal('watch'),
   watch: z.strictObject({
-    /** Its key below `clusters` in the project file. */
+    /** The cluster's key under `clusters` in the project file. */
     cluster: z.string(),
     address: z.string(),
-    /** As the cluster reported it at the start. */
+    /** The ID that the cluster reported at the start. */
     clusterId: z.string(),
     nodes: Texts,
     /** The folder of the watch's secrets, with its mount. */
     path: z.string(),
-    /** Probes. Each is a read and a write. */
+    /** Probes per second. Each probe is a read and a write. */
     perSecond: z.number().positive(),
     expects: z.enum(['failover', 'restore']).optional(),
   }),

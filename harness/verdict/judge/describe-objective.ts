@@ -4,7 +4,7 @@ import type { ObjectiveResult } from '../record/verdict.ts'
 
 type Description = Pick<ObjectiveResult, 'label' | 'target' | 'limit'>
 
-/** The name of an objective and its target, as the table of a verdict shows them: `RTO`, `30 min`. */
+/** Returns an objective's label and target for the table of results, such as `RTO` and `30 min`. */
 export function describeObjective(objective: Objective): Description {
   const label = labelOf(objective)
   if (objective.kind === 'errors') {
@@ -24,7 +24,7 @@ export function describeObjective(objective: Objective): Description {
   return { label, target: formatMs(objective.withinMs), limit: objective.withinMs }
 }
 
-/** `RTO (target 30 min)`, for use in a sentence. */
+/** Returns a text such as `RTO (target 30 min)`. */
 export const nameOfObjective = ({ label, target }: Description): string =>
   target === undefined ? label : `${label} (target ${target})`
 

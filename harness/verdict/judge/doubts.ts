@@ -7,8 +7,8 @@ import { ofType } from './timeline.ts'
 /** A reason not to believe a result. */
 export type Doubt = Objection & {
   /**
-   * `met`: too little was tried or seen, so do not believe that an objective was met. `all`: there was
-   * outside interference, so do not believe any result.
+   * Which results are in doubt: only the `met` objectives, because too little was observed, or
+   * `all` results, because of outside interference.
    */
   readonly about: 'met' | 'all'
 }
@@ -25,7 +25,7 @@ export const findSuspension = (record: RunRecord): readonly Doubt[] =>
   findClockJump(
     record,
     2000,
-    'it may have been suspended, and that time is missing from the record',
+    'the host may have been suspended, and that time is missing from the record',
   )
 
 /** Returns a doubt if the wall clock and the monotonic clock drift apart by more than `atMostMs`. */

@@ -7,9 +7,9 @@ import { ofType, startOf } from './timeline.ts'
 /** Why a scenario did not run to its end. */
 export type Ending = Objection & {
   readonly result: 'failed' | 'error' | 'inconclusive'
-  /** Of the error event, where there is one. */
+  /** The kind of the error that ended the run, if any. */
   readonly kind?: EventOf<'error'>['kind']
-  /** It came after data was read back, so it explains nothing that the clients saw. */
+  /** The error came after the read-back, so it cannot explain what the clients saw. */
   readonly isLate?: boolean
 }
 
@@ -53,7 +53,7 @@ export function findFailure(record: RunRecord, timeline: Timeline): Ending | und
     const isTried =
       kind === 'step-failed' ||
       faults.some(({ issued }) => issued < at) ||
-      // When a procedure leaves the cluster broken, the drill waits in vain.
+      // A timeout after a procedure means that the procedure left the cluster broken.
       steps.some(({ outcome }) => outcome === 'failed' || kind === 'timeout') ||
       restarts.length > 0
     if (isTried) return { result: 'failed', reason: 'cluster-error', kind, because: message }

@@ -108,9 +108,9 @@ export function summarizeResults(objectives: readonly ObjectiveResult[], atMost 
 }
 
 /**
- * The first group with a finding gives the result. Lost or inconsistent data is a failure whatever
- * else happened. Any other miss counts unless the run was stopped or disturbed, or the harness or the
- * host failed before the data was read back.
+ * Decides the result from the first non-empty group of problems. Lost or inconsistent data is a
+ * failure whatever else happened. Any other miss counts unless the run was stopped or disturbed, or
+ * the harness or the host failed before the data was read back.
  */
 function conclude(assessment: Assessment): Pick<Verdict, 'result' | 'because' | 'reasons'> {
   const { objectives, doubts, ending, summary, caveats } = assessment
@@ -120,11 +120,11 @@ function conclude(assessment: Assessment): Pick<Verdict, 'result' | 'because' | 
   const missed = open.filter(({ result }) => result === 'missed')
   const disturbances = doubts.filter(({ about }) => about === 'all')
   const endings = (result: Ending['result']) => (ending?.result === result ? [ending] : [])
-  // When an alert does not come, its scenario fails. The missed objective has the reason.
+  // A missing alert makes the scenario time out. The missed objective explains that better.
   const causes = missed.filter(
     ({ reason }) => reason === 'late-alert' && ending?.kind === 'timeout',
   )
-  // After a command that a stall has broken, the repair is incomplete.
+  // If a host stall broke a command, the repair is incomplete and proves nothing.
   const isDisturbed = disturbances.length > 0 || ending?.reason === 'busy-host'
   const isStopped = ending?.reason === 'stopped'
   const hasHarnessFailed = ending?.result === 'error' && !ending.isLate
@@ -149,7 +149,7 @@ function conclude(assessment: Assessment): Pick<Verdict, 'result' | 'because' | 
     return { result, because: toSentence(first?.because ?? ''), reasons }
   }
   if (objectives.every(({ isInformational }) => isInformational)) {
-    const because = 'The scenario has no enforced objective, so it shows nothing.'
+    const because = 'The scenario has no enforced objective, so it proves nothing.'
     return { result: 'inconclusive', because, reasons: ['no-objective'] }
   }
   return {
@@ -159,11 +159,11 @@ function conclude(assessment: Assessment): Pick<Verdict, 'result' | 'because' | 
   }
 }
 
-/** The limit had passed before the run was stopped, so another attempt must not replace this one. */
+/** A recovery limit that was exceeded before the stop is final. A retry must not replace it. */
 const isRecoveryMissed = ({ reason }: Objection): boolean =>
   reason === 'slow-recovery' || reason === 'no-recovery'
 
-/** `2.0.1`; `1.21.4 → 2.0.1` when nodes got another version. */
+/** Returns the servers' version, such as `2.0.1`, or `1.21.4 → 2.0.1` after an upgrade. */
 function versionsOf(events: RunRecord['events']): string {
   const nodes = [...Map.groupBy(ofType(events, 'server'), ({ node }) => node).values()]
   const [before, after] = [0, -1].map((i) => {

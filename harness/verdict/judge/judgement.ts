@@ -6,11 +6,11 @@ export type Judgement = Omit<
   ObjectiveResult,
   'id' | 'kind' | 'label' | 'source' | 'isInformational'
 > & {
-  /** Overrides the objective: set where the result is no credit to what was tested. */
+  /** Overrides the objective's flag, for a result that says nothing about what was tested. */
   readonly isInformational?: boolean
 }
 
-/** For objectives about a fault, when the run had none. */
+/** The judgement of an objective that needs a fault, in a run without one. */
 export const NO_FAULT: Judgement = {
   result: 'inconclusive',
   reason: 'no-fault',
@@ -18,7 +18,7 @@ export const NO_FAULT: Judgement = {
   because: 'no fault was injected',
 }
 
-/** A measured duration in milliseconds; with `low`, an interval. */
+/** Returns the fields for a duration in milliseconds, or for the interval from `low` to `value`. */
 export const duration = (value: number, low?: number) =>
   ({
     measured: low === undefined ? formatMs(value) : formatInterval(low, value),
@@ -27,15 +27,15 @@ export const duration = (value: number, low?: number) =>
     ...(low !== undefined && { low }),
   }) as const
 
-/** A duration that had not ended after this many milliseconds. */
+/** Returns the fields for a duration that was still running after `value` milliseconds. */
 export const unended = (value: number) =>
   ({ measured: `more than ${formatMs(value)}`, unit: 'ms', value, hasEnded: false }) as const
 
-/** `2 min 33 s (33 s measured + 2 min assumed for manual steps)`. */
+/** Returns a text such as `2 min 33 s (33 s measured + 2 min assumed for manual steps)`. */
 export const describeMeasurement = ({ measured, detail }: Judgement): string =>
   detail === undefined ? measured : `${measured} (${detail})`
 
-/** `kill vault-1, vault-2`. */
+/** Returns a text such as `kill vault-1, vault-2`. */
 export const faultName = ({ kind, nodes }: Pick<FaultOnTimeline, 'kind' | 'nodes'>): string =>
   `${kind} ${nodes.join(', ')}`
 
@@ -70,7 +70,7 @@ export const notTested = (because: string, measured = 'unknown'): Judgement => (
 
 const RANKS = { missed: 2, inconclusive: 1, met: 0 } as const
 
-/** The worst of several judgements; of equally bad ones that with the highest value. */
+/** Returns the worst judgement. Among equal results, the highest value wins. */
 export function worstOf(judgements: readonly Judgement[]): Judgement | undefined {
   return [...judgements].sort((a, b) => {
     return RANKS[b.result] - RANKS[a.result] || (b.value ?? 0) - (a.value ?? 0)

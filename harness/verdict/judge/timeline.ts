@@ -69,15 +69,15 @@ function watchedOf(
 
 export type ServiceRequest = {
   readonly lane: ServiceLane
-  /** When it was sent. */
+  /** When the request was sent. */
   readonly at: number
   readonly end: number
   readonly isGood: boolean
-  /** It got an error or a wrong value, and did not merely time out. */
+  /** The request got an error or a wrong value, as opposed to a timeout. */
   readonly isError: boolean
 }
 
-/** Clients give up after 1 s. A failure that comes much sooner is no timeout. */
+/** Clients time out after 1 s, so a failure faster than this is not a timeout. */
 const FAST_FAILURE_MS = 500
 
 /**
@@ -99,7 +99,7 @@ export function listServiceRequests(
 
 export const isService = ({ lane }: Operation): boolean => isServiceLane(lane)
 
-/** The share of each region, second by second; seconds with the same shares are one span. */
+/** Computes each region's share of the requests per second, and merges equal seconds. */
 function regionsOf(history: readonly Operation[]): Timeline['regions'] {
   const spans: { text: string; from: number; to: number }[] = []
   const asked = history.filter((each) => each.region !== undefined && isService(each))
@@ -119,7 +119,7 @@ function regionsOf(history: readonly Operation[]): Timeline['regions'] {
 const isServiceLane = (lane: Lane): lane is ServiceLane =>
   (SERVICE_LANES as readonly Lane[]).includes(lane)
 
-/** The faults of a run, in their order, with what became of them. */
+/** Lists the faults in order, each with its witness and the time of its healing. */
 export function faultsOf(events: readonly Event[]): readonly FaultOnTimeline[] {
   const witnessed = ofType(events, 'witnessed')
   const healed = ofType(events, 'healed')
@@ -134,9 +134,9 @@ export function faultsOf(events: readonly Event[]): readonly FaultOnTimeline[] {
 }
 
 /**
- * Whether the service manager took care of each node of a fault, and had not given up when the fault
- * ended. A procedure that is faster than a scheduled restart has repaired nothing either.
- * Restarts of a unit that was down until a procedure started it are the work of that procedure.
+ * Whether the service manager was restarting every affected node, and had not given up when the
+ * fault ended. A procedure gets no credit for being faster than a scheduled restart. It does get
+ * the credit for starting a unit that would have stayed down.
  */
 function isLeftToServiceManager(
   { fault, kind, nodes, issued, isFinal, endsWithRestart }: Omit<EventOf<'fault'>, 'type' | 'at'>,
@@ -177,7 +177,7 @@ function leadersOf(history: readonly Operation[]): Timeline['leaders'] {
   return leaders.sort((a, b) => a.from - b.from)
 }
 
-/** Counted from the first fault, so that its failed requests do not seem to come before it. */
+/** Counts responses per second. Buckets align with the fault, so no failure appears before it. */
 function servicePerSecond(requests: readonly ServiceRequest[], fault: number): Timeline['service'] {
   const seconds = new Map<number, { at: number; good: number; bad: number }>()
   for (const { end, isGood } of requests) {

@@ -1,16 +1,16 @@
 import type { RunRecord } from '../record/read-record.ts'
 import type { Operation } from '../record/record.ts'
 
-/** What the read-back found of the writes of the lane `write`; each wrote a secret of its own. */
+/** The clients' writes, classified by what was read back. */
 export type WritesFound = {
   readonly acknowledged: readonly Operation[]
-  /** Acknowledged, and missing or damaged. */
+  /** Acknowledged writes that are missing or damaged. */
   readonly lost: readonly Operation[]
   /** Secrets with a value that was not written. */
   readonly damaged: readonly string[]
   /** Refused writes that took effect all the same. */
   readonly refusedButThere: readonly string[]
-  /** Acknowledged, and not read back: they may be lost. */
+  /** Acknowledged writes that could not be read back, and may be lost. */
   readonly unread: readonly Operation[]
 }
 
@@ -37,7 +37,7 @@ export function findWrites({ history }: RunRecord): WritesFound {
   }
 }
 
-/** `0 of 168 writes`. What could not be read back is neither kept nor lost. */
+/** Returns a text such as `0 of 168 writes`. Unread writes count as neither kept nor lost. */
 export function countLost({ acknowledged, lost, unread }: WritesFound): string {
   const all = `of ${acknowledged.length} writes`
   if (unread.length === 0) return `${lost.length} ${all}`

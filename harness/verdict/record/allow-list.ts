@@ -101,7 +101,7 @@ function maskTexts(value: unknown, key = ''): unknown {
 export const mapFields = <Mapped>(value: object, map: (field: never, key: string) => Mapped) =>
   Object.fromEntries(Object.entries(value).map(([key, field]) => [key, map(field as never, key)]))
 
-/** The rule `name` for each of these fields. */
+/** Assigns the rule `name` to each of these fields. */
 export const names = <Key extends string>(...keys: readonly Key[]) =>
   Object.fromEntries(keys.map((key) => [key, 'name'])) as Record<Key, 'name'>
 

@@ -5,7 +5,7 @@ import { Ms } from './files.ts'
 
 /** How much data a cluster has. */
 export const Amounts = z.strictObject({
-  /** Size of its snapshot. */
+  /** The size of the cluster's snapshot. */
   bytes: z.int().nonnegative(),
   /** KV version 2 secrets with one version each. */
   secrets: z.int().nonnegative(),
@@ -13,23 +13,22 @@ export const Amounts = z.strictObject({
   leases: z.int().nonnegative(),
   /** Identity entities, each with one alias. */
   entities: z.int().nonnegative(),
-  /** The leases expire this long after the cluster has started. Missing: after 32 days. */
+  /** The leases expire this long after the cluster has started. The default is 32 days. */
   leaseTtlMs: Ms.optional(),
 })
 export type Amounts = z.infer<typeof Amounts>
 
-/** What a user states. */
 type SomeAmounts = { readonly [Name in keyof Amounts]?: Amounts[Name] | undefined }
 
-/** What one synthetic item takes in a snapshot, a secret without its value. fill.contract.test.ts checks them. */
+/** Snapshot bytes per item, excluding a secret's value. fill.contract.test.ts verifies them. */
 const BYTES_OF = { secret: 615, lease: 2030, entity: 330 }
 
 /** Lengths of a secret's value. Raft refuses an entry above 1 MiB. */
 const VALUE_BYTES = { min: 16, ofSmall: 200, ofFiller: 4096, max: 500_000 }
 
 /**
- * Amounts that fit together. Secrets take the bytes that leases and entities leave. Where both cannot
- * be kept, the bytes or the number of secrets grow: nothing is ever smaller than stated.
+ * Completes the stated amounts. Secrets fill the bytes that leases and entities leave. If the size
+ * and the number of secrets conflict, one of them is raised; no amount is ever lowered.
  * @example cluster: { synthetic: syntheticData({ bytes: 500e6, entities: 20_000 }) }
  */
 export function syntheticData({ leaseTtlMs, ...stated }: SomeAmounts): Amounts {
@@ -46,16 +45,16 @@ export function syntheticData({ leaseTtlMs, ...stated }: SomeAmounts): Amounts {
   return { bytes, secrets, leases, entities, ...(leaseTtlMs !== undefined && { leaseTtlMs }) }
 }
 
-/** The length of each secret's value. */
+/** Returns the length of each secret's value. */
 export function valueBytesOf({ bytes, secrets, leases, entities }: Amounts): number {
   const ofSecrets = bytes - leases * BYTES_OF.lease - entities * BYTES_OF.entity
   return Math.round(ofSecrets / Math.max(1, secrets)) - BYTES_OF.secret
 }
 
-/** The number of storage entries. Entities share 256. */
+/** Counts storage entries. Entities are left out, because they share 256 buckets. */
 export const entriesOf = ({ secrets, leases }: Amounts): number => 2 * secrets + 3 * leases
 
-/** The same shape at another size. */
+/** Scales all amounts proportionally to a snapshot of `bytes`. */
 export function scaleAmounts(shape: Amounts, bytes: number): Amounts {
   const scaled = (amount: number) => Math.floor((amount * bytes) / shape.bytes)
   const { secrets, leases, entities } = shape
@@ -68,31 +67,31 @@ export function scaleAmounts(shape: Amounts, bytes: number): Amounts {
 }
 
 /**
- * What a wait for a node gets in addition, in milliseconds: to receive and to load this much data. It is
- * several times what two cores need, and no objective.
+ * Returns the milliseconds to add to a timeout so that a node can receive and load this much data.
+ * The margin is generous: several times what two cores need.
  */
 export const timeToLoad = (amounts: Amounts | undefined): number =>
   amounts === undefined
     ? 0
     : Math.round(amounts.bytes / 5000 + entriesOf(amounts) / 20 + amounts.entities / 2)
 
-/** What makes a recovery slow. `bandwidth` is in bits a second. */
+/** The factors that slow a recovery. `bandwidth` is in bits per second. */
 export type Size = {
   readonly synthetic?: Amounts | undefined
   readonly bandwidth?: number | undefined
 }
 
-/** Data grows between two drills. A tenth less still shows how long a recovery takes. */
+/** Data grows between drills, so a run with 90 % of today's data still counts. */
 const ENOUGH = 0.9
 
-/** Whether a run with one size is evidence for another: it had as much of each kind, and no faster link. */
+/** Whether a run counts for the wanted size: it had enough data of each kind, and no faster link. */
 export const coversSize = (ran: Size, wanted: Size): boolean =>
   (ran.bandwidth ?? Infinity) <= (wanted.bandwidth ?? Infinity) &&
   (['bytes', 'secrets', 'leases', 'entities'] as const).every(
     (name) => (ran.synthetic?.[name] ?? 0) >= ENOUGH * (wanted.synthetic?.[name] ?? 0),
   )
 
-/** `500 MB: 106,000 secrets, 2,000 leases`. */
+/** Returns a text such as `500 MB: 106,000 secrets, 2,000 leases`. */
 export function describeAmounts({ bytes, secrets, leases, entities }: Amounts): string {
   const parts = [
     secrets > 0 && count(secrets, 'secret'),
@@ -102,7 +101,7 @@ export function describeAmounts({ bytes, secrets, leases, entities }: Amounts): 
   return `${formatBytes(bytes)}: ${parts.filter(Boolean).join(', ')}`
 }
 
-/** As `--data` takes them: `bytes=500000000,secrets=106000`. */
+/** Formats amounts for `--data`, such as `bytes=500000000,secrets=106000`. */
 export const formatAmounts = ({ leaseTtlMs: _, ...amounts }: Amounts): string =>
   Object.entries(amounts)
     .filter(([, amount]) => amount > 0)

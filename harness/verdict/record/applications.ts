@@ -9,7 +9,7 @@ const COMMON = {
   deploy: z.string().optional(),
 }
 
-/** `services`: those that run. Missing: all. */
+/** An application in a Compose file. If `services` is unset, all services run. */
 const InCompose = z.strictObject({
   ...COMMON,
   compose: z.string(),
@@ -17,7 +17,7 @@ const InCompose = z.strictObject({
 })
 export type InCompose = z.infer<typeof InCompose>
 
-/** A command of `sh` that runs in `folder` on this host. `url` has `$PORT`. */
+/** An application that runs as a shell command on this host. `url` contains `$PORT`. */
 const OnHost = z.strictObject({
   ...COMMON,
   command: z.string(),
@@ -31,8 +31,10 @@ export const Application = z.union([InCompose, OnHost])
 export type Application = z.infer<typeof Application>
 
 /**
- * When an instance starts. `first`: before the backup, if there is one. `after-backup`: just before the
- * first fault, if there is a backup. `in-outage`: just after that fault.
+ * Names an instance by its start time:
+ * - `first`: before the backup, if there is one
+ * - `after-backup`: between the backup and the first fault
+ * - `in-outage`: just after the first fault
  */
 export const InstanceName = z.enum(['first', 'after-backup', 'in-outage'])
 export type InstanceName = z.infer<typeof InstanceName>
@@ -41,13 +43,18 @@ export type InstanceName = z.infer<typeof InstanceName>
 export const INSTANCE_FIELDS = { application: z.string(), instance: InstanceName }
 
 /** One line of `applications.jsonl`: a health check of one instance. */
-export const HealthCheck = z.strictObject({ ...INSTANCE_FIELDS, from: Ms, to: Ms, isHealthy: z.boolean() })
+export const HealthCheck = z.strictObject({
+  ...INSTANCE_FIELDS,
+  from: Ms,
+  to: Ms,
+  isHealthy: z.boolean(),
+})
 export type HealthCheck = z.infer<typeof HealthCheck>
 
 /** An instance has recovered when its health check has passed for this long. */
 export const STABLE_MS = 5000
 
-/** What Vault or the output of an instance says about its failure. The most specific one is first. */
+/** The recognized causes of an instance's failure, the most specific first. */
 export const SYMPTOMS = [
   'locked-out',
   'secret-id-refused',

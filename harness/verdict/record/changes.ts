@@ -1,6 +1,6 @@
 import { z } from 'zod'
 
-/** What is compared before and after a procedure, and the name of one item of each part. */
+/** The parts of a cluster that are checked for side effects, with the noun for one item. */
 export const PARTS = {
   'audit-devices': 'audit device',
   policies: 'policy',

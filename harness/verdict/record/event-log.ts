@@ -5,10 +5,10 @@ import { filterEvent, isRestrictedFolder } from './allow-list.ts'
 import type { RecordKind } from './read-record.ts'
 import { type CheckTitle, checkOf, type Event, type EventBody } from './record.ts'
 
-/** The events of a run: kept on disk, and told to `listen` as they happen. */
+/** Appends the events of a run to `events.jsonl`, and passes each one to a listener. */
 export class EventLog {
   readonly clock: Clock
-  /** The run has real data or a real cluster, so the file gets less than `listen` and `all`. */
+  /** Whether the allow-list filters the file. The listener and `all` still get whole events. */
   readonly isRestricted: boolean
   readonly #all: Event[] = []
   readonly #lines: JsonLines<Event>
@@ -28,7 +28,6 @@ export class EventLog {
     this.#listen = listen
   }
 
-  /** All events so far. */
   get all(): readonly Event[] {
     return this.#all
   }

@@ -9,7 +9,6 @@ import { WrongInput } from '../../lib/wrong-input.ts'
 /** Version of the files of a run. Raise it when a field is removed or changes its meaning. */
 export const FORMAT = 1
 
-/** The field `format` of a file. */
 export const Format = z.literal(FORMAT, {
   error: ({ input }) =>
     input === undefined
@@ -17,7 +16,7 @@ export const Format = z.literal(FORMAT, {
       : `${JSON.stringify(input)} is not supported; this version of vault-drill reads format ${FORMAT}`,
 })
 
-/** The limit for a file that is read at once, and for a line. A listing of 100,000 backups has 20 MB. */
+/** The maximum size of a whole file or of one line. A listing of 100,000 backups has 20 MB. */
 export const MAX_TEXT_BYTES = 64e6
 
 /** The samples of k6 shrink to about a tenth. A decompression bomb shrinks to a thousandth. */
@@ -36,7 +35,7 @@ export function readText(path: string, maxBytes = MAX_TEXT_BYTES): string {
   }
 }
 
-/** Reading a pipe or a device may never end. */
+/** Returns a file's size. It rejects pipes and devices, because reading them may never end. */
 function measureFile(path: string): number {
   const found = statSync(path)
   if (!found.isFile()) throw new Error('it is not a regular file')
@@ -111,9 +110,11 @@ function parseJson(text: string): unknown {
 }
 
 /**
- * Returns the value itself, so that its keys keep their order. Schemas must not transform.
+ * Validates a value and returns it unchanged, so that its keys keep their order. Schemas must not
+ * transform.
  * @param where the file, or whatever else holds the value
- * @throws {WrongInput} such as `plan.json: objectives[0].withinMs: expected number, received string`
+ * @throws {WrongInput} such as `plan.json: objectives[0].withinMs: expected number, received
+ *   string`
  */
 export function validate<Value>(value: unknown, schema: z.ZodType<Value>, where: string): Value {
   if (isDeeperThan(MAX_DEPTH, value)) throw new WrongInput(`${where} is nested too deeply`)
@@ -125,7 +126,7 @@ export function validate<Value>(value: unknown, schema: z.ZodType<Value>, where:
   throw new WrongInput(`${where}: ${field}${issue.message}`)
 }
 
-/** A recursive schema would overflow the stack. */
+/** Deeper values would overflow the stack in a recursive schema. */
 const MAX_DEPTH = 100
 
 const isDeeperThan = (depth: number, value: unknown): boolean =>

@@ -8,7 +8,7 @@ const kind = <const Kind extends string, Shape extends z.ZodRawShape>(name: Kind
     kind: z.literal(name),
     id: z.string(),
     source: z.string().optional(),
-    /** It is measured and reported, and fails no run. */
+    /** An informational objective is measured and reported, but cannot fail a run. */
     isInformational: z.boolean().optional(),
     ...shape,
   })
@@ -19,7 +19,7 @@ const kind = <const Kind extends string, Shape extends z.ZodRawShape>(name: Kind
  * comes from.
  */
 export const Objective = z.discriminatedUnion('kind', [
-  /** From the fault until clients are served again without a break. */
+  /** The time from the fault until clients are served without interruption. */
   kind('recovery', {
     withinMs: Limit,
     /** Whether the time assumed for manual steps is added. */
@@ -29,16 +29,16 @@ export const Objective = z.discriminatedUnion('kind', [
     /** Counts from the alert, where one was delivered, instead of from the fault. */
     from: z.literal('alert').optional(),
   }),
-  /** From the first fault until a procedure has ended. Clients may be served all the time. */
+  /** The time from the first fault until the procedure ends, even without an outage. */
   kind('repair', { withinMs: Limit }),
   /**
-   * Each instance of each application works again this soon after Vault, or after the last step that
-   * began before that. The objective `rto` applies to each instance too.
+   * The time that each application instance may need after Vault has recovered, or after the
+   * procedure's latest step. The RTO also applies to each instance.
    */
   kind('application', { withinMs: Limit }),
   /** No acknowledged write is missing or damaged. */
   kind('no-lost-writes', {}),
-  /** All responses agree with a single copy of the data. Judged in every run, listed or not. */
+  /** All responses are linearizable. Every drill is judged by this, even if it is not listed. */
   kind('consistency', {}),
   /** Stale reads are accepted, but no write to a shared secret is lost. */
   kind('shared-writes', {}),
@@ -50,13 +50,13 @@ export const Objective = z.discriminatedUnion('kind', [
    * unless most nodes have lost their disks.
    */
   kind('rpo', { withinMs: Limit, backupEveryMs: Limit.optional() }),
-  /** From the change of a DNS record until no client that obeys its TTL goes to the old region. */
+  /** The time from a DNS change until clients that obey the TTL have left the old region. */
   kind('dns', { withinMs: Limit }),
   /** No client request fails. Outages shorter than `ignoreBelowMs` do not count. */
   kind('no-outage', { ignoreBelowMs: Limit }),
   /** Between the loss of all data and its restore, no client is answered by an empty Vault. */
   kind('no-empty-vault', {}),
-  /** Latency of k6's requests; without `operation`: of all. */
+  /** The latency of k6's requests, optionally of one operation only. */
   kind('latency', {
     percentile: z.number().gt(0).max(100),
     withinMs: Limit,
@@ -64,31 +64,31 @@ export const Objective = z.discriminatedUnion('kind', [
   }),
   /** Share of k6's requests that failed. */
   kind('errors', { atMost: z.number().min(0).max(1) }),
-  /** From the fault until the alert of this name is delivered. */
+  /** The time from the fault until the named alert is delivered. */
   kind('alert', {
     alert: z.string(),
     withinMs: Limit,
-    /** The part of it until a metric shows the fault. It is the same at each pace. */
+    /** The part of the limit until a metric shows the fault. `quick` monitoring does not shorten it. */
     lateMs: Limit.optional(),
   }),
   /** No alert is delivered. */
   kind('no-alert', {}),
   /** The snapshot of a snapshot test is restored and unsealed. */
   kind('restore', {}),
-  /** It is not older than this, nor dated in the future, and no newer backup is damaged. */
+  /** The snapshot is neither too old nor dated in the future, and no newer backup is damaged. */
   kind('snapshot-age', { maxAgeMs: Limit.optional() }),
-  /** It is not empty, and its cluster, mounts and secrets are as `plan.backup.expected` says. */
+  /** The snapshot is not empty, and its contents match `plan.backup.expected`. */
   kind('expected-data', {}),
   /** One measure of a real backup location, by `snapshot rpo`. */
   kind('location', {
     measure: z.enum(['files', 'age', 'gap', 'copy-lag', 'retention']),
-    /** The least for `retention`, and else the most. For `files`, the RPO. */
+    /** A minimum for `retention`, the RPO for `files`, and a maximum for the other measures. */
     limitMs: Limit,
     /** How far back gaps and bad files count. */
     periodMs: Limit,
     /** The snapshots must reach back to the start of the period. */
     isWholePeriod: z.boolean().optional(),
-    /** For `retention` and `copy-lag`: how far apart snapshots may always be. */
+    /** The interval between snapshots that `retention` and `copy-lag` tolerate. */
     rpoMs: Limit.optional(),
   }),
 ])

@@ -12,11 +12,11 @@ export type Product = z.infer<typeof Product>
 export const Texts = list(z.string())
 const TextsByName = z.record(z.string(), z.string()).readonly()
 
-/** What a drill cannot measure: `site` of the project file. */
+/** Facts that a drill cannot measure, from `site` in the project file. */
 const Site = z.strictObject({
-  /** How long a new host takes. */
+  /** The time needed to provision a new host. */
   provisioningMs: Ms.optional(),
-  /** Who makes the decisions in manual steps, and who does the other ones. */
+  /** The commander makes decisions. The operator performs all other manual steps. */
   commander: z.string().optional(),
   operator: z.string().optional(),
 })
@@ -24,41 +24,41 @@ export type Site = z.infer<typeof Site>
 
 const Share = z.number().min(0).max(1)
 
-/** What k6 sends. */
+/** The load that k6 generates. */
 export const LoadPlan = z.strictObject({
   perSecond: z.number().positive(),
   lengthMs: Ms.positive(),
   /** Shares of writes and of lists; the rest are reads. */
   writes: Share,
   lists: Share.optional(),
-  /** How often the load doubles afterwards. Each one lasts `lengthMs` too. */
+  /** How many times the rate doubles after the first stage. Each stage lasts `lengthMs`. */
   doublings: z.int().nonnegative().max(64).optional(),
 })
 export type LoadPlan = z.infer<typeof LoadPlan>
 
 /** Vault in Kubernetes, as an official chart installs it. */
 const KubernetesOptions = z.strictObject({
-  /** YAML for the chart, without what only the user's cloud has. */
+  /** The Helm values as YAML, without settings that need the user's cloud. */
   values: z.string(),
-  /** Paths of the user's values that `values` replaces or leaves out. A procedure's are too. */
+  /** Paths of the user's values that are replaced or omitted, also when a procedure sets them. */
   replaced: Texts.optional(),
   /**
-   * By path: what the user has where a procedure may choose another value, such as the image's
-   * tag. For the server configuration, which may hold secrets, its SHA-256.
+   * The user's original values, by path, for settings that a procedure may change, such as the
+   * image tag. The server configuration may hold secrets, so only its SHA-256 is stored.
    */
   written: z.record(z.string(), z.string()).readonly().optional(),
-  /** Folder with the chart, or the address of its repository. Without it, the built-in chart is used. */
+  /** The chart's folder or repository URL. If unset, the built-in chart is used. */
   chart: z.string().optional(),
 })
 export type KubernetesOptions = z.infer<typeof KubernetesOptions>
 
-/** A setting or a block. With neither `value` nor `settings`, it is a secret. */
+/** An HCL attribute or block. A secret has neither `value` nor `settings`. */
 export type ConfigSetting = {
   readonly name: string
   readonly labels: readonly string[]
-  /** Counts from 1. 0: it is not from the file. */
+  /** The 1-based line number, or 0 if the setting is not from the file. */
   readonly line: number
-  /** In HCL, with its quotes. */
+  /** The value in HCL syntax, including quotes. */
   readonly value?: string | undefined
   readonly settings?: readonly ConfigSetting[] | undefined
 }
@@ -79,11 +79,11 @@ export type UserConfig = z.infer<typeof UserConfig>
 export const Replacement = z.strictObject({
   file: z.string(),
   line: z.int().optional(),
-  /** Its path in the file: `storage.node_id`, `server.ha.replicas`. */
+  /** The setting's path, such as `storage.node_id` or `server.ha.replicas`. */
   setting: z.string(),
-  /** With its name: `node_id = "a"`. `…` hides what may be a secret. Missing: the file lacks it. */
+  /** The user's text, such as `node_id = "a"`, with secrets as `…`. Unset if the file lacks it. */
   written: z.string().optional(),
-  /** `<host>` and `<ip>` differ from node to node. Missing: it is left out. */
+  /** The sandbox's text, with `<host>` and `<ip>` as placeholders. Unset if it is omitted. */
   used: z.string().optional(),
   reason: z.enum([
     'address',
@@ -104,11 +104,10 @@ export const Replacement = z.strictObject({
 })
 export type Replacement = z.infer<typeof Replacement>
 
-/** The user's alert rules. */
 const UserAlerts = z.strictObject({
-  /** A file of rules as Prometheus reads it. */
+  /** The contents of a Prometheus rule file. */
   rules: z.string(),
-  /** By the name of each alert: the limit until it is delivered. */
+  /** The delivery time limit of each alert, by alert name. */
   withinMs: z.record(z.string(), Ms).readonly(),
   /** `alerts.labels` of the project: the labels of each server's scrape target. */
   labels: TextsByName,
@@ -117,9 +116,9 @@ export type UserAlerts = z.infer<typeof UserAlerts>
 
 /** How the hosts of a site are reached. In Kubernetes, only `hostname` applies. */
 const NetworkNames = z.strictObject({
-  /** The nodes, short or fully qualified. */
+  /** The nodes' host names, short or fully qualified. */
   hosts: Texts,
-  /** The Raft `node_id` of the hosts, in their order. A host without one has its name as its ID. */
+  /** The Raft `node_id` of each host, in the order of `hosts`. The default is the host name. */
   nodeIds: Texts,
   /** The API port and the cluster port of the nodes, and whether their API has TLS. */
   port: z.int(),
@@ -134,7 +133,7 @@ const NetworkNames = z.strictObject({
 })
 export type NetworkNames = z.infer<typeof NetworkNames>
 
-/** The settings of the server's systemd unit, by systemd's names. A start limit of 0 is none. */
+/** The restart settings of the server's systemd unit. A start limit of 0 means unlimited. */
 const ServicePolicy = z.strictObject({
   restart: z.enum(['no', 'on-failure', 'always']),
   restartSec: z.number(),
@@ -144,7 +143,7 @@ const ServicePolicy = z.strictObject({
 })
 export type ServicePolicy = z.infer<typeof ServicePolicy>
 
-/** Those of the units in the packages of HashiCorp and OpenBao. */
+/** The restart policy of the official systemd units of Vault and OpenBao. */
 export const OFFICIAL_SERVICE: ServicePolicy = {
   restart: 'on-failure',
   restartSec: 5,
@@ -158,11 +157,11 @@ const ServiceNames = z.strictObject({
   /** The systemd unit of the server, without `.service`. */
   unit: z.string(),
   service: ServicePolicy.default(OFFICIAL_SERVICE),
-  /** Further units of the nodes and the load balancer. They have a state and no process. */
+  /** Other units on the nodes and the load balancer. Only their state is simulated. */
   otherUnits: Texts,
-  /** The server's container and its service in Compose. Missing: it does not run in one. */
+  /** The server's container name and Compose service, if it runs in a container. */
   container: z.strictObject({ name: z.string(), service: z.string() }).optional(),
-  /** The resource of a node's host, with `{host}` or `{index}`. */
+  /** The Terraform resource address of a host, with `{host}` or `{index}` as a placeholder. */
   terraformAddress: z.string(),
 })
 
@@ -176,7 +175,7 @@ export const SitePaths = z.strictObject({
   key: z.string(),
   /** The audit log. */
   audit: z.string(),
-  /** The CLI. Missing: `/usr/bin/vault` and `/usr/bin/bao`. */
+  /** The CLI binary. The defaults are `/usr/bin/vault` and `/usr/bin/bao`. */
   program: z.string().optional(),
 })
 export type SitePaths = z.infer<typeof SitePaths>
@@ -204,18 +203,18 @@ export const SiteNames = z.strictObject({
   kmsAlias: z.string(),
   /** S3 bucket of the backups. */
   bucket: z.string(),
-  /** The keys of the backups begin with this, such as `raft/`. Missing: any key. */
+  /** The S3 key prefix of the backups, such as `raft/`. If unset, any key matches. */
   backupPrefix: z.string().optional(),
   /** `backups.every`, in whole minutes, for the built-in job and its alert. */
   backupEveryMinutes: z.number().optional(),
-  /** Where a backup may be instead: a folder of the operator's host or of a node. */
+  /** An alternative backup location: a folder on the operator's host or on a node. */
   backupFolder: z.string().optional(),
   /** The user that runs the server. */
   user: z.string().default('vault'),
   /** The user of `ssh HOST`. */
   login: z.string().default('admin'),
   paths: SitePaths.default(DEFAULT_PATHS),
-  /** Variables of a login on a node. Missing: `VAULT_ADDR` and `VAULT_CACERT`. */
+  /** The environment of a login shell on a node. The default has `VAULT_ADDR` and `VAULT_CACERT`. */
   environment: z.record(z.string(), z.string()).optional(),
 })
 export type SiteNames = z.infer<typeof SiteNames>
@@ -257,7 +256,7 @@ export type NodeCount = z.infer<typeof NodeCount>
 
 /** The user's cluster on which a live drill runs. */
 const LiveClusterPlan = z.strictObject({
-  /** Its key below `clusters` in the project file. */
+  /** The cluster's key under `clusters` in the project file. */
   cluster: z.string(),
   address: z.string(),
   clusterId: z.string(),
@@ -265,29 +264,28 @@ const LiveClusterPlan = z.strictObject({
   consent: TextsByName,
 })
 
-/** What a scenario may want to be different about its cluster. */
+/** The options with which a scenario's cluster is created. */
 export const ClusterOptions = z.strictObject({
-  /** Where it runs, as `--on` names it. Missing: the default target. */
+  /** The target's name, as given to `--on`. If unset, the default target is used. */
   target: z.string().optional(),
-  /** How its cluster differs from a real one. The verdict shows each sentence. */
+  /** How the target's cluster differs from production. Each sentence becomes a caveat. */
   caveats: Texts.optional(),
-  /** Missing: the cluster is a sandbox. */
+  /** Set only in a live drill. */
   live: LiveClusterPlan.optional(),
-  /** Settings that only this target reads. */
   kubernetes: KubernetesOptions.optional(),
-  /** From the project, never from a scenario. Missing: `DEFAULT_NAMES`. */
+  /** The project's names, which a scenario cannot set. The default is `DEFAULT_NAMES`. */
   names: SiteNames.optional(),
-  /** 5: two may fail. 3 unless given. */
+  /** The default is 3. */
   nodes: NodeCount.optional(),
-  /** In a scenario: the seal that it needs. Missing: any, and in a plan `awskms`. */
+  /** If unset, a scenario accepts any seal, and a plan uses `awskms`. */
   seal: Seal.optional(),
-  /** Of a Shamir seal. Missing: `DEFAULT_KEY_SHARES`. */
+  /** The key shares of a Shamir seal. The default is `DEFAULT_KEY_SHARES`. */
   keyShares: z.strictObject({ shares: z.int(), threshold: z.int() }).optional(),
-  /** `server.secrets`: only their paths. The values stay in the project file. */
+  /** The paths of `server.secrets`. Their values stay in the project file. */
   secrets: z.strictObject({ project: z.string(), paths: Texts }).optional(),
-  /** The data that it starts with. In a scenario, it replaces `data` of the project file. */
+  /** The cluster's initial data. A scenario's value overrides `data` in the project file. */
   synthetic: Amounts.optional(),
-  /** Of the operator's host, which carries backups between their location and the nodes. In bits a second. */
+  /** The bandwidth of the operator's host, which transfers backups, in bits per second. */
   bandwidth: z.int().positive().optional(),
   /** `performance_multiplier` of Raft, 1 unless given. */
   raftMultiplier: z.number().optional(),
@@ -297,16 +295,16 @@ export const ClusterOptions = z.strictObject({
   /** A second audit device keeps the cluster serving when the first one fails. */
   secondAudit: z.boolean().optional(),
   /**
-   * Prometheus, Alertmanager and Pushgateway. `quick`: every `for`, interval and wait of their
-   * configuration is a tenth as long. That suits only the built-in rules and telemetry: no other time,
-   * such as `[5m]` in an expression or a setting of the servers, becomes shorter.
+   * Starts Prometheus, Alertmanager and Pushgateway. `quick` divides every `for`, interval and wait
+   * in their configuration by ten. It suits only the built-in rules, because it does not shorten
+   * ranges such as `[5m]` or the servers' telemetry settings.
    */
   monitoring: z.enum(['quick', 'real-time']).optional(),
-  /** Other rules in place of the built-in ones. */
+  /** The user's alert rules, which replace the built-in ones. */
   alerts: UserAlerts.optional(),
   /**
-   * The same again in another region: hosts without servers, a load balancer, a KMS and a bucket.
-   * DNS says to which region clients go.
+   * Adds a second region with empty hosts, a load balancer, a KMS and a bucket. DNS decides which
+   * region the clients use.
    */
   secondRegion: z.boolean().optional(),
   /** PostgreSQL beside the nodes, in which Vault can create dynamic credentials. */
@@ -314,7 +312,7 @@ export const ClusterOptions = z.strictObject({
   /** Changes to the built-in server configuration. Such a scenario does not run with the user's. */
   settings: z
     .strictObject({
-      /** The default of Vault 2. */
+      /** Whether `generate-root` requires a token, as it does by default in Vault 2. */
       generateRootNeedsToken: z.boolean().optional(),
       /** `prometheus_retention_time`, such as `30s`. */
       metricsRetention: z.string().optional(),
@@ -332,11 +330,11 @@ export type ClusterOptions = z.infer<typeof ClusterOptions>
 /** The user's file that replaces a built-in procedure. */
 const UserProcedure = z.strictObject({
   path: z.string(),
-  /** The title of its section; `*` is the whole file. */
+  /** The heading of the procedure's section, or `*` for the whole file. */
   heading: z.string().optional(),
-  /** The nodes for commands without `ssh`, such as `vault-1 vault-2`. Or `down`, `survivor` or `operator`. */
+  /** Where commands without `ssh` run: a list of nodes, `down`, `survivor` or `operator`. */
   hosts: z.string().optional(),
-  /** By the title of the step. `commands` run in its place. */
+  /** Overrides by step title. `commands` replaces the step's own commands. */
   steps: z
     .record(
       z.string(),
@@ -347,7 +345,7 @@ const UserProcedure = z.strictObject({
       }),
     )
     .optional(),
-  /** What a line is, by its text. */
+  /** Overrides how the importer classifies a line. The key is the line's text. */
   lines: z.record(z.string(), z.enum(['run', 'output', 'prose', 'skip'])).optional(),
 })
 export type UserProcedure = z.infer<typeof UserProcedure>
@@ -359,9 +357,9 @@ const RunbookPlan = z.strictObject({
   /** The entry of `clusters` whose settings apply. */
   cluster: z.string().optional(),
   folder: z.string().optional(),
-  /** By the name of the built-in procedure that each replaces. */
+  /** The user's procedures, by the name of the built-in procedure that each replaces. */
   procedures: z.record(z.string(), UserProcedure).readonly(),
-  /** Only their names. The values may be secrets, and stay in the project file. */
+  /** The names of the substitutions. Their values may be secrets, and stay in the project file. */
   substitutions: Texts,
   /** Built-in procedures that the scenario runs, because the runbook has none of that name. */
   builtIn: Texts,
@@ -396,7 +394,7 @@ export type BegunPlan = AnyPlan & { readonly run: RunHeader }
  * The clients, k6, `--dry-run` and the judge read only this. Only the scenario's code is not in it.
  */
 export const Plan = AnyPlan.extend({
-  /** The release that its nodes get during the run, where it upgrades them. */
+  /** The release to which the scenario upgrades the nodes, if any. */
   upgradeTo: z.string().optional(),
   /** Decides every random choice of the run. */
   seed: z.string(),
@@ -405,13 +403,13 @@ export const Plan = AnyPlan.extend({
   /** How long clients are watched before the fault, and after service is back. */
   steadyMs: Ms,
   holdMs: Ms,
-  /** Limit for everything between the two. */
+  /** The timeout for the faults and their repair. */
   deadlineMs: Ms,
   /** `raftMultiplier` is always set. */
   cluster: ClusterOptions,
   /**
-   * Its standbys serve reads from their own copy, which may lag. Missing: they forward all requests.
-   * `reachableMs`: how long the load balancer may leave clients at a standby. Missing: without a limit.
+   * Set if standbys serve reads from their own replica, which may lag. `reachableMs` is how long
+   * the load balancer may keep routing to a standby; if unset, there is no limit.
    */
   standbyReads: z.strictObject({ reachableMs: Ms.optional() }).optional(),
   /** A person repairs at the operator's shell, and is not told what is broken. */
@@ -419,25 +417,24 @@ export const Plan = AnyPlan.extend({
   /** The run stops at each manual step, and asks who has done it. */
   attended: z.literal(true).optional(),
   /**
-   * It is a list of steps in any order. So one fault may end another, and no procedure has to bring clients
-   * back.
+   * The scenario is an arbitrary sequence of steps. One fault may end another, and no procedure is
+   * required to restore service.
    */
   isSequence: z.literal(true).optional(),
-  /** Copies of each run through the scenario. */
+  /** The applications that run during the scenario. */
   applications: list(Application).optional(),
-  /** Applications of the project that cannot run in it, and why. */
+  /** The project's applications that cannot run in this scenario, and why. */
   applicationsLeftOut: list(z.strictObject({ name: z.string(), why: z.string() })).optional(),
-  /** Missing: the project has no runbook, and all procedures are built-in. */
+  /** If unset, the project has no runbook, and all procedures are built-in. */
   runbook: RunbookPlan.optional(),
-  /** `runbook.side-effects`: by procedure, the changes that it may make besides its job. */
+  /** The side effects that each procedure may have, from `runbook.side-effects`. */
   sideEffects: z.record(z.string(), Texts).readonly().optional(),
-  /** What the team says of its site. */
   site: Site.optional(),
   /** All differences from the user's configuration, Helm values, alert rules and Compose files. */
   replacements: list(Replacement).optional(),
   /** The user's alert that `alerts.scenarios` names for this scenario. */
   alert: z.string().optional(),
-  /** In a run at several sizes: that of the project's data. */
+  /** The size of the project's own data, in a run that compares several sizes. */
   projectBytes: z.number().optional(),
 })
 export type Plan = z.infer<typeof Plan>

@@ -8,11 +8,11 @@ export const ClientsPlan = z.strictObject({
   read: Rate,
   fresh: Rate,
   register: Rate,
-  /** For each node. */
+  /** Health probes per second and node. */
   health: Rate,
-  /** For each standby. Missing: clients read only through the load balancer. */
+  /** Reads per second and standby. If unset, clients read only through the load balancer. */
   standby: Rate.optional(),
-  /** Writes per second, at most, from 1 s before to 0.5 s after a fault that can lose some. */
+  /** The peak write rate, from 1 s before to 0.5 s after a fault that can lose writes. */
   burst: Rate,
 })
 export type ClientsPlan = z.infer<typeof ClientsPlan>
@@ -28,7 +28,7 @@ export const USUAL_CLIENTS: ClientsPlan = {
 
 export const WITH_STANDBY_CLIENTS: ClientsPlan = { ...USUAL_CLIENTS, standby: 5 }
 
-/** Beside k6, without a fault: enough to see lost data, too few to change its latency. */
+/** The rates in a load test without faults: enough to detect data loss without affecting latency. */
 export const FEW_CLIENTS: ClientsPlan = {
   write: 4,
   read: 4,

@@ -33,12 +33,12 @@ export type RunRecord<Planned = AnyPlan> = {
   readonly folder: string
   readonly plan: Planned
   readonly events: readonly Event[]
-  /** In the order of their calls. */
+  /** The clients' requests, ordered by send time. */
   readonly history: readonly Operation[]
   readonly host: readonly HostSample[]
-  /** In the order of their calls; empty where the scenario has no load. */
+  /** The samples of k6, ordered by send time. Empty if the scenario has no load. */
   readonly load: readonly LoadLine[]
-  /** Those of one copy are in their order. Missing or empty where the scenario has no applications. */
+  /** The applications' health checks, in chronological order for each instance. */
   readonly healthChecks?: readonly HealthCheck[]
 }
 

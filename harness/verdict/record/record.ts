@@ -54,19 +54,19 @@ export type Span = z.infer<typeof Span>
 export const InjectedFault = z.strictObject({
   fault: z.number(),
   kind: z.string(),
-  /** The nodes or other hosts that it hit. */
+  /** The affected nodes or other hosts. */
   nodes: list(z.string()),
   issued: Ms,
   effective: Ms,
-  /** It destroyed something; only a repair brings that back. */
+  /** The fault is destructive: it cannot be healed, only repaired. */
   isFinal: z.boolean(),
-  /** It can lose no acknowledged write. */
+  /** The fault cannot lose an acknowledged write. */
   keepsWrites: z.boolean().optional(),
-  /** A restart of its servers ends it. */
+  /** Restarting the affected servers ends the fault. */
   endsWithRestart: z.boolean().optional(),
   /**
-   * The platform restarts the server, or provides an empty host. That is no work of a procedure. On
-   * the timeline, this is also true where `service-manager` events show it.
+   * The platform ends the fault by restarting the server or replacing the host, so no procedure
+   * gets the credit. The timeline also infers this from `service-manager` events.
    */
   endsByItself: z.boolean().optional(),
 })
@@ -74,32 +74,34 @@ export const InjectedFault = z.strictObject({
 /** One step of a procedure, or one command that a person ran. */
 export const PerformedStep = z.strictObject({
   procedure: z.string(),
-  /** Whose procedure it is. `shell`: a person ran the command at the operator's shell. */
+  /** Where the step comes from. `shell` is a command that a person typed. */
   origin: z.enum(['built-in', 'user', 'shell']),
   number: z.number(),
   title: z.string(),
   ...Span.shape,
   outcome: z.enum(['done', 'failed', 'skipped', 'manual', 'interrupted']),
-  /** Assumed duration of a manual step; it did not pass in the run. */
+  /** The assumed duration of a manual step. The run did not wait for it. */
   manualMs: Ms.optional(),
   /** A skipped manual step whose duration neither the procedure nor the project states. */
   lacksDuration: z.literal(true).optional(),
   /** Who has to do a manual step, where the project names them. */
   asked: z.string().optional(),
-  /** Who did it. Missing: it was skipped. */
+  /** Who performed the manual step. Unset if it was skipped. */
   by: z.string().optional(),
 })
 
 /** A declared difference between a user's procedure and what ran. Secrets are masked. */
 export const Substitution = z.strictObject({
   /**
-   * Missing: a text was replaced. `variable`: `written` is its name. `login`: the shell began with a
-   * token. `failure`: the command `written` has failed, with the exit status `executed`.
-   * `unchecked`: the command `written` runs a script in which a failure would not be seen.
+   * If unset, the text `written` was replaced by `executed`.
+   * - `variable`: the shell started with the variable `written`
+   * - `login`: the shell started with a token
+   * - `failure`: the command `written` failed with the exit status `executed`
+   * - `unchecked`: the command `written` runs a script whose failures cannot be detected
    */
   kind: z.enum(['variable', 'login', 'failure', 'unchecked']).optional(),
   written: z.string(),
-  /** Empty: nothing ran in its place. */
+  /** Empty if the text was removed. */
   executed: z.string(),
 })
 export type Substitution = z.infer<typeof Substitution>
@@ -114,7 +116,7 @@ export const GameDay = z.strictObject({
   performed: z.int(),
 })
 
-/** An alert was delivered to the receiver. `pending`: its rule is true while the cluster is healthy. */
+/** An alert's state. `pending` means that its rule matches although the cluster is healthy. */
 export const DeliveredAlert = z.strictObject({
   name: z.string(),
   status: z.enum(['pending', 'firing', 'resolved']),
@@ -152,21 +154,21 @@ const CheckResult = z.strictObject({
 })
 export type CheckResult = z.infer<typeof CheckResult>
 
-/** Whose fault an error was. `input`: a procedure asks for too much, or an application does not start. */
+/** The cause of an error. `input` is an unsupported procedure or a broken application. */
 const Blame = z.enum(['cluster', 'harness', 'host', 'input', 'stopped'])
 export type Blame = z.infer<typeof Blame>
 
-/** Why a run may not show what it seems to show. */
+/** Reasons to distrust the result of a run. */
 export const DOUBTS = [
   /** Another person or program changed the cluster. No result can be believed, not even a failure. */
   'interference',
-  /** A fault was over before the scenario healed it. The same holds. */
+  /** A fault ended before the scenario healed it. This also invalidates a failure. */
   'fault-ended',
   'input-changed',
   'step-skipped',
   /** A snapshot test lacked something, such as a key. */
   'not-tested',
-  /** The scenario itself says so. */
+  /** The scenario declared itself inconclusive. */
   'doubt',
 ] as const
 
@@ -175,12 +177,12 @@ export const CommonEvent = z.discriminatedUnion('type', [
   /** The first line. It has the SHA-256 of `plan.json`, which reveals a later change of the plan. */
   event('plan', { format: Format, sha256: z.string() }),
   event('phase', { name: Phase }),
-  /** Wall-clock time of this instant; places logs and k6 samples. */
+  /** The wall-clock time, which aligns server logs and k6 samples with the run's clock. */
   event('clock', { utc: z.iso.datetime() }),
   event('cluster', {
     nodes: list(z.string()),
     leader: z.string(),
-    /** How long the start took; 0 for a cluster that an earlier scenario left healthy. Missing: it is the user's. */
+    /** The cluster's start-up time: 0 for a reused cluster, and unset for a live cluster. */
     bootMs: Ms.optional(),
     /** The scenarios that have used this cluster before, in their order. */
     usedBy: list(z.string()).optional(),
@@ -189,17 +191,17 @@ export const CommonEvent = z.discriminatedUnion('type', [
     /** Name and version of the user's chart, such as `vault-0.31.0`. */
     chart: z.string().optional(),
   }),
-  /** What runs on a node: the version that the server itself names, and the id of its image. */
+  /** The version that a node's server reports, and the ID of its image. */
   event('server', { node: z.string(), version: z.string(), image: z.string().optional() }),
-  /** A node was restarted on purpose, and not by a procedure. `to`: when it served again. */
+  /** The scenario restarted a node outside of a procedure. The node served again at `to`. */
   event('restart', { node: z.string(), ...Span.shape }),
   /** A server has exited, and its service manager has scheduled a restart, or refuses further starts. */
   event('service-manager', { node: z.string(), decision: z.enum(['restarts', 'gives-up']) }),
   event('fault', InjectedFault.shape),
-  /** A check by other means than the injection saw the fault. */
+  /** A check that is independent of the injection confirmed the fault. */
   event('witnessed', { fault: z.number(), saw: z.string() }),
   event('not-witnessed', { fault: z.number(), saw: z.string() }),
-  /** `from`: when healing began; `left`: what it did not undo, in words. */
+  /** The harness began to heal a fault at `from`. `left` describes what it could not undo. */
   event('healed', { fault: z.number(), from: Ms, left: list(z.string()) }),
   event('step', {
     ...PerformedStep.shape,
@@ -208,20 +210,20 @@ export const CommonEvent = z.discriminatedUnion('type', [
     why: z.string().optional(),
     /** What the terminal showed, without secrets. */
     output: z.string().optional(),
-    /** The commands of a user's step: as in their file, and as the shell got them. Without secrets. */
+    /** The commands of a user's step, before and after substitution, with secrets masked. */
     written: z.string().optional(),
     executed: z.string().optional(),
     substitutions: list(Substitution).optional(),
   }),
-  /** The scenario or a procedure waited for a fixed time. A busy host has no part in that. */
+  /** A fixed sleep in a scenario or procedure. Its length is never blamed on a busy host. */
   event('wait', Span.shape),
-  /** The person has left the operator's shell. */
+  /** The player of a game day has left the operator's shell. */
   event('game-day', GameDay.shape),
-  /** A step of a sequence could not be done. `step`: as the sequence lists it. */
+  /** A step of a fault sequence was not possible in the cluster's state. */
   event('skipped', { step: z.string(), why: z.string() }),
   /**
-   * A running server has not responded since `from`, and no fault explains that. `dump`: the file
-   * with its goroutine dump, below the scenario's folder. Missing: the server wrote none.
+   * A running server has not responded since `from`, and no fault explains that. `dump` is the path
+   * of its goroutine dump in the scenario's folder, if it wrote one.
    */
   event('unresponsive', { node: z.string(), from: Ms, dump: PathBelow.optional() }),
   /**
@@ -234,34 +236,38 @@ export const CommonEvent = z.discriminatedUnion('type', [
   event('cron-jobs', {
     jobs: list(z.strictObject({ namespace: z.string(), name: z.string(), schedule: z.string() })),
   }),
-  /** New hosts were provisioned. Here they are containers and take seconds. */
+  /** New hosts were provisioned. */
   event('provisioned', { nodes: list(z.string()) }),
   /** DNS leads clients to this region from now on. */
   event('dns', { region: z.string(), nodes: list(z.string()) }),
   event('check', CheckResult.shape),
   /**
-   * An instance of an application has changed. A procedure has `restarted` or `redeployed` it, or its
-   * health check now `passes` or `fails`. `saw`: what that printed, or the images of a new instance.
+   * An application instance changed its state. `saw` holds the output of its health check, or the
+   * images of a new instance.
    */
   event('application', {
     ...INSTANCE_FIELDS,
     change: z.enum(['started', 'restarted', 'redeployed', 'passes', 'fails']),
     saw: z.string(),
   }),
-  /** Why an instance is down at the end of its watch, or else why it last was. `saw`: its output then. */
-  event('application-end', { ...INSTANCE_FIELDS, symptoms: list(z.enum(SYMPTOMS)), saw: z.string() }),
-  /** `procedure`: the procedure of the runbook that it names. */
+  /** The symptoms of an instance's last downtime. `saw` holds its output at that time. */
+  event('application-end', {
+    ...INSTANCE_FIELDS,
+    symptoms: list(z.enum(SYMPTOMS)),
+    saw: z.string(),
+  }),
+  /** An alert changed its state. `procedure` is the runbook procedure to which it links. */
   event('alert', { ...DeliveredAlert.shape, procedure: z.string() }),
   event('note', { text: z.string() }),
-  /** A person has typed this during a watch. */
+  /** A note that a person typed during a watch. */
   event('remark', { text: z.string() }),
   /** A watched node has a new state, such as `leader`, `sealed` or `unreachable`. */
   event('node', { node: z.string(), state: z.string() }),
   /** In a watch, `sys/leader` named no leader, another one, or the same one with a new active time. */
   event('leader', { change: z.enum(['lost', 'replaced', 'reactivated']) }),
   /**
-   * After a restore, this was the newest version of the canary from before the watch. `nextBy`: when
-   * the version after it was written, at the latest. The snapshot was taken between the two.
+   * Dates a restored snapshot that is older than the watch. The snapshot was taken between the
+   * newest restored version of the canary (`writtenAt`) and the next version (`nextBy`).
    */
   event('canary', { writtenAt: Ms, nextBy: Ms.optional() }),
   /** A stop condition was met during the repair of a live drill. The repair went on. */
@@ -270,7 +276,7 @@ export const CommonEvent = z.discriminatedUnion('type', [
   event('old-data', { node: z.string(), folder: z.string() }),
   /** The secrets of the clients could not be removed from the user's cluster. */
   event('left-behind', { path: z.string(), why: z.string() }),
-  /** Why clients were not served at this moment, and what to change, as the cluster knows it. */
+  /** The target's explanation of the current outage, with a hint. */
   event('diagnosis', { text: z.string() }),
   event('doubt', { kind: z.enum(DOUBTS), text: z.string() }),
   /** What ended a phase early. `assertion`: an `assert` in the code of the scenario failed. */
@@ -311,32 +317,31 @@ export type Lane = z.infer<typeof Lane>
 /** One request of a client. */
 export const Operation = z.strictObject({
   id: z.number(),
-  /** Sequential: a client has at most one operation at a time. */
+  /** The client's name. Each client has at most one request in flight. */
   client: z.string(),
   /** The workload of the client; see `drill/traffic/clients.ts`. */
   lane: Lane,
   f: z.enum(['write', 'read', 'delete', 'health']),
   /** Path below `secret/data/`, or the node's name for `health`. */
   key: z.string(),
-  /** Who was asked: `balancer` or a node. */
+  /** The recipient of the request: `balancer` or a node. */
   via: z.string(),
-  /** To which region DNS had led the client, where there are two. */
+  /** The region that DNS returned, if the cluster has two. */
   region: z.string().optional(),
-  /** What was written, or what was read; `null`: there is no such secret or it is deleted. */
+  /** The value written or read, or `null` if the secret is absent or deleted. */
   value: z.string().nullish(),
   /** KV version that the response named. */
   version: z.number().optional(),
-  /** Only write when this is the current version; 0: only create. */
+  /** The check-and-set version. With 0, the secret must not exist yet. */
   cas: z.number().optional(),
-  /** When it was due by the schedule; `call - due` is the delay of the client's own host. */
+  /** The scheduled send time. `call - due` is the delay caused by the client's host. */
   due: Ms,
   call: Ms,
-  /** Missing: the run ended before a response. */
+  /** When the request completed. Unset if the run ended first. */
   end: Ms.optional(),
   /**
-   * `ok`: done, and the response proves it. `conflict`: refused because of `cas`. `refused`:
-   * certainly not done. `unknown`: may have been done. For reads `refused` and `unknown` are both
-   * "no response". What a response proves: `drill/traffic/outcome.ts`.
+   * Whether the request was applied (`ok`), failed its check-and-set (`conflict`), was certainly
+   * not applied (`refused`), or may have been applied (`unknown`). See `drill/traffic/outcome.ts`.
    */
   outcome: z.enum(['ok', 'conflict', 'refused', 'unknown']),
   status: z.number().optional(),
@@ -344,7 +349,7 @@ export const Operation = z.strictObject({
 })
 export type Operation = z.infer<typeof Operation>
 
-/** About one second on the host of the containers. Shares are from 0 to 1. */
+/** The load of the container host during about one second. Shares range from 0 to 1. */
 export const HostSample = z.strictObject({
   /** By default, the sample covers one second. */
   from: Ms.optional(),
@@ -359,12 +364,12 @@ export const HostSample = z.strictObject({
   foreign: z.number().optional(),
   /** The share of the time in which any task waited for a CPU (Linux PSI). */
   pressure: z.number().optional(),
-  /** How long it took to get a few bytes onto the disk. 1 ms is usual. */
+  /** The latency of a small synchronous disk write, typically 1 ms. */
   diskMs: Ms,
 })
 export type HostSample = z.infer<typeof HostSample>
 
-/** One request of k6. `at`: when it was sent. */
+/** One request of k6, sent at `at`. */
 const LoadSample = z.strictObject({
   at: Ms,
   ms: Ms,

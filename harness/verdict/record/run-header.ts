@@ -4,7 +4,7 @@ import { list } from './files.ts'
 const Names = list(z.string())
 const Count = z.int().positive().max(100_000)
 
-/** `isChanged`: the work tree had uncommitted changes. */
+/** The version of vault-drill. `isChanged` is set if the work tree had uncommitted changes. */
 export const Code = z.strictObject({ commit: z.string(), isChanged: z.boolean() })
 
 const Server = z.strictObject({ product: z.string(), version: z.string() })
@@ -12,12 +12,12 @@ const Server = z.strictObject({ product: z.string(), version: z.string() })
 /** `--shard 1/3` is index 1 and count 3. */
 export const Shard = z.strictObject({ index: Count, count: Count.max(999) })
 
-/** Scenarios that do not apply, for one reason. `why` ends a sentence that begins with a name. */
+/** Scenarios that are skipped for the same reason. `why` follows a scenario's name in a sentence. */
 const NotApplicable = z.strictObject({ why: z.string(), scenarios: Names })
 
 export type NotApplicable = z.infer<typeof NotApplicable>
 
-/** `host-lost needs …`, or `drain, host-lost: each needs …`. */
+/** Returns a text such as `host-lost needs …` or `drain, host-lost: each needs …`. */
 export const describeNotApplicable = ({ why, scenarios }: NotApplicable): string =>
   `${scenarios.join(', ')}${scenarios.length > 1 ? ': each' : ''} ${why}`
 
@@ -48,9 +48,8 @@ export const RunHeader = z.strictObject({
   settings: z.record(z.string(), z.string()),
   /** `--operator`: `Ada Lovelace <ada@example.com>`. */
   operator: z.string().optional(),
-  /** The scenarios have it as their seed, with a number where they are repeated. */
+  /** The seed of each scenario. Repetitions of a scenario append a number. */
   seed: z.string(),
-  /** Version of the harness. */
   code: Code,
   /** SHA-256 of the built-in files and, by their paths, of the user's. */
   inputs: z.record(z.string(), z.string()),
@@ -58,10 +57,10 @@ export const RunHeader = z.strictObject({
     cores: z.number(),
     memoryGiB: z.number(),
     os: z.string(),
-    /** `Docker 29.1.2`. */
+    /** The container engine, such as `Docker 29.1.2`. */
     engine: z.string(),
   }),
-  /** Place of the scenario in its shard, from 1, and how many scenarios the shard has. */
+  /** The scenario's 1-based position in its shard, and the shard's number of scenarios. */
   number: Count,
   of: Count,
 })

@@ -21,7 +21,7 @@ export const findSecrets = (
  * search for each word would take a minute.
  */
 function finderOf(words: readonly string[]): (text: string) => boolean {
-  // Words by their first three letters: six bits of each make an index.
+  // Index the words by their first three characters, using six bits of each.
   const byStart: (string[] | undefined)[] = new Array(1 << 18)
   const append = (start: number, letter: number) => ((start << 6) | (letter & 63)) & 0x3ffff
   for (const word of words) {
@@ -37,11 +37,11 @@ function finderOf(words: readonly string[]): (text: string) => boolean {
   }
 }
 
-/** Files with text that looks like a secret. */
+/** Returns the files that contain text which looks like a credential. */
 export const findTokens = (folder: string): Promise<readonly string[]> =>
   findFiles(folder, hasCredential)
 
-/** A private key has several lines. One of them is enough to find it. */
+/** Lists the encodings to search for. For a multi-line key, the longest line is enough. */
 function formsOf(secret: string): readonly string[] {
   const value = secret.split('\n').sort((a, b) => b.length - a.length)[0] ?? ''
   if (value.length < 8) return []
@@ -57,7 +57,7 @@ function formsOf(secret: string): readonly string[] {
   return [value, ...inBase64, ...inHex]
 }
 
-/** @param isMatch gets some lines at a time, so what it looks for must be within one line */
+/** Lists the matching files. `isMatch` gets chunks of lines, so a match must not span lines. */
 async function findFiles(
   folder: string,
   isMatch: (text: string) => boolean,
@@ -82,7 +82,7 @@ async function* readUnpacked(path: string): AsyncGenerator<string> {
       return yield* readInPieces(path, MAY_BE_TRUNCATED)
     } catch (error) {
       if ((error as Error).cause instanceof RangeError) throw error
-      // It is damaged, or no gzip, so its bytes are searched too. If it cannot be read, that throws.
+      // The file is not valid gzip, so search its raw bytes too.
     }
   }
   yield* readInPieces(path)

@@ -16,12 +16,11 @@ type Shard = NonNullable<RunHeader['shard']>
 /** What the shards of one run have in common. */
 const SHARED = ['suite', 'selection', 'settings', 'inputs', 'userScenarios'] as const
 
-/** A CI job may wait for a runner, or be retried. A shard of the night before must not fit. */
+/** Long enough for a queued or retried CI job, but too short for a shard of the previous night. */
 const MAX_APART_MS = hours(12)
 
 const shardOf = ({ header }: Part): Shard => header.shard ?? { index: 1, count: 1 }
 
-/** `1/3`. */
 export const formatShard = ({ index, count }: Shard): string => `${index}/${count}`
 
 /** Groups the shards that belong to one run. Shards that disagree end up in different groups. */
@@ -33,9 +32,9 @@ function groupShards(parts: readonly Part[]): readonly (readonly [Part, ...Part[
 }
 
 /**
- * What these parts lack to be complete runs.
- * @returns `shards` that are not there; `scenarios` that no shard has; `leftOut`: scenarios that a
- *   host could not run, unless another one ran them on the same servers with the same settings
+ * Finds what is missing from a set of shards.
+ * @returns the absent `shards`, the `scenarios` that no shard planned, and the scenarios that one
+ *   host had `leftOut` and no other host ran with the same servers and settings
  */
 export function findMissing(parts: readonly Part[]) {
   const groups = groupShards(parts)
