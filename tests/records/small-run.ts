@@ -5,9 +5,9 @@ import { type Facts, factsOf } from '../../harness/drill/judge/facts.ts'
 import { LIVE_CLUSTER } from '../../harness/live/judge/live-drill.ts'
 import type { WatchPlan } from '../../harness/live/record/plan.ts'
 import type { Plan } from '../../harness/verdict/record/plan.ts'
-import { NO_CLIENTS } from '../../harness/verdict/record/rates.ts'
 import type { DrillRecord, RunRecord } from '../../harness/verdict/record/read-record.ts'
 import type { EventOf, HostSample, Lane, Operation } from '../../harness/verdict/record/record.ts'
+import { NO_CLIENTS } from './no-clients.ts'
 
 export type Parts = Partial<RunRecord<Partial<Plan> | Partial<SnapshotPlan> | Partial<WatchPlan>>>
 

@@ -140,12 +140,12 @@ test.each<[string, Parts, string]>([
     'shop not run',
   ],
   [
-    'a single copy',
+    'a single replica',
     {
       plan: { cluster: { nodes: 1 }, objectives: [{ id: 'same', kind: 'same-data' }] },
       events: [{ ...CHECK, kind: 'replicas', entries: 9, different: 0 }],
     },
-    'one copy of 9',
+    'one replica with 9',
   ],
 ])('a verdict that passes names %s', (_, parts, says) => {
   const verdict = judge(parts)

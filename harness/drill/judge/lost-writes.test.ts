@@ -1,4 +1,5 @@
 import { test } from 'vitest'
+import { NO_CLIENTS } from '../../../tests/records/no-clients.ts'
 import {
   BUSY,
   fault,
@@ -8,7 +9,6 @@ import {
   transfer,
 } from '../../../tests/records/small-run.ts'
 import { expectJudgement, type Outcome } from '../../../tests/support/verdict-text.ts'
-import { NO_CLIENTS } from '../../verdict/record/rates.ts'
 import type { Event, Operation } from '../../verdict/record/record.ts'
 import { judgeWrites } from './lost-writes.ts'
 

@@ -1,5 +1,5 @@
 import { maxOf } from '../../lib/extremes.ts'
-import { DURATION, formatMs } from '../../lib/time.ts'
+import { formatMs } from '../../lib/time.ts'
 import {
   compareWithLimit,
   duration,

@@ -37,12 +37,3 @@ export const FEW_CLIENTS: ClientsPlan = {
   health: 2,
   burst: 4,
 }
-
-export const NO_CLIENTS: ClientsPlan = {
-  write: 0,
-  read: 0,
-  fresh: 0,
-  register: 0,
-  health: 0,
-  burst: 0,
-}

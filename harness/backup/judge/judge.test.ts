@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest'
 import { judgeRun } from '../../../tests/support/judge-run.ts'
 import { formatValue } from '../../../tests/support/verdict-text.ts'
-import type { SnapshotPlan } from '../../backup/record/plan.ts'
 import type { EventBody } from '../../verdict/record/record.ts'
+import type { SnapshotPlan } from '../record/plan.ts'
 
 const plan: SnapshotPlan = {
   kind: 'snapshot-test',
