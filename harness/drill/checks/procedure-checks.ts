@@ -17,7 +17,7 @@ export class ProcedureChecks {
   readonly #scope: CheckScope
   readonly #failure = new AbortController()
   /** Aborted, with the error, as soon as a postcondition has failed. */
-  readonly failed = this.#failure.signal
+  readonly failed: AbortSignal = this.#failure.signal
   readonly #unfinished = new Map<string, readonly PreparedCheck[]>()
   readonly #running: Promise<void>[] = []
   readonly #deferred: Check[] = []
