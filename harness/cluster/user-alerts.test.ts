@@ -82,3 +82,8 @@ test.each([
 ])('%j is refused', (text, reason) => {
   expect(() => read(text)).toThrow(reason)
 })
+
+test('a `for` in weeks counts', () => {
+  const { withinMs } = read(RULES.replace('1m30s', '1w')).alerts
+  expect(withinMs).toEqual({ VaultDown: minutes(7 * 24 * 60 + 2) })
+})

@@ -1,7 +1,8 @@
+import parseDuration from 'parse-duration'
 import { parseAllDocuments, stringify } from 'yaml'
 import { z } from 'zod'
 import { checkShape, Scalar } from '../lib/check-shape.ts'
-import { minutes, parseMs } from '../lib/time.ts'
+import { minutes } from '../lib/time.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 import { plainValueOf } from '../lib/yaml.ts'
 import type { Replacement, UserAlerts } from '../verdict/record/plan.ts'
@@ -140,5 +141,4 @@ function groupsInside(text: string, field: readonly PropertyKey[]): readonly Gro
 }
 
 /** Converts a Prometheus duration such as `1h30m` to milliseconds. */
-const durationOf = (text: Rule['for']): number =>
-  [...String(text).matchAll(/[1-9]\d*(ms|[smhd])/g)].reduce((sum, [part]) => sum + parseMs(part), 0)
+const durationOf = (text: Rule['for']): number => parseDuration(String(text)) ?? 0

@@ -55,9 +55,15 @@ test('a sequence with valid steps is planned', () => {
   expect(resolvePlan(sequence('', ['kill first', 'wait 1s']), PLAN).isSequence).toBe(true)
 })
 
-test.each(['isolate standby', 'isolated standbye', 'wait long', 'run start-node', 'run'])(
-  'a sequence with the step "%s" is refused, because it would only be skipped',
-  (step) => expect(() => resolvePlan(sequence('', ['kill leader', step]), PLAN)).toThrow(),
+test.each([
+  'isolate standby',
+  'isolated standbye',
+  'wait long',
+  'wait 1s longer',
+  'run start-node',
+  'run',
+])('a sequence with the step "%s" is refused, because it would only be skipped', (step) =>
+  expect(() => resolvePlan(sequence('', ['kill leader', step]), PLAN)).toThrow(),
 )
 
 test.each([

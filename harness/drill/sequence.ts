@@ -86,13 +86,13 @@ async function healAndUnseal(drill: Drill): Promise<void> {
 
 /** @throws {WrongInput} for a step of any kind that is invalid */
 function faultsOf(step: string): readonly Fault[] {
-  const [verb, value = ''] = step.split(' ')
+  const [verb, value = ''] = step.split(/ (.*)/)
   if (verb === 'wait') parseMs(value)
   return ['wait', 'heal', 'run'].includes(verb ?? '') ? [] : parseFaults(step)
 }
 
 async function tryStep(drill: Drill, step: string, maySkip: boolean): Promise<void> {
-  const [verb, value = ''] = step.split(' ')
+  const [verb, value = ''] = step.split(/ (.*)/)
   try {
     if (verb === 'wait') await drill.wait(step, parseMs(value))
     else if (verb === 'heal') await healAndUnseal(drill)
