@@ -62,7 +62,7 @@ async function explore(options: Options): Promise<void> {
   stayAwake()
   const engine = await connectEngine()
   const products = await chooseServers(engine, system, { signal })
-  // Of both products, before the first one has used its half of the time.
+  // Get the images of both products now, so that a missing image does not fail hours later.
   const clusters = products.map((each) => ({ ...each, cluster: {} }))
   await resolveClusterImages(engine, clusters, { version: system.version, signal })
   const searches = products
@@ -72,13 +72,13 @@ async function explore(options: Options): Promise<void> {
         prepareRun(single, [file], { ...options, repeat, out, shard: [1, 1] }, signal)
       return new Search(engine, { ...options, product, prepare }, version, signal)
     })
-    // The search may always be stopped early, so the one with fewer rounds is first.
+    // The user may stop at any time, so the product with fewer completed rounds goes first.
     .sort((a, b) => a.rounds - b.rounds)
   const codes: number[] = []
   for (const search of searches) {
     if (!signal.aborted) codes.push(await search.run(options.for / searches.length))
   }
-  // What was found (1) counts more than a search that shows nothing (2).
+  // A failure (exit code 1) takes precedence over an inconclusive search (2).
   const code = codes.includes(1) ? 1 : Math.max(...codes)
   process.exitCode = signal.aborted ? signal.reason.exitCode : code
 }

@@ -75,7 +75,7 @@ function writeProject(options: Options, hasRunbook = false): void {
     'backups.every': options.backupEvery,
     'runbook.folder': hasRunbook ? COPY : undefined,
   }
-  // An installation below this folder is at the same place for everybody who checks it out.
+  // A relative path to a project-local installation works in every checkout.
   const schema = relative('.', SCHEMA).startsWith('..') ? SCHEMA : `./${relative('.', SCHEMA)}`
   writeFileSync(PROJECT_FILE, projectFileText(settings, schema), { flag: 'wx' })
   print(`Wrote ${PROJECT_FILE}.`)
@@ -91,8 +91,8 @@ function writeProject(options: Options, hasRunbook = false): void {
 }
 
 /**
- * The valid settings that a file of the user implies. Prints each one, and each that is left out.
- * @param pathKey names the file itself in the project, unless `validate` refuses it
+ * Returns the valid settings that a user's file implies, and prints which were taken.
+ * @param pathKey the project key that is set to the file's path, if `validate` accepts the file
  */
 function takeFrom(
   file: string | undefined,
@@ -124,7 +124,7 @@ function takeFrom(
   return taken
 }
 
-/** The section `runbook:` without a value, and the example that `init` wrote into it. */
+/** Matches an empty `runbook:` section, with the commented example that `init` wrote. */
 const EMPTY_SECTION = /^runbook: *(?:\r?\n|$)(?: +# folder: .*\r?\n)?/m
 
 /** Sets `runbook.folder`, unless the project has runbook settings that the folder would affect. */

@@ -129,7 +129,7 @@ function describeGroup(rows: readonly ReturnType<typeof rowOf>[]): readonly stri
   })
 }
 
-/** `40 s`, `3 min` */
+/** Formats a duration such as `40 s` or `3 min`. */
 const roughly = (ms: number): string =>
   ms < 60_000 ? formatMs(ms) : `${Math.round(ms / 60_000)} min`
 

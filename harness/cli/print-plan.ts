@@ -18,7 +18,7 @@ import type { Application } from '../verdict/record/applications.ts'
 import type { Objective } from '../verdict/record/objectives.ts'
 import type { LoadPlan, Plan } from '../verdict/record/plan.ts'
 
-/** The output of `run --dry-run`: the project, the plan of each scenario, and the total. */
+/** Returns the output of `run --dry-run`: the project, each scenario's plan, and the total. */
 export function describePlans(
   { project, target }: System,
   jobs: readonly Job[],
@@ -98,7 +98,7 @@ const describeApplication = (application: Application): string =>
     ? `${application.name}: ${application.compose}`
     : `${application.name}: ${application.command}  (on this host, not confined)`
 
-/** It has the steps if they were inferred from free-form text, or if they run on the user's host. */
+/** Names a procedure. Also lists its steps if it is free-form, or runs on the user's own hosts. */
 export function describeProcedure(
   procedure: Procedure,
   { isReal }: Pick<OperatorHost, 'isReal'>,

@@ -27,8 +27,8 @@ export type Options = Overrides & {
 }
 
 /**
- * Reads `v2.0.1+ent`, as servers print it, as 2.0.1. Refuses `2.0` and `latest`: procedures compare the
- * version with what servers print.
+ * Normalizes a version such as `v2.0.1+ent` to `2.0.1`. Refuses `2.0` and `latest`, because
+ * procedures compare the version with the server's exact output.
  */
 export function release(text: string): string {
   const version = text.replace(/^v(?=\d)/, '').replace(/^([\d.]+)\+.*/, '$1')
@@ -51,7 +51,7 @@ export const PROJECT = new Option(
   'the project file (default: the nearest vault-drill.yaml)',
 )
 
-/** `./drill run` with all its options, and without what it does. */
+/** Builds `./drill run` with its options, but without an action. */
 export const commandWithOptions = (): Command =>
   new Command('run')
     .description('inject a failure, run the runbook, and check the objectives')
@@ -134,12 +134,12 @@ export const findGivenOption = (command: Command, matches: (key: string) => bool
     return command.getOptionValueSource(key) === 'cli' && matches(key)
   })?.long
 
-/** Reads a whole number from 1 to `max`. */
+/** Returns a parser for an integer from 1 to `max`. */
 export function count(max: number): (text: string) => number {
   return (text) => {
     const number = Number(text)
     if (!Number.isInteger(number) || number < 1 || number > max) {
-      throw new InvalidArgumentError(`It is a whole number from 1 to ${max}.`)
+      throw new InvalidArgumentError(`Expected a whole number from 1 to ${max}.`)
     }
     return number
   }
@@ -170,7 +170,7 @@ function shard(text: string): readonly [number, number] {
   return [Number(i), Number(n)]
 }
 
-/** An option that can be given several times, each time with another name. */
+/** Builds a repeatable `name=value` option. Each name may occur once. */
 export const pairs = (flags: string, description: string, example: string): Option =>
   new Option(flags, `${description}, such as ${example}`)
     .default({}, 'none')

@@ -101,7 +101,7 @@ async function runAndReport(options: Options, execute: Run, on?: string) {
   const report = await writeReport(run)
   const hasTotals = asked.length > 1 || run.file.notApplicable !== undefined
   print('', ...(hasTotals ? describeTotals(run) : []), `report ${report}`)
-  // A shard does not announce: the merged report does.
+  // Only the merged report sends a notification, not each shard.
   if (missing === undefined) await announce({ ...run, before: readResultsBefore(path) }, address)
   if (on === undefined && (signal.aborted || scenarios.length < asked.length)) {
     print(`to continue: ./drill run --resume ${path}`)

@@ -38,7 +38,7 @@ test.each<[line: string, status: number, prints: RegExp]>([
   ['status', 1, /^no cluster is up: .\/drill up$/m],
   ['up --product openbao', 0, /^openbao .* is up: vault-1, vault-2, vault-3; /m],
   ['up --json', 0, /^{.*"VAULT_ADDR": "https:.*^}$/ms],
-  ['up', 0, /^It was up already/],
+  ['up', 0, /^A sandbox is already up/],
   ['status', 0, /^3 voters, healthy$/m],
   ['inject disk-hangs leader', 0, /^undo it: .\/drill heal$/m],
   ['status', 1, /^active fault: "disk-hangs vault-\d" /m],

@@ -18,13 +18,12 @@ import { print } from './print.ts'
 import { findLiveCluster, runInSandbox } from './run.ts'
 import { commandWithOptions, type Options } from './run-options.ts'
 
-/** Restore, node replacement and failover. */
 const SCENARIOS = ['full-restore', 'node-replacement:standby', 'leader-crash']
 
-/** Without `data` in the project: secrets of 4 kB. */
+/** The default data if the project has none: secrets of 4 kB. */
 const DEFAULT_SHAPE = syntheticData({ bytes: 250e6 })
 
-/** Shares of the largest size. The ends decide the slope, and the others show whether it is a line. */
+/** Fractions of the largest size. The middle two show whether the growth is linear. */
 const STEPS = [0.04, 0.4, 0.7, 1]
 
 /** The options of `run` that apply here too. */
@@ -93,12 +92,12 @@ async function scale(
   await runInSandbox(scaled, (signal) => prepareRun(system, scenarios, scaled, signal))
 }
 
-/** Below this, the sizes would differ too little. The run refuses it if it does not fit. */
+/** The minimum for the largest size. Smaller sizes would differ too little to show a trend. */
 const LEAST_BYTES = 25e6
 
 async function chooseSizes(shape: Amounts, clusters: readonly ClusterOptions[]) {
   const { memory, disk } = resourcesOf(await connectEngine())
-  // What is free changes until the run checks it again.
+  // Leave a margin, because free resources may shrink before the run checks them again.
   const free = { memory: 0.9 * memory, disk: 0.9 * disk }
   const fitting = clusters.map((cluster) => largestSize(shape, cluster, free))
   const largest = Math.max(LEAST_BYTES, Math.min(...fitting))

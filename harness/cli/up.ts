@@ -47,7 +47,7 @@ async function up({ compose, ...given }: UpOptions) {
   }
   const present = await findSandbox()
   if (present !== undefined) {
-    print('It was up already. For a new one: ./drill down, then ./drill up')
+    print('A sandbox is already up. For a new one: ./drill down, then ./drill up')
     return printAccess(present)
   }
   const prepared = await prepareSandbox(options, print)

@@ -86,7 +86,7 @@ test.each<[string, () => readonly string[], RegExp]>([
   [
     'a folder without policies',
     () => ['leader-crash', ...project({ server: { policies: newFolder() } })],
-    /has no policy: a file NAME\.hcl for each$/,
+    /has no policy: expected one NAME\.hcl per policy$/,
   ],
   [
     'a scenario of Docker in Kubernetes',

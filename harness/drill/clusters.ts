@@ -27,7 +27,7 @@ import type { EventOf } from '../verdict/record/record.ts'
 import { isAboutData, type Verdict } from '../verdict/record/verdict.ts'
 import type { System } from './plan/system.ts'
 
-/** The images that every cluster needs, beside that of the server. */
+/** The images that every cluster needs besides the server image. */
 export const STACK_IMAGES = ['localstack', 'toxiproxy', 'haproxy', 'toolbox', 'operator'] as const
 
 /** `servers` has one image for each product and release, in the order of the plans. */
@@ -79,7 +79,7 @@ export async function resolveClusterImages(
   return { ...images, servers }
 }
 
-/** The images for a cluster on this release. */
+/** Returns the images for a cluster that runs this release. */
 export function imagesOf({ product, version }: Pick<Plan, 'product' | 'version'>, all: RunImages) {
   const server = all.servers.find((image) => image.name === product && image.version === version)
   if (server === undefined) throw new Error(`there is no image of ${product} ${version}`)
@@ -100,7 +100,7 @@ export async function chooseServers(
 /** Returns Vault if its image is available, and otherwise OpenBao. */
 async function chooseProduct(engine: Engine, options: ImageOptions): Promise<Product> {
   try {
-    // With all the others: on a new host each of them takes a minute.
+    // Get the other images in parallel, because each takes a minute on a new host.
     await resolveImages(engine, ['vault', ...STACK_IMAGES], options)
     return 'vault'
   } catch (error) {
@@ -114,8 +114,8 @@ async function chooseProduct(engine: Engine, options: ImageOptions): Promise<Pro
 }
 
 /**
- * The clusters of one run. One that is healthy after a scenario is used for the next one. Where a
- * target is slow to start, any other is replaced in the same place.
+ * The cluster pool of a run. A cluster that is healthy after a scenario is reused. On a target that
+ * is slow to start, a damaged cluster is reinstalled instead of removed.
  */
 export class Clusters {
   readonly #engine: Engine
@@ -125,10 +125,10 @@ export class Clusters {
   readonly #restart: boolean
   readonly #maxAgeMs: number
   readonly #free: { readonly key: string; readonly cluster: Cluster }[] = []
-  /** Spoiled clusters in whose place another can be installed. */
+  /** Damaged clusters whose infrastructure can host a new installation. */
   readonly #spoiled: Cluster[] = []
   readonly #names = new Set<string>()
-  /** With the key of its plan, and the time of its start. */
+  /** The pool key and the start time of each cluster. */
   readonly #started = new Map<Cluster, { readonly key: string; readonly from: number }>()
   /** The scenarios that each cluster has served, in their order. */
   readonly #usedBy = new Map<Cluster, readonly string[]>()
@@ -138,8 +138,8 @@ export class Clusters {
   readonly #wanted = new Map<string, number>()
 
   /**
-   * @param restart for many short scenarios: clusters are used after a failure too. Their servers
-   *   are restarted after each scenario, because some bugs live in the memory of a server
+   * @param restart reuses clusters even after a failed scenario, and restarts their servers between
+   *   scenarios to clear in-memory state. `explore` needs this for its many short scenarios
    */
   constructor(engine: Engine, images: RunImages, signal: AbortSignal, { restart = false } = {}) {
     this.#engine = engine
@@ -149,7 +149,7 @@ export class Clusters {
     this.#maxAgeMs = restart ? minutes(10) : hours(1)
   }
 
-  /** Announces scenarios: a cluster that none of them needs is removed at once. */
+  /** Registers upcoming scenarios. A returned cluster that none of them needs is removed. */
   expect(plans: readonly ClusterPlan[]): void {
     for (const plan of plans) this.#count(keyOf(plan), 1)
   }
@@ -176,7 +176,7 @@ export class Clusters {
     return start
   }
 
-  /** @param retired a used cluster whose place the new one takes */
+  /** @param retired a used cluster that the new cluster replaces */
   async #start(plan: ClusterPlan, number: number, retired?: Cluster) {
     this.#signal.throwIfAborted()
     const from = performance.now()
@@ -190,19 +190,19 @@ export class Clusters {
       this.#names.add(run)
       cluster = await startAnyCluster(this.#engine, { ...options, run })
     }
-    // Latency depends on what a cluster holds and has been through, so each load gets a new one.
+    // Latency depends on a cluster's data and history, so each load gets a new cluster.
     if (plan.load !== undefined) cluster.isReusable = false
     this.#started.set(cluster, { key: keyOf(plan), from })
     return { cluster, bootMs: Math.round(performance.now() - from) }
   }
 
-  /** A free cluster with other options goes too: while it is idle, it takes CPU time. */
+  /** Takes a damaged cluster, or else an idle one, which would only consume CPU time. */
   #takeReplaceable(): Cluster | undefined {
     const index = this.#free.findIndex(({ cluster }) => isReplaceable(cluster))
     return this.#spoiled.pop() ?? (index < 0 ? undefined : this.#free.splice(index, 1)[0]?.cluster)
   }
 
-  /** Takes a cluster back after a scenario. */
+  /** Returns a cluster to the pool, or removes it if it cannot be reused. */
   async giveBack(cluster: Cluster, verdict: Verdict): Promise<void> {
     this.#usedBy.set(cluster, [...(this.#usedBy.get(cluster) ?? []), verdict.name])
     const restart = this.#restart
@@ -215,7 +215,7 @@ export class Clusters {
     // During the reset, the last scenario that wanted it may have started another cluster.
     if (isTidy && this.#isFit(key, from)) this.#free.push({ key, cluster })
     else if (isNeeded && isReplaceable(cluster)) this.#spoiled.push(cluster)
-    // `close` tries again. The other scenarios, and their results, must not end with this one.
+    // A failed removal must not end the other scenarios. `close` retries it.
     else await this.#remove(cluster.data.run).catch(() => {})
   }
 
@@ -228,7 +228,7 @@ export class Clusters {
     return isYoung && isWanted && !this.#signal.aborted
   }
 
-  /** `close` leaves this cluster alone: the user keeps it. */
+  /** Exempts a cluster from `close`, because the user wants to keep it. */
   forget(cluster: Cluster): void {
     this.#names.delete(cluster.data.run)
   }
@@ -238,7 +238,7 @@ export class Clusters {
     this.#names.delete(run)
   }
 
-  /** Removes all clusters, those in use too. */
+  /** Removes all clusters, including those in use. */
   async close(): Promise<void> {
     await Promise.all(this.#starts)
     await Promise.all([...this.#names].map((run) => this.#remove(run)))
@@ -246,16 +246,15 @@ export class Clusters {
 }
 
 /**
- * Whether a scenario has done all its repairs, and found no damage. That holds too where a busy host
- * has only blurred a time. A new cluster would make the host busier, and blur the neighbour's times.
+ * Whether a scenario finished its repairs and found no damage. This includes results that are
+ * inconclusive only because the host was busy: starting a new cluster would add to that load.
  */
 export const isLeftIntact = ({ result, runAgainAlone }: Verdict): boolean =>
   result === 'passed' || (result === 'inconclusive' && runAgainAlone)
 
 /**
- * Whether a scenario needs a new cluster, because it has a limit for a failover. A server keeps up to
- * three Raft connections to a peer that an earlier scenario has restarted, and each dead one costs it
- * a round of the next election.
+ * Whether a scenario measures a failover, and so needs a new cluster. A server keeps up to three
+ * stale Raft connections to a peer that was restarted, and each costs it one election round.
  */
 export const timesElection = ({ objectives = [] }: Pick<ClusterPlan, 'objectives'>): boolean =>
   objectives.some(
@@ -269,13 +268,13 @@ type ClusterPlan = Partial<Pick<Plan, 'objectives'>> &
 
 type Taken = { readonly cluster: Cluster } & Pick<EventOf<'cluster'>, 'bootMs' | 'usedBy'>
 
-/** Equal for scenarios that can share a cluster. */
+/** Returns the pool key. Scenarios with the same key can share a cluster. */
 export const keyOf = ({ product, version, upgradeTo, cluster, load }: ClusterPlan): string =>
   JSON.stringify([product, version, upgradeTo, cluster, load])
 
 /**
- * How many scenarios run at the same time: one for each core, and each one takes 0.75 GiB. With three
- * on two cores, many verdicts were inconclusive and had to be measured again.
+ * Returns how many scenarios can run in parallel. Each needs one core and 0.75 GiB. With three
+ * scenarios on two cores, many verdicts were inconclusive.
  */
 export const defaultParallelism = (engine: Engine, target = TARGETS[0]): number => {
   const cores = Math.min(availableParallelism(), engine.cores)

@@ -15,15 +15,15 @@ const Durations = z.record(z.string(), z.record(z.string(), z.number().positive(
 type Durations = z.infer<typeof Durations>
 
 /**
- * The durations of the built-in scenarios on two cores. Most of `nightly` and `large` in Docker are
- * recorded. The others are estimates. To replace them: `./drill report RUN --durations` with this file.
+ * The durations of the built-in scenarios on two cores. Most of `nightly` and `large` were measured
+ * in Docker, and the rest are estimates. Update them with `./drill report RUN --durations FILE`.
  */
 const BUILT_IN = join(import.meta.dirname, 'durations.json')
 
 /**
- * Returns how long a scenario takes, in milliseconds. The user's file comes before the built-in one. A
- * scenario without a duration on this target gets that of another one.
- * @throws {WrongInput} when the user's file is missing or malformed
+ * Returns a lookup of scenario durations, in milliseconds. The user's file overrides the built-in
+ * file. If a scenario has no duration on this target, another target's duration is used.
+ * @throws {WrongInput} if the user's file is missing or malformed
  */
 export function readDurations(
   target = TARGETS[0].name,
@@ -38,12 +38,12 @@ export function readDurations(
 }
 
 /**
- * Writes the mean duration of each scenario that ran through in a sandbox. Other entries of the file stay.
- * @throws {WrongInput} when the file exists, and has something else than durations
+ * Updates a durations file with the mean duration of each completed sandbox scenario.
+ * @throws {WrongInput} if the file exists and is not a durations file
  */
 export function recordDurations(path: string, scenarios: readonly ScenarioRun[]): void {
   const all: Durations = existsSync(path) ? readJson(path, Durations) : {}
-  // Any other may have ended early, or waited for a timeout.
+  // A scenario that did not pass may have ended early, or waited for a timeout.
   const complete = scenarios.flatMap(({ plan, verdict }) => {
     const { cluster, attended } = plan as Partial<Plan>
     if (!isLeftIntact(verdict) || cluster === undefined || cluster.live || attended) return []
@@ -61,15 +61,14 @@ export function recordDurations(path: string, scenarios: readonly ScenarioRun[])
   writeJson(path, all)
 }
 
-/** All shards must find the same split, so it cannot depend on the host. */
+/** A constant, because all shards must compute the same split on different hosts. */
 const RUNNER_CORES = 2
 const UNKNOWN_MS = minutes(1)
 
 /**
- * Splits scenarios into shards that take about the same time: the longest comes first, and each goes to
- * the shard with the least work so far. A scenario with a load takes the whole runner, and any other
- * one the cores of its cluster. Each shard keeps the order of `scenarios`.
- * @param cores that one cluster keeps busy
+ * Splits scenarios into shards of similar duration: longest first, each goes to the shard with the
+ * least work. A load scenario occupies the whole runner. Shards keep the order of `scenarios`.
+ * @param cores how many cores one cluster keeps busy
  */
 export function splitIntoShards(
   scenarios: ReadonlyMap<string, Pick<Scenario, 'takesMs' | 'load'>>,

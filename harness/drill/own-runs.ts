@@ -6,12 +6,12 @@ import { WrongInput } from '../lib/wrong-input.ts'
 import type { AnyPlan } from '../verdict/record/plan.ts'
 
 /**
- * A plan names images, files and commands, and anyone can write a record. So a run is resumed only
- * if the state folder has the hash of its plans.
+ * Holds the plan hashes of the runs that this installation started. Only these runs may be resumed,
+ * because a plan names images, files and commands, and anyone can forge a record.
  */
 const FOLDER = join(STATE, 'runs')
 
-/** Notes that this installation has made the plans of a run. */
+/** Marks the plans of a run as created by this installation. */
 export function rememberPlans(plans: readonly AnyPlan[]): void {
   mkdirSync(FOLDER, { recursive: true })
   writeFileSync(locateMarker(plans), '')
@@ -26,7 +26,7 @@ export function requireOwnPlans(path: string, plans: readonly AnyPlan[]): void {
 }
 
 function locateMarker(plans: readonly AnyPlan[]): string {
-  // Each attempt records the host again, whose engine may have been upgraded.
+  // The host may differ between attempts, for example after a Docker upgrade.
   const withoutHost = plans.map((plan) => ({ ...plan, run: { ...plan.run, host: undefined } }))
   return join(FOLDER, hash('sha256', JSON.stringify(withoutHost)))
 }

@@ -24,13 +24,13 @@ import { isSigned } from '../verdict/record/signature.ts'
 import { toStoredVerdict, type Verdict } from '../verdict/record/verdict.ts'
 
 /**
- * The folder of a run while a process works on it. The plans of all scenarios are written before
- * the first one starts, so the folder alone says what a run that was killed still has to do.
+ * A run folder that this process has locked. All plans are written before the first scenario
+ * starts, so a killed run can be resumed from the folder alone.
  */
 export class RunFolder<Planned extends AnyPlan = Plan> {
   readonly path: string
   readonly #unlock: () => void
-  /** The key is the first plan of each scenario. */
+  /** The attempts of each scenario, keyed by its original plan. */
   readonly #attempts = new Map<AnyPlan, readonly [Attempt, ...Attempt[]]>()
   #leaks: readonly string[] = []
 
@@ -41,7 +41,7 @@ export class RunFolder<Planned extends AnyPlan = Plan> {
     this.#unlock = unlock
   }
 
-  /** Makes a new folder in `out`, named after the time and `name`, with all plans. */
+  /** Creates a folder in `out`, named after the time and `name`, and writes all plans to it. */
   static create<Planned extends AnyPlan>(
     kind: RecordKind<Planned>,
     out: string,
@@ -49,7 +49,7 @@ export class RunFolder<Planned extends AnyPlan = Plan> {
     header: Omit<RunHeader, 'id' | 'number' | 'of'>,
     plans: readonly Planned[],
   ): RunFolder<Planned> {
-    // It makes the folder: another process may begin a run of this name in the same second.
+    // Claim the name by creating the folder, because another process may be racing for it.
     const isTaken = (id: string) => mkdirSync(join(out, id), { recursive: true }) === undefined
     const id = firstFree(runId(name, new Date()), isTaken)
     const run = new RunFolder<Planned>(join(out, id))
@@ -64,8 +64,8 @@ export class RunFolder<Planned extends AnyPlan = Plan> {
   }
 
   /**
-   * Opens the folder of a run that was stopped or killed. An incomplete record stays, as one attempt.
-   * @throws {WrongInput} when the run is alive, signed or damaged
+   * Opens the folder of an interrupted run. An incomplete record is kept as an attempt.
+   * @throws {WrongInput} if the run is still running, signed or damaged
    */
   static async resume(path: string, kinds: readonly RecordKind[]): Promise<RunFolder> {
     if (isSigned(path)) throw new WrongInput(`${path} is signed, and nothing can be added to it`)
@@ -107,15 +107,15 @@ export class RunFolder<Planned extends AnyPlan = Plan> {
     run.close([])
   }
 
-  /** One for each scenario or test of snapshots, in the order asked for. */
+  /** The plans of any kind, in the requested order. */
   get plans(): readonly Planned[] {
     return [...this.#attempts.keys()] as Planned[]
   }
 
-  /** What a scenario still needs. */
+  /** Returns whether a scenario is open, done, or due for a retry. */
   stateOf = (plan: AnyPlan): State => stateOf(this.#attemptsOf(plan))
 
-  /** Path of the folder for the next attempt of a scenario, on this host. Its plan is in it. */
+  /** Creates the folder for a scenario's next attempt, writes the plan to it, and returns its path. */
   begin(plan: AnyPlan, host: RunHeader['host']): string {
     const attempts = this.#attemptsOf(plan)
     const [{ kind, folder: first, plan: planned }] = attempts
@@ -173,18 +173,18 @@ export class RunFolder<Planned extends AnyPlan = Plan> {
   }
 }
 
-/** An attempt leaves its first event as soon as it starts. */
+/** An attempt writes its first event as soon as it starts. */
 const hasBegun = (folder: string): boolean =>
   (statSync(join(folder, 'events.jsonl'), { throwIfNoEntry: false })?.size ?? 0) > 0
 
-/** `name`, or `name-2`, `name-3`, … where that is taken. */
+/** Returns the first of `name`, `name-2`, `name-3`, … that is not taken. */
 function firstFree(name: string, isTaken: (name: string) => boolean): string {
   let free = name
   for (let i = 2; isTaken(free); i++) free = `${name}-${i}`
   return free
 }
 
-/** With the product where a run has both, and a number where a scenario is repeated. */
+/** Names the folder of each plan. Adds the product if the run has both, and numbers repeats. */
 function folderNames(plans: readonly AnyPlan[]): readonly string[] {
   const hasBoth = new Set(plans.map(({ product }) => product)).size > 1
   const taken = new Set<string>()

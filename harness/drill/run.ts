@@ -17,7 +17,7 @@ import type { Scenario } from './scenario.ts'
 
 /** A plan, with the code and the secret values that a plan cannot hold. */
 export type Job = {
-  /** The scenario's name in the output. It has the product when the run uses both. */
+  /** The scenario's name in the output, with the product if the run tests both. */
   readonly label: string
   readonly scenario: Scenario
   readonly plan: Plan
@@ -28,21 +28,21 @@ export type PreparedRun = {
   readonly engine: Engine
   readonly images: RunImages
   readonly folder: RunFolder
-  /** One for each plan of the folder. Those that have a result are left out. */
+  /** One job per plan in the folder. Jobs that already have a result are not run again. */
   readonly jobs: readonly Job[]
 }
 
 type RunOptions = PreparedRun & {
   /**
-   * Gets the image of k6 before the first scenario with a load, when all others have ended: to build
-   * it takes minutes. Missing: no scenario has a load.
+   * Gets the k6 image. Its build takes minutes, so it is called only after all scenarios without a
+   * load have ended.
    */
   readonly getLoadImage?: () => Promise<unknown>
   /** How many scenarios run at the same time; those with a load run alone. */
   readonly parallel: number
-  /** Clusters that outlive this run. Otherwise it starts its own, and removes them. */
+  /** A cluster pool that outlives this run. If unset, the run starts and removes its own clusters. */
   readonly clusters?: Clusters | undefined
-  /** Called with the cluster of each scenario that did not pass. It returns whether that stays. */
+  /** Called with the cluster of each scenario that did not pass. Returns true to keep the cluster. */
   readonly keep?: ((cluster: Cluster) => boolean) | undefined
   /** Runs each scenario once, even when the host was too busy for a clear result. */
   readonly onlyOnce?: true
@@ -53,13 +53,13 @@ type RunOptions = PreparedRun & {
   /** Stops the run; its reason says why. */
   readonly signal: AbortSignal
   readonly onEvent?: (job: Job, event: Event) => void
-  /** `isFinal`: the scenario does not run again. */
+  /** `isFinal` is false if the scenario will be retried. */
   readonly onVerdict?: (job: Job, verdict: Verdict, isFinal: boolean) => void
 }
 
 /**
- * Runs scenarios side by side, each on a cluster of its own, and leaves their records in the
- * folder. A scenario that a busy host has made inconclusive runs again alone, once; both results are kept.
+ * Runs scenarios in parallel, each on its own cluster, and writes their records to the folder. If a
+ * busy host makes a scenario inconclusive, it is retried once, alone. Both results are kept.
  */
 export async function runAll(options: RunOptions): Promise<RunFile> {
   const { engine, images, folder, jobs, signal } = options
@@ -75,7 +75,7 @@ export async function runAll(options: RunOptions): Promise<RunFile> {
     }
   }
   const runTogether = async (some: readonly Job[], parallel: number) => {
-    const queue = inOrder(some, parallel).values() // all take from the same one
+    const queue = inOrder(some, parallel).values() // shared by all workers
     await Promise.all(Array.from({ length: parallel }, () => runEach(queue)))
   }
   const { small = [], large = [] } = Object.groupBy(
@@ -86,7 +86,7 @@ export async function runAll(options: RunOptions): Promise<RunFile> {
     await runTogether(small, options.parallel)
     await runTogether(large, parallelismWithData(large, options))
     const loads = open.filter(({ plan }) => plan.load !== undefined)
-    // When that fails, the scenarios say why.
+    // If the image is unavailable, each load scenario records the error itself.
     if (loads.length > 0 && !isOver) await options.getLoadImage?.().catch(() => {})
     await runEach(loads)
     if (!options.onlyOnce) {
@@ -100,7 +100,7 @@ export async function runAll(options: RunOptions): Promise<RunFile> {
   return folder.close(await findSecrets(folder.path, clusters.secrets))
 }
 
-/** A cluster that moves much data keeps two cores busy, and its times grow if it has to share them. */
+/** A cluster with much data needs two cores. Sharing them would inflate its recovery times. */
 function parallelismWithData(jobs: readonly Job[], { engine, parallel }: RunOptions): number {
   const fitting = jobs.flatMap(({ plan: { cluster } }) =>
     cluster.synthetic
@@ -111,18 +111,18 @@ function parallelismWithData(jobs: readonly Job[], { engine, parallel }: RunOpti
 }
 
 /**
- * The longest scenarios start first. One at a time, those that can share a cluster follow each other
- * in the given order, so that a command can reproduce the history of a cluster.
+ * Orders jobs longest first. A serial run instead groups the jobs that can share a cluster, and
+ * keeps their order, so that a command line can reproduce a cluster's history.
  */
 function inOrder(jobs: readonly Job[], parallel: number): readonly Job[] {
   if (parallel > 1) return jobs.toSorted((a, b) => lengthOf(b) - lengthOf(a))
   return [...Map.groupBy(jobs, ({ plan }) => keyOf(plan)).values()].flat()
 }
 
-/** The deadline is an upper bound for one of unknown length. */
+/** Estimates the duration of a job. The deadline stands in for an unknown duration. */
 const lengthOf = ({ scenario, plan }: Job): number => scenario.takesMs ?? plan.deadlineMs
 
-/** The host on which a run takes place: on macOS, Docker's virtual machine. */
+/** Describes the host of a run. On macOS, this is Docker's virtual machine. */
 export const hostOf = ({
   os,
   version,

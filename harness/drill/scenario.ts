@@ -21,11 +21,11 @@ export type Scenario = {
   readonly title: string
   /** The section of your DR plan that asks for this test. Reports quote it. */
   readonly source?: string
-  /** Further terms by which `list` and the suggestions for a wrong name find it: `split-brain`. */
+  /** Extra search terms for `list` and for name suggestions, such as `split-brain`. */
   readonly keywords?: readonly string[]
   /**
-   * Roughly how long it takes, including the start of its cluster. It balances shards, and `list` shows
-   * it. A recorded duration replaces it.
+   * The estimated duration, including cluster start-up. `list` shows it, and shards are balanced by
+   * it. A recorded duration takes precedence.
    */
   readonly takesMs?: number
   readonly suites?: readonly Suite[]
@@ -33,17 +33,18 @@ export type Scenario = {
   readonly fault?: Fault | readonly Fault[]
   readonly lastsMs?: number
   /**
-   * No repair starts for this long, unless clients are served again sooner. Without `lastsMs` and
-   * `repair`: 1 min. With a failover objective, at least until that is missed.
+   * How long the cluster is left to recover by itself before any repair. The wait ends once clients
+   * are served again, and otherwise outlasts a failover objective. Defaults to 1 min if neither
+   * `lastsMs` nor `repair` is set.
    */
   readonly aloneMs?: number
   readonly repair?: Action
   readonly body?: Action
-  /** `body` gives the operator's shell to a person, who must not see before what is broken. */
+  /** `body` hands the operator's shell to a player, so the output must not reveal the fault. */
   readonly isGameDay?: true
   /**
-   * It is a list of steps in any order. So one fault may end another, and no procedure has to
-   * restore service.
+   * The scenario is an arbitrary sequence of steps. One fault may end another, and no procedure has
+   * to restore service.
    */
   readonly isSequence?: true
   /** Procedures that `body` runs, each with the variables to set in it: `{ backup: {} }`. */
@@ -56,27 +57,27 @@ export type Scenario = {
   readonly requires?: readonly (Capability | keyof typeof CONDITIONS)[]
   /** Selectors of the faults that `body` injects, to check them before the run. */
   readonly selectors?: readonly string[]
-  /** Metrics that the faults of `body` change. A rule of the project has to read each. */
+  /** Metrics that the faults of `body` change. The project's alert rules must read each of them. */
   readonly metrics?: readonly string[]
   readonly objectives: readonly ScenarioObjective[]
   readonly cluster?: Omit<ClusterOptions, 'target' | 'live' | 'names' | 'keyShares' | 'secrets'>
-  /** They run in place of the project's applications. Paths are absolute, or relative to the working directory. */
+  /** Replaces the project's applications. Relative paths start at the working directory. */
   readonly applications?: readonly Application[]
-  /** Requests of k6, for objectives on latency. Such a scenario runs alone. */
+  /** The k6 load for latency objectives. A scenario with a load never runs in parallel. */
   readonly load?: LoadPlan
   /**
-   * How long all requests must succeed after the repair; default: 3 s. Clients are watched at least until all
-   * nodes are back.
+   * How long all requests must succeed after the repair; default: 3 s. Clients keep running at
+   * least until all nodes are back.
    */
   readonly holdMs?: number
   /** Timeout for `before`, `fault` and `repair`; default: 5 min. The longest objective is added. */
   readonly deadlineMs?: number
   /**
-   * The release that its nodes start with: `previous` or a number. Missing: the current one, or the
-   * previous one where they are upgraded.
+   * The release that the nodes start with: `previous` or a version number. Defaults to the current
+   * release, or to the previous release if `upgradeTo` is set.
    */
   readonly version?: string
-  /** The release that nodes get: `current` or a number. `--vault-version` and `--upgrade-to` change both. */
+  /** The release to upgrade to: `current` or a version number. `--upgrade-to` overrides it. */
   readonly upgradeTo?: string
 }
 
@@ -104,7 +105,7 @@ export const suites = {
  */
 export type Suite = keyof typeof suites
 
-/** A phase of a scenario. With `procedure`, it only runs this procedure, with these `values`. */
+/** A phase of a scenario. `procedure` and `values` are set if the phase only runs a procedure. */
 export type Action = ((drill: Drill) => Promise<unknown>) & {
   readonly procedure?: string
   readonly values?: Values
@@ -140,7 +141,7 @@ export function runbook(procedure: string, values: Values = {}): Action {
 
 const procedureCalls = new WeakSet<Action>()
 
-/** Whether {@link runbook} has made an action. Any function can have the field `procedure`. */
+/** Whether {@link runbook} created the action. The `procedure` field is no proof of that. */
 export const isProcedureCall = (action: Action): boolean => procedureCalls.has(action)
 
 /**

@@ -9,11 +9,11 @@ type Listed = Pick<ProjectFile, 'applications'> & {
   readonly placeOf: (keys: KeyPath) => string
 }
 
-/** All copies run at once, so each has its own port. */
+/** All instances run at once, so each needs its own port. */
 const LOCAL_URL = /^http:\/\/(localhost|127\.0\.0\.1|\[::1\]):(\$PORT|\$\{PORT\})(\/\S*)?$/
 
 /**
- * The applications of a project, each with the scenarios that it names.
+ * Lists the applications of a project, each with its `scenarios` filter.
  * @throws {WrongInput} for an entry that is neither a Compose file nor a command with a URL
  */
 export const applicationsOf = ({ applications, file = '.', placeOf }: Listed) =>
@@ -32,7 +32,7 @@ export const applicationsOf = ({ applications, file = '.', placeOf }: Listed) =>
       if (url !== undefined && LOCAL_URL.test(url))
         return { name, ...scripts, command, url, folder: dirname(file) }
       return refuse(
-        'expected a URL such as http://localhost:$PORT/ready. Several copies run at once, so each listens on the port in its variable PORT',
+        'expected a URL such as http://localhost:$PORT/ready. Several instances run at once, so each listens on the port in its variable PORT',
         'url',
       )
     }

@@ -11,15 +11,15 @@ export function clusterEntryOf(name: string, { clusters, file }: Project): Clust
   const entry = Object.hasOwn(clusters, name) ? clusters[name] : undefined
   if (entry !== undefined) return entry
   const [near] = nearest(name, Object.keys(clusters))
-  const wayOut = near
+  const hint = near
     ? `did you mean "${near}"?`
     : 'add it below "clusters", with its address and a path: see docs/watch.md'
-  throw new WrongInput(`${file ?? 'the project file'} has no cluster "${name}"; ${wayOut}`)
+  throw new WrongInput(`${file ?? 'the project file'} has no cluster "${name}"; ${hint}`)
 }
 
 /**
- * The project as it applies on one of its clusters. All that describes the sandbox, or fits a
- * procedure to it, is left out.
+ * Returns the project for one of its live clusters, without the settings and substitutions that
+ * apply only to the sandbox.
  */
 export function projectOn(name: string, project: Project): Project {
   const { nodes, objectives, backups, runbook } = clusterEntryOf(name, project)

@@ -6,10 +6,10 @@ export type Settings = Readonly<Record<string, string | number | undefined>>
 
 /** A setting that one of the user's files implies. */
 export type Finding = {
-  /** `server.version` */
+  /** The project key, such as `server.version`. */
   readonly key: string
   readonly value: string | number
-  /** Where in the file it is: `server.image.tag`. */
+  /** The setting in the user's file, such as `server.image.tag`. */
   readonly from: string
 }
 
@@ -38,12 +38,12 @@ const KEYS: readonly (readonly [key: string, example: string, comment: string])[
   ['targets.kubernetes.chart', 'https://helm.releases.hashicorp.com', 'else a built-in chart runs'],
 ]
 
-/** No project loads without these. Their examples name "example" as the source, which reports quote. */
+/** Keys that are never commented out. Reports show their example values with the source "example". */
 export const REQUIRED_KEYS = ['objectives.rto', 'objectives.rpo']
 
 /**
- * The text of a new `vault-drill.yaml`. Keys without a setting are commented out.
- * @param schemaPath of the JSON Schema, for editors
+ * Returns the text of a new `vault-drill.yaml`. Keys without a setting are commented out.
+ * @param schemaPath the path of the JSON Schema, for editors
  */
 export function projectFileText(settings: Settings, schemaPath: string): string {
   const isSet = (key: string) => settings[key] !== undefined || REQUIRED_KEYS.includes(key)
@@ -54,7 +54,7 @@ export function projectFileText(settings: Settings, schemaPath: string): string 
       const path = names.slice(0, depth + 1).join('.')
       if (isWithin(previous, path)) return []
       const indent = depth === 0 ? '\n' : '  '.repeat(depth)
-      // A section stays, even empty, so that one line is enough to uncomment.
+      // Section headings stay active, so that the user has to uncomment only one line.
       if (path !== key) return `${indent}${name}:`
       return `${indent}${isSet(key) ? '' : '# '}${name}: ${value}${comment && ` # ${comment}`}`
     })
@@ -72,7 +72,7 @@ const isWithin = (key: string, path: string): boolean => `${key}.`.startsWith(`$
 const scalar = (value: unknown): string =>
   stringify(value, { lineWidth: 0, blockQuote: false }).trimEnd()
 
-/** Why the project file would refuse this value for a dotted key. Undefined: it is valid. */
+/** Returns why a value is invalid for a dotted key, or `undefined` if it is valid. */
 export function whyInvalid(key: string, value: string | number): string | undefined {
   const document = new Document({ objectives: { rto: '1h', rpo: '1h' } })
   document.setIn(key.split('.'), value)

@@ -4,8 +4,8 @@ import { DEFAULT_NAMES } from '../verdict/record/plan.ts'
 type ReadSetting<Block> = (block: Block, name: string) => string | undefined
 
 /**
- * Sorts the TCP listeners of a server configuration. That of the clients is first: it is not for
- * metrics, not on loopback, and on the port of `api_addr`, in this order of importance.
+ * Sorts TCP listeners so that the client listener comes first. In order of importance, that
+ * listener is not for metrics, is not on loopback, and has the port of `api_addr`.
  */
 export function rankListeners<Block>(
   blocks: readonly Block[],
@@ -30,6 +30,6 @@ export const DEFAULT_ADDRESS = '127.0.0.1:8200'
 /** An address or a URL on the loopback interface. */
 export const LOOPBACK = /^(\w+:\/\/)?(127\.|localhost\b|\[::1\])/
 
-/** The port of an address or a URL. `undefined`: it has none, or is a template. */
+/** Returns the port of an address or a URL, or `undefined` if it has no numeric port. */
 export const portOf = (address = ''): number | undefined =>
   Number(/:(\d+)\/?$/.exec(address)?.[1]) || undefined

@@ -10,7 +10,7 @@ const AZURE_URL =
 const LOCATIONS =
   'a folder, s3://BUCKET/PREFIX, gs://BUCKET/FOLDER, or https://ACCOUNT.blob.core.windows.net/CONTAINER/FOLDER'
 
-/** Which store has a backup location. `undefined`: a URL that vault-drill cannot read. */
+/** Returns the kind of store of a backup location, or `undefined` for an unsupported URL. */
 export function storeOf(location: string): 'folder' | 's3' | 'gcs' | 'azure' | undefined {
   if (location.startsWith('s3://')) return 's3'
   if (GCS_URL.test(location)) return 'gcs'
@@ -18,7 +18,7 @@ export function storeOf(location: string): 'folder' | 's3' | 'gcs' | 'azure' | u
   return location.includes('://') ? undefined : 'folder'
 }
 
-/** The same text for each way to write a location. */
+/** Returns the canonical form of a location, for comparisons. */
 export function normalizeLocation(location: string): string {
   const isOnDisk = storeOf(location) === 'folder' && existsSync(location)
   return isOnDisk ? realpathSync(location) : location.replace(/\/+$/, '')
@@ -28,7 +28,7 @@ type Backups = { readonly location: string } & Readonly<
   Partial<Record<'copy' | 'endpoint', string | undefined>>
 >
 
-/** The project's endpoint, for the bucket of its location, and for that of a copy in the same store. */
+/** Returns `backups.endpoint` if `place` is in the project's bucket, or its copy in that store. */
 export function endpointOf(
   place: string,
   { location, copy, endpoint }: Backups,
@@ -38,28 +38,28 @@ export function endpointOf(
   return isOwn && storeOf(place) === storeOf(location) ? endpoint : undefined
 }
 
-/** Why a backup location cannot be read. It never quotes the location, which may have a secret. */
+/** Returns why a location is unsupported. Never quotes the location, which may contain a secret. */
 export function problemOfLocation(location: string): string | undefined {
   if (hasCredentials(location)) return NO_CREDENTIALS
   if (storeOf(location) !== undefined) return undefined
   return `expected ${LOCATIONS}. From any other store, pipe the file: COMMAND | ./drill snapshot test -`
 }
 
-/** The same for the project file. It may name any store, because scenarios do not read it. */
+/** Returns why `backups.location` is invalid. Any store is allowed: scenarios never read it. */
 export function problemOfProjectLocation(location: string): string | undefined {
   if (hasCredentials(location)) return NO_CREDENTIALS
   if (!/^s3:/i.test(location) || S3_URL.test(location)) return undefined
   return 'expected s3://BUCKET/PREFIX; a bucket name has 3 to 63 lower-case letters, digits, dots and hyphens, and begins and ends with a letter or digit'
 }
 
-/** Why the endpoint of a store is invalid. It never quotes the endpoint. */
+/** Returns why an endpoint is invalid. Never quotes the endpoint, which may contain a secret. */
 export function problemOfEndpoint(endpoint: string): string | undefined {
   if (hasCredentials(endpoint)) return NO_CREDENTIALS
   const isUrl = /^https?:\/\//.test(endpoint) && URL.canParse(endpoint)
   return isUrl ? undefined : 'expected a URL such as https://minio.example.com:9000'
 }
 
-/** A user, a password, or a query other than the version of an S3 object. */
+/** Whether a URL has a user, a password, or a query other than an S3 version ID. */
 const hasCredentials = (url: string): boolean =>
   /:\/\/([^/]*@|[^/]*:\D.*@|.*\?(?!versionId=[^&]+$))/.test(url)
 

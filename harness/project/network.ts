@@ -8,9 +8,9 @@ import { readText, type YamlFile } from './yaml-file.ts'
 type Parts = Pick<ProjectFile, 'server' | 'site'> & Pick<YamlFile<unknown>, 'placeOf'>
 
 /**
- * The host names, the public address, the ports and TLS of a project. A key that `site` lacks comes
- * from the listener of `server.config`, else from the defaults.
- * @throws {WrongInput} with file and line, when two settings contradict each other
+ * Resolves a project's host names, public address, ports and TLS. `site` takes precedence, then the
+ * listener of `server.config`, then the defaults.
+ * @throws {WrongInput} with file and line, if two settings contradict each other
  */
 export function networkOf(project: Parts): NetworkNames {
   const { site, server, placeOf } = project
@@ -44,11 +44,11 @@ export function networkOf(project: Parts): NetworkNames {
   return network
 }
 
-/** The names for a cluster of `count` nodes. A scenario may need more nodes than the site has. */
+/** Returns `count` host names, with extra ones if a scenario needs more nodes than the site has. */
 export const fitHosts = (hosts: readonly string[], count: NodeCount = 3): readonly string[] =>
   [...new Set([...hosts, ...[4, 5, 6, 7, 8].map((n) => `vault-${n}`)])].slice(0, count)
 
-/** Toxiproxy listens there on each host. */
+/** The port of Toxiproxy's API on each host. */
 const RESERVED_PORT = 8474
 
 function checkPorts({ port, clusterPort, publicPort }: NetworkNames, { placeOf }: Parts): void {
@@ -98,8 +98,7 @@ const reserved = (host: string): string =>
   `the sandbox uses the name "${host}" itself; write the fully qualified name`
 
 /**
- * The names at which a host is reached: its own, and its first label, as with a DNS search domain.
- * A first label that another host has too is left out.
+ * Lists a host's full name and, unless it is ambiguous, its short name.
  * @example aliasesOf('kv-a.acme.internal', names) // ['kv-a.acme.internal', 'kv-a']
  */
 export function aliasesOf(
@@ -113,27 +112,27 @@ export function aliasesOf(
   return short === host || isTaken ? [host] : [host, short]
 }
 
-/** The node with this name or alias. */
+/** Returns the node with this name or alias. */
 export const findNode = (name: string, names: NetworkNames): string | undefined =>
   names.hosts.find((host) => aliasesOf(host, names).includes(name))
 
-/** The Raft `node_id` of a node. */
+/** Returns the Raft `node_id` of a node. */
 export const nodeIdOf = (host: string, { hosts, nodeIds }: NetworkNames): string =>
   nodeIds[hosts.indexOf(host)] ?? host
 
-/** The node with this Raft `node_id`, or else the ID itself. */
+/** Returns the node with this Raft `node_id`, or the ID itself if no node has it. */
 export const nodeWithId = (id: string, { hosts, nodeIds }: NetworkNames): string =>
   hosts[nodeIds.indexOf(id)] ?? id
 
-/** The URL of the load balancer, without a port that is the scheme's default. */
+/** Returns the URL of the load balancer. A default port is omitted. */
 export const addressOf = ({ publicTls, hostname, publicPort }: NetworkNames): string =>
   new URL(`${schemeOf(publicTls)}://${hostname}:${publicPort}`).origin
 
-/** The URL of a node's API, such as `https://vault-1:8200`. */
+/** Returns the URL of a node's API, such as `https://vault-1:8200`. */
 export const nodeAddressOf = (host: string, { tls, port }: NetworkNames): string =>
   `${schemeOf(tls)}://${host}:${port}`
 
-/** Why clients do not see the certificates of the nodes. `undefined`: they do. */
+/** Returns which part of the path from clients to nodes lacks TLS, if any. */
 export function whyNoTls({ tls, publicTls }: NetworkNames): string | undefined {
   if (!tls) return 'the nodes of this site have none'
   return publicTls ? undefined : 'site.address has none'
@@ -145,14 +144,14 @@ const shortNameOf = (host: string): string => host.replace(/\..*/, '')
 
 type Found<T> = { readonly value: T; readonly line: number } | undefined
 
-/** By the keys of `site`. `undefined`: the value is a template. */
+/** Listener settings, named like the keys of `site`. A templated value is `undefined`. */
 type Listener = {
   readonly port: Found<number>
   readonly 'cluster-port': Found<number>
   readonly tls: Found<boolean>
 }
 
-/** What the listener for clients says, also by leaving a setting out. */
+/** Reads the client listener of a configuration. Omitted settings get the server's defaults. */
 function readListener(file: string): Listener | undefined {
   const listener = clientListenerOf(readHclOrNothing(readText(file)))
   if (listener === undefined) return undefined
@@ -178,7 +177,7 @@ const TLS_BY_DISABLE: Readonly<Record<string, boolean>> = {
   0: true,
 }
 
-/** The `tcp` block of the listener that clients use. */
+/** Returns the `tcp` block of the listener that clients use. */
 function clientListenerOf(config: readonly Setting[]): Setting | undefined {
   const textAt = (block: Value, name: string) => {
     const setting = settingOf(block, name)

@@ -11,11 +11,11 @@ export type ObjectiveOptions = {
   readonly source?: string
   /** Measure and report it, and fail no run. */
   readonly informational?: boolean
-  /** Its name for `--limit`. Needed where a scenario has two objectives of one kind. */
+  /** The objective's name for `--limit`. Required if a scenario has two objectives of one kind. */
   readonly id?: string
 }
 
-/** Without arguments, the limit is the project's. */
+/** An objective factory. Without arguments, it uses the project's limit. */
 type Timed = {
   (): ProjectObjective
   (withinMs: number, options?: ObjectiveOptions): Objective
@@ -72,8 +72,8 @@ export const repairTime = timed('repair-time')
 export const dnsFailover = timed('dns')
 
 /**
- * How long after Vault, or after the last step of a procedure, each application may take to work
- * again. Each scenario with applications has it. A scenario that lists it needs applications.
+ * How long after Vault recovers, or a procedure ends, each application may take to work
+ * again. Every scenario with applications gets this objective. Listing it requires applications.
  * @example applicationRecovery() // objectives.application of the project, or else 2 min
  * @example applicationRecovery(seconds(30))
  */
@@ -134,7 +134,7 @@ export const noLostWrites = (options: ObjectiveOptions = {}): Objective => ({
 
 /**
  * Reads are consistent: all responses agree with a single copy of the data. Every run checks it.
- * Where the standbys of OpenBao serve reads, theirs may be stale, and are counted.
+ * Where the standbys of OpenBao serve reads, these reads may be stale, and are counted.
  * @example consistency({ informational: true }) // a stale read does not fail this scenario
  */
 export const consistency = (options: ObjectiveOptions = {}): Objective => ({

@@ -7,7 +7,7 @@ export type ProjectObjective = {
   readonly kind: 'project'
   readonly name: Name
   readonly isInformational?: true
-  /** A failover without a fault: the limit is for the longest outage. */
+  /** The failover is planned, so the limit applies to the longest outage. */
   readonly isPlanned?: true
   /** The planned change restarts the leader. A single node has no failover then, so the RTO applies. */
   readonly restartsLeader?: true
@@ -24,7 +24,7 @@ type Name = Exclude<keyof Entry, 'scenarios' | 'target' | 'backup-every' | 'aler
 type Limit = { readonly limit: number } & About
 type About = { readonly source?: string | undefined; readonly informational?: boolean | undefined }
 
-/** How each time limit of the project file is judged. Its name is the id of the objective. */
+/** How each time limit of the project file is judged. The key is the objective's ID. */
 export const TIMED = {
   rto: { kind: 'recovery', includesManualSteps: true },
   'automated-rto': { kind: 'recovery', includesManualSteps: false },
@@ -37,9 +37,9 @@ export const TIMED = {
 } as const satisfies Record<Exclude<Name, 'latency'>, Partial<Objective>>
 
 /**
- * The objectives of one scenario in a project. Those that the scenario names get the project's limits,
- * and the project's entries for this scenario replace or add to them. No other limit is in force.
- * @param scenario its name, such as `region:failover`
+ * Resolves a scenario's objectives with the project's general limits. Entries of `per-scenario`
+ * then replace objectives or add new ones.
+ * @param scenario the scenario's name, such as `region:failover`
  */
 export function objectivesOf(
   scenario: string,
@@ -87,7 +87,7 @@ export function objectivesOf(
   return [...specific, ...alerts].reduce(addObjective, limited)
 }
 
-/** A drill waits this long for an application that never recovers, and not for the whole RTO. */
+/** The default application limit. With the RTO, a drill would wait too long for a dead application. */
 const USUAL_DELAY: Limit = { limit: minutes(2), source: 'default' }
 
 const isInformational = ({ informational }: Limit): boolean => informational === true
@@ -104,11 +104,11 @@ const entriesFor = (scenario: string, project: Project): readonly Entry[] =>
       target === project.target && scenarios.some((name) => isNamed(scenario, name)),
   )
 
-/** `region` names `region:failover`, too. */
+/** Whether `name` selects the scenario. `region` also selects `region:failover`. */
 export const isNamed = (scenario: string, name: string): boolean =>
   scenario === name || scenario.startsWith(`${name}:`)
 
-/** An enforced objective replaces the one with its id. An informational one is added beside it. */
+/** Adds an objective. If its ID is taken, it replaces that objective unless it is informational. */
 function addObjective(all: readonly Objective[], added: Objective): readonly Objective[] {
   if (!all.some(({ id }) => id === added.id)) return [...all, added]
   if (added.isInformational) return [...all, { ...added, id: `${added.id}-informational` }]
@@ -120,7 +120,7 @@ const aboutOf = ({ source, informational }: About, file: string) => ({
   ...(informational && { isInformational: true }),
 })
 
-/** Numbers of the SLO that a project does not state are reported against these, and fail no run. */
+/** Informational defaults for the SLO limits that a project does not set. */
 const USUAL_SLO = { p99: 50, errors: 0.001, about: { source: 'default', isInformational: true } }
 
 function sloOf(slo: Entry['latency'] = {}, file: string): readonly Objective[] {

@@ -23,24 +23,24 @@ export const PROJECT_FILE = 'vault-drill.yaml'
  * working directory.
  */
 export type Project = ProjectFile & {
-  /** Path of the project file. Missing: there is none, and the defaults apply. */
+  /** The path of the project file. Unset for {@link DEFAULT_PROJECT}. */
   readonly file?: string
-  /** `vault-drill.yaml:12: objectives.rto`, for the start of a message. */
+  /** Returns a message prefix such as `vault-drill.yaml:12: objectives.rto`. */
   readonly placeOf: (keys: KeyPath) => string
-  /** The target whose objectives it has: see {@link withObjectivesOf}. */
+  /** The target whose objectives were applied by {@link withObjectivesOf}. */
   readonly target?: string
-  /** The entry of `clusters` whose settings it has. */
+  /** The entry of `clusters` whose settings were applied. */
   readonly cluster?: string
 }
 
 const source = 'default; set yours with "./drill init"'
 
-/** Without a project file. */
+/** The project that applies if there is no project file. */
 export const DEFAULT_PROJECT: Project = {
   ...ProjectFile.parse({
     objectives: {
       rto: { limit: '30min', source },
-      // No backup schedule is known, so no drill could meet it.
+      // The RPO is informational, because no drill can meet it without a backup schedule.
       rpo: { limit: '1h', source, informational: true },
       failover: { limit: '15s', source },
       latency: { p99: '50ms', errors: '0.1%', source },
@@ -70,13 +70,13 @@ export function loadProject(named?: string): Project {
   return checkSite(readProject(file))
 }
 
-/** The project with the limits that it sets for one target. */
+/** Returns the project with a target's own objectives applied. */
 export function withObjectivesOf(target: string, project: Project): Project {
   const { objectives } = project.targets[target as keyof Project['targets']]
   return { ...project, target, objectives: Object.assign({}, project.objectives, objectives) }
 }
 
-/** Every command reports settings that contradict each other, also one that starts no cluster. */
+/** Refuses contradictory settings at load time, so that every command reports them. */
 function checkSite(project: Project): Project {
   siteNamesOf(project)
   applicationsOf(project)
@@ -95,7 +95,7 @@ function readProject(file: string): Project {
   const { server, data, backups, runbook, alerts, targets, requirements, scenarios } = value
   const locate = (path: string) =>
     isAbsolute(path) ? path : fromHere(resolve(dirname(file), path))
-  /** @param kind missing: both are allowed */
+  /** Resolves a path that must exist. Without `kind`, it may be a file or a folder. */
   const existing = (path: string, keys: KeyPath, kind?: 'file' | 'folder') => {
     if (!existsSync(locate(path)))
       throw new WrongInput(`${placeOf(keys)}: there is no ${locate(path)}`)
@@ -168,7 +168,7 @@ const scenarioFilesIn = (path: string): readonly string[] =>
         .map((name) => join(path, name))
     : [path]
 
-/** The schedule, and the parts of `backups.location`. Scenarios need a bucket even where the backups are elsewhere. */
+/** Splits `backups.location` into its parts. Scenarios get a default bucket if it is not in S3. */
 function backupNamesOf({ backups: { location, every } }: Project) {
   const [, bucket = DEFAULT_NAMES.bucket, prefix] = /^s3:\/\/([^/]+)\/?(.*)/.exec(location) ?? []
   return {
@@ -179,14 +179,14 @@ function backupNamesOf({ backups: { location, every } }: Project) {
   }
 }
 
-/** Says what scenarios use in place of a store that they lack. `undefined`: they have its kind. */
+/** Returns a warning if the sandbox cannot emulate the project's backup store. */
 export function describeMissingStore({ backups, placeOf }: Project): string | undefined {
   const store = storeOf(backups.location)
   if (store === 's3' || store === 'folder') return undefined
-  return `${placeOf(['backups', 'location'])}: scenarios have no emulator of this store. They keep backups in s3://${DEFAULT_NAMES.bucket}/ in LocalStack, so they do not test uploads to it or downloads from it`
+  return `${placeOf(['backups', 'location'])}: the sandbox has no emulator of this store. Scenarios keep backups in s3://${DEFAULT_NAMES.bucket}/ in LocalStack, so they do not test uploads to it or downloads from it`
 }
 
-/** The names that the project's clusters use: `ClusterOptions.names`. */
+/** Returns the site's hosts, ports, users and paths, for `ClusterOptions.names`. */
 export const siteNamesOf = (project: Project): SiteNames => ({
   ...networkOf(project),
   unit: project.site.unit,
@@ -213,7 +213,7 @@ function servicePolicyOf({ site: { service, container } }: Project): ServicePoli
   }
 }
 
-/** General objectives that contradict other numbers of the project, each with its line. */
+/** Returns a warning for each general objective that contradicts another project setting. */
 export function findContradictions({ objectives, backups, site, placeOf }: Project): string[] {
   const { rto, rpo, failover } = objectives
   const problems = {
@@ -229,7 +229,7 @@ export function findContradictions({ objectives, backups, site, placeOf }: Proje
   )
 }
 
-/** A backup also takes time, so the RPO has to be longer than the schedule. */
+/** A backup itself takes time, so the RPO must be longer than the backup interval. */
 export const whyRpoIsImpossible = (rpoMs: number, everyMs = 0): string | undefined =>
   everyMs < rpoMs
     ? undefined

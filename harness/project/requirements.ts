@@ -39,14 +39,13 @@ const Entry = z
     error: 'name the "scenarios" that test it, or give the reason as "not-tested"',
   })
 
-/** What the file holds that a project names by `requirements`. */
 const RequirementsFile = z.array(Entry, 'expected a list of requirements')
 
 /** A requirement of the user's DR plan. `place` is `requirements.yaml:12: [3]`, for messages. */
 export type Requirement = z.output<typeof Entry> & { readonly place: string }
 
 /**
- * The further requirements of a project; none where it names no file.
+ * Reads the project's `requirements` file. Returns an empty list if the project has none.
  * @throws {WrongInput} with file, line, key and reason
  */
 export function readRequirements({ requirements: file }: Project): readonly Requirement[] {

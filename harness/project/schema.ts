@@ -30,7 +30,7 @@ function isAboveZero(text: string, parse: (text: string) => number): boolean {
   }
 }
 
-/** A number above 0 with its unit. @param error says what is expected */
+/** Builds the schema of a positive number with a unit. */
 const quantity = (title: string, pattern: RegExp, parse: (text: string) => number, error: string) =>
   z
     .string(error)
@@ -90,7 +90,7 @@ const checkedBy = (problemOf: (text: string) => string | undefined) =>
   })
 const Location = checkedBy(problemOfProjectLocation)
 
-/** Lower-case DNS labels. The last one is no number, so an IP address is no host name. */
+/** Lower-case DNS labels. The last label starts with a letter, which excludes IP addresses. */
 const HOST = /(?:[a-z0-9](?:[a-z0-9-]*[a-z0-9])?\.)*[a-z](?:[a-z0-9-]*[a-z0-9])?/.source
 const A_HOST =
   'expected a host name in lower case, such as kv-a or kv-a.example.com; map an IP address to it in runbook.substitutions'
@@ -133,7 +133,6 @@ const NodeFile = NodePath.refine((path) => !isSystemFolder(dirname(path)), OWN_F
 const nodeFile = (description: string) =>
   NodeFile.meta({ title: 'path' }).optional().describe(description)
 
-/** `site.paths`. */
 const Service = z.strictObject({
   restart: z
     .enum(['no', 'on-failure', 'always'])
@@ -169,17 +168,17 @@ export const ProjectPaths = z.strictObject({
     .meta({ title: 'path' })
     .optional()
     .describe(
-      `The folder of the Raft data. Default: that of \`server.config\`, else \`${DEFAULT_PATHS.data}\`.`,
+      `The folder of the Raft data. Default: the path in \`server.config\`, else \`${DEFAULT_PATHS.data}\`.`,
     ),
   config: nodeFile(`The server's configuration file. Default: \`${DEFAULT_PATHS.config}\`.`),
   ca: nodeFile(
-    `The CA certificate, also on the operator's host. Default: that of \`server.config\`, else \`${DEFAULT_PATHS.ca}\`.`,
+    `The CA certificate, also on the operator's host. Default: the path in \`server.config\`, else \`${DEFAULT_PATHS.ca}\`.`,
   ),
   cert: nodeFile(
-    `The node's certificate. Default: that of \`server.config\`, else \`${DEFAULT_PATHS.cert}\`.`,
+    `The node's certificate. Default: the path in \`server.config\`, else \`${DEFAULT_PATHS.cert}\`.`,
   ),
   key: nodeFile(
-    `Its private key. Default: that of \`server.config\`, else \`${DEFAULT_PATHS.key}\`.`,
+    `The private key of the node. Default: the path in \`server.config\`, else \`${DEFAULT_PATHS.key}\`.`,
   ),
   audit: nodeFile(`The audit log. Default: \`${DEFAULT_PATHS.audit}\`.`),
   program: NodePath.regex(/\/(vault|bao)$/, 'expected a path that ends in /vault or /bao')
@@ -195,7 +194,7 @@ const ABOUT_OBJECTIVE = {
   informational: z.boolean().optional().describe('Measure and report it, and fail no run.'),
 }
 
-/** `30min`, or `{ limit: 30min, source: DR policy 4.2 }`. */
+/** Builds the schema of a limit: `30min`, or `{ limit: 30min, source: DR policy 4.2 }`. */
 const limit = (description: string) =>
   z
     .union([
@@ -233,9 +232,9 @@ const OBJECTIVES = {
       errors: Percentage.optional().describe('Limit for the error rate.'),
       ...ABOUT_OBJECTIVE,
     })
-    .describe('The SLO under the load of k6. A number that is missing is only reported.'),
+    .describe('The SLO under the load of k6. A value without a limit is only reported.'),
   application: limit(
-    'How long after Vault, or after the last step of a procedure, each application may take to work again. The RTO applies to it too. Default: 2min.',
+    'How long after Vault recovers, or a procedure ends, each application may take to work again. The RTO applies to it too. Default: 2min.',
   ),
   alert: limit(
     "From the failure until an alert is delivered. Default: the `for` of the alert's rule, and the time to deliver it.",
@@ -250,7 +249,7 @@ const TargetObjectives = z
   .default({})
   .describe('Limits that replace the general ones on this target.')
 
-/** The settings of each folder of `harness/sandbox/`. */
+/** The settings of each sandbox target. */
 const TARGETS = {
   docker: z
     .strictObject({ objectives: TargetObjectives })
@@ -272,7 +271,7 @@ const PerScenario = z
   .strictObject({
     ...OBJECTIVES,
     'automated-rto': limit('The recovery time without manual steps and provisioning.'),
-    'rto-after-alert': limit('The same, counted from the delivery of the alert.'),
+    'rto-after-alert': limit('The automated recovery time, counted from the delivery of the alert.'),
     'repair-time': limit('From the failure until the procedure has ended. Default: the RTO.'),
     dns: limit('From the change of a DNS record until all clients follow it. Default: the RTO.'),
     'backup-every': Duration.describe('Another backup schedule for the `rpo` of this entry.'),
@@ -294,7 +293,7 @@ const Objectives = z
       .array(PerScenario)
       .default([])
       .describe(
-        'Other or further objectives of single scenarios. An enforced one replaces the general one of the same name; an informational one is added.',
+        'Objectives for individual scenarios. An enforced objective replaces the general objective of the same name; an informational objective is added.',
       ),
   })
 
@@ -332,7 +331,7 @@ const Procedure = z.union([
       .record(Text, z.enum(['run', 'output', 'prose', 'skip']))
       .optional()
       .describe(
-        'What a line is that `runbook import` does not understand, by its text: `run`, `output`, `prose` or `skip`. A skipped command counts as a substitution.',
+        'How to treat each line that `runbook import` does not understand, keyed by its text: `run`, `output`, `prose` or `skip`. A skipped command counts as a substitution.',
       ),
   }),
 ])
@@ -352,13 +351,13 @@ const ApplicationEntry = z.strictObject({
     'The health check of `command`, such as `http://localhost:$PORT/ready`. A 2xx status passes.',
   ),
   setup: Path.optional().describe(
-    'A Bash script that runs once with the root token, before the backup. Each copy gets the files that it writes.',
+    'A Bash script that runs once with the root token, before the backup. Each instance gets the files that the script writes.',
   ),
   deploy: Path.optional().describe(
-    'A Bash script that runs with the root token for each new copy, as your deployment does. Use it to deliver a new secret ID.',
+    'A Bash script that runs with the root token for each new instance, as your deployment does. Use it to deliver a new secret ID.',
   ),
   scenarios: ScenarioNames.optional().describe(
-    'Where it runs. Default: in each scenario with a fault, except under load, in a sequence and in a game day.',
+    'The scenarios in which the application runs. Default: each scenario with a fault, except under load, in a sequence and in a game day.',
   ),
 })
 
@@ -410,7 +409,7 @@ const ClusterEntry = z.strictObject({
     .record(Text, ClusterUrl)
     .default({})
     .describe('The address of each node, by name. `watch` sends them no token. `run` needs all.'),
-  'cluster-id': Text.optional().describe('With it, any other cluster is refused.'),
+  'cluster-id': Text.optional().describe('If set, a cluster with any other ID is refused.'),
   canary: KvPath.optional().describe(
     'A secret that you write every few seconds. It dates a backup that is older than the watch.',
   ),
@@ -420,7 +419,7 @@ const ClusterEntry = z.strictObject({
     'For `run`: where its snapshots are. Default: `backups.location`.',
   ),
   'stop-command': Text.optional().describe(
-    'For `run`: it runs every 5 s. When it fails, the drill undoes its fault and injects no further one.',
+    'For `run`: a command that runs every 5 s. When it fails, the drill undoes its fault and injects no further one.',
   ),
   objectives: TargetObjectives,
   runbook: z
@@ -439,7 +438,7 @@ const ClusterEntry = z.strictObject({
     .describe('For `run`: how your procedures run on this cluster.'),
 })
 
-/** What `vault-drill.yaml` holds. Durations become milliseconds, and percentages shares of 1. */
+/** The content of `vault-drill.yaml`. Durations become milliseconds, and percentages fractions. */
 export const ProjectFile = z.strictObject({
   server: z
     .strictObject({
@@ -487,10 +486,10 @@ export const ProjectFile = z.strictObject({
         "The load balancer's host, for `ssh`.",
       ),
       port: Port.optional().describe(
-        'The API port of the nodes. Default: that of the listener in `server.config`, else 8200.',
+        'The API port of the nodes. Default: the port of the listener in `server.config`, else 8200.',
       ),
       'cluster-port': Port.optional().describe(
-        'The port for Raft and request forwarding. Default: that of the listener, else the API port plus 1.',
+        'The port for Raft and request forwarding. Default: the port of the listener, else the API port plus 1.',
       ),
       tls: z
         .boolean('expected true or false')
@@ -572,7 +571,7 @@ export const ProjectFile = z.strictObject({
       secrets: Amount.optional().describe(
         'KV version 2 secrets. Default: as many of 4 kB as fill `bytes`.',
       ),
-      leases: Amount.optional().describe('Leases. Each is that of a service token.'),
+      leases: Amount.optional().describe('Leases. Each belongs to a service token.'),
       entities: Amount.optional().describe('Identity entities. Each has one alias.'),
     })
     .optional()
@@ -692,7 +691,7 @@ export const ProjectFile = z.strictObject({
     )
     .default({})
     .describe(
-      'Your applications. Copies of each run through a scenario, and each has its own RTO.',
+      'Your applications. Several instances of each run during a scenario, and each has its own RTO.',
     ),
   clusters: z
     .record(

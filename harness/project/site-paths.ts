@@ -15,8 +15,8 @@ const IN_CONFIG = [
 ] as const
 
 /**
- * The paths on a project's nodes: those of `site.paths`, else of `server.config`, else the defaults.
- * @throws {WrongInput} with both lines, where the two files contradict each other
+ * Resolves the paths on a node. `site.paths` takes precedence, then `server.config`, then defaults.
+ * @throws {WrongInput} with both lines, if the two files contradict each other
  */
 export function sitePathsOf({ site, server, placeOf }: Parts): SitePaths {
   const { data, config, ca, cert, key, audit, program } = site.paths

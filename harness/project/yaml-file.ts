@@ -14,12 +14,12 @@ import { nearest } from '../lib/nearest.ts'
 import { messageOf } from '../lib/until.ts'
 import { WrongInput } from '../lib/wrong-input.ts'
 
-/** The way to a value: `['objectives', 'rto']`. */
+/** The path to a value, such as `['objectives', 'rto']`. */
 export type KeyPath = readonly PropertyKey[]
 
 export type YamlFile<Value> = {
   readonly value: Value
-  /** `vault-drill.yaml:12: objectives.rto`, for the start of a message. */
+  /** Returns a message prefix such as `vault-drill.yaml:12: objectives.rto`. */
   readonly placeOf: (keys: KeyPath) => string
   readonly lineOf: (keys: KeyPath) => number
 }
@@ -39,7 +39,7 @@ export function readYamlFile<Value>(path: string, schema: z.ZodType<Value>): Yam
   }
   const unquoted = findUnquoted(document)
   if (unquoted !== undefined) {
-    // It may be a secret, so the message does not repeat it.
+    // The value may be a secret, so the message does not quote it.
     throw new WrongInput(`${lineAt(unquoted)}: put a value that begins with * or ! in quotes`)
   }
   keepNumbersAsWritten(document)
@@ -70,7 +70,7 @@ export function readText(path: string): string {
   }
 }
 
-/** The offset of a value that YAML reads as an alias without an anchor, or as an unknown tag. */
+/** Returns the offset of a value that YAML reads as an undefined alias or an unknown tag. */
 function findUnquoted(document: Document): number | undefined {
   let offset = document.warnings.find(({ code }) => code === 'TAG_RESOLVE_FAILED')?.pos[0]
   visit(document, {
@@ -92,8 +92,8 @@ function keepNumbersAsWritten(document: Document): void {
 }
 
 /**
- * A section whose keys are all commented out is `null` in YAML. It counts as missing, and its key stays,
- * so that a misspelled one is still refused.
+ * Replaces `null`, the value of a section whose keys are all commented out, with `undefined`. The
+ * section's key is kept, so that a misspelling is still refused.
  */
 function withoutNull(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(withoutNull)
@@ -101,7 +101,7 @@ function withoutNull(value: unknown): unknown {
   return Object.fromEntries(Object.entries(value).map(([key, each]) => [key, withoutNull(each)]))
 }
 
-/** Where the innermost of these keys is that the file has. */
+/** Returns the offset of the deepest key of a path that exists in the file. */
 function offsetOf(node: unknown, [key, ...rest]: KeyPath): number | undefined {
   if (isSeq(node) && typeof key === 'number') {
     const item = node.items[key]
@@ -131,12 +131,12 @@ function explain(issue: z.core.$ZodIssue, above: KeyPath, shape: Shape): readonl
   if (issue.code !== 'invalid_union') {
     return [{ keys, why: issue.message.replace(/^Invalid (input|option): /, '') }]
   }
-  // Each union has a short form first and a mapping last. The user meant the one that was written.
+  // Each union lists a scalar first and a mapping last. Report errors for the form that was used.
   const meant = typeof issue.input === 'object' ? issue.errors.at(-1) : issue.errors[0]
   return (meant ?? []).flatMap((inner) => explain(inner, keys, shape))
 }
 
-/** The keys that a schema allows at a place. */
+/** Lists the keys that a schema allows at a path. */
 function keysAt(shape: Shape, path: KeyPath): readonly string[] {
   if (typeof shape !== 'object' || Array.isArray(shape)) return []
   if (shape.anyOf !== undefined) return shape.anyOf.flatMap((each) => keysAt(each, path))

@@ -1,4 +1,4 @@
-/** Where clusters run. Other folders import only this file, and use clusters by their capabilities. */
+/** The sandbox targets. Other folders reach Docker and Kubernetes only through this file. */
 
 import type { Cluster } from '../cluster/cluster.ts'
 import type { SandboxTarget } from '../cluster/target.ts'
@@ -22,13 +22,13 @@ export { COMPOSE_USAGE, writeCompose } from './docker/compose.ts'
 export { adaptValues } from './kubernetes/values.ts'
 export { findingsInValues } from './kubernetes/values-findings.ts'
 
-/** A target, and how its clusters come about. */
+/** A target, with the functions that create its clusters. */
 type Row = {
   readonly target: SandboxTarget
   readonly start: (engine: Engine, options: StartOptions) => Promise<Cluster>
-  /** @param data what a cluster of this target had as its `data` */
+  /** Reconnects to a running cluster from its saved `data`. */
   readonly load: (docker: Engine['docker'], data: never) => Cluster
-  /** Installs a new cluster in the place of a used one, where that is faster than a start. */
+  /** Reinstalls Vault on a used cluster's infrastructure, if that is faster than `start`. */
   readonly replace?: (used: never, options: StartOptions) => Promise<Cluster>
 }
 
@@ -42,7 +42,7 @@ const ROWS: readonly [Row, ...Row[]] = [
   },
 ]
 
-/** All targets of sandboxes. The first is the default. */
+/** The first target is the default. */
 export const TARGETS: readonly [SandboxTarget, ...SandboxTarget[]] = [
   ROWS[0].target,
   ...ROWS.slice(1).map(({ target }) => target),
@@ -54,7 +54,7 @@ function rowOf(name: string = TARGETS[0].name): Row {
   return row
 }
 
-/** The target of sandboxes with this name; by default the first. */
+/** Returns the target with this name, or the default target if no name is given. */
 export const targetNamed = (name?: string): SandboxTarget => rowOf(name).target
 
 /** Starts a cluster on the target that its options name. When that fails, everything is removed. */
@@ -67,20 +67,20 @@ export async function startAnyCluster(engine: Engine, options: StartOptions): Pr
   }
 }
 
-/** Whether {@link replaceCluster} is worth a try: it is faster than a new start. */
+/** Whether the cluster's target supports {@link replaceCluster}. */
 export const isReplaceable = ({ target }: Cluster): boolean =>
   rowOf(target.name).replace !== undefined
 
 /**
- * Installs a new cluster in the place of a used one, with its `run`. Nothing of the used one is left.
- * @returns `undefined` if that did not work; the caller then removes the used one
+ * Replaces a used cluster with a fresh installation under the same run ID.
+ * @returns `undefined` on failure; the caller must then remove the used cluster
  */
 export async function replaceCluster(
   used: Cluster,
   options: Omit<StartOptions, 'run'>,
 ): Promise<Cluster | undefined> {
   const { replace } = rowOf(used.target.name)
-  // An error of the options, such as in the user's values, comes again at the new start.
+  // If the options are at fault, such as the user's Helm values, the new start reports that.
   return replace?.(used as never, { ...options, run: used.data.run }).catch((error) => {
     if (!options.signal?.aborted)
       say(`a new ${used.target.title} is started, because: ${messageOf(error)}`)
@@ -88,7 +88,7 @@ export async function replaceCluster(
   })
 }
 
-/** The cluster as JSON, secrets in plaintext: for a file that only its user can read. */
+/** Serializes a cluster with its secrets in plaintext. Store the result only in a private file. */
 export const saveCluster = ({ data }: Cluster): string =>
   JSON.stringify(data, function (this: Record<string, unknown>, key, value) {
     const original = this[key] // `value` is masked already

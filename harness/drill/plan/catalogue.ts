@@ -110,7 +110,7 @@ function checkNames(
   ]
   for (const { keys, names } of lists) {
     for (const [i, name] of names.entries()) {
-      // The error of an unreadable file is the more useful one.
+      // If the scenario's file is unreadable, that error is reported instead.
       const isBroken = broken.some(({ file }) => isNamed(name, baseOf(file)))
       if (isBroken || namedBy(name, scenarios).length > 0) continue
       throw new WrongInput(`${project.placeOf([...keys, i])}: ${describeUnknown(name, scenarios)}`)
@@ -157,7 +157,7 @@ function suitesOf(
   return new Map<string, { description: string; scenarios: string[] }>([...builtIn, ...ofProject])
 }
 
-/** The suites of a built-in scenario. A target may divide `nightly` and `weekly` differently. */
+/** Returns the suites of a built-in scenario. A target may have its own `nightly` list. */
 function suitesOn(
   target: Target | undefined,
   name: string,
@@ -168,7 +168,7 @@ function suitesOn(
   return suites.map((suite) => (suite === 'smoke' ? suite : scheduled))
 }
 
-/** `line 3: `, where the stack of an error leads through the file. */
+/** Returns a prefix such as `line 3: ` if the error's stack trace mentions the file. */
 function lineIn(file: string, error: unknown): string {
   const names = [file, pathToFileURL(file).href].map((name) => RegExp.escape(name))
   const place = new RegExp(`(?:${names.join('|')}):(\\d+)`)
@@ -180,7 +180,7 @@ const isScenario = (value: unknown): boolean =>
   typeof (value as Partial<Scenario> | undefined)?.title === 'string'
 
 /**
- * Names of scenarios: `leader-crash`, `kms-outage` for all of its file, or those of a suite.
+ * Expands a suite and names into scenario names. A file name selects all scenarios of that file.
  * @throws {WrongInput} for an unknown scenario or suite
  */
 export function select(
@@ -202,7 +202,7 @@ export function select(
   return [...new Set([...ofSuite, ...named])]
 }
 
-/** The scenarios whose keywords, name or title have each word of a text; the best match first. */
+/** Finds the scenarios whose keywords, name or title contain every word, best match first. */
 export function search(text: string, scenarios: Catalogue['scenarios']): readonly string[] {
   const words = text.toLowerCase().split(/[\s:-]+/)
   const matches = (within: string) => words.every((word) => within.toLowerCase().includes(word))

@@ -64,7 +64,7 @@ test.each([
   [`compose: compose.yaml, ${COMMAND}`, 'remove "command" and "url"'],
   ['compose: other.yaml', ':3: applications.shop.compose: there is no'],
   ['command: a', 'expected a URL such as'],
-  ['command: a, url: "http://localhost:8080/"', 'Several copies run at once'],
+  ['command: a, url: "http://localhost:8080/"', 'Several instances run at once'],
   ['command: a, url: "http://shop.example.com:$PORT/"', 'expected a URL such as'],
 ])('the entry { %s } is refused', (entry, message) => {
   expect(() => projectWith(entry)).toThrow(message)

@@ -15,14 +15,14 @@ import { readCompose } from '../applications/compose.ts'
 import { listFilesBeside } from '../applications/scripts.ts'
 import type { Scenario } from '../scenario.ts'
 
-/** The applications that run in a scenario: its own, or else those of the project. */
+/** Returns the scenario's own applications, or else the project applications that run in it. */
 export function applicationsIn(
   name: string,
   scenario: Scenario,
   project: Project,
 ): Pick<Plan, 'applications' | 'applicationsLeftOut'> {
   const { fault, body, load, isSequence, isGameDay, cluster } = scenario
-  // They would disturb k6, and nobody has to repair a sequence.
+  // Applications would disturb a k6 measurement, and a fault sequence has no repair.
   const isUsual = (fault ?? body) !== undefined && !load && !isSequence && !isGameDay
   const wanted =
     scenario.applications?.map(withRelativePaths) ??
@@ -44,7 +44,7 @@ export function applicationsIn(
 export const judgesApplications = ({ objectives }: Scenario): boolean =>
   objectives.some((each) => (each.kind === 'project' ? each.name : each.kind) === 'application')
 
-/** The objectives of a scenario in a project. It has one for applications exactly where some run. */
+/** Resolves a scenario's objectives, with an application objective if any application runs. */
 export function objectivesWithApplications(name: string, scenario: Scenario, project: Project) {
   const { applications } = applicationsIn(name, scenario, project)
   const implicit = judgesApplications(scenario) ? [] : [applicationRecovery()]
@@ -53,7 +53,7 @@ export function objectivesWithApplications(name: string, scenario: Scenario, pro
   )
 }
 
-/** A record names no path of the host on which it was made. */
+/** Makes paths relative, so that a record reveals no path of this host. */
 function withRelativePaths(application: Application): Application {
   const entries = Object.entries(application).map(([key, value]) => {
     const isPath = ['compose', 'setup', 'deploy', 'folder'].includes(key) && value !== undefined
@@ -62,7 +62,7 @@ function withRelativePaths(application: Application): Application {
   return Object.fromEntries(entries)
 }
 
-/** Only the cluster knows their values. */
+/** Placeholders for the variables that have a value only once the cluster runs. */
 const VARIABLES = Object.fromEntries(
   [...CLIENT_VARIABLES, 'DRILL_CLOCK'].map((name) => [name, 'unknown']),
 )
@@ -74,15 +74,15 @@ const scriptsOf = ({ setup, deploy }: Application): readonly string[] =>
   [setup, deploy].filter((path) => path !== undefined)
 
 /**
- * Reads the files of applications. Returns what the drill leaves out of them.
- * @throws {WrongInput} with file, line and the way out
+ * Validates the files of applications, and returns the Compose settings that the drill omits.
+ * @throws {WrongInput} with file and line
  */
 export function checkApplications(applications: readonly Application[] = []) {
   for (const script of applications.flatMap(scriptsOf)) listFilesBeside(script)
   return composeFilesOf(applications).flatMap(({ leftOut }) => leftOut)
 }
 
-/** The files that describe the project's applications, for the inputs of a run. */
+/** Lists the Compose files and scripts of the project's applications. */
 export const applicationFilesOf = (project: Project): readonly string[] =>
   applicationsOf(project).flatMap(({ application }) => [
     ...('compose' in application ? [application.compose] : []),
@@ -102,7 +102,7 @@ export async function getApplicationImages(
     await provideImage(engine, image, options).catch((error) => {
       options.signal?.throwIfAborted()
       throw new WrongInput(
-        `${place}: this host has no image ${image}. Build or load it. Its pull has failed: ${messageOf(error)}`,
+        `${place}: this host has no image ${image}. Build or load it. The pull failed: ${messageOf(error)}`,
       )
     })
   }

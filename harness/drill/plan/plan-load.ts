@@ -4,20 +4,20 @@ import type { LoadPlan } from '../../verdict/record/plan.ts'
 import { countNeeded } from '../judge/latency.ts'
 
 const ADDED_LISTS = 0.05
-/** Requests before a fault and during its outage do not count for the time after it. */
+/** Extra time for the baseline and the outage, whose requests are not judged. */
 const FAULT_SECONDS = 30
 
 /**
- * Fits a scenario's load to a project. The load gets the project's rate, and lists if they have a
- * limit. It lasts until each enforced objective has enough requests.
- * @param options `rate`: requests per second; `hasFault`: the scenario changes the cluster
+ * Adapts a scenario's load to a project. Applies the project's rate, adds list requests if they
+ * have a limit, and extends the load until each enforced objective has enough samples.
+ * @param options `rate` is in requests per second
  */
 export function planLoad(
   load: LoadPlan,
   objectives: readonly Objective[],
   { rate = load.perSecond, hasFault }: { rate?: number | undefined; hasFault: boolean },
 ): LoadPlan {
-  if (load.doublings) return load // it searches for a rate
+  if (load.doublings) return load // a doubling load keeps its own rates
   const limits = objectives.filter((each) => each.kind === 'latency' || each.kind === 'errors')
   const hasListLimit = limits.some((each) => each.kind === 'latency' && each.operation === 'list')
   const lists = load.lists || (hasListLimit ? Math.min(ADDED_LISTS, 1 - load.writes) : 0)

@@ -170,7 +170,7 @@ function deadlineOf({ deadlineMs = minutes(5) }: Scenario, objectives: Plan['obj
   return deadlineMs + Math.max(0, ...waits)
 }
 
-/** A scenario may save, upload, download and restore its data several times. */
+/** Returns the extra time that a scenario needs to save and restore its data several times. */
 const timeForData = ({ synthetic, bandwidth = Number.POSITIVE_INFINITY }: ClusterOptions): number =>
   Math.round(8 * (timeToLoad(synthetic) + (8000 * (synthetic?.bytes ?? 1e6)) / bandwidth))
 
@@ -187,7 +187,7 @@ function checkEnd(name: string, scenario: Scenario): void {
     throw new WrongInput(`${name}: ${why}`)
   }
   if (body && (fault ?? lastsMs ?? aloneMs ?? repair) !== undefined) {
-    refuse('body replaces fault and repair, so write all of it there')
+    refuse('body replaces fault and repair, so inject and repair inside body')
   }
   if (repair && lastsMs !== undefined) {
     refuse('the fault is over after lastsMs, so repair has nothing to do: leave out one of them')

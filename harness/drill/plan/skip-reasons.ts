@@ -70,7 +70,7 @@ function checkSite({ requires = [] }: Scenario, { cluster: { names } }: System) 
   const hitsLimit =
     startLimitBurst > 0 && startLimitBurst * (restartSec + 2) < startLimitIntervalSec
   if (!requires.includes('startLimit') || hitsLimit) return undefined
-  return 'needs a server that hits its start limit, and with site.service none does'
+  return 'needs a server that hits its start limit, but the limit of site.service is never reached'
 }
 
 function checkHasApplication(name: string, scenario: Scenario, { project }: System) {
