@@ -27,7 +27,7 @@ import { RunScreen } from './print-run.ts'
 import { listNotApplicable } from './print-verdict.ts'
 import { findGivenOption, type Options } from './run-options.ts'
 
-/** The cluster decides these, or they would repeat a fault without a new confirmation. */
+/** The live cluster determines these options, or they would repeat a fault without a confirmation. */
 const ONLY_IN_SANDBOX = [
   'vaultVersion',
   'upgradeTo',
@@ -41,9 +41,10 @@ const ONLY_IN_SANDBOX = [
 ]
 
 /**
- * `run --on CLUSTER`: checks the cluster, and shows the plan. With its code, it runs it.
+ * Implements `run --on CLUSTER`: checks the cluster and prints the plan, or runs it if `--yes`
+ * matches.
  * @returns `undefined` for a dry run
- * @throws {WrongInput} with nothing changed, unless an earlier scenario has run
+ * @throws {WrongInput} before any change, unless an earlier scenario has run
  */
 export async function runAsGuest(
   project: Project,
@@ -171,7 +172,7 @@ function describeRehearsal({ rehearsal, procedures: [first] }: LiveJob): readonl
   ]
 }
 
-/** In a terminal, a person confirms once more that nodes lose their data. Returns whether it has asked. */
+/** In a terminal, asks once more before nodes lose their data. Returns whether it has asked. */
 async function confirmDataLoss({ name }: Cleared, jobs: readonly Job[], signal: AbortSignal) {
   const kinds = jobs.flatMap(({ scenario }) => scenario.fault ?? []).map(({ kind }) => kind)
   if (!process.stdin.isTTY || !kinds.some(({ isRepairable, heal }) => isRepairable && !heal))

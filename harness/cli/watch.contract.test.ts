@@ -119,7 +119,7 @@ describe.each<Product>(['vault', 'openbao'])('%s', (product) => {
       [await newToken({ renewable: false }), {}, /the token expires in/],
       [token, { 'cluster-id': 'production' }, /is another cluster/],
       [await newToken({ policies: ['no-delete'] }), {}, /needs this policy:.*"delete"/s],
-      [vault.env.VAULT_TOKEN, { path: 'old/drill' }, /no KV engine of version 2/],
+      [vault.env.VAULT_TOKEN, { path: 'old/drill' }, /not a KV version 2 engine/],
     ]
     for (const [each, changes, prints] of setups) {
       const { status, printed } = await startWatch(each, [], changes).ended()

@@ -51,7 +51,7 @@ export const watchCommand = (): Command =>
     .addOption(PROJECT)
     .action(run)
 
-/** The judge reads the whole record into memory. These are 28 h at the default rate. */
+/** The judge reads the whole record into memory. This limit allows 28 h at the default rate. */
 const MAX_PROBES = 200_000
 
 async function run(name: string, options: Options): Promise<void> {
@@ -70,7 +70,7 @@ async function run(name: string, options: Options): Promise<void> {
   stayAwake()
   print(
     `Watching ${name}: ${address}, cluster ID ${clusterId}`,
-    `It writes ${KEYS} secrets below ${folder.mount}${folder.path}/, and removes them at the end.`,
+    `The watch writes ${KEYS} secrets below ${folder.mount}${folder.path}/, and removes them at the end.`,
     `The limits are: ${limits.join(', ')}.`,
     ...warnings.map((warning) => chalk.yellow(`Warning: ${warning}.`)),
     'Type a note and Enter to add it to the timeline. "end" or Ctrl-C ends the watch.',
@@ -83,7 +83,7 @@ async function run(name: string, options: Options): Promise<void> {
     watched,
     options: process.argv.slice(2),
     end: AbortSignal.any([
-      stopSignal('its secrets then stay, and "./drill report" judges the record'),
+      stopSignal('the secrets of the watch then stay, and "./drill report" judges the record'),
       screen.ended,
     ]),
     onStart: screen.readNotes,
@@ -165,7 +165,7 @@ class WatchScreen {
     clearLine(process.stdout, 0)
   }
 
-  /** What the person has typed so far stays. */
+  /** Redraws the prompt, and keeps what the person has typed. */
   #draw(): void {
     if (!this.#isTerminal || this.ended.aborted) return
     this.#input.setPrompt(this.#prompt)

@@ -8,10 +8,9 @@ import type { Login, Shell } from './shell.ts'
 import type { VaultApi } from './vault/api.ts'
 
 /**
- * What only some targets can do. Each target implements these in `targets/`, and all other code
- * asks for a capability, never for a target. A `host` is a node, `balancer` or `operator`. An `id`
- * is that of a fault, so that several faults can affect one host. Each method that undoes something
- * is idempotent.
+ * The operations that only some targets offer. Other code asks for a capability, never for a target.
+ * A `host` is a node, `balancer` or `operator`. An `id` identifies a fault, so that several faults
+ * can affect one host. Each method that undoes something is idempotent.
  */
 export type CapabilitiesOf<Cluster> = {
   readonly admin: Admin
@@ -23,11 +22,11 @@ export type CapabilitiesOf<Cluster> = {
     open(node: string): Promise<Shell>
   }
   readonly process: {
-    /** The server process of a node; `undefined` while there is none. A restart changes its ID. */
+    /** Returns a node's server process, if it has one. A restart changes the ID. */
     find(node: string): Promise<{ readonly id: string; readonly isFrozen: boolean } | undefined>
     /** Sends SIGKILL, and leaves the server to its service manager. */
     crash(node: string): Promise<void>
-    /** With SIGTERM, and with SIGKILL after 10 s. */
+    /** Sends SIGTERM, and SIGKILL after 10 s. */
     stop(node: string): Promise<void>
     freeze(node: string): Promise<void>
     thaw(node: string): Promise<void>
@@ -35,15 +34,15 @@ export type CapabilitiesOf<Cluster> = {
   readonly machine: {
     /** Whether the host of a node exists. Its server may be down. */
     exists(node: string): Promise<boolean>
-    /** The ID of a node's data disk; `undefined` while there is none. A new disk has another ID. */
+    /** Returns the ID of a node's data disk, if it has one. A new disk has a new ID. */
     diskOf(node: string): Promise<string | undefined>
-    /** Removes the host with its disks. With `Cluster.restartsServers`, an empty one follows. */
+    /** Removes the host and its disks. A cluster that `restartsServers` then creates an empty host. */
     destroy(node: string): Promise<void>
     /** Replaces the host with one that has empty disks, and starts its server. */
     provide(node: string): Promise<void>
   }
   readonly power: {
-    /** The machine on which a node was last scheduled. Two nodes may share one. */
+    /** Returns the machine on which a node was last scheduled. Two nodes may share one. */
     machineOf(node: string): Promise<string>
     isOn(machine: string): Promise<boolean>
     turnOff(machine: string): Promise<void>
@@ -51,12 +50,12 @@ export type CapabilitiesOf<Cluster> = {
   }
   readonly firewall: {
     /**
-     * Root in the host's network namespace, with iptables and Python. A new pod has a new namespace,
-     * without the rules of the old one.
-     * @throws while the host has none
+     * Opens a root shell in the host's network namespace, with iptables and Python. A new pod has a
+     * new namespace, without the old rules.
+     * @throws while the host has no network namespace
      */
     shell(host: string): Promise<Pick<Shell, 'script'>>
-    /** Its address as nodes see it. A new pod has another one. */
+    /** Returns the host's address as nodes see it. A new pod gets a new address. */
     ip(host: string): Promise<string>
     /** The address from which the harness polls the nodes. */
     readonly observerIp: string
@@ -74,38 +73,38 @@ export type CapabilitiesOf<Cluster> = {
     prepare(host: string, to: Destination): Promise<void>
     add(host: string, to: Destination, id: number, shape: Shape): Promise<void>
     remove(host: string, to: Destination, id: number): Promise<void>
-    /** The fastest of several round trips of about 1 KB, in milliseconds. */
+    /** Returns the fastest of several round trips of about 1 KB, in milliseconds. */
     responseMs(host: string, to: Destination): Promise<number>
   }
-  /** The link stays broken when a server or a pod is restarted. */
+  /** The link from each host to AWS. A blocked link stays blocked when a server or pod restarts. */
   readonly awsLink: {
     /** Starts what the other methods need. */
     prepare(host: string): Promise<void>
     block(host: string, how: Blockage, id: number): Promise<void>
     unblock(host: string, how: Blockage, id: number): Promise<void>
-    /** Every AWS call of these hosts gets this response. */
+    /** Makes every AWS call of these hosts fail with this error. */
     failWith(hosts: readonly string[], error: AwsError, id: number): Promise<void>
     endFailure(hosts: readonly string[], id: number): Promise<void>
     /** Calls AWS from a host. Returns the HTTP status line, or the name of the error. */
     probe(host: string): Promise<string>
   }
   readonly disk: {
-    /** Writes to the data disk of a node wait, without an error. */
+    /** Blocks all writes to a node's data disk, without returning an error. */
     holdWrites(node: string, id: number): Promise<void>
-    /** Why writes are not held although {@link holdWrites} has returned; `undefined`: no known reason. */
+    /** Returns why {@link holdWrites} has had no effect, if the reason is known. */
     whyNotHeld(node: string, id: number): Promise<string | undefined>
     releaseWrites(node: string, id: number): Promise<void>
   }
   readonly memory: {
     /** Sets the cgroup limit of a node's server, without swap. `undefined` lifts it. */
     limit(node: string, bytes: number | undefined): Promise<void>
-    /** In bytes; `undefined` while there is none. */
+    /** Returns the limit in bytes, if one is set. */
     limitOf(node: string): Promise<number | undefined>
     /** Whether the server is down because the kernel has killed it for lack of memory. */
     wasKilled(node: string): Promise<boolean>
   }
   readonly certificates: {
-    /** A new certificate for a host, valid for 30 days: `cert.pem` and `key.pem` in `folder`. */
+    /** Issues a certificate that is valid for 30 days, as `cert.pem` and `key.pem` in `folder`. */
     issue(host: string, folder: string): Promise<readonly File[]>
     /** Issues a node's certificate, and reloads it. A negative lifetime gives an expired one. */
     install(node: string, lifetimeMs?: number): Promise<void>
@@ -115,7 +114,7 @@ export type CapabilitiesOf<Cluster> = {
     start(): Promise<void>
   }
   readonly pods: {
-    /** The UID of a node's pod; `undefined` while there is none. */
+    /** Returns the UID of a node's pod, if the pod exists. */
     idOf(node: string): Promise<string | undefined>
     /** Force-deletes a pod, and returns at once. Its disk stays. */
     delete(node: string): Promise<void>
@@ -123,37 +122,37 @@ export type CapabilitiesOf<Cluster> = {
   readonly namespace: {
     /** Deletes Vault's namespace. Returns when it and its volumes are gone. */
     delete(): Promise<void>
-    /** What exists of it, such as `the volume pvc-1`. */
+    /** Lists what is left of the namespace, such as `the volume pvc-1`. */
     findRemains(): Promise<readonly string[]>
   }
   readonly rebuild: {
-    /** It differs in each Kubernetes. */
+    /** Returns an ID that is unique to this Kubernetes cluster. */
     id(): Promise<string>
     /** Replaces Kubernetes with an empty one, and gives the operator's host its kubeconfig. */
     replace(): Promise<void>
   }
   readonly workloads: {
-    /** That of Vault. */
+    /** Vault's Kubernetes namespace. */
     readonly namespace: string
-    /** Those of all namespaces. */
+    /** Lists the CronJobs of all namespaces. */
     cronJobs(): Promise<readonly CronJob[]>
-    /** Runs one now, as its schedule would. @throws unless it completes within 2 min */
+    /** Runs a CronJob now. @throws unless the job completes within 2 min */
     runCronJob(job: CronJob, signal: AbortSignal): Promise<void>
     /** Creates a ServiceAccount and its namespace, unless they exist. */
     createAccount(account: ServiceAccount): Promise<void>
-    /** `undefined`: it does not exist. */
+    /** Returns `undefined` if the ServiceAccount does not exist. */
     uidOf(account: ServiceAccount): Promise<string | undefined>
-    /** A token with which its pods log in. */
+    /** Returns a token with which the pods of the ServiceAccount log in. */
     tokenOf(account: ServiceAccount): Promise<Secret>
-    /** A token that may review others, and the CA certificate of the API server. */
+    /** Returns a token that may call the TokenReview API, and the API server's CA certificate. */
     reviewer(): Promise<{ readonly token: Secret; readonly ca: string }>
   }
   readonly drain: {
-    /** `machine` is missing while the pod is not scheduled, and `pod` while there is none. */
+    /** `machine` is unset while the pod is not scheduled, and `pod` while it does not exist. */
     placementOf(node: string): Promise<Placement>
     /** Evicts the pods of one machine after the other, in the background. */
     start(machines: readonly string[]): Promise<void>
-    /** The last line that the eviction has printed. */
+    /** Returns the last line that the eviction has printed. */
     lastMessage(): Promise<string>
     isCordoned(machine: string): Promise<boolean>
     /** Ends the eviction, and makes the machines schedulable. */
@@ -162,7 +161,7 @@ export type CapabilitiesOf<Cluster> = {
   readonly logins: {
     /**
      * Logs in to a node or a load balancer as `site.login`, and installs the stubs there.
-     * @param user whose shell it is after `sudo -i` or `su`
+     * @param user the user after `sudo -i` or `su`
      * @throws {HostUnreachable}
      */
     logIn(host: string, context: LoginContext, user?: string): Promise<Login>
@@ -185,13 +184,13 @@ export type CapabilitiesOf<Cluster> = {
   }
   /** The network of the clients, for containers of the user. */
   readonly applications: {
-    /** Its name in Docker. */
+    /** The name of the Docker network. */
     readonly network: string
     /** The load balancer, as a container reaches it. */
     readonly url: string
     /** Entries of /etc/hosts that `url` needs: name → address. */
     readonly hosts: Readonly<Record<string, string>>
-    /** Its images must be on this host. If it fails, the removal of the cluster cleans up. */
+    /** Creates a pod from local images. After a failure, removing the cluster cleans up. */
     createPod(spec: PodSpec): Promise<Pod>
   }
   readonly monitoring: MonitoringUrls & {
@@ -207,9 +206,9 @@ export type CapabilitiesOf<Cluster> = {
     readonly sealKeyId: string
     /** The DNS server, and the name of the region for each address that it may return. */
     readonly dns: { readonly server: string; readonly regions: Readonly<Record<string, string>> }
-    /** The second region. The caller closes it. */
+    /** Returns the second region. The caller closes it. */
     second(): Cluster
-    /** The region to which DNS leads clients. The caller closes it, unless it is this cluster. */
+    /** Returns the region that DNS points to. The caller closes it, unless it is this cluster. */
     serving(): Promise<Cluster>
     /** Makes the DNS server serve the records of Route 53. */
     publishZone(): Promise<void>
@@ -218,17 +217,17 @@ export type CapabilitiesOf<Cluster> = {
     thawDns(): Promise<void>
   }
   readonly database: {
-    /** The host of PostgreSQL. */
+    /** A shell on the PostgreSQL host. */
     readonly shell: Shell
   }
   /** The unsealing server of a transit seal. */
   readonly transit: {
-    /** With its root token. */
+    /** The unsealing server's API, with its root token. */
     readonly api: VaultApi
-    /** The token with which a node would start now. */
+    /** Returns the seal token that a node would use if it started now. */
     tokenOf(node: string): Promise<Secret>
     kill(): Promise<void>
-    /** Starts it and unseals it. Returns when it serves. */
+    /** Starts and unseals the unsealing server, and waits until it serves. */
     start(): Promise<void>
   }
 }
@@ -274,7 +273,7 @@ export type Admin = {
 type LoginContext = {
   /** Installs the stubs on a host, and serves their calls. */
   install(shell: Shell, host: string): Promise<void>
-  /** The value of `create` for this operator. */
+  /** Calls `create` once for each operator, and returns the cached result. */
   state<State>(create: () => State): State
 }
 
@@ -287,17 +286,17 @@ type LoadSpec = {
 
 type LoadGenerator = {
   start(): Promise<void>
-  /** Waits for its end. @returns the exit status */
+  /** Waits until the generator exits, and returns its exit status. */
   wait(): Promise<number>
   stop(graceSeconds: number): Promise<void>
   /** @param tail number of lines */
   logs(tail?: number): Promise<string>
-  /** Streams one of its files, also after its end. */
+  /** Streams a file of the generator, even after it has exited. */
   openFile(path: string): Promise<Readable>
   remove(): Promise<void>
 }
 
-/** A node loses its connections to `peers`: all of them, only those that it opens, or those to any host too. */
+/** The connections that a node loses: with `peers`, only outbound to `peers`, or with every host. */
 export type Partition = {
   readonly scope: 'peers' | 'outbound' | 'everything'
   readonly peers: readonly string[]
@@ -322,7 +321,7 @@ type ServiceAccount = { readonly namespace: string; readonly name: string }
 
 type Placement = {
   readonly machine: string | undefined
-  /** Its UID. */
+  /** The pod's UID. */
   readonly pod: string | undefined
   readonly graceSeconds: number
 }

@@ -18,9 +18,9 @@ export type Platform = (typeof PLATFORMS)[number]
 /** What a procedure finds on the operator's host. */
 export type OperatorHost = {
   readonly platform: Platform
-  /** The programs that are imitated there, beside those that each target has. */
+  /** The stubs of this target, in addition to the stubs that all targets have. */
   readonly stubs: readonly Stub[]
-  /** It is the user's own host, with their programs and variables, and without any stub. */
+  /** Set for the user's own host, which has their programs and variables, and no stubs. */
   readonly isReal?: true
 }
 
@@ -34,12 +34,12 @@ export type ServerFiles = {
   readonly chart?: string | undefined
 }
 
-/** What those files say. */
+/** The settings that were read from the {@link ServerFiles}. */
 export type Servers = {
-  /** They go into each plan. Only the target reads its own. */
+  /** These options go into each plan. Each target reads only its own options. */
   readonly options?: Partial<ClusterOptions>
   readonly config?: UserConfig | undefined
-  /** What was changed in reading them. */
+  /** The user's values that the sandbox has replaced. */
   readonly replacements?: readonly Replacement[] | undefined
 }
 
@@ -50,50 +50,49 @@ type Engine = { readonly isLocal: boolean; readonly isRootless: boolean; readonl
 
 /** A place where clusters run. This is what is known about it before anything starts. */
 export type Target = {
-  /** Its name in a plan. */
+  /** The target's name in a plan. */
   readonly name: string
-  /** As in "3 nodes in Docker". */
+  /** The name for messages, such as "Docker" in "3 nodes in Docker". */
   readonly title: string
-  /** Each capability that its clusters have, where their options ask for it. */
+  /** The capabilities of the target's clusters. Some also need a cluster option. */
   readonly offers: readonly Capability[]
-  /** Only for the user's own clusters: the faults that it injects, each with what the owner must know. */
+  /** If set, the target injects only these faults. Each text tells the owner what the fault does. */
   readonly onlyFaults?: Readonly<Record<string, string>>
-  /** What else its plans tell the user. */
+  /** Warnings that are printed with each plan. */
   readonly warnings?: readonly string[]
   readonly operator: OperatorHost
   /** A larger cluster of the project gets this many nodes. */
   readonly maxNodes?: 3
   /**
-   * How long its load balancer may send requests to a node that does not lead. Missing: open
-   * connections stay with such a node.
+   * How long the load balancer may still send requests to a former leader. If unset, open
+   * connections stay with that node.
    */
   readonly dropsStandbyWithinMs?: number
-  /** The site's names, without those that its platform decides. */
+  /** Returns the site's names, with the platform's own values where the platform dictates them. */
   namesOf(site: SiteNames): SiteNames
-  /** The names of the nodes. */
   nodesOf(product: Product, options: ClusterOptions): readonly string[]
-  /** An option that it cannot fulfil, such as `5 nodes`. `undefined`: it can start this cluster. */
+  /** Returns an option that the target does not support, such as `5 nodes`, if there is one. */
   lacks(options: ClusterOptions): string | undefined
-  /** Its own choice for the suite `nightly`, where that would take too long. `weekly` gets the rest. */
+  /** The scenarios of `nightly`, if the whole suite is too slow here. `weekly` gets the rest. */
   readonly nightly?: readonly string[]
   /** How many cores of this host one cluster keeps busy. */
   readonly cores?: number
 }
 
-/** A target on which the drill starts its own clusters. `--on` and `targets` of a project have its name. */
+/** A target on which the drill starts its own clusters. `--on` and the project's `targets` name it. */
 export type SandboxTarget = Target & {
   filesOf(project: Project): ServerFiles
-  /** @throws {WrongInput} with the file, when the drill cannot use it */
+  /** @throws {WrongInput} that names a file that the drill cannot use */
   read(files: ServerFiles, product: string | undefined): Servers
-  /** Checks what only the network can tell. @throws {WrongInput} */
+  /** Runs the checks that need network access. @throws {WrongInput} */
   checkOnline?(files: ServerFiles, releases: readonly Release[]): Promise<void>
-  /** Its platform adds `disable_mlock` and the addresses of a node to the configuration. */
+  /** Whether the platform adds `disable_mlock` and a node's addresses to the configuration. */
   readonly completesConfig: boolean
-  /** What takes the place of the user's values on a node. What differs between nodes is a placeholder. */
+  /** Returns the values that replace the user's on a node, with placeholders for per-node values. */
   sandboxOf(release: Release, options: ClusterOptions, plugin: string | undefined): Sandbox
-  /** Why this engine cannot run such a cluster, and the way out. `undefined`: it can. */
+  /** Returns why this engine cannot run such a cluster, with a hint, or `undefined` if it can. */
   obstacle(engine: Engine, options: ClusterOptions): string | undefined
-  /** Images that each of its clusters needs, beyond those of all targets. */
+  /** The images that this target needs, in addition to the images that all targets need. */
   readonly images: readonly string[]
   readonly cores: number
 }

@@ -11,8 +11,8 @@ import { PostconditionMissed } from './checks/procedure-checks.ts'
 import { ProcessFailed } from './traffic/child-process.ts'
 
 /**
- * Turns what a phase threw into its event. The judge reads only `blame` and `kind`.
- * @param blame the cause, unless the harness itself has failed
+ * Converts the error of a task into an event. The judge reads only `blame` and `kind`.
+ * @param blame who is at fault, unless the type of the error says otherwise
  */
 export function errorEvent(blame: Blame, error: unknown): EventBody {
   const place = isBug(error) ? placeInScenario(error as Error) : undefined
@@ -44,7 +44,7 @@ const isTimeout = (error: unknown): boolean =>
 
 const HARNESS = join(import.meta.dirname, '..')
 
-/** `my.scenario.ts:12`: the innermost frame of the stack that is outside of the harness and libraries. */
+/** Returns the innermost stack frame outside the harness and libraries, as `my.scenario.ts:12`. */
 function placeInScenario({ stack = '' }: Error): string | undefined {
   for (const [, file = '', line] of stack.matchAll(
     /^\s+at (?:.* \(?)??((?:file:\/\/)?\/.+):(\d+):\d+\)?$/gm,

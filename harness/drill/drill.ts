@@ -47,11 +47,10 @@ const AFTER_PROCEDURE_MS = seconds(20)
 type Parts = {
   readonly cluster: Cluster
   readonly events: EventLog
-  /** Missing where no client watches the run. */
+  /** Unset if no clients measure the run. */
   readonly clients: Clients | undefined
-  /** Missing where the scenario has none. */
   readonly applications?: Applications | undefined
-  /** All that were delivered so far. */
+  /** The alerts that were delivered so far. The caller appends to this list. */
   readonly alerts: readonly Alert[]
   readonly plan: Plan
   readonly runbook?: UserRunbook | undefined
@@ -130,7 +129,7 @@ export class Drill {
     await this.startNewCopies()
     await hooks?.checkBeforeFault()
     const { sideEffects } = this.#checks
-    // The baseline of a repair. Preparing the operator's host adds policies, so that comes first.
+    // Sample the baseline for side effects. The operator's host adds policies, so wait for it first.
     if (this.#inForce.size === 0 && (await this.#operator)) await sideEffects?.sample()
     const planned = await Promise.all(
       faults.map((fault) => planFault(this.cluster, fault, ++this.#faults)),
@@ -156,8 +155,8 @@ export class Drill {
   }
 
   /**
-   * Starts the copies of applications that are newer than the backup. That takes seconds. The first
-   * `inject` does it, so call it earlier only where the instant of the fault matters.
+   * Starts the application instances that are newer than the backup, which takes seconds. The first
+   * `inject` calls this, so call it earlier only if the exact time of the fault matters.
    */
   async startNewCopies(): Promise<void> {
     const { applications, events, signal } = this.#parts
@@ -167,8 +166,8 @@ export class Drill {
   }
 
   /**
-   * Records for each fault whether the procedure that ran since has repaired it. Call it after
-   * the repair, and before anything is healed: a procedure gets no credit for that.
+   * Records for each fault whether a procedure has repaired it. Call this after the repair and
+   * before `heal`, so that the procedure gets no credit for the healing.
    */
   async checkRepairs(signal = this.signal): Promise<void> {
     const attempted = [...this.#inForce].filter(([{ kind }, since]) => {
@@ -179,7 +178,7 @@ export class Drill {
       const observe = () => untilGone(this.cluster, fault, wait).then(() => 'yes')
       const check: Check = { kind: 'repair', title: 'the fault is gone', fault: fault.id, observe }
       await runCheck(check, { ...this.#parts, signal })
-      // Later procedures have nothing to do with it.
+      // Later procedures are not responsible for this fault.
       if (fault.kind.heal === undefined) this.#inForce.delete(fault)
     })
     await Promise.all(checks)
@@ -211,17 +210,17 @@ export class Drill {
   /**
    * Heals all faults. After a procedure, it first waits until clients are served, so that the record
    * shows what the procedure alone has repaired. Returns what could not be undone.
-   * @param only faults of this kind; a later procedure gets no credit for them
+   * @param only heals only faults of this kind; a later procedure gets no credit for them
    */
   async heal({ only, signal = this.signal }: HealOptions = {}): Promise<readonly string[]> {
     const { clients, events, plan } = this.#parts
     const entries = [...this.#inForce].filter(([{ kind }]) => {
       return kind.heal !== undefined && (only === undefined || kind.name === only)
     })
-    // A missed one aborts `signal` of the drill. The faults are healed all the same.
+    // A missed postcondition aborts the drill's `signal`, but the faults must still be healed.
     await this.checkPostconditions().catch(() => {})
     if (entries.some(([, since]) => since === 'a procedure ran')) {
-      // If they are not served, the judge sees that in the record.
+      // If clients are not served, the judge sees that in the record.
       await clients?.served(events.clock.now(), 500, AFTER_PROCEDURE_MS).catch(() => {})
     }
     // In a sequence, one fault may end another: a server that is killed is no longer frozen.
@@ -239,7 +238,7 @@ export class Drill {
     return healFaults(this.cluster, faults, events, signal)
   }
 
-  /** The nodes that wait for key holders. */
+  /** Returns the sealed nodes, if the cluster has a Shamir seal. */
   async #sealedByShamir(): Promise<readonly string[]> {
     if (this.cluster.data.options.seal !== 'shamir') return []
     const healths = await this.cluster.healths()
@@ -247,9 +246,9 @@ export class Drill {
   }
 
   /**
-   * With a Shamir seal: unseals, in the place of the key holders, the nodes that a fault or its healing
-   * has restarted. It leaves out those that a procedure had to bring back. That takes no time in
-   * the record, so call it only when no recovery is being measured.
+   * Stands in for the key holders of a Shamir seal: unseals the nodes that a fault or its healing
+   * has restarted, except those that a procedure had to bring back. No manual time is recorded, so
+   * call this only while no recovery is being measured.
    * @internal
    */
   async unsealRestartedNodes(signal = this.signal): Promise<void> {
@@ -284,7 +283,7 @@ export class Drill {
   }
 
   /**
-   * Whether a fault is in force that may keep a running server from responding, such as a partition.
+   * Whether an active fault may keep a running server from responding, such as a partition.
    * Once a procedure repairs a fault, the fault no longer explains a hang.
    * @internal
    */
@@ -297,7 +296,7 @@ export class Drill {
   /**
    * Runs a procedure of the runbook on the operator's host, and checks its postcondition.
    * @throws {StepFailed} when a step fails
-   * @throws {PostconditionMissed} when it has not done its job; after a fault, a later call throws it
+   * @throws {PostconditionMissed} if the postcondition is missed; after a fault, a later call throws
    */
   async runProcedure(procedure: string, options: ProcedureOptions = {}): Promise<void> {
     const { askWho, procedures, plan, events } = this.#parts
@@ -337,7 +336,7 @@ export class Drill {
         onStep,
       })
       this.#hasRunBackup ||= procedure === 'backup'
-      // A scenario may have healed one meanwhile.
+      // A scenario may have healed a fault meanwhile.
       for (const fault of faults.filter((each) => this.#inForce.has(each))) {
         this.#inForce.set(fault, 'a procedure ran')
       }
@@ -358,8 +357,9 @@ export class Drill {
   }
 
   /**
-   * A manual step takes no time here. An application that would recover during it seems to need the
-   * commands after it, and its RTO would include the step. So it gets its time, once in a procedure.
+   * Extends `onStep` to wait for the applications at a manual step, once per procedure. Unattended
+   * manual steps take no time. Without the wait, an application that recovers by itself would seem
+   * to need the later commands, and its RTO would include the manual step.
    */
   #withTimeForApplications(onStep: ProcedureOptions['onStep']) {
     const { applications, clients, askWho } = this.#parts
@@ -375,7 +375,7 @@ export class Drill {
     }
   }
 
-  /** The procedure that `runProcedure` runs: the user's, or else the built-in one. */
+  /** Returns the procedure that `runProcedure` runs: the user's, or else the built-in one. */
   findProcedure(procedure: string): Procedure {
     return findProcedure(procedure, {
       runbook: this.#runbook,
@@ -386,7 +386,7 @@ export class Drill {
   /**
    * Gives the operator's shell to a person, who finds out what is broken and repairs it. It returns
    * when clients were served for 10 s since the repair, or when the person leaves.
-   * @param procedures that repair it, for hints
+   * @param procedures the procedures that the hints recommend
    */
   async playGameDay(procedures: readonly string[]): Promise<void> {
     const { signal } = this
@@ -424,7 +424,7 @@ export class Drill {
     for (const fault of faults) this.#inForce.set(fault, 'a procedure ran')
   }
 
-  /** @throws {NotYet} for what is still broken, and when a request failed in the last 10 s */
+  /** @throws {NotYet} while a fault is active, or if a request failed in the last 10 s */
   async #checkRepaired(faults: readonly PlannedFault[]): Promise<void> {
     const repairable = faults.filter(({ kind }) => kind.isRepairable)
     for (const fault of repairable) {
@@ -437,8 +437,8 @@ export class Drill {
   }
 
   /**
-   * Restarts a node on purpose, for example after an upgrade, and waits until it
-   * serves again. With a Shamir seal, it unseals the node. The record says so; otherwise the judge would suspect interference.
+   * Restarts a node, unseals it if it has a Shamir seal, and waits until it serves. The restart is
+   * recorded, so the judge does not take it for interference.
    */
   async restart(node: string, withinMs = minutes(1)): Promise<void> {
     const { cluster } = this
@@ -479,7 +479,7 @@ export class Drill {
     return { package: product, version: this.#parts.plan.upgradeTo ?? '' }
   }
 
-  /** Makes the operator's host ready. It takes a second or two, so do it before the fault. */
+  /** Prepares the operator's host. That takes a second or two, so call this before the fault. */
   operator(): Promise<Operator> {
     const { cluster, events, hooks, runbook, applications: deployments } = this.#parts
     const extras = { tools: this.#tools, deployments }
@@ -498,8 +498,8 @@ export class Drill {
   }
 
   /**
-   * Waits for a recovery without a repair. If there is none, it records why.
-   * @param withinMs extended until a failover objective is missed, so that no repair can meet one
+   * Waits for the cluster to recover by itself, and records a diagnosis if it does not.
+   * @param withinMs extended past the failover limit, so that no repair can meet that objective
    */
   async leaveAlone(withinMs: number): Promise<void> {
     this.note('no repair is attempted')
@@ -530,7 +530,7 @@ export class Drill {
     events.add({ type: 'wait', from, to: events.clock.now() })
   }
 
-  /** Repeats `check` until it returns. It throws {@link NotYet} with what it saw instead. */
+  /** Retries `check` until it returns. `check` throws {@link NotYet} with what it saw instead. */
   async until<T>(what: string, check: () => T | Promise<T>, withinMs = 60_000): Promise<T> {
     return until(what, check, { withinMs, signal: this.signal })
   }
@@ -546,12 +546,13 @@ export class Drill {
   }
 
   /**
-   * Waits until an alert is delivered to the person on call. Without a name: any alert. Where the
-   * project names its own alert for this scenario, only that one counts, with the procedure of `name`.
+   * Waits until this alert, or any alert if `name` is unset, reaches the person on call. If the
+   * project names its own alert for the scenario, that alert counts instead, with the procedure of
+   * `name`.
    */
   async alert(name?: string, status: Alert['status'] = 'firing'): Promise<Alert> {
     const { alerts } = this
-    // It waits longer than the objective, so that the judge can say how late an alert was.
+    // Wait longer than the objective, so that the judge can say how late an alert was.
     const limits = this.#parts.plan.objectives.map((each) =>
       each.kind === 'alert' ? each.withinMs + seconds(30) : 0,
     )
@@ -577,8 +578,8 @@ export class Drill {
   }
 
   /**
-   * Records whether something is as expected, and returns it. The scenario goes on; the judge
-   * decides.
+   * Records and returns whether the result of `find` equals `expected`. A mismatch fails the run,
+   * but does not end the scenario.
    */
   async check(
     title: CheckTitle,
@@ -601,7 +602,7 @@ export class Drill {
     this.#parts.events.add({ type: 'check', kind: 'after-restore', outcome, ...texts })
   }
 
-  /** Says why the run cannot prove its objectives. It then cannot pass, and can still fail. */
+  /** Records why the run cannot prove its objectives. The run can then fail, but not pass. */
   inconclusive(text: string): void {
     this.#parts.events.add({ type: 'doubt', kind: 'doubt', text })
   }
@@ -622,7 +623,7 @@ export class Drill {
     this.#parts.events.add({ type: 'note', text })
   }
 
-  /** Chooses at random, and the same again in every run with the same seed. */
+  /** Chooses an item at random. Runs with the same seed choose the same item. */
   choose<T>(purpose: string, from: readonly [T, ...T[]]): T {
     return choose(this.#parts.plan.seed, purpose, from)
   }

@@ -27,11 +27,11 @@ runbook() {
 type Session = {
   readonly cluster: Cluster
   readonly events: EventLog
-  /** The name under which the record has the player's commands. */
+  /** The name under which the player's commands are recorded. */
   readonly player: string
-  /** Filled with the programs of this session. */
+  /** The session adds its programs to this table. */
   readonly tools: Record<string, Tool>
-  /** From vague to plain. */
+  /** The hints, from the vaguest to the most specific. */
   readonly hints: readonly string[]
   readonly pathOf: (procedure: string) => string
   readonly run: (procedure: string) => Promise<void>

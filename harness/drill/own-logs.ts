@@ -1,7 +1,7 @@
 /**
- * Returns a log without the lines that it already had. The older log need not be its prefix: logs are
- * rotated, and Kubernetes keeps only the last two of a pod. A line without a time may come again, so
- * each earlier line removes only one.
+ * Returns `log` without the lines of `earlier`. `earlier` need not be a prefix, because logs rotate
+ * and Kubernetes keeps only a pod's last two logs. A line without a timestamp may repeat, so each
+ * earlier line removes only one occurrence.
  */
 export function dropEarlierLines(log: string, earlier: string): string {
   const lines = (text: string) => text.split(/(?<=\n)/)

@@ -12,7 +12,7 @@ import { type Scenario, scenario } from './scenario.ts'
 const REST_MS = seconds(11)
 
 /**
- * A scenario that is only a list of steps, each a short command:
+ * Creates a scenario from a list of steps, each a short command:
  *
  * - `kill leader`, `latency vault-2 ms=500`: a fault, as for `./drill inject`
  * - `isolated standby + step-down leader`: at the same time
@@ -40,16 +40,16 @@ export const sequence = (
     // `letLead` freezes a node.
     requires: ['process', ...faults.flatMap(({ kind }) => kind.needs ?? [])],
     isSequence: true,
-    cluster: { nodes: 3 }, // `letLead` needs that
+    cluster: { nodes: 3 }, // `letLead` needs three nodes
     deadlineMs: minutes(10) + steps.length * seconds(20),
     async body(drill) {
       drill.note('the leader serves all clients; the other nodes are standbys')
-      // Its host can be made ready only while a node leads.
+      // The operator's host can be prepared only while the cluster has a leader.
       if (procedures.length > 0) await drill.operator()
       let steppedDown = 0
       for (const step of steps) {
         await tryStep(drill, step, maySkip)
-        // Also when only a part of the step could be done.
+        // A step that was only partly done may have caused a step-down too.
         if (/step-down|^run/.test(step)) steppedDown = performance.now()
       }
       drill.note('all faults are healed; the cluster now has to recover without help')
@@ -60,7 +60,7 @@ export const sequence = (
       )
       drill.note('the leader steps down twice, as before maintenance; each step-down may take 5 s')
       const others = new Set(drill.cluster.nodes)
-      // The first time at once: a bug may be there for some seconds only.
+      // Step down as early as possible, because some bugs last only a few seconds.
       for (let i = 0; isHealthy && i < 2; i++) {
         const restMs = steppedDown + REST_MS - performance.now()
         if (restMs > 0)
@@ -69,7 +69,7 @@ export const sequence = (
         isHealthy = await checkStepDown(drill)
         steppedDown = performance.now()
       }
-      // Most times, leadership has moved to one node and back.
+      // Leadership has usually moved to one node and back, so the third node is still untested.
       for (const node of isHealthy ? others : []) {
         const canLead = { id: 'can-lead', title: `${node} can lead, too` }
         await drill.check(canLead, 'yes', () => yesAfter(drill.letLead(node)))
@@ -78,13 +78,13 @@ export const sequence = (
   })
 }
 
-/** A sequence has no recovery time, so the key holders of a Shamir seal may be at hand at once. */
+/** Heals and unseals at once. A sequence measures no recovery time that this could shorten. */
 async function healAndUnseal(drill: Drill): Promise<void> {
   await drill.heal()
   await drill.unsealRestartedNodes()
 }
 
-/** @throws {WrongInput} for a step of any kind that is invalid */
+/** Returns the faults of a step. @throws {WrongInput} if the step is invalid */
 function faultsOf(step: string): readonly Fault[] {
   const [verb, value = ''] = step.split(/ (.*)/)
   if (verb === 'wait') parseMs(value)
@@ -101,14 +101,14 @@ async function tryStep(drill: Drill, step: string, maySkip: boolean): Promise<vo
   } catch (error) {
     if (drill.signal.aborted || isBug(error)) throw error
     const [why = ''] = messageOf(error).split('\n')
-    // A procedure that stops half-way has done something. So it was not skipped: a failure may need it.
+    // A procedure that fails halfway may have changed the cluster, so it does not count as skipped.
     if (verb !== 'run') drill.skipped(step, why, maySkip)
     else if (maySkip) drill.note(`the procedure ${value} stopped: ${why}`)
     else drill.inconclusive(`the procedure ${value} stopped: ${why}`)
   }
 }
 
-/** A fault that is aimed at a leader waits 5 s for one: after the last step there may be an election. */
+/** Parses the faults of a step. If they target a role, it first waits up to 5 s for a leader. */
 async function readFaults(drill: Drill, step: string): Promise<readonly Fault[]> {
   const leads = async () => {
     const states = [...(await drill.cluster.healths()).values()]
@@ -125,7 +125,7 @@ export const parseFaults = (step: string): readonly Fault[] =>
     return aim(faultKind(name), target, Object.fromEntries(settings.map((each) => each.split('='))))
   })
 
-/** `yes`, or what was seen instead when the time for it was over. */
+/** Returns `yes` if the wait succeeds, or its last observation if it times out. */
 const yesAfter = (wait: Promise<unknown>): Promise<string> =>
   wait.then(
     () => 'yes',
@@ -149,7 +149,7 @@ async function checkStepDown(drill: Drill): Promise<boolean> {
   )
 }
 
-/** For how long there was no leader, in milliseconds. */
+/** Makes the leader step down, and returns how long the cluster had no leader, in milliseconds. */
 async function measureStepDown(drill: Drill): Promise<number> {
   const samples: Sample[] = []
   let isAsked = false
@@ -170,8 +170,8 @@ async function measureStepDown(drill: Drill): Promise<number> {
 type Sample = { readonly at: number; readonly leads: boolean }
 
 /**
- * From when the leader was last seen until a node leads that stays the leader, in milliseconds.
- * `undefined`: none has led for 1 s on end.
+ * Returns the time from the last sample with the old leader to the first with a stable new leader,
+ * in milliseconds. Returns `undefined` until a node has led for 1 s without a break.
  */
 export function timeWithoutLeader(samples: readonly Sample[]): number | undefined {
   const lost = samples.findIndex(({ leads }) => !leads)
@@ -190,23 +190,23 @@ const FAULTS = {
 export type Kind = keyof typeof FAULTS
 export const KINDS = Object.keys(FAULTS) as readonly Kind[]
 
-/** The ways in which a node loses leadership. A step-down is drawn as often as all others together. */
+/** The faults, other than a step-down, that make a node lose leadership. */
 const ENDS_OF_LEAD: readonly string[] = ['kill', 'stop', 'freeze', 'seal', 'isolated', 'partition']
 const STEP_DOWNS = ['step-down', 'step-down', 'step-down'] as const
 
-/** What a fault can hit beside the leader: one of three nodes, most of them, or all. */
+/** The targets of a fault other than the leader. */
 const OTHERS: readonly string[] = ['standby', 'standbys', 'all']
 
 const PROCEDURES = ['start-nodes', 'rolling-restart', 'backup', 'rotate-barrier-key'] as const
-/** Short ones: after some events a server rests for 10 s, and the next event should meet that. */
+/** Pauses are short, so that the next step falls within the 10 s backoff after some events. */
 const PAUSES = ['200ms', '1s', '2500ms'] as const
-/** Steps until everything is healed. Hardly any failure needs more. */
+/** Everything is healed after this many steps. Hardly any bug needs a longer sequence. */
 const PART = 4
 
 /**
- * Draws the steps of a round. First something breaks, and then the leader changes, again and again:
- * most failures of a cluster need both. Now and then all is healed in the middle, which also starts
- * the servers that had ended. The same seed draws the same steps.
+ * Draws the random steps of a round: a fault, then repeated leader changes, because most cluster
+ * bugs need both. An occasional `heal` also starts the servers that have exited. The same seed gives
+ * the same steps.
  */
 export function drawSteps(
   seed: string,
@@ -220,7 +220,7 @@ export function drawSteps(
       (target) => OTHERS.includes(target) && !(target === 'all' && ENDS_OF_LEAD.includes(name)),
     )
   const others = names.filter((name) => targetsOf(name).length > 0)
-  /** Nodes that cannot lead until all is healed. */
+  /** The number of nodes that cannot lead until all is healed. */
   let gone = 0
   return Array.from({ length: steps }).flatMap((_, i) => {
     const pick = <T>(what: string, from: readonly T[]) => {
@@ -239,7 +239,7 @@ export function drawSteps(
     const later = procedures ? [...usual, runProcedure, runProcedure] : usual
     const isFirst = i % PART === 0
     if (isFirst) gone = 0
-    // The last of three nodes cannot be elected. So nothing more can happen until all is healed.
+    // One node of three has no quorum, so nothing more can happen until all is healed.
     if (gone > 1) return []
     const step = isFirst ? drawFault() : pick('verb', later)()
     for (const [name = '', target] of step.split(' + ').map((part) => part.split(' '))) {
@@ -251,9 +251,9 @@ export function drawSteps(
 }
 
 /**
- * Leaves out one fault after the other while the rest is enough for the same failure. Timing decides
- * too, so the pauses come last: first without them, then shorter ones. When nothing is left, the
- * failure needs no fault.
+ * Shrinks a failing sequence: removes one fault at a time while the rest still reproduces the
+ * failure. Pauses affect the timing, so they are removed or shortened last. An empty result means
+ * that the failure needs no fault.
  */
 export async function shrink(
   steps: readonly string[],

@@ -8,9 +8,9 @@ import type { EventLog } from '../verdict/record/event-log.ts'
 
 type Watch = {
   readonly events: EventLog
-  /** Of the scenario. Dumps go into its `logs/`. */
+  /** The folder of the scenario's record. Dumps go into its `logs/`. */
   readonly folder: string
-  /** Whether a fault that is in force now keeps a running server from responding. */
+  /** Whether an active fault keeps a running server from responding. */
   readonly isExplained: (node: string) => boolean
   /** Ends the watch. */
   readonly signal: AbortSignal
@@ -51,7 +51,7 @@ async function watchNode(cluster: Cluster, node: string, watch: Watch): Promise<
   }
 }
 
-/** Whether one and the same server process ran, and left a health check without a response. */
+/** Returns whether a health check timed out while the same server process kept running. */
 async function hangs(cluster: Cluster, node: string, signal: AbortSignal): Promise<boolean> {
   const askedAt = cluster.now()
   const probe = { method: 'GET', path: '/v1/sys/health', withinMs: UNRESPONSIVE_MS, signal }
@@ -68,8 +68,8 @@ async function hangs(cluster: Cluster, node: string, signal: AbortSignal): Promi
 }
 
 /**
- * On SIGUSR2, Vault and OpenBao write all goroutines to their log, and keep running. `sys/pprof`
- * would need the locks that a hung server holds.
+ * Sends SIGUSR2, on which Vault and OpenBao log all goroutines and keep running. `sys/pprof` would
+ * need the locks that a hung server holds.
  * @returns `undefined` when the server wrote no dump within 10 s
  */
 async function dumpGoroutines(cluster: Cluster, node: string): Promise<string | undefined> {

@@ -7,7 +7,7 @@ import { DURATION, formatMs, parseMs } from '../lib/time.ts'
 const List = z.string().transform((text) => text.split(/[\s,]+/).filter(Boolean))
 const Duration = z.string().regex(DURATION, 'expected a duration such as 5min').transform(parseMs)
 
-/** Each value is a text, as `vault kv put` writes it. */
+/** Each value is a string, as `vault kv put` writes it. */
 const Consent = z.strictObject({
   by: z.string().regex(/^\P{C}{1,200}$/u, 'expected a name on one line'),
   cluster_id: z.string(),
@@ -22,7 +22,7 @@ const Consent = z.strictObject({
 })
 
 export type Consent = z.output<typeof Consent> & {
-  /** As it is stored. */
+  /** The consent as it is stored, before parsing. */
   readonly written: Readonly<Record<string, string>>
 }
 
@@ -33,13 +33,13 @@ export type Subject = {
   readonly hostKeys: readonly string[]
   /** `path` of the cluster's entry, with its namespace. */
   readonly path: string
-  /** The later of the server's clock and ours, in milliseconds since 1970. */
+  /** The later of the server's time and this host's time, in milliseconds since 1970. */
   readonly now: number
 }
 
 /**
  * Reads a stored consent.
- * @throws unless it is for this very cluster, and lasts longer than a drill
+ * @throws unless the consent is for this cluster, and lasts longer than a drill
  */
 export function readConsent(stored: unknown, { clusterId, hostKeys, path, now }: Subject): Consent {
   const { data: consent, error } = Consent.safeParse(stored)
@@ -61,15 +61,15 @@ export function readConsent(stored: unknown, { clusterId, hostKeys, path, now }:
     throw new Error(`the consent is for the path ${consent.path}, not ${path}`)
   if (Date.parse(consent.until) < now + consent.longest_drill) {
     const length = formatMs(consent.longest_drill)
-    throw new Error(`the consent ends at ${consent.until}, before a drill of ${length} would`)
+    throw new Error(`the consent ends at ${consent.until}, before a drill of ${length} would finish`)
   }
   return { ...consent, written: stored as Consent['written'] }
 }
 
 /**
- * @param faults of one scenario; they are injected together
+ * Checks that the consent allows the faults of a scenario, which are injected together.
  * @param nodes the size of the cluster
- * @throws unless the consent allows them
+ * @throws if a fault is not allowed
  */
 export function checkFaults(consent: Consent, faults: readonly Fault[], nodes: number): void {
   const namesOutside = (allowed: readonly string[]) =>
@@ -95,7 +95,9 @@ export function mayCostQuorum(faults: readonly Fault[], nodes: number): boolean 
   return nodes - affected <= nodes / 2
 }
 
-/** Anybody who can write the secret chooses the name in it, and no key has signed it. */
+/**
+ * Describes the consent. Its `by` is not signed, so anybody who can write the secret can choose it.
+ */
 export const describeConsent = ({ by }: Consent, place: string): string =>
   `the consent at ${place}, which names ${by} (not verified)`
 
@@ -106,7 +108,7 @@ const countNodes = (faults: readonly Fault[], nodes: number): number =>
     .map((part) => ({ all: nodes, standbys: nodes - 1 })[part.trim()] ?? 1)
     .reduce((sum, count) => sum + count, 0)
 
-/** The command with which the owner gives a first consent, for a day. */
+/** Returns the command with which the owner gives a first consent, for a day. */
 export function proposeConsent(place: string, subject: Subject): string {
   const { clusterId, hostKeys, path, now } = subject
   const until = `${new Date(now + parseMs('1d')).toISOString().slice(0, 16)}:00Z`

@@ -19,10 +19,10 @@ type Drive = {
   readonly cleared: Cleared
   readonly folder: RunFolder
   readonly host: RunHeader['host']
-  /** They are confirmed. */
+  /** The scenarios of the confirmed plan. */
   readonly jobs: readonly Job[]
   readonly signal: AbortSignal
-  /** In an attended run. The question ends when the drill stops. */
+  /** Creates the prompt of an attended run. The prompt ends when the drill stops. */
   readonly askWho?: (signal: AbortSignal) => ProcedureOptions['askWho']
   readonly onEvent: (job: Job, event: Event) => void
   readonly onVerdict: (job: Job, verdict: Verdict, isFinal: boolean) => void
@@ -31,7 +31,7 @@ type Drive = {
 /**
  * Runs scenarios on one of the user's clusters, one after the other, until one does not pass or
  * meets a stop condition.
- * @throws {WrongInput} when a pre-flight or a rehearsal fails. The folder has the scenarios before it.
+ * @throws {WrongInput} when a pre-flight or a rehearsal fails. Earlier scenarios stay in the folder.
  */
 export async function drive(options: Drive): Promise<RunFile> {
   const { folder, jobs, signal } = options
@@ -48,7 +48,7 @@ export async function drive(options: Drive): Promise<RunFile> {
   return folder.close(await findSecrets(folder.path, secrets))
 }
 
-/** @throws {WrongInput} also if the consent is no longer that of the confirmed plan */
+/** Repeats the pre-flight. @throws {WrongInput} if it fails, or the consent has changed */
 export async function clearAgain({ name, project, consent }: Cleared): Promise<Cleared> {
   const cleared = await preflight(name, project)
   if (isDeepStrictEqual(cleared.consent.written, consent.written)) return cleared

@@ -11,7 +11,7 @@ export type Observed = {
 /** A step ends on all its hosts before the next one begins. */
 export type HealStep = { readonly verb: HealVerb; readonly hosts: readonly HostState[] }
 
-/** A plan has either steps, or what a person has to do. With neither, the cluster serves. */
+/** A plan has either automatic steps or manual instructions. With neither, the cluster serves. */
 export type HealPlan = { readonly steps: readonly HealStep[]; readonly manual: readonly string[] }
 
 /**
@@ -71,7 +71,7 @@ function planRollback(hosts: readonly HostState[], mayReplaceData: boolean): Hea
   if (lacking.length === 0) return planStart(hosts)
   const repaired = lacking.filter(({ data }) => data === 'other')
   const survivors = findSurvivors(hosts)
-  // A voter that goes back in time beside the others can make Raft lose committed writes.
+  // Rolling back only some voters can make Raft lose committed writes.
   if (survivors.length > 0 && (repaired.length > 0 || !mayReplaceData)) {
     const hasQuorum = survivors.length > hosts.length / 2
     return leaveToPerson(
@@ -117,7 +117,7 @@ function planStart(hosts: readonly HostState[]): HealPlan {
 const findSurvivors = (hosts: readonly HostState[]): readonly HostState[] =>
   hosts.filter(({ oldData, data }) => !oldData && data !== 'none')
 
-/** Such a server may be about to lead, for example while it loads its data. */
+/** An unsealed server may be about to become the leader, for example after it has loaded its data. */
 const mayBeUnsealed = ({ health }: HostState): boolean =>
   !['stopped', 'sealed', 'uninitialized', 'removed'].includes(health)
 
@@ -151,7 +151,7 @@ function advise(hosts: readonly HostState[]): readonly string[] {
   ]
 }
 
-/** The names of some nodes, for a message. */
+/** Formats the names of nodes for a message. */
 export const listNodes = (hosts: readonly HostState[]): string =>
   hosts.map(({ node }) => node).join(', ')
 

@@ -73,7 +73,7 @@ export async function heal(name: string, project: Project, options: Options): Pr
     say(...describePlan([...steps.map(describeStep), CLEAN_UP]))
     await confirm(code)
     for (const [i, step] of steps.entries()) {
-      // The answer and the copy take time, in which somebody may have repaired the cluster.
+      // Somebody may have repaired the cluster during the prompt, or while the data was copied.
       const mayBeStale = i === 0 || step.verb === 'halt_sealed_server'
       if (mayBeStale && (await observe()).code !== code) {
         throw new WrongInput(
@@ -93,7 +93,7 @@ export async function heal(name: string, project: Project, options: Options): Pr
   )
   const manual = [...plan.manual, ...failed].map((line) => `\n  ${line}`).join('')
   if (manual)
-    throw new Error(`${name} needs a person:${manual}\nThen run "./drill heal ${name}" again`)
+    throw new Error(`${name} needs manual steps:${manual}\nThen run "./drill heal ${name}" again`)
 
   const secrets = await findSecrets(name, project)
   const close = { verb: 'close_aside', hosts: plan.hosts.filter(({ oldData }) => oldData) } as const
@@ -110,7 +110,7 @@ export async function heal(name: string, project: Project, options: Options): Pr
   say(`all nodes of ${name} serve, and no fault of a drill is active`)
 }
 
-/** The code binds each step to its hosts and their data, and not to a passing state of a server. */
+/** Computes a plan's confirmation code from its steps, hosts and data, but not from server health. */
 const identifyPlan = (steps: readonly HealStep[]): string =>
   computeCode(
     steps.map(({ verb, hosts }) => [
@@ -139,7 +139,7 @@ const describePlan = (steps: readonly string[]): readonly string[] => [
   '',
 ]
 
-/** @throws if the step fails on a host, after it has ended on all */
+/** Runs a step on all its hosts, and waits for all of them. @throws if any has failed */
 async function applyStep(
   infrastructure: SshHosts,
   step: HealStep,

@@ -22,7 +22,7 @@ const RAFT_MULTIPLIER = 5
 export function buildLiveSystem(cleared: Cleared, overrides: Overrides): System {
   const { name, address, clusterId, consent, infrastructure } = cleared
   const project = projectOn(name, cleared.project)
-  // All other kinds of auto-unseal behave as this one.
+  // All other kinds of auto-unseal behave like awskms.
   const seal = Seal.catch('awskms').parse(cleared.seal)
   const { config } = cleared.project.server
   const applications = Object.keys(cleared.project.applications)

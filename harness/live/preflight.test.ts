@@ -110,7 +110,7 @@ describe('the nodes', () => {
   })
 
   test.for<[string, object, object, string]>([
-    ['a peer is not listed', { leadsSince: { a: '08:00' } }, {}, 'it lists 1'],
+    ['a peer is not listed', { leadsSince: { a: '08:00' } }, {}, '"nodes" lists 1'],
     ['two are unhealthy', {}, { healthy: false, unhealthy: ['b', 'c'] }, 'voters: b, c'],
     ['one does not vote', {}, { voters: voters.slice(1) }, '2 vote'],
     ['none leads', { leadsSince: { a: '', b: '', c: '' } }, {}, 'exactly one leader'],

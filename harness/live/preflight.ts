@@ -16,29 +16,29 @@ import { infrastructureOf, type SshHosts } from './ssh/hosts.ts'
 import { type Claims, leadsSince } from './ssh/types.ts'
 import { type Connection, connect, type KvPath } from './watch/preflight.ts'
 
-/** One of the user's clusters, which the drill may enter now. */
+/** A live cluster that has passed the pre-flight. */
 export type Cleared = Connection & {
-  /** Its key below `clusters`. */
+  /** The cluster's key below `clusters`. */
   readonly name: string
   readonly entry: ClusterEntry
-  /** As it was loaded. */
+  /** The project without the overrides of this cluster. */
   readonly project: Project
   readonly infrastructure: SshHosts
-  /** As the server names it: `shamir`, `gcpckms` and so on. */
+  /** The seal type that the server reports: `shamir`, `gcpckms` and so on. */
   readonly seal: string
-  /** `path` of the entry. */
+  /** The KV folder below which the clients write. */
   readonly folder: KvPath
   readonly consent: Consent
   /** The API path of the consent. */
   readonly consentPath: string
-  /** The location of its snapshots, and the newest one. */
+  /** The backup location, and the name and age of the newest snapshot. */
   readonly backups: { readonly location: string; readonly newest: string }
 }
 
 /**
  * Checks all that has to be true before a fault: rights, health, the identity of each host, the consent,
  * a recent backup, and `stop-command`. It changes nothing.
- * @throws {WrongInput} with file, line and the way out
+ * @throws {WrongInput} with the file, the line and a hint
  */
 export async function preflight(name: string, project: Project): Promise<Cleared> {
   const entry = clusterEntryOf(name, project)
@@ -46,7 +46,7 @@ export async function preflight(name: string, project: Project): Promise<Cleared
   const { consent: place, path, namespace } = entry
   if (place === undefined || !NodeCount.safeParse(Object.keys(entry.nodes).length).success) {
     throw new WrongInput(
-      `${project.placeOf(['clusters', name])}: a fault needs "consent", and all 1, 3 or 5 "nodes": see docs/own-cluster.md`,
+      `${project.placeOf(['clusters', name])}: a live drill needs "consent", and all 1, 3 or 5 "nodes": see docs/own-cluster.md`,
     )
   }
   const connection = await connect(name, project)
@@ -82,7 +82,7 @@ export async function preflight(name: string, project: Project): Promise<Cleared
   return { ...connection, name, entry, project, infrastructure, ...found }
 }
 
-/** `undefined`: there is none. @throws while the cluster does not serve */
+/** Reads the consent, or `undefined` if there is none. @throws while the cluster does not serve */
 export async function readStoredConsent(api: VaultApi, path: string): Promise<unknown> {
   try {
     return (await api.call<{ data: { data: unknown } }>('GET', path, { withinMs: 2000 })).data.data
@@ -94,7 +94,7 @@ export async function readStoredConsent(api: VaultApi, path: string): Promise<un
   }
 }
 
-/** @throws if it fails, or takes more than 30 s */
+/** Runs the user's `stop-command`. @throws if the command fails, or takes more than 30 s */
 export async function runStopCommand(entry: ClusterEntry, { file = '.' }: Project): Promise<void> {
   const command = entry['stop-command']
   if (command === undefined) return
@@ -129,7 +129,7 @@ export function checkClaims(claims: Claims, { healthy, voters, unhealthy }: Auto
   const { peers } = claims
   const claimed = Object.values(claims.leadsSince)
   if (peers.length !== claimed.length) {
-    throw new Error(`it lists ${claimed.length}, and the Raft peers are ${peers.join(', ')}`)
+    throw new Error(`"nodes" lists ${claimed.length}, and the Raft peers are ${peers.join(', ')}`)
   }
   if (!healthy || voters.length !== peers.length) {
     throw new Error(
@@ -137,12 +137,12 @@ export function checkClaims(claims: Claims, { healthy, voters, unhealthy }: Auto
     )
   }
   if (claimed.filter((since) => since !== '').length !== 1) {
-    throw new Error('they do not have exactly one leader')
+    throw new Error('the nodes do not have exactly one leader')
   }
   return claims
 }
 
-/** A wrong clock on this host must not prolong a consent. */
+/** Returns the later of this host's and the server's time, so a slow clock cannot extend a consent. */
 async function laterClock({ http }: VaultApi): Promise<number> {
   const { headers } = await http.send({ method: 'GET', path: '/v1/sys/health', withinMs: 5000 })
   return Math.max(Date.now(), Date.parse(headers.date ?? '') || 0)
@@ -150,7 +150,7 @@ async function laterClock({ http }: VaultApi): Promise<number> {
 
 type Lifetime = { readonly ttl: number; readonly expire_time: string | null }
 
-/** The clients keep one token. A restore takes a renewal back, so its present lifetime has to do. */
+/** Checks that the token outlives a drill without a renewal, which a restore would undo. */
 export function checkLifetime({ ttl, expire_time }: Lifetime, drillMs: number): void {
   if (expire_time === null || seconds(ttl) > drillMs) return
   throw new Error(

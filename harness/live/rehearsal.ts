@@ -21,7 +21,7 @@ const END_THE_SERVER = ['kill', 'stop', 'host-destroyed']
  * its configuration file, so its health does not show that.
  * @param procedures the names of the user's own procedures
  * @returns `undefined` if the faults need no such proof
- * @throws {WrongInput} if they need it, and the cluster cannot give it
+ * @throws {WrongInput} if the proof is needed, but impossible on this cluster
  */
 export function planRehearsal(
   faults: readonly Fault[],

@@ -46,7 +46,7 @@ test('a restore outlasts longest_outage, stop-command and a lost guard; no fault
   await staging.consent({ longest_outage: '6s' })
   const project = await substitute({ './cluster restore': 'sleep 12; ./cluster restore' })
   const drill = await startDrill(staging, `full-restore standby-loss ${project}`)
-  await drill.prints(/no further fault, because the outage has taken longest_outage/)
+  await drill.prints(/no further fault, because the outage has exceeded longest_outage/)
   await staging.ada('touch ~/alarm')
   await staging.host('kv-b').script('systemctl kill -s KILL vault-drill')
   const countGuards = () =>

@@ -29,7 +29,7 @@ function listRules(folder: KvPath, consent: KvPath) {
 
 /**
  * Checks that a token can do what a drill needs, and cannot change the consent.
- * @throws with the policy that it needs
+ * @throws an error that shows the required policy
  */
 export function checkRights(granted: Granted, folder: KvPath, consent: KvPath): void {
   const { needed, ofConsent } = listRules(folder, consent)
@@ -37,11 +37,11 @@ export function checkRights(granted: Granted, folder: KvPath, consent: KvPath): 
   const policy = needed.map(([path, capabilities]) => {
     return `\n  path "${path}" { capabilities = ${JSON.stringify(capabilities).replaceAll(',', ', ')} }`
   })
-  const wayOut = `Use a token with the default policy and only this one:${policy.join('')}`
+  const hint = `Use a token with the default policy and only this further policy:${policy.join('')}`
   const writes = ['root', 'create', 'update', 'patch', 'delete']
   if (ofConsent.some((path) => writes.some((capability) => has(path, capability)))) {
-    throw new Error(`the token can write the consent, so that would prove nothing. ${wayOut}`)
+    throw new Error(`the token can write the consent, so the consent would prove nothing. ${hint}`)
   }
   const [lacking] = needed.filter(([path, all]) => !all.every((each) => has(path, each)))
-  if (lacking !== undefined) throw new Error(`the token lacks rights on ${lacking[0]}. ${wayOut}`)
+  if (lacking !== undefined) throw new Error(`the token lacks rights on ${lacking[0]}. ${hint}`)
 }

@@ -4,13 +4,13 @@ import { VISIT_ID } from './ssh/types.ts'
 import { ignoreFailure } from './watch/access.ts'
 import type { KvPath } from './watch/preflight.ts'
 
-/** The clients use only such names, and at most this many folders. A server may list anything. */
+/** The server's listing is untrusted, so it must fit the names and folders that clients create. */
 const KEY = /^\w[\w.-]*\/?$/
 const MAX_FOLDERS = 100
 
 const AT_ONCE = 4
 
-/** Removes the secrets of one visit, with their metadata. Returns how many there were. */
+/** Removes the secrets of one session, with their metadata. Returns how many there were. */
 export async function removeSecrets(api: VaultApi, folder: KvPath, id: string): Promise<number> {
   const metadata = `${folder.mount}metadata/${folder.path}/`
   const folders = [`${id}/`]
@@ -26,7 +26,7 @@ export async function removeSecrets(api: VaultApi, folder: KvPath, id: string): 
       list.push(`${parent}${key}`)
     }
   }
-  const queue = secrets.values() // all take from the same one
+  const queue = secrets.values() // all workers share this iterator
   const removeEach = async () => {
     for (const secret of queue) await api.call('DELETE', `${metadata}${secret}`)
   }
@@ -38,17 +38,20 @@ const HEARTBEAT_MS = 1000
 
 const heartbeatOf = ({ mount, path }: KvPath, id: string) => `${mount}data/${path}/${id}/heartbeat`
 
-/** Shows that a visit still needs its secrets, until `signal` aborts. */
+/** Writes a heartbeat each second until `signal` aborts, so that `heal` leaves the secrets alone. */
 export async function keepSecrets(api: VaultApi, folder: KvPath, id: string, signal: AbortSignal) {
   while (!signal.aborted) {
-    // A partition may deliver it late, so it has its own time.
+    // A partition may delay the write, so the heartbeat carries its own timestamp.
     const request = { body: { data: { at: Date.now() } }, withinMs: HEARTBEAT_MS }
     await api.call('POST', heartbeatOf(folder, id), request).catch(ignoreFailure)
     await pause(HEARTBEAT_MS, signal).catch(() => {})
   }
 }
 
-/** Whether the drill of a visit is alive. Without its secrets, it would report lost writes. */
+/**
+ * Whether a session still sends heartbeats. If its secrets were removed, it would report lost
+ * writes.
+ */
 export async function isAlive(api: VaultApi, folder: KvPath, id: string): Promise<boolean> {
   type Secret = { readonly data: { readonly data: { readonly at: number } } }
   const since = Date.now() + HEARTBEAT_MS // a drill on another host has another clock
@@ -59,7 +62,7 @@ export async function isAlive(api: VaultApi, folder: KvPath, id: string): Promis
   return (secret?.data.data.at ?? 0) > since
 }
 
-/** The visits that have secrets below the folder. Nothing else there is the drill's. */
+/** Lists the sessions that have secrets below the folder, and ignores all other entries. */
 export async function listVisits(
   api: VaultApi,
   { mount, path }: KvPath,

@@ -27,7 +27,7 @@ export function buildEnvironment(
   const kept = Object.entries(inherited)
     .filter(([name]) => !leftOut.some((each) => each.test(name)) && !isDrillToken(name))
     .sort()
-  // The CLI of OpenBao reads these too, while it has no BAO_ADDR.
+  // OpenBao's CLI falls back to the VAULT_ variables.
   return {
     ...Object.fromEntries(kept),
     VAULT_ADDR: entry.address,
@@ -35,7 +35,7 @@ export function buildEnvironment(
   }
 }
 
-/** The commands and hosts of a procedure, and the values of the variables that it gets or names. */
+/** Returns the commands and hosts of a procedure, and the values of the variables that it uses. */
 function collectText({ before, steps, shell }: Procedure, environment: NodeJS.ProcessEnv): string {
   const text = [
     ...Object.values(shell?.environment ?? {}),
@@ -47,7 +47,8 @@ function collectText({ before, steps, shell }: Procedure, environment: NodeJS.Pr
 }
 
 /**
- * A runbook is written for production. This check finds its most obvious names, and confines nothing.
+ * Refuses a procedure that names the hosts of another cluster, such as production. This check finds
+ * only obvious names, and does not confine the procedure.
  * @param cluster the key below `clusters` of the cluster on which the procedure will run
  * @throws {WrongInput} if the procedure or its variables lead to another cluster
  */

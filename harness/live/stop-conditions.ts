@@ -6,16 +6,16 @@ import { messageOf, pause } from '../lib/until.ts'
 import type { Consent } from './consent.ts'
 import { type Cleared, readStoredConsent, runStopCommand } from './preflight.ts'
 
-/** A shorter failure may be one slow response, or an election. */
+/** A failure counts after this time. A shorter one may be a slow response or an election. */
 const CONFIRMED_MS = seconds(2)
-/** A procedure may end while a node that it has restarted is still sealed. */
+/** The grace period after a procedure, which may end while a restarted node is still sealed. */
 const UNSEAL_MS = seconds(15)
 
 /** What the probes know at one moment. Each time is how long a state has lasted. */
 export type Observation = {
   readonly drillMs: number
   readonly noLeaderMs: number
-  /** The clients' address has not served the consent. */
+  /** How long reads of the consent through the clients' address have failed. */
   readonly unservedMs: number
   readonly tokenRefusedMs: number
   /** How long each node has not served, except for the nodes that a fault was aimed at. */
@@ -30,11 +30,11 @@ export type Observation = {
 export function findStopReason(consent: Consent, seen: Observation): string | undefined {
   if (!isDeepStrictEqual(seen.stored, consent.written)) return 'the consent has changed'
   if (seen.drillMs > consent.longest_drill) {
-    return `the drill has taken longest_drill, ${formatMs(consent.longest_drill)}`
+    return `the drill has exceeded longest_drill, ${formatMs(consent.longest_drill)}`
   }
   // Standbys of OpenBao serve reads without a leader.
   if (Math.max(seen.noLeaderMs, seen.unservedMs) > consent.longest_outage) {
-    return `the outage has taken longest_outage, ${formatMs(consent.longest_outage)}`
+    return `the outage has exceeded longest_outage, ${formatMs(consent.longest_outage)}`
   }
   // A restore begins with an empty cluster, which does not know the token.
   if (Math.min(seen.tokenRefusedMs, seen.sinceProcedureMs) >= CONFIRMED_MS) {

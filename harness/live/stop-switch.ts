@@ -44,7 +44,7 @@ export class StopSwitch {
     return this.signal
   }
 
-  /** Follows the signals of the process. Nobody has decided on a lost terminal or a closed output. */
+  /** Stops on process signals. A lost terminal or a closed output counts as an automatic stop. */
   followProcess(interrupt: AbortSignal): void {
     onAbort(interrupt, () => {
       const { exitCode } = interrupt.reason

@@ -6,7 +6,7 @@ import type { Procedure } from '../runbook/procedure.ts'
 import type { ShellPlace } from '../runbook/procedure-host.ts'
 import { kindOf, ShellClosed, type Spawn, Terminal } from '../runbook/terminal.ts'
 
-/** `runsPrograms`: a step there is not a shell script, so it is executed from a file in `/tmp`. */
+/** `runsPrograms` is set if a step is not a shell script, and so runs from a file in `/tmp`. */
 type NeededShell = ShellPlace & { readonly runsPrograms: boolean }
 
 /** Lists each shell that these procedures may open. Any node may be the one that is down. */

@@ -12,11 +12,11 @@ import type { Visit } from './ssh/types.ts'
 import { supervise } from './stop-conditions.ts'
 import { onAbort, StopSwitch } from './stop-switch.ts'
 
-/** A stop ends a partition just before the clean-up. TCP still delivers the writes that it has held back. */
+/** After a stop, the clean-up waits this long for writes that TCP retransmits after a partition. */
 const LATE_WRITES_MS = seconds(15)
 
 /**
- * Enters a cluster for one confirmed scenario, and watches the stop conditions until it is left.
+ * Locks a cluster for one confirmed scenario, and watches the stop conditions until `leave`.
  * @param faults the names of the faults that the hosts will accept
  * @throws {WrongInput} if another drill runs there
  */
@@ -33,7 +33,7 @@ export async function enter(
   const ended = new AbortController()
   const stop = new StopSwitch()
   stop.followProcess(interrupt)
-  // A lost terminal may have used up `interrupt`, and a person must still be able to end the repair.
+  // A lost terminal may have aborted `interrupt`, but a person must still be able to end the repair.
   onAbort(interrupt, () =>
     process.once('SIGTERM', () => stop.byPerson('the process has received SIGTERM')),
   )
@@ -44,13 +44,13 @@ export async function enter(
     data: { run: id, product, version, options, clientsToken: token, awsUrl: '' },
     endpoints: { ...cleared.nodes, balancer: cleared.endpoint },
     faults,
-    // The drill's own limit comes first, because it can say why it has stopped.
+    // The drill times out before the hosts do, because only the drill can report the reason.
     longestMs: consent.longest_drill + seconds(10),
     clientPath: `${folder.mount}data/${folder.path}/${id}/`,
     backups: {
       mountId: folder.mountId,
       location: backups.location,
-      // A store has whole seconds.
+      // Object stores truncate timestamps to whole seconds.
       listNew: async () => (await listSince(begun - 1000, cleared)).toReversed(),
       listAll: () => listSince(0, cleared),
     },
@@ -66,7 +66,7 @@ export async function enter(
       await heartbeats
       if (stop.signal.aborted) await pause(LATE_WRITES_MS)
       const remove = () => removeSecrets(api, folder, id)
-      await until('its secrets are removed', remove, {
+      await until('the test secrets are removed', remove, {
         withinMs: seconds(20),
         everyMs: 1000,
       }).catch((error) => {

@@ -12,8 +12,9 @@ export type Guard = {
 }
 
 /**
- * Starts the guard of a visit, and sends it a heartbeat each second. If it ends early, the visit stops.
- * @throws {HostUnreachable} if it does not start, such as when another drill has that unit
+ * Starts a host's guard, and sends it a heartbeat each second. If the guard ends early, the drill
+ * stops.
+ * @throws {HostUnreachable} if the guard does not start, such as when another drill holds the unit
  */
 export async function startGuard(ssh: Ssh, visit: Visit): Promise<Guard> {
   const { node } = ssh.settings
@@ -35,7 +36,7 @@ export async function startGuard(ssh: Ssh, visit: Visit): Promise<Guard> {
     const why = /already (exists|loaded)/.test(errors)
       ? 'another drill runs there'
       : markForeign(errors.trim())
-    armed.reject(new HostUnreachable(`${node}: ${why || 'its guard did not start'}`))
+    armed.reject(new HostUnreachable(`${node}: ${why || 'the unit vault-drill did not start'}`))
   })
   const tooLate = setTimeout(() => child.kill(), 30_000)
   await armed.promise.finally(() => clearTimeout(tooLate))

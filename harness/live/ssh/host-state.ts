@@ -10,7 +10,7 @@ export async function observeHost(ssh: Ssh): Promise<HostState> {
   return readHostState(node, await ssh.facts('observe', url.origin, hostName(url)))
 }
 
-/** The host of a URL, without the brackets of an IPv6 address. */
+/** Returns the host of a URL, without the brackets of an IPv6 address. */
 export const hostName = (url: URL): string => url.hostname.replaceAll(/[[\]]/g, '')
 
 /**

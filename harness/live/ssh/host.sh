@@ -1,4 +1,4 @@
-# All that vault-drill itself does on a user's host. It runs as root, and installs nothing.
+# Everything that vault-drill does on a user's host. This script runs as root, and installs nothing.
 # ssh.ts sends this text to "sudo bash -s vault-drill KEY ID UNIT DATA VERB ARGUMENTS", and calls main.
 # The guard keeps a copy of the functions in /run, so nothing may be defined outside of them.
 # shellcheck shell=bash
@@ -10,31 +10,31 @@ main() {
   id=$3 unit=$4 data=$5 guard=vault-drill.service
   state=/run/vault-drill-$id real=$(realpath -m "$data")
   shift 6
-  [ "$key" = any ] || [ "$key" = "$(host_key)" ] || fail 'this is another host than in the pre-flight'
+  [ "$key" = any ] || [ "$key" = "$(host_key)" ] || fail 'the host key has changed since the pre-flight'
   "$verb" "$@"
 }
 
 fail() { echo "$*" >&2; exit 1; }
 
-# Not /etc/machine-id: hosts of one image often share it.
+# Identifies the host by its ssh key, because hosts of one image often share /etc/machine-id.
 host_key() {
   local file
   for file in /etc/ssh/ssh_host_{ed25519,ecdsa,rsa}_key.pub; do
     [ ! -e "$file" ] || { ssh-keygen -lf "$file" | cut -d' ' -f2; return; }
   done
-  fail 'it has no host key in /etc/ssh'
+  fail 'the host has no host key in /etc/ssh'
 }
 
 property() { systemctl show --value -p "$1" "${2:-$unit}"; }
 
-# --- These change nothing. ---
+# --- Read-only verbs ---
 
-# facts URL NAME...: what proves that this host is the node at URL, and which names are its own.
+# facts URL NAME...: prints the evidence that this host is the node at URL, and the NAMEs that it has.
 facts() {
   local url=$1 pid name program
   shift
   for program in curl flock getent ip logger nft ss systemd-run timeout; do
-    command -v $program > /dev/null || fail "it lacks the program $program"
+    command -v $program > /dev/null || fail "the host lacks the program $program"
   done
   pid=$(property MainPID)
   echo "addresses=$(addresses | xargs)"
@@ -67,10 +67,10 @@ ask() {
   curl -qsk --noproxy '*' -m 3 -w ' %{http_code}' "$1/v1/sys/$2" | head -c 65536 | tr -cd ' -~' || :
 }
 
-# observe URL NAME: the state of the server at URL, its data, and what a drill has left here.
+# observe URL NAME: prints the state of the server at URL, its data, and the leftovers of drills.
 observe() {
   local folder
-  is_own_name "$2" || fail "this host is not that node: $2 is none of its addresses"
+  is_own_name "$2" || fail "this host is not that node: $2 is not one of its addresses"
   echo "key=$(host_key)"
   if systemctl is-active -q "$guard"; then echo "guard=$(property Description "$guard")"; fi
   for folder in /run/vault-drill-*/undo; do [ ! -d "$folder" ] || echo hasUndo=yes; done
@@ -204,7 +204,7 @@ require_guard() {
   [ -d "$state" ] && lock && [ -e "$state/armed" ] || fail 'the guard of this drill has ended'
 }
 
-# begin FAULT NAME COMMAND...: no fault without the guard, and its undo is on disk first.
+# begin FAULT NAME COMMAND...: requires the guard, and saves the undo COMMAND before a fault begins.
 begin() {
   require_guard
   grep -qxF "$1" "$state/allowed" || fail "\"$1\" is not part of the confirmed plan"
@@ -231,8 +231,8 @@ stop_server() { begin stop server start_server; systemctl stop "$unit"; }
 
 freeze_server() { begin freeze frozen signal_server CONT; signal_server STOP; }
 
-# partition FAULT NUMBER SECONDS OWN_PORTS PEER_PORTS RULE...: only Vault's ports, in a table of its
-# own. The kernel forgets the ports after SECONDS, even if systemd fails to undo this.
+# partition FAULT NUMBER SECONDS OWN_PORTS PEER_PORTS RULE...: blocks only Vault's ports, in a separate
+# table. The kernel forgets the ports after SECONDS, even if systemd fails to undo this.
 partition() {
   local table=vault_drill_$2
   begin "$1" "partition-$2" drop_table "$table"
@@ -288,7 +288,7 @@ require_movable() {
   fi
 }
 
-# move FROM TO: the Raft data, as far as FROM has it. It never replaces a file.
+# move FROM TO: moves whatever Raft data FROM has, and never overwrites a file.
 move() {
   local name
   for name in vault.db raft; do
@@ -298,7 +298,7 @@ move() {
   done
 }
 
-# data_aside CLUSTER_ID: the name of the folder ends in ".open" until the cluster is healthy again.
+# data_aside CLUSTER_ID: moves the data to a folder that is named *.open until the cluster is healthy.
 data_aside() {
   begin host-destroyed data data_back "$real"
   open_data
@@ -311,7 +311,7 @@ data_aside() {
   move "$pinned" "$id.open"
 }
 
-# data_back FOLDER: the data goes where it came from, even if a link leads elsewhere by now.
+# data_back FOLDER: returns the data to its original folder, even if a symlink has changed since.
 data_back() {
   real=$1
   # Once a procedure restores a node, old data on the others would form a second cluster.
@@ -328,7 +328,7 @@ data_back() {
   start_server
 }
 
-# --- The steps of "heal". Each can be repeated. ---
+# --- The steps of "heal". Each is idempotent. ---
 
 # The server gets a copy, because a command of a procedure may still run and empty the data folder.
 copy_old_data() {

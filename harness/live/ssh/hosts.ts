@@ -48,8 +48,8 @@ export class SshHosts {
   }
 
   /**
-   * Lets each host prove that it is that node, and returns their host keys. It changes nothing.
-   * @throws with what is wrong
+   * Verifies that each host is the configured node, and returns the host keys. It changes nothing.
+   * @throws if a host fails the verification
    */
   async identify(claims: Claims): Promise<readonly string[]> {
     const proven = await Promise.all(this.#hosts.map((ssh) => identifyHost(ssh, claims)))
@@ -91,7 +91,7 @@ export class SshHosts {
       rmSync(sockets, { recursive: true, force: true })
     }
     try {
-      // Always in the same order, so that one of two drills gets all locks.
+      // Lock the hosts in a fixed order, so that one of two concurrent drills gets all locks.
       const keyOf = ({ ssh }: ProvenHost) => ssh.settings.key ?? ''
       for (const { ssh } of hosts.toSorted((a, b) => keyOf(a).localeCompare(keyOf(b)))) {
         guards.push(await startGuard(ssh, visit))
@@ -104,7 +104,7 @@ export class SshHosts {
     return new SshCluster(visit, hosts, endGuards)
   }
 
-  /** Asks each host for its state. `failures` has a message for each host that has not told it. */
+  /** Asks each host for its state. `failures` has a message for each host whose state is unknown. */
   async observe(): Promise<{ readonly hosts: HostState[]; readonly failures: string[] }> {
     const results = await Promise.allSettled(this.#hosts.map(observeHost))
     return {
@@ -115,7 +115,7 @@ export class SshHosts {
     }
   }
 
-  /** Runs a step of `heal` on the very host that was observed. @throws {HostUnreachable} */
+  /** Runs a step of `heal` on the host with the observed key. @throws {HostUnreachable} */
   async apply(verb: HealVerb, { node, key, oldData }: HostState): Promise<void> {
     const ssh = this.#hosts.find(({ settings }) => settings.node === node) as Ssh
     const visit = oldData && { id: oldData.drill }
@@ -131,6 +131,6 @@ export function infrastructureOf(name: string, project: Project): SshHosts {
   const { ssh, nodes } = clusterEntryOf(name, project)
   if (ssh) return new SshHosts(nodes, ssh, siteNamesOf(project))
   throw new WrongInput(
-    `${project.placeOf(['clusters', name])}: a fault needs "ssh": see docs/own-cluster.md. In Kubernetes, run "./drill watch ${name}" and delete the pod yourself`,
+    `${project.placeOf(['clusters', name])}: a live drill needs "ssh": see docs/own-cluster.md. In Kubernetes, run "./drill watch ${name}" and delete the pod yourself`,
   )
 }

@@ -55,7 +55,7 @@ test.for<[string, object, string]>([
   ['a copy of the cluster', { leader: '{"is_self":false} 200' }, 'is not the one that responds'],
   ['two Raft addresses', { name: 'a\nname=b' }, 'several Raft peers'],
   ['a command after its address', { addresses: '10.0.0.1 flush' }, 'no valid network address'],
-  ['no Raft address', { name: 'd' }, 'no Raft peer'],
+  ['no Raft address', { name: 'd' }, 'not a Raft peer'],
   ['a unit that does not listen', { port: '8200' }, 'does not listen on the port 8201'],
   ['another data folder', { hasData: '' }, 'does not use /data/vault.db'],
   ['a replaced program', { hasChanged: 'yes' }, 'has changed on disk'],

@@ -5,15 +5,15 @@ import { type Claims, type HostState, leadsSince } from './types.ts'
 
 /** A host that has proved which node it is. */
 export type ProvenHost = {
-  /** Bound to its host key. */
+  /** A connection that is pinned to the host key. */
   readonly ssh: Ssh
   readonly addresses: readonly string[]
   readonly apiPort: number
-  /** As its peers reach it. */
+  /** The Raft address at which the peers reach this node. */
   readonly raft: { readonly host: string; readonly port: number }
 }
 
-/** Restores are dated by the server's log. */
+/** The clocks must agree, because the time of a restore comes from the server's log. */
 const MAX_SKEW_MS = 500
 
 const splitAddress = (address: string): ProvenHost['raft'] => {
@@ -58,14 +58,14 @@ export function checkHost(
   const peers = claims.peers.map(splitAddress)
   const claimed = claims.leadsSince[node]
   const isOwn = ({ host }: typeof api) => facts.all('name').includes(host)
-  const [raft = refuse('this host is no Raft peer of the cluster'), ...more] = peers.filter(isOwn)
+  const [raft = refuse('this host is not a Raft peer of the cluster'), ...more] = peers.filter(isOwn)
   if (more.length > 0) refuse('several Raft peers have an address of this host')
   const closed = [api, raft].find(({ port }) => !facts.all('port').includes(String(port)))
   if (closed)
     refuse(`the main process of the unit ${unit} does not listen on the port ${closed.port}`)
   if (!facts.one('hasData')) refuse(`the server does not use ${data}/vault.db; set ssh.data`)
   const id = state.clusterId
-  // A copy of a cluster has its ID, and may have its names in another DNS.
+  // A restored clone has the same cluster ID, and may have the same host names in another DNS.
   if (id !== claims.clusterId || leadsSince(readResponse(facts.one('leader')).body) !== claimed) {
     refuse(`its server is not the one that responds to this host at ${url.origin}`)
   }
@@ -81,6 +81,6 @@ export function checkHost(
   if (!(skewMs < MAX_SKEW_MS)) refuse('its clock differs from that of this host; synchronize both')
   // Root puts these addresses into the firewall rules of the other hosts.
   const addresses = facts.one('addresses').split(' ')
-  if (!addresses.every(isIP)) refuse('it has reported no valid network address')
+  if (!addresses.every(isIP)) refuse('the host has reported no valid network address')
   return { addresses, apiPort: api.port, raft }
 }

@@ -25,13 +25,13 @@ const PARTITIONS: Readonly<Record<Partition['scope'], readonly string[]>> = {
   outbound: ['one-way'],
 }
 
-/** Commands of others that may break or repair a node. */
+/** Matches the `sudo` log lines of other people's commands that may break or repair a node. */
 const INTERFERES =
   /^(\S+) \S+ sudo\S*: +(\S+) : .*COMMAND=(?!.* -s vault-drill ).*?\b(systemctl|service|p?kill|nft|iptables)\b/gm
 
 /**
- * The user's hosts during one scenario. It refuses all that the confirmed plan lacks. Each host has a
- * guard, without which the host refuses a fault too.
+ * A live cluster during one scenario. It refuses any operation outside the confirmed plan. In
+ * addition, each host refuses faults unless its guard is running.
  */
 export class SshCluster extends Cluster {
   readonly target = SSH
@@ -133,7 +133,7 @@ export class SshCluster extends Cluster {
     return Object.fromEntries(await Promise.all(all))
   }
 
-  /** Only `sudo` is seen, and only while no procedure runs. */
+  /** Finds interference in the `sudo` logs. Commands that ran during a procedure are ignored. */
   override async findLeftovers(): Promise<readonly EventBody[]> {
     const isOfProcedure = (at: number) =>
       this.#procedures.some(({ from, to }) => at > from - 1000 && at < to + 1000)
@@ -158,7 +158,7 @@ export class SshCluster extends Cluster {
         this.stop.automatically(messageOf(error)),
       )
     }
-    // The consent counts on all other nodes for the quorum.
+    // The quorum check of the consent assumes that all other nodes are healthy.
     await this.waitUntilHealthy({ withinMs: seconds(10), signal: this.stop.signal })
     this.#isChecked = true
   }
@@ -198,7 +198,7 @@ export class SshCluster extends Cluster {
     return { [Symbol.dispose]: () => void Object.assign(span, { to: Date.now() }) }
   }
 
-  /** From here on, no host puts its old data back by itself. */
+  /** Tells the hosts that the repair has begun, so that none puts its old data back by itself. */
   async #beginRepair(events: Events): Promise<void> {
     this.stop.beginRepair()
     const failure = (await this.#runOnAll('begin_repair')).find(
@@ -211,7 +211,7 @@ export class SshCluster extends Cluster {
       throw failure.reason
     }
     onAbort(this.stop.noFurtherFault, () => this.#disarm(events))
-    // In a disaster, these would be new hosts. So the RTO gets the time that the project states.
+    // A real disaster would need new hosts, so the RTO includes the project's provisioning time.
     if (this.#withoutData.size > 0)
       events.add({ type: 'provisioned', nodes: [...this.#withoutData] })
   }
@@ -275,7 +275,7 @@ export class SshCluster extends Cluster {
       events.add({ type: 'old-data', node, folder: oldData.folder })
     } else if (oldData || hasUndo) {
       const left = oldData ? 'its old data is still aside' : 'a fault could not be undone'
-      const text = `${node} is not as it was: ${left}; ${this.#healHint}`
+      const text = `${node} needs a clean-up: ${left}; ${this.#healHint}`
       events.add({ type: 'doubt', kind: 'doubt', text })
     }
   }
@@ -319,7 +319,7 @@ export class SshCluster extends Cluster {
     await this.#hostOf(node).ssh.run(verb)
   }
 
-  /** It undoes only what this drill has done. */
+  /** Undoes a fault, but only if this drill has injected it. */
   async #undo(node: string, name: string): Promise<void> {
     await this.#hostOf(node).ssh.run('undo', name)
   }
@@ -341,7 +341,9 @@ export class SshCluster extends Cluster {
   }
 }
 
-/** Each is a chain and a match of nftables. `@own` and `@peers` are Vault's ports. */
+/**
+ * Builds nftables rules, each a chain and a match. The sets `@own` and `@peers` hold Vault's ports.
+ */
 function rulesOf(scope: Partition['scope'], peers: readonly string[]): readonly string[] {
   const match = (side: string, peer?: string) =>
     peer === undefined ? '' : `${isIPv6(peer) ? 'ip6' : 'ip'} ${side} ${peer}`

@@ -6,7 +6,7 @@ import { CommandFailed, runProgram } from '../../lib/command.ts'
 import { quoted } from '../../lib/quoted.ts'
 import { minutes } from '../../lib/time.ts'
 
-/** bash reads no further than this, so the rest of the input is for the verb. */
+/** bash stops reading at the final `exit`, so the verb gets the rest of standard input. */
 const SCRIPT = `${readFileSync(join(import.meta.dirname, 'host.sh'), 'utf8')}\nmain "$@"; exit\n`
 
 /** ssh never prompts. All other settings come from the user's configuration. */
@@ -22,19 +22,19 @@ type Settings = {
   /** The address of the node's API. */
   readonly url: URL
   readonly destination: string
-  /** For `ssh -F`. */
+  /** The configuration file for `ssh -F`. */
   readonly config: string | undefined
   readonly unit: string
   readonly data: string
-  /** The fingerprint of its host key. With it, any other host refuses each verb. */
+  /** The fingerprint of the expected host key. If set, any other host refuses every verb. */
   readonly key?: string
-  /** The ID of the visit, and the socket of its shared connection. */
+  /** The ID of the session, and the socket of its shared connection. */
   readonly visit?: { readonly id: string; readonly socket?: string } | undefined
-  /** The time limit of a verb. The default is 2 min. */
+  /** The timeout of a verb. The default is 2 min. */
   readonly withinMs?: number
 }
 
-/** Lines `name=value` of a verb. A name may occur more than once. */
+/** The `name=value` lines that a verb has printed. A name may occur more than once. */
 export type Facts = { one(name: string): string; all(name: string): readonly string[] }
 
 /** Reads the output of a verb. The values are untrusted. */
@@ -44,7 +44,7 @@ export function parseFacts(output: string): Facts {
   return { all, one: (name) => all(name)[0] ?? '' }
 }
 
-/** A host of the user, through their own `ssh`. It runs the verbs of `host.sh`. */
+/** Runs the verbs (functions) of `host.sh` on one of the user's hosts, through the user's `ssh`. */
 export class Ssh {
   readonly settings: Settings
 
@@ -78,8 +78,8 @@ export class Ssh {
   }
 
   /**
-   * Runs any command as the login user, with the environment of a login. It has its own connection: a
-   * shared one would outlive its first verb, whose end has to be seen.
+   * Runs a command in a login shell of the ssh user. The command gets its own connection, because it
+   * would keep the guard's shared connection open and so hide the end of the guard.
    */
   spawn(command: readonly string[]): ChildProcessWithoutNullStreams {
     const words = ['bash', '-lc', 'exec "$@"', 'bash', ...command]

@@ -6,23 +6,23 @@ import { formatMs, minutes, seconds } from '../../lib/time.ts'
 import { isBug, pause } from '../../lib/until.ts'
 import { WrongInput } from '../../lib/wrong-input.ts'
 
-/** A login that fails again and again may lock its role. */
+/** The minimum interval of `token-command`. Repeated failed logins may lock the role. */
 const COMMAND_EVERY_MS = seconds(10)
 
-/** A healthy cluster needs less for the read-back and the clean-up. */
+/** An upper bound for the read-back and the clean-up on a healthy cluster. */
 const READ_BACK_MS = seconds(10)
 const RENEW = 'auth/token/renew-self'
 
 type Source = {
-  /** Prints a token. Missing: it is in `VAULT_TOKEN`. */
+  /** A command that prints a token. If unset, the token comes from `VAULT_TOKEN`. */
   readonly command: string | undefined
   /** The working directory of that command. */
   readonly folder: string
 }
 
-/** The token of a watch. It is renewed, and replaced when it ends or a restore has lost it. */
+/** The token for a live cluster. A watch renews it, and replaces it if it expires or is refused. */
 export class Token {
-  /** Each one that it has had. None may appear in the record. */
+  /** All tokens so far, the current token last. None may appear in the record. */
   readonly all: Secret[] = []
   readonly #source: Source
   #fetchedAt = 0
@@ -31,7 +31,7 @@ export class Token {
     this.#source = source
   }
 
-  /** @throws {WrongInput} if there is none */
+  /** @throws {WrongInput} if no token is available */
   static async fetch(source: Source): Promise<Token> {
     const token = new Token(source)
     await token.#fetch()
@@ -42,7 +42,7 @@ export class Token {
     return this.all.at(-1) as Secret
   }
 
-  /** Runs the command again, unless it has just run. If that fails, the old token stays. */
+  /** Runs `token-command` again, unless it has just run. If that fails, the old token stays. */
   async replace(): Promise<void> {
     if (performance.now() - this.#fetchedAt < COMMAND_EVERY_MS) return
     await this.#fetch().catch(ignoreFailure)
@@ -51,7 +51,7 @@ export class Token {
   /**
    * Checks that the token, or its replacements, can last for a watch.
    * @returns warnings for the operator
-   * @throws if the token would end earlier
+   * @throws if the token would expire earlier
    */
   async checkLifetime(anonymous: VaultApi, forMs: number): Promise<readonly string[]> {
     const api = anonymous.withToken(this.current)
@@ -75,7 +75,10 @@ export class Token {
     ].flatMap((warning) => warning || [])
   }
 
-  /** Renews it at half of its TTL, until `signal` aborts. Near its maximum TTL, it is replaced. */
+  /**
+   * Renews the token at half of its TTL, and replaces it near its maximum TTL, until `signal`
+   * aborts.
+   */
   async keepAlive(anonymous: VaultApi, signal: AbortSignal): Promise<void> {
     const lookUp = () => lookUpToken(anonymous.withToken(this.current), signal)
     const refresh = async (): Promise<number> => {
@@ -101,8 +104,8 @@ export class Token {
         ? process.env.VAULT_TOKEN
         : await runProgram('sh', ['-c', command], { cwd: folder, withinMs: minutes(2) }).catch(
             () => {
-              // Its output may have the token.
-              throw new WrongInput('its token-command has failed; run it yourself to see why')
+              // The command's output may contain the token, so the message omits it.
+              throw new WrongInput('token-command has failed; run it yourself to see why')
             },
           )
     const value = text?.trim() ?? ''
@@ -110,7 +113,7 @@ export class Token {
       throw new WrongInput(
         command === undefined
           ? 'there is no token: set VAULT_TOKEN, or add token-command'
-          : 'its token-command must print a token, and nothing else',
+          : 'token-command must print a token, and nothing else',
       )
     }
     if (value !== this.all.at(-1)?.reveal()) this.all.push(new Secret(value))
@@ -134,7 +137,7 @@ async function lookUpToken(api: VaultApi, signal?: AbortSignal): Promise<TokenIn
   return parseResponse(z.object({ data: TokenInfo }), response, 'the lookup of the token').data
 }
 
-/** A lookup does not show the maximum TTL of the token's role or mount. A renewal is capped by it. */
+/** Measures how long the token can live by renewing it. A lookup hides the role's maximum TTL. */
 async function measureLifetimeMs(
   api: VaultApi,
   token: TokenInfo,
@@ -166,7 +169,7 @@ export function parseResponse<T>(schema: z.ZodType<T>, response: unknown, what: 
   return data
 }
 
-/** Each call fails during an outage. The probes record that. */
+/** Ignores any error except a bug. Requests fail during an outage, and the probes record that. */
 export function ignoreFailure(error: unknown): undefined {
   if (isBug(error)) throw error
 }

@@ -3,10 +3,10 @@ import type { VaultApi } from '../../cluster/vault/api.ts'
 import { minutes } from '../../lib/time.ts'
 import { parseResponse } from './access.ts'
 
-/** `createdUtc`: by our clock, in milliseconds since 1970. */
+/** `createdUtc` is on this host's clock, in milliseconds since 1970. */
 type Version = { readonly number: number; readonly createdUtc: number }
 
-/** Between these times, a snapshot was taken. Milliseconds since 1970. */
+/** The interval in which a snapshot was taken, in milliseconds since 1970. */
 type SnapshotTime = { readonly from: number; readonly to: number | undefined }
 
 const Metadata = z.object({
@@ -17,7 +17,7 @@ const Metadata = z.object({
 
 const MAX_AGE_MS = minutes(10)
 
-/** A secret that the user's job writes all the time. Its versions date a restored snapshot. */
+/** A secret that the user's job writes regularly. Its versions date a restored snapshot. */
 export class Canary {
   readonly #metadataPath: string
   readonly #skewMs: number
@@ -29,20 +29,21 @@ export class Canary {
   }
 
   /**
-   * @param skewMs how far the clock of the servers is ahead of ours
-   * @throws if it cannot be read, or its job has stopped
+   * @param skewMs how far the clock of the servers is ahead of this host's
+   * @throws if the secret cannot be read, or its job has stopped
    */
   static async open(api: VaultApi, metadataPath: string, skewMs: number): Promise<Canary> {
     const canary = new Canary(metadataPath, skewMs)
     canary.#atStart = await canary.#read(api)
     if (Date.now() - (canary.#atStart.at(-1)?.createdUtc ?? 0) > MAX_AGE_MS) {
-      throw new Error('it was not written in the last 10 min; start its job, or remove this key')
+      throw new Error('the canary was not written in the last 10 min; start its job, or remove this key')
     }
     return canary
   }
 
   /**
-   * Dates the restored snapshot. It must be quick, because new versions replace the restored ones.
+   * Estimates when the restored snapshot was taken. Call it soon: new versions replace restored
+   * ones.
    * @param lostUtc when a write was acknowledged that the restore has lost
    * @returns `undefined` if no version from before the watch is left
    * @throws if the response comes from a node that still has the data from before the restore
@@ -53,7 +54,7 @@ export class Canary {
     const kept = versions.at(-1)
     if (kept === undefined) return undefined
     if (kept.createdUtc > newest.createdUtc) throw new Error('this is not the restored data')
-    // The job may have paused after `kept`. But all later versions needed their time.
+    // The job may have paused after `kept`, but later versions were at least the shortest gap apart.
     const times = this.#atStart.map(({ createdUtc }) => createdUtc)
     const gaps = times.slice(1).map((time, i) => time - (times[i] ?? time))
     const shortestMs = gaps.length > 0 ? Math.min(...gaps) : 0

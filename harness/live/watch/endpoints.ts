@@ -54,7 +54,7 @@ export function resolveNamespace(name: string, project: Project, env: Env = proc
   return namespace && namespace !== 'root' ? `${namespace}/` : ''
 }
 
-/** The product is unknown before the first request, so neither prefix can take precedence. */
+/** Reads `VAULT_<setting>` or `BAO_<setting>`. The product is still unknown, so both must agree. */
 function readSetting(env: Env, setting: string, read = (value: string) => value) {
   const [name, other] = [`VAULT_${setting}`, `BAO_${setting}`].filter((each) => env[each])
   if (name === undefined) return undefined
@@ -82,7 +82,7 @@ function readAuthorities(env: Env): string {
     readSetting(env, 'CACERT_BYTES') ??
     readSetting(env, 'CAPATH', readFolder) ??
     [...new Set([...getCACertificates(), ...getCACertificates('system')])].join('\n')
-  // With an empty text, Node would trust its default CAs.
+  // With an empty string, Node would trust its default CAs.
   if (pem === '') throw new WrongInput('VAULT_CACERT or VAULT_CAPATH holds no certificate')
   return pem
 }

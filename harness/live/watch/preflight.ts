@@ -26,14 +26,14 @@ export type Connection = {
   readonly endpoint: Endpoint
   readonly nodes: Readonly<Record<string, Endpoint>>
   readonly token: Token
-  /** Through `address`, without a token. */
+  /** The API at `address`, without a token. */
   readonly api: VaultApi
   readonly product: Product
   readonly version: string
   readonly clusterId: string
-  /** Finds the mount of a path of the project file. */
+  /** Finds the KV mount of a path from the project file. */
   readonly locate: (path: string) => Promise<KvPath>
-  /** Turns an error into a {@link WrongInput} with the line of this key of the entry. */
+  /** Runs `act`, and turns its error into a {@link WrongInput} that points to this project key. */
   readonly step: <T>(key: string | undefined, act: () => Promise<T>) => Promise<T>
 }
 
@@ -53,12 +53,12 @@ type WatchRequest = Pick<WatchPlan['watch'], 'expects' | 'perSecond'> & {
   readonly out: string
 }
 
-/** `mount` ends with a slash, and begins with its namespace. */
+/** `mount` includes the namespace, and ends with a slash. */
 export type KvPath = { readonly mount: string; readonly mountId: string; readonly path: string }
 
 /**
  * Identifies a cluster of the project, and fetches its token. It changes nothing.
- * @throws {WrongInput} with file, line and the way out
+ * @throws {WrongInput} with the file, the line and a hint
  */
 export async function connect(name: string, project: Project): Promise<Connection> {
   const entry = clusterEntryOf(name, project)
@@ -84,8 +84,8 @@ export async function connect(name: string, project: Project): Promise<Connectio
 }
 
 /**
- * Checks everything that the verdict will need, because nobody can repeat the drill.
- * @throws {WrongInput} with file, line and the way out
+ * Checks beforehand everything that the verdict needs, because a manual drill is costly to repeat.
+ * @throws {WrongInput} with the file, the line and a hint
  */
 export async function preflight(
   name: string,
@@ -134,7 +134,7 @@ function resolveObjectives(name: string, project: Project, expects: WatchRequest
   // The age of the real backup is measured, so no schedule is assumed.
   const backups = { ...project.backups, every: undefined }
   const objectives = objectivesOf(`watch-${name}`, listed, { ...projectOn(name, project), backups })
-  // These two ask for the witness. Without them, a watch of an untouched cluster would pass.
+  // The first two objectives require a witness. Without them, an untouched cluster would pass.
   const optional = objectives.slice(0, 2).find(({ isInformational }) => isInformational)
   if (optional !== undefined) {
     throw new WrongInput(
@@ -144,7 +144,7 @@ function resolveObjectives(name: string, project: Project, expects: WatchRequest
   return objectives.filter(({ kind }) => KINDS.includes(kind))
 }
 
-/** A probe adds three lines to the history, and a health check one. */
+/** The estimated size of a line in the history. A probe adds three lines, and a health check one. */
 const LINE_BYTES = 400
 
 function checkOutput({ out, forMs, perSecond }: WatchRequest, nodes: number): void {
@@ -163,7 +163,7 @@ function checkOutput({ out, forMs, perSecond }: WatchRequest, nodes: number): vo
   }
 }
 
-/** A node that is down from the start, or belongs to another cluster, would be a false witness. */
+/** Refuses a node that is already down or belongs to another cluster: it would be a false witness. */
 async function checkNodes({ nodes, clusterId }: Connection): Promise<void> {
   const leaders: string[] = []
   for (const [node, endpoint] of Object.entries(nodes)) {
@@ -243,7 +243,7 @@ const Mount = z.object({
   options: z.object({ version: z.string().optional() }).nullish(),
 })
 
-/** Each token may ask for the mount of a path on which it has a capability. */
+/** Looks up the KV mount of a path. Vault allows that to any token with a capability on the path. */
 async function findMount(api: VaultApi, namespace: string, path: string): Promise<KvPath> {
   const response = await api
     .call('GET', `${namespace}sys/internal/ui/mounts/${path}`)
@@ -256,7 +256,7 @@ async function findMount(api: VaultApi, namespace: string, path: string): Promis
   if (!path.startsWith(data.path))
     throw new Error(`${path} is not below the mount that the server names`)
   if (data.type !== 'kv' || data.options?.version !== '2') {
-    throw new Error(`${data.path} is no KV engine of version 2`)
+    throw new Error(`${data.path} is not a KV version 2 engine`)
   }
   return {
     mount: `${namespace}${data.path}`,
@@ -265,7 +265,10 @@ async function findMount(api: VaultApi, namespace: string, path: string): Promis
   }
 }
 
-/** Returns the skew of the clocks. It removes first, so that a refusal leaves nothing behind. */
+/**
+ * Tests write access, and returns how far the server's clock is ahead, in milliseconds. It tries a
+ * delete first, so that a token without that right leaves nothing behind.
+ */
 async function tryFolder(api: VaultApi, { mount, path }: KvPath): Promise<number> {
   const [data, metadata] = [`${mount}data/${path}/test`, `${mount}metadata/${path}/test`]
   const Written = z.object({ data: z.object({ created_time: z.coerce.date() }) })

@@ -14,7 +14,7 @@ type Lanes = readonly [read: Lane, write: Lane]
 export type ProbeResult = {
   /** The request that failed, or else the write. */
   readonly last: Operation
-  /** If the secret is gone: when it was last written. The data may be older than the watch. */
+  /** The time of the last write, if the secret has vanished, as after the restore of an old backup. */
   readonly lostAt: number | undefined
 }
 
@@ -33,7 +33,7 @@ export class Probes {
   #next = 0
   #closedAt = 0
 
-  /** @param folder of the secrets, below the path of the recorder */
+  /** @param folder the folder of the secrets, below the path of the recorder */
   constructor(folder: string, endpoint: Endpoint, recorder: Recorder, clock: Clock) {
     this.#slots = Array.from({ length: KEYS }, (_, i) => {
       return { key: `${folder}/${i}`, isBusy: false }
@@ -47,7 +47,7 @@ export class Probes {
     return this.#slots.map(({ key }) => key)
   }
 
-  /** `undefined`: the next secret still waits for a response. */
+  /** Sends the next probe. Returns `undefined` if the previous probe of that secret is in flight. */
   async send(due: number): Promise<ProbeResult | undefined> {
     const slot = this.#slots[this.#next] as Slot
     if (slot.isBusy) return undefined

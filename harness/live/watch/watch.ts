@@ -10,17 +10,17 @@ import type { Watched } from './preflight.ts'
 import { Watcher, type WatchStatus } from './watcher.ts'
 
 type Watch = {
-  /** Its key below `clusters`. */
+  /** The cluster's key below `clusters`. */
   readonly name: string
   readonly watched: Watched
   readonly expects: WatchPlan['watch']['expects']
-  /** Probes. Each is a read and a write. */
+  /** The rate of probes. Each probe is a read and a write. */
   readonly perSecond: number
   /** Where the folder of the run is created. */
   readonly out: string
   /** The command line. */
   readonly options: readonly string[]
-  /** Ends the watch in the usual way. */
+  /** Ends the watch normally. */
   readonly end: AbortSignal
   /** Called once, with the function that adds a person's note to the record. */
   readonly onStart: (addNote: (text: string) => void) => void

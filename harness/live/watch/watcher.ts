@@ -11,18 +11,18 @@ import { type ProbeResult, Probes } from './probes.ts'
 
 /** What a watch sees now. Verdicts come from the record. */
 export type WatchStatus = {
-  /** Milliseconds since its start. */
+  /** Milliseconds since the start of the watch. */
   readonly at: number
-  /** By name: `leader`, `sealed`, `unreachable` and so on. */
+  /** The state of each node: `leader`, `sealed`, `unreachable` and so on. */
   readonly nodes: ReadonlyMap<string, string>
-  /** Missing while clients are served. */
+  /** Unset while clients are served. */
   readonly outage: { readonly from: number; readonly error: string } | undefined
 }
 
 type Setup = {
   readonly watched: Watched
   readonly perSecond: number
-  /** Of the record. */
+  /** The folder of the record. */
   readonly folder: string
   readonly events: EventLog
   readonly onStatus: (status: WatchStatus) => void
@@ -82,7 +82,7 @@ export class Watcher {
     this.#recorder.close()
   }
 
-  /** An open loop: it sends when that is due, and skips what a delay of this host has missed. */
+  /** Calls `send` on schedule, even while earlier calls are in flight. Missed calls are skipped. */
   async #every(intervalMs: number, end: AbortSignal, send: (due: number) => Promise<void>) {
     const { clock } = this.#setup.events
     const inFlight = new Set<Promise<void>>()
@@ -186,7 +186,7 @@ export class Watcher {
         await this.#api.call('DELETE', `${mount}metadata/${left[0]}`)
     }
     const wait = { withinMs: this.#outage ? 0 : LAST_WAIT_MS, everyMs: 1000 }
-    await until('its secrets are removed', remove, wait).catch((error) => {
+    await until('the test secrets are removed', remove, wait).catch((error) => {
       this.#setup.events.add({
         type: 'left-behind',
         path: `${mount}${path}/`,
